@@ -134,7 +134,7 @@ bool StateReader::ServeSome() {
     for (const auto& asked : ready.sessions)
       Serve(asked, link);
     for (const auto& asked : ready.states)
-      Serve(asked, link);
+      Serve(asked, shard);
     link->Wake();
   }
   return any;
@@ -170,16 +170,14 @@ void StateReader::Serve(const AtOnce<session::SessionRead>& asked, ShardLink* li
       ReadSessionPage(parts_.database, asked.snapshot->snapshot(), asked.request));
 }
 
-void StateReader::Serve(const AtOnce<replication::StateRead>& asked, ShardLink* link) {
+void StateReader::Serve(const AtOnce<replication::StateRead>& asked, size_t shard) {
   replication::StatePart part =
       ReadStatePart(parts_.database, asked.snapshot->snapshot(), asked.request);
   if (part.next.empty()) {
     MutexLock lock(mutex_);
-    for (Asked& each : asked_) {
-      if (each.copied == asked.snapshot) each.copied.reset();
-    }
+    asked_[shard].copied.reset();  // another shard may still read the same snapshot
   }
-  link->state_parts.Put(std::move(part));
+  (*parts_.links)[shard]->state_parts.Put(std::move(part));
 }
 
 }  // namespace skein::storage

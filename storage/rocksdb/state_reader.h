@@ -85,7 +85,7 @@ class StateReader {
   Asked TakeReady(size_t shard);
   void Serve(const session::QueueRead& request, ShardLink* link);
   void Serve(const AtOnce<session::SessionRead>& asked, ShardLink* link);
-  void Serve(const AtOnce<replication::StateRead>& asked, ShardLink* link);
+  void Serve(const AtOnce<replication::StateRead>& asked, size_t shard);
 
   const Parts parts_;
   mutable Mutex mutex_;

@@ -187,6 +187,39 @@ TEST_F(LogsTest, TheStateIsCopiedInPartsAndTheLogGoesOnBehindIt) {
   EXPECT_EQ(payloads[8], "behind");
 }
 
+// Shards that ask at the same moment share a snapshot, which the first to finish must not end.
+TEST_F(LogsTest, AllPartsAreOfOneMomentWhateverOtherShardsRead) {
+  StoreOptions options = Shared();
+  options.shards = 2;
+  StoreNode node(options);
+  replication::Logs& other = *node.shard(1).logs();
+  const auto take = [](replication::Logs& logs) {
+    std::vector<StatePart> read;
+    while (read.empty())
+      logs.TakeState(&read);
+    return read[0];
+  };
+  constexpr uint64_t kInPartition0 = 4;
+  node.Connect(kInPartition0);
+  uint64_t sequence = 0;
+  session::Lsn last = 0;
+  while (sequence < 4)
+    ASSERT_TRUE(
+        node.Settle(last = node.Enqueue(kInPartition0, ++sequence, std::string(200'000, 'x'))));
+  for (int round = 0; round < 20; ++round) {
+    Logs(&node).ReadState({0, last, {}});
+    other.ReadState({1, 0, {}});
+    StatePart part = take(Logs(&node));
+    take(other);
+    ASSERT_TRUE(node.Settle(last = node.Enqueue(kInPartition0, ++sequence, "later")));
+    while (!part.next.empty()) {
+      Logs(&node).ReadState({0, 0, part.next});
+      part = take(Logs(&node));
+    }
+    ASSERT_EQ(part.sequence, sequence - 1);
+  }
+}
+
 // A node that has left its cluster.
 TEST_F(LogsTest, ANodeAloneTakesAllForComplete) {
   Write(1, "a");
