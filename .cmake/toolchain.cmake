@@ -12,17 +12,22 @@ endif()
 set(CMAKE_CXX_FLAGS_RELEASE "-O2 -g1 -DNDEBUG")
 set(CMAKE_CXX_FLAGS_DEBUG "-O0 -g")
 
+# Joined sources (CMAKE_UNITY_BUILD): most of a compiler's time goes into headers and their templates, once for each batch.
+set(CMAKE_UNITY_BUILD_BATCH_SIZE 32)
+
 # ccache, found whatever folder the tree is in: a second clone compiles nothing again.
 find_program(SKEIN_CCACHE ccache)
 if(SKEIN_CCACHE AND NOT CMAKE_CXX_COMPILER_LAUNCHER)
   set(CMAKE_CXX_COMPILER_LAUNCHER "${CMAKE_COMMAND}" -E env "CCACHE_BASEDIR=${PROJECT_SOURCE_DIR}" CCACHE_NOHASHDIR=1
-    "${SKEIN_CCACHE}")
+    CCACHE_SLOPPINESS=pch_defines,time_macros "${SKEIN_CCACHE}")
 endif()
 
 add_library(skein_flags INTERFACE)
 target_include_directories(skein_flags INTERFACE "${PROJECT_SOURCE_DIR}")
 target_compile_options(skein_flags INTERFACE -Wall -Wextra -Wshadow -Wno-unused-parameter
   -Wno-missing-field-initializers)
+# For all, since some libraries ask for it and precompiled headers need the same flags everywhere.
+target_compile_options(skein_flags INTERFACE -pthread)
 if(SKEIN_WERROR)
   target_compile_options(skein_flags INTERFACE -Werror)
 endif()
@@ -34,7 +39,7 @@ if(CMAKE_UNITY_BUILD AND CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
   target_compile_options(skein_flags INTERFACE -Wno-subobject-linkage)
 endif()
 if(CMAKE_CXX_COMPILER_ID MATCHES "Clang")
-  target_compile_options(skein_flags INTERFACE -Wthread-safety)
+  target_compile_options(skein_flags INTERFACE -Wthread-safety "SHELL:-Xclang -fno-pch-timestamp")
 endif()
 
 # With g++ on ARM xxHash 0.8.1 reads integers through a cast, which breaks the aliasing rules: optimised code hashed what was there before.
@@ -62,7 +67,7 @@ if(NOT SKEIN_SANITIZE)
   string(APPEND CMAKE_CXX_FLAGS " -fPIE") # a module's -fPIC comes behind it
   string(APPEND CMAKE_EXE_LINKER_FLAGS " -pie")
 else()
-  set(CMAKE_CXX_FLAGS_RELEASE "-O1 -g1 -DNDEBUG") # compiles faster, and reports read better
+  set(CMAKE_CXX_FLAGS_RELEASE "-O0 -g1 -DNDEBUG") # compiles in a third of the time, and reports read better
   add_compile_options(-fsanitize=${SKEIN_SANITIZE} -fno-omit-frame-pointer)
   add_link_options(-fsanitize=${SKEIN_SANITIZE})
   if(SKEIN_SANITIZE MATCHES "undefined")
@@ -73,14 +78,19 @@ else()
   endif()
 endif()
 
+set(as_released "$<AND:$<CONFIG:Release>,$<NOT:$<BOOL:${SKEIN_SANITIZE}>>>")
+
 # For code that runs in tests only: it compiles in half the time, and nobody waits for it.
 add_library(skein_test_flags INTERFACE)
 target_link_libraries(skein_test_flags INTERFACE skein_flags)
-target_compile_options(skein_test_flags INTERFACE -O0 -U_FORTIFY_SOURCE)
+target_compile_options(skein_test_flags INTERFACE -O0 -U_FORTIFY_SOURCE $<${as_released}:-g0>)
+
+# For code that no message passes through: command lines, configuration, the admin API. It compiles in half the time.
+set(SKEIN_COLD_FLAGS "$<${as_released}:-Og>")
 
 if(SKEIN_FUZZ)
   if(NOT CMAKE_CXX_COMPILER_ID MATCHES "Clang")
     message(FATAL_ERROR "SKEIN_FUZZ needs clang (libFuzzer): use the preset 'fuzz'")
   endif()
-  add_compile_options(-fsanitize=fuzzer-no-link)
+  add_compile_options(-fsanitize=fuzzer-no-link -O1)
 endif()

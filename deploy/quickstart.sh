@@ -1,12 +1,13 @@
 #!/usr/bin/env bash
 # From a bare Debian 12 machine to a running broker in one command.
 #
-# Usage: deploy/quickstart.sh [--port N | --listen URL] [--nodes N [--etcd]] [--build-only] [-- skeinmqd flags...]
+# Usage: deploy/quickstart.sh [--port N | --listen URL] [--nodes N [--fixed]] [--build-only] [-- skeinmqd flags...]
 #
 #   --port N       serve on tcp://127.0.0.1:N (default 1883)
 #   --listen URL   serve here instead, for example 'tcp://0.0.0.0:1883?allow_anonymous=true'
 #   --nodes N      a cluster of N nodes (1..9) on this machine: clients on --port and the N-1 ports after it
-#   --etcd         the nodes find each other by an etcd that is started beside them, so that more can join and leave
+#   --etcd         with an etcd beside them, which --nodes starts by default: sessions have copies, and nodes can join and leave
+#   --fixed        a fixed list of nodes instead: no etcd, and no copies
 #   --build-only   install and build, do not run
 #   --help         this text
 #
@@ -18,7 +19,7 @@ root=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)
 listen=
 first_port=1883
 nodes=1
-etcd=false
+etcd=
 build_only=false
 
 say() { printf '\n==> %s\n' "$*"; }
@@ -53,6 +54,7 @@ while [[ $# -gt 0 ]]; do
       nodes=$value
       ;;
     --etcd) etcd=true ;;
+    --fixed) etcd=false ;;
     --build-only) build_only=true ;;
     --help | -h)
       sed -n '2,/^set /s/^# \{0,1\}//p' "${BASH_SOURCE[0]}"
@@ -63,8 +65,9 @@ while [[ $# -gt 0 ]]; do
   esac
 done
 
-cluster=$etcd
+cluster=${etcd:-false}
 ((nodes == 1)) || cluster=true
+etcd=${etcd:-$cluster}
 ! $cluster || [[ -z $listen ]] || fail "--nodes: nodes listen on ports of their own, give --port instead of --listen"
 ((first_port + nodes - 1 <= 65535)) || fail "--port: $nodes nodes need the ports from $first_port on"
 listen=${listen:-tcp://127.0.0.1:$first_port}
@@ -85,7 +88,7 @@ fi
 say "Building in $build"
 [[ -x $build/cmd/skeinmqd/skeinmqd ]] || echo "The first time takes about three minutes on two cores, less on more."
 cmake -G Ninja -S "$root" -B "$build" -DCMAKE_BUILD_TYPE=Release -DSKEIN_TESTS=OFF -DCMAKE_UNITY_BUILD=ON \
-  -DCMAKE_UNITY_BUILD_BATCH_SIZE=12 -DCMAKE_CXX_COMPILER=g++ -Wno-dev --log-level=WARNING
+  -DCMAKE_CXX_COMPILER=g++ -Wno-dev --log-level=WARNING
 NINJA_STATUS='[%p, %es] ' cmake --build "$build" --target skeinmqd skeinmqctl
 skeinmqd=$build/cmd/skeinmqd/skeinmqd
 say "Built $("$skeinmqd" --version): $skeinmqd"
@@ -164,7 +167,8 @@ Add a node; it takes its share of the sessions, and hands them over when you sto
 
 TEXT
   printf 'Ctrl-C stops them.\n\n'
-  wait -n || true # one that ends by itself takes the others with it
+  # With copies a node may be killed to see what happens; without, one that ends takes the others with it.
+  if $etcd; then wait "${pids[@]:0:nodes}" || true; else wait -n || true; fi
   exit 1
 }
 if $cluster; then run_cluster "$@"; fi

@@ -32,6 +32,9 @@ foreach(file IN ITEMS skein/cluster/v1/peer etcd/etcd)
     DEPENDS ${file}.proto
     VERBATIM)
   target_sources(skein_cluster_proto PRIVATE ${outputs})
+  set_source_files_properties(${base}.pb.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 endforeach()
-set_target_properties(skein_cluster_proto PROPERTIES UNITY_BUILD OFF)
+target_compile_options(skein_cluster_proto PRIVATE ${SKEIN_COLD_FLAGS})
+# Routes travel as these.
+set_source_files_properties("${CMAKE_CURRENT_BINARY_DIR}/skein/cluster/v1/peer.pb.cc" PROPERTIES COMPILE_OPTIONS "$<${as_released}:-O2>")
 add_library(skein::cluster_proto ALIAS skein_cluster_proto)

@@ -9,10 +9,10 @@ const std::string_view kOpenApi = R"SKEIN(@OPENAPI_TEXT@)SKEIN";
 }  // namespace skein::admin
 ]])
 
-skein_library(admin
+skein_library(admin COLD
   SOURCES
-    answers.cc api.cc api_clients.cc api_messages.cc api_settings.cc api_traces.cc gate.cc gather.cc gzip.cc http_connection.cc
-    http_server.cc http_text.cc publish_body.cc render.cc router.cc static_files.cc subscription_json.cc token.cc
+    answers.cc api.cc api_clients.cc api_copies.cc api_messages.cc api_settings.cc api_traces.cc gate.cc gather.cc gzip.cc
+    http_connection.cc http_server.cc http_text.cc publish_body.cc render.cc router.cc static_files.cc subscription_json.cc token.cc
     "${CMAKE_CURRENT_BINARY_DIR}/openapi.cc"
   PUBLIC_DEPS skein::auth skein::base skein::mqtt skein::net skein::routing skein::shard_core absl::status absl::statusor
   DEPS absl::strings absl::time nlohmann_json::nlohmann_json OpenSSL::Crypto Threads::Threads ZLIB::ZLIB)

@@ -13,6 +13,7 @@
 #include <string>
 
 #include "broker/admin/api_clients.h"
+#include "broker/admin/api_copies.h"
 #include "broker/admin/api_messages.h"
 #include "broker/admin/api_settings.h"
 #include "broker/admin/api_traces.h"
@@ -84,6 +85,7 @@ class Api {
   const ApiOptions options_;
   const Gate gate_;
   ApiClients clients_;
+  ApiCopies copies_;
   ApiMessages messages_;
   ApiSettings settings_;
   ApiTraces traces_;

@@ -6,6 +6,7 @@
 #pragma once
 
 #include <cstddef>
+#include <map>
 #include <optional>
 #include <string>
 #include <vector>
@@ -51,18 +52,37 @@ struct PlacedPartition {
   std::vector<shard::NodeNumber> copies;  // who has all of it, the owner among them
 };
 
+// What this node has of a partition's log.
+struct LocalLog {
+  uint32_t partition = 0;
+  uint64_t sequence = 0;  // of its last frame
+};
+
+// By partition.
+using NewOwners = std::map<uint32_t, shard::NodeNumber>;
+
+// On how many living nodes partitions should be, and how many are on fewer.
+struct Redundancy {
+  size_t copies = 1;
+  size_t min_copies = 1;
+  size_t at_risk = 0;        // fewer than `copies`
+  size_t below_min = 0;      // fewer than `min_copies`, but some
+  size_t offline = 0;        // none
+  TimeMs at_risk_since = 0;  // milliseconds since 1970; 0: none is
+};
+
 struct ClusterStatus {
   std::string node;
   shard::NodeNumber number = 0;
   std::string version;
   std::string cluster;
-  std::string coordinator;    // none, fixed or etcd
-  std::optional<bool> lease;  // etcd only
-  std::string state;          // starting, serving, draining, drained or leaving
-  size_t partitions = 0;      // of all
-  size_t moving = 0;          // those that this node is giving away now
-  size_t copies = 1;          // on how many nodes each should be
-  size_t at_risk = 0;         // those that are on fewer
+  std::string coordinator;        // none, fixed or etcd
+  std::optional<bool> lease;      // etcd only
+  std::string state;              // starting, serving, draining, drained or leaving
+  size_t partitions = 0;          // of all
+  size_t moving = 0;              // those that this node is giving away now
+  std::string coordinator_error;  // empty: it answers
+  Redundancy redundancy;
   std::vector<ClusterMember> members;
 };
 
@@ -117,6 +137,8 @@ class Node {
   virtual absl::StatusOr<ClusterStatus> Cluster() = 0;
   // By partition.
   virtual absl::StatusOr<std::vector<PlacedPartition>> Table() = 0;
+  // Those that are not empty; none where partitions have no copies.
+  virtual absl::StatusOr<std::vector<LocalLog>> Logs() = 0;
   virtual absl::StatusOr<shard::RouteList> Routes(const shard::RouteQuery& query) = 0;
   // What the node has counted since it started. Asks no shard.
   virtual absl::StatusOr<ShardStats> Totals() = 0;
@@ -126,6 +148,10 @@ class Node {
   virtual absl::Status Leave() = 0;
   // Another node is gone for good, with its sessions.
   virtual absl::Status Forget(const std::string& node) = 0;
+  // Gives the cluster's state back to a coordinator that has lost it; false: it has not.
+  virtual absl::StatusOr<bool> RestoreState(bool lose_newer) = 0;
+  // These nodes serve these offline partitions from now on, with what they have of them.
+  virtual absl::Status Recover(const NewOwners& owners) = 0;
 };
 
 }  // namespace skein::admin

@@ -123,8 +123,13 @@ std::string RenderCluster(const ClusterStatus& status, bool ready) {
   json["ready"] = ready;
   json["partitions"] = status.partitions;
   json["moving"] = status.moving;
-  json["copies"] = status.copies;
-  json["at_risk"] = status.at_risk;
+  json["coordinator_error"] = OrNull(status.coordinator_error);
+  json["copies"] = status.redundancy.copies;
+  json["min_copies"] = status.redundancy.min_copies;
+  json["at_risk"] = status.redundancy.at_risk;
+  json["below_min"] = status.redundancy.below_min;
+  json["offline"] = status.redundancy.offline;
+  json["at_risk_since"] = TimeOf(status.redundancy.at_risk_since);
   json["members"] = Json::array();
   for (const ClusterMember& member : status.members) {
     Json each;

@@ -57,13 +57,14 @@ bool IsArgon2id(const std::vector<std::string>& parts) {
 std::optional<PasswordHash> PasswordHash::Parse(std::string_view text) {
   const std::vector<std::string> parts =
       absl::StrSplit(absl::string_view(text.data(), text.size()), '$');
-  PasswordHash hash;
+  std::optional<PasswordHash> parsed(std::in_place);
+  PasswordHash& hash = *parsed;
   if (parts.size() < 4 || !parts[0].empty()) return std::nullopt;
   if (parts[1] == "argon2id") {
     if (!IsArgon2id(parts)) return std::nullopt;
     hash.kind_ = Kind::kArgon2id;
     hash.hash_ = text;
-    return hash;
+    return parsed;
   }
   const bool pbkdf2 = parts[1] == "7";
   if ((!pbkdf2 && parts[1] != "6") || parts.size() != (pbkdf2 ? 5u : 4u)) return std::nullopt;
@@ -75,8 +76,8 @@ std::optional<PasswordHash> PasswordHash::Parse(std::string_view text) {
   if (!absl::Base64Unescape(parts[at], &hash.salt_) ||
       !absl::Base64Unescape(parts[at + 1], &hash.hash_) || hash.salt_.empty() ||
       hash.hash_.size() != kSha512Bytes)
-    return std::nullopt;
-  return hash;
+    parsed.reset();
+  return parsed;
 }
 
 std::optional<std::string> PasswordHash::Make(std::string_view password) {

@@ -44,7 +44,7 @@ using X509Ptr = std::unique_ptr<X509, Deleter<X509, X509_free>>;
 constexpr size_t kMinHmacSecretBytes = 32;
 constexpr int kMinRsaBits = 2'048;
 
-enum class Kind : uint8_t { kSecret, kRsa, kP256, kP384, kP521 };
+enum class KeyKind : uint8_t { kSecret, kRsa, kP256, kP384, kP521 };
 
 struct AlgorithmRow {
   std::string_view name;
@@ -57,11 +57,11 @@ constexpr AlgorithmRow kAlgorithms[] = {
     {"PS256", EVP_sha256, true},  {"PS384", EVP_sha384, true},  {"PS512", EVP_sha512, true},
     {"ES256", EVP_sha256, false}, {"ES384", EVP_sha384, false}, {"ES512", EVP_sha512, false}};
 
-Kind KindOf(TokenAlgorithm algorithm) {
-  if (algorithm <= TokenAlgorithm::kHs512) return Kind::kSecret;
-  if (algorithm <= TokenAlgorithm::kPs512) return Kind::kRsa;
-  if (algorithm == TokenAlgorithm::kEs256) return Kind::kP256;
-  return algorithm == TokenAlgorithm::kEs384 ? Kind::kP384 : Kind::kP521;
+KeyKind KindOf(TokenAlgorithm algorithm) {
+  if (algorithm <= TokenAlgorithm::kHs512) return KeyKind::kSecret;
+  if (algorithm <= TokenAlgorithm::kPs512) return KeyKind::kRsa;
+  if (algorithm == TokenAlgorithm::kEs256) return KeyKind::kP256;
+  return algorithm == TokenAlgorithm::kEs384 ? KeyKind::kP384 : KeyKind::kP521;
 }
 
 // A text field of a JWK, decoded; empty if it is not there or not base64url.
@@ -101,11 +101,11 @@ struct Curve {
   std::string_view jwk;
   const char* group;
   size_t bytes;
-  Kind kind;
+  KeyKind kind;
 };
-constexpr Curve kCurves[] = {{"P-256", "prime256v1", 32, Kind::kP256},
-                             {"P-384", "secp384r1", 48, Kind::kP384},
-                             {"P-521", "secp521r1", 66, Kind::kP521}};
+constexpr Curve kCurves[] = {{"P-256", "prime256v1", 32, KeyKind::kP256},
+                             {"P-384", "secp384r1", 48, KeyKind::kP384},
+                             {"P-521", "secp521r1", 66, KeyKind::kP521}};
 
 KeyPtr EcKey(const json& jwk, const Curve& curve) {
   const std::string x = Field(jwk, "x"), y = Field(jwk, "y");
@@ -118,9 +118,9 @@ KeyPtr EcKey(const json& jwk, const Curve& curve) {
   return FromParams("EC", builder.get());
 }
 
-std::optional<Kind> KindOf(EVP_PKEY* key) {
+std::optional<KeyKind> KindOf(EVP_PKEY* key) {
   if (EVP_PKEY_is_a(key, "RSA") == 1)
-    return EVP_PKEY_get_bits(key) >= kMinRsaBits ? std::optional(Kind::kRsa) : std::nullopt;
+    return EVP_PKEY_get_bits(key) >= kMinRsaBits ? std::optional(KeyKind::kRsa) : std::nullopt;
   std::array<char, 64> group{};
   size_t size = 0;
   if (EVP_PKEY_is_a(key, "EC") != 1 ||
@@ -146,7 +146,7 @@ std::string ToDer(std::string_view signature) {
   return text;
 }
 
-size_t SignatureBytes(Kind kind) {
+size_t SignatureBytes(KeyKind kind) {
   for (const Curve& curve : kCurves) {
     if (curve.kind == kind) return 2 * curve.bytes;
   }
@@ -182,7 +182,7 @@ bool VerifySecret(std::string_view secret, const AlgorithmRow& row, std::string_
 struct TokenKeys::Impl {
   struct Key {
     std::string id;
-    Kind kind = Kind::kSecret;
+    KeyKind kind = KeyKind::kSecret;
     std::optional<TokenAlgorithm> only;  // the JWK's "alg"
     KeyPtr key;
     std::string secret;
@@ -214,7 +214,7 @@ bool TokenKeys::Impl::Add(const json& jwk) {
     }
   }
   if (type != "oct") {
-    const std::optional<Kind> kind = made.key == nullptr ? std::nullopt : KindOf(made.key.get());
+    const std::optional<KeyKind> kind = made.key == nullptr ? std::nullopt : KindOf(made.key.get());
     if (!kind.has_value()) return false;
     made.kind = *kind;
   }
@@ -268,7 +268,7 @@ absl::StatusOr<std::shared_ptr<const TokenKeys>> TokenKeys::FromPem(std::string_
     if (certificate != nullptr) key.reset(X509_get_pubkey(certificate.get()));
   }
   ERR_clear_error();
-  const std::optional<Kind> kind = key == nullptr ? std::nullopt : KindOf(key.get());
+  const std::optional<KeyKind> kind = key == nullptr ? std::nullopt : KindOf(key.get());
   if (!kind.has_value()) {
     return absl::InvalidArgumentError(
         "no public key in PEM (RSA from 2048 bits, EC P-256, P-384 or P-521)");
@@ -282,14 +282,14 @@ absl::StatusOr<std::shared_ptr<const TokenKeys>> TokenKeys::FromSecret(std::stri
   if (secret.size() < kMinHmacSecretBytes)
     return absl::InvalidArgumentError("the secret is shorter than 32 bytes");
   std::shared_ptr<TokenKeys> made(new TokenKeys());
-  made->impl_->keys.push_back({"", Kind::kSecret, std::nullopt, nullptr, std::string(secret)});
+  made->impl_->keys.push_back({"", KeyKind::kSecret, std::nullopt, nullptr, std::string(secret)});
   return std::shared_ptr<const TokenKeys>(std::move(made));
 }
 
 TokenKeys::Result TokenKeys::Verify(TokenAlgorithm algorithm, std::string_view kid,
                                     std::string_view text, std::string_view signature) const {
   const AlgorithmRow& row = kAlgorithms[static_cast<size_t>(algorithm)];
-  const Kind kind = KindOf(algorithm);
+  const KeyKind kind = KindOf(algorithm);
   const size_t wanted = SignatureBytes(kind);
   std::string der;
   if (wanted > 0) {
@@ -301,8 +301,8 @@ TokenKeys::Result TokenKeys::Verify(TokenAlgorithm algorithm, std::string_view k
   for (const Impl::Key& key : impl_->keys) {
     if (key.kind != kind || (key.only.has_value() && *key.only != algorithm)) continue;
     if (!kid.empty() && !key.id.empty() && key.id != kid) continue;
-    const bool good = kind == Kind::kSecret ? VerifySecret(key.secret, row, text, signature)
-                                            : VerifyPublic(key.key.get(), row, text, signature);
+    const bool good = kind == KeyKind::kSecret ? VerifySecret(key.secret, row, text, signature)
+                                               : VerifyPublic(key.key.get(), row, text, signature);
     if (good) return Result::kGood;
     result = Result::kBad;
   }

@@ -49,6 +49,7 @@ Forwarder::Plan& Forwarder::MakePlan(const mqtt::Message& message, bool node_onl
 }
 
 void Forwarder::PlanPartition(PartitionId partition, const mqtt::Message& message) {
+  plan_.starved |= state_.cluster.starved().Has(partition);
   if (state_.cluster.IsOpen(partition)) {
     PartFor(state_.cluster.OwnerShard(partition)).scope.partitions.Add(partition);
     return;
@@ -61,6 +62,8 @@ void Forwarder::PlanGroup(const routing::RouteTable::SharedRoute& route,
                           const mqtt::Message& message) {
   const std::optional<routing::Destination> to = picker_.PickDestination(route, message);
   if (!to) return;
+  plan_.starved |=
+      ClusterMap::IsPartition(*to) && state_.cluster.starved().Has(ClusterMap::PartitionOf(*to));
   if (state_.cluster.IsReady(*to)) {
     PartFor(state_.cluster.ShardOf(*to)).groups.emplace_back(route.text);
   } else if (message.qos() != Qos::kAtMostOnce) {
@@ -72,6 +75,9 @@ std::optional<DropReason> Forwarder::WhyNoPromise(const Plan& plan,
                                                   const mqtt::Message& message) const {
   if (!state_.cluster.clustered()) return std::nullopt;
   if (!state_.cluster.MayPromise(state_.now)) return DropReason::kPeerDown;
+  const size_t disks = state_.cluster.partners().size() + 1;
+  if (plan.starved || (message.retain() && disks < state_.options.min_copies))
+    return DropReason::kPeerDown;
   if (!plan.waits()) return std::nullopt;
   const uint64_t copies = plan.held.size() + plan.held_groups.size();
   if (hints_.HasRoom(hold_.bytes() + copies * message.cost())) return std::nullopt;

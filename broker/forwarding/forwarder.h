@@ -51,6 +51,8 @@ class Forwarder {
     PartitionSet held;
     std::vector<HoldQueue::Group> held_groups;
 
+    bool starved = false;  // a partition with subscribers has too few copies
+
     bool leaves() const { return !parts.empty() || waits(); }
     bool waits() const { return !held.empty() || !held_groups.empty(); }
   };

@@ -204,6 +204,14 @@ void AddLatencies(const BrokerFigures& figures, Sheet* sheet) {
 
 void AddCluster(const BrokerFigures& figures, Sheet* sheet) {
   const ShardStats& totals = figures.totals;
+  sheet->Counter("skeinmq_failovers_total", "Partitions taken over from a node that failed.",
+                 Value(totals.failovers));
+  sheet->Counter("skeinmq_copies_dropped_total",
+                 "Copies that failed or were too slow to stay in sync.",
+                 Value(totals.copies_dropped));
+  sheet->Counter("skeinmq_copy_bytes_total", "Bytes sent to the copies of this node's partitions.")
+      .Set({{"kind", "log"}}, Value(totals.copied_frame_bytes))
+      .Set({{"kind", "snapshot"}}, Value(totals.copied_snapshot_bytes));
   sheet->Counter("skeinmq_handovers_total", "Partitions handed over, or given up on.")
       .Set({{"direction", "in"}, {"result", "done"}}, Value(totals.handovers_in))
       .Set({{"direction", "out"}, {"result", "done"}}, Value(totals.handovers_out))

@@ -43,6 +43,7 @@ absl::Status Broker::Start() {
     shard.table = options_.table;
     shard.rows = options_.rows;
     shard.store = options_.store;
+    shard.min_copies = options_.min_copies;
     shard.join_timeout_ms = options_.join_timeout_ms;
     shard.digest_interval_ms = options_.digest_interval_ms;
     shard.limits = options_.limits;

@@ -26,7 +26,7 @@ Core::Core(const ShardOptions& options, const Ports& ports, TimeMs now)
       dispatcher_(&state_, &fanout_, &forwarder_, &tracker_, &feed_),
       promises_(&state_, &sender_, &deliverer_, &tracker_),
       ended_(&state_, &dispatcher_, &stored_),
-      wills_(&state_, &access_, &dispatcher_, &tracker_),
+      wills_(&state_, &access_, &dispatcher_, &tracker_, &feed_),
       routes_(&state_),
       sessions_(&state_, &stored_, &ended_, &routes_, &wills_),
       lifecycle_(&state_, &access_, &sender_, &dispatcher_, &promises_, &sessions_, &wills_,
@@ -46,7 +46,7 @@ Core::Core(const ShardOptions& options, const Ports& ports, TimeMs now)
       copies_(&state_),
       loader_(&state_, &hints_, &window_, &ended_, &wills_, &sessions_),
       handover_(&state_, &fanout_, &lifecycle_, &sessions_, &routes_, &window_, &hints_, &ended_,
-                &copies_, &loader_),
+                &wills_, &copies_, &loader_),
       desk_(&state_, &dispatcher_, &tracker_, &lifecycle_, &sessions_),
       check_(&state_, &routes_),
       cluster_events_(&state_, &routes_, &check_, &feed_, &forwarder_, &lifecycle_, &copies_,
@@ -74,6 +74,7 @@ void Core::Recover() {
 void Core::FinishRecovery() {
   ended_.Begin();
   wills_.Begin();
+  wills_.Run();
   sessions_.BeginRestored();
   handover_.Begin();
 }
@@ -192,6 +193,7 @@ void Core::Tick() {
   more_work_ |= feed_.Run();
   copies_.Run();
   if (!handover_.idle()) handover_.Run();
+  wills_.Run();
   if (!ended_.idle()) more_work_ |= ended_.Run();
   more_work_ |= forwarder_.Run();
   if (state_.cluster.has_others()) check_.Tick();
@@ -250,12 +252,13 @@ void Core::OnDurable() {
   const session::Lsn durable = state_.durable = copies_.OnStore();
   const session::Lsn last = state_.last_lsn;
   publish_handler_.OnDurable(durable);
+  wills_.OnDurable();
   tracker_.OnDurable(durable);
   deliverer_.OnDurable(durable);
   promises_.ReleaseWaiting();
   if (!state_.closing.empty() || promises_.any_refused()) EndClosing();
   if (!replay_.idle()) more_work_ |= replay_.Run();  // those that waited for their SUBACK
-  more_work_ |= reader_.CanResume() || state_.last_lsn != last;
+  more_work_ |= reader_.CanResume() || state_.last_lsn != last || copies_.any_whole();
 }
 
 void Core::EndClosing() {

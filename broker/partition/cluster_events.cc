@@ -7,7 +7,7 @@ void ClusterEvents::OnPeerUp(NodeNumber peer, ShardId shards) {
   check_.Forget(peer);
   routes_.TellAll(state_.cluster.PartnerAt(peer));
   feed_.Start(peer);
-  copies_.OnPeerUp(peer);
+  copies_.OnLink(peer);
   lifecycle_.CloseStrays();
 }
 
@@ -19,12 +19,12 @@ void ClusterEvents::OnPeerDown(NodeNumber peer) {
   routes_.OnPeerDown(peer);
   check_.Forget(peer);
   forwarder_.OnPeerDown(peer);
-  copies_.OnPeerDown(peer);
+  copies_.OnLink(peer);
 }
 
 void ClusterEvents::OnPeerGone(NodeNumber peer, bool gone) {
   state_.cluster.SetRefused(peer, gone);
-  copies_.LookSoon();
+  copies_.CheckWithin(0);
 }
 
 void ClusterEvents::OnRows(const std::vector<PlacedRow>& rows) {
@@ -32,6 +32,7 @@ void ClusterEvents::OnRows(const std::vector<PlacedRow>& rows) {
     if (placed.partition >= state_.cluster.partitions()) continue;
     copies_.OnRow(placed);
     if (copies_.deposed()) return;
+    state_.cluster.SetStarved(placed.partition, placed.starved);
     SetRow(placed.partition, {placed.since, placed.row.owner});
   }
 }
@@ -39,7 +40,7 @@ void ClusterEvents::OnRows(const std::vector<PlacedRow>& rows) {
 void ClusterEvents::SetRow(session::PartitionId partition, const PartitionRow& row) {
   const bool mine_before = state_.cluster.IsMine(partition);
   const bool changed = state_.cluster.SetRow(partition, row);
-  if (state_.cluster.IsOurPart(partition)) handover_.OnRow(partition, mine_before);
+  if (state_.cluster.IsOurPart(partition)) handover_.OnRow(partition, mine_before && changed);
   if (changed) lifecycle_.CloseStrays();
 }
 

@@ -13,15 +13,6 @@ void Handover::SetServing(PartitionId partition, bool serving) {
   state_.TellAll(RowChange{partition, row, serving});
 }
 
-std::vector<SessionRef> Handover::SessionsOf(PartitionId partition) {
-  std::vector<SessionRef> found;
-  state_.sessions.ForEach([&](Session& session) {
-    if (PartitionOf(session.client_id(), state_.options.partitions) == partition)
-      found.push_back({session.slot(), session.token()});
-  });
-  return found;
-}
-
 // --- out ---
 
 void Handover::Begin(PartitionId partition, NodeNumber to) {
@@ -33,7 +24,7 @@ void Handover::Begin(PartitionId partition, NodeNumber to) {
 }
 
 void Handover::CloseClients(PartitionId partition) {
-  for (const SessionRef& ref : SessionsOf(partition)) {
+  for (const SessionRef& ref : state_.sessions.Of(partition)) {
     Session* const session = state_.sessions.Find(ref);
     if (session != nullptr && session->connected()) {
       lifecycle_.Close(state_.connections[session->connection], mqtt::ReasonCode::kUseAnotherServer,
@@ -50,9 +41,7 @@ void Handover::GoOn(PartitionId partition, Leaving* leaving) {
   }
   if (leaving->phase != Phase::kWriting) return;
   if (copies_.HeirOf(partition) != leaving->to) return ServeAgain(partition);
-  if (copies_.synced() >= leaving->last && copies_.IsWhole(partition) &&
-      copies_.Give(partition, leaving->to))
-    leaving->phase = Phase::kAsked;
+  if (copies_.Give(partition, leaving->to, leaving->last)) leaving->phase = Phase::kAsked;
 }
 
 void Handover::ServeAgain(PartitionId partition) {
@@ -69,7 +58,8 @@ void Handover::LetGo(PartitionId partition) {
   window_.Forget(partition);
   hints_.Forget(partition);
   ended_.Forget(partition);
-  const std::vector<SessionRef> sessions = SessionsOf(partition);
+  wills_.Forget(partition);
+  const std::vector<SessionRef> sessions = state_.sessions.Of(partition);
   const auto leaving = leaving_.find(partition);
   if (leaving != leaving_.end()) {
     const TimeMs took = state_.now - leaving->second.began;
@@ -85,13 +75,12 @@ void Handover::LetGo(PartitionId partition) {
   }
 }
 
-void Handover::OnRow(PartitionId partition, bool mine_before) {
-  const bool mine = state_.cluster.IsMine(partition);
-  if (!mine && mine_before) return LetGo(partition);
+void Handover::OnRow(PartitionId partition, bool left) {
+  if (left) return LetGo(partition);
   const auto leaving = leaving_.find(partition);
   const bool settled = leaving != leaving_.end() && leaving->second.phase == Phase::kAsked &&
                        !copies_.IsGiven(partition);
-  if (mine && settled) ServeAgain(partition);
+  if (settled) ServeAgain(partition);
 }
 
 // --- in ---
@@ -128,7 +117,7 @@ void Handover::Run() {
     copies_.heirs().ForEach([this](PartitionId partition) {
       const NodeNumber heir = copies_.HeirOf(partition);
       if (heir != kNoNode && leaving_.size() < kAtOnce && !leaving_.contains(partition) &&
-          !hints_.IsHome(partition))
+          !hints_.IsHome(partition) && !wills_.IsSending(partition))
         Begin(partition, heir);
     });
   }

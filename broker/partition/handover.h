@@ -29,7 +29,7 @@ class Handover {
 
   Handover(ShardState* state, Fanout* fanout, Lifecycle* lifecycle, SessionManager* sessions,
            RouteReplica* routes, DedupWindow* window, HintQueue* hints, EndedSessions* ended,
-           Copies* copies, PartitionLoader* loader)
+           Wills* wills, Copies* copies, PartitionLoader* loader)
       : state_(*state),
         fanout_(*fanout),
         lifecycle_(*lifecycle),
@@ -38,11 +38,12 @@ class Handover {
         window_(*window),
         hints_(*hints),
         ended_(*ended),
+        wills_(*wills),
         copies_(*copies),
         loader_(*loader) {}
 
-  // A new row of a partition of this shard.
-  void OnRow(session::PartitionId partition, bool mine_before);
+  // A new row of a partition of this shard. left: it has had another owner since it was ours.
+  void OnRow(session::PartitionId partition, bool left);
   // It is on its way to that node.
   bool Gives(session::PartitionId partition, NodeNumber to) const {
     const auto found = leaving_.find(partition);
@@ -71,7 +72,6 @@ class Handover {
   // It is another node's.
   void LetGo(session::PartitionId partition);
   void CloseClients(session::PartitionId partition);
-  std::vector<SessionRef> SessionsOf(session::PartitionId partition);
   void LoadWhole();
   void ServeLoaded();
   // Serves it from now on, or does not, and says so.
@@ -85,6 +85,7 @@ class Handover {
   DedupWindow& window_;
   HintQueue& hints_;
   EndedSessions& ended_;
+  Wills& wills_;
   Copies& copies_;
   PartitionLoader& loader_;
   bool begun_ = false;

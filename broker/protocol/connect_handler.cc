@@ -90,6 +90,12 @@ bool ConnectHandler::MoveTo(Connection& connection, const mqtt::Connect& connect
                             std::string_view assigned_id) {
   const session::PartitionId partition = PartitionOf(client_id, state_.options.partitions);
   const ClusterMap& cluster = state_.cluster;
+  if (cluster.starved().Has(partition) &&
+      session::JudgeConnect(connect, state_.limits).expiry_seconds > 0) {
+    lifecycle_.RefuseConnect(connection, ReasonCode::kServerUnavailable,
+                             "the session would be on fewer nodes than cluster.min_copies");
+    return true;
+  }
   if (cluster.IsMoving(partition)) {
     if (!assigned_id.empty()) {
       lifecycle_.RefuseConnect(connection, ReasonCode::kServerBusy, "the session is moving");

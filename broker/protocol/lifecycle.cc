@@ -172,6 +172,7 @@ void Lifecycle::Establish(Connection& connection, const mqtt::Connect& connect,
   Gate gate;
   Session* session = Resume(connection, connect, client_id, &gate);
   const bool present = session != nullptr;
+  const session::PartitionId partition = PartitionOf(client_id, state_.options.partitions);
   if (session == nullptr) {
     if (grant.expiry_seconds > 0 && state_.ports.store->full()) {
       state_.stats.Hit(LimitHit::kReserveBytes);
@@ -183,10 +184,9 @@ void Lifecycle::Establish(Connection& connection, const mqtt::Connect& connect,
       return RefuseConnect(connection, ReasonCode::kQuotaExceeded, "limits.max_sessions reached",
                            client_id);
     }
-    session = &state_.sessions.Create(client_id);
+    session = &state_.sessions.Create(client_id, partition);
     state_.stats.sessions.Add(1);
-    if (!state_.cluster.IsMine(PartitionOf(client_id, state_.options.partitions)))
-      strays_.push_back({session->slot(), session->token()});
+    if (!state_.cluster.IsMine(partition)) strays_.push_back({session->slot(), session->token()});
   }
   state_.wheel.Cancel(&session->timer());
   session->expires_at = kNever;
@@ -194,8 +194,7 @@ void Lifecycle::Establish(Connection& connection, const mqtt::Connect& connect,
   session->expiry_seconds = grant.expiry_seconds;
   session->version = static_cast<uint8_t>(connect.version);
   if (session->durable() && !session->recorded()) {
-    session->key = {PartitionOf(client_id, state_.options.partitions),
-                    ++state_.last_session_number};
+    session->key = {partition, ++state_.last_session_number};
   }
   SetWill(*session, connect);
   session->connection = connection.slot;

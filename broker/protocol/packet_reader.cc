@@ -108,8 +108,12 @@ void PacketReader::HandleFrame(Connection& connection, const mqtt::Frame& frame,
 }
 
 bool PacketReader::MustPause(const Connection& connection) const {
-  if (connection.state == Connection::State::kAwaitConnect)
-    return connection.awaits_partition && state_.cluster.IsMoving(connection.partition);
+  if (connection.state != Connection::State::kServing) [[unlikely]] {
+    if (connection.state == Connection::State::kAwaitConnect)
+      return connection.awaits_partition && state_.cluster.IsMoving(connection.partition);
+    // What a client sends before its CONNACK must not overtake the will of its last connection.
+    if (state_.last_will > state_.durable) return true;
+  }
   if (connection.auth != nullptr && connection.auth->pending) return true;
   if (rates_.ReadyAt(connection) > state_.now) return true;
   if (connection.slow_node != kNoNode && state_.cluster.IsSlow(connection.slow_node)) return true;

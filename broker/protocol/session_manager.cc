@@ -88,7 +88,7 @@ void SessionManager::DropSubscriptions(Session& session) {
 }
 
 Session& SessionManager::Restore(const session::SessionImage& image) {
-  Session& session = state_.sessions.Create(image.client_id);
+  Session& session = state_.sessions.Create(image.client_id, image.key.partition);
   state_.stats.sessions.Add(1);
   session.expiry_seconds = image.expiry_seconds;
   session.version = image.version;

@@ -14,9 +14,9 @@ namespace skein::shard {
 namespace {
 
 // The same if a crash makes us send it again, and no other will's.
-uint64_t DedupIdOf(std::string_view client_id, const mqtt::Message& given) {
+uint64_t DedupIdOf(std::string_view client_id, const mqtt::Message& given, uint64_t number) {
   const std::string name = std::string(client_id) + '/' + std::to_string(given.received_at());
-  return XXH3_64bits(name.data(), name.size()) | 1;
+  return XXH3_64bits_withSeed(name.data(), name.size(), number) | 1;
 }
 
 }  // namespace
@@ -35,14 +35,27 @@ void Wills::Publish(session::Session* session) {
   if (!IsBeyondBound(given.topic()) && !dispatcher_.CostsTooMuch(given.topic()) &&
       (will->trusted || access_.MayPublishWill(*session, given.topic(), given.retain()))) {
     state_.stats.wills_sent.Add();
-    Send({session->key, session->client_id(), {will->message, will->delay_seconds, will->trusted}},
-         session->token(), session->client_hash(), false);
+    Due due{{session->key.partition, ++state_.last_session_number},
+            session->client_id(),
+            {will->message, will->delay_seconds, will->trusted},
+            state_.now,
+            session->token(),
+            session->client_hash()};
+    if (session->recorded() && state_.ports.logs != nullptr) {
+      Keep(&due);
+      state_.last_will = due.kept_at;
+      if (state_.cluster.MayWrite(due.key.partition)) waiting_.push_back(std::move(due));
+    } else if (const Gate gate = Send(due); session->recorded() && gate.publication != 0) {
+      // What it led to on this shard is in the same commit as the end of the will.
+      Keep(&due);
+      EndBehind(gate, due.key);
+    }
   }
   state_.Record(*session, session::WillDone{}, nullptr);
 }
 
-void Wills::Send(const Sent& sent, uint64_t publisher, uint32_t client_hash, bool again) {
-  const mqtt::Message& given = *sent.will.message;
+Gate Wills::Send(const Due& due) {
+  const mqtt::Message& given = *due.will.message;
   mqtt::Message::Init init;
   init.topic = given.topic();
   init.properties = given.properties();
@@ -51,47 +64,74 @@ void Wills::Send(const Sent& sent, uint64_t publisher, uint32_t client_hash, boo
   init.retain = given.retain();
   init.expiry_seconds = given.expiry_seconds();
   init.received_at = state_.now;
-  init.publisher = publisher;
-  init.client_hash = client_hash;
+  init.publisher = due.publisher;
+  init.client_hash = due.client_hash;
   const mqtt::MessagePtr message = mqtt::Message::Make(init);
   Dispatcher::Options options;
   options.anyhow = true;
-  options.retained = again;
-  if (given.qos() == Qos::kAtMostOnce) {
-    dispatcher_.Publish(message, nullptr, options);
-    return;
+  // It must not replace what was retained since: it keeps the time when it came due.
+  options.retained = due.late;
+  if (options.retained && given.retain() && state_.cluster.clustered()) {
+    feed_.Retain(*message, due.since);
+    feed_.Announce(message->ReceivedAt(due.since));
   }
-  if (state_.cluster.has_others()) options.dedup = {DedupIdOf(sent.client_id, given), true};
+  const bool answered = given.qos() != Qos::kAtMostOnce;
+  if (answered && state_.cluster.has_others())
+    options.dedup = {DedupIdOf(due.client_id, given, due.key.number), true};
   Gate gate;
-  dispatcher_.Publish(message, &gate, options);
-  if (sent.key.number == 0) return;
-  // What it led to on this shard is in the same commit as the end of the will.
-  if (gate.publication == 0) return;
-  tracker_.Find(gate.publication)->done = [this, key = Keep(sent)](bool) {
-    state_.Append(key, session::Ended{});
-  };
+  dispatcher_.Publish(message, answered ? &gate : nullptr, options);
+  return gate;
 }
 
-session::SessionKey Wills::Keep(const Sent& sent) {
-  const session::SessionKey key{sent.key.partition, ++state_.last_session_number};
-  state_.Append(key, session::Connected{sent.client_id, 0, 5, sent.will});
-  state_.Append(key, session::Disconnected{state_.now, 0, state_.now});
-  return key;
+void Wills::Keep(Due* due) {
+  state_.Append(due->key, session::Connected{due->client_id, 0, 5, due->will});
+  due->kept_at = state_.Append(due->key, session::Disconnected{due->since, 0, due->since});
+}
+
+void Wills::EndBehind(const Gate& gate, const session::SessionKey& key) {
+  const uint64_t number = gate.publication != 0 ? gate.publication : tracker_.Open({}, 0);
+  sending_.insert(key.partition);
+  tracker_.Find(number)->done = [this, key](bool) {
+    sending_.erase(sending_.find(key.partition));
+    state_.Append(key, session::Ended{});
+  };
+  tracker_.Answer(gate.publication != 0 ? tracker_.Await(number) : tracker_.Asked(number), gate.lsn,
+                  false);
+}
+
+void Wills::SendDurable() {
+  for (; !waiting_.empty() && waiting_.front().kept_at <= state_.durable; waiting_.pop_front()) {
+    Due& due = waiting_.front();
+    if (MaySend(due.key.partition)) {
+      EndBehind(Send(due), due.key);
+    } else {
+      parked_[due.key.partition].push_back(std::move(due));
+    }
+  }
 }
 
 bool Wills::Restore(const session::SessionImage& image) {
   const bool over = image.disconnected_at != kNever && image.expiry_seconds == 0;
   if (!over || !image.will.has_value() || image.will_due == kNever) return false;
-  restored_.push_back({image.key, image.client_id, *image.will});
+  parked_[image.key.partition].push_back({image.key, image.client_id, *image.will, image.will_due});
   state_.last_session_number = std::max(state_.last_session_number, image.key.number);
   return true;
 }
 
-void Wills::Begin() {
-  for (const Sent& sent : std::exchange(restored_, {})) {
-    Send(sent, 0, 0, true);
-    state_.Append(sent.key, session::Ended{});
+void Wills::SendParked() {
+  for (auto& [partition, wills] : parked_) {
+    if (!MaySend(partition)) continue;
+    for (Due& due : std::exchange(wills, {})) {
+      due.late = true;
+      EndBehind(Send(due), due.key);
+    }
   }
+  std::erase_if(parked_, [](const auto& each) { return each.second.empty(); });
+}
+
+void Wills::Forget(session::PartitionId partition) {
+  parked_.erase(partition);
+  std::erase_if(waiting_, [partition](const Due& due) { return due.key.partition == partition; });
 }
 
 }  // namespace skein::shard

@@ -37,11 +37,11 @@ void Replica::OnSynced(uint64_t sequence) {
 
 // --- who owns it ---
 
-void Replica::OnRow(const Row& row) {
+void Replica::OnRow(const Row& row, uint64_t since) {
   if (owner_) {
     if (row.epoch <= epoch_) return;
-    if (row.owner == self_.node && row.epoch == epoch_ + 1) {
-      // Its own change. Nobody else has owned it in between, so all answers stay good.
+    if (StaysOwner(row, since)) {
+      // The answers of those in sync stay good.
       epoch_ = row.epoch;
       SetCounting(row.in_sync);
       pending_ = Pending::kNothing;
@@ -82,11 +82,12 @@ void Replica::SetCounting(const Copies& in_sync) {
       peers_.push_back({copy, 0, true, false});
     }
   }
+  std::erase_if(peers_, [](const Peer& peer) { return !peer.counts; });
 }
 
-bool Replica::Counts(const Copy& copy) const {
+bool Replica::Counts(NodeNumber node) const {
   return std::any_of(peers_.begin(), peers_.end(),
-                     [&copy](const Peer& peer) { return peer.copy == copy && peer.counts; });
+                     [node](const Peer& peer) { return peer.copy.node == node && peer.counts; });
 }
 
 Copies Replica::Behind() const {
@@ -124,10 +125,16 @@ Frame Replica::Append(uint64_t chain) {
 void Replica::OnAnswer(const Copy& from, const Answer& answer) {
   if (!owner_ || answer.life != life_ || answer.epoch < began_ || answer.epoch > epoch_) return;
   Peer* peer = Find(from);
-  if (peer == nullptr) peer = &peers_.emplace_back(Peer{from, 0, false, false});
+  if (answer.epoch < (peer == nullptr ? epoch_ : peer->since)) return;
+  if (peer == nullptr) peer = &peers_.emplace_back(Peer{from, 0, false, false, epoch_});
   peer->heard = true;
   peer->synced = std::max(peer->synced, answer.sequence);
   Advance();
+}
+
+void Replica::ForgetLearner(NodeNumber node) {
+  std::erase_if(peers_,
+                [node](const Peer& peer) { return peer.copy.node == node && !peer.counts; });
 }
 
 void Replica::Advance() {
@@ -204,6 +211,13 @@ bool Replica::Follow(uint64_t epoch, uint32_t life) {
     life_ = life;
   }
   return true;
+}
+
+void Replica::Reset(uint64_t sequence, uint64_t chain) {
+  complete_ = synced_ = sequence;
+  complete_chain_ = chain;
+  tail_.clear();
+  matched_ = 0;
 }
 
 Verdict Replica::OnFrame(const Frame& frame) {

@@ -81,12 +81,19 @@ class Replica {
   uint64_t end() const { return complete_ + tail_.size(); }
   // All up to there may be acknowledged, and applied when it is on this disk.
   uint64_t complete() const { return complete_; }
+  uint64_t applicable() const { return std::min(complete_, synced_); }
+  uint64_t epoch() const { return epoch_; }
   Kept kept() const;
 
   // All up to there is on this disk.
   void OnSynced(uint64_t sequence);
   // The row was read, or somebody tells it. It may make this node the owner, or end that.
-  void OnRow(const Row& row);
+  // since: the epoch in which the row's owner became it.
+  void OnRow(const Row& row, uint64_t since);
+  // This node has owned it all the time up to that row.
+  bool StaysOwner(const Row& row, uint64_t since) const {
+    return owner_ && (row.epoch <= epoch_ || (row.owner == self_.node && since <= epoch_));
+  }
 
   // --- the owner
   // Adds a frame with this chain hash.
@@ -99,7 +106,10 @@ class Replica {
   Frame DescribeComplete() const {
     return {epoch_, life_, complete_, complete_chain_, 0, complete_, true};
   }
+  // A learner's answers hold for one epoch: in a later one it may have discarded its log.
   void OnAnswer(const Copy& from, const Answer& answer);
+  // A learner's log is about to be replaced by a snapshot: its answers so far are void.
+  void ForgetLearner(NodeNumber node);
   // Changes of the row. One at a time: until OnRow() tells that it was made, the same may be asked
   // for again, or Take(), which settles it. Nothing: it cannot be asked for now.
   // A copy that does not answer counts until the change has been made.
@@ -112,7 +122,7 @@ class Replica {
   // Some change was asked for, and nobody knows what became of it.
   bool in_doubt() const { return pending_ != Pending::kNothing; }
   // An acknowledgement waits for it.
-  bool Counts(const Copy& copy) const;
+  bool Counts(NodeNumber node) const;
   // Of those, whoever keeps the next frame from being complete. Nobody: there is none.
   Copies Behind() const;
   // The data directory with which the node has answered last; 0: it has not.
@@ -126,6 +136,10 @@ class Replica {
   // False: that owner is none any more, or it was a former life of it. Else it is believed.
   bool Follow(uint64_t epoch, uint32_t life);
   Verdict OnFrame(const Frame& frame);
+  // No owner relies on what this node has answered, now or later.
+  bool MayDiscard(const Row& row) const { return !owner_ && row.epoch > epoch_ && !row.Has(self_); }
+  // The log is replaced by the state after that frame; with 0, by nothing.
+  void Reset(uint64_t sequence, uint64_t chain);
   // Once kept() and the log are on the disk.
   Answer answer() const { return {epoch_, life_, std::min(matched_, synced_)}; }
 
@@ -145,9 +159,11 @@ class Replica {
     uint64_t synced = 0;  // of the owner's log
     bool counts = false;  // an acknowledgement waits for it
     bool heard = false;
+    uint64_t since = 0;  // answers of earlier epochs are void
     template <typename H>
     friend H AbslHashValue(H hash, const Peer& peer) {
-      return H::combine(std::move(hash), peer.copy, peer.synced, peer.counts, peer.heard);
+      return H::combine(std::move(hash), peer.copy, peer.synced, peer.counts, peer.heard,
+                        peer.since);
     }
   };
 
@@ -156,7 +172,7 @@ class Replica {
   }
   void BeginReign(const Row& row);
   void StepDown();
-  // Only these count, beside this node.
+  // Only these count, beside this node; learners have to answer anew.
   void SetCounting(const Copies& in_sync);
   Row Known() const;
   Peer* Find(const Copy& copy);

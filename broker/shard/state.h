@@ -234,6 +234,7 @@ struct ShardState {
   LatencyBook timed;
   session::Lsn last_lsn = 0;
   session::Lsn durable = 0;             // all up to there are on every disk where they have to be
+  session::Lsn last_will = 0;           // a will leaves when this record is durable, see Wills
   uint64_t last_session_number = 0;     // in the store
   uint64_t subscription_epoch = 0;      // moves with every change of a subscription
   uint64_t route_sequence = 0;          // of the last RouteChange sent

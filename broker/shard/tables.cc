@@ -5,6 +5,7 @@
 #include "absl/hash/hash.h"
 #include "absl/strings/string_view.h"
 #include "broker/base/check.h"
+#include "broker/topology/partition_set.h"
 
 namespace skein::shard {
 
@@ -55,18 +56,30 @@ std::string_view SessionTable::Equal::Text(SessionSlot slot) const {
   return (*sessions)[slot]->client_id();
 }
 
-session::Session& SessionTable::Create(std::string client_id) {
+session::Session& SessionTable::Create(std::string client_id, session::PartitionId partition) {
   SessionSlot slot;
   if (free_.empty()) {
     slot = static_cast<SessionSlot>(sessions_.size());
     sessions_.emplace_back();
+    partitions_.emplace_back();
   } else {
     slot = free_.back();
     free_.pop_back();
   }
   sessions_[slot] = std::make_unique<session::Session>(std::move(client_id), slot, next_token_++);
+  static_assert(kMaxPartitions <= 256);
+  partitions_[slot] = static_cast<uint8_t>(partition);
   index_.insert(slot);
   return *sessions_[slot];
+}
+
+std::vector<SessionRef> SessionTable::Of(session::PartitionId partition) const {
+  std::vector<SessionRef> found;
+  for (SessionSlot slot = 0; slot < partitions_.size(); ++slot) {
+    if (partitions_[slot] == partition && sessions_[slot] != nullptr)
+      found.push_back({slot, sessions_[slot]->token()});
+  }
+  return found;
 }
 
 void SessionTable::Erase(session::Session& session) {

@@ -54,7 +54,7 @@ class SessionTable {
   // place: no other table in the cluster has it; so no two sessions have the same token.
   explicit SessionTable(uint16_t place) : next_token_((uint64_t{place} << 48) + 1) {}
 
-  session::Session& Create(std::string client_id);
+  session::Session& Create(std::string client_id, session::PartitionId partition);
   void Erase(
       session::Session& session);  // subscriptions, queue and timer are the caller's to clear first
 
@@ -69,6 +69,9 @@ class SessionTable {
   // Null: the slot is free.
   session::Session* At(SessionSlot slot) { return sessions_[slot].get(); }
   const session::Session* At(SessionSlot slot) const { return sessions_[slot].get(); }
+
+  // Those with client ids of the partition; no other session is touched.
+  std::vector<SessionRef> Of(session::PartitionId partition) const;
 
   // All sessions, for shutdown and inspection.
   template <typename F>
@@ -98,6 +101,7 @@ class SessionTable {
   };
 
   std::vector<std::unique_ptr<session::Session>> sessions_;
+  std::vector<uint8_t> partitions_;  // by slot
   std::vector<SessionSlot> free_;
   absl::flat_hash_set<SessionSlot, Hash, Equal> index_{0, Hash{&sessions_}, Equal{&sessions_}};
   uint64_t next_token_;

@@ -147,7 +147,7 @@ bool ClusterMap::SetRow(PartitionId id, const PartitionRow& row) {
   partition.row = row;
   partition.moved_at = ++moves_;
   partition.settling = partition.unanswered;
-  Refresh();
+  Refresh(id);
   return true;
 }
 
@@ -155,7 +155,7 @@ void ClusterMap::SetServing(PartitionId id, const PartitionRow& row, bool servin
   PartitionRow& served = partitions_[id].served;
   if (row.epoch < served.epoch || row.epoch == 0) return;
   served = serving ? row : PartitionRow();
-  Refresh();
+  Refresh(id);
 }
 
 void ClusterMap::CountAnswered(PartitionId id, uint64_t sent_at) {
@@ -184,15 +184,15 @@ PartitionSet ClusterMap::Resume(const PartitionSet& partitions) {
 }
 
 void ClusterMap::Refresh() {
-  unserved_ = routes_missing_ = false;
-  for (PartitionId id = 0; id < partitions_.size(); ++id) {
-    if (IsServed(id)) {
-      partitions_[id].routes_known = true;
-    } else {
-      unserved_ = true;
-      routes_missing_ |= !partitions_[id].routes_known;
-    }
-  }
+  for (PartitionId id = 0; id < partitions_.size(); ++id)
+    Refresh(id);
+}
+
+void ClusterMap::Refresh(PartitionId id) {
+  const bool served = IsServed(id);
+  partitions_[id].routes_known |= served;
+  unserved_.Set(id, !served);
+  routes_missing_.Set(id, !partitions_[id].routes_known);
   ++version_;
 }
 

@@ -132,7 +132,7 @@ class ClusterMap {
   // What is published can be promised to everybody who has subscribed: the cluster counts on us,
   // and we know who has.
   bool MayPromise(TimeMs now) const {
-    return (now < counted_until_ || AllMembersUp()) && !routes_missing_;
+    return (now < counted_until_ || AllMembersUp()) && routes_missing_.empty();
   }
 
   // --- partitions ---
@@ -168,6 +168,10 @@ class ClusterMap {
     return partitions_[id].settling == 0 && IsServed(id);
   }
 
+  // Those for which nothing can be promised now, see PlacedRow::starved.
+  const PartitionSet& starved() const { return starved_; }
+  void SetStarved(session::PartitionId id, bool starved) { starved_.Set(id, starved); }
+
   // A row with a higher epoch. False: nothing new.
   bool SetRow(session::PartitionId id, const PartitionRow& row);
   void SetServing(session::PartitionId id, const PartitionRow& row, bool serving);
@@ -185,7 +189,7 @@ class ClusterMap {
   uint64_t version() const { return version_; }
   void NoteOpened() { ++version_; }
   // Some partition is not served.
-  bool unserved() const { return unserved_; }
+  bool unserved() const { return !unserved_.empty(); }
 
   // --- as destinations of routes: an address stands for the transient sessions there ---
   static routing::Destination ToRoute(ShardAddress address) { return address.index(); }
@@ -211,6 +215,7 @@ class ClusterMap {
 
   // After a change of what IsServed() looks at.
   void Refresh();
+  void Refresh(session::PartitionId id);
   void ListOthers();
 
   const NodeNumber node_;
@@ -231,9 +236,10 @@ class ClusterMap {
   bool counted_ = true;
   TimeMs counted_until_ = kNever;
   std::vector<Partition> partitions_;  // empty: there is no cluster
-  bool unserved_ = false;
+  PartitionSet unserved_;
+  PartitionSet starved_;
   PartitionSet stopped_;         // since something was sent for them
-  bool routes_missing_ = false;  // of a partition whose owner is not there to tell them
+  PartitionSet routes_missing_;  // of a partition whose owner is not there to tell them
   uint64_t moves_ = 0;
   uint64_t version_ = 0;
 };

@@ -80,6 +80,7 @@ struct CopyAnswer {
   Kind kind = Kind::kHas;
   replication::StoreId store = 0;  // of whoever answers
   replication::Answer answer;
+  uint64_t complete = 0;  // so much of its own log it will never cut
 };
 
 // What a shard tells of routes, rows and digests goes to its partner at each node (ClusterMap),

@@ -23,10 +23,11 @@ class PartitionSet {
   void Remove(session::PartitionId partition) {
     if (Has(partition)) words_[partition / 64] &= ~Bit(partition);
   }
+  void Set(session::PartitionId partition, bool in) { in ? Add(partition) : Remove(partition); }
   bool Has(session::PartitionId partition) const {
     return partition < kMaxPartitions && (words_[partition / 64] & Bit(partition)) != 0;
   }
-  bool empty() const { return *this == PartitionSet(); }
+  bool empty() const { return (words_[0] | words_[1] | words_[2] | words_[3]) == 0; }
   bool operator==(const PartitionSet&) const = default;
   size_t size() const {
     size_t count = 0;
@@ -49,6 +50,7 @@ class PartitionSet {
  private:
   static uint64_t Bit(session::PartitionId partition) { return uint64_t{1} << partition % 64; }
 
+  static_assert(kMaxPartitions == 4 * 64);
   std::array<uint64_t, kMaxPartitions / 64> words_ = {};
 };
 

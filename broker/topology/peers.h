@@ -34,7 +34,7 @@ struct PlacedRow {
   replication::Row row;
   uint32_t since = 0;              // the epoch in which its owner became it
   std::vector<NodeNumber> wanted;  // who should have a copy, the owner-to-be first
-  bool lost = false;               // its owner lives, and has another data directory
+  bool starved = false;            // it is on living nodes, but on fewer than cluster.min_copies
 };
 
 // What happens with a peer or the cluster, for one shard.

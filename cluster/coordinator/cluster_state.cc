@@ -52,6 +52,7 @@ std::optional<NodeEntry> ParseEntry(const json& object) {
   entry.status = *status;
   entry.life = object.value("life", uint64_t{0});
   entry.since = object.value("since", TimeMs{0});
+  entry.suspected = object.value("suspected", uint64_t{0});
   return entry;
 }
 
@@ -127,6 +128,12 @@ const NodeEntry* ClusterState::Find(NodeNumber number) const {
   return found == nodes.end() ? nullptr : &found->second;
 }
 
+size_t ClusterState::LivingCopies(const Row& row) const {
+  return static_cast<size_t>(
+      std::count_if(row.in_sync.begin(), row.in_sync.end(),
+                    [this](const Copy& copy) { return Find(copy.node)->counted(); }));
+}
+
 std::string Format(const ClusterState& state) {
   json nodes = json::object();
   for (const auto& [name, node] : state.nodes) {
@@ -136,6 +143,7 @@ std::string Format(const ClusterState& state) {
                    {"life", node.life},
                    {"state", NameOf(node.status)},
                    {"since", node.since}};
+    if (node.suspected != 0) nodes[name]["suspected"] = node.suspected;
   }
   std::string rows;
   for (const RowEntry& row : state.rows)
@@ -200,14 +208,17 @@ absl::StatusOr<size_t> Register(const std::string& node, NodeEntry entry, Cluste
       ++lost;
       SetRow({row.row.epoch + 1, entry.number, {{entry.number, entry.store}}}, &row);
     }
+  } else if (known->second.counted()) {
+    entry.status = NodeStatus::kJoining;
   }
   known->second = std::move(entry);
   return lost;
 }
 
-void Change(session::PartitionId partition, const replication::Change& change,
+void Change(session::PartitionId partition, NodeNumber by, const replication::Change& change,
             ClusterState* state) {
   RowEntry& entry = state->rows[partition];
+  if (entry.row.epoch > change.from.epoch || entry.row.owner == shard::kNoNode) return;
   // A node may have been removed, or have lost its disk, meanwhile.
   const bool possible = std::all_of(change.to.in_sync.begin(), change.to.in_sync.end(),
                                     [state](const replication::Copy& copy) {
@@ -217,28 +228,38 @@ void Change(session::PartitionId partition, const replication::Change& change,
   const bool owned =
       std::any_of(change.to.in_sync.begin(), change.to.in_sync.end(),
                   [&](const replication::Copy& copy) { return copy.node == change.to.owner; });
-  if (possible && owned && entry.row == change.from) return SetRow(change.to, &entry);
-  // It was made before, and nobody heard of it.
-  if (entry.row == change.to || entry.row.owner != change.from.owner) return;
-  SetRow(entry.row.TakenBy(entry.row.owner), &entry);
+  // The owner may be back since a request that waited for the store was made.
+  const bool allowed = by == entry.row.owner || !state->Find(entry.row.owner)->counted();
+  const bool made = possible && owned && allowed && entry.row == change.from;
+  SetRow(made ? change.to : entry.row.TakenBy(entry.row.owner), &entry);
 }
 
-std::vector<std::vector<NodeNumber>> WantedBy(const ClusterState& state, size_t copies, TimeMs now,
-                                              TimeMs replace_after) {
+absl::Status Promote(session::PartitionId partition, NodeNumber node, ClusterState* state) {
+  RowEntry& entry = state->rows[partition];
+  const NodeEntry* const owner = state->Find(node);
+  if (owner == nullptr || !owner->counted() || state->LivingCopies(entry.row) > 0)
+    return absl::FailedPreconditionError("a node has come or gone meanwhile; nothing was changed");
+  SetRow({entry.row.epoch + 1, node, {{node, owner->store}}}, &entry);
+  return absl::OkStatus();
+}
+
+std::vector<std::vector<NodeNumber>> WantedBy(const ClusterState& state, const CopyPolicy& policy,
+                                              TimeMs now) {
   std::vector<Candidate> candidates;
   for (const auto& [name, node] : state.nodes) {
-    const bool given_up = node.status == NodeStatus::kAway && now - node.since >= replace_after;
+    const bool given_up =
+        node.status == NodeStatus::kAway && now - node.since >= policy.replace_after_ms;
     if (node.status == NodeStatus::kDraining || given_up) continue;
-    candidates.push_back({name, node.number, node.status == NodeStatus::kActive});
+    candidates.push_back({name, node.number, node.counted(), node.status == NodeStatus::kActive});
   }
   std::vector<std::vector<NodeNumber>> wanted;
   for (uint32_t partition = 0; partition < state.rows.size(); ++partition)
-    wanted.push_back(Wanted(partition, candidates, copies));
+    wanted.push_back(Wanted(partition, candidates, policy.copies, policy.min_copies));
   return wanted;
 }
 
 // While the cluster forms nobody can serve: what it needs is owners.
-void Claim(size_t copies, TimeMs now, TimeMs replace_after, ClusterState* state) {
+void Claim(const CopyPolicy& policy, TimeMs now, ClusterState* state) {
   const bool all_owned =
       std::all_of(state->rows.begin(), state->rows.end(),
                   [](const RowEntry& entry) { return entry.row.owner != shard::kNoNode; });
@@ -247,7 +268,7 @@ void Claim(size_t copies, TimeMs now, TimeMs replace_after, ClusterState* state)
   for (auto& [name, node] : forming.nodes) {
     if (node.status == NodeStatus::kJoining) node.status = NodeStatus::kActive;
   }
-  const auto wanted = WantedBy(forming, copies, now, replace_after);
+  const auto wanted = WantedBy(forming, policy, now);
   for (size_t partition = 0; partition < state->rows.size(); ++partition) {
     RowEntry& entry = state->rows[partition];
     if (entry.row.owner != shard::kNoNode || wanted[partition].empty()) continue;

@@ -36,6 +36,8 @@ struct NodeEntry {
   uint64_t life = 0;  // grows with each start of its process on that data directory
   NodeStatus status = NodeStatus::kJoining;
   TimeMs since = 0;  // of the status; milliseconds since 1970
+  // The version in which another node asked whether it is alive; 0: none does. See FailureDetector.
+  uint64_t suspected = 0;
   // The others wait for it, and may not take what it owns.
   bool counted() const { return status != NodeStatus::kAway; }
   bool operator==(const NodeEntry&) const = default;
@@ -57,6 +59,8 @@ struct ClusterState {
   bool operator==(const ClusterState&) const = default;
 
   const NodeEntry* Find(shard::NodeNumber number) const;
+  // How many of its copies in sync are on nodes that are counted.
+  size_t LivingCopies(const replication::Row& row) const;
 };
 
 std::string Format(const ClusterState& state);
@@ -65,17 +69,31 @@ absl::StatusOr<ClusterState> ParseState(std::string_view text);
 
 // --- rules ---
 
+// The settings cluster.copies, min_copies and replace_after.
+struct CopyPolicy {
+  size_t copies = 2;
+  size_t min_copies = 1;
+  TimeMs replace_after_ms = 300'000;
+};
+
 // The node has started; `entry` but for its number, which stays or is the lowest that is free. With
-// another data directory it has no copies any more. Returns how many partitions are lost with the
+// the same data directory a node that was counted stays so: it has missed nothing. With
+// another one it has no copies any more. Returns how many partitions are lost with the
 // one before. ResourceExhausted: there are as many nodes as there can be.
 absl::StatusOr<size_t> Register(const std::string& node, NodeEntry entry, ClusterState* state);
 
-// A change that a shard has asked for. It is made if the row is what it was made from; else its
-// owner, if that is who asked, takes the partition once more, so that it hears of a later epoch.
-void Change(session::PartitionId partition, const replication::Change& change, ClusterState* state);
+// A change that a shard of the node `by` has asked for. It is made if the row is what it was made
+// from, and takes nothing from an owner that is counted. Either way the row has a later epoch
+// afterwards, which is how the shard hears of it.
+void Change(session::PartitionId partition, shard::NodeNumber by, const replication::Change& change,
+            ClusterState* state);
 
 // Partitions that nobody owns go to who should have them.
-void Claim(size_t copies, TimeMs now, TimeMs replace_after, ClusterState* state);
+void Claim(const CopyPolicy& policy, TimeMs now, ClusterState* state);
+
+// The node owns an offline partition from now on, with whatever it has of it: what only the copies
+// in sync had is lost. FailedPrecondition: one of these is back, or the node is not there.
+absl::Status Promote(session::PartitionId partition, shard::NodeNumber node, ClusterState* state);
 
 // The node is gone for good. Others that have copies go on; returns how many partitions are lost.
 // NotFound: there is none.
@@ -83,8 +101,8 @@ absl::StatusOr<size_t> Remove(const std::string& node, ClusterState* state);
 // How many partitions the node has a copy of.
 size_t CopiesOf(const std::string& node, const ClusterState& state);
 
-// Who should have each partition, see shard::PlacedRow. Who is away counts for so long.
-std::vector<std::vector<shard::NodeNumber>> WantedBy(const ClusterState& state, size_t copies,
-                                                     TimeMs now, TimeMs replace_after);
+// Who should have each partition, see shard::PlacedRow.
+std::vector<std::vector<shard::NodeNumber>> WantedBy(const ClusterState& state,
+                                                     const CopyPolicy& policy, TimeMs now);
 
 }  // namespace skein::cluster

@@ -2,10 +2,9 @@
 
 #include <algorithm>
 #include <chrono>
-#include <filesystem>
-#include <random>
 #include <utility>
 
+#include "absl/algorithm/container.h"
 #include "absl/strings/str_cat.h"
 
 namespace skein::cluster {
@@ -14,102 +13,96 @@ using shard::NodeNumber;
 
 namespace {
 
-constexpr TimeMs kStepMs = 100;             // between looks when nothing happens
-constexpr TimeMs kSilentMs = 3'000;         // of a node: it is counted out
-constexpr TimeMs kLonelySilentMs = 10'000;  // by one that itself hears few others
-constexpr TimeMs kReadMs =
-    1'000;  // between looks at the store: that is how others hear of a new node
-constexpr TimeMs kPauseMs = 500;  // before a store that did not answer is asked again
-constexpr std::chrono::seconds kCommandSeconds{15};
-constexpr int kTries = 50;
-constexpr TimeMs kForgetMs =
-    60'000;  // of a node that is away and has nothing, after it was replaced
-
-bool Contains(const std::vector<NodeNumber>& numbers, NodeNumber number) {
-  return std::find(numbers.begin(), numbers.end(), number) != numbers.end();
-}
+constexpr TimeMs kStepMs = 100;       // between looks when nothing happens
+constexpr TimeMs kReadMs = 1'000;     // between reads: that is how others hear of a new node
+constexpr TimeMs kPauseMs = 500;      // before a store that did not answer is asked again
+constexpr TimeMs kStartMs = 2'000;    // a node that knows the cluster waits no longer for the store
+constexpr TimeMs kForgetMs = 60'000;  // of a node that has nothing, after it was replaced
 
 }  // namespace
 
 Coordinator::Coordinator(CoordinatorOptions options)
-    : options_(std::move(options)), store_(std::move(options_.store)) {
-  file_.data_dir = options_.data_dir;
+    : options_(std::move(options)),
+      shared_(std::move(options_.store), options_.data_dir, options_.partitions, options_.log) {}
+
+// --- joining ---
+
+NodeEntry Coordinator::Self() const {
+  NodeEntry self;
+  self.address = options_.address;
+  self.store = shared_.file().store;
+  self.life = shared_.file().life;
+  self.status = NodeStatus::kAway;  // until it has found the others
+  self.since = options_.wall_clock();
+  return self;
 }
 
-// --- the state -----------------------------------------------------------------------------------
-
-absl::Status Coordinator::ReadStore() {
-  const absl::StatusOr<std::string> text = store_->Read();
-  if (!text.ok()) {
-    if (silent_since_ == 0) silent_since_ = options_.clock();
-    write_at_ = options_.clock() + kPauseMs;
-    return text.status();
-  }
-  silent_since_ = 0;
-  read_at_ = options_.clock();
-  ClusterState state;
-  if (!text->empty()) {
-    absl::StatusOr<ClusterState> parsed = ParseState(*text);
-    if (!parsed.ok()) return parsed.status();
-    state = std::move(*parsed);
-  }
-  if (absl::Status status = CheckCluster(state); !status.ok()) return status;
-  if (!text->empty()) Adopt(*text);
-  return absl::OkStatus();
-}
-
-bool Coordinator::Adopt(std::string text) {
-  absl::StatusOr<ClusterState> state = ParseState(text);
-  if (!state.ok() || (!state_.id.empty() && state->id != state_.id)) {
-    options_.log->Log(
-        LogLevel::kError, "coordinator.nonsense",
-        {{"error", state.ok() ? "it is another cluster's" : state.status().ToString()}});
-    return false;
-  }
-  if (state->version <= state_.version) return false;
-  file_.state = text;
-  if (absl::Status saved = file_.Save(); !saved.ok()) {
-    options_.log->Log(LogLevel::kError, "coordinator.not_saved",
-                      {{"error", std::string(saved.message())}});
-    return false;
-  }
-  state_ = std::move(*state);
-  text_ = std::move(text);
-  if (events_.on_state) events_.on_state(state_.version, text_);
-  return true;
-}
-
-absl::Status Coordinator::Commit(const Edit& edit) {
-  for (int tries = 0; tries < kTries; ++tries) {
-    ClusterState next = state_;
-    if (absl::Status status = edit(&next); !status.ok()) return status;
-    if (next == state_) return absl::OkStatus();
-    ++next.version;
-    std::string text = Format(next);
-    const absl::Status status = store_->Swap(text_, text);
-    if (status.ok()) {
-      Adopt(std::move(text));
+absl::StatusOr<Membership> Coordinator::Join(const std::function<bool()>& give_up) {
+  if (absl::Status status = shared_.Load(); !status.ok()) return status;
+  for (const TimeMs began = options_.clock();;) {
+    const absl::Status status = JoinThroughStore();
+    if (absl::IsFailedPrecondition(status) || absl::IsUnimplemented(status) ||
+        absl::IsDataLoss(status) || absl::IsResourceExhausted(status))
       return status;
+    if (NoteStore(status)) break;
+    const auto known = state_.nodes.find(options_.node);
+    if (known != state_.nodes.end() && known->second.store == shared_.file().store &&
+        options_.clock() - began >= kStartMs) {
+      if (absl::Status saved = shared_.file().Save(); !saved.ok()) return saved;
+      options_.log->Log(LogLevel::kWarn, "coordinator.away",
+                        {{"text", "the node starts with what it knew of the cluster"}});
+      break;
     }
-    if (!absl::IsAborted(status)) {
-      // Perhaps it was written, or will be: the next attempt begins with a look.
-      if (silent_since_ == 0) silent_since_ = options_.clock();
-      write_at_ = options_.clock() + kPauseMs;
-      return status;
+    for (int i = 0; i < 10; ++i) {
+      if (give_up()) return absl::CancelledError("stopped while waiting for the coordinator");
+      std::this_thread::sleep_for(std::chrono::milliseconds(50));
     }
-    if (absl::Status read = ReadStore(); !read.ok()) return read;
-    std::this_thread::sleep_for(std::chrono::milliseconds(Random() % (4 * (tries + size_t{1}))));
   }
-  return absl::UnavailableError("others are always faster");
+  if (lost_ > 0) {
+    options_.log->Log(LogLevel::kError, "store.replaced",
+                      {{"data_dir", options_.data_dir},
+                       {"partitions", lost_},
+                       {"text",
+                        "the sessions of these partitions were on the data directory that "
+                        "this node had before, and nowhere else: they are lost"}});
+  }
+  detector_ = FailureDetector(state_.nodes.at(options_.node).number);
+  return MakeMembership();
 }
 
-// --- the thread ----------------------------------------------------------------------------------
+absl::Status Coordinator::JoinThroughStore() {
+  if (absl::Status status = shared_.Read(); !status.ok()) return status;
+  const auto known = state_.nodes.find(options_.node);
+  if (shared_.file().life > 1 && known != state_.nodes.end() &&
+      known->second.store != shared_.file().store) {
+    return absl::FailedPreconditionError(
+        absl::StrCat("node '", options_.node, "' has another data directory by now than ",
+                     options_.data_dir, "; give this one another node.id, or an empty directory"));
+  }
+  // From now on the directory is this cluster's, and this life of it has begun.
+  if (absl::Status status = shared_.file().Save(); !status.ok()) return status;
+  return shared_.Commit([this](ClusterState* state) {
+    const absl::StatusOr<size_t> lost = Register(options_.node, Self(), state);
+    lost_ = std::max(lost_, lost.value_or(0));
+    return lost.status();
+  });
+}
+
+Membership Coordinator::MakeMembership() const {
+  Membership membership{
+      state_.nodes.at(options_.node).number, shared_.file().store, {}, state_.rows};
+  for (const auto& [name, node] : state_.nodes) {
+    if (node.counted() || name == options_.node) membership.members.push_back(node.number);
+  }
+  return membership;
+}
+
+// --- the thread ---
 
 void Coordinator::Start(CoordinatorEvents events, std::function<bool()> ready) {
   events_ = std::move(events);
   ready_ = std::move(ready);
   events_.on_lease(false, 0);
-  events_.on_state(state_.version, text_);
   thread_ = std::thread([this] { Run(); });
 }
 
@@ -119,7 +112,7 @@ void Coordinator::Stop() {
     if (std::exchange(stopping_, true)) return;
     wake_.notify_all();
   }
-  store_->Cancel();
+  shared_.Cancel();
   if (thread_.joinable()) thread_.join();
 }
 
@@ -157,144 +150,226 @@ void Coordinator::Run() {
         changes_.push_back(std::move(asked));
     }
     for (std::string& text : heard)
-      Adopt(std::move(text));
-    LookAtLinks();
-    if (IsReplaced()) continue;
-    WriteWishes();
-    RenewRight();
+      shared_.Adopt(std::move(text)).IgnoreError();  // it is logged
+    // First what is known: the store may take seconds to answer.
+    if (Tell()) {
+      AskStore();
+      if (state_.version != told_version_) Tell();
+    }
     AnswerCommands();
-    if (IsReplaced()) continue;
-    Tell();
-    Publish();
   }
+}
+
+// --- what this node wants of the state ---
+
+bool Coordinator::NoteStore(const absl::Status& status) {
+  const std::string why(status.message());
+  if (std::exchange(store_error_, why) != why && !status.ok() && !absl::IsCancelled(status))
+    options_.log->Log(LogLevel::kWarn, "coordinator.unreachable", {{"why", why}});
+  if (status.ok()) {
+    silent_since_ = 0;
+    return true;
+  }
+  if (silent_since_ == 0) silent_since_ = options_.clock();
+  write_at_ = options_.clock() + kPauseMs;
+  detector_.OnStoreSilent();
+  return false;
+}
+
+void Coordinator::AskStore() {
+  const TimeMs now = options_.clock();
+  if (now < write_at_) return;
+  // A write without an answer may have been carried out: the next attempt begins with a read.
+  if (silent_since_ != 0 || now >= read_at_ + kReadMs) {
+    if (!NoteStore(shared_.Read())) return;
+    read_at_ = now;
+  }
+  const absl::Status status = shared_.Commit([this](ClusterState* state) {
+    if (!IsReplaced()) Wish(state);
+    return absl::OkStatus();
+  });
+  if (NoteStore(status)) changes_.clear();
+}
+
+void Coordinator::Wish(ClusterState* state) {
+  const TimeMs now = options_.wall_clock();
+  NodeEntry& own = state->nodes.at(options_.node);
+  // It has started while the store was away.
+  if (own.life < shared_.file().life) Register(options_.node, Self(), state).IgnoreError();
+  detector_.Observe(events_.links(), options_.clock());
+  detector_.Judge(now, state);
+  const NodeStatus wanted = WantedStatus(*state);
+  if (std::exchange(own.status, wanted) != wanted) own.since = now;
+  for (const auto& [partition, change] : changes_)
+    Change(partition, own.number, change, state);
+  Claim(options_.policy, now, state);
+  // Nobody misses it: as when a cluster was made smaller.
+  std::erase_if(state->nodes, [&](const auto& node) {
+    return !node.second.counted() && node.first != options_.node &&
+           now - node.second.since >= options_.policy.replace_after_ms + kForgetMs &&
+           CopiesOf(node.first, *state) == 0;
+  });
+}
+
+NodeStatus Coordinator::WantedStatus(const ClusterState& state) const {
+  const NodeStatus status = state.nodes.at(options_.node).status;
+  // A node that is counted has to hear of everybody's subscriptions.
+  if (status == NodeStatus::kAway)
+    return detector_.LinkedWithAll(state) ? NodeStatus::kJoining : status;
+  if (draining_) return for_good_ ? NodeStatus::kDraining : NodeStatus::kStopping;
+  return status == NodeStatus::kJoining && !ready_() ? status : NodeStatus::kActive;
+}
+
+// --- operators ---
+
+void Coordinator::Drain(bool for_good) {
+  if (for_good) for_good_ = true;
+  draining_ = true;
+  Poke();
+}
+
+absl::Status Coordinator::Do(std::function<absl::Status()> run, TimeMs patience_ms) {
+  const auto command = std::make_shared<Command>(Command{std::move(run)});
+  std::unique_lock lock(mutex_);
+  commands_.push_back(command);
+  poked_ = true;
+  wake_.notify_all();
+  wake_.wait_for(lock, std::chrono::milliseconds(patience_ms),
+                 [&] { return command->answer || stopping_; });
+  std::erase(commands_, command);
+  return command->answer.value_or(absl::UnavailableError("the coordinator does not answer"));
+}
+
+void Coordinator::AnswerCommands() {
+  std::vector<std::shared_ptr<Command>> commands;
+  {
+    const std::lock_guard lock(mutex_);
+    commands.swap(commands_);
+  }
+  for (const std::shared_ptr<Command>& command : commands) {
+    absl::Status status = command->run();
+    Tell();
+    const std::lock_guard lock(mutex_);
+    command->answer = std::move(status);
+    wake_.notify_all();
+  }
+}
+
+absl::Status Coordinator::ReadAndCommit(const SharedState::Edit& edit) {
+  const absl::Status read = shared_.Read();
+  return read.ok() ? shared_.Commit(edit) : absl::UnavailableError(read.message());
+}
+
+void Coordinator::Refresh() {
+  Do([this] { return shared_.Read(); }, 1'000).IgnoreError();
+}
+
+absl::Status Coordinator::Leave() {
+  return Do([this] {
+    return ReadAndCommit([this](ClusterState* state) {
+      if (const size_t copies = CopiesOf(options_.node, *state); copies > 0)
+        return absl::FailedPreconditionError(
+            absl::StrCat("it has copies of ", copies, " partitions"));
+      leaving_ = true;
+      state->nodes.erase(options_.node);
+      return absl::OkStatus();
+    });
+  });
+}
+
+absl::Status Coordinator::Forget(const std::string& node) {
+  return Do([this, node] {
+    absl::StatusOr<size_t> lost;
+    const absl::Status status = ReadAndCommit([&](ClusterState* state) {
+      const auto found = state->nodes.find(node);
+      if (found == state->nodes.end() || !found->second.counted())
+        return (lost = Remove(node, state)).status();
+      return absl::FailedPreconditionError(
+          absl::StrCat("'", node,
+                       "' lives: stop it first, or let it leave by itself; a node that has ended "
+                       "is counted out within some seconds"));
+    });
+    if (!status.ok()) return status;
+    lost_ += *lost;
+    options_.log->Log(LogLevel::kWarn, "cluster.node_forgotten",
+                      {{"node", node}, {"partitions_lost", *lost}});
+    return status;
+  });
+}
+
+absl::Status Coordinator::Recover(const std::map<session::PartitionId, NodeNumber>& owners) {
+  return Do([this, owners] {
+    const absl::Status status = ReadAndCommit([&](ClusterState* state) {
+      absl::Status all;
+      for (const auto& [partition, node] : owners)
+        all.Update(Promote(partition, node, state));
+      return all;
+    });
+    if (!status.ok()) return status;
+    lost_ += owners.size();
+    options_.log->Log(LogLevel::kWarn, "cluster.recovered", {{"partitions", owners.size()}});
+    return status;
+  });
+}
+
+absl::StatusOr<bool> Coordinator::RestoreState(bool lose_newer) {
+  const absl::Status status = Do([this, lose_newer] {
+    const absl::Status read = shared_.Read();
+    if (!absl::IsNotFound(read)) return read.ok() ? absl::AlreadyExistsError("") : read;
+    if (lose_newer || detector_.LinkedWithAll(state_)) return shared_.Restore();
+    return absl::FailedPreconditionError(
+        "the coordinator has lost the cluster's state, and a node that may know a newer one than "
+        "this node cannot be reached; start it, or give it up with --lose-newer");
+  });
+  if (absl::IsAlreadyExists(status)) return false;
+  if (!status.ok()) return status;
+  options_.log->Log(LogLevel::kWarn, "coordinator.restored");
+  return true;
+}
+
+// --- what it says ---
+
+bool Coordinator::Tell() {
+  if (std::exchange(told_version_, state_.version) != state_.version)
+    events_.on_state(state_.version, shared_.text());
+  detector_.Observe(events_.links(), options_.clock());
+  if (IsReplaced()) return false;
+  TellLease();
+  TellMembers();
+  TellRows();
+  Publish();
+  return true;
 }
 
 bool Coordinator::IsReplaced() {
   if (replaced_) return true;
   const auto self = state_.nodes.find(options_.node);
-  const char* why = nullptr;
-  if (self == state_.nodes.end() && leaving_) {
-    replaced_ = true;  // by nobody, and it knows
-  } else if (self == state_.nodes.end()) {
-    why = "this node was removed from the cluster";
-  } else if (self->second.life > file_.life || self->second.store != file_.store) {
-    why = "another process has joined the cluster with this node's id";
-  }
-  if (why == nullptr) return replaced_;
-  replaced_ = true;
+  const bool removed = self == state_.nodes.end();
+  const bool taken = !removed && (self->second.life > shared_.file().life ||
+                                  self->second.store != shared_.file().store);
+  // Others serve its sessions by now, and its clients would never hear of it.
+  const bool cut_off = counted_until_ > 0 && options_.clock() >= counted_until_ &&
+                       silent_since_ != 0 && detector_.IsCutOff(state_) && ready_();
+  replaced_ = removed || taken || cut_off;
+  if (!replaced_ || leaving_) return replaced_;
   events_.on_lease(false, 0);
-  events_.on_replaced(why, self == state_.nodes.end());
+  events_.on_replaced(taken     ? "another process has joined the cluster with this node's id"
+                      : removed ? "this node was removed from the cluster"
+                                : "this node reaches neither another node nor the coordinator",
+                      !taken);
   return true;
-}
-
-// --- what this node wants of the state -----------------------------------------------------------
-
-void Coordinator::LookAtLinks() {
-  links_.clear();
-  for (PeerLink& link : events_.links())
-    links_[link.node] = std::move(link);
-}
-
-void Coordinator::WriteWishes() {
-  if (options_.clock() < write_at_) return;
-  if (silent_since_ != 0 && !ReadStore().ok()) return;
-  const absl::Status status = Commit([this](ClusterState* state) {
-    Wish(state);
-    return absl::OkStatus();
-  });
-  if (status.ok()) changes_.clear();
-}
-
-void Coordinator::Wish(ClusterState* state) {
-  const auto self = state->nodes.find(options_.node);
-  if (self == state->nodes.end()) return;
-  const TimeMs now = options_.wall_clock();
-  // It has started while the store was away.
-  if (self->second.life < file_.life && self->second.store == file_.store)
-    (void)Register(options_.node, Self(), state);
-  NodeEntry& own = self->second;
-  const NodeStatus wanted = WantedStatus(own);
-  if (wanted != own.status) {
-    own.status = wanted;
-    own.since = now;
-  }
-  for (auto& [name, node] : state->nodes) {
-    if (name == options_.node || !node.counted()) continue;
-    const auto link = links_.find(node.number);
-    if (link == links_.end() || !MayCountOut(node, link->second)) continue;
-    node.status = NodeStatus::kAway;
-    node.since = now;
-  }
-  for (const auto& [partition, change] : changes_)
-    Change(partition, change, state);
-  Claim(options_.copies, now, options_.replace_after_ms, state);
-  // Nobody misses it: as when a cluster was made smaller.
-  std::erase_if(state->nodes, [&](const auto& node) {
-    return !node.second.counted() && node.first != options_.node &&
-           now - node.second.since >= options_.replace_after_ms + kForgetMs &&
-           CopiesOf(node.first, *state) == 0;
-  });
-}
-
-NodeStatus Coordinator::WantedStatus(const NodeEntry& now) const {
-  if (draining_) return for_good_ ? NodeStatus::kDraining : NodeStatus::kStopping;
-  if (now.status == NodeStatus::kAway) {
-    // Who is counted has to hear of everybody's subscriptions.
-    const bool linked =
-        std::all_of(state_.nodes.begin(), state_.nodes.end(), [this](const auto& node) {
-          if (node.first == options_.node || !node.second.counted()) return true;
-          const auto link = links_.find(node.second.number);
-          return link != links_.end() && link->second.up;
-        });
-    return linked ? NodeStatus::kJoining : NodeStatus::kAway;
-  }
-  return now.status == NodeStatus::kJoining && !ready_() ? NodeStatus::kJoining
-                                                         : NodeStatus::kActive;
-}
-
-// Neither this node hears of it, nor anybody whom this node hears.
-bool Coordinator::MayCountOut(const NodeEntry& node, const PeerLink& link) const {
-  if (!counted_) return false;
-  size_t heard = 1;
-  size_t all = 0;
-  for (const auto& [name, each] : state_.nodes) {
-    if (!each.counted()) continue;
-    ++all;
-    const auto other = links_.find(each.number);
-    if (other == links_.end() || !other->second.up || each.number == node.number) continue;
-    ++heard;
-    if (Contains(other->second.hears, node.number)) return false;
-  }
-  if (link.refused) return true;
-  const TimeMs silent = options_.clock() - link.heard_at;
-  // Whoever hears few may be the one that is cut off: the others are faster then.
-  return silent >= (2 * heard >= all ? kSilentMs : kLonelySilentMs);
 }
 
 // This node may go on as long as nobody can have counted it out and forgotten it: what the others
 // do not wait for they have waited for during lease_ms.
-void Coordinator::RenewRight() {
+void Coordinator::TellLease() {
   const TimeMs right = options_.lease_ms / 5 * 4;
-  const TimeMs began = options_.clock();
-  TimeMs heard = began;
-  const auto look = [&] {
-    heard = began;
-    for (const auto& [name, node] : state_.nodes) {
-      if (name == options_.node || !node.counted()) continue;
-      const auto link = links_.find(node.number);
-      heard = std::min(heard, link == links_.end() ? 0 : link->second.heard_at);
-    }
-  };
-  look();
-  if (heard + right / 2 < began && began >= read_at_ + options_.lease_ms / 4 &&
-      began >= write_at_ && ReadStore().ok())
-    counted_until_ = began + right;
-  if (began >= read_at_ + kReadMs && began >= write_at_) (void)ReadStore();
-  counted_until_ = std::max(counted_until_, heard + right);
-  const auto self = state_.nodes.find(options_.node);
-  const bool counted = self != state_.nodes.end() && self->second.counted();
-  if (!counted) counted_until_ = 0;
-  if (counted == counted_ && counted_until_ < told_until_ + right / 4) return;
+  const bool counted = state_.nodes.at(options_.node).counted();
+  counted_until_ =
+      !counted
+          ? 0
+          : std::max({counted_until_, read_at_ + right, detector_.HeardFromAll(state_) + right});
+  if (counted == counted_ && counted_until_ < told_until_ + right / 8) return;
   if (counted != counted_) {
     options_.log->Log(counted ? LogLevel::kInfo : LogLevel::kError,
                       counted ? "coordinator.counted" : "coordinator.counted_out",
@@ -305,81 +380,6 @@ void Coordinator::RenewRight() {
   events_.on_lease(counted, counted_until_);
 }
 
-// --- operators -----------------------------------------------------------------------------------
-
-bool Coordinator::Drain(bool for_good) {
-  for_good_ = for_good;
-  draining_ = true;
-  Poke();
-  return others_ > 0;
-}
-
-absl::Status Coordinator::Do(const Edit& edit) {
-  const auto command = std::make_shared<Command>();
-  command->edit = edit;
-  std::unique_lock lock(mutex_);
-  commands_.push_back(command);
-  poked_ = true;
-  wake_.notify_all();
-  wake_.wait_for(lock, kCommandSeconds, [&] { return command->answer || stopping_; });
-  return command->answer ? *command->answer
-                         : absl::UnavailableError("the coordinator does not answer");
-}
-
-void Coordinator::AnswerCommands() {
-  std::vector<std::shared_ptr<Command>> commands;
-  {
-    const std::lock_guard lock(mutex_);
-    commands.swap(commands_);
-  }
-  for (const std::shared_ptr<Command>& command : commands) {
-    absl::Status status = ReadStore();
-    if (status.ok()) status = Commit(command->edit);
-    const std::lock_guard lock(mutex_);
-    command->answer = std::move(status);
-    wake_.notify_all();
-  }
-}
-
-absl::Status Coordinator::Leave() {
-  return Do([this](ClusterState* state) {
-    const size_t copies = CopiesOf(options_.node, *state);
-    if (copies > 0)
-      return absl::FailedPreconditionError(
-          absl::StrCat("it has copies of ", copies, " partitions"));
-    leaving_ = true;
-    return Remove(options_.node, state).status();
-  });
-}
-
-absl::Status Coordinator::Forget(const std::string& node) {
-  size_t lost = 0;
-  const absl::Status status = Do([&node, &lost](ClusterState* state) {
-    const auto found = state->nodes.find(node);
-    if (found != state->nodes.end() && found->second.counted()) {
-      return absl::FailedPreconditionError(absl::StrCat(
-          "'", node,
-          "' lives: stop it first, or let it leave by itself; who has ended is counted "
-          "out within some seconds"));
-    }
-    const absl::StatusOr<size_t> removed = Remove(node, state);
-    if (removed.ok()) lost = *removed;
-    return removed.status();
-  });
-  if (status.ok()) {
-    options_.log->Log(LogLevel::kWarn, "cluster.node_forgotten",
-                      {{"node", node}, {"partitions_lost", lost}});
-  }
-  return status;
-}
-
-// --- what it says --------------------------------------------------------------------------------
-
-void Coordinator::Tell() {
-  TellMembers();
-  TellRows();
-}
-
 void Coordinator::TellMembers() {
   const TimeMs now = options_.clock();
   std::vector<Member> nodes;
@@ -388,39 +388,28 @@ void Coordinator::TellMembers() {
   for (const auto& [name, node] : state_.nodes) {
     nodes.push_back({name, node.address, node.number});
     const bool self = name == options_.node;
-    if (!self && node.status == NodeStatus::kActive) ++others;
-    const auto link = links_.find(node.number);
-    const bool refused = link != links_.end() && link->second.refused;
+    if (!self && (node.status == NodeStatus::kActive || node.status == NodeStatus::kJoining))
+      ++others;
     if (self || node.counted()) {
-      out_since_.erase(node.number);
+      if (out_since_.erase(node.number) > 0) events_.on_gone(node.number, false);
       members.push_back(node.number);
-    } else if (now < out_since_.emplace(node.number, now).first->second + options_.lease_ms &&
-               !refused && Contains(told_members_, node.number)) {
+      continue;
+    }
+    const PeerLink& link = detector_.LinkTo(node.number);
+    if (link.up && now - link.heard_at >= PeerLink::kHeardMs) events_.end_link(node.number);
+    const auto [out, news] = out_since_.emplace(node.number, now);
+    if (news) events_.on_gone(node.number, true);
+    if (now < out->second + options_.lease_ms && !link.refused &&
+        absl::c_linear_search(told_members_, node.number))
       members.push_back(node.number);  // it may not know yet
-    }
-    if (self || (!refused && node.counted())) {
-      if (std::erase(gone_, node.number) > 0) events_.on_gone(node.number, false);
-    } else if (!Contains(gone_, node.number)) {
-      gone_.push_back(node.number);
-      if (link != links_.end() && link->second.up && now - link->second.heard_at >= kSilentMs)
-        events_.end_link(node.number);
-      events_.on_gone(node.number, true);
-    }
   }
   others_ = others;
-  if (nodes != told_nodes_) {
-    told_nodes_ = nodes;
-    events_.on_nodes(std::move(nodes));
-  }
-  if (members != told_members_) {
-    told_members_ = members;
-    events_.on_members(std::move(members));
-  }
+  if (nodes != told_nodes_) events_.on_nodes(told_nodes_ = std::move(nodes));
+  if (members != told_members_) events_.on_members(told_members_ = std::move(members));
 }
 
 void Coordinator::TellRows() {
-  const std::vector<std::vector<NodeNumber>> wanted =
-      WantedBy(state_, options_.copies, options_.wall_clock(), options_.replace_after_ms);
+  const auto wanted = WantedBy(state_, options_.policy, options_.wall_clock());
   const NodeNumber self = state_.nodes.at(options_.node).number;
   std::vector<shard::PlacedRow> changed;
   size_t owned = 0;
@@ -428,9 +417,12 @@ void Coordinator::TellRows() {
   for (uint32_t partition = 0; partition < state_.rows.size(); ++partition) {
     const RowEntry& entry = state_.rows[partition];
     owned += entry.row.owner == self ? 1 : 0;
+    const size_t living = state_.LivingCopies(entry.row);
+    const bool starved = living > 0 && living < options_.policy.min_copies;
     shard::PlacedRow& told = told_rows_[partition];
-    if (told.row == entry.row && told.wanted == wanted[partition]) continue;
-    told = {partition, entry.row, entry.since, wanted[partition], false};
+    if (told.row == entry.row && told.wanted == wanted[partition] && told.starved == starved)
+      continue;
+    told = {partition, entry.row, entry.since, wanted[partition], starved};
     changed.push_back(told);
   }
   owned_ = owned;
@@ -442,13 +434,24 @@ void Coordinator::Publish() {
   standing.state = state_;
   standing.counted = counted_ && options_.clock() < counted_until_;
   standing.store_silent_ms = silent_since_ == 0 ? 0 : options_.clock() - silent_since_;
-  const NodeNumber self =
-      state_.nodes.contains(options_.node) ? state_.nodes.at(options_.node).number : shard::kNoNode;
+  standing.store_error = store_error_;
+  standing.lost = lost_;
+  const NodeNumber self = state_.nodes.at(options_.node).number;
+  TimeMs since = kNever;
   for (const shard::PlacedRow& row : told_rows_) {
     if (row.row.owner == self && !row.wanted.empty() && row.wanted.front() != self)
       ++standing.moving;
+    if (state_.LivingCopies(row.row) >= options_.policy.copies) continue;
+    since = std::min(since, options_.wall_clock());
+    // It may have failed before this process began.
+    for (const NodeNumber number : row.wanted) {
+      if (const NodeEntry& node = *state_.Find(number); !node.counted())
+        since = std::min(since, node.since);
+    }
   }
   const std::lock_guard lock(mutex_);
+  if (since != kNever)
+    standing.at_risk_since = standing_.at_risk_since == 0 ? since : standing_.at_risk_since;
   standing_ = std::move(standing);
 }
 

@@ -25,21 +25,19 @@
 #include "absl/status/statusor.h"
 #include "broker/base/log.h"
 #include "cluster/coordinator/cluster_state.h"
-#include "cluster/coordinator/node_file.h"
-#include "cluster/coordinator/state_store.h"
+#include "cluster/coordinator/failure_detector.h"
+#include "cluster/coordinator/shared_state.h"
 #include "cluster/link/peer_net.h"
 
 namespace skein::cluster {
 
 struct CoordinatorOptions {
   std::unique_ptr<StateStore> store;
-  std::string cluster = "skeinmq";
   std::string node;
   std::string address;  // where the other nodes reach this one
   std::string data_dir;
   uint32_t partitions = 256;
-  size_t copies = 2;
-  TimeMs replace_after_ms = 300'000;
+  CopyPolicy policy;
   // A node that nobody hears from for so long does not belong to the cluster any more.
   TimeMs lease_ms = 10'000;
   Logger* log = nullptr;
@@ -60,7 +58,10 @@ struct Standing {
   ClusterState state;
   bool counted = false;        // by the others, as far as this node knows
   TimeMs store_silent_ms = 0;  // since the store has answered; 0: it did when it was asked last
-  size_t moving = 0;           // partitions of this node that another one should own
+  std::string store_error;     // why it did not
+  TimeMs at_risk_since = 0;  // partitions have too few copies; milliseconds since 1970, 0: none has
+  size_t lost = 0;           // partitions whose sessions this process has given up
+  size_t moving = 0;         // partitions of this node that another one should own
 };
 
 struct CoordinatorEvents {
@@ -93,9 +94,10 @@ class Coordinator final : public shard::Placement {
   absl::StatusOr<Membership> Join(const std::function<bool()>& give_up);
   // From now on the node lives. ready: it serves clients, so that it may own partitions.
   void Start(CoordinatorEvents events, std::function<bool()> ready);
-  // Its partitions go to others. for_good: its copies, too. False: there is nobody who could have
-  // them.
-  bool Drain(bool for_good);
+  // Its partitions go to others. for_good: its copies, too.
+  void Drain(bool for_good);
+  // There are other nodes that could own partitions.
+  bool has_heirs() const { return others_ > 0; }
   // How many partitions it owns.
   size_t owned() const { return owned_.load(); }
   Standing View() const;
@@ -105,6 +107,13 @@ class Coordinator final : public shard::Placement {
   // An operator's word that another node is gone for good: what only it had is lost. Waits for the
   // answer. FailedPrecondition: it lives; NotFound.
   absl::Status Forget(const std::string& node);
+  // An operator's word that these nodes own these offline partitions, see Promote(). Waits.
+  absl::Status Recover(const std::map<session::PartitionId, shard::NodeNumber>& owners);
+  // Writes the state to a store that has lost it; false: it has not. Waits. FailedPrecondition:
+  // a node that may know a newer one cannot be reached, unless that is to be lost.
+  absl::StatusOr<bool> RestoreState(bool lose_newer);
+  // Waits, for a second at most, until the store's state is on the disk and its events are out.
+  void Refresh();
   // Over a link; something has changed about the links.
   void OnState(std::string text);
   void OnLinks() { Poke(); }
@@ -113,44 +122,38 @@ class Coordinator final : public shard::Placement {
   void Stop();
 
  private:
-  using Edit = std::function<absl::Status(ClusterState*)>;
   struct Command {
-    Edit edit;
+    std::function<absl::Status()> run;
     std::optional<absl::Status> answer;
   };
 
-  static uint64_t Random();
   void Run();
   void Poke();
   NodeEntry Self() const;
-  // Makes a change that still holds when somebody was faster; none: nothing is written.
-  absl::Status Commit(const Edit& edit);
-  absl::Status ReadStore();
-  // True: it is newer, and on the disk.
-  bool Adopt(std::string text);
-  absl::Status JoinThroughStore(size_t* lost);
-  absl::Status CheckCluster(const ClusterState& state) const;
+  absl::Status JoinThroughStore();
   Membership MakeMembership() const;
+  // What came of a call to the store. True: it has answered.
+  bool NoteStore(const absl::Status& status);
 
   // --- what this node wants of the state
-  void WriteWishes();
+  void AskStore();
   void Wish(ClusterState* state);
-  NodeStatus WantedStatus(const NodeEntry& now) const;
-  void LookAtLinks();
-  bool MayCountOut(const NodeEntry& node, const PeerLink& link) const;
-  void RenewRight();
+  NodeStatus WantedStatus(const ClusterState& state) const;
   void AnswerCommands();
-  absl::Status Do(const Edit& edit);
+  // Has the thread run it, and waits for the answer; the thread may do so later.
+  absl::Status Do(std::function<absl::Status()> run, TimeMs patience_ms = 15'000);
+  absl::Status ReadAndCommit(const SharedState::Edit& edit);
 
   // --- what it says
-  void Tell();
+  // False: this process is no node of the cluster any more.
+  bool Tell();
+  bool IsReplaced();
+  void TellLease();
   void TellMembers();
   void TellRows();
-  bool IsReplaced();
   void Publish();
 
   CoordinatorOptions options_;
-  std::unique_ptr<StateStore> store_;
   CoordinatorEvents events_;
   std::function<bool()> ready_;
   std::atomic<size_t> owned_{0};
@@ -169,22 +172,23 @@ class Coordinator final : public shard::Placement {
   Standing standing_;
 
   // The thread's.
-  NodeFile file_;
-  ClusterState state_;
-  std::string text_;  // of it
+  SharedState shared_;
+  const ClusterState& state_ = shared_.state();
+  FailureDetector detector_{shard::kNoNode};
   std::vector<std::pair<session::PartitionId, replication::Change>> changes_;
-  std::map<shard::NodeNumber, PeerLink> links_;
   std::map<shard::NodeNumber, TimeMs> out_since_;  // nodes that were counted out, as we heard it
-  std::vector<shard::NodeNumber> gone_;            // of them we have said so
+  uint64_t told_version_ = 0;
   std::vector<Member> told_nodes_;
   std::vector<shard::NodeNumber> told_members_;
   std::vector<shard::PlacedRow> told_rows_;
   bool counted_ = false;
   TimeMs counted_until_ = 0;
   TimeMs told_until_ = 0;
-  TimeMs read_at_ = 0;
+  TimeMs read_at_ = 0;       // when the last read that was answered began
   TimeMs write_at_ = 0;      // not before: the store did not answer
   TimeMs silent_since_ = 0;  // the store; 0: it answers
+  std::string store_error_;
+  size_t lost_ = 0;
   bool replaced_ = false;
   bool leaving_ = false;  // for good, at an operator's word
 };

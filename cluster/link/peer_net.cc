@@ -211,7 +211,7 @@ void PeerNet::Impl::Run() {
     std::vector<Ended> ended;
     {
       std::unique_lock lock(mutex_);
-      const TimeMs wait = std::clamp<TimeMs>(NextDial() - options_.clock(), 0, 1'000);
+      const TimeMs wait = std::clamp<TimeMs>(NextDial() - options_.clock(), 0, kKnockMs);
       wake_.wait_for(lock, std::chrono::milliseconds(wait), [this] { return work_; });
       work_ = false;
       closed = closed_;
@@ -315,8 +315,9 @@ void PeerNet::Impl::WritePing(Stream* stream, StreamState* state) {
   ping.set_version(version_);
   if (news) ping.set_state(state_);
   state->version = std::max(state->version, version_);
+  const TimeMs lately = options_.clock() - PeerLink::kHeardMs;
   for (NodeNumber node = 0; node < peers_.size(); ++node) {
-    if (peers_[node].up) ping.add_hears(node);
+    if (peers_[node].up && peers_[node].heard_at > lately) ping.add_hears(node);
   }
   lock.unlock();
   ping.set_pong(std::exchange(state->pong, 0));

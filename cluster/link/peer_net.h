@@ -37,6 +37,9 @@ struct Member {
 
 // What this node knows of a peer by its link.
 struct PeerLink {
+  // Peers speak each second; one that has not for so long is not heard.
+  static constexpr TimeMs kHeardMs = 2'000;
+
   shard::NodeNumber node = 0;
   bool up = false;
   TimeMs heard_at = 0;                   // it said something; 0: never
@@ -57,8 +60,8 @@ struct LinkFigures {
 struct PeerNetOptions {
   // What nodes say to each other, with the oldest that this program still speaks: docs/formats.md
   // says what a new version is, and how nodes of both run side by side.
-  static constexpr uint32_t kProtocol = 7;
-  static constexpr uint32_t kOldestProtocol = 7;
+  static constexpr uint32_t kProtocol = 8;
+  static constexpr uint32_t kOldestProtocol = 8;
 
   std::string cluster = "skeinmq";
   std::string release;          // of this program

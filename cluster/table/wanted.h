@@ -16,11 +16,13 @@ namespace skein::cluster {
 struct Candidate {
   std::string node;
   shard::NodeNumber number = 0;
+  bool lives = false;
   bool serves = false;  // it can own partitions now
 };
 
-// The owner-to-be comes first. Nobody: none of them can own it.
+// The owner-to-be comes first. Nobody: none of them can own it. There are more than `copies`
+// where it takes more to have `min_copies` that live.
 std::vector<shard::NodeNumber> Wanted(uint32_t partition, const std::vector<Candidate>& candidates,
-                                      size_t copies);
+                                      size_t copies, size_t min_copies);
 
 }  // namespace skein::cluster

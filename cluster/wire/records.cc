@@ -274,6 +274,7 @@ struct RecordEncoder {
     writer.Put(answer.answer.epoch);
     writer.Put(answer.answer.life);
     writer.Put(answer.answer.sequence);
+    writer.Put(answer.complete);
   }
   // All that there is little of.
   template <typename T>
@@ -407,6 +408,7 @@ bool DecodeCopyAnswer(Reader* reader, uint32_t partitions, Mail* mail) {
   answer.answer.epoch = reader->Take<uint64_t>();
   answer.answer.life = reader->Take<uint32_t>();
   answer.answer.sequence = reader->Take<uint64_t>();
+  answer.complete = reader->Take<uint64_t>();
   return reader->done() && answer.partition < partitions && answer.kind <= AnswerKind::kNext;
 }
 

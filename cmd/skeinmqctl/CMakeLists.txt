@@ -1,4 +1,4 @@
-skein_library(skeinmqctl_run
+skein_library(skeinmqctl_run COLD
   SOURCES
     admin_command.cc admin_flags.cc ask.cc cluster_command.cc cluster_flags.cc cluster_tables.cc completion.cc
     export_command.cc flags.cc http_client.cc import_command.cc inspect_command.cc json.cc mosquitto_conf.cc mosquitto_import.cc

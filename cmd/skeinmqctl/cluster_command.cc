@@ -46,6 +46,21 @@ int ClusterPartitions(AskedNode& node) {
   return Show(node, {"GET", "/api/v1/partitions", {}, {}}, &PrintPartitions);
 }
 
+int ClusterCopies(AskedNode& node) {
+  return Show(node, {"GET", "/api/v1/copies", {}, {}}, &PrintCopies);
+}
+
+int ClusterRecover(AskedNode& node, bool lose_newer) {
+  const auto answer =
+      node.Ask({"POST", "/api/v1/cluster/recover", {}, Json{{"lose_newer", lose_newer}}.dump()});
+  if (!answer) return node.code;
+  Json json = Json::parse(answer->body, nullptr, false);
+  if (node.json) node.out << answer->body;
+  if (!json.is_object() || (!node.json && !PrintRecovery(json, node.out, node.err)))
+    return node.NotUnderstood();
+  return json["partitions"].empty() || json["recovered"] == true ? kExitOk : kExitProblem;
+}
+
 int ClusterRoutes(AskedNode& node, const RoutesOptions& which) {
   HttpRequest request{"GET", "/api/v1/routes", {}, {}};
   if (!which.prefix.empty()) request.query.emplace_back("prefix", which.prefix);

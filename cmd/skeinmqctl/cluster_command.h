@@ -15,6 +15,9 @@ namespace skein::ctl {
 
 int ClusterStatus(AskedNode& node);
 int ClusterPartitions(AskedNode& node);
+int ClusterCopies(AskedNode& node);
+// Without lose_newer nothing is given up; kExitProblem: partitions stay offline.
+int ClusterRecover(AskedNode& node, bool lose_newer);
 // kExitProblem: it is not ready; `out` says what is missing.
 int ClusterReady(AskedNode& node);
 

@@ -24,6 +24,7 @@ struct ClusterLine {
   uint32_t wait_seconds = 0;
   LeaveOptions leave;
   bool lose_sessions = false;
+  bool lose_newer = false;
 };
 
 }  // namespace
@@ -46,6 +47,11 @@ void AddClusterCommands(CLI::App* app, NodeCommands* commands) {
   add("status", "Show the nodes, and how this one stands", ClusterStatus);
   add("ready", "Say whether the node is ready for clients, also as the exit code", ClusterReady);
   add("partitions", "Show the node that owns each partition of the client ids", ClusterPartitions);
+  add("copies", "Show which nodes have each partition, and how far their logs go", ClusterCopies);
+  add("recover", "Bring back offline partitions, or a state that the coordinator has lost",
+      [line](AskedNode& node) { return ClusterRecover(node, line->lose_newer); })
+      ->add_flag("--lose-newer", line->lose_newer,
+                 "Yes, what only the offline nodes have is lost; without it this is only shown");
   CLI::App* const routes =
       add("routes", "Show where messages go, by topic filter",
           [line](AskedNode& node) { return ClusterRoutes(node, line->routes); });

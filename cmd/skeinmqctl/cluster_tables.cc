@@ -27,6 +27,41 @@ const Json* ListOf(const Json& json, const char* key) {
   return objects ? &list : nullptr;
 }
 
+// What an operator has to know, the worst first.
+void PrintRisks(const Json& json, std::ostream& out) {
+  const auto tell = [&](const char* key, const char* label, const std::string& text) {
+    const std::string value = TextOf(json, key);
+    if (value != "0" && value != "-") out << "\n" << label << value << text << "\n";
+  };
+  tell("offline", "OFFLINE: ",
+       " partitions have no copy on a living node, and their durable clients are refused.\n"
+       "Start the nodes that are offline" +
+           std::string(TextOf(json, "coordinator") == "fixed"
+                           ? "."
+                           : "; if their disks are lost: `skeinmqctl cluster recover`."));
+  tell("below_min", "REFUSING: ",
+       " partitions have fewer copies than cluster.min_copies (" + TextOf(json, "min_copies") +
+           "), and messages for them are refused.");
+  tell("at_risk", "AT RISK: ",
+       " partitions have had fewer than " + TextOf(json, "copies") + " copies since " +
+           TextOf(json, "at_risk_since") +
+           ".\nThe next failure may take their sessions offline; `skeinmqctl cluster copies` lists "
+           "them.");
+  tell("coordinator_error", "NO FAILOVER until the coordinator is back: ", "");
+}
+
+// "a@17 b@offline": the nodes, each with the last frame of its log.
+std::string CopiesText(const Json& row, bool in_sync) {
+  std::string text;
+  for (const Json& copy : row.value("copies", Json::array())) {
+    if (!copy.is_object() || Is(copy, "in_sync") != in_sync) continue;
+    const std::string sequence = TextOf(copy, "sequence");
+    text += (text.empty() ? "" : " ") + TextOf(copy, "node") + "@" +
+            (sequence == "-" ? "offline" : sequence);
+  }
+  return text.empty() ? "-" : text;
+}
+
 }  // namespace
 
 bool PrintStatus(const Json& json, std::ostream& out, std::ostream& /*err*/) {
@@ -35,15 +70,13 @@ bool PrintStatus(const Json& json, std::ostream& out, std::ostream& /*err*/) {
   std::string coordinator = TextOf(json, "coordinator");
   if (coordinator == "etcd")
     coordinator += Is(json, "lease") ? ", the others count on this node" : ", NOT counted on";
-  const std::string at_risk = TextOf(json, "at_risk");
   PrintRows({{"node", TextOf(json, "node")},
              {"state", TextOf(json, "state") + (Is(json, "ready") ? ", ready" : ", not ready")},
              {"cluster", TextOf(json, "cluster")},
              {"coordinator", coordinator},
              {"partitions", TextOf(json, "partitions") + ", " + TextOf(json, "moving") +
                                 " on the way from here to other nodes"},
-             {"copies", TextOf(json, "copies") + " a partition" +
-                            (at_risk == "0" ? "" : "; AT RISK: " + at_risk + " have fewer")},
+             {"copies", TextOf(json, "copies") + " a partition"},
              {"version", TextOf(json, "version")}},
             out);
   out << "\n";
@@ -56,6 +89,7 @@ bool PrintStatus(const Json& json, std::ostream& out, std::ostream& /*err*/) {
                     TextOf(member, "partitions"), TextOf(member, "address")});
   }
   PrintRows(rows, out);
+  PrintRisks(json, out);
   return true;
 }
 
@@ -70,6 +104,40 @@ bool PrintPartitions(const Json& json, std::ostream& out, std::ostream& /*err*/)
     rows.push_back({TextOf(row, "partition"), TextOf(row, "epoch"), TextOf(row, "node"), copies});
   }
   PrintRows(rows, out);
+  return true;
+}
+
+bool PrintCopies(const Json& json, std::ostream& out, std::ostream& /*err*/) {
+  const Json* const partitions = ListOf(json, "partitions");
+  if (partitions == nullptr) return false;
+  std::vector<Row> rows = {{"PARTITION", "STATE", "OWNER", "IN SYNC", "BEHIND"}};
+  for (const Json& row : *partitions)
+    rows.push_back({TextOf(row, "partition"), TextOf(row, "state"), TextOf(row, "owner"),
+                    CopiesText(row, true), CopiesText(row, false)});
+  PrintRows(rows, out);
+  return true;
+}
+
+bool PrintRecovery(const Json& json, std::ostream& out, std::ostream& /*err*/) {
+  const Json* const partitions = ListOf(json, "partitions");
+  if (partitions == nullptr) return false;
+  if (Is(json, "state_restored")) out << "The coordinator has the cluster's state again.\n";
+  if (partitions->empty()) {
+    out << "No partition is offline.\n";
+    return true;
+  }
+  std::vector<Row> rows = {{"PARTITION", "IN SYNC", "OLDER COPIES", "NEW OWNER"}};
+  for (const Json& row : *partitions)
+    rows.push_back({TextOf(row, "partition"), CopiesText(row, true), CopiesText(row, false),
+                    TextOf(row, "new_owner")});
+  PrintRows(rows, out);
+  out << "\n"
+      << partitions->size()
+      << (Is(json, "recovered")
+              ? " partitions are served again.\n"
+              : " partitions are offline. Nothing is lost if a node in sync comes back.\n"
+                "If none will: --lose-newer goes on from the older copies, or with no sessions "
+                "where there is none.\n");
   return true;
 }
 

@@ -10,6 +10,8 @@ namespace skein::ctl {
 
 bool PrintStatus(const nlohmann::json& json, std::ostream& out, std::ostream& err);
 bool PrintPartitions(const nlohmann::json& json, std::ostream& out, std::ostream& err);
+bool PrintCopies(const nlohmann::json& json, std::ostream& out, std::ostream& err);
+bool PrintRecovery(const nlohmann::json& json, std::ostream& out, std::ostream& err);
 bool PrintRoutes(const nlohmann::json& json, std::ostream& out, std::ostream& err);
 bool PrintReady(const nlohmann::json& json, std::ostream& out);
 

@@ -1,4 +1,4 @@
-skein_library(config
+skein_library(config COLD
   SOURCES
     cluster_peers.cc
     fields.cc
@@ -15,7 +15,7 @@ skein_library(config
   DEPS absl::strings absl::time skein::auth skein::routing CLI11::CLI11 nlohmann_json::nlohmann_json spdlog::spdlog yaml-cpp
   PUBLIC_DEPS absl::flat_hash_map skein::base Threads::Threads)
 
-skein_library(skeinmqd_run
+skein_library(skeinmqd_run COLD
   SOURCES
     admin_clients.cc admin_door.cc admin_messages.cc admin_node.cc admin_settings.cc admin_traces.cc ban_book.cc client_memory.cc
     clustering.cc clustering_admin.cc config_board.cc node_history.cc node_metrics.cc random.cc reload.cc run.cc security.cc

@@ -221,8 +221,8 @@ absl::StatusOr<admin::ClusterStatus> AdminNode::Cluster() {
   status.state = NameOf(now.cluster->phase(), now.broker->serving());
   status.partitions = standing.table.size();
   status.moving = standing.moving;
-  status.copies = standing.copies;
-  status.at_risk = standing.at_risk;
+  status.redundancy = standing.redundancy;
+  status.coordinator_error = standing.coordinator_error;
   status.members = MembersOf(standing, now.cluster->Linked(), config_.node_id);
   for (const admin::ClusterMember& member : status.members) {
     if (member.self) status.number = member.number;
@@ -283,6 +283,32 @@ absl::Status AdminNode::Leave() {
 absl::Status AdminNode::Forget(const std::string& node) {
   const absl::StatusOr<Clustering*> cluster = Changeable();
   return cluster.ok() ? (*cluster)->Forget(node) : cluster.status();
+}
+
+absl::StatusOr<std::vector<admin::LocalLog>> AdminNode::Logs() {
+  using Rows = std::vector<admin::LocalLog>;
+  const auto parts =
+      AskShards<Rows, shard::Core*>(broker(), Rows(), [](Rows* rows, shard::Core* core) {
+        for (const shard::LocalCopy& copy : core->copies().table().all()) {
+          if (copy.replica.end() > 0) rows->push_back({copy.id, copy.replica.end()});
+        }
+        return shard::Question::Left::kNothing;
+      });
+  if (!parts.ok()) return parts.status();
+  Rows all;
+  for (const auto& rows : *parts)
+    all.insert(all.end(), rows->begin(), rows->end());
+  return all;
+}
+
+absl::StatusOr<bool> AdminNode::RestoreState(bool lose_newer) {
+  const absl::StatusOr<Clustering*> cluster = Changeable();
+  return cluster.ok() ? (*cluster)->RestoreState(lose_newer) : cluster.status();
+}
+
+absl::Status AdminNode::Recover(const admin::NewOwners& owners) {
+  const absl::StatusOr<Clustering*> cluster = Changeable();
+  return cluster.ok() ? (*cluster)->Recover(owners) : cluster.status();
 }
 
 admin::PeerAnswers AdminNode::Ask(const admin::Request& request, const std::string& node) {

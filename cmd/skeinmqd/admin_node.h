@@ -55,6 +55,9 @@ class AdminNode final : public admin::Node, public admin::Peers {
   absl::Status Drain() override;
   absl::Status Leave() override;
   absl::Status Forget(const std::string& node) override;
+  absl::StatusOr<std::vector<admin::LocalLog>> Logs() override;
+  absl::StatusOr<bool> RestoreState(bool lose_newer) override;
+  absl::Status Recover(const admin::NewOwners& owners) override;
   admin::PeerAnswers Ask(const admin::Request& request, const std::string& node) override;
 
  private:

@@ -100,6 +100,10 @@ void CheckEtcd(const Config& config, bool named, Problems* problems) {
     refuse(
         "storage.durability: must be fsync with cluster.copies above 1, which promise that the "
         "loss of a node loses nothing");
+  if (config.cluster_min_copies > config.cluster_copies) {
+    refuse("cluster.min_copies: got " + std::to_string(config.cluster_min_copies) +
+           "; allowed: at most cluster.copies, which is " + std::to_string(config.cluster_copies));
+  }
   if (!named) {
     refuse("cluster.etcd: needs node.id, another one for each node: two '" + config.node_id +
            "' would push each other out of the cluster");

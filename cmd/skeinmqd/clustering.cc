@@ -109,14 +109,13 @@ absl::Status Clustering::JoinEtcd(const sigset_t& signals, shard::BrokerOptions*
   }
   cluster::CoordinatorOptions coordinator;
   coordinator.store = cluster::MakeEtcdStore(std::move(etcd));
-  coordinator.cluster = config_.cluster_name;
   coordinator.node = config_.node_id;
   coordinator.address = config::FormatAddress(config_.cluster_advertise ? *config_.cluster_advertise
                                                                         : *config_.cluster_listen);
   coordinator.data_dir = config_.data_dir;
   coordinator.partitions = options->partitions;
-  coordinator.copies = config_.cluster_copies;
-  coordinator.replace_after_ms = TimeMs{config_.cluster_replace_after} * 1'000;
+  coordinator.policy = {config_.cluster_copies, config_.cluster_min_copies,
+                        TimeMs{config_.cluster_replace_after} * 1'000};
   coordinator.lease_ms = TimeMs{config_.cluster_lease_seconds} * 1'000;
   coordinator.log = log_;
   coordinator.clock = [clock = net::Clock()] { return clock.Now(); };
@@ -132,6 +131,7 @@ absl::Status Clustering::JoinEtcd(const sigset_t& signals, shard::BrokerOptions*
   net_options_.members = {self};
   options->node = joined->number;
   options->store = joined->store;
+  options->min_copies = config_.cluster_min_copies;
   options->members = joined->members;
   for (const cluster::RowEntry& entry : joined->rows) {
     options->table.push_back({entry.since, entry.row.owner});
@@ -234,21 +234,30 @@ cluster::CoordinatorEvents Clustering::Events() {
 
 // From now on nothing that it says can be relied on; the main thread sees to the rest.
 void Clustering::OnDeposed() {
-  if (!deposed_.exchange(true)) kill(getpid(), SIGTERM);
+  if (!deposed_.exchange(true)) kill(getpid(), kDeposedSignal);
+}
+
+bool Clustering::MustBeginAnew() {
+  if (deposed_) coordinator_->Refresh();  // it may be another process that has deposed this one
+  return deposed_ && !replaced_;
 }
 
 void Clustering::Drain(const sigset_t& signals) {
   draining_ = true;
-  if (coordinator_ == nullptr || replaced_ || coordinator_->owned() == 0) return;
-  if (config_.cluster_drain_timeout_ms == 0 || !coordinator_->Drain(/*for_good=*/false)) return;
+  if (coordinator_ == nullptr || replaced_ || deposed_) return;
+  if (config_.cluster_drain_timeout_ms == 0 || coordinator_->owned() == 0) return;
+  coordinator_->Drain(/*for_good=*/false);
+  if (!coordinator_->has_heirs()) return;
   log_->Log(LogLevel::kInfo, "cluster.draining", {{"partitions", coordinator_->owned()}});
   const TimeMs deadline = broker_->Now() + config_.cluster_drain_timeout_ms;
-  while (coordinator_->owned() > 0 && broker_->Now() < deadline) {
-    constexpr timespec kLook{0, 20'000'000};
+  while (coordinator_->owned() > 0 && coordinator_->has_heirs() && broker_->Now() < deadline) {
+    constexpr timespec kLook{0, 5'000'000};
     const int signal_number = sigtimedwait(&signals, nullptr, &kLook);
-    if (signal_number == SIGTERM || signal_number == SIGINT) break;
+    if (signal_number > 0 && signal_number != SIGHUP) break;
   }
-  log_->Log(coordinator_->owned() > 0 ? LogLevel::kError : LogLevel::kInfo, "cluster.drained",
+  // When all nodes stop, each keeps what it has.
+  const bool failed = coordinator_->owned() > 0 && coordinator_->has_heirs();
+  log_->Log(failed ? LogLevel::kError : LogLevel::kInfo, "cluster.drained",
             {{"partitions_left", coordinator_->owned()}});
 }
 

@@ -7,12 +7,14 @@
 #pragma once
 
 #include <atomic>
+#include <csignal>
 #include <memory>
 #include <string>
 #include <utility>
 #include <vector>
 
 #include "absl/status/status.h"
+#include "broker/admin/node.h"
 #include "broker/admin/peers.h"
 #include "broker/node/broker.h"
 #include "cluster/coordinator/coordinator.h"
@@ -33,14 +35,18 @@ struct Standing {
   std::vector<shard::PartitionRow> table;
   std::vector<std::vector<shard::NodeNumber>> places;  // who has a copy of each
   bool counted = true;                                 // by the others
-  size_t moving = 0;     // partitions of this node that another one should own
-  size_t copies = 1;     // on how many nodes each partition should be
-  size_t at_risk = 0;    // those that are on fewer that live
+  size_t moving = 0;  // partitions of this node that another one should own
+  admin::Redundancy redundancy;
+  size_t lost = 0;       // partitions whose sessions this process has given up
   TimeMs silent_ms = 0;  // since the coordinator has answered
+  std::string coordinator_error;
 };
 
 class Clustering {
  public:
+  // Wakes the main thread of a node that was deposed. Not SIGTERM, which has to end the process.
+  static constexpr int kDeposedSignal = SIGUSR2;
+
   static bool Wanted(const config::Config& config) {
     return config.cluster_peers.size() > 1 || !config.cluster_etcd.empty();
   }
@@ -77,7 +83,7 @@ class Clustering {
   // Acknowledgements are possible: the others count on this node, or did and it still reaches all.
   bool MayPromise(const Standing& standing) const;
   // Another node has taken what this one served: the process has to begin anew.
-  bool deposed() const { return deposed_; }
+  bool MustBeginAnew();
 
   // As admin::Peers has it.
   admin::PeerAnswers Ask(const admin::Request& request, const std::string& node) const;
@@ -87,6 +93,8 @@ class Clustering {
   absl::Status StartDrain();
   absl::Status StartLeave();
   absl::Status Forget(const std::string& node);
+  absl::StatusOr<bool> RestoreState(bool lose_newer);
+  absl::Status Recover(const admin::NewOwners& owners);
   // About once a second: what follows when the last partition is gone. True: the process has to
   // end, for the node has left.
   bool Tick();

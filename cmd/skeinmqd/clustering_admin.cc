@@ -36,6 +36,8 @@ Standing Clustering::View() const {
       const bool live = member.number == net_options_.self || Contains(linked, member.number);
       standing.nodes.push_back({member, live, live ? "active" : "offline"});
     }
+    for (const shard::PartitionRow& row : fixed_table_)
+      standing.redundancy.offline += standing.nodes[row.node].live ? 0 : 1;
     return standing;
   }
   const cluster::Standing known = coordinator_->View();
@@ -44,18 +46,22 @@ Standing Clustering::View() const {
     standing.nodes.push_back(
         {{name, node.address, node.number}, live, live ? cluster::NameOf(node.status) : "offline"});
   }
-  standing.copies = config_.cluster_copies;
+  admin::Redundancy& redundancy = standing.redundancy;
+  redundancy.copies = config_.cluster_copies;
+  redundancy.min_copies = config_.cluster_min_copies;
+  redundancy.at_risk_since = known.at_risk_since;
   for (const cluster::RowEntry& entry : known.state.rows) {
     standing.table.push_back({entry.since, entry.row.owner});
-    size_t live = 0;
     std::vector<shard::NodeNumber>& places = standing.places.emplace_back();
-    for (const replication::Copy& copy : entry.row.in_sync) {
+    for (const replication::Copy& copy : entry.row.in_sync)
       places.push_back(copy.node);
-      const cluster::NodeEntry* const node = known.state.Find(copy.node);
-      live += node != nullptr && node->status != cluster::NodeStatus::kAway ? 1 : 0;
-    }
-    standing.at_risk += live < config_.cluster_copies ? 1 : 0;
+    const size_t living = known.state.LivingCopies(entry.row);
+    redundancy.at_risk += living < redundancy.copies ? 1 : 0;
+    redundancy.below_min += living > 0 && living < redundancy.min_copies ? 1 : 0;
+    redundancy.offline += living == 0 ? 1 : 0;
   }
+  standing.lost = known.lost;
+  standing.coordinator_error = known.store_error;
   standing.counted = known.counted;
   standing.moving = known.moving;
   standing.silent_ms = known.store_silent_ms;
@@ -124,6 +130,16 @@ absl::Status Clustering::Forget(const std::string& node) {
         absl::StrCat("'", node, "' is this node, which lives; it can leave by itself"));
   }
   return coordinator_->Forget(node);
+}
+
+absl::StatusOr<bool> Clustering::RestoreState(bool lose_newer) {
+  if (coordinator_ == nullptr) return absl::FailedPreconditionError(kFixedList);
+  return coordinator_->RestoreState(lose_newer);
+}
+
+absl::Status Clustering::Recover(const admin::NewOwners& owners) {
+  if (coordinator_ == nullptr) return absl::FailedPreconditionError(kFixedList);
+  return coordinator_->Recover(owners);
 }
 
 bool Clustering::Tick() {

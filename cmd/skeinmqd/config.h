@@ -208,6 +208,7 @@ struct Config {
   std::string cluster_etcd_key_file;
   uint32_t cluster_lease_seconds = 10;
   uint32_t cluster_copies = 2;
+  uint32_t cluster_min_copies = 1;
   uint32_t cluster_replace_after = 300;  // seconds
   uint32_t cluster_drain_timeout_ms = 30'000;
   LogLevel log_level = LogLevel::kInfo;

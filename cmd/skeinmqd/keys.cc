@@ -126,6 +126,9 @@ constexpr Field kKeys[] = {
                                     "On how many nodes each durable session is kept, with etcd: "
                                     "with 2 the loss of any one node "
                                     "loses nothing. Where there are fewer nodes, on all."),
+    Number<&Config::cluster_min_copies>("cluster.min_copies", Unit::kCount, {1, 5},
+                                        "Nothing is acknowledged that is on fewer nodes: "
+                                        "publishers and durable clients are refused instead."),
     Number<&Config::cluster_replace_after>(
         "cluster.replace_after", Unit::kSeconds, {0, 31'536'000},
         "After so long without a node its copies are made again on others."),

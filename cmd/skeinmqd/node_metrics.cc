@@ -135,11 +135,10 @@ void NodeMetrics::AddCluster(const Parts& parts, Sheet* sheet) const {
       {"joining", 0}, {"active", 0}, {"stopping", 0}, {"draining", 0}, {"offline", 0}};
   Rows rows{parts.broker->partitions(), parts.broker->partitions(), 0};
   bool lease = true;
-  size_t at_risk = 0;
+  const Standing standing = parts.cluster == nullptr ? Standing() : parts.cluster->View();
   if (parts.cluster == nullptr) {
     members["active"] = 1;
   } else {
-    const Standing standing = parts.cluster->View();
     size_t self = 0;
     for (const NodeStanding& node : standing.nodes) {
       ++members[node.state];
@@ -147,7 +146,6 @@ void NodeMetrics::AddCluster(const Parts& parts, Sheet* sheet) const {
     }
     rows = CountRows(standing, parts.cluster->Linked(), self);
     lease = !parts.cluster->has_coordinator() || standing.counted;
-    at_risk = standing.at_risk;
   }
   metrics::Family states = sheet->Gauge("skeinmq_cluster_members", "Nodes of the cluster.");
   for (const auto& [state, count] : members)
@@ -157,7 +155,18 @@ void NodeMetrics::AddCluster(const Parts& parts, Sheet* sheet) const {
   sheet->Gauge("skeinmq_partitions_unavailable",
                "Partitions without an owner that this node can reach.", Value(rows.unavailable));
   sheet->Gauge("skeinmq_partitions_at_risk",
-               "Partitions that are on fewer living nodes than cluster.copies.", Value(at_risk));
+               "Partitions that are on fewer living nodes than cluster.copies.",
+               Value(standing.redundancy.at_risk));
+  sheet->Gauge(
+      "skeinmq_partitions_below_min_copies",
+      "Partitions that refuse messages since they have fewer copies than cluster.min_copies.",
+      Value(standing.redundancy.below_min));
+  sheet->Gauge("skeinmq_partitions_lost",
+               "Partitions whose last copy in sync this process has given up.",
+               Value(standing.lost));
+  sheet->Gauge("skeinmq_coordinator_silent_seconds",
+               "For how long the coordinator has not answered; 0 while it does.",
+               static_cast<double>(standing.silent_ms) / 1'000);
   sheet->Gauge("skeinmq_coordinator_lease",
                "1 while etcd counts on this node, and always without etcd.", lease ? 1 : 0);
 }

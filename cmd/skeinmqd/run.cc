@@ -51,6 +51,7 @@ sigset_t BlockSignals() {
   sigaddset(&signals, SIGTERM);
   sigaddset(&signals, SIGINT);
   sigaddset(&signals, SIGHUP);
+  sigaddset(&signals, skein::Clustering::kDeposedSignal);
   pthread_sigmask(SIG_BLOCK, &signals, nullptr);
   signal(SIGPIPE, SIG_IGN);
   return signals;
@@ -397,6 +398,8 @@ void Node::BeginAnew() {
     const int fd = std::atoi(each.path().filename().c_str());
     if (fd > STDERR_FILENO) fcntl(fd, F_SETFD, FD_CLOEXEC);
   }
+  // By its name, which the process is known by; but the file may have been replaced.
+  execv(std::filesystem::read_symlink("/proc/self/exe", error).c_str(), arguments.data());
   execv("/proc/self/exe", arguments.data());
   _exit(ExitCode::kExitRuntime);  // whoever looks after it starts it again
 }
@@ -406,7 +409,9 @@ void Node::WaitAndStop() {
   const int signal_number =
       WaitForStop(signals_, options_.config.reload_watch, &reloader_, &security_, broker_.get(),
                   cluster_.get(), &admin_, &bans_, &sys);
-  if (cluster_ != nullptr && cluster_->deposed()) BeginAnew();
+  if (signal_number == skein::Clustering::kDeposedSignal && cluster_ != nullptr &&
+      cluster_->MustBeginAnew())
+    BeginAnew();
   log_.Log(LogLevel::kInfo, "broker.stopping", {{"signal", signal_number}});
   admin_.node().Stopping();
   if (cluster_ != nullptr) cluster_->Drain(signals_);
@@ -418,8 +423,8 @@ void Node::WaitAndStop() {
   stores_.Stop();
 }
 
-int Run(const Options& options, const sigset_t& signals,
-        std::shared_ptr<rocksdb::FileSystem> file_system) {
+int RunNode(const Options& options, const sigset_t& signals,
+            std::shared_ptr<rocksdb::FileSystem> file_system) {
   const auto logger =
       skein::config::MakeLogger(options.config.log_level, options.config.log_format, STDERR_FILENO);
   logger->Log(LogLevel::kInfo, "broker.starting",
@@ -446,5 +451,5 @@ int skein::RunSkeinmqd(int argc, char** argv, std::shared_ptr<rocksdb::FileSyste
     return *code;
   }
   if (options.check) return Check(options);
-  return Run(options, BlockSignals(), std::move(file_system));
+  return RunNode(options, BlockSignals(), std::move(file_system));
 }

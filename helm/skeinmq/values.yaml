@@ -92,6 +92,8 @@ cluster:
   maxReplicas: 32
   # -- On how many pods each durable session is kept: with 2 the loss of any one machine loses nothing.
   copies: 2
+  # -- Nothing is acknowledged that is on fewer pods; 2 goes with three copies.
+  minCopies: 1
 
 # Certificates inside: node to node, node to etcd, etcd to etcd.
 internalTls:

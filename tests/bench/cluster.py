@@ -9,9 +9,11 @@ All nodes run on this machine over loopback. Parts:
                 (with its latency) and 64 a write. The places take turns, so that the multiples of one node's hardly depend on the day
     throughput  one node and three nodes, both on core 0, the generator on core 1; clients placed independently
     scaling     the throughput of N nodes, each held to the same small share of a core, against one such node (see scaling.py)
-    kill        kill -9 of a node, started again at once: until its clients are served
+    copies      durable messages with two copies against one, in turns: CPU, throughput, time to the PUBACK
+    failover    a process is killed, a machine falls silent: until its sessions are served by others
+    fleet       the same with a million sessions
     routes      so many subscriptions at one node: until all SUBACKs are there, so until every node has them; memory a route
-    handover    a third node joins while sessions with queues are there: how long each partition was frozen
+    handover    SIGTERM with a million queued messages; how often a rolling restart disconnects a client
     join        a third node joins: until it serves clients with all routes, until it has all retained messages
 
 Prints a table and one JSON object. Everything it starts it ends, by process id.
@@ -23,22 +25,18 @@ import json
 import operator
 import os
 import pathlib
-import re
-import shutil
 import signal
 import statistics
 import subprocess
 import sys
-import tempfile
 import time
 
+import failover
 import plot
 import scaling
-from nodes import SECONDS, Client, Fixed, stopping, wait_until, wire
-from etcd import LASTING, EtcdCluster  # noqa: I100 (nodes.py knows where it is)
+from nodes import SECONDS, Client, Fixed, stopping, wait_until, wire, with_etcd
 
 NAMES = ("a", "b", "c")
-SAMPLE = 20  # sessions of a killed node that are looked at
 
 
 def percentiles(values, scale=1.0):
@@ -150,83 +148,7 @@ def bench_scaling(options, out):
                   "throughput, one node = 1 (dashed: as many times as there are nodes)")
 
 
-class Elastic(EtcdCluster):
-    """Two shards a node, data directories, and a log that tells where sessions live."""
-
-    def start(self, name, node_id=None, **settings):
-        super().start(name, node_id, **{"log.level": "debug", **settings})
-
-
-@contextlib.contextmanager
-def with_etcd(names):
-    folder = pathlib.Path(tempfile.mkdtemp(prefix="skeinmq-cluster-", dir=os.environ.get("TMPDIR", "/var/tmp")))
-    try:
-        with stopping(Elastic(folder, names)) as cluster:
-            yield cluster
-    finally:
-        shutil.rmtree(folder, ignore_errors=True)
-
-
-def leave_sessions(cluster, count, queued=0):
-    """Durable sessions that are away, each with a topic of its own and so many messages."""
-    names = list(cluster.nodes)
-    for number in range(count):
-        client = cluster.join(names[number % len(names)], f"s{number}", lasting=True)
-        client.subscribe(f"away/{number}", qos=1)
-        client.close()
-    publisher = cluster.join(names[0])
-    for number in range(count):
-        for _ in range(queued):
-            publisher.send(wire.publish(5, f"away/{number}", b"x" * 64, 1, 1))
-        for _ in range(queued):
-            publisher.receive()
-    publisher.close()
-
-
-def served(cluster, node, client_id):
-    """CONNACK with the session."""
-    try:
-        client = Client(cluster.nodes[node].address, 5)
-        client.send(wire.connect(5, client_id, clean=False, props=LASTING))
-        answer = client.receive()
-        client.close()
-        return answer is not None and answer.reason == 0 and answer.session_present
-    except (OSError, AssertionError):
-        return False
-
-
-def bench_kill(options, out):
-    times = {"clients connected there are served elsewhere (session on another node)": [], "it listens again": [],
-             "its own sessions are served": [], "publishes to its sessions are taken": []}
-    sessions = options.sessions // 10
-    with with_etcd(NAMES) as cluster:
-        leave_sessions(cluster, sessions)
-        lives = {name: re.findall(r"client\.connected client_id=s(\d+) ", node.log()) for name, node in cluster.nodes.items()}
-        there = lives["c"][:SAMPLE]
-        for _ in range(options.rounds):
-            guest = cluster.join("c", f"s{lives['a'][0]}", lasting=True)
-            begun = time.monotonic()
-            cluster.kill("c")
-            assert guest.receive() is None
-            wait_until(lambda: served(cluster, "b", f"s{lives['a'][0]}"), SECONDS, "the guest is served elsewhere")
-            took = [time.monotonic() - begun]
-            cluster.start("c")
-            took.append(time.monotonic() - begun)
-            for number in there:
-                wait_until(lambda number=number: served(cluster, "b", f"s{number}"), SECONDS, "a session is served")
-            took.append(time.monotonic() - begun)
-            publisher = cluster.join("b", f"s{lives['a'][1]}")
-            for number in there:
-                wait_until(lambda number=number: publisher.publish(f"away/{number}", b"m", qos=1, ok=(0, 0x97)).reason == 0, SECONDS,
-                           "a publish is taken")
-            took.append(time.monotonic() - begun)
-            publisher.close()
-            for what, seconds in zip(times, took):
-                times[what].append(seconds)
-            cluster.wait_balanced()
-    out["sessions on three nodes"] = sessions
-    for what, values in times.items():
-        out[f"kill -9 until {what}: s"] = round(statistics.median(values), 3)
+bench_copies, bench_failover, bench_fleet, bench_handover = failover.copies, failover.failover, failover.fleet, failover.handover
 
 
 def subscribe_many(address, count, each=10_000):
@@ -254,42 +176,6 @@ def bench_routes(options, out):
             out[f"{count:,} routes: bytes a route, a node without its subscriber"] = round(min(grown.values()))
             for client in clients:
                 client.close()
-
-
-def moved(logs):
-    """unserved_ms, sessions and parts of each partition that was moved."""
-    return [tuple(map(int, found)) for log in logs
-            for found in re.findall(r"partition\.moved .*?sessions=(\d+) parts=(\d+) unserved_ms=(\d+)", log)]
-
-
-def bench_handover(options, out):
-    with with_etcd(("a", "b")) as cluster:
-        leave_sessions(cluster, options.sessions, queued=10)
-        skipped = {name: len(moved([node.log()])) for name, node in cluster.nodes.items()}  # those of a and b between them
-        begun = time.monotonic()
-        cluster.start("c")
-        wait_until(lambda: cluster.owners().get("c", 0) >= 64, SECONDS, "c has its share")
-        counts = {"last": -1, "since": 0.0}
-
-        def still():
-            owned = cluster.owners().get("c", 0)
-            if owned != counts["last"]:
-                counts.update(last=owned, since=time.monotonic())
-            return time.monotonic() - counts["since"] > 1
-        wait_until(still, SECONDS, "nothing moves any more")
-        shared = counts["since"]
-        moves = sum((moved([cluster.nodes[name].log()])[skipped[name]:] for name in skipped), [])
-        out["sessions, 10 messages each"] = options.sessions
-        out["from start until it has its share: s"] = round(shared - begun, 2)
-        out["partitions moved to the third node"] = len(moves)
-        out["sessions in them"] = sum(sessions for sessions, _, _ in moves)
-        out["frozen a partition: ms"] = percentiles([frozen for _, _, frozen in moves])
-        out["frozen, the longest: ms"] = max(frozen for _, _, frozen in moves)
-        begun = time.monotonic()
-        log = cluster.drain("c")
-        gone = moved([log])
-        out["SIGTERM until it has handed all over and ended: s"] = round(time.monotonic() - begun, 2)
-        out["frozen a partition, leaving: ms"] = percentiles([frozen for _, _, frozen in gone])
 
 
 def retain(address, count):
@@ -335,7 +221,7 @@ def parse():
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--bench", required=True)
     parser.add_argument("--skeinmqd", required=True)
-    parser.add_argument("--parts", default="crossing,throughput,scaling,kill,routes,handover,join")
+    parser.add_argument("--parts", default="crossing,throughput,scaling,copies,failover,fleet,routes,handover,join")
     parser.add_argument("--quick", action="store_true", help="a tenth of everything")
     parser.add_argument("--json", help="write the figures here, too")
     parser.add_argument("--shards", type=int, default=1, help="crossing, routes: of each node (%(default)s)")
@@ -352,7 +238,7 @@ def parse():
     options.nodes = sorted({1, *map(int, options.nodes.split(","))})  # one node is what the others are compared with
     tenth = 10 if options.quick else 1
     options.messages, options.seconds, options.rounds = 100_000 // tenth, 6 // (3 if options.quick else 1), 5 if tenth == 1 else 2
-    options.sessions, options.retained = 10_000 // tenth, 100_000 // tenth
+    options.sessions, options.retained = 1_000_000 // tenth, 100_000 // tenth
     options.routes = [100_000 // tenth, 1_000_000 // tenth]
     os.environ["SKEINMQD"] = options.skeinmqd
     return options

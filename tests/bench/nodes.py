@@ -10,6 +10,7 @@ TESTS = pathlib.Path(__file__).resolve().parent.parent
 sys.path[:0] = [str(TESTS), str(TESTS / "conformance"), str(TESTS / "integration")]
 os.environ.setdefault("CONFORMANCE_DEADLINE", "600")
 import mqtt_wire as wire  # noqa: E402
+from etcd import EtcdCluster  # noqa: E402
 from mqtt_client import Client  # noqa: E402
 from secure import Certificates  # noqa: E402
 from support.broker import Broker, free_port, wait_until  # noqa: E402
@@ -82,3 +83,11 @@ def stopping(cluster):
         yield cluster
     finally:
         cluster.stop()
+
+
+@contextlib.contextmanager
+def with_etcd(names, parent=None, **arguments):
+    """Two shards a node, with data directories below `parent`."""
+    with tempfile.TemporaryDirectory(prefix="skeinmq-cluster-", dir=parent or os.environ.get("TMPDIR", "/var/tmp")) as folder, \
+            stopping(EtcdCluster(pathlib.Path(folder), names, **arguments)) as cluster:
+        yield cluster

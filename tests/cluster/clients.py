@@ -54,17 +54,11 @@ class ClusterClient(Client):
             super().on_packet(packet)
 
     def on_connack(self, packet):
-        if self.established and not packet.session_present and not self.clean and self.world.may_forget(self.name):
-            self.on_forgotten()
-            self.established = False
         self.turned_away = False
         super().on_connack(packet)
         for former in self.world.formers:
             if former.name == self.name:
                 former.ask()
-
-    def on_forgotten(self):
-        """The session lived on a disk that is no more."""
 
     def supersede(self, old):
         if self.asked_at is not None:
@@ -147,12 +141,6 @@ class ClusterPublisher(ClusterClient, Publisher):
                 message.unordered = True
         super().on_resumed(packet)
 
-    def on_forgotten(self):
-        """Nobody knows what of it was taken, and a QoS 2 message must not come twice."""
-        for message, _ in self.open.values():
-            self.again(message)
-        self.open.clear()
-
 
 class ClusterSubscriber(ClusterClient, Subscriber):
     def on_answer(self, packet):
@@ -163,14 +151,9 @@ class ClusterSubscriber(ClusterClient, Subscriber):
             return
         super().on_answer(packet)
 
-    def on_forgotten(self):
-        for subscription in self.confirmed.values():
-            self.history.leaving(subscription)
-            self.history.left(subscription, replaced=True)
-
 
 class ClusterWillClient(ClusterClient, WillClient):
-    """A will's fate is certain only while nothing is wrong: a will has one chance, and nobody asks again."""
+    """No fault excuses a will that is lost; but during one nobody knows when the broker has seen the connection end."""
 
     def __init__(self, *arguments, **fields):
         super().__init__(*arguments, **fields)
@@ -182,17 +165,12 @@ class ClusterWillClient(ClusterClient, WillClient):
         super().leave()
 
     def must_fire(self, since, why):
-        if self.world.calm:
-            super().must_fire(since, why)
-        else:
-            self.current.earliest, self.current.why = since + self.delay, why
+        super().must_fire(since if self.world.calm else -self.delay, why)
 
     def on_lost(self):
         if self.served and self.leaving:
             if self.left_calmly and self.world.calm:
                 self.current.fate, self.current.why = "never", "DISCONNECT 0x00, and the broker had closed the connection"
-        elif self.served and self.world.calm:
-            self.must_fire(time.monotonic(), "the connection was lost")
         elif self.served:
-            self.current.why = "the connection was lost"  # the session's node may have known for long
+            self.must_fire(time.monotonic(), "the connection was lost")
         Client.on_lost(self)

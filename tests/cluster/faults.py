@@ -4,7 +4,6 @@ Seconds are how long it lasts, and no wait for anything: a fault is over when it
 """
 
 import asyncio
-import shutil
 
 
 def fault(text, body):
@@ -72,13 +71,50 @@ def etcd_stop(seconds):
 
 
 def replace(name):
-    """What lived on the node is gone; whose session that was may find it gone."""
     async def body(world):
-        await world.outside(lambda: world.broker.kill(name))
-        world.forgotten.update(client.name for client in world.clients)
-        shutil.rmtree(world.broker.folder / name)
+        await world.outside(lambda: world.broker.kill(name, lose_disk=True))
         await world.outside(lambda: world.broker.start(name))
     return fault(f"{name} is killed and comes back with an empty disk", body)
+
+
+def lose_machine(name):
+    """No connection is closed, and no port refuses."""
+    async def body(world):
+        host = world.broker.hosts[name]
+        await world.outside(lambda: host.lose(100))
+        try:
+            await world.outside(lambda: world.broker.kill(name, lose_disk=True))
+            await world.answered()
+        finally:
+            await world.outside(host.lose_nothing)
+        await world.outside(lambda: world.broker.start(name))
+    return fault(f"the machine of {name} is lost with its disk; the others go on, then a new one comes", body)
+
+
+def power_cut(names, away=0.0, late=()):
+    """All at the same moment. Those in `late` come back when the others serve everybody again."""
+    async def body(world):
+        for name in names:
+            world.broker.suspend(name)
+        for name in names:
+            await world.outside(lambda name=name: world.broker.kill(name, power_cut=True))
+        await asyncio.sleep(away)
+        for name in sorted(names, key=lambda each: each in late):
+            if name in late:
+                await world.answered()
+            await world.outside(lambda name=name: world.broker.start(name))
+    return fault(f"{'+'.join(names)} lose power for {away:.1f} s{''.join(f', {name} for longer' for name in late)}", body)
+
+
+def kill_without_etcd(name):
+    async def body(world):
+        await world.outside(world.broker.etcd.stop)
+        try:
+            await kill(name)(world)
+            await world.answered()
+        finally:
+            await world.outside(world.broker.etcd.start)
+    return fault(f"etcd is stopped; {name} is killed, comes back, and serves before etcd does", body)
 
 
 def grow_and_shrink(names):
@@ -92,11 +128,14 @@ def grow_and_shrink(names):
     return fault(f"{'+'.join(names)} join, take their share, and leave again", body)
 
 
-def restart(name):
+def restart(*names):
+    """As Kubernetes does it: the next one is stopped as soon as the one before is ready."""
     async def body(world):
-        await world.outside(lambda: world.broker.drain(name))
-        await world.outside(lambda: world.broker.start(name))
-    return fault(f"SIGTERM {name}, started again", body)
+        for name in names:
+            await world.outside(lambda name=name: world.broker.drain(name))
+            await world.outside(lambda name=name: world.broker.start(name))
+            await world.outside(lambda name=name: world.broker.wait_active(name))
+    return fault(f"SIGTERM and a new start for {', then '.join(names)}", body)
 
 
 def kill_while_joining(name):
@@ -117,13 +156,18 @@ def draw(rng, names, spare):
     return rng.choice((
         lambda: kill(name, rng.choice((0.0, 1.0, 5.0))),
         lambda: kill(name, rng.choice((0.0, 1.0, 5.0))),
-        lambda: pause(name, rng.choice((0.5, 3.0, 9.0))),
+        lambda: pause(name, rng.choice((0.5, 3.0, 9.0, 30.0))),
         lambda: partition(some, rng.choice((1.0, 4.0, 10.0))),
         lambda: partition(some, rng.choice((4.0, 10.0)), from_etcd=True),
         lambda: partition([name], rng.choice((4.0, 10.0)), one_way=True),
         lambda: loss(name, rng.choice((2, 10, 25)), rng.choice((3.0, 10.0)), delay_ms=rng.choice((0, 20))),
         lambda: etcd_stop(rng.choice((2.0, 8.0, 20.0))),
-        lambda: grow_and_shrink([spare]),
-        lambda: restart(name),
+        lambda: grow_and_shrink([spare, f"{spare}2"][:rng.choice((1, 2))]),
+        lambda: restart(*rng.choice(([name], names))),
+        lambda: replace(name),
+        lambda: lose_machine(name),
+        lambda: power_cut(names, late=rng.choice(((), [name]))),
+        lambda: power_cut([name, rng.choice(others)], rng.choice((0.0, 5.0))),
+        lambda: kill_without_etcd(name),
         lambda: kill_while_joining(spare),
     ))()

@@ -28,6 +28,7 @@ class Options:
     seconds: float = 60.0
     seed: int = 0
     nodes: int = 3
+    copies: int = 2
     messages: int = 200      # a second
     patience: float = 60.0   # seconds without any progress
 
@@ -106,7 +107,8 @@ def run(options, say=print):
     result, number, end = Result(), 0, time.monotonic() + options.seconds
     while time.monotonic() < end and not result.violations:
         rng = random.Random(f"{options.seed}/{number}")
-        life = Life(f"{options.seed}/{number}", options.nodes, options.messages, options.patience)
+        life = Life(f"{options.seed}/{number}", options.nodes, options.messages, options.patience,
+                    {"cluster.copies": options.copies, "cluster.min_copies": options.copies - 1})
         try:
             for _ in range(ROUNDS_A_CLUSTER):
                 if not life.violations and time.monotonic() < end:
@@ -132,6 +134,7 @@ def main():
     parser.add_argument("--seconds", type=float, default=600.0, help="default 600")
     parser.add_argument("--seed", type=int, default=None, help="default: a new one, which is printed")
     parser.add_argument("--nodes", type=int, default=3, choices=(3, 5), help="default 3")
+    parser.add_argument("--copies", type=int, default=2, choices=(2, 3), help="default 2; with 3, cluster.min_copies is 2")
     parser.add_argument("--messages", type=int, default=200, help="published a second; default 200")
     parser.add_argument("--patience", type=float, default=60.0, help="seconds without any progress that are too long; default 60")
     options = Options(**vars(parser.parse_args()))

@@ -1,10 +1,12 @@
 """A cluster of real processes, each on a host of its own: etcd's members, nodes, and one host for all clients."""
 
 import os
+import shutil
 import signal
+import subprocess
 import time
 
-from crash.brokers import SETTINGS
+from crash.brokers import SETTINGS, power_cut_program
 from etcd import Etcd, EtcdCluster
 from mqtt_client import DEADLINE
 from support.broker import SANITIZER, BrokerError, wait_until
@@ -57,34 +59,42 @@ class Members:
 
 
 class Nodes(EtcdCluster):
-    """Nodes that can be hurt. `nodes` are those that should run; `stopped` those that stand still (SIGSTOP)."""
+    """Nodes that can be hurt. `nodes` are those that should run."""
 
     def __init__(self, folder, network, names, members=3, settings=None):
         self.network, self.settings = network, settings or {}
         self.hosts = {name: network.add(name) for name in names}
         self.clients = network.add("clients")
-        self.stopped = set()
         etcds = [network.add(f"etcd{number}") for number in range(members)]
         self.etcd_hosts = etcds
         with self.clients.entered():
-            super().__init__(folder, names, etcd=Members(folder, etcds))
+            super().__init__(folder, names, etcd=Members(folder, etcds), copies=self.settings.get("cluster.copies", 2))
 
     def where(self, name):
         if name not in self.hosts:
             self.hosts[name] = self.network.add(name)
         host = self.hosts[name]
-        return {"host": host.address, "port": PORT, "launcher": host.launcher}
+        return {"host": host.address, "port": PORT, "launcher": host.launcher,
+                "binary": power_cut_program("SKEINMQD_POWER_CUT", "skeinmqd_power_cut"),
+                "environment": {"POWER_CUT_JOURNAL": str(self.folder / f"{name}.journal")}}
 
     def start(self, name, node_id=None, **settings):
         super().start(name, node_id, **{**SETTINGS, "log.level": "debug", "cluster.insecure": True, **self.settings, **settings})
 
     # --- what is done to nodes -------------------------------------------------------------------------------------------
 
-    def kill(self, name):
+    def kill(self, name, power_cut=False, lose_disk=False):
+        """With `power_cut` its database loses what was not synced."""
         node = self.nodes.pop(name)
         node.kill()
         self.keep_log(name, node)
         node.discard()
+        journal = self.folder / f"{name}.journal"
+        if power_cut:
+            subprocess.run([power_cut_program("POWER_CUT_APPLY", "power_cut_apply"), journal], check=True)
+        if lose_disk:
+            shutil.rmtree(self.folder / name)
+            shutil.rmtree(journal)
 
     def drain(self, name):
         """SIGTERM, as Kubernetes ends a pod; the node hands everything over and ends well. Returns its log."""
@@ -100,17 +110,15 @@ class Nodes(EtcdCluster):
         return log
 
     def suspend(self, name):
-        self.stopped.add(name)
         os.kill(self.nodes[name].pid, signal.SIGSTOP)
 
     def resume(self, name):
         os.kill(self.nodes[name].pid, signal.SIGCONT)
-        self.stopped.discard(name)
 
     # --- what is seen of them --------------------------------------------------------------------------------------------
 
     def addresses(self):
-        return [node.address for node in list(self.nodes.values())]
+        return [node.address for node in list(self.nodes.values())] or [(host.address, PORT) for host in self.hosts.values()]
 
     def alive(self):
         return all(node.running() for node in list(self.nodes.values()))

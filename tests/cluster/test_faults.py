@@ -49,9 +49,24 @@ def test_a_node_is_killed_while_it_takes_its_share(lives):
 
 
 def test_a_rolling_restart(lives):
-    lives.suffer(*(faults.restart(name) for name in ("n0", "n1", "n2")))
+    lives.suffer(faults.restart("n0", "n1", "n2"))
 
 
 def test_a_node_comes_back_with_an_empty_disk(lives):
-    world = lives.suffer(faults.replace("n1"))
-    assert world.forgot, "its sessions were on that disk"
+    lives.suffer(faults.replace("n1"))
+
+
+def test_a_machine_is_lost(lives):
+    lives.suffer(faults.lose_machine("n0"))
+
+
+def test_a_node_restarts_while_etcd_is_away(lives):
+    lives.suffer(faults.kill_without_etcd("n1"))
+
+
+def test_two_nodes_lose_power(lives):
+    lives.suffer(faults.power_cut(["n0", "n2"], away=5.0))
+
+
+def test_all_nodes_lose_power_and_one_does_not_come_back(lives):
+    lives.suffer(faults.power_cut(["n0", "n1", "n2"], late=["n1"]))

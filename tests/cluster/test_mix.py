@@ -19,7 +19,7 @@ def test_five_nodes_and_what_comes(seed):
 
 def test_the_test_finds_what_memory_forgets(seed):
     """Nodes that acknowledge before anything is written."""
-    life = Life(seed, patience=10.0, settings={"storage.durability": "memory"})
+    life = Life(seed, patience=10.0, settings={"storage.durability": "memory", "cluster.copies": 1})
     try:
         violations = life.violations or life.round(faults.kill("n0"), faults.kill("n1"), faults.kill("n2"))
         assert {each.kind for each in violations} & {"lost", "session", "retained"}, life.report()

@@ -10,7 +10,7 @@ import time
 
 import clients
 from crash import plan
-from crash.checker import SHARED, check, check_retained, overdue_wills
+from crash.checker import SHARED, check, check_retained
 from crash.world import Stuck, World
 
 CROWD = 12
@@ -35,8 +35,6 @@ class ClusterWorld(World):
         super().__init__(nodes, rng, options)
         self.calm = True  # nothing is wrong, and nothing was that has not healed
         self.formers = set()
-        self.forgotten = set()  # clients whose session may be gone
-        self.forgot = 0         # sessions that were
         self.faults = []  # what was done, for whoever reads a violation
         self.up.set()
 
@@ -49,14 +47,6 @@ class ClusterWorld(World):
 
     def next_address(self):
         return self.rng.choice(self.broker.addresses())
-
-    def may_forget(self, name):
-        """Once for each node that was replaced."""
-        if name not in self.forgotten:
-            return False
-        self.forgotten.discard(name)
-        self.forgot += 1
-        return True
 
     # --- life ------------------------------------------------------------------------------------------------------------
 
@@ -109,7 +99,6 @@ class ClusterWorld(World):
             await self.work(moods)
             await self.until(lambda: not self.formers, "the old connections of clients that came anew are closed")
             await self.converge()
-            self.forgotten.clear()
         finally:
             self.draining.set()
             for task in (*moods, feed):
@@ -135,8 +124,6 @@ class ClusterWorld(World):
 
     async def suffer(self, fault):
         self.calm = False
-        for client, number in set().union(*overdue_wills(self.history).values()):
-            self.history.wills[client, number].fate = "may"  # it may be published to a node that is away
         self.faults.append(f"{self.history.tick()}: {fault.__doc__.splitlines()[0]}")
         await fault(self)
         await self.outside(self.broker.wait_whole)

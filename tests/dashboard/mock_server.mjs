@@ -148,6 +148,7 @@ export class Mock {
     return [200, {
       node: "mq-0", number: 0, version: "0.1.0", cluster: "plant", coordinator: "etcd", lease: true, state: "serving", ready: true,
       partitions: 256, moving: 0, copies: 2, at_risk: 0, members,
+      min_copies: 1, below_min: 0, offline: 0, at_risk_since: null, coordinator_error: null,
     }];
   }
 

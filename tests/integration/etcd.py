@@ -84,7 +84,8 @@ class Etcd:
 
 
 class EtcdCluster:
-    def __init__(self, folder, names=("a", "b", "c"), etcd=None, arguments=(), copies=2):
+    def __init__(self, folder, names=("a", "b", "c"), etcd=None, arguments=(), copies=2, settings=None):
+        self.common = settings or {}
         self.folder, self.arguments, self.copies = folder, list(arguments), copies
         self.etcd = etcd or Etcd(folder)
         self.ports, self.nodes = {}, {}
@@ -97,7 +98,7 @@ class EtcdCluster:
         where = self.where(name)
         impatient = {"cluster.lease_seconds": 3, "cluster.replace_after": "1s", "cluster.copies": self.copies}
         self.nodes[name] = Broker.start(
-            shards=2, data_dir=self.folder / name, settings={**impatient, **settings},
+            shards=2, data_dir=self.folder / name, settings={**impatient, **self.common, **settings},
             arguments=["--node-id", node_id or name, "--cluster-listen", f"{where['host']}:{self.ports[name]}",
                        "--etcd", self.etcd.url, *self.arguments], **where)
 
@@ -132,13 +133,18 @@ class EtcdCluster:
         """How many partitions each node has, by name."""
         return dict(collections.Counter(nodes[0] for nodes in self.places() if nodes))
 
+    def wait_active(self, name):
+        wait_until(lambda: self.state()["nodes"].get(name, {}).get("state") == "active", 2 * DEADLINE, f"{name} is active")
+
     def wait_balanced(self, names=None):
         """Each of them has its share, every partition its copies, and nothing has moved for a while."""
         wanted = set(names or self.nodes)
         seen = {"counts": None, "since": 0.0}
 
         def balanced():
-            if any(self.state()["nodes"].get(name, {}).get("state") != "active" for name in wanted):
+            time.sleep(0.05)  # each look costs etcd more than a change does
+            nodes = self.state()["nodes"]
+            if any(nodes.get(name, {}).get("state") != "active" for name in wanted):
                 return False
             counts = self.owners()
             if counts != seen["counts"]:

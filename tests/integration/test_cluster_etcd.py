@@ -173,11 +173,11 @@ def test_who_does_not_belong_is_refused(cluster, tmp_path):
     cluster.drain("c")
     other = tmp_path / "other"
     other.mkdir()
-    second = Etcd(other)
+    second = EtcdCluster(other, names=("z",))
     try:
         with pytest.raises(BrokerError) as refused:
             Broker.start(data_dir=tmp_path / "c", arguments=["--node-id", "c", "--cluster-listen", f"127.0.0.1:{free_port()}",
-                                                             "--etcd", second.url])
+                                                             "--etcd", second.etcd.url])
         assert "belongs to another cluster" in str(refused.value)
     finally:
         second.stop()
@@ -199,8 +199,8 @@ def test_who_does_not_belong_is_refused(cluster, tmp_path):
 def test_a_second_process_with_the_name_of_a_node_ends_the_first(cluster, tmp_path):
     first = cluster.nodes["c"]
     cluster.start("c2", node_id="c")
-    first.process.wait(DEADLINE * 2)
-    assert "cluster.replaced" in first.log() or "has another data directory by now" in first.log()
+    assert first.process.wait(DEADLINE * 2) == 0
+    assert "cluster.replaced" in first.log()
 
 
 def test_a_node_that_is_there_before_etcd_joins_when_it_comes(tmp_path):

@@ -1,8 +1,7 @@
-add_library(skein_sim_world STATIC books.cc client.cc mutations.cc world.cc)
-target_link_libraries(skein_sim_world PUBLIC skein_shard_harness skein_test_support PRIVATE skein_flags)
+skein_library(sim_world COLD SOURCES books.cc client.cc mutations.cc world.cc PUBLIC_DEPS skein_shard_harness skein_test_support)
 
 add_executable(skein_sim main.cc)
-target_link_libraries(skein_sim PRIVATE skein_sim_world skein_flags)
+target_link_libraries(skein_sim PRIVATE skein_sim_world skein_test_flags)
 
 skein_test(sim_test
   SOURCES sim_test.cc

@@ -44,8 +44,9 @@ size_t Books::Open(const std::string& client_id, bool durable) {
   return sessions_.size() - 1;
 }
 
-size_t Books::AddWill(std::string payload) {
+size_t Books::AddWill(std::string payload, bool durable) {
   wills_.push_back({std::move(payload)});
+  wills_.back().durable = durable;
   return wills_.size() - 1;
 }
 
@@ -102,10 +103,13 @@ void Books::Received(size_t session, const std::string& topic, const std::string
 
 void Books::Judge(Event last_fault) {
   std::set<std::string> groups;
+  Event wills_heard = kNotYet;  // since then a durable session subscribes to them
   for (const SessionBook& book : sessions_) {
     for (const SubscriptionEntry& sub : book.subscriptions) {
       if (IsShared(sub.filter)) groups.insert(sub.filter);
       if (IsShared(sub.filter) || sub.ended != kNotYet || sub.acknowledged == kNotYet) continue;
+      if (book.durable && sub.filter == "w/+")
+        wills_heard = std::min(wills_heard, sub.acknowledged);
       // A transient session has no promise but while nothing happens to it.
       if (!book.durable && book.connected < last_fault) continue;
       const Event from = book.durable ? sub.acknowledged : std::max(sub.acknowledged, last_fault);
@@ -125,7 +129,7 @@ void Books::Judge(Event last_fault) {
     const int times = wills_received_[will.payload];
     if (will.taken_back && times > 0) Broken("will " + will.payload + " after DISCONNECT 0x00");
     const bool owed = will.accepted != kNotYet && will.closed != kNotYet && !will.taken_back &&
-                      will.accepted > last_fault;
+                      will.accepted > wills_heard && (will.durable || will.accepted > last_fault);
     if (owed && times == 0) Broken("will " + will.payload + " was never published");
   }
 }

@@ -59,6 +59,7 @@ struct WillBook {
   std::string payload;
   Event accepted = kNotYet;  // CONNACK
   Event closed = kNotYet;    // the client lost the connection, or left it
+  bool durable = false;      // its session is: no fault excuses its loss
   bool taken_back = false;   // DISCONNECT 0x00 was carried out
 };
 
@@ -79,7 +80,7 @@ class Books {
   void SetOutboxUsed() { outbox_used_ = true; }
   void SetLastFault(Event fault) { last_fault_ = fault; }
 
-  size_t AddWill(std::string payload);
+  size_t AddWill(std::string payload, bool durable);
   WillBook& will(size_t index) { return wills_[index]; }
 
   // A session got a message that was not a retained one, for the first time as its handshake goes.

@@ -46,7 +46,7 @@ void Client::Connect(ShardId at, bool with_will) {
     will.payload = "w" + id_ + "." + std::to_string(connections_);
     will.qos = Qos::kExactlyOnce;
     options.will = will;
-    will_ = books_.AddWill(will.payload);
+    will_ = books_.AddWill(will.payload, durable_);
   }
   Feed(testing_support::EncodeConnect(options));
 }

@@ -17,11 +17,12 @@ constexpr ShardId kShards = 2;  // of each
 constexpr int kTopics = 3;
 constexpr const char* kGroup = "$share/g/s/0";
 
-shard::NodeOptions Options() {
+shard::NodeOptions Options(uint64_t seed) {
   shard::NodeOptions options;
   options.nodes = kNodes;
   options.shards = kShards;
-  options.copies = 2;
+  options.copies = seed % 5 == 3 ? 3 : 2;
+  options.min_copies = seed % 10 == 3 ? 2 : 1;
   options.limits.hold_ms = 2'000;
   // Long enough for faults to come between; what a node has missed meanwhile is mended in the end.
   options.digest_interval_ms = 10'000;
@@ -37,7 +38,7 @@ std::string TopicOf(const char* kind, uint64_t number) {
 World::World(const WorldOptions& options)
     : options_(options),
       random_(options.seed),
-      node_(std::make_unique<shard::Node>(Options())),
+      node_(std::make_unique<shard::Node>(Options(options.seed))),
       states_(kNodes, NodeState::kServing),
       member_(kNodes, true),
       members_heard_(kNodes, false) {
@@ -125,8 +126,11 @@ void World::Step() {
   Traffic();
   Coordinate();
   if (options_.faults && OneIn(25)) Fault();
-  for (const auto& client : clients_)
+  for (const auto& client : clients_) {
     client->Turn(Chance(3));
+    const std::string wrong = node_->CheckCopies(shard::PartitionOf(client->id(), 256));
+    if (!wrong.empty()) books_.Broken("the partition of " + client->id() + ": " + wrong);
+  }
   for (ShardId shard = 0; shard < node_->shards(); ++shard) {
     if (node_->stats(shard).outbox_stored.value() > 0) books_.SetOutboxUsed();
   }
@@ -388,6 +392,8 @@ void World::Judge() {
     if (!client->connected()) books_.Broken(client->id() + " cannot connect");
     if (client->unacknowledged() > 0)
       books_.Broken(client->id() + " never got an answer to what it published");
+    if (!node_->IsPlaced(shard::PartitionOf(client->id(), 256)))
+      books_.Broken("the partition of " + client->id() + " is not where it should be");
     if (client->HasGhost()) books_.Broken(client->id() + " is served on two connections");
   }
   books_.Judge(last_fault_);

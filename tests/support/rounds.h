@@ -18,10 +18,10 @@ inline constexpr bool kSanitized = true;
 inline constexpr bool kSanitized = false;
 #endif
 
-// A fifth under a sanitizer, which takes ten times as long: it looks for errors of memory and for
-// races, and finds them in the first rounds. What the code computes is checked without it.
+// A twentieth under a sanitizer, which takes fifty times as long: it looks for errors of memory and
+// for races, and finds them in the first rounds. What the code computes is checked without it.
 constexpr uint64_t Rounds(uint64_t all) {
-  return kSanitized ? (all + 4) / 5 : all;
+  return kSanitized ? (all + 19) / 20 : all;
 }
 
 }  // namespace skein::test

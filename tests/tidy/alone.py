@@ -2,7 +2,7 @@
 
     python3 tests/tidy/alone.py BUILD-FOLDER [--all]
 
-Joined builds compile a dozen sources at once, so that one may live on what another has included; an ordinary build would then
+Joined builds compile many sources at once, so that one may live on what another has included; an ordinary build would then
 fail. The folder is a joined build's: its compile_commands.json says how. All of them take twenty minutes on two cores, so only
 the 30 are compiled that were changed last; --all takes all. Prints what the compiler says of each source that does not stand
 alone, and exits with 1 when there is one.
@@ -23,11 +23,11 @@ JOINED = re.compile(r'^#include "(/.*)"$', re.M)
 
 
 def arguments_of(entry):
-    """The compiler and its flags, without ccache and without the source."""
+    """The compiler and its flags, without ccache, precompiled headers and the source."""
     words = shlex.split(entry["command"])
     first = next(i for i, word in enumerate(words) if re.search(r"\+\+(-\d+)?$", word))
     words = words[first : words.index("-o")]
-    return [word for word in words if not word.startswith(("-O", "-g", "-fsanitize"))]
+    return [word for word in words if not word.startswith(("-O", "-g", "-fsanitize", "-include")) and "cmake_pch" not in word]
 
 
 def sources_of(entry):

@@ -24,6 +24,32 @@ groups:
         annotations:
           summary: The sessions of {{ $value }} partitions are on fewer nodes than they should be
           runbook_url: docs/monitoring.md#skeinmqpartitionsatrisk
+      - alert: SkeinMQBelowMinCopies
+        expr: max by (namespace, job) (skeinmq_partitions_below_min_copies) > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "Messages for {{ $value }} partitions are refused: they have too few copies"
+          runbook_url: docs/monitoring.md#skeinmqbelowmincopies
+      - alert: SkeinMQSessionsLost
+        expr: skeinmq_partitions_lost > 0 unless skeinmq_partitions_lost == skeinmq_partitions_lost offset 1h
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} has given up the last copies of {{ $value }} partitions"
+          runbook_url: docs/monitoring.md#skeinmqsessionslost
+      - alert: SkeinMQCopiesFlapping
+        expr: sum by (namespace, job, instance) (increase(skeinmq_copies_dropped_total[5m])) > 0
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} keeps dropping copies that do not answer in time"
+          runbook_url: docs/monitoring.md#skeinmqcopiesflapping
+      - alert: SkeinMQCoordinatorUnreachable
+        expr: max by (namespace, job) (skeinmq_coordinator_silent_seconds) > 300
+        labels: {severity: warning}
+        annotations:
+          summary: "The coordinator does not answer: no failover until it is back"
+          runbook_url: docs/monitoring.md#skeinmqcoordinatorunreachable
       - alert: SkeinMQFeedLag
         expr: max by (namespace, job, instance, peer) (skeinmq_feed_lag_changes) > 1000
         for: 2m

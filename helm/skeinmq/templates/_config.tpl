@@ -46,6 +46,11 @@ listen: 0.0.0.0:{{ .Values.cluster.port }}
 etcd: {{ include "skeinmq.etcdEndpoints" . }}
 drain_timeout_ms: {{ .Values.drain.seconds }}s
 copies: {{ .Values.cluster.copies }}
+{{- if gt (int .Values.cluster.minCopies) (int .Values.cluster.copies) }}
+{{- fail "cluster.minCopies: at most cluster.copies" }}
+{{- else if gt (int .Values.cluster.minCopies) 1 }}
+min_copies: {{ .Values.cluster.minCopies }}
+{{- end }}
 {{- if ne .Values.internalTls.mode "off" }}
 ca_file: /etc/skeinmq/node-tls/ca.crt
 cert_file: /etc/skeinmq/node-tls/tls.crt

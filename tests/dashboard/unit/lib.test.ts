@@ -171,7 +171,7 @@ test("what is wrong is said in words", () => {
     ({ node: name, number: 0, address: "", state: "active", self: name === "a", linked: true, partitions: 1, ...fields });
   const cluster = {
     node: "a", version: "1", cluster: "c", coordinator: "etcd", lease: true, state: "serving", ready: true, partitions: 3, moving: 0,
-    copies: 2, at_risk: 0,
+    copies: 2, at_risk: 0, below_min: 0, offline: 0, coordinator_error: null,
     members: [member("a"), member("b", { linked: false }), member("c", { state: "offline", linked: false })],
   };
   const now = { ...overview(1, node("a", { outbox_messages: 2 })), silent_nodes: ["c"] };

@@ -34,6 +34,9 @@ class FakeNode final : public Node {
     return routes;
   }
   absl::StatusOr<ShardStats> Totals() override { return ShardStats(); }
+  absl::StatusOr<std::vector<LocalLog>> Logs() override { return std::vector<LocalLog>(); }
+  absl::StatusOr<bool> RestoreState(bool) override { return false; }
+  absl::Status Recover(const NewOwners&) override { return answer; }
   absl::Status Drain() override { return answer; }
   absl::Status Leave() override { return answer; }
   absl::Status Forget(const std::string& node) override {

@@ -3,5 +3,5 @@ skein_test(cluster_test
   DEPS skein::cluster_proto skein::cluster_table skein::cluster_wire)
 
 skein_test(cluster_link_test
-  SOURCES cluster_state_test.cc coordinator_test.cc hello_test.cc hostile_peer_test.cc questions_test.cc
+  SOURCES cluster_state_test.cc coordinator_test.cc failure_detector_test.cc hello_test.cc hostile_peer_test.cc questions_test.cc
   DEPS skein::cluster_coordinator skein::cluster_link skein::cluster_proto skein::net)

@@ -17,7 +17,7 @@ using ::testing::ElementsAre;
 using ::testing::IsEmpty;
 using ::testing::SizeIs;
 
-constexpr TimeMs kAfter = 300'000;
+constexpr TimeMs kAfter = CopyPolicy().replace_after_ms;
 
 NodeEntry Entry(replication::StoreId store, NodeStatus status = NodeStatus::kActive) {
   NodeEntry entry;
@@ -42,7 +42,7 @@ ClusterState Three(uint32_t partitions = 16) {
 
 TEST(ClusterStateTest, ItsTextMeansTheSame) {
   ClusterState state = Three();
-  Claim(2, 0, kAfter, &state);
+  Claim({}, 0, &state);
   state.version = 17;
   state.rows[3] = {{7, 1, {{0, 10}, {1, 11}}}, 5};
   state.rows[4] = {{9, shard::kNoNode, {}}, 0};
@@ -73,7 +73,7 @@ TEST(ClusterStateTest, WhatMakesNoSenseIsRefusedAsAWhole) {
 
 TEST(ClusterStateTest, EachGetsItsShareAndAnotherOneTheCopy) {
   ClusterState state = Three(256);
-  Claim(2, 0, kAfter, &state);
+  Claim({}, 0, &state);
   size_t owned[3] = {};
   for (const RowEntry& entry : state.rows) {
     ASSERT_LT(entry.row.owner, 3);
@@ -81,7 +81,7 @@ TEST(ClusterStateTest, EachGetsItsShareAndAnotherOneTheCopy) {
     EXPECT_THAT(entry.row.in_sync, SizeIs(1));
   }
   EXPECT_THAT(owned, Each(::testing::Gt(60u)));
-  const auto wanted = WantedBy(state, 2, 0, kAfter);
+  const auto wanted = WantedBy(state, {}, 0);
   for (size_t partition = 0; partition < wanted.size(); ++partition) {
     ASSERT_THAT(wanted[partition], SizeIs(2));
     EXPECT_EQ(wanted[partition][0], state.rows[partition].row.owner);
@@ -91,10 +91,10 @@ TEST(ClusterStateTest, EachGetsItsShareAndAnotherOneTheCopy) {
 
 TEST(ClusterStateTest, WhoIsAwayKeepsItsCopiesForAWhile) {
   ClusterState state = Three();
-  const auto before = WantedBy(state, 2, 0, kAfter);
+  const auto before = WantedBy(state, {}, 0);
   state.nodes["b"].status = NodeStatus::kAway;
-  const auto away = WantedBy(state, 2, kAfter - 1, kAfter);
-  const auto given_up = WantedBy(state, 2, kAfter, kAfter);
+  const auto away = WantedBy(state, {}, kAfter - 1);
+  const auto given_up = WantedBy(state, {}, kAfter);
   for (size_t partition = 0; partition < before.size(); ++partition) {
     EXPECT_THAT(away[partition], ::testing::UnorderedElementsAreArray(before[partition]));
     EXPECT_NE(away[partition][0], 1);  // it cannot own any
@@ -106,7 +106,7 @@ TEST(ClusterStateTest, ANodeAloneThatStopsHasNobodyToGiveTo) {
   ClusterState state;
   state.rows.resize(4);
   ASSERT_TRUE(Register("a", Entry(1, NodeStatus::kStopping), &state).ok());
-  EXPECT_THAT(WantedBy(state, 2, 0, kAfter), Each(IsEmpty()));
+  EXPECT_THAT(WantedBy(state, {}, 0), Each(IsEmpty()));
 }
 
 TEST(ClusterStateTest, AnEmptyDataDirectoryLosesItsPlaces) {
@@ -127,22 +127,50 @@ TEST(ClusterStateTest, AChangeIsMadeFromTheRowThatItWasMadeFrom) {
   const Row row{4, 0, {{0, 10}, {1, 11}}};
   state.rows[0] = {row, 2};
   const replication::Change drop{row, row.Without({1, 11})};
-  Change(0, drop, &state);
+  Change(0, 0, drop, &state);
   EXPECT_EQ(state.rows[0], (RowEntry{{5, 0, {{0, 10}}}, 2}));
-  Change(0, drop, &state);  // nobody had heard that it was made
+  Change(0, 0, drop, &state);  // nobody had heard that it was made
   EXPECT_EQ(state.rows[0].row.epoch, 5u);
-  // One that comes too late: who asked hears of a later epoch all the same.
-  Change(0, {row, row.TakenBy(1)}, &state);
-  EXPECT_EQ(state.rows[0], (RowEntry{{6, 0, {{0, 10}}}, 2}));
+  // One that comes too late: there is a later epoch to hear of already.
+  Change(0, 0, {row, row.TakenBy(1)}, &state);
+  EXPECT_EQ(state.rows[0], (RowEntry{{5, 0, {{0, 10}}}, 2}));
   // A copy on a node that is no more, or has another disk.
   for (const replication::Copy& none : {replication::Copy{9, 19}, {1, 99}}) {
     const Row now = state.rows[0].row;
-    Change(0, {now, now.With(none)}, &state);
+    Change(0, 0, {now, now.With(none)}, &state);
     EXPECT_EQ(state.rows[0].row, now.TakenBy(0));
   }
   // Another one owns it by now: that is what there is to hear.
-  Change(0, {{3, 1, {{1, 11}}}, {4, 1, {}}}, &state);
-  EXPECT_EQ(state.rows[0].row.epoch, 8u);
+  Change(0, 0, {{3, 1, {{1, 11}}}, {4, 1, {}}}, &state);
+  EXPECT_EQ(state.rows[0].row.epoch, 7u);
+}
+
+TEST(ClusterStateTest, NothingIsTakenFromAnOwnerThatIsCounted) {
+  ClusterState state = Three(1);
+  state.rows[0] = {{4, 0, {{0, 10}, {1, 11}}}, 2};
+  const auto take = [&] {
+    Change(0, 1, {state.rows[0].row, state.rows[0].row.TakenBy(1)}, &state);
+  };
+  take();
+  EXPECT_EQ(state.rows[0], (RowEntry{{5, 0, {{0, 10}, {1, 11}}}, 2}));
+  state.nodes["a"].status = NodeStatus::kAway;
+  take();
+  EXPECT_EQ(state.rows[0], (RowEntry{{6, 1, {{0, 10}, {1, 11}}}, 6}));
+}
+
+TEST(ClusterStateTest, BelowMinCopiesANodeIsReplacedAtOnce) {
+  ClusterState state = Three();
+  state.nodes["b"].status = NodeStatus::kAway;
+  EXPECT_THAT(WantedBy(state, {.min_copies = 2}, 0), Each(::testing::IsSupersetOf({0, 2})));
+}
+
+TEST(ClusterStateTest, OnlyAnOfflinePartitionGoesToANodeThatIsNotInSync) {
+  ClusterState state = Three(1);
+  state.rows[0] = {{4, 0, {{0, 10}}}, 2};
+  EXPECT_TRUE(absl::IsFailedPrecondition(Promote(0, 1, &state)));
+  state.nodes["a"].status = NodeStatus::kAway;
+  EXPECT_TRUE(Promote(0, 1, &state).ok());
+  EXPECT_EQ(state.rows[0], (RowEntry{{5, 1, {{1, 11}}}, 5}));
 }
 
 TEST(ClusterStateTest, WhoLeavesForGoodGivesItsPlacesToThoseWhoHaveCopies) {
@@ -155,7 +183,7 @@ TEST(ClusterStateTest, WhoLeavesForGoodGivesItsPlacesToThoseWhoHaveCopies) {
   EXPECT_EQ(state.rows[0], (RowEntry{{5, 1, {{1, 11}}}, 5}));
   EXPECT_EQ(state.rows[1].row.owner, shard::kNoNode);
   EXPECT_EQ(state.rows[2].row.epoch, 4u);
-  Claim(2, 0, kAfter, &state);
+  Claim({}, 0, &state);
   EXPECT_EQ(state.rows[1].row.epoch, 5u);  // never lower than before
   EXPECT_THAT(state.rows[1].row.owner, AnyOf(1, 2));
   EXPECT_TRUE(absl::IsNotFound(Remove("a", &state).status()));

@@ -130,8 +130,7 @@ class CoordinatorTest : public ::testing::Test {
 
   bool Hears(const std::string& a, const std::string& b) {
     const std::lock_guard lock(mutex_);
-    return !cut_.contains({a, b}) && !cut_.contains({b, a}) && !dead_.contains(a) &&
-           !dead_.contains(b);
+    return !dead_.contains(a) && !dead_.contains(b);
   }
   std::vector<PeerLink> LinksOf(const std::string& name) {
     std::vector<PeerLink> links;
@@ -148,11 +147,6 @@ class CoordinatorTest : public ::testing::Test {
       links.push_back(link);
     }
     return links;
-  }
-  void Cut(const std::string& a, const std::string& b) {
-    const std::lock_guard lock(mutex_);
-    cut_.insert({a, b});
-    cut_at_ = now_.load();
   }
   void Kill(const std::string& name) {
     nodes_[name]->coordinator->Stop();
@@ -198,7 +192,6 @@ class CoordinatorTest : public ::testing::Test {
   std::atomic<TimeMs> now_{1'000'000};
   std::atomic<TimeMs> cut_at_{0};
   std::mutex mutex_;
-  std::set<std::pair<std::string, std::string>> cut_;
   std::set<std::string> dead_;
   std::map<std::string, std::shared_ptr<Node>> nodes_;  // written by the test, read by all
 };
@@ -218,30 +211,6 @@ TEST_F(CoordinatorTest, ANodeThatDiesIsCountedOutAndNotWaitedFor) {
   ASSERT_TRUE(Await([this] { return HeardBy("a").members.size() == 2; }));
   const Heard heard = HeardBy("a");
   EXPECT_GE(heard.members_at - heard.gone.at(2), 5'000);  // it may be alive and not know
-}
-
-TEST_F(CoordinatorTest, WhoIsHeardByOthersIsLeftAlone) {
-  StartThree();
-  Cut("a", "c");
-  for (int i = 0; i < 500; ++i) {
-    now_ += 50;
-    std::this_thread::sleep_for(std::chrono::milliseconds(2));
-    ASSERT_TRUE(AllActive()) << i;
-  }
-}
-
-TEST_F(CoordinatorTest, WhoIsCutOffIsCountedOutAndComesBack) {
-  StartThree();
-  Cut("a", "b");
-  Cut("a", "c");
-  EXPECT_TRUE(Await([this] { return !HeardBy("a").counted; }));
-  EXPECT_EQ(StatusOf("b"), NodeStatus::kActive);
-  EXPECT_EQ(StatusOf("c"), NodeStatus::kActive);
-  {
-    const std::lock_guard lock(mutex_);
-    cut_.clear();
-  }
-  EXPECT_TRUE(Await([this] { return HeardBy("a").counted && AllActive(); }));
 }
 
 TEST_F(CoordinatorTest, WhileTheStoreIsAwayNothingEndsAndANodeStartsFromItsDisk) {
@@ -288,6 +257,7 @@ TEST_F(CoordinatorTest, TheNameOfANodeIsOneProcesss) {
 TEST_F(CoordinatorTest, AnotherClustersDirectoryIsRefused) {
   ASSERT_TRUE(Join("a").ok());
   ASSERT_TRUE(state_.Swap(state_.text(), "").ok());
+  ASSERT_TRUE(Join("b").ok());
   const absl::StatusOr<Membership> refused = Join("a");
   EXPECT_TRUE(absl::IsFailedPrecondition(refused.status())) << refused.status();
 }

@@ -10,7 +10,7 @@ ClusterModel::ClusterModel(const Bounds& bounds, Bug bug)
   row_ = {1, 0, {{0, 1}, {1, 1}}};
   for (int at = 0; at < kNodes; ++at)
     nodes_[at].up.emplace(SelfOf(at), Kept(), LogEnd());
-  nodes_[0].up->OnRow(row_);
+  nodes_[0].up->OnRow(row_, since_);
   nodes_[0].kept = nodes_[0].up->kept();
   NoteReign(0);
 }
@@ -72,7 +72,7 @@ bool ClusterModel::Record(int at) {
 bool ClusterModel::Deliver(int at, size_t from, size_t sequence) {
   Node& node = nodes_[at];
   const Reign& reign = reigns_[from];
-  if (!node.up || reign.owner == at) return false;
+  if (!node.up || reign.owner == at || node.learning) return false;
   const Frame frame{reign.epoch,
                     reign.life,
                     sequence,
@@ -95,17 +95,12 @@ bool ClusterModel::Deliver(int at, size_t from, size_t sequence) {
 
 // Its answer can be heard by the owner whose log it is.
 void ClusterModel::Answer(int at) {
-  if (nodes_[at].up->owner()) return;
+  if (nodes_[at].up->owner() || nodes_[at].learning) return;
   const replication::Answer answer = nodes_[at].up->answer();
   for (Reign& reign : reigns_) {
     if (reign.epoch != answer.epoch || reign.life != answer.life || reign.owner == at) continue;
-    const auto known = std::find_if(reign.answers.begin(), reign.answers.end(),
-                                    [&](const auto& each) { return each.first == SelfOf(at); });
-    if (known == reign.answers.end()) {
-      reign.answers.emplace_back(SelfOf(at), answer.sequence);
-    } else {
-      known->second = std::max(known->second, answer.sequence);
-    }
+    uint64_t& known = reign.answers[{SelfOf(at), answer.epoch}];
+    known = std::max(known, answer.sequence);
   }
 }
 
@@ -122,8 +117,8 @@ bool ClusterModel::Sync(int at) {
 bool ClusterModel::Hear(int at, size_t from, size_t answer) {
   const Reign& reign = reigns_[from];
   if (reign.owner != at || !nodes_[at].up || !nodes_[at].up->owner()) return false;
-  const auto& [copy, sequence] = reign.answers[answer];
-  nodes_[at].up->OnAnswer(copy, {reign.epoch, reign.life, sequence});
+  const auto& [by, sequence] = *std::next(reign.answers.begin(), static_cast<ptrdiff_t>(answer));
+  nodes_[at].up->OnAnswer(by.first, {by.second, reign.life, sequence});
   return true;
 }
 
@@ -137,12 +132,12 @@ bool ClusterModel::ReadRow(int at) {
     for (Copy& copy : row.in_sync)
       copy.store = nodes_[copy.node].store;
   }
-  node.up->OnRow(row);
+  node.up->OnRow(row, since_);
   if (!node.up->owner()) return was;
   const uint64_t now = node.up->kept().epoch;
   if (was && now == epoch) return false;
   if (bug_ != Bug::kActsBeforeKeeping) KeepNow(at);
-  if (was && now == epoch + 1) {
+  if (was && since_ <= epoch) {
     ReignOf(at)->epoch = now;
   } else {
     NoteReign(at);
@@ -170,17 +165,20 @@ bool ClusterModel::AskToAdd(int at, const Copy& copy) {
 bool ClusterModel::Make(size_t request) {
   const Change change = requests_[request];
   requests_.erase(requests_.begin() + static_cast<ptrdiff_t>(request));
-  if (row_ == change.from || bug_ == Bug::kTakesWithoutCompare) row_ = change.to;
+  if (row_ != change.from && bug_ != Bug::kTakesWithoutCompare) return true;
+  if (row_.owner != change.to.owner) since_ = change.to.epoch;
+  row_ = change.to;
   return true;
 }
 
 bool ClusterModel::Crash(int at, bool back) {
   Node& node = nodes_[at];
-  if (!node.up || crashes_ >= bounds_.crashes || (back && node.applied == 0)) return false;
+  if (!node.up || crashes_ >= bounds_.crashes || (back && node.applied == node.base)) return false;
   ++crashes_;
   node.up.reset();
   node.log = node.disk;
-  if (back) node.applied = 0;
+  node.learning = false;
+  if (back) node.applied = node.base;
   return true;
 }
 
@@ -216,6 +214,48 @@ bool ClusterModel::LoseDisk(int at) {
     return false;
   ++disks_;
   node = Node{std::nullopt, node.store + 1, {}, {}, {}, 0};
+  return true;
+}
+
+void ClusterModel::Replace(int at, Log log) {
+  Node& node = nodes_[at];
+  node.up->Reset(log.size(), ChainOf(log, log.size()));
+  node.applied = node.base = log.size();
+  node.log = node.disk = std::move(log);
+  KeepNow(at);
+}
+
+bool ClusterModel::BeginSnapshot(int at, int to) {
+  Reign* const reign = ReignOf(at);
+  if (reign == nullptr || !nodes_[to].up || nodes_[to].up->owner() || ++wipes_ > bounds_.wipes)
+    return false;
+  const NodeNumber learner = SelfOf(to).node;
+  if (nodes_[at].up->Counts(learner) && bug_ != Bug::kOverwritesInSync) return false;
+  if (!nodes_[to].up->Follow(reign->epoch, reign->life)) return false;
+  if (bug_ != Bug::kKeepsOldAnswers) nodes_[at].up->ForgetLearner(learner);
+  // A link keeps its order: they come before the snapshot has ended, and are ignored.
+  std::erase_if(reign->answers, [&](const auto& each) { return each.first.first.node == learner; });
+  Replace(to, {});
+  nodes_[to].learning = true;
+  return true;
+}
+
+bool ClusterModel::EndSnapshot(int at, int to) {
+  const Reign* const reign = ReignOf(at);
+  if (reign == nullptr || !nodes_[to].learning || !nodes_[to].up->Follow(reign->epoch, reign->life))
+    return false;
+  Replace(to,
+          Log(reign->log.begin(), reign->log.begin() + static_cast<ptrdiff_t>(reign->complete)));
+  nodes_[to].learning = false;
+  return true;
+}
+
+bool ClusterModel::Discard(int at) {
+  const Replica& replica = *nodes_[at].up;
+  const bool may = bug_ == Bug::kDiscardsTooEarly ? !replica.owner() && !row_.Has(SelfOf(at))
+                                                  : replica.MayDiscard(row_);
+  if (!may || nodes_[at].log.empty() || ++wipes_ > bounds_.wipes) return false;
+  Replace(at, {});
   return true;
 }
 
@@ -311,9 +351,18 @@ void ClusterModel::ForEachStep(const Visit& visit) const {
     if (!nodes_[at].up) continue;
     attempt(name + " asks for the partition",
             [at](auto* m) { return m->Ask(at, m->nodes_[at].up->Take(m->row_)); });
+    if (wipes_ < bounds_.wipes)
+      attempt(name + " discards its copy", [at](auto* m) { return m->Discard(at); });
     for (int other = 0; other < kNodes; ++other) {
       const Copy copy = SelfOf(other);
+      if (other == at || !nodes_[at].up->owner()) continue;
       const std::string whom(1, static_cast<char>('A' + other));
+      if (wipes_ < bounds_.wipes)
+        attempt(name + " begins a snapshot for " + whom,
+                [&](auto* m) { return m->BeginSnapshot(at, other); });
+      if (nodes_[other].learning)
+        attempt(name + " ends the snapshot for " + whom,
+                [&](auto* m) { return m->EndSnapshot(at, other); });
       attempt(name + " asks to take out " + whom, [&](auto* m) {
         for (const Copy& each : m->row_.in_sync) {
           if (each.node != other || !m->Ask(at, m->nodes_[at].up->Drop(each))) continue;
@@ -334,7 +383,9 @@ void ClusterModel::ForEachStep(const Visit& visit) const {
 void ClusterModel::ExchangeAll() {
   for (int at = 0; at < kNodes; ++at) {
     for (size_t reign = 0; reign < reigns_.size(); ++reign) {
-      for (size_t sequence = 1; sequence <= reigns_[reign].log.size(); ++sequence)
+      // The log is trimmed: a copy in sync must never need what lies before.
+      const size_t first = std::max<size_t>(reigns_[reign].complete, 1);
+      for (size_t sequence = first; sequence <= reigns_[reign].log.size(); ++sequence)
         Deliver(at, reign, sequence);
     }
     Sync(at);

@@ -5,12 +5,14 @@
 // do something may do it at any time. A frame that was sent can arrive at any time, late, twice, or
 // never; a change of the row that was asked for can be made at any time, also when who asked has
 // died. A crash loses what was not synced, and may take the applied position back to a checkpoint.
+// A snapshot replaces a log in two steps; an owner keeps no frame before the last complete one.
 // After each step it is checked: all that was acknowledged is on the disk of everybody in sync,
 // there is one acknowledged history, and nobody has applied anything else. Thread: a value.
 #pragma once
 
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <optional>
 #include <string>
 #include <vector>
@@ -33,6 +35,9 @@ enum class Bug : uint8_t {
   kDropsFirst,           // a copy does not count any more when its removal is asked for
   kKeepsLostPlace,       // an empty disk is taken for the one before
   kTakesWithoutCompare,  // a change is made whatever the row is by now
+  kOverwritesInSync,     // a snapshot replaces the log of a copy that counts
+  kKeepsOldAnswers,      // what a learner answered before its snapshot still holds
+  kDiscardsTooEarly,     // a copy that the row does not name is deleted while it is being added
 };
 
 struct Bounds {
@@ -41,6 +46,7 @@ struct Bounds {
   int crashes = 1;
   int disks = 1;
   int requests = 1;
+  int wipes = 0;  // snapshots that begin, and copies that are discarded
 };
 
 class ClusterModel {
@@ -61,10 +67,10 @@ class ClusterModel {
   template <typename H>
   friend H AbslHashValue(H hash, const ClusterModel& model) {
     hash = H::combine(std::move(hash), model.row_, model.requests_, model.acknowledged_,
-                      model.next_record_, model.crashes_, model.disks_);
+                      model.next_record_, model.crashes_, model.disks_, model.wipes_, model.since_);
     for (const Node& node : model.nodes_) {
       hash = H::combine(std::move(hash), node.up.has_value(), node.store, node.kept, node.log,
-                        node.disk, node.applied);
+                        node.disk, node.applied, node.base, node.learning);
       if (node.up) hash = H::combine(std::move(hash), *node.up);
     }
     for (const Reign& reign : model.reigns_) {
@@ -92,6 +98,8 @@ class ClusterModel {
     Log log;   // what the process has written
     Log disk;  // what a crash leaves
     uint64_t applied = 0;
+    uint64_t base = 0;  // so much came as a snapshot: no start replays it
+    bool learning = false;
   };
   // What an owner has sent in one life, and what it can hear of each node.
   struct Reign {
@@ -100,7 +108,7 @@ class ClusterModel {
     uint32_t life = 0;
     Log log;
     uint64_t complete = 0;
-    std::vector<std::pair<Copy, uint64_t>> answers;
+    std::map<std::pair<Copy, uint64_t>, uint64_t> answers;  // by copy and epoch
   };
 
   static uint64_t ChainOf(const Log& log, size_t size);
@@ -120,6 +128,11 @@ class ClusterModel {
   bool Crash(int at, bool back);
   bool Start(int at);
   bool LoseDisk(int at);
+  bool BeginSnapshot(int at, int to);
+  bool EndSnapshot(int at, int to);
+  bool Discard(int at);
+  // The log and the state are that of these frames from now on.
+  void Replace(int at, Log log);
 
   // What is on its disk before an owner acts.
   void KeepNow(int at);
@@ -144,6 +157,8 @@ class ClusterModel {
   int next_record_ = 1;
   int crashes_ = 0;
   int disks_ = 0;
+  int wipes_ = 0;
+  uint64_t since_ = 1;  // the epoch in which the row got its owner
   std::string broken_;
 };
 

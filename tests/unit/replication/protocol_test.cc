@@ -2,9 +2,12 @@
 // and the test of that test: each planted bug is found.
 #include <gtest/gtest.h>
 
+#include <algorithm>
+#include <array>
 #include <string>
 #include <vector>
 
+#include "broker/replication/commit_queue.h"
 #include "tests/support/rounds.h"
 #include "tests/unit/replication/search.h"
 
@@ -12,9 +15,11 @@ namespace skein::replication {
 namespace {
 
 TEST(ProtocolTest, HoldsInAllStates) {
-  for (const Bounds& bounds : {Bounds{.records = 1, .epochs = 2},
-                               Bounds{.records = 1, .epochs = 1, .crashes = 2, .requests = 0},
-                               Bounds{.records = 1, .epochs = 3, .crashes = 0, .disks = 0}}) {
+  for (const Bounds& bounds :
+       {Bounds{.records = 1, .epochs = 2},
+        Bounds{.records = 1, .epochs = 1, .crashes = 2, .requests = 0},
+        Bounds{.records = 1, .epochs = 3, .crashes = 0, .disks = 0},
+        Bounds{.records = 1, .epochs = 2, .crashes = 0, .disks = 0, .wipes = 1}}) {
     const Found found = Search(bounds, Bug::kNone, {}, test::Rounds(100'000));
     EXPECT_TRUE(found.broken.empty()) << found.text();
     EXPECT_TRUE(found.all || test::kSanitized) << found.text();
@@ -22,11 +27,39 @@ TEST(ProtocolTest, HoldsInAllStates) {
 }
 
 TEST(ProtocolTest, HoldsInRandomRunsAndHeals) {
-  const Bounds bounds{.records = 6, .epochs = 8, .crashes = 5, .requests = 3};
+  const Bounds bounds{.records = 6, .epochs = 8, .crashes = 5, .requests = 3, .wipes = 3};
   for (uint64_t seed = 1; seed <= test::Rounds(500); ++seed) {
     const Found found = Walk(bounds, seed, 120);
     ASSERT_TRUE(found.broken.empty()) << "seed " << seed << ": " << found.text();
   }
+}
+
+// Three commits of ten records over two partitions, in every order of syncs and answers.
+TEST(ProtocolTest, ACommitIsDurableWhenAllOfItsPartitionsAndAllCommitsBeforeItAre) {
+  using FrameId = CommitQueue::FrameId;
+  const std::vector<std::vector<FrameId>> commits = {{{0, 1}, {1, 1}}, {{1, 2}}, {{0, 2}, {1, 3}}};
+  constexpr size_t kDisk = 2;
+  std::vector<size_t> steps = {0, 0, 1, 1, 1, kDisk, kDisk, kDisk};
+  do {
+    CommitQueue queue;
+    for (size_t i = 0; i < commits.size(); ++i)
+      queue.Add(10 * i, 10 * i + 10, commits[i]);
+    std::array<uint64_t, 3> done = {};
+    const auto is_complete = [&](const FrameId& frame) {
+      return frame.sequence <= done[frame.partition];
+    };
+    size_t synced_frames = 0;
+    for (const size_t step : steps) {
+      ++done[step];
+      queue.OnSynced(10 * done[kDisk], [&](const FrameId&) { ++synced_frames; });
+      size_t whole = 0;
+      while (whole < done[kDisk] &&
+             std::all_of(commits[whole].begin(), commits[whole].end(), is_complete))
+        ++whole;
+      ASSERT_EQ(queue.Release(is_complete), 10 * whole);
+    }
+    ASSERT_EQ(synced_frames, 5u);
+  } while (std::next_permutation(steps.begin(), steps.end()));
 }
 
 struct Planted {
@@ -47,6 +80,7 @@ TEST_P(BugTest, IsFound) {
 
 const Bounds kQuiet{.epochs = 1, .crashes = 0, .disks = 0, .requests = 0};
 const Bounds kCrashes{.epochs = 1, .crashes = 2, .disks = 0, .requests = 0};
+const Bounds kWipes{.records = 1, .epochs = 2, .crashes = 0, .disks = 0, .wipes = 1};
 const Bounds kChanges{.epochs = 3, .crashes = 1, .disks = 0, .requests = 2};
 
 INSTANTIATE_TEST_SUITE_P(
@@ -73,7 +107,8 @@ INSTANTIATE_TEST_SUITE_P(
                 {"A asks to take out B", "a change is made", "A reads the row"}},
         Planted{Bug::kTrustsItsLog, kCrashes}, Planted{Bug::kDropsFirst, kChanges},
         Planted{Bug::kKeepsLostPlace, {.epochs = 1, .crashes = 1, .disks = 1, .requests = 0}},
-        Planted{Bug::kTakesWithoutCompare, kChanges}),
+        Planted{Bug::kTakesWithoutCompare, kChanges}, Planted{Bug::kOverwritesInSync, kWipes},
+        Planted{Bug::kKeepsOldAnswers, kWipes}, Planted{Bug::kDiscardsTooEarly, kWipes}),
     [](const testing::TestParamInfo<Planted>& each) {
       return std::to_string(static_cast<int>(each.param.bug));
     });

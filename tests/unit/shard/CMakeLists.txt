@@ -1,6 +1,7 @@
-add_library(skein_shard_harness STATIC harness.cc harness_nodes.cc journal_store.cc)
-target_link_libraries(skein_shard_harness PUBLIC skein::shard_core skein::storage_memory PRIVATE skein_flags skein::cluster_proto
-  skein::cluster_wire)
+skein_library(shard_harness
+  SOURCES harness.cc harness_nodes.cc journal_store.cc
+  PUBLIC_DEPS skein::shard_core skein::storage_memory
+  DEPS skein::cluster_proto skein::cluster_wire)
 
 skein_test(shard_test
   SOURCES

@@ -113,10 +113,49 @@ TEST_F(FailoverTest, AWillIsPublishedByWhoTakesOver) {
     s< connack
     crash 1
     s< closed
-    wait 100
-    wait 100
     w< publish wills gone
   )");
+}
+
+constexpr const char* kAWillAndItsSubscriber = R"(
+    w> connect id=@w0 keep expiry=1000 at=0
+    w< connack
+    w> subscribe 1 wills q1
+    w< suback 1 0x01
+    s> connect id=@s1 keep expiry=1000 will=wills:gone willqos=1 willretain at=2
+    s< connack
+  )";
+
+TEST_F(FailoverTest, AWillThatWasUnderWayIsSentByTheNextOwner) {
+  Play(kAWillAndItsSubscriber);
+  Play(R"(
+    part 0 1
+    s drops
+    crash 1
+    w< publish wills gone q1 #1
+  )");
+  EXPECT_EQ(t_.node().Retains(0, "wills"), "gone");
+}
+
+// The client may be connected to the next owner by now.
+TEST_F(FailoverTest, AnOwnerThatIsCutOffPublishesNoWill) {
+  Play(kAWillAndItsSubscriber);
+  t_.node().table_runs = false;
+  Play("part 0 1\npart 1 2\ns drops\nwait 5000");
+  EXPECT_EQ(t_.node().Retains(1, "wills"), std::nullopt);
+}
+
+TEST(MinCopiesTest, AnAcknowledgementWaitsForTheCopyHoweverLongItTakes) {
+  NodeOptions options = TwoCopies();
+  options.min_copies = 2;
+  Transcript(options).Play(Script(R"(
+    part 1 2
+    s> connect id=@s1 keep expiry=1000 at=2
+    wait 100
+    wait 5000
+    join 1 2
+    s< connack
+  )"));
 }
 
 // It was thought to be gone, and is not: nothing that it serves can be right.

@@ -98,6 +98,7 @@ void Node::Make(ShardId index) {
   options.count = options_.shards;
   options.node = NodeOf(index);
   options.store = disks_[options.node];
+  options.min_copies = options_.min_copies;
   for (const PlacedRow& placed : placed_) {
     if (options_.nodes == 1) break;
     options.table.push_back({placed.since, placed.row.owner});
@@ -302,10 +303,10 @@ bool Node::MoveMail() {
   for (ShardId from = 0; from < shards(); ++from) {
     if (!Alive(from)) continue;
     auto& boxes = cores_[from]->state().out.mail;
-    cores_[from]->state().out.addressed.clear();
-    for (size_t index = 0; index < boxes.size(); ++index) {
+    for (const ShardAddress address : std::exchange(cores_[from]->state().out.addressed, {})) {
+      const size_t index = address.index();
       if (boxes[index].empty()) continue;
-      const ShardId to = IndexOf(ShardAddress::At(index));
+      const ShardId to = IndexOf(address);
       for (Mail& mail : boxes[index])
         mail_[from][to].push_back(std::move(mail));
       boxes[index].clear();

@@ -29,7 +29,8 @@ struct NodeOptions {
   ShardId shards = 1;     // of each node
   NodeNumber nodes = 1;   // partition p belongs to node p % nodes
   NodeNumber copies = 1;  // of each partition; the next ones are with the nodes that follow
-  bool fixed = false;     // there is no coordinator: partitions stay where they are
+  uint32_t min_copies = 1;
+  bool fixed = false;  // there is no coordinator: partitions stay where they are
   Limits limits;
   ShareStrategies shares;
   uint32_t publish_rate = 0;  // of its listener
@@ -172,6 +173,10 @@ class Node : private Placement {
   std::optional<std::string> Retains(NodeNumber node, const std::string& topic);
   // Where nodes' routes differ from what the owners of the routes have; when all is settled.
   std::vector<std::string> CompareRoutes() const;
+  // What has to hold of its copies at every moment; empty: it does.
+  std::string CheckCopies(session::PartitionId partition);
+  // Its owner and its copies are those that are wanted.
+  bool IsPlaced(session::PartitionId partition) const;
   // What is said to be durable is lost all the same.
   void LieAboutDisk() {
     for (auto& store : stores_)
@@ -254,6 +259,8 @@ class Node : private Placement {
   std::vector<std::vector<bool>> sees_;          // [at][peer]
   std::vector<replication::StoreId> disks_;      // by node
   std::vector<NodeNumber> deposed_;
+  // Chain hashes of the frames that some node has applied; 0: not seen.
+  std::map<session::PartitionId, std::vector<uint64_t>> histories_;
 };
 
 }  // namespace skein::shard

@@ -36,9 +36,13 @@ void Node::SetRow(session::PartitionId partition, const replication::Row& row) {
 void Node::Decide() {
   for (const auto& [partition, change] : std::exchange(changes_, {})) {
     const replication::Row row = placed_[partition].row;
-    if (row == change.from) {
+    const bool possible = std::all_of(change.to.in_sync.begin(), change.to.in_sync.end(),
+                                      [&](const replication::Copy& copy) {
+                                        return row.Has(copy) || copy.store == disks_[copy.node];
+                                      });
+    if (possible && row == change.from) {
       SetRow(partition, change.to);
-    } else if (row.owner == change.from.owner) {
+    } else if (row.epoch == change.from.epoch) {
       SetRow(partition, row.TakenBy(row.owner));  // so that who asked knows
     }
   }
@@ -46,10 +50,15 @@ void Node::Decide() {
 
 void Node::Hear(NodeNumber node) {
   std::vector<PlacedRow> rows = std::exchange(decided_[node], {});
-  for (PlacedRow& placed : rows) {
-    const NodeNumber owner = placed.row.owner;
-    placed.lost = Lives(owner) && !placed.row.Has({owner, disks_[owner]});
-  }
+  // Of several changes of a row a coordinator may only see the last.
+  PartitionSet later;
+  std::reverse(rows.begin(), rows.end());
+  std::erase_if(rows, [&](const PlacedRow& placed) {
+    const bool outdated = later.Has(placed.partition);
+    later.Add(placed.partition);
+    return outdated;
+  });
+  std::reverse(rows.begin(), rows.end());
   for (ShardId index = First(node); !rows.empty() && index < First(node) + options_.shards;
        ++index) {
     if (!Alive(index)) continue;
@@ -206,13 +215,17 @@ void Node::Kill(NodeNumber node) {
 }
 
 void Node::Boot(NodeNumber node) {
-  decided_[node] = placed_;
-  // The coordinator sees that it has another disk.
+  // As cluster::Register(): with another disk it has no copies any more.
   for (const PlacedRow& placed : placed_) {
-    if (placed.row.owner != node || HasCopy(placed.partition, node)) continue;
-    for (auto& waiting : decided_)
-      waiting.push_back(placed);
+    replication::Row row = placed.row;
+    const auto is_lost = [&](const replication::Copy& copy) {
+      return copy.node == node && copy.store != disks_[node];
+    };
+    if (std::erase_if(row.in_sync, is_lost) > 0)
+      SetRow(placed.partition,
+             row.TakenBy(row.owner == node ? row.in_sync.front().node : row.owner));
   }
+  decided_[node] = placed_;
   routes_[node] = std::make_unique<NodeRoutes>(options_.shards);
   for (ShardId index = First(node); index < First(node) + options_.shards; ++index)
     Make(index);
@@ -282,6 +295,39 @@ std::optional<std::string> Node::Retains(NodeNumber node, const std::string& top
   }
   if (found.empty()) return std::nullopt;
   return std::string(found.front()->payload());
+}
+
+std::string Node::CheckCopies(session::PartitionId partition) {
+  const auto index = [&](NodeNumber node) {
+    return static_cast<ShardId>(First(node) + partition % options_.shards);
+  };
+  std::vector<uint64_t>& history = histories_[partition];
+  for (NodeNumber node = 0; node < options_.nodes; ++node) {
+    if (!Lives(node)) continue;
+    const uint64_t applied = cores_[index(node)]->copies().table()[partition].applied;
+    const uint64_t chain = stores_[index(node)]->ChainOnDisk(partition, applied);
+    if (applied == 0) continue;
+    if (chain == 0) return "a node has applied what is not on its disk";
+    history.resize(std::max<size_t>(history.size(), applied));
+    if (const uint64_t known = std::exchange(history[applied - 1], chain);
+        known != 0 && known != chain)
+      return "two nodes have applied different frames";
+  }
+  for (NodeNumber node = 0; node < options_.nodes && !history.empty(); ++node) {
+    if (HasCopy(partition, node) &&
+        stores_[index(node)]->ChainOnDisk(partition, history.size()) != history.back())
+      return "a node in sync lacks a frame that is complete";
+  }
+  return {};
+}
+
+bool Node::IsPlaced(session::PartitionId partition) const {
+  const std::vector<NodeNumber>& wanted = placed_[partition].wanted;
+  for (NodeNumber node = 0; node < options_.nodes; ++node) {
+    const bool should = std::find(wanted.begin(), wanted.end(), node) != wanted.end();
+    if (should != HasCopy(partition, node)) return false;
+  }
+  return OwnerOf(partition) == wanted.front();
 }
 
 // From the sessions there are.

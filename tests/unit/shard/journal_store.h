@@ -63,6 +63,11 @@ class JournalStore final : public session::SessionStore, public replication::Log
     return due(queue_reads_) || due(session_reads_) || due(state_reads_) || !written_.empty() ||
            durable_ < last_;
   }
+  // 0: the disk does not have that frame.
+  uint64_t ChainOnDisk(session::PartitionId partition, uint64_t sequence) {
+    const Log& log = disk_[partition];
+    return sequence < log.first || sequence > log.end() ? 0 : log.ChainAt(sequence);
+  }
   void set_full(bool full) { full_ = full; }
   // From now on a crash takes what was last made durable as well.
   void lie() { lies_ = true; }

@@ -218,8 +218,8 @@ TEST_F(MoveTest, TheGiverDiesBeforeItIsDecided) {
     p> publish 1 t early q1
     crash 1
     release mail
-    revive 1
     p< puback 1
+    revive 1
     p> publish 2 t later q1
     p< puback 2
     s> connect id=@s1 keep expiry=1000 at=0
@@ -247,7 +247,6 @@ TEST_F(MoveTest, TheGiverDiesWhenItIsDecided) {
     crash 1
     p> publish 2 t held q1
     release table
-    wait 100
     p< puback 2
     p> publish 3 t two q1
     p< puback 3
@@ -281,8 +280,6 @@ TEST_F(MoveTest, TheTakerDiesAndNothingIsLost) {
     p> publish 2 t two q1
     crash 2
     release disk
-    wait 100
-    wait 100
     wait 100
     p< puback 2
     revive 2

@@ -62,6 +62,9 @@ export interface Cluster {
   moving: number;
   copies: number;
   at_risk: number;
+  below_min: number;
+  offline: number;
+  coordinator_error: string | null;
   members: Member[];
 }
 

@@ -19,6 +19,9 @@ export function troubles(cluster: Cluster | null, overview: Overview): string[] 
     else if (!member.self && !member.linked) found.push(`${cluster?.node} does not reach ${member.node}.`);
   }
   if (cluster?.lease === false) found.push(`The other nodes do not count on ${cluster.node}.`);
+  if (cluster?.offline) found.push(`${plural(cluster.offline, "partition")} of sessions offline.`);
+  if (cluster?.below_min) found.push(`Messages for ${plural(cluster.below_min, "partition")} with too few copies are refused.`);
+  if (cluster?.coordinator_error) found.push(`No failover until the coordinator is back: ${cluster.coordinator_error}.`);
   if (cluster?.at_risk) found.push(`${plural(cluster.at_risk, "partition")} of sessions with fewer than ${cluster.copies} copies.`);
   if (cluster?.moving) found.push(`${cluster.node} is handing over ${plural(cluster.moving, "partition")}.`);
   const waiting = total(overview, "outbox_messages");

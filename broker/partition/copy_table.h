@@ -1,0 +1,113 @@
+// What this shard has of each of its partitions, whoever owns them.
+//
+// Purpose: a replication::Replica for each, with the frames that are not complete. Keeps the store
+// in step with them, and sees to it that nothing is sent or applied before the note that allows it
+// is on the disk. Thread: confined to the shard. Limits: incomplete frames stay in memory.
+#pragma once
+
+#include <cstdint>
+#include <deque>
+#include <optional>
+#include <utility>
+#include <vector>
+
+#include "broker/shard/state.h"
+
+namespace skein::shard {
+
+// A copy that does not answer for so long is dropped, and a learner is sent nothing more.
+inline constexpr TimeMs kCopySilenceMs = 2'000;
+
+// A node that has a copy or should have one, as the owner sees it on the present link.
+struct Follower {
+  NodeNumber node = kNoNode;
+  TimeMs begun_at = kNever;  // when it was told where the log goes on
+  uint64_t sent = 0;         // up to this frame
+  bool needs_snapshot = false;
+
+  bool begun() const { return begun_at != kNever; }
+};
+
+struct LocalCopy {
+  // What waits for the next row.
+  struct Proposal {
+    std::optional<replication::Change> change;  // to be asked for when `note` is on the disk
+    bool asked = false;
+    std::optional<replication::Copy> adding;
+    NodeNumber given_to = kNoNode;
+    TimeMs owner_gone_since = kNever;
+
+    bool open() const { return asked || change.has_value(); }
+  };
+
+  // Null: the node is none.
+  Follower* FindFollower(NodeNumber node);
+  // Acknowledgements wait for it, and it has answered this owner.
+  bool IsInSync(NodeNumber node) const {
+    return replica.Counts(node) && replica.HeardOf(node) != 0;
+  }
+  bool IsWhole() const { return replica.owner() && replica.applicable() == replica.end(); }
+
+  session::PartitionId id = 0;
+  replication::Replica replica;
+  replication::Kept note;
+  session::Lsn noted_at = 0;  // the record of it
+  PlacedRow placed;
+  Proposal proposal;
+  std::deque<replication::LogFrame> frames;  // behind the last complete one, or more
+  uint64_t applied = 0;                      // complete, as the store has heard
+
+  // The owner's:
+  std::vector<Follower> followers;
+  uint64_t told = 0;               // complete, as they have heard
+  bool was_whole = false;          // since it came to us
+  bool pinned = false;             // a snapshot is sent: the frames behind it stay
+  uint64_t stuck_at = UINT64_MAX;  // nothing more has become complete
+  TimeMs stuck_since = 0;
+
+  // A follower's:
+  ShardAddress follows;   // who has sent the last frame
+  bool learning = false;  // parts of a snapshot are coming
+};
+
+class CopyTable {
+ public:
+  explicit CopyTable(ShardState* state) : state_(*state) {}
+
+  // Finds what the logs have.
+  void Open();
+  std::vector<LocalCopy>& all() { return copies_; }
+  const std::vector<LocalCopy>& all() const { return copies_; }
+  // Needs a partition of this shard.
+  LocalCopy& operator[](session::PartitionId id) { return copies_[id / state_.options.count]; }
+  const LocalCopy& operator[](session::PartitionId id) const {
+    return copies_[id / state_.options.count];
+  }
+  replication::Copy self() const { return {state_.options.node, state_.options.store}; }
+
+  // The last record that is on this disk.
+  session::Lsn synced() const { return synced_; }
+  // Returns the partitions whose notes have reached it.
+  PartitionSet OnSynced(session::Lsn lsn);
+  // Writes down what has to outlive the process.
+  void Note(LocalCopy* copy);
+  bool IsNoted(const LocalCopy& copy) const { return copy.noted_at <= synced_; }
+  bool all_noted() const { return unnoted_.empty(); }
+
+  // After anything that may have completed more.
+  void Advance(LocalCopy* copy);
+  // Writes a part of a snapshot; the first one replaces all that there is of the partition.
+  void Replace(LocalCopy* copy, const replication::StatePart& part);
+  // Partitions of ours all of whose log has become complete: they can be loaded.
+  PartitionSet& whole() { return whole_; }
+  const PartitionSet& whole() const { return whole_; }
+
+ private:
+  ShardState& state_;
+  std::vector<LocalCopy> copies_;
+  session::Lsn synced_ = 0;
+  PartitionSet unnoted_;
+  PartitionSet whole_;
+};
+
+}  // namespace skein::shard

@@ -1,0 +1,44 @@
+// A follower's side of replication: frames and snapshots of other nodes' partitions.
+//
+// Purpose: stores what replication::Replica accepts, and answers when it is on the disk. Thread:
+// confined to the shard. Limits: an owner has at most its incomplete frames and one part of a
+// snapshot under way. Errors: a frame that does not match its hash gets no answer, so the owner
+// drops this copy.
+#pragma once
+
+#include <cstdint>
+#include <deque>
+
+#include "broker/partition/copy_table.h"
+
+namespace skein::shard {
+
+class LogReceiver {
+ public:
+  LogReceiver(ShardState* state, CopyTable* table) : state_(*state), table_(*table) {}
+
+  void OnFrame(LocalCopy* copy, ShardAddress from, const CopiedFrame& copied);
+  void OnSnapshot(LocalCopy* copy, ShardAddress from, const CopiedState& copied);
+  // One answer for all of a partition that has reached the disk.
+  void AnswerSynced();
+  // Deletes all that this node has of the partition.
+  void Discard(LocalCopy* copy);
+
+ private:
+  // A frame on its way to the disk; 0: one that was there.
+  struct Stored {
+    session::Lsn lsn = 0;
+    session::PartitionId partition = 0;
+    uint64_t sequence = 0;
+  };
+
+  // The log ends with that frame now: what was on its way behind it never becomes durable.
+  void Cut(LocalCopy* copy, uint64_t last);
+  void Answer(const LocalCopy& copy, CopyAnswer::Kind kind);
+
+  ShardState& state_;
+  CopyTable& table_;
+  std::deque<Stored> stored_;
+};
+
+}  // namespace skein::shard

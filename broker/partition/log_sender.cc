@@ -1,0 +1,175 @@
+#include "broker/partition/log_sender.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "broker/base/check.h"
+
+namespace skein::shard {
+
+using replication::LogFrame;
+using session::PartitionId;
+
+std::vector<Mail>& LogSender::MailTo(PartitionId partition, NodeNumber node) {
+  return state_.MailTo({node, static_cast<ShardId>(partition % state_.cluster.ShardsOf(node))});
+}
+
+void LogSender::SetFollowers(LocalCopy* copy) {
+  std::vector<NodeNumber> nodes = copy->placed.wanted;
+  for (const replication::Copy& each : copy->placed.row.in_sync)
+    nodes.push_back(each.node);
+  if (!copy->replica.owner()) nodes.clear();
+  std::erase_if(copy->followers, [&](const Follower& each) {
+    return std::find(nodes.begin(), nodes.end(), each.node) == nodes.end();
+  });
+  if (snapshot_ && snapshot_->partition == copy->id && copy->FindFollower(snapshot_->to) == nullptr)
+    EndSnapshot();
+  for (const NodeNumber node : nodes) {
+    if (node == state_.options.node) continue;
+    Follower* const known = copy->FindFollower(node);
+    if (known == nullptr) {
+      copy->followers.push_back({node});
+    } else {
+      known->begun_at = kNever;  // in a new epoch it answers only for what it is sent again
+    }
+  }
+}
+
+void LogSender::OnLink(NodeNumber peer) {
+  if (snapshot_ && snapshot_->to == peer) EndSnapshot();
+  for (LocalCopy& copy : table_.all()) {
+    copy.replica.ForgetLearner(peer);
+    if (Follower* const follower = copy.FindFollower(peer)) *follower = {peer};
+    Feed(&copy);
+  }
+}
+
+// --- frames ---
+
+void LogSender::Append(LocalCopy* copy, const LogFrame& frame) {
+  SKEIN_CHECK(copy->replica.Append(frame.chain).sequence == frame.sequence);
+  copy->frames.push_back(frame);
+  Feed(copy);
+  if (!copy->pinned || (snapshot_->held += frame.bytes->size()) <= kMostHeld) return;
+  snapshot_at_ = state_.now + kPauseMs;
+  EndSnapshot();
+}
+
+void LogSender::Feed(LocalCopy* copy) {
+  if (!table_.IsNoted(*copy)) return;
+  for (Follower& follower : copy->followers) {
+    if (follower.needs_snapshot || !state_.cluster.IsUp(follower.node)) continue;
+    if (!follower.begun()) Begin(*copy, &follower, copy->replica.DescribeComplete());
+    if (follower.sent < copy->replica.end()) SendFrames(copy, &follower);
+  }
+}
+
+void LogSender::Begin(const LocalCopy& copy, Follower* follower, const replication::Frame& bare) {
+  MailTo(copy.id, follower->node).emplace_back(CopiedFrame{copy.id, bare, nullptr});
+  follower->begun_at = state_.now;
+  follower->sent = bare.sequence;
+}
+
+void LogSender::SendFrames(LocalCopy* copy, Follower* follower) {
+  const replication::Replica& replica = copy->replica;
+  // Frames would pile up in the memory of a learner whose disk hangs.
+  if (!replica.Counts(follower->node) && replica.HeardOf(follower->node) == 0 &&
+      state_.now - follower->begun_at > kCopySilenceMs)
+    return;
+  if (copy->frames.empty() || copy->frames.front().sequence > follower->sent + 1)
+    return NeedSnapshot(copy, follower);
+  std::vector<Mail>& box = MailTo(copy->id, follower->node);
+  for (size_t at = follower->sent + 1 - copy->frames.front().sequence; at < copy->frames.size();
+       ++at) {
+    const LogFrame& frame = copy->frames[at];
+    box.emplace_back(CopiedFrame{
+        copy->id, replica.Describe(frame.sequence, frame.chain, frame.before), frame.bytes});
+    state_.stats.copied_frame_bytes.Add(frame.bytes->size());
+  }
+  follower->sent = replica.end();
+  copy->told = replica.complete();
+}
+
+void LogSender::TellComplete(LocalCopy* copy) {
+  if (copy->told >= copy->replica.complete() || !table_.IsNoted(*copy)) return;
+  copy->told = copy->replica.complete();
+  for (const Follower& follower : copy->followers) {
+    if (follower.begun() && !follower.needs_snapshot && follower.sent >= copy->told)
+      MailTo(copy->id, follower.node)
+          .emplace_back(CopiedFrame{copy->id, copy->replica.DescribeComplete(), nullptr});
+  }
+}
+
+void LogSender::OnAnswer(LocalCopy* copy, NodeNumber from, const CopyAnswer& answer) {
+  Follower* const follower = copy->FindFollower(from);
+  if (follower == nullptr) return;
+  switch (answer.kind) {
+    case CopyAnswer::Kind::kHas:
+      if (follower->needs_snapshot) return;
+      // It has applied what `cluster recover` has given up.
+      if (answer.complete > copy->replica.end()) return NeedSnapshot(copy, follower);
+      copy->replica.OnAnswer({from, answer.store}, answer.answer);
+      if (follower->sent < copy->replica.end()) Feed(copy);
+      return table_.Advance(copy);
+    case CopyAnswer::Kind::kLacks:
+      return NeedSnapshot(copy, follower);
+    case CopyAnswer::Kind::kNext:
+      if (copy->pinned && snapshot_->to == from && !std::exchange(snapshot_->reading, true))
+        state_.ports.logs->ReadState({copy->id, 0, snapshot_->next});
+  }
+}
+
+// --- snapshots ---
+
+void LogSender::NeedSnapshot(LocalCopy* copy, Follower* follower) {
+  follower->needs_snapshot = true;
+  copy->replica.ForgetLearner(follower->node);
+}
+
+// What the row names is never overwritten: it is dropped first.
+void LogSender::BeginSnapshot() {
+  if (snapshot_ || state_.now < snapshot_at_) return;
+  for (LocalCopy& copy : table_.all()) {
+    for (const Follower& follower : copy.followers) {
+      if (!follower.needs_snapshot || copy.replica.Counts(follower.node)) continue;
+      snapshot_ = Snapshot{copy.id, follower.node};
+      copy.pinned = true;
+      return state_.ports.logs->ReadState({copy.id, state_.durable, {}});
+    }
+  }
+}
+
+void LogSender::OnStore() {
+  if (!snapshot_) return;
+  state_.ports.logs->TakeState(&parts_);
+  for (replication::StatePart& part : std::exchange(parts_, {}))
+    SendPart(std::move(part));
+  BeginSnapshot();
+}
+
+void LogSender::SendPart(replication::StatePart part) {
+  snapshot_->reading = false;
+  LocalCopy& copy = table_[snapshot_->partition];
+  Follower* const follower = copy.FindFollower(snapshot_->to);
+  if (follower == nullptr || !table_.IsNoted(copy)) return EndSnapshot();
+  replication::Frame bare = copy.replica.DescribeComplete();
+  bare.sequence = bare.complete = part.sequence;
+  bare.chain = part.chain;
+  snapshot_->next = part.next;
+  state_.stats.copied_snapshot_bytes.Add(part.bytes.size());
+  MailTo(copy.id, follower->node).emplace_back(CopiedState{bare.epoch, bare.life, std::move(part)});
+  if (!snapshot_->next.empty()) return;
+  follower->needs_snapshot = false;
+  Begin(copy, follower, bare);
+  Feed(&copy);
+  EndSnapshot();
+}
+
+void LogSender::EndSnapshot() {
+  LocalCopy& copy = table_[snapshot_->partition];
+  copy.pinned = false;
+  snapshot_->to = kNoNode;
+  if (!snapshot_->reading) snapshot_.reset();
+}
+
+}  // namespace skein::shard

@@ -1,0 +1,65 @@
+// The owner's side of replication: frames and snapshots go out, answers come back.
+//
+// Purpose: sends each follower the frames that it has not been sent. One that lacks the log's
+// beginning gets a snapshot in parts, then the frames behind it, while the partition is served.
+// Thread: confined to the shard. Limits: one snapshot at a time, given up when kMostHeld bytes of
+// frames have come meanwhile.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "broker/partition/copy_table.h"
+
+namespace skein::shard {
+
+class LogSender {
+ public:
+  static constexpr uint64_t kMostHeld = uint64_t{64} << 20;
+  // Before a snapshot that was given up is tried again.
+  static constexpr TimeMs kPauseMs = 5'000;
+
+  LogSender(ShardState* state, CopyTable* table) : state_(*state), table_(*table) {}
+
+  // After a new row: the followers are those that have a copy or should have one.
+  void SetFollowers(LocalCopy* copy);
+  // A frame of our own is on its way to the disk.
+  void Append(LocalCopy* copy, const replication::LogFrame& frame);
+  void Feed(LocalCopy* copy);
+  // A partition that has become quiet has no frame to say it with.
+  void TellComplete(LocalCopy* copy);
+  void OnAnswer(LocalCopy* copy, NodeNumber from, const CopyAnswer& answer);
+  // The link to the node has ended or is new.
+  void OnLink(NodeNumber peer);
+
+  // Begins the next snapshot that is due, if none is under way.
+  void BeginSnapshot();
+  // Sends the parts that the store has read.
+  void OnStore();
+
+ private:
+  struct Snapshot {
+    session::PartitionId partition = 0;
+    NodeNumber to = kNoNode;  // kNoNode: it was given up, and a part is still to come
+    std::string next;         // where the next part begins
+    bool reading = true;
+    uint64_t held = 0;  // bytes of frames that came since
+  };
+
+  std::vector<Mail>& MailTo(session::PartitionId partition, NodeNumber node);
+  void Begin(const LocalCopy& copy, Follower* follower, const replication::Frame& bare);
+  void SendFrames(LocalCopy* copy, Follower* follower);
+  void NeedSnapshot(LocalCopy* copy, Follower* follower);
+  void SendPart(replication::StatePart part);
+  void EndSnapshot();
+
+  ShardState& state_;
+  CopyTable& table_;
+  std::optional<Snapshot> snapshot_;
+  TimeMs snapshot_at_ = 0;  // not before
+  std::vector<replication::StatePart> parts_;
+};
+
+}  // namespace skein::shard

@@ -1,0 +1,119 @@
+#include "cluster/coordinator/shared_state.h"
+
+#include <chrono>
+#include <filesystem>
+#include <random>
+#include <thread>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+
+namespace skein::cluster {
+namespace {
+
+uint64_t Random() {
+  std::random_device source;
+  return uint64_t{source()} << 32 | source();
+}
+
+}  // namespace
+
+SharedState::SharedState(std::unique_ptr<StateStore> store, std::string data_dir,
+                         uint32_t partitions, Logger* log)
+    : store_(std::move(store)), partitions_(partitions), log_(*log), file_{std::move(data_dir)} {}
+
+absl::Status SharedState::Load() {
+  if (absl::Status status = file_.Load(); !status.ok()) return status;
+  if (file_.store == 0) file_.store = Random() | 1;
+  ++file_.life;
+  if (file_.state.empty()) return absl::OkStatus();
+  absl::StatusOr<ClusterState> known = ParseState(file_.state);
+  if (known.ok()) state_ = *known;
+  return known.status();
+}
+
+// Sessions of another cluster, or of a node that was alone, must not be taken for this one's.
+absl::Status SharedState::Check(const std::string& text) const {
+  const absl::StatusOr<ClusterState> stored = text.empty() ? ClusterState() : ParseState(text);
+  if (!stored.ok()) return stored.status();
+  if (!text.empty() && stored->rows.size() != partitions_) {
+    return absl::FailedPreconditionError(absl::StrCat("the cluster has ", stored->rows.size(),
+                                                      " partitions, this node is made for ",
+                                                      partitions_));
+  }
+  std::error_code error;
+  if (state_.id.empty() && !text.empty() &&
+      std::filesystem::exists(file_.data_dir + "/db", error)) {
+    return absl::FailedPreconditionError(
+        absl::StrCat("data_dir ", file_.data_dir,
+                     " was not part of this cluster, which has sessions of its own; its sessions "
+                     "would be lost. Use an empty directory, or form a new cluster with this one"));
+  }
+  if (!state_.id.empty() && !text.empty() && stored->id != state_.id) {
+    return absl::FailedPreconditionError(
+        absl::StrCat("data_dir ", file_.data_dir, " belongs to another cluster (", state_.id,
+                     ") than the one at the coordinator (", stored->id,
+                     "); use the coordinator that it belongs to, or an empty directory"));
+  }
+  if (stored->version >= state_.version) return absl::OkStatus();
+  return absl::NotFoundError(absl::StrCat(
+      "the coordinator has ", text.empty() ? "no" : "an older",
+      " state of this cluster; if it is the right coordinator, run `skeinmqctl cluster recover`"));
+}
+
+absl::Status SharedState::Read() {
+  absl::StatusOr<std::string> read = store_->Read();
+  if (!read.ok() || *read == text()) return read.status();
+  if (absl::Status status = Check(*read); !status.ok()) return status;
+  return Adopt(*std::move(read));
+}
+
+absl::Status SharedState::Adopt(std::string text) {
+  absl::StatusOr<ClusterState> state = ParseState(text);
+  if (state.ok() &&
+      (state->rows.size() != partitions_ || (!state_.id.empty() && state->id != state_.id)))
+    state = absl::DataLossError("it is another cluster's");
+  if (!state.ok()) {
+    log_.Log(LogLevel::kError, "coordinator.nonsense", {{"error", state.status().ToString()}});
+    return state.status();
+  }
+  if (state->version <= state_.version) return absl::OkStatus();
+  NodeFile next = file_;
+  next.state = std::move(text);
+  if (absl::Status saved = next.Save(); !saved.ok()) {
+    log_.Log(LogLevel::kError, "coordinator.not_saved", {{"error", std::string(saved.message())}});
+    return saved;
+  }
+  file_ = std::move(next);
+  state_ = *std::move(state);
+  return absl::OkStatus();
+}
+
+absl::Status SharedState::Write(const std::string& seen, ClusterState next) {
+  ++next.version;
+  std::string text = Format(next);
+  const absl::Status status = store_->Swap(seen, text);
+  return status.ok() ? Adopt(std::move(text)) : status;
+}
+
+absl::Status SharedState::Commit(const Edit& edit) {
+  for (uint64_t tries = 0; tries < kTries; ++tries) {
+    ClusterState next = state_;
+    if (next.id.empty()) next.id = absl::StrCat(absl::Hex(Random()));
+    next.rows.resize(partitions_);
+    if (absl::Status status = edit(&next); !status.ok() || next == state_) return status;
+    if (absl::Status status = Write(text(), std::move(next)); !absl::IsAborted(status))
+      return status;
+    std::this_thread::sleep_for(std::chrono::milliseconds(Random() % (4 * tries + 1)));
+    if (absl::Status status = Read(); !status.ok()) return status;
+  }
+  return absl::UnavailableError("other nodes are always faster");
+}
+
+absl::Status SharedState::Restore() {
+  const absl::StatusOr<std::string> read = store_->Read();
+  const absl::Status status = read.ok() ? Check(*read) : read.status();
+  return read.ok() && absl::IsNotFound(status) ? Write(*read, state_) : status;
+}
+
+}  // namespace skein::cluster

@@ -1,0 +1,56 @@
+// This node's view of the cluster's state, and the way to change it.
+//
+// Purpose: keeps the newest state that the store or a peer has shown, on the disk before anybody
+// sees it; changes it by compare-and-swap. Thread: confined, but for Cancel(); calls wait for the
+// store. Limits: kTries writes a change. Errors: those of StateStore; FailedPrecondition: the store
+// has another cluster; NotFound: it has lost the state, or has an older one.
+#pragma once
+
+#include <functional>
+#include <memory>
+#include <string>
+
+#include "broker/base/log.h"
+#include "cluster/coordinator/cluster_state.h"
+#include "cluster/coordinator/node_file.h"
+#include "cluster/coordinator/state_store.h"
+
+namespace skein::cluster {
+
+class SharedState {
+ public:
+  static constexpr int kTries = 50;
+  using Edit = std::function<absl::Status(ClusterState*)>;
+
+  SharedState(std::unique_ptr<StateStore> store, std::string data_dir, uint32_t partitions,
+              Logger* log);
+
+  // Reads the data directory's file, and begins its next life; file().Save() makes that last.
+  absl::Status Load();
+  const NodeFile& file() const { return file_; }
+  const ClusterState& state() const { return state_; }
+  const std::string& text() const { return file_.state; }
+
+  absl::Status Read();
+  // A text that a peer has sent; one that is not newer is ignored.
+  absl::Status Adopt(std::string text);
+  // Applies the edit, again if another node was faster; where it changes nothing, nothing is
+  // written. The first edit forms the cluster.
+  absl::Status Commit(const Edit& edit);
+  // Writes the state to a store that has lost it.
+  absl::Status Restore();
+  // Ends the call under way, and all later ones. Any thread.
+  void Cancel() { store_->Cancel(); }
+
+ private:
+  absl::Status Check(const std::string& text) const;
+  absl::Status Write(const std::string& seen, ClusterState next);
+
+  const std::unique_ptr<StateStore> store_;
+  const uint32_t partitions_;
+  Logger& log_;
+  NodeFile file_;
+  ClusterState state_;
+};
+
+}  // namespace skein::cluster

@@ -1,0 +1,155 @@
+"""The parts of cluster.py about copies of sessions: what they cost, and how long sessions are away when a node fails or stops."""
+
+import collections
+import json
+import re
+import signal
+import statistics
+import subprocess
+import time
+
+from nodes import SECONDS, Client, cpu_seconds, wait_until, wire, with_etcd
+from etcd import LASTING, Subscriber  # noqa: I100 (nodes.py knows where it is)
+from start import make_sessions
+from support.metrics import value
+
+NAMES = ("a", "b", "c")
+# The broker's own patience, and room for all that is queued.
+SETTINGS = {"cluster.lease_seconds": 10, "cluster.replace_after": "5m", "limits.max_queued_messages": 100_000_000,
+            "limits.max_queued_bytes": "1GiB", "limits.max_total_queued_bytes": "16GiB", "limits.max_sessions": 10_000_000}
+PUBLISHERS = 30
+
+
+def leave_sessions(cluster, count):
+    """s-0, s-1 ... are offline, each with a topic of its own."""
+    make_sessions(cluster.nodes["a"].port, count, lambda number: f"away/{number}")
+
+
+def publish(options, cluster, publishers, window, count):
+    """The generator's report, with what the nodes have used."""
+    nodes = cluster.nodes.values()
+
+    def used():
+        return sum(cpu_seconds(node.pid) for node in nodes), sum(value(node, "skeinmq_fsync_seconds_count") for node in nodes)
+    before = used()
+    report = json.loads(subprocess.run(
+        [options.bench, "pub", "--port", ",".join(str(node.port) for node in nodes), "--clients", str(publishers), "--qos", "1",
+         "--window", str(window), "--count", str(count), "--warmup", "0", "--seconds", "600", "--topic", "away", "--json"],
+        capture_output=True, check=True).stdout)
+    cpu, syncs = (now - was for now, was in zip(used(), before))
+    return {"messages/s": report["messages_per_second"], "us of CPU a message": cpu / count * 1e6, "syncs/s": syncs / report["seconds"]}
+
+
+def lone_puback(cluster, count):
+    client, times = cluster.join("a"), []
+    for number in range(count):
+        begun = time.perf_counter()
+        client.publish(f"away/{number % PUBLISHERS}", b"x" * 64, qos=1)
+        times.append(time.perf_counter() - begun)
+    client.close()
+    return {"PUBACK p50, ms": statistics.median(times) * 1e3}
+
+
+def copies(options, out):
+    """In memory (/dev/shm) no node waits for another one's sync, as with a disk each."""
+    loads = {"30 publishers, 64 under way": lambda cluster: publish(options, cluster, PUBLISHERS, 64, 10 * options.messages),
+             "30 publishers, 1 under way": lambda cluster: publish(options, cluster, PUBLISHERS, 1, options.messages // 5),
+             "one message at a time": lambda cluster: lone_puback(cluster, 600)}
+    for where, parent, chosen in (("one disk", None, loads), ("memory", "/dev/shm", ["one message at a time"])):
+        runs = collections.defaultdict(list)
+        for count in (1, 2) * options.runs:
+            with with_etcd(NAMES, parent, copies=count, settings=SETTINGS) as cluster:
+                leave_sessions(cluster, PUBLISHERS)
+                for what in reversed(chosen):
+                    runs[f"{where}, {what}, copies: {count}"].append(loads[what](cluster))
+        for what, found in sorted(runs.items()):
+            out[what] = {name: round(statistics.median(each[name] for each in found), 2) for name in found[0]}
+
+
+def served(cluster, client_id):
+    """CONNACK with the session."""
+    client = Client(cluster.nodes["a"].address, 5)
+    try:
+        client.send(wire.connect(5, client_id, clean=False, props=LASTING))
+        answer = client.receive()
+        return answer is not None and answer.reason == 0 and answer.session_present
+    finally:
+        client.close()
+
+
+def all_served(cluster):
+    """Seconds until c's partitions are taken, and until a message to each partition is acknowledged and clients are served."""
+    begun = time.monotonic()
+    wait_until(lambda: "c" not in cluster.owners(), SECONDS, "the others have its partitions")
+    taken = time.monotonic() - begun
+    publisher = cluster.join("a")
+    publisher.publish("everybody", b"m", qos=1)
+    publisher.close()
+    for number in range(20):
+        wait_until(lambda number=number: served(cluster, f"s-{number}"), SECONDS, "a session is served")
+    return taken, time.monotonic() - begun
+
+
+def fail(out, sessions, faults, rounds):
+    with with_etcd(NAMES, settings=SETTINGS) as cluster:
+        leave_sessions(cluster, sessions)
+        make_sessions(cluster.nodes["a"].port, 2000, lambda number: "everybody")  # enough for all partitions
+        for what, sig in faults.items():
+            times = []
+            for _ in range(rounds):
+                cluster.nodes["c"].process.send_signal(sig)
+                times.append(all_served(cluster))
+                cluster.kill("c")
+                cluster.start("c")
+                cluster.wait_balanced()
+            for step, seconds in (("taken", [taken for taken, _ in times]), ("all are served", [total for _, total in times])):
+                out[f"{sessions:,} sessions, {what} until {step}: s"] = {"p50": round(statistics.median(seconds), 2),
+                                                                        "longest": round(max(seconds), 2)}
+
+
+def failover(options, out):
+    """A process that stands still closes no connection and no port, like a machine that is lost."""
+    fail(out, 2000, {"kill -9": signal.SIGKILL, "a silent machine": signal.SIGSTOP}, options.rounds)
+
+
+def fleet(options, out):
+    fail(out, options.sessions, {"kill -9": signal.SIGKILL}, options.runs)
+
+
+def handover(options, out):
+    with with_etcd(NAMES, settings=SETTINGS) as cluster:
+        leave_sessions(cluster, 1000)
+        publish(options, cluster, 1000, 16, 30 * options.messages)
+        out["messages queued at the node that stops"] = int(value(cluster.nodes["c"], "skeinmq_queued_messages"))
+        clients = [TimedSubscriber(cluster, number, "nothing") for number in range(60)]
+        for client in clients:
+            client.start()
+            client.subscribed.wait(SECONDS)
+        stops, unserved = [], []
+        for name in reversed(NAMES):
+            begun = time.monotonic()
+            log = cluster.drain(name).rpartition("cluster.draining")[2]
+            stops.append(time.monotonic() - begun)
+            unserved += map(int, re.findall(r"unserved_ms=(\d+)", log))
+            cluster.start(name)
+            cluster.wait_balanced()
+        for client in clients:
+            client.stopping.set()
+        waits = [seconds * 1e3 for client in clients for seconds in client.waits[1:]]
+        out["SIGTERM until the process has ended, longest: s"] = round(max(stops), 2)
+        out["a partition is not served: ms"] = {"p50": statistics.median(unserved), "longest": max(unserved)}
+        out["a client is without a connection: ms"] = {"p50": round(statistics.median(waits)), "longest": round(max(waits))}
+        counts = collections.Counter(client.connects - 1 for client in clients)
+        out["clients by disconnects in a rolling restart"] = {f"{times} times": counts[times] for times in sorted(counts)}
+
+
+class TimedSubscriber(Subscriber):
+    def __init__(self, *arguments):
+        super().__init__(*arguments)
+        self.waits = []
+
+    def connect(self, **fields):
+        begun = time.monotonic()
+        connected = super().connect(**fields)
+        self.waits.append(time.monotonic() - begun)
+        return connected

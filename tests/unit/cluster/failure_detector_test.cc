@@ -1,0 +1,93 @@
+// Three detectors over one state, with links that the test cuts.
+#include "cluster/coordinator/failure_detector.h"
+
+#include <set>
+#include <string>
+
+#include "gtest/gtest.h"
+
+namespace skein::cluster {
+namespace {
+
+class FailureDetectorTest : public ::testing::Test {
+ protected:
+  FailureDetectorTest() {
+    for (shard::NodeNumber node = 0; node < 3; ++node) {
+      state_.nodes[std::to_string(node)] = {node, "h:1", 1, 1, NodeStatus::kActive};
+      detectors_.emplace_back(node);
+    }
+  }
+
+  bool Hears(int a, int b) const {
+    return a != b && !cut_.contains({a, b}) && !cut_.contains({b, a});
+  }
+  std::vector<PeerLink> LinksOf(int node) const {
+    std::vector<PeerLink> links;
+    for (shard::NodeNumber peer = 0; peer < 3; ++peer) {
+      links.push_back(
+          {peer, Hears(node, peer), Hears(node, peer) ? now_ : 0, closed_.contains(peer)});
+      for (shard::NodeNumber third = 0; third < 3; ++third) {
+        if (Hears(peer, third)) links.back().hears.push_back(third);
+      }
+    }
+    return links;
+  }
+  // These nodes run, and reach the store. Returns the nodes that are counted afterwards.
+  std::string Run(const std::vector<int>& nodes, TimeMs ms) {
+    for (const TimeMs end = now_ + ms; now_ < end; now_ += 100) {
+      for (const int node : nodes) {
+        detectors_[node].Observe(LinksOf(node), now_);
+        detectors_[node].Judge(now_, &state_);
+        ++state_.version;
+      }
+    }
+    std::string counted;
+    for (const auto& [name, node] : state_.nodes)
+      counted += node.counted() ? name : "";
+    return counted;
+  }
+
+  ClusterState state_;
+  std::vector<FailureDetector> detectors_;
+  std::set<std::pair<int, int>> cut_;
+  std::set<int> closed_;
+  TimeMs now_ = 100'000;
+};
+
+TEST_F(FailureDetectorTest, ANodeThatOthersHearStays) {
+  cut_ = {{0, 2}};
+  EXPECT_EQ(Run({0, 1, 2}, 60'000), "012");
+}
+
+TEST_F(FailureDetectorTest, ANodeThatIsCutOffIsCountedOutAndRemovesNobody) {
+  cut_ = {{0, 1}, {0, 2}};
+  EXPECT_EQ(Run({0, 1, 2}, FailureDetector::kSilentMs), "012");
+  EXPECT_EQ(Run({0, 1, 2}, 100), "12");
+  EXPECT_EQ(Run({0, 1, 2}, 60'000), "12");
+  EXPECT_TRUE(detectors_[0].IsCutOff(state_));
+}
+
+TEST_F(FailureDetectorTest, AClosedPortIsNotWaitedFor) {
+  cut_ = {{0, 1}, {0, 2}};
+  closed_ = {1, 2};
+  EXPECT_EQ(Run({0}, 100), "0");
+}
+
+TEST_F(FailureDetectorTest, ANodeThatIsNotCountedDoesNotWaitForTheDeadForEver) {
+  cut_ = {{0, 1}, {0, 2}};
+  state_.nodes["0"].status = NodeStatus::kAway;
+  EXPECT_EQ(Run({0}, FailureDetector::kSilentMs + FailureDetector::kSuspectedMs), "12");
+  EXPECT_EQ(Run({0}, 200), "");
+  EXPECT_TRUE(detectors_[0].LinkedWithAll(state_));
+}
+
+TEST_F(FailureDetectorTest, ASuspicionCountsOnlyWhileItCanBeAnswered) {
+  cut_ = {{0, 1}, {0, 2}};
+  Run({0}, FailureDetector::kSilentMs + 200);
+  detectors_[0].OnStoreSilent();
+  Run({}, 60'000);
+  EXPECT_EQ(Run({0}, 1'000), "012");
+}
+
+}  // namespace
+}  // namespace skein::cluster
