@@ -11,6 +11,7 @@ skein_library(shard_core
     dispatch/share_picker.cc dispatch/stored_queues.cc
     forwarding/dispatcher.cc forwarding/forwarder.cc forwarding/hint_queue.cc forwarding/retained_feed.cc forwarding/route_check.cc
     forwarding/route_replica.cc
+    protocol/admission.cc protocol/claims.cc protocol/client_registry.cc
     protocol/backlogs.cc protocol/client_events.cc protocol/connect_handler.cc protocol/ended_sessions.cc protocol/lifecycle.cc
     protocol/packet_handler.cc protocol/packet_reader.cc protocol/promises.cc protocol/publish_handler.cc protocol/rate_limiter.cc
     protocol/retained_replay.cc protocol/session_manager.cc protocol/subscribe_handler.cc protocol/timers.cc protocol/wills.cc

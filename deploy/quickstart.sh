@@ -142,7 +142,7 @@ run_cluster() {
     # In a session of its own: Ctrl-C is for the nodes.
     setsid etcd --name quickstart --data-dir "$data/etcd" --log-level error --listen-client-urls "$client" \
       --advertise-client-urls "$client" --listen-peer-urls "$peer" --initial-advertise-peer-urls "$peer" \
-      --initial-cluster "quickstart=$peer" &
+      --initial-cluster "quickstart=$peer" --logger zap &
     pids+=($!)
   fi
   say "Starting $nodes nodes, data in $data"

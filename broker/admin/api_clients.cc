@@ -29,7 +29,7 @@ Json ClientJson(const shard::ClientRow& row, const ClusterStatus& cluster) {
   Json json;
   json["client_id"] = row.client_id;
   json["node"] = row.connected ? NodeJson(row.node, cluster) : Json();
-  json["owner"] = cluster.node;
+  json["owner"] = NodeJson(row.owner, cluster);
   json["connected"] = row.connected;
   json["listener"] = OrNull(row.listener);
   json["protocol_version"] = VersionOf(row.version);

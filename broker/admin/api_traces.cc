@@ -62,6 +62,8 @@ Json RowOf(const shard::ExplainRow& row, const ClusterStatus& cluster) {
   Json json;
   json["client_id"] = OrNull(row.client_id);
   json["node"] = NodeJson(row.node, cluster);
+  json["edge"] = NodeJson(row.edge, cluster);
+  json["owner"] = NodeJson(row.owner, cluster);
   json["filter"] = row.filter;
   json["qos"] = static_cast<int>(row.qos);
   json["share"] = OrNull(row.share);

@@ -90,6 +90,10 @@ class AccessRules {
   // kSubscribe or kShare to a topic filter (without "$share/group/").
   FilterVerdict CheckFilter(const Principal& client, Action action, std::string_view filter) const;
 
+  // Of rules that came with credentials: the JSON that they were made from (claim_rules.h).
+  const std::string& claim() const { return claim_; }
+  void set_claim(std::string text) { claim_ = std::move(text); }
+
   size_t size() const;
   bool default_allow() const { return default_allow_; }
 
@@ -99,6 +103,7 @@ class AccessRules {
   bool DefaultFor(std::string_view topic) const;
 
   std::unique_ptr<Impl> impl_;
+  std::string claim_;
   const bool default_allow_;
   const Grants grants_;
 };

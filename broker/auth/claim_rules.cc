@@ -104,7 +104,12 @@ absl::StatusOr<RulesPtr> RulesOfClaim(const json& acl) {
   Rule rest;
   rest.source = kSource;
   if (absl::Status added = rules->Add(rest); !added.ok()) return added;
+  rules->set_claim(acl.dump(-1, ' ', false, json::error_handler_t::replace));
   return RulesPtr(std::move(rules));
+}
+
+absl::StatusOr<RulesPtr> RulesOfClaimText(std::string_view text) {
+  return RulesOfClaim(json::parse(text, nullptr, false));
 }
 
 }  // namespace skein::auth

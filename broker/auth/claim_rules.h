@@ -20,5 +20,7 @@ namespace skein::auth {
 inline constexpr size_t kMaxClaimRules = 1'000;
 
 absl::StatusOr<RulesPtr> RulesOfClaim(const nlohmann::json& acl);
+// The same from AccessRules::claim(), as another node sends it.
+absl::StatusOr<RulesPtr> RulesOfClaimText(std::string_view text);
 
 }  // namespace skein::auth

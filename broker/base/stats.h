@@ -279,8 +279,10 @@ struct alignas(64) ShardStats {
   Counter retained_divergence;  // retained messages and removals that a peer had to tell again
   Counter trace_events;         // steps that were written down for the traces that are on
   Counter trace_events_lost;    // and that had to go for newer ones before somebody read them
-  Counter failovers;            // partitions taken from an owner that is gone
-  Counter copies_dropped;       // out of the in-sync set, since they failed or were too slow
+  Counter claims_granted;
+  Counter claims_unconfirmed;  // served without the word of the client id's owner
+  Counter failovers;           // partitions taken from an owner that is gone
+  Counter copies_dropped;      // out of the in-sync set, since they failed or were too slow
   Counter copied_frame_bytes;
   Counter copied_snapshot_bytes;
   Counter handovers_out;

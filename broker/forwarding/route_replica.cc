@@ -48,7 +48,11 @@ void RouteReplica::OnSubscribed(const Session& session, FilterId filter) {
   if (IsShared(text)) return Announce(text, to, WeightOf(filter, to, nullptr));
   const bool first = state_.cluster.clustered() ? ++counts_[{filter, to}] == 1
                                                 : state_.subscriptions.subscribers(filter) == 1;
-  if (first) Announce(text, to, 1);
+  if (!first) return;
+  const auto loading = loading_.find(to);
+  if (loading == loading_.end()) return Announce(text, to, 1);
+  loading->second.untold.push_back(filter);
+  loading->second.digest += routing::RouteHash(text, 1);
 }
 
 void RouteReplica::OnUnsubscribing(const Session& session, FilterId filter) {
@@ -81,6 +85,8 @@ void RouteReplica::Announce(std::string_view filter, Destination to, uint32_t we
     change.partition = ClusterMap::PartitionOf(to);
     // Of a partition that has left us its new owner speaks.
     if (!state_.cluster.IsMine(change.partition)) return;
+    if (const auto loading = loading_.find(to); loading != loading_.end())
+      loading->second.told = true;
   }
   state_.ports.routes->Set(filter, to, weight, VersionOf(to));
   change.sequence = ++state_.route_sequence;
@@ -104,6 +110,42 @@ bool RouteReplica::IsWanted(std::string_view filter, Destination to) const {
   const FilterId id = state_.subscriptions.Find(filter);
   if (id == routing::kNoFilter) return false;
   return IsShared(filter) ? WeightOf(id, to, nullptr) > 0 : counts_.contains(Key(id, to));
+}
+
+void RouteReplica::TellKnown(ShardAddress owner, PartitionId partition) {
+  const Partition& known = state_.cluster.partition(partition);
+  if (!known.routes_known || !state_.cluster.IsPartnerOf(owner) ||
+      state_.cluster.other(owner).resyncing)
+    return;
+  state_.MailTo(owner).emplace_back(
+      RoutesKnown{partition, known.row.epoch,
+                  state_.ports.routes->Seal(ClusterMap::ToRoute(partition), known.row.epoch)});
+}
+
+void RouteReplica::On(ShardAddress from, const RoutesKnown& known) {
+  const auto loading = loading_.find(ClusterMap::ToRoute(known.partition));
+  if (loading != loading_.end() && known.epoch == VersionOf(loading->first))
+    loading->second.known[from.node()] = known.digest;
+}
+
+// No answer is waited for: a partition that is loaded sooner has few routes.
+bool RouteReplica::EndLoading(PartitionId partition) {
+  const Destination to = ClusterMap::ToRoute(partition);
+  const auto found = loading_.extract(to);
+  if (found.empty()) return true;
+  const Loading& loading = found.mapped();
+  const auto has_them = [&](ShardAddress partner) {
+    const auto known = loading.known.find(partner.node());
+    return known != loading.known.end() && known->second == loading.digest;
+  };
+  const std::vector<ShardAddress>& partners = state_.cluster.partners();
+  if (!loading.told && state_.ports.routes->Seal(to, VersionOf(to)) == loading.digest &&
+      std::all_of(partners.begin(), partners.end(), has_them))
+    return false;
+  for (const FilterId filter : loading.untold) {
+    if (counts_.contains(Key(filter, to))) Announce(state_.subscriptions.text(filter), to, 1);
+  }
+  return true;
 }
 
 void RouteReplica::Claim(const PartitionSet& partitions) {
@@ -149,6 +191,13 @@ void RouteReplica::TellAll(ShardAddress to) {
 // Only the partner withdraws them: it also hears in order what comes when the peer is back.
 void RouteReplica::OnPeerDown(NodeNumber peer) {
   absl::erase_if(telling_, [peer](const auto& each) { return each.first.node() == peer; });
+  for (auto& [to, loading] : loading_)
+    loading.known.erase(peer);
+  size_t routes = 0;
+  for (ShardId shard = state_.options.id; shard < state_.cluster.ShardsOf(peer);
+       shard += state_.options.count)
+    routes += state_.Routes()->CountOf(ClusterMap::ToRoute(ShardAddress(peer, shard)));
+  if (routes == 0) return;
   const auto is_gone = [&](std::string_view, Destination to) {
     return !ClusterMap::IsPartition(to) && ClusterMap::AddressOf(to).node() == peer &&
            state_.cluster.IsPartnerOf(ClusterMap::AddressOf(to));

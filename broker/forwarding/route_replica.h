@@ -30,6 +30,14 @@ class RouteReplica {
   void OnUnsubscribing(const session::Session& session, routing::FilterId filter);
   // It has connected, or is offline: its shared groups prefer members who can have a message now.
   void OnPresence(const session::Session& session);
+  // A partition has come from another node. The routes of the sessions that are loaded until
+  // EndLoading() are told only if some node has others; then that returns true.
+  void BeginLoading(session::PartitionId partition) {
+    loading_[ClusterMap::ToRoute(partition)] = {};
+  }
+  bool EndLoading(session::PartitionId partition);
+  // The other side of that: `owner` does not serve the partition yet.
+  void TellKnown(ShardAddress owner, session::PartitionId partition);
   // Partitions came, and their sessions are loaded: what none of them subscribes to is withdrawn.
   void Claim(const PartitionSet& partitions);
 
@@ -41,11 +49,19 @@ class RouteReplica {
   void On(ShardAddress from, const RouteReset& reset);
   void On(ShardAddress from, RouteChange* change);
   void On(ShardAddress from, const RouteReady& ready);
+  void On(ShardAddress from, const RoutesKnown& known);
   // What the shard told is known to be wrong here: until it has told all again nothing is applied.
   void BeginResync(ShardAddress from) { state_.cluster.other(from).resyncing = true; }
 
  private:
   using Key = std::pair<routing::FilterId, routing::Destination>;
+
+  struct Loading {
+    std::vector<routing::FilterId> untold;
+    uint64_t digest = 0;  // of these
+    bool told = false;    // something of it was, so that digests say nothing
+    absl::flat_hash_map<NodeNumber, uint64_t> known;
+  };
 
   // 0: the session is the group's last member there.
   uint32_t WeightOf(routing::FilterId group, routing::Destination to,
@@ -72,6 +88,7 @@ class RouteReplica {
   // How many of our sessions there are behind a plain filter; in a cluster only, where they may
   // have several destinations.
   absl::flat_hash_map<Key, uint32_t> counts_;
+  absl::flat_hash_map<routing::Destination, Loading> loading_;
   // Shards that tell all they have, and hashes of what they have said since they began.
   absl::flat_hash_map<ShardAddress, absl::flat_hash_set<uint64_t>> telling_;
 };

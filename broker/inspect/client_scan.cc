@@ -24,16 +24,13 @@ const Connection* ConnectionOf(const Session& session, const ShardState& state) 
   return session.connected() ? &state.connections[session.connection] : nullptr;
 }
 
-NodeNumber NodeOf(const Connection& connection, const ShardState& state) {
-  return connection.edge ? connection.edge.node() : state.options.node;
-}
-
 }  // namespace
 
 ClientRow RowOf(const Session& session, const ShardState& state) {
   ClientRow row;
   row.client_id = session.client_id();
   row.version = session.version;
+  row.owner = state.cluster.OwnerOf(session.key.partition);
   row.user_name = session.user_name();
   row.durable = session.durable();
   row.expiry_seconds = session.expiry_seconds;
@@ -44,7 +41,7 @@ ClientRow RowOf(const Session& session, const ShardState& state) {
   const Connection* const connection = ConnectionOf(session, state);
   if (connection == nullptr) return row;
   row.connected = true;
-  row.node = NodeOf(*connection, state);
+  row.node = state.EdgeOf(*connection);
   row.listener = state.options.listeners[connection->listener].name;
   row.keep_alive = connection->keep_alive;
   row.connected_at = connection->connected_at;
@@ -79,7 +76,7 @@ bool ClientScan::Wanted(const Session& session, const ShardState& state) const {
   if (!query_.listener && !query_.node) return true;
   const Connection* const connection = ConnectionOf(session, state);
   if (connection == nullptr) return false;
-  if (query_.node && *query_.node != NodeOf(*connection, state)) return false;
+  if (query_.node && *query_.node != state.EdgeOf(*connection)) return false;
   return !query_.listener || *query_.listener == state.options.listeners[connection->listener].name;
 }
 

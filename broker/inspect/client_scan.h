@@ -40,6 +40,7 @@ struct ClientRow {
   std::string client_id;
   bool connected = false;
   NodeNumber node = kNoNode;  // where it is connected
+  NodeNumber owner = 0;       // of its client id
   std::string listener;
   uint8_t version = 4;
   std::string user_name;

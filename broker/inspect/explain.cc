@@ -99,6 +99,8 @@ void Explain::Add(const ShardState& state, const routing::Subscriber& subscriber
   ExplainRow& row = result_.rows.emplace_back();
   row.client_id = session.client_id();
   row.node = state.options.node;
+  row.owner = state.cluster.OwnerOf(session.key.partition);
+  if (session.connected()) row.edge = state.EdgeOf(state.connections[session.connection]);
   row.qos = subscriber.qos();
   row.connected = session.connected();
   row.durable = session.durable();

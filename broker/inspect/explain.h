@@ -53,7 +53,9 @@ struct ExplainRow {
   bool durable = false;
   Would would = Would::kDeliver;
   std::string why;
-  std::string rule;  // that lets it receive, or does not; empty: there are no rules
+  std::string rule;            // that lets it receive, or does not; empty: there are no rules
+  NodeNumber edge = kNoNode;   // where the client is connected
+  NodeNumber owner = kNoNode;  // of its client id
   bool operator==(const ExplainRow&) const = default;
 };
 

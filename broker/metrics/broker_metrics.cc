@@ -204,6 +204,11 @@ void AddLatencies(const BrokerFigures& figures, Sheet* sheet) {
 
 void AddCluster(const BrokerFigures& figures, Sheet* sheet) {
   const ShardStats& totals = figures.totals;
+  sheet
+      ->Counter("skeinmq_client_id_claims_total",
+                "Transient clients, by whether the owner of their client id answered in time.")
+      .Set({{"result", "granted"}}, Value(totals.claims_granted))
+      .Set({{"result", "unconfirmed"}}, Value(totals.claims_unconfirmed));
   sheet->Counter("skeinmq_failovers_total", "Partitions taken over from a node that failed.",
                  Value(totals.failovers));
   sheet->Counter("skeinmq_copies_dropped_total",

@@ -33,8 +33,8 @@ ClientIo::ClientIo(Core* core, net::EventLoop* loop, Listeners* listeners)
 // --- how connections come and go -----------------------------------------------------------------
 
 Connection& ClientIo::Open(int fd, std::unique_ptr<net::Transport> transport, uint16_t listener,
-                           TimeMs accepted_at, std::string_view assigned_id) {
-  Connection& connection = core_.Accept(fd, listener, accepted_at, assigned_id);
+                           TimeMs accepted_at, std::unique_ptr<auth::Decision> login) {
+  Connection& connection = core_.Accept(fd, listener, accepted_at, std::move(login));
   connection.handshaking = true;
   if (transport != nullptr) {
     if (transports_.size() <= connection.slot) transports_.resize(connection.slot + 1);
@@ -46,7 +46,7 @@ Connection& ClientIo::Open(int fd, std::unique_ptr<net::Transport> transport, ui
 
 void ClientIo::Adopt(std::unique_ptr<MovedConnection> moved) {
   Connection& connection = Open(moved->fd, std::move(moved->transport), moved->listener,
-                                moved->accepted_at, moved->assigned_id);
+                                moved->accepted_at, std::move(moved->login));
   if (connection.state == Connection::State::kFree) return;
   const net::Transport* const transport = TransportOf(connection);
   core_.Receive(connection, moved->unread);
@@ -63,7 +63,7 @@ MovedConnection ClientIo::Detach(Outputs::Move* move) {
   moved.listener = connection.listener;
   moved.accepted_at = state_.now;
   moved.unread = std::move(move->unread);
-  moved.assigned_id = std::move(move->assigned_id);
+  moved.login = std::move(move->login);
   loop_.Remove(connection.fd);
   core_.Release(connection);
   return moved;

@@ -28,7 +28,7 @@ class ClientIo {
   // A client that counts at its listener already. transport: null for plain TCP. The result is free
   // if the connection had to be closed at once.
   Connection& Open(int fd, std::unique_ptr<net::Transport> transport, uint16_t listener,
-                   TimeMs accepted_at, std::string_view assigned_id = {});
+                   TimeMs accepted_at, std::unique_ptr<auth::Decision> login = nullptr);
   // Goes on with one that another shard has detached.
   void Adopt(std::unique_ptr<MovedConnection> moved);
   // The client leaves this shard, and its connection is free. It goes on counting.

@@ -29,27 +29,30 @@ Core::Core(const ShardOptions& options, const Ports& ports, TimeMs now)
       wills_(&state_, &access_, &dispatcher_, &tracker_, &feed_),
       routes_(&state_),
       sessions_(&state_, &stored_, &ended_, &routes_, &wills_),
+      claims_(&state_, &tracker_, &wills_),
       lifecycle_(&state_, &access_, &sender_, &dispatcher_, &promises_, &sessions_, &wills_,
-                 &routes_),
+                 &routes_, &claims_),
+      registry_(&state_, &lifecycle_, &wills_),
+      backlogs_(&state_, &lifecycle_),
+      admission_(&state_, &lifecycle_, &backlogs_, &claims_, &registry_),
       replay_(&state_, &deliverer_),
       rates_(&state_),
-      connect_handler_(&state_, &access_, &sender_, &lifecycle_),
+      connect_handler_(&state_, &access_, &sender_, &lifecycle_, &admission_),
       publish_handler_(&state_, &access_, &fanout_, &dispatcher_, &tracker_, &promises_,
                        &lifecycle_, &rates_),
       subscribe_handler_(&state_, &access_, &routes_, &ended_, &promises_, &lifecycle_, &replay_),
       packet_handler_(&state_, &sender_, &deliverer_, &promises_, &lifecycle_, &publish_handler_,
                       &subscribe_handler_),
-      backlogs_(&state_, &lifecycle_),
       reader_(&state_, &fanout_, &lifecycle_, &backlogs_, &connect_handler_, &publish_handler_,
               &packet_handler_, &rates_),
       timers_(&state_, &lifecycle_, &sessions_, &backlogs_, &reader_),
       copies_(&state_),
-      loader_(&state_, &hints_, &window_, &ended_, &wills_, &sessions_),
+      loader_(&state_, &hints_, &window_, &ended_, &wills_, &sessions_, &lifecycle_),
       handover_(&state_, &fanout_, &lifecycle_, &sessions_, &routes_, &window_, &hints_, &ended_,
-                &wills_, &copies_, &loader_),
+                &wills_, &registry_, &copies_, &loader_),
       desk_(&state_, &dispatcher_, &tracker_, &lifecycle_, &sessions_),
       check_(&state_, &routes_),
-      cluster_events_(&state_, &routes_, &check_, &feed_, &forwarder_, &lifecycle_, &copies_,
+      cluster_events_(&state_, &routes_, &check_, &feed_, &forwarder_, &registry_, &copies_,
                       &handover_) {}
 
 Core::~Core() {
@@ -77,17 +80,18 @@ void Core::FinishRecovery() {
   wills_.Run();
   sessions_.BeginRestored();
   handover_.Begin();
+  registry_.Begin();
 }
 
 Connection& Core::Accept(int fd, uint16_t listener, TimeMs accepted_at,
-                         std::string_view assigned_id) {
+                         std::unique_ptr<auth::Decision> login) {
   Connection& connection = state_.connections.Open();
   connection.fd = fd;
   connection.listener = listener;
   connection.last_activity = state_.now;
-  if (!assigned_id.empty()) {
+  if (login != nullptr) {
     connection.auth = std::make_unique<AuthState>();
-    connection.auth->assigned_id = assigned_id;
+    connection.auth->login = std::move(login);
   }
   state_.wheel.Schedule(&connection.timer, accepted_at + state_.limits.connect_timeout_ms);
   return connection;
@@ -145,6 +149,7 @@ void Core::OnMail(ShardAddress from, Mail&& mail) {
             routes_.On(from, ready);
             PassOn(from, ready);
           },
+          [&](const RoutesKnown& known) { routes_.On(from, known); },
           [&](const RouteAsk&) { routes_.TellAll(from); },
           [&](const RouteDigest& digest) { check_.OnDigest(from, digest); },
           [&](const RouteApplied& applied) {
@@ -159,6 +164,10 @@ void Core::OnMail(ShardAddress from, Mail&& mail) {
           [&](const CopiedFrame& frame) { copies_.On(from, frame); },
           [&](const CopiedState& part) { copies_.On(from, part); },
           [&](const CopyAnswer& answer) { copies_.On(from, answer); },
+          [&](ClientClaim& claim) { registry_.On(from, std::move(claim)); },
+          [&](ClientRelease& release) { registry_.On(from, std::move(release)); },
+          [&](const RollCall& call) { registry_.On(from, call); },
+          [&](const ClaimAnswer& answer) { admission_.OnAnswer(from, answer); },
           [&](const std::unique_ptr<MovedConnection>& moved) { not_here(moved); },
           [&](const RelayOpen& open) { not_here(open); },
           [&](const RelayData& data) { not_here(data); },
@@ -199,7 +208,16 @@ void Core::Tick() {
   if (state_.cluster.has_others()) check_.Tick();
   more_work_ |= access_.Recheck();
   CloseUnwelcome();
+  if (!state_.out.own.empty()) DeliverOwnMail();
+  admission_.Run();
   reader_.ResumePaused();
+}
+
+void Core::DeliverOwnMail() {
+  while (!state_.out.own.empty()) {
+    for (Mail& mail : std::exchange(state_.out.own, {}))
+      OnMail(state_.cluster.self(), std::move(mail));
+  }
 }
 
 void Core::PublishOwn(const OwnMessage& own) {
@@ -255,6 +273,10 @@ void Core::OnDurable() {
   wills_.OnDurable();
   tracker_.OnDurable(durable);
   deliverer_.OnDurable(durable);
+  if (state_.cluster.clustered()) {
+    claims_.Run();
+    more_work_ |= registry_.Run();
+  }
   promises_.ReleaseWaiting();
   if (!state_.closing.empty() || promises_.any_refused()) EndClosing();
   if (!replay_.idle()) more_work_ |= replay_.Run();  // those that waited for their SUBACK

@@ -97,10 +97,10 @@ class Core {
     state_.now = state_.now_micros / 1'000;
   }
 
-  // A connection came in. `accepted_at` starts the time for CONNECT. assigned_id: see
+  // A connection came in. `accepted_at` starts the time for CONNECT. login: see
   // MovedConnection.
   Connection& Accept(int fd, uint16_t listener, TimeMs accepted_at,
-                     std::string_view assigned_id = {});
+                     std::unique_ptr<auth::Decision> login = nullptr);
 
   // Bytes came. All are taken: what cannot be handled now is kept.
   void Receive(Connection& connection, std::string_view bytes) {
@@ -123,7 +123,7 @@ class Core {
   void Tick();
 
   // There is more to do that needs no event.
-  bool more_work() const { return more_work_ || ended_.woken(); }
+  bool more_work() const { return more_work_ || ended_.woken() || !state_.out.own.empty(); }
 
   // Ends the tick's batch of records; releases the replies whose promise is kept.
   void Commit();
@@ -152,7 +152,7 @@ class Core {
 
   TimeMs NextWake() const {
     return std::min({state_.wheel.NextWake(state_.now), reader_.next_ready(), check_.next_at(),
-                     feed_.next_at(), copies_.next_at()});
+                     feed_.next_at(), copies_.next_at(), admission_.next_at()});
   }
   ShardState& state() { return state_; }
 
@@ -164,6 +164,7 @@ class Core {
   // Clients that would not be let in any more.
   void CloseUnwelcome();
   void OnDurable();
+  void DeliverOwnMail();
   // Connections that waited for a record, or that a refusal ends.
   void EndClosing();
   void OnPage(session::QueuePage* page);
@@ -188,14 +189,17 @@ class Core {
   Wills wills_;
   RouteReplica routes_;
   SessionManager sessions_;
+  Claims claims_;
   Lifecycle lifecycle_;
+  ClientRegistry registry_;
+  Backlogs backlogs_;
+  Admission admission_;
   RetainedReplay replay_;
   RateLimiter rates_;
   ConnectHandler connect_handler_;
   PublishHandler publish_handler_;
   SubscribeHandler subscribe_handler_;
   PacketHandler packet_handler_;
-  Backlogs backlogs_;
   PacketReader reader_;
   Timers timers_;
   Copies copies_;

@@ -26,34 +26,25 @@ void RelayedClients::OnMail(ShardAddress from, Mail* mail) {
   }
 }
 
-std::optional<uint16_t> RelayedClients::ListenerFor(const RelayOpen& open) const {
+uint16_t RelayedClients::ListenerFor(const RelayOpen& open) const {
   const std::vector<ListenerInfo>& all = state_.options.listeners;
-  auto found = std::find_if(all.begin(), all.end(),
-                            [&](const ListenerInfo& info) { return info.name == open.listener; });
-  if (found == all.end()) {
-    found = std::find_if(all.begin(), all.end(),
-                         [&](const ListenerInfo& info) { return info.policy == open.policy; });
-  }
-  if (found == all.end()) return std::nullopt;
+  const auto found = std::find_if(
+      all.begin(), all.end(), [&](const ListenerInfo& info) { return info.name == open.listener; });
+  if (found == all.end())
+    return open.listener_index < all.size() ? open.listener_index : uint16_t{0};
   return static_cast<uint16_t>(found - all.begin());
 }
 
 void RelayedClients::OnOpen(ShardAddress from, RelayOpen* open) {
   const uint64_t id = open->relay;
   if (relayed_.contains({from, id})) return peers_.Refuse(from, "a client came twice");
-  const std::optional<uint16_t> listener = ListenerFor(*open);
-  if (!listener.has_value()) {
-    state_.ports.log->Log(
-        LogLevel::kError, "relay.refused",
-        {{"listener", open->listener},
-         {"why", "this node has no listener of that name, nor one that asks the same"}});
-  }
-  if (!listener.has_value() || !acceptor_.AdmitRelayed(*listener)) {
+  const uint16_t listener = ListenerFor(*open);
+  if (!acceptor_.AdmitRelayed(listener)) {
     state_.MailTo(from).emplace_back(RelayEnd{id, false, true});
     return;
   }
-  Connection& connection = clients_.Open(-1, std::make_unique<RelayTransport>(open, from),
-                                         *listener, open->accepted_at, open->assigned_id);
+  Connection& connection = clients_.Open(-1, std::make_unique<RelayTransport>(open, from), listener,
+                                         open->accepted_at, std::move(open->login));
   connection.edge = from;
   relayed_[{from, id}] = {connection.slot, connection.generation};
   clients_.Read(connection);

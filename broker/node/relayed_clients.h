@@ -48,8 +48,8 @@ class RelayedClients {
   void OnCredit(ShardAddress from, const RelayCredit& credit);
   void OnEnd(ShardAddress from, const RelayEnd& end);
 
-  // The listener here whose rules hold for the client.
-  std::optional<uint16_t> ListenerFor(const RelayOpen& open) const;
+  // The listener here whose limits hold for the client; the edge has authenticated it.
+  uint16_t ListenerFor(const RelayOpen& open) const;
   // Null: it has ended.
   Connection* Find(ShardAddress from, uint64_t relay);
   RelayTransport& TransportOf(const Connection& connection) const {

@@ -19,13 +19,13 @@ RelayOpen Relays::Introduce(MovedConnection* client) const {
   const net::Transport* const transport = client->transport.get();
   RelayOpen open;
   open.listener = listener.name;
-  open.policy = listener.policy;
+  open.listener_index = client->listener;
   open.peer = ClientAddress(client->fd, transport);
   if (transport != nullptr && transport->certificate() != nullptr)
     open.certificate = std::make_unique<CertificateIdentity>(*transport->certificate());
   open.accepted_at = client->accepted_at;
   open.unread = std::move(client->unread);
-  open.assigned_id = std::move(client->assigned_id);
+  open.login = std::move(client->login);
   return open;
 }
 

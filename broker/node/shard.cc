@@ -90,6 +90,11 @@ void Shard::AwaitPeers() {
     if (left <= 0) return;
     Turn(static_cast<int>(std::min<TimeMs>(left, 100)));
   }
+  // Its first publishers would be refused. No longer: it may take a coordinator that is away.
+  constexpr TimeMs kSettleMs = 2'000;
+  const TimeMs settled = shared_.clock.Now() + kSettleMs;
+  while (!stopping() && !state_.cluster.Settled() && shared_.clock.Now() < settled)
+    Turn(10);
 }
 
 void Shard::Run() {

@@ -8,7 +8,6 @@ void ClusterEvents::OnPeerUp(NodeNumber peer, ShardId shards) {
   routes_.TellAll(state_.cluster.PartnerAt(peer));
   feed_.Start(peer);
   copies_.OnLink(peer);
-  lifecycle_.CloseStrays();
 }
 
 void ClusterEvents::OnPeerDown(NodeNumber peer) {
@@ -19,6 +18,7 @@ void ClusterEvents::OnPeerDown(NodeNumber peer) {
   routes_.OnPeerDown(peer);
   check_.Forget(peer);
   forwarder_.OnPeerDown(peer);
+  registry_.OnPeerDown(peer);
   copies_.OnLink(peer);
 }
 
@@ -41,7 +41,6 @@ void ClusterEvents::SetRow(session::PartitionId partition, const PartitionRow& r
   const bool mine_before = state_.cluster.IsMine(partition);
   const bool changed = state_.cluster.SetRow(partition, row);
   if (state_.cluster.IsOurPart(partition)) handover_.OnRow(partition, mine_before && changed);
-  if (changed) lifecycle_.CloseStrays();
 }
 
 // A peer says that it has a partition, and may know it before the coordinator tells us. But nobody
@@ -59,8 +58,10 @@ void ClusterEvents::On(ShardAddress from, const RowChange& change) {
   if (change.partition >= state_.cluster.partitions()) return;
   if (Believes(from, change)) SetRow(change.partition, change.row);
   const ShardId shards = state_.cluster.ShardsOf(from.node());
-  if (change.row.node == from.node() && change.partition % shards == from.shard())
-    state_.cluster.SetServing(change.partition, change.row, change.serving);
+  if (change.row.node != from.node() || change.partition % shards != from.shard()) return;
+  state_.cluster.SetServing(change.partition, change.row, change.serving);
+  if (!change.serving && from.node() != state_.options.node)
+    routes_.TellKnown(from, change.partition);
 }
 
 }  // namespace skein::shard

@@ -13,7 +13,7 @@
 #include "broker/forwarding/route_replica.h"
 #include "broker/partition/copies.h"
 #include "broker/partition/handover.h"
-#include "broker/protocol/lifecycle.h"
+#include "broker/protocol/client_registry.h"
 #include "broker/shard/state.h"
 
 namespace skein::shard {
@@ -21,13 +21,13 @@ namespace skein::shard {
 class ClusterEvents {
  public:
   ClusterEvents(ShardState* state, RouteReplica* routes, RouteCheck* check, RetainedFeed* feed,
-                Forwarder* forwarder, Lifecycle* lifecycle, Copies* copies, Handover* handover)
+                Forwarder* forwarder, ClientRegistry* registry, Copies* copies, Handover* handover)
       : state_(*state),
         routes_(*routes),
         check_(*check),
         feed_(*feed),
         forwarder_(*forwarder),
-        lifecycle_(*lifecycle),
+        registry_(*registry),
         copies_(*copies),
         handover_(*handover) {}
 
@@ -48,7 +48,7 @@ class ClusterEvents {
   RouteCheck& check_;
   RetainedFeed& feed_;
   Forwarder& forwarder_;
-  Lifecycle& lifecycle_;
+  ClientRegistry& registry_;
   Copies& copies_;
   Handover& handover_;
 };

@@ -13,18 +13,27 @@ void Handover::SetServing(PartitionId partition, bool serving) {
   state_.TellAll(RowChange{partition, row, serving});
 }
 
+std::vector<SessionRef> Handover::SessionsOf(PartitionId partition) {
+  std::vector<SessionRef> found = state_.sessions.Of(partition);
+  std::erase_if(found, [this](const SessionRef& ref) {
+    return lifecycle_.IsAtEdge(state_.sessions[ref.slot]);
+  });
+  return found;
+}
+
 // --- out ---
 
 void Handover::Begin(PartitionId partition, NodeNumber to) {
   if (!state_.cluster.IsServedHere(partition)) return;
   SetServing(partition, false);
+  registry_.Forget(partition);
   leaving_[partition] = {Phase::kEnding, to, state_.now, fanout_.jobs_begun(), 0};
   CloseClients(partition);
   state_.ports.log->Log(LogLevel::kDebug, "partition.moving", {{"partition", partition}});
 }
 
 void Handover::CloseClients(PartitionId partition) {
-  for (const SessionRef& ref : state_.sessions.Of(partition)) {
+  for (const SessionRef& ref : SessionsOf(partition)) {
     Session* const session = state_.sessions.Find(ref);
     if (session != nullptr && session->connected()) {
       lifecycle_.Close(state_.connections[session->connection], mqtt::ReasonCode::kUseAnotherServer,
@@ -59,12 +68,13 @@ void Handover::LetGo(PartitionId partition) {
   hints_.Forget(partition);
   ended_.Forget(partition);
   wills_.Forget(partition);
-  const std::vector<SessionRef> sessions = state_.sessions.Of(partition);
+  registry_.Forget(partition);
+  const std::vector<SessionRef> sessions = SessionsOf(partition);
   const auto leaving = leaving_.find(partition);
   if (leaving != leaving_.end()) {
     const TimeMs took = state_.now - leaving->second.began;
     state_.ports.log->Log(
-        LogLevel::kInfo, "partition.moved",
+        sessions.empty() ? LogLevel::kDebug : LogLevel::kInfo, "partition.moved",
         {{"partition", partition}, {"sessions", sessions.size()}, {"unserved_ms", took}});
     state_.stats.handovers_out.Add();
     state_.stats.handover.Observe(static_cast<uint64_t>(took) * 1'000);
@@ -89,7 +99,11 @@ void Handover::LoadWhole() {
   copies_.TakeWhole().ForEach([this](PartitionId partition) {
     if (!state_.cluster.IsMine(partition)) return;  // another node says that it has it by now
     state_.cluster.partition(partition).writable = true;
-    if (begun_) state_.stats.handovers_in.Add();
+    if (begun_) {
+      state_.stats.handovers_in.Add();
+      routes_.BeginLoading(partition);
+      SetServing(partition, false);
+    }
     loader_.Load(partition);
   });
 }
@@ -100,7 +114,7 @@ void Handover::ServeLoaded() {
     if (state_.cluster.clustered() && state_.cluster.IsMine(partition)) loaded.Add(partition);
   }
   loaded.ForEach([this](PartitionId partition) {
-    unclaimed_.Add(partition);
+    if (routes_.EndLoading(partition)) unclaimed_.Add(partition);
     SetServing(partition, true);
   });
   if (begun_) sessions_.BeginRestored();
@@ -113,7 +127,7 @@ void Handover::ServeLoaded() {
 void Handover::Run() {
   if (copies_.any_whole()) LoadWhole();
   if (!loader_.idle()) ServeLoaded();
-  if (begun_) {
+  if (begun_ && !registry_.busy()) {
     copies_.heirs().ForEach([this](PartitionId partition) {
       const NodeNumber heir = copies_.HeirOf(partition);
       if (heir != kNoNode && leaving_.size() < kAtOnce && !leaving_.contains(partition) &&

@@ -18,6 +18,7 @@
 #include "broker/forwarding/hint_queue.h"
 #include "broker/partition/copies.h"
 #include "broker/partition/partition_loader.h"
+#include "broker/protocol/client_registry.h"
 #include "broker/protocol/lifecycle.h"
 #include "broker/shard/state.h"
 
@@ -29,7 +30,7 @@ class Handover {
 
   Handover(ShardState* state, Fanout* fanout, Lifecycle* lifecycle, SessionManager* sessions,
            RouteReplica* routes, DedupWindow* window, HintQueue* hints, EndedSessions* ended,
-           Wills* wills, Copies* copies, PartitionLoader* loader)
+           Wills* wills, ClientRegistry* registry, Copies* copies, PartitionLoader* loader)
       : state_(*state),
         fanout_(*fanout),
         lifecycle_(*lifecycle),
@@ -39,6 +40,7 @@ class Handover {
         hints_(*hints),
         ended_(*ended),
         wills_(*wills),
+        registry_(*registry),
         copies_(*copies),
         loader_(*loader) {}
 
@@ -72,6 +74,8 @@ class Handover {
   // It is another node's.
   void LetGo(session::PartitionId partition);
   void CloseClients(session::PartitionId partition);
+  // Transient sessions stay where their clients are.
+  std::vector<SessionRef> SessionsOf(session::PartitionId partition);
   void LoadWhole();
   void ServeLoaded();
   // Serves it from now on, or does not, and says so.
@@ -86,6 +90,7 @@ class Handover {
   HintQueue& hints_;
   EndedSessions& ended_;
   Wills& wills_;
+  ClientRegistry& registry_;
   Copies& copies_;
   PartitionLoader& loader_;
   bool begun_ = false;

@@ -44,7 +44,10 @@ void PartitionLoader::Sort(const session::SessionImage& image) {
     window_.Restore(image);
   } else if (wills_.Restore(image) || ended_.Restore(image)) {
     return;
-  } else if (state_.sessions.Find(image.client_id) == nullptr) {
+  } else if (const session::Session* const known = state_.sessions.Find(image.client_id);
+             known == nullptr || lifecycle_.IsAtEdge(*known)) {
+    // A client that was served while its id had no owner: it ends the session when it comes again.
+    if (known != nullptr) lifecycle_.TakeOver(state_.connections[known->connection]);
     sessions_.Restore(image);
   } else {  // it came twice
     state_.Append(image.key, session::Ended{});

@@ -13,6 +13,7 @@
 #include "broker/dispatch/dedup_window.h"
 #include "broker/forwarding/hint_queue.h"
 #include "broker/protocol/ended_sessions.h"
+#include "broker/protocol/lifecycle.h"
 #include "broker/protocol/session_manager.h"
 #include "broker/protocol/wills.h"
 #include "broker/shard/state.h"
@@ -21,16 +22,17 @@ namespace skein::shard {
 
 class PartitionLoader {
  public:
-  static constexpr uint32_t kSlice = 256;
+  static constexpr uint32_t kSlice = 1'024;
 
   PartitionLoader(ShardState* state, HintQueue* hints, DedupWindow* window, EndedSessions* ended,
-                  Wills* wills, SessionManager* sessions)
+                  Wills* wills, SessionManager* sessions, Lifecycle* lifecycle)
       : state_(*state),
         hints_(*hints),
         window_(*window),
         ended_(*ended),
         wills_(*wills),
-        sessions_(*sessions) {}
+        sessions_(*sessions),
+        lifecycle_(*lifecycle) {}
 
   void Load(session::PartitionId partition);
   // True: something came.
@@ -49,6 +51,7 @@ class PartitionLoader {
   EndedSessions& ended_;
   Wills& wills_;
   SessionManager& sessions_;
+  Lifecycle& lifecycle_;
   std::deque<session::PartitionId> to_load_;  // a page of the first is on its way
   uint64_t next_ = 0;                         // where that begins
   std::vector<session::PartitionId> loaded_;

@@ -3,6 +3,8 @@
 #include <string>
 #include <utility>
 
+#include "broker/mqtt/utf8.h"
+
 namespace skein::shard {
 
 using auth::Decision;
@@ -56,11 +58,13 @@ void ConnectHandler::OnFirstPacket(Connection& connection, const mqtt::Frame& fr
   if (connect.properties.Has(PropertyId::kMaximumPacketSize)) {
     connection.maximum_packet_size = connect.properties.maximum_packet_size;
   }
-  connection.awaits_partition = false;
   if (RefuseEarly(connection, connect)) return;
-  if (connect.client_id.empty() ? MoveUnnamed(connection, bytes)
-                                : MoveTo(connection, connect, connect.client_id, bytes, {}))
-    return;
+  if (connection.auth != nullptr) {  // another shard or node has authenticated it
+    connection.auth->method = connect.properties.authentication_method;
+    const std::unique_ptr<Decision> login = std::move(connection.auth->login);
+    return admission_.Admit(connection, connect, std::move(*login), bytes);
+  }
+  if (admission_.MoveToShard(connection, connect.client_id, bytes)) return;
   Ask(connection, connect, bytes.substr(0, frame.size), bytes);
 }
 
@@ -80,77 +84,6 @@ bool ConnectHandler::RefuseEarly(Connection& connection, const mqtt::Connect& co
   state_.stats.Hit(LimitHit::kMaxClientMemory);
   lifecycle_.RefuseConnect(connection, ReasonCode::kQuotaExceeded, "limits.max_client_memory",
                            connect.client_id);
-  return true;
-}
-
-// Whether the connection goes elsewhere (or waits, or is refused) since another shard owns the
-// client id.
-bool ConnectHandler::MoveTo(Connection& connection, const mqtt::Connect& connect,
-                            std::string_view client_id, std::string_view bytes,
-                            std::string_view assigned_id) {
-  const session::PartitionId partition = PartitionOf(client_id, state_.options.partitions);
-  const ClusterMap& cluster = state_.cluster;
-  if (cluster.starved().Has(partition) &&
-      session::JudgeConnect(connect, state_.limits).expiry_seconds > 0) {
-    lifecycle_.RefuseConnect(connection, ReasonCode::kServerUnavailable,
-                             "the session would be on fewer nodes than cluster.min_copies");
-    return true;
-  }
-  if (cluster.IsMoving(partition)) {
-    if (!assigned_id.empty()) {
-      lifecycle_.RefuseConnect(connection, ReasonCode::kServerBusy, "the session is moving");
-    } else {
-      connection.awaits_partition = true;
-      connection.partition = partition;
-    }
-    return true;
-  }
-  if (cluster.IsHere(partition)) return false;
-  const ShardAddress owner = cluster.OwnerShard(partition);
-  if (!owner || !cluster.IsUp(owner)) {
-    // What dies with its connection needs no owner; who is right about it shows when there is one.
-    const bool transient = session::JudgeConnect(connect, state_.limits).expiry_seconds == 0;
-    if (transient && assigned_id.empty()) return false;
-    lifecycle_.RefuseConnect(connection, ReasonCode::kServerUnavailable,
-                             "the node that has the client's session cannot be reached");
-    return true;
-  }
-  // A relayed client goes no further: its descriptor is at another node.
-  if (connection.fd < 0) {
-    lifecycle_.RefuseConnect(connection, ReasonCode::kUseAnotherServer,
-                             "the session belongs to another node or shard than it was relayed to");
-    return true;
-  }
-  Leave(connection, owner, bytes, assigned_id);
-  return true;
-}
-
-void ConnectHandler::Leave(Connection& connection, ShardAddress target, std::string_view bytes,
-                           std::string_view assigned_id) {
-  connection.state = Connection::State::kMoved;
-  state_.wheel.Cancel(&connection.timer);
-  state_.out.moves.push_back(
-      {connection.slot, target, std::string(bytes), std::string(assigned_id)});
-}
-
-// A client without an id gets one that the shard owns where it is; a shard without a partition
-// sends it to one that has some.
-bool ConnectHandler::MoveUnnamed(Connection& connection, std::string_view bytes) {
-  const ClusterMap& cluster = state_.cluster;
-  if (!cluster.clustered() || connection.fd < 0) return false;
-  const auto first =
-      static_cast<session::PartitionId>(state_.ports.random() % state_.options.partitions);
-  ShardAddress other;
-  for (session::PartitionId step = 0; step < state_.options.partitions; ++step) {
-    const session::PartitionId partition = (first + step) % state_.options.partitions;
-    if (!cluster.IsServed(partition)) continue;
-    const ShardAddress owner = cluster.OwnerShard(partition);
-    if (owner == cluster.self()) return false;
-    // Any of ours is as good.
-    if (!other || cluster.IsMine(partition)) other = owner;
-  }
-  if (!other) return false;
-  Leave(connection, other, bytes, {});
   return true;
 }
 
@@ -307,15 +240,9 @@ bool ConnectHandler::IsOutdated(const Connection& connection, const auth::Grant&
 }
 
 void ConnectHandler::DecideKept(Connection& connection, const Decision& decision) {
-  // What the client sent meanwhile goes along if the connection moves.
-  std::string bytes = std::move(connection.auth->packet);
-  bytes += connection.partial;
-  const mqtt::FrameResult whole = mqtt::NextFrame(bytes, UINT32_MAX);
-  mqtt::Connect connect;
-  const auto error = mqtt::DecodeConnect(whole.frame, &connect);
-  SKEIN_CHECK(!error.has_value());  // it was decoded before
+  const KeptConnect kept(connection);
   connection.auth->exchange.reset();
-  DecideConnect(connection, connect, decision, bytes);
+  DecideConnect(connection, kept.packet, decision, kept.bytes);
 }
 
 void ConnectHandler::NoteDenied(const Connection& connection, ReasonCode reason) {
@@ -331,39 +258,17 @@ void ConnectHandler::DecideConnect(Connection& connection, const mqtt::Connect& 
                                     ToldTo(connect, decision.reason));
   }
   const std::string& id = decision.grant.client_id;
-  if (id.size() > state_.limits.max_client_id_bytes) {
+  if (id.size() > state_.limits.max_client_id_bytes || !mqtt::IsUtf8(id)) {
+    return lifecycle_.RefuseConnect(
+        connection, ReasonCode::kClientIdentifierNotValid,
+        "the credentials' client id is no text, or longer than limits.max_client_id_bytes");
+  }
+  if (!id.empty() && !connect.client_id.empty() && id != connect.client_id) {
+    NoteDenied(connection, ReasonCode::kClientIdentifierNotValid);
     return lifecycle_.RefuseConnect(connection, ReasonCode::kClientIdentifierNotValid,
-                                    "client id longer than limits.max_client_id_bytes");
+                                    "the credentials are for another client id", connect.client_id);
   }
-  if (!id.empty() && id != connect.client_id) {
-    if (!connect.client_id.empty()) {
-      NoteDenied(connection, ReasonCode::kClientIdentifierNotValid);
-      return lifecycle_.RefuseConnect(connection, ReasonCode::kClientIdentifierNotValid,
-                                      "the credentials are for another client id",
-                                      connect.client_id);
-    }
-    // The shard that owns the id asks again: the answer may depend on what only it knows.
-    const bool moved_before = connection.auth != nullptr && connection.auth->assigned_id == id;
-    if (!moved_before && MoveTo(connection, connect, id, bytes, id)) return;
-    if (!IsOwner(id, state_)) {
-      return lifecycle_.RefuseConnect(connection, ReasonCode::kServerBusy,
-                                      "the client id that the credentials assign has changed");
-    }
-  }
-  // It may have begun to move while the authenticator was asked.
-  const std::string_view final_id = id.empty() ? connect.client_id : std::string_view(id);
-  if (!final_id.empty() && !IsOwner(final_id, state_)) {
-    const NodeNumber owner =
-        state_.cluster.OwnerOf(PartitionOf(final_id, state_.options.partitions));
-    const bool stray =
-        owner != state_.options.node && (owner == kNoNode || !state_.cluster.IsUp(owner));
-    if (!stray) {
-      return lifecycle_.RefuseConnect(connection, ReasonCode::kUseAnotherServer,
-                                      "the session has moved to another node");
-    }
-  }
-  if (connection.auth != nullptr && connection.auth->method.empty()) connection.auth.reset();
-  lifecycle_.Establish(connection, connect, decision);
+  admission_.Admit(connection, connect, decision, bytes);
 }
 
 void ConnectHandler::DecideAgain(Connection& connection, const Decision& decision) {

@@ -1,6 +1,6 @@
 // From the first packet to the verdict.
 //
-// Purpose: CONNECT: is it well formed, does its client id belong to this shard, may it come in; and
+// Purpose: CONNECT: is it well formed, may it come in; and
 // MQTT 5 enhanced authentication, also while connected (re-authentication). Thread: confined to the
 // shard; an authenticator that answers later does so through ports.auth_answer. Limits: one
 // conversation a connection; Limits::connect_timeout_ms for all of it.
@@ -10,6 +10,7 @@
 
 #include "broker/dispatch/sender.h"
 #include "broker/mqtt/codec.h"
+#include "broker/protocol/admission.h"
 #include "broker/protocol/lifecycle.h"
 #include "broker/shard/state.h"
 
@@ -17,8 +18,13 @@ namespace skein::shard {
 
 class ConnectHandler {
  public:
-  ConnectHandler(ShardState* state, Access* access, Sender* sender, Lifecycle* lifecycle)
-      : state_(*state), access_(*access), sender_(*sender), lifecycle_(*lifecycle) {}
+  ConnectHandler(ShardState* state, Access* access, Sender* sender, Lifecycle* lifecycle,
+                 Admission* admission)
+      : state_(*state),
+        access_(*access),
+        sender_(*sender),
+        lifecycle_(*lifecycle),
+        admission_(*admission) {}
 
   // The first packet of a connection. `bytes` begins with it and holds all that has been read: if
   // the client id belongs to another shard, they go there, and the connection is kMoved on return.
@@ -36,11 +42,6 @@ class ConnectHandler {
   bool RefuseEarly(Connection& connection, const mqtt::Connect& connect);
   void RefuseMalformed(Connection& connection, const mqtt::Connect& connect,
                        const mqtt::Error& error);
-  bool MoveTo(Connection& connection, const mqtt::Connect& connect, std::string_view client_id,
-              std::string_view bytes, std::string_view assigned_id);
-  bool MoveUnnamed(Connection& connection, std::string_view bytes);
-  void Leave(Connection& connection, ShardAddress target, std::string_view bytes,
-             std::string_view assigned_id);
   auth::ConnectRequest MakeRequest(const Connection& connection, const Peer& peer) const;
   void Ask(Connection& connection, const mqtt::Connect& connect, std::string_view packet,
            std::string_view bytes);
@@ -59,6 +60,7 @@ class ConnectHandler {
   Access& access_;
   Sender& sender_;
   Lifecycle& lifecycle_;
+  Admission& admission_;
 };
 
 }  // namespace skein::shard

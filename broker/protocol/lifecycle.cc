@@ -4,7 +4,6 @@
 #include <xxhash.h>
 
 #include <algorithm>
-#include <cstdio>
 #include <optional>
 #include <utility>
 
@@ -58,37 +57,30 @@ session::PartitionId PartitionOf(std::string_view client_id, uint32_t partitions
                                            partitions);
 }
 
-bool IsOwner(std::string_view client_id, const ShardState& state) {
-  return state.cluster.IsServedHere(PartitionOf(client_id, state.options.partitions));
+void Lifecycle::TakeOver(Connection& connection) {
+  state_.stats.takeovers.Add();
+  Close(connection, ReasonCode::kSessionTakenOver,
+        "[MQTT-3.1.4-3] another connection has this client id");
 }
 
-std::string Lifecycle::NewClientId() {
-  // 128 unpredictable bits, so that nobody can take over a client that was given its id; tried
-  // until it is this shard's own.
-  bool owns_any = false;
-  for (session::PartitionId each = state_.options.id; each < state_.options.partitions;
-       each += state_.options.count)
-    owns_any |= state_.cluster.IsServedHere(each);
-  while (owns_any) {
-    char text[40];
-    std::snprintf(text, sizeof text, "auto-%016llx%016llx",
-                  static_cast<unsigned long long>(state_.ports.random()),
-                  static_cast<unsigned long long>(state_.ports.random()));
-    if (IsOwner(text, state_)) return text;
-  }
-  return {};
+Session* Lifecycle::FindOwned(std::string_view client_id) {
+  Session* const session = state_.sessions.Find(client_id);
+  return session == nullptr || IsAtEdge(*session) ? nullptr : session;
 }
 
-Session* Lifecycle::Resume(Connection& connection, const mqtt::Connect& connect,
-                           const std::string& client_id, Gate* gate) {
+session::Lsn Lifecycle::EndOwned(const std::string& client_id) {
+  Gate gate;
+  if (FindOwned(client_id) != nullptr) Resume(client_id, /*clean_start=*/true, &gate);
+  return gate.lsn;
+}
+
+Session* Lifecycle::Resume(const std::string& client_id, bool clean_start, Gate* gate) {
   Session* session = state_.sessions.Find(client_id);
   if (session != nullptr && session->connected()) {
-    state_.stats.takeovers.Add();
-    Close(state_.connections[session->connection], ReasonCode::kSessionTakenOver,
-          "[MQTT-3.1.4-3] another connection has this client id");
+    TakeOver(state_.connections[session->connection]);
     session = state_.sessions.Find(client_id);
   }
-  if (session != nullptr && (connect.clean_start || session->expires_at <= state_.now)) {
+  if (session != nullptr && (clean_start || session->expires_at <= state_.now)) {
     const bool recorded = session->recorded();
     sessions_.End(*session);
     if (recorded) gate->lsn = state_.last_lsn;
@@ -134,100 +126,101 @@ void Lifecycle::ScheduleTimer(Connection& connection) {
   }
 }
 
-bool Lifecycle::MayEstablish(Connection& connection, const mqtt::Connect& connect,
-                             const std::string& client_id, const auth::Principal* client,
-                             const auth::Grant& grant) {
-  if (connect.will.has_value() &&
-      !access_.MayHaveWill(client, connect.will->topic, connect.will->retain, &connection)) {
-    RefuseConnect(connection, ReasonCode::kNotAuthorized, "the access rules forbid the will",
-                  client_id);
+bool Lifecycle::Allows(Connection& connection, const mqtt::Connect& connect,
+                       const session::ConnectGrant& terms, const auth::Grant& grant) {
+  if (mqtt::IsError(terms.reason)) {
+    if (connect.will.has_value()) wills_.IsBeyondBound(connect.will->topic);
+    RefuseConnect(connection, terms.reason, terms.rule, connect.client_id);
     return false;
   }
-  const Session* const known = state_.sessions.Find(client_id);
-  if (known == nullptr || grant.any_session || known->user_name().empty() ||
-      known->user_name() == grant.user_name || known->expires_at <= state_.now)
+  if (!connect.will.has_value() ||
+      access_.MayHaveWill(MakePrincipal(connection, grant.client_id, grant).get(),
+                          connect.will->topic, connect.will->retain, &connection))
     return true;
-  RefuseConnect(connection, ReasonCode::kClientIdentifierNotValid,
-                "the client id has a session of another user (security.session_keeps_user)",
-                client_id);
+  RefuseConnect(connection, ReasonCode::kNotAuthorized, "the access rules forbid the will",
+                grant.client_id);
   return false;
 }
 
-void Lifecycle::Establish(Connection& connection, const mqtt::Connect& connect,
-                          const auth::Decision& decision) {
-  const session::ConnectGrant grant = session::JudgeConnect(connect, state_.limits);
-  if (mqtt::IsError(grant.reason)) {
-    if (connect.client_id.size() > state_.limits.max_client_id_bytes)
-      state_.stats.Hit(LimitHit::kMaxClientIdBytes);
-    if (connect.will.has_value()) wills_.IsBeyondBound(connect.will->topic);
-    return RefuseConnect(connection, grant.reason, grant.rule, connect.client_id);
+Session* Lifecycle::Create(Connection& connection, const std::string& client_id,
+                           const session::ConnectGrant& terms) {
+  const bool no_disk = terms.expiry_seconds > 0 && state_.ports.store->full();
+  if (no_disk || state_.sessions.size() >= state_.PartOf(state_.limits.max_sessions)) {
+    state_.stats.Hit(no_disk ? LimitHit::kReserveBytes : LimitHit::kMaxSessions);
+    RefuseConnect(connection, ReasonCode::kQuotaExceeded,
+                  no_disk ? "the disk is nearly full" : "limits.max_sessions reached", client_id);
+    return nullptr;
   }
-  const std::string client_id = !grant.assign_client_id            ? std::string(connect.client_id)
-                                : decision.grant.client_id.empty() ? NewClientId()
-                                                                   : decision.grant.client_id;
-  if (client_id.empty() && grant.assign_client_id)
-    return RefuseConnect(connection, ReasonCode::kServerBusy, "this node's sessions are moving");
-  const auth::PrincipalPtr principal = MakePrincipal(connection, client_id, decision.grant);
-  if (!MayEstablish(connection, connect, client_id, principal.get(), decision.grant)) return;
-  Gate gate;
-  Session* session = Resume(connection, connect, client_id, &gate);
-  const bool present = session != nullptr;
   const session::PartitionId partition = PartitionOf(client_id, state_.options.partitions);
-  if (session == nullptr) {
-    if (grant.expiry_seconds > 0 && state_.ports.store->full()) {
-      state_.stats.Hit(LimitHit::kReserveBytes);
-      return RefuseConnect(connection, ReasonCode::kQuotaExceeded, "the disk is nearly full",
-                           client_id);
-    }
-    if (state_.sessions.size() >= state_.PartOf(state_.limits.max_sessions)) {
-      state_.stats.Hit(LimitHit::kMaxSessions);
-      return RefuseConnect(connection, ReasonCode::kQuotaExceeded, "limits.max_sessions reached",
-                           client_id);
-    }
-    session = &state_.sessions.Create(client_id, partition);
-    state_.stats.sessions.Add(1);
-    if (!state_.cluster.IsMine(partition)) strays_.push_back({session->slot(), session->token()});
-  }
+  Session& session = state_.sessions.Create(client_id, partition);
+  session.key.partition = partition;
+  state_.stats.sessions.Add(1);
+  return &session;
+}
+
+void Lifecycle::Attach(Connection& connection, Session* session, const mqtt::Connect& connect,
+                       const session::ConnectGrant& terms, const auth::Grant& grant, Gate* gate) {
   state_.wheel.Cancel(&session->timer());
   session->expires_at = kNever;
   session->will_due = kNever;
-  session->expiry_seconds = grant.expiry_seconds;
+  session->connected_at = state_.now;
+  session->expiry_seconds = terms.expiry_seconds;
   session->version = static_cast<uint8_t>(connect.version);
-  if (session->durable() && !session->recorded()) {
-    session->key = {partition, ++state_.last_session_number};
-  }
-  SetWill(*session, connect);
+  if (session->durable() && !session->recorded())
+    session->key.number = ++state_.last_session_number;
   session->connection = connection.slot;
-  const bool judge = present || principal != nullptr;
-  session->principal = principal;
+  session->principal = MakePrincipal(connection, grant.client_id, grant);
   session->rules_unknown = false;
   sessions_.CountForUser(session);
   session->access_epoch = state_.access_epoch;
+  session->will.reset();
   std::optional<session::WillRecord> will;
-  if (session->will != nullptr) {
-    session->will->trusted = principal != nullptr && principal->own_rules != nullptr;
-    will = session::WillRecord{session->will->message, session->will->delay_seconds,
-                               session->will->trusted};
+  if (connect.will.has_value()) {
+    will = {WillOf(connect, state_.now), connect.will->properties.will_delay_interval,
+            grant.rules != nullptr};
+    session->will = std::make_unique<session::Will>(
+        session::Will{will->message, will->delay_seconds, will->trusted});
   }
   state_.Record(*session,
-                session::Connected{client_id, grant.expiry_seconds, session->version,
+                session::Connected{grant.client_id, terms.expiry_seconds, session->version,
                                    std::move(will), std::string(session->user_name())},
-                &gate);
+                gate);
 
   connection.session = session->slot();
   connection.state = Connection::State::kConnecting;
-  connection.keep_alive = grant.keep_alive;
+  connection.keep_alive = terms.keep_alive;
   NoteBegin(connection);
-  connection.receive_maximum = grant.receive_maximum;
-  connection.maximum_packet_size = grant.maximum_packet_size;
-  connection.topic_alias_maximum_out = grant.topic_alias_maximum;
-  connection.problem_information = grant.problem_information;
-  connection.expires_at = decision.grant.expires_at;
+  connection.receive_maximum = terms.receive_maximum;
+  connection.maximum_packet_size = terms.maximum_packet_size;
+  connection.topic_alias_maximum_out = terms.topic_alias_maximum;
+  connection.problem_information = terms.problem_information;
+  connection.expires_at = grant.expires_at;
+  if (connection.auth != nullptr && connection.auth->method.empty()) connection.auth.reset();
   ScheduleTimer(connection);
-  if (judge) access_.Judge(*session);
+}
+
+bool Lifecycle::Establish(Connection& connection, const mqtt::Connect& connect,
+                          const auth::Decision& decision) {
+  const session::ConnectGrant terms = session::JudgeConnect(connect, state_.limits);
+  const auth::Grant& grant = decision.grant;
+  const std::string& client_id = grant.client_id;
+  const Session* const known = state_.sessions.Find(client_id);
+  if (known != nullptr && known->expires_at > state_.now &&
+      !MayTakeOver(grant.user_name, grant.any_session, known->user_name())) {
+    RefuseConnect(connection, ReasonCode::kClientIdentifierNotValid, kAnotherUsersSession,
+                  client_id);
+    return false;
+  }
+  Gate gate;
+  Session* session = Resume(client_id, connect.clean_start, &gate);
+  const bool present = session != nullptr;
+  if (!present) session = Create(connection, client_id, terms);
+  if (session == nullptr) return false;
+  Attach(connection, session, connect, terms, grant, &gate);
+  if (present || session->principal != nullptr) access_.Judge(*session);
   mqtt::Connack packet =
-      session::MakeConnack(connect, grant, state_.limits, present,
-                           grant.assign_client_id ? client_id : std::string_view());
+      session::MakeConnack(connect, terms, state_.limits, present,
+                           terms.assign_client_id ? client_id : std::string_view());
   if (connect.properties.Has(PropertyId::kAuthenticationMethod)) {
     packet.properties.authentication_method = connect.properties.authentication_method;
     packet.properties.Mark(PropertyId::kAuthenticationMethod);
@@ -239,8 +232,9 @@ void Lifecycle::Establish(Connection& connection, const mqtt::Connect& connect,
   std::string bytes;
   mqtt::EncodeConnack(packet, connect.version, &bytes);
   if (bytes.size() > connection.maximum_packet_size) {
-    return Close(connection, ReasonCode::kPacketTooLarge,
-                 "[MQTT-3.1.2-24] CONNACK does not fit the client's Maximum Packet Size");
+    Close(connection, ReasonCode::kPacketTooLarge,
+          "[MQTT-3.1.2-24] CONNACK does not fit the client's Maximum Packet Size");
+    return true;
   }
   connection.connected_at = state_.now;
   Note(EventKind::kConnected, connection, session->client_id(), present ? "session present" : "");
@@ -249,6 +243,7 @@ void Lifecycle::Establish(Connection& connection, const mqtt::Connect& connect,
       {{"client_id", session->client_id()}, {"session_present", present ? 1 : 0}});
   routes_.OnPresence(*session);
   promises_.ReplyConnack(connection, gate, bytes);
+  return true;
 }
 
 void Lifecycle::NoteBegin(const Connection& connection) {
@@ -258,16 +253,24 @@ void Lifecycle::NoteBegin(const Connection& connection) {
   events_.Connected(connection);
 }
 
-void Lifecycle::NoteEnd(const Connection& connection, EndReason why) {
+void Lifecycle::Detach(Connection& connection, EndReason why, bool want_will) {
   if (connection.session == kNoSession) return;
   state_.stats.disconnects.Add(why);
   state_.stats.listeners[connection.listener].connected[VersionIndex(connection.version)].Add(-1);
   events_.Disconnected(connection, why);
+  if (connection.claim == 0) return;
+  Session& session = state_.sessions[connection.session];
+  if (!want_will && session.will != nullptr) {
+    session.will.reset();
+    connection.linger_until = UINT64_MAX;  // until the owner of the client id has forgotten it
+  }
+  claims_.End(
+      session.key.partition, connection.claim, wills_.TakeAllowed(&session),
+      connection.held == nullptr ? std::vector<uint64_t>() : connection.held->Publications());
 }
 
-void Lifecycle::SetWill(Session& session, const mqtt::Connect& connect) {
-  session.will.reset();
-  if (!connect.will.has_value()) return;
+mqtt::MessagePtr WillOf(const mqtt::Connect& connect, TimeMs now) {
+  if (!connect.will.has_value()) return {};
   const mqtt::Will& will = *connect.will;
   std::string scratch;
   mqtt::Message::Init init;
@@ -276,14 +279,12 @@ void Lifecycle::SetWill(Session& session, const mqtt::Connect& connect) {
   init.payload = will.payload;
   init.qos = will.qos;
   init.retain = will.retain;
-  init.received_at = state_.now;
+  init.received_at = now;
   if (will.properties.Has(PropertyId::kMessageExpiryInterval)) {
     init.expiry_seconds =
         std::min(will.properties.message_expiry_interval, mqtt::Message::kNoExpiry - 1);
   }
-  session.will = std::make_unique<session::Will>();
-  session.will->message = mqtt::Message::Make(init);
-  session.will->delay_seconds = will.properties.will_delay_interval;
+  return mqtt::Message::Make(init);
 }
 
 void Lifecycle::RefuseConnect(Connection& connection, ReasonCode reason, const char* rule,
@@ -366,7 +367,7 @@ void Lifecycle::Close(Connection& connection, ReasonCode reason, const char* rul
     if (bytes.size() <= connection.maximum_packet_size) sender_.SendBytes(connection, bytes);
   }
   const SessionSlot slot = connection.session;
-  NoteEnd(connection, EndReasonOf(reason, rule));
+  Detach(connection, EndReasonOf(reason, rule), true);
   Linger(connection);
   if (slot != kNoSession) sessions_.GoOffline(state_.sessions[slot], true);
 }
@@ -386,7 +387,7 @@ void Lifecycle::OnDisconnect(Connection& connection, const mqtt::Disconnect& pac
        want_will ? "DISCONNECT with a will" : "DISCONNECT");
   state_.ports.log->Log(LogLevel::kDebug, "client.disconnected",
                         {{"client_id", session.client_id()}});
-  NoteEnd(connection, EndReason::kClient);
+  Detach(connection, EndReason::kClient, want_will);
   Linger(connection);
   const bool recorded = session.recorded();
   sessions_.GoOffline(session, want_will);
@@ -399,7 +400,7 @@ void Lifecycle::OnDisconnect(Connection& connection, const mqtt::Disconnect& pac
 
 void Lifecycle::OnTransportClosed(Connection& connection, EndReason why) {
   const SessionSlot slot = connection.open() ? connection.session : kNoSession;
-  if (slot != kNoSession) NoteEnd(connection, why);
+  if (slot != kNoSession) Detach(connection, why, true);
   connection.state = Connection::State::kDead;
   connection.session = kNoSession;
   if (slot == kNoSession) return;
@@ -432,26 +433,6 @@ void Lifecycle::Discard(Session& session) {
     if (!durable) return;  // it has ended with its connection, and is freed
   }
   sessions_.Forget(session);
-}
-
-void Lifecycle::CloseStrays() {
-  if (strays_.empty()) return;
-  std::vector<SessionRef> stay;
-  for (const SessionRef& ref : std::exchange(strays_, {})) {
-    const Session* const session = state_.sessions.Find(ref);
-    if (session == nullptr || !session->connected()) continue;
-    const ClusterMap& cluster = state_.cluster;
-    const NodeNumber owner =
-        cluster.OwnerOf(PartitionOf(session->client_id(), state_.options.partitions));
-    const bool here = owner == state_.options.node;
-    if (!here && (owner == kNoNode || !cluster.IsUp(owner))) {
-      stay.push_back(ref);
-    } else {
-      Close(state_.connections[session->connection], ReasonCode::kUseAnotherServer,
-            "the node that keeps this client id can be reached again");
-    }
-  }
-  strays_ = std::move(stay);
 }
 
 }  // namespace skein::shard

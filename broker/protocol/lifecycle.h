@@ -12,6 +12,7 @@
 #include "broker/forwarding/dispatcher.h"
 #include "broker/forwarding/route_replica.h"
 #include "broker/mqtt/packets.h"
+#include "broker/protocol/claims.h"
 #include "broker/protocol/client_events.h"
 #include "broker/protocol/promises.h"
 #include "broker/protocol/session_manager.h"
@@ -30,7 +31,8 @@ class Lifecycle {
   static constexpr TimeMs kCredentialsLookMs = 60'000;
 
   Lifecycle(ShardState* state, Access* access, Sender* sender, Dispatcher* dispatcher,
-            Promises* promises, SessionManager* sessions, Wills* wills, RouteReplica* routes)
+            Promises* promises, SessionManager* sessions, Wills* wills, RouteReplica* routes,
+            Claims* claims)
       : state_(*state),
         access_(*access),
         sender_(*sender),
@@ -38,6 +40,7 @@ class Lifecycle {
         sessions_(*sessions),
         wills_(*wills),
         routes_(*routes),
+        claims_(*claims),
         events_(state, dispatcher) {}
 
   // Who a client is: the grant of an authenticator, and what the connection tells. Null for an
@@ -45,8 +48,12 @@ class Lifecycle {
   auth::PrincipalPtr MakePrincipal(const Connection& connection, std::string_view client_id,
                                    const auth::Grant& grant) const;
 
-  // An allowed CONNECT: finds or makes the session, answers CONNACK.
-  void Establish(Connection& connection, const mqtt::Connect& connect,
+  // What CONNECT asks for is the client's to have, its will included; if not, it has been refused.
+  // Here and below the grant has the client id.
+  bool Allows(Connection& connection, const mqtt::Connect& connect,
+              const session::ConnectGrant& terms, const auth::Grant& grant);
+  // Finds or makes the session, answers CONNACK. False: it was refused before it had a session.
+  bool Establish(Connection& connection, const mqtt::Connect& connect,
                  const auth::Decision& decision);
   // When the connection is looked at next: keep alive, or its credentials run out.
   void ScheduleTimer(Connection& connection);
@@ -78,26 +85,30 @@ class Lifecycle {
   // Ends the connection of a session that has gone to another node with its partition, if it has
   // one, and forgets the session.
   void Discard(session::Session& session);
-  // A client whose owner cannot be reached is served here (a stray); when it can be, or another
-  // node has become the owner, the client has to come again.
-  void CloseStrays();
 
-  // Empty: this shard owns no partition that could have it.
-  std::string NewClientId();
+  // The session is here because its client is, not because this shard owns the client id.
+  bool IsAtEdge(const session::Session& session) const {
+    return session.connected() && state_.connections[session.connection].claim != 0;
+  }
+  // The session that this shard has as the owner of the client id; null: there is none.
+  session::Session* FindOwned(std::string_view client_id);
+  // Ends that, for a clean start. Returns the record that says so; 0: there is none.
+  session::Lsn EndOwned(const std::string& client_id);
+  // Another connection has its client id.
+  void TakeOver(Connection& connection);
 
  private:
-  // What CONNECT asks for is the client's to have: its will, and the session of its client id. If
-  // not, it has been refused.
-  bool MayEstablish(Connection& connection, const mqtt::Connect& connect,
-                    const std::string& client_id, const auth::Principal* client,
-                    const auth::Grant& grant);
-  session::Session* Resume(Connection& connection, const mqtt::Connect& connect,
-                           const std::string& client_id, Gate* gate);
-  void SetWill(session::Session& session, const mqtt::Connect& connect);
+  // Null: the client has been refused.
+  session::Session* Create(Connection& connection, const std::string& client_id,
+                           const session::ConnectGrant& terms);
+  // Both have their terms from now on.
+  void Attach(Connection& connection, session::Session* session, const mqtt::Connect& connect,
+              const session::ConnectGrant& terms, const auth::Grant& grant, Gate* gate);
+  // The connection has left its session.
+  void Detach(Connection& connection, EndReason why, bool want_will);
+  session::Session* Resume(const std::string& client_id, bool clean_start, Gate* gate);
   void Linger(Connection& connection);
-  // Both of a connection with a session: it has begun to serve its client, and does so no more.
   void NoteBegin(const Connection& connection);
-  void NoteEnd(const Connection& connection, EndReason why);
   void Note(EventKind kind, const Connection& connection, std::string_view client_id,
             std::string_view reason);
   void LogRefusal(const Connection& connection, mqtt::ReasonCode reason, const char* rule,
@@ -110,13 +121,20 @@ class Lifecycle {
   SessionManager& sessions_;
   Wills& wills_;
   RouteReplica& routes_;
+  Claims& claims_;
   ClientEvents events_;
-  std::vector<SessionRef> strays_;
 };
 
 session::PartitionId PartitionOf(std::string_view client_id, uint32_t partitions);
 
-// This shard owns the client id, and its partition stays.
-bool IsOwner(std::string_view client_id, const ShardState& state);
+// Null: the CONNECT has none.
+mqtt::MessagePtr WillOf(const mqtt::Connect& connect, TimeMs now);
+
+// A session belongs to its user; that of an anonymous client to anybody.
+inline bool MayTakeOver(std::string_view user_name, bool any_session, std::string_view holder) {
+  return any_session || holder.empty() || holder == user_name;
+}
+inline constexpr const char* kAnotherUsersSession =
+    "the client id has a session of another user (security.session_keeps_user)";
 
 }  // namespace skein::shard

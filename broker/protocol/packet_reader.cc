@@ -79,10 +79,6 @@ size_t PacketReader::Process(Connection& connection, std::string_view bytes) {
     if (open || connection.state != Connection::State::kMoved)
       state_.stats.packets_in.Add(static_cast<uint8_t>(rest[0]));
     if (!open) break;
-    if (connection.awaits_partition) {
-      Pause(connection);
-      break;
-    }
     if (next.frame.type == PacketType::kPublish && !rates_.Count(connection, next.frame.size)) {
       lifecycle_.Close(connection, mqtt::ReasonCode::kMessageRateTooHigh,
                        "over the listener's publish_rate for longer than publish_patience");
@@ -109,8 +105,7 @@ void PacketReader::HandleFrame(Connection& connection, const mqtt::Frame& frame,
 
 bool PacketReader::MustPause(const Connection& connection) const {
   if (connection.state != Connection::State::kServing) [[unlikely]] {
-    if (connection.state == Connection::State::kAwaitConnect)
-      return connection.awaits_partition && state_.cluster.IsMoving(connection.partition);
+    if (connection.state == Connection::State::kAwaitConnect) return false;
     // What a client sends before its CONNACK must not overtake the will of its last connection.
     if (state_.last_will > state_.durable) return true;
   }

@@ -94,6 +94,7 @@ Session& SessionManager::Restore(const session::SessionImage& image) {
   session.version = image.version;
   session.rules_unknown = true;
   session.key = image.key;
+  session.connected_at = std::min(image.disconnected_at, state_.now);
   state_.last_session_number = std::max(state_.last_session_number, image.key.number);
   for (const auto& [filter, options] : image.subscriptions) {
     const routing::SubscriptionHandle handle =
@@ -125,7 +126,11 @@ Session& SessionManager::Restore(const session::SessionImage& image) {
     session.will->message = image.will->message;
     session.will->delay_seconds = image.will->delay_seconds;
     session.will->trusted = image.will->trusted;
-    session.will_due = image.will_due;
+    // Its client may be back before BeginRestored().
+    session.will_due =
+        image.disconnected_at != kNever
+            ? image.will_due
+            : session::WillDeadline(state_.now, image.will->delay_seconds, session.expiry_seconds);
   }
   session.CountStored(image.queued_bytes);
   CountForUser(&session);

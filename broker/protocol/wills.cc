@@ -4,6 +4,7 @@
 #include <xxhash.h>
 
 #include <algorithm>
+#include <charconv>
 #include <memory>
 #include <optional>
 #include <utility>
@@ -12,6 +13,11 @@
 
 namespace skein::shard {
 namespace {
+
+// No client id has U+0000 in it [MQTT-1.5.4-2]; the claim follows.
+constexpr std::string_view kInsured("\0will/", 6);
+// A partition that comes so soon after a link has ended is that node's.
+constexpr TimeMs kFailoverMs = 10'000;
 
 // The same if a crash makes us send it again, and no other will's.
 uint64_t DedupIdOf(std::string_view client_id, const mqtt::Message& given, uint64_t number) {
@@ -27,35 +33,58 @@ bool Wills::IsBeyondBound(std::string_view topic) {
   return hit.has_value();
 }
 
+mqtt::MessagePtr Wills::TakeAllowed(session::Session* session) {
+  const std::unique_ptr<session::Will> will = std::move(session->will);
+  if (will == nullptr) return {};
+  const mqtt::Message& given = *will->message;
+  const bool allowed =
+      !IsBeyondBound(given.topic()) && !dispatcher_.CostsTooMuch(given.topic()) &&
+      (will->trusted || access_.MayPublishWill(*session, given.topic(), given.retain()));
+  return allowed ? will->message : mqtt::MessagePtr();
+}
+
 void Wills::Publish(session::Session* session) {
   session->will_due = kNever;
   if (session->will == nullptr) return;
-  const std::unique_ptr<session::Will> will = std::move(session->will);
-  const mqtt::Message& given = *will->message;
-  if (!IsBeyondBound(given.topic()) && !dispatcher_.CostsTooMuch(given.topic()) &&
-      (will->trusted || access_.MayPublishWill(*session, given.topic(), given.retain()))) {
-    state_.stats.wills_sent.Add();
-    Due due{{session->key.partition, ++state_.last_session_number},
-            session->client_id(),
-            {will->message, will->delay_seconds, will->trusted},
-            state_.now,
-            session->token(),
-            session->client_hash()};
+  if (const mqtt::MessagePtr message = TakeAllowed(session)) {
+    const uint64_t number = ++state_.last_session_number;
+    Due due{{session->key.partition, number},
+            message,
+            DedupIdOf(session->client_id(), *message, number),
+            state_.now};
+    due.publisher = session->token();
+    due.client_hash = session->client_hash();
     if (session->recorded() && state_.ports.logs != nullptr) {
-      Keep(&due);
+      Keep(&due, session->client_id());
       state_.last_will = due.kept_at;
       if (state_.cluster.MayWrite(due.key.partition)) waiting_.push_back(std::move(due));
     } else if (const Gate gate = Send(due); session->recorded() && gate.publication != 0) {
       // What it led to on this shard is in the same commit as the end of the will.
-      Keep(&due);
-      EndBehind(gate, due.key);
+      Keep(&due, session->client_id());
+      EndBehind(gate, due);
     }
   }
   state_.Record(*session, session::WillDone{}, nullptr);
 }
 
+void Wills::Publish(Due due) {
+  if (MaySend(due.key.partition)) return EndBehind(Send(due), due);
+  parked_[due.key.partition].push_back(std::move(due));
+}
+
+session::SessionKey Wills::Insure(const ClientClaim& claim) {
+  if (state_.ports.logs == nullptr || state_.ports.store->full() ||
+      state_.cluster.starved().Has(claim.partition))
+    return {claim.partition, 0};
+  const session::SessionKey key{claim.partition, ++state_.last_session_number};
+  const std::string name = std::string(kInsured) + std::to_string(claim.id);
+  state_.Append(key, session::Connected{name, 0, 5, session::WillRecord{claim.will, 0, true}});
+  return key;
+}
+
 Gate Wills::Send(const Due& due) {
-  const mqtt::Message& given = *due.will.message;
+  state_.stats.wills_sent.Add();
+  const mqtt::Message& given = *due.message;
   mqtt::Message::Init init;
   init.topic = given.topic();
   init.properties = given.properties();
@@ -75,45 +104,48 @@ Gate Wills::Send(const Due& due) {
     feed_.Retain(*message, due.since);
     feed_.Announce(message->ReceivedAt(due.since));
   }
-  const bool answered = given.qos() != Qos::kAtMostOnce;
-  if (answered && state_.cluster.has_others())
-    options.dedup = {DedupIdOf(due.client_id, given, due.key.number), true};
+  const bool acknowledged = given.qos() != Qos::kAtMostOnce;
+  if (acknowledged && state_.cluster.has_others()) options.dedup = {due.dedup_id, true};
   Gate gate;
-  dispatcher_.Publish(message, answered ? &gate : nullptr, options);
+  dispatcher_.Publish(message, acknowledged || due.done ? &gate : nullptr, options);
   return gate;
 }
 
-void Wills::Keep(Due* due) {
-  state_.Append(due->key, session::Connected{due->client_id, 0, 5, due->will});
+void Wills::Keep(Due* due, std::string_view client_id) {
+  state_.Append(due->key,
+                session::Connected{client_id, 0, 5, session::WillRecord{due->message, 0, true}});
   due->kept_at = state_.Append(due->key, session::Disconnected{due->since, 0, due->since});
 }
 
-void Wills::EndBehind(const Gate& gate, const session::SessionKey& key) {
+void Wills::EndBehind(const Gate& gate, const Due& due) {
   const uint64_t number = gate.publication != 0 ? gate.publication : tracker_.Open({}, 0);
-  sending_.insert(key.partition);
-  tracker_.Find(number)->done = [this, key](bool) {
+  sending_.insert(due.key.partition);
+  tracker_.Find(number)->done = [this, key = due.key, done = due.done](bool) {
     sending_.erase(sending_.find(key.partition));
-    state_.Append(key, session::Ended{});
+    if (key.number != 0) state_.Append(key, session::Ended{});
+    if (done) done();
   };
   tracker_.Answer(gate.publication != 0 ? tracker_.Await(number) : tracker_.Asked(number), gate.lsn,
                   false);
 }
 
 void Wills::SendDurable() {
-  for (; !waiting_.empty() && waiting_.front().kept_at <= state_.durable; waiting_.pop_front()) {
-    Due& due = waiting_.front();
-    if (MaySend(due.key.partition)) {
-      EndBehind(Send(due), due.key);
-    } else {
-      parked_[due.key.partition].push_back(std::move(due));
-    }
-  }
+  for (; !waiting_.empty() && waiting_.front().kept_at <= state_.durable; waiting_.pop_front())
+    Publish(std::move(waiting_.front()));
 }
 
 bool Wills::Restore(const session::SessionImage& image) {
-  const bool over = image.disconnected_at != kNever && image.expiry_seconds == 0;
-  if (!over || !image.will.has_value() || image.will_due == kNever) return false;
-  parked_[image.key.partition].push_back({image.key, image.client_id, *image.will, image.will_due});
+  if (!image.will.has_value() || image.expiry_seconds != 0) return false;
+  const std::string& name = image.client_id;
+  Due due{image.key, image.will->message, DedupIdOf(name, *image.will->message, image.key.number),
+          image.will_due};
+  if (name.starts_with(kInsured)) {
+    std::from_chars(name.data() + kInsured.size(), name.data() + name.size(), due.dedup_id);
+    due.since = state_.now - peer_down_at_ < kFailoverMs ? peer_down_at_ : state_.now;
+  } else if (image.disconnected_at == kNever || image.will_due == kNever) {
+    return false;
+  }
+  parked_[image.key.partition].push_back(std::move(due));
   state_.last_session_number = std::max(state_.last_session_number, image.key.number);
   return true;
 }
@@ -123,7 +155,7 @@ void Wills::SendParked() {
     if (!MaySend(partition)) continue;
     for (Due& due : std::exchange(wills, {})) {
       due.late = true;
-      EndBehind(Send(due), due.key);
+      EndBehind(Send(due), due);
     }
   }
   std::erase_if(parked_, [](const auto& each) { return each.second.empty(); });

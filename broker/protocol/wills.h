@@ -9,6 +9,7 @@
 #pragma once
 
 #include <deque>
+#include <functional>
 #include <map>
 #include <set>
 #include <string>
@@ -23,6 +24,18 @@ namespace skein::shard {
 
 class Wills {
  public:
+  struct Due {
+    session::SessionKey key;  // under which it is kept; number 0: it is not
+    mqtt::MessagePtr message;
+    uint64_t dedup_id = 0;
+    TimeMs since = 0;
+    bool late = false;           // its client may have been back since
+    std::function<void()> done;  // when all subscribers have it, maybe at once; may be empty
+    uint64_t publisher = 0;      // the session's token
+    uint32_t client_hash = 0;
+    session::Lsn kept_at = 0;
+  };
+
   Wills(ShardState* state, Access* access, Dispatcher* dispatcher, AckTracker* tracker,
         RetainedFeed* feed)
       : state_(*state),
@@ -33,6 +46,16 @@ class Wills {
 
   // The session's will is due, if it has one; it has none afterwards.
   void Publish(session::Session* session);
+
+  // Takes the session's will; null: it has none, or may not publish it now.
+  mqtt::MessagePtr TakeAllowed(session::Session* session);
+  // As the owner of due.key.partition; or in place of an owner that cannot be reached.
+  void Publish(Due due);
+  void PublishWithoutOwner(const Due& due) { Send(due); }
+  // For a transient client of the owner's own node, which no other node knows of: whoever owns the
+  // partition next publishes the will, unless that key has ended. Nobody waits for the record.
+  session::SessionKey Insure(const ClientClaim& claim);
+  void OnPeerDown() { peer_down_at_ = state_.now; }
 
   // True, and counted: the topic of a will is beyond a bound.
   bool IsBeyondBound(std::string_view topic);
@@ -55,22 +78,11 @@ class Wills {
   }
 
  private:
-  struct Due {
-    session::SessionKey key;  // under which it is kept, if it has to be
-    std::string client_id;
-    session::WillRecord will;
-    TimeMs since = 0;
-    uint64_t publisher = 0;  // the session's token
-    uint32_t client_hash = 0;
-    session::Lsn kept_at = 0;
-    bool late = false;  // its client may have been back since
-  };
-
   // Returns what has to be answered before the will is safe.
   Gate Send(const Due& due);
-  void Keep(Due* due);
+  void Keep(Due* due, std::string_view client_id);
   // A kept will leaves the store when the gate is open.
-  void EndBehind(const Gate& gate, const session::SessionKey& key);
+  void EndBehind(const Gate& gate, const Due& due);
   void SendDurable();
   void SendParked();
   bool MaySend(session::PartitionId partition) const {
@@ -84,6 +96,7 @@ class Wills {
   AckTracker& tracker_;
   RetainedFeed& feed_;
   bool begun_ = false;
+  TimeMs peer_down_at_ = 0;
   std::deque<Due> waiting_;                                  // for Due::kept_at
   std::map<session::PartitionId, std::vector<Due>> parked_;  // until MaySend()
   std::multiset<session::PartitionId> sending_;

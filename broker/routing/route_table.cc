@@ -9,14 +9,10 @@
 #include "broker/routing/topic.h"
 
 namespace skein::routing {
-namespace {
 
-// A route's part of its destination's digest.
 uint64_t RouteHash(std::string_view filter_text, uint32_t weight) {
   return XXH3_64bits_withSeed(filter_text.data(), filter_text.size(), weight);
 }
-
-}  // namespace
 
 void RouteTable::Set(std::string_view filter_text, Destination destination, uint32_t weight) {
   const ParsedFilter parsed = ParseFilter(filter_text);

@@ -24,6 +24,9 @@ namespace skein::routing {
 
 using Destination = uint32_t;
 
+// A route's part of its destination's digest, which is the sum of these.
+uint64_t RouteHash(std::string_view filter_text, uint32_t weight);
+
 class RouteTable {
  public:
   RouteTable() = default;

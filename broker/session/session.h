@@ -138,6 +138,7 @@ class Session {
   uint32_t expiry_seconds = 0;
   uint32_t match_position = 0;  // scratch of the matcher, see shard/matcher.h
   uint64_t match_stamp = 0;
+  TimeMs connected_at = 0;     // its last connection began then, or earlier
   TimeMs expires_at = kNever;  // while offline
   TimeMs will_due = kNever;    // while offline, or kNever
   std::unique_ptr<Will> will;

@@ -10,6 +10,7 @@
 #include <algorithm>
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -21,6 +22,7 @@
 #include "broker/mqtt/constants.h"
 #include "broker/mqtt/out_queue.h"
 #include "broker/shard/replies.h"
+#include "broker/topology/mail.h"
 #include "broker/topology/shard_address.h"
 
 namespace skein::shard {
@@ -38,8 +40,9 @@ struct AuthState {
   std::unique_ptr<auth::Exchange> exchange;
   std::string packet;  // the whole CONNECT, views into it are made again for each step
   std::string method;
-  std::string assigned_id;  // the authenticator's choice for a client that brought no client id
-  bool pending = false;     // the authenticator has the word
+  std::unique_ptr<auth::Decision> login;   // the verdict, while the CONNECT waits for its client id
+  std::optional<ClaimAnswer::Kind> claim;  // what the owner of that has answered
+  bool pending = false;                    // the authenticator has the word, or the CONNECT waits
   bool reauthenticating = false;
 };
 
@@ -85,9 +88,7 @@ struct Connection {
   size_t output_left = 0;      // when its keep alive was looked at last; of one that is not read
   TimeMs expires_at = kNever;  // its credentials do
   TimeMs connected_at = 0;     // when its CONNECT was accepted
-  session::PartitionId partition = 0;
-  // Its CONNECT waits until `partition`, which moves, has arrived.
-  bool awaits_partition = false;
+  ClaimId claim = 0;           // of a transient client in a cluster
   NodeNumber slow_node = kNoNode;  // that its last packet made mail for
   std::string partial;             // an incomplete packet
   TimeMs part_until = kNever;      // when that has to be whole

@@ -11,6 +11,7 @@
 #include <cstdint>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "broker/base/ring.h"
 #include "broker/base/types.h"
@@ -78,6 +79,15 @@ class HeldReplies {
   // Whether the reply with this ordinal still waits.
   bool Waits(uint64_t ordinal) const {
     return ordinal >= first_ && ordinal - first_ < replies_.size();
+  }
+
+  // Those that others still have to answer for.
+  std::vector<uint64_t> Publications() {
+    std::vector<uint64_t> numbers;
+    for (size_t i = 0; i < replies_.size(); ++i) {
+      if (replies_[i].gate.publication != 0) numbers.push_back(replies_[i].gate.publication);
+    }
+    return numbers;
   }
 
   bool empty() const { return replies_.empty(); }

@@ -84,6 +84,7 @@ struct Outputs {
   // By address of the shard that it is for.
   std::vector<std::vector<Mail>> mail;
   std::vector<ShardAddress> addressed;  // all that have some, and perhaps others
+  std::vector<Mail> own;                // for this shard itself; Core delivers it
   // What a peer's shard has told this one, its partner, and another shard of this node has to hear,
   // too, behind what it has from there.
   struct Heard {
@@ -98,7 +99,7 @@ struct Outputs {
     ConnectionSlot slot;
     ShardAddress target;
     std::string unread;
-    std::string assigned_id;
+    std::unique_ptr<auth::Decision> login;
   };
   std::vector<Move> moves;
   // The client's packet at hand has made mail for this node, which is slow; kNoNode: for none.
@@ -131,6 +132,10 @@ struct ShardState {
     out.dirty.push_back(connection.slot);
   }
 
+  NodeNumber EdgeOf(const Connection& connection) const {
+    return connection.edge ? connection.edge.node() : options.node;
+  }
+
   // What the credentials of clients are judged by.
   TimeMs WallNow() const { return ports.wall_clock ? ports.wall_clock() : now; }
 
@@ -145,6 +150,10 @@ struct ShardState {
     std::vector<Mail>& mail = out.mail[to.index()];
     if (mail.empty()) out.addressed.push_back(to);
     return mail;
+  }
+  // For any shard, this one included; dropped if it cannot be reached.
+  void Post(ShardAddress to, Mail mail) {
+    if (cluster.IsUp(to)) (to == cluster.self() ? out.own : MailTo(to)).push_back(std::move(mail));
   }
   // The same for this shard's partner at each peer.
   template <class T>

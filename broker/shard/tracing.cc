@@ -51,6 +51,11 @@ void TraceClient(ShardState& state, Step step, std::string_view client_id,
     const std::string at = absl::StrCat(state.ports.peer(*connection).name, " on listener ",
                                         state.options.listeners[connection->listener].name);
     text = text.empty() ? at : absl::StrCat(text, "; ", at);
+    if (state.cluster.clustered() && connection->session != kNoSession) {
+      text += "; edge and owner";
+      detail.nodes = {state.EdgeOf(*connection),
+                      state.cluster.OwnerOf(state.sessions[connection->session].key.partition)};
+    }
   }
   detail.why = text;
   state.tracer.Client(state.now, step, {}, detail);

@@ -112,6 +112,12 @@ bool ClusterMap::Joined() const {
                       [](const Partition& each) { return each.row.node == kNoNode; });
 }
 
+bool ClusterMap::Settled() const {
+  bool settled = counted_;
+  routes_missing_.ForEach([&](PartitionId id) { settled &= !IsOwnerUp(id); });
+  return settled;
+}
+
 bool ClusterMap::RoutesApplied(uint64_t sequence) {
   if (await_members_ && !AllMembersUp()) return false;
   if (std::exchange(applied_changed_, false)) {
@@ -136,9 +142,7 @@ bool ClusterMap::IsServed(PartitionId id) const {
 }
 
 bool ClusterMap::IsMoving(PartitionId id) const {
-  if (!clustered() || partitions_[id].serving()) return false;
-  const NodeNumber owner = partitions_[id].row.node;
-  return owner != kNoNode && IsUp(owner);
+  return clustered() && !partitions_[id].serving() && IsOwnerUp(id);
 }
 
 bool ClusterMap::SetRow(PartitionId id, const PartitionRow& row) {
@@ -155,6 +159,7 @@ void ClusterMap::SetServing(PartitionId id, const PartitionRow& row, bool servin
   PartitionRow& served = partitions_[id].served;
   if (row.epoch < served.epoch || row.epoch == 0) return;
   served = serving ? row : PartitionRow();
+  if (serving) ++partitions_[id].servings;
   Refresh(id);
 }
 

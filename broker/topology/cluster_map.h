@@ -29,6 +29,7 @@ struct Partition {
   // heard before or after the row itself. Of ours: it is loaded and does not leave.
   PartitionRow served;
   bool serving() const { return row.node != kNoNode && served == row; }
+  uint32_t servings = 0;  // how often an owner has said so: each time it has to hear all claims
   // What its durable sessions subscribe to is in the route table, though its owner may be offline.
   bool routes_known = false;
   // This shard may append to its log: it serves it or is about to.
@@ -118,6 +119,8 @@ class ClusterMap {
   bool AllMembersUp() const;
   // Every member is there with all of its routes, and every partition has an owner.
   bool Joined() const;
+  // The others count on this node, and it knows the routes of all partitions whose owners are up.
+  bool Settled() const;
   // All peers have applied this shard's route changes up to `sequence`, and all of their shards
   // know it.
   bool RoutesApplied(uint64_t sequence);
@@ -146,6 +149,9 @@ class ClusterMap {
   bool IsMine(session::PartitionId id) const { return OwnerOf(id) == node_; }
   bool IsHere(session::PartitionId id) const { return id % shards_ == shard_ && IsMine(id); }
   bool MayWrite(session::PartitionId id) const { return !clustered() || partitions_[id].writable; }
+  bool IsOwnerUp(session::PartitionId id) const {
+    return OwnerOf(id) != kNoNode && IsUp(OwnerOf(id));
+  }
   // The shard that this node has for it, whoever owns it.
   bool IsOurPart(session::PartitionId id) const { return id % shards_ == shard_; }
   // None: it has no owner, or one that was never seen.

@@ -12,6 +12,7 @@
 #include <variant>
 #include <vector>
 
+#include "broker/auth/authenticator.h"
 #include "broker/base/types.h"
 #include "broker/mqtt/message.h"
 #include "broker/net/transport.h"
@@ -34,7 +35,7 @@ struct MovedConnection {
   uint16_t listener = 0;
   TimeMs accepted_at = 0;
   std::string unread;
-  std::string assigned_id;  // the client id that an authenticator chose; empty: CONNECT has it
+  std::unique_ptr<auth::Decision> login;  // null: it has not been authenticated yet
 };
 
 // Who subscribes to the filter: durable sessions of `partition`, or with kNoPartition transient
@@ -112,6 +113,14 @@ struct RouteDigest {
   uint64_t durable = 0;
 };
 
+// To an owner that does not serve its partition yet: the digest of the routes of it that the
+// sender's node has. Where all have the right ones, they need not be told again.
+struct RoutesKnown {
+  session::PartitionId partition = 0;
+  uint32_t epoch = 0;
+  uint64_t digest = 0;
+};
+
 // The receiver's routes are not what it says they are: RouteReset is asked for.
 struct RouteAsk {};
 
@@ -167,19 +176,71 @@ struct RetainedDigestMail {
   std::unique_ptr<RetainedDigest> digest;
 };
 
-// A client's connection ends at one node (the edge) and its session lives on another (the owner).
-// Its bytes are relayed. `relay` is the edge shard's number for it; to_owner says which way a part
-// goes.
+// A transient client is served at the node where it is connected (the edge). The owner of its
+// client id knows who has the id, and publishes the will. docs/adr/0017.
+//
+// Names one connection, and its will: random, odd, and ascending within a shard's process.
+using ClaimId = uint64_t;
+
+// To the owner at CONNECT, and again to each next one.
+struct ClientClaim {
+  session::PartitionId partition = 0;
+  ClaimId id = 0;
+  std::string client_id;
+  std::string user_name;
+  TimeMs connected_at = 0;   // by the edge's clock; the later one wins
+  mqtt::MessagePtr will;     // null: none
+  bool any_session = false;  // see auth::Grant
+  bool served = false;       // it has its CONNACK
+};
+
+// The connection has ended, and what it has published is with its subscribers.
+struct ClientRelease {
+  session::PartitionId partition = 0;
+  ClaimId id = 0;
+  std::string client_id;
+  TimeMs ended_at = 0;
+  mqtt::MessagePtr will;  // to be published; null: none is
+  bool answer = false;    // the claim had a will: the edge waits for kReleased
+  bool late = false;      // it has waited for an owner
+};
+
+struct ClaimAnswer {
+  enum class Kind : uint8_t {
+    kGranted,    // no other connection has the client id
+    kOutdated,   // one of `newest` has it
+    kForbidden,  // another user has it
+    kTaken,      // by a connection that came later
+    kExpired,    // the edge was thought to be gone, and the will was published
+    kReleased,
+  };
+  session::PartitionId partition = 0;
+  ClaimId id = 0;
+  Kind kind = Kind::kGranted;
+  TimeMs newest = 0;
+};
+
+// Those were all claims of the sender's node for the partition. Any other from `first` up to
+// `next` has ended, and the edge sees to its will; the rest died with an earlier process.
+struct RollCall {
+  session::PartitionId partition = 0;
+  ClaimId first = 0;
+  ClaimId next = 0;
+};
+
+// A durable client's connection ends at one node (the edge) and its session lives on another (the
+// owner). Its bytes are relayed. `relay` is the edge shard's number for it; to_owner says which way
+// a part goes.
 
 struct RelayOpen {
   uint64_t relay = 0;
   std::string listener;
-  std::string policy;
+  uint16_t listener_index = 0;  // for an owner that has no listener of that name
   net::PeerAddress peer;
   std::unique_ptr<CertificateIdentity> certificate;  // null: none
   TimeMs accepted_at = 0;
-  std::string unread;  // begins with CONNECT
-  std::string assigned_id;
+  std::string unread;                     // begins with CONNECT
+  std::unique_ptr<auth::Decision> login;  // the edge has authenticated it; never null
 };
 
 struct RelayData {
@@ -206,6 +267,7 @@ struct RelayEnd {
 using Mail = std::variant<std::unique_ptr<MovedConnection>, RouteChange, RouteApplied, RouteReset,
                           RouteReady, RouteDigest, RouteAsk, ForwardedPublish, PublishDone,
                           RetainedChange, RetainedDigestMail, RelayOpen, RelayData, RelayCredit,
-                          RelayEnd, RowChange, CopiedFrame, CopiedState, CopyAnswer>;
+                          RelayEnd, RowChange, CopiedFrame, CopiedState, CopyAnswer, ClientClaim,
+                          ClientRelease, ClaimAnswer, RollCall, RoutesKnown>;
 
 }  // namespace skein::shard

@@ -35,6 +35,12 @@ void NodeRoutes::Withdraw(const std::vector<Route>& routes) {
   });
 }
 
+uint64_t NodeRoutes::Seal(routing::Destination destination, Version version) {
+  MutexLock lock(mutex_);
+  IsHeard(destination, version);
+  return tables_[0].DigestOf(destination);
+}
+
 void NodeRoutes::Change(absl::FunctionRef<void(routing::RouteTable*)> change) {
   if (readers_ == 1) return change(&tables_[0]);
   const bool first = current_.load(std::memory_order_relaxed) == &tables_[0];

@@ -75,6 +75,8 @@ class NodeRoutes {
   void Set(std::string_view filter_text, routing::Destination destination, uint32_t weight,
            Version version = 0);
   void Withdraw(const std::vector<Route>& routes);
+  // The digest of its routes, which nothing of an earlier version changes from now on.
+  uint64_t Seal(routing::Destination destination, Version version);
 
  private:
   struct alignas(64) Seat {

@@ -49,9 +49,6 @@ struct ListenerInfo {
   uint64_t total_publish_bytes = 0;
   // What they share; set when there is a limit.
   std::shared_ptr<SharedRates> total;
-  // What it asks of clients, as a text that is equal where that is. A client of another node is
-  // judged as on the listener of the same name here, else as on one that asks the same.
-  std::string policy;
 };
 
 struct ShardOptions {

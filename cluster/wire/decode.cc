@@ -3,6 +3,7 @@
 #include <array>
 #include <utility>
 
+#include "broker/auth/claim_rules.h"
 #include "cluster/wire/content.h"
 #include "cluster/wire/letters.h"
 #include "skein/cluster/v1/peer.pb.h"
@@ -27,20 +28,78 @@ bool TakePartitions(const google::protobuf::RepeatedField<uint32_t>& in, uint32_
   return true;
 }
 
-bool DecodeRetained(const v1::Retained& retained, Mail* mail) {
+// Null: it makes no sense.
+mqtt::MessagePtr MessageOf(const v1::Retained& retained, bool retain) {
   mqtt::Message::Init init;
-  if (retained.qos() > 2) return false;
+  if (retained.qos() > 2) return {};
   init.topic = retained.topic();
   init.properties = retained.properties();
   init.payload = retained.payload();
   init.qos = static_cast<Qos>(retained.qos());
   init.from_broker = retained.from_broker();
   if (retained.has_expiry_seconds()) init.expiry_seconds = retained.expiry_seconds();
-  init.retain = true;
+  init.retain = retain;
   init.received_at = retained.time();
-  if (!IsContent(init) || !IsRetainedTime(retained.time())) return false;
-  *mail = shard::RetainedChange{mqtt::Message::Make(init), retained.repair()};
+  if (!IsContent(init) || !IsRetainedTime(retained.time())) return {};
+  return mqtt::Message::Make(init);
+}
+
+bool DecodeRetained(const v1::Retained& retained, Mail* mail) {
+  const mqtt::MessagePtr message = MessageOf(retained, true);
+  *mail = shard::RetainedChange{message, retained.repair()};
+  return static_cast<bool>(message);
+}
+
+// What claims and releases share.
+template <class In, class Out>
+bool DecodeClient(const In& in, TimeMs time, Out out, Mail* mail) {
+  if (in.has_will()) out.will = MessageOf(in.will().message(), in.will().retain());
+  if ((in.has_will() && !out.will) || !IsName(in.client_id()) || !IsRetainedTime(time))
+    return false;
+  *mail = std::move(out);
   return true;
+}
+
+bool DecodeClaim(const v1::ClientClaim& in, Mail* mail) {
+  return DecodeClient(in, in.connected_at(),
+                      shard::ClientClaim{in.partition(),
+                                         in.id(),
+                                         in.client_id(),
+                                         in.user_name(),
+                                         in.connected_at(),
+                                         {},
+                                         in.any_session(),
+                                         in.served()},
+                      mail);
+}
+
+bool DecodeRelease(const v1::ClientRelease& in, Mail* mail) {
+  return DecodeClient(
+      in, in.ended_at(),
+      shard::ClientRelease{
+          in.partition(), in.id(), in.client_id(), in.ended_at(), {}, in.answer(), in.late()},
+      mail);
+}
+
+bool DecodeClaimAnswer(const v1::ClaimAnswer& in, Mail* mail) {
+  using AnswerKind = shard::ClaimAnswer::Kind;
+  if (in.kind() > static_cast<uint32_t>(AnswerKind::kReleased)) return false;
+  const auto kind = static_cast<AnswerKind>(in.kind());
+  *mail = shard::ClaimAnswer{in.partition(), in.id(), kind, in.newest()};
+  return kind != AnswerKind::kOutdated || IsRetainedTime(in.newest());
+}
+
+// Null: it makes no sense.
+std::unique_ptr<auth::Decision> LoginOf(const v1::Login& in) {
+  const absl::StatusOr<auth::RulesPtr> rules =
+      in.has_rules() ? auth::RulesOfClaimText(in.rules()) : auth::RulesPtr();
+  if (!rules.ok() || in.client_id().empty() || !IsName(in.client_id()) || in.expires_at() < 0 ||
+      in.data().size() > UINT16_MAX)
+    return nullptr;
+  return std::make_unique<auth::Decision>(
+      auth::Decision::Allow({in.user_name(), in.client_id(), in.superuser(), in.any_session(),
+                             in.expires_at(), *rules, in.proof()},
+                            in.data()));
 }
 
 bool DecodeDigest(const v1::RetainedDigest& in, Mail* mail) {
@@ -86,6 +145,11 @@ bool DecodeRoutes(v1::Letter* letter, uint32_t partitions, Mail* mail) {
                                  digest.durable()};
       return true;
     }
+    case v1::Letter::kRoutesKnown: {
+      const v1::RoutesKnown& known = letter->routes_known();
+      *mail = shard::RoutesKnown{known.partition(), known.epoch(), known.digest()};
+      return true;
+    }
     case v1::Letter::kRouteAsk:
       *mail = shard::RouteAsk{};
       return true;
@@ -104,11 +168,12 @@ bool DecodeRow(const v1::RowChange& change, shard::NodeNumber from, Mail* mail) 
 }
 
 bool DecodeOpen(v1::RelayOpen* relay, TimeMs now, Mail* mail) {
-  if (relay->unread().empty() || !IsName(relay->assigned_id())) return false;
   shard::RelayOpen open;
+  open.login = LoginOf(relay->login());
+  if (relay->unread().empty() || open.login == nullptr) return false;
   open.relay = relay->relay();
   open.listener = std::move(*relay->mutable_listener());
-  open.policy = std::move(*relay->mutable_policy());
+  open.listener_index = static_cast<uint16_t>(relay->listener_index());
   if (relay->address().size() == 16 && relay->port() <= UINT16_MAX) {
     std::array<uint8_t, 16> bytes{};
     std::copy(relay->address().begin(), relay->address().end(), bytes.begin());
@@ -128,7 +193,6 @@ bool DecodeOpen(v1::RelayOpen* relay, TimeMs now, Mail* mail) {
   }
   open.accepted_at = TimeOf(relay->age_ms(), now);
   open.unread = std::move(*relay->mutable_unread());
-  open.assigned_id = std::move(*relay->mutable_assigned_id());
   *mail = std::move(open);
   return true;
 }
@@ -142,6 +206,17 @@ bool DecodeKnown(v1::Letter* letter, shard::NodeNumber from, uint32_t partitions
       return DecodeDigest(letter->retained_digest(), mail);
     case v1::Letter::kRelayOpen:
       return DecodeOpen(letter->mutable_relay_open(), now, mail);
+    case v1::Letter::kClientClaim:
+      return DecodeClaim(letter->client_claim(), mail);
+    case v1::Letter::kClientRelease:
+      return DecodeRelease(letter->client_release(), mail);
+    case v1::Letter::kClaimAnswer:
+      return DecodeClaimAnswer(letter->claim_answer(), mail);
+    case v1::Letter::kRollCall: {
+      const v1::RollCall& call = letter->roll_call();
+      *mail = shard::RollCall{call.partition(), call.first(), call.next()};
+      return true;
+    }
     case v1::Letter::kRowChange:
       return DecodeRow(letter->row_change(), from, mail);
     default:

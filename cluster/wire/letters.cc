@@ -58,17 +58,16 @@ struct Encoder {
     out.set_rows(digest.rows);
     out.set_durable(digest.durable);
   }
+  void operator()(shard::RoutesKnown& known) const {
+    v1::RoutesKnown& out = *letter.mutable_routes_known();
+    out.set_partition(known.partition);
+    out.set_epoch(known.epoch);
+    out.set_digest(known.digest);
+  }
   void operator()(shard::RouteAsk&) const { letter.set_route_ask(true); }
   void operator()(shard::RetainedChange& change) const {
-    const mqtt::Message& message = *change.message;
     v1::Retained& out = *letter.mutable_retained();
-    out.set_topic(std::string(message.topic()));
-    out.set_properties(std::string(message.properties()));
-    out.set_payload(std::string(message.payload()));
-    out.set_qos(static_cast<uint32_t>(message.qos()));
-    out.set_from_broker(message.from_broker());
-    if (message.has_expiry()) out.set_expiry_seconds(message.expiry_seconds());
-    out.set_time(message.received_at());
+    Put(*change.message, &out);
     out.set_repair(change.repair);
   }
   void operator()(shard::RetainedDigestMail& mail) const {
@@ -80,14 +79,71 @@ struct Encoder {
     v1::RelayOpen& out = *letter.mutable_relay_open();
     out.set_relay(open.relay);
     out.set_listener(std::move(open.listener));
-    out.set_policy(std::move(open.policy));
+    out.set_listener_index(open.listener_index);
     const std::array<uint8_t, 16> address = open.peer.bytes();
     if (open.peer.known()) out.set_address(std::string(address.begin(), address.end()));
     out.set_port(open.peer.port());
     if (open.certificate != nullptr) Put(*open.certificate, out.mutable_certificate());
     out.set_age_ms(AgeOf(open.accepted_at, now));
     out.set_unread(std::move(open.unread));
-    out.set_assigned_id(std::move(open.assigned_id));
+    Put(*open.login, out.mutable_login());
+  }
+  void operator()(shard::ClientClaim& claim) const {
+    v1::ClientClaim& out = *letter.mutable_client_claim();
+    out.set_partition(claim.partition);
+    out.set_id(claim.id);
+    out.set_client_id(claim.client_id);
+    out.set_user_name(claim.user_name);
+    out.set_connected_at(claim.connected_at);
+    out.set_any_session(claim.any_session);
+    out.set_served(claim.served);
+    if (claim.will) Put(*claim.will, out.mutable_will());
+  }
+  void operator()(shard::ClientRelease& release) const {
+    v1::ClientRelease& out = *letter.mutable_client_release();
+    out.set_partition(release.partition);
+    out.set_id(release.id);
+    out.set_client_id(release.client_id);
+    out.set_ended_at(release.ended_at);
+    out.set_answer(release.answer);
+    out.set_late(release.late);
+    if (release.will) Put(*release.will, out.mutable_will());
+  }
+  void operator()(shard::ClaimAnswer& answer) const {
+    v1::ClaimAnswer& out = *letter.mutable_claim_answer();
+    out.set_partition(answer.partition);
+    out.set_id(answer.id);
+    out.set_newest(answer.newest);
+    out.set_kind(static_cast<uint32_t>(answer.kind));
+  }
+  void operator()(shard::RollCall& call) const {
+    v1::RollCall& out = *letter.mutable_roll_call();
+    out.set_partition(call.partition);
+    out.set_first(call.first);
+    out.set_next(call.next);
+  }
+  static void Put(const mqtt::Message& message, v1::Retained* out) {
+    out->set_topic(std::string(message.topic()));
+    out->set_properties(std::string(message.properties()));
+    out->set_payload(std::string(message.payload()));
+    out->set_qos(static_cast<uint32_t>(message.qos()));
+    out->set_from_broker(message.from_broker());
+    if (message.has_expiry()) out->set_expiry_seconds(message.expiry_seconds());
+    out->set_time(message.received_at());
+  }
+  static void Put(const mqtt::Message& will, v1::Will* out) {
+    Put(will, out->mutable_message());
+    out->set_retain(will.retain());
+  }
+  static void Put(const auth::Decision& login, v1::Login* out) {
+    out->set_client_id(login.grant.client_id);
+    out->set_user_name(login.grant.user_name);
+    out->set_superuser(login.grant.superuser);
+    out->set_any_session(login.grant.any_session);
+    out->set_expires_at(login.grant.expires_at);
+    out->set_proof(login.grant.proof);
+    if (login.grant.rules != nullptr) out->set_rules(login.grant.rules->claim());
+    out->set_data(login.data);
   }
   static void NoLetter() { SKEIN_CHECK(false) << "it has a record of its own"; }
   static void Put(const CertificateIdentity& identity, v1::Certificate* out) {

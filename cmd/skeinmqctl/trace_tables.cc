@@ -21,6 +21,16 @@ std::string ConnectionState(const Json& row) {
   return row.value("connected", false) ? "connected" : "offline";
 }
 
+// Where the session is, and the other node that has to do with its client.
+std::string PlaceText(const Json& row) {
+  std::string node = TextOf(row, "node");
+  for (const char* const role : {"edge", "owner"}) {
+    if (Has(row, role) && TextOf(row, role) != node)
+      return node + " (" + role + " " + TextOf(row, role) + ")";
+  }
+  return node;
+}
+
 std::string WhyOf(const Json& row) {
   std::string why = Has(row, "why") ? TextOf(row, "why") : "";
   if (Has(row, "rule")) why += " [rule " + TextOf(row, "rule") + "]";
@@ -54,7 +64,7 @@ bool PrintExplanation(const Json& json, std::ostream& out, std::ostream& err) {
     if (Has(row, "share"))
       filter =
           "$share/" + TextOf(row, "share") + "/" + filter + " (" + TextOf(row, "strategy") + ")";
-    rows.push_back({Has(row, "client_id") ? TextOf(row, "client_id") : "(any)", TextOf(row, "node"),
+    rows.push_back({Has(row, "client_id") ? TextOf(row, "client_id") : "(any)", PlaceText(row),
                     filter, TextOf(row, "qos"), ConnectionState(row), TextOf(row, "would"),
                     WhyOf(row)});
   }

@@ -97,19 +97,9 @@ int WaitForStop(const sigset_t& signals, bool watch, skein::Reloader* reloader,
   }
 }
 
-std::string PolicyOf(const skein::config::Listener& listener) {
-  std::string policy = listener.allow_anonymous ? "anonymous" : "known";
-  if (listener.client_certificates != skein::config::ClientCertificates::kNone)
-    policy += " certificate";
-  for (const std::string& name : listener.authentication)
-    policy += " " + name;
-  return policy;
-}
-
 skein::shard::ListenerInfo InfoOf(const skein::config::Listener& listener) {
   skein::shard::ListenerInfo info;
   info.name = listener.name;
-  info.policy = PolicyOf(listener);
   info.allow_anonymous = listener.allow_anonymous;
   info.max_connections = listener.max_connections;
   info.max_handshakes = listener.max_handshakes;

@@ -45,15 +45,16 @@ def percentiles(values, scale=1.0):
 
 
 class Pair:
-    """A publisher and a subscriber of one topic. Where: (node of the publisher, owner of its session, the same of the subscriber)."""
+    """A publisher and a subscriber of one topic. Where: as in PLACES."""
 
     def __init__(self, cluster, where, qos):
-        at, owner, sub_at, sub_owner = where
-        name = "".join(where)
+        at, owner, sub_at, sub_owner, relayed = where
+        name = "".join(where) + str(qos)
         self.qos, self.topic = qos, f"bench/{name}"
-        self.subscriber = Client(cluster.nodes[sub_at].address, 4).handshake(cluster.id_of(sub_owner, f"sub-{name}-"))
+        self.subscriber = Client(cluster.nodes[sub_at].address, 4).handshake(
+            cluster.id_of(sub_owner, f"sub-{name}-"), clean="s" not in relayed)
         self.subscriber.subscribe(self.topic, qos=qos)
-        self.publisher = Client(cluster.nodes[at].address, 4).handshake(cluster.id_of(owner, f"pub-{name}-"))
+        self.publisher = Client(cluster.nodes[at].address, 4).handshake(cluster.id_of(owner, f"pub-{name}-"), clean="p" not in relayed)
         self.packet = wire.publish(4, self.topic, b"x" * 64, qos, 1)
         self.inbound, self.outbound = self.subscriber.socket, self.publisher.socket
         for each in (self.inbound, self.outbound):
@@ -88,11 +89,13 @@ def exactly(sock, count):
     return data
 
 
-# Publisher's node and the owner of its id, the same of the subscriber.
+# Publisher's node and the owner of its id, the same of the subscriber; which of the two have a durable session.
 PLACES = {
-    "one node": ("a", "a", "a", "a"),
-    "two nodes, one link": ("a", "a", "b", "b"),
-    "both clients away from the owners of their ids": ("a", "b", "b", "c"),
+    "one node": ("a", "a", "a", "a", ""),
+    "two nodes, one link": ("a", "a", "b", "b", ""),
+    "both clients away from the owners of their ids": ("a", "c", "b", "c", ""),
+    "both away, durable": ("a", "b", "b", "c", "ps"),
+    "both away, durable, if the publisher's edge published": ("a", "b", "b", "c", "s"),
 }
 TURNS = 10
 

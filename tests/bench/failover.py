@@ -125,17 +125,19 @@ def handover(options, out):
         for client in clients:
             client.start()
             client.subscribed.wait(SECONDS)
-        stops, unserved = [], []
+        stops, unserved, waits = [], [], []
         for name in reversed(NAMES):
+            for client in clients:
+                client.waits.clear()
             begun = time.monotonic()
             log = cluster.drain(name).rpartition("cluster.draining")[2]
             stops.append(time.monotonic() - begun)
             unserved += map(int, re.findall(r"unserved_ms=(\d+)", log))
+            waits += [seconds * 1e3 for client in clients for seconds in client.waits]
             cluster.start(name)
             cluster.wait_balanced()
         for client in clients:
             client.stopping.set()
-        waits = [seconds * 1e3 for client in clients for seconds in client.waits[1:]]
         out["SIGTERM until the process has ended, longest: s"] = round(max(stops), 2)
         out["a partition is not served: ms"] = {"p50": statistics.median(unserved), "longest": max(unserved)}
         out["a client is without a connection: ms"] = {"p50": round(statistics.median(waits)), "longest": round(max(waits))}

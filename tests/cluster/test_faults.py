@@ -41,7 +41,7 @@ def test_etcd_is_away(lives):
 
 def test_nodes_join_and_leave(lives):
     world = lives.suffer(faults.grow_and_shrink(["n3", "n4"]))
-    assert "partition.moved" in (world.broker.folder / "n3.log").read_text(), "it has told how long each hand-over took"
+    assert any("partition.moved" in log.read_text() for log in world.broker.folder.glob("n*.log")), "how long hand-overs took is told"
 
 
 def test_a_node_is_killed_while_it_takes_its_share(lives):

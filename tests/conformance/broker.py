@@ -2,8 +2,10 @@
 
 $SKEINMQD names the program. With $CONFORMANCE_ADDR=host:port an already running broker of any make is tested instead; tests that
 need settings of their own then fail, unless they are deselected with `-m "not settings"`. $CONFORMANCE_SHARDS sets the shards (2).
+With $CONFORMANCE_EDGE=1 clients connect to a node of a cluster that owns none of their client ids (edge.py).
 """
 
+import functools
 import os
 import re
 
@@ -19,6 +21,7 @@ class Broker(Process):
     """A running broker with `address`. Besides the exit code, `stop()` refuses a log with a sanitizer's report."""
 
     report = None
+    owner = None  # of the client ids, if that is another node
 
     @classmethod
     def start(cls, **settings):
@@ -30,10 +33,18 @@ class Broker(Process):
             host, _, port = external.rpartition(":")
             return cls((host, int(port)))
         shards = int(os.environ.get("CONFORMANCE_SHARDS", "2"))
-        return super().start(shards=shards, settings={key.replace("__", "."): value for key, value in settings.items()})
+        start = functools.partial(super().start, shards=shards, settings={key.replace("__", "."): value for key, value in settings.items()})
+        if not os.environ.get("CONFORMANCE_EDGE"):
+            return start()
+        import edge
+        return edge.start_with(start)
 
     def stop(self, **arguments):
-        super().stop(**arguments)
+        try:
+            super().stop(**arguments)
+        finally:
+            if self.owner:
+                self.owner.stop()
         if self.report:
             raise BrokerError(self.report)
 

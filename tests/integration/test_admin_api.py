@@ -254,14 +254,14 @@ def test_events(cluster, node, name):
     stranger.send(wire.connect(5, f"{name}-2", level=9))
     assert stranger.read_packet() is not None
     stranger.close()
-    wanted = ["client.connected", "client.disconnected", "client.connected", "client.disconnected"]
 
     def events():
         return api(node, "/api/v1/events", after=before)["events"]
-    found = wait_until(lambda: (lambda e: e if kinds_of(e, f"{name}-1") == wanted else None)(events()), DEADLINE, "all of it is told")
+    found = wait_until(lambda: (lambda e: e if len(kinds_of(e, f"{name}-1")) == 4 else None)(events()), DEADLINE, "all of it is told")
     mine = [event for event in found if event["client_id"] == f"{name}-1"]
-    assert "taken over" in mine[1]["reason"].lower() and mine[3]["reason"] == "DISCONNECT"
-    assert len({event["node"] for event in mine}) == 1, "the owner of the session tells"
+    for edge, reason in (("c", "taken over"), ("a", "disconnect")):
+        began, ended = (event for event in mine if event["node"] == edge)
+        assert (began["kind"], ended["kind"]) == ("client.connected", "client.disconnected") and reason in ended["reason"].lower()
     assert [e for e in events() if e["kind"] == "client.refused" and "protocol" in e["reason"].lower()]
     assert {e["kind"] for e in api(node, "/api/v1/events", after=before, kind="client.refused")["events"]} == {"client.refused"}
     last = api(node, "/api/v1/events", after=before)["last"]
@@ -366,6 +366,12 @@ def test_backup_of_all_nodes(cluster, node):
     assert all(row["path"].endswith(f"one/{row['node']}") and row["bytes"] > 0 for row in made["nodes"])
     twice = api(node, "/api/v1/backup", "POST", {"name": "one"}, status=409)
     assert all(not row["done"] and "there already" in row["error"] for row in twice["nodes"])
+
+
+def test_copies(node):
+    """With a fixed list there is nothing to recover from: test_cluster_recovery.py has the rest."""
+    api(node, "/api/v1/copies")
+    api(node, "/api/v1/cluster/recover", "POST", {}, status=409)
 
 
 def test_all_that_is_documented_was_asked():

@@ -234,8 +234,8 @@ def test_one_member_of_a_group(cluster, name):
 
 
 def test_followed_to_other_nodes(cluster, name):
-    """Sessions live where their client ids belong; the trace of the publisher shows every receiver, on whatever node."""
-    receivers = {client_id: join(cluster, "b", client_id) for client_id in cluster.ids(name, 12)}
+    """The trace of the publisher shows every receiver, on whatever node."""
+    receivers = {client_id: join(cluster, "abc"[n % 3], client_id) for n, client_id in enumerate(cluster.ids(name, 12))}
     for receiver in receivers.values():
         receiver.subscribe(name, qos=1)
     publisher = join(cluster, "c", name)
@@ -313,7 +313,7 @@ def test_from_the_command_line(cluster, name):
     assert shown.returncode == 0, shown
     assert f"publisher  {name}p (connected, its session on node" in shown.stdout
     row = next(line.split() for line in shown.stdout.splitlines() if line.startswith(name + "s"))
-    assert row[2:6] == [f"{name}/+", "1", "connected", "deliver"]
+    assert row[1] == "a" and row[row.index(f"{name}/+"):][1:4] == ["1", "connected", "deliver"]
     as_json = subprocess.run(control("explain", f"{name}/x", "--json", *server), capture_output=True, text=True, timeout=60)
     assert json.loads(as_json.stdout)["receivers"][0]["client_id"] == name + "s"
 

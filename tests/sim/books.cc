@@ -129,7 +129,7 @@ void Books::Judge(Event last_fault) {
     const int times = wills_received_[will.payload];
     if (will.taken_back && times > 0) Broken("will " + will.payload + " after DISCONNECT 0x00");
     const bool owed = will.accepted != kNotYet && will.closed != kNotYet && !will.taken_back &&
-                      will.accepted > wills_heard && (will.durable || will.accepted > last_fault);
+                      will.accepted > wills_heard && (will.durable || will.accepted > last_death_);
     if (owed && times == 0) Broken("will " + will.payload + " was never published");
   }
 }

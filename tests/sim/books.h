@@ -78,6 +78,7 @@ class Books {
 
   // From now on some messages are kept for nodes that are away.
   void SetOutboxUsed() { outbox_used_ = true; }
+  void NoteDeath() { last_death_ = Next(); }
   void SetLastFault(Event fault) { last_fault_ = fault; }
 
   size_t AddWill(std::string payload, bool durable);
@@ -103,6 +104,7 @@ class Books {
   Event event_ = 0;
   size_t received_ = 0;
   bool outbox_used_ = false;
+  Event last_death_ = 0;  // of a node: the will of a transient client may not have left it
   Event last_fault_ = 0;
   std::vector<Publication> publications_;
   std::map<std::string, size_t> by_payload_;

@@ -35,6 +35,12 @@ const char* NameOf(Mutation mutation) {
       return "forgets removals";
     case Mutation::kGhostRoutes:
       return "ghost routes";
+    case Mutation::kForgetsClaims:
+      return "forgets claims";
+    case Mutation::kReleasesEarly:
+      return "releases early";
+    case Mutation::kWillByBoth:
+      return "will by both";
     case Mutation::kTwoOwners:
       return "two owners";
   }
@@ -48,6 +54,19 @@ shard::CopyAnswer World::AnswerFor(ShardId to, const shard::CopiedFrame& copied)
           shard::CopyAnswer::Kind::kHas,
           node_->DiskOf(node),
           {copied.frame.epoch, copied.frame.life, copied.frame.sequence}};
+}
+
+bool World::MutateClaims(ShardId from, ShardId to, Mail* mail) {
+  if (const auto* const claim = std::get_if<shard::ClientClaim>(mail)) {
+    if (options_.mutation != Mutation::kReleasesEarly)
+      return options_.mutation != Mutation::kForgetsClaims;
+    node_->Bring(from, to, *claim);
+    *mail = shard::ClientRelease{claim->partition, claim->id, claim->client_id};
+  } else if (const auto* const release = std::get_if<shard::ClientRelease>(mail)) {
+    if (options_.mutation == Mutation::kWillByBoth && release->will && node_->Lives(from / 2))
+      node_->core(from).desk().Publish(release->will);
+  }
+  return true;
 }
 
 // False: the mail is lost.
@@ -116,7 +135,7 @@ bool World::Mutate(ShardId from, ShardId to, Mail* mail) {
     case Mutation::kTwoOwners:
       return to >= 2 || !std::holds_alternative<shard::RowChange>(*mail);
     default:
-      return true;
+      return MutateClaims(from, to, mail);
   }
 }
 

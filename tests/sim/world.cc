@@ -101,6 +101,13 @@ void World::TellMail(ShardId from, ShardId to, const Mail& mail) const {
   } else if (const auto* route = std::get_if<shard::RouteChange>(&mail)) {
     text = "route " + route->filter + " weight " + std::to_string(route->weight);
     if (route->partition != shard::kNoPartition) list(One(route->partition));
+  } else if (const auto* claim = std::get_if<shard::ClientClaim>(&mail)) {
+    text = claim->client_id + " claims as " + std::to_string(claim->id % 1'000);
+  } else if (const auto* release = std::get_if<shard::ClientRelease>(&mail)) {
+    text = release->client_id + " releases " + std::to_string(release->id % 1'000);
+  } else if (const auto* answer = std::get_if<shard::ClaimAnswer>(&mail)) {
+    text = "claim " + std::to_string(answer->id % 1'000) + " gets answer " +
+           std::to_string(static_cast<int>(answer->kind));
   } else if (const auto* ready = std::get_if<shard::RouteReady>(&mail)) {
     text = "all routes of " + std::to_string(ready->partitions.size()) + " partitions";
   }
@@ -141,7 +148,7 @@ void World::ConnectSomewhere(Client* client) {
   if (states_[at / kShards] != NodeState::kServing) return;
   // A node that starts serves nobody before it has joined, also no relayed clients.
   const NodeNumber owner = node_->OwnerOf(shard::PartitionOf(client->id(), 256));
-  if (states_[owner] == NodeState::kBooting) return;
+  if (client->durable() && states_[owner] == NodeState::kBooting) return;
   Say(client->id() + " connects at shard " + std::to_string(at));
   client->Connect(at, OneIn(2));
 }
@@ -277,6 +284,7 @@ void World::Fault() {
 void World::Kill(NodeNumber node) {
   CountFault("node " + std::to_string(node) + " dies");
   states_[node] = NodeState::kDead;
+  books_.NoteDeath();
   node_->Die(node);
 }
 

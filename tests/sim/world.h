@@ -38,6 +38,9 @@ enum class Mutation : uint8_t {
   kLosesRetained,       // peers do not hear of a retained message
   kForgetsRemovals,     // peers do not hear that a retained message was removed
   kGhostRoutes,         // routes are never withdrawn
+  kForgetsClaims,       // the owner of a client id does not hear who has it
+  kReleasesEarly,       // ... takes a connection for ended that its edge still serves
+  kWillByBoth,          // the edge publishes a will, too
   kTwoOwners,           // a node does not hear that a partition has moved
 };
 inline constexpr int kMutations = static_cast<int>(Mutation::kTwoOwners);
@@ -81,6 +84,7 @@ class World {
   void Settle();
   void Judge();
   bool Mutate(ShardId from, ShardId to, shard::Mail* mail);
+  bool MutateClaims(ShardId from, ShardId to, shard::Mail* mail);
   shard::CopyAnswer AnswerFor(ShardId to, const shard::CopiedFrame& copied) const;
 
   uint64_t Chance(uint64_t below) { return random_() % below; }

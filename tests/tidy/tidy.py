@@ -36,7 +36,8 @@ PORTS = (
     "broker/replication",
 )
 # What cluster/ speaks: mail between shards, and the port it comes through; operators' questions.
-MAIL = ("broker/topology/mail.h", "broker/topology/peers.h", "broker/topology/partition_row.h", "broker/admin/http.h")
+MAIL = ("broker/topology/mail.h", "broker/topology/peers.h", "broker/topology/partition_row.h", "broker/admin/http.h",
+        "broker/auth/claim_rules.h")
 
 # What below a shard everybody may know, and the rooms of a shard: each may include those before it.
 BELOW_SHARDS = ("broker/base", "broker/mqtt", "broker/routing", "broker/auth", "broker/session", "broker/replication", "broker/trace",

@@ -1,4 +1,6 @@
 // Mail as bytes and back.
+#include "broker/auth/claim_rules.h"
+#include "broker/auth/principal.h"
 #include "cluster/wire/records.h"
 
 #include <gtest/gtest.h>
@@ -234,7 +236,7 @@ TEST(LettersTest, Relays) {
   shard::RelayOpen open;
   open.relay = 9;
   open.listener = "main";
-  open.policy = "anonymous";
+  open.listener_index = 3;
   std::array<uint8_t, 16> address{};
   address[15] = 1;
   open.peer = net::PeerAddress(address, 1234);
@@ -243,18 +245,24 @@ TEST(LettersTest, Relays) {
   open.certificate->dns_names = {"a", "b"};
   open.accepted_at = kThere - 10;
   open.unread = std::string("\x10\0", 2);
-  open.assigned_id = "id";
+  open.login = std::make_unique<auth::Decision>(auth::Decision::Allow(
+      {"user", "id", true, true, 7, *auth::RulesOfClaimText(R"({"pub":["a/#"]})"), 9}, "bye"));
   const shard::RelayOpen got = Cross(std::move(open));
   EXPECT_EQ(got.relay, 9u);
   EXPECT_EQ(got.listener, "main");
-  EXPECT_EQ(got.policy, "anonymous");
+  EXPECT_EQ(got.listener_index, 3);
   EXPECT_EQ(got.peer.ToString(), "[::1]:1234");
   ASSERT_NE(got.certificate, nullptr);
   EXPECT_EQ(got.certificate->common_name, "device");
   EXPECT_EQ(got.certificate->dns_names, (std::vector<std::string>{"a", "b"}));
   EXPECT_EQ(got.accepted_at, kHere - 10);
   EXPECT_EQ(got.unread, std::string("\x10\0", 2));
-  EXPECT_EQ(got.assigned_id, "id");
+  const auth::Grant& grant = got.login->grant;
+  EXPECT_EQ(std::tie(grant.user_name, grant.client_id, grant.superuser, grant.any_session,
+                     grant.expires_at, grant.proof, got.login->data),
+            std::make_tuple("user", "id", true, true, 7, 9u, "bye"));
+  EXPECT_TRUE(grant.rules->Check({}, auth::kPublish, "a/b").allowed);
+  EXPECT_FALSE(grant.rules->Check({}, auth::kPublish, "b").allowed);
   const auto data = Cross(shard::RelayData{9, true, std::string("\0x", 2)});
   EXPECT_TRUE(data.to_owner);
   EXPECT_EQ(data.bytes, std::string("\0x", 2));

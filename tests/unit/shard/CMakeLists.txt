@@ -12,6 +12,7 @@ skein_test(shard_test
     counts_test.cc
     delivery_test.cc
     digest_test.cc
+    edge_test.cc
     explain_test.cc
     failover_test.cc
     fanout_test.cc

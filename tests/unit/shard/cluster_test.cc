@@ -286,7 +286,7 @@ TEST_F(ClusterTest, ALinkThatWasCutIsMended) {
     s< connack
     s> subscribe 1 t
     s< suback 1 0x00
-    e> connect id=@e0 at=2
+    e> connect id=@e0 keep expiry=100 at=2
     e< connack
     p> connect id=@p1 at=2
     p< connack

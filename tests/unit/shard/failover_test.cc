@@ -117,6 +117,22 @@ TEST_F(FailoverTest, AWillIsPublishedByWhoTakesOver) {
   )");
 }
 
+TEST_F(FailoverTest, RoutesAreToldAgainOnlyWhereANodeLacksOne) {
+  Play(kSessionWithAQueue);
+  Play("u> connect id=@u1 keep expiry=1000 at=2\nu< connack");
+  t_.node().on_mail = [](ShardId, ShardId to, Mail* mail) {
+    return to >= 2 || !std::holds_alternative<RouteChange>(*mail);
+  };
+  Play("u> subscribe 1 under-way q1\nu drops");
+  std::vector<std::string> told;
+  t_.node().on_mail = [&](ShardId, ShardId, Mail* mail) {
+    if (const auto* route = std::get_if<RouteChange>(mail)) told.push_back(route->filter);
+    return true;
+  };
+  Play("crash 1");
+  EXPECT_EQ(told, std::vector<std::string>{"under-way"});
+}
+
 constexpr const char* kAWillAndItsSubscriber = R"(
     w> connect id=@w0 keep expiry=1000 at=0
     w< connack

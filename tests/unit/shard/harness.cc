@@ -252,6 +252,8 @@ void Node::SettleConnection(ShardId shard, Connection& connection) {
       core.OnTransportClosed(connection);
   }
   if (connection.state == Connection::State::kDead) {
+    // It has not been told that its DISCONNECT was heard.
+    l.cut |= connection.linger_until > core.state().durable;
     l.connected = false;
     return core.Release(connection);
   }
@@ -283,6 +285,7 @@ void Node::Tick(ShardId shard) {
     moved->fd = connection.fd;
     moved->accepted_at = now_;
     moved->unread = std::move(move.unread);
+    moved->login = std::move(move.login);
     Link& l = link(connection.fd);
     const ShardId target = IndexOf(move.target);
     // One that is relayed here goes to no third node.
@@ -352,8 +355,8 @@ void Node::DeliverMail(ShardId from, ShardId to, size_t at_most) {
 }
 
 void Node::Adopt(ShardId shard, std::unique_ptr<MovedConnection> moved) {
-  Connection& connection =
-      cores_[shard]->Accept(moved->fd, moved->listener, moved->accepted_at, moved->assigned_id);
+  Connection& connection = cores_[shard]->Accept(moved->fd, moved->listener, moved->accepted_at,
+                                                 std::move(moved->login));
   Link& l = link(moved->fd);
   l.shard = shard;
   l.slot = connection.slot;

@@ -379,8 +379,8 @@ TEST_F(MoveTest, ATransientClientIsServedWhileItsOwnerIsAway) {
     d< connack 0x88
     d< closed
     revive 1
-    s< disconnect 0x9c
-    s< closed
+    s> ping
+    s< pingresp
   )");
 }
 

@@ -430,7 +430,7 @@ TEST_F(ClusterSharedTest, LocalFirstStaysOnTheNodeAsLongAsItCan) {
     b< connack
     b> subscribe 1 $share/g/t
     b< suback 1 0x00
-    p> connect id=@p1 at=4
+    p> connect id=@p0 at=2
     p< connack
   )"));
   for (int i = 0; i < 5; ++i)

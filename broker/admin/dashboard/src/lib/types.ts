@@ -153,6 +153,8 @@ export interface ConfigValue {
 
 export interface Receiver {
   client_id: string;
+  edge?: string | null;
+  owner?: string | null;
   node: string | null;
   filter: string;
   qos: number;

@@ -18,7 +18,7 @@ function FactsOf({ client }: { client: ClientDetail }) {
       rows={[
         ["State", <Pill key="state">{client.connected ? "connected" : "offline"}</Pill>],
         ["Connected to", client.node ?? "–"],
-        ["Session kept by", client.owner ?? "–"],
+        [client.durable ? "Session kept by" : "Client id owned by", client.owner ?? "–"],
         ["Since", moment(client.connected_at)],
         ["Address", <span key="address" class="mono">{client.address ?? "–"}</span>],
         ["User", client.username ?? "–"],

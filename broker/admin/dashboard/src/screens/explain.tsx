@@ -29,7 +29,9 @@ function Receivers({ answer }: { answer: Explanation }) {
               <td class="number">{each.qos}</td>
               <td class="wide">{each.share || "–"}</td>
               <td class="wide">{each.rule || "–"}</td>
-              <td class="nowrap">{each.node ?? "–"}</td>
+              <td class="nowrap">
+                {each.edge ?? each.node ?? "–"}{each.edge && each.owner !== each.edge ? ` (owner ${each.owner})` : ""}
+              </td>
             </tr>
           ))}
         </tbody>

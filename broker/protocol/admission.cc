@@ -1,0 +1,190 @@
+#include "broker/protocol/admission.h"
+
+#include <algorithm>
+#include <cstdio>
+#include <utility>
+
+#include "broker/mqtt/codec.h"
+
+namespace skein::shard {
+
+using mqtt::ReasonCode;
+using session::PartitionId;
+
+KeptConnect::KeptConnect(Connection& connection)
+    : bytes(std::move(connection.auth->packet) + connection.partial) {
+  const auto error = mqtt::DecodeConnect(mqtt::NextFrame(bytes, UINT32_MAX).frame, &packet);
+  SKEIN_CHECK(!error.has_value());  // it was decoded before
+}
+
+void Admission::Admit(Connection& connection, const mqtt::Connect& connect, auth::Decision login,
+                      std::string_view bytes) {
+  const session::ConnectGrant terms = session::JudgeConnect(connect, state_.limits);
+  std::string& client_id = login.grant.client_id;
+  if (client_id.empty())
+    client_id = connect.client_id.empty() ? NewClientId() : std::string(connect.client_id);
+  const PartitionId partition = PartitionOf(client_id, state_.options.partitions);
+  if (!lifecycle_.Allows(connection, connect, terms, login.grant)) return;
+  Arrival arrival{connection, connect, bytes, std::move(login), partition};
+  const bool clustered = state_.cluster.clustered();
+  if (clustered && (!connect.clean_start || terms.expiry_seconds > 0))
+    return BringToOwner(&arrival, kNever);
+  if (!state_.cluster.IsOurPart(partition)) return Leave(&arrival, LocalShardOf(partition));
+  if (clustered) return Claim(&arrival);
+  lifecycle_.Establish(connection, connect, arrival.login);
+}
+
+// 128 unpredictable bits, so that nobody can take over a client that was given its id. One that
+// this shard owns, if it owns any: then no other node has to be asked.
+std::string Admission::NewClientId() {
+  bool owns_any = false;
+  for (PartitionId id = state_.options.id; id < state_.options.partitions && !owns_any;
+       id += state_.options.count)
+    owns_any = state_.cluster.IsServedHere(id);
+  for (;;) {
+    char text[40];
+    std::snprintf(text, sizeof text, "auto-%016llx%016llx",
+                  static_cast<unsigned long long>(state_.ports.random()),
+                  static_cast<unsigned long long>(state_.ports.random()));
+    if (!owns_any || state_.cluster.IsServedHere(PartitionOf(text, state_.options.partitions)))
+      return text;
+  }
+}
+
+void Admission::Refuse(const Arrival& arrival, ReasonCode reason, const char* why) {
+  lifecycle_.RefuseConnect(arrival.connection, reason, why, arrival.login.grant.client_id);
+}
+
+// --- transient clients ---
+
+void Admission::Claim(Arrival* arrival) {
+  const auth::Grant& grant = arrival->login.grant;
+  claims_.Open(arrival->connection,
+               {arrival->partition, 0, grant.client_id, grant.user_name, state_.now,
+                WillOf(arrival->connect, state_.now), grant.any_session});
+  Wait(arrival, state_.now + kClaimPatienceMs);
+}
+
+void Admission::OnAnswer(ShardAddress from, const ClaimAnswer& answer) {
+  Connection* const connection = claims_.OnAnswer(from, answer);
+  if (connection == nullptr) return;
+  const bool granted = answer.kind == ClaimAnswer::Kind::kGranted;
+  if (connection->session == kNoSession) {
+    if (!granted || !connection->auth->claim) connection->auth->claim = answer.kind;
+  } else if (!granted) {
+    lifecycle_.TakeOver(*connection);
+  }
+}
+
+void Admission::FinishClaim(Arrival* arrival, ClaimId claim) {
+  const std::optional<ClaimAnswer::Kind> answer = arrival->connection.auth->claim;
+  if (answer == ClaimAnswer::Kind::kForbidden) {
+    Refuse(*arrival, ReasonCode::kClientIdentifierNotValid, kAnotherUsersSession);
+  } else if (answer && answer != ClaimAnswer::Kind::kGranted) {
+    Refuse(*arrival, ReasonCode::kServerBusy, "a later connection has the client id");
+  } else if (lifecycle_.FindOwned(arrival->login.grant.client_id) != nullptr) {
+    Refuse(*arrival, ReasonCode::kServerBusy, "the client id has a session that is moving");
+  } else {
+    (answer ? state_.stats.claims_granted : state_.stats.claims_unconfirmed).Add();
+    claims_.Serve(arrival->partition, claim);
+    if (lifecycle_.Establish(arrival->connection, arrival->connect, arrival->login)) return;
+  }
+  claims_.End(arrival->partition, claim, {});
+}
+
+// --- all others ---
+
+void Admission::BringToOwner(Arrival* arrival, TimeMs until) {
+  const ClusterMap& cluster = state_.cluster;
+  const PartitionId partition = arrival->partition;
+  const auth::Grant& grant = arrival->login.grant;
+  if (!cluster.IsOwnerUp(partition))
+    return Refuse(*arrival, ReasonCode::kServerUnavailable,
+                  "the node that has the client's session cannot be reached");
+  if (cluster.starved().Has(partition))
+    return Refuse(*arrival, ReasonCode::kServerUnavailable,
+                  "the session would be on fewer nodes than cluster.min_copies");
+  if (cluster.IsMoving(partition)) return Wait(arrival, kNever);
+  if (!cluster.IsHere(partition)) return Leave(arrival, cluster.OwnerShard(partition));
+  if (!registry_.Evict(partition, grant.client_id, grant))
+    return Refuse(*arrival, ReasonCode::kClientIdentifierNotValid, kAnotherUsersSession);
+  if (state_.now < until && !registry_.IsFree(partition, grant.client_id))
+    return Wait(arrival, std::min(until, state_.now + kClaimPatienceMs));
+  lifecycle_.Establish(arrival->connection, arrival->connect, arrival->login);
+}
+
+bool Admission::MoveToShard(Connection& connection, std::string_view client_id,
+                            std::string_view bytes) {
+  const ShardAddress target = LocalShardOf(PartitionOf(client_id, state_.options.partitions));
+  if (client_id.empty() || target == state_.cluster.self()) return false;
+  Move(connection, target, bytes, nullptr);
+  return true;
+}
+
+void Admission::Leave(Arrival* arrival, ShardAddress target) {
+  // A relayed client goes no further: its descriptor is at another node.
+  if (arrival->connection.fd < 0)
+    return Refuse(*arrival, ReasonCode::kUseAnotherServer,
+                  "the session belongs to another node or shard than it was relayed to");
+  Move(arrival->connection, target, arrival->bytes,
+       std::make_unique<auth::Decision>(std::move(arrival->login)));
+}
+
+void Admission::Move(Connection& connection, ShardAddress target, std::string_view bytes,
+                     std::unique_ptr<auth::Decision> login) {
+  connection.state = Connection::State::kMoved;
+  state_.wheel.Cancel(&connection.timer);
+  state_.out.moves.push_back({connection.slot, target, std::string(bytes), std::move(login)});
+}
+
+// --- waiting ---
+
+void Admission::Wait(Arrival* arrival, TimeMs until) {
+  Connection& connection = arrival->connection;
+  if (connection.auth == nullptr) connection.auth = std::make_unique<AuthState>();
+  connection.state = Connection::State::kAuthenticating;
+  connection.auth->packet =
+      arrival->bytes.substr(0, mqtt::NextFrame(arrival->bytes, UINT32_MAX).frame.size);
+  connection.auth->login = std::make_unique<auth::Decision>(std::move(arrival->login));
+  connection.auth->pending = true;
+  waiting_.push_back(
+      {{connection.slot, connection.generation}, arrival->partition, until, connection.claim});
+  next_at_ = std::min(next_at_, IsOver(waiting_.back(), connection) ? state_.now : until);
+}
+
+bool Admission::IsOver(const Waiting& waiting, const Connection& connection) {
+  const ClusterMap& cluster = state_.cluster;
+  if (state_.now >= waiting.until || !cluster.IsOwnerUp(waiting.partition)) return true;
+  if (waiting.claim != 0) return connection.auth->claim.has_value();
+  if (waiting.until == kNever) return !cluster.IsMoving(waiting.partition);
+  // The roll call may have brought a holder since.
+  const auth::Grant& grant = connection.auth->login->grant;
+  return !cluster.IsServedHere(waiting.partition) ||
+         !registry_.Evict(waiting.partition, grant.client_id, grant) ||
+         registry_.IsFree(waiting.partition, grant.client_id);
+}
+
+void Admission::RunWaiting() {
+  next_at_ = kNever;
+  for (const Waiting& waiting : std::exchange(waiting_, {})) {
+    Connection* const connection =
+        state_.connections.Find(waiting.connection.slot, waiting.connection.generation);
+    if (connection == nullptr || !connection->open()) {
+      if (waiting.claim != 0) claims_.End(waiting.partition, waiting.claim, {});
+    } else if (!IsOver(waiting, *connection)) {
+      waiting_.push_back(waiting);
+      next_at_ = std::min(next_at_, waiting.until);
+    } else {
+      const KeptConnect kept(*connection);
+      Arrival arrival{*connection, kept.packet, kept.bytes,
+                      std::move(*std::exchange(connection->auth->login, nullptr)),
+                      waiting.partition};
+      connection->auth->pending = false;
+      waiting.claim != 0 ? FinishClaim(&arrival, waiting.claim)
+                         : BringToOwner(&arrival, waiting.until);
+      backlogs_.CountStranger(*connection);
+    }
+  }
+}
+
+}  // namespace skein::shard

@@ -1,0 +1,138 @@
+#include "broker/protocol/claims.h"
+
+#include <utility>
+
+namespace skein::shard {
+
+using session::PartitionId;
+
+Claims::Claims(ShardState* state, AckTracker* tracker, Wills* wills)
+    : state_(*state),
+      tracker_(*tracker),
+      wills_(*wills),
+      first_(state->cluster.clustered() ? state->ports.random() >> 1 | 1 : 1),
+      next_(first_),
+      parts_(state->cluster.partitions() / state->options.count + 1) {}
+
+void Claims::Tell(PartitionId partition, Mail mail) {
+  const ClusterMap& cluster = state_.cluster;
+  if (cluster.IsServed(partition) && Of(partition).told == cluster.partition(partition).servings)
+    state_.Post(cluster.OwnerShard(partition), std::move(mail));
+}
+
+void Claims::Open(Connection& connection, ClientClaim claim) {
+  const PartitionId partition = claim.partition;
+  connection.claim = claim.id = std::exchange(next_, next_ + 2);
+  Tell(partition, claim);
+  Of(partition).open[connection.claim] = {std::move(claim),
+                                          {connection.slot, connection.generation}};
+}
+
+Connection* Claims::OnAnswer(ShardAddress from, const ClaimAnswer& answer) {
+  if (answer.partition >= state_.cluster.partitions()) return nullptr;
+  if (answer.kind == ClaimAnswer::Kind::kReleased) {
+    OnReleased(answer);
+    return nullptr;
+  }
+  // What an earlier owner has granted the next one may give to somebody else.
+  if (answer.kind == ClaimAnswer::Kind::kGranted &&
+      from != state_.cluster.OwnerShard(answer.partition))
+    return nullptr;
+  const auto found = Of(answer.partition).open.find(answer.id);
+  if (found == Of(answer.partition).open.end()) return nullptr;
+  auto& [claim, slot] = found->second;
+  if (answer.kind == ClaimAnswer::Kind::kExpired) claim.will = {};
+  Connection* const connection = state_.connections.Find(slot.slot, slot.generation);
+  if (connection == nullptr || !connection->open()) return nullptr;
+  if (answer.kind != ClaimAnswer::Kind::kOutdated || claim.served) return connection;
+  // A client that still waits is the youngest, whatever the clocks of two nodes say.
+  claim.connected_at = answer.newest;
+  Tell(claim.partition, claim);
+  return nullptr;
+}
+
+void Claims::AnswerRollCalls() {
+  const ClusterMap& cluster = state_.cluster;
+  seen_version_ = cluster.version();
+  for (PartitionId id = state_.options.id; id < cluster.partitions(); id += state_.options.count) {
+    Part& part = Of(id);
+    if (part.told == cluster.partition(id).servings || !cluster.IsServed(id)) continue;
+    part.told = cluster.partition(id).servings;
+    for (const auto& [claim, ended] : part.unanswered)
+      Tell(id, ended.release);
+    for (const auto& [claim, held] : part.open)
+      Tell(id, held.claim);
+    Tell(id, RollCall{id, first_, next_});
+  }
+}
+
+// --- the end of a connection ---
+
+void Claims::End(PartitionId partition, ClaimId id, mqtt::MessagePtr will,
+                 std::vector<uint64_t> publications) {
+  const Held& held = Of(partition).open.at(id);
+  const bool had_will = static_cast<bool>(held.claim.will);
+  if (!had_will) will = {};
+  Ended ended{{partition, id, held.claim.client_id, state_.now, std::move(will), had_will},
+              held.connection,
+              std::move(publications)};
+  if (ended.publications.empty()) return Release(std::move(ended));
+  ending_.push_back(std::move(ended));
+}
+
+// Neither the will nor the client's next connection may overtake what it has published.
+void Claims::ReleaseEnded() {
+  std::erase_if(ending_, [this](Ended& ended) {
+    while (!ended.publications.empty() && tracker_.Find(ended.publications.back()) == nullptr)
+      ended.publications.pop_back();
+    if (!ended.publications.empty() && state_.now - ended.release.ended_at < kClaimPatienceMs)
+      return false;
+    Release(std::move(ended));
+    return true;
+  });
+}
+
+void Claims::Release(Ended ended) {
+  const ClaimId id = ended.release.id;
+  Part& part = Of(ended.release.partition);
+  part.open.erase(id);
+  Tell(ended.release.partition, ended.release);
+  if (!ended.release.answer) return;
+  ended.release.late = true;  // if it has to be said again
+  if (part.unanswered.size() < kMostUnanswered) {
+    part.unanswered[id] = std::move(ended);
+  } else if (!state_.cluster.IsServed(ended.release.partition)) {
+    GiveUp(ended.release);
+  }
+}
+
+void Claims::OnReleased(const ClaimAnswer& answer) {
+  const auto ended = Of(answer.partition).unanswered.extract(answer.id);
+  if (ended.empty()) return;
+  const SlotAndGeneration slot = ended.mapped().connection;
+  if (Connection* const connection = state_.connections.Find(slot.slot, slot.generation)) {
+    connection->linger_until = 0;
+    state_.MarkDirty(*connection);
+  }
+}
+
+void Claims::ExpireUnanswered() {
+  expire_at_ = state_.now + kClaimPatienceMs;
+  if (!state_.cluster.MayPromise(state_.now)) return;  // some subscribers would miss the wills
+  for (PartitionId id = state_.options.id; id < state_.cluster.partitions();
+       id += state_.options.count) {
+    if (Of(id).unanswered.empty() || state_.cluster.IsServed(id)) continue;
+    std::erase_if(Of(id).unanswered, [this](const auto& each) {
+      const bool expired = state_.now - each.second.release.ended_at >= state_.limits.hold_ms;
+      if (expired) GiveUp(each.second.release);
+      return expired;
+    });
+  }
+}
+
+void Claims::GiveUp(const ClientRelease& release) {
+  if (release.will)
+    wills_.PublishWithoutOwner({{}, release.will, release.id, release.ended_at, /*late=*/true});
+}
+
+}  // namespace skein::shard

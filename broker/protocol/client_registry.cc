@@ -1,0 +1,297 @@
+#include "broker/protocol/client_registry.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace skein::shard {
+
+using session::PartitionId;
+
+void ClientRegistry::Begin() {
+  begun_ = true;
+  for (auto& [from, request] : std::exchange(early_, {}))
+    On(from, std::move(request));
+}
+
+// What comes for a partition that is not served here comes again with the next roll call.
+void ClientRegistry::On(ShardAddress from, Request request) {
+  if (!begun_) return early_.push_back({from, std::move(request)});
+  std::visit(
+      [&](const auto& each) {
+        if (each.partition < state_.cluster.partitions() &&
+            state_.cluster.IsServedHere(each.partition))
+          Handle(from, each);
+      },
+      request);
+}
+
+ClientRegistry::Place ClientRegistry::Find(PartitionId partition, const std::string& client_id,
+                                           ClaimId id) {
+  const auto [first, last] = Of(partition).entries.equal_range(client_id);
+  const auto found =
+      std::find_if(first, last, [id](const auto& each) { return each.second.id == id; });
+  return found == last ? Of(partition).entries.end() : found;
+}
+
+ClientRegistry::Place ClientRegistry::FindHolder(PartitionId partition,
+                                                 const std::string& client_id) {
+  const auto [first, last] = Of(partition).entries.equal_range(client_id);
+  const auto found =
+      std::find_if(first, last, [](const auto& each) { return each.second.holds(); });
+  return found == last ? Of(partition).entries.end() : found;
+}
+
+void ClientRegistry::Answer(PartitionId partition, const Entry& entry, ClaimAnswer::Kind kind,
+                            session::Lsn lsn) {
+  const ClaimAnswer answer{partition, entry.id, kind};
+  if (lsn > state_.durable) return answers_.push_back({lsn, entry.edge, answer});
+  state_.Post(entry.edge, answer);
+}
+
+// --- who has an id ---
+
+void ClientRegistry::Handle(ShardAddress from, const ClientClaim& claim) {
+  const PartitionId partition = claim.partition;
+  Place place = Find(partition, claim.client_id, claim.id);
+  if (place == Of(partition).entries.end()) {
+    place = Of(partition).entries.emplace(claim.client_id,
+                                          Entry{from, claim.id, claim.user_name, claim.will});
+    if (claim.will && from == state_.cluster.self())
+      place->second.insured = wills_.Insure(claim).number;
+  }
+  Entry& entry = place->second;
+  entry.doubtful = false;
+  entry.any_session = claim.any_session;
+  if (entry.ended()) return Answer(partition, entry, ClaimAnswer::Kind::kExpired);
+  if (entry.state == State::kEvicted) return Answer(partition, entry, ClaimAnswer::Kind::kTaken);
+  if (entry.state == State::kRejected) {
+    const ClaimAnswer verdict = Judge(claim);
+    if (verdict.kind != ClaimAnswer::Kind::kGranted) {
+      entry.ended_at = verdict.newest;
+      return state_.Post(from, verdict);
+    }
+    EvictHolder(partition, claim.client_id, claim.connected_at);
+    entry.connected_at = claim.connected_at;
+    entry.lsn = lifecycle_.EndOwned(claim.client_id);
+  }
+  entry.ended_at = kNever;
+  entry.state = claim.served ? State::kGranted : State::kWaiting;
+  GrantIfAlone(partition, claim.client_id);
+}
+
+ClaimAnswer ClientRegistry::Judge(const ClientClaim& claim) {
+  ClaimAnswer verdict{claim.partition, claim.id, ClaimAnswer::Kind::kGranted};
+  std::string_view user_name;
+  if (const Place holder = FindHolder(claim.partition, claim.client_id);
+      holder != Of(claim.partition).entries.end()) {
+    const Entry& entry = holder->second;
+    // Another user got the id while there was no owner to refuse it.
+    if (claim.served && claim.connected_at < entry.connected_at &&
+        !MayTakeOver(entry.user_name, entry.any_session, claim.user_name))
+      return verdict;
+    user_name = entry.user_name;
+    verdict.newest = entry.connected_at;
+  } else if (const session::Session* const session = lifecycle_.FindOwned(claim.client_id)) {
+    if (session->expires_at > state_.now) user_name = session->user_name();
+    verdict.newest = session->connected_at;
+  }
+  if (!MayTakeOver(claim.user_name, claim.any_session, user_name)) {
+    verdict.kind = ClaimAnswer::Kind::kForbidden;
+  } else if (claim.connected_at < verdict.newest ||
+             (claim.served && claim.connected_at == verdict.newest)) {
+    verdict.kind = ClaimAnswer::Kind::kOutdated;
+  }
+  return verdict;
+}
+
+bool ClientRegistry::Evict(PartitionId partition, const std::string& client_id,
+                           const auth::Grant& grant) {
+  const Place holder = FindHolder(partition, client_id);
+  if (holder != Of(partition).entries.end() &&
+      !MayTakeOver(grant.user_name, grant.any_session, holder->second.user_name))
+    return false;
+  EvictHolder(partition, client_id, state_.now);
+  return true;
+}
+
+void ClientRegistry::EvictHolder(PartitionId partition, const std::string& client_id, TimeMs at) {
+  const Place holder = FindHolder(partition, client_id);
+  if (holder == Of(partition).entries.end()) return;
+  Entry& entry = holder->second;
+  entry.state = State::kEvicted;
+  entry.ended_at = at;
+  if (!state_.cluster.IsUp(entry.edge)) return End(partition, holder, /*late=*/false);
+  Answer(partition, entry, ClaimAnswer::Kind::kTaken);
+}
+
+bool ClientRegistry::IsFree(PartitionId partition, const std::string& client_id) {
+  const auto [first, last] = Of(partition).entries.equal_range(client_id);
+  return AllCalled(Of(partition)) && std::all_of(first, last, [](const auto& each) {
+           return each.second.state == State::kExpired;
+         });
+}
+
+void ClientRegistry::GrantIfAlone(PartitionId partition, const std::string& client_id) {
+  Entry* waiting = nullptr;
+  for (auto [each, last] = Of(partition).entries.equal_range(client_id); each != last; ++each) {
+    if (each->second.state == State::kExpired) continue;
+    if (each->second.state != State::kWaiting) return;
+    waiting = &each->second;
+  }
+  if (waiting == nullptr || !AllCalled(Of(partition))) return;
+  waiting->state = State::kGranted;
+  Answer(partition, *waiting, ClaimAnswer::Kind::kGranted, waiting->lsn);
+}
+
+void ClientRegistry::GrantAll(PartitionId partition) {
+  for (const auto& [client_id, entry] : Of(partition).entries) {
+    if (entry.state == State::kWaiting) GrantIfAlone(partition, client_id);
+  }
+}
+
+// --- the end of a connection ---
+
+void ClientRegistry::Handle(ShardAddress from, const ClientRelease& release) {
+  const PartitionId partition = release.partition;
+  Entries& entries = Of(partition).entries;
+  Place place = Find(partition, release.client_id, release.id);
+  if (place == entries.end()) place = entries.emplace(release.client_id, Entry{from, release.id});
+  Entry& entry = place->second;
+  entry.released = true;
+  entry.doubtful = false;
+  if (entry.state == State::kEnding) return;
+  if (entry.state != State::kExpired && release.will) {
+    entry.will = release.will;
+    entry.ended_at = std::min(entry.ended_at, release.ended_at);
+    return End(partition, place, release.late || entry.state == State::kRejected);
+  }
+  const session::Lsn lsn = EndInsurance(partition, &entry);
+  if (release.answer) Answer(partition, entry, ClaimAnswer::Kind::kReleased, lsn);
+  entries.erase(place);
+  GrantIfAlone(partition, release.client_id);
+}
+
+session::Lsn ClientRegistry::EndInsurance(PartitionId partition, Entry* entry) {
+  if (entry->insured == 0) return 0;
+  return state_.Append({partition, std::exchange(entry->insured, 0)}, session::Ended{});
+}
+
+void ClientRegistry::End(PartitionId partition, Place place, bool late) {
+  Entry& entry = place->second;
+  entry.state = State::kEnding;
+  const auto done = [this, published = Published{partition, place->first, entry.id}] {
+    published_.push_back(published);
+  };
+  if (!entry.will) return done();
+  late |= state_.now - entry.ended_at >= kClaimPatienceMs;
+  wills_.Publish({{partition, std::exchange(entry.insured, 0)},
+                  std::exchange(entry.will, {}),
+                  entry.id,
+                  entry.ended_at,
+                  late,
+                  done});
+}
+
+void ClientRegistry::OnPublished(const Published& published) {
+  const Place place = Find(published.partition, published.client_id, published.id);
+  if (place == Of(published.partition).entries.end()) return;
+  Entry& entry = place->second;
+  entry.state = State::kExpired;
+  // An edge that does not hear it releases the claim again.
+  if (entry.released && !entry.doubtful) {
+    Answer(published.partition, entry, ClaimAnswer::Kind::kReleased);
+    Of(published.partition).entries.erase(place);
+  }
+  GrantIfAlone(published.partition, published.client_id);
+}
+
+// --- nodes and partitions that come and go ---
+
+void ClientRegistry::Handle(ShardAddress from, const RollCall& call) {
+  Part& part = Of(call.partition);
+  part.called.insert(from.node());
+  for (Place next = part.entries.begin(); next != part.entries.end();) {
+    const Place place = next++;
+    Entry& entry = place->second;
+    if (!entry.doubtful || entry.edge.node() != from.node()) continue;
+    entry.doubtful = false;
+    entry.released = true;
+    const bool edge_knows = entry.id >= call.first && entry.id < call.next;
+    if (entry.state == State::kEnding) continue;
+    if (edge_knows || entry.state == State::kExpired) {
+      part.entries.erase(place);
+    } else {
+      End(call.partition, place, /*late=*/true);
+    }
+  }
+  GrantAll(call.partition);
+}
+
+void ClientRegistry::OnPeerDown(NodeNumber peer) {
+  std::erase_if(early_, [peer](const auto& each) { return each.first.node() == peer; });
+  wills_.OnPeerDown();
+  lost_[peer] = {state_.now, state_.options.id};
+  for (PartitionId id = state_.options.id; id < state_.cluster.partitions();
+       id += state_.options.count) {
+    Of(id).called.erase(peer);
+    for (Place place = Of(id).entries.begin(); place != Of(id).entries.end(); ++place) {
+      Entry& entry = place->second;
+      if (entry.edge.node() != peer) continue;
+      entry.doubtful = true;
+      entry.ended_at = std::min(entry.ended_at, state_.now);
+      if (!entry.holds() && !entry.ended()) End(id, place, /*late=*/true);
+    }
+    GrantAll(id);
+  }
+}
+
+bool ClientRegistry::busy() const {
+  return !published_.empty() || std::any_of(lost_.begin(), lost_.end(), [this](const auto& lost) {
+    return lost.second.next < state_.cluster.partitions() && state_.cluster.IsGone(lost.first);
+  });
+}
+
+void ClientRegistry::Forget(PartitionId partition) {
+  for (auto& [client_id, entry] : Of(partition).entries)
+    EndInsurance(partition, &entry);
+  Of(partition) = {};
+}
+
+bool ClientRegistry::ExpireNext(NodeNumber node, Lost* lost) {
+  const bool gone = state_.cluster.IsGone(node) ||
+                    (state_.ports.placement == nullptr && state_.now - lost->since >= kLinkGraceMs);
+  if (!gone || lost->next >= state_.cluster.partitions()) return false;
+  const PartitionId id = std::exchange(lost->next, lost->next + state_.options.count);
+  Entries& entries = Of(id).entries;
+  for (Place next = entries.begin(); next != entries.end();) {
+    const Place place = next++;
+    if (place->second.edge.node() != node || place->second.ended()) continue;
+    if (place->second.will) {
+      End(id, place, /*late=*/false);
+    } else {
+      entries.erase(place);  // if the client is still there, it may stay
+    }
+  }
+  return true;
+}
+
+bool ClientRegistry::RunWaiting() {
+  bool changed = !published_.empty();
+  for (const Published& published : std::exchange(published_, {}))
+    OnPublished(published);
+  for (; !answers_.empty() && answers_.front().lsn <= state_.durable; answers_.pop_front())
+    state_.Post(answers_.front().to, answers_.front().answer);
+  std::erase_if(lost_, [this](const auto& lost) {
+    if (state_.cluster.IsUp(lost.first)) return true;  // its roll calls will tell
+    if (state_.now - lost.second.since < kRememberMs) return false;
+    for (Part& part : parts_)
+      std::erase_if(part.entries,
+                    [&](const auto& each) { return each.second.edge.node() == lost.first; });
+    return true;
+  });
+  for (auto& [node, lost] : lost_)
+    changed |= ExpireNext(node, &lost);
+  return changed;
+}
+
+}  // namespace skein::shard
