@@ -78,7 +78,10 @@ else()
   endif()
 endif()
 
-set(as_released "$<AND:$<CONFIG:Release>,$<NOT:$<BOOL:${SKEIN_SANITIZE}>>>")
+set(as_released "$<CONFIG:Release>")
+if(SKEIN_SANITIZE)
+  set(as_released 0)
+endif()
 
 # For code that runs in tests only: it compiles in half the time, and nobody waits for it.
 add_library(skein_test_flags INTERFACE)

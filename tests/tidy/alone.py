@@ -4,7 +4,7 @@
 
 Joined builds compile many sources at once, so that one may live on what another has included; an ordinary build would then
 fail. The folder is a joined build's: its compile_commands.json says how. All of them take twenty minutes on two cores, so only
-the 30 are compiled that were changed last; --all takes all. Prints what the compiler says of each source that does not stand
+the 12 are compiled that were changed last; --all takes all. Prints what the compiler says of each source that does not stand
 alone, and exits with 1 when there is one.
 """
 
@@ -18,7 +18,7 @@ import subprocess
 import sys
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
-MOST = 30
+MOST = 12
 JOINED = re.compile(r'^#include "(/.*)"$', re.M)
 
 

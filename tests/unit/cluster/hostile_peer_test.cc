@@ -13,6 +13,7 @@
 #include <mutex>
 #include <optional>
 #include <string>
+#include <thread>
 #include <vector>
 
 #include "broker/net/clock.h"
@@ -172,6 +173,8 @@ TEST_F(HostilePeerTest, WhoIsDistrustedLosesItsLinkAndNobodyElseDoes) {
   EXPECT_THAT(victim->Linked(), ElementsAre(1)) << "not before its connections are there";
   const net::Fd mail = RawPeer::Connect(members_[2].address, hello->hello().key());
   ASSERT_TRUE(log.Await("peer.up node=bad"));
+  while (epoch_ == 0)  // it is logged first
+    std::this_thread::yield();
   victim->Refuse(0, epoch_ - 1, "of another life of the link");
   victim->Refuse(0, epoch_, "publish that makes no sense");
   ASSERT_TRUE(log.Await("peer.distrusted node=bad why=publish that makes no sense"));

@@ -71,6 +71,7 @@ struct Planted {
 class BugTest : public testing::TestWithParam<Planted> {};
 
 TEST_P(BugTest, IsFound) {
+  if (test::kSanitized) GTEST_SKIP() << "it tries the search, which does not need a sanitizer";
   const Planted& planted = GetParam();
   const Found found = Search(planted.bounds, planted.bug, planted.begin, 2'000'000);
   EXPECT_FALSE(found.broken.empty()) << found.text();
