@@ -155,6 +155,7 @@ class Core {
                      feed_.next_at(), copies_.next_at(), admission_.next_at()});
   }
   ShardState& state() { return state_; }
+  const Claims& claims() const { return claims_; }
 
  private:
   void LookForRoom();

@@ -75,7 +75,9 @@ struct Relay {
   int fd = -1;
   std::unique_ptr<net::Transport> transport;  // null: plain TCP
   uint16_t listener = 0;
-  ShardAddress owner;              // where the session is
+  ShardAddress owner;  // where the session is
+  std::string user_name;
+  uint64_t proof = 0;              // see auth::Grant
   RelayBuffer out;                 // for the client
   uint64_t window = kRelayWindow;  // the most that credit can be
   uint64_t credit = 0;             // bytes that may still go to the owner

@@ -53,6 +53,11 @@ void Relays::Start(MovedConnection client, ShardAddress owner) {
   relay.listener = client.listener;
   relay.transport = std::move(client.transport);
   relay.owner = owner;
+  // The owner's file may have other hashes: the node that has checked a password watches it.
+  if (open.login != nullptr && open.login->grant.proof != 0) {
+    relay.user_name = open.login->grant.user_name;
+    relay.proof = std::exchange(open.login->grant.proof, 0);
+  }
   const uint64_t opening = open.unread.size();
   relay.window = std::max(kRelayWindow, opening);
   relay.credit = std::max(kRelayLoginWindow, opening) - opening;
@@ -65,7 +70,11 @@ void Relays::Start(MovedConnection client, ShardAddress owner) {
 
 void Relays::CloseIfRevoked(size_t slot) {
   Relay* const relay = relays_[slot].get();
-  if (relay != nullptr && listeners_.Revokes(relay->listener, relay->transport.get()))
+  if (relay == nullptr) return;
+  const std::string& listener = state_.options.listeners[relay->listener].name;
+  if ((relay->proof != 0 &&
+       !state_.ports.authenticator->StillHolds(listener, relay->user_name, relay->proof)) ||
+      listeners_.Revokes(relay->listener, relay->transport.get()))
     Close(relay, true);
 }
 

@@ -123,7 +123,8 @@ void Shard::Stop() {
   SendClientsAway();
   CarryOut();
   const TimeMs deadline = state_.now + kStopGraceMs;
-  while (state_.connections.size() + relays_.size() > 0 && shared_.clock.Now() < deadline)
+  while ((state_.connections.size() + relays_.size() > 0 || !core_.claims().idle()) &&
+         shared_.clock.Now() < deadline)
     Turn(50);
   relays_.CloseAll();
   for (ConnectionSlot slot = 0; slot < state_.connections.slots(); ++slot) {

@@ -64,6 +64,7 @@ struct LocalCopy {
   bool pinned = false;             // a snapshot is sent: the frames behind it stay
   uint64_t stuck_at = UINT64_MAX;  // nothing more has become complete
   TimeMs stuck_since = 0;
+  TimeMs take_at = 0;  // not before: the coordinator may refuse it again
 
   // A follower's:
   ShardAddress follows;   // who has sent the last frame

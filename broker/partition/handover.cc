@@ -131,7 +131,8 @@ void Handover::Run() {
     copies_.heirs().ForEach([this](PartitionId partition) {
       const NodeNumber heir = copies_.HeirOf(partition);
       if (heir != kNoNode && leaving_.size() < kAtOnce && !leaving_.contains(partition) &&
-          !hints_.IsHome(partition) && !wills_.IsSending(partition))
+          !hints_.IsHome(partition) && !wills_.IsSending(partition) &&
+          !registry_.AwaitsRollCall(partition))
         Begin(partition, heir);
     });
   }

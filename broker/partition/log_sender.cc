@@ -36,6 +36,7 @@ void LogSender::SetFollowers(LocalCopy* copy) {
 }
 
 void LogSender::OnLink(NodeNumber peer) {
+  shunned_.erase(peer);
   if (snapshot_ && snapshot_->to == peer) EndSnapshot();
   for (LocalCopy& copy : table_.all()) {
     copy.replica.ForgetLearner(peer);
@@ -128,10 +129,16 @@ void LogSender::NeedSnapshot(LocalCopy* copy, Follower* follower) {
 
 // What the row names is never overwritten: it is dropped first.
 void LogSender::BeginSnapshot() {
+  if (snapshot_ && !snapshot_->reading && state_.now - snapshot_->sent_at >= kPartMs) {
+    shunned_[snapshot_->to] = state_.now + kPartMs;
+    EndSnapshot();
+  }
   if (snapshot_ || state_.now < snapshot_at_) return;
   for (LocalCopy& copy : table_.all()) {
     for (const Follower& follower : copy.followers) {
-      if (!follower.needs_snapshot || copy.replica.Counts(follower.node)) continue;
+      if (!follower.needs_snapshot || copy.replica.Counts(follower.node) ||
+          state_.now < shunned_[follower.node])
+        continue;
       snapshot_ = Snapshot{copy.id, follower.node};
       copy.pinned = true;
       return state_.ports.logs->ReadState({copy.id, state_.durable, {}});
@@ -156,6 +163,7 @@ void LogSender::SendPart(replication::StatePart part) {
   bare.sequence = bare.complete = part.sequence;
   bare.chain = part.chain;
   snapshot_->next = part.next;
+  snapshot_->sent_at = state_.now;
   state_.stats.copied_snapshot_bytes.Add(part.bytes.size());
   MailTo(copy.id, follower->node).emplace_back(CopiedState{bare.epoch, bare.life, std::move(part)});
   if (!snapshot_->next.empty()) return;

@@ -7,6 +7,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <string>
 #include <vector>
@@ -18,6 +19,8 @@ namespace skein::shard {
 class LogSender {
  public:
   static constexpr uint64_t kMostHeld = uint64_t{64} << 20;
+  // For a part to be taken: a node whose disk hangs must not hold up the others.
+  static constexpr TimeMs kPartMs = 30'000;
   // Before a snapshot that was given up is tried again.
   static constexpr TimeMs kPauseMs = 5'000;
 
@@ -45,7 +48,8 @@ class LogSender {
     NodeNumber to = kNoNode;  // kNoNode: it was given up, and a part is still to come
     std::string next;         // where the next part begins
     bool reading = true;
-    uint64_t held = 0;  // bytes of frames that came since
+    uint64_t held = 0;   // bytes of frames that came since
+    TimeMs sent_at = 0;  // the last part
   };
 
   std::vector<Mail>& MailTo(session::PartitionId partition, NodeNumber node);
@@ -58,7 +62,8 @@ class LogSender {
   ShardState& state_;
   CopyTable& table_;
   std::optional<Snapshot> snapshot_;
-  TimeMs snapshot_at_ = 0;  // not before
+  TimeMs snapshot_at_ = 0;                // not before
+  std::map<NodeNumber, TimeMs> shunned_;  // until then: it has not asked for its next part
   std::vector<replication::StatePart> parts_;
 };
 

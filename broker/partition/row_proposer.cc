@@ -100,8 +100,12 @@ bool RowProposer::CheckOwner(LocalCopy* copy) {
   const auto before = absl::c_count_if(row.in_sync, [&](const Copy& each) {
     return rank(each.node) < rank(state_.options.node) && !state_.cluster.IsGone(each.node);
   });
-  if (!copy->proposal.open() && state_.now - since >= before * kNextTakerMs)
+  if (!copy->proposal.open() && state_.now - since >= before * kNextTakerMs &&
+      state_.now >= copy->take_at) {
+    constexpr TimeMs kRetakeMs = 200;
+    copy->take_at = state_.now + kRetakeMs;
     Propose(copy, copy->replica.Take(row));
+  }
   return true;
 }
 

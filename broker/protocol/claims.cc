@@ -99,16 +99,21 @@ void Claims::Release(Ended ended) {
   Tell(ended.release.partition, ended.release);
   if (!ended.release.answer) return;
   ended.release.late = true;  // if it has to be said again
-  if (part.unanswered.size() < kMostUnanswered) {
-    part.unanswered[id] = std::move(ended);
-  } else if (!state_.cluster.IsServed(ended.release.partition)) {
-    GiveUp(ended.release);
-  }
+  unanswered_bytes_ += CostOf(ended.release);
+  part.unanswered[id] = std::move(ended);
+}
+
+bool Claims::idle() const {
+  return ending_.empty() && absl::c_all_of(parts_, [this](const Part& part) {
+           return part.unanswered.empty() ||
+                  !state_.cluster.IsOwnerUp(part.unanswered.begin()->second.release.partition);
+         });
 }
 
 void Claims::OnReleased(const ClaimAnswer& answer) {
   const auto ended = Of(answer.partition).unanswered.extract(answer.id);
   if (ended.empty()) return;
+  unanswered_bytes_ -= CostOf(ended.mapped().release);
   const SlotAndGeneration slot = ended.mapped().connection;
   if (Connection* const connection = state_.connections.Find(slot.slot, slot.generation)) {
     connection->linger_until = 0;
@@ -131,6 +136,7 @@ void Claims::ExpireUnanswered() {
 }
 
 void Claims::GiveUp(const ClientRelease& release) {
+  unanswered_bytes_ -= CostOf(release);
   if (release.will)
     wills_.PublishWithoutOwner({{}, release.will, release.id, release.ended_at, /*late=*/true});
 }

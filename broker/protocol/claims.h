@@ -3,8 +3,8 @@
 // Purpose: tells the owner of a client id when a connection begins and when it ends, and tells all
 // of it again whenever a node begins to serve the partition (the roll call). A will stays here
 // until an owner says that it has been published. Thread: confined to the shard; used in a cluster
-// only. Limits: one claim a connection. A will that has had no owner for Limits::hold_ms, or is one
-// of more than kMostUnanswered of a partition, is published from here. Source: docs/adr/0017.
+// only. Limits: one claim a connection. A will that has had no owner for Limits::hold_ms is
+// published from here; see also full(). Source: docs/adr/0017.
 #pragma once
 
 #include <cstdint>
@@ -22,7 +22,7 @@ inline constexpr TimeMs kClaimPatienceMs = 1'000;
 
 class Claims {
  public:
-  static constexpr size_t kMostUnanswered = 4'096;
+  static constexpr uint64_t kMostUnansweredBytes = 32 << 20;
 
   Claims(ShardState* state, AckTracker* tracker, Wills* wills);
 
@@ -38,6 +38,11 @@ class Claims {
            std::vector<uint64_t> publications = {});
   // Returns the open connection that the answer decides about; null: there is none.
   Connection* OnAnswer(ShardAddress from, const ClaimAnswer& answer);
+
+  // Too many wills wait for their owners: no more should be taken.
+  bool full() const { return unanswered_bytes_ >= kMostUnansweredBytes; }
+  // No end of a connection waits for an owner that is up.
+  bool idle() const;
 
   void Run() {
     if (seen_version_ != state_.cluster.version()) AnswerRollCalls();
@@ -64,6 +69,9 @@ class Claims {
   Part& Of(session::PartitionId partition) { return parts_[partition / state_.options.count]; }
   // What cannot be sent now goes with the next roll call.
   void Tell(session::PartitionId partition, Mail mail);
+  static uint64_t CostOf(const ClientRelease& release) {
+    return 1024 + (release.will ? release.will->cost() : 0);
+  }
   void AnswerRollCalls();
   void ReleaseEnded();
   void Release(Ended ended);
@@ -78,6 +86,7 @@ class Claims {
   ClaimId next_;
   std::vector<Part> parts_;
   std::vector<Ended> ending_;  // they wait for their publications
+  uint64_t unanswered_bytes_ = 0;
   uint64_t seen_version_ = 0;
   TimeMs expire_at_ = 0;
 };

@@ -54,10 +54,8 @@ void ClientRegistry::Handle(ShardAddress from, const ClientClaim& claim) {
   const PartitionId partition = claim.partition;
   Place place = Find(partition, claim.client_id, claim.id);
   if (place == Of(partition).entries.end()) {
-    place = Of(partition).entries.emplace(claim.client_id,
-                                          Entry{from, claim.id, claim.user_name, claim.will});
-    if (claim.will && from == state_.cluster.self())
-      place->second.insured = wills_.Insure(claim).number;
+    place = Of(partition).entries.emplace(claim.client_id, Entry{from, claim.id, claim.user_name});
+    if (claim.served) KeepWill(claim, &place->second);
   }
   Entry& entry = place->second;
   entry.doubtful = false;
@@ -72,11 +70,18 @@ void ClientRegistry::Handle(ShardAddress from, const ClientClaim& claim) {
     }
     EvictHolder(partition, claim.client_id, claim.connected_at);
     entry.connected_at = claim.connected_at;
+    KeepWill(claim, &entry);
     entry.lsn = lifecycle_.EndOwned(claim.client_id);
   }
   entry.ended_at = kNever;
   entry.state = claim.served ? State::kGranted : State::kWaiting;
   GrantIfAlone(partition, claim.client_id);
+}
+
+void ClientRegistry::KeepWill(const ClientClaim& claim, Entry* entry) {
+  if (!claim.will || entry->will) return;
+  entry->will = claim.will;
+  if (entry->edge == state_.cluster.self()) entry->insured = wills_.Insure(claim).number;
 }
 
 ClaimAnswer ClientRegistry::Judge(const ClientClaim& claim) {
@@ -144,6 +149,14 @@ void ClientRegistry::GrantIfAlone(PartitionId partition, const std::string& clie
 }
 
 void ClientRegistry::GrantAll(PartitionId partition) {
+  if (!AllCalled(Of(partition))) return;
+  for (auto& [client_id, due] : wills_.TakeInsured(partition)) {
+    // It must not replace what its client has retained since, from another node.
+    const Place successor = FindHolder(partition, client_id);
+    if (successor != Of(partition).entries.end())
+      due.since = std::min(due.since, successor->second.connected_at - 1);
+    wills_.Publish(std::move(due));
+  }
   for (const auto& [client_id, entry] : Of(partition).entries) {
     if (entry.state == State::kWaiting) GrantIfAlone(partition, client_id);
   }
@@ -160,7 +173,8 @@ void ClientRegistry::Handle(ShardAddress from, const ClientRelease& release) {
   entry.released = true;
   entry.doubtful = false;
   if (entry.state == State::kEnding) return;
-  if (entry.state != State::kExpired && release.will) {
+  const bool repeated = release.late && absl::c_linear_search(answered_, release.id);
+  if (entry.state != State::kExpired && release.will && !repeated) {
     entry.will = release.will;
     entry.ended_at = std::min(entry.ended_at, release.ended_at);
     return End(partition, place, release.late || entry.state == State::kRejected);
@@ -201,6 +215,8 @@ void ClientRegistry::OnPublished(const Published& published) {
   if (entry.released && !entry.doubtful) {
     Answer(published.partition, entry, ClaimAnswer::Kind::kReleased);
     Of(published.partition).entries.erase(place);
+    answered_.push_back(published.id);
+    if (answered_.size() > kMostAnswered) answered_.pop_front();
   }
   GrantIfAlone(published.partition, published.client_id);
 }
@@ -247,7 +263,8 @@ void ClientRegistry::OnPeerDown(NodeNumber peer) {
 
 bool ClientRegistry::busy() const {
   return !published_.empty() || std::any_of(lost_.begin(), lost_.end(), [this](const auto& lost) {
-    return lost.second.next < state_.cluster.partitions() && state_.cluster.IsGone(lost.first);
+    return lost.second.next < state_.cluster.partitions() &&
+           (state_.cluster.IsGone(lost.first) || state_.now - lost.second.since < kLinkGraceMs);
   });
 }
 

@@ -44,6 +44,8 @@ class ClientRegistry {
   void OnPeerDown(NodeNumber peer);
   // Wills are due that the next owner of a partition would not know of, or would publish again.
   bool busy() const;
+  // A node that is back has yet to say which of its clients are.
+  bool AwaitsRollCall(session::PartitionId partition) { return !AllCalled(Of(partition)); }
   // The partition is not served any more.
   void Forget(session::PartitionId partition);
 
@@ -117,6 +119,7 @@ class ClientRegistry {
   void Handle(ShardAddress from, const ClientClaim& claim);
   void Handle(ShardAddress from, const ClientRelease& release);
   void Handle(ShardAddress from, const RollCall& call);
+  void KeepWill(const ClientClaim& claim, Entry* entry);
   // kGranted: it is to have the id.
   ClaimAnswer Judge(const ClientClaim& claim);
   void EvictHolder(session::PartitionId partition, const std::string& client_id, TimeMs at);
@@ -141,6 +144,8 @@ class ClientRegistry {
   std::vector<std::pair<ShardAddress, Request>> early_;
   std::vector<Published> published_;
   std::deque<HeldAnswer> answers_;
+  static constexpr size_t kMostAnswered = 4096;
+  std::deque<ClaimId> answered_;  // their wills are out; the edge may not have heard it
   std::map<NodeNumber, Lost> lost_;
 };
 

@@ -204,6 +204,11 @@ bool Lifecycle::Establish(Connection& connection, const mqtt::Connect& connect,
   const session::ConnectGrant terms = session::JudgeConnect(connect, state_.limits);
   const auth::Grant& grant = decision.grant;
   const std::string& client_id = grant.client_id;
+  // It may have waited for its claim or its partition.
+  if (const auto found = access_.CheckLogin(connection, client_id, grant.user_name, grant.proof)) {
+    RefuseConnect(connection, ReasonCode::kNotAuthorized, found->why, client_id);
+    return false;
+  }
   const Session* const known = state_.sessions.Find(client_id);
   if (known != nullptr && known->expires_at > state_.now &&
       !MayTakeOver(grant.user_name, grant.any_session, known->user_name())) {

@@ -107,7 +107,8 @@ bool PacketReader::MustPause(const Connection& connection) const {
   if (connection.state != Connection::State::kServing) [[unlikely]] {
     if (connection.state == Connection::State::kAwaitConnect) return false;
     // What a client sends before its CONNACK must not overtake the will of its last connection.
-    if (state_.last_will > state_.durable) return true;
+    if (connection.state == Connection::State::kConnecting && state_.last_will > state_.durable)
+      return true;
   }
   if (connection.auth != nullptr && connection.auth->pending) return true;
   if (rates_.ReadyAt(connection) > state_.now) return true;
@@ -173,8 +174,8 @@ void PacketReader::ResumeSome() {
 }
 
 TimeMs PacketReader::ExcusedUntil(Connection& connection) {
-  constexpr TimeMs kLookMs = 100;
-  if (!Stalls(connection)) return state_.now + kLookMs;
+  constexpr TimeMs kRetryReadMs = 100;
+  if (!Stalls(connection)) return state_.now + kRetryReadMs;
   const size_t left = connection.out.bytes();
   const bool takes_some = left < std::exchange(connection.output_left, left);
   return takes_some ? state_.now + connection.keep_alive * TimeMs{1500} : state_.now;

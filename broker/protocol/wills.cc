@@ -14,7 +14,7 @@
 namespace skein::shard {
 namespace {
 
-// No client id has U+0000 in it [MQTT-1.5.4-2]; the claim follows.
+// No client id has U+0000 in it [MQTT-1.5.4-2]; the claim and the client id follow.
 constexpr std::string_view kInsured("\0will/", 6);
 // A partition that comes so soon after a link has ended is that node's.
 constexpr TimeMs kFailoverMs = 10'000;
@@ -77,7 +77,7 @@ session::SessionKey Wills::Insure(const ClientClaim& claim) {
       state_.cluster.starved().Has(claim.partition))
     return {claim.partition, 0};
   const session::SessionKey key{claim.partition, ++state_.last_session_number};
-  const std::string name = std::string(kInsured) + std::to_string(claim.id);
+  const std::string name = std::string(kInsured) + std::to_string(claim.id) + "/" + claim.client_id;
   state_.Append(key, session::Connected{name, 0, 5, session::WillRecord{claim.will, 0, true}});
   return key;
 }
@@ -142,12 +142,21 @@ bool Wills::Restore(const session::SessionImage& image) {
   if (name.starts_with(kInsured)) {
     std::from_chars(name.data() + kInsured.size(), name.data() + name.size(), due.dedup_id);
     due.since = state_.now - peer_down_at_ < kFailoverMs ? peer_down_at_ : state_.now;
+    due.late = true;
+    insured_[image.key.partition].emplace_back(name.substr(name.find('/', kInsured.size()) + 1),
+                                               due);
   } else if (image.disconnected_at == kNever || image.will_due == kNever) {
     return false;
+  } else {
+    parked_[image.key.partition].push_back(std::move(due));
   }
-  parked_[image.key.partition].push_back(std::move(due));
   state_.last_session_number = std::max(state_.last_session_number, image.key.number);
   return true;
+}
+
+Wills::Insured Wills::TakeInsured(session::PartitionId partition) {
+  auto found = insured_.extract(partition);
+  return found.empty() ? Insured() : std::move(found.mapped());
 }
 
 void Wills::SendParked() {
@@ -163,6 +172,7 @@ void Wills::SendParked() {
 
 void Wills::Forget(session::PartitionId partition) {
   parked_.erase(partition);
+  insured_.erase(partition);
   std::erase_if(waiting_, [partition](const Due& due) { return due.key.partition == partition; });
 }
 

@@ -16,6 +16,7 @@
 #include <string_view>
 #include <vector>
 
+#include "absl/algorithm/container.h"
 #include "broker/forwarding/dispatcher.h"
 #include "broker/shard/access.h"
 #include "broker/shard/state.h"
@@ -55,6 +56,9 @@ class Wills {
   // For a transient client of the owner's own node, which no other node knows of: whoever owns the
   // partition next publishes the will, unless that key has ended. Nobody waits for the record.
   session::SessionKey Insure(const ClientClaim& claim);
+  // Those that the last owner has left, with their client ids.
+  using Insured = std::vector<std::pair<std::string, Due>>;
+  Insured TakeInsured(session::PartitionId partition);
   void OnPeerDown() { peer_down_at_ = state_.now; }
 
   // True, and counted: the topic of a will is beyond a bound.
@@ -70,8 +74,13 @@ class Wills {
   }
   // The partition has left: its new owner finds them in the store.
   void Forget(session::PartitionId partition);
-  // A will of the partition waits for answers; another owner would send it again.
-  bool IsSending(session::PartitionId partition) const { return sending_.contains(partition); }
+  // A will of the partition waits for answers; another owner would send it again, or never.
+  bool IsSending(session::PartitionId partition) const {
+    const auto parked = parked_.find(partition);
+    return sending_.contains(partition) ||
+           (parked != parked_.end() &&
+            absl::c_any_of(parked->second, [](const Due& due) { return due.key.number == 0; }));
+  }
   // Sends those that have waited for the copies.
   void OnDurable() {
     if (!waiting_.empty()) SendDurable();
@@ -99,6 +108,7 @@ class Wills {
   TimeMs peer_down_at_ = 0;
   std::deque<Due> waiting_;                                  // for Due::kept_at
   std::map<session::PartitionId, std::vector<Due>> parked_;  // until MaySend()
+  std::map<session::PartitionId, Insured> insured_;
   std::multiset<session::PartitionId> sending_;
 };
 

@@ -85,18 +85,25 @@ void Access::CheckClient(const Session& session) {
   if (!session.connected()) return;
   const Connection& connection = state_.connections[session.connection];
   const Principal& client = Of(session);
+  if (const auto found =
+          CheckLogin(connection, session.client_id(), client.user_name, client.proof))
+    unwelcome_.push_back(*found);
+}
+
+std::optional<Access::Unwelcome> Access::CheckLogin(const Connection& connection,
+                                                    std::string_view client_id,
+                                                    std::string_view user_name,
+                                                    uint64_t proof) const {
   const SlotAndGeneration who{connection.slot, connection.generation};
   const std::string& listener = state_.options.listeners[connection.listener].name;
-  if (client.proof != 0 &&
-      !state_.ports.authenticator->StillHolds(listener, client.user_name, client.proof)) {
-    unwelcome_.push_back({who, mqtt::ReasonCode::kNotAuthorized,
-                          "the user has been removed or has another password"});
-    return;
-  }
-  if (state_.ports.bans == nullptr || !state_.ports.bans->Anybody()) return;
-  const std::string address = state_.ports.peer(connection).address;
-  if (state_.ports.bans->Find(session.client_id(), client.user_name, address) != nullptr)
-    unwelcome_.push_back({who, mqtt::ReasonCode::kAdministrativeAction, "banned"});
+  if (proof != 0 && !state_.ports.authenticator->StillHolds(listener, user_name, proof))
+    return Unwelcome{who, mqtt::ReasonCode::kNotAuthorized,
+                     "the user has been removed or has another password"};
+  if (state_.ports.bans != nullptr && state_.ports.bans->Anybody() &&
+      state_.ports.bans->Find(client_id, user_name, state_.ports.peer(connection).address) !=
+          nullptr)
+    return Unwelcome{who, mqtt::ReasonCode::kAdministrativeAction, "banned"};
+  return std::nullopt;
 }
 
 void Access::Judge(Session& session) {

@@ -13,6 +13,7 @@
 #pragma once
 
 #include <memory>
+#include <optional>
 #include <string_view>
 #include <utility>
 #include <vector>
@@ -90,6 +91,9 @@ class Access {
   // A log line about a refusal, unless there were too many this second.
   void Audit(std::string_view event, const auth::Principal& client, const Connection* connection,
              std::string_view action, std::string_view topic, std::string_view source);
+  // Nothing: neither a reload nor a ban has overtaken this login.
+  std::optional<Unwelcome> CheckLogin(const Connection& connection, std::string_view client_id,
+                                      std::string_view user_name, uint64_t proof) const;
 
  private:
   // No rule has a say: there are none, or the client is above them.

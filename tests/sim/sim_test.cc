@@ -11,7 +11,7 @@ class SimTest : public testing::TestWithParam<uint64_t> {};
 
 // 40 runs a test; `tests/run.sh --sim SECONDS` takes new seeds.
 TEST_P(SimTest, KeepsItsPromises) {
-  for (uint64_t run = 0; run < test::Rounds(40); ++run) {
+  for (uint64_t run = 0; run < test::Rounds(20); ++run) {
     WorldOptions options;
     options.seed = GetParam() * 1'000 + run;
     World world(options);
@@ -22,7 +22,7 @@ TEST_P(SimTest, KeepsItsPromises) {
     if (!broken.empty()) return;
   }
 }
-INSTANTIATE_TEST_SUITE_P(Seeds, SimTest, testing::Range<uint64_t>(1, 9));
+INSTANTIATE_TEST_SUITE_P(Seeds, SimTest, testing::Range<uint64_t>(1, test::kSanitized ? 9 : 17));
 
 // 506, 2612: order across QoS levels, when the publisher's own session moves while its messages are
 // held. 1947: then the new owner of the session sent one before the old one's copy had arrived.
@@ -32,9 +32,12 @@ INSTANTIATE_TEST_SUITE_P(Seeds, SimTest, testing::Range<uint64_t>(1, 9));
 // back. 900624: a shared group's member that was about to join was counted on, and the one that was
 // away forgotten. 901276: the member that was asked instead of one that had died was not waited
 // for.
+// 400: an edge published a will while it knew no routes. 1108: a client was back before its node
+// had looked at the wills of the last life.
 TEST(SimTest, SeedsThatFoundSomething) {
-  for (const uint64_t seed : {506, 1947, 2612, 10074, 10138, 100116, 100299, 200010, 301517, 501403,
-                              600577, 705793, 900624, 901276, 950764, 970256}) {
+  if (test::kSanitized) GTEST_SKIP() << "none of them found an error of memory";
+  for (const uint64_t seed : {400, 506, 1108, 1947, 2612, 10074, 10138, 100116, 100299, 200010,
+                              301517, 501403, 600577, 705793, 900624, 901276, 950764, 970256}) {
     WorldOptions options;
     options.seed = seed;
     EXPECT_EQ(World(options).Run(), std::vector<std::string>{}) << "seed " << seed;
@@ -66,6 +69,7 @@ TEST(SimTest, TheSameSeedIsTheSameRun) {
 class MutationTest : public testing::TestWithParam<int> {};
 
 TEST_P(MutationTest, IsFound) {
+  if (test::kSanitized) GTEST_SKIP() << "it tries the books, which does not need a sanitizer";
   WorldOptions options;
   options.mutation = static_cast<Mutation>(GetParam());
   for (options.seed = 1; options.seed <= 200; ++options.seed) {

@@ -208,6 +208,38 @@ TEST_F(EdgeTest, ALateWillDoesNotReplaceWhatTheClientHasRetainedSince) {
     EXPECT_EQ(t_.node().Retains(node, "state"), "online");
 }
 
+TEST_F(EdgeTest, NorDoesOneThatAnOwnerHasKeptForItsOwnClient) {
+  Play(R"(
+    a> connect id=@a0 will=state:offline willretain at=0
+    a< connack
+    part 0 1
+    part 0 2
+    wait 10
+    b> connect id=@a0 at=4
+    b< connack
+    b> publish - state online retain
+    wait 20000
+    crash 0
+    a< closed
+    wait 5000
+  )");
+  EXPECT_EQ(t_.node().Retains(2, "state"), "online");
+}
+
+TEST_F(EdgeTest, AReleaseWhoseAnswerIsLostPublishesOneWill) {
+  Play("a> connect id=@a1 will=wills:gone at=0\na< connack");
+  t_.node().on_mail = [](ShardId, ShardId, Mail* mail) {
+    return !std::holds_alternative<ClaimAnswer>(*mail);
+  };
+  Play(R"(
+    a drops
+    w< publish wills gone
+    part 0 1
+    join 0 1
+    wait 1000
+  )");
+}
+
 TEST_F(EdgeTest, AWillDoesNotWaitForItsOwnerForEver) {
   Play(R"(
     a> connect id=@a1 will=wills:gone at=0
