@@ -6,6 +6,7 @@
 #include <optional>
 #include <set>
 
+#include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/time/clock.h"
 #include "absl/time/time.h"
@@ -89,6 +90,10 @@ void ApiSettings::AddTo(Router* router) {
   router->Add("GET", "/api/v1/log-level", Role::kRead, {}, this, &ApiSettings::LogLevel);
   router->Add("PUT", "/api/v1/log-level", Role::kOperate, {}, this, &ApiSettings::SetLogLevel);
   router->Add("POST", "/api/v1/backup", Role::kOperate, {}, this, &ApiSettings::Backup);
+  router->Add("GET", "/api/v1/backup/{name}", Role::kAdmin, {"node", "file", "offset"}, this,
+              &ApiSettings::ReadBackup);
+  router->Add("DELETE", "/api/v1/backup/{name}", Role::kOperate, {}, this,
+              &ApiSettings::RemoveBackup);
 }
 
 bool ApiSettings::IsForOther(const Request& request) const {
@@ -220,13 +225,44 @@ Response ApiSettings::Backup(const Request& request) {
   if (!body.ok()) return Fail(body.status());
   if (!body->contains("name") || !(*body)["name"].is_string())
     return Fail(400, "name: of the backup, a text");
-  const auto made = settings_.Backup((*body)["name"].get<std::string>());
+  const Json temporary = body->value("temporary", Json(false));
+  if (!temporary.is_boolean()) return Fail(400, "temporary: true or false");
+  const auto made = settings_.Backup((*body)["name"].get<std::string>(), temporary.get<bool>());
   if (made.ok()) {
-    return OnAll(request, Ok({{"done", true}, {"path", made->path}, {"bytes", made->bytes}}));
+    return OnAll(
+        request,
+        Ok({{"done", true}, {"path", made->path}, {"bytes", made->bytes}, {"files", made->files}}));
   }
   if (absl::IsInvalidArgument(made.status())) return Fail(made.status());
   return OnAll(request,
                Ok({{"done", false}, {"error", std::string(made.status().message())}}, 409));
+}
+
+Response ApiSettings::ReadBackup(const Request& request, const std::string& name) {
+  const std::string node = ParameterOf(request, "node").value_or(node_.name());
+  uint64_t offset = 0;
+  if (!absl::SimpleAtoi(ParameterOf(request, "offset").value_or("0"), &offset))
+    return Fail(400, "offset: a number of bytes");
+  Response response;
+  if (node == node_.name()) {
+    auto piece = settings_.ReadBackup(name, ParameterOf(request, "file").value_or(""), offset);
+    if (!piece.ok()) return Fail(piece.status());
+    response.body = *std::move(piece);
+  } else {
+    PeerAnswers other;
+    if (peers_ != nullptr && !request.from_node && !node.empty())
+      other = peers_->Ask(request, node);
+    if (!other.silent.empty()) return Fail(503, "the node does not answer");
+    if (other.answers.empty()) return Fail(404, "the cluster has no such node");
+    response = std::move(other.answers.front().response);
+  }
+  if (response.status == 200) response.content_type = "application/octet-stream";
+  return response;
+}
+
+Response ApiSettings::RemoveBackup(const Request& request, const std::string& name) {
+  const absl::Status status = settings_.RemoveBackup(name);
+  return OnAll(request, status.ok() ? Ok({{"done", true}}) : Fail(status));
 }
 
 }  // namespace skein::admin

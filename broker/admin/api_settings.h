@@ -27,6 +27,8 @@ class ApiSettings {
   Response LogLevel(const Request& request);
   Response SetLogLevel(const Request& request);
   Response Backup(const Request& request);
+  Response ReadBackup(const Request& request, const std::string& name);
+  Response RemoveBackup(const Request& request, const std::string& name);
 
   // For a request with ?node=NAME of another node: what that one says. Nothing: it is for this one.
   bool IsForOther(const Request& request) const;

@@ -160,7 +160,9 @@ void HttpServer::JudgeHead(std::string_view text, Client* client) {
   if (text.empty()) return Answer({431, RenderError("the headers are too long"), {}}, client);
   RequestHead head = ReadRequestHead(text);
   client->request = std::move(head.request);
-  client->request.peer = client->connection.peer().ToString();
+  const net::PeerAddress& peer = client->connection.peer();
+  const IpBytes source = ForwardedFor(peer.bytes(), client->request.forwarded_for, proxies_);
+  client->request.peer = net::PeerAddress(source, peer.port()).ToString();
   client->request.certificate = client->connection.certificate();
   if (head.refusal) return Answer(*std::move(head.refusal), client);
   Verdict verdict = judge_(client->request);

@@ -26,6 +26,7 @@
 #include "broker/admin/http.h"
 #include "broker/admin/http_connection.h"
 #include "broker/auth/worker_pool.h"
+#include "broker/base/address_range.h"
 #include "broker/base/mutex.h"
 #include "broker/net/clock.h"
 #include "broker/net/event_loop.h"
@@ -50,6 +51,8 @@ class HttpServer {
   explicit HttpServer(Judge judge);
   ~HttpServer();
 
+  // Whose X-Forwarded-For counts. Before Listen().
+  void SetProxies(std::vector<AddressRange> proxies) { proxies_ = std::move(proxies); }
   // For connections from now on; null: plain HTTP. Any thread.
   void SetTls(std::shared_ptr<const net::TlsContext> tls);
 
@@ -89,6 +92,7 @@ class HttpServer {
   void Close(uint64_t id);
 
   const Judge judge_;
+  std::vector<AddressRange> proxies_;
   const net::Clock clock_;
   std::optional<net::Listener> listener_;
   std::unique_ptr<net::EventLoop> loop_;

@@ -88,6 +88,8 @@ std::optional<Response> ReadHeader(std::string_view name, std::string_view value
   if (std::string* const field = FieldOf(name, &head->request); field != nullptr) {
     if (!field->empty()) return Refusal(400, "a header is given twice");
     *field = value;
+  } else if (is("X-Forwarded-For")) {
+    head->request.forwarded_for.append(",").append(value);
   } else if (is("Content-Length")) {
     if (head->body_bytes > 0) return Refusal(400, "a header is given twice");
     return ReadLength(value, &head->body_bytes);

@@ -76,8 +76,8 @@ struct ClusterStatus {
   shard::NodeNumber number = 0;
   std::string version;
   std::string cluster;
-  std::string coordinator;        // none, fixed or etcd
-  std::optional<bool> lease;      // etcd only
+  std::string coordinator;        // none, fixed, etcd or kubernetes
+  std::optional<bool> lease;      // with a coordinator only
   std::string state;              // starting, serving, draining, drained or leaving
   size_t partitions = 0;          // of all
   size_t moving = 0;              // those that this node is giving away now

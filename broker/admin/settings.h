@@ -5,6 +5,7 @@
 // Unavailable: not now.
 #pragma once
 
+#include <map>
 #include <string>
 #include <vector>
 
@@ -21,9 +22,12 @@ struct ConfigValue {
   std::string source;  // default, file:LINE, environment or flag
 };
 
+inline constexpr size_t kBackupPiece = 1 << 20;
+
 struct BackupResult {
   std::string path;
   uint64_t bytes = 0;
+  std::map<std::string, uint64_t> files = {};  // of a temporary one, with their sizes
 };
 
 class Settings {
@@ -41,8 +45,13 @@ class Settings {
   virtual absl::Status Reload() = 0;
   virtual LogLevel log_level() = 0;
   virtual void set_log_level(LogLevel level) = 0;
-  // name: of a folder that must not be there yet, in backup.directory.
-  virtual absl::StatusOr<BackupResult> Backup(const std::string& name) = 0;
+  // name: of a folder that must not be there yet, in backup.directory. A temporary backup is
+  // there to be fetched: it is made in data_dir, and replaces the temporary one before.
+  virtual absl::StatusOr<BackupResult> Backup(const std::string& name, bool temporary) = 0;
+  // Of a temporary backup: at most kBackupPiece bytes of a file; and its end.
+  virtual absl::StatusOr<std::string> ReadBackup(const std::string& name, const std::string& file,
+                                                 uint64_t offset) = 0;
+  virtual absl::Status RemoveBackup(const std::string& name) = 0;
 };
 
 }  // namespace skein::admin

@@ -2,11 +2,14 @@
 
 #include <openssl/crypto.h>
 
+#include <openssl/sha.h>
 #include <array>
 #include <chrono>
+#include <filesystem>
 #include <utility>
 
 #include "broker/auth/user_lines.h"
+#include "broker/base/base64.h"
 #include "broker/base/octets.h"
 #include "broker/base/read_file.h"
 
@@ -18,12 +21,37 @@ TimeMs SteadyNow() {
   return std::chrono::duration_cast<std::chrono::milliseconds>(now).count();
 }
 
+// A folder with a file for each user, as the lines of a password file. The passwords lie there in
+// the clear: a slow hash would protect nothing.
+absl::StatusOr<std::string> ReadPasswordFolder(const std::string& folder) {
+  std::string lines;
+  std::error_code error;
+  for (const auto& entry : std::filesystem::directory_iterator(folder, error)) {
+    const std::string user = entry.path().filename();
+    if (user.starts_with('.')) continue;
+    const absl::StatusOr<std::string> password = ReadLine(entry.path());
+    if (!password.ok()) return password.status();
+    if (password->empty()) continue;  // that user cannot log in; the others can
+    const std::string salt = (user + std::string(12, '/')).substr(0, 12);
+    const std::string salted = *password + salt;
+    std::string hash(SHA512_DIGEST_LENGTH, '\0');
+    SHA512(reinterpret_cast<const unsigned char*>(salted.data()), salted.size(),
+           reinterpret_cast<unsigned char*>(hash.data()));
+    lines += user + ":$6$" + Base64(salt) + "$" + Base64(hash) + "\n";
+  }
+  if (error) return absl::UnavailableError(folder + ": cannot be read: " + error.message());
+  return lines;
+}
+
 }  // namespace
 
 absl::StatusOr<std::shared_ptr<PasswordFile>> PasswordFile::Load(const PasswordFileOptions& options,
                                                                  WorkerPool* pool,
                                                                  PasswordMemory* memory) {
-  const absl::StatusOr<std::string> text = ReadFile(options.file);
+  std::error_code error;
+  const absl::StatusOr<std::string> text = std::filesystem::is_directory(options.file, error)
+                                               ? ReadPasswordFolder(options.file)
+                                               : ReadFile(options.file);
   if (!text.ok()) return text.status();
   return Parse(options, *text, pool, memory);
 }

@@ -57,4 +57,31 @@ bool AddressRange::Contains(const IpBytes& address) const {
   return Masked(address, bits_) == first_;
 }
 
+std::optional<std::vector<AddressRange>> ParseRanges(const std::vector<std::string>& texts) {
+  std::vector<AddressRange> ranges;
+  for (const std::string& text : texts) {
+    const std::optional<AddressRange> range = AddressRange::Parse(text);
+    if (!range) return std::nullopt;
+    ranges.push_back(*range);
+  }
+  return ranges;
+}
+
+IpBytes ForwardedFor(IpBytes peer, std::string_view header,
+                     const std::vector<AddressRange>& proxies) {
+  const auto has_peer = [&peer](const AddressRange& range) { return range.Contains(peer); };
+  while (std::any_of(proxies.begin(), proxies.end(), has_peer)) {
+    header = header.substr(0, header.find_last_not_of(", \t") + 1);
+    std::string_view last = header.substr(header.find_last_of(", \t") + 1);
+    header.remove_suffix(last.size());
+    // Some proxies add the port.
+    if (last.starts_with('[')) last = last.substr(1, last.find(']') - 1);
+    if (last.find(':') == last.rfind(':')) last = last.substr(0, last.find(':'));
+    const std::optional<IpBytes> before = ParseIp(last);
+    if (!before) break;
+    peer = *before;
+  }
+  return peer;
+}
+
 }  // namespace skein

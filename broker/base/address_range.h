@@ -8,7 +8,9 @@
 #include <array>
 #include <cstdint>
 #include <optional>
+#include <string>
 #include <string_view>
+#include <vector>
 
 namespace skein {
 
@@ -41,5 +43,13 @@ class AddressRange {
   IpBytes first_;
   int bits_;
 };
+
+// Nothing: one of them is no range.
+std::optional<std::vector<AddressRange>> ParseRanges(const std::vector<std::string>& texts);
+
+// The client behind `peer`, by the value of X-Forwarded-For. Each proxy adds whom it has seen at
+// the end, and a client may write anything before: so it is read backwards while proxies speak.
+IpBytes ForwardedFor(IpBytes peer, std::string_view header,
+                     const std::vector<AddressRange>& proxies);
 
 }  // namespace skein

@@ -29,4 +29,10 @@ absl::StatusOr<std::string> ReadFile(const std::string& file, size_t max_bytes) 
   return text;
 }
 
+absl::StatusOr<std::string> ReadLine(const std::string& file) {
+  absl::StatusOr<std::string> text = ReadFile(file);
+  if (text.ok()) text->erase(text->find_last_not_of("\r\n") + 1);
+  return text;
+}
+
 }  // namespace skein

@@ -13,5 +13,7 @@ namespace skein {
 inline constexpr size_t kLargestFile = 16u << 20;
 
 absl::StatusOr<std::string> ReadFile(const std::string& file, size_t max_bytes = kLargestFile);
+// A password or a token: the file without the line ends at its end.
+absl::StatusOr<std::string> ReadLine(const std::string& file);
 
 }  // namespace skein

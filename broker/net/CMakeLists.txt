@@ -3,3 +3,5 @@ skein_library(net
     tls_transport.cc websocket.cc websocket_frames.cc websocket_handshake.cc
   PUBLIC_DEPS skein::base absl::status absl::statusor
   DEPS absl::strings OpenSSL::Crypto OpenSSL::SSL Threads::Threads)
+
+skein_library(net_http COLD SOURCES http_session.cc PUBLIC_DEPS skein::base absl::statusor DEPS CURL::libcurl)

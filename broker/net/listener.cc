@@ -196,6 +196,15 @@ std::string PeerAddress::AddressText() const {
   return text;
 }
 
+PeerAddress PeerAddress::Of(int fd) {
+  sockaddr_storage address{};
+  socklen_t size = sizeof address;
+  if (getpeername(fd, reinterpret_cast<sockaddr*>(&address), &size) != 0) return PeerAddress();
+  if (address.ss_family == AF_INET6)
+    return PeerAddress(reinterpret_cast<const sockaddr_in6&>(address));
+  return PeerAddress(reinterpret_cast<const sockaddr_in&>(address));
+}
+
 std::string PeerAddress::ToString() const {
   if (!known_) return "unknown";
   const bool ipv4 = IN6_IS_ADDR_V4MAPPED(&address_);

@@ -48,6 +48,8 @@ class PeerAddress {
   explicit PeerAddress(const sockaddr_in& address);
   // As bytes() and port() gave them.
   PeerAddress(const std::array<uint8_t, 16>& bytes, uint16_t port);
+  // The other end of a socket.
+  static PeerAddress Of(int fd);
 
   bool known() const { return known_; }
   uint16_t port() const { return port_; }

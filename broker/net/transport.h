@@ -52,7 +52,7 @@ class Transport {
   // Best effort, does not block.
   virtual void Shutdown() = 0;
 
-  // The client's end as the PROXY header told it; null: the descriptor's peer.
+  // The client's end as a proxy told it; null: the descriptor's peer.
   virtual const PeerAddress* peer() const { return nullptr; }
 
   // The verified client certificate; null: none was given, or none was asked for.

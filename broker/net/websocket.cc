@@ -37,7 +37,10 @@ class WebSocketTransport final : public Transport {
     return (closed_ && !told_closed_) || (below_ != nullptr && below_->has_input());
   }
   bool handshaking() const override { return handshaking_; }
-  const PeerAddress* peer() const override { return below_ == nullptr ? nullptr : below_->peer(); }
+  const PeerAddress* peer() const override {
+    if (forwarded_.known()) return &forwarded_;
+    return below_ == nullptr ? nullptr : below_->peer();
+  }
   const CertificateIdentity* certificate() const override {
     return below_ == nullptr ? nullptr : below_->certificate();
   }
@@ -83,6 +86,7 @@ class WebSocketTransport final : public Transport {
   uint8_t header_size_ = 0;
   uint8_t header_at_ = 0;  // written of it
   const int fd_;
+  PeerAddress forwarded_;
   bool handshaking_ = true;
   bool closed_ = false;  // the client's close frame has come
   bool told_closed_ = false;
@@ -102,6 +106,11 @@ IoResult WebSocketTransport::Upgrade(char* buffer, size_t size, size_t* rest) {
     if (result.status == UpgradeResult::Status::kRefuse) {
       FlushControl();
       return Fail(result.failure);
+    }
+    if (!options_->forwarded_from.empty()) {
+      const PeerAddress proxy = peer() != nullptr ? *peer() : PeerAddress::Of(fd_);
+      forwarded_ = {ForwardedFor(proxy.bytes(), result.forwarded_for, options_->forwarded_from),
+                    proxy.port()};
     }
     // The request ended in the last piece that was read, so its rest fits.
     *rest = head_.size() - result.size;

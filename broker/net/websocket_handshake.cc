@@ -39,7 +39,7 @@ bool HasElement(std::string_view list, std::string_view wanted) {
 struct Request {
   std::string_view target;
   std::optional<std::string_view> host, key, version, origin;
-  std::string upgrade, connection, protocols;  // may come in several lines
+  std::string upgrade, connection, protocols, forwarded_for;  // may come in several lines
 };
 
 struct Refusal {
@@ -69,6 +69,7 @@ Refusal TakeHeader(std::string_view name, std::string_view value, Request* reque
   if (is("Sec-WebSocket-Key")) return once(&request->key);
   if (is("Sec-WebSocket-Version")) return once(&request->version);
   if (is("Origin")) return once(&request->origin);
+  if (is("X-Forwarded-For")) Append(value, &request->forwarded_for);
   if (is("Upgrade")) Append(value, &request->upgrade);
   if (is("Connection")) Append(value, &request->connection);
   if (is("Sec-WebSocket-Protocol")) Append(value, &request->protocols);
@@ -154,6 +155,7 @@ UpgradeResult JudgeUpgrade(std::string_view head, const WebSocketOptions& option
   } else {
     result.size = size;
     refusal = ReadHead(head.substr(0, size), &request);
+    result.forwarded_for = request.forwarded_for;
     if (refusal.status == nullptr) refusal = JudgeRequest(request, options);
     if (refusal.status == nullptr) {
       protocol = ChooseProtocol(request.protocols);

@@ -10,6 +10,8 @@
 #include <string_view>
 #include <vector>
 
+#include "broker/base/address_range.h"
+
 namespace skein::net {
 
 struct WebSocketOptions {
@@ -20,6 +22,8 @@ struct WebSocketOptions {
   std::vector<std::string> origins = {"*"};
   // Bytes of one message, however it is cut into frames. Beyond: close 1009.
   size_t max_message_bytes = 268'435'460;
+  // Proxies whose X-Forwarded-For names the client.
+  std::vector<AddressRange> forwarded_from = {};
 };
 
 inline constexpr size_t kMaxRequestBytes = 8 * 1024;
@@ -27,9 +31,10 @@ inline constexpr size_t kMaxRequestBytes = 8 * 1024;
 struct UpgradeResult {
   enum class Status : unsigned char { kNeedMore, kAccept, kRefuse };
   Status status = Status::kNeedMore;
-  size_t size = 0;           // bytes of the request; frames follow
-  std::string answer;        // to be sent, unless kNeedMore
-  std::string_view failure;  // with kRefuse; static storage
+  size_t size = 0;            // bytes of the request; frames follow
+  std::string answer;         // to be sent, unless kNeedMore
+  std::string_view failure;   // with kRefuse; static storage
+  std::string forwarded_for;  // the header, whoever has sent it
 };
 
 // `head` begins with the request. The subprotocol is `mqtt`, or `mqttv3.1` for old clients

@@ -11,13 +11,7 @@ constexpr auto kRelaxed = std::memory_order_relaxed;
 
 net::PeerAddress ClientAddress(int fd, const net::Transport* transport) {
   const net::PeerAddress* const told = transport == nullptr ? nullptr : transport->peer();
-  if (told != nullptr) return *told;
-  sockaddr_storage address{};
-  socklen_t size = sizeof address;
-  if (getpeername(fd, reinterpret_cast<sockaddr*>(&address), &size) != 0) return net::PeerAddress();
-  if (address.ss_family == AF_INET6)
-    return net::PeerAddress(reinterpret_cast<const sockaddr_in6&>(address));
-  return net::PeerAddress(reinterpret_cast<const sockaddr_in&>(address));
+  return told != nullptr ? *told : net::PeerAddress::Of(fd);
 }
 
 Refusal Listeners::Admit(uint16_t listener, const net::PeerAddress& peer,

@@ -1,4 +1,5 @@
 skein_library(cluster_coordinator COLD
-  SOURCES cluster_state.cc coordinator.cc etcd_store.cc failure_detector.cc node_file.cc shared_state.cc
+  SOURCES cluster_state.cc coordinator.cc etcd_store.cc failure_detector.cc kubernetes_store.cc node_file.cc shared_state.cc
   PUBLIC_DEPS skein::cluster_link skein::shard_core absl::status absl::statusor
-  DEPS absl::strings gRPC::grpc++ nlohmann_json::nlohmann_json skein::cluster_proto skein::cluster_table Threads::Threads)
+  DEPS absl::strings absl::time gRPC::grpc++ nlohmann_json::nlohmann_json skein::cluster_proto skein::cluster_table skein::net_http
+    Threads::Threads)

@@ -53,6 +53,7 @@ std::optional<NodeEntry> ParseEntry(const json& object) {
   entry.life = object.value("life", uint64_t{0});
   entry.since = object.value("since", TimeMs{0});
   entry.suspected = object.value("suspected", uint64_t{0});
+  entry.zone = object.value("zone", std::string());
   return entry;
 }
 
@@ -143,6 +144,7 @@ std::string Format(const ClusterState& state) {
                    {"life", node.life},
                    {"state", NameOf(node.status)},
                    {"since", node.since}};
+    if (!node.zone.empty()) nodes[name]["zone"] = node.zone;
     if (node.suspected != 0) nodes[name]["suspected"] = node.suspected;
   }
   std::string rows;
@@ -250,7 +252,8 @@ std::vector<std::vector<NodeNumber>> WantedBy(const ClusterState& state, const C
     const bool given_up =
         node.status == NodeStatus::kAway && now - node.since >= policy.replace_after_ms;
     if (node.status == NodeStatus::kDraining || given_up) continue;
-    candidates.push_back({name, node.number, node.counted(), node.status == NodeStatus::kActive});
+    candidates.push_back(
+        {name, node.number, node.counted(), node.status == NodeStatus::kActive, node.zone});
   }
   std::vector<std::vector<NodeNumber>> wanted;
   for (uint32_t partition = 0; partition < state.rows.size(); ++partition)
@@ -289,6 +292,18 @@ absl::StatusOr<size_t> Remove(const std::string& node, ClusterState* state) {
   }
   state->nodes.erase(found);
   return lost;
+}
+
+ClusterState FromBackup(ClusterState state, std::string id, TimeMs now) {
+  constexpr uint64_t kEpochsBetweenBackups = 1'000;  // the others were made a moment later
+  state.id = std::move(id);
+  for (auto& [name, node] : state.nodes)
+    node = {node.number, "0.0.0.0:1", 0, 0, NodeStatus::kAway, now};
+  for (RowEntry& entry : state.rows) {
+    entry.row.epoch += kEpochsBetweenBackups;
+    if (entry.row.owner != shard::kNoNode) entry.row.in_sync = {{entry.row.owner, 0}};
+  }
+  return state;
 }
 
 size_t CopiesOf(const std::string& node, const ClusterState& state) {

@@ -31,13 +31,14 @@ const char* NameOf(NodeStatus status);
 
 struct NodeEntry {
   shard::NodeNumber number = 0;
-  std::string address;  // where the others reach it
-  replication::StoreId store = 0;
-  uint64_t life = 0;  // grows with each start of its process on that data directory
+  std::string address;             // where the others reach it
+  replication::StoreId store = 0;  // 0: it is awaited with its backup, see FromBackup()
+  uint64_t life = 0;               // grows with each start of its process on that data directory
   NodeStatus status = NodeStatus::kJoining;
   TimeMs since = 0;  // of the status; milliseconds since 1970
   // The version in which another node asked whether it is alive; 0: none does. See FailureDetector.
   uint64_t suspected = 0;
+  std::string zone = {};  // empty: not known
   // The others wait for it, and may not take what it owns.
   bool counted() const { return status != NodeStatus::kAway; }
   bool operator==(const NodeEntry&) const = default;
@@ -98,6 +99,9 @@ absl::Status Promote(session::PartitionId partition, shard::NodeNumber node, Clu
 // The node is gone for good. Others that have copies go on; returns how many partitions are lost.
 // NotFound: there is none.
 absl::StatusOr<size_t> Remove(const std::string& node, ClusterState* state);
+// The cluster that is formed from the backups of its nodes. It is another one, which knows nothing
+// of where the original runs; each partition begins with what its owner's backup has.
+ClusterState FromBackup(ClusterState state, std::string id, TimeMs now);
 // How many partitions the node has a copy of.
 size_t CopiesOf(const std::string& node, const ClusterState& state);
 

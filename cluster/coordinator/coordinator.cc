@@ -16,7 +16,6 @@ namespace {
 constexpr TimeMs kStepMs = 100;       // between looks when nothing happens
 constexpr TimeMs kReadMs = 1'000;     // between reads: that is how others hear of a new node
 constexpr TimeMs kPauseMs = 500;      // before a store that did not answer is asked again
-constexpr TimeMs kStartMs = 2'000;    // a node that knows the cluster waits no longer for the store
 constexpr TimeMs kForgetMs = 60'000;  // of a node that has nothing, after it was replaced
 
 }  // namespace
@@ -30,6 +29,7 @@ Coordinator::Coordinator(CoordinatorOptions options)
 NodeEntry Coordinator::Self() const {
   NodeEntry self;
   self.address = options_.address;
+  self.zone = options_.zone;
   self.store = shared_.file().store;
   self.life = shared_.file().life;
   self.status = NodeStatus::kAway;  // until it has found the others
@@ -39,15 +39,14 @@ NodeEntry Coordinator::Self() const {
 
 absl::StatusOr<Membership> Coordinator::Join(const std::function<bool()>& give_up) {
   if (absl::Status status = shared_.Load(); !status.ok()) return status;
-  for (const TimeMs began = options_.clock();;) {
+  for (;;) {
     const absl::Status status = JoinThroughStore();
     if (absl::IsFailedPrecondition(status) || absl::IsUnimplemented(status) ||
         absl::IsDataLoss(status) || absl::IsResourceExhausted(status))
       return status;
     if (NoteStore(status)) break;
     const auto known = state_.nodes.find(options_.node);
-    if (known != state_.nodes.end() && known->second.store == shared_.file().store &&
-        options_.clock() - began >= kStartMs) {
+    if (known != state_.nodes.end() && known->second.store == shared_.file().store) {
       if (absl::Status saved = shared_.file().Save(); !saved.ok()) return saved;
       options_.log->Log(LogLevel::kWarn, "coordinator.away",
                         {{"text", "the node starts with what it knew of the cluster"}});
@@ -71,9 +70,15 @@ absl::StatusOr<Membership> Coordinator::Join(const std::function<bool()>& give_u
 }
 
 absl::Status Coordinator::JoinThroughStore() {
+  const bool restored = shared_.file().restored;
+  if (restored) {
+    if (absl::Status status = shared_.FormFromBackup(options_.wall_clock()); !status.ok())
+      return status;
+  }
   if (absl::Status status = shared_.Read(); !status.ok()) return status;
   const auto known = state_.nodes.find(options_.node);
-  if (shared_.file().life > 1 && known != state_.nodes.end() &&
+  const bool awaited = known != state_.nodes.end() && known->second.store == 0;
+  if (shared_.file().life > 1 && known != state_.nodes.end() && !awaited &&
       known->second.store != shared_.file().store) {
     return absl::FailedPreconditionError(
         absl::StrCat("node '", options_.node, "' has another data directory by now than ",
@@ -81,9 +86,9 @@ absl::Status Coordinator::JoinThroughStore() {
   }
   // From now on the directory is this cluster's, and this life of it has begun.
   if (absl::Status status = shared_.file().Save(); !status.ok()) return status;
-  return shared_.Commit([this](ClusterState* state) {
+  return shared_.Commit([&](ClusterState* state) {
     const absl::StatusOr<size_t> lost = Register(options_.node, Self(), state);
-    lost_ = std::max(lost_, lost.value_or(0));
+    if (!awaited || !restored) lost_ = std::max(lost_, lost.value_or(0));
     return lost.status();
   });
 }

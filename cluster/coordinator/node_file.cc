@@ -29,8 +29,8 @@ absl::Status Failed(const std::string& path) {
 absl::Status NodeFile::Load() {
   std::string path = PathIn(data_dir);
   std::ifstream in(path, std::ios::binary);
-  const bool restored = !in;
-  if (restored) in.open(path += ".backup", std::ios::binary);
+  const bool own = in.is_open();
+  if (!own) in.open(path += ".backup", std::ios::binary);
   if (!in) return absl::OkStatus();
   const std::string text{std::istreambuf_iterator<char>(in), std::istreambuf_iterator<char>()};
   const nlohmann::json object = nlohmann::json::parse(text, nullptr, false);
@@ -46,6 +46,7 @@ absl::Status NodeFile::Load() {
   }
   life = object["life"].get<uint64_t>();
   state = object["state"].get<std::string>();
+  restored = !own;
   if (restored) store = life = 0;
   return absl::OkStatus();
 }

@@ -18,7 +18,8 @@ struct NodeFile {
   std::string data_dir;
   replication::StoreId store = 0;  // 0: the directory is new
   uint64_t life = 0;
-  std::string state;  // empty: it has not belonged to a cluster
+  std::string state;      // empty: it has not belonged to a cluster
+  bool restored = false;  // this is the first start on a backup
 
   // The directory may be missing. FailedPrecondition: it is of a version that this one does not
   // know.

@@ -53,7 +53,9 @@ absl::Status SharedState::Check(const std::string& text) const {
     return absl::FailedPreconditionError(
         absl::StrCat("data_dir ", file_.data_dir, " belongs to another cluster (", state_.id,
                      ") than the one at the coordinator (", stored->id,
-                     "); use the coordinator that it belongs to, or an empty directory"));
+                     "); use the coordinator that it belongs to. If a new node has formed that "
+                     "other cluster: stop it, empty its data_dir, delete the state at the "
+                     "coordinator and run `skeinmqctl cluster recover`"));
   }
   if (stored->version >= state_.version) return absl::OkStatus();
   return absl::NotFoundError(absl::StrCat(
@@ -108,6 +110,24 @@ absl::Status SharedState::Commit(const Edit& edit) {
     if (absl::Status status = Read(); !status.ok()) return status;
   }
   return absl::UnavailableError("other nodes are always faster");
+}
+
+absl::Status SharedState::FormFromBackup(TimeMs now) {
+  absl::StatusOr<std::string> read = store_->Read();
+  if (!read.ok()) return read.status();
+  const std::string descent = state_.id + "/";
+  if (read->empty()) {
+    read = Format(FromBackup(state_, absl::StrCat(descent, absl::Hex(Random())), now));
+    const absl::Status status = store_->Swap("", *read);
+    if (!status.ok()) read = absl::IsAborted(status) ? store_->Read() : status;
+    if (!read.ok()) return read.status();
+  }
+  const absl::StatusOr<ClusterState> stored = ParseState(*read);
+  if (!stored.ok() || !stored->id.starts_with(descent)) return stored.status();
+  log_.Log(LogLevel::kInfo, "cluster.from_backup", {{"data_dir", file_.data_dir}});
+  state_.id = stored->id;
+  state_.version = 0;
+  return Adopt(*std::move(read));
 }
 
 absl::Status SharedState::Restore() {

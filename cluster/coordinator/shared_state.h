@@ -39,6 +39,9 @@ class SharedState {
   absl::Status Commit(const Edit& edit);
   // Writes the state to a store that has lost it.
   absl::Status Restore();
+  // For a data directory that is a backup: where the store has nothing, forms the cluster again;
+  // where another backup has done so, follows. now: milliseconds since 1970.
+  absl::Status FormFromBackup(TimeMs now);
   // Ends the call under way, and all later ones. Any thread.
   void Cancel() { store_->Cancel(); }
 

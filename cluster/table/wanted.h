@@ -1,7 +1,7 @@
 // Which nodes should have a partition.
 //
-// Purpose: ranks nodes by rendezvous hashing, the same for everybody: the first ones should have a
-// copy, the first of these that can serve should own it. Thread: pure.
+// Purpose: ranks nodes by rendezvous hashing, the same for everybody, each zone in turn: the first
+// ones should have a copy, the first of these that can serve should own it. Thread: pure.
 #pragma once
 
 #include <cstddef>
@@ -18,6 +18,7 @@ struct Candidate {
   shard::NodeNumber number = 0;
   bool lives = false;
   bool serves = false;  // it can own partitions now
+  std::string zone = {};
 };
 
 // The owner-to-be comes first. Nobody: none of them can own it. There are more than `copies`

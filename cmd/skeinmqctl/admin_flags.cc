@@ -3,6 +3,7 @@
 #include <memory>
 
 #include "cmd/skeinmqctl/admin_command.h"
+#include "cmd/skeinmqctl/backup_command.h"
 #include "cmd/skeinmqctl/node_commands.h"
 
 namespace skein::ctl {
@@ -36,6 +37,25 @@ struct AdminLine {
   bool follow = false;
   bool once = false;
 };
+
+void AddBackup(CLI::App* app, NodeCommands* commands) {
+  const auto options = std::make_shared<BackupOptions>();
+  CLI::App* const backup =
+      commands->Add(app, "backup", "Make a backup of each node",
+                    [options](AskedNode& node) { return MakeBackup(node, *options); });
+  backup->add_option("NAME", options->name, "Of the backup (default: the time)");
+  auto* const to =
+      backup
+          ->add_option(
+              "--to", options->to,
+              "s3://BUCKET/PREFIX or a folder here (default: each node's backup.directory)")
+          ->type_name("PLACE");
+  backup
+      ->add_option("--keep", options->keep,
+                   "Remove all but the newest N that are named by their time")
+      ->type_name("N")
+      ->needs(to);
+}
 
 void AddClients(CLI::App* app, NodeCommands* commands) {
   const auto line = std::make_shared<AdminLine>();
@@ -178,11 +198,6 @@ void AddSettings(CLI::App* app, NodeCommands* commands) {
       ->add_option("LEVEL", line->subject, "trace, debug, info, warn or error")
       ->check(CLI::IsMember({"trace", "debug", "info", "warn", "error"}));
   commands
-      ->Add(app, "backup", "Make a backup of each node in its backup.directory",
-            [line](AskedNode& node) { return Backup(node, line->subject); })
-      ->add_option("NAME", line->subject, "Of the backup")
-      ->required();
-  commands
       ->Add(app, "top", "Show all nodes, each second anew",
             [line](AskedNode& node) { return Top(node, line->once); })
       ->add_flag("--once", line->once, "One look, without rates");
@@ -191,6 +206,7 @@ void AddSettings(CLI::App* app, NodeCommands* commands) {
 }  // namespace
 
 void AddAdminCommands(CLI::App* app, NodeCommands* commands) {
+  AddBackup(app, commands);
   AddClients(app, commands);
   AddMessages(app, commands);
   AddBans(app, commands);

@@ -68,7 +68,7 @@ bool PrintStatus(const Json& json, std::ostream& out, std::ostream& /*err*/) {
   const Json* const members = ListOf(json, "members");
   if (members == nullptr) return false;
   std::string coordinator = TextOf(json, "coordinator");
-  if (coordinator == "etcd")
+  if (coordinator == "etcd" || coordinator == "kubernetes")
     coordinator += Is(json, "lease") ? ", the others count on this node" : ", NOT counted on";
   PrintRows({{"node", TextOf(json, "node")},
              {"state", TextOf(json, "state") + (Is(json, "ready") ? ", ready" : ", not ready")},

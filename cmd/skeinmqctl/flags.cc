@@ -4,6 +4,7 @@
 #include <CLI/CLI.hpp>
 #include <ostream>
 
+#include "cmd/skeinmqctl/backup_command.h"
 #include "cmd/skeinmqctl/commands.h"
 #include "cmd/skeinmqctl/completion.h"
 #include "cmd/skeinmqctl/node_commands.h"
@@ -22,6 +23,7 @@ struct CommandLine {
   ExportOptions copy;
   PasswdOptions passwd;
   ImportOptions import;
+  RestoreOptions restore;
   bool only_retained = false;
   bool all = false;
 };
@@ -50,6 +52,18 @@ CLI::App* DeclareImport(CLI::App* app, ImportOptions* options) {
       command->add_option("--output", options->output, "Write this file, not standard output")
           ->type_name("FILE");
   command->add_flag("--force", options->force, "Replace the file if it is there")->needs(output);
+  return command;
+}
+
+CLI::App* DeclareRestore(CLI::App* app, RestoreOptions* options) {
+  CLI::App* const command = AddCommand(
+      app, "restore", "Fill an empty data directory from a backup that was made with --to",
+      &options->data_dir);
+  command->add_option("--from", options->from, "s3://BUCKET/PREFIX/NAME or FOLDER/NAME")
+      ->type_name("BACKUP")
+      ->required();
+  command->add_option("--node", options->node, "The node.id")->type_name("ID")->required();
+  command->add_flag("--if-empty", options->if_empty, "A directory that has data is no error");
   return command;
 }
 
@@ -124,6 +138,7 @@ int Run(int argc, const char* const* argv, std::ostream& out, std::ostream& err)
   CommandLine line;
   CLI::App app("skeinmqctl, the operator's command line of SkeinMQ", "skeinmqctl");
   const Commands commands = Declare(&app, &line);
+  const CLI::App* const restore = DeclareRestore(&app, &line.restore);
   const NodeCommands node(&app);
   std::string shell;
   CLI::App* const completion =
@@ -147,6 +162,7 @@ int Run(int argc, const char* const* argv, std::ostream& out, std::ostream& err)
     PrintCompletion(app, shell, out);
     return kExitOk;
   }
+  if (restore->parsed()) return RestoreBackup(line.restore, out, err);
   if (commands.inspect->parsed()) return InspectStore(line.inspect, out, err);
   if (commands.verify->parsed()) return VerifyStore(line.verify, out, err);
   if (commands.passwd->parsed()) return ChangePassword(line.passwd, out, err);

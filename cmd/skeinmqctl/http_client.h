@@ -1,7 +1,7 @@
 // Asks a running node's admin API.
 //
 // Purpose: one request, one answer, over HTTP or HTTPS. Thread: called from main. Limits: kSeconds
-// for all of it, answers of kMostBytes. Errors: what an operator can do about it; a status that the
+// for all of it. Errors: what an operator can do about it; a status that the
 // node answers with is no error here.
 #pragma once
 
@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
+#include "broker/net/http_session.h"
 
 namespace skein::ctl {
 
@@ -33,15 +34,11 @@ struct HttpRequest {
   std::string body;
 };
 
-struct HttpAnswer {
-  int status = 0;
-  std::string body;
-};
+using HttpAnswer = net::HttpReply;
 
 class HttpClient {
  public:
   static constexpr int kSeconds = 20;
-  static constexpr size_t kMostBytes = 64 << 20;
 
   explicit HttpClient(ServerOptions options);
 

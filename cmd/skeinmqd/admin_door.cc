@@ -82,6 +82,7 @@ AdminDoor::AdminDoor(const config::Config& config, Logger* log)
         return api_.Judge(head);
       }) {
   metrics_.SetAdmin(&server_);
+  server_.SetProxies(*ParseRanges(config.admin_forwarded_from));
 }
 
 absl::Status AdminDoor::LoadTls() {

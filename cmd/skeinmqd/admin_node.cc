@@ -215,9 +215,9 @@ absl::StatusOr<admin::ClusterStatus> AdminNode::Cluster() {
   admin::ClusterStatus status = Single(now);
   if (now.cluster == nullptr) return status;
   const Standing standing = now.cluster->View();
-  const bool etcd = now.cluster->has_coordinator();
-  status.coordinator = etcd ? "etcd" : "fixed";
-  if (etcd) status.lease = standing.counted;
+  const bool coordinated = now.cluster->has_coordinator();
+  status.coordinator = coordinated ? config_.coordinator() : "fixed";
+  if (coordinated) status.lease = standing.counted;
   status.state = NameOf(now.cluster->phase(), now.broker->serving());
   status.partitions = standing.table.size();
   status.moving = standing.moving;

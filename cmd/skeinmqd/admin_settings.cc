@@ -1,5 +1,7 @@
 #include "cmd/skeinmqd/admin_settings.h"
 
+#include <filesystem>
+#include <fstream>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -14,9 +16,13 @@ absl::Status NotYet() {
   return absl::UnavailableError("the node starts; try again");
 }
 
+constexpr const char* kTemporaryBackups = "/temporary-backup/";
+
 }  // namespace
 
 void AdminSettings::Attach(Parts parts) {
+  std::error_code ignored;  // what the last process has left
+  if (parts.backup) std::filesystem::remove_all(config_.data_dir + kTemporaryBackups, ignored);
   MutexLock lock(mutex_);
   parts_ = std::move(parts);
 }
@@ -81,18 +87,23 @@ absl::Status AdminSettings::RemoveBan(auth::BanKind kind, const std::string& who
   return absl::OkStatus();
 }
 
-absl::StatusOr<admin::BackupResult> AdminSettings::Backup(const std::string& name) {
+absl::StatusOr<admin::BackupResult> AdminSettings::Backup(const std::string& name, bool temporary) {
   const Parts now = parts();
-  if (config_.backup_directory.empty())
+  if (config_.backup_directory.empty() && !temporary)
     return absl::FailedPreconditionError("backup.directory is not set: backups are off");
   if (now.bans == nullptr) return NotYet();
   if (now.backup == nullptr)
     return absl::FailedPreconditionError("there is no data_dir: all is in memory");
-  if (!config::IsNodeId(name) || name.starts_with('.'))
+  if (!config::IsBackupName(name))
     return absl::InvalidArgumentError(
         "name: 1 to 64 of letters, digits, '-', '_' and '.', no '.' first");
   admin::BackupResult result;
   result.path = absl::StrCat(config_.backup_directory, "/", name, "/", config_.node_id);
+  std::error_code error;
+  if (temporary) {
+    std::filesystem::remove_all(config_.data_dir + kTemporaryBackups, error);
+    result.path = config_.data_dir + kTemporaryBackups + name;
+  }
   const absl::StatusOr<uint64_t> bytes = now.backup(result.path);
   if (!bytes.ok()) {
     log_.Log(LogLevel::kError, "backup.failed",
@@ -101,7 +112,34 @@ absl::StatusOr<admin::BackupResult> AdminSettings::Backup(const std::string& nam
   }
   result.bytes = *bytes;
   log_.Log(LogLevel::kInfo, "backup.done", {{"path", result.path}, {"bytes", result.bytes}});
+  if (!temporary) return result;
+  for (std::filesystem::recursive_directory_iterator each(result.path, error), end;
+       !error && each != end; each.increment(error)) {
+    if (each->is_regular_file(error))
+      result.files[each->path().lexically_relative(result.path)] = each->file_size(error);
+  }
+  if (error) return absl::UnavailableError(absl::StrCat(result.path, ": ", error.message()));
   return result;
+}
+
+absl::StatusOr<std::string> AdminSettings::ReadBackup(const std::string& name,
+                                                      const std::string& file, uint64_t offset) {
+  std::ifstream in;
+  if (!config_.data_dir.empty() && config::IsBackupName(name) && config::IsBackupFile(file))
+    in.open(config_.data_dir + kTemporaryBackups + name + "/" + file, std::ios::binary);
+  if (!in.is_open()) return absl::NotFoundError("no temporary backup has such a file");
+  std::string piece(admin::kBackupPiece, '\0');
+  in.seekg(static_cast<std::streamoff>(offset)).read(piece.data(), admin::kBackupPiece);
+  if (in.bad()) return absl::UnavailableError(absl::StrCat("cannot read ", file));
+  piece.resize(static_cast<size_t>(in.gcount()));
+  return piece;
+}
+
+absl::Status AdminSettings::RemoveBackup(const std::string& name) {
+  std::error_code error;
+  if (!config_.data_dir.empty() && config::IsBackupName(name))
+    std::filesystem::remove_all(config_.data_dir + kTemporaryBackups + name, error);
+  return error ? absl::UnavailableError(error.message()) : absl::OkStatus();
 }
 
 }  // namespace skein

@@ -41,7 +41,10 @@ class AdminSettings final : public admin::Settings {
   absl::Status Reload() override { return board_.Reload(); }
   LogLevel log_level() override { return log_.level(); }
   void set_log_level(LogLevel level) override { log_.set_level(level); }
-  absl::StatusOr<admin::BackupResult> Backup(const std::string& name) override;
+  absl::StatusOr<admin::BackupResult> Backup(const std::string& name, bool temporary) override;
+  absl::StatusOr<std::string> ReadBackup(const std::string& name, const std::string& file,
+                                         uint64_t offset) override;
+  absl::Status RemoveBackup(const std::string& name) override;
 
  private:
   Parts parts();

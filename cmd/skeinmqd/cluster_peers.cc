@@ -89,13 +89,16 @@ bool AreEndpoints(std::string_view text) {
 
 namespace {
 
-void CheckEtcd(const Config& config, bool named, Problems* problems) {
+void CheckCoordinator(const Config& config, bool named, Problems* problems) {
   const auto refuse = [&](const std::string& what) { problems->errors.push_back(what); };
+  const std::string key = std::string("cluster.") + config.coordinator();
+  if (!config.cluster_etcd.empty() && !config.cluster_kubernetes.empty())
+    refuse(key + ": cluster.kubernetes is set too; a cluster has one of them");
   if (!config.cluster_peers.empty())
-    refuse("cluster.etcd: cluster.peers is set too; a cluster has one of them");
-  if (!config.cluster_listen) refuse("cluster.etcd: needs cluster.listen");
+    refuse(key + ": cluster.peers is set too; a cluster has one of them");
+  if (!config.cluster_listen) refuse(key + ": needs cluster.listen");
   if (config.data_dir.empty())
-    refuse("cluster.etcd: needs data_dir, where the node keeps its copies of sessions");
+    refuse(key + ": needs data_dir, where the node keeps its copies of sessions");
   if (config.durability != Durability::kFsync && config.cluster_copies > 1)
     refuse(
         "storage.durability: must be fsync with cluster.copies above 1, which promise that the "
@@ -105,7 +108,7 @@ void CheckEtcd(const Config& config, bool named, Problems* problems) {
            "; allowed: at most cluster.copies, which is " + std::to_string(config.cluster_copies));
   }
   if (!named) {
-    refuse("cluster.etcd: needs node.id, another one for each node: two '" + config.node_id +
+    refuse(key + ": needs node.id, another one for each node: two '" + config.node_id +
            "' would push each other out of the cluster");
   }
   if (config.cluster_etcd_cert_file.empty() != config.cluster_etcd_key_file.empty())
@@ -126,7 +129,7 @@ void CheckEtcd(const Config& config, bool named, Problems* problems) {
 void CheckLinks(const Config& config, Problems* problems) {
   const auto refuse = [&](const std::string& what) { problems->errors.push_back(what); };
   const auto self = [&](const ClusterPeer& peer) { return peer.node == config.node_id; };
-  const bool fixed = config.cluster_etcd.empty();
+  const bool fixed = config.coordinator() == nullptr;
   if (fixed && std::none_of(config.cluster_peers.begin(), config.cluster_peers.end(), self)) {
     refuse("cluster.peers: this node, '" + config.node_id + "' (node.id), is not among " +
            FormatPeers(config.cluster_peers));
@@ -152,10 +155,11 @@ void CheckLinks(const Config& config, Problems* problems) {
 
 void CheckCluster(const Config& config, bool named, Problems* problems) {
   const auto refuse = [&](const std::string& what) { problems->errors.push_back(what); };
-  if (!config.cluster_etcd.empty()) {
-    CheckEtcd(config, named, problems);
+  if (config.coordinator() != nullptr) {
+    CheckCoordinator(config, named, problems);
   } else if (config.cluster_peers.empty()) {
-    if (config.cluster_listen) refuse("cluster.listen: needs cluster.peers or cluster.etcd");
+    if (config.cluster_listen)
+      refuse("cluster.listen: needs cluster.peers, cluster.etcd or cluster.kubernetes");
     return;
   }
   CheckLinks(config, problems);

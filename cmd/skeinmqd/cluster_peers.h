@@ -16,6 +16,13 @@ namespace skein::config {
 inline constexpr std::string_view kNodeIdAllowed = "1..64 of A-Z a-z 0-9 . _ -";
 
 bool IsNodeId(std::string_view text);
+// The name of a backup, and of a file in one: neither leads out of its folder.
+inline bool IsBackupName(std::string_view text) {
+  return IsNodeId(text) && !text.starts_with('.');
+}
+inline bool IsBackupFile(std::string_view text) {
+  return IsBackupName(text.substr(text.starts_with("db/") ? 3 : 0));
+}
 
 // An entry with a range, "mq-{0..2}=mq-{0..2}.mq:7883", stands for one of each number. Nothing if
 // one of them is not NODE=HOST:PORT, or a node is named twice.

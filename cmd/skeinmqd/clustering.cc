@@ -5,14 +5,16 @@
 #include <algorithm>
 #include <chrono>
 #include <csignal>
+#include <cstdlib>
+#include <cstring>
 #include <ctime>
-#include <fstream>
-#include <iterator>
 #include <thread>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "broker/base/read_file.h"
 #include "cluster/coordinator/etcd_store.h"
+#include "cluster/coordinator/kubernetes_store.h"
 #include "cluster/table/rendezvous.h"
 #include "cmd/skeinmqd/flags.h"
 #include "cmd/skeinmqd/listener_url.h"
@@ -27,13 +29,39 @@ bool SignalWaits(const sigset_t& signals) {
          (sigismember(&signals, SIGINT) != 0 && sigismember(&pending, SIGINT) != 0);
 }
 
-absl::StatusOr<std::string> ReadText(const std::string& file) {
-  std::ifstream in(file, std::ios::binary);
-  std::string text{std::istreambuf_iterator<char>(in), std::istreambuf_iterator<char>()};
-  if (!in) return absl::NotFoundError(absl::StrCat("cannot read ", file));
-  while (!text.empty() && (text.back() == '\n' || text.back() == '\r'))
-    text.pop_back();
-  return text;
+absl::StatusOr<std::unique_ptr<cluster::StateStore>> EtcdOf(const config::Config& config) {
+  cluster::EtcdOptions etcd;
+  etcd.key = cluster::EtcdPrefix(config.cluster_name) + "state";
+  for (const std::string& url : config.cluster_etcd) {
+    etcd.tls = url.starts_with("https://");
+    etcd.endpoints.push_back(url.substr(url.find("//") + 2));
+  }
+  absl::StatusOr<cluster::StreamCredentials> credentials = cluster::ReadCredentials(
+      config.cluster_etcd_ca_file, config.cluster_etcd_cert_file, config.cluster_etcd_key_file);
+  if (!credentials.ok()) return credentials.status();
+  etcd.credentials = std::move(*credentials);
+  etcd.user = config.cluster_etcd_user;
+  if (!etcd.user.empty()) {
+    absl::StatusOr<std::string> password = ReadLine(config.cluster_etcd_password_file);
+    if (!password.ok()) return password.status();
+    etcd.password = std::move(*password);
+  }
+  return cluster::MakeEtcdStore(std::move(etcd));
+}
+
+// Kubernetes tells every pod where its API is.
+absl::StatusOr<std::unique_ptr<cluster::StateStore>> KubernetesOf(const config::Config& config) {
+  const char* const host = std::getenv("KUBERNETES_SERVICE_HOST");
+  const char* const port = std::getenv("KUBERNETES_SERVICE_PORT");
+  if (host == nullptr || port == nullptr) {
+    return absl::FailedPreconditionError(
+        "cluster.kubernetes: KUBERNETES_SERVICE_HOST and KUBERNETES_SERVICE_PORT are not set; "
+        "outside a pod use cluster.etcd");
+  }
+  const bool ipv6 = std::strchr(host, ':') != nullptr;
+  return cluster::MakeKubernetesStore(
+      {absl::StrCat("https://", ipv6 ? "[" : "", host, ipv6 ? "]:" : ":", port),
+       config.cluster_kubernetes_account, config.cluster_kubernetes, config.node_id});
 }
 
 std::vector<cluster::Member> FixedMembers(const config::Config& config) {
@@ -67,7 +95,7 @@ absl::Status Clustering::Join(const sigset_t& signals, shard::BrokerOptions* opt
   net_options_.key_file = config_.cluster_key_file;
   net_options_.log = log_;
   options->digest_interval_ms = config_.cluster_digest_interval_ms;
-  if (!config_.cluster_etcd.empty()) return JoinEtcd(signals, options);
+  if (config_.coordinator() != nullptr) return JoinCoordinator(signals, options);
   if (config_.cluster_peers.size() > shard::kMaxNodes)
     return absl::InvalidArgumentError(absl::StrCat("cluster.peers: ", config_.cluster_peers.size(),
                                                    " nodes; at most ", shard::kMaxNodes));
@@ -90,26 +118,13 @@ void Clustering::JoinFixed(shard::BrokerOptions* options) {
   options->join_timeout_ms = config_.cluster_join_timeout_ms;
 }
 
-absl::Status Clustering::JoinEtcd(const sigset_t& signals, shard::BrokerOptions* options) {
-  cluster::EtcdOptions etcd;
-  etcd.key = cluster::EtcdPrefix(config_.cluster_name) + "state";
-  for (const std::string& url : config_.cluster_etcd) {
-    etcd.tls = url.starts_with("https://");
-    etcd.endpoints.push_back(url.substr(url.find("//") + 2));
-  }
-  absl::StatusOr<cluster::StreamCredentials> credentials = cluster::ReadCredentials(
-      config_.cluster_etcd_ca_file, config_.cluster_etcd_cert_file, config_.cluster_etcd_key_file);
-  if (!credentials.ok()) return credentials.status();
-  etcd.credentials = std::move(*credentials);
-  etcd.user = config_.cluster_etcd_user;
-  if (!etcd.user.empty()) {
-    absl::StatusOr<std::string> password = ReadText(config_.cluster_etcd_password_file);
-    if (!password.ok()) return password.status();
-    etcd.password = std::move(*password);
-  }
+absl::Status Clustering::JoinCoordinator(const sigset_t& signals, shard::BrokerOptions* options) {
+  auto store = config_.cluster_etcd.empty() ? KubernetesOf(config_) : EtcdOf(config_);
+  if (!store.ok()) return store.status();
   cluster::CoordinatorOptions coordinator;
-  coordinator.store = cluster::MakeEtcdStore(std::move(etcd));
+  coordinator.store = *std::move(store);
   coordinator.node = config_.node_id;
+  coordinator.zone = config_.node_zone;
   coordinator.address = config::FormatAddress(config_.cluster_advertise ? *config_.cluster_advertise
                                                                         : *config_.cluster_listen);
   coordinator.data_dir = config_.data_dir;

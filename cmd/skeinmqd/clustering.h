@@ -1,9 +1,9 @@
 // The cluster's side of the process.
 //
-// Purpose: finds out who the other nodes are (a fixed list, or etcd), runs the links to them, tells
-// the shards what the coordinator decides, and hands the node's sessions over before it stops.
-// Owner and thread: the main thread; events of the coordinator are passed on from its own. Life:
-// Join(), Connect(), Start(), Drain(), Stop(). Errors: a message that says what to do.
+// Purpose: finds out who the other nodes are (a fixed list, or a coordinator), runs the links to
+// them, tells the shards what the coordinator decides, and hands the node's sessions over before it
+// stops. Owner and thread: the main thread; events of the coordinator are passed on from its own.
+// Life: Join(), Connect(), Start(), Drain(), Stop(). Errors: a message that says what to do.
 #pragma once
 
 #include <atomic>
@@ -48,7 +48,7 @@ class Clustering {
   static constexpr int kDeposedSignal = SIGUSR2;
 
   static bool Wanted(const config::Config& config) {
-    return config.cluster_peers.size() > 1 || !config.cluster_etcd.empty();
+    return config.cluster_peers.size() > 1 || config.coordinator() != nullptr;
   }
 
   Clustering(const config::Config& config, Logger* log)
@@ -100,7 +100,7 @@ class Clustering {
   bool Tick();
 
  private:
-  absl::Status JoinEtcd(const sigset_t& signals, shard::BrokerOptions* options);
+  absl::Status JoinCoordinator(const sigset_t& signals, shard::BrokerOptions* options);
   void JoinFixed(shard::BrokerOptions* options);
   cluster::CoordinatorEvents Events();
   void ToAllShards(const shard::PeerEvent& event);

@@ -83,6 +83,7 @@ struct Listener {
   // ws:// and wss://
   std::vector<std::string> paths = {"/mqtt"};
   std::vector<std::string> origins = {"*"};
+  std::vector<std::string> forwarded_from;
   uint32_t max_message_bytes = 256u << 20;
 
   bool tls() const { return scheme == Scheme::kTls || scheme == Scheme::kWss; }
@@ -121,6 +122,7 @@ struct Authenticator {
   // http, and jwks_url
   std::string url;
   std::vector<std::string> headers;
+  std::string headers_file;
   std::string ca_file;
   std::string cert_file;
   std::string key_file;
@@ -179,6 +181,7 @@ struct ClusterPeer {
 
 struct Config {
   std::string node_id = "skeinmq-0";
+  std::string node_zone;
   // Empty: nothing is written to disk.
   std::string data_dir;
   Durability durability = Durability::kFsync;
@@ -206,6 +209,12 @@ struct Config {
   std::string cluster_etcd_ca_file;
   std::string cluster_etcd_cert_file;
   std::string cluster_etcd_key_file;
+  std::string cluster_kubernetes;  // the Lease
+  std::string cluster_kubernetes_account = "/var/run/secrets/kubernetes.io/serviceaccount";
+  // What keeps the cluster's state, as its key is named; null: nothing does.
+  const char* coordinator() const {
+    return !cluster_etcd.empty() ? "etcd" : !cluster_kubernetes.empty() ? "kubernetes" : nullptr;
+  }
   uint32_t cluster_lease_seconds = 10;
   uint32_t cluster_copies = 2;
   uint32_t cluster_min_copies = 1;
@@ -216,6 +225,8 @@ struct Config {
   // Where operators ask the node; unset: nowhere.
   std::optional<Address> admin_listen = Address{"127.0.0.1", 9883};
   std::string admin_token_file;
+  bool admin_allow_plaintext = false;
+  std::vector<std::string> admin_forwarded_from;
   std::vector<AdminToken> admin_tokens;
   std::string admin_tls_cert_file;
   std::string admin_tls_key_file;

@@ -6,6 +6,8 @@
 #include "cmd/skeinmqd/cluster_peers.h"
 #include "cmd/skeinmqd/listener_url.h"
 
+#include "broker/base/address_range.h"
+
 namespace skein::config {
 namespace {
 
@@ -170,6 +172,10 @@ std::string WriteRecords(const Field& key, const void* config) {
       text.append(name).append("=").append(value).append(" ");
   }
   return text;
+}
+
+bool AreRanges(std::string_view text) {
+  return ParseRanges(SplitList(text)).has_value();
 }
 
 }  // namespace skein::config

@@ -38,7 +38,7 @@ constexpr std::string_view kMaps = "a list of maps, in a file";
 constexpr std::string_view kEndpoints =
     "http://HOST:PORT or https://HOST:PORT, separated by commas, all with the same scheme";
 
-bool IsEtcdUser(std::string_view text) {
+bool IsNameOrEmpty(std::string_view text) {
   return text.empty() || IsNodeId(text);
 }
 
@@ -50,8 +50,12 @@ bool IsShareName(std::string_view name) {
 constexpr Field kKeys[] = {
     Text<&Config::node_id>("node.id", kNodeIdAllowed,
                            "Name of this node: stable over restarts, unique in a cluster. "
-                           "cluster.etcd needs one of its own.",
+                           "With a coordinator it has to be given.",
                            IsNodeId),
+    Text<&Config::node_zone>("node.zone", kNodeIdAllowed,
+                             "Zone or rack of this node: the copies of a session are in different "
+                             "ones where that is possible.",
+                             IsNameOrEmpty),
     Text<&Config::data_dir>(
         "data_dir", kPath,
         "Folder for what outlives the process: durable sessions, their queues, retained messages. "
@@ -94,10 +98,11 @@ constexpr Field kKeys[] = {
     Flag<&Config::cluster_insecure>("cluster.insecure",
                                     "Allows a cluster port without certificates on an address that "
                                     "other machines reach. Each of them can then act as a node."),
-    Number<&Config::cluster_join_timeout_ms>(
-        "cluster.join_timeout_ms", Unit::kMilliseconds, {0, 3'600'000},
-        "How long a starting node waits for the others before it serves clients; with etcd it "
-        "waits for the live ones, however long it takes."),
+    Number<&Config::cluster_join_timeout_ms>("cluster.join_timeout_ms", Unit::kMilliseconds,
+                                             {0, 3'600'000},
+                                             "How long a starting node waits for the others before "
+                                             "it serves clients; with a coordinator it "
+                                             "waits for the live ones, however long it takes."),
     Number<&Config::cluster_digest_interval_ms>(
         "cluster.digest_interval_ms", Unit::kMilliseconds, {0, 3'600'000},
         "How often nodes compare what they know of each other's subscriptions and of retained "
@@ -106,11 +111,18 @@ constexpr Field kKeys[] = {
                                 "Endpoints of etcd, which keeps the members and what each owns, so "
                                 "that nodes can be added and removed. Instead of cluster.peers.",
                                 AreEndpoints),
+    Text<&Config::cluster_kubernetes>(
+        "cluster.kubernetes", kNodeIdAllowed,
+        "Name of a Lease in the pod's namespace that does the same. Instead of cluster.etcd.",
+        IsNameOrEmpty),
+    Text<&Config::cluster_kubernetes_account>(
+        "cluster.kubernetes_account", kPath,
+        "Folder with token, ca.crt and namespace of the service account."),
     Text<&Config::cluster_advertise>(
         "cluster.advertise", kAddress,
-        "Where the other nodes reach this one, with etcd; empty: cluster.listen."),
+        "Where the other nodes reach this one, with a coordinator; empty: cluster.listen."),
     Text<&Config::cluster_etcd_user>("cluster.etcd_user", kNodeIdAllowed,
-                                     "User of etcd; empty: no log-in.", IsEtcdUser),
+                                     "User of etcd; empty: no log-in.", IsNameOrEmpty),
     Text<&Config::cluster_etcd_password_file>("cluster.etcd_password_file", kPath,
                                               "File with the user's password."),
     Text<&Config::cluster_etcd_ca_file>(
@@ -122,10 +134,11 @@ constexpr Field kKeys[] = {
     Number<&Config::cluster_lease_seconds>(
         "cluster.lease_seconds", Unit::kCount, {3, 600},
         "A node that the others have not heard from for so long is not waited for any more."),
-    Number<&Config::cluster_copies>("cluster.copies", Unit::kCount, {1, 5},
-                                    "On how many nodes each durable session is kept, with etcd: "
-                                    "with 2 the loss of any one node "
-                                    "loses nothing. Where there are fewer nodes, on all."),
+    Number<&Config::cluster_copies>(
+        "cluster.copies", Unit::kCount, {1, 5},
+        "On how many nodes each durable session is kept, with a coordinator: "
+        "with 2 the loss of any one node "
+        "loses nothing. Where there are fewer nodes, on all."),
     Number<&Config::cluster_min_copies>("cluster.min_copies", Unit::kCount, {1, 5},
                                         "Nothing is acknowledged that is on fewer nodes: "
                                         "publishers and durable clients are refused instead."),
@@ -134,7 +147,7 @@ constexpr Field kKeys[] = {
         "After so long without a node its copies are made again on others."),
     Number<&Config::cluster_drain_timeout_ms>(
         "cluster.drain_timeout_ms", Unit::kMilliseconds, {0, 3'600'000},
-        "How long a node that stops may take to hand its sessions over; with etcd."),
+        "How long a node that stops may take to hand its sessions over; with a coordinator."),
     Word<&Config::log_level>("log.level", kLevels, "Least important level that is logged."),
     Word<&Config::log_format>("log.format", kFormats, "Log lines for people or for machines."),
     Text<&Config::admin_listen>("admin.listen", kAddress,
@@ -146,6 +159,13 @@ constexpr Field kKeys[] = {
     Records("admin.tokens", kMaps, &kAdminTokens, "Tokens with less rights, see below."),
     Word<&Config::metrics>("admin.metrics", kMetricsAccess,
                            "Access to /metrics: without a token, with one, or off."),
+    Flag<&Config::admin_allow_plaintext>(
+        "admin.allow_plaintext",
+        "The network protects the admin API: no warning that it has no TLS."),
+    Text<&Config::admin_forwarded_from>(
+        "admin.forwarded_from", "addresses and ranges, 192.0.2.0/24",
+        "HTTP proxies whose X-Forwarded-For says where a request comes from, for the log.",
+        AreRanges),
     Text<&Config::admin_tls_cert_file>(
         "admin.tls.cert_file", kPath,
         "PEM: the certificate of the admin API, which then speaks HTTPS only."),

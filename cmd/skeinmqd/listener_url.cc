@@ -169,6 +169,10 @@ constexpr Field kListenerFields[] = {
     Text<&Listener::origins>(
         "origins", "origins, https://app.example, or *",
         "Web pages that may connect. Clients that are no browsers send no origin and may."),
+    Text<&Listener::forwarded_from>("forwarded_from", "addresses and ranges, 192.0.2.0/24",
+                                    "WebSocket: HTTP proxies whose X-Forwarded-For names the "
+                                    "client, for bans, rates and rules.",
+                                    AreRanges),
     Number<&Listener::max_message_bytes>(
         "max_message_bytes", Unit::kBytes, {1 << 10, 1 << 30},
         "Largest WebSocket message, which may hold many packets. Larger: closed with 1009."),

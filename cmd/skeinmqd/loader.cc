@@ -226,7 +226,7 @@ void CheckAdmin(const Config& config, Problems* problems) {
         "admin.listen: other machines reach " + FormatAddress(*config.admin_listen) +
         "; that needs admin.token_file, admin.tokens or admin.tls.client_roles, or an address on "
         "the loopback");
-  } else if (config.admin_tls_cert_file.empty()) {
+  } else if (config.admin_tls_cert_file.empty() && !config.admin_allow_plaintext) {
     problems->warnings.push_back(
         "admin.listen: without admin.tls.cert_file tokens cross the network in the clear");
   }

@@ -67,7 +67,8 @@ constexpr Field kAuthenticatorFields[] = {
         .Usually("required"),
     Text<&Authenticator::file>("file", "a path",
                                "Lines of `user:hash`, made by `skeinmqctl passwd` (`--scram` for "
-                               "scram_file) or mosquitto_passwd.",
+                               "scram_file) or mosquitto_passwd. For password_file also a folder "
+                               "with a file for each user, which has the password.",
                                IsSaid)
         .Usually("required for password_file and scram_file"),
     Word<&Authenticator::unknown_user_denied>("unknown_user", kUnknownUser,
@@ -128,6 +129,8 @@ constexpr Field kAuthenticatorFields[] = {
         .Usually("required for http"),
     Text<&Authenticator::headers>("headers", "lines of the form Name: value",
                                   "http: sent with each request.", AreHeaders),
+    Text<&Authenticator::headers_file>(
+        "headers_file", "a path", "http: more of them, one a line: for those that are secret."),
     Text<&Authenticator::ca_file>("ca_file", "a path",
                                   "http, jwks_url: authorities that the server is checked by.")
         .Usually("the system's"),

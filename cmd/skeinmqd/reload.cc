@@ -3,6 +3,7 @@
 #include <sys/stat.h>
 
 #include <algorithm>
+#include <filesystem>
 
 #include "absl/strings/str_cat.h"
 #include "cmd/skeinmqd/keys.h"
@@ -67,9 +68,13 @@ std::vector<std::string> FilesOf(const Config& config, const std::string& config
   std::vector<std::string> files = {config_file, config.authorization_file,
                                     config.admin_tls_cert_file, config.admin_tls_key_file,
                                     config.admin_tls_client_ca_file};
-  for (const config::Authenticator& each : config.authentication)
+  for (const config::Authenticator& each : config.authentication) {
     files.insert(files.end(), {each.file, each.jwks_file, each.public_key_file, each.secret_file,
-                               each.ca_file, each.cert_file, each.key_file});
+                               each.ca_file, each.cert_file, each.key_file, each.headers_file});
+    std::error_code no_folder;
+    for (const auto& user : std::filesystem::directory_iterator(each.file, no_folder))
+      files.push_back(user.path());
+  }
   for (const Listener& listener : config.listeners) {
     files.insert(files.end(), listener.cert_files.begin(), listener.cert_files.end());
     files.insert(files.end(), listener.key_files.begin(), listener.key_files.end());

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_split.h"
 #include "absl/time/time.h"
 #include "broker/auth/certificate_authenticator.h"
 #include "broker/auth/http_backend.h"
@@ -103,6 +104,7 @@ absl::StatusOr<Security::Door> Security::MakeDoor(const config::Listener& listen
     options.max_message_bytes = listener.max_message_bytes;
     options.paths = listener.paths;
     options.origins = listener.origins;
+    options.forwarded_from = *ParseRanges(listener.forwarded_from);
     door.websocket = std::make_shared<const net::WebSocketOptions>(std::move(options));
   }
   if (listener.tls()) {
@@ -194,10 +196,21 @@ absl::StatusOr<std::shared_ptr<auth::Authenticator>> Security::MakeTokens(
                                                     clocks_);
 }
 
-std::shared_ptr<auth::Authenticator> Security::MakeHttp(const config::Authenticator& given) const {
+absl::StatusOr<std::shared_ptr<auth::Authenticator>> Security::MakeHttp(
+    const config::Authenticator& given) const {
   auth::HttpBackendOptions options;
   options.url = given.url;
   options.headers = given.headers;
+  if (!given.headers_file.empty()) {
+    const absl::StatusOr<std::string> text = ReadFile(given.headers_file, kMaxKeyFileBytes);
+    if (!text.ok()) return text.status();
+    for (const auto line : absl::StrSplit(*text, absl::ByAnyChar("\r\n"), absl::SkipEmpty())) {
+      if (line.find(": ") == line.npos)
+        return absl::InvalidArgumentError(given.headers_file +
+                                          ": allowed: lines of the form Name: value");
+      options.headers.emplace_back(line);
+    }
+  }
   options.ca_file = given.ca_file;
   options.cert_file = given.cert_file;
   options.key_file = given.key_file;
@@ -264,7 +277,7 @@ auth::AdmitSource Security::AdmitProxied(const config::Config& config,
   std::map<std::string, std::shared_ptr<auth::ConnectionRates>, std::less<>> proxied;
   for (size_t i = 0; i < doors.size(); ++i) {
     doors[i]->rates->Configure(doors[i]->rate_options);
-    if (!doors[i]->proxy_from.empty() && doors[i]->rate_options.per_source > 0)
+    if (doors[i]->proxied() && doors[i]->rate_options.per_source > 0)
       proxied[config.listeners[i].name] = doors[i]->rates;
   }
   if (proxied.empty()) return {};
@@ -306,7 +319,7 @@ shard::Refusal Security::Refuse(uint16_t listener, const net::PeerAddress& peer,
   if (const char* why = door->rates->AdmitAny(now)) return {why, ShedReason::kConnectionRate};
   // The source of a load balancer's connection shows later, see AdmitProxied().
   if (door->proxy_from.empty()) {
-    if (!peer.known()) return {};
+    if (!peer.known() || door->IsForwarder(peer.bytes())) return {};
     return {door->rates->AdmitSource(peer.bytes(), now), ShedReason::kSourceRate};
   }
   for (const AddressRange& range : door->proxy_from) {

@@ -12,6 +12,7 @@
 #include <string>
 #include <vector>
 
+#include "absl/algorithm/container.h"
 #include "absl/status/statusor.h"
 #include "broker/auth/bans.h"
 #include "broker/auth/chain.h"
@@ -77,7 +78,16 @@ class Security final : public shard::Gatekeeper {
     std::shared_ptr<const net::TlsContext> tls;              // null: no TLS
     std::shared_ptr<const net::WebSocketOptions> websocket;  // null: no WebSocket
     std::vector<AddressRange> proxy_from;                    // empty: no PROXY header
-    std::shared_ptr<auth::ConnectionRates> rates;            // kept over reloads
+    // The client's address is not the socket's, and shows later.
+    bool IsForwarder(const IpBytes& peer) const {
+      return websocket != nullptr &&
+             absl::c_any_of(websocket->forwarded_from,
+                            [&](const AddressRange& range) { return range.Contains(peer); });
+    }
+    bool proxied() const {
+      return !proxy_from.empty() || (websocket != nullptr && !websocket->forwarded_from.empty());
+    }
+    std::shared_ptr<auth::ConnectionRates> rates;  // kept over reloads
     auth::ConnectionRates::Options rate_options;
   };
   struct Loaded;
@@ -92,7 +102,8 @@ class Security final : public shard::Gatekeeper {
       const config::Authenticator& authenticator);
   absl::StatusOr<std::shared_ptr<auth::KeySource>> MakeKeys(
       const config::Authenticator& authenticator) const;
-  std::shared_ptr<auth::Authenticator> MakeHttp(const config::Authenticator& authenticator) const;
+  absl::StatusOr<std::shared_ptr<auth::Authenticator>> MakeHttp(
+      const config::Authenticator& authenticator) const;
 
   auth::WorkerPool workers_;
   auth::PasswordMemory passwords_;

@@ -9,6 +9,7 @@
 #include <rocksdb/utilities/checkpoint.h>
 
 #include "absl/strings/str_cat.h"
+#include "broker/base/read_file.h"
 #include "storage/rocksdb/database.h"
 
 namespace skein::storage {
@@ -84,6 +85,7 @@ void BackupDesk::Serve() {
 
 absl::StatusOr<uint64_t> BackupDesk::Make(const std::string& path) {
   if (absl::Status status = CheckPlace(path, data_dir_); !status.ok()) return status;
+  const absl::StatusOr<std::string> state = ReadFile(data_dir_ + "/cluster");
   rocksdb::Checkpoint* made = nullptr;
   rocksdb::Status status = rocksdb::Checkpoint::Create(database_.db(), &made);
   const std::unique_ptr<rocksdb::Checkpoint> checkpoint(made);
@@ -95,6 +97,9 @@ absl::StatusOr<uint64_t> BackupDesk::Make(const std::string& path) {
     if (status.ok() && !error && fs::exists(from, error))
       fs::copy_file(from, fs::path(path) / there, error);
   }
+  // It might name this node as the owner of what the checkpoint has only half of.
+  if (status.ok() && state != ReadFile(data_dir_ + "/cluster"))
+    status = rocksdb::Status::TryAgain("partitions are moving");
   if (status.ok() && !error) return BytesOf(path);
   std::error_code ignored;
   fs::remove_all(path, ignored);

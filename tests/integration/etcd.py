@@ -100,7 +100,10 @@ class EtcdCluster:
         self.nodes[name] = Broker.start(
             shards=2, data_dir=self.folder / name, settings={**impatient, **self.common, **settings},
             arguments=["--node-id", node_id or name, "--cluster-listen", f"{where['host']}:{self.ports[name]}",
-                       "--etcd", self.etcd.url, *self.arguments], **where)
+                       *self.coordinator(), *self.arguments], **where)
+
+    def coordinator(self):
+        return ["--etcd", self.etcd.url]
 
     def where(self, name):
         """Where a node runs: arguments of Broker.start()."""
@@ -204,11 +207,12 @@ class Publisher(Worker):
     def __init__(self, cluster, number, topic):
         super().__init__(cluster, number)
         self.topic, self.acknowledged = topic, []
+        self.longest = 0  # seconds until a message was acknowledged, with all attempts
 
     def work(self):
         client, value = None, 0
         while not self.stopping.is_set():
-            value += 1
+            value, began = value + 1, time.monotonic()
             while True:
                 if client is None:
                     client, _ = self.connect(client_id=f"p{self.number}")
@@ -219,6 +223,7 @@ class Publisher(Worker):
                     answer = None
                 if answer is not None and answer.kind == PUBACK and answer.reason in (0, 0x10):
                     self.acknowledged.append(value)
+                    self.longest = max(self.longest, time.monotonic() - began)
                     break
                 if answer is None or answer.kind != PUBACK:
                     client.close()

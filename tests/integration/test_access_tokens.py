@@ -184,19 +184,21 @@ def test_keys_from_a_url_are_fetched_again_and_survive_an_outage(start, serve, t
     assert knock(broker, password=first.token()) == 0x86, "the old one is withdrawn"
 
 
-def test_a_web_server_decides(start, serve):
+def test_a_web_server_decides(start, serve, tmp_path):
     answers = {"ann": (200, {"result": "allow"}), "root": (200, {"result": "allow", "is_superuser": True}), "bob": (204, b""),
                "eve": (200, {"result": "deny"}), "mallory": (403, {}), "broken": (500, {}), "odd": (200, {"result": "perhaps"}),
                "page": (200, b"<html>"), "large": (200, {"result": "allow", "x": "x" * 100_000}),
                "some": (200, {"result": "allow", "acl": [{"permission": "allow", "action": "publish", "topic": "a/#"}]})}
     server = serve(lambda body: answers[body["username"]])
-    broker = start({"type": "http", "url": server.url, "headers": ["X-Key: k1"], "breaker_failures": 100},
+    (tmp_path / "headers").write_text("X-Secret: a, b\r\n")
+    broker = start({"type": "http", "url": server.url, "headers": ["X-Key: k1"], "headers_file": str(tmp_path / "headers"),
+                    "breaker_failures": 100},
                    listeners={"open": "tcp://127.0.0.1:0?authentication=it&allow_anonymous=true"})
     expected = {"ann": 0, "root": 0, "bob": 0, "eve": 0x86, "mallory": 0x86, "broken": 0x88, "odd": 0x88, "page": 0x88,
                 "large": 0x88, "some": 0}
     assert {user: knock(broker, user, "pw", client_id="c-" + user) for user in answers} == expected
     headers, body = server.asked[0]
-    assert headers["X-Key"] == "k1"
+    assert headers["X-Key"] == "k1" and headers["X-Secret"] == "a, b"
     assert body == {"username": "ann", "password": "pw", "clientid": "c-ann", "peerhost": "127.0.0.1", "listener": "main",
                     "proto_ver": 5}
     client = broker.client("main").handshake("c", user="some", password="pw")

@@ -368,6 +368,16 @@ def test_backup_of_all_nodes(cluster, node):
     assert all(not row["done"] and "there already" in row["error"] for row in twice["nodes"])
 
 
+def test_a_temporary_backup_gives_its_files_and_no_others(node):
+    made = api(node, "/api/v1/backup", "POST", {"name": "brief", "temporary": True})
+    assert all(row["files"]["FORMAT"] > 0 for row in made["nodes"])
+    for file in ("../../FORMAT", "db/../../../FORMAT", "/etc/passwd", ""):
+        api(node, "/api/v1/backup/brief", file=file, status=404)
+    api(node, "/api/v1/backup/%2E%2E", file="FORMAT", status=404)
+    api(node, "/api/v1/backup/brief", "DELETE")
+    api(node, "/api/v1/backup/brief", node="c", file="FORMAT", status=404)
+
+
 def test_copies(node):
     """With a fixed list there is nothing to recover from: test_cluster_recovery.py has the rest."""
     api(node, "/api/v1/copies")

@@ -52,6 +52,13 @@ def program():
     return path
 
 
+def server_program(name):
+    """One of those that `tests/helm/setup.sh --servers` fetches; without it the test is skipped."""
+    import pytest  # not all who start brokers are tests
+    fetched = pathlib.Path(__file__).resolve().parents[2] / "build/helm/servers/bin"
+    return shutil.which(name, path=f"{fetched}:{os.environ['PATH']}") or pytest.skip(f"no {name}: see tests/helm/setup.sh --servers")
+
+
 _given = set()
 
 

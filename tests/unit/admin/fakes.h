@@ -112,7 +112,14 @@ class FakeSettings final : public Settings {
   absl::Status Reload() override { return reload; }
   LogLevel log_level() override { return level; }
   void set_log_level(LogLevel to) override { level = to; }
-  absl::StatusOr<BackupResult> Backup(const std::string&) override { return BackupResult{"/b", 1}; }
+  absl::StatusOr<BackupResult> Backup(const std::string&, bool) override {
+    return BackupResult{"/b", 1};
+  }
+  absl::StatusOr<std::string> ReadBackup(const std::string&, const std::string&,
+                                         uint64_t) override {
+    return "x";
+  }
+  absl::Status RemoveBackup(const std::string&) override { return absl::OkStatus(); }
 
   std::vector<auth::Ban> bans;
   absl::Status reload;

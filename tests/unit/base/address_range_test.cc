@@ -5,6 +5,20 @@
 namespace skein {
 namespace {
 
+TEST(ForwardedForTest, OnlyProxiesAreBelieved) {
+  const std::vector<AddressRange> proxies = *ParseRanges({"10.0.0.0/8"});
+  const auto client = [&](const char* peer, const char* header) {
+    return ForwardedFor(*ParseIp(peer), header, proxies);
+  };
+  EXPECT_EQ(client("192.0.2.1", "192.0.2.7"), ParseIp("192.0.2.1"));
+  EXPECT_EQ(client("10.0.0.1", "127.0.0.1, 192.0.2.7,10.0.0.2 "), ParseIp("192.0.2.7"));
+  EXPECT_EQ(client("10.0.0.1", "192.0.2.7:4711"), ParseIp("192.0.2.7"));
+  for (const char* const header : {"2001:db8::7", "[2001:db8::7]:4711"})
+    EXPECT_EQ(client("10.0.0.1", header), ParseIp("2001:db8::7"));
+  for (const char* const header : {"", ",", "[", "192.0.2.7, unknown"})
+    EXPECT_EQ(client("10.0.0.1", header), ParseIp("10.0.0.1"));
+}
+
 TEST(AddressRangeTest, Contains) {
   const auto in = [](const char* range, const char* address) {
     const auto parsed = AddressRange::Parse(range);

@@ -4,4 +4,5 @@ skein_test(cluster_test
 
 skein_test(cluster_link_test
   SOURCES cluster_state_test.cc coordinator_test.cc failure_detector_test.cc hello_test.cc hostile_peer_test.cc questions_test.cc
+    state_store_test.cc
   DEPS skein::cluster_coordinator skein::cluster_link skein::cluster_proto skein::net)

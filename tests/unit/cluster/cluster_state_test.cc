@@ -40,6 +40,32 @@ ClusterState Three(uint32_t partitions = 16) {
   return state;
 }
 
+TEST(ClusterStateTest, CopiesAreInDifferentZonesAsFarAsThereAreAny) {
+  ClusterState state = Three(256);
+  const auto without = WantedBy(state, {}, 0);
+  for (auto& [name, node] : state.nodes)
+    node.zone = "east";
+  EXPECT_EQ(WantedBy(state, {}, 0), without);
+  state.nodes["c"].zone = "west";
+  const auto with = WantedBy(*ParseState(Format(state)), {}, 0);
+  for (size_t partition = 0; partition < with.size(); ++partition) {
+    EXPECT_THAT(with[partition], testing::AllOf(SizeIs(2), testing::Contains(2)));
+    EXPECT_EQ(with[partition].front(), without[partition].front());
+  }
+  EXPECT_THAT(WantedBy(state, {3}, 0), Each(SizeIs(3)));
+}
+
+TEST(ClusterStateTest, FromBackupsOnlyOwnersHaveAnythingAndNobodyIsDialled) {
+  ClusterState before = Three();
+  before.rows[3] = {{7, 1, {{0, 10}, {1, 11}}}, 5};
+  ClusterState state = *ParseState(Format(FromBackup(before, "x/y", 0)));
+  EXPECT_NE(state.nodes["c"].address, before.nodes["c"].address);
+  ASSERT_TRUE(Register("b", Entry(21), &state).ok());
+  ASSERT_TRUE(Register("a", Entry(20), &state).ok());
+  EXPECT_THAT(state.rows[3].row.in_sync, ElementsAre(Copy{1, 21}));
+  EXPECT_GT(state.rows[3].row.epoch, 7u);
+}
+
 TEST(ClusterStateTest, ItsTextMeansTheSame) {
   ClusterState state = Three();
   Claim({}, 0, &state);

@@ -1,0 +1,140 @@
+#include "cluster/coordinator/kubernetes_store.h"
+
+#include <algorithm>
+#include <chrono>
+#include <nlohmann/json.hpp>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "absl/time/clock.h"
+#include "broker/base/read_file.h"
+#include "broker/net/http_session.h"
+
+namespace skein::cluster {
+namespace {
+
+using nlohmann::json;
+
+constexpr const char* kStatePointer = "/metadata/annotations/skeinmq~1state";
+constexpr TimeMs kLongestRetryAfterMs = 5'000;
+
+// Empty: there is no text at that place.
+std::string TextAt(const json& object, const char* place) {
+  const json::json_pointer pointer(place);
+  const bool there = object.contains(pointer) && object[pointer].is_string();
+  return there ? object[pointer].get<std::string>() : "";
+}
+
+class KubernetesStore final : public StateStore {
+ public:
+  KubernetesStore(KubernetesOptions options, const std::string& space)
+      : options_(std::move(options)),
+        url_(absl::StrCat(options_.api, "/apis/coordination.k8s.io/v1/namespaces/", space,
+                          "/leases/", options_.lease)) {}
+
+  absl::StatusOr<std::string> Read() override {
+    const absl::Status status = Call("GET", {});
+    if (!status.ok() && !absl::IsNotFound(status))
+      return absl::IsAborted(status) ? Away(status.message()) : status;
+    return TextAt(lease_, kStatePointer);
+  }
+
+  absl::Status Swap(const std::string& seen, const std::string& text) override {
+    // `seen` may have come from a peer; and somebody may have changed a label, not the text.
+    for (int tries = 0; tries < 2; ++tries) {
+      if (lease_.is_null() || TextAt(lease_, kStatePointer) != seen) {
+        const absl::StatusOr<std::string> read = Read();
+        if (!read.ok()) return read.status();
+        if (*read != seen) break;
+      }
+      const bool creates = lease_.is_null();
+      const absl::Status status = Call("PUT", With(text).dump());
+      if (status.ok() || absl::IsCancelled(status)) return status;
+      // Who is too late to create it hears 422, "resourceVersion must be specified".
+      if (creates && Read().value_or(text) != text && !lease_.is_null()) break;
+      if (!absl::IsAborted(status)) return absl::UnavailableError(status.message());
+    }
+    return absl::AbortedError("another node was faster");
+  }
+
+  void Cancel() override { session_.Cancel(); }
+
+ private:
+  using Clock = std::chrono::steady_clock;
+
+  // All else goes back as it came: resourceVersion is the condition, and uid keeps a deleted Lease
+  // from being made again.
+  json With(const std::string& text) const {
+    json next = lease_;
+    next.merge_patch(
+        {{"apiVersion", "coordination.k8s.io/v1"},
+         {"kind", "Lease"},
+         {"metadata", {{"name", options_.lease}, {"annotations", {{"skeinmq/state", text}}}}},
+         {"spec",
+          {{"holderIdentity", options_.holder},
+           {"renewTime",
+            absl::FormatTime("%Y-%m-%dT%H:%M:%E6SZ", absl::Now(), absl::UTCTimeZone())}}}});
+    return next;
+  }
+
+  absl::Status Away(absl::string_view why) const {
+    return absl::UnavailableError(
+        absl::StrCat("Lease ", options_.lease, " at ", options_.api, ": ", why));
+  }
+
+  // Ok: lease_ is what the server has. NotFound, Aborted: 404, 409.
+  absl::Status Call(const char* method, std::string body) {
+    lease_ = nullptr;
+    if (Clock::now() < retry_at_) return refusal_;
+    const absl::StatusOr<std::string> token = ReadLine(options_.account + "/token");
+    if (!token.ok()) return Away(token.status().message());
+    net::HttpCall call;
+    call.method = method;
+    call.url = url_;
+    call.headers = {"Authorization: Bearer " + *token, "Accept: application/json",
+                    "Content-Type: application/json", "User-Agent: skeinmqd"};
+    call.body = std::move(body);
+    call.ca_file = options_.account + "/ca.crt";
+    call.direct = true;
+    call.connect_ms = 1'000;
+    call.total_ms = 2'000;
+    const absl::StatusOr<net::HttpReply> reply = session_.Perform(call);
+    if (reply.ok()) return Take(*reply);
+    return absl::IsCancelled(reply.status()) ? reply.status() : Away(reply.status().message());
+  }
+
+  absl::Status Take(const net::HttpReply& reply) {
+    json answer = json::parse(reply.body, nullptr, false);
+    if ((reply.status == 200 || reply.status == 201) &&
+        !TextAt(answer, "/metadata/resourceVersion").empty()) {
+      lease_ = std::move(answer);
+      return absl::OkStatus();
+    }
+    refusal_ = Away(absl::StrCat("status ", reply.status, " ", TextAt(answer, "/message")));
+    // Not the 404 of a proxy, or of a server that has not all its routes yet.
+    if (reply.status == 404 && TextAt(answer, "/details/name") == options_.lease)
+      return absl::NotFoundError(refusal_.message());
+    if (reply.status == 409) return absl::AbortedError("status 409");
+    session_.Close();
+    retry_at_ = Clock::now() +
+                std::chrono::milliseconds(std::min(reply.retry_after_ms, kLongestRetryAfterMs));
+    return refusal_;
+  }
+
+  const KubernetesOptions options_;
+  const std::string url_;
+  net::HttpSession session_;
+  json lease_;  // as of the last answer; null: there is none, or it is not known
+  absl::Status refusal_;
+  Clock::time_point retry_at_;
+};
+
+}  // namespace
+
+absl::StatusOr<std::unique_ptr<StateStore>> MakeKubernetesStore(KubernetesOptions options) {
+  const absl::StatusOr<std::string> space = ReadLine(options.account + "/namespace");
+  if (!space.ok()) return space.status();
+  return std::make_unique<KubernetesStore>(std::move(options), *space);
+}
+
+}  // namespace skein::cluster

@@ -1,0 +1,286 @@
+#include "cmd/skeinmqctl/backup_command.h"
+
+#define XXH_INLINE_ALL
+#include <xxhash.h>
+
+#include <filesystem>
+#include <map>
+#include <nlohmann/json.hpp>
+#include <ostream>
+#include <set>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "absl/time/clock.h"
+#include "cmd/skeinmqctl/admin_command.h"
+#include "cmd/skeinmqctl/archive.h"
+#include "cmd/skeinmqd/cluster_peers.h"
+
+namespace skein::ctl {
+namespace {
+
+namespace fs = std::filesystem;
+using Json = nlohmann::json;
+using Checksums = std::map<std::string, std::string>;  // by file
+using Manifest = std::map<std::string, Checksums>;     // by node
+
+constexpr const char* kManifest = "manifest.json";
+constexpr const char* kClusterFile = "cluster.backup";
+constexpr const char* kTimeAsName = "%E4Y%m%dT%H%M%SZ";
+
+// As `xxhsum` prints it.
+class Checksum {
+ public:
+  Checksum() { XXH64_reset(&state_, 0); }
+  void Add(std::string_view bytes) { XXH64_update(&state_, bytes.data(), bytes.size()); }
+  std::string text() const {
+    return absl::StrCat(absl::Hex(XXH64_digest(&state_), absl::kZeroPad16));
+  }
+
+ private:
+  XXH64_state_t state_;
+};
+
+absl::Status Retry(const std::function<absl::Status()>& attempt) {
+  absl::Status status = attempt();
+  for (int seconds = 1; seconds < 3 && absl::IsUnavailable(status); ++seconds) {
+    absl::SleepFor(absl::Seconds(seconds));
+    status = attempt();
+  }
+  return status;
+}
+
+// Copies a temporary backup of all nodes to an archive. Throws json::exception for an answer that
+// is not understood.
+class BackupCopier {
+ public:
+  BackupCopier(const ServerOptions& server, Archive* archive)
+      : client_(server), archive_(*archive) {}
+  ~BackupCopier() { client_.Ask({"DELETE", "/api/v1/backup/" + name_, {}, {}}).IgnoreError(); }
+
+  // Returns the bytes of each node.
+  absl::StatusOr<std::map<std::string, uint64_t>> Run() {
+    const absl::StatusOr<std::vector<Json>> nodes = Make();
+    if (!nodes.ok()) return nodes.status();
+    std::map<std::string, uint64_t> sizes;
+    Manifest manifest;
+    for (const Json& made : *nodes) {
+      const std::string node = made.at("node");
+      for (const auto& file : made.at("files").get<std::map<std::string, uint64_t>>()) {
+        const absl::Status status =
+            Retry([&] { return Copy(node, file.first, file.second, &manifest[node]); });
+        if (!status.ok()) return status;
+        sizes[node] += file.second;
+      }
+    }
+    std::string text = Json{{"format", 1}, {"xxh64", manifest}}.dump(1) + "\n";
+    const absl::Status status =
+        archive_.Put(kManifest, text.size(), [&] { return std::exchange(text, {}); });
+    if (!status.ok()) return status;
+    return sizes;
+  }
+
+ private:
+  absl::StatusOr<std::string> Ask(const HttpRequest& request) {
+    absl::StatusOr<HttpAnswer> answer = client_.Ask(request);
+    if (!answer.ok()) return answer.status();
+    if (answer->status == 200) return std::move(answer->body);
+    const Json json = Json::parse(answer->body, nullptr, false);
+    if (!json.is_object()) return absl::UnavailableError(absl::StrCat("status ", answer->status));
+    std::string why = json.value("error", "");
+    for (const Json& node : json.value("nodes", Json::array())) {
+      if (node.at("error").is_string())
+        why += "; " + node.value("node", "") + ": " + node.value("error", "");
+    }
+    return absl::UnavailableError(why);
+  }
+
+  absl::StatusOr<std::string> Fetch(const std::string& node, const std::string& file, uint64_t at) {
+    return Ask({"GET",
+                "/api/v1/backup/" + name_,
+                {{"node", node}, {"file", file}, {"offset", std::to_string(at)}},
+                {}});
+  }
+
+  absl::StatusOr<std::vector<Json>> Make() {
+    const auto answer =
+        Ask({"POST", "/api/v1/backup", {}, Json{{"name", name_}, {"temporary", true}}.dump()});
+    if (!answer.ok()) return answer.status();
+    const Json made = Json::parse(*answer);
+    if (!made.at("silent_nodes").empty())
+      return absl::UnavailableError("nodes do not answer: " + made.at("silent_nodes").dump());
+    // A restore believes one node's table of who has what.
+    std::set<std::string> tables;
+    for (const Json& node : made.at("nodes")) {
+      if (!node.at("files").contains(kClusterFile)) continue;
+      const auto file = Fetch(node.at("node"), kClusterFile, 0);
+      if (!file.ok()) return file.status();
+      tables.insert(Json::parse(Json::parse(*file).value("state", "")).value("rows", ""));
+    }
+    if (tables.size() > 1) return absl::UnavailableError("partitions are moving; try again");
+    return made.at("nodes").get<std::vector<Json>>();
+  }
+
+  absl::Status Copy(const std::string& node, const std::string& file, uint64_t bytes,
+                    Checksums* sums) {
+    if (!config::IsBackupName(node) || !config::IsBackupFile(file))
+      return absl::InvalidArgumentError(
+          absl::StrCat("no name of a backup's file: ", node, "/", file));
+    Checksum sum;
+    uint64_t at = 0;
+    absl::Status status;
+    const auto source = [&]() -> std::optional<std::string> {
+      if (at >= bytes) return "";
+      absl::StatusOr<std::string> piece = Fetch(node, file, at);
+      status =
+          piece.ok() && piece->empty() ? absl::DataLossError(file + " ends early") : piece.status();
+      if (!status.ok()) return std::nullopt;
+      at += piece->size();
+      sum.Add(*piece);
+      return *std::move(piece);
+    };
+    status.Update(archive_.Put(node + "/" + file, bytes, source));
+    (*sums)[file] = sum.text();
+    return status;
+  }
+
+  const HttpClient client_;
+  Archive& archive_;
+  // On the nodes. No two runs share it: the earlier one fails instead of mixing files.
+  const std::string name_ = std::to_string(absl::GetCurrentTimeNanos());
+};
+
+absl::StatusOr<Manifest> ReadManifest(Archive* archive) {
+  std::string text;
+  const absl::Status status = archive->Get(
+      kManifest, [&](std::string_view piece) { return text.append(piece).size() < (64u << 20); });
+  if (!status.ok()) return status;
+  try {
+    const Json json = Json::parse(text);
+    if (json.at("format") == 1 && !json.at("xxh64").empty())
+      return json.at("xxh64").get<Manifest>();
+  } catch (const Json::exception&) {  // said below
+  }
+  return absl::DataLossError("manifest.json is damaged, or of a newer version");
+}
+
+// Those that were never completed do not count.
+absl::Status Prune(const std::string& folder, size_t keep) {
+  std::set<fs::path, std::greater<>> newest_first;
+  std::error_code error;
+  for (const auto& entry : fs::directory_iterator(folder, error)) {
+    absl::Time time;
+    if (absl::ParseTime(kTimeAsName, entry.path().filename().string(), &time, nullptr))
+      newest_first.insert(entry.path());
+  }
+  for (auto each = newest_first.begin(); each != newest_first.end() && !error; ++each) {
+    if (keep == 0) {
+      fs::remove_all(*each, error);
+    } else if (fs::exists(*each / kManifest, error)) {
+      --keep;
+    }
+  }
+  return error ? absl::UnavailableError(folder + ": " + error.message()) : absl::OkStatus();
+}
+
+// The files for a node, and whose they are. One more pod of the same StatefulSet gets only what
+// keeps it from forming an empty cluster.
+absl::StatusOr<std::pair<std::string, Checksums>> ShareOf(const std::string& node,
+                                                          const Manifest& manifest) {
+  if (manifest.contains(node)) return std::pair(node, manifest.at(node));
+  const auto stem = [](const std::string& name) { return name.substr(0, name.rfind('-')); };
+  std::string names;
+  for (const auto& [other, files] : manifest) {
+    if (stem(other) == stem(node) && files.contains(kClusterFile))
+      return std::pair(other, Checksums{*files.find(kClusterFile)});
+    names += " " + other;
+  }
+  return absl::NotFoundError(absl::StrCat("the backup has no node '", node, "', but:", names));
+}
+
+absl::Status RestoreFile(Archive* archive, const std::string& from, const std::string& checksum,
+                         const std::string& to) {
+  return WriteDurably(to, [&](const Archive::Sink& sink) {
+    Checksum sum;
+    const absl::Status status = archive->Get(from, [&](std::string_view piece) {
+      sum.Add(piece);
+      return sink(piece);
+    });
+    return !status.ok() || sum.text() == checksum ? status
+                                                  : absl::DataLossError(from + " is damaged");
+  });
+}
+
+absl::Status RestoreNode(const RestoreOptions& options) {
+  const auto archive = OpenArchive(options.from);
+  if (!archive.ok()) return archive.status();
+  const absl::StatusOr<Manifest> manifest = ReadManifest(archive->get());
+  if (!manifest.ok()) return manifest.status();
+  const auto share = ShareOf(options.node, *manifest);
+  if (!share.ok()) return share.status();
+  std::error_code error;
+  fs::remove_all(options.data_dir + "/db", error);  // of a restore that was cut short
+  // Backwards, FORMAT comes last: without it a folder is no data directory.
+  for (auto file = share->second.rbegin(); file != share->second.rend(); ++file) {
+    if (!config::IsBackupFile(file->first)) return absl::DataLossError("manifest.json is damaged");
+    const absl::Status status = Retry([&] {
+      return RestoreFile(archive->get(), share->first + "/" + file->first, file->second,
+                         options.data_dir + "/" + file->first);
+    });
+    if (!status.ok()) return status;
+  }
+  return absl::OkStatus();
+}
+
+}  // namespace
+
+int MakeBackup(AskedNode& node, BackupOptions options) {
+  if (options.name.empty())
+    options.name = absl::FormatTime(kTimeAsName, absl::Now(), absl::UTCTimeZone());
+  if (options.to.empty()) return Backup(node, options.name);
+  if (!config::IsBackupName(options.name))
+    return node.Fail("NAME: 1 to 64 of letters, digits, '-', '_' and '.', no '.' first",
+                     kExitUsage);
+  if (options.keep > 0 && options.to.starts_with("s3://"))
+    return node.Fail("--keep is for folders; give the bucket a lifecycle rule", kExitUsage);
+  const std::string place = options.to + (options.to.ends_with('/') ? "" : "/") + options.name;
+  const auto archive = OpenArchive(place);
+  if (!archive.ok()) return node.Fail(std::string(archive.status().message()), kExitUsage);
+  if (ReadManifest(archive->get()).ok())
+    return node.Fail(place + " is there already; take another name");
+  try {
+    const auto sizes = BackupCopier(node.server, archive->get()).Run();
+    if (!sizes.ok()) return node.Fail(absl::StrCat("no backup: ", sizes.status().message()));
+    std::string text;
+    for (const auto& [name, bytes] : *sizes)
+      absl::StrAppend(&text, name, ": ", bytes, " bytes\n");
+    node.out << (node.json ? Json{{"backup", place}, {"bytes", *sizes}}.dump() : text + place)
+             << "\n";
+  } catch (const Json::exception&) {
+    return node.NotUnderstood();
+  }
+  const absl::Status pruned = options.keep > 0 ? Prune(options.to, options.keep) : absl::OkStatus();
+  return pruned.ok() ? kExitOk : node.Fail(std::string(pruned.message()));
+}
+
+int RestoreBackup(const RestoreOptions& options, std::ostream& out, std::ostream& err) {
+  const std::string mark = options.data_dir + "/RESTORING";
+  std::error_code error;
+  const auto has = [&](const char* file) {
+    return fs::exists(options.data_dir + "/" + file, error);
+  };
+  if (has("FORMAT") || has("cluster") || (has("db") && !has("RESTORING"))) {
+    const std::string why = options.data_dir + " has data: nothing is restored";
+    if (!options.if_empty) return Fail(why, err);
+    out << why << "\n";
+    return kExitOk;
+  }
+  absl::Status status = WriteDurably(mark, [](const Archive::Sink&) { return absl::OkStatus(); });
+  if (status.ok()) status = RestoreNode(options);
+  if (status.ok() || !has("db")) fs::remove(mark, error);
+  if (!status.ok()) return Fail(absl::StrCat("not restored: ", status.message()), err);
+  out << options.node << " is restored from " << options.from << "\n";
+  return kExitOk;
+}
+
+}  // namespace skein::ctl
