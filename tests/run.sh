@@ -108,7 +108,7 @@ run_ctest() { # PRESET RESULT-FILE ARGUMENTS...
 run_pytest() { # PRESET RESULT-FILE FOLDER ARGUMENTS...
   (cd "$root" &&
     SKEINMQD=$root/build/$1/cmd/skeinmqd/skeinmqd INTEGRATION_CLIENTS=$root/build/clients \
-      plainly "$python" -m pytest -q -p no:cacheprovider -o timeout=600 --junitxml="$2" "${@:3}")
+      plainly "$python" -m pytest -q -rfEs -p no:cacheprovider -o timeout=600 --junitxml="$2" "${@:3}")
 }
 
 # Builds, and runs the tests that need nothing else.
@@ -125,7 +125,13 @@ test_units() {
 test_conformance() { # PRESET
   local preset=$1
   step "$preset: conformance" "$results/$preset-conformance.xml" \
-    run_pytest "$preset" "$results/$preset-conformance.xml" tests/conformance
+    run_pytest "$preset" "$results/$preset-conformance.xml" tests/conformance -n "$((jobs + 1))"
+}
+
+# The same through a node of a cluster that owns none of the client ids.
+test_conformance_at_edge() {
+  CONFORMANCE_EDGE=1 step "release: conformance at an edge" "$results/edge.xml" \
+    run_pytest release "$results/edge.xml" tests/conformance -n "$((jobs + 1))"
 }
 
 test_integration() { # PRESET PYTEST-ARGUMENTS...
@@ -133,7 +139,7 @@ test_integration() { # PRESET PYTEST-ARGUMENTS...
   shift
   # A file after the other in each of the workers: these tests wait for clocks and for other programs more than they compute.
   step "$preset: integration" "$results/$preset-integration.xml" \
-    run_pytest "$preset" "$results/$preset-integration.xml" tests/integration -n "$((jobs + 1))" --dist loadfile "$@"
+    run_pytest "$preset" "$results/$preset-integration.xml" tests/integration -n "$((jobs + 2))" --dist loadfile "$@"
 }
 
 # Its types, its parts without a browser, and the page in Chromium, also against a real node.
@@ -173,7 +179,7 @@ test_hostile() { # PRESET MINUTES
 test_helm() { # PRESET
   [[ -z ${fetching-} ]] || wait "$fetching" || cat "$root/build/helm-setup.log"
   step "helm: tools" - "$root/tests/helm/setup.sh" "$root/build"
-  step "helm" "$results/helm.xml" run_pytest "$1" "$results/helm.xml" tests/helm
+  step "helm" "$results/helm.xml" run_pytest "$1" "$results/helm.xml" tests/helm -n "$((jobs + 1))" --dist loadfile
 }
 
 # Simulated clusters. The seed of the first is the clock's; a broken promise prints its own.
@@ -243,6 +249,7 @@ case $mode in
     test_conformance release
     step "docs/conformance.md is up to date" - "$python" "$root/tests/conformance/report.py" --check \
       "$results/release-conformance.xml"
+    test_conformance_at_edge
     test_integration release
     test_dashboard
     # All of them take long: --cluster runs them.
@@ -257,12 +264,14 @@ case $mode in
     test_integration tsan -m "not slow" -k "shards or persistence or cross or crash or access"
     ;;
   all)
+    ! command -v micromamba >/dev/null || step "servers" - "$root/tests/helm/setup.sh" --servers "$root/build"
     step "clients" - "$root/tests/integration/setup_clients.sh" "$root/build"
     for preset in release asan-ubsan tsan; do
       test_units "$preset"
       test_conformance "$preset"
       test_integration "$preset"
     done
+    test_conformance_at_edge
     test_dashboard
     test_cluster release
     test_hostile release 1

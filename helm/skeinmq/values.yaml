@@ -1,7 +1,9 @@
 # Every value with its default. The table in README.md is made from the comments that begin with "# --".
 
-# -- Nodes. May be raised and lowered at any time, also by `kubectl scale`: a node that stops hands its sessions over first.
+# -- Nodes. What `kubectl scale` has set stays until this value is changed.
 replicaCount: 3
+# -- Where the nodes keep who has which sessions: `kubernetes` (one Lease) or `etcd`. Take etcd if a broker runs on the only control-plane machine.
+coordinator: kubernetes
 nameOverride: ""
 # -- Begins the names of all objects; default: release name and chart name. At most 45 characters.
 fullnameOverride: ""
@@ -43,14 +45,23 @@ listeners:
       type: ClusterIP
       # Default: the listener's port.
       # port: 1883
-      # nodePort, annotations, labels, loadBalancerClass, loadBalancerSourceRanges, externalTrafficPolicy, sessionAffinity
+      # nodePort, annotations, labels, loadBalancerClass, loadBalancerIP, loadBalancerSourceRanges, externalTrafficPolicy, sessionAffinity
       annotations: {}
+    # For tls and wss, in place of the same fields of clientTls:
+    # tls: {existingSecret: "", clientCa: {}, crl: {}}
+    # For ws, as admin.ingress and admin.httpRoute:
+    # ingress: {}
+    # httpRoute: {}
   # -- MQTT over TLS.
   mqtts: {enabled: false, scheme: tls, port: 8883}
   # -- MQTT over WebSocket.
   ws: {enabled: false, scheme: ws, port: 8083}
   # -- MQTT over WebSocket and TLS.
   wss: {enabled: false, scheme: wss, port: 8084}
+# -- Services with several listeners, as `{public: {type: LoadBalancer, listeners: [mqtts, wss]}}`; other fields as in a listener's `service`.
+services: {}
+# -- Addresses and ranges of the ingress controller or gateway: their X-Forwarded-For names the client of a ws listener or of the dashboard.
+trustedProxies: []
 
 # The certificate of tls and wss listeners.
 clientTls:
@@ -65,6 +76,20 @@ clientTls:
     dnsNames: []
     duration: 2160h
     renewBefore: 720h
+  clientCa:
+    # -- A Secret with the authorities of client certificates; empty: none is asked for.
+    secret: ""
+    key: ca.crt
+    # -- false: clients without a certificate are let in too.
+    required: true
+  crl:
+    # -- A Secret with their revocation lists, as PEM. A list that is overdue locks its authority's clients out.
+    secret: ""
+    key: ca.crl
+
+secrets:
+  # -- false: nothing random is rendered, and the chart names the Secrets that it lacks. For Argo CD.
+  generate: true
 
 # Who may connect, and what they may do.
 auth:
@@ -76,16 +101,20 @@ auth:
   password: ""
   # -- A Secret of yours with key `users.txt`, as `skeinmqctl passwd` makes it, instead. `helm test` also wants `username` and `password` in it.
   existingSecret: ""
-  # -- More entries of the key `authentication` (docs/configuration.md), asked after the users.
+  # -- More users, each with the password in a Secret of yours: `[{name: ann, secret: ann, key: password}]`.
+  users: []
+  # -- More entries of the key `authentication` (docs/configuration.md), asked after the users. Their `headers` go to a Secret.
   authenticators: []
+  # -- Names of Secrets for their files (`secret_file`, `headers_file`, ...), mounted at /etc/skeinmq/secrets/NAME.
+  secrets: []
   # -- Access rules (docs/authentication.md#access-rules), as a map. Empty: authenticated users may do everything.
   rules: {}
 
 # How nodes find and trust each other.
 cluster:
-  # -- false: one node alone, without etcd.
+  # -- false: one node alone, without a coordinator.
   enabled: true
-  # -- Name of the cluster in etcd; default: the full name.
+  # -- Name of the cluster; default: the full name.
   name: ""
   port: 7883
   # -- The internal certificate names this many pods. replicaCount cannot be larger.
@@ -94,6 +123,8 @@ cluster:
   copies: 2
   # -- Nothing is acknowledged that is on fewer pods; 2 goes with three copies.
   minCopies: 1
+  # -- The pod's label that names its zone: copies are in different ones. Kubernetes sets this one from 1.35 on.
+  zoneLabel: topology.kubernetes.io/zone
 
 # Certificates inside: node to node, node to etcd, etcd to etcd.
 internalTls:
@@ -110,7 +141,7 @@ internalTls:
     renewBefore: 2160h
 
 etcd:
-  # -- Three members beside the nodes. false: see etcd.external.
+  # -- With `coordinator: etcd`: members beside the nodes. false: see etcd.external.
   enabled: true
   image:
     registry: quay.io
@@ -120,6 +151,8 @@ etcd:
     pullPolicy: IfNotPresent
   # -- Members when the release is installed: 1, 3 or 5. Not to be changed afterwards.
   members: 3
+  # -- `existing` for a member that has lost its volume and was added again.
+  initialClusterState: new
   persistence:
     size: 2Gi
     storageClass: ""
@@ -148,6 +181,20 @@ admin:
   token: ""
   # -- A Secret of yours with key `token` instead.
   existingSecret: ""
+  # -- The Service of the dashboard and the API; fields as in a listener's `service`.
+  service: {}
+  ingress:
+    # -- Empty: no Ingress.
+    host: ""
+    className: ""
+    # -- The Secret with the certificate of that host.
+    tlsSecret: ""
+    annotations: {}
+  httpRoute:
+    # -- Gateways, as `[{name: public, namespace: gateways}]`; empty: no HTTPRoute.
+    parentRefs: []
+    hostnames: []
+    annotations: {}
 
 persistence:
   # -- false: sessions end with their pod.
@@ -160,6 +207,27 @@ persistence:
   annotations: {}
   # -- What becomes of the volumes of pods that are removed.
   retention: {whenDeleted: Retain, whenScaled: Retain}
+
+backup:
+  # -- When a CronJob backs all nodes up, as "17 3 * * *"; empty: never.
+  schedule: ""
+  s3:
+    # -- s3://BUCKET/PREFIX
+    url: ""
+    region: us-east-1
+    # -- Of another store than Amazon's, as https://minio.example:9000.
+    endpoint: ""
+    # -- A Secret with AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY.
+    secret: ""
+  # -- Instead of S3: a PersistentVolumeClaim of yours.
+  claim: ""
+  # -- So many backups stay on that volume.
+  keep: 7
+  # -- The name of a backup there: empty volumes are filled from it. For an install into an empty namespace.
+  restore: ""
+  resources:
+    requests: {cpu: 100m, memory: 64Mi}
+    limits: {memory: 256Mi}
 
 drain:
   # -- How long a pod that stops may take until others serve its sessions. Its copies stay on its volume.
@@ -180,6 +248,8 @@ probes:
 podDisruptionBudget: {enabled: true, maxUnavailable: 1}
 # -- A pod counts as up when it has been ready for so long; the next one is stopped then.
 minReadySeconds: 10
+# -- Of the StatefulSet; `{rollingUpdate: {partition: 2}}` tries an upgrade on the pods from number 2 on.
+updateStrategy: {type: RollingUpdate}
 podAnnotations: {}
 podLabels: {}
 # -- Labels for every object.
@@ -191,6 +261,8 @@ affinity: {}
 topologySpreadConstraints: []
 priorityClassName: ""
 runtimeClassName: ""
+# -- true: user and group ids are left to OpenShift. auto: where its API is.
+openshift: auto
 podSecurityContext:
   runAsNonRoot: true
   runAsUser: 10001
@@ -208,8 +280,11 @@ serviceAccount:
   # -- Default: the full name.
   name: ""
   annotations: {}
-  # -- The broker asks Kubernetes nothing.
+  # -- For other containers; the broker's has a token of its own.
   automountToken: false
+rbac:
+  # -- The Role for the one Lease, and its binding.
+  create: true
 
 networkPolicy:
   # -- Clients reach listeners, nodes reach nodes and etcd; other traffic is blocked, except to the admin port.

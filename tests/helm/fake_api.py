@@ -22,6 +22,7 @@ import yaml
 KINDS = {
     "v1": ("Secret", "ConfigMap", "Service", "ServiceAccount", "Pod"),
     "apps/v1": ("StatefulSet",),
+    "rbac.authorization.k8s.io/v1": ("Role", "RoleBinding"),
     "policy/v1": ("PodDisruptionBudget",),
     "networking.k8s.io/v1": ("NetworkPolicy",),
     "monitoring.coreos.com/v1": ("ServiceMonitor", "PodMonitor", "PrometheusRule"),

@@ -1,7 +1,7 @@
 """What of Kubernetes the chart's pods need to run: see README.md.
 
     world = Kubernetes(folder, documents)
-    world.scale("mq-skeinmq-etcd"), world.scale("mq-skeinmq")
+    world.scale("mq-skeinmq")
     world.wait_ready("mq-skeinmq")
     world.scale("mq-skeinmq", 5)
     ...
@@ -24,17 +24,18 @@ import threading
 import time
 
 from dns import DnsServer
+from lease_api import SmallApi
 from network import FOLDER, Network, enter
 from support.broker import program, wait_until
 
 HERE = pathlib.Path(__file__).resolve().parent
 POD_FIELDS = {
     "serviceAccountName", "automountServiceAccountToken", "enableServiceLinks", "terminationGracePeriodSeconds", "securityContext",
-    "topologySpreadConstraints", "containers", "volumes", "restartPolicy",
+    "topologySpreadConstraints", "containers", "volumes", "restartPolicy", "initContainers",
 }
 CONTAINER_FIELDS = {
     "name", "image", "imagePullPolicy", "securityContext", "command", "args", "env", "ports", "startupProbe", "livenessProbe",
-    "readinessProbe", "lifecycle", "resources", "volumeMounts",
+    "readinessProbe", "lifecycle", "resources", "volumeMounts", "envFrom",
 }
 # How the images' programs begin. That of the broker is what its Dockerfile makes; the others' programs are this machine's.
 IMAGES = {"skeinmq": ["skeinmqd"], "etcd": ["etcd"], "eclipse-mosquitto": []}
@@ -74,11 +75,20 @@ class Files:
             folder.mkdir(parents=True, exist_ok=True)
             self.give(folder)
         else:
-            kind, key = ("Secret", "secretName") if "secret" in volume else ("ConfigMap", "name")
-            source = volume["secret" if kind == "Secret" else "configMap"]
-            folder.mkdir(parents=True)
-            self.fill(folder, self.world.data(kind, source[key]), source.get("defaultMode", 0o644))
+            folder.mkdir(parents=True, exist_ok=True)
+            (kind,) = set(volume) - {"name"}
+            sources = volume[kind].get("sources") or [{kind: volume[kind]}]
+            data = {name: content for source in sources for name, content in self.read(*next(iter(source.items()))).items()}
+            self.fill(folder, data, volume[kind].get("defaultMode", 0o644))
         return folder
+
+    def read(self, kind, source):
+        if kind == "serviceAccountToken":
+            return {source["path"]: self.world.api.token().encode()}
+        if kind == "downwardAPI":
+            return {item["path"]: self.pod.field(item["fieldRef"]).encode() for item in source["items"]}
+        data = self.world.data({"secret": "Secret", "configMap": "ConfigMap"}[kind], source.get("secretName") or source["name"])
+        return {item["path"]: data[item["key"]] for item in source["items"]} if "items" in source else data
 
     def give(self, folder):
         os.chown(folder, 0, self.group)
@@ -113,47 +123,55 @@ class Pod:
         self.exit_code, self.process, self.hook = None, None, None
         self.log_path = world.folder / f"{unique}.log"
         self.probed = {}  # the last answer to each
-        self.mounts = self.make_mounts()
+        self.folders = {volume["name"]: Files(world, self).make(volume) for volume in spec.get("volumes", [])}
         self.threads = [threading.Thread(target=self.run, daemon=True), threading.Thread(target=self.probe, daemon=True)]
 
     @property
     def address(self):
         return (self.host.address, 1883)
 
-    def make_mounts(self):
-        files = Files(self.world, self)
-        folders = {volume["name"]: files.make(volume) for volume in self.spec.get("volumes", [])}
-        return [{"source": str(folders[each["name"]]), "target": each["mountPath"], "read_only": each.get("readOnly", False)}
-                for each in self.container.get("volumeMounts", [])]
+    def refresh(self, name):
+        """A volume gets what its Secrets have by now."""
+        Files(self.world, self).make(next(volume for volume in self.spec["volumes"] if volume["name"] == name))
 
-    def environment(self):
-        image = re.fullmatch(r"(?:.*/)?([^:@]+)(?:[:@].*)?", self.container["image"]).group(1)
+    def mounts(self, container):
+        return [{"source": str(self.folders[each["name"]]), "target": each["mountPath"], "read_only": each.get("readOnly", False)}
+                for each in container.get("volumeMounts", [])]
+
+    def field(self, reference):
+        return {"metadata.name": self.name, "metadata.namespace": self.world.namespace,
+                "metadata.labels['topology.kubernetes.io/zone']": self.world.zones.get(self.name, "")}[reference["fieldPath"]]
+
+    def environment(self, container):
+        image = re.fullmatch(r"(?:.*/)?([^:@]+)(?:[:@].*)?", container["image"]).group(1)
         assert image in IMAGES, image
-        values = {"PATH": PATH, "HOSTNAME": self.name}
+        values = {"PATH": PATH, "HOSTNAME": self.name,
+                  "KUBERNETES_SERVICE_HOST": self.world.api.host, "KUBERNETES_SERVICE_PORT": str(self.world.api.port)}
+        for source in container.get("envFrom", []):
+            values.update({name: value.decode() for name, value in self.world.data("Secret", source["secretRef"]["name"]).items()})
         if image == "skeinmq":
             values["SKEINMQ_DATA_DIR"] = "/var/lib/skeinmq"
-        for entry in self.container.get("env", []):
+        for entry in container.get("env", []):
             if "value" in entry:
                 values[entry["name"]] = expand(entry["value"], values)
             elif "fieldRef" in entry["valueFrom"]:
-                assert entry["valueFrom"]["fieldRef"]["fieldPath"] == "metadata.name"
-                values[entry["name"]] = self.name
+                values[entry["name"]] = self.field(entry["valueFrom"]["fieldRef"])
             else:
                 reference = entry["valueFrom"]["secretKeyRef"]
                 values[entry["name"]] = self.world.data("Secret", reference["name"])[reference["key"]].decode()
         return image, values
 
-    def start(self):
-        image, values = self.environment()
-        begin = self.container.get("command") or IMAGES[image]
-        words = [expand(each, values) for each in [*begin, *self.container.get("args", [])]]
-        context = {**self.spec["securityContext"], **self.container["securityContext"]}
+    def start(self, container):
+        image, values = self.environment(container)
+        begin = container.get("command") or IMAGES[image]
+        words = [expand(each, values) for each in [*begin, *container.get("args", [])]]
+        context = {**self.spec["securityContext"], **container["securityContext"]}
         assert context["runAsNonRoot"] and context["runAsUser"] != 0
         assert not context["allowPrivilegeEscalation"] and context["capabilities"] == {"drop": ["ALL"]}
         root = self.world.folder / "roots" / self.unique
         root.mkdir(parents=True, exist_ok=True)
         spec = {
-            "root": str(root), "hostname": self.name, "read_only": context["readOnlyRootFilesystem"], "mounts": self.mounts,
+            "root": str(root), "hostname": self.name, "read_only": context["readOnlyRootFilesystem"], "mounts": self.mounts(container),
             "image": str(self.world.image) if image == "skeinmq" else None, "uid": context["runAsUser"], "gid": context["runAsGroup"],
             "groups": [context["fsGroup"]] if "fsGroup" in context else [],
             "environment": values, "command": words, "files": {
@@ -169,14 +187,18 @@ class Pod:
     def execute(self, command, timeout=None):
         """As `kubectl exec`."""
         context = {**self.spec["securityContext"], **self.container["securityContext"]}
-        _, values = self.environment()
+        _, values = self.environment(self.container)
         return subprocess.run(
             ["/usr/bin/nsenter", f"--target={self.process.pid}", "--net", "--mount", "--root", "--wd", f"--setuid={context['runAsUser']}",
              f"--setgid={context['runAsGroup']}", *command], capture_output=True, text=True, timeout=timeout, check=False,
             env={**values, "PATH": PATH})
 
     def run(self):
-        self.start()
+        for container in self.spec.get("initContainers", []):
+            known(container, CONTAINER_FIELDS, self.name)
+            self.start(container)
+            assert self.process.wait() == 0, self.log_path.read_text()
+        self.start(self.container)
         while not self.deleted.is_set():
             code = self.process.poll()
             if code is None:
@@ -188,7 +210,7 @@ class Pod:
             self.restarts += 1
             self.deleted.wait(1)
             if not self.deleted.is_set():
-                self.start()
+                self.start(self.container)
         self.end()
         self.ready = False
         self.gone.set()
@@ -267,8 +289,13 @@ class Kubernetes:
         self.dns_host, self.node, self.clients = (self.network.add(name) for name in ("dns", "node", "clients"))
         self.pods, self.leaving, self.count = {}, [], 0
         self.dns = DnsServer(self.dns_host, self.addresses_of)
+        self.zones = {}  # by the name of a pod
+        with self.node.entered():
+            self.api = SmallApi(folder / "api", documents, self.node.address, namespace)
 
     def data(self, kind, name):
+        if (kind, name) == ("ConfigMap", "kube-root-ca.crt"):
+            return {"ca.crt": pathlib.Path(self.api.ca).read_bytes()}
         document = self.documents[kind, name]
         if kind == "Secret":
             return {key: base64.b64decode(value) for key, value in document["data"].items()}
@@ -366,5 +393,6 @@ class Kubernetes:
         for pod in list(self.pods.values()):
             pod.gone.wait(10)
         self.dns.stop()
+        self.api.stop()
         self.network.remove()
         shutil.rmtree(self.folder / "roots", ignore_errors=True)

@@ -21,9 +21,10 @@ from support.broker import program, wait_until
 def documents_of(chart, kept=()):
     """What `helm upgrade` makes of a chart where these Secrets are; without them, what `helm install` makes."""
     api = FakeApi(kept)
+    etcd = ["--set", "coordinator=etcd"] if "\ncoordinator:" in pathlib.Path(chart, "values.yaml").read_text() else []  # what all have
     try:
         text = helm("helm4", "template", "mq", chart, "--namespace", "iot", "--set", "minReadySeconds=0", "--dry-run=server",
-                    "--disable-openapi-validation", "--kube-apiserver", api.url, *(["--is-upgrade"] if kept else []))
+                    "--disable-openapi-validation", "--kube-apiserver", api.url, *etcd, *(["--is-upgrade"] if kept else []))
     finally:
         api.stop()
     return {(each["kind"], each["metadata"]["name"]): each for each in yaml.safe_load_all(text) if each}

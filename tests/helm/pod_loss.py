@@ -25,7 +25,7 @@ import mqtt_wire as wire
 from chart import render
 from kubelet import Kubernetes
 from mqtt_client import DEADLINE
-from release import BROKER, ETCD, Cluster
+from release import BROKER, Cluster
 from support.broker import wait_until
 
 LASTING = [(wire.SESSION_EXPIRY, 3600)]
@@ -169,7 +169,6 @@ def main():
     world = Kubernetes(pathlib.Path(tempfile.mkdtemp(prefix="skeinmq-pod-")), render("--set", "minReadySeconds=0"))
     try:
         with world.clients.entered():
-            world.scale(ETCD)
             world.scale(BROKER)
             world.wait_ready(BROKER, 2 * DEADLINE)
             cluster = Cluster(world)

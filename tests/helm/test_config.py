@@ -5,10 +5,10 @@ import subprocess
 
 import pytest
 import yaml
-from chart import CI, helm, render, CHART
+from chart import CI, WITH_ETCD, helm, render, CHART
 from support.broker import program
 
-PLAIN = [path for path in CI if "production" not in path.stem and "external" not in path.stem]
+PLAIN = [path for path in CI if not path.stem.startswith(("production", "external", "second-day", "argocd"))]
 
 
 def secret(documents, name):
@@ -89,7 +89,7 @@ def yaml_documents():
 
 
 def test_certificates(tmp_path):
-    documents = render()
+    documents = render(*WITH_ETCD)
     for name in ("node", "etcd"):
         files = secret(documents, f"mq-skeinmq-{name}-tls")
         for key, content in files.items():

@@ -34,15 +34,27 @@ def cluster(world):
         assert pod.restarts == 0 and not pod.failures, (pod.name, pod.failures, world.report())
 
 
-def test_pods_are_ready_when_etcd_is_there_and_not_before(world, cluster):
+def test_with_etcd_pods_are_ready_when_it_is_there_and_not_before(tmp_path):
+    world = Kubernetes(tmp_path, render("--set", "coordinator=etcd"))
+    try:
+        world.scale(BROKER)
+        wait_until(lambda: all(pod.probed.get("startupProbe") is False and "coordinator.unreachable" in pod.log_path.read_text()
+                               for pod in world.members(BROKER)), DEADLINE, "the nodes wait for etcd")
+        assert not any(pod.started or pod.ready for pod in world.members(BROKER))
+        world.scale(ETCD)
+        world.wait_ready(ETCD, DEADLINE)
+        world.wait_ready(BROKER, DEADLINE)
+        Cluster(world).wait_shared(3)
+    finally:
+        world.stop()
+
+
+def test_three_pods_are_all_and_none_warns_of_its_configuration(world, cluster):
     world.scale(BROKER)
-    wait_until(lambda: all(pod.probed.get("startupProbe") is False and "coordinator.unreachable" in pod.log_path.read_text()
-                           for pod in world.members(BROKER)), DEADLINE, "the nodes wait for etcd")
-    assert not any(pod.started or pod.ready for pod in world.members(BROKER))
-    world.scale(ETCD)
-    world.wait_ready(ETCD, DEADLINE)
     world.wait_ready(BROKER, DEADLINE)
     cluster.wait_shared(3)
+    assert cluster.status()["coordinator"] == "kubernetes"
+    assert not any("config.warning" in pod.log_path.read_text() for pod in world.members(BROKER)), world.report()
 
 
 def test_the_pod_of_helm_test(world, cluster):

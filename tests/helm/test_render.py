@@ -9,7 +9,7 @@ import shutil
 
 import pytest
 import yaml
-from chart import CHART, CI, NEWEST, OLDEST, PROGRAMS, broken_copy, helm, render, text_of, validate, with_both
+from chart import CHART, CI, NEWEST, OLDEST, PROGRAMS, WITH_ETCD, broken_copy, helm, render, text_of, validate, with_both
 
 GOLDEN = pathlib.Path(__file__).parent / "golden"
 
@@ -45,7 +45,7 @@ def test_both_render_the_same(values):
 ])
 def test_a_typo_in_a_template_is_seen(tmp_path, file, before, after, where):
     copy = broken_copy(tmp_path, file, before, after)
-    found = validate(helm("helm4", "template", "mq", copy), NEWEST)
+    found = validate(helm("helm4", "template", "mq", copy, *WITH_ETCD), NEWEST)
     assert found and all(where in line for line in found), found
 
 
@@ -55,17 +55,30 @@ def test_a_typo_in_a_template_is_seen(tmp_path, file, before, after, where):
     (["--set", "listeners.mqtt.serivce.type=LoadBalancer"], "serivce"),
     (["--set", "image.tagg=1"], "tagg"),
     (["--set", "listeners.mqtt.scheme=udp"], "scheme"),
-    (["--set", "config.listeners[0]=tcp://0.0.0.0:1"], "config"),
+    (["--set", "config.listeners[0]=tcp://0.0.0.0:1"], "config.listeners: use the value listeners"),
     (["--set", "config.log\\.level=debug"], "log.level"),
     (["--set", "replicaCount=33"], "cluster.maxReplicas 32"),
     (["--set", "cluster.enabled=false"], "there is one node"),
-    (["--set", "etcd.enabled=false"], "etcd.external.endpoints"),
+    (["--set", "coordinator=etcd,etcd.enabled=false"], "etcd.external.endpoints"),
     (["--set", "internalTls.mode=existing"], "internalTls.nodeSecret"),
     (["--set", "listeners.mqtts.enabled=true"], "clientTls"),
     (["--set", "clientTls.certManager.enabled=true"], "issuerRef"),
     (["--set", "drain.seconds=100"], "terminationGracePeriodSeconds"),
     (["--set", "etcd.members=2"], "members"),
     (["--set", "admin.token=short"], "token"),
+    (["--set", "auth.enabled=false"], "listeners.mqtt would refuse every client"),
+    (["--set", "image.registry=host/iot/"], "registry"),
+    (["--set", "resources.limits.memory=2G0"], "memory"),
+    (["--set", "resources.limits.memory=20Mi"], "at least 256Mi"),
+    (["--set", "secrets.generate=false"], "give auth.existingSecret, admin.existingSecret, internalTls.mode"),
+    (["--set", "etcd.external.endpoints={http://etcd:2379}"], "needs coordinator: etcd"),
+    (["--set", "services.public.listeners={wss}"], "no listener wss is enabled"),
+    (["--set", "services.mqtt.listeners={mqtt}"], "another Service has that name"),
+    (["--set", "listeners.mqtt.ingress.host=a"], "need the scheme ws"),
+    (["--set", "listeners.mqtts.enabled=true,clientTls.existingSecret=a,clientTls.crl.secret=b"], "a crl needs a clientCa"),
+    (["--set", "admin.ingress.host=a"], "networkPolicy.admin"),
+    (["--set", "backup.schedule=@daily"], "either s3.url or claim"),
+    (["--set", "backup.s3.url=s3://a"], "backup.s3.secret"),
 ])
 def test_what_is_refused(program, arguments, wanted):
     assert wanted in helm(program, "template", "mq", CHART, *arguments, code=1)
@@ -79,6 +92,8 @@ def pods(documents):
     for (kind, name), document in documents.items():
         if kind == "StatefulSet":
             yield name, document["spec"]["template"]["spec"]
+        elif kind == "CronJob":
+            yield name, document["spec"]["jobTemplate"]["spec"]["template"]["spec"]
         elif kind == "Pod":
             yield name, document["spec"]
 
@@ -89,7 +104,7 @@ def test_what_every_pod_may_and_may_not(values):
         assert pod["securityContext"]["runAsNonRoot"] and pod["securityContext"]["runAsUser"] > 10000, name
         assert pod["securityContext"]["seccompProfile"] == {"type": "RuntimeDefault"}, name
         assert pod["enableServiceLinks"] is False, name
-        own = [each for each in pod["containers"] if each["name"] in ("skeinmq", "etcd", "publish")]
+        own = [each for each in pod["containers"] if each["name"] in ("skeinmq", "etcd", "publish", "backup")]
         assert len(own) == 1
         context = own[0]["securityContext"]
         assert context == {"allowPrivilegeEscalation": False, "readOnlyRootFilesystem": True, "capabilities": {"drop": ["ALL"]}}, name
@@ -97,7 +112,7 @@ def test_what_every_pod_may_and_may_not(values):
 
 
 def test_nothing_is_public_as_it_comes():
-    documents = render()
+    documents = render(*WITH_ETCD)
     for (kind, name), document in documents.items():
         if kind == "Service":
             assert document["spec"].get("type", "ClusterIP") == "ClusterIP", name
@@ -121,7 +136,7 @@ def golden_parts():
     documents = render()
     broker = documents["StatefulSet", "mq-skeinmq"]["spec"]
     pod = broker["template"]["spec"]
-    (etcd,) = documents["StatefulSet", "mq-skeinmq-etcd"]["spec"]["template"]["spec"]["containers"]
+    (etcd,) = render(*WITH_ETCD)["StatefulSet", "mq-skeinmq-etcd"]["spec"]["template"]["spec"]["containers"]
     services = {name: document["spec"] for (kind, name), document in documents.items() if kind == "Service"}
     return {
         "objects.txt": "".join(f"{kind} {name}\n" for kind, name in sorted(documents)),
@@ -215,3 +230,43 @@ def test_who_reaches_what():
     assert first == given
     labels = render()["Pod", "mq-skeinmq-test"]["metadata"]["labels"]
     assert second["podSelector"]["matchLabels"].items() <= labels.items(), "helm test is a client"
+
+
+SECOND_DAY = ("-f", str(CHART / "ci/second-day-values.yaml"))
+
+
+def test_for_argo_cd_every_rendering_is_the_same():
+    assert len({helm("helm3", "template", "mq", CHART, "-f", CHART / "examples/argocd.yaml") for _ in range(2)}) == 1
+
+
+@pytest.mark.parametrize("how", [("--api-versions", "security.openshift.io/v1"), ("--set", "openshift=true")])
+def test_openshift_chooses_the_ids(how):
+    contexts = [pod["securityContext"] for _, pod in pods(render(*SECOND_DAY, *WITH_ETCD, *how))]
+    assert len(contexts) == 4 and all(each["runAsNonRoot"] and not {"runAsUser", "runAsGroup", "fsGroup"} & set(each) for each in contexts)
+
+
+def test_routes_lead_to_services_and_those_to_ports():
+    documents = render(*SECOND_DAY)
+
+    def ports(service):
+        return {each["targetPort"]: each["port"] for each in documents["Service", service]["spec"]["ports"]}
+    assert ports("mq-skeinmq-public") == {"mqtts": 8883, "wss": 443}
+    for name, path in (("ws", "/mqtt"), ("admin", "/")):
+        (rule,) = documents["HTTPRoute", f"mq-skeinmq-{name}"]["spec"]["rules"]
+        assert rule["matches"][0]["path"]["value"] == path and ports(rule["backendRefs"][0]["name"])[name] == rule["backendRefs"][0]["port"]
+        (rule,) = documents["Ingress", f"mq-skeinmq-{name}"]["spec"]["rules"][0]["http"]["paths"]
+        assert rule["path"] == path and rule["backend"]["service"]["port"]["name"] in ports(rule["backend"]["service"]["name"])
+    assert policy(*SECOND_DAY)["admin"][-1]["podSelector"]["matchLabels"]["app.kubernetes.io/component"] == "backup"
+
+
+def test_headers_are_in_no_config_map_and_a_canary_is_in_the_stateful_set():
+    assert "of-the-portal" not in text_of("helm4", *SECOND_DAY)
+    assert render(*SECOND_DAY)["StatefulSet", "mq-skeinmq"]["spec"]["updateStrategy"]["rollingUpdate"] == {"partition": 2}
+
+
+def test_values_of_the_documents_are_taken(tmp_path):
+    blocks = re.findall(r"```yaml\n(.*?)```", (CHART.parents[1] / "docs/kubernetes.md").read_text(), re.S)
+    assert blocks
+    for block in blocks:
+        (tmp_path / "values.yaml").write_text(block)
+        helm("helm4", "template", "mq", CHART, "-f", tmp_path / "values.yaml")

@@ -4,15 +4,16 @@ import copy
 
 import pytest
 import yaml
-from chart import CHART, helm, render, with_both
+from chart import CHART, WITH_ETCD, helm, render, with_both
 from fake_api import FakeApi
+from lease_api import RealApi
 
 KEPT = ("mq-skeinmq-auth", "mq-skeinmq-admin", "mq-skeinmq-ca", "mq-skeinmq-node-tls", "mq-skeinmq-etcd-tls")
 
 
 @pytest.fixture
 def api():
-    made = FakeApi([copy.deepcopy(document) for (kind, _), document in render().items() if kind == "Secret"])
+    made = FakeApi([copy.deepcopy(document) for (kind, _), document in render(*WITH_ETCD).items() if kind == "Secret"])
     yield made
     made.stop()
 
@@ -23,7 +24,7 @@ def data_of(api, name):
 
 def upgrade(program, api, *arguments):
     text = helm(program, "template", "mq", CHART, "--namespace", "iot", "--dry-run=server", "--is-upgrade", "--disable-openapi-validation",
-                "--kube-apiserver", api.url, *arguments)
+                "--kube-apiserver", api.url, *WITH_ETCD, *arguments)
     return {each["metadata"]["name"]: each["data"] for each in yaml.safe_load_all(text) if each and each["kind"] == "Secret"}
 
 
@@ -55,3 +56,35 @@ def test_a_given_password_wins(api):
     after = upgrade("helm4", api, "--set", "auth.password=new")
     assert after["mq-skeinmq-auth"]["password"] != data_of(api, "mq-skeinmq-auth")["password"]
     assert after["mq-skeinmq-admin"] == data_of(api, "mq-skeinmq-admin")
+
+
+@with_both
+def test_a_running_release_keeps_its_number_of_pods_and_its_coordinator(program, api):
+    api.objects.update(render(*WITH_ETCD))
+    running = api.objects["StatefulSet", "mq-skeinmq"]["spec"]
+
+    def rendered(*arguments, code=0):
+        return helm(program, "template", "mq", CHART, "--namespace", "iot", "--dry-run=server", "--disable-openapi-validation",
+                    "--kube-apiserver", api.url, "--is-upgrade", "-s", "templates/statefulset.yaml", *arguments, code=code)
+    running["replicas"] = 4
+    assert "replicas: 4" in rendered(*WITH_ETCD) and "replicas: 5" in rendered(*WITH_ETCD, "--set", "replicaCount=5")
+    assert "scale to 0 first" in rendered(code=1)
+    running["replicas"] = 0
+    assert "replicas: 0" in rendered()
+
+
+def test_kubectl_scale_and_helm_4_at_a_real_api_server(tmp_path):
+    real = RealApi(tmp_path, {})
+
+    def replicas(*arguments):
+        real.run("helm4", "upgrade", "mq", CHART, "--reuse-values", *arguments)
+        return int(real.run("kubectl", "get", "statefulset", "mq-skeinmq", "-o", "jsonpath={.spec.replicas}"))
+    try:
+        no_gateways = "listeners.ws.httpRoute.parentRefs=[],admin.httpRoute.parentRefs=[]"
+        real.run("helm4", "install", "mq", CHART, "-f", CHART / "ci/second-day-values.yaml", "--set-json", no_gateways)
+        assert replicas("--set", "replicaCount=5") == 5
+        real.run("kubectl", "scale", "statefulset", "mq-skeinmq", "--replicas=4")
+        assert replicas("--set", "backup.restore=one") == 4
+        assert replicas("--set", "replicaCount=6", "--force-conflicts") == 6
+    finally:
+        real.close()

@@ -1,5 +1,6 @@
 # An etcd that is there already, with TLS and a user; secrets of the operator's own, as with GitOps.
 fullnameOverride: plant
+coordinator: etcd
 etcd:
   enabled: false
   external:

@@ -54,6 +54,7 @@ topologySpreadConstraints:
     labelSelector: {matchLabels: {app.kubernetes.io/instance: mq, app.kubernetes.io/component: broker}}
 priorityClassName: high
 runtimeClassName: gvisor
+coordinator: etcd
 etcd: {priorityClassName: high, persistence: {size: 4Gi, storageClass: gp3}}
 networkPolicy:
   clients: [{ipBlock: {cidr: 0.0.0.0/0}}]

@@ -1,29 +1,4 @@
-{{/* The broker's configuration file, and what cannot be. */}}
-
-{{- define "skeinmq.check" -}}
-{{- $values := .Values -}}
-{{- if gt (int $values.replicaCount) (int $values.cluster.maxReplicas) -}}
-{{- fail (printf "replicaCount %v is more than cluster.maxReplicas %v" $values.replicaCount $values.cluster.maxReplicas) -}}
-{{- end -}}
-{{- if and (not $values.cluster.enabled) (gt (int $values.replicaCount) 1) -}}
-{{- fail "replicaCount: without a cluster (cluster.enabled: false) there is one node" -}}
-{{- end -}}
-{{- if and $values.cluster.enabled (not $values.etcd.enabled) (not $values.etcd.external.endpoints) -}}
-{{- fail "etcd.external.endpoints: name an etcd, or let the chart bring one (etcd.enabled: true)" -}}
-{{- end -}}
-{{- if and (eq $values.internalTls.mode "existing") (not $values.internalTls.nodeSecret) -}}
-{{- fail "internalTls.nodeSecret: needed with internalTls.mode: existing" -}}
-{{- end -}}
-{{- if and (eq $values.internalTls.mode "existing") (include "skeinmq.bundledEtcd" .) (not $values.internalTls.etcdSecret) -}}
-{{- fail "internalTls.etcdSecret: needed with internalTls.mode: existing" -}}
-{{- end -}}
-{{- if lt (int $values.drain.terminationGracePeriodSeconds) (int (add $values.drain.seconds 45)) -}}
-{{- fail "drain.terminationGracePeriodSeconds: at least 45 more than drain.seconds" -}}
-{{- end -}}
-{{- if and (include "skeinmq.clientTlsWanted" .) (not $values.clientTls.existingSecret) (not $values.clientTls.certManager.enabled) -}}
-{{- fail "clientTls: tls and wss listeners need existingSecret or certManager" -}}
-{{- end -}}
-{{- end -}}
+{{/* The broker's configuration file. */}}
 
 {{/* Endpoints of etcd, joined by commas. */}}
 {{- define "skeinmq.etcdEndpoints" -}}
@@ -43,7 +18,6 @@
 {{- define "skeinmq.clusterConfig" -}}
 name: {{ default (include "skeinmq.fullname" .) .Values.cluster.name }}
 listen: 0.0.0.0:{{ .Values.cluster.port }}
-etcd: {{ include "skeinmq.etcdEndpoints" . }}
 drain_timeout_ms: {{ .Values.drain.seconds }}s
 copies: {{ .Values.cluster.copies }}
 {{- if gt (int .Values.cluster.minCopies) (int .Values.cluster.copies) }}
@@ -58,6 +32,16 @@ key_file: /etc/skeinmq/node-tls/tls.key
 {{- else }}
 insecure: true
 {{- end }}
+{{- with include "skeinmq.lease" . }}
+kubernetes: {{ . }}
+kubernetes_account: /etc/skeinmq/kubernetes
+{{- else }}
+{{ include "skeinmq.etcdConfig" . }}
+{{- end }}
+{{- end -}}
+
+{{- define "skeinmq.etcdConfig" -}}
+etcd: {{ include "skeinmq.etcdEndpoints" . }}
 {{- if and .Values.etcd.enabled (ne .Values.internalTls.mode "off") }}
 etcd_ca_file: /etc/skeinmq/node-tls/ca.crt
 etcd_cert_file: /etc/skeinmq/node-tls/tls.crt
@@ -75,27 +59,56 @@ etcd_password_file: /etc/skeinmq/etcd-password/password
 {{- end }}
 {{- end -}}
 
+{{/* The key `authentication`, as JSON. */}}
+{{- define "skeinmq.authenticators" -}}
+{{- $all := list -}}
+{{- if .Values.auth.enabled }}{{ $all = append $all (dict "name" "users" "type" "password_file" "file" "/etc/skeinmq/auth/users.txt") }}{{ end -}}
+{{- if .Values.auth.users }}{{ $all = append $all (dict "name" "user-secrets" "type" "password_file" "file" "/etc/skeinmq/users") }}{{ end -}}
+{{- range .Values.auth.authenticators -}}
+{{- $made := omit . "headers" -}}
+{{- if and .headers .headers_file }}{{ fail (printf "auth.authenticators: %s: give either headers or headers_file" .name) }}{{ end -}}
+{{- if .headers }}{{ $_ := set $made "headers_file" (print "/etc/skeinmq/headers/" .name) }}{{ end -}}
+{{- $all = append $all $made -}}
+{{- end -}}
+{{- $all | toJson -}}
+{{- end -}}
+
+{{/* clientTls as it holds for a listener, as JSON: (dict "root" $ "listener" FIELDS) */}}
+{{- define "skeinmq.listenerTls" -}}
+{{- if has .listener.scheme (list "tls" "wss") -}}
+{{- $common := pick .root.Values.clientTls "clientCa" "crl" | deepCopy -}}
+{{- /* The common list is not that of another authority. */ -}}
+{{- if hasKey (dig "tls" "clientCa" dict .listener) "secret" }}{{ $_ := set $common.crl "secret" "" }}{{ end -}}
+{{- mustMergeOverwrite $common (.listener.tls | default dict) | toJson -}}
+{{- else }}{}{{ end -}}
+{{- end -}}
+
 {{/* One listener as the broker wants it: (dict "root" $ "name" NAME "listener" FIELDS) */}}
 {{- define "skeinmq.listener" -}}
 {{- $asked := list -}}
-{{- if .root.Values.auth.enabled }}{{ $asked = append $asked "users" }}{{ end -}}
-{{- range .root.Values.auth.authenticators }}{{ $asked = append $asked .name }}{{ end -}}
+{{- range include "skeinmq.authenticators" .root | fromJsonArray }}{{ $asked = append $asked .name }}{{ end -}}
 {{- if hasKey .listener "authentication" }}{{ $asked = .listener.authentication }}{{ end -}}
 {{- $made := dict "name" .name "url" (printf "%s://0.0.0.0:%v" .listener.scheme .listener.port) -}}
 {{- if $asked }}{{ $_ := set $made "authentication" $asked }}{{ end -}}
-{{- if has .listener.scheme (list "tls" "wss") -}}
-{{- $_ := set $made "cert_file" "/etc/skeinmq/client-tls/tls.crt" -}}
-{{- $_ := set $made "key_file" "/etc/skeinmq/client-tls/tls.key" -}}
+{{- with include "skeinmq.listenerTls" . | fromJson -}}
+{{- $folder := ternary "client-tls" (print "tls-" $.name) (empty .existingSecret) -}}
+{{- $_ := set $made "cert_file" (printf "/etc/skeinmq/%s/tls.crt" $folder) -}}
+{{- $_ := set $made "key_file" (printf "/etc/skeinmq/%s/tls.key" $folder) -}}
+{{- if .clientCa.secret -}}
+{{- $_ := set $made "client_ca_file" (printf "/etc/skeinmq/ca-%s/%s" $.name .clientCa.key) -}}
+{{- $_ := set $made "client_certificates" (ternary "required" "optional" .clientCa.required) -}}
+{{- end -}}
+{{- if .crl.secret }}{{ $_ := set $made "crl_file" (printf "/etc/skeinmq/crl-%s/%s" $.name .crl.key) }}{{ end -}}
+{{- end -}}
+{{- if and (eq .listener.scheme "ws") .root.Values.trustedProxies -}}
+{{- $_ := set $made "forwarded_from" .root.Values.trustedProxies -}}
 {{- end -}}
 {{- mustMergeOverwrite $made (.listener.options | default dict) | toJson -}}
 {{- end -}}
 
 {{/* What may wait on the volume: three quarters of it. The rest is for compaction, logs and storage.reserve_bytes. */}}
 {{- define "skeinmq.diskLimits" -}}
-{{- $units := dict "" 9.5367431640625e-07 "k" 0.00095367431640625 "M" 0.95367431640625 "G" 953.67431640625 "T" 953674.31640625 -}}
-{{- $units = merge $units (dict "Ki" 0.0009765625 "Mi" 1.0 "Gi" 1024.0 "Ti" 1048576.0) -}}
-{{- $size := toString .Values.persistence.size -}}
-{{- $mebibytes := mulf (regexFind "^[0-9.]+" $size | float64) (get $units (regexFind "[A-Za-z]*$" $size)) -}}
+{{- $mebibytes := include "skeinmq.mebibytes" .Values.persistence.size | float64 -}}
 max_total_queued_bytes: {{ mulf $mebibytes 0.375 | int64 | max 1 | min 1048576 }}MiB
 max_outbox_bytes: {{ mulf $mebibytes 0.25 | int64 | max 1 | min 1048576 }}MiB
 max_retained_bytes: {{ mulf $mebibytes 0.125 | int64 | max 1 | min 1048576 }}MiB
@@ -108,6 +121,8 @@ max_retained_bytes: {{ mulf $mebibytes 0.125 | int64 | max 1 | min 1048576 }}MiB
 {{- $_ := set $made "limits" (include "skeinmq.diskLimits" . | fromYaml) -}}
 {{- end -}}
 {{- $_ := set $made "admin" (dict "listen" (printf "0.0.0.0:%v" .Values.admin.port) "token_file" "/etc/skeinmq/admin/token") -}}
+{{- if .Values.networkPolicy.enabled }}{{ $_ := set $made.admin "allow_plaintext" true }}{{ end -}}
+{{- with .Values.trustedProxies }}{{ $_ := set $made.admin "forwarded_from" . }}{{ end -}}
 {{- if .Values.cluster.enabled }}{{ $_ := set $made "cluster" (include "skeinmq.clusterConfig" . | fromYaml) }}{{ end -}}
 {{- $listeners := list -}}
 {{- range $name, $listener := .Values.listeners -}}
@@ -116,10 +131,7 @@ max_retained_bytes: {{ mulf $mebibytes 0.125 | int64 | max 1 | min 1048576 }}MiB
 {{- end -}}
 {{- end -}}
 {{- $_ := set $made "listeners" $listeners -}}
-{{- $authenticators := .Values.auth.authenticators -}}
-{{- if .Values.auth.enabled -}}
-{{- $authenticators = prepend $authenticators (dict "name" "users" "type" "password_file" "file" "/etc/skeinmq/auth/users.txt") -}}
-{{- end -}}
+{{- $authenticators := include "skeinmq.authenticators" . | fromJsonArray -}}
 {{- if $authenticators }}{{ $_ := set $made "authentication" $authenticators }}{{ end -}}
 {{- if .Values.auth.rules -}}
 {{- $_ := set $made "authorization" (dict "file" "/etc/skeinmq/config/acl.yaml") -}}

@@ -69,9 +69,27 @@ helm.sh/chart: {{ printf "%s-%s" .Chart.Name .Chart.Version | replace "+" "_" }}
 {{- define "skeinmq.domain" -}}{{ .Release.Namespace }}.svc.{{ .Values.clusterDomain }}{{- end -}}
 
 {{- define "skeinmq.bundledEtcd" -}}
-{{- if and .Values.cluster.enabled .Values.etcd.enabled }}true{{ end -}}
+{{- if and .Values.cluster.enabled (eq .Values.coordinator "etcd") .Values.etcd.enabled }}true{{ end -}}
+{{- end -}}
+
+{{- define "skeinmq.lease" -}}
+{{- if and .Values.cluster.enabled (eq .Values.coordinator "kubernetes") }}{{ include "skeinmq.fullname" . }}{{ end -}}
+{{- end -}}
+
+{{/* What runs, unless replicaCount has changed: server-side apply reports a conflict with `kubectl scale` only where numbers differ. */}}
+{{- define "skeinmq.replicas" -}}
+{{- $there := lookup "apps/v1" "StatefulSet" .Release.Namespace (include "skeinmq.fullname" .) -}}
+{{- $same := eq (dig "metadata" "annotations" "skeinmq/replica-count" "" $there) (toString .Values.replicaCount) -}}
+{{- if $same }}{{ $there.spec.replicas }}{{ else }}{{ .Values.replicaCount }}{{ end -}}
+{{- end -}}
+
+{{/* A quantity in MiB. */}}
+{{- define "skeinmq.mebibytes" -}}
+{{- $units := dict "" 1.0 "m" 1e-3 "k" 1e3 "M" 1e6 "G" 1e9 "T" 1e12 "Ki" 1024.0 "Mi" 1048576.0 "Gi" 1073741824.0 "Ti" 1099511627776.0 -}}
+{{- $unit := regexFind "[A-Za-z]*$" (toString .) -}}
+{{- divf (mulf (trimSuffix $unit (toString .) | float64) (get $units $unit)) 1048576 -}}
 {{- end -}}
 
 {{- define "skeinmq.clientTlsWanted" -}}
-{{- range .Values.listeners }}{{ if and .enabled (has .scheme (list "tls" "wss")) }}true{{ end }}{{ end -}}
+{{- range .Values.listeners }}{{ if and .enabled (has .scheme (list "tls" "wss")) (not (dig "tls" "existingSecret" "" .)) }}true{{ end }}{{ end -}}
 {{- end -}}

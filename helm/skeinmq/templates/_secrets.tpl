@@ -81,3 +81,12 @@ the same.
 {{- end -}}
 {{- dict "mark" $mark "data" $data | toJson -}}
 {{- end -}}
+
+{{/* The data of a Secret with the headers of authenticators; empty: none has any. */}}
+{{- define "skeinmq.headers" -}}
+{{- range .Values.auth.authenticators }}
+{{- if .headers }}
+{{ .name }}: {{ join "\n" .headers | b64enc }}
+{{- end }}
+{{- end }}
+{{- end -}}

@@ -35,7 +35,7 @@ spec:
   ca: {secretName: {{ $full }}-ca}
 {{- end }}
 {{- $wanted := dict (printf "%s-node-tls" $full) (include "skeinmq.nodeNames" .) }}
-{{- if .Values.etcd.enabled }}{{ $_ := set $wanted (printf "%s-etcd-tls" $full) (include "skeinmq.etcdNames" .) }}{{ end }}
+{{- if include "skeinmq.bundledEtcd" . }}{{ $_ := set $wanted (printf "%s-etcd-tls" $full) (include "skeinmq.etcdNames" .) }}{{ end }}
 {{- range $name, $names := $wanted }}
 ---
 apiVersion: cert-manager.io/v1

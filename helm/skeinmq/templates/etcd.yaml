@@ -41,10 +41,8 @@ spec:
       enableServiceLinks: false
       terminationGracePeriodSeconds: 30
       securityContext:
-        runAsNonRoot: true
-        runAsUser: 10002
-        runAsGroup: 10002
-        fsGroup: 10002
+        {{- $ids := dict "runAsNonRoot" true "runAsUser" 10002 "runAsGroup" 10002 "fsGroup" 10002 }}
+        {{- include "skeinmq.podSecurity" (dict "root" . "context" $ids) | nindent 8 }}
         fsGroupChangePolicy: OnRootMismatch
         seccompProfile: {type: RuntimeDefault}
       {{- with .Values.imagePullSecrets }}
@@ -87,7 +85,7 @@ spec:
             - --listen-peer-urls={{ $scheme }}://0.0.0.0:2380
             - --initial-advertise-peer-urls={{ $scheme }}://$(POD_NAME).{{ $host }}:2380
             - --initial-cluster={{ join "," $members }}
-            - --initial-cluster-state=new
+            - --initial-cluster-state={{ .Values.etcd.initialClusterState }}
             - --initial-cluster-token={{ .Release.Namespace }}-{{ $etcd }}
             - --listen-metrics-urls=http://0.0.0.0:2381
             - --auto-compaction-mode=periodic

@@ -10,6 +10,29 @@ metadata:
   {{- end }}
 automountServiceAccountToken: {{ .Values.serviceAccount.automountToken }}
 {{- end }}
+{{- if and (include "skeinmq.lease" .) .Values.rbac.create }}
+---
+# The nodes make the Lease themselves, by PUT: so even `create` can be limited to its name.
+apiVersion: rbac.authorization.k8s.io/v1
+kind: Role
+metadata:
+  name: {{ $full }}
+  labels: {{- include "skeinmq.labels" . | nindent 4 }}
+rules:
+  - apiGroups: [coordination.k8s.io]
+    resources: [leases]
+    resourceNames: [{{ include "skeinmq.lease" . }}]
+    verbs: [get, update, create]
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: RoleBinding
+metadata:
+  name: {{ $full }}
+  labels: {{- include "skeinmq.labels" . | nindent 4 }}
+roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: {{ $full }}}
+subjects:
+  - {kind: ServiceAccount, name: {{ include "skeinmq.serviceAccount" . }}, namespace: {{ .Release.Namespace }}}
+{{- end }}
 {{- if .Values.podDisruptionBudget.enabled }}
 ---
 apiVersion: policy/v1
@@ -58,6 +81,10 @@ spec:
       from:
         {{- if .Values.networkPolicy.admin }}
         {{- toYaml .Values.networkPolicy.admin | nindent 8 }}
+        {{- if .Values.backup.schedule }}
+        - podSelector:
+            matchLabels: {app.kubernetes.io/instance: {{ .Release.Name }}, app.kubernetes.io/component: backup}
+        {{- end }}
         {{- else }}
         - podSelector: # of this release
             matchLabels: {app.kubernetes.io/instance: {{ .Release.Name }}}

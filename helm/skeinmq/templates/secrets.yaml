@@ -45,7 +45,7 @@ data:
   ca.crt: {{ $ca.Cert | b64enc }}
   ca.key: {{ $ca.Key | b64enc }}
 {{- $wanted := dict (printf "%s-node-tls" $full) (include "skeinmq.nodeNames" .) }}
-{{- if .Values.etcd.enabled }}{{ $_ := set $wanted (printf "%s-etcd-tls" $full) (include "skeinmq.etcdNames" .) }}{{ end }}
+{{- if include "skeinmq.bundledEtcd" . }}{{ $_ := set $wanted (printf "%s-etcd-tls" $full) (include "skeinmq.etcdNames" .) }}{{ end }}
 {{- range $name, $names := $wanted }}
 {{- $made := include "skeinmq.certificate" (dict "root" $ "secret" $name "names" $names "ca" $ca) | fromJson }}
 ---
@@ -59,4 +59,14 @@ metadata:
 type: kubernetes.io/tls
 data: {{- toYaml $made.data | nindent 2 }}
 {{- end }}
+{{- end }}
+{{- with include "skeinmq.headers" . }}
+---
+apiVersion: v1
+kind: Secret
+metadata:
+  name: {{ $full }}-headers
+  labels: {{- include "skeinmq.labels" $ | nindent 4 }}
+type: Opaque
+data: {{- trim . | nindent 2 }}
 {{- end }}

@@ -16,9 +16,14 @@ spec:
     - {name: cluster, port: {{ .Values.cluster.port }}, targetPort: cluster, appProtocol: grpc}
     {{- end }}
     - {name: admin, port: {{ .Values.admin.port }}, targetPort: admin, appProtocol: http}
-{{- range $name, $listener := .Values.listeners }}
-{{- $service := $listener.service | default dict }}
-{{- if and $listener.enabled (dig "enabled" true $service) }}
+{{- /* Listeners and the admin port have one each; those of `services` have several ports. */}}
+{{- $doors := merge (dict "admin" (merge (dict "enabled" true) .Values.admin)) .Values.listeners }}
+{{- $services := deepCopy .Values.services }}
+{{- range $name, $door := $doors }}
+{{- if $door.enabled }}{{ $_ := set $services $name (merge (dict "listeners" (list $name)) ($door.service | default dict)) }}{{ end }}
+{{- end }}
+{{- range $name, $service := $services }}
+{{- if dig "enabled" true $service }}
 ---
 apiVersion: v1
 kind: Service
@@ -35,18 +40,24 @@ metadata:
   {{- end }}
 spec:
   type: {{ default "ClusterIP" $service.type }}
-  {{- range $field := list "loadBalancerClass" "loadBalancerSourceRanges" "externalTrafficPolicy" "sessionAffinity" "ipFamilyPolicy" }}
+  {{- range $field := list "loadBalancerClass" "loadBalancerIP" "loadBalancerSourceRanges" "externalTrafficPolicy" "sessionAffinity" "ipFamilyPolicy" }}
   {{- with index $service $field }}
   {{ $field }}: {{ toYaml . | nindent 4 }}
   {{- end }}
   {{- end }}
   selector: {{- include "skeinmq.selector" $ | nindent 4 }}
   ports:
-    - name: {{ $name }}
-      port: {{ default $listener.port $service.port }}
-      targetPort: {{ $name }}
-      {{- with $service.nodePort }}
+    {{- range $service.listeners }}
+    {{- $door := get $doors . | default dict }}
+    - name: {{ . }}
+      port: {{ dig "service" "port" $door.port $door }}
+      targetPort: {{ . }}
+      {{- if eq (toString $door.scheme) "ws" }}
+      appProtocol: kubernetes.io/ws
+      {{- end }}
+      {{- with and (ne (default "ClusterIP" $service.type) "ClusterIP") (dig "service" "nodePort" 0 $door) }}
       nodePort: {{ . }}
       {{- end }}
+    {{- end }}
 {{- end }}
 {{- end }}

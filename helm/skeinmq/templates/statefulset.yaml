@@ -3,12 +3,14 @@ kind: StatefulSet
 metadata:
   name: {{ include "skeinmq.fullname" . }}
   labels: {{- include "skeinmq.labels" . | nindent 4 }}
+  annotations:
+    skeinmq/replica-count: {{ quote .Values.replicaCount }}
 spec:
-  replicas: {{ .Values.replicaCount }}
+  replicas: {{ include "skeinmq.replicas" . }}
   serviceName: {{ include "skeinmq.peers" . }}
   podManagementPolicy: Parallel
   minReadySeconds: {{ .Values.minReadySeconds }}
-  updateStrategy: {type: RollingUpdate}
+  updateStrategy: {{- toYaml .Values.updateStrategy | nindent 4 }}
   selector:
     matchLabels: {{- include "skeinmq.selector" . | nindent 6 }}
   template:
@@ -32,7 +34,7 @@ spec:
       automountServiceAccountToken: {{ .Values.serviceAccount.automountToken }}
       enableServiceLinks: false
       terminationGracePeriodSeconds: {{ .Values.drain.terminationGracePeriodSeconds }}
-      securityContext: {{- toYaml .Values.podSecurityContext | nindent 8 }}
+      securityContext: {{- include "skeinmq.podSecurity" (dict "root" . "context" .Values.podSecurityContext) | nindent 8 }}
       {{- with .Values.imagePullSecrets }}
       imagePullSecrets: {{- toYaml . | nindent 8 }}
       {{- end }}
@@ -52,8 +54,17 @@ spec:
       affinity: {{- toYaml . | nindent 8 }}
       {{- end }}
       topologySpreadConstraints: {{- include "skeinmq.spread" . | nindent 8 }}
-      {{- with .Values.initContainers }}
-      initContainers: {{- toYaml . | nindent 8 }}
+      {{- if or .Values.initContainers .Values.backup.restore }}
+      initContainers:
+        {{- with .Values.initContainers }}
+        {{- toYaml . | nindent 8 }}
+        {{- end }}
+        {{- with .Values.backup.restore }}
+        - name: restore
+          args: [restore, "--from={{ include "skeinmq.backups" $ }}/{{ . }}", --node=$(POD), --data-dir=/var/lib/skeinmq, --if-empty]
+          {{- include "skeinmq.backupContainer" $ | nindent 10 }}
+            - {name: data, mountPath: /var/lib/skeinmq}
+        {{- end }}
       {{- end }}
       containers:
         - name: skeinmq

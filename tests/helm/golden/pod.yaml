@@ -9,6 +9,10 @@ containers:
         fieldPath: metadata.name
   - name: SKEINMQ_CLUSTER_ADVERTISE
     value: $(SKEINMQ_NODE_ID).mq-skeinmq-peers.iot.svc.cluster.local:7883
+  - name: SKEINMQ_NODE_ZONE
+    valueFrom:
+      fieldRef:
+        fieldPath: metadata.labels['topology.kubernetes.io/zone']
   image: skeinmq:0.1.0
   imagePullPolicy: IfNotPresent
   livenessProbe:
@@ -66,6 +70,9 @@ containers:
   - mountPath: /etc/skeinmq/auth
     name: auth
     readOnly: true
+  - mountPath: /etc/skeinmq/kubernetes
+    name: kubernetes
+    readOnly: true
   - mountPath: /etc/skeinmq/node-tls
     name: node-tls
     readOnly: true
@@ -87,14 +94,37 @@ volumes:
     name: mq-skeinmq
   name: config
 - name: admin
-  secret:
+  projected:
     defaultMode: 288
-    secretName: mq-skeinmq-admin
+    sources:
+    - secret:
+        name: mq-skeinmq-admin
 - name: auth
-  secret:
+  projected:
     defaultMode: 288
-    secretName: mq-skeinmq-auth
+    sources:
+    - secret:
+        name: mq-skeinmq-auth
+- name: kubernetes
+  projected:
+    defaultMode: 288
+    sources:
+    - serviceAccountToken:
+        expirationSeconds: 3600
+        path: token
+    - configMap:
+        items:
+        - key: ca.crt
+          path: ca.crt
+        name: kube-root-ca.crt
+    - downwardAPI:
+        items:
+        - fieldRef:
+            fieldPath: metadata.namespace
+          path: namespace
 - name: node-tls
-  secret:
+  projected:
     defaultMode: 288
-    secretName: mq-skeinmq-node-tls
+    sources:
+    - secret:
+        name: mq-skeinmq-node-tls

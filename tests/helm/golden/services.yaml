@@ -1,17 +1,13 @@
-mq-skeinmq-etcd:
-  clusterIP: None
+mq-skeinmq-admin:
   ports:
-  - name: client
-    port: 2379
-    targetPort: client
-  - name: peer
-    port: 2380
-    targetPort: peer
-  publishNotReadyAddresses: true
+  - name: admin
+    port: 9883
+    targetPort: admin
   selector:
-    app.kubernetes.io/component: etcd
+    app.kubernetes.io/component: broker
     app.kubernetes.io/instance: mq
     app.kubernetes.io/name: skeinmq
+  type: ClusterIP
 mq-skeinmq-mqtt:
   ports:
   - name: mqtt

@@ -1,4 +1,5 @@
 admin:
+  allow_plaintext: true
   listen: 0.0.0.0:9883
   token_file: /etc/skeinmq/admin/token
 authentication:
@@ -12,11 +13,9 @@ cluster:
   cert_file: /etc/skeinmq/node-tls/tls.crt
   copies: 2
   drain_timeout_ms: 60s
-  etcd: https://mq-skeinmq-etcd-0.mq-skeinmq-etcd.iot.svc.cluster.local:2379,https://mq-skeinmq-etcd-1.mq-skeinmq-etcd.iot.svc.cluster.local:2379,https://mq-skeinmq-etcd-2.mq-skeinmq-etcd.iot.svc.cluster.local:2379
-  etcd_ca_file: /etc/skeinmq/node-tls/ca.crt
-  etcd_cert_file: /etc/skeinmq/node-tls/tls.crt
-  etcd_key_file: /etc/skeinmq/node-tls/tls.key
   key_file: /etc/skeinmq/node-tls/tls.key
+  kubernetes: mq-skeinmq
+  kubernetes_account: /etc/skeinmq/kubernetes
   listen: 0.0.0.0:7883
   name: mq-skeinmq
 data_dir: /var/lib/skeinmq

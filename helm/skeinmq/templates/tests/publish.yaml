@@ -1,6 +1,6 @@
 {{- $full := include "skeinmq.fullname" . -}}
 {{- $host := printf "%s.%s" (include "skeinmq.peers" .) (include "skeinmq.domain" .) -}}
-{{- $last := max 0 (sub (int .Values.replicaCount) 1) -}}
+{{- $last := max 0 (sub (include "skeinmq.replicas" . | int) 1) -}}
 {{- $plain := dict -}}
 {{- range $name, $listener := .Values.listeners -}}
 {{- if and $listener.enabled (eq $listener.scheme "tcp") (not $plain) }}{{ $plain = $listener }}{{ end -}}
@@ -20,9 +20,8 @@ spec:
   automountServiceAccountToken: false
   enableServiceLinks: false
   securityContext:
-    runAsNonRoot: true
-    runAsUser: 10003
-    runAsGroup: 10003
+    {{- $ids := dict "runAsNonRoot" true "runAsUser" 10003 "runAsGroup" 10003 }}
+    {{- include "skeinmq.podSecurity" (dict "root" . "context" $ids) | nindent 4 }}
     seccompProfile: {type: RuntimeDefault}
   {{- with .Values.imagePullSecrets }}
   imagePullSecrets: {{- toYaml . | nindent 4 }}
@@ -39,7 +38,7 @@ spec:
       args:
         - |
           set -- -p {{ $plain.port }} -q 1 -t skeinmq/helm-test
-          {{- if .Values.auth.enabled }}
+          {{- if or .Values.auth.enabled .Values.auth.users }}
           set -- "$@" -u "$USERNAME" -P "$PASSWORD"
           {{- end }}
           mosquitto_sub -h {{ $full }}-0.{{ $host }} "$@" -i helm-test -c -E
@@ -54,6 +53,12 @@ spec:
           valueFrom: {secretKeyRef: {name: {{ include "skeinmq.authSecret" . }}, key: username}}
         - name: PASSWORD
           valueFrom: {secretKeyRef: {name: {{ include "skeinmq.authSecret" . }}, key: password}}
+      {{- else if .Values.auth.users }}
+      {{- $user := first .Values.auth.users }}
+      env:
+        - {name: USERNAME, value: {{ quote $user.name }}}
+        - name: PASSWORD
+          valueFrom: {secretKeyRef: {name: {{ $user.secret }}, key: {{ default "password" $user.key }}}}
       {{- end }}
       resources:
         requests: {cpu: 10m, memory: 16Mi}

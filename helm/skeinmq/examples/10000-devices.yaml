@@ -1,0 +1,8 @@
+# 10,000 devices with TLS and durable sessions, a message each ten seconds, with one node away (docs/sizing.md).
+replicaCount: 3
+config: {shards: 2}
+# No limit on CPU: a throttled node holds up the acknowledgements of the others.
+resources:
+  requests: {cpu: 500m, memory: 1Gi, ephemeral-storage: 256Mi}
+  limits: {memory: 1Gi, ephemeral-storage: 1Gi}
+persistence: {size: 8Gi}
