@@ -5,7 +5,7 @@
 #
 #   (nothing)        unit, fuzz corpora, tidy, conformance, integration, dashboard, cluster and hostile clients; then under
 #                    ASan+UBSan, and under TSan, all unit tests and what of the rest is likely to find something there
-#   --all            the same, and everything under the sanitizers, slow tests included
+#   --all            the same, and everything under the sanitizers, slow tests included; conformance through a cluster
 #   --quick          unit, fuzz corpora, tidy and conformance of the release build only
 #   --fuzz SECONDS   run each fuzz target for so long, starting from its kept corpus
 #   --sim SECONDS    simulated clusters for so long, each with a new seed
@@ -57,8 +57,13 @@ step() {
   echo "--- $name: ${numbers% *} passed, ${numbers#* } failed, $((SECONDS - start)) s"
 }
 
+has_servers() { [[ -x $root/build/helm/servers/bin/kube-apiserver ]]; }
+
 finish() {
   say "Sum"
+  if [[ $mode == full || $mode == all ]] && ! has_servers; then
+    echo "not run: the tests with a real kube-apiserver and S3 server; tests/helm/setup.sh --servers fetches these"
+  fi
   local name
   # A build that failed has left out too many to name.
   for name in "${failures[@]:0:$named}"; do echo "failed: $name"; done
@@ -106,9 +111,11 @@ run_ctest() { # PRESET RESULT-FILE ARGUMENTS...
 }
 
 run_pytest() { # PRESET RESULT-FILE FOLDER ARGUMENTS...
+  local marks=
+  has_servers || marks="not servers"
   (cd "$root" &&
     SKEINMQD=$root/build/$1/cmd/skeinmqd/skeinmqd INTEGRATION_CLIENTS=$root/build/clients \
-      plainly "$python" -m pytest -q -rfEs -p no:cacheprovider -o timeout=600 --junitxml="$2" "${@:3}")
+      plainly "$python" -m pytest -q -rfEs -p no:cacheprovider -o timeout=600 --junitxml="$2" -m "$marks" "${@:3}")
 }
 
 # Builds, and runs the tests that need nothing else.
@@ -249,7 +256,6 @@ case $mode in
     test_conformance release
     step "docs/conformance.md is up to date" - "$python" "$root/tests/conformance/report.py" --check \
       "$results/release-conformance.xml"
-    test_conformance_at_edge
     test_integration release
     test_dashboard
     # All of them take long: --cluster runs them.

@@ -60,8 +60,8 @@ class BackupCopier {
 
   // Returns the bytes of each node.
   absl::StatusOr<std::map<std::string, uint64_t>> Run() {
-    const absl::StatusOr<std::vector<Json>> nodes = Make();
-    if (!nodes.ok()) return nodes.status();
+    absl::StatusOr<std::vector<Json>> nodes;
+    if (!Retry([&] { return (nodes = Make()).status(); }).ok()) return nodes.status();
     std::map<std::string, uint64_t> sizes;
     Manifest manifest;
     for (const Json& made : *nodes) {

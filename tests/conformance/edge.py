@@ -32,14 +32,15 @@ def start_with(start):
     """The edge, with the other node as its `owner`."""
     common = ["--etcd", coordinator().url, "--set", f"cluster.name=edge-{next(_clusters)}", "--set", "cluster.copies=1"]
 
-    def node(name, state):
-        started = start(arguments=["--node-id", name, "--cluster-listen", f"127.0.0.1:{free_port()}", *common])
+    def node(name, state, **more):
+        started = start(arguments=["--node-id", name, "--cluster-listen", f"127.0.0.1:{free_port()}", *common], **more)
         atexit.register(started.kill)
         wait_until(lambda: "listener.ready" in started.log(), START_SECONDS, f"{name} runs")
         wait_value(started, "skeinmq_cluster_members", 1, START_SECONDS, state=state)
         return started
     owner = node("owner", "active")
-    edge = node("edge", "joining")
+    # With one shard the owner hears of a connection's end before what another client publishes next, as the suite expects.
+    edge = node("edge", "joining", shards=1)
     assert value(edge, "skeinmq_partitions_led") == 0
     edge.owner = owner
     return edge

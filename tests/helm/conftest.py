@@ -9,3 +9,7 @@ for folder in (HERE, HERE.parent, HERE.parent / "cluster", HERE.parent / "integr
     sys.path.insert(0, str(folder))
 
 os.environ.setdefault("CONFORMANCE_DEADLINE", "60")
+
+
+def pytest_configure(config):
+    config.addinivalue_line("markers", "servers: needs what tests/helm/setup.sh --servers fetches")

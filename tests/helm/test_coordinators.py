@@ -15,7 +15,7 @@ from mqtt_client import DEADLINE
 from support.broker import program, wait_until
 
 
-@pytest.fixture(scope="module", params=[SmallApi, RealApi])
+@pytest.fixture(scope="module", params=[SmallApi, pytest.param(RealApi, marks=pytest.mark.servers)])
 def api(request, tmp_path_factory):
     made = request.param(tmp_path_factory.mktemp("api"), render())
     made.account = tmp_path_factory.mktemp("account")
@@ -123,6 +123,7 @@ def test_a_deleted_lease_is_written_again_on_an_operators_word(api, cluster):
     cluster.fail_over(load)
 
 
+@pytest.mark.servers
 @pytest.mark.parametrize("api", [RealApi], indirect=True)
 def test_the_token_opens_nothing_else_and_labels_of_others_stay(api, cluster):
     leases = "/apis/coordination.k8s.io/v1/namespaces/iot/leases"

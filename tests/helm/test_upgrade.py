@@ -73,6 +73,7 @@ def test_a_running_release_keeps_its_number_of_pods_and_its_coordinator(program,
     assert "replicas: 0" in rendered()
 
 
+@pytest.mark.servers
 def test_kubectl_scale_and_helm_4_at_a_real_api_server(tmp_path):
     real = RealApi(tmp_path, {})
 

@@ -40,7 +40,7 @@ def original(tmp_path_factory):
         cluster.stop()
 
 
-@pytest.fixture(params=["small", "seaweedfs"])
+@pytest.fixture(params=["small", pytest.param("seaweedfs", marks=pytest.mark.servers)])
 def bucket(request, tmp_path, monkeypatch):
     server = SmallS3() if request.param == "small" else SeaweedFs(tmp_path / "s3")
     for name, value in {**KEYS, "AWS_ENDPOINT_URL": server.url, "no_proxy": "127.0.0.1"}.items():

@@ -35,12 +35,12 @@ INSTANTIATE_TEST_SUITE_P(Seeds, SimTest, testing::Range<uint64_t>(1, test::kSani
 // 400: an edge published a will while it knew no routes. 1108: a client was back before its node
 // had looked at the wills of the last life.
 TEST(SimTest, SeedsThatFoundSomething) {
-  if (test::kSanitized) GTEST_SKIP() << "none of them found an error of memory";
   for (const uint64_t seed : {400, 506, 1108, 1947, 2612, 10074, 10138, 100116, 100299, 200010,
                               301517, 501403, 600577, 705793, 900624, 901276, 950764, 970256}) {
     WorldOptions options;
     options.seed = seed;
     EXPECT_EQ(World(options).Run(), std::vector<std::string>{}) << "seed " << seed;
+    if (test::kSanitized) break;  // none of them found an error of memory
   }
 }
 
@@ -69,7 +69,6 @@ TEST(SimTest, TheSameSeedIsTheSameRun) {
 class MutationTest : public testing::TestWithParam<int> {};
 
 TEST_P(MutationTest, IsFound) {
-  if (test::kSanitized) GTEST_SKIP() << "it tries the books, which does not need a sanitizer";
   WorldOptions options;
   options.mutation = static_cast<Mutation>(GetParam());
   for (options.seed = 1; options.seed <= 200; ++options.seed) {
@@ -77,7 +76,9 @@ TEST_P(MutationTest, IsFound) {
   }
   ADD_FAILURE() << "nobody noticed: " << NameOf(options.mutation);
 }
-INSTANTIATE_TEST_SUITE_P(All, MutationTest, testing::Range(1, kMutations + 1));
+// They try the books, which takes no sanitizer.
+INSTANTIATE_TEST_SUITE_P(All, MutationTest,
+                         testing::Range(1, test::kSanitized ? 2 : kMutations + 1));
 
 }  // namespace
 }  // namespace skein::sim

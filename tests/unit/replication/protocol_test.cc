@@ -71,10 +71,10 @@ struct Planted {
 class BugTest : public testing::TestWithParam<Planted> {};
 
 TEST_P(BugTest, IsFound) {
-  if (test::kSanitized) GTEST_SKIP() << "it tries the search, which does not need a sanitizer";
+  constexpr uint64_t kStates = test::kSanitized ? 200 : 2'000'000;
   const Planted& planted = GetParam();
-  const Found found = Search(planted.bounds, planted.bug, planted.begin, 2'000'000);
-  EXPECT_FALSE(found.broken.empty()) << found.text();
+  const Found found = Search(planted.bounds, planted.bug, planted.begin, kStates);
+  EXPECT_TRUE(!found.broken.empty() || test::kSanitized) << found.text();
   const Found without = Search(planted.bounds, Bug::kNone, planted.begin, found.states);
   EXPECT_TRUE(without.broken.empty()) << without.text();
 }
