@@ -5,6 +5,7 @@ import time
 import pytest
 
 import mqtt_wire as wire
+from hostile import sanitized
 from persistence import both
 from support.broker import wait_until
 
@@ -62,8 +63,9 @@ def test_a_delayed_will_whose_time_came_without_a_broker_fires_at_the_start(node
 @both
 def test_a_client_that_is_back_in_time_has_no_will_to_fire(node, how):
     watch(node)
-    join_with_will(node, "back", delay=3).drop()
-    join_with_will(node, "away", delay=4).drop()
+    restart = 10 if sanitized() else 3
+    join_with_will(node, "back", delay=restart).drop()
+    join_with_will(node, "away", delay=restart + 1).drop()
     node.again(how)
     watcher = watch(node)
     back = node.join("back")

@@ -64,10 +64,16 @@ class Client:
             if self.link is not None:
                 await self.changed.wait()
 
+    async def open_link(self):
+        """The kernel would try a machine that is gone for two minutes."""
+        async with asyncio.timeout(3):
+            loop = asyncio.get_running_loop()
+            return (await loop.create_connection(lambda: Connection(self, self.version), *self.world.next_address()))[1]
+
     async def dial(self):
         """Opens a connection and sends CONNECT."""
         try:
-            _, link = await asyncio.get_running_loop().create_connection(lambda: Connection(self, self.version), *self.world.next_address())
+            link = await self.open_link()
         except OSError:
             return False
         if self.link is not None or not self.wanted.is_set() or link.owner is None:
@@ -88,7 +94,7 @@ class Client:
         if not self.served:
             return
         try:
-            _, link = await asyncio.get_running_loop().create_connection(lambda: Connection(self, self.version), *self.world.next_address())
+            link = await self.open_link()
         except OSError:
             return
         if not self.served or link.owner is None:

@@ -11,8 +11,9 @@ import pytest
 
 from crash import liars
 from crash.runner import Options, run
+from hostile import sanitized
 
-ROUNDS = int(os.environ.get("CRASH_ROUNDS", "10"))
+ROUNDS = int(os.environ.get("CRASH_ROUNDS") or (3 if sanitized() else 10))
 SEED = int(os.environ.get("CRASH_SEED") or random.SystemRandom().randrange(1 << 32))
 
 

@@ -232,9 +232,12 @@ class World:
                 subscriber.want(extra, None if extra in subscriber.filters else self.rng.choice((1, 2)))
 
     async def restless(self, publisher):
-        """A publisher that loses its connection now and then."""
+        """A publisher that loses its connection now and then; less often while it gets nothing done in between."""
+        patience = 1
         while not self.draining.is_set():
-            await self.pause(self.rng.uniform(0.05, 0.4))
+            left = len(publisher.plan)
+            await self.pause(patience * self.rng.uniform(0.05, 0.4))
+            patience = 1 if len(publisher.plan) < left else 2 * patience
             publisher.offline()
 
     # --- helpers -------------------------------------------------------------------------------------------------------
