@@ -18,7 +18,7 @@ from support.metrics import value
 # do when it may run again.
 WORKLOADS = {
     "dense pairs, 64 under way": (320, 1, 64),
-    "many clients, one message at a time": (1000, 1, 1),
+    "many clients, one message at a time": (960, 1, 1),  # ten nodes within 20,000 descriptors
     "fan-out 1 to 500": (2, 500, 16),
 }
 
