@@ -26,9 +26,9 @@ _fences = itertools.count(1)
 class Client:
     """One network connection. Use `connect()` of conftest's fixtures unless CONNECT itself is what you test."""
 
-    def __init__(self, address, version):
+    def __init__(self, address, version, connected=None):
         self.version, self.address = version, address
-        self.socket = socket.create_connection(address, timeout=DEADLINE)
+        self.socket = connected or socket.create_connection(address, timeout=DEADLINE)
         self.socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         self.buffer = b""
         self.connack = None

@@ -89,20 +89,8 @@ class SecureClient(Client):
     """The raw client over TLS, or from another address."""
 
     def __init__(self, address, version, context=None, source=None):
-        plain = socket.create_connection
-        if context is None and source is None:
-            super().__init__(address, version)
-            return
-
-        def connect(where, timeout):
-            made = plain(where, timeout=timeout, source_address=(source, 0) if source else None)
-            return context.wrap_socket(made, server_hostname="localhost") if context else made
-
-        socket.create_connection = connect
-        try:
-            super().__init__(address, version)
-        finally:
-            socket.create_connection = plain
+        made = socket.create_connection(address, timeout=DEADLINE, source_address=(source, 0) if source else None)
+        super().__init__(address, version, context.wrap_socket(made, server_hostname="localhost") if context else made)
 
     def expect_gone(self):
         """The server hangs up, whatever it says before."""
