@@ -98,5 +98,6 @@ def test_only_old_ones_that_are_named_by_their_time_are_removed(original, tmp_pa
 
 def test_without_one_node_there_is_no_backup(original, tmp_path):
     original.kill("mq-2")
+    original.wait_balanced()
     assert "mq-2" in backup(original, "--to", tmp_path, code=1)
     assert not list(tmp_path.iterdir())
