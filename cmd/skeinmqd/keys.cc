@@ -177,9 +177,10 @@ constexpr Field kKeys[] = {
         "admin.tls.client_roles", kRoles,
         "What operators may do, by the common name of their certificate; others may nothing.")
         .Of(kAdminRoles),
-    Text<&Config::backup_directory>("backup.directory", kPath,
-                                    "Folder, on the file system of data_dir to be quick, where "
-                                    "backups that operators ask for are made. Empty: none are."),
+    Text<&Config::backup_directory>(
+        "backup.directory", kPath,
+        "Folder, on the file system of data_dir to be quick, where "
+        "backups that operators ask for are made. Empty: only `skeinmqctl backup --to` works."),
     Number<&Config::sys_interval>(
         "sys.interval", Unit::kSeconds, {0, 86'400},
         "How often the broker publishes its figures below $SYS. 0: never."),
