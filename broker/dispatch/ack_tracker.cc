@@ -153,6 +153,7 @@ void AckTracker::Finish(uint64_t number) {
   Connection* const connection = state_.connections.Find(over.reply.slot, over.reply.generation);
   if (connection != nullptr && connection->held != nullptr) {
     connection->held->Answered(over.reply.ordinal, over.refused, over.unwanted);
+    connection->refusing |= over.refused;
     if (!connection->waiting) {
       connection->waiting = true;
       state_.waiting.push_back(connection->slot);

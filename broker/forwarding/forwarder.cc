@@ -142,7 +142,8 @@ bool Forwarder::SendToGroup(const mqtt::MessagePtr& message, const DedupId& dedu
     if (route != nullptr) to = picker_.PickDestination(*route, *message, tried);
   }
   if (!to) return false;
-  if (state_.cluster.IsReady(*to)) {
+  // Not behind what is held: it may come from there, and two would wait for each other for ever.
+  if (!ClusterMap::IsPartition(*to) || state_.cluster.TakesHeld(ClusterMap::PartitionOf(*to))) {
     Part part;
     part.to = state_.cluster.ShardOf(*to);
     part.groups.emplace_back(group);

@@ -51,6 +51,7 @@ void Promises::AckPublish(Connection& connection, const Gate& gate, Qos qos, Pac
     if (state_.timing) state_.timed.Note(static_cast<uint8_t>(qos), state_.now_micros);
     return sender_.SendAck(connection, TypeOf(qos), id, reason);
   }
+  connection.refusing |= gate.refused;
   HeldReplies::Reply reply;
   reply.publish_id = id;
   reply.qos = qos;
@@ -69,6 +70,7 @@ void Promises::RefusePublish(Connection& connection, Qos qos, PacketId id) {
   }
   if (connection.v5())
     return sender_.SendAck(connection, TypeOf(qos), id, mqtt::ReasonCode::kQuotaExceeded);
+  connection.refusing = true;
   refused_.push_back({connection.slot, connection.generation});
 }
 

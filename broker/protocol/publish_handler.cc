@@ -41,6 +41,8 @@ void PublishHandler::OnPublish(Connection& connection, const mqtt::Frame& frame)
     return RefuseCostly(connection, session);
   if (state_.tight && !HasRoomFor(connection, session)) [[unlikely]]
     return;
+  if (connection.refusing && IsBehindRefusal(connection, session)) [[unlikely]]
+    return;
   Deliver(connection, session);
 }
 
@@ -229,7 +231,21 @@ bool PublishHandler::HasRoomFor(Connection& connection, Session& session) {
   state_.stats.Hit(full->limit);
   if (state_.tracer.on()) [[unlikely]]
     Trace(connection, session, trace::Step::kDropped, DropText(full->reason));
-  if (publish_.qos == Qos::kAtMostOnce) return false;
+  if (publish_.qos != Qos::kAtMostOnce) RefuseForNow(connection, session);
+  return false;
+}
+
+bool PublishHandler::IsBehindRefusal(Connection& connection, Session& session) {
+  if (connection.v5())
+    connection.refusing = connection.held != nullptr && connection.held->AnyRefused();
+  if (!connection.refusing || publish_.qos == Qos::kAtMostOnce) return false;
+  if (state_.tracer.on()) [[unlikely]]
+    Trace(connection, session, trace::Step::kDropped, "it would overtake a refused message");
+  RefuseForNow(connection, session);
+  return true;
+}
+
+void PublishHandler::RefuseForNow(Connection& connection, Session& session) {
   // Until the client has been told, it may send it again.
   if (publish_.qos == Qos::kExactlyOnce) {
     session::Inbound& inbound = session.inbound();
@@ -238,7 +254,6 @@ bool PublishHandler::HasRoomFor(Connection& connection, Session& session) {
   Gate gate;
   gate.refused = true;
   promises_.AckPublish(connection, gate, publish_.qos, publish_.packet_id, ReasonCode::kSuccess);
-  return false;
 }
 
 inline mqtt::MessagePtr PublishHandler::MakeMessage(const Session& session) {
@@ -356,6 +371,7 @@ void PublishHandler::ReleaseDelayed(session::Lsn durable) {
 }
 
 void PublishHandler::Release(Delayed delayed) {
+  if (delayed.refused) return tracker_.Answer(tracker_.Asked(delayed.number), 0, true);
   Gate gate;
   Dispatcher::Options options;
   options.dedup = delayed.dedup;
@@ -366,6 +382,11 @@ void PublishHandler::Release(Delayed delayed) {
   if (!outcome.matched && !outcome.refused && !delayed.message->retain())
     state_.stats.Drop(DropReason::kNoSubscriber);
   if (!waits) return;
+  if (gate.refused) {
+    for (Delayed& later : delayed_)
+      later.refused |=
+          later.number != 0 && later.message->publisher() == delayed.message->publisher();
+  }
   tracker_.Find(delayed.number)->unwanted = delayed.v5 && !outcome.matched;
   tracker_.Answer(tracker_.Asked(delayed.number), gate.lsn,
                   gate.refused || (delayed.v5 && outcome.retained_full));

@@ -54,6 +54,7 @@ class PublishHandler {
     uint64_t number = 0;  // of AckTracker; 0: QoS 0
     DedupId dedup;
     bool v5 = false;
+    bool refused = false;  // one before it was, see Connection::refusing
   };
 
   bool ResolveAlias(Connection& connection);
@@ -61,6 +62,9 @@ class PublishHandler {
   bool AcceptRepeated(Connection& connection, session::Session& session);
   // Where there is little room. False: the message has been refused, and nobody has been given it.
   bool HasRoomFor(Connection& connection, session::Session& session);
+  // True: so it has been refused, too.
+  bool IsBehindRefusal(Connection& connection, session::Session& session);
+  void RefuseForNow(Connection& connection, session::Session& session);
   mqtt::MessagePtr MakeMessage(const session::Session& session);
   DedupId DedupIdOf(session::Session& session);
   void Deliver(Connection& connection, session::Session& session);

@@ -119,6 +119,9 @@ struct Connection {
   State state = State::kFree;
   mqtt::ProtocolVersion version = mqtt::ProtocolVersion::k311;
   bool problem_information = true;
+  // A PUBLISH was refused and the client may not know yet. It would repeat that one after a
+  // reconnect, so no later one may be delivered meanwhile.
+  bool refusing = false;
   bool dirty = false;        // is in Outputs::dirty
   bool read_paused = false;  // the runner must not read
   bool waiting = false;      // is in the shard's list of connections with held replies

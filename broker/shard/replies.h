@@ -76,6 +76,13 @@ class HeldReplies {
     }
   }
 
+  bool AnyRefused() {
+    for (size_t i = replies_.size(); i > 0; --i) {
+      if (replies_[i - 1].gate.refused) return true;
+    }
+    return false;
+  }
+
   // Whether the reply with this ordinal still waits.
   bool Waits(uint64_t ordinal) const {
     return ordinal >= first_ && ordinal - first_ < replies_.size();

@@ -29,7 +29,7 @@ struct Publication {
   int number = 0;  // counts the publisher's
   // A life of a transient session, or a durable one's stay on one node. Order is promised within
   // it; and of a durable one beyond, unless messages were kept for nodes that are away: what is
-  // kept does not follow its publisher.
+  // kept does not follow its publisher, nor the publisher what a dead node had kept.
   int stretch = 0;
   Event sent = 0;
   Event acknowledged = kNotYet;
@@ -78,6 +78,9 @@ class Books {
 
   // From now on some messages are kept for nodes that are away.
   void SetOutboxUsed() { outbox_used_ = true; }
+  // A node has died with such messages. Others may take them over, and not its publishers.
+  void NoteHintsOrphaned(int node) { ++orphaned_[node]; }
+  int TimesOrphaned(int node) { return orphaned_[node]; }
   void NoteDeath() { last_death_ = Next(); }
   void SetLastFault(Event fault) { last_fault_ = fault; }
 
@@ -106,6 +109,7 @@ class Books {
   bool outbox_used_ = false;
   Event last_death_ = 0;  // of a node: the will of a transient client may not have left it
   Event last_fault_ = 0;
+  std::map<int, int> orphaned_;  // by node
   std::vector<Publication> publications_;
   std::map<std::string, size_t> by_payload_;
   std::vector<SessionBook> sessions_;

@@ -73,8 +73,10 @@ void Client::Publish(const std::string& topic, Qos qos, bool retain, bool empty)
   publication.publisher = number_;
   publication.number = ++numbers_;
   publication.durable_publisher = durable_;
-  publication.stretch =
-      durable_ ? static_cast<int>(node_.RowOf(shard::PartitionOf(id_, 256)).epoch) : connections_;
+  const session::PartitionId partition = shard::PartitionOf(id_, 256);
+  const int stay = static_cast<int>(node_.RowOf(partition).epoch) * 1'000 +
+                   books_.TimesOrphaned(node_.OwnerOf(partition));
+  publication.stretch = durable_ ? stay : connections_;
   if (!empty) publication.payload = "p" + std::to_string(number_) + "." + std::to_string(numbers_);
   if (trace)
     std::cout << books_.now() << "    " << id_ << " > " << publication.payload << " " << topic

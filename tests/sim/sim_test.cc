@@ -35,8 +35,9 @@ INSTANTIATE_TEST_SUITE_P(Seeds, SimTest, testing::Range<uint64_t>(1, test::kSani
 // 400: an edge published a will while it knew no routes. 1108: a client was back before its node
 // had looked at the wills of the last life.
 TEST(SimTest, SeedsThatFoundSomething) {
-  for (const uint64_t seed : {400, 506, 1108, 1947, 2612, 10074, 10138, 100116, 100299, 200010,
-                              301517, 501403, 600577, 705793, 900624, 901276, 950764, 970256}) {
+  for (const uint64_t seed :
+       {400,    506,    1108,   1947,   2612,   5290,   5377,   8277,   10074,  10138, 100116,
+        100299, 200010, 301517, 501403, 600577, 705793, 900624, 901276, 950764, 970256}) {
     WorldOptions options;
     options.seed = seed;
     EXPECT_EQ(World(options).Run(), std::vector<std::string>{}) << "seed " << seed;

@@ -285,6 +285,9 @@ void World::Kill(NodeNumber node) {
   CountFault("node " + std::to_string(node) + " dies");
   states_[node] = NodeState::kDead;
   books_.NoteDeath();
+  for (ShardId shard = node * kShards; shard < (node + 1) * kShards; ++shard) {
+    if (node_->stats(shard).outbox_messages.value() > 0) books_.NoteHintsOrphaned(node);
+  }
   node_->Die(node);
 }
 
