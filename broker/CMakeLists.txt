@@ -1,4 +1,4 @@
-skein_subdirectories(base mqtt session routing replication auth trace net metrics admin)
+skein_subdirectories(base mqtt session routing replication auth trace net metrics connectors admin)
 
 # One shard: its parts in the order in which they may include each other, see docs/architecture.md.
 skein_library(shard_core
@@ -11,7 +11,7 @@ skein_library(shard_core
     dispatch/share_picker.cc dispatch/stored_queues.cc
     forwarding/dispatcher.cc forwarding/forwarder.cc forwarding/hint_queue.cc forwarding/retained_feed.cc forwarding/route_check.cc
     forwarding/route_replica.cc
-    protocol/admission.cc protocol/claims.cc protocol/client_registry.cc
+    protocol/admission.cc protocol/claims.cc protocol/client_registry.cc protocol/presence.cc
     protocol/backlogs.cc protocol/client_events.cc protocol/connect_handler.cc protocol/ended_sessions.cc protocol/lifecycle.cc
     protocol/packet_handler.cc protocol/packet_reader.cc protocol/promises.cc protocol/publish_handler.cc protocol/rate_limiter.cc
     protocol/retained_replay.cc protocol/session_manager.cc protocol/subscribe_handler.cc protocol/timers.cc protocol/wills.cc
@@ -21,7 +21,7 @@ skein_library(shard_core
     node/core.cc
   PUBLIC_DEPS skein::auth skein::base skein::mqtt skein::replication skein::routing skein::session skein::trace absl::flat_hash_map
     absl::flat_hash_set
-  DEPS absl::hash absl::strings nlohmann_json::nlohmann_json)
+  DEPS absl::hash absl::strings absl::time nlohmann_json::nlohmann_json)
 
 # Its threads, sockets and clocks.
 skein_library(shard

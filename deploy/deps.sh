@@ -20,7 +20,7 @@ set -euo pipefail
 # Tools run on this machine; libraries are of the machine that is compiled for.
 tools="cmake ninja-build ccache protobuf-compiler protobuf-compiler-grpc libcli11-dev nlohmann-json3-dev"
 libraries="libabsl-dev libargon2-dev libcurl4-openssl-dev libgrpc++-dev libprotobuf-dev librocksdb-dev libspdlog-dev libssl-dev
-  libxxhash-dev libyaml-cpp-dev prometheus-cpp-dev zlib1g-dev"
+  librdkafka-dev libxxhash-dev libyaml-cpp-dev prometheus-cpp-dev zlib1g-dev"
 test_libraries="libgtest-dev libgmock-dev libbenchmark-dev"
 
 # For the dashboard. A Node.js from elsewhere does as well.
@@ -34,7 +34,7 @@ packages_of() {
   case $1 in
     run)
       echo ca-certificates libabsl20220623 libargon2-1 libcurl4 libfmt9 libgrpc++1.51 \
-        libprometheus-cpp-core1.0 libprotobuf32 librocksdb7.8 libspdlog1.10 libssl3 libyaml-cpp0.7 zlib1g
+        libprometheus-cpp-core1.0 libprotobuf32 librdkafka1 librocksdb7.8 libspdlog1.10 libssl3 libyaml-cpp0.7 zlib1g
       ;;
     build)
       echo g++ $tools $libraries
@@ -51,7 +51,8 @@ packages_of() {
       echo git $test_libraries clang-14 clang-format-14 clang-tidy-14 libclang-rt-14-dev \
         python3 python3-jsonschema python3-pytest python3-pytest-timeout python3-pytest-xdist python3-paho-mqtt python3-venv python3-yaml \
         zsh mosquitto mosquitto-clients libpaho-mqtt-dev openssl haproxy chromium etcd-server etcd-client iproute2 iptables \
-        prometheus dpkg-dev
+        prometheus dpkg-dev python3-confluent-kafka
+      command -v mvn >/dev/null || echo maven # with Java, for a Kafka broker
       ;;
     etcd) echo etcd-server etcd-client ;;
     bench) echo mosquitto valgrind ;;

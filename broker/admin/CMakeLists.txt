@@ -11,10 +11,10 @@ const std::string_view kOpenApi = R"SKEIN(@OPENAPI_TEXT@)SKEIN";
 
 skein_library(admin COLD
   SOURCES
-    answers.cc api.cc api_clients.cc api_copies.cc api_messages.cc api_settings.cc api_traces.cc gate.cc gather.cc gzip.cc
+    answers.cc api.cc api_clients.cc api_connectors.cc api_copies.cc api_messages.cc api_settings.cc api_traces.cc gate.cc gather.cc gzip.cc
     http_connection.cc http_server.cc http_text.cc publish_body.cc render.cc router.cc static_files.cc subscription_json.cc token.cc
     "${CMAKE_CURRENT_BINARY_DIR}/openapi.cc"
   PUBLIC_DEPS skein::auth skein::base skein::mqtt skein::net skein::routing skein::shard_core absl::status absl::statusor
-  DEPS absl::strings absl::time nlohmann_json::nlohmann_json OpenSSL::Crypto Threads::Threads ZLIB::ZLIB)
+  DEPS skein::connectors_core absl::strings absl::time nlohmann_json::nlohmann_json OpenSSL::Crypto Threads::Threads ZLIB::ZLIB)
 
 add_subdirectory(dashboard)

@@ -6,8 +6,8 @@
 #include "absl/strings/escaping.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
-#include "absl/strings/str_format.h"
 #include "absl/strings/str_split.h"
+#include "broker/base/time_text.h"
 
 namespace skein::admin {
 
@@ -116,12 +116,7 @@ Json OrNull(const std::string& text) {
 
 Json TimeOf(TimeMs time) {
   if (time <= 0 || time >= kNever / 2) return {};
-  const time_t seconds = time / 1'000;
-  tm parts{};
-  gmtime_r(&seconds, &parts);
-  return absl::StrFormat("%04d-%02d-%02dT%02d:%02d:%02d.%03dZ", parts.tm_year + 1900,
-                         parts.tm_mon + 1, parts.tm_mday, parts.tm_hour, parts.tm_min, parts.tm_sec,
-                         time % 1'000);
+  return TimeText(time);
 }
 
 }  // namespace skein::admin

@@ -32,12 +32,14 @@ Api::Api(ApiOptions options)
     : options_(std::move(options)),
       gate_(options_.gate, options_.log),
       clients_(options_.clients, options_.node, options_.peers),
+      connectors_(options_.connectors, options_.clients, options_.node, options_.peers),
       copies_(options_.node, options_.peers),
       messages_(options_.messages),
       settings_(options_.settings, options_.node, options_.peers),
       traces_(options_.traces, options_.node, options_.peers) {
   AddRoutes();
   clients_.AddTo(&router_);
+  connectors_.AddTo(&router_);
   copies_.AddTo(&router_);
   messages_.AddTo(&router_);
   settings_.AddTo(&router_);

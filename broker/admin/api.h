@@ -13,6 +13,7 @@
 #include <string>
 
 #include "broker/admin/api_clients.h"
+#include "broker/admin/api_connectors.h"
 #include "broker/admin/api_copies.h"
 #include "broker/admin/api_messages.h"
 #include "broker/admin/api_settings.h"
@@ -43,6 +44,7 @@ struct ApiOptions {
   Logger* log = nullptr;
   MetricsAccess metrics_access = MetricsAccess::kOpen;
   std::function<std::string()> metrics = {};  // the text of a scrape, on the API's thread
+  connectors::Control* connectors = nullptr;
 };
 
 class Api {
@@ -85,6 +87,7 @@ class Api {
   const ApiOptions options_;
   const Gate gate_;
   ApiClients clients_;
+  ApiConnectors connectors_;
   ApiCopies copies_;
   ApiMessages messages_;
   ApiSettings settings_;

@@ -25,8 +25,14 @@ inline bool IsSysTopic(std::string_view text) {
   return IsBelow(text, "$SYS");
 }
 
+// What connectors could not deliver. They alone publish there.
+inline bool IsDeadLetterTopic(std::string_view text) {
+  return IsBelow(text, "$dead");
+}
+
 [[gnu::cold]] inline bool IsReserved(std::string_view topic) {
-  return IsSysTopic(topic) || IsOwnTopic(topic) || IsBelow(topic, "$share");
+  return IsSysTopic(topic) || IsOwnTopic(topic) || IsBelow(topic, "$share") ||
+         IsBelow(topic, "$events") || IsDeadLetterTopic(topic);
 }
 
 // PUBLISH, retained or not, and wills.
@@ -34,9 +40,10 @@ inline bool ClientMayPublishTo(std::string_view topic) {
   return !topic.starts_with('$') || !IsReserved(topic);
 }
 
-// A topic, or the filter of a subscription; of a shared one the part behind "$share/{name}/".
+// A topic, or the filter of a subscription; of a shared one the part behind "$share/{name}/". Dead
+// letters would show a client the messages of any topic.
 inline bool ClientMayRead(std::string_view text) {
-  return !IsOwnTopic(text);
+  return !IsOwnTopic(text) && !IsDeadLetterTopic(text);
 }
 
 }  // namespace skein::auth

@@ -63,7 +63,7 @@ void ShardStats::Merge(const ShardStats& other) {
   up(&S::held_publishes, &S::outbox_messages, &S::outbox_bytes, &S::outbox_stored, &S::outbox_sent,
      &S::route_divergence, &S::retained_divergence, &S::trace_events, &S::trace_events_lost,
      &S::handovers_out, &S::handovers_in, &S::handovers_failed, &S::handover);
-  up(&S::claims_granted, &S::claims_unconfirmed);
+  up(&S::claims_granted, &S::claims_unconfirmed, &S::presence_unreported);
   up(&S::failovers, &S::copies_dropped, &S::copied_frame_bytes, &S::copied_snapshot_bytes);
   Earliest(&heartbeat, other.heartbeat);
   Earliest(&outbox_since, other.outbox_since);

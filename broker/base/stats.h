@@ -133,6 +133,7 @@ enum class LimitHit : uint8_t {
   kMaxQueuedBytes,
   kMaxTotalQueuedBytes,
   kMaxUserQueued,
+  kMaxConnectorQueued,
   kMaxClientMemory,
   kMaxLoopLag,
   kMaxWaitingRecords,
@@ -168,6 +169,7 @@ inline constexpr auto kLimitNames = std::to_array<std::string_view>({
     "max_queued_bytes",
     "max_total_queued_bytes",
     "max_user_queued_percent",
+    "max_connector_queued_bytes",
     "max_client_memory",
     "max_loop_lag_ms",
     "max_waiting_records",
@@ -244,6 +246,7 @@ struct alignas(64) ShardStats {
   Counter connect_timeouts;     // connect_timeout_ms
   Counter keep_alive_timeouts;
   Counter takeovers;
+  Counter presence_unreported;
   Counter sessions_expired;
   CountersBy<EndReason, kEndReasonNames.size()> disconnects;
   std::vector<ListenerStats> listeners;  // made before the shard runs

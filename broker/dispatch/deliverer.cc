@@ -170,8 +170,10 @@ void Deliverer::SendInFlight(Session& session, Connection& connection, Delivery 
           session::Enqueued{d.sequence, d.message, d.ids.view(), d.qos, d.retain, sent.id, d.share},
           gate);
     }
-    // What follows such a message waits behind it, so that order holds.
-    if (d.qos == Qos::kExactlyOnce || connection.waiting_sends > 0) {
+    // What follows such a message waits behind it, so that order holds. A connector's
+    // messages wait, too: after a crash they have the same receipt, and only its window is
+    // repeated.
+    if (d.qos == Qos::kExactlyOnce || connection.waiting_sends > 0 || connection.internal) {
       ++connection.waiting_sends;
       waiting_sends_.push_back({lsn, SessionRef{session.slot(), session.token()}, connection.slot,
                                 connection.generation, sent.id});
@@ -221,6 +223,8 @@ void Deliverer::Pump(Session& session) {
   }
   while (!outbound->queue_empty() && outbound->WindowOpen(connection->receive_maximum) &&
          HasRoom(*connection, state_.limits)) {
+    // Only a connector has a longer queue than that.
+    if (outbound->bytes() - outbound->queued_bytes() >= state_.limits.max_queued_bytes) break;
     Delivery delivery = outbound->TakeFront();
     const mqtt::Message& message = *delivery.message;
     const bool expired = message.expired(state_.now);

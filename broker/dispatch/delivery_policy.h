@@ -33,6 +33,8 @@ inline FullQueue WhyFull(session::Room room) {  // not of kFree
       return {DropReason::kQueueBytes, LimitHit::kMaxQueuedBytes};
     case session::Room::kFullUser:
       return {DropReason::kUserQueueBytes, LimitHit::kMaxUserQueued};
+    case session::Room::kFullConnector:
+      return {DropReason::kQueueBytes, LimitHit::kMaxConnectorQueued};
     default:
       return {DropReason::kTotalQueueBytes, LimitHit::kMaxTotalQueuedBytes};
   }

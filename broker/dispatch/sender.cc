@@ -2,7 +2,9 @@
 
 #include <string>
 
+#include "absl/strings/str_cat.h"
 #include "absl/strings/string_view.h"
+#include "broker/mqtt/client_codec.h"
 #include "broker/shard/tracing.h"
 
 namespace skein::shard {
@@ -95,6 +97,28 @@ Sender::SendResult Sender::SendImage(Connection& connection, const Publish& publ
   return SendResult::kSent;
 }
 
+[[gnu::noinline]] Sender::SendResult Sender::SendWithReceipt(Connection& connection,
+                                                             const Publish& publish) {
+  const mqtt::Message& message = *publish.message;
+  const auto* const sent = state_.sessions[connection.session].outbound().Find(publish.packet_id);
+  // QoS 0 has no place in the queue, and is never repeated.
+  const uint64_t sequence = sent != nullptr ? sent->delivery.sequence : --unqueued_;
+  std::string properties;
+  mqtt::AppendUserProperty(session::kReceiptProperty,
+                           absl::StrCat(message.received_at(), " ", sequence), &properties);
+  mqtt::Message::Init init = message.ToInit();
+  init.properties = properties.append(message.properties());
+  mqtt::PublishShape shape{connection.version, publish.dup, publish.qos, publish.retain,
+                           publish.packet_id};
+  shape.expiry_left = message.expiry_seconds();  // from the time in the receipt
+  std::string packet;
+  mqtt::EncodePublish(*mqtt::Message::Make(init), shape, &packet);
+  connection.out.Append(state_.chunks, packet);
+  CountPublish(connection, publish);
+  state_.MarkDirty(connection);
+  return SendResult::kSent;
+}
+
 Sender::SendResult Sender::SendPublish(Connection& connection, const Publish& publish,
                                        ImageCache* images) {
   const bool plain = publish.ids.empty() && connection.topic_alias_maximum_out == 0;
@@ -108,6 +132,8 @@ Sender::SendResult Sender::SendPublish(Connection& connection, const Publish& pu
   shape.retain = publish.retain;
   shape.packet_id = publish.packet_id;
   if (connection.v5()) {
+    if (connection.internal) [[unlikely]]
+      return SendWithReceipt(connection, publish);
     shape.subscription_identifiers = publish.ids;
     if (message.has_expiry()) shape.expiry_left = message.expiry_left(state_.now);
   }

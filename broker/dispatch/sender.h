@@ -55,6 +55,7 @@ class Sender {
 
  private:
   SendResult SendImage(Connection& connection, const Publish& publish, ImageCache* images);
+  SendResult SendWithReceipt(Connection& connection, const Publish& publish);
   // Decides about an outbound alias: returns it, and whether the topic must be sent with it.
   uint16_t OutboundAlias(Connection& connection, std::string_view topic, bool* send_topic);
   void CountPublish(const Connection& connection, const Publish& publish);
@@ -63,6 +64,7 @@ class Sender {
   void TracePublish(const Connection& connection, const Publish& publish);
 
   ShardState& state_;
+  uint64_t unqueued_ = 0;  // counts down, see SendWithReceipt()
 };
 
 }  // namespace skein::shard

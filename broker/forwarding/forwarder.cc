@@ -120,7 +120,9 @@ void Forwarder::Send(const Plan& plan, const mqtt::MessagePtr& message, const De
     TraceHeld(*message);
   HoldQueue::Entry& entry = tracker_.Hold(number);
   plan.held.ForEach([&](PartitionId partition) {
-    if (state_.cluster.partition(partition).hinted) {
+    // Hints that a failed node has left may be there while older messages of ours are not.
+    const Partition& each = state_.cluster.partition(partition);
+    if (each.hinted && each.held == 0 && each.settling == 0) {
       gate->lsn = hints_.Put(partition, {}, message, dedup.id);
     } else {
       hold_.Add(&entry, partition);
@@ -316,7 +318,7 @@ void Forwarder::RunEntry(uint64_t number, HoldQueue::Entry* entry, const Partiti
   partitions.ForEach([&](PartitionId partition) {
     // Behind what is on the disk already.
     const bool hinted = state_.cluster.partition(partition).hinted;
-    if (hinted && !hints_.CanKeep()) return;
+    if (hinted && (!hints_.CanKeep() || state_.cluster.partition(partition).settling > 0)) return;
     if (hinted || late.Has(partition)) {
       entry->lsn = hints_.Put(partition, {}, message, dedup.id);
     } else if (state_.cluster.TakesHeld(partition)) {

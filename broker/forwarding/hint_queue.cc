@@ -38,6 +38,7 @@ void HintQueue::Restore(const session::SessionImage& image) {
   if (queues_.contains(KeyOf(*queue))) return;
   queue->last_sequence = image.last_sequence;
   queue->read_from = image.first_sequence;
+  state_.cluster.NoteStopped(queue->partition);  // what is under way may come back, and goes first
   Queue& added = Add(std::move(queue));
   Count(&added, static_cast<int>(image.queued_messages), static_cast<int64_t>(image.queued_bytes));
   if (added.messages == 0) Close(&added);

@@ -31,7 +31,7 @@ OperatorDesk::Result OperatorDesk::EndSession(std::string_view client_id, sessio
   if (Moves(*session)) return Result::kMoving;
   Kick(client_id);
   session = state_.sessions.Find(client_id);  // a transient one has ended with its connection
-  if (session != nullptr) sessions_.End(*session);
+  if (session != nullptr) sessions_.End(*session, "deleted");
   *lsn = state_.last_lsn;
   return Result::kDone;
 }

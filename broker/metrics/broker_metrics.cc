@@ -138,6 +138,9 @@ void AddTraffic(const ShardStats& totals, Sheet* sheet) {
       .Set({{"direction", "out"}}, Value(totals.payload_out));
   sheet->Counter("skeinmq_wills_sent_total", "Wills that were published.",
                  Value(totals.wills_sent));
+  sheet->Counter("skeinmq_presence_unreported_total",
+                 "Connections for which no presence event could be kept.",
+                 Value(totals.presence_unreported));
   sheet->Counter("skeinmq_messages_redispatched_total",
                  "Messages of a member of a shared group that went to another one.",
                  Value(totals.messages_redispatched));

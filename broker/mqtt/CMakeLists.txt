@@ -1,5 +1,6 @@
 skein_library(mqtt
   SOURCES
+    client_codec.cc
     constants.cc
     decode_connect.cc
     decode_other.cc

@@ -16,7 +16,7 @@ constexpr uint8_t kPasswordFlag = 0x40;
 constexpr uint8_t kUserNameFlag = 0x80;
 
 // Protocol name and level.
-std::optional<Error> ReadVersion(wire::Reader* in, ProtocolVersion* out) {
+std::optional<Error> ReadVersion(wire::Reader* in, Connect* out) {
   std::string_view name;
   uint8_t level = 0;
   if (!in->Binary(&name)) return Malformed("[MQTT-3.1.2-1] CONNECT ends within the protocol name");
@@ -24,13 +24,14 @@ std::optional<Error> ReadVersion(wire::Reader* in, ProtocolVersion* out) {
   if (!mqtt && name != "MQIsdp") return Malformed("[MQTT-3.1.2-1] protocol name is not MQTT");
   if (!in->Byte(&level))
     return Malformed("[MQTT-3.1.2-2] CONNECT ends before the protocol version");
+  out->bridge = level == 0x83 || level == 0x84;
+  if (out->bridge) level &= 0x7F;
   if (mqtt ? level != 4 && level != 5 : level != 3) {
-    // Bridges set the highest bit and try again without it.
-    if ((level & 0x7F) >= 5) *out = ProtocolVersion::k5;
+    if ((level & 0x7F) >= 5) out->version = ProtocolVersion::k5;
     return Error{ReasonCode::kUnsupportedProtocolVersion,
                  "[MQTT-3.1.2-2] protocol version not supported"};
   }
-  *out = static_cast<ProtocolVersion>(level);
+  out->version = static_cast<ProtocolVersion>(level);
   return std::nullopt;
 }
 
@@ -103,7 +104,7 @@ std::optional<Error> ReadCredentials(wire::Reader* in, uint8_t flags, Connect* o
 std::optional<Error> DecodeConnect(const Frame& frame, Connect* out) {
   *out = Connect{};
   wire::Reader in(frame.body);
-  if (const auto error = ReadVersion(&in, &out->version)) return error;
+  if (const auto error = ReadVersion(&in, out)) return error;
   if (frame.flags != 0 && out->version != ProtocolVersion::k31)
     return Malformed("[MQTT-2.1.3-1] reserved flag bits");
   uint8_t flags = 0;
@@ -114,6 +115,9 @@ std::optional<Error> DecodeConnect(const Frame& frame, Connect* out) {
     return Malformed("[MQTT-3.1.4-1] CONNECT ends within the keep alive");
   if (out->version == ProtocolVersion::k5) {
     if (const auto error = ReadConnectProperties(&in, &out->properties)) return error;
+    ForEachUserProperty(out->properties, [out](std::string_view key, std::string_view) {
+      out->bridge |= key == kBridgeProperty;
+    });
   }
   if (!in.Binary(&out->client_id))
     return Malformed("[MQTT-3.1.3-3] CONNECT ends within the client identifier");

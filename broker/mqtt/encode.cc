@@ -7,13 +7,6 @@ namespace skein::mqtt {
 
 namespace {
 
-// Writes fixed header and body.
-void AppendPacket(PacketType type, uint8_t flags, std::string_view body, std::string* out) {
-  wire::AddByte(out, static_cast<uint32_t>(type) << 4 | flags);
-  wire::AddVarint(out, static_cast<uint32_t>(body.size()));
-  out->append(body);
-}
-
 void AppendReasonStringBlock(std::string_view reason_string, std::string* out) {
   Properties properties;
   properties.reason_string = reason_string;
@@ -33,7 +26,7 @@ void AppendReasonPacket(PacketType type, ReasonCode reason, const Properties& pr
     wire::AddByte(&body, Byte(reason));
     AppendProperties(properties, &body);
   }
-  AppendPacket(type, 0, body, out);
+  wire::AddPacket(type, 0, body, out);
 }
 
 }  // namespace
@@ -50,7 +43,7 @@ void EncodeConnack(const Connack& packet, ProtocolVersion version, std::string* 
   } else {
     wire::AddByte(&body, static_cast<uint8_t>(ToConnectReturnCode(packet.reason)));
   }
-  AppendPacket(PacketType::kConnack, 0, body, out);
+  wire::AddPacket(PacketType::kConnack, 0, body, out);
 }
 
 void EncodeSuback(const ReasonList& packet, ProtocolVersion version, std::string* out) {
@@ -61,7 +54,7 @@ void EncodeSuback(const ReasonList& packet, ProtocolVersion version, std::string
   for (const ReasonCode reason : packet.reasons) {
     wire::AddByte(&body, Byte(v5 || !IsError(reason) ? reason : ReasonCode::kUnspecifiedError));
   }
-  AppendPacket(PacketType::kSuback, 0, body, out);
+  wire::AddPacket(PacketType::kSuback, 0, body, out);
 }
 
 void EncodeUnsuback(const ReasonList& packet, ProtocolVersion version, std::string* out) {
@@ -72,7 +65,7 @@ void EncodeUnsuback(const ReasonList& packet, ProtocolVersion version, std::stri
     for (const ReasonCode reason : packet.reasons)
       wire::AddByte(&body, Byte(reason));
   }
-  AppendPacket(PacketType::kUnsuback, 0, body, out);
+  wire::AddPacket(PacketType::kUnsuback, 0, body, out);
 }
 
 void EncodeDisconnect(const Disconnect& packet, std::string* out) {
@@ -88,7 +81,7 @@ void EncodeAckWithReasonString(const Ack& packet, std::string* out) {
   wire::AddTwoByte(&body, packet.packet_id);
   wire::AddByte(&body, Byte(packet.reason));
   AppendReasonStringBlock(packet.reason_string, &body);
-  AppendPacket(packet.type, packet.type == PacketType::kPubrel ? 2 : 0, body, out);
+  wire::AddPacket(packet.type, packet.type == PacketType::kPubrel ? 2 : 0, body, out);
 }
 
 }  // namespace skein::mqtt

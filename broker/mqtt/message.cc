@@ -47,7 +47,7 @@ void Message::Free(const Message* message) {
   ::operator delete(const_cast<Message*>(message));
 }
 
-MessagePtr Message::ReceivedAt(TimeMs time) const {
+Message::Init Message::ToInit() const {
   Init init;
   init.topic = topic();
   init.properties = properties();
@@ -56,9 +56,15 @@ MessagePtr Message::ReceivedAt(TimeMs time) const {
   init.retain = retain();
   init.from_broker = from_broker();
   init.expiry_seconds = expiry_seconds_;
-  init.received_at = time;
+  init.received_at = received_at_;
   init.publisher = publisher_;
   init.client_hash = client_hash_;
+  return init;
+}
+
+MessagePtr Message::ReceivedAt(TimeMs time) const {
+  Init init = ToInit();
+  init.received_at = time;
   return Make(init);
 }
 

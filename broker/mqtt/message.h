@@ -53,6 +53,8 @@ class Message {
   };
 
   static MessagePtr Make(const Init& init);
+  // For a copy that differs; views into this one.
+  Init ToInit() const;
   // A copy that was received at another time.
   MessagePtr ReceivedAt(TimeMs time) const;
 

@@ -80,9 +80,16 @@ struct Will {
   // ForwardableProperties() in codec.h.
 };
 
+// A user property of CONNECT, see Connect::bridge.
+inline constexpr std::string_view kBridgeProperty = "skeinmq-bridge";
+
 struct Connect {
   ProtocolVersion version = ProtocolVersion::k311;
   bool clean_start = true;
+  // The client is another broker. In 3.x the highest bit of the version says so, as mosquitto has
+  // it: subscriptions have No Local and Retain As Published. In 5.0 kBridgeProperty does: a PUBLISH
+  // that cannot be taken now ends the connection, so that no later one overtakes it.
+  bool bridge = false;
   uint16_t keep_alive = 0;  // seconds, 0 = off
   std::string_view client_id;
   std::optional<Will> will;

@@ -143,4 +143,11 @@ inline void AddBinary(std::string* out, std::string_view bytes) {
   out->append(bytes);
 }
 
+// Fixed header and body.
+inline void AddPacket(PacketType type, uint8_t flags, std::string_view body, std::string* out) {
+  AddByte(out, static_cast<uint32_t>(type) << 4 | flags);
+  AddVarint(out, static_cast<uint32_t>(body.size()));
+  out->append(body);
+}
+
 }  // namespace skein::mqtt::wire

@@ -1,6 +1,7 @@
 #include "broker/net/connect.h"
 
 #include <arpa/inet.h>
+#include <netdb.h>
 #include <netinet/tcp.h>
 #include <poll.h>
 #include <sys/socket.h>
@@ -83,18 +84,28 @@ PeerAddress ParseAddress(std::string_view text) {
   return ::inet_pton(AF_INET6, host.c_str(), &v6.sin6_addr) == 1 ? PeerAddress(v6) : PeerAddress();
 }
 
-PeerAddress OtherEnd(int fd) {
-  sockaddr_storage address{};
-  socklen_t length = sizeof address;
-  if (getpeername(fd, reinterpret_cast<sockaddr*>(&address), &length) != 0) return {};
-  if (address.ss_family == AF_INET6) {
-    sockaddr_in6 six{};
-    std::memcpy(&six, &address, sizeof six);
-    return PeerAddress(six);
+absl::StatusOr<Fd> Connect(const Endpoint& to, int patience_ms) {
+  addrinfo hints{};
+  hints.ai_socktype = SOCK_STREAM;
+  addrinfo* found = nullptr;
+  if (const int error =
+          ::getaddrinfo(to.host.c_str(), std::to_string(to.port).c_str(), &hints, &found))
+    return absl::UnavailableError(
+        absl::StrCat("cannot resolve ", to.host, ": ", ::gai_strerror(error)));
+  Fd fd;
+  int error = EHOSTUNREACH;
+  for (const addrinfo* each = found; each != nullptr && error != 0; each = each->ai_next) {
+    sockaddr_storage address{};
+    std::memcpy(&address, each->ai_addr, each->ai_addrlen);
+    error = Begin(address, each->ai_addrlen, &fd);
+    if (error == 0)
+      error = Finish(fd.get(),
+                     std::chrono::steady_clock::now() + std::chrono::milliseconds(patience_ms));
   }
-  sockaddr_in four{};
-  std::memcpy(&four, &address, sizeof four);
-  return address.ss_family == AF_INET ? PeerAddress(four) : PeerAddress();
+  ::freeaddrinfo(found);
+  if (error != 0)
+    return ErrnoStatus(error, absl::StrCat("cannot connect to ", to.host, ":", to.port));
+  return fd;
 }
 
 absl::StatusOr<std::vector<Fd>> Connect(const PeerAddress& to, size_t count, int patience_ms) {

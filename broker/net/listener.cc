@@ -202,6 +202,7 @@ PeerAddress PeerAddress::Of(int fd) {
   if (getpeername(fd, reinterpret_cast<sockaddr*>(&address), &size) != 0) return PeerAddress();
   if (address.ss_family == AF_INET6)
     return PeerAddress(reinterpret_cast<const sockaddr_in6&>(address));
+  if (address.ss_family != AF_INET) return PeerAddress();
   return PeerAddress(reinterpret_cast<const sockaddr_in&>(address));
 }
 

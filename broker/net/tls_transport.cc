@@ -354,4 +354,44 @@ std::unique_ptr<Transport> MakePeerTransport(std::shared_ptr<const TlsContext> c
   return transport;
 }
 
+absl::StatusOr<std::unique_ptr<Transport>> MakeClientTransport(const TlsClientOptions& options,
+                                                               int fd, const std::string& host) {
+  const std::unique_ptr<SSL_CTX, void (*)(SSL_CTX*)> owned(SSL_CTX_new(TLS_client_method()),
+                                                           SSL_CTX_free);
+  SSL_CTX* const context = owned.get();
+  if (context == nullptr) return absl::ResourceExhaustedError("tls: out of memory");
+  SSL_CTX_set_min_proto_version(context, TLS1_2_VERSION);
+  SSL_CTX_set_options(context, SSL_OP_NO_RENEGOTIATION | SSL_OP_IGNORE_UNEXPECTED_EOF);
+  SSL_CTX_set_mode(context, SSL_MODE_ACCEPT_MOVING_WRITE_BUFFER);
+  SSL_CTX_set_verify(context, SSL_VERIFY_PEER, nullptr);
+  SSL_CTX_set_default_passwd_cb(context, [](char*, int, int, void*) { return 0; });  // no prompt
+  if (options.ca_file.empty()) {
+    SSL_CTX_set_default_verify_paths(context);
+  } else if (SSL_CTX_load_verify_file(context, options.ca_file.c_str()) != 1) {
+    return absl::InvalidArgumentError(options.ca_file + ": no certificates can be read");
+  }
+  if (!options.cert_file.empty()) {
+    if (SSL_CTX_use_certificate_chain_file(context, options.cert_file.c_str()) != 1)
+      return absl::InvalidArgumentError(options.cert_file + ": no certificate can be read");
+    if (SSL_CTX_use_PrivateKey_file(context, options.key_file.c_str(), SSL_FILETYPE_PEM) != 1)
+      return absl::InvalidArgumentError(options.key_file +
+                                        ": not the certificate's unencrypted key");
+  }
+  SSL* const ssl = SSL_new(context);
+  if (ssl == nullptr) return absl::ResourceExhaustedError("tls: out of memory");
+  auto transport = std::make_unique<TlsTransport>(nullptr, nullptr, fd, ssl);
+  if (X509_VERIFY_PARAM_set1_ip_asc(SSL_get0_param(ssl), host.c_str()) != 1) {
+    if (host.empty() || SSL_set1_host(ssl, host.c_str()) != 1)
+      return absl::InvalidArgumentError("tls: '" + host + "' is no name of a host");
+    SSL_set_tlsext_host_name(ssl, host.c_str());
+  }
+  if (!options.alpn.empty()) {
+    const std::string list = static_cast<char>(options.alpn.size()) + options.alpn;
+    SSL_set_alpn_protos(ssl, reinterpret_cast<const unsigned char*>(list.data()),
+                        static_cast<unsigned>(list.size()));
+  }
+  transport->Dial();
+  return transport;
+}
+
 }  // namespace skein::net

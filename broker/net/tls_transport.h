@@ -25,4 +25,17 @@ std::unique_ptr<Transport> MakeTlsTransport(std::shared_ptr<const TlsContext> co
 std::unique_ptr<Transport> MakePeerTransport(std::shared_ptr<const TlsContext> context, int fd,
                                              const std::string& name, bool dialed);
 
+// PEM files. ca_file: empty: what the system trusts. cert_file, key_file: both or none.
+struct TlsClientOptions {
+  std::string ca_file;
+  std::string cert_file;
+  std::string key_file;
+  std::string alpn;  // empty: none; at most 255 bytes
+};
+
+// To a server whose certificate must be for `host`, a name or an address. The files are read now;
+// INVALID_ARGUMENT names one that cannot be used.
+absl::StatusOr<std::unique_ptr<Transport>> MakeClientTransport(const TlsClientOptions& options,
+                                                               int fd, const std::string& host);
+
 }  // namespace skein::net

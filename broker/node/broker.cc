@@ -5,13 +5,36 @@
 
 namespace skein::shard {
 
+ShardOptions Broker::OptionsOf(ShardId id) const {
+  ShardOptions shard;
+  shard.id = id;
+  shard.count = options_.shards;
+  shard.partitions = options_.partitions;
+  shard.node = options_.node;
+  shard.members = options_.members;
+  shard.table = options_.table;
+  shard.rows = options_.rows;
+  shard.store = options_.store;
+  shard.min_copies = options_.min_copies;
+  shard.join_timeout_ms = options_.join_timeout_ms;
+  shard.digest_interval_ms = options_.digest_interval_ms;
+  shard.limits = options_.limits;
+  shard.shares = options_.shares;
+  shard.topic_limits = options_.topic_limits;
+  for (const BrokerListener& listener : options_.listeners)
+    shard.listeners.push_back(listener.info);
+  shard.listeners.push_back({.name = "$connectors", .internal = true});
+  shard.node_name = options_.node_name;
+  shard.client_events = options_.client_events;
+  shard.presence = options_.presence;
+  return shard;
+}
+
 absl::Status Broker::Start() {
-  std::vector<ListenerInfo> infos;
   for (const BrokerListener& listener : options_.listeners) {
     absl::StatusOr<net::Listener> bound = net::Listener::Bind(listener.endpoint);
     if (!bound.ok()) return bound.status();
     shared_.listeners.Add(std::move(*bound), listener.make_transport);
-    infos.push_back(listener.info);
   }
   shared_.listeners.set_gatekeeper(ports_.gatekeeper);
   if (ports_.measure_memory) {
@@ -34,24 +57,6 @@ absl::Status Broker::Start() {
   shared_.routes = std::make_unique<NodeRoutes>(options_.shards);
   for (ShardId id = 0; id < options_.shards; ++id) {
     stores_.push_back(ports_.make_store(id, [loop = loops[id].get()] { loop->Wake(); }));
-    ShardOptions shard;
-    shard.id = id;
-    shard.count = options_.shards;
-    shard.partitions = options_.partitions;
-    shard.node = options_.node;
-    shard.members = options_.members;
-    shard.table = options_.table;
-    shard.rows = options_.rows;
-    shard.store = options_.store;
-    shard.min_copies = options_.min_copies;
-    shard.join_timeout_ms = options_.join_timeout_ms;
-    shard.digest_interval_ms = options_.digest_interval_ms;
-    shard.limits = options_.limits;
-    shard.shares = options_.shares;
-    shard.topic_limits = options_.topic_limits;
-    shard.listeners = infos;
-    shard.node_name = options_.node_name;
-    shard.client_events = options_.client_events;
     Ports ports;
     ports.store = stores_.back().get();
     ports.retained = ports_.retained;
@@ -68,7 +73,7 @@ absl::Status Broker::Start() {
     ports.log = ports_.log;
     ports.random = ports_.random;
     shared_.shards.push_back(
-        std::make_unique<Shard>(shard, std::move(ports), &shared_, std::move(loops[id])));
+        std::make_unique<Shard>(OptionsOf(id), std::move(ports), &shared_, std::move(loops[id])));
   }
   if (ports_.rules != nullptr) SetRules(ports_.rules);
   for (auto& shard : shared_.shards)

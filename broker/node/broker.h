@@ -42,6 +42,7 @@ struct BrokerOptions {
   std::vector<BrokerListener> listeners;
   std::string node_name;       // in topics of $SYS
   bool client_events = false;  // see ClientEvents
+  bool presence = false;       // see Presence
 };
 
 struct BrokerPorts {
@@ -95,6 +96,11 @@ class Broker {
     return shared_.shards[shard]->Ask(std::move(question));
   }
 
+  // Any thread, once serving(): one end of a socket pair, with a connector at the other.
+  void Attach(ShardId shard, net::Fd fd) {
+    shared_.shards[shard]->inbox().AddConnector(std::move(fd));
+  }
+
   // Counts what the shards have, which costs them a look at each session. Any thread but theirs,
   // after Start(). Nothing if one of them does not answer in time; milliseconds.
   std::optional<CensusFigures> TakeCensus(TimeMs patience) const;
@@ -106,6 +112,7 @@ class Broker {
   // What is on disk is in memory; clients are let in. Any thread, after Start().
   bool recovered() const { return shared_.settled.load() >= options_.shards; }
   bool serving() const { return shared_.serving.load() >= options_.shards; }
+  const Limits& limits() const { return options_.limits; }
   ShardId shards() const { return options_.shards; }
   uint32_t partitions() const { return options_.partitions; }
 
@@ -125,6 +132,8 @@ class Broker {
   ShardStats Totals() const;
 
  private:
+  ShardOptions OptionsOf(ShardId id) const;
+
   BrokerOptions options_;
   BrokerPorts ports_;
   BrokerShared shared_;

@@ -35,7 +35,7 @@ ClientIo::ClientIo(Core* core, net::EventLoop* loop, Listeners* listeners)
 Connection& ClientIo::Open(int fd, std::unique_ptr<net::Transport> transport, uint16_t listener,
                            TimeMs accepted_at, std::unique_ptr<auth::Decision> login) {
   Connection& connection = core_.Accept(fd, listener, accepted_at, std::move(login));
-  connection.handshaking = true;
+  connection.handshaking = !connection.internal;
   if (transport != nullptr) {
     if (transports_.size() <= connection.slot) transports_.resize(connection.slot + 1);
     transports_[connection.slot] = std::move(transport);
@@ -76,7 +76,7 @@ void ClientIo::Close(Connection& connection) {
   if (TransportOf(connection) != nullptr) transports_[connection.slot].reset();
   if (fd >= 0) {
     net::Close(fd);
-    listeners_.CountClosed(connection.listener);
+    if (!connection.internal) listeners_.CountClosed(connection.listener);
     state_.stats.connections_closed.Add();
   }
   core_.Release(connection);

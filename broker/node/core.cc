@@ -27,12 +27,13 @@ Core::Core(const ShardOptions& options, const Ports& ports, TimeMs now)
       promises_(&state_, &sender_, &deliverer_, &tracker_),
       ended_(&state_, &dispatcher_, &stored_),
       wills_(&state_, &access_, &dispatcher_, &tracker_, &feed_),
+      presence_(&state_, &wills_),
       routes_(&state_),
-      sessions_(&state_, &stored_, &ended_, &routes_, &wills_),
+      sessions_(&state_, &stored_, &ended_, &routes_, &wills_, &presence_),
       claims_(&state_, &tracker_, &wills_),
       lifecycle_(&state_, &access_, &sender_, &dispatcher_, &promises_, &sessions_, &wills_,
-                 &routes_, &claims_),
-      registry_(&state_, &lifecycle_, &wills_),
+                 &routes_, &claims_, &presence_),
+      registry_(&state_, &lifecycle_, &wills_, &presence_),
       backlogs_(&state_, &lifecycle_),
       admission_(&state_, &lifecycle_, &backlogs_, &claims_, &registry_),
       replay_(&state_, &deliverer_),
@@ -47,9 +48,9 @@ Core::Core(const ShardOptions& options, const Ports& ports, TimeMs now)
               &packet_handler_, &rates_),
       timers_(&state_, &lifecycle_, &sessions_, &backlogs_, &reader_),
       copies_(&state_),
-      loader_(&state_, &hints_, &window_, &ended_, &wills_, &sessions_, &lifecycle_),
+      loader_(&state_, &hints_, &window_, &ended_, &wills_, &presence_, &sessions_, &lifecycle_),
       handover_(&state_, &fanout_, &lifecycle_, &sessions_, &routes_, &window_, &hints_, &ended_,
-                &wills_, &registry_, &copies_, &loader_),
+                &wills_, &presence_, &registry_, &copies_, &loader_),
       desk_(&state_, &dispatcher_, &tracker_, &lifecycle_, &sessions_),
       check_(&state_, &routes_),
       cluster_events_(&state_, &routes_, &check_, &feed_, &forwarder_, &registry_, &copies_,
@@ -78,6 +79,7 @@ void Core::FinishRecovery() {
   ended_.Begin();
   wills_.Begin();
   wills_.Run();
+  presence_.Begin();
   sessions_.BeginRestored();
   handover_.Begin();
   registry_.Begin();
@@ -88,6 +90,7 @@ Connection& Core::Accept(int fd, uint16_t listener, TimeMs accepted_at,
   Connection& connection = state_.connections.Open();
   connection.fd = fd;
   connection.listener = listener;
+  connection.internal = state_.options.listeners[listener].internal;
   connection.last_activity = state_.now;
   if (login != nullptr) {
     connection.auth = std::make_unique<AuthState>();
@@ -203,6 +206,7 @@ void Core::Tick() {
   copies_.Run();
   if (!handover_.idle()) handover_.Run();
   wills_.Run();
+  presence_.Run();
   if (!ended_.idle()) more_work_ |= ended_.Run();
   more_work_ |= forwarder_.Run();
   if (state_.cluster.has_others()) check_.Tick();
@@ -295,7 +299,9 @@ void Core::EndClosing() {
     Connection* connection = state_.connections.Find(refused.slot, refused.generation);
     if (connection == nullptr) continue;
     lifecycle_.Close(*connection, ReasonCode::kQuotaExceeded,
-                     "a message was refused, and MQTT 3.x has no reason code for it");
+                     connection->v5()
+                         ? "a message was refused, and a bridge has to repeat it in order"
+                         : "a message was refused, and MQTT 3.x has no reason code for it");
   }
 }
 

@@ -188,6 +188,7 @@ class Core {
   Promises promises_;
   EndedSessions ended_;
   Wills wills_;
+  Presence presence_;
   RouteReplica routes_;
   SessionManager sessions_;
   Claims claims_;

@@ -13,6 +13,10 @@ void Inbox::AddAuthAnswer(AuthAnswer answer) {
   Put([&](Contents* contents) { contents->auth_answers.push_back(std::move(answer)); });
 }
 
+void Inbox::AddConnector(net::Fd fd) {
+  Put([&](Contents* contents) { contents->connectors.push_back(std::move(fd)); });
+}
+
 void Inbox::SetOwnMessages(std::vector<OwnMessage> messages) {
   Put([&](Contents* contents) { contents->own_messages = std::move(messages); });
 }

@@ -39,6 +39,7 @@ class Inbox {
     // Others than before; null: everything is allowed.
     std::optional<std::shared_ptr<const auth::AccessRules>> rules;
     std::vector<AuthAnswer> auth_answers;
+    std::vector<net::Fd> connectors;  // their new connections
   };
 
   explicit Inbox(net::EventLoop* loop) : loop_(*loop) {}
@@ -46,6 +47,7 @@ class Inbox {
   // --- any thread
   void AddPeerEvent(PeerEvent event);
   void AddAuthAnswer(AuthAnswer answer);
+  void AddConnector(net::Fd fd);
   void SetOwnMessages(std::vector<OwnMessage> messages);
   void SetRules(std::shared_ptr<const auth::AccessRules> rules);
   // Until the running shard goes by what SetRules() gave it last.

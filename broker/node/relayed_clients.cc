@@ -28,10 +28,13 @@ void RelayedClients::OnMail(ShardAddress from, Mail* mail) {
 
 uint16_t RelayedClients::ListenerFor(const RelayOpen& open) const {
   const std::vector<ListenerInfo>& all = state_.options.listeners;
-  const auto found = std::find_if(
-      all.begin(), all.end(), [&](const ListenerInfo& info) { return info.name == open.listener; });
+  const auto found = std::find_if(all.begin(), all.end(), [&](const ListenerInfo& info) {
+    return !info.internal && info.name == open.listener;
+  });
   if (found == all.end())
-    return open.listener_index < all.size() ? open.listener_index : uint16_t{0};
+    return open.listener_index < all.size() && !all[open.listener_index].internal
+               ? open.listener_index
+               : uint16_t{0};
   return static_cast<uint16_t>(found - all.begin());
 }
 

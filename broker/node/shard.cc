@@ -247,6 +247,13 @@ void Shard::TakeInbox() {
   }
   for (const Inbox::AuthAnswer& answer : contents.auth_answers)
     core_.OnAuthDecision(answer.slot, answer.generation, answer.decision);
+  for (net::Fd& fd : contents.connectors) {
+    stats_.connections_accepted.Add();
+    clients_.Open(fd.Release(), nullptr, static_cast<uint16_t>(shared_.listeners.size()),
+                  state_.now,
+                  std::make_unique<auth::Decision>(
+                      auth::Decision::Allow({.superuser = true, .any_session = true})));
+  }
 }
 
 void Shard::OnPeerEvent(PeerEvent* event) {

@@ -68,6 +68,7 @@ void Handover::LetGo(PartitionId partition) {
   hints_.Forget(partition);
   ended_.Forget(partition);
   wills_.Forget(partition);
+  presence_.Forget(partition);
   registry_.Forget(partition);
   const std::vector<SessionRef> sessions = SessionsOf(partition);
   const auto leaving = leaving_.find(partition);

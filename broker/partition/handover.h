@@ -20,6 +20,7 @@
 #include "broker/partition/partition_loader.h"
 #include "broker/protocol/client_registry.h"
 #include "broker/protocol/lifecycle.h"
+#include "broker/protocol/presence.h"
 #include "broker/shard/state.h"
 
 namespace skein::shard {
@@ -30,7 +31,8 @@ class Handover {
 
   Handover(ShardState* state, Fanout* fanout, Lifecycle* lifecycle, SessionManager* sessions,
            RouteReplica* routes, DedupWindow* window, HintQueue* hints, EndedSessions* ended,
-           Wills* wills, ClientRegistry* registry, Copies* copies, PartitionLoader* loader)
+           Wills* wills, Presence* presence, ClientRegistry* registry, Copies* copies,
+           PartitionLoader* loader)
       : state_(*state),
         fanout_(*fanout),
         lifecycle_(*lifecycle),
@@ -40,6 +42,7 @@ class Handover {
         hints_(*hints),
         ended_(*ended),
         wills_(*wills),
+        presence_(*presence),
         registry_(*registry),
         copies_(*copies),
         loader_(*loader) {}
@@ -90,6 +93,7 @@ class Handover {
   HintQueue& hints_;
   EndedSessions& ended_;
   Wills& wills_;
+  Presence& presence_;
   ClientRegistry& registry_;
   Copies& copies_;
   PartitionLoader& loader_;

@@ -42,7 +42,7 @@ void PartitionLoader::Sort(const session::SessionImage& image) {
     hints_.Restore(image);
   } else if (DedupWindow::IsWindow(image)) {
     window_.Restore(image);
-  } else if (wills_.Restore(image) || ended_.Restore(image)) {
+  } else if (wills_.Restore(image) || presence_.Restore(image) || ended_.Restore(image)) {
     return;
   } else if (const session::Session* const known = state_.sessions.Find(image.client_id);
              known == nullptr || lifecycle_.IsAtEdge(*known)) {

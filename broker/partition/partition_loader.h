@@ -14,6 +14,7 @@
 #include "broker/forwarding/hint_queue.h"
 #include "broker/protocol/ended_sessions.h"
 #include "broker/protocol/lifecycle.h"
+#include "broker/protocol/presence.h"
 #include "broker/protocol/session_manager.h"
 #include "broker/protocol/wills.h"
 #include "broker/shard/state.h"
@@ -25,12 +26,13 @@ class PartitionLoader {
   static constexpr uint32_t kSlice = 1'024;
 
   PartitionLoader(ShardState* state, HintQueue* hints, DedupWindow* window, EndedSessions* ended,
-                  Wills* wills, SessionManager* sessions, Lifecycle* lifecycle)
+                  Wills* wills, Presence* presence, SessionManager* sessions, Lifecycle* lifecycle)
       : state_(*state),
         hints_(*hints),
         window_(*window),
         ended_(*ended),
         wills_(*wills),
+        presence_(*presence),
         sessions_(*sessions),
         lifecycle_(*lifecycle) {}
 
@@ -50,6 +52,7 @@ class PartitionLoader {
   DedupWindow& window_;
   EndedSessions& ended_;
   Wills& wills_;
+  Presence& presence_;
   SessionManager& sessions_;
   Lifecycle& lifecycle_;
   std::deque<session::PartitionId> to_load_;  // a page of the first is on its way

@@ -63,7 +63,8 @@ void Admission::Claim(Arrival* arrival) {
   const auth::Grant& grant = arrival->login.grant;
   claims_.Open(arrival->connection,
                {arrival->partition, 0, grant.client_id, grant.user_name, state_.now,
-                WillOf(arrival->connect, state_.now), grant.any_session});
+                WillOf(arrival->connect, state_.now), grant.any_session, false,
+                OriginOf(state_, arrival->connection)});
   Wait(arrival, state_.now + kClaimPatienceMs);
 }
 
@@ -124,8 +125,9 @@ bool Admission::MoveToShard(Connection& connection, std::string_view client_id,
 }
 
 void Admission::Leave(Arrival* arrival, ShardAddress target) {
-  // A relayed client goes no further: its descriptor is at another node.
-  if (arrival->connection.fd < 0)
+  // A relayed client goes no further: its descriptor is at another node. A connector runs at the
+  // owner only.
+  if (arrival->connection.fd < 0 || arrival->connection.internal)
     return Refuse(*arrival, ReasonCode::kUseAnotherServer,
                   "the session belongs to another node or shard than it was relayed to");
   Move(arrival->connection, target, arrival->bytes,

@@ -69,13 +69,14 @@ void Claims::AnswerRollCalls() {
 // --- the end of a connection ---
 
 void Claims::End(PartitionId partition, ClaimId id, mqtt::MessagePtr will,
-                 std::vector<uint64_t> publications) {
+                 std::vector<uint64_t> publications, EndReason why) {
   const Held& held = Of(partition).open.at(id);
   const bool had_will = static_cast<bool>(held.claim.will);
   if (!had_will) will = {};
-  Ended ended{{partition, id, held.claim.client_id, state_.now, std::move(will), had_will},
-              held.connection,
-              std::move(publications)};
+  Ended ended{
+      {partition, id, held.claim.client_id, state_.now, std::move(will), had_will, false, why},
+      held.connection,
+      std::move(publications)};
   if (ended.publications.empty()) return Release(std::move(ended));
   ending_.push_back(std::move(ended));
 }

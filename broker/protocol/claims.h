@@ -35,7 +35,7 @@ class Claims {
   // The connection has ended, or was never served. will: null if none is due. The owner is told
   // when these publications are answered.
   void End(session::PartitionId partition, ClaimId id, mqtt::MessagePtr will,
-           std::vector<uint64_t> publications = {});
+           std::vector<uint64_t> publications = {}, EndReason why = EndReason::kOther);
   // Returns the open connection that the answer decides about; null: there is none.
   Connection* OnAnswer(ShardAddress from, const ClaimAnswer& answer);
 

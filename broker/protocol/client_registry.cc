@@ -55,6 +55,8 @@ void ClientRegistry::Handle(ShardAddress from, const ClientClaim& claim) {
   Place place = Find(partition, claim.client_id, claim.id);
   if (place == Of(partition).entries.end()) {
     place = Of(partition).entries.emplace(claim.client_id, Entry{from, claim.id, claim.user_name});
+    if (state_.options.presence)
+      place->second.origin = std::make_unique<ClientOrigin>(claim.origin);
     if (claim.served) KeepWill(claim, &place->second);
   }
   Entry& entry = place->second;
@@ -75,7 +77,14 @@ void ClientRegistry::Handle(ShardAddress from, const ClientClaim& claim) {
   }
   entry.ended_at = kNever;
   entry.state = claim.served ? State::kGranted : State::kWaiting;
+  if (claim.served) ReportOnline(partition, claim.client_id, entry);
   GrantIfAlone(partition, claim.client_id);
+}
+
+void ClientRegistry::ReportOnline(PartitionId partition, const std::string& client_id,
+                                  const Entry& entry) {
+  if (entry.origin != nullptr)
+    presence_.Connected({partition, client_id, entry.id}, entry.user_name, *entry.origin, false);
 }
 
 void ClientRegistry::KeepWill(const ClientClaim& claim, Entry* entry) {
@@ -125,6 +134,7 @@ void ClientRegistry::EvictHolder(PartitionId partition, const std::string& clien
   Entry& entry = holder->second;
   entry.state = State::kEvicted;
   entry.ended_at = at;
+  presence_.Disconnected({partition, client_id, entry.id}, EndReason::kTakeover);
   if (!state_.cluster.IsUp(entry.edge)) return End(partition, holder, /*late=*/false);
   Answer(partition, entry, ClaimAnswer::Kind::kTaken);
 }
@@ -145,6 +155,7 @@ void ClientRegistry::GrantIfAlone(PartitionId partition, const std::string& clie
   }
   if (waiting == nullptr || !AllCalled(Of(partition))) return;
   waiting->state = State::kGranted;
+  ReportOnline(partition, client_id, *waiting);
   Answer(partition, *waiting, ClaimAnswer::Kind::kGranted, waiting->lsn);
 }
 
@@ -160,6 +171,7 @@ void ClientRegistry::GrantAll(PartitionId partition) {
   for (const auto& [client_id, entry] : Of(partition).entries) {
     if (entry.state == State::kWaiting) GrantIfAlone(partition, client_id);
   }
+  presence_.Settle(partition);
 }
 
 // --- the end of a connection ---
@@ -167,6 +179,7 @@ void ClientRegistry::GrantAll(PartitionId partition) {
 void ClientRegistry::Handle(ShardAddress from, const ClientRelease& release) {
   const PartitionId partition = release.partition;
   Entries& entries = Of(partition).entries;
+  presence_.Disconnected({partition, release.client_id, release.id}, release.why);
   Place place = Find(partition, release.client_id, release.id);
   if (place == entries.end()) place = entries.emplace(release.client_id, Entry{from, release.id});
   Entry& entry = place->second;
@@ -232,6 +245,7 @@ void ClientRegistry::Handle(ShardAddress from, const RollCall& call) {
     if (!entry.doubtful || entry.edge.node() != from.node()) continue;
     entry.doubtful = false;
     entry.released = true;
+    presence_.Lost({call.partition, place->first, entry.id});
     const bool edge_knows = entry.id >= call.first && entry.id < call.next;
     if (entry.state == State::kEnding) continue;
     if (edge_knows || entry.state == State::kExpired) {
@@ -272,6 +286,7 @@ void ClientRegistry::Forget(PartitionId partition) {
   for (auto& [client_id, entry] : Of(partition).entries)
     EndInsurance(partition, &entry);
   Of(partition) = {};
+  presence_.Doubt(partition);
 }
 
 bool ClientRegistry::ExpireNext(NodeNumber node, Lost* lost) {
@@ -283,6 +298,7 @@ bool ClientRegistry::ExpireNext(NodeNumber node, Lost* lost) {
   for (Place next = entries.begin(); next != entries.end();) {
     const Place place = next++;
     if (place->second.edge.node() != node || place->second.ended()) continue;
+    presence_.Lost({id, place->first, place->second.id});
     if (place->second.will) {
       End(id, place, /*late=*/false);
     } else {
@@ -301,9 +317,14 @@ bool ClientRegistry::RunWaiting() {
   std::erase_if(lost_, [this](const auto& lost) {
     if (state_.cluster.IsUp(lost.first)) return true;  // its roll calls will tell
     if (state_.now - lost.second.since < kRememberMs) return false;
-    for (Part& part : parts_)
-      std::erase_if(part.entries,
-                    [&](const auto& each) { return each.second.edge.node() == lost.first; });
+    for (PartitionId id = state_.options.id; id < state_.cluster.partitions();
+         id += state_.options.count) {
+      std::erase_if(Of(id).entries, [&](const auto& each) {
+        if (each.second.edge.node() != lost.first) return false;
+        presence_.Lost({id, each.first, each.second.id});
+        return true;
+      });
+    }
     return true;
   });
   for (auto& [node, lost] : lost_)

@@ -18,6 +18,7 @@
 #include <vector>
 
 #include "broker/protocol/lifecycle.h"
+#include "broker/protocol/presence.h"
 #include "broker/protocol/wills.h"
 #include "broker/shard/state.h"
 
@@ -32,10 +33,11 @@ class ClientRegistry {
   static constexpr TimeMs kRememberMs = 3'600'000;
   using Request = std::variant<ClientClaim, ClientRelease, RollCall>;
 
-  ClientRegistry(ShardState* state, Lifecycle* lifecycle, Wills* wills)
+  ClientRegistry(ShardState* state, Lifecycle* lifecycle, Wills* wills, Presence* presence)
       : state_(*state),
         lifecycle_(*lifecycle),
         wills_(*wills),
+        presence_(*presence),
         parts_(state->cluster.partitions() / state->options.count + 1) {}
 
   // Sessions may be touched from now on; what came before is handled.
@@ -74,6 +76,7 @@ class ClientRegistry {
     ClaimId id = 0;
     std::string user_name;
     mqtt::MessagePtr will;
+    std::unique_ptr<ClientOrigin> origin;  // null: presence is not reported
     TimeMs connected_at = 0;
     TimeMs ended_at = kNever;  // or was succeeded
     session::Lsn lsn = 0;      // of the end of a durable session that it replaces
@@ -124,6 +127,8 @@ class ClientRegistry {
   ClaimAnswer Judge(const ClientClaim& claim);
   void EvictHolder(session::PartitionId partition, const std::string& client_id, TimeMs at);
   void GrantIfAlone(session::PartitionId partition, const std::string& client_id);
+  void ReportOnline(session::PartitionId partition, const std::string& client_id,
+                    const Entry& entry);
   void GrantAll(session::PartitionId partition);
   void Answer(session::PartitionId partition, const Entry& entry, ClaimAnswer::Kind kind,
               session::Lsn lsn = 0);
@@ -139,6 +144,7 @@ class ClientRegistry {
   ShardState& state_;
   Lifecycle& lifecycle_;
   Wills& wills_;
+  Presence& presence_;
   std::vector<Part> parts_;
   bool begun_ = false;
   std::vector<std::pair<ShardAddress, Request>> early_;

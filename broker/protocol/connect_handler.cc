@@ -80,7 +80,7 @@ bool ConnectHandler::RefuseEarly(Connection& connection, const mqtt::Connect& co
     lifecycle_.RefuseConnect(connection, grant.reason, grant.rule, connect.client_id);
     return true;
   }
-  if (state_.pressure == Pressure::kNone) return false;
+  if (state_.pressure == Pressure::kNone || connection.internal) return false;
   state_.stats.Hit(LimitHit::kMaxClientMemory);
   lifecycle_.RefuseConnect(connection, ReasonCode::kQuotaExceeded, "limits.max_client_memory",
                            connect.client_id);

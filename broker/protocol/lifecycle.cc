@@ -53,8 +53,8 @@ size_t VersionIndex(mqtt::ProtocolVersion version) {
 }  // namespace
 
 session::PartitionId PartitionOf(std::string_view client_id, uint32_t partitions) {
-  return static_cast<session::PartitionId>(XXH3_64bits(client_id.data(), client_id.size()) %
-                                           partitions);
+  const std::string_view key = session::PartitionKey(client_id);
+  return static_cast<session::PartitionId>(XXH3_64bits(key.data(), key.size()) % partitions);
 }
 
 void Lifecycle::TakeOver(Connection& connection) {
@@ -82,7 +82,7 @@ Session* Lifecycle::Resume(const std::string& client_id, bool clean_start, Gate*
   }
   if (session != nullptr && (clean_start || session->expires_at <= state_.now)) {
     const bool recorded = session->recorded();
-    sessions_.End(*session);
+    sessions_.End(*session, session->expires_at <= state_.now ? "expired" : "clean_start");
     if (recorded) gate->lsn = state_.last_lsn;
     session = nullptr;
   } else if (session != nullptr && session->will_due <= state_.now) {
@@ -131,6 +131,11 @@ bool Lifecycle::Allows(Connection& connection, const mqtt::Connect& connect,
   if (mqtt::IsError(terms.reason)) {
     if (connect.will.has_value()) wills_.IsBeyondBound(connect.will->topic);
     RefuseConnect(connection, terms.reason, terms.rule, connect.client_id);
+    return false;
+  }
+  if (session::IsConnectorId(grant.client_id) != connection.internal) {
+    RefuseConnect(connection, ReasonCode::kClientIdentifierNotValid,
+                  "client ids below $connector/ are the broker's own", grant.client_id);
     return false;
   }
   if (!connect.will.has_value() ||
@@ -188,6 +193,7 @@ void Lifecycle::Attach(Connection& connection, Session* session, const mqtt::Con
 
   connection.session = session->slot();
   connection.state = Connection::State::kConnecting;
+  connection.bridge = connect.bridge;
   connection.keep_alive = terms.keep_alive;
   NoteBegin(connection);
   connection.receive_maximum = terms.receive_maximum;
@@ -246,6 +252,9 @@ bool Lifecycle::Establish(Connection& connection, const mqtt::Connect& connect,
   state_.ports.log->Log(
       LogLevel::kDebug, "client.connected",
       {{"client_id", session->client_id()}, {"session_present", present ? 1 : 0}});
+  if (connection.claim == 0)
+    presence_.Connected({session->key.partition, client_id}, session->user_name(),
+                        OriginOf(state_, connection), present);
   routes_.OnPresence(*session);
   promises_.ReplyConnack(connection, gate, bytes);
   return true;
@@ -263,15 +272,16 @@ void Lifecycle::Detach(Connection& connection, EndReason why, bool want_will) {
   state_.stats.disconnects.Add(why);
   state_.stats.listeners[connection.listener].connected[VersionIndex(connection.version)].Add(-1);
   events_.Disconnected(connection, why);
-  if (connection.claim == 0) return;
   Session& session = state_.sessions[connection.session];
+  if (connection.claim == 0)
+    return presence_.Disconnected({session.key.partition, session.client_id()}, why);
   if (!want_will && session.will != nullptr) {
     session.will.reset();
     connection.linger_until = UINT64_MAX;  // until the owner of the client id has forgotten it
   }
   claims_.End(
       session.key.partition, connection.claim, wills_.TakeAllowed(&session),
-      connection.held == nullptr ? std::vector<uint64_t>() : connection.held->Publications());
+      connection.held == nullptr ? std::vector<uint64_t>() : connection.held->Publications(), why);
 }
 
 mqtt::MessagePtr WillOf(const mqtt::Connect& connect, TimeMs now) {

@@ -14,6 +14,7 @@
 #include "broker/mqtt/packets.h"
 #include "broker/protocol/claims.h"
 #include "broker/protocol/client_events.h"
+#include "broker/protocol/presence.h"
 #include "broker/protocol/promises.h"
 #include "broker/protocol/session_manager.h"
 #include "broker/protocol/wills.h"
@@ -32,7 +33,7 @@ class Lifecycle {
 
   Lifecycle(ShardState* state, Access* access, Sender* sender, Dispatcher* dispatcher,
             Promises* promises, SessionManager* sessions, Wills* wills, RouteReplica* routes,
-            Claims* claims)
+            Claims* claims, Presence* presence)
       : state_(*state),
         access_(*access),
         sender_(*sender),
@@ -41,6 +42,7 @@ class Lifecycle {
         wills_(*wills),
         routes_(*routes),
         claims_(*claims),
+        presence_(*presence),
         events_(state, dispatcher) {}
 
   // Who a client is: the grant of an authenticator, and what the connection tells. Null for an
@@ -122,6 +124,7 @@ class Lifecycle {
   Wills& wills_;
   RouteReplica& routes_;
   Claims& claims_;
+  Presence& presence_;
   ClientEvents events_;
 };
 

@@ -48,6 +48,9 @@ size_t PacketReader::Process(Connection& connection, std::string_view bytes) {
   connection.partial_size = 0;
   // Few bytes can make much work: then the others are served first.
   const uint64_t enough = state_.steps + state_.limits.max_match_steps;
+  // A dead letter is larger than its message.
+  const uint32_t largest =
+      connection.internal ? mqtt::kMaxPacketBytes : state_.limits.max_packet_size;
   while (done < bytes.size()) {
     if (state_.steps >= enough || MustPause(connection)) {
       Pause(connection);
@@ -57,9 +60,7 @@ size_t PacketReader::Process(Connection& connection, std::string_view bytes) {
     const bool stranger = connection.state == Connection::State::kAwaitConnect ||
                           connection.state == Connection::State::kAuthenticating;
     const mqtt::FrameResult next = mqtt::NextFrame(
-        rest,
-        stranger ? std::min(state_.limits.max_connect_bytes, state_.limits.max_packet_size)
-                 : state_.limits.max_packet_size,
+        rest, stranger ? std::min(state_.limits.max_connect_bytes, largest) : largest,
         connection.version);
     if (next.status == mqtt::FrameStatus::kNeedMore) {
       connection.partial_size = static_cast<uint32_t>(next.needed);

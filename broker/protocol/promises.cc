@@ -64,11 +64,11 @@ void Promises::AckPublish(Connection& connection, const Gate& gate, Qos qos, Pac
 void Promises::RefusePublish(Connection& connection, Qos qos, PacketId id) {
   state_.stats.refusals[static_cast<uint8_t>(mqtt::ReasonCode::kQuotaExceeded)].Add();
   // If this PUBREC is lost the client repeats the PUBLISH: its name is remembered for that.
-  if (qos == Qos::kExactlyOnce && connection.v5()) {
+  if (qos == Qos::kExactlyOnce && connection.hears_refusals()) {
     session::Session& session = state_.sessions[connection.session];
     if (session.inbound().Refuse(id)) state_.Record(session, session::InboundReleased{id}, nullptr);
   }
-  if (connection.v5())
+  if (connection.hears_refusals())
     return sender_.SendAck(connection, TypeOf(qos), id, mqtt::ReasonCode::kQuotaExceeded);
   connection.refusing = true;
   refused_.push_back({connection.slot, connection.generation});
@@ -113,7 +113,7 @@ void Promises::Release(Connection& connection) {
     if (reply.gate.refused) {
       if (reply.qos == Qos::kExactlyOnce && !reply.repeats) held.RefuseRepeated(reply.publish_id);
       RefusePublish(connection, reply.qos, reply.publish_id);
-      if (!connection.v5()) return;
+      if (!connection.hears_refusals()) return;
       continue;
     }
     if (reply.since != 0) state_.timed.Note(static_cast<uint8_t>(reply.qos), reply.since);

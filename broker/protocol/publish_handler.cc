@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "broker/auth/topic_rules.h"
 #include "broker/mqtt/utf8.h"
 #include "broker/shard/tracing.h"
 
@@ -27,7 +28,8 @@ void PublishHandler::OnPublish(Connection& connection, const mqtt::Frame& frame)
                   {ReasonCode::kTopicNameInvalid, "more levels than limits.max_topic_levels"});
   }
   if (std::max(publish_.topic.size(), publish_.properties.response_topic.size()) >
-      state_.limits.max_topic_bytes) {
+          state_.limits.max_topic_bytes &&
+      !connection.internal) {
     state_.stats.Hit(LimitHit::kMaxTopicBytes);
     return Refuse(connection,
                   {ReasonCode::kTopicNameInvalid, "a topic longer than limits.max_topic_bytes"});
@@ -125,7 +127,8 @@ bool PublishHandler::Accept(Connection& connection, Session& session) {
     AnswerRefused(connection, ReasonCode::kNotAuthorized);
     return false;
   }
-  if (publish_.properties.payload_format_indicator == 1 && !mqtt::IsUtf8Payload(publish_.payload)) {
+  if (publish_.properties.payload_format_indicator == 1 && !mqtt::IsUtf8Payload(publish_.payload) &&
+      !auth::IsDeadLetterTopic(publish_.topic)) {
     RefusePublish(connection, ReasonCode::kPayloadFormatInvalid,
                   "the payload is not the UTF-8 it says it is");
     return false;
@@ -236,7 +239,7 @@ bool PublishHandler::HasRoomFor(Connection& connection, Session& session) {
 }
 
 bool PublishHandler::IsBehindRefusal(Connection& connection, Session& session) {
-  if (connection.v5())
+  if (connection.hears_refusals())
     connection.refusing = connection.held != nullptr && connection.held->AnyRefused();
   if (!connection.refusing || publish_.qos == Qos::kAtMostOnce) return false;
   if (state_.tracer.on()) [[unlikely]]
@@ -256,7 +259,8 @@ void PublishHandler::RefuseForNow(Connection& connection, Session& session) {
   promises_.AckPublish(connection, gate, publish_.qos, publish_.packet_id, ReasonCode::kSuccess);
 }
 
-inline mqtt::MessagePtr PublishHandler::MakeMessage(const Session& session) {
+inline mqtt::MessagePtr PublishHandler::MakeMessage(const Connection& connection,
+                                                    const Session& session) {
   mqtt::Message::Init init;
   init.topic = publish_.topic;
   if (publish_.properties.present != 0) {
@@ -270,6 +274,7 @@ inline mqtt::MessagePtr PublishHandler::MakeMessage(const Session& session) {
   init.payload = publish_.payload;
   init.qos = publish_.qos;
   init.retain = publish_.retain;
+  init.from_broker = connection.internal;
   init.received_at = state_.now;
   if (state_.timing_due) [[unlikely]] {
     state_.timing_due = false;
@@ -282,7 +287,7 @@ inline mqtt::MessagePtr PublishHandler::MakeMessage(const Session& session) {
 }
 
 void PublishHandler::Deliver(Connection& connection, Session& session) {
-  mqtt::MessagePtr message = MakeMessage(session);
+  mqtt::MessagePtr message = MakeMessage(connection, session);
   if (MustDelay(session)) return Delay(connection, session, std::move(message));
   if (publish_.qos == Qos::kAtMostOnce) {
     const bool matched = dispatcher_.Publish(message, nullptr).matched;
@@ -340,7 +345,7 @@ void PublishHandler::Delay(Connection& connection, Session& session, mqtt::Messa
   Delayed& delayed = delayed_.emplace_back();
   delayed.message = std::move(message);
   delayed.dedup = DedupIdOf(session);
-  delayed.v5 = connection.v5();
+  delayed.v5 = connection.hears_refusals();
   delayed.lsn = state_.last_lsn;
   ++delayed_of_[session.token()];
   if (publish_.qos == Qos::kAtMostOnce) return;

@@ -65,7 +65,7 @@ class PublishHandler {
   // True: so it has been refused, too.
   bool IsBehindRefusal(Connection& connection, session::Session& session);
   void RefuseForNow(Connection& connection, session::Session& session);
-  mqtt::MessagePtr MakeMessage(const session::Session& session);
+  mqtt::MessagePtr MakeMessage(const Connection& connection, const session::Session& session);
   DedupId DedupIdOf(session::Session& session);
   void Deliver(Connection& connection, session::Session& session);
   bool MustDelay(const session::Session& session) const;

@@ -13,9 +13,9 @@ using session::Session;
 void SessionManager::GoOffline(Session& session, bool want_will) {
   session.connection = Session::kOffline;
   if (!want_will) session.will.reset();
-  if (!session.durable()) return End(session);
+  if (!session.durable()) return End(session, {});
   stored_.Unload(&session);
-  session.expires_at = session::ExpiryDeadline(state_.now, session.expiry_seconds);
+  session.expires_at = ExpiryOf(session, state_.now);
   if (session.will != nullptr) {
     session.will_due =
         session::WillDeadline(state_.now, session.will->delay_seconds, session.expiry_seconds);
@@ -28,6 +28,11 @@ void SessionManager::GoOffline(Session& session, bool want_will) {
   routes_.OnPresence(session);
 }
 
+TimeMs SessionManager::ExpiryOf(const Session& session, TimeMs offline_since) const {
+  if (session.of_connector()) return state_.now + session::kConnectorExpiryMs;
+  return session::ExpiryDeadline(offline_since, session.expiry_seconds);
+}
+
 void SessionManager::OnTimer(Session& session) {
   if (session.connected()) return;
   // It is about to be somewhere else, with its will and its time.
@@ -35,7 +40,7 @@ void SessionManager::OnTimer(Session& session) {
     return state_.wheel.Schedule(&session.timer(), state_.now + kPauseMs);
   if (session.expires_at <= state_.now) {
     state_.stats.sessions_expired.Add();
-    return End(session);
+    return End(session, "expired");
   }
   if (session.will_due <= state_.now) wills_.Publish(&session);
   StartTimer(session);
@@ -46,7 +51,8 @@ void SessionManager::StartTimer(Session& session) {
     state_.wheel.Schedule(&session.timer(), session.NextDeadline());
 }
 
-void SessionManager::End(Session& session) {
+void SessionManager::End(Session& session, std::string_view why) {
+  if (session.durable()) presence_.Ended(session, why);
   wills_.Publish(&session);
   DropSubscriptions(session);
   const bool outlived = ended_.TakeOver(&session);
@@ -135,13 +141,13 @@ Session& SessionManager::Restore(const session::SessionImage& image) {
   session.CountStored(image.queued_bytes);
   CountForUser(&session);
   if (image.disconnected_at != kNever)
-    session.expires_at = session::ExpiryDeadline(image.disconnected_at, session.expiry_seconds);
+    session.expires_at = ExpiryOf(session, image.disconnected_at);
   restored_.push_back({{session.slot(), session.token()}, image.disconnected_at == kNever});
   return session;
 }
 
 void SessionManager::CountForUser(Session* session) {
-  if (!session->recorded()) return;
+  if (!session->recorded() || session->of_connector()) return;
   const auth::Principal* const client = session->principal.get();
   session->SetBudget(state_.budgets.Of(client == nullptr ? std::string_view() : client->user_name));
 }

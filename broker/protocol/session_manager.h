@@ -11,6 +11,7 @@
 #include "broker/dispatch/stored_queues.h"
 #include "broker/forwarding/route_replica.h"
 #include "broker/protocol/ended_sessions.h"
+#include "broker/protocol/presence.h"
 #include "broker/protocol/wills.h"
 #include "broker/shard/state.h"
 
@@ -22,13 +23,18 @@ class SessionManager {
   static constexpr TimeMs kPauseMs = 50;
 
   SessionManager(ShardState* state, StoredQueues* stored, EndedSessions* ended,
-                 RouteReplica* routes, Wills* wills)
-      : state_(*state), stored_(*stored), ended_(*ended), routes_(*routes), wills_(*wills) {}
+                 RouteReplica* routes, Wills* wills, Presence* presence)
+      : state_(*state),
+        stored_(*stored),
+        ended_(*ended),
+        routes_(*routes),
+        wills_(*wills),
+        presence_(*presence) {}
 
   // The connection is over. A transient session ends with it.
   void GoOffline(session::Session& session, bool want_will);
-  // Without a connection: what it had is gone, its will is published.
-  void End(session::Session& session);
+  // Without a connection: what it had is gone, its will is published. why: for Presence.
+  void End(session::Session& session, std::string_view why);
   // The session has gone to another node with its partition, or its partition is lost: nothing of
   // it is left here, and nobody hears of it.
   void Forget(session::Session& session);
@@ -48,6 +54,7 @@ class SessionManager {
 
  private:
   void DropSubscriptions(session::Session& session);
+  TimeMs ExpiryOf(const session::Session& session, TimeMs offline_since) const;
   void Free(session::Session& session);
 
   ShardState& state_;
@@ -55,6 +62,7 @@ class SessionManager {
   EndedSessions& ended_;
   RouteReplica& routes_;
   Wills& wills_;
+  Presence& presence_;
   struct Restored {
     SessionRef session;
     bool was_connected = false;

@@ -30,7 +30,9 @@ void SubscribeHandler::OnSubscribe(Connection& connection, const mqtt::Frame& fr
   state_.steps += packet.entries.size() * kStepsAFilter;
   Session& session = state_.sessions[connection.session];
   if (!connection.v5()) {
-    for (const mqtt::SubscribeEntry& entry : packet.entries) {
+    for (mqtt::SubscribeEntry& entry : packet.entries) {
+      entry.no_local = connection.bridge && !entry.filter.starts_with("$share/");
+      entry.retain_as_published = connection.bridge;
       // 3.x has no reason codes for a filter that breaks the syntax: the connection ends
       // [MQTT-4.7.1-1].
       const auto verdict = routing::ValidateTopicFilter(entry.filter, UINT32_MAX);
@@ -76,7 +78,8 @@ ReasonCode SubscribeHandler::Subscribe(Session& session, const mqtt::SubscribeEn
   const auto known = filter == routing::kNoFilter ? session.subscriptions.end()
                                                   : session.subscriptions.find(filter);
   const bool existed = known != session.subscriptions.end();
-  if (session.recorded() && state_.ports.store->full()) {
+  // A connector subscribes when it starts, and makes room by what it sends then.
+  if (session.recorded() && state_.ports.store->full() && !session.of_connector()) {
     state_.stats.Hit(LimitHit::kReserveBytes);
     state_.stats.refusals[static_cast<uint8_t>(ReasonCode::kQuotaExceeded)].Add();
     return ReasonCode::kQuotaExceeded;

@@ -67,8 +67,23 @@ void Wills::Publish(session::Session* session) {
   state_.Record(*session, session::WillDone{}, nullptr);
 }
 
+void Wills::PublishKept(const session::SessionKey& key, std::string_view client_id,
+                        mqtt::MessagePtr message) {
+  Due due{key, message, DedupIdOf(client_id, *message, key.number), state_.now};
+  Keep(&due, client_id);
+  waiting_.push_back(std::move(due));
+}
+
+size_t Wills::pending() const {
+  size_t count = waiting_.size() + sending_.size();
+  for (const auto& [partition, wills] : parked_)
+    count += wills.size();
+  return count;
+}
+
 void Wills::Publish(Due due) {
-  if (MaySend(due.key.partition)) return EndBehind(Send(due), due);
+  if (MaySend(due.key.partition) && !parked_.contains(due.key.partition))
+    return EndBehind(Send(due), due);
   parked_[due.key.partition].push_back(std::move(due));
 }
 
@@ -83,14 +98,15 @@ session::SessionKey Wills::Insure(const ClientClaim& claim) {
 }
 
 Gate Wills::Send(const Due& due) {
-  state_.stats.wills_sent.Add();
   const mqtt::Message& given = *due.message;
+  if (!given.from_broker()) state_.stats.wills_sent.Add();
   mqtt::Message::Init init;
   init.topic = given.topic();
   init.properties = given.properties();
   init.payload = given.payload();
   init.qos = given.qos();
   init.retain = given.retain();
+  init.from_broker = given.from_broker();
   init.expiry_seconds = given.expiry_seconds();
   init.received_at = state_.now;
   init.publisher = due.publisher;
@@ -105,7 +121,8 @@ Gate Wills::Send(const Due& due) {
     feed_.Announce(message->ReceivedAt(due.since));
   }
   const bool acknowledged = given.qos() != Qos::kAtMostOnce;
-  if (acknowledged && state_.cluster.has_others()) options.dedup = {due.dedup_id, true};
+  if (acknowledged && (state_.cluster.has_others() || given.from_broker()))
+    options.dedup = {due.dedup_id, true};
   Gate gate;
   dispatcher_.Publish(message, acknowledged || due.done ? &gate : nullptr, options);
   return gate;
@@ -118,6 +135,10 @@ void Wills::Keep(Due* due, std::string_view client_id) {
 }
 
 void Wills::EndBehind(const Gate& gate, const Due& due) {
+  if (!state_.cluster.has_others() && gate.publication == 0) {
+    state_.Append(due.key, session::Ended{});  // in one commit with all that it has led to
+    return;
+  }
   const uint64_t number = gate.publication != 0 ? gate.publication : tracker_.Open({}, 0);
   sending_.insert(due.key.partition);
   tracker_.Find(number)->done = [this, key = due.key, done = due.done](bool) {

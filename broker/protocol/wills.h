@@ -48,6 +48,13 @@ class Wills {
   // The session's will is due, if it has one; it has none afterwards.
   void Publish(session::Session* session);
 
+  // A message of the broker that leaves once, when it is durable under this new key; those of a
+  // partition in order.
+  void PublishKept(const session::SessionKey& key, std::string_view client_id,
+                   mqtt::MessagePtr message);
+  // How many have not reached all of their subscribers.
+  size_t pending() const;
+
   // Takes the session's will; null: it has none, or may not publish it now.
   mqtt::MessagePtr TakeAllowed(session::Session* session);
   // As the owner of due.key.partition; or in place of an owner that cannot be reached.

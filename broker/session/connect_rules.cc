@@ -73,6 +73,11 @@ ConnectGrant JudgeConnect(const mqtt::Connect& connect, const Limits& limits) {
       grant.maximum_packet_size = std::min(p.maximum_packet_size, mqtt::kMaxPacketBytes);
     grant.problem_information = p.request_problem_information != 0;
   }
+  if (IsConnectorId(connect.client_id)) {  // it has settings of its own
+    grant.expiry_seconds = kExpiryNever;
+    grant.keep_alive = 0;
+    grant.receive_maximum = connect.properties.receive_maximum;
+  }
   return grant;
 }
 

@@ -38,6 +38,8 @@ Room Session::RoomFor(uint64_t cost, const Limits& limits) const {
     messages += outbound_->queued();
     bytes += outbound_->bytes();
   }
+  if (of_connector())
+    return bytes > limits.max_connector_queued_bytes ? Room::kFullConnector : Room::kFree;
   if (messages >= limits.max_queued_messages) return Room::kFull;
   if (bytes > limits.max_queued_bytes) return Room::kFullBytes;
   for (const QueueBudget* each = budget_.get(); each != nullptr; each = each->whole) {

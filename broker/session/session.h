@@ -17,6 +17,7 @@
 #include "broker/base/timer_wheel.h"
 #include "broker/base/types.h"
 #include "broker/routing/subscription_table.h"
+#include "broker/session/connector_ids.h"
 #include "broker/session/delivery.h"
 #include "broker/session/inbound.h"
 #include "broker/session/outbound.h"
@@ -53,10 +54,11 @@ struct StoredQueue {
 // Whether a session may hold one more message; else the bound that says no.
 enum class Room : uint8_t {
   kFree,
-  kFull,       // max_queued_messages
-  kFullBytes,  // max_queued_bytes
-  kFullUser,   // max_user_queued_percent
-  kFullTotal,  // max_total_queued_bytes: the publisher is to be told
+  kFull,           // max_queued_messages
+  kFullBytes,      // max_queued_bytes
+  kFullUser,       // max_user_queued_percent
+  kFullConnector,  // max_connector_queued_bytes
+  kFullTotal,      // max_total_queued_bytes: the publisher is to be told
 };
 
 class Session {
@@ -76,6 +78,7 @@ class Session {
   SessionSlot slot() const { return slot_; }
   uint64_t token() const { return token_; }
 
+  bool of_connector() const { return IsConnectorId(client_id_); }
   bool connected() const { return connection != kOffline; }
   bool durable() const { return expiry_seconds > 0; }
 

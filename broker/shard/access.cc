@@ -193,6 +193,7 @@ bool Access::CheckPublish(const Principal& client, uint8_t actions, std::string_
 bool Access::MayPublish(Connection& connection, Session& session, std::string_view topic,
                         bool retain) {
   if (Free(session.principal.get()) && auth::ClientMayPublishTo(topic)) return true;
+  if (connection.internal && auth::IsDeadLetterTopic(topic)) return true;
   // Most clients publish to one topic: its last answer is kept until the rules change.
   AllowedPublish* const last = connection.allowed_publish.get();
   if (last != nullptr && last->epoch == state_.access_epoch && last->retain == retain &&
@@ -222,6 +223,7 @@ bool Access::MayPublishWill(const Session& session, std::string_view topic, bool
 }
 
 bool Access::MaySubscribe(Session& session, std::string_view filter) {
+  if (session.of_connector() && auth::IsDeadLetterTopic(filter)) return true;
   if (Free(session.principal.get()) && auth::ClientMayRead(Split(filter).inner)) return true;
   std::string_view source;
   const Principal& client = Of(session);

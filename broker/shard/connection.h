@@ -81,6 +81,8 @@ struct Connection {
 
   bool open() const { return state != State::kFree && state < State::kMoved; }
   bool v5() const { return version == mqtt::ProtocolVersion::k5; }
+  // A PUBLISH that cannot be taken now gets a reason code; else it ends the connection.
+  bool hears_refusals() const { return v5() && !bridge; }
 
   mqtt::OutQueue out;
   TimerEntry timer;
@@ -119,6 +121,8 @@ struct Connection {
   State state = State::kFree;
   mqtt::ProtocolVersion version = mqtt::ProtocolVersion::k311;
   bool problem_information = true;
+  bool bridge = false;    // see mqtt::Connect
+  bool internal = false;  // of a connector
   // A PUBLISH was refused and the client may not know yet. It would repeat that one after a
   // reconnect, so no later one may be delivered meanwhile.
   bool refusing = false;

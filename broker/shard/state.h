@@ -106,6 +106,11 @@ struct Outputs {
   NodeNumber slow_node = kNoNode;
 };
 
+// Where the numbers of a shard begin that starts at this time.
+constexpr uint64_t FirstSessionNumber(TimeMs start) {
+  return static_cast<uint64_t>(start / 1'000) << 22;
+}
+
 struct ShardState {
   ShardState(const ShardOptions& o, const Ports& p, TimeMs start)
       : options(o),
@@ -122,7 +127,7 @@ struct ShardState {
         tracer(p.traces, p.stats),
         now(start) {
     // No number of a session is ever used twice, also not by those that owned its partition before.
-    if (cluster.clustered()) last_session_number = static_cast<uint64_t>(start / 1'000) << 22;
+    if (cluster.clustered()) last_session_number = FirstSessionNumber(start);
     stats.listeners.resize(options.listeners.size());
   }
 

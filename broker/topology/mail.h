@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "broker/auth/authenticator.h"
+#include "broker/base/stats.h"
 #include "broker/base/types.h"
 #include "broker/mqtt/message.h"
 #include "broker/net/transport.h"
@@ -182,6 +183,13 @@ struct RetainedDigestMail {
 // Names one connection, and its will: random, odd, and ascending within a shard's process.
 using ClaimId = uint64_t;
 
+// Where a client is connected, for presence events.
+struct ClientOrigin {
+  std::string address;
+  std::string listener;
+  std::string node;
+};
+
 // To the owner at CONNECT, and again to each next one.
 struct ClientClaim {
   session::PartitionId partition = 0;
@@ -192,6 +200,7 @@ struct ClientClaim {
   mqtt::MessagePtr will;     // null: none
   bool any_session = false;  // see auth::Grant
   bool served = false;       // it has its CONNACK
+  ClientOrigin origin = {};
 };
 
 // The connection has ended, and what it has published is with its subscribers.
@@ -203,6 +212,7 @@ struct ClientRelease {
   mqtt::MessagePtr will;  // to be published; null: none is
   bool answer = false;    // the claim had a will: the edge waits for kReleased
   bool late = false;      // it has waited for an owner
+  EndReason why = EndReason::kOther;
 };
 
 struct ClaimAnswer {

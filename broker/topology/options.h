@@ -49,6 +49,7 @@ struct ListenerInfo {
   uint64_t total_publish_bytes = 0;
   // What they share; set when there is a limit.
   std::shared_ptr<SharedRates> total;
+  bool internal = false;  // of the connectors; it has no socket
 };
 
 struct ShardOptions {
@@ -74,6 +75,7 @@ struct ShardOptions {
   std::vector<TopicLimit> topic_limits;
   std::string node_name;       // in topics of $SYS
   bool client_events = false;  // see ClientEvents
+  bool presence = false;       // see Presence
 };
 
 }  // namespace skein::shard

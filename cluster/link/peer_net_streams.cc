@@ -18,7 +18,7 @@ constexpr int kConnectMs = 1'000;
 net::PeerAddress DoorOf(const PeerConnection& connection, const Member& member) {
   uint32_t port = 0;
   (void)absl::SimpleAtoi(member.address.substr(member.address.rfind(':') + 1), &port);
-  const net::PeerAddress other = net::OtherEnd(connection.fd.get());
+  const net::PeerAddress other = net::PeerAddress::Of(connection.fd.get());
   return other.known() ? net::PeerAddress(other.bytes(), static_cast<uint16_t>(port)) : other;
 }
 

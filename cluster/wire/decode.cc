@@ -69,16 +69,23 @@ bool DecodeClaim(const v1::ClientClaim& in, Mail* mail) {
                                          in.connected_at(),
                                          {},
                                          in.any_session(),
-                                         in.served()},
+                                         in.served(),
+                                         {in.address(), in.listener(), in.node()}},
                       mail);
 }
 
 bool DecodeRelease(const v1::ClientRelease& in, Mail* mail) {
-  return DecodeClient(
-      in, in.ended_at(),
-      shard::ClientRelease{
-          in.partition(), in.id(), in.client_id(), in.ended_at(), {}, in.answer(), in.late()},
-      mail);
+  if (in.why() >= kEndReasonNames.size()) return false;
+  return DecodeClient(in, in.ended_at(),
+                      shard::ClientRelease{in.partition(),
+                                           in.id(),
+                                           in.client_id(),
+                                           in.ended_at(),
+                                           {},
+                                           in.answer(),
+                                           in.late(),
+                                           static_cast<EndReason>(in.why())},
+                      mail);
 }
 
 bool DecodeClaimAnswer(const v1::ClaimAnswer& in, Mail* mail) {

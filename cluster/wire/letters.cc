@@ -97,6 +97,9 @@ struct Encoder {
     out.set_connected_at(claim.connected_at);
     out.set_any_session(claim.any_session);
     out.set_served(claim.served);
+    out.set_address(claim.origin.address);
+    out.set_listener(claim.origin.listener);
+    out.set_node(claim.origin.node);
     if (claim.will) Put(*claim.will, out.mutable_will());
   }
   void operator()(shard::ClientRelease& release) const {
@@ -107,6 +110,7 @@ struct Encoder {
     out.set_ended_at(release.ended_at);
     out.set_answer(release.answer);
     out.set_late(release.late);
+    out.set_why(static_cast<uint32_t>(release.why));
     if (release.will) Put(*release.will, out.mutable_will());
   }
   void operator()(shard::ClaimAnswer& answer) const {

@@ -6,6 +6,7 @@
 #include <thread>
 
 #include "absl/strings/escaping.h"
+#include "absl/strings/str_replace.h"
 #include "cmd/skeinmqctl/table.h"
 
 namespace skein::ctl {
@@ -103,6 +104,10 @@ int Do(AskedNode& node, const HttpRequest& request, const std::string& done) {
 
 std::string PathOf(const std::string& client_id, const char* rest = "") {
   return "/api/v1/clients/" + EscapeSegment(client_id) + rest;
+}
+
+std::string ConnectorPath(const std::string& name, const char* rest = "") {
+  return "/api/v1/connectors/" + EscapeSegment(name) + rest;
 }
 
 }  // namespace
@@ -243,6 +248,59 @@ int RemoveBan(AskedNode& node, const BanOptions& ban) {
   if (!ban.user_name.empty()) request.query.emplace_back("user_name", ban.user_name);
   if (!ban.address.empty()) request.query.emplace_back("address", ban.address);
   return Do(node, request, "no longer banned");
+}
+
+int ListConnectors(AskedNode& node) {
+  return node.Show({"GET", "/api/v1/connectors", {}, {}}, [&](const Json& answer) {
+    if (!answer.contains("connectors")) return false;
+    Json rows = answer["connectors"];
+    for (Json& row : rows) {
+      if (TextOf(row, "state") == "running") row.erase("last_error");
+    }
+    PrintTable({{"NAME", "name"},
+                {"TYPE", "type"},
+                {"NODE", "node"},
+                {"STATE", "state"},
+                {"SENT", "sent"},
+                {"RECEIVED", "received"},
+                {"QUEUED", "queued_messages"},
+                {"DEAD", "dead_letters"},
+                {"ERROR", "last_error"}},
+               rows, node.out);
+    TellSilent(answer, node.err);
+    return true;
+  });
+}
+
+int ShowConnector(AskedNode& node, const std::string& name) {
+  return node.Show({"GET", ConnectorPath(name), {}, {}}, [&](const Json& connector) {
+    PrintFields(connector, node.out);
+    return true;
+  });
+}
+
+int ShowDeadLetters(AskedNode& node, const std::string& name, size_t limit) {
+  const HttpRequest request{
+      "GET", ConnectorPath(name, "/dead"), {{"limit", std::to_string(limit)}}, {}};
+  return node.Show(request, [&](const Json& dead) {
+    if (!dead.contains("messages")) return false;
+    PrintTable({{"REFUSED", "refused_at"},
+                {"WAY", "direction"},
+                {"BYTES", "payload_bytes"},
+                {"TOPIC", "topic"},
+                {"REASON", "reason"}},
+               dead["messages"], node.out);
+    node.out << TextOf(dead, "total") << " in all\n";
+    return true;
+  });
+}
+
+int OrderConnector(AskedNode& node, const std::string& name, const ConnectorOrder& order) {
+  return node.Show({order.method, ConnectorPath(name, order.path), {}, {}}, [&](const Json&
+                                                                                    answer) {
+    node.out << absl::StrReplaceAll(order.done, {{"$0", TextOf(answer, "dead_letters")}}) << "\n";
+    return true;
+  });
 }
 
 }  // namespace skein::ctl

@@ -57,6 +57,18 @@ int ListBans(AskedNode& node);
 int AddBan(AskedNode& node, const BanOptions& ban);
 int RemoveBan(AskedNode& node, const BanOptions& ban);
 
+int ListConnectors(AskedNode& node);
+int ShowConnector(AskedNode& node, const std::string& name);
+int ShowDeadLetters(AskedNode& node, const std::string& name, size_t limit);
+struct ConnectorOrder {
+  const char* command;
+  const char* help;
+  const char* method;
+  const char* path;  // below the connector's
+  const char* done;  // $0: how many dead letters
+};
+int OrderConnector(AskedNode& node, const std::string& name, const ConnectorOrder& order);
+
 // of: a node; empty: the one that is asked. changed: without what has its default.
 int ShowConfig(AskedNode& node, const std::string& of, bool changed);
 int ReloadConfig(AskedNode& node);

@@ -182,6 +182,34 @@ void AddBans(CLI::App* app, NodeCommands* commands) {
   add->add_option("--note", line->ban.note, "Why")->type_name("TEXT");
 }
 
+void AddConnectors(CLI::App* app, NodeCommands* commands) {
+  static constexpr ConnectorOrder kOrders[] = {
+      {"pause", "Stop sending; its queue grows", "POST", "/pause", "paused"},
+      {"resume", "Go on after a pause", "POST", "/resume", "resumed"},
+      {"skip", "Make dead letters of what it is stuck on", "POST", "/skip",
+       "$0 moved to the dead letters"},
+      {"replay", "Send its dead letters again", "POST", "/dead/replay", "replaying $0"},
+      {"drop", "Delete its dead letters", "DELETE", "/dead", "dropping $0"}};
+  const auto line = std::make_shared<AdminLine>();
+  CLI::App* const connectors = app->add_subcommand("connectors", "Bridges, webhooks and Kafka");
+  connectors->require_subcommand(1);
+  commands->Add(connectors, "list", "Show all connectors", &ListConnectors);
+  const auto add = [&](const char* name, const char* help, const auto& run) {
+    CLI::App* const command = commands->Add(connectors, name, help, run);
+    command->add_option("NAME", line->subject, "Of the connector")->required();
+    return command;
+  };
+  add("show", "Show one", [line](AskedNode& node) { return ShowConnector(node, line->subject); });
+  add("dead", "Show its oldest dead letters",
+      [line](AskedNode& node) { return ShowDeadLetters(node, line->subject, line->peeked); })
+      ->add_option("--limit", line->peeked, "At most so many (default: 20)")
+      ->type_name("N")
+      ->check(CLI::Range(1, 1'000));
+  for (const ConnectorOrder& order : kOrders)
+    add(order.command, order.help,
+        [line, order](AskedNode& node) { return OrderConnector(node, line->subject, order); });
+}
+
 void AddSettings(CLI::App* app, NodeCommands* commands) {
   const auto line = std::make_shared<AdminLine>();
   CLI::App* const config = commands->Add(
@@ -210,6 +238,7 @@ void AddAdminCommands(CLI::App* app, NodeCommands* commands) {
   AddClients(app, commands);
   AddMessages(app, commands);
   AddBans(app, commands);
+  AddConnectors(app, commands);
   AddSettings(app, commands);
 }
 

@@ -1,5 +1,6 @@
 // `skeinmqctl import`: the files around mosquitto_import.h.
 #include <sys/stat.h>
+#include <unistd.h>
 
 #include <algorithm>
 #include <cerrno>
@@ -48,7 +49,10 @@ absl::StatusOr<std::vector<SourceFile>> ReadConfFolder(const std::string& path) 
 int ImportConfiguration(const ImportOptions& options, std::ostream& out, std::ostream& err) {
   absl::StatusOr<std::string> text = ReadFile(options.file);
   if (!text.ok()) return Fail(std::string(text.status().message()), err);
-  const MosquittoImport import = ImportMosquitto({options.file, std::move(*text)}, &ReadConfFolder);
+  char host[256] = "";
+  gethostname(host, sizeof host - 1);
+  const MosquittoImport import =
+      ImportMosquitto({options.file, std::move(*text)}, &ReadConfFolder, host);
   for (const std::string& note : import.notes)
     err << note << "\n";
   for (const std::string& error : import.errors)

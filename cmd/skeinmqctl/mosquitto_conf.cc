@@ -101,11 +101,12 @@ class ConfReader {
     if (name == "per_listener_settings") conf_.per_listener |= setting.is("true");
     if (name == "port" || name == "bind_address") at_.listener = kDefaultListener;
     at_.bridge |= name == "connection";
+    if (name == "connection") conf_.bridges.emplace_back();
     at_.plugin |= name.ends_with("plugin") || name == "plugin_load" || name == "plugin_use";
     switch (setting.option->of) {
       case OptionOf::kBridge:
-        if (!at_.bridge) Wrong(setting, "belongs after a 'connection'");
-        return;
+        if (!at_.bridge) return Wrong(setting, "belongs after a 'connection'");
+        return Keep(setting, &conf_.bridges.back());
       case OptionOf::kPlugin:
         if (!at_.plugin) Wrong(setting, "belongs after a 'plugin'");
         return;

@@ -51,6 +51,7 @@ struct MosquittoConf {
   MosquittoSettings node;
   // None: mosquitto serves this machine only.
   std::vector<MosquittoListener> listeners;
+  std::vector<MosquittoSettings> bridges;  // each begins with its `connection`
   // Each listener has its own passwords and rules.
   bool per_listener = false;
 };

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "cmd/skeinmqctl/mosquitto_bridges.h"
 #include "cmd/skeinmqctl/mosquitto_listeners.h"
 #include "cmd/skeinmqd/yaml_reader.h"
 #include "yaml-cpp/yaml.h"
@@ -30,11 +31,12 @@ void EmitRecords(const char* key, const std::vector<YamlRecord>& records, YAML::
 
 // Keys are sorted, so those of a section stand together.
 std::string ToYaml(const std::map<std::string, std::string>& keys,
-                   const ImportedListeners& imported) {
+                   const ImportedListeners& imported, const std::vector<YamlRecord>& bridges) {
   YAML::Emitter out;
   out << YAML::BeginMap;
   EmitRecords("listeners", imported.listeners, &out);
   EmitRecords("authentication", imported.authentication, &out);
+  EmitRecords("connectors", bridges, &out);
   std::string open;
   for (const auto& [key, value] : keys) {
     const size_t dot = key.find('.');
@@ -52,7 +54,8 @@ std::string ToYaml(const std::map<std::string, std::string>& keys,
 
 }  // namespace
 
-MosquittoImport ImportMosquitto(const SourceFile& file, const ReadFolder& read_folder) {
+MosquittoImport ImportMosquitto(const SourceFile& file, const ReadFolder& read_folder,
+                                std::string_view host) {
   MosquittoResult result;
   const MosquittoConf conf = ReadMosquittoConf(file, read_folder, &result);
   if (!result.errors.empty()) return {.errors = std::move(result.errors)};
@@ -63,6 +66,7 @@ MosquittoImport ImportMosquitto(const SourceFile& file, const ReadFolder& read_f
       Carry(setting, &result);
   }
   const ImportedListeners imported = ImportListeners(conf, &result);
+  const std::vector<YamlRecord> bridges = ImportBridges(conf, host, &result);
 
   MosquittoImport import;
   import.errors = std::move(result.errors);
@@ -71,7 +75,8 @@ MosquittoImport ImportMosquitto(const SourceFile& file, const ReadFolder& read_f
   for (auto& [order, note] : result.notes)
     import.notes.push_back(std::move(note));
   if (!import.errors.empty()) return import;
-  import.yaml = "# From " + file.name + ", by skeinmqctl import.\n" + ToYaml(result.keys, imported);
+  import.yaml =
+      "# From " + file.name + ", by skeinmqctl import.\n" + ToYaml(result.keys, imported, bridges);
   // What a node would refuse is not written: an address of a form that it does not know.
   config::Config read;
   config::Problems problems;

@@ -17,6 +17,8 @@ struct MosquittoImport {
   std::vector<std::string> errors;  // "mosquitto.conf:12: option '...': got ...; allowed: ..."
 };
 
-MosquittoImport ImportMosquitto(const SourceFile& file, const ReadFolder& read_folder);
+// host: see ImportBridges().
+MosquittoImport ImportMosquitto(const SourceFile& file, const ReadFolder& read_folder,
+                                std::string_view host);
 
 }  // namespace skein::ctl

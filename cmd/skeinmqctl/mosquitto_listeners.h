@@ -12,7 +12,7 @@
 
 namespace skein::ctl {
 
-// An entry of `listeners` or `authentication`.
+// An entry of `listeners`, `authentication` or `connectors`.
 struct YamlField {
   std::string name;
   std::vector<std::string> values;

@@ -60,10 +60,6 @@ constexpr Option Built(Option option, void (*build)(const Setting&, Result*)) {
   option.build = build;
   return option;
 }
-// Options of a bridge are left out with their connection.
-constexpr Option Bridge(std::string_view name) {
-  return Needless(Many(Text(name, kBridge)), "see connection");
-}
 
 constexpr int64_t kSmallestPacket = 64;
 constexpr int64_t kLargestPacket = 268'435'460;
@@ -294,36 +290,50 @@ constexpr Option kOptions[] = {
     Missing(Text("log_timestamp_format", kNode), "times are UTC, as in 2030-12-31T23:59:59Z"),
     Needless(Flag("connection_messages", kNode), "log.level: debug shows them"),
 
-    // --- bridges
-    Missing(
-        Many(Text("connection", kNode)),
-        "bridges are not there yet; a mosquitto beside it can be the bridge, with one connection "
-        "to SkeinMQ and one to the other broker"),
-    Bridge("address"),
-    Bridge("addresses"),
-    Bridge("bridge_"),
-    Bridge("cleansession"),
-    Bridge("clientid"),
-    Bridge("idle_timeout"),
-    Bridge("keepalive_interval"),
-    Bridge("local_cleansession"),
-    Bridge("local_clientid"),
-    Bridge("local_password"),
-    Bridge("local_username"),
-    Bridge("notification_topic"),
-    Bridge("notifications"),
-    Bridge("notifications_local_only"),
-    Bridge("password"),
-    Bridge("remote_clientid"),
-    Bridge("remote_password"),
-    Bridge("remote_username"),
-    Bridge("restart_timeout"),
-    Bridge("round_robin"),
-    Bridge("start_type"),
-    Bridge("threshold"),
-    Bridge("topic"),
-    Bridge("try_private"),
-    Bridge("username"),
+    // --- bridges, see mosquitto_bridges.cc
+    Text("connection", kBridge),
+    Text("address", kBridge),
+    Text("addresses", kBridge),
+    Many(Text("topic", kBridge)),
+    Text("remote_clientid", kBridge),
+    Text("clientid", kBridge),
+    Text("remote_username", kBridge),
+    Text("username", kBridge),
+    Text("remote_password", kBridge),
+    Text("password", kBridge),
+    Number("keepalive_interval", kBridge, 65'535),
+    Flag("try_private", kBridge),
+    Word("bridge_protocol_version", kBridge, "mqttv31 mqttv311 mqttv50"),
+    Text("bridge_cafile", kBridge),
+    Text("bridge_capath", kBridge),
+    Text("bridge_certfile", kBridge),
+    Text("bridge_keyfile", kBridge),
+    Text("bridge_alpn", kBridge),
+    Flag("bridge_tls_use_os_certs", kBridge),
+    Missing(Text("bridge_psk", kBridge), "TLS needs certificates; this bridge is left out"),
+    Missing(Flag("bridge_insecure", kBridge), "the name in the certificate is always checked",
+            "false"),
+    Missing(Flag("bridge_outgoing_retain", kBridge),
+            "RETAIN is passed on, unless an MQTT 5 broker says that it has none", "true"),
+    Needless(Flag("bridge_attempt_unsubscribe", kBridge),
+             "a bridge unsubscribes only from what it has subscribed to"),
+    Needless(Text("bridge_tls_version", kBridge), "the best of TLS 1.2 and 1.3 is taken"),
+    Missing(Many(Text("bridge_", kBridge)), "docs/bridge.md lists what a bridge can be told"),
+    Missing(Flag("cleansession", kBridge), "the remote session is always kept", "false"),
+    Missing(Flag("local_cleansession", kBridge), "the queue is always kept", "false"),
+    Missing(Text("local_username", kBridge), "no access rules hold for a bridge, only its topics"),
+    Needless(Text("local_password", kBridge), "a bridge does not log in here"),
+    Needless(Text("local_clientid", kBridge), "it is $connector/NAME"),
+    Missing(Flag("notifications", kBridge),
+            "see skeinmqctl connectors and the metric skeinmq_connector_state", "false"),
+    Missing(Text("notification_topic", kBridge), "there are no notifications"),
+    Needless(Flag("notifications_local_only", kBridge), "there are no notifications"),
+    Needless(Text("restart_timeout", kBridge), "it tries again after 0.1 to 10 s"),
+    Missing(Flag("round_robin", kBridge), "addresses are always tried in turn", "true"),
+    Missing(Word("start_type", kBridge, "automatic lazy manual once"),
+            "a bridge is always connected, unless it is paused", "automatic"),
+    Needless(Text("idle_timeout", kBridge), "see start_type"),
+    Needless(Text("threshold", kBridge), "see start_type"),
 };
 
 std::string Note(const Setting& setting, std::string_view kind, std::string_view why) {

@@ -1,6 +1,7 @@
 skein_library(config COLD
   SOURCES
     cluster_peers.cc
+    connector_fields.cc
     fields.cc
     flags.cc
     keys.cc
@@ -13,17 +14,17 @@ skein_library(config COLD
     values.cc
     yaml_reader.cc
   DEPS absl::strings absl::time skein::auth skein::routing CLI11::CLI11 nlohmann_json::nlohmann_json spdlog::spdlog yaml-cpp
-  PUBLIC_DEPS absl::flat_hash_map skein::base Threads::Threads)
+  PUBLIC_DEPS absl::flat_hash_map skein::base skein::connectors_core Threads::Threads)
 
 skein_library(skeinmqd_run COLD
   SOURCES
     admin_clients.cc admin_door.cc admin_messages.cc admin_node.cc admin_settings.cc admin_traces.cc ban_book.cc client_memory.cc
     clustering.cc clustering_admin.cc config_board.cc node_history.cc node_metrics.cc random.cc reload.cc run.cc security.cc
-    sys_publisher.cc
+    connector_set.cc sys_publisher.cc
   DEPS
     nlohmann_json::nlohmann_json
     absl::time skein::admin skein::admin_dashboard skein::auth skein::cluster_coordinator skein::cluster_link skein::cluster_table
-    skein::config skein::metrics skein::net skein::shard skein::storage_memory skein::storage_rocksdb)
+    skein::config skein::connectors skein::metrics skein::net skein::shard skein::storage_memory skein::storage_rocksdb)
 
 add_executable(skeinmqd main.cc)
 target_link_libraries(skeinmqd PRIVATE skein_flags skein::skeinmqd_run)

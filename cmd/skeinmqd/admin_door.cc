@@ -65,7 +65,7 @@ absl::Status CheckAdminFiles(const config::Config& config) {
   return TlsOf(config).status();
 }
 
-AdminDoor::AdminDoor(const config::Config& config, Logger* log)
+AdminDoor::AdminDoor(const config::Config& config, connectors::Control* connectors, Logger* log)
     : config_(config),
       log_(log),
       node_(config),
@@ -75,7 +75,8 @@ AdminDoor::AdminDoor(const config::Config& config, Logger* log)
       traces_(&node_),
       metrics_(config),
       api_({GateOf(config), &node_, &clients_, &messages_, &settings_, &traces_, &node_, log,
-            static_cast<admin::MetricsAccess>(config.metrics), [this] { return metrics_.Text(); }}),
+            static_cast<admin::MetricsAccess>(config.metrics), [this] { return metrics_.Text(); },
+            connectors}),
       dashboard_(admin::DashboardFiles()),
       server_([this](const admin::Request& head) -> admin::Verdict {
         if (std::optional<admin::Response> file = dashboard_.Answer(head)) return {std::move(file)};

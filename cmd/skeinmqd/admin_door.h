@@ -24,7 +24,7 @@ absl::Status CheckAdminFiles(const config::Config& config);
 
 class AdminDoor {
  public:
-  AdminDoor(const config::Config& config, Logger* log);
+  AdminDoor(const config::Config& config, connectors::Control* connectors, Logger* log);
 
   // Nothing, if there is no address to listen on.
   absl::Status Open();

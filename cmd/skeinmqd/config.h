@@ -13,6 +13,7 @@
 
 #include "broker/base/limits.h"
 #include "broker/base/log.h"
+#include "broker/connectors/spec.h"
 #include "broker/topology/share_strategy.h"
 
 namespace skein::config {
@@ -238,6 +239,9 @@ struct Config {
   // What the broker says about itself below $SYS; seconds, 0: nothing.
   uint32_t sys_interval = 10;
   bool sys_client_events = false;
+  bool presence_events = false;
+  std::vector<connectors::Spec> connectors;
+  std::string secrets_dir;
   std::vector<Listener> listeners;
   std::vector<Authenticator> authentication;
   // Empty: no rules.

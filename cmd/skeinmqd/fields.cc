@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "absl/strings/str_join.h"
+#include "absl/strings/str_split.h"
 #include "cmd/skeinmqd/cluster_peers.h"
 #include "cmd/skeinmqd/listener_url.h"
 
@@ -81,6 +82,15 @@ bool ReadValue(const Field&, std::string_view text, std::vector<ClusterPeer>* va
   return peers.has_value();
 }
 
+bool ReadValue(const Field& field, std::string_view text, connectors::Lines* value) {
+  const std::vector<std::string> lines = absl::StrSplit(std::string(text), '\n', absl::SkipEmpty());
+  if (field.valid != nullptr &&
+      (lines.empty() || !std::all_of(lines.begin(), lines.end(), field.valid)))
+    return false;
+  value->assign(lines.begin(), lines.end());
+  return true;
+}
+
 bool ReadValue(const Field& field, std::string_view text, bool* value) {
   uint64_t word = 0;
   if (!field.words.empty() && !ReadValue(field, text, &word)) return false;
@@ -128,6 +138,10 @@ std::string WriteValue(const Field& field, uint64_t value) {
   if (!field.words.empty()) return std::string(field.words[value]);
   if (field.unlimited && value == field.range.max) return std::string(kUnlimited);
   return FormatNumber(value, field.unit);
+}
+
+std::string WriteValue(const Field&, const connectors::Lines& value) {
+  return absl::StrJoin(value, "\n");
 }
 
 std::vector<Pairs> Describe(const RecordList& list, const Config& config) {

@@ -38,6 +38,8 @@ struct Field {
   bool unlimited = false;
   // A list of texts stands for its elements joined by commas.
   bool many = false;
+  // By line breaks instead; and a map stands for lines "name: value".
+  bool lines = false;
   // Of texts: whether it may be this one; of maps: whether a name may.
   bool (*valid)(std::string_view text) = nullptr;
   // Of keys that are a list of maps.
@@ -88,6 +90,8 @@ bool ReadValue(const Field& field, std::string_view text, std::string* value);
 bool ReadValue(const Field& field, std::string_view text, std::vector<std::string>* value);
 bool ReadValue(const Field& field, std::string_view text, std::optional<Address>* value);
 bool ReadValue(const Field& field, std::string_view text, std::vector<ClusterPeer>* value);
+// Field::valid is asked about each line.
+bool ReadValue(const Field& field, std::string_view text, connectors::Lines* value);
 bool ReadValue(const Field& field, std::string_view text, bool* value);
 // A number, or what a word stands for.
 bool ReadValue(const Field& field, std::string_view text, uint64_t* value);
@@ -120,6 +124,7 @@ std::string WriteValue(const Field& field, const std::string& value);
 std::string WriteValue(const Field& field, const std::vector<std::string>& value);
 std::string WriteValue(const Field& field, const std::optional<Address>& value);
 std::string WriteValue(const Field& field, const std::vector<ClusterPeer>& value);
+std::string WriteValue(const Field& field, const connectors::Lines& value);
 std::string WriteValue(const Field& field, bool value);
 std::string WriteValue(const Field& field, uint64_t value);
 template <typename Value>
@@ -165,6 +170,7 @@ constexpr Field Text(std::string_view name, std::string_view allowed, std::strin
   field.allowed = allowed;
   field.many = !std::is_same_v<Value, std::string> && std::is_class_v<Value> &&
                !std::is_same_v<Value, std::optional<Address>>;
+  field.lines = std::is_same_v<Value, connectors::Lines>;
   field.valid = valid;
   field.set = [](const Field& self, std::string_view text, void* record) -> Refusal {
     if (ReadValue(self, text, &In<kMember>(*static_cast<Record*>(record)))) return std::nullopt;
@@ -208,6 +214,9 @@ struct RecordList {
   // Adds a record whose fields `fill` sets.
   void (*add)(Config* config, const std::function<void(void* record)>& fill) = nullptr;
   std::vector<const void*> (*all)(const Config& config) = nullptr;
+  // Where fields depend on the record's type.
+  enum class Use : uint8_t { kNone, kOptional, kRequired };
+  Use (*use)(const Field& field, const void* record) = nullptr;
 };
 
 template <auto kList>

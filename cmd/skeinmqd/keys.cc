@@ -187,6 +187,15 @@ constexpr Field kKeys[] = {
     Flag<&Config::sys_client_events>("sys.client_events",
                                      "Whether connects and disconnects of clients are published "
                                      "below $SYS, on all nodes. Each costs a publish."),
+    Flag<&Config::presence_events>(
+        "presence.events",
+        "Whether one QoS 1 event for each client that connects, disconnects or loses its session "
+        "is published below $events/clients. The same on all nodes."),
+    Records("connectors", kMaps, &kConnectors,
+            "Bridges, webhooks and Kafka, see below. The same on all nodes."),
+    Text<&Config::secrets_dir>(
+        "secrets_dir", "a path",
+        "The folder with a file NAME for each `${secret:NAME}` of the connectors."),
     Records("listeners", kUrls, &kListeners, "Where clients connect, see below."),
     Records("authentication", kMaps, &kAuthenticators, "Authenticators, see below."),
     Text<&Config::authorization_file>(
@@ -324,6 +333,11 @@ constexpr Field kKeys[] = {
                                              {1, 100},
                                              "How much of that the sessions of one user may have, "
                                              "in percent. Beyond: as for one session."),
+    Number<&Limits::max_connector_queued_bytes>(
+        "limits.max_connector_queued_bytes", Unit::kBytes, {kKiB, kTiB},
+        "Bytes in the queue of one connector, and as many of its dead letters; no other limit of "
+        "queues holds for them. Beyond: what queue_drop says.")
+        .OrUnlimited(),
     Number<&Limits::max_client_memory>(
         "limits.max_client_memory", Unit::kBytes, {0, 1024 * kTiB},
         "Memory that clients use on the node, whatever for; 0: half of the memory that the process "

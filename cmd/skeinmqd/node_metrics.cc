@@ -253,6 +253,7 @@ std::vector<prometheus::MetricFamily> NodeMetrics::Collect() const {
   AddStore(parts.store, &sheet);
   AddCluster(parts, &sheet);
   AddLinks(parts, &sheet);
+  parts.connectors->AddMetrics(&sheet);
   return sheet.Take();
 }
 

@@ -17,6 +17,7 @@
 #include "broker/node/broker.h"
 #include "cmd/skeinmqd/clustering.h"
 #include "cmd/skeinmqd/config.h"
+#include "cmd/skeinmqd/connector_set.h"
 #include "cmd/skeinmqd/logging.h"
 #include "cmd/skeinmqd/security.h"
 #include "prometheus/collectable.h"
@@ -35,6 +36,7 @@ class NodeMetrics final : public prometheus::Collectable {
     storage::Store* store = nullptr;  // null: nothing is written to disk
     const Security* security = nullptr;
     const config::ProcessLogger* log = nullptr;
+    const ConnectorSet* connectors = nullptr;
   };
 
   explicit NodeMetrics(const config::Config& config) : config_(config) {}

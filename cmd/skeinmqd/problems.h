@@ -11,7 +11,9 @@ namespace skein::config {
 
 // A value as logs and the admin API show it: what may be a secret is masked.
 inline std::string Shown(std::string_view key, std::string_view value) {
-  if (key.ends_with("headers")) return "***";
+  for (const std::string_view secret : {"headers", ".password", ".signing_secret", ".properties"}) {
+    if (key.ends_with(secret)) return "***";
+  }
   const bool url = key.ends_with("url") || value.find("://") != value.npos;
   return url && !key.starts_with("listeners") ? MaskUrl(value) : std::string(value);
 }

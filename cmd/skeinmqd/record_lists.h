@@ -13,6 +13,7 @@ namespace skein::config {
 
 extern const RecordList kListeners;  // in listener_url.cc
 extern const RecordList kAuthenticators;
+extern const RecordList kConnectors;  // in connector_fields.cc
 extern const RecordList kBans;
 extern const RecordList kTopicLimits;
 extern const RecordList kAdminTokens;

@@ -18,6 +18,8 @@ using config::Listener;
 
 constexpr std::string_view kReloadable[] = {"log.level",
                                             "bans",
+                                            "connectors",
+                                            "secrets_dir",
                                             "security.flapping_connects",
                                             "security.flapping_window",
                                             "security.flapping_ban",
@@ -82,6 +84,8 @@ std::vector<std::string> FilesOf(const Config& config, const std::string& config
     files.push_back(listener.client_ca_file);
     files.push_back(listener.crl_file);
   }
+  for (std::string& file : ConnectorFiles(config))
+    files.push_back(std::move(file));
   std::erase_if(files, [](const std::string& file) { return file.empty(); });
   return files;
 }
@@ -114,7 +118,7 @@ bool Reloader::FilesChanged() {
 }
 
 bool Reloader::Reload(std::string_view why, Security* security,
-                      const std::function<void()>& apply) {
+                      const std::function<void(std::vector<PreparedConnector>)>& apply) {
   config::Problems problems;
   config::Origins origins;
   refused_ = config::Load(sources_, &problems, &origins);
@@ -124,6 +128,11 @@ bool Reloader::Reload(std::string_view why, Security* security,
   if (error.empty()) {
     const std::vector<std::string> keys = NeedsRestart(running_, refused_);
     if (!keys.empty()) error = "needs a restart: " + Join(keys, ", ");
+  }
+  absl::StatusOr<std::vector<PreparedConnector>> prepared;
+  if (error.empty()) {
+    prepared = PrepareConnectors(refused_, sources_.file, origins);
+    error = std::string(prepared.status().message());
   }
   if (error.empty()) {
     if (const absl::Status loaded = security->Load(refused_); !loaded.ok())
@@ -139,7 +148,7 @@ bool Reloader::Reload(std::string_view why, Security* security,
   running_ = refused_;
   origins_ = std::move(origins);
   error_.clear();
-  apply();
+  apply(*std::move(prepared));
   log_.set_level(running_.log_level);
   for (const std::string& warning : problems.warnings)
     log_.Log(LogLevel::kWarn, "config.warning", {{"text", warning}});

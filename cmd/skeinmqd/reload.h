@@ -1,9 +1,9 @@
 // A changed configuration takes effect in a running node.
 //
 // Purpose: reads the configuration again, on SIGHUP or when a file has changed, and takes over what
-// can change without a restart: certificates, authentication, access rules, the log level. All or
-// nothing: a mistake, or a change of anything else, leaves the old configuration in force, with one
-// log line. Thread: main.
+// can change without a restart: certificates, authentication, access rules, connectors, the log
+// level. All or nothing: a mistake, or a change of anything else, leaves the old configuration in
+// force, with one log line. Thread: main.
 #pragma once
 
 #include <cstdint>
@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "broker/base/log.h"
+#include "cmd/skeinmqd/connector_set.h"
 #include "cmd/skeinmqd/flags.h"
 #include "cmd/skeinmqd/security.h"
 
@@ -29,8 +30,10 @@ class Reloader {
   // Before Security::Load(): what changes from then on is seen.
   Reloader(const config::Options& options, Logger* log);
 
-  // apply: takes over what Security cannot (access rules); called before the log says "reloaded".
-  bool Reload(std::string_view why, Security* security, const std::function<void()>& apply);
+  // apply: takes over what Security cannot (access rules, connectors); called before the log says
+  // "reloaded".
+  bool Reload(std::string_view why, Security* security,
+              const std::function<void(std::vector<PreparedConnector>)>& apply);
 
   // To be called about once a second. True: files have changed and have been quiet since the last
   // call. Symbolic links are followed, so a ConfigMap or Secret that is swapped counts.

@@ -68,35 +68,6 @@ void TellReload(const skein::Reloader& reloader, bool by_operator, skein::AdminD
   if (by_operator) admin->board().Answer(status);
 }
 
-// Waits for the signal that ends the process, which it returns, or for the node to have left its
-// cluster (0); meanwhile takes over what changes.
-int WaitForStop(const sigset_t& signals, bool watch, skein::Reloader* reloader,
-                skein::Security* security, skein::shard::Broker* broker, skein::Clustering* cluster,
-                skein::AdminDoor* admin, skein::BanBook* bans, skein::SysPublisher* sys) {
-  security->Tick();
-  admin->board().Post(reloader->running(), reloader->origins());
-  for (;;) {
-    constexpr timespec kLook{1, 0};
-    const int signal_number = sigtimedwait(&signals, nullptr, &kLook);
-    const bool asked = signal_number == SIGHUP;
-    if (signal_number > 0 && !asked) return signal_number;
-    security->Tick();
-    sys->Tick();
-    admin->node().Tick();
-    if (cluster != nullptr && cluster->Tick()) return 0;
-    const bool changed = watch && reloader->FilesChanged();
-    const bool by_operator = admin->board().TakeAsked();
-    if (!asked && !changed && !by_operator) {
-      if (bans->TakeChanged()) broker->SetRules(security->rules());
-      continue;
-    }
-    const char* const why = by_operator ? "an operator" : asked ? "SIGHUP" : "files changed";
-    admin->metrics().NoteReload(
-        reloader->Reload(why, security, [&] { broker->SetRules(security->rules()); }));
-    TellReload(*reloader, by_operator, admin);
-  }
-}
-
 skein::shard::ListenerInfo InfoOf(const skein::config::Listener& listener) {
   skein::shard::ListenerInfo info;
   info.name = listener.name;
@@ -120,6 +91,7 @@ void FitToMemory(bool on_disk, skein::Limits* limits) {
   if (on_disk) return;
   const uint64_t part = limits->max_client_memory / 4;
   limits->max_total_queued_bytes = std::min(limits->max_total_queued_bytes, part);
+  limits->max_connector_queued_bytes = std::min(limits->max_connector_queued_bytes, part / 2);
   limits->max_retained_bytes = std::min(limits->max_retained_bytes, part);
 }
 
@@ -132,6 +104,7 @@ skein::shard::BrokerOptions MakeBrokerOptions(const skein::config::Config& confi
   FitToMemory(!config.data_dir.empty(), &options.limits);
   options.node_name = config.node_id;
   options.client_events = config.sys_client_events;
+  options.presence = config.presence_events;
   options.shares.usual = config.share_strategy;
   options.shares.groups.insert(config.share_groups.begin(), config.share_groups.end());
   for (const skein::config::TopicLimit& limit : config.topic_limits)
@@ -223,12 +196,12 @@ class Stores {
 // --check-config: the configuration was read without a mistake; now the files that it names.
 int Check(const Options& options) {
   skein::Security security(options.config, nullptr);
-  if (const absl::Status loaded = security.Load(options.config); !loaded.ok()) {
-    std::cerr << "skeinmqd: error: " << Text(loaded) << "\n";
-    return ExitCode::kExitUsage;
-  }
-  if (const absl::Status token = skein::CheckAdminFiles(options.config); !token.ok()) {
-    std::cerr << "skeinmqd: error: " << Text(token) << "\n";
+  absl::Status status = security.Load(options.config);
+  status.Update(skein::CheckAdminFiles(options.config));
+  status.Update(
+      skein::PrepareConnectors(options.config, options.sources.file, options.origins).status());
+  if (!status.ok()) {
+    std::cerr << "skeinmqd: error: " << Text(status) << "\n";
     return ExitCode::kExitUsage;
   }
   std::cout << "configuration ok\n";
@@ -245,7 +218,8 @@ class Node {
         log_(*log),
         reloader_(options, log),
         security_(options.config, log),
-        admin_(options.config, log),
+        connectors_(log),
+        admin_(options.config, &connectors_, log),
         bans_(security_.bans(), log) {}
 
   // Each of these: a value is what the process ends with, before it has served anybody.
@@ -267,6 +241,9 @@ class Node {
   skein::shard::BrokerPorts Ports();
   absl::Status Start();
   void TellListeners();
+  // Returns the signal that ends the process, or 0 when the node has left its cluster; meanwhile
+  // takes over what changes.
+  int WaitForStop();
   // Replaces the process by a new one, as if it had been killed: what is in memory may be wrong.
   [[noreturn]] void BeginAnew();
 
@@ -275,6 +252,8 @@ class Node {
   skein::config::ProcessLogger& log_;
   skein::Reloader reloader_;
   skein::Security security_;
+  std::vector<skein::PreparedConnector> prepared_;  // until the broker runs
+  skein::ConnectorSet connectors_;
   skein::AdminDoor admin_;
   skein::shard::BrokerOptions broker_options_;
   std::unique_ptr<skein::Clustering> cluster_;  // null: the node is alone
@@ -288,6 +267,10 @@ class Node {
 Node::Exit Node::Open() {
   if (const absl::Status loaded = security_.Load(options_.config); !loaded.ok())
     return Fail("config.failed", loaded, ExitCode::kExitUsage);
+  auto prepared =
+      skein::PrepareConnectors(options_.config, options_.sources.file, options_.origins);
+  if (!prepared.ok()) return Fail("config.failed", prepared.status(), ExitCode::kExitUsage);
+  prepared_ = *std::move(prepared);
   if (options_.repair) return std::nullopt;
   const absl::Status opened = admin_.Open();
   if (opened.ok()) return std::nullopt;
@@ -354,9 +337,12 @@ Node::Exit Node::Serve() {
   broker_ = std::make_unique<skein::shard::Broker>(broker_options_, Ports());
   if (const absl::Status started = Start(); !started.ok())
     return Fail("broker.failed", started, ExitCode::kExitRuntime);
+  connectors_.SetBroker(broker_.get());
+  connectors_.Apply(std::move(prepared_));
   admin_.settings().Attach({security_.bans(), &bans_, stores_.backup()});
   admin_.node().Attach(broker_.get(), cluster_.get(), stores_.disk());
-  admin_.metrics().Attach({broker_.get(), cluster_.get(), stores_.disk(), &security_, &log_});
+  admin_.metrics().Attach(
+      {broker_.get(), cluster_.get(), stores_.disk(), &security_, &log_, &connectors_});
   TellListeners();
   return std::nullopt;
 }
@@ -394,16 +380,45 @@ void Node::BeginAnew() {
   _exit(ExitCode::kExitRuntime);  // whoever looks after it starts it again
 }
 
-void Node::WaitAndStop() {
+int Node::WaitForStop() {
   skein::SysPublisher sys(options_.config, broker_.get());
-  const int signal_number =
-      WaitForStop(signals_, options_.config.reload_watch, &reloader_, &security_, broker_.get(),
-                  cluster_.get(), &admin_, &bans_, &sys);
+  security_.Tick();
+  admin_.board().Post(reloader_.running(), reloader_.origins());
+  for (;;) {
+    constexpr timespec kLook{1, 0};
+    const int signal_number = sigtimedwait(&signals_, nullptr, &kLook);
+    const bool asked = signal_number == SIGHUP;
+    if (signal_number > 0 && !asked) return signal_number;
+    security_.Tick();
+    sys.Tick();
+    admin_.node().Tick();
+    if (cluster_ != nullptr && cluster_->Tick()) return 0;
+    const bool changed = options_.config.reload_watch && reloader_.FilesChanged();
+    const bool by_operator = admin_.board().TakeAsked();
+    if (!asked && !changed && !by_operator) {
+      if (bans_.TakeChanged()) broker_->SetRules(security_.rules());
+      continue;
+    }
+    const char* const why = by_operator ? "an operator" : asked ? "SIGHUP" : "files changed";
+    std::optional<std::vector<skein::PreparedConnector>> connectors;
+    admin_.metrics().NoteReload(reloader_.Reload(why, &security_, [&](auto prepared) {
+      broker_->SetRules(security_.rules());
+      connectors = std::move(prepared);
+    }));
+    TellReload(reloader_, by_operator, &admin_);
+    // After the answer: one that is replaced may wait seconds for its target.
+    if (connectors) connectors_.Apply(*std::move(connectors));
+  }
+}
+
+void Node::WaitAndStop() {
+  const int signal_number = WaitForStop();
   if (signal_number == skein::Clustering::kDeposedSignal && cluster_ != nullptr &&
       cluster_->MustBeginAnew())
     BeginAnew();
   log_.Log(LogLevel::kInfo, "broker.stopping", {{"signal", signal_number}});
   admin_.node().Stopping();
+  connectors_.Stop();
   if (cluster_ != nullptr) cluster_->Drain(signals_);
   admin_.Stop();
   if (cluster_ != nullptr) cluster_->StopAnswering();

@@ -52,7 +52,7 @@ class Reader {
       const std::string name = list_name + "[" + std::to_string(i) + "]";
       list.add(config_, [&](void* record) {
         if (value[i].IsMap()) {
-          ReadRecord(name, list.fields, value[i], record);
+          ReadRecord(name, list, value[i], record);
         } else if (value[i].IsScalar() && list.urls) {
           ReadField(name, list.fields[0], value[i], record);
         } else {
@@ -63,8 +63,10 @@ class Reader {
     }
   }
 
-  void ReadRecord(const std::string& name, std::span<const Field> fields, const YAML::Node& map,
+  void ReadRecord(const std::string& name, const RecordList& list, const YAML::Node& map,
                   void* record) {
+    const std::span<const Field> fields = list.fields;
+    const size_t errors = problems_->errors.size();
     for (const auto& entry : map) {
       const std::string key = Text(entry.first);
       const Field* const field = FindField(fields, key);
@@ -76,11 +78,19 @@ class Reader {
         ReadField(full, *field, entry.second, record);
       }
     }
+    using Use = RecordList::Use;
+    const bool typed = list.use != nullptr && problems_->errors.size() == errors && map["type"];
     for (const Field& field : fields) {
       const std::string full = name + "." + std::string(field.name);
-      if (field.required() && !seen_.contains(full))
+      const Use use = typed ? list.use(field, record) : Use::kOptional;
+      if ((field.required() || use == Use::kRequired) && !seen_.contains(full))
         problems_->errors.push_back(At(map) + ": key '" + full + "' is missing");
+      if (use == Use::kNone && seen_.contains(full)) {
+        problems_->errors.push_back(At(map[std::string(field.name)]) + ": key '" + full +
+                                    "' is not for the type " + Text(map["type"]));
+      }
     }
+    if (lines_ != nullptr && list.use != nullptr) (*lines_)[name] = map.Mark().line + 1;
   }
 
   // A list of scalars counts as its elements joined by commas, where there can be many.
@@ -91,7 +101,14 @@ class Reader {
     if (value.IsScalar()) text = value.Scalar();
     for (size_t i = 0; scalars && i < value.size(); ++i) {
       scalars = value[i].IsScalar();
-      if (scalars) text += (i == 0 ? "" : ",") + value[i].Scalar();
+      if (scalars) text += (i == 0 ? "" : field.lines ? "\n" : ",") + value[i].Scalar();
+    }
+    if (value.IsMap() && field.lines) {
+      scalars = true;
+      for (const auto& entry : value) {
+        scalars &= entry.second.IsScalar();
+        text += Text(entry.first) + ": " + Text(entry.second) + "\n";
+      }
     }
     if (!scalars) {
       problems_->Refuse(At(value), name, Text(value), Allowed(field));

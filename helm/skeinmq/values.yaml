@@ -28,6 +28,9 @@ config:
   shards: 2
   log: {level: info, format: json}
 
+# -- A Secret whose keys are the NAMEs of `${secret:NAME}` in `config.connectors`; mounted at /etc/skeinmq/connectors.
+connectorSecret: ""
+
 # Where clients connect. More can be added under other names; a Service each. Remove one by `enabled: false`.
 listeners:
   # -- MQTT without encryption, inside the Kubernetes cluster. Each listener takes the same fields as this one.

@@ -1,7 +1,7 @@
 // The page against a real broker, with a token and real clients.
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
-import { mkdtempSync, openSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { appendFileSync, mkdtempSync, openSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { createRequire } from "node:module";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -222,5 +222,30 @@ test("every other screen shows what the node answers", async () => {
   await page.getByRole("row", { name: "mq-0 256 0–255" }).waitFor();
   await visit.go("#/config?source=set", "Configuration");
   await page.getByRole("row", { name: /^node\.id "?mq-0/ }).waitFor();
+  await visit.close();
+});
+
+test("a connector in trouble, and its dead letters", async () => {
+  const visit = await signedIn("#/connectors");
+  const { page } = visit;
+  await visit.text("The configuration has no bridges");
+  appendFileSync(join(broker.folder, "broker.yaml"), 'connectors: [{name: crm, type: http, url: "http://127.0.0.1:1/", from: [crm/#]}]\n');
+  await page.getByRole("row", { name: /^crm http running/ }).waitFor();
+  const publisher = broker.client(0, "publisher");
+  await connected(publisher);
+  await publisher.publishAsync("crm/alarm", "level 3", { qos: 1 });
+  await publisher.endAsync();
+  await page.getByRole("row", { name: /^crm http retrying/ }).getByRole("link").click();
+  const order = async (name) => {
+    await page.getByRole("button", { name, exact: true }).click();
+    await page.getByRole("dialog").getByRole("button", { name }).click();
+  };
+  await order("Skip");
+  await page.getByRole("button", { name: /^crm\/alarm.*skipped by an operator/ }).click();
+  await visit.text("level 3");
+  await order("Drop");
+  await visit.text("There are no dead letters.");
+  await order("Pause");
+  await page.getByRole("button", { name: "Resume" }).waitFor();
   await visit.close();
 });

@@ -42,6 +42,17 @@ def test_the_broker_takes_it(tmp_path, values):
     assert "refuse every client" not in done.stderr
 
 
+def test_connectors_find_their_secrets(tmp_path):
+    hook = {"name": "crm", "type": "http", "url": "https://crm.example/", "from": ["#"], "headers": {"Authorization": "${secret:crm}"}}
+    (values := tmp_path / "values.yaml").write_text(yaml.safe_dump({"connectorSecret": "mine", "config": {"connectors": [hook]}}))
+    documents = render("-f", str(CHART / "ci/single-values.yaml"), "-f", str(values))
+    pod = yaml.safe_dump(documents["StatefulSet", "mq-skeinmq"])
+    assert "mountPath: /etc/skeinmq/connectors" in pod and "name: mine" in pod
+    assert "connectors/crm: cannot be read" in check(tmp_path, documents, "mq-skeinmq", {}).stderr
+    documents["Secret", "mq-skeinmq-connectors"] = {"data": {"crm": base64.b64encode(b"token")}}
+    assert check(tmp_path, documents, "mq-skeinmq", {}).returncode == 0
+
+
 def names_of(path):
     """All keys of a configuration, nested at their dots."""
     if isinstance(path, dict):

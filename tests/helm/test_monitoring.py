@@ -55,6 +55,12 @@ CASES = {
                     {"process_open_fds{%s}": "900x60", "process_max_fds{%s}": "1000x60", "skeinmq_build_info{%s}": "1x60"}, 30),
     "ClientMemory": ({"skeinmq_client_memory_bytes{%s}": "900x20 1100x1 900x60", "skeinmq_client_memory_limit_bytes{%s}": "1000x60"},
                      {"skeinmq_client_memory_bytes{%s}": "1100x60", "skeinmq_client_memory_limit_bytes{%s}": "1000x60"}, 30),
+    "ConnectorDown": ({'skeinmq_connector_state{%s,connector="c",state="running"}': "1x9 0x2 1x60"},
+                      {'skeinmq_connector_state{%s,connector="c",state="running"}': "1x9 0x60"}, 20),
+    "ConnectorBehind": ({"skeinmq_connector_oldest_seconds{%s}": "5x60"}, {"skeinmq_connector_oldest_seconds{%s}": "0+60x60"}, 20),
+    "ConnectorQueueFull": ({"skeinmq_connector_queue_bytes{%s}": "70x60", "skeinmq_connector_queue_limit_bytes{%s}": "100x60"},
+                           {"skeinmq_connector_queue_bytes{%s}": "90x60", "skeinmq_connector_queue_limit_bytes{%s}": "100x60"}, 20),
+    "ConnectorDeadLetters": ({"skeinmq_connector_dead_letters{%s}": "0x60"}, {"skeinmq_connector_dead_letters{%s}": "1x60"}, 20),
     "CertExpiry": ({'skeinmq_tls_certificate_not_after_timestamp_seconds{%s,listener="mqtts"}': "2592000x200"},
                    {'skeinmq_tls_certificate_not_after_timestamp_seconds{%s,listener="mqtts"}': "864000x200"}, 120),
 }
@@ -65,14 +71,14 @@ def rules():
 
 
 def test_each_rule_has_a_case_and_the_names_are_those_of_the_issue():
-    assert {rule["alert"] for rule in rules()} == {f"SkeinMQ{name}" for name in CASES} and len(CASES) == 21
+    assert {rule["alert"] for rule in rules()} == {f"SkeinMQ{name}" for name in CASES} and len(CASES) == 25
     for rule in rules():
         assert rule["labels"]["severity"] in ("warning", "critical") and rule["annotations"]["summary"]
 
 
 def test_promtool_takes_the_rules():
     done = subprocess.run(["promtool", "check", "rules", RULES], capture_output=True, text=True, check=False)
-    assert done.returncode == 0 and "21 rules found" in done.stdout, done.stdout + done.stderr
+    assert done.returncode == 0 and "25 rules found" in done.stdout, done.stdout + done.stderr
 
 
 def test_each_fires_when_it_should_and_not_before(tmp_path):

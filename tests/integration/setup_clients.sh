@@ -6,9 +6,10 @@
 # BUILD_DIR/clients/venv2   a Python environment with Paho MQTT 2.x
 # BUILD_DIR/clients/js      MQTT.js with the versions of drivers/js/package-lock.json
 # BUILD_DIR/clients/c       the Paho C driver program
+# build/kafka               a Kafka broker
 #
 # Needs these Debian packages, which it does not install itself: mosquitto-clients python3-paho-mqtt python3-pytest
-# python3-venv libpaho-mqtt-dev nodejs npm. Can be run again at any time; what is up to date is left alone.
+# python3-venv libpaho-mqtt-dev nodejs npm maven. Can be run again at any time; what is up to date is left alone.
 set -euo pipefail
 
 paho_python_version=2.1.0
@@ -47,6 +48,8 @@ if [[ ! -x $clients/c/paho_c_driver || $source -nt $clients/c/paho_c_driver ]]; 
   echo "setup_clients: Paho C -> $clients/c"
   cc -O1 -Wall -Wextra -Werror -o "$clients/c/paho_c_driver" "$source" -lpaho-mqtt3c
 fi
+
+"$here/kafka/setup.sh"
 
 for program in mosquitto_pub mosquitto_sub mosquitto_rr; do
   command -v "$program" >/dev/null || { echo "setup_clients: $program is missing (package mosquitto-clients)" >&2; exit 1; }

@@ -387,6 +387,6 @@ def test_copies(node):
 def test_all_that_is_documented_was_asked():
     """The unit tests check that all the server knows is documented."""
     documented = {(method.upper(), path) for path, item in DOCUMENT["paths"].items() for method in item}
-    # test_trace.py asks for those, test_metrics.py for the one that is no JSON.
-    ours = {key for key in documented if "explain" not in key[1] and "trace" not in key[1] and key[1] != "/metrics"}
+    # test_trace.py and test_connectors.py ask for those, test_metrics.py for the one that is no JSON.
+    ours = {key for key in documented if not any(word in key[1] for word in ("explain", "trace", "connectors", "/metrics"))}
     assert ours - {(method, path) for method, path, _ in ASKED} == set()

@@ -78,6 +78,7 @@ class Books {
 
   // From now on some messages are kept for nodes that are away.
   void SetOutboxUsed() { outbox_used_ = true; }
+  bool outbox_used() const { return outbox_used_; }
   // A node has died with such messages. Others may take them over, and not its publishers.
   void NoteHintsOrphaned(int node) { ++orphaned_[node]; }
   int TimesOrphaned(int node) { return orphaned_[node]; }

@@ -1,6 +1,6 @@
 // skein_sim: runs simulated clusters until one breaks a promise.
 //
-//   skein_sim [--seed N] [--runs N] [--seconds N] [--mutation N] [--trace]
+//   skein_sim [--seed N] [--runs N] [--seconds N] [--mutation N] [--presence] [--trace]
 //
 // --seed: of the first run, each later one has the next. --runs or --seconds say when to stop. Exit
 // code 1 when a promise was broken; the seed is printed, and the run can be repeated by it.
@@ -35,8 +35,8 @@ int main(int argc, char** argv) {
   int64_t seconds = 0;
   for (int i = 1; i < argc; ++i) {
     const std::string option = argv[i];
-    if (option == "--trace") {
-      options.trace = true;
+    if (option == "--trace" || option == "--presence") {
+      (option == "--trace" ? options.trace : options.presence) = true;
       continue;
     }
     if (i + 1 == argc) {

@@ -14,10 +14,12 @@ TEST_P(SimTest, KeepsItsPromises) {
   for (uint64_t run = 0; run < test::Rounds(20); ++run) {
     WorldOptions options;
     options.seed = GetParam() * 1'000 + run;
+    options.presence = GetParam() % 4 == 0;
     World world(options);
     const std::vector<std::string> broken = world.Run();
     for (const std::string& text : broken)
-      ADD_FAILURE() << "skein_sim --seed " << options.seed << ": " << text;
+      ADD_FAILURE() << "skein_sim --seed " << options.seed
+                    << (options.presence ? " --presence: " : ": ") << text;
     EXPECT_GT(world.books().acknowledged(), 0u);
     if (!broken.empty()) return;
   }
@@ -33,7 +35,9 @@ INSTANTIATE_TEST_SUITE_P(Seeds, SimTest, testing::Range<uint64_t>(1, test::kSani
 // away forgotten. 901276: the member that was asked instead of one that had died was not waited
 // for.
 // 400: an edge published a will while it knew no routes. 1108: a client was back before its node
-// had looked at the wills of the last life.
+// had looked at the wills of the last life. 5290: two held messages of a shared group waited for
+// each other. 5377: a message overtook one whose refusal the client never heard. 8277 was the
+// judge.
 TEST(SimTest, SeedsThatFoundSomething) {
   for (const uint64_t seed :
        {400,    506,    1108,   1947,   2612,   5290,   5377,   8277,   10074,  10138, 100116,

@@ -4,6 +4,7 @@
 #include <iostream>
 
 #include "broker/retained/retained_store.h"
+#include "tests/sim/presence_judge.h"
 
 namespace skein::sim {
 
@@ -17,8 +18,9 @@ constexpr ShardId kShards = 2;  // of each
 constexpr int kTopics = 3;
 constexpr const char* kGroup = "$share/g/s/0";
 
-shard::NodeOptions Options(uint64_t seed) {
+shard::NodeOptions Options(uint64_t seed, bool presence) {
   shard::NodeOptions options;
+  options.presence = presence;
   options.nodes = kNodes;
   options.shards = kShards;
   options.copies = seed % 5 == 3 ? 3 : 2;
@@ -38,7 +40,7 @@ std::string TopicOf(const char* kind, uint64_t number) {
 World::World(const WorldOptions& options)
     : options_(options),
       random_(options.seed),
-      node_(std::make_unique<shard::Node>(Options(options.seed))),
+      node_(std::make_unique<shard::Node>(Options(options.seed, options.presence))),
       states_(kNodes, NodeState::kServing),
       member_(kNodes, true),
       members_heard_(kNodes, false) {
@@ -51,6 +53,7 @@ World::World(const WorldOptions& options)
     client->trace = options_.trace;
   for (NodeNumber node = 0; node < kNodes; ++node)
     TellMembers(node);
+  if (options_.presence) WatchPresence(node_.get());
   node_->disk_runs = node_->mail_runs = node_->table_runs = false;
   if (options_.mutation != Mutation::kNone)
     node_->on_mail = [this](ShardId from, ShardId to, Mail* mail) {
@@ -416,6 +419,14 @@ void World::Judge() {
   }
   for (const std::string& wrong : node_->CompareRoutes())
     books_.Broken(wrong);
+  if (!options_.presence) return;
+  std::set<std::string> online;
+  for (const auto& client : clients_) {
+    if (client->connected() && OneIn(2)) client->DropLink();
+    if (client->connected()) online.insert(client->id());
+  }
+  node_->Settle();
+  JudgePresence(node_.get(), online, &books_);
 }
 
 }  // namespace skein::sim

@@ -44,6 +44,9 @@ BELOW_SHARDS = ("broker/base", "broker/mqtt", "broker/routing", "broker/auth", "
                 "broker/net")
 ROOMS = ("retained", "topology", "shard", "dispatch", "forwarding", "protocol", "partition", "inspect", "node")
 
+# A connector is a client of the broker.
+FOR_CONNECTORS = ("broker/base", "broker/mqtt", "broker/routing/topic.h", "broker/auth/topic_rules.h", "broker/session/connector_ids.h")
+
 # Folder -> the folders (or single headers) that it may include. A folder that is not here may include everything.
 MAY_INCLUDE = {
     "broker/base": ("broker/base",),
@@ -69,6 +72,8 @@ MAY_INCLUDE = {
         f"broker/{room}": (*BELOW_SHARDS, *(f"broker/{each}" for each in ROOMS[: number + 1]))
         for number, room in enumerate(ROOMS)
     },
+    "broker/connectors/io": (*FOR_CONNECTORS, "broker/connectors", "broker/net"),
+    "broker/connectors": (*FOR_CONNECTORS, "broker/connectors"),
     "broker": ("broker",),
     "storage": ("storage", "proto", *PORTS),
     "cluster": ("cluster", "proto", "broker/net", *PORTS, *MAIL),

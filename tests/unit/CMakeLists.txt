@@ -1,6 +1,6 @@
 skein_subdirectories(base auth trace net topology storage admin metrics skeinmqd skeinmqctl)
 if(SKEIN_PURE_TESTS)
-  skein_subdirectories(mqtt session routing replication shard cluster config)
+  skein_subdirectories(mqtt session routing replication shard cluster config connectors)
 endif()
 if(SKEIN_BENCH)
   skein_subdirectories(bench)

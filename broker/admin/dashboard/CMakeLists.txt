@@ -35,6 +35,7 @@ if(SKEINMQ_DASHBOARD)
     src/screens/client.tsx
     src/screens/clients.tsx
     src/screens/config.tsx
+    src/screens/connectors.tsx
     src/screens/events.tsx
     src/screens/explain.tsx
     src/screens/overview.tsx

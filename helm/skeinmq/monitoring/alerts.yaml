@@ -165,3 +165,31 @@ groups:
         annotations:
           summary: The certificate of listener {{ $labels.listener }} ends in {{ $value | humanizeDuration }}
           runbook_url: docs/monitoring.md#skeinmqcertexpiry
+      - alert: SkeinMQConnectorDown
+        expr: sum by (namespace, job, connector) (skeinmq_connector_state{state=~"running|paused"}) == 0
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: Connector {{ $labels.connector }} does not deliver
+          runbook_url: docs/monitoring.md#skeinmqconnectordown
+      - alert: SkeinMQConnectorBehind
+        expr: max by (namespace, job, connector) (skeinmq_connector_oldest_seconds) > 60
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: Connector {{ $labels.connector }} is {{ $value | humanizeDuration }} behind
+          runbook_url: docs/monitoring.md#skeinmqconnectorbehind
+      - alert: SkeinMQConnectorQueueFull
+        expr: skeinmq_connector_queue_bytes / skeinmq_connector_queue_limit_bytes > 0.8
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: The queue of connector {{ $labels.connector }} is {{ $value | humanizePercentage }} full
+          runbook_url: docs/monitoring.md#skeinmqconnectorqueuefull
+      - alert: SkeinMQConnectorDeadLetters
+        expr: max by (namespace, job, connector) (skeinmq_connector_dead_letters) > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: Connector {{ $labels.connector }} has {{ $value }} dead letters
+          runbook_url: docs/monitoring.md#skeinmqconnectordeadletters

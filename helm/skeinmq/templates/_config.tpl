@@ -110,7 +110,10 @@ etcd_password_file: /etc/skeinmq/etcd-password/password
 {{- define "skeinmq.diskLimits" -}}
 {{- $mebibytes := include "skeinmq.mebibytes" .Values.persistence.size | float64 -}}
 max_total_queued_bytes: {{ mulf $mebibytes 0.375 | int64 | max 1 | min 1048576 }}MiB
-max_outbox_bytes: {{ mulf $mebibytes 0.25 | int64 | max 1 | min 1048576 }}MiB
+max_outbox_bytes: {{ mulf $mebibytes (ternary 0.25 0.125 (empty .Values.config.connectors)) | int64 | max 1 | min 1048576 }}MiB
+{{- with .Values.config.connectors }}
+max_connector_queued_bytes: {{ divf $mebibytes 8 (len .) | int64 | max 1 | min 1048576 }}MiB
+{{- end }}
 max_retained_bytes: {{ mulf $mebibytes 0.125 | int64 | max 1 | min 1048576 }}MiB
 {{- end -}}
 
@@ -124,6 +127,7 @@ max_retained_bytes: {{ mulf $mebibytes 0.125 | int64 | max 1 | min 1048576 }}MiB
 {{- if .Values.networkPolicy.enabled }}{{ $_ := set $made.admin "allow_plaintext" true }}{{ end -}}
 {{- with .Values.trustedProxies }}{{ $_ := set $made.admin "forwarded_from" . }}{{ end -}}
 {{- if .Values.cluster.enabled }}{{ $_ := set $made "cluster" (include "skeinmq.clusterConfig" . | fromYaml) }}{{ end -}}
+{{- if .Values.connectorSecret }}{{ $_ := set $made "secrets_dir" "/etc/skeinmq/connectors" }}{{ end -}}
 {{- $listeners := list -}}
 {{- range $name, $listener := .Values.listeners -}}
 {{- if $listener.enabled -}}

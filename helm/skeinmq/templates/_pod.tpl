@@ -61,6 +61,9 @@ users:
   - secret: {name: {{ quote .secret }}, optional: true, items: [{key: {{ default "password" .key | quote }}, path: {{ quote .name }}}]}
   {{- end }}
 {{- end }}
+{{- with .Values.connectorSecret }}
+connectors: [{secret: {name: {{ quote . }}}}]
+{{- end }}
 {{- range .Values.auth.secrets }}
 secrets/{{ . }}: [{secret: {name: {{ quote . }}}}]
 {{- end }}

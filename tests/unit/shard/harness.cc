@@ -111,8 +111,9 @@ void Node::Make(ShardId index) {
   options.topic_limits = options_.topic_limits;
   options.digest_interval_ms = options_.digest_interval_ms;
   options.node_name = "n" + std::to_string(options.node);
+  options.presence = options_.presence;
   options.client_events = options_.client_events;
-  options.listeners = {ListenerInfo{"test", true}};
+  options.listeners = {{"test", true}, {.name = "$connectors", .internal = true}};
   options.listeners[0].publish_rate = options_.publish_rate;
   options.listeners[0].publish_bytes = options_.publish_bytes;
   options.listeners[0].publish_patience_ms = options_.publish_patience_ms;
@@ -176,10 +177,13 @@ void Node::Start() {
     FinishBoot(node);
 }
 
-int Node::Open(ShardId at) {
+int Node::Open(ShardId at, bool internal) {
   const int id = static_cast<int>(links_.size());
   cores_[at]->BeginTick(now_);
-  const Connection& connection = cores_[at]->Accept(id, 0, now_);
+  auto login = internal
+                   ? std::make_unique<auth::Decision>(auth::Decision::Allow({.superuser = true}))
+                   : nullptr;
+  const Connection& connection = cores_[at]->Accept(id, internal, now_, std::move(login));
   links_.push_back({at, connection.slot, connection.generation, true, true, {}, NodeOf(at)});
   return id;
 }

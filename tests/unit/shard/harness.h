@@ -41,6 +41,7 @@ struct NodeOptions {
   auth::BanList* bans = nullptr;
   TimeMs digest_interval_ms = 0;  // of a cluster
   bool client_events = false;
+  bool presence = false;
 };
 
 // Answers as the script in user name and data says.
@@ -86,7 +87,8 @@ class Node : private Placement {
     bool closed() const { return cut || (!connected && !moving && !orphan); }
   };
 
-  int Open(ShardId at = 0);
+  // internal: as a connector.
+  int Open(ShardId at = 0, bool internal = false);
   Link& link(int id) { return links_[static_cast<size_t>(id)]; }
   size_t links() const { return links_.size(); }
   void Feed(int id, std::string_view bytes);

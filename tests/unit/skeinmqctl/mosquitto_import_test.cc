@@ -24,7 +24,7 @@ absl::StatusOr<std::vector<SourceFile>> NoFolder(const std::string& path) {
 }
 
 MosquittoImport Import(const std::string& text, const ReadFolder& folder = NoFolder) {
-  return ImportMosquitto({"m.conf", text}, folder);
+  return ImportMosquitto({"m.conf", text}, folder, "here");
 }
 
 // What a node makes of the result; there must be one.
@@ -86,8 +86,13 @@ constexpr Case kCases[] = {
     {"queue_qos0_messages false", "", ""},
     {"queue_qos0_messages true", "", "no counterpart: QoS 0"},
     {"max_qos 1", "", "no counterpart: QoS 0, 1 and 2 are served"},
-    {"connection north\naddress a.example\ntopic # both", "",
-     "connection: no counterpart: bridges"},
+    {"connection north\naddress a.example\ntopic # both",
+     "client_id: here.north\n    topics: [\"# both\"]", ""},
+    {"connection n\naddresses a ::1:88\ntopic a\nbridge_cafile /ca",
+     "url: [mqtts://a:1883, \"mqtts://[::1]:88\"]", ""},
+    {"connection n\naddress a\ntopic a\nremote_password hush", "password: ${secret:n}",
+     "write it to /etc/skeinmq/secrets/n"},
+    {"connection n\naddress a\ntopic a\nbridge_psk 00", "", "this bridge is left out"},
     {"max_connections -1", "", ""},
     {"max_connections 10", "max_connections: 10", ""},
     {"enable_proxy_protocol 2", "proxy_from: [0.0.0.0/0, ::/0]", "name the load balancers"},

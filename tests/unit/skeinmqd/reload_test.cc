@@ -131,7 +131,7 @@ TEST_F(ReloadTest, AllOrNothing) {
   ASSERT_TRUE(security.Load(options.config).ok());
   const auth::RulesPtr before = security.rules();
   int applied = 0;
-  const auto apply = [&] { ++applied; };
+  const auto apply = [&](const auto&) { ++applied; };
 
   EXPECT_FALSE(reloader.FilesChanged());
   EXPECT_TRUE(reloader.Reload("test", &security, apply));

@@ -11,6 +11,7 @@ import type { Overview } from "./lib/types";
 import { ClientScreen } from "./screens/client";
 import { ClientsScreen, SlowScreen } from "./screens/clients";
 import { ConfigScreen } from "./screens/config";
+import { ConnectorScreen, ConnectorsScreen } from "./screens/connectors";
 import { EventsScreen } from "./screens/events";
 import { ExplainScreen } from "./screens/explain";
 import { OverviewScreen } from "./screens/overview";
@@ -23,7 +24,7 @@ import { Toasts } from "./ui/toast";
 
 const SCREENS: [string, string][] = [
   ["overview", "Overview"], ["clients", "Clients"], ["slow", "Slow consumers"], ["events", "Events"], ["retained", "Retained"],
-  ["topics", "Try topics"], ["explain", "Explain"], ["partitions", "Partitions"], ["config", "Configuration"],
+  ["topics", "Try topics"], ["explain", "Explain"], ["connectors", "Connectors"], ["partitions", "Partitions"], ["config", "Configuration"],
 ];
 
 function Brand() {
@@ -107,6 +108,8 @@ function Screen({ route, history, error }: { route: Route; history: History; err
       return <ExplainScreen key={JSON.stringify(route.query)} route={route} />;
     case "partitions":
       return <PartitionsScreen />;
+    case "connectors":
+      return route.id ? <ConnectorScreen name={route.id} /> : <ConnectorsScreen />;
     case "config":
       return <ConfigScreen route={route} />;
     default:

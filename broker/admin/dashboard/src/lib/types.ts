@@ -172,3 +172,32 @@ export interface Explanation {
   receivers: Receiver[];
   silent_nodes?: string[];
 }
+
+export interface Connector {
+  name: string;
+  type: string;
+  target: string;
+  node: string | null;
+  state: "offline" | "starting" | "running" | "retrying" | "failing" | "paused";
+  since: string | null;
+  last_error: string | null;
+  last_error_at: string | null;
+  queued_messages: number;
+  queued_bytes: number;
+  oldest_seconds: number;
+  dead_letters: number;
+  sent: number;
+  received: number;
+  retried: number;
+  dropped: number;
+  expired: number;
+}
+
+export interface DeadLetter {
+  id: string;
+  topic: string;
+  reason: string;
+  refused_at: string | null;
+  payload_bytes: number;
+  payload_base64: string;
+}

@@ -1,0 +1,129 @@
+#include "broker/admin/api_connectors.h"
+
+#include <map>
+#include <nlohmann/json.hpp>
+
+#include "broker/admin/answers.h"
+#include "broker/admin/gather.h"
+#include "broker/base/base64.h"
+#include "broker/connectors/local_sessions.h"
+#include "broker/connectors/template.h"
+
+namespace skein::admin {
+namespace {
+
+using connectors::Order;
+
+Json ConnectorJson(const connectors::Status& status, const std::string& node) {
+  const bool here = status.state != connectors::State::kElsewhere;
+  Json json;
+  json["name"] = status.name;
+  json["type"] = connectors::kTypeNames[static_cast<size_t>(status.type)];
+  json["target"] = status.target;
+  json["node"] = here ? Json(node) : Json();
+  json["state"] = here ? connectors::kStateNames[static_cast<size_t>(status.state)] : "offline";
+  json["since"] = TimeOf(status.since);
+  json["last_error"] = OrNull(status.error);
+  json["last_error_at"] = TimeOf(status.error_at);
+  json["queued_messages"] = status.queued_messages;
+  json["queued_bytes"] = status.queued_bytes;
+  json["oldest_seconds"] = status.oldest_ms / 1'000;
+  json["dead_letters"] = status.dead_letters;
+  for (size_t i = 0; i < status.tally.size(); ++i)
+    json[std::string(connectors::kOutcomeNames[i])] = status.tally[i];
+  return json;
+}
+
+Json LetterJson(const connectors::DeadLetter& letter, TimeMs refused_at) {
+  const mqtt::Message& message = *letter.delivery.message;
+  Json json;
+  json["id"] = connectors::IdOf(letter.delivery);
+  json["direction"] = letter.delivery.inbound ? "in" : "out";
+  json["topic"] = message.topic();
+  json["reason"] = letter.reason;
+  json["refused_at"] = TimeOf(refused_at);
+  json["payload_bytes"] = message.payload().size();
+  json["payload_base64"] = Base64(message.payload().substr(0, kShownPayload));
+  return json;
+}
+
+Response NoConnector(const std::string& name) {
+  return Fail(404, "there is no connector '" + name + "'");
+}
+
+}  // namespace
+
+void ApiConnectors::AddTo(Router* router) {
+  router->Add("GET", "/api/v1/connectors", Role::kRead, {}, this, &ApiConnectors::List);
+  router->Add("GET", "/api/v1/connectors/{name}", Role::kRead, {}, this, &ApiConnectors::Show);
+  router->Add("GET", "/api/v1/connectors/{name}/dead", Role::kRead, {"limit"}, this,
+              &ApiConnectors::Dead);
+  const auto add = [&](const char* method, const std::string& path, Role role, Order order) {
+    router->Add({method,
+                 "/api/v1/connectors/{name}/" + path,
+                 role,
+                 {},
+                 [this, order](const Request& request, const Values& values) {
+                   return Carry(request, values[0], order);
+                 }});
+  };
+  add("POST", "pause", Role::kOperate, Order::kPause);
+  add("POST", "resume", Role::kOperate, Order::kResume);
+  add("POST", "skip", Role::kOperate, Order::kSkip);
+  add("POST", "dead/replay", Role::kOperate, Order::kReplay);
+  add("DELETE", "dead", Role::kAdmin, Order::kDrop);
+}
+
+Response ApiConnectors::List(const Request& request) {
+  Json json = {{"connectors", Json::array()}};
+  for (const connectors::Status& status :
+       control_ ? control_->List() : std::vector<connectors::Status>())
+    json["connectors"].push_back(ConnectorJson(status, node_->name()));
+  if (request.from_node) return Ok(json);
+  Parts parts = Gather(request, peers_, node_->name(), Ok(json));
+  std::map<Json, Json> by_name;
+  for (Json& row : RowsOf(&parts, "connectors")) {
+    if (Json& known = by_name[row["name"]]; known.is_null() || !row["node"].is_null())
+      known = std::move(row);
+  }
+  json["connectors"].clear();
+  for (auto& [name, row] : by_name)
+    json["connectors"].push_back(std::move(row));
+  json["silent_nodes"] = parts.silent;
+  return Ok(json);
+}
+
+Response ApiConnectors::Show(const Request& request, const std::string& name) {
+  Request all = request;
+  all.path = "/api/v1/connectors";
+  Json list = Json::parse(List(all).body, nullptr, false);
+  for (Json& row : list["connectors"]) {
+    if (row["name"] == name) return Ok(row);
+  }
+  return NoConnector(name);
+}
+
+Response ApiConnectors::Dead(const Request& request, const std::string& name) {
+  const auto limit = LimitOf(request, 20);
+  if (!limit.ok()) return Fail(limit.status());
+  const auto queue = clients_->Queue(connectors::DeadIdOf(name), *limit);
+  if (!queue.ok())
+    return FirstOf(request, peers_,
+                   absl::IsNotFound(queue.status()) ? NoConnector(name) : Fail(queue.status()));
+  Json json = {{"messages", Json::array()}, {"total", queue->total}};
+  for (const session::StoredDelivery& each : queue->messages) {
+    if (const auto letter =
+            each.message ? connectors::DeadLetter::Open(*each.message) : std::nullopt)
+      json["messages"].push_back(LetterJson(*letter, each.message->received_at()));
+  }
+  return Ok(json);
+}
+
+Response ApiConnectors::Carry(const Request& request, const std::string& name, Order order) {
+  if (control_ == nullptr) return NoConnector(name);
+  const absl::StatusOr<uint64_t> letters = control_->Carry(name, order);
+  return FirstOf(request, peers_,
+                 letters.ok() ? Ok({{"dead_letters", *letters}}) : Fail(letters.status()));
+}
+
+}  // namespace skein::admin

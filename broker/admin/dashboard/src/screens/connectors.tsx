@@ -1,0 +1,149 @@
+// Bridges, webhooks and Kafka: how each is doing, and what its target has refused.
+import { useState } from "preact/hooks";
+import { ask } from "../lib/api";
+import { bytes, count, duration, moment, plural } from "../lib/format";
+import { decodeBase64 } from "../lib/payload";
+import { usePoll } from "../lib/poll";
+import { hashOf } from "../lib/route";
+import type { Connector, DeadLetter } from "../lib/types";
+import { ConfirmButton } from "../ui/confirm";
+import { Empty, Facts, Loading, Pill, Problem, Scroll, Silent, Title, type Tone } from "../ui/parts";
+import { Payload } from "../ui/payload";
+
+const TONES: Record<Connector["state"], Tone> = {
+  offline: "bad", starting: "plain", running: "good", retrying: "warn", failing: "bad", paused: "plain",
+};
+
+const pathOf = (name: string) => `connectors/${encodeURIComponent(name)}`;
+const isStuck = (row: Connector) => row.state === "retrying" || row.state === "failing";
+const oldestOf = (row: Connector) => (row.oldest_seconds ? duration(row.oldest_seconds) : "–");
+
+function Row({ row }: { row: Connector }) {
+  return (
+    <tr>
+      <th scope="row" class="mono"><a href={hashOf("connectors", row.name)}>{row.name}</a></th>
+      <td>{row.type}</td>
+      <td><Pill tone={TONES[row.state]}>{row.state}</Pill></td>
+      <td class="number">{count(row.sent)}</td>
+      <td class="number">{count(row.received)}</td>
+      <td class="number">{count(row.queued_messages)}</td>
+      <td class="number">{oldestOf(row)}</td>
+      <td class="number">{count(row.dead_letters)}</td>
+      <td class="wide">{isStuck(row) ? row.last_error : "–"}</td>
+    </tr>
+  );
+}
+
+export function ConnectorsScreen() {
+  const { data, error } = usePoll("connectors", (signal) =>
+    ask<{ connectors: Connector[]; silent_nodes: string[] }>("connectors", { signal }),
+  );
+  return (
+    <>
+      <Title>Connectors</Title>
+      <Problem error={error} />
+      <Silent nodes={data?.silent_nodes} />
+      {!data && !error && <Loading />}
+      {data?.connectors.length === 0 && <Empty>The configuration has no bridges, webhooks or Kafka connectors.</Empty>}
+      {data && data.connectors.length > 0 && (
+        <Scroll label="Connectors">
+          <table>
+            <thead>
+              <tr>
+                <th scope="col">Name</th><th scope="col">Type</th><th scope="col">State</th>
+                {["Sent", "Received", "Queued", "Oldest", "Dead letters"].map((it) => <th key={it} scope="col" class="number">{it}</th>)}
+                <th scope="col" class="wide">Error</th>
+              </tr>
+            </thead>
+            <tbody>{data.connectors.map((row) => <Row key={row.name} row={row} />)}</tbody>
+          </table>
+        </Scroll>
+      )}
+    </>
+  );
+}
+
+function Actions({ row, changed }: { row: Connector; changed: () => void }) {
+  const letters = plural(row.dead_letters, "dead letter");
+  const button = (label: string, what: string, text: string, path: string, method: "POST" | "DELETE" = "POST") => (
+    <ConfirmButton
+      key={label} label={label} question={`${label} ${what}?`} text={text} danger={method === "DELETE"} done={changed}
+      act={async () => {
+        await ask(`${pathOf(row.name)}/${path}`, { method });
+        return `${label} ${what}: done.`;
+      }}
+    />
+  );
+  return (
+    <div class="row">
+      {row.state === "paused"
+        ? button("Resume", row.name, "It sends what has been queued meanwhile.", "resume")
+        : button("Pause", row.name, "Its queue grows until it is resumed, also after a restart.", "pause")}
+      {isStuck(row) && button("Skip", "what is being retried", "These messages become dead letters.", "skip")}
+      {row.dead_letters > 0 && button("Replay", letters, "They go to the end of the queue, behind newer messages.", "dead/replay")}
+      {row.dead_letters > 0 && button("Drop", letters, "They are lost. This cannot be undone.", "dead", "DELETE")}
+    </div>
+  );
+}
+
+function DeadLetters({ name }: { name: string }) {
+  const { data, error } = usePoll(`dead ${name}`, (signal) =>
+    ask<{ messages: DeadLetter[]; total: number }>(`${pathOf(name)}/dead`, { signal }),
+  );
+  const [open, setOpen] = useState<number | null>(null);
+  if (!data) return error ? <Problem error={error} /> : <Loading />;
+  if (data.messages.length === 0) return <Empty>There are no dead letters.</Empty>;
+  return (
+    <>
+      {data.total > data.messages.length && <p class="quiet">The oldest {data.messages.length} of {count(data.total)}.</p>}
+      <ul class="messages panel">
+        {data.messages.map((letter, index) => (
+          <li key={index}>
+            <button
+              type="button" class="message-head" aria-expanded={open === index} onClick={() => setOpen(open === index ? null : index)}
+            >
+              <span class="mono">{letter.topic}</span>
+              <span class="quiet">{letter.reason} · {moment(letter.refused_at)}</span>
+            </button>
+            {open === index && <Payload data={decodeBase64(letter.payload_base64)} size={letter.payload_bytes} />}
+          </li>
+        ))}
+      </ul>
+    </>
+  );
+}
+
+export function ConnectorScreen({ name }: { name: string }) {
+  const { data, error, refresh } = usePoll(`connector ${name}`, (signal) => ask<Connector>(pathOf(name), { signal }));
+  return (
+    <>
+      <a class="back" href={hashOf("connectors")}>All connectors</a>
+      <Title aside={data && <Actions row={data} changed={refresh} />}><span class="mono break">{name}</span></Title>
+      <Problem error={error} />
+      {!data && !error && <Loading />}
+      {data && (
+        <>
+          <div class="panel">
+            <Facts
+              rows={[
+                ["State", <Pill key="state" tone={TONES[data.state]}>{data.state}</Pill>],
+                ["Since", moment(data.since)],
+                ["Runs on", data.node ?? "–"],
+                ["Target", <span key="target" class="mono break">{data.target}</span>],
+                ["Queued", `${count(data.queued_messages)} (${bytes(data.queued_bytes)})`],
+                ["Oldest", oldestOf(data)],
+                ["Sent", count(data.sent)],
+                ["Received", count(data.received)],
+                ["Retried", count(data.retried)],
+                ["Dropped or expired", count(data.dropped + data.expired)],
+                ["Last error", data.last_error ? `${data.last_error} (${moment(data.last_error_at)})` : "–"],
+              ]}
+            />
+          </div>
+          <h2>Dead letters</h2>
+          <DeadLetters name={name} />
+        </>
+      )}
+    </>
+  );
+}

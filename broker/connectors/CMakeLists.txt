@@ -1,0 +1,14 @@
+# What a connector decides: no sockets, threads or clocks.
+skein_library(connectors_core
+  SOURCES
+    bridge.cc bridge_routes.cc client.cc dead_letters.cc flow.cc intake.cc local_sessions.cc sink.cc spec.cc template.cc topic_pattern.cc
+  PUBLIC_DEPS skein::base skein::mqtt absl::flat_hash_map absl::statusor nlohmann_json::nlohmann_json
+  DEPS skein::routing absl::strings absl::time)
+
+# Its thread and its adapters. The time goes into the libraries that they call.
+skein_library(connectors COLD
+  SOURCES
+    io/connector.cc io/http_target.cc io/kafka_client.cc io/kafka_source.cc io/kafka_target.cc io/stream.cc io/tcp_link.cc
+    io/threaded_channel.cc io/workers.cc
+  PUBLIC_DEPS skein::connectors_core skein::net skein::net_http
+  DEPS absl::strings absl::time OpenSSL::Crypto Threads::Threads "${RDKAFKA_LIBRARY}")

@@ -1,0 +1,62 @@
+// The MQTT bridge: a connection to a remote broker, and a Flow each way.
+//
+// Purpose: connects and reconnects, with a session that the remote broker keeps; subscribes there,
+// and unsubscribes from what an earlier configuration had. A node that was replaced must not repeat
+// old packet ids, so nothing goes out on a new connection before LocalSessions::Fence() has passed.
+// Thread: pure. Limits: the remote broker is not read while kMaxHeldBytes from it wait.
+#pragma once
+
+#include <memory>
+#include <set>
+#include <string>
+
+#include "broker/connectors/backoff.h"
+#include "broker/connectors/flow.h"
+#include "broker/connectors/link.h"
+#include "broker/connectors/worker.h"
+
+namespace skein::connectors {
+
+class Bridge final : public Worker {
+ public:
+  Bridge(const Spec& spec, LocalSessions* local, std::unique_ptr<Link> link);
+
+  std::vector<mqtt::SubscribeEntry> Subscriptions() const override {
+    return routes_.Subscriptions(/*inbound=*/false);
+  }
+  void OnDelivery(Delivery delivery) override;
+  void OnAck(const mqtt::Ack& ack) override;
+  bool Run(TimeMs now, bool sending) override;
+  bool Skip() override;
+  Standing Look(TimeMs now) const override;
+
+ private:
+  enum class Phase : uint8_t { kClosed, kConnecting, kSubscribing, kFlowing };
+
+  void OnRemotePublish(const mqtt::Publish& packet);
+  void Connect();
+  void Subscribe();
+  // Notes of filters that the remote session has, and should not.
+  std::set<std::string> StaleNotes() const;
+  void Advance();
+  void OnFailure();
+  void Close();
+  bool busy() const;
+
+  const Spec& spec_;
+  LocalSessions& local_;
+  const std::unique_ptr<Link> link_;
+  BridgeRoutes routes_;
+  Client remote_;
+  Flow out_;
+  Flow in_;
+  Phase phase_ = Phase::kClosed;
+  bool as_bridge_;  // see mqtt::Connect::bridge
+  Backoff backoff_;
+  Result trouble_;
+  TimeMs now_ = 0;  // of the last Run()
+  TimeMs flowing_since_ = 0;
+  std::string scratch_;
+};
+
+}  // namespace skein::connectors

@@ -1,0 +1,112 @@
+#include "broker/connectors/bridge_routes.h"
+
+#define XXH_INLINE_ALL
+#include <xxhash.h>
+
+#include <utility>
+
+#include "absl/algorithm/container.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "broker/connectors/local_sessions.h"
+#include "broker/mqtt/client_codec.h"
+#include "broker/routing/topic.h"
+
+namespace skein::connectors {
+namespace {
+
+uint64_t HashOf(std::string_view text, uint64_t seed = 0) {
+  return XXH64(text.data(), text.size(), seed);
+}
+
+// Some topic fits both filters.
+bool Overlap(std::string_view one, std::string_view other) {
+  routing::LevelIterator a(routing::ParseFilter(one).topic_filter);
+  routing::LevelIterator b(routing::ParseFilter(other).topic_filter);
+  for (;; a.Next(), b.Next()) {
+    if ((!a.done() && a.level() == "#") || (!b.done() && b.level() == "#")) return true;
+    if (a.done() || b.done()) return a.done() && b.done();
+    if (a.level() != b.level() && a.level() != "+" && b.level() != "+") return false;
+  }
+}
+
+}  // namespace
+
+BridgeRoutes::BridgeRoutes(const Spec& spec)
+    : spec_(spec),
+      identity_(
+          HashOf(absl::StrCat(spec.name, " ", spec.client_id, " ", absl::StrJoin(spec.url, " ")))) {
+  for (const std::string& line : spec.topics)
+    patterns_.push_back(TopicPattern::Parse(line).value());
+}
+
+std::vector<mqtt::SubscribeEntry> BridgeRoutes::Subscriptions(bool inbound) const {
+  const RetainedFrom here = inbound ? RetainedFrom::kRemote : RetainedFrom::kLocal;
+  std::vector<mqtt::SubscribeEntry> entries;
+  for (const TopicPattern& pattern : patterns_) {
+    const TopicPattern::Side& side = pattern.source(inbound);
+    const bool retained =
+        pattern.both() ? spec_.retained_from == here : spec_.retained_from != RetainedFrom::kNone;
+    if (side.sends)
+      entries.push_back({side.filter, pattern.qos, !side.filter.starts_with("$share/"), true,
+                         static_cast<uint8_t>(retained ? 1 : 2)});
+  }
+  return entries;
+}
+
+bool BridgeRoutes::NeedsNoLocal() const {
+  return absl::c_any_of(patterns_, [this](const TopicPattern& out) {
+    return out.local.sends && absl::c_any_of(patterns_, [&](const TopicPattern& in) {
+             return in.remote.sends && Overlap(out.remote.filter, in.remote.filter);
+           });
+  });
+}
+
+absl::StatusOr<mqtt::MessagePtr> BridgeRoutes::Map(const Delivery& delivery) {
+  const mqtt::Message& message = *delivery.message;
+  std::optional<std::string> topic;
+  for (auto pattern = patterns_.begin(); !topic && pattern != patterns_.end(); ++pattern)
+    topic = pattern->Map(message.topic(), delivery.inbound);
+  // It was queued, and so promised, under other patterns.
+  if (!topic && (!delivery.inbound || delivery.replayed))
+    return absl::NotFoundError("no line of topics fits any more");
+  if (!topic || (delivery.inbound && IsRepeated(message))) return mqtt::MessagePtr();
+  if (const char* const objection = ObjectionToTopic(*topic))
+    return absl::InvalidArgumentError(objection);
+  const std::string via = absl::StrCat(
+      absl::Hex(HashOf(delivery.inbound ? std::string_view(*topic) : message.topic(), identity_)));
+  int hops = 0;
+  std::string_view block = message.properties();
+  for (std::string_view key, value; mqtt::NextUserProperty(&block, &key, &value);) {
+    if (key == kVia && (value == via || ++hops == kMaxHops)) return mqtt::MessagePtr();
+  }
+  properties_ = message.properties();
+  mqtt::AppendUserProperty(kVia, via, &properties_);
+  mqtt::Message::Init init = message.ToInit();
+  init.topic = *topic;
+  init.properties = properties_;
+  return mqtt::Message::Make(init);
+}
+
+void BridgeRoutes::OnPassed(const mqtt::Message& as_remote_has_it) {
+  if (spec_.v5 || !as_remote_has_it.retain()) return;
+  const uint64_t topic = HashOf(as_remote_has_it.topic());
+  retained_.erase(topic);
+  if (!as_remote_has_it.payload().empty() && retained_.size() < kMaxRetained)
+    retained_[topic] = {HashOf(as_remote_has_it.payload())};
+}
+
+void BridgeRoutes::OnSubscribing(bool session_present) {
+  if (!session_present) retained_.clear();  // it may have lost those, too
+  for (auto& [topic, retained] : retained_)
+    retained.expected = true;
+}
+
+bool BridgeRoutes::IsRepeated(const mqtt::Message& message) {
+  if (!message.retain()) return false;
+  const auto found = retained_.find(HashOf(message.topic()));
+  return found != retained_.end() && std::exchange(found->second.expected, false) &&
+         found->second.payload == HashOf(message.payload());
+}
+
+}  // namespace skein::connectors

@@ -1,0 +1,56 @@
+// What a bridge makes of a message: its topic on the other side, or nothing.
+//
+// Purpose: the first pattern that fits decides. Loops: No Local stops an echo; for rings, and where
+// No Local has forgotten the publisher, a message gets the user property kVia, which names this
+// bridge and the local topic, and does not pass with it again. Thread: pure. Limits: a message
+// passes kMaxHops bridges.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "absl/container/flat_hash_map.h"
+#include "absl/status/statusor.h"
+#include "broker/connectors/delivery.h"
+#include "broker/connectors/spec.h"
+#include "broker/connectors/topic_pattern.h"
+#include "broker/mqtt/packets.h"
+
+namespace skein::connectors {
+
+class BridgeRoutes {
+ public:
+  static constexpr std::string_view kVia = "skeinmq-via";
+  static constexpr int kMaxHops = 16;
+  static constexpr size_t kMaxRetained = 1'000'000;
+
+  // Needs valid patterns.
+  explicit BridgeRoutes(const Spec& spec);
+
+  // At the remote broker if inbound, else at this one.
+  std::vector<mqtt::SubscribeEntry> Subscriptions(bool inbound) const;
+  // Something that goes out would come in again, if the remote broker did not hold it back.
+  bool NeedsNoLocal() const;
+  // Null: it does not pass. An error: it has no valid topic on the other side.
+  absl::StatusOr<mqtt::MessagePtr> Map(const Delivery& delivery);
+
+  // MQTT 3.1.1 sends all retained messages again at each SUBSCRIBE. So the last one of up to
+  // kMaxRetained topics is remembered, and does not pass when it comes once more.
+  void OnPassed(const mqtt::Message& as_remote_has_it);
+  void OnSubscribing(bool session_present);
+
+ private:
+  struct Retained {
+    uint64_t payload = 0;
+    bool expected = false;
+  };
+  bool IsRepeated(const mqtt::Message& message);
+
+  const Spec& spec_;
+  const uint64_t identity_;
+  std::vector<TopicPattern> patterns_;
+  absl::flat_hash_map<uint64_t, Retained> retained_;  // hashes of topic and payload
+  std::string properties_;
+};
+
+}  // namespace skein::connectors

@@ -1,0 +1,55 @@
+// The port through which operators see and steer a node's connectors.
+//
+// Thread: any. Errors: NotFound: no connector of that name runs on this node; FailedPrecondition:
+// the order makes no sense now; Unavailable: try again.
+#pragma once
+
+#include <array>
+#include <string>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "broker/connectors/delivery.h"
+#include "broker/connectors/spec.h"
+
+namespace skein::connectors {
+
+enum class State : uint8_t {
+  kElsewhere,  // this node does not serve its partition
+  kStarting,
+  kRunning,
+  kRetrying,  // the target is unreachable or overloaded
+  kFailing,   // an operator has to act
+  kPaused,
+};
+inline constexpr std::array<std::string_view, 6> kStateNames = {"elsewhere", "starting", "running",
+                                                                "retrying",  "failing",  "paused"};
+
+struct Status {
+  std::string name;
+  Type type = Type::kMqtt;
+  std::string target;  // without secrets
+  State state = State::kElsewhere;
+  TimeMs since = 0;
+  std::string error;  // the last one
+  TimeMs error_at = 0;
+  Tally tally = {};  // on this node, since the connector was configured
+  uint64_t queued_messages = 0;
+  uint64_t queued_bytes = 0;
+  uint64_t dead_letters = 0;
+  TimeMs oldest_ms = 0;  // the age of the oldest message that is not through
+};
+
+enum class Order : uint8_t { kPause, kResume, kSkip, kReplay, kDrop };
+
+class Control {
+ public:
+  virtual ~Control() = default;
+
+  // All that are configured, by name.
+  virtual std::vector<Status> List() const = 0;
+  // Returns how many dead letters it is about.
+  virtual absl::StatusOr<uint64_t> Carry(const std::string& name, Order order) = 0;
+};
+
+}  // namespace skein::connectors

@@ -1,0 +1,81 @@
+#include "broker/connectors/dead_letters.h"
+
+#include <sstream>
+#include <utility>
+
+#include "absl/strings/escaping.h"
+#include "absl/strings/str_cat.h"
+#include "broker/mqtt/utf8.h"
+
+namespace skein::connectors {
+
+std::optional<DeadLetter> DeadLetter::Open(const mqtt::Message& letter) {
+  mqtt::Message::Init init = letter.ToInit();
+  std::string_view key, reason, receipt;
+  for (std::string_view* value : {&init.topic, &reason, &receipt}) {
+    if (!mqtt::NextUserProperty(&init.properties, &key, value)) return std::nullopt;
+  }
+  DeadLetter opened{{}, std::string(reason)};
+  Delivery& delivery = opened.delivery;
+  std::istringstream in{std::string(receipt)};
+  if (!(in >> init.received_at >> delivery.sequence >> delivery.inbound >> init.retain >>
+        init.expiry_seconds))
+    return std::nullopt;
+  delivery.message = mqtt::Message::Make(init);
+  delivery.replayed = true;
+  return opened;
+}
+
+void DeadLetters::Add(const Delivery& delivery, std::string_view reason,
+                      std::function<void()> kept) {
+  constexpr size_t kLongestReason = 512;
+  const mqtt::Message& message = *delivery.message;
+  std::string text(reason.substr(0, kLongestReason));
+  if (!mqtt::IsUtf8(text)) text = absl::CHexEscape(text);
+  std::string properties;
+  mqtt::AppendUserProperty("topic", message.topic(), &properties);
+  mqtt::AppendUserProperty("reason", text, &properties);
+  mqtt::AppendUserProperty(
+      "receipt",
+      absl::StrCat(message.received_at(), " ", delivery.sequence, " ", delivery.inbound, " ",
+                   message.retain(), " ", message.expiry_seconds()),
+      &properties);
+  tally_.Add(Outcome::kDead);
+  Keep({topic_, properties.append(message.properties()), message.payload(), Qos::kAtLeastOnce},
+       std::move(kept));
+}
+
+void DeadLetters::Keep(const mqtt::Message::Init& letter, std::function<void()> kept) {
+  session_.Publish(
+      mqtt::Message::Make(letter), [this, kept = std::move(kept)](mqtt::ReasonCode reason) {
+        if (reason == mqtt::ReasonCode::kSuccess) return kept();
+        session_.Fail({Verdict::kBadTarget, "a dead letter cannot be kept: " +
+                                                std::string(mqtt::ReasonCodeName(reason))});
+      });
+}
+
+void DeadLetters::OnLetter(Delivery letter) {
+  first_.push_back(std::move(letter));
+  Run();
+}
+
+void DeadLetters::Begin(uint64_t count, bool replay) {
+  left_ = count;
+  replay_ = replay;
+  Run();
+}
+
+void DeadLetters::Run() {
+  for (; left_ > 0 && !first_.empty(); --left_, first_.pop_front()) {
+    ++moving_;
+    const auto remove = [this, id = first_.front().packet_id] {
+      --moving_;
+      session_.Acknowledge(mqtt::PacketType::kPuback, id);
+    };
+    mqtt::Message::Init letter = first_.front().message->ToInit();
+    letter.topic = replay_topic_;
+    replay_ ? Keep(letter, remove) : remove();
+  }
+}
+
+}  // namespace skein::connectors

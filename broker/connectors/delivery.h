@@ -1,0 +1,60 @@
+// A message in the hands of a connector, and what may become of it. Thread: values.
+#pragma once
+
+#include <array>
+#include <cstdint>
+#include <string>
+#include <string_view>
+
+#include "broker/mqtt/message.h"
+
+namespace skein::connectors {
+
+struct Delivery {
+  mqtt::MessagePtr message;  // with the QoS and the RETAIN flag that it came with
+  PacketId packet_id = 0;
+  bool dup = false;
+  uint64_t sequence = 0;  // with the time of receipt it names the message, also in a repetition
+  bool inbound = false;   // it is for this broker
+  bool replayed = false;  // it has been a dead letter
+};
+
+// In the order of how much an operator has to care.
+enum class Verdict : uint8_t {
+  kDone,
+  kInvalid,    // this message cannot be put as the target needs it
+  kRefused,    // the target says that this message is wrong, or one that was sent with it
+  kLater,      // the target is unreachable or overloaded
+  kBadTarget,  // the target refuses the connector; everything waits until that is mended
+};
+
+struct Result {
+  Verdict verdict = Verdict::kDone;
+  std::string why = {};  // for operators; no secrets
+  TimeMs retry_after_ms = 0;
+
+  bool ok() const { return verdict == Verdict::kDone; }
+};
+
+enum class Outcome : uint8_t {
+  kSent,      // the target has it
+  kReceived,  // this broker has it
+  kRetried,
+  kDead,
+  kDropped,  // QoS 0 that found no room
+  kExpired,
+  kFiltered,  // by a bridge: it fits no pattern, has come round, or the other side retains it
+};
+inline constexpr std::array<std::string_view, 7> kOutcomeNames = {
+    "sent", "received", "retried", "dead", "dropped", "expired", "filtered"};
+
+struct Tally : std::array<uint64_t, kOutcomeNames.size()> {
+  void Add(Outcome outcome, uint64_t n = 1) { (*this)[static_cast<size_t>(outcome)] += n; }
+};
+
+// Of messages that a connector holds in memory for one direction. Beyond it the source is not read.
+inline constexpr size_t kMaxHeldBytes = 64u << 20;
+// Beyond it QoS 0 is dropped.
+inline constexpr size_t kMaxHeldQos0Bytes = kMaxHeldBytes / 2;
+
+}  // namespace skein::connectors

@@ -1,0 +1,178 @@
+#include "broker/connectors/flow.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace skein::connectors {
+
+using mqtt::PacketType;
+using mqtt::ReasonCode;
+
+void Flow::OnPublish(Delivery delivery) {
+  const PacketId id = delivery.packet_id;
+  if (id == 0 && bytes_ >= kMaxHeldQos0Bytes) return local_.tally().Add(Outcome::kDropped);
+  // Some brokers repeat on a living connection what is not answered soon.
+  if (id != 0 && (open_[id] || releases_.contains(id))) return;
+  open_[id] = true;
+  bytes_ += delivery.message->cost();
+  absl::StatusOr<mqtt::MessagePtr> mapped = routes_.Map(delivery);
+  entries_.push_back({std::move(delivery), std::move(mapped)});
+}
+
+void Flow::OnPubrel(PacketId id) {
+  Release& release = releases_[id];
+  if (release != Release::kAwaited) return;
+  release = Release::kDue;
+  pubrels_.push_back(id);
+}
+
+void Flow::SendReleases() {
+  while (awaited_pubcomps_ < pubrels_.size()) {
+    const PacketId id = pubrels_[awaited_pubcomps_++];
+    releases_[id] = Release::kSent;
+    if (destination_.terms().maximum_qos == Qos::kExactlyOnce) {
+      destination_.Acknowledge(PacketType::kPubrel, id);
+    } else {
+      OnAnswer({PacketType::kPubcomp, id});
+    }
+  }
+}
+
+bool Flow::Send(TimeMs now, bool publishing) {
+  SendReleases();
+  const uint64_t first = sent_;
+  while (publishing && sent_ < answered_ + entries_.size()) {
+    const size_t window = probing_ ? 1 : std::min(window_, destination_.terms().receive_maximum);
+    if (unanswered_.size() + releases_.size() >= window) return false;
+    if (destination_.output().size() >= Client::kFullOutput) return sent_ != first;
+    if (const uint64_t ordinal = sent_++; At(ordinal).state == State::kWaiting)
+      SendEntry(ordinal, now);
+  }
+  return false;
+}
+
+void Flow::SendEntry(uint64_t ordinal, TimeMs now) {
+  Entry& entry = At(ordinal);
+  if (!entry.mapped.ok()) return Bury(ordinal, std::string(entry.mapped.status().message()));
+  if (!*entry.mapped || (*entry.mapped)->expired(now)) {
+    local_.tally().Add(*entry.mapped ? Outcome::kExpired : Outcome::kFiltered);
+    return Finish(ordinal);
+  }
+  const mqtt::Message& message = **entry.mapped;
+  const Client::Terms& terms = destination_.terms();
+  const PacketId id = entry.delivery.packet_id;
+  const Qos qos = std::min(message.qos(), terms.maximum_qos);
+  mqtt::PublishShape shape{destination_.version(), entry.delivery.dup && qos != Qos::kAtMostOnce,
+                           qos, message.retain() && terms.retain_available, id};
+  if (message.has_expiry()) shape.expiry_left = message.expiry_left(now);
+  if (inbound_) {
+    if (const auto objection = local_.Objection(message)) return Bury(ordinal, *objection);
+  } else if (MeasurePublish(message, shape).total > terms.maximum_packet_size) {
+    return Bury(ordinal, "larger than the remote broker's Maximum Packet Size");
+  }
+  // A source that has lost its session uses ids again that the destination would take for
+  // repetitions. PUBREL frees such an id, and is harmless for any other [MQTT-4.3.3-11].
+  if (qos == Qos::kExactlyOnce && !shape.dup && !clean_[id]) {
+    clean_[id] = true;
+    destination_.Acknowledge(PacketType::kPubrel, id);
+  }
+  destination_.Forward(message, shape);
+  if (qos == Qos::kAtMostOnce) return Pass(ordinal);
+  entry.state = State::kSent;
+  entry.delivery.dup = true;
+  unanswered_[id] = ordinal;
+}
+
+void Flow::OnAnswer(const mqtt::Ack& ack) {
+  const PacketId id = ack.packet_id;
+  if (ack.type == PacketType::kPubcomp) {
+    const auto release = releases_.find(id);
+    if (release == releases_.end() || release->second != Release::kSent) return;
+    releases_.erase(release);
+    pubrels_.erase(std::find(pubrels_.begin(), pubrels_.end(), id));
+    --awaited_pubcomps_;
+    return source_.Acknowledge(PacketType::kPubcomp, id);
+  }
+  const auto sent = unanswered_.extract(id);
+  if (!sent) return;
+  if (mqtt::IsError(ack.reason)) return OnRefused(sent.mapped(), ack.reason);
+  // The id counts against the destination's Receive Maximum until PUBCOMP.
+  if (ack.type == PacketType::kPubrec && source_.connected())
+    releases_.try_emplace(id, Release::kAwaited);
+  probing_ = false;
+  refusals_.Reset();
+  Pass(sent.mapped());
+}
+
+void Flow::OnRefused(uint64_t ordinal, ReasonCode reason) {
+  Result result{Verdict::kLater,
+                "PUBLISH is refused: " + std::string(mqtt::ReasonCodeName(reason))};
+  // What this broker may take later it refuses by the end of the connection.
+  if (inbound_ || reason == ReasonCode::kNotAuthorized || reason == ReasonCode::kTopicNameInvalid ||
+      reason == ReasonCode::kPacketTooLarge || reason == ReasonCode::kPayloadFormatInvalid)
+    result = refusals_.Judge(At(ordinal).delivery, {Verdict::kRefused, result.why});
+  if (result.verdict == Verdict::kRefused) return Bury(ordinal, result.why);
+  destination_.Fail(std::move(result));
+}
+
+void Flow::Pass(uint64_t ordinal) {
+  const Entry& entry = At(ordinal);
+  routes_.OnPassed(inbound_ ? *entry.delivery.message : **entry.mapped);
+  local_.tally().Add(inbound_ ? Outcome::kReceived : Outcome::kSent);
+  Finish(ordinal);
+}
+
+void Flow::Bury(uint64_t ordinal, std::string_view why) {
+  At(ordinal).state = State::kBurying;
+  local_.dead_letters().Add(At(ordinal).delivery, why, [this, ordinal] { Finish(ordinal); });
+}
+
+void Flow::Finish(uint64_t ordinal) {
+  At(ordinal).state = State::kDone;
+  for (; !entries_.empty() && entries_.front().state == State::kDone;
+       entries_.pop_front(), ++answered_) {
+    const Delivery& delivery = entries_.front().delivery;
+    const bool once = delivery.message->qos() == Qos::kExactlyOnce;
+    bytes_ -= delivery.message->cost();
+    open_[delivery.packet_id] = false;
+    if (delivery.packet_id != 0)
+      source_.Acknowledge(once ? PacketType::kPubrec : PacketType::kPuback, delivery.packet_id);
+  }
+  sent_ = std::max(sent_, answered_);
+}
+
+void Flow::OnDestinationLost() {
+  for (; sent_ > answered_; --sent_) {
+    Entry& entry = At(sent_ - 1);
+    // Its PUBREC waits behind one that goes again, and would keep that out of the window.
+    releases_.erase(entry.delivery.packet_id);
+    if (entry.state != State::kSent) continue;
+    entry.state = State::kWaiting;
+    local_.tally().Add(Outcome::kRetried);
+  }
+  for (; awaited_pubcomps_ > 0; --awaited_pubcomps_)
+    releases_[pubrels_[awaited_pubcomps_ - 1]] = Release::kDue;
+  unanswered_.clear();
+  probing_ = true;
+}
+
+void Flow::OnSourceLost() {
+  for (; answered_ + entries_.size() > sent_; entries_.pop_back()) {
+    const Delivery& delivery = entries_.back().delivery;
+    bytes_ -= delivery.message->cost();
+    open_[delivery.packet_id] = false;
+    if (delivery.packet_id == 0) local_.tally().Add(Outcome::kDropped);
+  }
+  SendReleases();
+  absl::erase_if(releases_, [](const auto& each) { return each.second != Release::kSent; });
+  clean_.reset();
+}
+
+bool Flow::Skip() {
+  if (entries_.empty() || entries_.front().state != State::kWaiting) return false;
+  refusals_.Reset();
+  Bury(answered_, kSkipped);
+  return true;
+}
+
+}  // namespace skein::connectors

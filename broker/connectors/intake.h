@@ -1,0 +1,53 @@
+// From Kafka into this broker.
+//
+// Purpose: takes a window of records, publishes each as its templates say, and commits when the
+// broker has acknowledged all. So a restart repeats one window at most. Thread: pure.
+#pragma once
+
+#include <memory>
+#include <vector>
+
+#include "broker/connectors/local_sessions.h"
+#include "broker/connectors/template.h"
+#include "broker/connectors/worker.h"
+
+namespace skein::connectors {
+
+// The port through which it reads. Thread: the connector's; no call waits.
+class Source {
+ public:
+  virtual ~Source() = default;
+
+  // Up to `most` records and kMaxHeldBytes, in the order of their partitions; none while it
+  // commits.
+  virtual std::vector<Delivery> Poll(size_t most, TimeMs now) = 0;
+  // All that Poll() has given.
+  virtual void Commit() = 0;
+  virtual Worker::Standing Look() const = 0;
+};
+
+class Intake final : public Worker {
+ public:
+  // Needs valid templates.
+  Intake(const Spec& spec, LocalSessions* local, std::unique_ptr<Source> source);
+
+  std::vector<mqtt::SubscribeEntry> Subscriptions() const override { return {}; }
+  // A dead letter that is replayed.
+  void OnDelivery(Delivery delivery) override;
+  bool Run(TimeMs now, bool sending) override;
+  bool Skip() override { return false; }
+  Standing Look(TimeMs now) const override;
+
+ private:
+  absl::StatusOr<mqtt::MessagePtr> Render(const Delivery& record) const;
+
+  const Spec& spec_;
+  LocalSessions& local_;
+  const std::unique_ptr<Source> source_;
+  const Template topic_;
+  const Template payload_;
+  size_t unacknowledged_ = 0;
+  TimeMs oldest_ = kNever;  // of the window; kNever: it is committed
+};
+
+}  // namespace skein::connectors

@@ -1,0 +1,214 @@
+#include "broker/connectors/io/connector.h"
+
+#include <algorithm>
+#include <chrono>
+#include <utility>
+
+#include "broker/connectors/backoff.h"
+#include "broker/connectors/io/stream.h"
+#include "broker/connectors/io/workers.h"
+
+namespace skein::connectors {
+namespace {
+
+constexpr const char* kPausedNote = "paused";
+constexpr TimeMs kLookEveryMs = 500;
+constexpr TimeMs kLogEveryMs = 1'000;
+
+State StateOf(const Worker::Standing& standing) {
+  if (standing.trouble.ok()) return standing.starting ? State::kStarting : State::kRunning;
+  return standing.trouble.verdict == Verdict::kBadTarget ? State::kFailing : State::kRetrying;
+}
+
+}  // namespace
+
+// What lasts as long as one pair of connections to the broker.
+class Connector::Life {
+ public:
+  Life(Connector* owner, net::Fd queue, net::Fd dead)
+      : local(owner->spec_, owner->host_.limits(), &owner->tally_),
+        worker(MakeWorker(owner->spec_, &local, owner->loop_.get())),
+        queue_(owner->loop_.get(), std::move(queue)),
+        dead_(owner->loop_.get(), std::move(dead)) {}
+
+  // True: there is more to do at once.
+  bool Turn(TimeMs now, bool stopping) {
+    bool more = dead_.Read(&local.dead(), now);
+    more |= queue_.Read(&local.queue(), now);
+    if (!local.failure().ok()) return false;
+    begun_ |= local.settled();
+    if (local.queue().output().size() + local.dead().output().size() >= Client::kFullOutput)
+      Write();
+    return (begun_ && worker->Run(now, !stopping && !paused())) || more;
+  }
+  void Write() {
+    dead_.Write(&local.dead());
+    queue_.Write(&local.queue());
+  }
+  bool begun() const { return begun_; }
+  bool paused() const { return local.notes().contains(kPausedNote); }
+
+  LocalSessions local;
+  const std::unique_ptr<Worker> worker;
+  std::shared_ptr<Pending> order;  // carried out, and not yet durable
+
+ private:
+  Stream queue_;
+  Stream dead_;
+  bool begun_ = false;
+};
+
+Connector::Connector(Spec spec, std::string target, Host* host, Logger* log,
+                     std::unique_ptr<net::EventLoop> loop)
+    : spec_(std::move(spec)),
+      host_(*host),
+      log_(*log),
+      loop_(std::move(loop)),
+      status_{spec_.name, spec_.type, std::move(target), State::kElsewhere, host->Now()},
+      thread_([this] { Run(); }) {}
+
+void Connector::Stop(bool removed) {
+  removed_ = removed;
+  stop_by_ = host_.Now() + kStopMs;
+  loop_->Wake();
+}
+
+void Connector::Run() {
+  for (Backoff backoff; stop_by_ == kNever; loop_->Wait(kTickMs)) {
+    const std::optional<ConnectorFacts> facts = host_.Look(spec_.name);
+    Post(facts.value_or(ConnectorFacts()));
+    if (!facts) {
+      backoff.Reset();
+      Post(State::kElsewhere, {});
+    } else if (const TimeMs began = host_.Now(); backoff.Over(began)) {
+      Worker::Standing standing{Serve(*facts)};
+      if (host_.Now() - began > Backoff::kLongestMs) backoff.Reset();
+      backoff.Fail(host_.Now());
+      standing.trouble.why.insert(0, "this broker: ");
+      if (!standing.trouble.ok() && host_.Look(spec_.name)) Post(StateOf(standing), standing);
+    }
+  }
+}
+
+Result Connector::Serve(const ConnectorFacts& facts) {
+  absl::StatusOr<net::Fd> queue = host_.Attach(spec_.name);
+  absl::StatusOr<net::Fd> dead = queue.ok() ? host_.Attach(spec_.name) : queue.status();
+  if (!dead.ok()) return {Verdict::kLater, std::string(dead.status().message())};
+  Life life(this, *std::move(queue), *std::move(dead));
+  life.local.Open(life.worker.get(), facts, host_.Now());
+  bool leaving = false;
+  for (TimeMs post_at = 0, look_at = 0;;) {
+    const TimeMs now = host_.Now();
+    const TimeMs stop_by = stop_by_;
+    const bool more = life.Turn(now, stop_by != kNever);
+    if (!life.local.failure().ok()) return life.local.failure();
+    if (leaving && (life.local.settled() || now >= stop_by + kStopMs)) return {};
+    if (stop_by != kNever && !leaving &&
+        (now >= stop_by || (!life.worker->Look(now).busy && !life.local.dead().publishing()))) {
+      leaving = true;
+      life.local.Leave(removed_);
+    }
+    if (life.begun()) FollowOrder(&life);
+    life.Write();
+    if (life.begun() && now >= post_at && stop_by == kNever) {
+      post_at = now + kTickMs / 2;
+      const Worker::Standing standing = life.worker->Look(now);
+      Post(life.paused() ? State::kPaused : StateOf(standing), standing);
+    }
+    if (now >= look_at) {
+      look_at = now + kLookEveryMs;
+      if (const std::optional<ConnectorFacts> now_facts = host_.Look(spec_.name)) Post(*now_facts);
+    }
+    loop_->Wait(more ? 0 : kTickMs);
+  }
+}
+
+// --- for operators ---
+
+absl::StatusOr<uint64_t> Connector::Carry(Order order) {
+  const auto pending = std::make_shared<Pending>(Pending{order});
+  auto answer = pending->promise.get_future();
+  {
+    MutexLock lock(mutex_);
+    if (status_.state == State::kElsewhere)
+      return absl::NotFoundError("no node runs this connector now");
+    if (!pending_.expired()) return absl::UnavailableError("another order is under way; try again");
+    pending_ = pending;
+  }
+  loop_->Wake();
+  if (answer.wait_for(std::chrono::milliseconds(kOrderMs)) == std::future_status::ready)
+    return answer.get();
+  return absl::UnavailableError("the connector has not confirmed it; look at its state");
+}
+
+void Connector::FollowOrder(Life* life) {
+  if (life->order == nullptr) {
+    {
+      MutexLock lock(mutex_);
+      life->order = std::exchange(pending_, {}).lock();
+    }
+    if (life->order == nullptr) return;
+    life->order->result = Execute(life->order->order, life);
+  }
+  if (!life->local.settled()) return;
+  life->order->promise.set_value(life->order->result);
+  life->order.reset();
+}
+
+absl::StatusOr<uint64_t> Connector::Execute(Order order, Life* life) {
+  if (order == Order::kPause || order == Order::kResume) {
+    life->local.SetNote(kPausedNote, order == Order::kPause);
+    return 0;
+  }
+  if (order == Order::kSkip) {
+    const uint64_t& dead = tally_[static_cast<size_t>(Outcome::kDead)];
+    const uint64_t before = dead;
+    if (life->worker->Skip()) return dead - before;
+    return absl::FailedPreconditionError("no message waits to be retried now");
+  }
+  DeadLetters& letters = life->local.dead_letters();
+  if (letters.busy())
+    return absl::FailedPreconditionError("dead letters are being replayed or dropped");
+  const std::optional<ConnectorFacts> facts = host_.Look(spec_.name);
+  if (!facts) return absl::UnavailableError("the connector moves; try again");
+  if (order == Order::kReplay &&
+      facts->queue.bytes + facts->dead.bytes > host_.limits().max_connector_queued_bytes)
+    return absl::FailedPreconditionError("the connector's queue has no room for them");
+  order == Order::kReplay ? letters.Replay(facts->dead.messages)
+                          : letters.Drop(facts->dead.messages);
+  return facts->dead.messages;
+}
+
+Status Connector::status() const {
+  MutexLock lock(mutex_);
+  return status_;
+}
+
+void Connector::Post(const ConnectorFacts& facts) {
+  MutexLock lock(mutex_);
+  status_.queued_messages = facts.queue.messages;
+  status_.queued_bytes = facts.queue.bytes;
+  status_.dead_letters = facts.dead.messages;
+}
+
+void Connector::Post(State state, const Worker::Standing& standing) {
+  const TimeMs now = host_.Now();
+  const Result& trouble = standing.trouble;
+  if (state != logged_ && state != State::kStarting && now >= log_at_) {
+    logged_ = state;
+    log_at_ = now + kLogEveryMs;
+    const std::string event = "connector." + std::string(kStateNames[static_cast<size_t>(state)]);
+    trouble.ok()
+        ? log_.Log(LogLevel::kInfo, event, {{"connector", spec_.name}})
+        : log_.Log(LogLevel::kWarn, event, {{"connector", spec_.name}, {"error", trouble.why}});
+  }
+  MutexLock lock(mutex_);
+  if (std::exchange(status_.state, state) != state) status_.since = now;
+  status_.tally = tally_;
+  status_.oldest_ms = now - std::min(now, standing.oldest);
+  if (trouble.ok()) return;
+  status_.error = trouble.why;
+  status_.error_at = now;
+}
+
+}  // namespace skein::connectors

@@ -1,0 +1,86 @@
+// One configured connector, with its thread.
+//
+// Purpose: runs a Worker while this node serves the partition of the connector's sessions, so the
+// partition table is the election. When a connection to the broker ends, everything begins anew.
+// Thread: the public functions on any. Limits: one order waits at a time.
+#pragma once
+
+#include <atomic>
+#include <future>
+#include <memory>
+#include <optional>
+#include <thread>
+
+#include "broker/base/log.h"
+#include "broker/base/mutex.h"
+#include "broker/connectors/control.h"
+#include "broker/connectors/local_sessions.h"
+#include "broker/net/event_loop.h"
+
+namespace skein::connectors {
+
+// The port to the broker. Thread: any.
+class Host {
+ public:
+  virtual ~Host() = default;
+
+  virtual TimeMs Now() const = 0;
+  virtual const Limits& limits() const = 0;
+  // Waits for the shard. Nothing: this node does not serve the connector's sessions now.
+  virtual std::optional<ConnectorFacts> Look(const std::string& connector) = 0;
+  // A new connection to that shard.
+  virtual absl::StatusOr<net::Fd> Attach(const std::string& connector) = 0;
+};
+
+class Connector {
+ public:
+  static constexpr int kTickMs = 100;
+  // For the target's last answers, so that nothing is repeated after a planned stop.
+  static constexpr TimeMs kStopMs = 2'000;
+  static constexpr TimeMs kOrderMs = 1'500;
+
+  // target: see Status.
+  Connector(Spec spec, std::string target, Host* host, Logger* log,
+            std::unique_ptr<net::EventLoop> loop);
+
+  // removed: it is no longer configured. Join() has to follow.
+  void Stop(bool removed);
+  void Join() { thread_.join(); }
+
+  const Spec& spec() const { return spec_; }
+  Status status() const;
+  // See Control.
+  absl::StatusOr<uint64_t> Carry(Order order);
+
+ private:
+  struct Pending {
+    Order order;
+    std::promise<absl::StatusOr<uint64_t>> promise = {};
+    absl::StatusOr<uint64_t> result = 0;  // told when it is durable
+  };
+  class Life;
+
+  void Run();
+  // Until a connection to the broker ends, which it returns, or until it has stopped.
+  Result Serve(const ConnectorFacts& facts);
+  void FollowOrder(Life* life);
+  absl::StatusOr<uint64_t> Execute(Order order, Life* life);
+  void Post(State state, const Worker::Standing& standing);
+  void Post(const ConnectorFacts& facts);
+
+  const Spec spec_;
+  Host& host_;
+  Logger& log_;
+  const std::unique_ptr<net::EventLoop> loop_;
+  Tally tally_ = {};
+  State logged_ = State::kElsewhere;
+  TimeMs log_at_ = 0;
+  std::atomic<TimeMs> stop_by_ = kNever;
+  std::atomic<bool> removed_ = false;
+  mutable Mutex mutex_;
+  Status status_ ABSL_GUARDED_BY(mutex_);
+  std::weak_ptr<Pending> pending_ ABSL_GUARDED_BY(mutex_);
+  std::thread thread_;
+};
+
+}  // namespace skein::connectors

@@ -1,0 +1,185 @@
+#include "broker/connectors/io/http_target.h"
+
+#include <openssl/hmac.h>
+#include <openssl/sha.h>
+#include <algorithm>
+#include <functional>
+
+#include "absl/strings/escaping.h"
+#include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
+#include "broker/base/base64.h"
+#include "broker/base/time_text.h"
+#include "broker/mqtt/client_codec.h"
+#include "broker/mqtt/utf8.h"
+#include "broker/net/clock.h"
+
+namespace skein::connectors {
+namespace {
+
+constexpr TimeMs kLongestRetryAfterMs = 600'000;
+
+// "whsec_" and base64, or the text itself.
+std::optional<std::string> SigningKey(const std::string& secret) {
+  return secret.starts_with("whsec_") ? StrictBase64(secret.substr(6)) : secret;
+}
+
+const unsigned char* BytesOf(const std::string& text) {
+  return reinterpret_cast<const unsigned char*>(text.data());
+}
+
+// What a client has chosen must not end the header's line.
+std::string HeaderValue(std::string_view text) {
+  std::string value;
+  for (const char c : text)
+    value += c >= ' ' && c <= '~' && c != '%' ? std::string(1, c)
+                                              : "%" + absl::BytesToHexString({&c, 1});
+  return value;
+}
+
+void AddDefaultHeader(const std::string& name, const std::string& value, net::HttpCall* call) {
+  const auto same = [&](const std::string& line) {
+    return absl::StartsWithIgnoreCase(line, name + ":");
+  };
+  if (std::none_of(call->headers.begin(), call->headers.end(), same))
+    call->headers.push_back(name + ": " + value);
+}
+
+void AppendProperties(const mqtt::Message& message, std::string* out) {
+  const mqtt::Properties properties = mqtt::PropertiesOf(message);
+  const auto add = [out](const char* name, std::string_view value) {
+    if (!value.empty()) absl::StrAppend(out, ",\"", name, "\":", JsonString(value));
+  };
+  add("content_type", properties.content_type);
+  add("response_topic", properties.response_topic);
+  add("correlation_base64", Base64(properties.correlation_data));
+  std::string pairs;
+  mqtt::ForEachUserProperty(properties, [&](std::string_view key, std::string_view value) {
+    absl::StrAppend(&pairs, pairs.empty() ? "[" : ",[", JsonString(key), ",", JsonString(value),
+                    "]");
+  });
+  if (!pairs.empty()) absl::StrAppend(out, ",\"user_properties\":[", pairs, "]");
+}
+
+void AppendElement(const Delivery& delivery, const std::string& payload, std::string* out) {
+  const mqtt::Message& message = *delivery.message;
+  absl::StrAppend(out, out->empty() ? "[" : ",", "{\"id\":\"", IdOf(delivery),
+                  "\",\"topic\":", JsonString(message.topic()), ",\"time\":\"",
+                  TimeText(message.received_at()),
+                  "\",\"retain\":", message.retain() ? "true" : "false");
+  if (IsJson(payload)) {
+    absl::StrAppend(out, ",\"payload\":", payload);
+  } else if (mqtt::IsUtf8(payload)) {
+    absl::StrAppend(out, ",\"payload\":", JsonString(payload));
+  } else {
+    absl::StrAppend(out, ",\"payload_base64\":\"", Base64(payload), "\"");
+  }
+  if (!message.properties().empty()) AppendProperties(message, out);
+  *out += '}';
+}
+
+void AddRawHeaders(const mqtt::Message& message, net::HttpCall* call) {
+  constexpr size_t kLongestType = 256;
+  const std::string_view type = mqtt::PropertiesOf(message).content_type.substr(0, kLongestType);
+  AddDefaultHeader("Content-Type", type.empty() ? "application/octet-stream" : HeaderValue(type),
+                   call);
+  call->headers.push_back("mqtt-topic: " + HeaderValue(message.topic()));
+  call->headers.push_back("mqtt-time: " + TimeText(message.received_at()));
+  call->headers.push_back(message.retain() ? "mqtt-retain: true" : "mqtt-retain: false");
+}
+
+// Of one message, its own.
+std::string RequestId(const Batch& batch) {
+  std::string ids;
+  for (const Delivery& delivery : batch)
+    ids += IdOf(delivery);
+  if (batch.size() == 1) return ids;
+  unsigned char digest[SHA256_DIGEST_LENGTH];
+  SHA256(BytesOf(ids), ids.size(), digest);
+  return absl::BytesToHexString({reinterpret_cast<const char*>(digest), sizeof digest / 2});
+}
+
+Result ResultOf(const absl::StatusOr<net::HttpReply>& reply) {
+  if (!reply.ok()) return {Verdict::kLater, std::string(reply.status().message())};
+  const int status = reply->status;
+  if (status / 100 == 2) return {};
+  const std::string why = absl::StrCat("HTTP ", status);
+  if (status == 400 || status == 413 || status == 415 || status == 422 || status == 431) {
+    constexpr size_t kShown = 200;
+    return {Verdict::kRefused,
+            reply->body.empty() ? why : why + ": " + HeaderValue(reply->body.substr(0, kShown))};
+  }
+  const bool later = status == 408 || status == 425 || status == 429 || status >= 500;
+  return {later ? Verdict::kLater : Verdict::kBadTarget, why,
+          std::min(reply->retry_after_ms, kLongestRetryAfterMs)};
+}
+
+}  // namespace
+
+absl::Status HttpTarget::Check(const Spec& spec) {
+  if (spec.url.size() != 1 ||
+      !(spec.url[0].starts_with("http://") || spec.url[0].starts_with("https://")))
+    return absl::InvalidArgumentError("url: allowed: one of http://... or https://...");
+  for (const std::string& header : spec.headers) {
+    if (header.find_first_of("\r\n") != header.npos)
+      return absl::InvalidArgumentError("headers: a value has a line break");
+  }
+  for (const std::string& secret : spec.signing_secret) {
+    if (SigningKey(secret).value_or("").size() < 16)
+      return absl::InvalidArgumentError(
+          "signing_secret: allowed: 16 bytes or more, as text or as whsec_ and base64");
+  }
+  return absl::OkStatus();
+}
+
+HttpTarget::HttpTarget(const Spec& spec)
+    : spec_(spec), payload_(Template::Parse(spec.payload).value()) {}
+
+void HttpTarget::Sign(const std::string& id, net::HttpCall* call) const {
+  const std::string seconds = std::to_string(net::Clock::Wall() / 1'000);
+  call->headers.push_back("webhook-id: " + id);
+  call->headers.push_back("webhook-timestamp: " + seconds);
+  if (spec_.signing_secret.empty()) return;
+  const std::string content = absl::StrCat(id, ".", seconds, ".", call->body);
+  std::string& header = call->headers.emplace_back("webhook-signature:");
+  for (const std::string& secret : spec_.signing_secret) {
+    const std::string key = SigningKey(secret).value();
+    unsigned char digest[SHA256_DIGEST_LENGTH] = {};
+    HMAC(EVP_sha256(), key.data(), static_cast<int>(key.size()), BytesOf(content), content.size(),
+         digest, nullptr);
+    header += " v1," + Base64({reinterpret_cast<const char*>(digest), sizeof digest});
+  }
+}
+
+std::vector<Result> HttpTarget::Send(const Batch& batch) {
+  net::HttpCall call{.method = "POST",
+                     .url = spec_.url[0],
+                     .headers = spec_.headers,
+                     .ca_file = spec_.ca_file,
+                     .cert_file = spec_.cert_file,
+                     .key_file = spec_.key_file,
+                     .total_ms = spec_.timeout_ms};
+  std::vector<Result> results(batch.size());
+  Batch sent;
+  for (size_t i = 0; i < batch.size(); ++i) {
+    Values values(batch[i]);
+    absl::StatusOr<std::string> payload = payload_.Render(&values);
+    if (!payload.ok()) {
+      results[i] = {Verdict::kInvalid, std::string(payload.status().message())};
+      continue;
+    }
+    sent.push_back(batch[i]);
+    spec_.raw ? call.body.swap(*payload) : AppendElement(batch[i], *payload, &call.body);
+  }
+  if (sent.empty()) return results;
+  spec_.raw ? AddRawHeaders(*sent[0].message, &call) : call.body.push_back(']');
+  AddDefaultHeader("Content-Type", "application/json", &call);
+  AddDefaultHeader("User-Agent", "skeinmqd", &call);
+  call.headers.push_back("Expect:");  // libcurl would wait for 100 Continue
+  Sign(RequestId(sent), &call);
+  std::replace_if(results.begin(), results.end(), std::mem_fn(&Result::ok),
+                  ResultOf(session_.Perform(call)));
+  return results;
+}
+
+}  // namespace skein::connectors

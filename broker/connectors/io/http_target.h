@@ -1,0 +1,36 @@
+// A webhook: a batch is one POST.
+//
+// Purpose: body, headers and signature as docs/webhooks.md describes them (Standard Webhooks), and
+// what a status means. Thread: see Target.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "broker/connectors/spec.h"
+#include "broker/connectors/target.h"
+#include "broker/connectors/template.h"
+#include "broker/net/http_session.h"
+
+namespace skein::connectors {
+
+class HttpTarget final : public Target {
+ public:
+  // What is wrong with the URL, the headers or the signing secrets.
+  static absl::Status Check(const Spec& spec);
+
+  explicit HttpTarget(const Spec& spec);
+
+  std::vector<Result> Send(const Batch& batch) override;
+  void Cancel() override { session_.Cancel(); }
+
+ private:
+  void Sign(const std::string& id, net::HttpCall* call) const;
+
+  const Spec& spec_;
+  const Template payload_;
+  net::HttpSession session_;
+};
+
+}  // namespace skein::connectors

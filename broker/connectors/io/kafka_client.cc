@@ -1,0 +1,125 @@
+#include "broker/connectors/io/kafka_client.h"
+
+#include <map>
+#include <string>
+#include <utility>
+
+#include "absl/strings/str_join.h"
+
+namespace skein::connectors {
+namespace {
+
+using Settings = std::map<std::string, std::string>;
+
+Settings FixedSettings(const Spec& spec) {
+  if (spec.type == Type::kKafkaConsumer)
+    return {{"group.id", spec.group},
+            {"enable.auto.commit", "false"},
+            {"enable.partition.eof", "true"},
+            {"enable.auto.offset.store", "true"}};
+  return {{"enable.idempotence", "true"},   {"acks", "all"},
+          {"request.required.acks", "all"}, {"message.timeout.ms", "0"},
+          {"delivery.timeout.ms", "0"},     {"delivery.report.only.error", "false"}};
+}
+
+Settings UsualSettings(const Spec& spec) {
+  Settings settings = {{"client.id", "skeinmq-" + spec.name},
+                       {"socket.nagle.disable", "true"},
+                       {"socket.keepalive.enable", "true"},
+                       {"log.connection.close", "false"},
+                       {"topic.metadata.refresh.interval.ms", "30000"}};
+  if (!spec.brokers.empty()) settings["bootstrap.servers"] = absl::StrJoin(spec.brokers, ",");
+  if (!spec.ca_file.empty() || !spec.cert_file.empty()) settings["security.protocol"] = "SSL";
+  if (!spec.ca_file.empty()) settings["ssl.ca.location"] = spec.ca_file;
+  if (!spec.cert_file.empty()) settings["ssl.certificate.location"] = spec.cert_file;
+  if (!spec.key_file.empty()) settings["ssl.key.location"] = spec.key_file;
+  if (spec.type == Type::kKafkaConsumer) {
+    settings.insert({
+        {"group.instance.id", "skeinmq-" + spec.name},  // its successor need not wait for a timeout
+        {"auto.offset.reset", "earliest"},
+        {"max.poll.interval.ms", "86400000"},
+        {"queued.max.messages.kbytes", "16384"},
+    });
+  } else {
+    settings.insert({
+        {"partitioner", "murmur2_random"},  // as Java's clients have it
+        {"linger.ms", "1000"},              // each batch is flushed, and so stays in one piece
+        {"topic.metadata.propagation.max.ms", "3000"},
+    });
+  }
+  return settings;
+}
+
+}  // namespace
+
+Result KafkaTrouble(rd_kafka_resp_err_t error, std::string why) {
+  switch (error) {
+    case RD_KAFKA_RESP_ERR__AUTHENTICATION:
+    case RD_KAFKA_RESP_ERR__SSL:
+    case RD_KAFKA_RESP_ERR__UNKNOWN_TOPIC:
+    case RD_KAFKA_RESP_ERR__FATAL:
+    case RD_KAFKA_RESP_ERR_UNKNOWN_TOPIC_OR_PART:
+    case RD_KAFKA_RESP_ERR_TOPIC_EXCEPTION:
+    case RD_KAFKA_RESP_ERR_TOPIC_AUTHORIZATION_FAILED:
+    case RD_KAFKA_RESP_ERR_GROUP_AUTHORIZATION_FAILED:
+    case RD_KAFKA_RESP_ERR_CLUSTER_AUTHORIZATION_FAILED:
+      return {Verdict::kBadTarget, std::move(why)};
+    default:
+      return {Verdict::kLater, std::move(why)};
+  }
+}
+
+absl::Status KafkaClient::Check(const Spec& spec) {
+  Spec alone = spec;
+  alone.brokers.clear();
+  return KafkaClient().Open(alone, nullptr);
+}
+
+absl::Status KafkaClient::Open(const Spec& spec, OnReport on_report) {
+  Settings settings = FixedSettings(spec);
+  for (const std::string& line : spec.properties) {
+    const auto [name, value] = SplitLine(line);
+    if (name == "transactional.id" || settings.emplace(name, value).first->second != value)
+      return absl::InvalidArgumentError("properties: " + name + " cannot be changed");
+  }
+  settings.merge(UsualSettings(spec));
+  std::unique_ptr<rd_kafka_conf_t, void (*)(rd_kafka_conf_t*)> conf(rd_kafka_conf_new(),
+                                                                    rd_kafka_conf_destroy);
+  char error[512] = "";
+  for (const auto& [name, value] : settings) {
+    if (rd_kafka_conf_set(conf.get(), name.c_str(), value.c_str(), error, sizeof error) !=
+        RD_KAFKA_CONF_OK)
+      return absl::InvalidArgumentError(std::string("properties: ") + error);
+  }
+  rd_kafka_conf_set_opaque(conf.get(), this);
+  rd_kafka_conf_set_log_cb(conf.get(), nullptr);
+  rd_kafka_conf_set_error_cb(conf.get(), [](rd_kafka_t*, int code, const char* why, void* self) {
+    auto& client = *static_cast<KafkaClient*>(self);
+    // That one follows the error which says why.
+    if (code != RD_KAFKA_RESP_ERR__ALL_BROKERS_DOWN || client.trouble().ok())
+      client.set_trouble(KafkaTrouble(static_cast<rd_kafka_resp_err_t>(code), why));
+  });
+  if (on_report != nullptr) rd_kafka_conf_set_dr_msg_cb(conf.get(), on_report);
+  handle_ = rd_kafka_new(spec.type == Type::kKafka ? RD_KAFKA_PRODUCER : RD_KAFKA_CONSUMER,
+                         conf.get(), error, sizeof error);
+  if (handle_ == nullptr) return absl::InvalidArgumentError(std::string("properties: ") + error);
+  (void)conf.release();  // the handle has it
+  return absl::OkStatus();
+}
+
+void KafkaClient::Close() {
+  if (handle_ != nullptr)
+    rd_kafka_destroy_flags(std::exchange(handle_, nullptr), RD_KAFKA_DESTROY_F_NO_CONSUMER_CLOSE);
+}
+
+Result KafkaClient::trouble() const {
+  MutexLock lock(mutex_);
+  return trouble_;
+}
+
+void KafkaClient::set_trouble(Result trouble) {
+  MutexLock lock(mutex_);
+  trouble_ = std::move(trouble);
+}
+
+}  // namespace skein::connectors

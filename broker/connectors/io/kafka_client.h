@@ -1,0 +1,53 @@
+// A handle of librdkafka, set up as a connector needs it.
+//
+// Purpose: the settings that promises rest on are fixed, all others are the operator's
+// (`properties`). Thread: one at a time, but for trouble(). Errors: those of settings name the
+// property.
+#pragma once
+
+#include <librdkafka/rdkafka.h>
+#include <memory>
+
+#include "absl/status/status.h"
+#include "broker/base/mutex.h"
+#include "broker/connectors/delivery.h"
+#include "broker/connectors/spec.h"
+
+namespace skein::connectors {
+
+// What an error means that is not about one message.
+Result KafkaTrouble(rd_kafka_resp_err_t error, std::string why);
+
+class KafkaClient {
+ public:
+  // Whether librdkafka takes the settings. Connects to nothing.
+  static absl::Status Check(const Spec& spec);
+
+  using OnReport = void (*)(rd_kafka_t*, const rd_kafka_message_t*, void*);
+
+  KafkaClient() = default;
+  KafkaClient(const KafkaClient&) = delete;
+  ~KafkaClient() { Close(); }
+
+  // on_report: of a producer, for each record.
+  absl::Status Open(const Spec& spec, OnReport on_report);
+  // Gives up what is under way.
+  void Close();
+  // Null: it is not open.
+  rd_kafka_t* get() const { return handle_; }
+  // It has to be closed and opened again.
+  bool broken() const {
+    return rd_kafka_fatal_error(handle_, nullptr, 0) != RD_KAFKA_RESP_ERR_NO_ERROR;
+  }
+
+  // What librdkafka has last complained of while the handle was polled.
+  Result trouble() const;
+  void set_trouble(Result trouble);
+
+ private:
+  rd_kafka_t* handle_ = nullptr;
+  mutable Mutex mutex_;
+  Result trouble_ ABSL_GUARDED_BY(mutex_);
+};
+
+}  // namespace skein::connectors

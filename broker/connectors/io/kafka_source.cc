@@ -1,0 +1,126 @@
+#include "broker/connectors/io/kafka_source.h"
+
+#include <string>
+#include <utility>
+
+#include "absl/strings/escaping.h"
+#include "broker/mqtt/client_codec.h"
+#include "broker/mqtt/utf8.h"
+
+namespace skein::connectors {
+namespace {
+
+// What is no text in MQTT is written in hexadecimal digits; what is too long is left out.
+void AddProperty(std::string_view name, const void* bytes, size_t size, std::string* block) {
+  if (bytes == nullptr || name.size() > UINT16_MAX || !mqtt::IsUtf8(name)) return;
+  std::string value(static_cast<const char*>(bytes), size);
+  if (!mqtt::IsUtf8(value)) value = absl::BytesToHexString(value);
+  if (value.size() <= UINT16_MAX) mqtt::AppendUserProperty(name, value, block);
+}
+
+Delivery DeliveryOf(const rd_kafka_message_t& record, TimeMs now) {
+  std::string properties;
+  mqtt::AppendUserProperty("kafka.partition", std::to_string(record.partition), &properties);
+  mqtt::AppendUserProperty("kafka.offset", std::to_string(record.offset), &properties);
+  AddProperty("kafka.key", record.key, record.key_len, &properties);
+  if (rd_kafka_headers_t* headers = nullptr; !rd_kafka_message_headers(&record, &headers)) {
+    const char* name = nullptr;
+    const void* value = nullptr;
+    for (size_t i = 0, size = 0; !rd_kafka_header_get_all(headers, i, &name, &value, &size); ++i) {
+      if (!std::string_view(name).starts_with("kafka."))
+        AddProperty(name, value, size, &properties);
+    }
+  }
+  const int64_t time = rd_kafka_message_timestamp(&record, nullptr);
+  return {.message = mqtt::Message::Make(
+              {.topic = rd_kafka_topic_name(record.rkt),
+               .properties = properties,
+               .payload = {static_cast<const char*>(record.payload), record.len},
+               .received_at = time > 0 && time < now ? time : now}),
+          .sequence =
+              static_cast<uint64_t>(record.partition) << 48 | static_cast<uint64_t>(record.offset),
+          .inbound = true};
+}
+
+}  // namespace
+
+bool KafkaSource::Open() {
+  if (const absl::Status opened = client_.Open(spec_, nullptr); !opened.ok()) {
+    client_.set_trouble({Verdict::kBadTarget, std::string(opened.message())});
+    return false;
+  }
+  records_ = rd_kafka_queue_get_consumer(client_.get());
+  answers_ = rd_kafka_queue_new(client_.get());
+  for (rd_kafka_queue_t* queue : {records_, answers_})
+    rd_kafka_queue_cb_event_enable(
+        queue, [](rd_kafka_t*, void* self) { static_cast<KafkaSource*>(self)->wake_(); }, this);
+  rd_kafka_topic_partition_list_t* const topics = rd_kafka_topic_partition_list_new(1);
+  for (const std::string& topic : spec_.from)
+    rd_kafka_topic_partition_list_add(topics, topic.c_str(), RD_KAFKA_PARTITION_UA);
+  const rd_kafka_resp_err_t error = rd_kafka_subscribe(client_.get(), topics);
+  rd_kafka_topic_partition_list_destroy(topics);
+  if (error)
+    client_.set_trouble({Verdict::kBadTarget, std::string("from: ") + rd_kafka_err2str(error)});
+  return !error;
+}
+
+void KafkaSource::Close() {
+  if (client_.get() == nullptr) return;
+  for (rd_kafka_queue_t* queue : {records_, answers_}) {
+    rd_kafka_queue_cb_event_enable(queue, nullptr, nullptr);
+    rd_kafka_queue_destroy(queue);
+  }
+  client_.Close();
+  committing_ = answered_ = false;
+}
+
+void KafkaSource::Commit() {
+  if (client_.get() != nullptr)
+    committing_ = !rd_kafka_commit_queue(client_.get(), nullptr, answers_, nullptr, nullptr);
+}
+
+// The next commit makes up for one that has failed.
+void KafkaSource::TakeAnswers() {
+  rd_kafka_poll(client_.get(), 0);
+  while (rd_kafka_event_t* const answer = rd_kafka_queue_poll(answers_, 0)) {
+    const rd_kafka_resp_err_t error = rd_kafka_event_error(answer);
+    if (error && error != RD_KAFKA_RESP_ERR__NO_OFFSET)
+      client_.set_trouble(KafkaTrouble(error, std::string("commit: ") + rd_kafka_err2str(error)));
+    committing_ = false;
+    rd_kafka_event_destroy(answer);
+  }
+}
+
+std::vector<Delivery> KafkaSource::Poll(size_t most, TimeMs now) {
+  if (client_.get() != nullptr) TakeAnswers();
+  if (client_.trouble().ok()) renew_at_ = now + kRenewMs;
+  // A paused connector leaves the group to others.
+  if (now >= renew_at_ || (most == 0 && !committing_)) Close();
+  if (client_.get() == nullptr) {
+    if (most == 0 || !backoff_.Over(now)) return {};
+    backoff_.Fail(now);
+    renew_at_ = now + kRenewMs;
+    if (!Open()) return {};
+  }
+  return committing_ ? std::vector<Delivery>() : Read(most, now);
+}
+
+std::vector<Delivery> KafkaSource::Read(size_t most, TimeMs now) {
+  std::vector<Delivery> records;
+  for (size_t bytes = 0; records.size() < most && bytes < kMaxHeldBytes;) {
+    rd_kafka_message_t* const record = rd_kafka_consumer_poll(client_.get(), 0);
+    if (record == nullptr) break;
+    if (!record->err) bytes += records.emplace_back(DeliveryOf(*record, now)).message->cost();
+    if (!record->err || record->err == RD_KAFKA_RESP_ERR__PARTITION_EOF) {
+      answered_ = true;
+      backoff_.Reset();
+      client_.set_trouble({});
+    } else {
+      client_.set_trouble(KafkaTrouble(record->err, rd_kafka_message_errstr(record)));
+    }
+    rd_kafka_message_destroy(record);
+  }
+  return records;
+}
+
+}  // namespace skein::connectors

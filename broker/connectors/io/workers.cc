@@ -1,0 +1,102 @@
+#include "broker/connectors/io/workers.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_replace.h"
+#include "broker/auth/topic_rules.h"
+#include "broker/connectors/bridge.h"
+#include "broker/connectors/io/http_target.h"
+#include "broker/connectors/io/kafka_source.h"
+#include "broker/connectors/io/kafka_target.h"
+#include "broker/connectors/io/tcp_link.h"
+#include "broker/connectors/io/threaded_channel.h"
+#include "broker/connectors/sink.h"
+#include "broker/mqtt/utf8.h"
+#include "broker/net/tls_transport.h"
+
+namespace skein::connectors {
+namespace {
+
+absl::Status CheckBridge(const Spec& spec) {
+  for (const std::string* text : {&spec.client_id, &spec.username, &spec.password}) {
+    if (text->size() > UINT16_MAX || (text != &spec.password && !mqtt::IsUtf8(*text)))
+      return absl::InvalidArgumentError(
+          "client_id, username, password: allowed: texts of up to 65535 bytes");
+  }
+  const BridgeRoutes routes(spec);
+  if (!spec.v5 && !spec.try_private && routes.NeedsNoLocal())
+    return absl::InvalidArgumentError(
+        "topics: what goes out would come back; that needs version 5 or try_private");
+  if (!spec.v5 && spec.retained_from != RetainedFrom::kRemote &&
+      !routes.Subscriptions(true).empty())
+    return absl::InvalidArgumentError(
+        "retained_from: with version 3.1.1 the remote broker always sends its own");
+  return TcpLink::Check(spec);
+}
+
+absl::Status CheckTemplates(const Spec& spec) {
+  std::vector<std::pair<std::string, std::string>> all = {
+      {"topic", spec.topic}, {"key", spec.key}, {"payload", spec.payload}};
+  for (const std::string& line : spec.type == Type::kKafka ? spec.headers : Lines())
+    all.emplace_back("headers", SplitLine(line).second);
+  for (const auto& [field, text] : all) {
+    if (const auto parsed = Template::Parse(text); !parsed.ok())
+      return absl::InvalidArgumentError(absl::StrCat(field, ": ", parsed.status().message()));
+  }
+  if (spec.type == Type::kKafka && Template::Parse(spec.topic)->constant() &&
+      !IsKafkaTopic(absl::StrReplaceAll(spec.topic, {{"/", "."}})))
+    return absl::InvalidArgumentError(
+        "topic: allowed: up to 249 of letters, digits, '.', '_' and '-'");
+  return absl::OkStatus();
+}
+
+absl::Status CheckFrom(const Spec& spec) {
+  const bool kafka = spec.type == Type::kKafkaConsumer;
+  for (const std::string& from : spec.from) {
+    if (kafka ? IsKafkaTopic(from) || from.starts_with('^')
+              : IsFilter(from) && auth::ClientMayRead(from))
+      continue;
+    return absl::InvalidArgumentError(absl::StrCat(
+        "from: got '", from,
+        "'; allowed: ", kafka ? "a Kafka topic, or ^ and a regular expression" : "a topic filter"));
+  }
+  return absl::OkStatus();
+}
+
+}  // namespace
+
+absl::Status CheckSpec(const Spec& spec) {
+  if (spec.cert_file.empty() != spec.key_file.empty())
+    return absl::InvalidArgumentError("cert_file and key_file go together");
+  absl::Status status = CheckFrom(spec);
+  status.Update(CheckTemplates(spec));
+  const bool kafka = spec.type == Type::kKafka || spec.type == Type::kKafkaConsumer;
+  if (!kafka && !(spec.ca_file + spec.cert_file).empty())
+    status.Update(net::MakeClientTransport({spec.ca_file, spec.cert_file, spec.key_file}, -1, "any")
+                      .status());
+  status.Update(kafka                      ? KafkaClient::Check(spec)
+                : spec.type == Type::kMqtt ? CheckBridge(spec)
+                                           : HttpTarget::Check(spec));
+  return status;
+}
+
+std::unique_ptr<Worker> MakeWorker(const Spec& spec, LocalSessions* local, net::EventLoop* loop) {
+  const auto wake = [loop] { loop->Wake(); };
+  if (spec.type == Type::kMqtt)
+    return std::make_unique<Bridge>(spec, local, std::make_unique<TcpLink>(spec, loop));
+  if (spec.type == Type::kKafkaConsumer)
+    return std::make_unique<Intake>(spec, local, std::make_unique<KafkaSource>(spec, wake));
+  std::vector<std::unique_ptr<Channel>> channels;
+  if (spec.type == Type::kKafka) {
+    channels.push_back(
+        std::make_unique<ThreadedChannel>(std::make_unique<KafkaTarget>(spec), wake));
+    return std::make_unique<Sink>(spec, local, std::move(channels), spec.window);
+  }
+  while (channels.size() < spec.concurrency)
+    channels.push_back(std::make_unique<ThreadedChannel>(std::make_unique<HttpTarget>(spec), wake));
+  return std::make_unique<Sink>(spec, local, std::move(channels), spec.raw ? 1 : spec.batch);
+}
+
+}  // namespace skein::connectors

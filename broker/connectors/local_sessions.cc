@@ -1,0 +1,152 @@
+#include "broker/connectors/local_sessions.h"
+
+#include <algorithm>
+#include <charconv>
+#include <utility>
+
+#include "absl/algorithm/container.h"
+#include "broker/auth/topic_rules.h"
+#include "broker/mqtt/utf8.h"
+#include "broker/session/connector_ids.h"
+
+namespace skein::connectors {
+namespace {
+
+// Any will do, see session::kReceiptProperty.
+constexpr uint32_t kWithReceipts = 1;
+
+void ConnectLocally(const std::string& client_id, uint16_t window, TimeMs now, Client* client) {
+  mqtt::Connect packet{.version = mqtt::ProtocolVersion::k5,
+                       .clean_start = false,
+                       .bridge = true,
+                       .client_id = client_id};
+  packet.properties.receive_maximum = window;
+  packet.properties.Mark(mqtt::PropertyId::kReceiveMaximum);
+  client->Connect(packet, now);
+}
+
+}  // namespace
+
+std::string QueueIdOf(const std::string& connector) {
+  return std::string(session::kConnectorIdPrefix) + connector;
+}
+
+std::string DeadIdOf(const std::string& connector) {
+  return QueueIdOf(connector) + "/dead";
+}
+
+const char* ObjectionToTopic(std::string_view topic) {
+  if (topic.empty() || topic.size() > UINT16_MAX) return "the topic is empty or too long";
+  const mqtt::TextScan scan = mqtt::ScanText(topic);
+  return scan.valid && !scan.wildcard ? nullptr : "the topic has a wildcard or is not UTF-8";
+}
+
+LocalSessions::LocalSessions(const Spec& spec, const Limits& limits, Tally* tally)
+    : spec_(spec),
+      limits_(limits),
+      tally_(*tally),
+      queue_([this](const mqtt::Publish& packet) { OnQueued(Read(packet)); },
+             [this](const mqtt::Ack& ack) { worker_->OnAck(ack); }),
+      dead_([this](const mqtt::Publish& packet) { letters_.OnLetter(Read(packet)); },
+            [](const mqtt::Ack&) {}),
+      letters_(spec.name, &dead_, tally),
+      note_prefix_(letters_.topic() + "/note/") {}
+
+void LocalSessions::Open(Worker* worker, const ConnectorFacts& facts, TimeMs now) {
+  worker_ = worker;
+  ConnectLocally(DeadIdOf(spec_.name), DeadLetters::kWindow, now, &dead_);
+  dead_.Subscribe({letters_.topic(), Qos::kAtLeastOnce}, kWithReceipts);
+  for (const std::string& filter : facts.dead.filters) {
+    if (filter.starts_with(note_prefix_)) notes_.insert(filter.substr(note_prefix_.size()));
+  }
+  ConnectLocally(QueueIdOf(spec_.name), spec_.window, now, &queue_);
+  std::vector<mqtt::SubscribeEntry> wanted = worker->Subscriptions();
+  wanted.push_back({letters_.replay_topic(), Qos::kAtLeastOnce});
+  for (const mqtt::SubscribeEntry& entry : wanted)
+    queue_.Subscribe(entry, kWithReceipts);
+  for (const std::string& filter : facts.queue.filters) {
+    if (absl::c_none_of(wanted, [&](const auto& entry) { return entry.filter == filter; }))
+      queue_.Unsubscribe(filter);
+  }
+}
+
+void LocalSessions::Leave(bool removed) {
+  queue_.Subscribe({letters_.replay_topic(), Qos::kAtLeastOnce}, kWithReceipts);
+  if (!removed) return;
+  for (const mqtt::SubscribeEntry& entry : worker_->Subscriptions())
+    queue_.Unsubscribe(entry.filter);
+}
+
+Delivery LocalSessions::Read(const mqtt::Publish& packet) {
+  mqtt::Message::Init init = InitOf(packet, 0, &scratch_);
+  Delivery delivery{{}, packet.packet_id, packet.dup};
+  std::string_view properties = init.properties;
+  if (std::string_view key, receipt;
+      mqtt::NextUserProperty(&properties, &key, &receipt) && key == session::kReceiptProperty) {
+    init.properties = properties;
+    std::from_chars(receipt.begin(), receipt.end(), init.received_at);
+    receipt.remove_prefix(receipt.find(' ') + 1);
+    std::from_chars(receipt.begin(), receipt.end(), delivery.sequence);
+  }
+  delivery.message = mqtt::Message::Make(init);
+  return delivery;
+}
+
+void LocalSessions::OnQueued(Delivery delivery) {
+  if (delivery.message->topic() == letters_.replay_topic()) {
+    if (std::optional<DeadLetter> letter = DeadLetter::Open(*delivery.message)) {
+      letter->delivery.packet_id = delivery.packet_id;
+      delivery = std::move(letter->delivery);
+    }
+  }
+  // What a bridge of this name has left would be acknowledged in the wrong way, or go round.
+  const bool foreign =
+      spec_.type == Type::kKafkaConsumer
+          ? !delivery.inbound
+          : spec_.type != Type::kMqtt && delivery.message->qos() == Qos::kExactlyOnce;
+  if (!foreign) return worker_->OnDelivery(std::move(delivery));
+  queue_.Fail({Verdict::kBadTarget,
+               "the queue has messages of a connector of another type: use another name"});
+}
+
+void LocalSessions::SetNote(const std::string& note, bool set) {
+  const std::string filter = note_prefix_ + note;
+  if (set && notes_.insert(note).second) dead_.Subscribe({.filter = filter, .retain_handling = 2});
+  if (!set && notes_.erase(note) > 0) dead_.Unsubscribe(filter);
+}
+
+void LocalSessions::Fence() {
+  SetNote("fence", true);
+  SetNote("fence", false);
+}
+
+std::optional<std::string> LocalSessions::Objection(const mqtt::Message& message) const {
+  const std::string_view topic = message.topic();
+  if (!auth::ClientMayPublishTo(topic)) return "the topic is the broker's own";
+  if (absl::c_count(topic, '/') >= limits_.max_topic_levels)
+    return "more levels than limits.max_topic_levels";
+  if (std::max(topic.size(), mqtt::PropertiesOf(message).response_topic.size()) >
+      limits_.max_topic_bytes)
+    return "a topic longer than limits.max_topic_bytes";
+  if (topic.size() + message.properties().size() + message.payload().size() >
+      limits_.max_packet_size)
+    return "larger than limits.max_packet_size";
+  return std::nullopt;
+}
+
+void LocalSessions::Publish(const Delivery& original, absl::StatusOr<mqtt::MessagePtr> message,
+                            std::function<void()> done) {
+  const std::optional<std::string> objection =
+      message.ok() ? Objection(**message) : std::string(message.status().message());
+  if (objection) return letters_.Add(original, *objection, std::move(done));
+  // What may go better later has no reason code here: it ends the connection.
+  dead_.Publish(*std::move(message),
+                [this, original, done = std::move(done)](mqtt::ReasonCode reason) {
+                  if (mqtt::IsError(reason))
+                    return letters_.Add(original, mqtt::ReasonCodeName(reason), done);
+                  tally_.Add(Outcome::kReceived);
+                  done();
+                });
+}
+
+}  // namespace skein::connectors

@@ -1,0 +1,89 @@
+// A connector's two sessions in this broker: its queue, and its dead letters.
+//
+// Purpose: all that a connector has to remember is in them, so it is on disk, has copies and moves
+// with their partition. That includes a few notes, such as "paused": a note is a subscription of
+// the second session to a topic that nothing is published to. Thread: pure. Life cycle: one pair of
+// connections.
+#pragma once
+
+#include <functional>
+#include <optional>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "broker/base/limits.h"
+#include "broker/connectors/client.h"
+#include "broker/connectors/dead_letters.h"
+#include "broker/connectors/spec.h"
+#include "broker/connectors/worker.h"
+
+namespace skein::connectors {
+
+std::string QueueIdOf(const std::string& connector);
+std::string DeadIdOf(const std::string& connector);
+
+// What the broker knows of a session.
+struct SessionFacts {
+  std::vector<std::string> filters;
+  uint64_t messages = 0;  // waiting and in flight
+  uint64_t bytes = 0;
+};
+struct ConnectorFacts {
+  SessionFacts queue;
+  SessionFacts dead;
+};
+
+class LocalSessions {
+ public:
+  LocalSessions(const Spec& spec, const Limits& limits, Tally* tally);
+
+  // Connects both, and makes their subscriptions those that the worker wants.
+  void Open(Worker* worker, const ConnectorFacts& facts, TimeMs now);
+  // Once that is settled(), the broker has all acknowledgements. removed: the queue does not grow
+  // any more.
+  void Leave(bool removed);
+
+  Client& queue() { return queue_; }
+  Client& dead() { return dead_; }
+  DeadLetters& dead_letters() { return letters_; }
+  Tally& tally() { return tally_; }
+  // Subscriptions and notes are durable.
+  bool settled() const { return queue_.settled() && dead_.settled(); }
+  const Result& failure() const {
+    return queue_.failure().ok() ? dead_.failure() : queue_.failure();
+  }
+
+  // A note is a topic filter.
+  const std::set<std::string>& notes() const { return notes_; }
+  void SetNote(const std::string& note, bool set);
+  // Writes to the partition's log. Once that is settled(), no other node had taken over by now.
+  void Fence();
+
+  // Why this broker would not take it; nothing: it would.
+  std::optional<std::string> Objection(const mqtt::Message& message) const;
+  // Publishes here what has become of `original`, or keeps that as a dead letter. done: either is
+  // durable.
+  void Publish(const Delivery& original, absl::StatusOr<mqtt::MessagePtr> message,
+               std::function<void()> done);
+
+ private:
+  Delivery Read(const mqtt::Publish& packet);
+  void OnQueued(Delivery delivery);
+
+  const Spec& spec_;
+  const Limits& limits_;
+  Tally& tally_;
+  Worker* worker_ = nullptr;
+  Client queue_;
+  Client dead_;
+  DeadLetters letters_;
+  const std::string note_prefix_;
+  std::set<std::string> notes_;
+  std::string scratch_;
+};
+
+// Why no broker would take it; null: it is a topic name.
+const char* ObjectionToTopic(std::string_view topic);
+
+}  // namespace skein::connectors

@@ -1,0 +1,80 @@
+// What an operator says about one connector.
+//
+// Purpose: an entry of `connectors` in the configuration; docs/configuration.md explains each
+// field. Thread: a value.
+#pragma once
+
+#include <array>
+#include <cstdint>
+#include <functional>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "broker/base/types.h"
+
+namespace skein::connectors {
+
+enum class Type : uint8_t { kMqtt, kHttp, kKafka, kKafkaConsumer };
+inline constexpr std::array<std::string_view, 4> kTypeNames = {"mqtt", "http", "kafka",
+                                                               "kafka_consumer"};
+
+// Whose retained messages a `both` pattern copies when it is new.
+enum class RetainedFrom : uint8_t { kRemote, kLocal, kNone };
+
+// A list whose elements may have commas in them; of a map, "name: value".
+struct Lines : std::vector<std::string> {
+  using std::vector<std::string>::vector;
+};
+// The name is empty if the line has none.
+std::pair<std::string, std::string> SplitLine(std::string_view line);
+
+struct Spec {
+  std::string name;
+  Type type = Type::kMqtt;
+  Lines url;
+  Lines from;
+  uint16_t window = 1'000;
+  uint32_t max_refusals = 20;
+  std::string ca_file;
+  std::string cert_file;
+  std::string key_file;
+  size_t certificates = 0;  // a hash of what these three hold: another one replaces the connector
+
+  Lines topics;
+  std::string client_id;
+  std::string username;
+  std::string password;
+  bool v5 = true;
+  bool try_private = true;
+  uint16_t keep_alive = 30;  // seconds
+  RetainedFrom retained_from = RetainedFrom::kRemote;
+  std::string alpn;
+
+  Lines headers;
+  Lines signing_secret;
+  bool raw = false;
+  uint32_t batch = 100;
+  uint32_t concurrency = 8;
+  uint32_t timeout_ms = 10'000;
+
+  Lines brokers;
+  Lines properties;
+  std::string group;
+  std::string topic;
+  std::string key = "${topic}";
+  std::string payload = "${payload}";
+  Qos qos = Qos::kAtLeastOnce;
+  bool retain = false;
+
+  bool operator==(const Spec&) const = default;
+};
+
+// Replaces each ${secret:NAME} by what `read` gives for NAME. An error names no secret's value.
+using ReadSecret = std::function<absl::StatusOr<std::string>(const std::string& name)>;
+absl::Status ResolveSecrets(const ReadSecret& read, Spec* spec);
+
+}  // namespace skein::connectors

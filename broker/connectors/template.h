@@ -1,0 +1,74 @@
+// Texts with values of a message in them: "sensors.${topic[2]}".
+//
+// Purpose: topics, keys, headers and payloads; docs/connectors.md lists the values. A value that is
+// missing and has no default is an error, never an empty text. Thread: a Template on any; Values on
+// one. Limits: JSON nested deeper than kMaxJsonDepth counts as text.
+#pragma once
+
+#include <memory>
+#include <nlohmann/json_fwd.hpp>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "broker/connectors/delivery.h"
+
+namespace skein::connectors {
+
+inline constexpr int kMaxJsonDepth = 32;
+
+// 32 hexadecimal digits, the same in each repetition of a message.
+std::string IdOf(const Delivery& delivery);
+// The first one of that name.
+std::optional<std::string_view> UserProperty(const mqtt::Message& message, std::string_view name);
+// One JSON value, which can stand in other JSON as it is.
+bool IsJson(std::string_view text);
+// In quotes; bytes that are no UTF-8 are replaced.
+std::string JsonString(std::string_view text);
+
+// What templates ask of one message. The payload is parsed once, if at all.
+class Values {
+ public:
+  explicit Values(const Delivery& delivery) : delivery_(delivery) {}
+
+  const Delivery& delivery() const { return delivery_; }
+  // path: names and indexes. Null: there is nothing.
+  const nlohmann::json* Find(const std::vector<std::string>& path);
+
+ private:
+  const Delivery& delivery_;
+  std::shared_ptr<nlohmann::json> json_;
+};
+
+class Template {
+ public:
+  // INVALID_ARGUMENT names the column.
+  static absl::StatusOr<Template> Parse(std::string_view text);
+
+  // NOT_FOUND names the value that the message lacks.
+  absl::StatusOr<std::string> Render(Values* values) const;
+  bool constant() const { return slots_.empty(); }
+
+ private:
+  enum class Encoding : uint8_t { kNone, kJson, kBase64, kHex };
+  struct Slot {
+    std::string before;
+    std::string text;  // "payload.a[0]"
+    std::string name;  // "payload"
+    std::vector<std::string> path;
+    size_t level = 0;  // of the topic, from 1
+    std::optional<std::string> fallback;
+    Encoding encoding = Encoding::kNone;
+  };
+
+  static bool ParseSlot(std::string_view text, Slot* slot);
+  static std::optional<std::string> TextOf(const Slot& slot, const Delivery& delivery);
+  static std::optional<std::string> Fill(const Slot& slot, Values* values);
+
+  std::vector<Slot> slots_;
+  std::string rest_;
+};
+
+}  // namespace skein::connectors

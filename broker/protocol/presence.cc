@@ -1,0 +1,184 @@
+#include "broker/protocol/presence.h"
+
+#include <algorithm>
+#include <charconv>
+#include <nlohmann/json.hpp>
+
+#include "broker/base/time_text.h"
+#include "broker/protocol/client_events.h"
+#include "broker/session/connector_ids.h"
+
+namespace skein::shard {
+namespace {
+
+using session::PartitionId;
+
+// No client id has U+0000 in it [MQTT-1.5.4-2]; the claim and the client id follow.
+constexpr std::string_view kOnlineName("\0online/", 8);
+constexpr std::string_view kReservedName("\0numbers/", 9);
+constexpr uint64_t kReservedAtOnce = 1 << 20;
+// Events count from 2026 on: so they stay below 2^53, which JavaScript can read, until 2094.
+constexpr uint64_t kFirstEventNumber = FirstSessionNumber(1'767'225'600'000);
+
+}  // namespace
+
+ClientOrigin OriginOf(const ShardState& state, const Connection& connection) {
+  if (!state.options.presence) return {};
+  return {state.ports.peer(connection).name, state.options.listeners[connection.listener].name,
+          state.options.node_name};
+}
+
+Presence::Presence(ShardState* state, Wills* wills) : state_(*state), wills_(*wills) {
+  // By the clock, too: a node without a disk has nothing else.
+  if (state_.options.presence)
+    state_.last_session_number = std::max(kFirstEventNumber, FirstSessionNumber(state_.now));
+}
+
+Presence::Online* Presence::Find(PartitionId partition, const std::string& client_id) {
+  if (!Reports(partition)) return nullptr;
+  const auto found = online_[partition].find(client_id);
+  return found == online_[partition].end() ? nullptr : &found->second;
+}
+
+void Presence::Connected(const Who& who, std::string_view user_name, const ClientOrigin& origin,
+                         bool session_present) {
+  if (!Reports(who.partition) || session::IsConnectorId(who.client_id)) return;
+  Online* const before = Find(who.partition, who.client_id);
+  const bool same = before != nullptr && who.claim != 0 && before->claim == who.claim;
+  if (same || wills_.pending() >= kMaxPending || state_.ports.store->full() ||
+      state_.cluster.starved().Has(who.partition)) {
+    if (!same) state_.stats.presence_unreported.Add();
+    if (before != nullptr) *before = {before->number, who.claim, std::string(user_name)};
+    return;
+  }
+  if (before != nullptr) state_.Append({who.partition, before->number}, session::Ended{});
+  const Online online{++state_.last_session_number, who.claim, std::string(user_name)};
+  const std::string name =
+      std::string(kOnlineName) + std::to_string(who.claim) + "/" + who.client_id;
+  state_.Append({who.partition, online.number},
+                session::Connected{name, UINT32_MAX, 5, {}, online.user_name});
+  online_[who.partition][who.client_id] = online;
+  Report(who, "connected", user_name,
+         {{"address", origin.address},
+          {"listener", origin.listener},
+          {"node", origin.node},
+          {"session_present", session_present},
+          {"takeover", before != nullptr}});
+}
+
+void Presence::Disconnected(const Who& who, EndReason why) {
+  if (why != EndReason::kTakeover)
+    return ReportOffline(who, kEndReasonNames[static_cast<size_t>(why)]);
+  Online* const online = Find(who.partition, who.client_id);
+  if (online == nullptr || online->claim != who.claim || online->taken) return;
+  online->taken = true;
+  taken_.push_back({state_.now + kSuccessorMs, {who.partition, online->number}, who.client_id});
+}
+
+void Presence::Lost(const Who& who) {
+  ReportOffline(who, "lost");
+}
+
+void Presence::ReportTaken() {
+  for (; !taken_.empty() && taken_.front().due <= state_.now; taken_.pop_front()) {
+    const Taken& taken = taken_.front();
+    const Online* const online = Find(taken.key.partition, taken.client_id);
+    if (online != nullptr && online->taken && online->number == taken.key.number)
+      ReportOffline({taken.key.partition, taken.client_id, online->claim}, "takeover");
+  }
+}
+
+void Presence::ReportOffline(const Who& who, std::string_view why) {
+  const Online* const online = Find(who.partition, who.client_id);
+  if (online == nullptr || online->claim != who.claim) return;
+  const session::Session* const session = state_.sessions.Find(who.client_id);
+  state_.Append({who.partition, online->number}, session::Ended{});
+  Report(
+      who, "disconnected", online->user_name,
+      {{"reason", why}, {"session", session != nullptr && session->durable() ? "kept" : "ended"}});
+  online_[who.partition].erase(online_[who.partition].find(who.client_id));
+}
+
+void Presence::Ended(const session::Session& session, std::string_view why) {
+  const Who who{session.key.partition, session.client_id()};
+  // Of one that is taken over the next event says it.
+  if (Reports(who.partition) && !session.of_connector() &&
+      Find(who.partition, who.client_id) == nullptr)
+    Report(who, "ended", session.user_name(), {{"reason", why}});
+}
+
+session::SessionKey Presence::NextKey(PartitionId partition) {
+  uint64_t& last = state_.last_session_number;
+  if (Reserved& reserved = reserved_[partition]; last >= reserved.up_to) {
+    if (reserved.number != 0) state_.Append({partition, reserved.number}, session::Ended{});
+    reserved.number = ++last;
+    reserved.up_to = last + kReservedAtOnce;
+    const std::string name = std::string(kReservedName) + std::to_string(reserved.up_to);
+    state_.Append({partition, reserved.number}, session::Connected{name, UINT32_MAX, 5, {}});
+  }
+  return {partition, ++last};
+}
+
+void Presence::Report(const Who& who, std::string_view event, std::string_view user_name,
+                      const nlohmann::ordered_json& details) {
+  const session::SessionKey key = NextKey(who.partition);
+  nlohmann::ordered_json json = {{"event", event},
+                                 {"client_id", who.client_id},
+                                 {"number", key.number - kFirstEventNumber},
+                                 {"time", TimeText(state_.WallNow())},
+                                 {"username", nullptr}};
+  if (!user_name.empty()) json["username"] = user_name;
+  json.update(details);
+  const std::string payload =
+      json.dump(-1, ' ', false, nlohmann::ordered_json::error_handler_t::replace);
+  const std::string topic =
+      "$events/clients/" + ClientEvents::LevelOf(who.client_id) + "/" + std::string(event);
+  if (topic.size() > UINT16_MAX) return state_.stats.presence_unreported.Add();
+  wills_.PublishKept(key, who.client_id,
+                     mqtt::Message::Make({.topic = topic,
+                                          .payload = payload,
+                                          .qos = Qos::kAtLeastOnce,
+                                          .from_broker = true,
+                                          .received_at = state_.now}));
+}
+
+bool Presence::Restore(const session::SessionImage& image) {
+  const std::string& name = image.client_id;
+  if (name.starts_with(kReservedName)) {
+    Reserved& reserved = reserved_[image.key.partition] = {image.key.number};
+    std::from_chars(name.data() + kReservedName.size(), name.data() + name.size(), reserved.up_to);
+    state_.last_session_number = std::max(state_.last_session_number, reserved.up_to);
+    return true;
+  }
+  if (!name.starts_with(kOnlineName)) return false;
+  if (!state_.options.presence) {
+    state_.Append(image.key, session::Ended{});
+    return true;
+  }
+  Online online{image.key.number, 0, image.user_name, /*doubtful=*/true};
+  std::from_chars(name.data() + kOnlineName.size(), name.data() + name.size(), online.claim);
+  online_[image.key.partition][name.substr(name.find('/', kOnlineName.size()) + 1)] = online;
+  return true;
+}
+
+void Presence::Doubt(PartitionId partition) {
+  for (auto& [client_id, online] : online_[partition])
+    online.doubtful = true;
+}
+
+void Presence::Settle(PartitionId partition) {
+  if (!Reports(partition)) return;
+  auto& clients = online_[partition];
+  for (auto next = clients.begin(); next != clients.end();) {
+    const auto& [client_id, online] = *next++;
+    if (online.doubtful) Lost({partition, client_id, online.claim});
+  }
+}
+
+void Presence::Begin() {
+  if (state_.cluster.clustered()) return;
+  for (const auto& [partition, clients] : online_)
+    Settle(partition);
+}
+
+}  // namespace skein::shard

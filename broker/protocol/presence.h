@@ -1,0 +1,102 @@
+// Who is online, as events that can be relied on.
+//
+// Purpose: the owner of a client id publishes one QoS 1 event for each change, to
+// $events/clients/{client_id}/connected, disconnected or ended (docs/presence.md). What it has
+// reported as online is in the partition's log, in one commit with the event, so the next owner
+// reports only what differs. An event travels as a kept will does (Wills), and the number of its
+// key, which never goes back in a partition, is its number. Thread: confined to the shard. Limits:
+// one entry a connected client. While the disk is full, a partition lacks copies or kMaxPending
+// events wait, new connections are not reported, and counted.
+#pragma once
+
+#include <deque>
+#include <map>
+#include <nlohmann/json_fwd.hpp>
+#include <string>
+#include <string_view>
+
+#include "broker/protocol/wills.h"
+#include "broker/shard/state.h"
+
+namespace skein::shard {
+
+class Presence {
+ public:
+  static constexpr size_t kMaxPending = 100'000;
+  // A connection that was taken over is reported if its successor has not come by then.
+  static constexpr TimeMs kSuccessorMs = 3'000;
+
+  struct Who {
+    session::PartitionId partition = 0;
+    const std::string& client_id;
+    ClaimId claim = 0;  // 0: the owner serves the connection
+  };
+
+  Presence(ShardState* state, Wills* wills);
+
+  // Saying the same of a claim again changes nothing.
+  void Connected(const Who& who, std::string_view user_name, const ClientOrigin& origin,
+                 bool session_present);
+  void Disconnected(const Who& who, EndReason why);
+  // The connection is gone, and the node that could say why is, too.
+  void Lost(const Who& who);
+  // A session that has outlived its connection ends.
+  void Ended(const session::Session& session, std::string_view why);
+
+  // True: what the store holds is an entry of ours, and no session. It is in doubt.
+  bool Restore(const session::SessionImage& image);
+  // A roll call follows: all connections of the partition are in doubt.
+  void Doubt(session::PartitionId partition);
+  // All nodes have named their clients: those still in doubt are lost.
+  void Settle(session::PartitionId partition);
+  // Without a cluster there is no roll call.
+  void Begin();
+  void Forget(session::PartitionId partition) {
+    online_.erase(partition);
+    reserved_.erase(partition);
+  }
+  void Run() {
+    if (!taken_.empty()) ReportTaken();
+  }
+
+ private:
+  struct Online {
+    uint64_t number = 0;  // of its key in the store
+    ClaimId claim = 0;
+    std::string user_name;
+    bool doubtful = false;
+    bool taken = false;
+  };
+  // The store forgets the numbers of keys that have ended, so one key says how far they may go.
+  struct Reserved {
+    uint64_t number = 0;  // of that key
+    uint64_t up_to = 0;
+  };
+  struct Taken {
+    TimeMs due = 0;
+    session::SessionKey key;
+    std::string client_id;
+  };
+
+  bool Reports(session::PartitionId partition) const {
+    return state_.options.presence && state_.cluster.MayWrite(partition);
+  }
+  // Null: the client id is not reported as online.
+  Online* Find(session::PartitionId partition, const std::string& client_id);
+  void ReportOffline(const Who& who, std::string_view why);
+  void ReportTaken();
+  session::SessionKey NextKey(session::PartitionId partition);
+  void Report(const Who& who, std::string_view event, std::string_view user_name,
+              const nlohmann::ordered_json& details);
+
+  ShardState& state_;
+  Wills& wills_;
+  std::map<session::PartitionId, std::map<std::string, Online>> online_;
+  std::map<session::PartitionId, Reserved> reserved_;
+  std::deque<Taken> taken_;
+};
+
+// Empty unless presence is reported.
+ClientOrigin OriginOf(const ShardState& state, const Connection& connection);
+
+}  // namespace skein::shard

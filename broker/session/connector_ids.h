@@ -1,0 +1,32 @@
+// What the broker and its connectors agree on beyond MQTT.
+//
+// Purpose: a connector is an MQTT 5 client inside the process with two durable sessions,
+// $connector/{name} and $connector/{name}/dead. Source of the rules: docs/adr/0019. Thread: pure.
+#pragma once
+
+#include <string_view>
+
+#include "broker/base/types.h"
+
+namespace skein::session {
+
+inline constexpr std::string_view kConnectorIdPrefix = "$connector/";
+
+// Its sessions end when a running owner has not seen it for so long: it is no longer configured.
+inline constexpr TimeMs kConnectorExpiryMs = 24 * 3'600'000;
+
+// The first user property of each PUBLISH to a connector that has subscribed with an identifier:
+// "{time of receipt} {sequence in the queue}". It is the same in each repetition.
+inline constexpr std::string_view kReceiptProperty = "r";
+
+inline bool IsConnectorId(std::string_view client_id) {
+  return client_id.starts_with(kConnectorIdPrefix);
+}
+
+// What of a client id decides its partition: the sessions of one connector stay together.
+inline std::string_view PartitionKey(std::string_view client_id) {
+  if (!IsConnectorId(client_id)) return client_id;
+  return client_id.substr(0, client_id.find('/', kConnectorIdPrefix.size()));
+}
+
+}  // namespace skein::session

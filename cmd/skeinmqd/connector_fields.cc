@@ -1,0 +1,147 @@
+// The fields of an entry of `connectors`, see record_lists.h.
+#include "absl/algorithm/container.h"
+#include "absl/strings/str_split.h"
+#include "broker/connectors/topic_pattern.h"
+#include "cmd/skeinmqd/cluster_peers.h"
+#include "cmd/skeinmqd/record_lists.h"
+
+namespace skein::config {
+namespace {
+
+using connectors::Spec;
+
+constexpr std::string_view kBridgeVersions[] = {"3.1.1", "5"};
+constexpr std::string_view kRetainedFrom[] = {"remote", "local", "none"};
+constexpr std::string_view kBodyFormats[] = {"json", "raw"};
+
+bool IsGiven(std::string_view text) {
+  return !text.empty();
+}
+
+bool IsPair(std::string_view line) {
+  return !connectors::SplitLine(line).first.empty();
+}
+
+bool IsPattern(std::string_view line) {
+  return connectors::TopicPattern::Parse(line).has_value();
+}
+
+bool IsProtocolName(std::string_view text) {
+  return text.size() <= 255;
+}
+
+constexpr Field kConnectorFields[] = {
+    Text<&Spec::name>("name", kNodeIdAllowed, "Names its queue: under a new name it has a new one.",
+                      IsNodeId)
+        .Usually("required"),
+    Word<&Spec::type>("type", connectors::kTypeNames,
+                      "A bridge, a webhook, to Kafka, or from Kafka.")
+        .Usually("required"),
+    Text<&Spec::url>(
+        "url", "mqtt://, mqtts://, http:// or https://...",
+        "mqtt: the remote broker, or a list of the nodes of one cluster. http: where to POST.",
+        IsGiven)
+        .Usually("required for mqtt and http"),
+    Text<&Spec::from>("from", "a list", "http, kafka: topic filters. kafka_consumer: Kafka topics.",
+                      IsGiven)
+        .Usually("required but for mqtt"),
+    Number<&Spec::qos>("qos", Unit::kCount, {0, 1},
+                       "http, kafka: of the subscriptions; with 0 nothing is queued on disk. "
+                       "kafka_consumer: of what it publishes."),
+    Number<&Spec::window>("window", Unit::kCount, {1, 60'000},
+                          "Messages under way, and so the most that a failure repeats."),
+    Number<&Spec::max_refusals>(
+        "max_refusals", Unit::kCount, {0, UINT32_MAX},
+        "When the target refuses more messages in a row, they wait and do not become dead letters.")
+        .OrUnlimited(),
+    Text<&Spec::ca_file>("ca_file", "a path", "Authorities that the target is checked by.")
+        .Usually("the system's"),
+    Text<&Spec::cert_file>("cert_file", "a path", "A client certificate to show."),
+    Text<&Spec::key_file>("key_file", "a path", "Its key."),
+    Text<&Spec::topics>(
+        "topics",
+        "a list of PATTERN [out|in|both [QOS [LOCAL-PREFIX REMOTE-PREFIX]]], in quotes if it "
+        "begins with #",
+        "mqtt: as the `topic` lines of mosquitto.conf; the first that fits decides.", IsPattern)
+        .Usually("required for mqtt"),
+    Text<&Spec::client_id>("client_id", "a text",
+                           "mqtt: at the remote broker, which keeps a session under it.", IsGiven)
+        .Usually("required for mqtt"),
+    Text<&Spec::username>("username", "a text", "mqtt: at the remote broker."),
+    Text<&Spec::password>("password", "a text", "mqtt: best as `${secret:NAME}`."),
+    Word<&Spec::v5>("version", kBridgeVersions, "mqtt: of the protocol."),
+    Flag<&Spec::try_private>(
+        "try_private",
+        "mqtt, 3.1.1: tell the remote broker that this is a bridge, as mosquitto does."),
+    Number<&Spec::keep_alive>("keep_alive", Unit::kSeconds, {1, 65'535},
+                              "mqtt: it reconnects after one and a half times as much silence."),
+    Word<&Spec::retained_from>(
+        "retained_from", kRetainedFrom,
+        "mqtt: whose retained messages a new `both` pattern copies; none: no pattern copies any."),
+    Text<&Spec::alpn>("alpn", "up to 255 characters",
+                      "mqtt: the protocol to ask for in the TLS handshake.", IsProtocolName),
+    Text<&Spec::headers>("headers", "a map of names and values",
+                         "http: of each request. kafka: of each record; values are templates.",
+                         IsPair),
+    Text<&Spec::signing_secret>("signing_secret", "a text, or a list while it is changed",
+                                "http: requests are signed with each."),
+    Word<&Spec::raw>("format", kBodyFormats,
+                     "http: a JSON array of messages, or one payload as it is."),
+    Number<&Spec::batch>("batch", Unit::kCount, {1, 10'000},
+                         "http: messages in one request, at most."),
+    Number<&Spec::concurrency>("concurrency", Unit::kCount, {1, 64},
+                               "http: requests at a time; never two with the same topic."),
+    Number<&Spec::timeout_ms>("timeout", Unit::kMilliseconds, {10, 60'000},
+                              "http: then the request is repeated."),
+    Text<&Spec::brokers>("brokers", "a list of HOST:PORT",
+                         "kafka, kafka_consumer: bootstrap servers.", IsGiven)
+        .Usually("required for Kafka"),
+    Text<&Spec::properties>("properties", "a map of names and values",
+                            "kafka, kafka_consumer: settings of librdkafka, such as those of SASL.",
+                            IsPair),
+    Text<&Spec::group>("group", "a text", "kafka_consumer: the consumer group.", IsGiven)
+        .Usually("required for kafka_consumer"),
+    Text<&Spec::topic>("topic", "a template",
+                       "kafka: the Kafka topic; `/` becomes `.`. kafka_consumer: the MQTT topic.",
+                       IsGiven)
+        .Usually("required for Kafka"),
+    Text<&Spec::key>("key", "a template", "kafka: the record's key; empty: none."),
+    Text<&Spec::payload>("payload", "a template", "http, kafka, kafka_consumer: what is sent."),
+    Flag<&Spec::retain>("retain", "kafka_consumer: it publishes retained messages."),
+};
+
+// By connectors::Type.
+struct FieldNames {
+  const char* required;
+  const char* optional;
+};
+constexpr FieldNames kFieldsOfType[] = {
+    {"url topics client_id",
+     "max_refusals username password version try_private keep_alive retained_from alpn"},
+    {"url from",
+     "max_refusals qos headers signing_secret format batch concurrency timeout payload"},
+    {"brokers from topic", "max_refusals qos headers properties key payload"},
+    {"brokers from topic group", "qos properties payload retain"},
+};
+constexpr const char* kFieldsOfAll = "name type window ca_file cert_file key_file";
+
+RecordList::Use UseOf(const Field& field, const void* record) {
+  const FieldNames& names =
+      kFieldsOfType[static_cast<size_t>(static_cast<const Spec*>(record)->type)];
+  const auto among = [&](const char* list) {
+    return absl::c_linear_search(absl::StrSplit(list, ' '), std::string(field.name));
+  };
+  if (among(names.required)) return RecordList::Use::kRequired;
+  return among(names.optional) || among(kFieldsOfAll) ? RecordList::Use::kOptional
+                                                      : RecordList::Use::kNone;
+}
+
+}  // namespace
+
+constinit const RecordList kConnectors = [] {
+  RecordList list = ListOf<&Config::connectors>(kConnectorFields, "a map of these");
+  list.use = UseOf;
+  return list;
+}();
+
+}  // namespace skein::config

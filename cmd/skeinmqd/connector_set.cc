@@ -1,0 +1,205 @@
+#include "cmd/skeinmqd/connector_set.h"
+
+#include <sys/socket.h>
+#include <cerrno>
+#include <set>
+#include <utility>
+
+#include "absl/algorithm/container.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "broker/base/mask_url.h"
+#include "broker/base/read_file.h"
+#include "broker/connectors/io/workers.h"
+#include "cmd/skeinmqd/admin_shards.h"
+
+namespace skein {
+namespace {
+
+std::string TargetOf(const connectors::Spec& spec) {
+  return absl::StrJoin(spec.url.empty() ? spec.brokers : spec.url, ",",
+                       [](std::string* out, const std::string& url) { *out += MaskUrl(url); });
+}
+
+connectors::SessionFacts FactsOf(const shard::ShardState& state, const std::string& client_id) {
+  const session::Session* const session = state.sessions.Find(client_id);
+  if (session == nullptr) return {};
+  connectors::SessionFacts facts{{}, session->stored.messages, session->stored.bytes};
+  if (const session::Outbound* const outbound = session->outbound_if_any()) {
+    facts.messages += outbound->queued() + outbound->in_flight();
+    facts.bytes += outbound->bytes();
+  }
+  for (const auto& [filter, handle] : session->subscriptions)
+    facts.filters.emplace_back(state.subscriptions.text(filter));
+  return facts;
+}
+
+}  // namespace
+
+absl::StatusOr<std::vector<PreparedConnector>> PrepareConnectors(const config::Config& config,
+                                                                 const std::string& config_file,
+                                                                 const config::Origins& origins) {
+  const auto read = [&](const std::string& name) -> absl::StatusOr<std::string> {
+    if (config.secrets_dir.empty())
+      return absl::InvalidArgumentError("${secret:" + name + "} needs secrets_dir");
+    return ReadLine(config.secrets_dir + "/" + name);
+  };
+  std::vector<PreparedConnector> prepared;
+  std::set<std::string> names;
+  for (connectors::Spec spec : config.connectors) {
+    const std::string target = TargetOf(spec);
+    absl::Status status = connectors::ResolveSecrets(read, &spec);
+    if (status.ok()) status = connectors::CheckSpec(spec);
+    if (!names.insert(spec.name).second)
+      status = absl::InvalidArgumentError("the name is given twice");
+    if (names.size() > kMaxConnectors)
+      status = absl::InvalidArgumentError(absl::StrCat("allowed: ", kMaxConnectors, " connectors"));
+    if (!status.ok()) {
+      const auto origin = origins.find(absl::StrCat("connectors[", prepared.size(), "]"));
+      const std::string line =
+          origin == origins.end() ? "" : origin->second.substr(origin->second.find(':'));
+      return absl::InvalidArgumentError(
+          absl::StrCat(config_file, line, ": connector '", spec.name, "': ", status.message()));
+    }
+    for (const std::string* file : {&spec.ca_file, &spec.cert_file, &spec.key_file})
+      spec.certificates += std::hash<std::string>()(ReadFile(*file).value_or(""));
+    prepared.push_back({std::move(spec), target});
+  }
+  return prepared;
+}
+
+std::vector<std::string> ConnectorFiles(const config::Config& config) {
+  std::vector<std::string> files;
+  const auto note = [&](const std::string& name) {
+    return files.emplace_back(config.secrets_dir + "/" + name);
+  };
+  for (connectors::Spec spec : config.connectors) {
+    files.insert(files.end(), {spec.ca_file, spec.cert_file, spec.key_file});
+    connectors::ResolveSecrets(note, &spec).IgnoreError();
+  }
+  return files;
+}
+
+ConnectorSet::ByName ConnectorSet::all() const {
+  MutexLock lock(mutex_);
+  return all_;
+}
+
+void ConnectorSet::Apply(std::vector<PreparedConnector> wanted) {
+  ByName old = all();
+  ByName next;
+  for (const PreparedConnector& each : wanted) {
+    const auto known = old.find(each.spec.name);
+    if (known != old.end() && known->second->spec() == each.spec) next.insert(old.extract(known));
+  }
+  for (const auto& gone : old)
+    gone.second->Stop(/*removed=*/absl::c_none_of(
+        wanted, [&](const auto& each) { return each.spec.name == gone.first; }));
+  for (const auto& [name, connector] : old)
+    connector->Join();
+  for (PreparedConnector& each : wanted) {
+    const std::string name = each.spec.name;
+    if (next.contains(name)) continue;
+    if (auto loop = net::EventLoop::Create(); loop.ok()) {
+      next[name] = std::make_shared<connectors::Connector>(
+          std::move(each.spec), std::move(each.target), static_cast<Host*>(this), &log_,
+          *std::move(loop));
+    } else {
+      log_.Log(LogLevel::kError, "connector.not_started",
+               {{"connector", name}, {"error", std::string(loop.status().message())}});
+    }
+  }
+  MutexLock lock(mutex_);
+  all_ = std::move(next);
+}
+
+void ConnectorSet::Stop() {
+  const ByName stopping = all();
+  for (const auto& [name, connector] : stopping)
+    connector->Stop(/*removed=*/false);
+  for (const auto& [name, connector] : stopping)
+    connector->Join();
+  MutexLock lock(mutex_);
+  all_.clear();
+}
+
+// --- for connectors ---
+
+session::PartitionId ConnectorSet::PartitionOf(const std::string& connector) const {
+  return shard::PartitionOf(connectors::QueueIdOf(connector), broker_->partitions());
+}
+
+std::optional<connectors::ConnectorFacts> ConnectorSet::Look(const std::string& connector) {
+  if (!broker_->serving()) return std::nullopt;
+  const session::PartitionId partition = PartitionOf(connector);
+  const auto facts = std::make_shared<std::optional<connectors::ConnectorFacts>>();
+  const auto question = std::make_shared<shard::Question>([=](const shard::ShardState& state) {
+    if (state.cluster.IsServedHere(partition) && !state.draining)
+      *facts = {FactsOf(state, connectors::QueueIdOf(connector)),
+                FactsOf(state, connectors::DeadIdOf(connector))};
+    return true;
+  });
+  const bool answered =
+      broker_->Ask(partition % broker_->shards(), question) && question->Await(kShardsMs);
+  return answered ? *facts : std::nullopt;
+}
+
+absl::StatusOr<net::Fd> ConnectorSet::Attach(const std::string& connector) {
+  int ends[2];
+  if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0, ends) != 0)
+    return net::ErrnoStatus(errno, "socketpair");
+  broker_->Attach(PartitionOf(connector) % broker_->shards(), net::Fd(ends[0]));
+  return net::Fd(ends[1]);
+}
+
+// --- for operators ---
+
+std::vector<connectors::Status> ConnectorSet::List() const {
+  std::vector<connectors::Status> list;
+  for (const auto& [name, connector] : all())
+    list.push_back(connector->status());
+  return list;
+}
+
+absl::StatusOr<uint64_t> ConnectorSet::Carry(const std::string& name, connectors::Order order) {
+  const ByName now = all();
+  if (!now.contains(name)) return absl::NotFoundError("there is no connector '" + name + "'");
+  return now.at(name)->Carry(order);
+}
+
+void ConnectorSet::AddMetrics(metrics::Sheet* sheet) const {
+  using connectors::Status;
+  const std::vector<Status> list = List();
+  metrics::Family states = sheet->Gauge("skeinmq_connector_state",
+                                        "1 for the state that a connector is in on this node.");
+  for (const Status& status : list) {
+    for (size_t i = 0; i < connectors::kStateNames.size(); ++i)
+      states.Set({{"connector", status.name}, {"state", std::string(connectors::kStateNames[i])}},
+                 static_cast<size_t>(status.state) == i);
+  }
+  metrics::Family messages = sheet->Counter("skeinmq_connector_messages_total",
+                                            "Messages of a connector, by what became of them.");
+  for (const Status& status : list) {
+    for (size_t i = 0; i < status.tally.size(); ++i)
+      messages.Set(
+          {{"connector", status.name}, {"result", std::string(connectors::kOutcomeNames[i])}},
+          static_cast<double>(status.tally[i]));
+  }
+  const auto gauge = [&](const char* name, const char* help, const auto& read, double unit = 1) {
+    metrics::Family family = sheet->Gauge(name, help);
+    for (const Status& status : list)
+      family.Set({{"connector", status.name}},
+                 static_cast<double>(std::invoke(read, status)) * unit);
+  };
+  gauge("skeinmq_connector_queue_messages", "Messages that its target does not have yet.",
+        &Status::queued_messages);
+  gauge("skeinmq_connector_queue_bytes", "Their size.", &Status::queued_bytes);
+  gauge("skeinmq_connector_queue_limit_bytes", "How large they may be.",
+        [this](const Status&) { return limits().max_connector_queued_bytes; });
+  gauge("skeinmq_connector_oldest_seconds", "The age of the oldest of them.", &Status::oldest_ms,
+        metrics::kMilli);
+  gauge("skeinmq_connector_dead_letters", "Messages that wait to be replayed or dropped.",
+        &Status::dead_letters);
+}
+
+}  // namespace skein

@@ -1,0 +1,65 @@
+// The connectors of a node, as its configuration has them.
+//
+// Purpose: starts, replaces and stops them; gives them the broker; shows them to operators. Thread:
+// Apply() and Stop() on main, the rest on any. Life cycle: Stop() before the broker does. Limits:
+// kMaxConnectors.
+#pragma once
+
+#include <map>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "broker/connectors/io/connector.h"
+#include "broker/metrics/sheet.h"
+#include "broker/node/broker.h"
+#include "cmd/skeinmqd/loader.h"
+
+namespace skein {
+
+inline constexpr size_t kMaxConnectors = 100;
+
+struct PreparedConnector {
+  connectors::Spec spec;  // with its secrets
+  std::string target;     // without them
+};
+
+// Reads their secrets and checks them. An error names file, line and field.
+absl::StatusOr<std::vector<PreparedConnector>> PrepareConnectors(const config::Config& config,
+                                                                 const std::string& config_file,
+                                                                 const config::Origins& origins);
+// Secrets and certificates.
+std::vector<std::string> ConnectorFiles(const config::Config& config);
+
+class ConnectorSet final : public connectors::Control, private connectors::Host {
+ public:
+  explicit ConnectorSet(Logger* log) : log_(*log) {}
+  ~ConnectorSet() override { Stop(); }
+
+  // Before the first Apply().
+  void SetBroker(shard::Broker* broker) { broker_ = broker; }
+  // One that is as it was goes on undisturbed; one that has changed keeps its queue.
+  void Apply(std::vector<PreparedConnector> wanted);
+  void Stop();
+
+  std::vector<connectors::Status> List() const override;
+  absl::StatusOr<uint64_t> Carry(const std::string& name, connectors::Order order) override;
+  void AddMetrics(metrics::Sheet* sheet) const;
+
+ private:
+  using ByName = std::map<std::string, std::shared_ptr<connectors::Connector>>;
+
+  TimeMs Now() const override { return broker_->Now(); }
+  const Limits& limits() const override { return broker_->limits(); }
+  std::optional<connectors::ConnectorFacts> Look(const std::string& connector) override;
+  absl::StatusOr<net::Fd> Attach(const std::string& connector) override;
+  session::PartitionId PartitionOf(const std::string& connector) const;
+  ByName all() const;
+
+  Logger& log_;
+  shard::Broker* broker_ = nullptr;
+  mutable Mutex mutex_;
+  ByName all_ ABSL_GUARDED_BY(mutex_);
+};
+
+}  // namespace skein

@@ -1,0 +1,71 @@
+"""What happens to a target while 1,000 numbered messages a second flow. A fault is a context.
+
+Each lasts while $FAULT_SECONDS (1) thousand messages are published. The tests run in a network of their own, where packets can be dropped.
+"""
+
+import contextlib
+import os
+import signal
+
+import pytest
+from connectors import judge
+from network import Network, run, why_not
+
+MESSAGES = int(float(os.environ.get("FAULT_SECONDS", 1)) * 1000)
+WINDOW = 200
+
+
+@pytest.fixture(scope="module")
+def own_network():
+    if why_not():
+        pytest.skip(why_not())
+    network = Network()
+    try:
+        with network.add("all").entered():
+            yield
+    finally:
+        network.remove()
+
+
+@contextlib.contextmanager
+def between(begin, end):
+    begin()
+    try:
+        yield
+    finally:
+        end()
+
+
+def killed(server, how=signal.SIGKILL):
+    return between(lambda: server.end(how), server.start)
+
+
+def stopped(servers):
+    def send(number):
+        for server in servers:
+            server.process.send_signal(number)
+    return between(lambda: send(signal.SIGSTOP), lambda: send(signal.SIGCONT))
+
+
+def cut_off(*ports):
+    def rules(action):
+        for port in ports:
+            for side in ("--dport", "--sport"):
+                run("iptables", "-w", action, "INPUT", "-p", "tcp", side, port, "-j", "DROP")
+    return between(lambda: rules("-A"), lambda: rules("-D"))
+
+
+def suffer(faults, *streams):
+    """`faults` by name, one after the other. A stream is (source with `count`, what reads the target, duplicates that a fault may make)."""
+    seen = [0] * len(streams)
+    for name, fault in faults.items():
+        streams[0][0].progress(300)
+        with fault:
+            streams[0][0].progress(MESSAGES)
+        for index, (source, read, duplicates) in enumerate(streams):
+            count = source.count
+            now = judge(lambda: [number for number in read() if number <= count], count, seen[index] + duplicates)
+            print(f"{name}, stream {index}: {count} so far, {now - seen[index]} duplicates")
+            seen[index] = now
+    for (source, read, duplicates), before in zip(streams, seen):
+        judge(read, source.finish(), before + duplicates)

@@ -1,0 +1,112 @@
+"""Brokers and web servers fail under a connector, and the node that runs it does: nothing is lost. Kafka's turn is in test_kafka.py."""
+
+import contextlib
+import pathlib
+import signal
+
+import pytest
+from admin_document import api
+from connectors import Collector, Numbers, Site, wait_for, write_config
+from etcd import EtcdCluster
+from faults_of_targets import WINDOW, between, cut_off, killed, own_network, stopped, suffer  # noqa: F401
+from secure import Certificates
+from support.broker import free_port
+from targets import HaProxy, Mosquitto, WebServer
+
+pytestmark = [pytest.mark.usefixtures("own_network"), pytest.mark.slow]
+ROOMY = {"limits.max_queued_messages": 1_000_000, "limits.max_queued_bytes": "1GiB"}
+
+
+class Cluster(EtcdCluster):
+    """Its nodes keep their ports for clients."""
+
+    def __init__(self, folder, **fields):
+        folder.mkdir(exist_ok=True)
+        self.doors = {name: free_port() for name in "abc"}
+        super().__init__(folder, settings={**ROOMY, "cluster.replace_after": "1h"}, **fields)
+
+    def where(self, name):
+        return {"host": "127.0.0.1", "port": self.doors[name]}
+
+    def addresses(self):
+        return [("127.0.0.1", port) for port in self.doors.values()]
+
+    close = EtcdCluster.stop
+
+
+def bridge(url, qos, **fields):
+    return {"name": "b", "type": "mqtt", "url": url, "client_id": "bridge", "window": WINDOW, "keep_alive": 5,
+            "topics": [f"out/# out {qos}", f"in/# in {qos}"], **fields}
+
+
+@contextlib.contextmanager
+def both_ways(here, there, duplicates, remote_window=200):
+    with Collector(there, "out") as far, Collector(here, "in") as near, \
+            Numbers(here, "out") as going, Numbers(there, "in", remote_window) as coming:
+        yield (going, lambda: far.got, duplicates), (coming, lambda: near.got, duplicates)
+
+
+@pytest.mark.parametrize("version, qos", [("5", 2), ("3.1.1", 1)])
+def test_mosquitto(tmp_path, version, qos):
+    def restart(anonymous):
+        remote.end(signal.SIGTERM)
+        remote.configure(f"allow_anonymous {anonymous}\n")
+        remote.start()
+
+    with Mosquitto(tmp_path / "remote") as remote, Site(tmp_path, bridge(remote.url, qos, version=version), **ROOMY) as site:
+        site.wait(state="running")
+        with both_ways(lambda: [site.address], lambda: [remote.address], 0 if qos == 2 else WINDOW, remote_window=10) as streams:
+            suffer({"ended": killed(remote, signal.SIGTERM), "stopped": stopped([remote]), "cut off": cut_off(remote.port),
+                    "refusing": between(lambda: restart("false"), lambda: restart("true"))}, *streams)
+
+
+def test_a_second_cluster(tmp_path):
+    with contextlib.closing(Cluster(tmp_path / "remote")) as remote, \
+            Site(tmp_path, bridge([f"mqtt://127.0.0.1:{port}" for port in remote.doors.values()], 2), **ROOMY) as site:
+        site.wait(state="running")
+        owner = api(remote.nodes["a"], "/api/v1/clients/bridge")["owner"]
+        with both_ways(lambda: [site.address], remote.addresses, 0) as streams:
+            suffer({"refusing": between(lambda: api(remote.nodes["a"], "/api/v1/bans", "POST", {"client_id": "bridge"}, status=201),
+                                        lambda: api(remote.nodes["a"], "/api/v1/bans", "DELETE", client_id="bridge")),
+                    "cut off": cut_off(*remote.doors.values()), "stopped": stopped(remote.nodes.values()),
+                    "killed": between(lambda: remote.kill(owner), lambda: remote.start(owner))}, *streams)
+
+
+def test_a_web_server_behind_haproxy(tmp_path):
+    certificates = Certificates(tmp_path / "tls")
+    (pem := tmp_path / "both.pem").write_text("".join(pathlib.Path(file).read_text() for file in certificates.files("server")))
+
+    def answering(status):
+        return between(lambda: setattr(web, "answer", lambda _: status), lambda: setattr(web, "answer", lambda _: 200))
+
+    with WebServer() as web, HaProxy(tmp_path / "proxy", web.server_port, pem) as proxy, \
+            Site(tmp_path, {"name": "h", "type": "http", "url": proxy.url, "from": ["out/#"], "ca_file": certificates.ca,
+                            "window": WINDOW}) as site, Numbers(lambda: [site.address], "out") as numbers:
+        suffer({"killed": killed(proxy), "stopped": stopped([proxy]), "cut off": cut_off(proxy.port), "503": answering(503),
+                "401": answering(401)}, (numbers, lambda: [each["payload"] for each in web.taken()], WINDOW))
+
+
+@pytest.mark.parametrize("kind", ["mqtt", "http"])
+def test_the_node_that_runs_it_dies(tmp_path, kind):
+    @contextlib.contextmanager
+    def its_node(end):
+        cluster.wait_balanced()
+        name = wait_for(cluster.nodes["a"], "b", state="running")["node"]
+        end(name)
+        wait_for(next(iter(cluster.nodes.values())), "b", state="running", node=lambda node: node != name)
+        yield
+        cluster.start(name)
+
+    with Site(tmp_path / "remote", **ROOMY) as remote, WebServer() as web:
+        hook = {"name": "b", "type": "http", "url": web.url, "from": ["out/#"], "window": WINDOW}
+        config = write_config(tmp_path, [hook if kind == "http" else bridge(remote.url, 2)])
+        with contextlib.closing(Cluster(tmp_path, arguments=["--config", config])) as cluster:
+            wait_for(cluster.nodes["a"], "b", state="running")
+            faults = {"killed": its_node(cluster.kill), "drained": its_node(cluster.drain)}
+            if kind == "mqtt":
+                with both_ways(cluster.addresses, lambda: [remote.address], 0) as streams:
+                    suffer(faults, *streams)
+                return
+            with Numbers(cluster.addresses, "out") as numbers:
+                suffer(faults, (numbers, lambda: [each["payload"] for each in web.taken()], 2 * WINDOW))  # it moves there and back
+            assert len({each["id"] for each in web.taken()}) == numbers.count, "a repetition has the id of its message"

@@ -1,0 +1,62 @@
+#include "broker/connectors/template.h"
+
+#include <gtest/gtest.h>
+
+#include "broker/mqtt/client_codec.h"
+
+namespace skein::connectors {
+namespace {
+
+// The text, or the error behind "! ".
+std::string Rendered(std::string_view text,
+                     std::string_view payload = R"({"a":[7,{"b":"x\"y"}],"n":null})") {
+  std::string properties;
+  mqtt::AppendUserProperty("k.1", "v", &properties);
+  const Delivery delivery{
+      .message = mqtt::Message::Make(
+          {.topic = "p//t", .properties = properties, .payload = payload, .received_at = 1'500}),
+      .sequence = 9};
+  Values values(delivery);
+  const absl::StatusOr<Template> parsed = Template::Parse(text);
+  const absl::StatusOr<std::string> rendered =
+      parsed.ok() ? parsed->Render(&values) : parsed.status();
+  return rendered.ok() ? *rendered : "! " + std::string(rendered.status().message());
+}
+
+TEST(TemplateTest, Values) {
+  EXPECT_EQ(Rendered("$x ${topic} ${topic[1]}${topic[2]}${topic[3]} ${user.k.1}"), "$x p//t pt v");
+  EXPECT_EQ(Rendered("${time} ${time_ms} ${qos} ${retain}"),
+            "1970-01-01T00:00:01.500Z 1500 0 false");
+  EXPECT_EQ(Rendered("${id}"), "00000000000005dc0000000000000009");
+  EXPECT_EQ(Rendered("${payload.a[0]} ${payload.a[1].b} ${payload.a[1].b|json} ${payload.n|json}"),
+            R"(7 x"y "x\"y" null)");
+  EXPECT_EQ(Rendered("${payload|hex} ${payload|base64} ${payload|json}", "\n\xff"),
+            "0aff Cv8= \"\\n\xEF\xBF\xBD\"");
+}
+
+TEST(TemplateTest, WhatIsMissingIsAnErrorOrItsDefault) {
+  for (const std::string name : {"topic[4]", "payload.a[2]", "payload.a[0].b", "payload.n",
+                                 "user.k", "key", "content_type"}) {
+    EXPECT_EQ(Rendered("${" + name + "}"), "! the message has no ${" + name + "}");
+    EXPECT_EQ(Rendered("${" + name + ":-none}"), "none");
+  }
+  EXPECT_EQ(Rendered("${payload.a:-0}", "no JSON"), "0");
+  EXPECT_EQ(Rendered("${payload[0]:-0}", std::string(100'000, '[') + std::string(100'000, ']')),
+            "0");
+}
+
+TEST(TemplateTest, AMistakeNamesItsColumn) {
+  for (const char* text : {"ab${topic", "ab${}", "ab${topik}", "ab${topic[0]}", "ab${user}",
+                           "ab${id.x}", "ab${id|rot13}"})
+    EXPECT_TRUE(Rendered(text).starts_with("! column 3: ")) << text;
+}
+
+TEST(TemplateTest, OnlyOneWholeValueIsJson) {
+  EXPECT_TRUE(IsJson(" {\"a\": \"" + std::string(99, '[') + "\"}\n"));
+  for (const std::string& text :
+       std::vector<std::string>{"", "1},{", {"1\0},{", 5}, "\xEF\xBB\xBF{}", "\"\xff\""})
+    EXPECT_FALSE(IsJson(text)) << text;
+}
+
+}  // namespace
+}  // namespace skein::connectors
