@@ -28,7 +28,7 @@ Bridge::Bridge(const Spec& spec, LocalSessions* local, std::unique_ptr<Link> lin
       link_(std::move(link)),
       routes_(spec),
       remote_([this](const mqtt::Publish& packet) { OnRemotePublish(packet); },
-              [this](const mqtt::Ack& ack) { RouteAck(ack, &in_, &out_); }),
+              [this](const mqtt::Ack& ack) { RouteAck(ack, &in_, &out_); }, kMaxHeldBytes),
       out_(spec, /*inbound=*/false, &remote_, local, &routes_),
       in_(spec, /*inbound=*/true, &remote_, local, &routes_),
       as_bridge_(spec.v5 || spec.try_private) {}
@@ -72,9 +72,14 @@ void Bridge::Connect() {
   phase_ = Phase::kConnecting;
 }
 
+std::set<std::string> Bridge::RemoteNotes() const {
+  std::set<std::string> notes = local_.notes();
+  std::erase_if(notes, [](const std::string& note) { return !note.starts_with(kRemoteNote); });
+  return notes;
+}
+
 std::set<std::string> Bridge::StaleNotes() const {
-  std::set<std::string> stale = local_.notes();
-  std::erase_if(stale, [](const std::string& note) { return !note.starts_with(kRemoteNote); });
+  std::set<std::string> stale = RemoteNotes();
   for (const mqtt::SubscribeEntry& entry : routes_.Subscriptions(/*inbound=*/true))
     stale.erase(NoteOf(entry));
   return stale;
@@ -83,6 +88,7 @@ std::set<std::string> Bridge::StaleNotes() const {
 // Also when the session is present: it may be a new one, whose first CONNACK was lost.
 void Bridge::Subscribe() {
   phase_ = Phase::kSubscribing;
+  if (!remote_.terms().session_present && !RemoteNotes().empty()) in_.ReleaseAll();
   routes_.OnSubscribing(remote_.terms().session_present);
   for (const mqtt::SubscribeEntry& entry : routes_.Subscriptions(/*inbound=*/true)) {
     local_.SetNote(NoteOf(entry), true);
@@ -113,7 +119,8 @@ bool Bridge::Run(TimeMs now, bool sending) {
     if (!sending || in_.busy() || !backoff_.Over(now)) return false;
     Connect();
   }
-  const bool unread = link_->Read(&remote_, now, in_.bytes() < kMaxHeldBytes);
+  const bool room = std::max(in_.bytes(), remote_.output().size()) < kMaxHeldBytes;
+  const bool unread = link_->Read(&remote_, now, room);
   remote_.Tick(now);
   if (!remote_.failure().ok()) {
     OnFailure();
@@ -121,7 +128,7 @@ bool Bridge::Run(TimeMs now, bool sending) {
   }
   Advance();
   link_->Write(&remote_);  // makes room
-  const bool more_in = in_.Send(now, sending);
+  const bool more_in = in_.Send(now, sending && now >= local_.receives_from());
   const bool more_out = phase_ == Phase::kFlowing && out_.Send(now, sending);
   link_->Write(&remote_);
   if (!sending && !busy()) Close();
@@ -139,8 +146,10 @@ void Bridge::OnFailure() {
       as_bridge_ = false;
     }
   }
-  backoff_.Fail(now_);
+  const uint64_t dead = local_.tally().Of(Outcome::kDead);
   Close();
+  if (local_.tally().Of(Outcome::kDead) != dead) backoff_.Reset();  // the cause is out of the way
+  backoff_.Fail(now_);
 }
 
 void Bridge::Close() {
@@ -148,7 +157,7 @@ void Bridge::Close() {
   link_->Write(&remote_);
   link_->Close();
   phase_ = Phase::kClosed;
-  out_.OnDestinationLost();
+  out_.OnDestinationLost(remote_.refusal());
   in_.OnSourceLost();
 }
 

@@ -36,7 +36,8 @@ class Bridge final : public Worker {
   void OnRemotePublish(const mqtt::Publish& packet);
   void Connect();
   void Subscribe();
-  // Notes of filters that the remote session has, and should not.
+  // Of the filters that the remote session has; of those that it should not have.
+  std::set<std::string> RemoteNotes() const;
   std::set<std::string> StaleNotes() const;
   void Advance();
   void OnFailure();

@@ -73,6 +73,8 @@ void Client::Tick(TimeMs now) {
   if (state_ == State::kConnecting && now - heard_at_ > kConnackMs)
     return Fail({Verdict::kLater, "no answer to CONNECT"});
   if (!connected() || keep_alive_ms_ == 0) return;
+  // On a slow link PINGREQ waits behind a large message.
+  if (std::exchange(unwritten_, output_.size()) > output_.size()) heard_at_ = now;
   if (now - heard_at_ > keep_alive_ms_ * 3 / 2)
     return Fail({Verdict::kLater, "no answer within the keep alive"});
   if (now - pinged_at_ < keep_alive_ms_ / 2) return;
@@ -87,7 +89,7 @@ void Client::Receive(std::string_view bytes, TimeMs now) {
   heard_at_ = now;
   std::string_view rest = input_.append(bytes);
   while (state_ != State::kClosed && !rest.empty()) {
-    const mqtt::FrameResult next = mqtt::NextFrame(rest, mqtt::kMaxPacketBytes, version_);
+    const mqtt::FrameResult next = mqtt::NextFrame(rest, largest_, version_);
     if (next.status == mqtt::FrameStatus::kNeedMore) break;
     const auto error = next.status == mqtt::FrameStatus::kError ? next.error : Handle(next.frame);
     if (error)
@@ -115,8 +117,8 @@ std::optional<mqtt::Error> Client::Handle(const mqtt::Frame& frame) {
     case PacketType::kUnsuback:
       return HandleReasons(frame);
     case PacketType::kDisconnect:
-      Fail(FailureOf("disconnected",
-                     static_cast<ReasonCode>(frame.body.empty() ? 0 : frame.body[0])));
+      refusal_ = static_cast<ReasonCode>(frame.body.empty() ? 0 : frame.body[0]);
+      Fail(FailureOf("disconnected", refusal_));
       return std::nullopt;
     case PacketType::kPingresp:
       return std::nullopt;

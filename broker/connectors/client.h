@@ -36,9 +36,9 @@ class Client {
   using OnAck = std::function<void(const mqtt::Ack&)>;
   using OnAnswer = std::function<void(mqtt::ReasonCode)>;
 
-  // on_ack: PUBREL, and the answers to Forward().
-  Client(OnPublish on_publish, OnAck on_ack)
-      : on_publish_(std::move(on_publish)), on_ack_(std::move(on_ack)) {}
+  // on_ack: PUBREL, and the answers to Forward(). largest: packet that is read.
+  Client(OnPublish on_publish, OnAck on_ack, uint32_t largest = mqtt::kMaxPacketBytes)
+      : on_publish_(std::move(on_publish)), on_ack_(std::move(on_ack)), largest_(largest) {}
 
   void Connect(const mqtt::Connect& packet, TimeMs now);
   void Disconnect();
@@ -62,7 +62,7 @@ class Client {
   bool settled() const { return connected() && asked_.empty(); }
   bool publishing() const { return !published_.empty(); }
   const Result& failure() const { return failure_; }
-  // Of the CONNACK.
+  // Of the CONNACK or the DISCONNECT.
   mqtt::ReasonCode refusal() const { return refusal_; }
   const Terms& terms() const { return terms_; }
   mqtt::ProtocolVersion version() const { return version_; }
@@ -85,6 +85,7 @@ class Client {
 
   const OnPublish on_publish_;
   const OnAck on_ack_;
+  const uint32_t largest_;
   State state_ = State::kClosed;
   mqtt::ProtocolVersion version_ = mqtt::ProtocolVersion::k5;
   Terms terms_;
@@ -96,6 +97,7 @@ class Client {
   TimeMs keep_alive_ms_ = 0;
   TimeMs heard_at_ = 0;
   TimeMs pinged_at_ = 0;
+  size_t unwritten_ = 0;  // at the last Tick()
   PacketId last_id_ = 0;
   std::map<PacketId, std::string> asked_;  // the filters
   std::map<PacketId, OnAnswer> published_;

@@ -14,9 +14,10 @@ struct Delivery {
   mqtt::MessagePtr message;  // with the QoS and the RETAIN flag that it came with
   PacketId packet_id = 0;
   bool dup = false;
-  uint64_t sequence = 0;  // with the time of receipt it names the message, also in a repetition
-  bool inbound = false;   // it is for this broker
-  bool replayed = false;  // it has been a dead letter
+  uint64_t sequence = 0;     // with the time of receipt it names the message, also in a repetition
+  bool inbound = false;      // it is for this broker
+  bool replayed = false;     // it has been a dead letter
+  bool singled_out = false;  // the target has refused it, and taken others that were sent with it
 };
 
 // In the order of how much an operator has to care.
@@ -49,6 +50,7 @@ inline constexpr std::array<std::string_view, 7> kOutcomeNames = {
     "sent", "received", "retried", "dead", "dropped", "expired", "filtered"};
 
 struct Tally : std::array<uint64_t, kOutcomeNames.size()> {
+  uint64_t Of(Outcome outcome) const { return (*this)[static_cast<size_t>(outcome)]; }
   void Add(Outcome outcome, uint64_t n = 1) { (*this)[static_cast<size_t>(outcome)] += n; }
 };
 

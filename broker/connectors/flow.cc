@@ -8,6 +8,15 @@ namespace skein::connectors {
 using mqtt::PacketType;
 using mqtt::ReasonCode;
 
+namespace {
+
+bool BlamesTheMessage(ReasonCode reason) {
+  return reason == ReasonCode::kTopicNameInvalid || reason == ReasonCode::kPacketTooLarge ||
+         reason == ReasonCode::kPayloadFormatInvalid;
+}
+
+}  // namespace
+
 void Flow::OnPublish(Delivery delivery) {
   const PacketId id = delivery.packet_id;
   if (id == 0 && bytes_ >= kMaxHeldQos0Bytes) return local_.tally().Add(Outcome::kDropped);
@@ -77,6 +86,7 @@ void Flow::SendEntry(uint64_t ordinal, TimeMs now) {
     destination_.Acknowledge(PacketType::kPubrel, id);
   }
   destination_.Forward(message, shape);
+  ++forwarded_;
   if (qos == Qos::kAtMostOnce) return Pass(ordinal);
   entry.state = State::kSent;
   entry.delivery.dup = true;
@@ -108,8 +118,7 @@ void Flow::OnRefused(uint64_t ordinal, ReasonCode reason) {
   Result result{Verdict::kLater,
                 "PUBLISH is refused: " + std::string(mqtt::ReasonCodeName(reason))};
   // What this broker may take later it refuses by the end of the connection.
-  if (inbound_ || reason == ReasonCode::kNotAuthorized || reason == ReasonCode::kTopicNameInvalid ||
-      reason == ReasonCode::kPacketTooLarge || reason == ReasonCode::kPayloadFormatInvalid)
+  if (inbound_ || reason == ReasonCode::kNotAuthorized || BlamesTheMessage(reason))
     result = refusals_.Judge(At(ordinal).delivery, {Verdict::kRefused, result.why});
   if (result.verdict == Verdict::kRefused) return Bury(ordinal, result.why);
   destination_.Fail(std::move(result));
@@ -141,7 +150,15 @@ void Flow::Finish(uint64_t ordinal) {
   sent_ = std::max(sent_, answered_);
 }
 
-void Flow::OnDestinationLost() {
+void Flow::ReleaseAll() {
+  for (PacketId id = 1; id != 0; ++id)
+    destination_.Acknowledge(PacketType::kPubrel, id);
+  clean_.set();
+}
+
+void Flow::OnDestinationLost(ReasonCode reason) {
+  if (std::exchange(forwarded_, 0) == 1 && !unanswered_.empty() && BlamesTheMessage(reason))
+    OnRefused(unanswered_.begin()->second, reason);
   for (; sent_ > answered_; --sent_) {
     Entry& entry = At(sent_ - 1);
     // Its PUBREC waits behind one that goes again, and would keep that out of the window.

@@ -36,7 +36,10 @@ class Flow {
   bool Send(TimeMs now, bool publishing);
 
   // All that is unanswered goes again on the next connection.
-  void OnDestinationLost();
+  // reason: of its DISCONNECT, if any.
+  void OnDestinationLost(mqtt::ReasonCode reason);
+  // The source has a new session, and will not release what the old one has left.
+  void ReleaseAll();
   // The source may connect again when this is not busy(): no answer may reach another connection.
   void OnSourceLost();
   // While the destination is not connected.
@@ -88,6 +91,7 @@ class Flow {
   std::bitset<65'536> open_;   // ids of the entries
   std::bitset<65'536> clean_;  // ids under which the destination has no older QoS 2 message
   bool probing_ = false;
+  uint64_t forwarded_ = 0;  // on this connection of the destination
 };
 
 }  // namespace skein::connectors

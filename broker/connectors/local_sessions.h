@@ -54,6 +54,12 @@ class LocalSessions {
     return queue_.failure().ok() ? dead_.failure() : queue_.failure();
   }
 
+  // A refusal by this broker ends both directions. After one, what comes in waits a while: what
+  // goes out may be what makes room.
+  bool refused() const { return queue_.refusal() == mqtt::ReasonCode::kQuotaExceeded; }
+  TimeMs receives_from() const { return receives_from_; }
+  void set_receives_from(TimeMs time) { receives_from_ = time; }
+
   // A note is a topic filter.
   const std::set<std::string>& notes() const { return notes_; }
   void SetNote(const std::string& note, bool set);
@@ -81,6 +87,7 @@ class LocalSessions {
   const std::string note_prefix_;
   std::set<std::string> notes_;
   std::string scratch_;
+  TimeMs receives_from_ = 0;
 };
 
 // Why no broker would take it; null: it is a topic name.

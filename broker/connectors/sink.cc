@@ -1,6 +1,7 @@
 #include "broker/connectors/sink.h"
 
 #include <algorithm>
+#include <functional>
 #include <utility>
 
 namespace skein::connectors {
@@ -76,6 +77,7 @@ void Sink::OnResults(Lane* lane, std::vector<Result> results, TimeMs now) {
   const Batch batch = std::exchange(lane->under_way, {});
   Batch again;
   Result worst;
+  const bool some_taken = std::any_of(results.begin(), results.end(), std::mem_fn(&Result::ok));
   for (size_t i = 0; i < batch.size(); ++i) {
     Result& result = results[i];
     const bool alone = result.verdict == Verdict::kRefused && batch.size() == 1;
@@ -88,7 +90,7 @@ void Sink::OnResults(Lane* lane, std::vector<Result> results, TimeMs now) {
                (alone && result.verdict == Verdict::kRefused)) {
       Bury(batch[i], result.why);
     } else {
-      again.push_back(batch[i]);
+      again.emplace_back(batch[i]).singled_out |= some_taken && result.verdict == Verdict::kRefused;
       if (result.verdict > worst.verdict) worst = std::move(result);
     }
   }
@@ -98,8 +100,10 @@ void Sink::OnResults(Lane* lane, std::vector<Result> results, TimeMs now) {
     lane->batch = again.size();
     lane->backoff.Fail(now, worst.retry_after_ms);
     lane->trouble = std::move(worst);
+    if (lane->skipping) SkipBatch(lane);
     return;
   }
+  lane->skipping = false;
   lane->batch = again.empty() ? std::min(batch_, 2 * lane->batch) : (again.size() + 1) / 2;
   lane->backoff.Reset();
   lane->trouble = {};
@@ -120,14 +124,19 @@ void Sink::Finish(const Delivery& delivery) {
 bool Sink::Skip() {
   bool skipped = false;
   for (Lane& lane : lanes_) {
-    if (lane.trouble.ok() || !lane.under_way.empty()) continue;
-    for (size_t i = 0; i < lane.batch && !lane.waiting.empty(); ++i, lane.waiting.pop_front())
-      Bury(lane.waiting.front(), kSkipped);
-    lane.backoff.Reset();
-    refusals_.Reset();
-    skipped = true;
+    if (lane.trouble.ok()) continue;
+    lane.skipping = skipped = true;
+    if (lane.under_way.empty()) SkipBatch(&lane);
   }
   return skipped;
+}
+
+void Sink::SkipBatch(Lane* lane) {
+  for (size_t i = 0; i < lane->batch && !lane->waiting.empty(); ++i, lane->waiting.pop_front())
+    Bury(lane->waiting.front(), kSkipped);
+  lane->skipping = false;
+  lane->backoff.Reset();
+  refusals_.Reset();
 }
 
 Worker::Standing Sink::Look(TimeMs now) const {

@@ -43,10 +43,12 @@ class Sink final : public Worker {
     size_t batch = 0;  // of the next one, at most
     Backoff backoff;
     Result trouble;
+    bool skipping = false;  // if what is under way fails again
   };
 
   void Send(Lane* lane, TimeMs now);
   void OnResults(Lane* lane, std::vector<Result> results, TimeMs now);
+  void SkipBatch(Lane* lane);
   void Bury(const Delivery& delivery, std::string_view why);
   void Finish(const Delivery& delivery);
 

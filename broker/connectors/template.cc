@@ -71,7 +71,8 @@ const nlohmann::json* Values::Find(const std::vector<std::string>& path) {
   if (json_ == nullptr) {
     const std::string_view payload = delivery_.message->payload();
     json_ = std::make_shared<nlohmann::json>();
-    if (IsShallow(payload)) *json_ = nlohmann::json::parse(payload, nullptr, false);
+    if (payload.size() <= kMaxJsonBytes && IsShallow(payload))
+      *json_ = nlohmann::json::parse(payload, nullptr, false);
   }
   const nlohmann::json* at = json_.get();
   for (const std::string& step : path) {

@@ -18,6 +18,8 @@
 namespace skein::connectors {
 
 inline constexpr int kMaxJsonDepth = 32;
+// Of a payload that values are looked up in: parsed, it takes up to thirty times as much.
+inline constexpr size_t kMaxJsonBytes = 1u << 20;
 
 // 32 hexadecimal digits, the same in each repetition of a message.
 std::string IdOf(const Delivery& delivery);

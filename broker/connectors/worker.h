@@ -45,7 +45,7 @@ class Refusals {
 
   // `refused` as it is, or kBadTarget after `most` in a row.
   Result Judge(const Delivery& delivery, Result refused) {
-    if (delivery.replayed || in_a_row_++ < most_) return refused;
+    if (delivery.replayed || delivery.singled_out || in_a_row_++ < most_) return refused;
     return {Verdict::kBadTarget,
             "more than max_refusals messages in a row are refused: " + refused.why};
   }

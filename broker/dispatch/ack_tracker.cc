@@ -29,7 +29,7 @@ uint64_t AckTracker::AddPart(uint64_t number, Part part) {
   part.partitions.ForEach([this](session::PartitionId id) { state_.cluster.CountSent(id); });
   // Those that have answered make room.
   const auto answered = std::find_if(publication.parts.begin(), publication.parts.end(),
-                                     [](const Part& each) { return !each.at; });
+                                     [](const Part& each) { return !each.at && !each.abandoned; });
   const size_t index = static_cast<size_t>(answered - publication.parts.begin());
   if (answered == publication.parts.end()) publication.parts.emplace_back();
   publication.parts[index] = std::move(part);
@@ -104,6 +104,7 @@ std::vector<std::pair<uint64_t, AckTracker::Part>> AckTracker::TakePartsOf(NodeN
       if (!part.at || part.at.node() != peer) continue;
       Part& copy = taken.emplace_back(number, part).second;
       copy.groups = std::move(part.groups);
+      part.abandoned = true;
       Close(&part);
     }
   }

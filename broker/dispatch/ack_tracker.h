@@ -35,6 +35,8 @@ class AckTracker {
     uint64_t sent_at = 0;  // ClusterMap::moves() then
     PartitionSet partitions;
     std::vector<std::string> groups;
+    // Its link broke. The answer may still come on the next one, so its token is not used again.
+    bool abandoned = false;
   };
   // A reply that waits on a connection.
   struct ReplyRef {

@@ -97,7 +97,9 @@ void StoredQueues::Fetch(Session* session) {
   StoredQueue& stored = session->stored;
   if (stored.messages == 0 || stored.read != 0) return;
   const Outbound* outbound = session->outbound_if_any();
-  if (outbound != nullptr && outbound->queued() > state_.limits.queue_page_messages / 2) return;
+  if (outbound != nullptr && (outbound->queued() > state_.limits.queue_page_messages / 2 ||
+                              outbound->queued_bytes() > state_.limits.queue_page_bytes))
+    return;
   session::QueueRead request;
   request.key = session->key;
   request.token = next_read_++;

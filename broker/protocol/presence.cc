@@ -44,13 +44,16 @@ void Presence::Connected(const Who& who, std::string_view user_name, const Clien
                          bool session_present) {
   if (!Reports(who.partition) || session::IsConnectorId(who.client_id)) return;
   Online* const before = Find(who.partition, who.client_id);
-  const bool same = before != nullptr && who.claim != 0 && before->claim == who.claim;
-  if (same || wills_.pending() >= kMaxPending || state_.ports.store->full() ||
-      state_.cluster.starved().Has(who.partition)) {
-    if (!same) state_.stats.presence_unreported.Add();
-    if (before != nullptr) *before = {before->number, who.claim, std::string(user_name)};
+  if (before != nullptr && who.claim != 0 && before->claim == who.claim) {
+    before->doubtful = before->taken = false;
     return;
   }
+  if (!HasRoom(who.partition)) {
+    deferred_[who.partition][who.client_id] = {who.claim, std::string(user_name), origin,
+                                               session_present};
+    return;
+  }
+  if (deferred_.contains(who.partition)) deferred_[who.partition].erase(who.client_id);
   if (before != nullptr) state_.Append({who.partition, before->number}, session::Ended{});
   const Online online{++state_.last_session_number, who.claim, std::string(user_name)};
   const std::string name =
@@ -66,7 +69,34 @@ void Presence::Connected(const Who& who, std::string_view user_name, const Clien
           {"takeover", before != nullptr}});
 }
 
+bool Presence::HasRoom(PartitionId partition) const {
+  return !state_.ports.store->full() && !state_.cluster.starved().Has(partition) &&
+         wills_.pending() < kMaxPending;
+}
+
+void Presence::ReportDeferred() {
+  size_t left = 1'000;  // in one turn
+  for (auto& [partition, clients] : deferred_) {
+    for (; left > 0 && !clients.empty() && HasRoom(partition); --left) {
+      const auto next = clients.extract(clients.begin());
+      const Deferred& its = next.mapped();
+      Connected({partition, next.key(), its.claim}, its.user_name, its.origin, its.session_present);
+    }
+  }
+  std::erase_if(deferred_, [](const auto& each) { return each.second.empty(); });
+}
+
+void Presence::DropDeferred(const Who& who) {
+  if (!deferred_.contains(who.partition)) return;
+  auto& clients = deferred_[who.partition];
+  const auto found = clients.find(who.client_id);
+  if (found == clients.end() || found->second.claim != who.claim) return;
+  clients.erase(found);
+  state_.stats.presence_unreported.Add();
+}
+
 void Presence::Disconnected(const Who& who, EndReason why) {
+  DropDeferred(who);
   if (why != EndReason::kTakeover)
     return ReportOffline(who, kEndReasonNames[static_cast<size_t>(why)]);
   Online* const online = Find(who.partition, who.client_id);
@@ -76,6 +106,7 @@ void Presence::Disconnected(const Who& who, EndReason why) {
 }
 
 void Presence::Lost(const Who& who) {
+  DropDeferred(who);
   ReportOffline(who, "lost");
 }
 
@@ -151,10 +182,7 @@ bool Presence::Restore(const session::SessionImage& image) {
     return true;
   }
   if (!name.starts_with(kOnlineName)) return false;
-  if (!state_.options.presence) {
-    state_.Append(image.key, session::Ended{});
-    return true;
-  }
+  if (!state_.options.presence) return true;  // the next owner that reports settles it
   Online online{image.key.number, 0, image.user_name, /*doubtful=*/true};
   std::from_chars(name.data() + kOnlineName.size(), name.data() + name.size(), online.claim);
   online_[image.key.partition][name.substr(name.find('/', kOnlineName.size()) + 1)] = online;
@@ -162,6 +190,7 @@ bool Presence::Restore(const session::SessionImage& image) {
 }
 
 void Presence::Doubt(PartitionId partition) {
+  deferred_.erase(partition);
   for (auto& [client_id, online] : online_[partition])
     online.doubtful = true;
 }
@@ -171,7 +200,7 @@ void Presence::Settle(PartitionId partition) {
   auto& clients = online_[partition];
   for (auto next = clients.begin(); next != clients.end();) {
     const auto& [client_id, online] = *next++;
-    if (online.doubtful) Lost({partition, client_id, online.claim});
+    if (online.doubtful) ReportOffline({partition, client_id, online.claim}, "lost");
   }
 }
 

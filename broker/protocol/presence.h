@@ -6,7 +6,7 @@
 // reports only what differs. An event travels as a kept will does (Wills), and the number of its
 // key, which never goes back in a partition, is its number. Thread: confined to the shard. Limits:
 // one entry a connected client. While the disk is full, a partition lacks copies or kMaxPending
-// events wait, new connections are not reported, and counted.
+// events wait, new connections are reported later; one that ends meanwhile is only counted.
 #pragma once
 
 #include <deque>
@@ -54,9 +54,11 @@ class Presence {
   void Forget(session::PartitionId partition) {
     online_.erase(partition);
     reserved_.erase(partition);
+    deferred_.erase(partition);
   }
   void Run() {
     if (!taken_.empty()) ReportTaken();
+    if (!deferred_.empty()) ReportDeferred();
   }
 
  private:
@@ -72,6 +74,12 @@ class Presence {
     uint64_t number = 0;  // of that key
     uint64_t up_to = 0;
   };
+  struct Deferred {
+    ClaimId claim = 0;
+    std::string user_name;
+    ClientOrigin origin;
+    bool session_present = false;
+  };
   struct Taken {
     TimeMs due = 0;
     session::SessionKey key;
@@ -85,6 +93,9 @@ class Presence {
   Online* Find(session::PartitionId partition, const std::string& client_id);
   void ReportOffline(const Who& who, std::string_view why);
   void ReportTaken();
+  bool HasRoom(session::PartitionId partition) const;
+  void ReportDeferred();
+  void DropDeferred(const Who& who);
   session::SessionKey NextKey(session::PartitionId partition);
   void Report(const Who& who, std::string_view event, std::string_view user_name,
               const nlohmann::ordered_json& details);
@@ -93,6 +104,7 @@ class Presence {
   Wills& wills_;
   std::map<session::PartitionId, std::map<std::string, Online>> online_;
   std::map<session::PartitionId, Reserved> reserved_;
+  std::map<session::PartitionId, std::map<std::string, Deferred>> deferred_;
   std::deque<Taken> taken_;
 };
 

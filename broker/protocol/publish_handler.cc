@@ -178,8 +178,10 @@ DedupId PublishHandler::DedupIdOf(Session& session) {
   // Without a cluster nothing is repeated but by clients that a crash has left in doubt.
   if (publish_.qos != Qos::kExactlyOnce || (!state_.cluster.clustered() && !session.recorded()))
     return {};
-  if (session.inbound().StateOf(publish_.packet_id) == session::Inbound::kUnsettled)
-    return {session.inbound().OnceOf(publish_.packet_id), true};
+  // One that was refused before anybody had it has no id yet.
+  const uint64_t known = session.inbound().OnceOf(publish_.packet_id);
+  if (known != 0 && session.inbound().StateOf(publish_.packet_id) == session::Inbound::kUnsettled)
+    return {known, true};
   return {dispatcher_.NewDedupId(), false};
 }
 
@@ -303,7 +305,7 @@ void PublishHandler::Deliver(Connection& connection, Session& session) {
   if (!outcome.matched && !publish_.retain && !outcome.refused)
     state_.stats.Drop(DropReason::kNoSubscriber);
   ReasonCode reason = ReasonCode::kSuccess;
-  if (connection.v5() && outcome.retained_full) reason = ReasonCode::kQuotaExceeded;
+  if (outcome.retained_full && connection.hears_refusals()) reason = ReasonCode::kQuotaExceeded;
   if (connection.v5() && !outcome.retained_full && !outcome.matched)
     reason = ReasonCode::kNoMatchingSubscribers;
   if (once) {

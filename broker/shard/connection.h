@@ -124,7 +124,7 @@ struct Connection {
   bool bridge = false;    // see mqtt::Connect
   bool internal = false;  // of a connector
   // A PUBLISH was refused and the client may not know yet. It would repeat that one after a
-  // reconnect, so no later one may be delivered meanwhile.
+  // reconnect, so those that come meanwhile are refused, too. Those under way already are not.
   bool refusing = false;
   bool dirty = false;        // is in Outputs::dirty
   bool read_paused = false;  // the runner must not read

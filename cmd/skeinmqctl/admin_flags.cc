@@ -187,7 +187,7 @@ void AddConnectors(CLI::App* app, NodeCommands* commands) {
       {"pause", "Stop sending; its queue grows", "POST", "/pause", "paused"},
       {"resume", "Go on after a pause", "POST", "/resume", "resumed"},
       {"skip", "Make dead letters of what it is stuck on", "POST", "/skip",
-       "$0 moved to the dead letters"},
+       "skipping; see its dead letters"},
       {"replay", "Send its dead letters again", "POST", "/dead/replay", "replaying $0"},
       {"drop", "Delete its dead letters", "DELETE", "/dead", "dropping $0"}};
   const auto line = std::make_shared<AdminLine>();

@@ -109,6 +109,7 @@ int InspectPartition(StoreView* view, session::PartitionId partition, bool json,
   OrderedJson result = PartitionJson(*summary);
   result["clients"] = OrderedJson::array();
   view->ForEachSession(partition, [&](const session::SessionImage& image) {
+    if (image.client_id.starts_with('\0')) return;  // the broker's own
     result["clients"].push_back({{"client_id", image.client_id},
                                  {"connected", image.disconnected_at == kNever},
                                  {"subscriptions", image.subscriptions.size()},

@@ -58,8 +58,8 @@ def bridged(folder, count, qos, ours):
                 watcher.take()
             mark()
             figures = measure((near.running if ours else near.process).pid, lambda: (publish(near, count, qos), mark()))
-            watcher.subscribe("$SYS/broker/publish/messages/received")
-            while int(watcher.take().payload) < count:
+            watcher.subscribe("$SYS/broker/publish/bytes/received")
+            while int(watcher.take().payload) < 64 * count:
                 pass  # ends with an error if some were dropped
             return figures
 

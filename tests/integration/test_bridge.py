@@ -115,6 +115,15 @@ def test_the_limits_of_the_remote_broker_are_kept(tmp_path):
         assert "Not authorized" in dead and "Maximum Packet Size" in dead
 
 
+def test_a_message_that_the_remote_broker_disconnects_for_is_a_dead_letter(tmp_path):
+    with Site(tmp_path / "remote", limits={"max_topic_levels": 3}) as remote, Site(tmp_path, bridge(remote, '# out 2 "" r/')) as site:
+        far, publisher = guest(remote, "#"), guest(site)
+        for topic in ("a", "a/b/c", "b"):
+            publisher.publish(topic, b"", qos=2)
+        site.wait(state="running", sent=2, dead_letters=1, queued_messages=0)
+        assert [far.take().topic for _ in range(2)] == ["r/a", "r/b"]
+
+
 def test_what_this_broker_would_not_take_is_a_dead_letter(tmp_path, remote):
     with Site(tmp_path, bridge(remote, '# in 2 "" r/'), limits={"max_topic_levels": 8}) as site:
         site.wait(state="running")

@@ -65,6 +65,18 @@ def test_the_example_that_consumes(tmp_path, kafka):
         device.take(topic="devices/all/setpoint", payload=b"no key")  # and nothing again: it was committed
 
 
+def test_a_frozen_kafka_does_not_keep_the_node_from_stopping(tmp_path, kafka):
+    kafka.create("frozen")
+    common = {"brokers": [kafka.brokers]}
+    with Site(tmp_path, {**common, "name": "out", "type": "kafka", "from": ["out/#"], "topic": "frozen"},
+              {**common, "name": "in", "type": "kafka_consumer", "from": ["frozen"], "topic": "in", "group": "frozen", "window": 1}) as site, \
+            Numbers(lambda: [site.address], "out"):
+        site.wait("in", received=lambda count: count > 100)
+        with stopped([kafka]):
+            site.running.process.terminate()
+            assert site.running.process.wait(20) == 0
+
+
 class Records(threading.Thread):
     """As connectors.Numbers, into Kafka."""
 

@@ -49,6 +49,13 @@ TEST(SimTest, SeedsThatFoundSomething) {
   }
 }
 
+// 85: new messages went behind the hints of a failed node, past older ones in memory. 664: an
+// answer from before a link broke was taken for that of the repetition, which was for more.
+TEST(SimTest, SeedsWithPresenceThatFoundSomething) {
+  for (const uint64_t seed : {85, 664})
+    EXPECT_EQ(World({.seed = seed, .presence = true}).Run(), std::vector<std::string>{}) << seed;
+}
+
 TEST(SimTest, WithoutFaultsNothingIsRefused) {
   for (uint64_t seed = 1; seed <= test::Rounds(20); ++seed) {
     WorldOptions options;

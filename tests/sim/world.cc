@@ -141,6 +141,10 @@ void World::Step() {
     const std::string wrong = node_->CheckCopies(shard::PartitionOf(client->id(), 256));
     if (!wrong.empty()) books_.Broken("the partition of " + client->id() + ": " + wrong);
   }
+  NoteOutbox();
+}
+
+void World::NoteOutbox() {
   for (ShardId shard = 0; shard < node_->shards(); ++shard) {
     if (node_->stats(shard).outbox_stored.value() > 0) books_.SetOutboxUsed();
   }
@@ -426,6 +430,7 @@ void World::Judge() {
     if (client->connected()) online.insert(client->id());
   }
   node_->Settle();
+  NoteOutbox();
   JudgePresence(node_.get(), online, &books_);
 }
 

@@ -69,6 +69,7 @@ class World {
   enum class NodeState : uint8_t { kDead, kBooting, kServing };
 
   void Step();
+  void NoteOutbox();
   void ClientActs();
   void ConnectSomewhere(Client* client);
   void Traffic();

@@ -96,11 +96,13 @@ Result Connector::Serve(const ConnectorFacts& facts) {
   if (!dead.ok()) return {Verdict::kLater, std::string(dead.status().message())};
   Life life(this, *std::move(queue), *std::move(dead));
   life.local.Open(life.worker.get(), facts, host_.Now());
+  if (refused_) life.local.set_receives_from(host_.Now() + Backoff::kLongestMs);
   bool leaving = false;
   for (TimeMs post_at = 0, look_at = 0;;) {
     const TimeMs now = host_.Now();
     const TimeMs stop_by = stop_by_;
     const bool more = life.Turn(now, stop_by != kNever);
+    refused_ = life.local.refused();
     if (!life.local.failure().ok()) return life.local.failure();
     if (leaving && (life.local.settled() || now >= stop_by + kStopMs)) return {};
     if (stop_by != kNever && !leaving &&
@@ -161,9 +163,8 @@ absl::StatusOr<uint64_t> Connector::Execute(Order order, Life* life) {
     return 0;
   }
   if (order == Order::kSkip) {
-    const uint64_t& dead = tally_[static_cast<size_t>(Outcome::kDead)];
-    const uint64_t before = dead;
-    if (life->worker->Skip()) return dead - before;
+    const uint64_t before = tally_.Of(Outcome::kDead);
+    if (life->worker->Skip()) return tally_.Of(Outcome::kDead) - before;
     return absl::FailedPreconditionError("no message waits to be retried now");
   }
   DeadLetters& letters = life->local.dead_letters();

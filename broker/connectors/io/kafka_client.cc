@@ -1,7 +1,10 @@
 #include "broker/connectors/io/kafka_client.h"
 
+#include <chrono>
+#include <future>
 #include <map>
 #include <string>
+#include <thread>
 #include <utility>
 
 #include "absl/strings/str_join.h"
@@ -107,9 +110,15 @@ absl::Status KafkaClient::Open(const Spec& spec, OnReport on_report) {
   return absl::OkStatus();
 }
 
+// librdkafka waits for a commit or the resolver, also for minutes. It calls back only when polled.
 void KafkaClient::Close() {
-  if (handle_ != nullptr)
-    rd_kafka_destroy_flags(std::exchange(handle_, nullptr), RD_KAFKA_DESTROY_F_NO_CONSUMER_CLOSE);
+  if (handle_ == nullptr) return;
+  std::packaged_task destroy([handle = std::exchange(handle_, nullptr)] {
+    rd_kafka_destroy_flags(handle, RD_KAFKA_DESTROY_F_NO_CONSUMER_CLOSE);
+  });
+  const std::future<void> done = destroy.get_future();
+  std::thread(std::move(destroy)).detach();
+  done.wait_for(std::chrono::seconds(1));
 }
 
 Result KafkaClient::trouble() const {

@@ -25,6 +25,7 @@ skein_test(shard_test
     outbox_test.cc
     own_messages_test.cc
     peer_links_test.cc
+    presence_test.cc
     promises_test.cc
     rate_test.cc
     relay_test.cc
