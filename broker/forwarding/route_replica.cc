@@ -173,8 +173,10 @@ void RouteReplica::TellAll(ShardAddress to) {
   }
   box.emplace_back(RouteReset{state_.route_sequence});
   const auto tell = [&](std::string_view filter, Destination destination, uint32_t weight) {
-    if (!Tells(destination)) return;
     const bool durable = ClusterMap::IsPartition(destination);
+    // Of a partition that is being loaded only the rest will follow.
+    const bool here = durable && cluster.IsHere(ClusterMap::PartitionOf(destination));
+    if (!here && !Tells(destination)) return;
     box.emplace_back(RouteChange{state_.route_sequence,
                                  durable ? ClusterMap::PartitionOf(destination) : kNoPartition,
                                  weight, std::string(filter)});
@@ -225,8 +227,13 @@ void RouteReplica::On(ShardAddress from, RouteChange* change) {
 bool RouteReplica::Believes(ShardAddress from, PartitionId partition) const {
   const ClusterMap& cluster = state_.cluster;
   if (partition >= cluster.partitions()) return false;
+  // It may be the next owner of one that we do not serve, and would not say it again.
+  const Partition& known = cluster.partition(partition);
+  if (known.claimed.epoch > known.row.epoch && known.claimed.node == from.node() &&
+      !known.serving())
+    return true;
   return cluster.OwnerShard(partition) == from ||
-         !(cluster.IsMine(partition) || cluster.partition(partition).routes_known);
+         !(cluster.IsMine(partition) || known.routes_known);
 }
 
 // A partition that we think it has may have left it: of that it has told nothing.

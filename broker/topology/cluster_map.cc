@@ -158,6 +158,7 @@ bool ClusterMap::SetRow(PartitionId id, const PartitionRow& row) {
 void ClusterMap::SetServing(PartitionId id, const PartitionRow& row, bool serving) {
   PartitionRow& served = partitions_[id].served;
   if (row.epoch < served.epoch || row.epoch == 0) return;
+  if (row.epoch > partitions_[id].claimed.epoch) partitions_[id].claimed = row;
   served = serving ? row : PartitionRow();
   if (serving) ++partitions_[id].servings;
   Refresh(id);

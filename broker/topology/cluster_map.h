@@ -28,6 +28,7 @@ struct Partition {
   // The last row whose owner says on the present link that it serves the partition, which may be
   // heard before or after the row itself. Of ours: it is loaded and does not leave.
   PartitionRow served;
+  PartitionRow claimed;  // the same, whether it serves it or not
   bool serving() const { return row.node != kNoNode && served == row; }
   uint32_t servings = 0;  // how often an owner has said so: each time it has to hear all claims
   // What its durable sessions subscribe to is in the route table, though its owner may be offline.

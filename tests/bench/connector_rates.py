@@ -20,7 +20,7 @@ import time
 
 TESTS = pathlib.Path(__file__).resolve().parents[1]
 sys.path[:0] = [str(TESTS / folder) for folder in ("", "conformance", "integration")]
-os.environ["CONFORMANCE_DEADLINE"] = "300"
+os.environ["CONFORMANCE_DEADLINE"] = "30"
 
 from connectors import Site  # noqa: E402
 from mqtt_client import Client  # noqa: E402
@@ -89,8 +89,14 @@ def main():
             cases["from Kafka"] = consumed, {"type": "kafka_consumer", "brokers": [kafka.brokers], "from": [topic], "group": topic,
                                              "topic": "${key}"}
             for name, (run, *arguments) in cases.items():
-                results[name].append(run(pathlib.Path(tempfile.mkdtemp(dir=top)), options.count, *arguments))
+                try:
+                    if number == len(results[name]):
+                        results[name].append(run(pathlib.Path(tempfile.mkdtemp(dir=top)), options.count, *arguments))
+                except AssertionError as problem:
+                    print(f"{name}: did not finish: {problem}", flush=True)
     for name, runs in results.items():
+        if not runs:
+            continue
         seconds, cpu = map(statistics.median, zip(*runs))
         print(f"{name:32} {options.count / seconds:9,.0f} a second {cpu / options.count * 1e6:6.1f} us of CPU a message")
 

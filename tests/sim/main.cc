@@ -1,6 +1,6 @@
 // skein_sim: runs simulated clusters until one breaks a promise.
 //
-//   skein_sim [--seed N] [--runs N] [--seconds N] [--mutation N] [--presence] [--trace]
+//   skein_sim [--seed N] [--runs N] [--seconds N] [--calm N] [--mutation N] [--presence] [--trace]
 //
 // --seed: of the first run, each later one has the next. --runs or --seconds say when to stop. Exit
 // code 1 when a promise was broken; the seed is printed, and the run can be repeated by it.
@@ -50,6 +50,8 @@ int main(int argc, char** argv) {
       runs = value;
     else if (option == "--seconds")
       seconds = static_cast<int64_t>(value);
+    else if (option == "--calm" && value > 0)
+      options.calm = value;
     else if (option == "--steps")
       options.steps = static_cast<int>(value);
     else if (option == "--mutation" && value <= skein::sim::kMutations)

@@ -50,10 +50,14 @@ TEST(SimTest, SeedsThatFoundSomething) {
 }
 
 // 85: new messages went behind the hints of a failed node, past older ones in memory. 664: an
-// answer from before a link broke was taken for that of the repetition, which was for more.
+// answer from before a link broke was taken for that of the repetition, which was for more. 4103: a
+// peer that came while a partition was loaded missed its first routes. 4840: a node that still took
+// a partition for its own ignored the routes of the real owner.
 TEST(SimTest, SeedsWithPresenceThatFoundSomething) {
-  for (const uint64_t seed : {85, 664})
+  for (const uint64_t seed : {85, 664, 4103, 4840}) {
     EXPECT_EQ(World({.seed = seed, .presence = true}).Run(), std::vector<std::string>{}) << seed;
+    if (test::kSanitized) break;
+  }
 }
 
 TEST(SimTest, WithoutFaultsNothingIsRefused) {

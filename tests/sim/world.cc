@@ -135,7 +135,7 @@ void World::Step() {
   ClientActs();
   Traffic();
   Coordinate();
-  if (options_.faults && OneIn(25)) Fault();
+  if (options_.faults && OneIn(options_.calm)) Fault();
   for (const auto& client : clients_) {
     client->Turn(Chance(3));
     const std::string wrong = node_->CheckCopies(shard::PartitionOf(client->id(), 256));

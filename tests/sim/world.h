@@ -51,6 +51,7 @@ struct WorldOptions {
   int steps = 600;
   int clients = 6;
   bool faults = true;
+  uint64_t calm = 25;     // steps from one attempt at a fault to the next, on average
   bool presence = false;  // its events are published, and judged
   Mutation mutation = Mutation::kNone;
   bool trace = false;  // tell what happens on stdout
