@@ -195,7 +195,8 @@ run_sim() { # SECONDS
   seed=$(date +%s%N)
   step "release: build" - build release skein_sim
   say "first seed $seed"
-  step "sim: $1 s" - "$root/build/release/tests/sim/skein_sim" --seconds "$1" --seed "$seed"
+  step "sim" - "$root/build/release/tests/sim/skein_sim" --seconds "$(($1 / 2))" --seed "$seed"
+  step "sim --presence" - "$root/build/release/tests/sim/skein_sim" --seconds "$(($1 / 2))" --seed "$seed" --presence
 }
 
 mode=full
@@ -243,14 +244,17 @@ case $mode in
       --bench "$root/build/release/cmd/skeinmq-bench/skeinmq-bench" --skeinmqd "$root/build/release/cmd/skeinmqd/skeinmqd"
     step "bench: cluster" - "$python" "$root/tests/bench/cluster.py" --json "$results/cluster.json" \
       --bench "$root/build/release/cmd/skeinmq-bench/skeinmq-bench" --skeinmqd "$root/build/release/cmd/skeinmqd/skeinmqd"
+    step "Kafka" - "$root/tests/integration/kafka/setup.sh"
+    SKEINMQD=$root/build/release/cmd/skeinmqd/skeinmqd step "bench: connectors" - "$python" "$root/tests/bench/connector_rates.py"
     step "bench: TLS" - "$python" "$root/tests/bench/tls.py" --skeinmqd "$root/build/release/cmd/skeinmqd/skeinmqd"
     ;;
   full)
     # Downloads, while the machine compiles.
     "$root/tests/helm/setup.sh" "$root/build" >"$root/build/helm-setup.log" 2>&1 &
     fetching=$!
-    step "clients" - "$root/tests/integration/setup_clients.sh" "$root/build"
+    "$root/tests/integration/setup_clients.sh" "$root/build" >"$root/build/clients-setup.log" 2>&1 &
     test_units release
+    step "clients" - "$root/tests/integration/setup_clients.sh" "$root/build"
     compile_ahead asan-ubsan tsan
     step "each source compiles by itself" - "$python" "$root/tests/tidy/alone.py" "$root/build/release"
     test_conformance release
@@ -265,9 +269,10 @@ case $mode in
     # Hostile bytes and restarts for memory errors; several shards and the disk's threads for races.
     test_units asan-ubsan -LE tidy
     test_conformance asan-ubsan
-    test_integration asan-ubsan -m "not slow" -k "bad or persistence or data_directory or process or crash or access or listeners"
+    test_integration asan-ubsan -m "not slow" \
+      -k "bad or persistence or data_directory or process or crash or access or listeners or connectors or bridge"
     test_units tsan -LE tidy
-    test_integration tsan -m "not slow" -k "shards or persistence or cross or crash or access"
+    test_integration tsan -m "not slow" -k "shards or persistence or cross or crash or access or keeps_its_queue"
     ;;
   all)
     ! command -v micromamba >/dev/null || step "servers" - "$root/tests/helm/setup.sh" --servers "$root/build"

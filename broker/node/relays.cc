@@ -71,9 +71,7 @@ void Relays::Start(MovedConnection client, ShardAddress owner) {
 void Relays::CloseIfRevoked(size_t slot) {
   Relay* const relay = relays_[slot].get();
   if (relay == nullptr) return;
-  const std::string& listener = state_.options.listeners[relay->listener].name;
-  if ((relay->proof != 0 &&
-       !state_.ports.authenticator->StillHolds(listener, relay->user_name, relay->proof)) ||
+  if (state_.IsOutdated(relay->listener, relay->user_name, relay->proof) ||
       listeners_.Revokes(relay->listener, relay->transport.get()))
     Close(relay, true);
 }

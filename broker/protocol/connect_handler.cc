@@ -217,7 +217,8 @@ void ConnectHandler::OnAuth(Connection& connection, const mqtt::Frame& frame) {
 
 void ConnectHandler::OnDecision(Connection& connection, const Decision& decision) {
   if (connection.auth == nullptr) return;
-  if (IsOutdated(connection, decision.grant)) {
+  // A reload may have changed the users while this one was asked about.
+  if (state_.IsOutdated(connection.listener, decision.grant.user_name, decision.grant.proof)) {
     return OnDecision(connection,
                       Decision::Deny(ReasonCode::kNotAuthorized,
                                      "the user has just been removed or has another password"));
@@ -230,13 +231,6 @@ void ConnectHandler::OnDecision(Connection& connection, const Decision& decision
   }
   return state.reauthenticating ? DecideAgain(connection, decision)
                                 : DecideKept(connection, decision);
-}
-
-// A reload may have changed the users while this one was asked about.
-bool ConnectHandler::IsOutdated(const Connection& connection, const auth::Grant& grant) const {
-  const std::string& listener = state_.options.listeners[connection.listener].name;
-  return grant.proof != 0 &&
-         !state_.ports.authenticator->StillHolds(listener, grant.user_name, grant.proof);
 }
 
 void ConnectHandler::DecideKept(Connection& connection, const Decision& decision) {

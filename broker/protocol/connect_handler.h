@@ -52,7 +52,6 @@ class ConnectHandler {
   void NoteDenied(const Connection& connection, mqtt::ReasonCode reason);
   void DecideConnect(Connection& connection, const mqtt::Connect& connect,
                      const auth::Decision& decision, std::string_view bytes);
-  bool IsOutdated(const Connection& connection, const auth::Grant& grant) const;
   void DecideKept(Connection& connection, const auth::Decision& decision);
   void DecideAgain(Connection& connection, const auth::Decision& decision);
 

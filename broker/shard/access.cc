@@ -95,8 +95,7 @@ std::optional<Access::Unwelcome> Access::CheckLogin(const Connection& connection
                                                     std::string_view user_name,
                                                     uint64_t proof) const {
   const SlotAndGeneration who{connection.slot, connection.generation};
-  const std::string& listener = state_.options.listeners[connection.listener].name;
-  if (proof != 0 && !state_.ports.authenticator->StillHolds(listener, user_name, proof))
+  if (state_.IsOutdated(connection.listener, user_name, proof))
     return Unwelcome{who, mqtt::ReasonCode::kNotAuthorized,
                      "the user has been removed or has another password"};
   if (state_.ports.bans != nullptr && state_.ports.bans->Anybody() &&

@@ -141,6 +141,12 @@ struct ShardState {
     return connection.edge ? connection.edge.node() : options.node;
   }
 
+  // The user has been removed, or has another password than at the login. proof: see auth::Grant.
+  bool IsOutdated(uint16_t listener, std::string_view user_name, uint64_t proof) const {
+    return proof != 0 &&
+           !ports.authenticator->StillHolds(options.listeners[listener].name, user_name, proof);
+  }
+
   // What the credentials of clients are judged by.
   TimeMs WallNow() const { return ports.wall_clock ? ports.wall_clock() : now; }
 

@@ -11,7 +11,7 @@ namespace {
 
 constexpr const char* kFixedList =
     "the nodes are a fixed list (cluster.peers): a node can only hand its partitions over in "
-    "a cluster with etcd";
+    "a cluster with etcd or Kubernetes as its coordinator";
 
 bool Contains(const std::vector<shard::NodeNumber>& numbers, shard::NodeNumber number) {
   return std::find(numbers.begin(), numbers.end(), number) != numbers.end();

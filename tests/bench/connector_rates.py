@@ -47,7 +47,8 @@ def publish(broker, count, qos=1):
 
 def bridged(folder, count, qos, ours):
     with Mosquitto(folder / "far", WIDE) as far:
-        block = f"connection b\naddress 127.0.0.1:{far.port}\nbridge_protocol_version mqttv50\ntopic b/# out {qos}\n"
+        version = "mqttv50" if qos == 1 else "mqttv311"  # 2.0.11 keeps losing its connection with QoS 2 and MQTT 5
+        block = f"connection b\naddress 127.0.0.1:{far.port}\nbridge_protocol_version {version}\ntopic b/# out {qos}\n"
         connector = {"name": "b", "type": "mqtt", "url": far.url, "client_id": "b", "topics": [f"b/# out {qos}"]}
         with Site(folder, connector) if ours else Mosquitto(folder, WIDE + block) as near:
             watcher = Client(far.address, 5).handshake("")
