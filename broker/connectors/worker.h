@@ -43,9 +43,10 @@ class Refusals {
  public:
   explicit Refusals(uint32_t most) : most_(most) {}
 
-  // `refused` as it is, or kBadTarget after `most` in a row.
+  // `refused` as it is, or kBadTarget after `most` in a row. 0: always.
   Result Judge(const Delivery& delivery, Result refused) {
-    if (delivery.replayed || delivery.singled_out || in_a_row_++ < most_) return refused;
+    if (delivery.replayed || (delivery.singled_out && most_ > 0) || in_a_row_++ < most_)
+      return refused;
     return {Verdict::kBadTarget,
             "more than max_refusals messages in a row are refused: " + refused.why};
   }
