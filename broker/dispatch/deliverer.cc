@@ -43,8 +43,9 @@ bool Deliverer::Admits(Publication* publication, const Session& session) {
 void Deliverer::Remember(Publication* publication) {
   // With a full disk nobody knows who has it and who was refused.
   if (publication->dedup.id == 0 || state_.ports.store->full()) return;
-  publication->given.ForEach(
-      [&](session::PartitionId partition) { window_.Remember(publication->dedup.id, partition); });
+  publication->given.ForEach([&](session::PartitionId partition) {
+    if (!publication->refused.Has(partition)) window_.Remember(publication->dedup.id, partition);
+  });
   if (publication->given_to_transient) window_.RememberTransient(publication->dedup.id);
   publication->given.Clear();
 }
@@ -62,7 +63,7 @@ void Deliverer::Offer(Publication* publication, Session& session, Qos granted, b
   const bool disk_full = session.recorded() && state_.ports.store->full();
   const Judgement judgement =
       JudgeDelivery(session, connection, *message, qos, ids, state_.limits, disk_full);
-  if (judgement.verdict == Verdict::kDrop) return Refuse(*publication, session, judgement);
+  if (judgement.verdict == Verdict::kDrop) return Refuse(publication, session, judgement);
   if (qos == Qos::kAtMostOnce) {
     const Sender::Publish publish{message, qos, retain, false, 0, ids};
     if (sender_.SendPublish(*connection, publish, publication->images) ==
@@ -85,7 +86,7 @@ void Deliverer::Offer(Publication* publication, Session& session, Qos granted, b
   Queue(session, std::move(delivery), publication->gate);
 }
 
-void Deliverer::Refuse(const Publication& publication, const Session& session,
+void Deliverer::Refuse(Publication* publication, const Session& session,
                        const Judgement& judgement) {
   switch (judgement.reason) {
     case DropReason::kOutputFull:
@@ -98,8 +99,9 @@ void Deliverer::Refuse(const Publication& publication, const Session& session,
       if (judgement.room != Room::kFree) state_.stats.Hit(WhyFull(judgement.room).limit);
   }
   const bool told = judgement.reason == DropReason::kDiskFull || judgement.room == Room::kFullTotal;
-  if (told && publication.gate != nullptr) publication.gate->refused = true;
-  Drop(judgement.reason, session, *publication.message);
+  if (told && publication->gate != nullptr) publication->gate->refused = true;
+  if (told && session.recorded()) publication->refused.Add(session.key.partition);
+  Drop(judgement.reason, session, *publication->message);
 }
 
 // What comes behind other messages waits for the same reason as they do.

@@ -66,7 +66,7 @@ class Deliverer {
   bool Admits(Publication* publication, const session::Session& session);
   // The bounds of the session and of its user cost it a message; those of the node, and a full
   // disk, cost the publisher its acknowledgement.
-  void Refuse(const Publication& publication, const session::Session& session,
+  void Refuse(Publication* publication, const session::Session& session,
               const Judgement& judgement);
   bool MakeRoom(session::Session& session, const session::Delivery& delivery, session::Room room);
   void Queue(session::Session& session, session::Delivery delivery, Gate* gate);

@@ -23,6 +23,7 @@ struct Publication {
   // Who has it now, to be remembered by its id: durable sessions of these, and transient ones.
   PartitionSet given = {};
   bool given_to_transient = false;
+  PartitionSet refused = {};  // one of their sessions needs the repetition
 };
 
 }  // namespace skein::shard

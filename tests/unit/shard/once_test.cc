@@ -102,6 +102,28 @@ TEST_F(OnceTest, WhatComesAgainWhileItsAnswerWaitsIsRefusedAsOften) {
   )");
 }
 
+TEST(OnceAndFullTest, WhatAFullNodeHasRefusedIsNoDuplicateWhenItComesAgain) {
+  NodeOptions options = ThreeNodes();
+  options.limits.max_total_queued_bytes = 4'500;
+  options.limits.max_user_queued_percent = 100;
+  Transcript t(options);
+  t.Play(Script(R"(
+    s> connect id=@s1 keep expiry=1000 at=2
+    s< connack
+    s> subscribe 1 t q2
+    s< suback 1 0x02
+    s drops
+    p> connect id=@p0 keep v311 at=0
+    p< connack
+    p> publish 1 t bytes:5000 q2
+    p< closed
+    p> connect id=@p0 keep v311 at=0
+    p< connack present
+    p> publish 1 t bytes:5000 q2 dup
+    p< closed
+  )"));
+}
+
 // That it was taken is recorded before all who want it have answered, and so is no sign that they
 // have it: not those of the same shard, nor of the next one.
 TEST_F(OnceTest, WhoWasRefusedAQos2MessageGetsItWhenItComesAgainAfterARestart) {
