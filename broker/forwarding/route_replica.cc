@@ -219,16 +219,18 @@ void RouteReplica::On(ShardAddress from, RouteChange* change) {
       durable ? ClusterMap::ToRoute(change->partition) : ClusterMap::ToRoute(from);
   const auto telling = telling_.find(from);
   if (telling != telling_.end()) telling->second.insert(HashOf(change->filter, to));
-  if (!durable || Believes(from, change->partition))
+  if (!durable || Believes(from, change->partition, change->weight > 0))
     state_.ports.routes->Set(change->filter, to, change->weight, VersionOf(to));
   Applied(from, change->sequence);
 }
 
-bool RouteReplica::Believes(ShardAddress from, PartitionId partition) const {
+bool RouteReplica::Believes(ShardAddress from, PartitionId partition, bool added) const {
   const ClusterMap& cluster = state_.cluster;
   if (partition >= cluster.partitions()) return false;
-  // It may be the next owner of one that we do not serve, and would not say it again.
   const Partition& known = cluster.partition(partition);
+  // While nobody serves it, a route too many costs less than one that is missed.
+  if (added && !known.serving()) return true;
+  // It may be the next owner of one that we do not serve, and would not say it again.
   if (known.claimed.epoch > known.row.epoch && known.claimed.node == from.node() &&
       !known.serving())
     return true;

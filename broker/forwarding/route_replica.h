@@ -80,7 +80,7 @@ class RouteReplica {
   std::vector<NodeRoutes::Route> Find(
       absl::FunctionRef<bool(std::string_view filter, routing::Destination to)> wanted) const;
   // What the owner of a partition tells counts, and others only while it is silent.
-  bool Believes(ShardAddress from, session::PartitionId partition) const;
+  bool Believes(ShardAddress from, session::PartitionId partition, bool added) const;
   bool Tells(routing::Destination to) const;
   void Applied(ShardAddress from, uint64_t sequence);
 

@@ -14,7 +14,7 @@ mqtt::PacketType TypeOf(Qos qos) {
 bool Promises::Satisfied(const Gate& gate) const {
   if (gate.publication != 0) return false;
   if (gate.lsn > 0 && gate.lsn > state_.durable) return false;
-  return gate.routes == 0 || state_.cluster.RoutesApplied(gate.routes);
+  return gate.routes == 0 || state_.cluster.RoutesApplied(gate.routes - 1);
 }
 
 bool Promises::MustHold(const Connection& connection, const Gate& gate) const {

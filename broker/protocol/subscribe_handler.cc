@@ -105,7 +105,7 @@ ReasonCode SubscribeHandler::Subscribe(Session& session, const mqtt::SubscribeEn
   }
   // Also for a filter that was known: the one who brought it may still be waiting for the other
   // shards, or for the disk.
-  gate->routes = state_.route_sequence;
+  gate->routes = state_.route_sequence + 1;
   if (changed) {
     ++state_.subscription_epoch;
     state_.Record(session, session::Subscribed{entry.filter, options}, gate);
@@ -200,7 +200,7 @@ ReasonCode SubscribeHandler::Unsubscribe(Session& session, std::string_view filt
   // group's order holds; and nobody keeps what is published later for a session that may subscribe
   // again.
   if (shared || (state_.cluster.clustered() && session.recorded()))
-    gate->routes = state_.route_sequence;
+    gate->routes = state_.route_sequence + 1;
   state_.Record(session, session::Unsubscribed{filter}, gate);
   return ReasonCode::kSuccess;
 }

@@ -134,9 +134,10 @@ class ClusterMap {
     }
   }
   // What is published can be promised to everybody who has subscribed: the cluster counts on us,
-  // and we know who has.
+  // and we know who has. Without a lease each member must have told that on its present link.
   bool MayPromise(TimeMs now) const {
-    return (now < counted_until_ || AllMembersUp()) && routes_missing_.empty();
+    return (now < counted_until_ || (unserved_.empty() ? AllMembersUp() : Joined())) &&
+           routes_missing_.empty();
   }
 
   // --- partitions ---
