@@ -48,12 +48,16 @@ def both_ways(here, there, duplicates, remote_window=200):
 
 @pytest.mark.parametrize("version, qos", [("5", 2), ("3.1.1", 1)])
 def test_mosquitto(tmp_path, version, qos):
+    # With its default of 20, mosquitto itself repeats QoS 2 messages after a restart: see docs/bridge.md.
+    settings = "max_inflight_messages 60000\nallow_anonymous {}\n".format
+
     def restart(anonymous):
         remote.end(signal.SIGTERM)
-        remote.configure(f"allow_anonymous {anonymous}\n")
+        remote.configure(settings(anonymous))
         remote.start()
 
-    with Mosquitto(tmp_path / "remote") as remote, Site(tmp_path, bridge(remote.url, qos, version=version), **ROOMY) as site:
+    with Mosquitto(tmp_path / "remote", settings("true")) as remote, \
+            Site(tmp_path, bridge(remote.url, qos, version=version), **ROOMY) as site:
         site.wait(state="running")
         with both_ways(lambda: [site.address], lambda: [remote.address], 0 if qos == 2 else WINDOW, remote_window=10) as streams:
             suffer({"ended": killed(remote, signal.SIGTERM), "stopped": stopped([remote]), "cut off": cut_off(remote.port),

@@ -69,8 +69,8 @@ def test_a_frozen_kafka_does_not_keep_the_node_from_stopping(tmp_path, kafka):
     kafka.create("frozen")
     common = {"brokers": [kafka.brokers]}
     with Site(tmp_path, {**common, "name": "out", "type": "kafka", "from": ["out/#"], "topic": "frozen"},
-              {**common, "name": "in", "type": "kafka_consumer", "from": ["frozen"], "topic": "in", "group": "frozen", "window": 1}) as site, \
-            Numbers(lambda: [site.address], "out"):
+              {**common, "name": "in", "type": "kafka_consumer", "from": ["frozen"], "topic": "in", "group": "frozen",
+               "window": 1}) as site, Numbers(lambda: [site.address], "out"):
         site.wait("in", received=lambda count: count > 100)
         with stopped([kafka]):
             site.running.process.terminate()

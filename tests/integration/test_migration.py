@@ -1,5 +1,6 @@
 """mosquitto and SkeinMQ side by side, with the bridge of docs/migration.md: devices on either see the same, once."""
 
+import contextlib
 import pathlib
 import re
 import shutil
@@ -24,6 +25,10 @@ def mosquitto(tmp_path, start_broker):
     with open(tmp_path / "log", "wb") as log:
         process = subprocess.Popen([shutil.which("mosquitto", path="/usr/sbin:/usr/bin"), "-c", str(config)], stderr=log)
     wait_until(lambda: "running" in (tmp_path / "log").read_text(), SECONDS, "mosquitto")
+    # What is retained while the bridge connects, mosquitto sends twice.
+    with contextlib.closing(MosquittoSubscriber("5", theirs, ["$SYS/broker/connection/+/state"])) as state:
+        while state.messages.get(timeout=SECONDS).payload != b"1":
+            pass
     yield theirs, ours
     process.terminate()
     process.wait(SECONDS)
@@ -35,10 +40,12 @@ def heard(subscriber, count):
 
 def test_both_brokers_side_by_side(mosquitto):
     old, new = mosquitto
-    mosquitto_publish("5", old, "kept", b"1", qos=1, arguments=["-r"])
     on_old, on_new = MosquittoSubscriber("5", old, ["#"], 1), MosquittoSubscriber("5", new, ["#"], 1)
     try:
-        assert heard(on_new, 1) == ["kept"], "retained messages are copied"
+        mosquitto_publish("5", old, "kept", b"1", qos=1, arguments=["-r"])
+        assert heard(on_new, 1) == ["kept"]
+        with contextlib.closing(MosquittoSubscriber("5", new, ["#"], 1)) as late:
+            assert heard(late, 1) == ["kept"], "retained messages are copied"
         mosquitto_publish("5", old, "from/old", b"2", qos=1)
         assert heard(on_new, 1) == ["from/old"]
         mosquitto_publish("5", new, "from/new", b"3", qos=1)
