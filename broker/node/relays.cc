@@ -61,8 +61,10 @@ void Relays::Start(MovedConnection client, ShardAddress owner) {
   const uint64_t opening = open.unread.size();
   relay.window = std::max(kRelayWindow, opening);
   relay.credit = std::max(kRelayLoginWindow, opening) - opening;
-  state_.MailTo(owner).emplace_back(std::move(open));
   listeners_.EndHandshake(relay.listener);  // the owner counts it
+  // The link may have ended in the turn that chose the owner: EndOf() has not seen this client.
+  if (!state_.cluster.IsUp(owner)) return Close(&relay, false);
+  state_.MailTo(owner).emplace_back(std::move(open));
   if (!loop_.Add(relay.fd, EPOLLIN, EventTag(EventSource::kRelay, relay.id)))
     return Close(&relay, true);
   CloseIfRevoked(relay.id & kSlotMask);  // there may have been a reload since it came
