@@ -1,27 +1,18 @@
 #include "cluster/coordinator/node_file.h"
 
-#include <fcntl.h>
-#include <unistd.h>
-
-#include <cerrno>
-#include <cstring>
-#include <filesystem>
 #include <fstream>
 #include <iterator>
 #include <nlohmann/json.hpp>
 
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
+#include "broker/base/write_file.h"
 
 namespace skein::cluster {
 namespace {
 
 std::string PathIn(const std::string& data_dir) {
   return data_dir + "/cluster";
-}
-
-absl::Status Failed(const std::string& path) {
-  return absl::UnavailableError(absl::StrCat("cannot write ", path, ": ", std::strerror(errno)));
 }
 
 }  // namespace
@@ -52,24 +43,12 @@ absl::Status NodeFile::Load() {
 }
 
 absl::Status NodeFile::Save() const {
-  const std::string path = PathIn(data_dir);
-  std::error_code error;
-  std::filesystem::create_directories(data_dir, error);
+  if (absl::Status made = MakeFolders(data_dir, 0777); !made.ok()) return made;
   const std::string text = nlohmann::json{
       {"store", absl::StrCat(absl::Hex(store))},
       {"life", life},
       {"state", state}}.dump();
-  const std::string draft = path + ".new";
-  const int fd = open(draft.c_str(), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
-  if (fd < 0) return Failed(draft);
-  const bool written =
-      write(fd, text.data(), text.size()) == static_cast<ssize_t>(text.size()) && fsync(fd) == 0;
-  close(fd);
-  if (!written || rename(draft.c_str(), path.c_str()) != 0) return Failed(path);
-  const int folder = open(data_dir.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-  const bool synced = folder >= 0 && fsync(folder) == 0;
-  if (folder >= 0) close(folder);
-  return synced ? absl::OkStatus() : Failed(data_dir);
+  return WriteFile(PathIn(data_dir), 0600, text);
 }
 
 }  // namespace skein::cluster

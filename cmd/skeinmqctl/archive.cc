@@ -1,9 +1,5 @@
 #include "cmd/skeinmqctl/archive.h"
 
-#include <fcntl.h>
-#include <sys/stat.h>
-#include <unistd.h>
-
 #include <cerrno>
 #include <cstdlib>
 #include <cstring>
@@ -24,26 +20,12 @@ absl::Status FileFailure(const std::string& file) {
           absl::StrCat(file, ": ", std::strerror(errno))};
 }
 
-bool SyncPath(const std::filesystem::path& path) {
-  const int fd = open(path.c_str(), O_RDONLY | O_CLOEXEC);
-  const bool synced = fd >= 0 && fsync(fd) == 0;
-  if (fd >= 0) close(fd);
-  return synced;
-}
-
-// Not for everybody: the files have messages in the clear.
-bool MakeFolder(const std::filesystem::path& folder) {
-  if (access(folder.c_str(), F_OK) == 0) return true;
-  return MakeFolder(folder.parent_path()) && mkdir(folder.c_str(), 0770) == 0 &&
-         SyncPath(folder.parent_path());
-}
-
 class FolderArchive final : public Archive {
  public:
   explicit FolderArchive(const std::string& folder) : folder_(folder + "/") {}
 
   absl::Status Put(const std::string& file, uint64_t bytes, const Source& source) override {
-    return WriteDurably(folder_ + file, [&](const Sink& sink) {
+    return WriteBackupFile(folder_ + file, [&](const Sink& sink) {
       for (uint64_t written = 0; written < bytes;) {
         const std::optional<std::string> piece = source();
         if (!piece || !sink(*piece)) return absl::AbortedError("the copy was cut short");
@@ -139,20 +121,10 @@ absl::StatusOr<std::unique_ptr<Archive>> OpenArchive(const std::string& place) {
   return std::make_unique<S3Archive>(std::move(call));
 }
 
-absl::Status WriteDurably(const std::string& file,
-                          const std::function<absl::Status(const Archive::Sink&)>& fill) {
-  const std::filesystem::path folder = std::filesystem::absolute(file).parent_path();
-  if (!MakeFolder(folder)) return FileFailure(folder);
-  const std::string draft = file + ".part";
-  std::ofstream out(draft, std::ios::binary);
-  if (!out) return FileFailure(draft);
-  absl::Status status = fill([&](std::string_view piece) { return (out << piece).good(); });
-  out.close();
-  if (!out || (status.ok() &&
-               !(SyncPath(draft) && rename(draft.c_str(), file.c_str()) == 0 && SyncPath(folder))))
-    status = FileFailure(file);
-  if (!status.ok()) unlink(draft.c_str());
-  return status;
+absl::Status WriteBackupFile(const std::string& file, const FileFiller& fill) {
+  // Not for everybody: the files have messages in the clear.
+  const absl::Status made = MakeFolders(std::filesystem::path(file).parent_path(), 0770);
+  return made.ok() ? WriteFile(file, 0666, fill) : made;
 }
 
 }  // namespace skein::ctl

@@ -13,13 +13,14 @@
 #include <string_view>
 
 #include "absl/status/statusor.h"
+#include "broker/base/write_file.h"
 
 namespace skein::ctl {
 
 class Archive {
  public:
   using Source = std::function<std::optional<std::string>()>;  // the next piece; nothing: it failed
-  using Sink = std::function<bool(std::string_view)>;          // false: it failed
+  using Sink = ByteSink;
 
   virtual ~Archive() = default;
 
@@ -31,9 +32,7 @@ class Archive {
 // place: s3://BUCKET/PREFIX, or a path.
 absl::StatusOr<std::unique_ptr<Archive>> OpenArchive(const std::string& place);
 
-// Makes the file, and the folders above it, from what fill() gives to the sink: durable, or not at
-// all.
-absl::Status WriteDurably(const std::string& file,
-                          const std::function<absl::Status(const Archive::Sink&)>& fill);
+// As WriteFile(), with the folders above it.
+absl::Status WriteBackupFile(const std::string& file, const FileFiller& fill);
 
 }  // namespace skein::ctl

@@ -200,7 +200,7 @@ absl::StatusOr<std::pair<std::string, Checksums>> ShareOf(const std::string& nod
 
 absl::Status RestoreFile(Archive* archive, const std::string& from, const std::string& checksum,
                          const std::string& to) {
-  return WriteDurably(to, [&](const Archive::Sink& sink) {
+  return WriteBackupFile(to, [&](const Archive::Sink& sink) {
     Checksum sum;
     const absl::Status status = archive->Get(from, [&](std::string_view piece) {
       sum.Add(piece);
@@ -275,7 +275,8 @@ int RestoreBackup(const RestoreOptions& options, std::ostream& out, std::ostream
     out << why << "\n";
     return kExitOk;
   }
-  absl::Status status = WriteDurably(mark, [](const Archive::Sink&) { return absl::OkStatus(); });
+  absl::Status status =
+      WriteBackupFile(mark, [](const Archive::Sink&) { return absl::OkStatus(); });
   if (status.ok()) status = RestoreNode(options);
   if (status.ok() || !has("db")) fs::remove(mark, error);
   if (!status.ok()) return Fail(absl::StrCat("not restored: ", status.message()), err);

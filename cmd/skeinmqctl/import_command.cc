@@ -11,10 +11,10 @@
 
 #include "absl/strings/ascii.h"
 #include "broker/base/read_file.h"
+#include "broker/base/write_file.h"
 #include "cmd/skeinmqctl/ask.h"
 #include "cmd/skeinmqctl/commands.h"
 #include "cmd/skeinmqctl/mosquitto_import.h"
-#include "cmd/skeinmqctl/replace_file.h"
 
 namespace skein::ctl {
 namespace {
@@ -65,8 +65,8 @@ int ImportConfiguration(const ImportOptions& options, std::ostream& out, std::os
   struct stat known {};
   if (!options.force && lstat(options.output.c_str(), &known) == 0)
     return Fail(options.output + ": is there already; --force replaces it", err);
-  if (!ReplaceFile(options.output, import.yaml, 0644))
-    return Fail(options.output + ": cannot be written: " + std::strerror(errno), err);
+  if (const absl::Status written = EditFile(options.output, 0644, import.yaml); !written.ok())
+    return Fail(std::string(written.message()), err);
   out << options.output << ": written; check it with skeinmqd --check-config --config "
       << options.output << "\n";
   return kExitOk;

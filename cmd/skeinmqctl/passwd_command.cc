@@ -13,9 +13,9 @@
 #include "broker/auth/password_hash.h"
 #include "broker/auth/scram_conversation.h"
 #include "broker/auth/scram_file.h"
+#include "broker/base/write_file.h"
 #include "cmd/skeinmqctl/ask.h"
 #include "cmd/skeinmqctl/commands.h"
-#include "cmd/skeinmqctl/replace_file.h"
 
 namespace skein::ctl {
 namespace {
@@ -174,8 +174,8 @@ int ChangePassword(const PasswdOptions& options, std::ostream& out, std::ostream
   const absl::StatusOr<size_t> users = CountUsers(options, &text);
   if (!options.remove && !users.ok())
     return Fail("nothing changed: " + std::string(users.status().message()), err);
-  if (!ReplaceFile(options.file, text, 0600))
-    return Fail(options.file + ": cannot be written: " + std::strerror(errno), err);
+  if (const absl::Status written = EditFile(options.file, 0600, text); !written.ok())
+    return Fail(std::string(written.message()), err);
   out << "user '" << options.user << "' "
       << (options.remove ? "removed"
           : known        ? "changed"

@@ -10,6 +10,7 @@
 #include <fstream>
 
 #include "absl/strings/str_cat.h"
+#include "broker/base/write_file.h"
 
 namespace skein::storage {
 namespace {
@@ -18,38 +19,6 @@ namespace fs = std::filesystem;
 
 absl::Status Failed(const std::string& what, const std::string& path) {
   return absl::UnavailableError(absl::StrCat(what, " ", path, ": ", std::strerror(errno)));
-}
-
-absl::Status SyncFolder(const fs::path& folder) {
-  const int dir = open(folder.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-  const bool synced = dir >= 0 && fsync(dir) == 0;
-  absl::Status status = synced ? absl::OkStatus() : Failed("cannot write", folder);
-  if (dir >= 0) close(dir);
-  return status;
-}
-
-// Written whole and durable, or not at all.
-absl::Status WriteDurably(const std::string& path, const std::string& text) {
-  const std::string draft = path + ".new";
-  const int fd = open(draft.c_str(), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0640);
-  if (fd < 0) return Failed("cannot write", draft);
-  const bool written =
-      write(fd, text.data(), text.size()) == static_cast<ssize_t>(text.size()) && fsync(fd) == 0;
-  close(fd);
-  if (!written || rename(draft.c_str(), path.c_str()) != 0) return Failed("cannot write", path);
-  return SyncFolder(fs::path(path).parent_path());
-}
-
-// Makes the folder and those above it, so that a power cut does not take them again.
-absl::Status MakeFolders(const fs::path& path) {
-  std::error_code error;
-  if (path.empty() || fs::is_directory(path, error)) return absl::OkStatus();
-  if (absl::Status above = MakeFolders(path.parent_path()); !above.ok()) return above;
-  if (!fs::create_directory(path, error) && error) {
-    return absl::UnavailableError(
-        absl::StrCat("cannot make the data directory ", path.string(), ": ", error.message()));
-  }
-  return SyncFolder(path.has_parent_path() ? path.parent_path() : fs::path("."));
 }
 
 }  // namespace
@@ -76,9 +45,8 @@ absl::StatusOr<Format> ReadFormat(const std::string& data_dir) {
 
 absl::StatusOr<std::unique_ptr<DataDir>> DataDir::Open(const std::string& path,
                                                        uint32_t partitions) {
-  // Without a slash at the end, which would make the last folder one without a name.
-  const fs::path folder = (fs::path(path) / "").lexically_normal().parent_path();
-  if (absl::Status made = MakeFolders(folder); !made.ok()) return made;
+  if (absl::Status made = MakeFolders(path, 0777); !made.ok())
+    return absl::UnavailableError(absl::StrCat("no data directory: ", made.message()));
   std::unique_ptr<DataDir> dir(new DataDir(path));
   if (absl::Status locked = dir->Lock(); !locked.ok()) return locked;
   if (absl::Status checked = dir->CheckFormat(partitions); !checked.ok()) return checked;
@@ -124,8 +92,8 @@ absl::Status DataDir::CheckFormat(uint32_t partitions) {
           path_, " holds a database, but not the file FORMAT that says of which kind"));
     }
     // Its sync of the folder is also the one of db.
-    return WriteDurably(
-        path, absl::StrCat("version ", kFormatVersion, "\npartitions ", partitions, "\n"));
+    return WriteFile(path, 0640,
+                     absl::StrCat("version ", kFormatVersion, "\npartitions ", partitions, "\n"));
   }
   if (!format.ok()) return format.status();
   if (format->version > kFormatVersion) {

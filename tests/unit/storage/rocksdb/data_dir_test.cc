@@ -75,7 +75,7 @@ TEST(DataDir, RefusesADatabaseWithoutAFormat) {
 TEST(DataDir, GoesOnAfterACrashBeforeTheFormatWasWritten) {
   const TempFolder temp;
   std::filesystem::create_directory(temp / "db");
-  WriteAll(temp / "FORMAT.new", "vers");
+  WriteAll(temp / "FORMAT.17.new", "vers");
   EXPECT_EQ(Refusal(temp.path()), "");
   EXPECT_EQ(ReadAll(temp / "FORMAT"), "version 1\npartitions 4\n");
 }
@@ -84,7 +84,7 @@ TEST(DataDir, NamesThePathThatCannotBeMade) {
   const TempFolder temp;
   WriteAll(temp / "file", "");
   EXPECT_THAT(Refusal(temp / "file/data"),
-              HasSubstr("cannot make the data directory " + temp.path() + "/file: "));
+              HasSubstr("no data directory: " + temp.path() + "/file: cannot be made: "));
 }
 
 }  // namespace

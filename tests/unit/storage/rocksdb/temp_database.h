@@ -1,12 +1,9 @@
-// A folder for a database that goes with the test, and what the tests of the files below it share.
+// What the tests of a database and of the files below it share.
 #pragma once
-
-#include <stdlib.h>
 
 #include <cstdint>
 #include <filesystem>
 #include <fstream>
-#include <iterator>
 #include <memory>
 #include <string>
 #include <vector>
@@ -15,32 +12,9 @@
 #include "broker/base/log.h"
 #include "rocksdb/write_batch.h"
 #include "storage/rocksdb/database.h"
+#include "tests/support/temp_folder.h"
 
 namespace skein::storage {
-
-class TempFolder {
- public:
-  TempFolder() : path_((std::filesystem::temp_directory_path() / "skein-test-XXXXXX").string()) {
-    SKEIN_CHECK(mkdtemp(path_.data()) != nullptr);
-  }
-  ~TempFolder() { std::filesystem::remove_all(path_); }
-  TempFolder(const TempFolder&) = delete;
-
-  const std::string& path() const { return path_; }
-  std::string operator/(const std::string& name) const { return path_ + "/" + name; }
-
- private:
-  std::string path_;
-};
-
-inline std::string ReadAll(const std::string& path) {
-  std::ifstream file(path, std::ios::binary);
-  return {std::istreambuf_iterator<char>(file), {}};
-}
-
-inline void WriteAll(const std::string& path, const std::string& bytes) {
-  std::ofstream(path, std::ios::binary | std::ios::trunc) << bytes;
-}
 
 // Keeps the names of the events.
 class EventLog : public Logger {

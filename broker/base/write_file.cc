@@ -1,0 +1,99 @@
+#include "broker/base/write_file.h"
+
+#include <fcntl.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include <cerrno>
+#include <cstring>
+#include <filesystem>
+#include <random>
+
+#include "absl/strings/str_cat.h"
+
+namespace skein {
+namespace {
+
+absl::Status CannotBe(const char* done, const std::string& path) {
+  const char* const reason = std::strerror(errno);
+  return absl::UnavailableError(absl::StrCat(path, ": cannot be ", done, ": ", reason));
+}
+
+// Makes the name durable.
+bool SyncFolderOf(const std::filesystem::path& path) {
+  const int fd = open((path.parent_path() / ".").c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+  if (fd < 0) return false;
+  const bool synced = fsync(fd) == 0;
+  close(fd);
+  return synced;
+}
+
+bool WriteAll(int fd, std::string_view bytes) {
+  while (!bytes.empty()) {
+    const ssize_t put = write(fd, bytes.data(), bytes.size());
+    if (put < 0 && errno != EINTR) return false;
+    if (put > 0) bytes.remove_prefix(static_cast<size_t>(put));
+  }
+  return true;
+}
+
+// Beside the file, under a name that nobody can have prepared, then in its place.
+absl::Status ThroughDraft(const std::string& file, mode_t mode,
+                          const std::function<absl::Status(int fd)>& fill) {
+  const std::string draft = absl::StrCat(file, ".", std::random_device()(), ".new");
+  const int fd = open(draft.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, mode);
+  if (fd < 0) return CannotBe("written", file);
+  absl::Status status = fill(fd);
+  if (status.ok() && fsync(fd) != 0) status = CannotBe("written", file);
+  if (close(fd) != 0) status.Update(CannotBe("written", file));
+  if (status.ok() && (rename(draft.c_str(), file.c_str()) != 0 || !SyncFolderOf(file)))
+    status = CannotBe("written", file);
+  if (!status.ok()) unlink(draft.c_str());
+  return status;
+}
+
+}  // namespace
+
+absl::Status WriteFile(const std::string& file, mode_t mode, std::string_view text) {
+  return ThroughDraft(file, mode, [&](int fd) {
+    return WriteAll(fd, text) ? absl::OkStatus() : CannotBe("written", file);
+  });
+}
+
+absl::Status WriteFile(const std::string& file, mode_t mode, const FileFiller& fill) {
+  return ThroughDraft(file, mode, [&](int fd) {
+    absl::Status written;
+    const absl::Status filled = fill([&](std::string_view piece) {
+      if (written.ok() && !WriteAll(fd, piece)) written = CannotBe("written", file);
+      return written.ok();
+    });
+    return written.ok() ? filled : written;
+  });
+}
+
+absl::Status EditFile(const std::string& file, mode_t mode, std::string_view text) {
+  std::error_code error;
+  const std::string target = std::filesystem::canonical(file, error);
+  struct stat before {};
+  if (error || stat(target.c_str(), &before) != 0) return WriteFile(file, mode, text);
+  return ThroughDraft(target, 0600, [&](int fd) {
+    const bool written = fchown(fd, before.st_uid, before.st_gid) == 0 &&
+                         fchmod(fd, before.st_mode & 07777) == 0 && WriteAll(fd, text);
+    return written ? absl::OkStatus() : CannotBe("written", file);
+  });
+}
+
+absl::Status MakeFolders(const std::string& folder, mode_t mode) {
+  std::filesystem::path path;
+  std::error_code ignored;
+  for (const std::filesystem::path& name : std::filesystem::path(folder)) {
+    path /= name;
+    if (std::filesystem::is_directory(path, ignored)) continue;
+    const bool made = mkdir(path.c_str(), mode) == 0 ||
+                      (errno == EEXIST && std::filesystem::is_directory(path, ignored));
+    if (!made || !SyncFolderOf(path)) return CannotBe("made", path);
+  }
+  return absl::OkStatus();
+}
+
+}  // namespace skein
