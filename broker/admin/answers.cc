@@ -7,12 +7,14 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
+#include "broker/base/absl_view.h"
+#include "broker/base/json_text.h"
 #include "broker/base/time_text.h"
 
 namespace skein::admin {
 
 std::string TextOf(const Json& json) {
-  return json.dump(-1, ' ', false, Json::error_handler_t::replace) + "\n";
+  return JsonText(json) + "\n";
 }
 
 Response Ok(const Json& json, int status) {
@@ -79,7 +81,7 @@ absl::StatusOr<Json> BodyOf(const Request& request) {
 }
 
 std::string CursorOf(std::string_view place) {
-  return absl::WebSafeBase64Escape(absl::string_view(place.data(), place.size()));
+  return absl::WebSafeBase64Escape(AsAbsl(place));
 }
 
 absl::StatusOr<std::string> PlaceOf(const Request& request) {

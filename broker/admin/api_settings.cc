@@ -12,6 +12,7 @@
 #include "absl/time/time.h"
 #include "broker/admin/answers.h"
 #include "broker/admin/gather.h"
+#include "broker/base/json_text.h"
 
 namespace skein::admin {
 namespace {
@@ -143,8 +144,7 @@ Response ApiSettings::Bans(const Request& request) {
   Json json;
   json["bans"] = Json::array();
   for (Json& row : RowsOf(&parts, "bans")) {
-    if (seen.insert(row.dump(-1, ' ', false, Json::error_handler_t::replace)).second)
-      json["bans"].push_back(std::move(row));
+    if (seen.insert(JsonText(row)).second) json["bans"].push_back(std::move(row));
   }
   json["silent_nodes"] = parts.silent;
   return Ok(json);

@@ -8,11 +8,12 @@
 #include "absl/strings/match.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_split.h"
+#include "broker/base/absl_view.h"
 
 namespace skein::admin {
 
 bool TakesGzip(std::string_view accept) {
-  for (const auto part : absl::StrSplit(absl::string_view(accept.data(), accept.size()), ',')) {
+  for (const auto part : absl::StrSplit(AsAbsl(accept), ',')) {
     const std::pair<absl::string_view, absl::string_view> split =
         absl::StrSplit(part, absl::MaxSplits(';', 1));
     const absl::string_view coding = absl::StripAsciiWhitespace(split.first);

@@ -7,6 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "broker/admin/render.h"
 #include "broker/admin/router.h"
+#include "broker/base/absl_view.h"
 #include "broker/net/http_head.h"
 
 namespace skein::admin {
@@ -61,8 +62,7 @@ std::multimap<std::string, std::string> QueryOf(std::string_view text) {
 std::optional<Response> ReadLength(std::string_view value, size_t* bytes) {
   if (value.empty() || value.find_first_not_of("0123456789") != value.npos)
     return Refusal(400, "Content-Length is no number");
-  if (!absl::SimpleAtoi(absl::string_view(value.data(), value.size()), bytes) ||
-      *bytes > kMaxBodyBytes)
+  if (!absl::SimpleAtoi(AsAbsl(value), bytes) || *bytes > kMaxBodyBytes)
     return Refusal(413, "the body is too large");
   return std::nullopt;
 }

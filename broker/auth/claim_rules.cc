@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "absl/strings/str_replace.h"
+#include "broker/base/json_text.h"
 
 namespace skein::auth {
 namespace {
@@ -104,7 +105,7 @@ absl::StatusOr<RulesPtr> RulesOfClaim(const json& acl) {
   Rule rest;
   rest.source = kSource;
   if (absl::Status added = rules->Add(rest); !added.ok()) return added;
-  rules->set_claim(acl.dump(-1, ' ', false, json::error_handler_t::replace));
+  rules->set_claim(JsonText(acl));
   return RulesPtr(std::move(rules));
 }
 

@@ -5,6 +5,7 @@
 
 #include "broker/auth/claim_rules.h"
 #include "broker/auth/strict_json.h"
+#include "broker/base/json_text.h"
 #include "broker/base/mask_url.h"
 
 namespace skein::auth {
@@ -32,7 +33,7 @@ std::string BodyOf(const ConnectRequest& request) {
     put("cert_subject", request.certificate->subject);
   }
   // A password may be any bytes; what is not UTF-8 is replaced, and will not fit.
-  return body.dump(-1, ' ', false, json::error_handler_t::replace);
+  return JsonText(body);
 }
 
 // {"result": ...}. Nothing: not understood.

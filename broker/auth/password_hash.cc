@@ -14,6 +14,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "broker/auth/scram_credential.h"
+#include "broker/base/absl_view.h"
 #include "broker/base/base64.h"
 #include "broker/base/octets.h"
 
@@ -55,8 +56,7 @@ bool IsArgon2id(const std::vector<std::string>& parts) {
 }  // namespace
 
 std::optional<PasswordHash> PasswordHash::Parse(std::string_view text) {
-  const std::vector<std::string> parts =
-      absl::StrSplit(absl::string_view(text.data(), text.size()), '$');
+  const std::vector<std::string> parts = absl::StrSplit(AsAbsl(text), '$');
   std::optional<PasswordHash> parsed(std::in_place);
   PasswordHash& hash = *parsed;
   if (parts.size() < 4 || !parts[0].empty()) return std::nullopt;

@@ -9,6 +9,7 @@
 
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
+#include "broker/base/absl_view.h"
 #include "broker/base/base64.h"
 #include "broker/base/octets.h"
 
@@ -38,7 +39,7 @@ bool ReadIterations(std::string_view text, uint32_t* number) {
   const bool digits =
       !text.empty() && text.size() <= 8 &&
       std::all_of(text.begin(), text.end(), [](char c) { return c >= '0' && c <= '9'; });
-  return digits && absl::SimpleAtoi(absl::string_view(text.data(), text.size()), number) &&
+  return digits && absl::SimpleAtoi(AsAbsl(text), number) &&
          *number >= ScramCredential::kMinIterations && *number <= ScramCredential::kMaxIterations;
 }
 

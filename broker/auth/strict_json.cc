@@ -24,4 +24,9 @@ std::optional<nlohmann::json> ParseStrictJson(std::string_view text) {
   return parsed;
 }
 
+std::string TextMember(const nlohmann::json& object, const std::string& name) {
+  const auto found = object.find(name);
+  return found != object.end() && found->is_string() ? found->get<std::string>() : std::string();
+}
+
 }  // namespace skein::auth

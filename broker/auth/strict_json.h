@@ -6,6 +6,7 @@
 
 #include <nlohmann/json_fwd.hpp>
 #include <optional>
+#include <string>
 #include <string_view>
 
 namespace skein::auth {
@@ -13,5 +14,8 @@ namespace skein::auth {
 inline constexpr int kMaxJsonDepth = 16;
 
 std::optional<nlohmann::json> ParseStrictJson(std::string_view text);
+
+// Empty if the object has no such member, or one that is no string.
+std::string TextMember(const nlohmann::json& object, const std::string& name);
 
 }  // namespace skein::auth

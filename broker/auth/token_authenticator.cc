@@ -18,11 +18,6 @@ Decision Deny(const char* why) {
   return Decision::Deny(ReasonCode::kBadUserNameOrPassword, why);
 }
 
-std::string TextClaim(const json& claims, const std::string& name) {
-  const auto found = claims.find(name);
-  return found != claims.end() && found->is_string() ? found->get<std::string>() : std::string();
-}
-
 }  // namespace
 
 struct TokenAuthenticator::Core {
@@ -42,10 +37,10 @@ Decision DecideByClaims(const std::string& text, const TokenAuthenticatorOptions
   const std::optional<json> claims = ParseStrictJson(text);
   if (!claims.has_value() || !claims->is_object()) return Deny("jwt: bad claims");
   Grant grant;
-  grant.user_name = TextClaim(*claims, options.user_name_claim);
+  grant.user_name = TextMember(*claims, options.user_name_claim);
   if (grant.user_name.empty()) return Deny("jwt: the claim with the user name is missing");
   if (!options.client_id_claim.empty()) {
-    grant.client_id = TextClaim(*claims, options.client_id_claim);
+    grant.client_id = TextMember(*claims, options.client_id_claim);
     if (grant.client_id.empty()) return Deny("jwt: the claim with the client id is missing");
   }
   if (!options.superuser_claim.empty()) {

@@ -71,11 +71,6 @@ std::string Field(const json& jwk, const char* name) {
   return DecodeBase64Url(found->get_ref<const std::string&>()).value_or("");
 }
 
-std::string Text(const json& jwk, const char* name) {
-  const auto found = jwk.find(name);
-  return found != jwk.end() && found->is_string() ? found->get<std::string>() : std::string();
-}
-
 KeyPtr FromParams(const char* type, OSSL_PARAM_BLD* builder) {
   const ParamsPtr params(OSSL_PARAM_BLD_to_param(builder));
   const KeyCtxPtr ctx(EVP_PKEY_CTX_new_from_name(nullptr, type, nullptr));
@@ -195,10 +190,11 @@ struct TokenKeys::Impl {
 
 bool TokenKeys::Impl::Add(const json& jwk) {
   if (!jwk.is_object()) return false;
-  const std::string type = Text(jwk, "kty"), use = Text(jwk, "use"), alg = Text(jwk, "alg");
+  const std::string type = TextMember(jwk, "kty"), use = TextMember(jwk, "use"),
+                    alg = TextMember(jwk, "alg");
   if (!use.empty() && use != "sig") return false;
   Key made;
-  made.id = Text(jwk, "kid");
+  made.id = TextMember(jwk, "kid");
   if (!alg.empty()) {
     made.only = ParseTokenAlgorithm(alg);
     if (!made.only.has_value()) return false;
@@ -210,7 +206,7 @@ bool TokenKeys::Impl::Add(const json& jwk) {
     made.key = RsaKey(jwk);
   } else if (type == "EC") {
     for (const Curve& curve : kCurves) {
-      if (Text(jwk, "crv") == curve.jwk) made.key = EcKey(jwk, curve);
+      if (TextMember(jwk, "crv") == curve.jwk) made.key = EcKey(jwk, curve);
     }
   }
   if (type != "oct") {

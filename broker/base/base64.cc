@@ -3,18 +3,17 @@
 #include <cstdint>
 
 #include "absl/strings/escaping.h"
+#include "broker/base/absl_view.h"
 
 namespace skein {
 
 std::string Base64(std::string_view bytes) {
-  return absl::Base64Escape(absl::string_view(bytes.data(), bytes.size()));
+  return absl::Base64Escape(AsAbsl(bytes));
 }
 
 std::optional<std::string> StrictBase64(std::string_view text) {
   std::string bytes;
-  if (!absl::Base64Unescape(absl::string_view(text.data(), text.size()), &bytes) ||
-      Base64(bytes) != text)
-    return std::nullopt;
+  if (!absl::Base64Unescape(AsAbsl(text), &bytes) || Base64(bytes) != text) return std::nullopt;
   return bytes;
 }
 

@@ -9,6 +9,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "broker/base/base64.h"
+#include "broker/base/json_text.h"
 #include "broker/base/time_text.h"
 #include "broker/mqtt/client_codec.h"
 #include "broker/routing/topic.h"
@@ -64,7 +65,7 @@ bool IsJson(std::string_view text) {
 std::string JsonString(std::string_view text) {
   if (absl::c_all_of(text, [](char c) { return c >= ' ' && c <= '~' && c != '"' && c != '\\'; }))
     return '"' + std::string(text) + '"';
-  return nlohmann::json(text).dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
+  return JsonText(nlohmann::json(text));
 }
 
 const nlohmann::json* Values::Find(const std::vector<std::string>& path) {

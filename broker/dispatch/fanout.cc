@@ -5,6 +5,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/string_view.h"
+#include "broker/base/absl_view.h"
 #include "broker/shard/tracing.h"
 
 namespace skein::shard {
@@ -12,10 +13,6 @@ namespace {
 
 // What one of them costs against ShardState::steps.
 constexpr size_t kReceiversAStep = 8;
-
-absl::string_view Key(std::string_view text) {
-  return {text.data(), text.size()};
-}
 
 std::span<const uint32_t> IdsOf(const uint32_t& identifier) {
   return identifier == 0 ? std::span<const uint32_t>{} : std::span(&identifier, 1);
@@ -32,7 +29,7 @@ bool Fanout::Match(std::string_view topic) {
     receivers_ += list->size();
   if (receivers_ == 0) return sliced_ = false;
   state_.steps += receivers_ / kReceiversAStep;
-  const bool topic_busy = !job_topics_.empty() && job_topics_.contains(Key(topic));
+  const bool topic_busy = !job_topics_.empty() && job_topics_.contains(AsAbsl(topic));
   sliced_ = receivers_ > state_.limits.fanout_slice || topic_busy;
   if (sliced_ && !topic_busy) state_.stats.Hit(LimitHit::kFanoutSlice);
   return sliced_;
@@ -244,7 +241,7 @@ void Fanout::StartJob(const Publication& publication, const Asker& asker,
   job.unserved = unserved;
   if (publication.gate != nullptr) job.gate = *publication.gate;
   ++jobs_begun_;
-  ++job_topics_[Key(job.message->topic())];
+  ++job_topics_[AsAbsl(job.message->topic())];
 }
 
 void Fanout::RunSlice(Job* job, size_t end) {
@@ -272,7 +269,7 @@ bool Fanout::RunSomeJobs() {
     if (job.next < job.list->targets.size()) break;
     const Job done = std::move(job);
     jobs_.pop_front();
-    const auto topic = job_topics_.find(Key(done.message->topic()));
+    const auto topic = job_topics_.find(AsAbsl(done.message->topic()));
     if (--topic->second == 0) job_topics_.erase(topic);
     tracker_.Answer(done.asker, done.gate.lsn, done.gate.refused, done.unserved);
   }

@@ -4,6 +4,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/string_view.h"
+#include "broker/base/absl_view.h"
 #include "broker/mqtt/client_codec.h"
 #include "broker/shard/tracing.h"
 
@@ -169,7 +170,7 @@ Sender::SendResult Sender::SendPublish(Connection& connection, const Publish& pu
 uint16_t Sender::OutboundAlias(Connection& connection, std::string_view topic, bool* send_topic) {
   if (connection.aliases == nullptr) connection.aliases = std::make_unique<TopicAliases>();
   auto& known = connection.aliases->outbound;
-  const auto found = known.find(absl::string_view(topic.data(), topic.size()));
+  const auto found = known.find(AsAbsl(topic));
   if (found != known.end()) {
     *send_topic = false;
     return found->second;

@@ -5,22 +5,18 @@
 #include <unistd.h>
 
 #include <cstdlib>
-#include <fstream>
 #include <iterator>
 #include <sstream>
 #include <string>
 
+#include "broker/base/read_file.h"
+
 namespace skein::metrics {
 namespace {
 
-std::string ReadAll(const char* file) {
-  std::ifstream in(file);
-  return {std::istreambuf_iterator<char>(in), std::istreambuf_iterator<char>()};
-}
-
 // Since 1970, in seconds; 0: it is not known.
 double BootTime() {
-  std::istringstream lines(ReadAll("/proc/stat"));
+  std::istringstream lines(ReadFile("/proc/stat").value_or(""));
   for (std::string line; std::getline(lines, line);) {
     if (line.starts_with("btime ")) return std::strtod(line.c_str() + 6, nullptr);
   }
@@ -41,7 +37,7 @@ double OpenDescriptors() {
 
 ProcessFigures ReadProcess() {
   ProcessFigures figures;
-  const std::string stat = ReadAll("/proc/self/stat");
+  const std::string stat = ReadFile("/proc/self/stat").value_or("");
   const size_t name_end = stat.rfind(')');  // the name may have blanks in it
   if (name_end == stat.npos) return figures;
   std::istringstream in(stat.substr(name_end + 2));
@@ -66,7 +62,7 @@ ProcessFigures ReadProcess() {
 
 MemoryFigures ReadMemory() {
   MemoryFigures figures;
-  std::istringstream lines(ReadAll("/proc/self/status"));
+  std::istringstream lines(ReadFile("/proc/self/status").value_or(""));
   const auto kib = [](const std::string& line) {
     return std::strtoull(line.c_str() + line.find(':') + 1, nullptr, 10) * 1024;
   };

@@ -6,6 +6,7 @@
 
 #include "broker/base/check.h"
 #include "broker/mqtt/constants.h"
+#include "broker/mqtt/wire.h"
 
 namespace skein::mqtt {
 
@@ -13,11 +14,6 @@ namespace {
 
 // What an allocator adds to one allocation, roughly.
 constexpr size_t kAllocationOverhead = 16;
-
-char* Put(char* at, std::string_view bytes) {
-  if (!bytes.empty()) std::memcpy(at, bytes.data(), bytes.size());
-  return at + bytes.size();
-}
 
 }  // namespace
 
@@ -38,7 +34,7 @@ MessagePtr Message::Make(const Init& init) {
                                         (init.from_broker ? kFromBrokerBit : uint8_t{0}));
   message->fraction_ = init.fraction;
   char* at = reinterpret_cast<char*>(message + 1);
-  Put(Put(Put(at, init.topic), init.properties), init.payload);
+  wire::PutBytes(wire::PutBytes(wire::PutBytes(at, init.topic), init.properties), init.payload);
   return MessagePtr::Adopt(message);
 }
 

@@ -161,15 +161,6 @@ absl::StatusOr<Endpoint> ParseListenUrl(std::string_view url) {
   return endpoint;
 }
 
-bool IsLoopback(const Endpoint& endpoint) {
-  if (endpoint.host == "localhost") return true;
-  in_addr v4;
-  if (::inet_pton(AF_INET, endpoint.host.c_str(), &v4) == 1) return ntohl(v4.s_addr) >> 24 == 127;
-  in6_addr v6;
-  if (::inet_pton(AF_INET6, endpoint.host.c_str(), &v6) != 1) return false;
-  return IN6_IS_ADDR_LOOPBACK(&v6) || (IN6_IS_ADDR_V4MAPPED(&v6) && v6.s6_addr[12] == 127);
-}
-
 PeerAddress::PeerAddress(const sockaddr_in6& address)
     : address_(address.sin6_addr), port_(ntohs(address.sin6_port)), known_(true) {}
 

@@ -36,10 +36,6 @@ struct Endpoint {
 // INVALID_ARGUMENT says what is wrong and what is allowed.
 absl::StatusOr<Endpoint> ParseListenUrl(std::string_view url);
 
-// Whether only this machine can reach it: 127.0.0.0/8, ::1 (also mapped) or `localhost`. Resolves
-// nothing.
-bool IsLoopback(const Endpoint& endpoint);
-
 // The other end of a connection: small, formatted only when asked.
 class PeerAddress {
  public:

@@ -8,16 +8,13 @@
 
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
+#include "broker/base/absl_view.h"
 #include "broker/net/http_head.h"
 
 namespace skein::net {
 namespace {
 
 constexpr char kGuid[] = "258EAFA5-E914-47DA-95CA-C5AB0DC85B11";  // RFC 6455 1.3
-
-absl::string_view View(std::string_view text) {
-  return {text.data(), text.size()};
-}
 
 // Calls visit(element) for the elements of a comma-separated list.
 template <typename Visit>
@@ -105,7 +102,7 @@ Refusal JudgeRequest(const Request& request, const WebSocketOptions& options) {
             "Upgrade: websocket\r\nSec-WebSocket-Version: 13\r\n"};
   }
   std::string key;
-  if (!request.key.has_value() || !absl::Base64Unescape(View(*request.key), &key) ||
+  if (!request.key.has_value() || !absl::Base64Unescape(AsAbsl(*request.key), &key) ||
       key.size() != 16)
     return Bad("websocket: bad Sec-WebSocket-Key (RFC 6455 4.1)");
   const std::string_view path = request.target.substr(0, request.target.find('?'));
@@ -134,7 +131,7 @@ std::string_view ChooseProtocol(std::string_view offered) {
 }
 
 std::string AcceptKey(std::string_view key) {
-  const std::string text = absl::StrCat(View(key), kGuid);
+  const std::string text = absl::StrCat(AsAbsl(key), kGuid);
   std::array<unsigned char, EVP_MAX_MD_SIZE> digest{};
   unsigned int size = 0;
   EVP_Digest(text.data(), text.size(), digest.data(), &size, EVP_sha1(), nullptr);
@@ -173,7 +170,7 @@ UpgradeResult JudgeUpgrade(std::string_view head, const WebSocketOptions& option
   result.answer = absl::StrCat(
       "HTTP/1.1 101 Switching Protocols\r\nUpgrade: websocket\r\nConnection: Upgrade\r\n"
       "Sec-WebSocket-Accept: ",
-      AcceptKey(*request.key), "\r\nSec-WebSocket-Protocol: ", View(protocol), "\r\n\r\n");
+      AcceptKey(*request.key), "\r\nSec-WebSocket-Protocol: ", AsAbsl(protocol), "\r\n\r\n");
   return result;
 }
 

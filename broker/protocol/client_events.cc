@@ -2,14 +2,12 @@
 
 #include <nlohmann/json.hpp>
 
+#include "broker/base/json_text.h"
+
 namespace skein::shard {
 namespace {
 
 using Json = nlohmann::ordered_json;
-
-std::string JsonLine(const Json& json) {
-  return json.dump(-1, ' ', false, Json::error_handler_t::replace);
-}
 
 Json UserOf(const session::Session& session) {
   return session.user_name().empty() ? Json() : Json(session.user_name());
@@ -43,7 +41,7 @@ void ClientEvents::TellConnected(const Connection& connection) {
   json["keep_alive_seconds"] = connection.keep_alive;
   json["session_expiry_seconds"] = session.expiry_seconds;
   json["connected_at"] = state_.now;
-  Tell(session.client_id(), "connected", JsonLine(json));
+  Tell(session.client_id(), "connected", JsonText(json));
 }
 
 void ClientEvents::TellDisconnected(const Connection& connection, EndReason why) {
@@ -54,7 +52,7 @@ void ClientEvents::TellDisconnected(const Connection& connection, EndReason why)
   json["listener"] = state_.options.listeners[connection.listener].name;
   json["reason"] = kEndReasonNames[static_cast<size_t>(why)];
   json["disconnected_at"] = state_.now;
-  Tell(session.client_id(), "disconnected", JsonLine(json));
+  Tell(session.client_id(), "disconnected", JsonText(json));
 }
 
 void ClientEvents::Tell(std::string_view client_id, std::string_view what,

@@ -4,6 +4,7 @@
 #include <charconv>
 #include <nlohmann/json.hpp>
 
+#include "broker/base/json_text.h"
 #include "broker/base/time_text.h"
 #include "broker/protocol/client_events.h"
 #include "broker/session/connector_ids.h"
@@ -160,8 +161,7 @@ void Presence::Report(const Who& who, std::string_view event, std::string_view u
                                  {"username", nullptr}};
   if (!user_name.empty()) json["username"] = user_name;
   json.update(details);
-  const std::string payload =
-      json.dump(-1, ' ', false, nlohmann::ordered_json::error_handler_t::replace);
+  const std::string payload = JsonText(json);
   const std::string topic =
       "$events/clients/" + ClientEvents::LevelOf(who.client_id) + "/" + std::string(event);
   if (topic.size() > UINT16_MAX) return state_.stats.presence_unreported.Add();

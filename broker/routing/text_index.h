@@ -14,6 +14,7 @@
 #include "absl/container/flat_hash_set.h"
 #include "absl/hash/hash.h"
 #include "absl/strings/string_view.h"
+#include "broker/base/absl_view.h"
 #include "broker/base/check.h"
 
 namespace skein::routing {
@@ -111,7 +112,7 @@ class TextIndex {
   using Stripe = absl::flat_hash_set<Entry, Hash, Equal>;
 
   static uint64_t HashOf(std::string_view text) {
-    return absl::Hash<absl::string_view>()(absl::string_view(text.data(), text.size()));
+    return absl::Hash<absl::string_view>()(AsAbsl(text));
   }
 
   std::array<Stripe, kParts> stripes_;

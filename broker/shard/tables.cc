@@ -4,6 +4,7 @@
 
 #include "absl/hash/hash.h"
 #include "absl/strings/string_view.h"
+#include "broker/base/absl_view.h"
 #include "broker/base/check.h"
 #include "broker/topology/partition_set.h"
 
@@ -45,7 +46,7 @@ Connection* ConnectionTable::Find(ConnectionSlot slot, uint32_t generation) {
 }
 
 size_t SessionTable::Hash::operator()(std::string_view client_id) const {
-  return absl::Hash<absl::string_view>()(absl::string_view(client_id.data(), client_id.size()));
+  return absl::Hash<absl::string_view>()(AsAbsl(client_id));
 }
 
 size_t SessionTable::Hash::operator()(SessionSlot slot) const {

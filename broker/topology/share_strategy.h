@@ -11,6 +11,7 @@
 
 #include "absl/container/flat_hash_map.h"
 #include "absl/strings/string_view.h"
+#include "broker/base/absl_view.h"
 
 namespace skein::shard {
 
@@ -31,7 +32,7 @@ struct ShareStrategies {
 
   ShareStrategy Of(std::string_view share_name) const {
     if (groups.empty()) return usual;
-    const auto found = groups.find(absl::string_view(share_name.data(), share_name.size()));
+    const auto found = groups.find(AsAbsl(share_name));
     return found == groups.end() ? usual : found->second;
   }
 };

@@ -10,6 +10,7 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
+#include "broker/base/absl_view.h"
 #include "cluster/table/wanted.h"
 
 namespace skein::cluster {
@@ -24,8 +25,7 @@ constexpr std::array kStatuses = {NodeStatus::kJoining, NodeStatus::kActive, Nod
                                   NodeStatus::kDraining, NodeStatus::kAway};
 
 absl::Status Nonsense(std::string_view what) {
-  return absl::DataLossError(absl::StrCat("the cluster's state makes no sense: ",
-                                          absl::string_view(what.data(), what.size())));
+  return absl::DataLossError(absl::StrCat("the cluster's state makes no sense: ", AsAbsl(what)));
 }
 
 // HOST:PORT, and nothing else that gRPC would take for a target.

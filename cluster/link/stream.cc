@@ -2,15 +2,12 @@
 
 #include <grpcpp/grpcpp.h>
 
-#include <cerrno>
 #include <chrono>
-#include <cstring>
-#include <fstream>
-#include <iterator>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
+#include "broker/base/read_file.h"
 #include "skein/cluster/v1/peer.grpc.pb.h"
 
 namespace skein::cluster {
@@ -54,13 +51,8 @@ std::string AddressOf(std::string uri) {
 
 absl::StatusOr<std::string> ReadPem(const std::string& file) {
   if (file.empty()) return std::string();
-  errno = 0;
-  std::ifstream in(file, std::ios::binary);
-  std::string text{std::istreambuf_iterator<char>(in), std::istreambuf_iterator<char>()};
-  if (!in.is_open() || text.empty()) {
-    return absl::InvalidArgumentError(
-        absl::StrCat(file, ": cannot be read: ", std::strerror(errno != 0 ? errno : EIO)));
-  }
+  absl::StatusOr<std::string> text = ReadFile(file);
+  if (text.ok() && text->empty()) return absl::InvalidArgumentError(file + ": is empty");
   return text;
 }
 

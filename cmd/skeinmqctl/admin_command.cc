@@ -7,6 +7,7 @@
 
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_replace.h"
+#include "cmd/skeinmqctl/json.h"
 #include "cmd/skeinmqctl/table.h"
 
 namespace skein::ctl {
@@ -46,10 +47,6 @@ void TellSilent(const Json& json, std::ostream& err) {
         << " does not answer: its part is missing here\n";
 }
 
-std::string Dump(const OrderedJson& json) {
-  return json.dump(-1, ' ', false, OrderedJson::error_handler_t::replace) + "\n";
-}
-
 // Page after page, as many rows as are wanted, as one answer.
 std::optional<OrderedJson> AskPages(AskedNode& node, const char* path, const char* list,
                                     const ListOptions& wanted) {
@@ -84,7 +81,7 @@ int ShowList(AskedNode& node, const char* path, const char* list, const ListOpti
   const auto json = AskPages(node, path, list, wanted);
   if (!json) return node.code;
   if (node.json) {
-    node.out << Dump(*json);
+    node.out << JsonLine(*json);
     return kExitOk;
   }
   PrintTable(columns, Json((*json)[list]), node.out);
@@ -98,7 +95,7 @@ int ShowList(AskedNode& node, const char* path, const char* list, const ListOpti
 int Do(AskedNode& node, const HttpRequest& request, const std::string& done) {
   const auto json = node.AskJson(request);
   if (!json) return node.code;
-  node.out << (node.json ? Dump(*json) : done + "\n");
+  node.out << (node.json ? JsonLine(*json) : done + "\n");
   return kExitOk;
 }
 
@@ -169,7 +166,7 @@ int GetRetained(AskedNode& node, const std::string& topic) {
     return node.Fail("nothing is retained under '" + topic + "'", kExitRefused);
   const OrderedJson& message = (*json)["messages"][0];
   if (node.json) {
-    node.out << Dump(message);
+    node.out << JsonLine(message);
     return kExitOk;
   }
   std::string payload;
@@ -189,7 +186,7 @@ int DeleteRetained(AskedNode& node, const std::string& filter) {
     more = json->value("more", false);
   }
   if (node.json) {
-    node.out << Dump({{"deleted", deleted}});
+    node.out << JsonLine({{"deleted", deleted}});
   } else {
     node.out << deleted << " removed\n";
   }
@@ -208,9 +205,9 @@ int ShowEvents(AskedNode& node, const ListOptions& list, bool follow) {
       return node.NotUnderstood();
     if (node.json && follow) {
       for (const OrderedJson& event : (*json)["events"])
-        node.out << Dump(event);
+        node.out << JsonLine(event);
     } else if (node.json) {
-      node.out << Dump(*json);
+      node.out << JsonLine(*json);
     } else if (after.empty() || !(*json)["events"].empty()) {
       PrintTable(kEventColumns, Json((*json)["events"]), node.out);
     }
@@ -239,7 +236,7 @@ int AddBan(AskedNode& node, const BanOptions& ban) {
   if (ban.seconds) body["seconds"] = *ban.seconds;
   if (!ban.until.empty()) body["until"] = ban.until;
   if (!ban.note.empty()) body["note"] = ban.note;
-  return Do(node, {"POST", "/api/v1/bans", {}, Dump(body)}, "banned");
+  return Do(node, {"POST", "/api/v1/bans", {}, JsonLine(body)}, "banned");
 }
 
 int RemoveBan(AskedNode& node, const BanOptions& ban) {

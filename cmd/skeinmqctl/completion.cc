@@ -5,6 +5,8 @@
 #include <ostream>
 #include <vector>
 
+#include "absl/strings/str_join.h"
+
 namespace skein::ctl {
 namespace {
 
@@ -36,13 +38,6 @@ std::vector<std::string> FilesOf(const CLI::App& app) {
     flags.push_back("--" + option->get_lnames().front());
   }
   return flags;
-}
-
-std::string Join(const std::vector<std::string>& words, const char* between) {
-  std::string text;
-  for (const std::string& word : words)
-    text += (text.empty() ? "" : between) + word;
-  return text;
 }
 
 using Visit = std::function<void(const std::string& path, const CLI::App& app)>;
@@ -99,7 +94,7 @@ void PrintTable(const char* name, const CLI::App& app,
                 std::vector<std::string> (*list)(const CLI::App&), std::ostream& out) {
   out << name << "() {\n  case \"$1\" in\n";
   Walk("", app, [&](const std::string& path, const CLI::App& each) {
-    out << "    \"" << path << "\") echo \"" << Join(list(each), " ") << "\" ;;\n";
+    out << "    \"" << path << "\") echo \"" << absl::StrJoin(list(each), " ") << "\" ;;\n";
   });
   out << "  esac\n}\n";
 }

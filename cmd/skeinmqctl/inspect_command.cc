@@ -93,7 +93,7 @@ int InspectAll(StoreView* view, bool json, std::ostream& out, std::ostream& err)
   result["partitions"] = OrderedJson::array();
   for (const PartitionSummary& each : partitions)
     result["partitions"].push_back(PartitionJson(each));
-  out << JsonText(result, /*pretty=*/false);
+  out << JsonLine(result, /*pretty=*/false);
   return kExitOk;
 }
 
@@ -116,7 +116,7 @@ int InspectPartition(StoreView* view, session::PartitionId partition, bool json,
                                  {"queued_messages", image.queued_messages},
                                  {"queued_bytes", image.queued_bytes}});
   });
-  out << JsonText(result, !json);
+  out << JsonLine(result, !json);
   return kExitOk;
 }
 

@@ -4,6 +4,7 @@
 
 #include "broker/admin/subscription_json.h"
 #include "broker/base/base64.h"
+#include "broker/base/json_text.h"
 
 namespace skein::ctl {
 namespace {
@@ -31,8 +32,8 @@ OrderedJson MessageJson(const mqtt::Message& message) {
 
 }  // namespace
 
-std::string JsonText(const OrderedJson& json, bool pretty) {
-  return json.dump(pretty ? 2 : -1, ' ', false, OrderedJson::error_handler_t::replace) + "\n";
+std::string JsonLine(const OrderedJson& json, bool pretty) {
+  return JsonText(json, pretty ? 2 : -1) + "\n";
 }
 
 std::string SessionJson(const session::SessionImage& image, bool pretty) {
@@ -63,7 +64,7 @@ std::string SessionJson(const session::SessionImage& image, bool pretty) {
   json["last_sent"] = image.last_sent;
   json["queued_messages"] = image.queued_messages;
   json["queued_bytes"] = image.queued_bytes;
-  return JsonText(json, pretty);
+  return JsonLine(json, pretty);
 }
 
 std::string QueuedJson(const std::string& client_id, const session::StoredDelivery& delivery) {
@@ -77,14 +78,14 @@ std::string QueuedJson(const std::string& client_id, const session::StoredDelive
   json["delivery_retain"] = delivery.retain;
   json["subscription_identifiers"] = delivery.subscription_ids;
   json["message"] = delivery.message ? MessageJson(*delivery.message) : OrderedJson();
-  return JsonText(json);
+  return JsonLine(json);
 }
 
 std::string RetainedJson(const mqtt::Message& message) {
   OrderedJson json;
   json["type"] = "retained";
   json["message"] = MessageJson(message);
-  return JsonText(json);
+  return JsonLine(json);
 }
 
 }  // namespace skein::ctl

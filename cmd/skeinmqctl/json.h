@@ -13,7 +13,7 @@
 namespace skein::ctl {
 
 // pretty: over several lines, for people. All end with a line feed.
-std::string JsonText(const nlohmann::ordered_json& json, bool pretty = false);
+std::string JsonLine(const nlohmann::ordered_json& json, bool pretty = false);
 std::string SessionJson(const session::SessionImage& image, bool pretty);
 // A message of that client's queue.
 std::string QueuedJson(const std::string& client_id, const session::StoredDelivery& delivery);

@@ -5,6 +5,7 @@
 #include <nlohmann/json.hpp>
 
 #include "absl/strings/escaping.h"
+#include "broker/base/json_text.h"
 #include "cmd/skeinmqctl/admin_command.h"
 #include "cmd/skeinmqctl/table.h"
 
@@ -62,7 +63,7 @@ int Publish(AskedNode& node, const PublishOptions& publish) {
     body["user_properties"].push_back(
         {property.substr(0, equals), equals == property.npos ? "" : property.substr(equals + 1)});
   }
-  const std::string text = body.dump(-1, ' ', false, Json::error_handler_t::replace);
+  const std::string text = JsonText(body);
   return node.Show({"POST", "/api/v1/publish", {}, text}, [&](const Json& answer) {
     node.out << (answer.value("no_subscriber", false) ? "published; no subscription matches\n"
                                                       : "published\n");
@@ -100,7 +101,7 @@ int LogLevelOf(AskedNode& node, const std::string& level) {
 
 int Backup(AskedNode& node, const std::string& name) {
   HttpRequest request{"POST", "/api/v1/backup", {}, {}};
-  request.body = Json{{"name", name}}.dump(-1, ' ', false, Json::error_handler_t::replace);
+  request.body = JsonText(Json{{"name", name}});
   return ShowNodes(node, request,
                    {{"NODE", "node"},
                     {"DONE", "done"},

@@ -7,6 +7,7 @@
 #include <ostream>
 #include <thread>
 
+#include "broker/base/json_text.h"
 #include "cmd/skeinmqctl/trace_tables.h"
 
 namespace skein::ctl {
@@ -33,7 +34,7 @@ void PrintEvents(const Json& answer, bool json, std::ostream& out, std::ostream&
     err << lost << " events are missing here: they came too fast\n";
   for (const Json& event : answer.value("events", Json::array())) {
     if (json) {
-      out << event.dump(-1, ' ', false, Json::error_handler_t::replace) << "\n";
+      out << JsonText(event) << "\n";
     } else {
       PrintEvent(event, out);
     }

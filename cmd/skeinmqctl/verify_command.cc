@@ -1,6 +1,7 @@
 #include <nlohmann/json.hpp>
 #include <ostream>
 
+#include "broker/base/json_text.h"
 #include "cmd/skeinmqctl/commands.h"
 #include "storage/rocksdb/verify.h"
 
@@ -19,7 +20,7 @@ void PrintJson(const storage::VerifyReport& report, std::ostream& out) {
   json["notes"] = report.notes;
   json["problem_count"] = report.problem_count;
   json["problems"] = report.problems;
-  out << json.dump(-1, ' ', false, nlohmann::ordered_json::error_handler_t::replace) << "\n";
+  out << JsonText(json) << "\n";
 }
 
 void PrintText(const storage::VerifyReport& report, std::ostream& out) {

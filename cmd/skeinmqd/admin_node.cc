@@ -16,10 +16,6 @@
 namespace skein {
 namespace {
 
-absl::Status Starting() {
-  return absl::UnavailableError("the node starts; try again");
-}
-
 const char* NameOf(Clustering::Phase phase, bool serving) {
   switch (phase) {
     case Clustering::Phase::kDraining:

@@ -22,6 +22,11 @@
 
 namespace skein {
 
+// The answer to what needs a part that is not there yet.
+inline absl::Status Starting() {
+  return absl::UnavailableError("the node starts; try again");
+}
+
 class AdminNode final : public admin::Node, public admin::Peers {
  public:
   static constexpr TimeMs kAnswerMs = 5'000;

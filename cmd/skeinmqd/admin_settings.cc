@@ -7,14 +7,11 @@
 #include "absl/strings/str_cat.h"
 #include "absl/time/clock.h"
 #include "absl/time/time.h"
+#include "cmd/skeinmqd/admin_node.h"
 #include "cmd/skeinmqd/cluster_peers.h"
 
 namespace skein {
 namespace {
-
-absl::Status NotYet() {
-  return absl::UnavailableError("the node starts; try again");
-}
 
 constexpr const char* kTemporaryBackups = "/temporary-backup/";
 
@@ -54,7 +51,7 @@ absl::Status AdminSettings::Keep(auth::BanKind kind, const std::string& who,
 
 absl::Status AdminSettings::AddBan(const auth::Ban& ban) {
   const Parts now = parts();
-  if (now.bans == nullptr) return NotYet();
+  if (now.bans == nullptr) return Starting();
   const std::optional<auth::Ban> known = now.bans->Get(ban.kind, ban.who);
   if (known && known->configured) {
     return absl::FailedPreconditionError(
@@ -73,7 +70,7 @@ absl::Status AdminSettings::AddBan(const auth::Ban& ban) {
 
 absl::Status AdminSettings::RemoveBan(auth::BanKind kind, const std::string& who) {
   const Parts now = parts();
-  if (now.bans == nullptr) return NotYet();
+  if (now.bans == nullptr) return Starting();
   const std::optional<auth::Ban> known = now.bans->Get(kind, who);
   if (!known) return absl::NotFoundError(absl::StrCat("there is no ban of '", who, "'"));
   if (known->configured) {
@@ -91,7 +88,7 @@ absl::StatusOr<admin::BackupResult> AdminSettings::Backup(const std::string& nam
   const Parts now = parts();
   if (config_.backup_directory.empty() && !temporary)
     return absl::FailedPreconditionError("backup.directory is not set: backups are off");
-  if (now.bans == nullptr) return NotYet();
+  if (now.bans == nullptr) return Starting();
   if (now.backup == nullptr)
     return absl::FailedPreconditionError("there is no data_dir: all is in memory");
   if (!config::IsBackupName(name))

@@ -8,6 +8,8 @@
 #include <vector>
 
 #include "absl/strings/escaping.h"
+#include "broker/base/absl_view.h"
+#include "broker/base/json_text.h"
 
 namespace skein {
 namespace {
@@ -30,8 +32,7 @@ std::optional<Name> NameOf(std::string_view topic) {
     if (kind != kKinds[i] || topic.size() <= kind.size()) continue;
     const std::string_view encoded = topic.substr(kind.size() + 1);
     Name name{static_cast<auth::BanKind>(i), {}};
-    if (absl::WebSafeBase64Unescape(absl::string_view(encoded.data(), encoded.size()), &name.who))
-      return name;
+    if (absl::WebSafeBase64Unescape(AsAbsl(encoded), &name.who)) return name;
   }
   return std::nullopt;
 }
@@ -45,7 +46,7 @@ std::string BanBook::TopicOf(auth::BanKind kind, const std::string& who) {
 
 std::string BanBook::PayloadOf(const auth::Ban& ban) {
   const Json json = {{"until", ban.until == kNever ? Json() : Json(ban.until)}, {"note", ban.note}};
-  return json.dump(-1, ' ', false, Json::error_handler_t::replace);
+  return JsonText(json);
 }
 
 void BanBook::Apply(const mqtt::Message& message) {

@@ -1,13 +1,10 @@
 // See loader.h.
 #include "cmd/skeinmqd/loader.h"
 
-#include <cerrno>
-#include <cstring>
-#include <fstream>
 #include <set>
-#include <sstream>
 
 #include "broker/base/mask_url.h"
+#include "broker/base/read_file.h"
 #include "cmd/skeinmqd/cluster_peers.h"
 #include "cmd/skeinmqd/keys.h"
 #include "cmd/skeinmqd/listener_url.h"
@@ -16,17 +13,14 @@
 namespace skein::config {
 namespace {
 
-void ReadFile(const std::string& file, Config* config, Problems* problems, Origins* origins) {
-  errno = 0;
-  std::ifstream in(file);
-  std::ostringstream text;
-  if (!in || !(text << in.rdbuf() || in.peek() == EOF) || in.bad()) {
-    const std::string reason = errno != 0 ? std::strerror(errno) : "read error";
-    problems->errors.push_back(file + ": cannot be read: " + reason);
+void ReadConfigFile(const std::string& file, Config* config, Problems* problems, Origins* origins) {
+  const absl::StatusOr<std::string> text = ReadFile(file);
+  if (!text.ok()) {
+    problems->errors.emplace_back(text.status().message());
     return;
   }
   std::map<std::string, int> lines;
-  ReadYaml(file, text.str(), config, problems, &lines);
+  ReadYaml(file, *text, config, problems, &lines);
   for (const auto& [key, line] : lines)
     (*origins)[key] = "file:" + std::to_string(line);
 }
@@ -248,7 +242,7 @@ Config Load(const Sources& sources, Problems* problems, Origins* origins) {
   Origins unread;
   if (origins == nullptr) origins = &unread;
   origins->clear();
-  if (!sources.file.empty()) ReadFile(sources.file, &config, problems, origins);
+  if (!sources.file.empty()) ReadConfigFile(sources.file, &config, problems, origins);
   ReadEnvironment(sources.environment, &config, problems, origins);
   for (const Assignment& assignment : sources.sets)
     Apply(assignment, "flag", &config, problems, origins);

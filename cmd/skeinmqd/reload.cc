@@ -6,6 +6,7 @@
 #include <filesystem>
 
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
 #include "cmd/skeinmqd/keys.h"
 #include "cmd/skeinmqd/listener_url.h"
 #include "cmd/skeinmqd/loader.h"
@@ -38,13 +39,6 @@ std::string Fixed(const Listener& listener) {
                       listener.publish_bytes, " ", listener.publish_patience, " ",
                       listener.total_publish_rate, " ", listener.total_publish_bytes, " ",
                       listener.proxy_from.empty() ? "" : "proxy");
-}
-
-std::string Join(const std::vector<std::string>& parts, const char* between) {
-  std::string text;
-  for (const std::string& part : parts)
-    text += (text.empty() ? "" : between) + part;
-  return text;
 }
 
 }  // namespace
@@ -124,10 +118,10 @@ bool Reloader::Reload(std::string_view why, Security* security,
   refused_ = config::Load(sources_, &problems, &origins);
   // Before anything is read: what changes from here on is read again.
   known_ = seen_ = Look();
-  std::string error = Join(problems.errors, "; ");
+  std::string error = absl::StrJoin(problems.errors, "; ");
   if (error.empty()) {
     const std::vector<std::string> keys = NeedsRestart(running_, refused_);
-    if (!keys.empty()) error = "needs a restart: " + Join(keys, ", ");
+    if (!keys.empty()) error = "needs a restart: " + absl::StrJoin(keys, ", ");
   }
   absl::StatusOr<std::vector<PreparedConnector>> prepared;
   if (error.empty()) {

@@ -11,14 +11,13 @@
 #include <algorithm>
 #include <cstdlib>
 #include <filesystem>
-#include <fstream>
 #include <iostream>
-#include <iterator>
 #include <memory>
 #include <optional>
 #include <system_error>
 #include <thread>
 
+#include "broker/base/read_file.h"
 #include "broker/net/file_limit.h"
 #include "broker/net/socket.h"
 #include "broker/node/broker.h"
@@ -361,8 +360,7 @@ void Node::BeginAnew() {
       LogLevel::kWarn, "broker.begins_anew",
       {{"text", "other nodes have gone on without this one: it starts again as a new process"}});
   std::this_thread::sleep_for(std::chrono::milliseconds(50));  // the line has to be written
-  std::ifstream in("/proc/self/cmdline", std::ios::binary);
-  std::string text{std::istreambuf_iterator<char>(in), std::istreambuf_iterator<char>()};
+  std::string text = ReadFile("/proc/self/cmdline").value_or("");
   std::vector<char*> arguments;
   for (size_t at = 0; at < text.size(); at = text.find('\0', at) + 1)
     arguments.push_back(text.data() + at);

@@ -1,5 +1,6 @@
 #include "storage/log/tombstones.h"
 
+#include "broker/base/absl_view.h"
 #include "broker/routing/retained_scan.h"
 
 namespace skein::storage {
@@ -15,7 +16,7 @@ std::optional<std::string> Tombstones::Set(std::string_view key, TimeMs stamp) {
 }
 
 void Tombstones::Erase(std::string_view key) {
-  const auto found = stamps_.find(absl::string_view(key.data(), key.size()));
+  const auto found = stamps_.find(AsAbsl(key));
   if (found == stamps_.end()) return;
   Count(key, found->second);
   by_age_.erase({found->second, found->first});

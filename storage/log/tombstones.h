@@ -16,6 +16,7 @@
 
 #include "absl/container/flat_hash_map.h"
 #include "absl/strings/string_view.h"
+#include "broker/base/absl_view.h"
 #include "broker/base/types.h"
 #include "broker/mqtt/message.h"
 #include "storage/log/retained_sums.h"
@@ -30,7 +31,7 @@ class Tombstones {
   explicit Tombstones(RetainedSums* sums) : sums_(*sums) {}
 
   std::optional<TimeMs> Find(std::string_view key) const {
-    const auto found = stamps_.find(absl::string_view(key.data(), key.size()));
+    const auto found = stamps_.find(AsAbsl(key));
     return found == stamps_.end() ? std::nullopt : std::optional(found->second);
   }
   // Returns a key that had to be forgotten for it, or nothing.

@@ -21,14 +21,6 @@ constexpr uint32_t kPageSessions = 1'024;
 constexpr uint32_t kPageMessages = 256;
 constexpr uint64_t kPageBytes = 4 << 20;
 
-// Big endian, behind the partition.
-uint64_t FrameOf(const rocksdb::Slice& log_key) {
-  uint64_t sequence = 0;
-  for (size_t i = 2; i < log_key.size(); ++i)
-    sequence = sequence << 8 | static_cast<uint8_t>(log_key[i]);
-  return sequence;
-}
-
 absl::Status DamagedLog(session::PartitionId partition, uint64_t frame, const std::string& why) {
   return absl::DataLossError(
       absl::StrCat("the log of partition ", partition, " is damaged at frame ", frame, ": ", why));
@@ -77,7 +69,7 @@ absl::Status StoreView::Replay(session::PartitionId partition) {
   const std::unique_ptr<rocksdb::Iterator> each(
       database_->db()->NewIterator(options, database_->family(Family::kLog)));
   each->Seek(AsSlice(LogKey(partition, 0)));
-  if (each->Valid()) log.first = FrameOf(each->key());
+  if (each->Valid()) log.first = ParseLogKey(each->key());
   v1::Frame frame;
   rocksdb::WriteBatch batch;
   for (each->Seek(AsSlice(LogKey(partition, at.sequence + 1))); each->Valid(); each->Next()) {

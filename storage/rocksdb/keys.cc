@@ -54,6 +54,13 @@ std::optional<NumberedKey> ParseStateKey(std::string_view key) {
   return NumberedKey{ReadU64(key.substr(kHead)), key.substr(kHead + kNumberSize)};
 }
 
+uint64_t ParseLogKey(const rocksdb::Slice& key) {
+  uint64_t sequence = 0;
+  for (size_t i = kPartitionSize; i < key.size(); ++i)
+    sequence = sequence << 8 | static_cast<uint8_t>(key[i]);
+  return sequence;
+}
+
 std::optional<uint64_t> ParseQueueKey(std::string_view key) {
   if (key.size() != kPartitionSize + 2 * kNumberSize) return std::nullopt;
   return ReadU64(key.substr(kPartitionSize + kNumberSize));

@@ -80,6 +80,8 @@ struct NumberedKey {
 };
 // Nothing: the key is not long enough.
 std::optional<NumberedKey> ParseStateKey(std::string_view key);
+// The sequence of a log key.
+uint64_t ParseLogKey(const rocksdb::Slice& key);
 // The sequence of a queue key.
 std::optional<uint64_t> ParseQueueKey(std::string_view key);
 

@@ -37,13 +37,6 @@ rocksdb::ReadOptions UpTo(const rocksdb::Slice* bound) {
   return options;
 }
 
-uint64_t ParseLogKey(const rocksdb::Slice& key) {
-  uint64_t sequence = 0;
-  for (size_t i = 2; i < key.size(); ++i)
-    sequence = sequence << 8 | static_cast<uint8_t>(key[i]);
-  return sequence;
-}
-
 void PutNumber(uint64_t value, size_t width, std::ofstream* out) {
   for (size_t i = 0; i < width; ++i)
     out->put(static_cast<char>(value >> (8 * i) & 0xFF));

@@ -8,6 +8,7 @@
 #include <rocksdb/db.h>
 
 #include "absl/strings/str_cat.h"
+#include "broker/base/absl_view.h"
 #include "skein/storage/v1/record.pb.h"
 #include "skein/storage/v1/state.pb.h"
 #include "storage/log/frame.h"
@@ -16,10 +17,6 @@
 
 namespace skein::storage {
 namespace {
-
-absl::string_view AsAbsl(std::string_view text) {
-  return {text.data(), text.size()};
-}
 
 // The number behind the partition; nothing: the key is not long enough.
 std::optional<uint64_t> NumberAt(std::string_view key, size_t at = 2) {

@@ -9,6 +9,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "broker/base/base64.h"
+#include "broker/base/octets.h"
 #include "broker/base/time_text.h"
 #include "broker/mqtt/client_codec.h"
 #include "broker/mqtt/utf8.h"
@@ -22,10 +23,6 @@ constexpr TimeMs kLongestRetryAfterMs = 600'000;
 // "whsec_" and base64, or the text itself.
 std::optional<std::string> SigningKey(const std::string& secret) {
   return secret.starts_with("whsec_") ? StrictBase64(secret.substr(6)) : secret;
-}
-
-const unsigned char* BytesOf(const std::string& text) {
-  return reinterpret_cast<const unsigned char*>(text.data());
 }
 
 // What a client has chosen must not end the header's line.
@@ -95,7 +92,7 @@ std::string RequestId(const Batch& batch) {
     ids += IdOf(delivery);
   if (batch.size() == 1) return ids;
   unsigned char digest[SHA256_DIGEST_LENGTH];
-  SHA256(BytesOf(ids), ids.size(), digest);
+  SHA256(Octets(ids), ids.size(), digest);
   return absl::BytesToHexString({reinterpret_cast<const char*>(digest), sizeof digest / 2});
 }
 
@@ -145,7 +142,7 @@ void HttpTarget::Sign(const std::string& id, net::HttpCall* call) const {
   for (const std::string& secret : spec_.signing_secret) {
     const std::string key = SigningKey(secret).value();
     unsigned char digest[SHA256_DIGEST_LENGTH] = {};
-    HMAC(EVP_sha256(), key.data(), static_cast<int>(key.size()), BytesOf(content), content.size(),
+    HMAC(EVP_sha256(), key.data(), static_cast<int>(key.size()), Octets(content), content.size(),
          digest, nullptr);
     header += " v1," + Base64({reinterpret_cast<const char*>(digest), sizeof digest});
   }

@@ -13,6 +13,7 @@
 #include <set>
 
 #include "broker/admin/openapi.h"
+#include "tests/support/temp_folder.h"
 #include "tests/unit/admin/fakes.h"
 
 namespace skein::admin {
@@ -32,7 +33,6 @@ class ApiTest : public testing::Test {
     node_.table = {{{4, 0}, {0}}, {{1, 3}, {3, 0}}, {{7, 0}, {0}}, {{2, 9}, {}}};
     Make("", "127.0.0.1");
   }
-  ~ApiTest() override { std::remove(token_file_.c_str()); }
 
   void Make(const std::string& token_file, const std::string& host) {
     GateOptions gate;
@@ -53,7 +53,8 @@ class ApiTest : public testing::Test {
   json Get(const std::string& path) { return json::parse(Send("GET", path).body); }
   void GiveToken() { std::ofstream(token_file_) << "0123456789abcdef\n"; }
 
-  const std::string token_file_ = testing::TempDir() + "api-token";
+  const TempFolder temp_;
+  const std::string token_file_ = temp_ / "api-token";
   FakeNode node_;
   FakeClients clients_;
   FakeMessages messages_;
@@ -293,7 +294,7 @@ TEST_F(ApiTest, EveryRouteIsDocumentedAndTheOtherWayRound) {
 }
 
 TEST_F(ApiTest, RolesAreLadders) {
-  const std::string file = testing::TempDir() + "api-role-";
+  const std::string file = temp_ / "api-role-";
   GateOptions gate;
   for (const Role role : {Role::kRead, Role::kOperate, Role::kAdmin}) {
     const std::string name(NameOf(role));

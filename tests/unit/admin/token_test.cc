@@ -8,6 +8,8 @@
 #include <string>
 #include <vector>
 
+#include "tests/support/temp_folder.h"
+
 namespace skein::admin {
 namespace {
 
@@ -15,14 +17,13 @@ using ::testing::HasSubstr;
 
 class TokenTest : public testing::Test {
  protected:
-  ~TokenTest() override { std::remove(file_.c_str()); }
-
   absl::StatusOr<std::string> Read(const std::string& content) {
     std::ofstream(file_, std::ios::binary) << content;
     return ReadToken(file_);
   }
 
-  const std::string file_ = testing::TempDir() + "admin-token";
+  const TempFolder temp_;
+  const std::string file_ = temp_ / "admin-token";
 };
 
 TEST_F(TokenTest, TheFirstLineIsTheToken) {

@@ -30,10 +30,6 @@ constexpr char kFinal[] =
     "p=dHzbZapWIk4jUhN+Ute9ytag9zjfMHgsqmmiz7AndVQ=";
 constexpr char kVerifier[] = "v=6rriTRBi23WpRR/wtup+mMhUZUn/dB5nLTJRsjl95G4=";
 
-std::string Base64(std::string_view bytes) {
-  return absl::Base64Escape(absl::string_view(bytes.data(), bytes.size()));
-}
-
 ScramCredential Pencil() {
   const auto salt = StrictBase64("W22ZaJ0SNY7soEsUEjb6gQ==");
   return *ScramCredential::Derive("pencil", *salt, 4096);

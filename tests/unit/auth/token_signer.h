@@ -15,15 +15,13 @@
 #include <string>
 #include <string_view>
 
-namespace skein::auth::testing_tokens {
+#include "broker/base/octets.h"
 
-inline const unsigned char* Raw(std::string_view text) {
-  return reinterpret_cast<const unsigned char*>(text.data());
-}
+namespace skein::auth::testing_tokens {
 
 inline std::string Base64Url(std::string_view bytes) {
   std::string text(4 * ((bytes.size() + 2) / 3) + 1, '\0');
-  const int size = EVP_EncodeBlock(reinterpret_cast<unsigned char*>(text.data()), Raw(bytes),
+  const int size = EVP_EncodeBlock(reinterpret_cast<unsigned char*>(text.data()), Octets(bytes),
                                    static_cast<int>(bytes.size()));
   text.resize(static_cast<size_t>(size));
   while (text.ends_with('='))
@@ -36,7 +34,7 @@ inline std::string Base64Url(std::string_view bytes) {
 inline std::string Hmac(std::string_view secret, std::string_view text) {
   std::array<unsigned char, EVP_MAX_MD_SIZE> mac{};
   unsigned int size = 0;
-  HMAC(EVP_sha256(), secret.data(), static_cast<int>(secret.size()), Raw(text), text.size(),
+  HMAC(EVP_sha256(), secret.data(), static_cast<int>(secret.size()), Octets(text), text.size(),
        mac.data(), &size);
   return {mac.begin(), mac.begin() + size};
 }
@@ -91,9 +89,9 @@ class PrivateKey {
       EVP_PKEY_CTX_set_rsa_pss_saltlen(parameters, RSA_PSS_SALTLEN_DIGEST);
     }
     size_t size = 0;
-    EVP_DigestSign(ctx, nullptr, &size, Raw(body), body.size());
+    EVP_DigestSign(ctx, nullptr, &size, Octets(body), body.size());
     std::string signature(size, '\0');
-    EVP_DigestSign(ctx, reinterpret_cast<unsigned char*>(signature.data()), &size, Raw(body),
+    EVP_DigestSign(ctx, reinterpret_cast<unsigned char*>(signature.data()), &size, Octets(body),
                    body.size());
     signature.resize(size);
     EVP_MD_CTX_free(ctx);
@@ -118,7 +116,7 @@ class PrivateKey {
   }
 
   std::string FromDer(std::string_view der) const {
-    const unsigned char* at = Raw(der);
+    const unsigned char* at = Octets(der);
     ECDSA_SIG* const signature = d2i_ECDSA_SIG(nullptr, &at, static_cast<long>(der.size()));
     const int bytes = (EVP_PKEY_get_bits(key_.get()) + 7) / 8;
     std::string raw(2 * static_cast<size_t>(bytes), '\0');

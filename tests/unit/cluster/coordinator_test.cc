@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "gmock/gmock.h"
+#include "tests/support/temp_folder.h"
 #include "tests/unit/cluster/memory_store.h"
 
 namespace skein::cluster {
@@ -32,16 +33,10 @@ struct Heard {
 
 class CoordinatorTest : public ::testing::Test {
  protected:
-  CoordinatorTest() {
-    std::string name = (std::filesystem::temp_directory_path() / "skein-coord-XXXXXX").string();
-    EXPECT_NE(mkdtemp(name.data()), nullptr);
-    folder_ = name;
-  }
   ~CoordinatorTest() override {
     for (const auto& [name, node] : Nodes())
       node->coordinator->Stop();
     nodes_.clear();
-    std::filesystem::remove_all(folder_);
   }
 
   struct Node {
@@ -186,7 +181,7 @@ class CoordinatorTest : public ::testing::Test {
     }));
   }
 
-  std::filesystem::path folder_;
+  const TempFolder folder_;
   NullLogger log_;
   MemoryState state_;
   std::atomic<TimeMs> now_{1'000'000};

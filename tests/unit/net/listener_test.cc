@@ -23,25 +23,23 @@ TEST(ParseListenUrlTest, GoodOnes) {
   const struct {
     std::string_view url;
     Endpoint endpoint;
-    bool loopback;
   } kTable[] = {
-      {"tcp://127.0.0.1:1883", {"127.0.0.1", 1883}, true},
-      {"tcp://127.8.9.10:1", {"127.8.9.10", 1}, true},
-      {"tcp://[::1]:1883", {"::1", 1883}, true},
-      {"tcp://[::ffff:127.0.0.1]:1883", {"::ffff:127.0.0.1", 1883}, true},
-      {"tcp://localhost:65535", {"localhost", 65535}, true},
-      {"tcp://0.0.0.0:0", {"0.0.0.0", 0}, false},
-      {"tcp://[::]:1883", {"::", 1883}, false},
-      {"tcp://:1883", {"", 1883}, false},
-      {"tcp://192.0.2.1:1883", {"192.0.2.1", 1883}, false},
-      {"tcp://[fe80::1%eth0]:1883", {"fe80::1%eth0", 1883}, false},
-      {"tcp://broker-0.mqtt.local:1883", {"broker-0.mqtt.local", 1883}, false},
+      {"tcp://127.0.0.1:1883", {"127.0.0.1", 1883}},
+      {"tcp://127.8.9.10:1", {"127.8.9.10", 1}},
+      {"tcp://[::1]:1883", {"::1", 1883}},
+      {"tcp://[::ffff:127.0.0.1]:1883", {"::ffff:127.0.0.1", 1883}},
+      {"tcp://localhost:65535", {"localhost", 65535}},
+      {"tcp://0.0.0.0:0", {"0.0.0.0", 0}},
+      {"tcp://[::]:1883", {"::", 1883}},
+      {"tcp://:1883", {"", 1883}},
+      {"tcp://192.0.2.1:1883", {"192.0.2.1", 1883}},
+      {"tcp://[fe80::1%eth0]:1883", {"fe80::1%eth0", 1883}},
+      {"tcp://broker-0.mqtt.local:1883", {"broker-0.mqtt.local", 1883}},
   };
   for (const auto& row : kTable) {
     const absl::StatusOr<Endpoint> endpoint = ParseListenUrl(row.url);
     ASSERT_TRUE(endpoint.ok()) << row.url << ": " << endpoint.status();
     EXPECT_EQ(*endpoint, row.endpoint) << row.url;
-    EXPECT_EQ(IsLoopback(*endpoint), row.loopback) << row.url;
     EXPECT_EQ(endpoint->ToString(), row.url);
   }
 }

@@ -6,23 +6,22 @@
 #include <filesystem>
 #include <fstream>
 
+#include "tests/support/temp_folder.h"
+
 namespace skein {
 namespace {
 
 class MemoryLimitTest : public testing::Test {
  protected:
-  MemoryLimitTest() {
-    std::filesystem::remove_all(root_);
-    Write("/proc/meminfo", "MemTotal:  8000 kB\nMemFree: 1 kB\n");
-  }
-  ~MemoryLimitTest() override { std::filesystem::remove_all(root_); }
+  MemoryLimitTest() { Write("/proc/meminfo", "MemTotal:  8000 kB\nMemFree: 1 kB\n"); }
 
   void Write(const std::string& path, const std::string& text) {
     std::filesystem::create_directories(std::filesystem::path(root_ + path).parent_path());
     std::ofstream(root_ + path) << text;
   }
 
-  const std::string root_ = testing::TempDir() + "/memory_limit_test";
+  const TempFolder temp_;
+  const std::string root_ = temp_.path();
 };
 
 TEST_F(MemoryLimitTest, WithoutAGroupItIsTheMachines) {

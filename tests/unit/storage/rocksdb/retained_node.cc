@@ -22,17 +22,13 @@ std::unique_ptr<Database> OpenDatabase(const std::filesystem::path& root) {
 }  // namespace
 
 RetainedNode::RetainedNode(const Limits& limits) : limits_(limits) {
-  std::string name = (std::filesystem::temp_directory_path() / "retained.XXXXXX").string();
-  SKEIN_CHECK(mkdtemp(name.data()) != nullptr);
-  root_ = name;
-  database_ = OpenDatabase(root_);
+  database_ = OpenDatabase(root_.path());
   SKEIN_CHECK(TryReopen().ok());
 }
 
 RetainedNode::~RetainedNode() {
   store_.reset();
   database_.reset();
-  std::filesystem::remove_all(root_);
 }
 
 void RetainedNode::Commit(const std::vector<std::string>& topics) {
@@ -60,7 +56,7 @@ void RetainedNode::Flush() {
 void RetainedNode::Reopen() {
   store_.reset();
   database_.reset();
-  database_ = OpenDatabase(root_);
+  database_ = OpenDatabase(root_.path());
   SKEIN_CHECK(TryReopen().ok());
 }
 

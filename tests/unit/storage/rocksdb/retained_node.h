@@ -14,6 +14,7 @@
 #include "broker/base/mutex.h"
 #include "storage/rocksdb/database.h"
 #include "storage/rocksdb/retained_store.h"
+#include "tests/support/temp_folder.h"
 
 namespace skein::storage {
 
@@ -40,7 +41,7 @@ class RetainedNode {
 
  private:
   Limits limits_;
-  std::filesystem::path root_;
+  const TempFolder root_;
   Mutex mutex_;  // one commit at a time
   std::unique_ptr<Database> database_;
   std::unique_ptr<RocksRetainedStore> store_;

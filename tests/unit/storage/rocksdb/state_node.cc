@@ -13,21 +13,17 @@
 namespace skein::storage {
 
 StateNode::StateNode(size_t max_clean_rows) : max_clean_rows_(max_clean_rows) {
-  std::string pattern = (std::filesystem::temp_directory_path() / "skein-state-XXXXXX").string();
-  root_ = ::mkdtemp(pattern.data());
   Open();
 }
 
 StateNode::~StateNode() {
   states_.reset();
   database_.reset();
-  std::error_code ignored;
-  std::filesystem::remove_all(root_, ignored);
 }
 
 void StateNode::Open() {
   DatabaseOptions options;
-  options.data_dir = root_.string();
+  options.data_dir = root_.path();
   options.partitions = kPartitions;
   auto database = Database::Open(options);
   ASSERT_TRUE(database.ok()) << std::string(database.status().message());

@@ -17,6 +17,7 @@
 #include "skein/storage/v1/record.pb.h"
 #include "storage/rocksdb/database.h"
 #include "storage/rocksdb/partition_states.h"
+#include "tests/support/temp_folder.h"
 
 namespace rocksdb {
 class WriteBatch;
@@ -74,7 +75,7 @@ class StateNode {
   void Apply(session::PartitionId partition, const v1::Frame& frame);
 
   const size_t max_clean_rows_;
-  std::filesystem::path root_;
+  const TempFolder root_;
   std::unique_ptr<Database> database_;
   std::unique_ptr<PartitionStates> states_;
   session::PartitionId partition_ = 1;

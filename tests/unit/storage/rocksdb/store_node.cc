@@ -12,16 +12,9 @@ namespace {
 
 namespace fs = std::filesystem;
 
-fs::path TemporaryDirectory() {
-  std::string name = (fs::temp_directory_path() / "skein-store-XXXXXX").string();
-  SKEIN_CHECK(mkdtemp(name.data()) != nullptr);
-  return name;
-}
-
 }  // namespace
 
-StoreNode::StoreNode(StoreOptions options)
-    : options_(std::move(options)), root_(TemporaryDirectory()) {
+StoreNode::StoreNode(StoreOptions options) : options_(std::move(options)) {
   options_.database.partitions = kPartitions;
   const absl::Status status = Open();
   SKEIN_CHECK(status.ok()) << status.ToString();
@@ -29,7 +22,6 @@ StoreNode::StoreNode(StoreOptions options)
 
 StoreNode::~StoreNode() {
   Close();
-  fs::remove_all(root_);
 }
 
 absl::Status StoreNode::Open() {

@@ -16,6 +16,7 @@
 
 #include "broker/session/store.h"
 #include "storage/rocksdb/store.h"
+#include "tests/support/temp_folder.h"
 
 namespace skein::storage {
 
@@ -68,7 +69,7 @@ class StoreNode {
   std::vector<Page> AwaitPages(size_t count, const Take& take);
 
   StoreOptions options_;
-  std::filesystem::path root_;
+  const TempFolder root_;
   int generation_ = 0;
   std::mutex mutex_;
   std::condition_variable woken_;
