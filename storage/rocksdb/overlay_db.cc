@@ -48,6 +48,32 @@ class Copier : public rocksdb::WriteBatch::Handler {
   rocksdb::WriteBatchWithIndex& to_;
 };
 
+// RocksDB 7.8 applies iterate_upper_bound to the database, but not to the changes above it.
+class BoundedIterator final : public rocksdb::Iterator {
+ public:
+  // Takes `all`.
+  BoundedIterator(rocksdb::Iterator* all, rocksdb::Slice end) : all_(all), end_(end) {}
+
+  bool Valid() const override { return all_->Valid() && key().compare(end_) < 0; }
+  void SeekToFirst() override { all_->SeekToFirst(); }
+  void SeekToLast() override { SeekForPrev(end_); }
+  void Seek(const rocksdb::Slice& target) override { all_->Seek(target); }
+  void SeekForPrev(const rocksdb::Slice& target) override {
+    all_->SeekForPrev(target);
+    while (all_->Valid() && !Valid())
+      all_->Prev();
+  }
+  void Next() override { all_->Next(); }
+  void Prev() override { all_->Prev(); }
+  rocksdb::Slice key() const override { return all_->key(); }
+  rocksdb::Slice value() const override { return all_->value(); }
+  rocksdb::Status status() const override { return all_->status(); }
+
+ private:
+  const std::unique_ptr<rocksdb::Iterator> all_;
+  const rocksdb::Slice end_;
+};
+
 class OverlayDb : public rocksdb::StackableDB {
  public:
   OverlayDb(rocksdb::DB* base, const std::vector<rocksdb::ColumnFamilyHandle*>& families,
@@ -105,7 +131,9 @@ void OverlayDb::MultiGet(const rocksdb::ReadOptions& options, rocksdb::ColumnFam
 rocksdb::Iterator* OverlayDb::NewIterator(const rocksdb::ReadOptions& options,
                                           rocksdb::ColumnFamilyHandle* family) {
   rocksdb::Iterator* base = db_->NewIterator(options, family);
-  return changes_.NewIteratorWithBase(family, base, &options);
+  rocksdb::Iterator* all = changes_.NewIteratorWithBase(family, base);
+  if (options.iterate_upper_bound == nullptr) return all;
+  return new BoundedIterator(all, *options.iterate_upper_bound);
 }
 
 rocksdb::Status OverlayDb::Write(const rocksdb::WriteOptions& /*options*/,

@@ -74,8 +74,7 @@ absl::Status PageReader::ReadEntries() {
       database_->db()->NewIterator(options_, database_->family(Family::kQueue)));
   options_.iterate_upper_bound = nullptr;
   each->Seek(AsSlice(QueueKey(request_.key, queue_.gone.NextAbsent(from))));
-  // The view of a store whose log is not applied yet does not keep to the bound.
-  while (each->Valid() && each->key().compare(bound) < 0) {
+  while (each->Valid()) {
     const auto sequence = ParseQueueKey({each->key().data(), each->key().size()});
     if (!sequence) return absl::DataLossError("a key of the queue family is damaged");
     const uint64_t queued = queue_.gone.NextAbsent(*sequence);

@@ -152,6 +152,16 @@ TEST_F(InspectTest, ShowsWhatAKilledNodeLeavesAndChangesNothing) {
   EXPECT_TRUE(node_.Settle(node_.Enqueue(1, 4, "more")));
 }
 
+TEST_F(InspectTest, WhatNeighboursHaveInTheLogOnlyIsNotShownAsOnesOwn) {
+  node_.Connect(2, "of the next partition");
+  node_.shard().Append(StoreNode::Key(2), session::Subscribed{"b/#", {Qos::kAtLeastOnce}});
+  ASSERT_TRUE(node_.Settle(node_.Enqueue(2, 1, "the neighbour's")));
+  const auto view = StoreView::Open(Copy());
+  ASSERT_TRUE(view.ok()) << std::string(view.status().message());
+  ASSERT_EQ((*view)->Summarize(2)->queued_messages, 1u);
+  ExpectAllThere(view->get());
+}
+
 TEST_F(InspectTest, ARefusedFolderIsNamed) {
   const auto view = StoreView::Open("/nowhere/at/all");
   EXPECT_FALSE(view.ok());
