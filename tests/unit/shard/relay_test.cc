@@ -1,6 +1,8 @@
 // Clients of other nodes, as their edge brings them to running shards; and an edge that lies.
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
+#include <poll.h>
+#include <unistd.h>
 
 #include <chrono>
 #include <condition_variable>
@@ -9,6 +11,7 @@
 #include <utility>
 #include <vector>
 
+#include "broker/net/connect.h"
 #include "broker/node/broker.h"
 #include "broker/node/relay.h"
 #include "broker/protocol/lifecycle.h"
@@ -62,9 +65,9 @@ class Ear final : public Peers {
 };
 
 // A client id of that shard of two.
-std::string IdOfShard(ShardId shard) {
+std::string IdOfShard(ShardId shard, const char* prefix = "c") {
   for (int i = 0;; ++i) {
-    std::string id = "c" + std::to_string(i);
+    std::string id = prefix + std::to_string(i);
     if (PartitionOf(id, 256) % 2 == shard) return id;
   }
 }
@@ -74,10 +77,13 @@ class Assigns final : public auth::Authenticator {
  public:
   auth::Decision Begin(const auth::ConnectRequest& request, const Done&,
                        std::unique_ptr<auth::Exchange>*) override {
+    if (on_login) on_login();
     auth::Grant grant;
     if (request.client_id.empty()) grant.client_id = IdOfShard(1);
     return auth::Decision::Allow(std::move(grant));
   }
+
+  std::function<void()> on_login;
 };
 
 class RelayTest : public testing::Test {
@@ -99,6 +105,7 @@ class RelayTest : public testing::Test {
     BrokerOptions options;
     options.shards = 2;
     options.table.assign(256, {1, 0});
+    options.table[PartitionOf(IdOfShard(0, "far"), 256)] = {1, kEdge};
     options.members = {0, kEdge};
     options.join_timeout_ms = 1;
     options.listeners.push_back({{"127.0.0.1", 0}, {"main", true}, {}});
@@ -153,6 +160,27 @@ TEST_F(RelayTest, WhoseAssignedIdIsOfAnotherShardIsSentAway) {
   const std::string connack = ear_.Await(4);
   ASSERT_GE(connack.size(), 4u);
   EXPECT_EQ(static_cast<uint8_t>(connack[3]), 0x9C) << "use another server: it may come again";
+}
+
+// Here this node is the edge.
+TEST_F(RelayTest, WhoseOwnerDiesInTheTurnThatRelaysItIsNotLeftWaiting) {
+  const std::string id = IdOfShard(0, "far");
+  Bring(0, RowChange{PartitionOf(id, 256), {1, kEdge}, true});
+  Open(IdOfShard(0));
+  ASSERT_FALSE(ear_.Await(4).empty());  // so it has the row, too
+  authenticator_.on_login = [this] {
+    PeerEvent down;
+    down.kind = PeerEvent::Kind::kDown;
+    down.node = kEdge;
+    broker_.OnPeer(0, std::move(down));
+  };
+  const absl::StatusOr<net::Fd> client = net::Connect(broker_.endpoints()[0], 60'000);
+  ASSERT_TRUE(client.ok());
+  std::string bytes = testing_support::EncodeConnect({.clean_start = false, .client_id = id});
+  ASSERT_EQ(write(client->get(), bytes.data(), bytes.size()), std::ssize(bytes));
+  pollfd ended{client->get(), POLLIN};
+  ASSERT_EQ(poll(&ended, 1, 60'000), 1);
+  EXPECT_LE(read(client->get(), bytes.data(), bytes.size()), 0);
 }
 
 TEST_F(RelayTest, AnEdgeThatOpensItTwiceIsRefused) {
