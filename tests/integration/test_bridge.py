@@ -101,7 +101,8 @@ def test_it_unsubscribes_from_what_it_had_before_a_restart(tmp_path):
 
 def test_the_limits_of_the_remote_broker_are_kept(tmp_path):
     (tmp_path / "acl").write_text("topic readwrite t/#\n")
-    more = (f"allow_anonymous true\nacl_file {tmp_path}/acl\n"
+    # With max_queued_messages 0 Debian's mosquitto closes the connection after each PUBLISH that it refuses.
+    more = (f"allow_anonymous true\nacl_file {tmp_path}/acl\nmax_queued_messages 1000\n"
             "max_qos 1\nmax_packet_size 500\nmax_inflight_messages 2\nretain_available false\n")
     with Mosquitto(tmp_path / "remote", more) as remote, Site(tmp_path, bridge(remote, "# out 2")) as site:
         far, publisher = guest(remote, "t/#"), guest(site)

@@ -323,10 +323,10 @@ def test_from_the_command_line(cluster, name):
         assert "following" in running.stderr.readline()
         publish(publisher, f"{name}/x")
         subscriber.take(topic=f"{name}/x")
-        steps = []
-        while "acknowledged" not in steps:
-            steps.append(json.loads(running.stdout.readline())["step"])
-        assert {"received", "sent"} <= set(steps)
+        # The nodes are asked one after the other, so a later step may be told first. The output ends with the trace.
+        missing = {"received", "sent", "acknowledged"}
+        while missing:
+            missing.discard(json.loads(running.stdout.readline())["step"])
         running.send_signal(signal.SIGINT)
         assert running.wait(DEADLINE) == 0
     finally:
