@@ -84,7 +84,7 @@ build() { # PRESET [TARGET...]
 }
 
 # Most tests wait more than they compute: what they leave of the processors compiles for the next ones, a preset after the
-# other. test_units waits for its own.
+# other. test_build waits for its own.
 compile_ahead() { # PRESET...
   local preset before=
   for preset in "$@"; do
@@ -107,7 +107,7 @@ plainly() {
 run_ctest() { # PRESET RESULT-FILE ARGUMENTS...
   rm -rf "${2%.xml}"
   GTEST_OUTPUT=xml:${2%.xml}/ plainly ctest --test-dir "$root/build/$1" --output-junit "$2" --output-on-failure --no-tests=error \
-    -j "$jobs" --progress "${@:3}"
+    -j "$((jobs + 1))" --progress "${@:3}"
 }
 
 run_pytest() { # PRESET RESULT-FILE FOLDER ARGUMENTS...
@@ -118,15 +118,14 @@ run_pytest() { # PRESET RESULT-FILE FOLDER ARGUMENTS...
       plainly "$python" -m pytest -q -rfEs -p no:cacheprovider -o timeout=600 --junitxml="$2" -m "$marks" "${@:3}")
 }
 
-# Builds, and runs the tests that need nothing else.
-#   test_units PRESET [ctest arguments...]
-test_units() {
-  local preset=$1
-  shift
-  [[ -z ${ahead[$preset]-} ]] || wait "${ahead[$preset]}"
-  step "$preset: build" - build "$preset"
-  step "$preset: unit" "$results/$preset-unit.xml" \
-    run_ctest "$preset" "$results/$preset-unit.xml" "$@"
+test_build() { # PRESET
+  [[ -z ${ahead[$1]-} ]] || wait "${ahead[$1]}"
+  step "$1: build" - build "$1"
+}
+
+# The tests that need nothing but the build.
+test_units() { # PRESET CTEST-ARGUMENTS...
+  step "$1: unit" "$results/$1-unit.xml" run_ctest "$1" "$results/$1-unit.xml" "${@:2}"
 }
 
 test_conformance() { # PRESET
@@ -146,7 +145,7 @@ test_integration() { # PRESET PYTEST-ARGUMENTS...
   shift
   # A file after the other in each of the workers: these tests wait for clocks and for other programs more than they compute.
   step "$preset: integration" "$results/$preset-integration.xml" \
-    run_pytest "$preset" "$results/$preset-integration.xml" tests/integration -n "$((jobs + 2))" --dist loadfile "$@"
+    run_pytest "$preset" "$results/$preset-integration.xml" tests/integration -n "$((jobs + 3))" --dist loadfile "$@"
 }
 
 # Its types, its parts without a browser, and the page in Chromium, also against a real node.
@@ -220,12 +219,14 @@ groups=(build test)
 [[ $mode == bench ]] && groups+=(bench)
 "$root/deploy/deps.sh" install "${groups[@]}" || exit 1
 mkdir -p "$results"
+unset PYTHONDONTWRITEBYTECODE # or each of pytest's workers would compile all tests anew
 export ASAN_OPTIONS=${ASAN_OPTIONS-detect_stack_use_after_return=1:strict_string_checks=1}
 export UBSAN_OPTIONS=${UBSAN_OPTIONS-print_stacktrace=1}
 export TSAN_OPTIONS=${TSAN_OPTIONS-halt_on_error=1:second_deadlock_stack=1:suppressions=$root/tests/support/tsan.supp}
 
 case $mode in
   quick)
+    test_build release
     test_units release
     test_conformance release
     ;;
@@ -253,9 +254,10 @@ case $mode in
     "$root/tests/helm/setup.sh" "$root/build" >"$root/build/helm-setup.log" 2>&1 &
     fetching=$!
     "$root/tests/integration/setup_clients.sh" "$root/build" >"$root/build/clients-setup.log" 2>&1 &
+    test_build release
+    compile_ahead asan-ubsan tsan
     test_units release
     step "clients" - "$root/tests/integration/setup_clients.sh" "$root/build"
-    compile_ahead asan-ubsan tsan
     step "each source compiles by itself" - "$python" "$root/tests/tidy/alone.py" "$root/build/release"
     test_conformance release
     step "docs/conformance.md is up to date" - "$python" "$root/tests/conformance/report.py" --check \
@@ -267,10 +269,12 @@ case $mode in
     test_hostile release 1
     test_helm release
     # Hostile bytes and restarts for memory errors; several shards and the disk's threads for races.
+    test_build asan-ubsan
     test_units asan-ubsan -LE tidy
     test_conformance asan-ubsan
     test_integration asan-ubsan -m "not slow" \
       -k "bad or persistence or data_directory or process or crash or access or listeners or connectors or bridge"
+    test_build tsan
     test_units tsan -LE tidy
     test_integration tsan -m "not slow" -k "shards or persistence or cross or crash or access or keeps_its_queue"
     ;;
@@ -278,6 +282,7 @@ case $mode in
     ! command -v micromamba >/dev/null || step "servers" - "$root/tests/helm/setup.sh" --servers "$root/build"
     step "clients" - "$root/tests/integration/setup_clients.sh" "$root/build"
     for preset in release asan-ubsan tsan; do
+      test_build "$preset"
       test_units "$preset"
       test_conformance "$preset"
       test_integration "$preset"

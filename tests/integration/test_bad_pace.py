@@ -123,7 +123,7 @@ def test_subscriber_that_never_acknowledges(broker, guard, name):
     guard.finish(growth_mib=32)
 
 
-@pytest.mark.parametrize("packet", ["PUBLISH", "PINGREQ", "SUBSCRIBE"])
+@pytest.mark.parametrize("packet", ["PINGREQ", *(pytest.param(each, marks=pytest.mark.slow) for each in ("PUBLISH", "SUBSCRIBE"))])
 def test_client_that_never_reads_its_answers(broker, guard, name, packet):
     """The broker stops reading from it, or closes it; what it has to say does not pile up."""
     client = slow_client(broker, name + "deaf")
