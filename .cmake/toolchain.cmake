@@ -93,6 +93,16 @@ add_library(skein_test_flags INTERFACE)
 target_link_libraries(skein_test_flags INTERFACE skein_flags)
 target_compile_options(skein_test_flags INTERFACE -O0 -U_FORTIFY_SOURCE $<${as_released}:-g0>)
 
+# See strings.cc. Link options stand before a program's own objects.
+add_library(skein_strings OBJECT EXCLUDE_FROM_ALL "${CMAKE_CURRENT_LIST_DIR}/strings.cc")
+target_compile_options(skein_strings PRIVATE -O2)
+set(unoptimised skein_test_flags)
+if(SKEIN_SANITIZE)
+  set(unoptimised skein_flags)
+endif()
+target_link_options(${unoptimised} INTERFACE $<TARGET_OBJECTS:skein_strings>)
+add_dependencies(${unoptimised} skein_strings)
+
 # What is not released is linked by mold, in a quarter of the time.
 find_program(SKEIN_MOLD mold)
 if(SKEIN_MOLD AND NOT CMAKE_CROSSCOMPILING)

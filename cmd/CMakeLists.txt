@@ -1,3 +1,4 @@
+add_compile_definitions(SKEIN_VERSION="${PROJECT_VERSION}")
 skein_subdirectories(skeinmqd skeinmqctl)
 if(SKEIN_BENCH)
   skein_subdirectories(skeinmq-bench)

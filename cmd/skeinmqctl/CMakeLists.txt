@@ -7,7 +7,6 @@ skein_library(skeinmqctl_run COLD
   DEPS
     CLI11::CLI11 nlohmann_json::nlohmann_json absl::status absl::statusor absl::strings skein::admin skein::auth
     absl::time skein::config skein::net_http skein::storage_rocksdb yaml-cpp)
-target_compile_definitions(skein_skeinmqctl_run PRIVATE SKEIN_VERSION="${PROJECT_VERSION}")
 
 add_executable(skeinmqctl main.cc)
 target_link_libraries(skeinmqctl PRIVATE skein_flags skein::skeinmqctl_run)

@@ -28,5 +28,4 @@ skein_library(skeinmqd_run COLD
 
 add_executable(skeinmqd main.cc)
 target_link_libraries(skeinmqd PRIVATE skein_flags skein::skeinmqd_run)
-target_compile_definitions(skein_config PRIVATE SKEIN_VERSION="${PROJECT_VERSION}")
 install(TARGETS skeinmqd RUNTIME DESTINATION bin)

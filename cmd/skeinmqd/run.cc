@@ -360,7 +360,7 @@ void Node::BeginAnew() {
       LogLevel::kWarn, "broker.begins_anew",
       {{"text", "other nodes have gone on without this one: it starts again as a new process"}});
   std::this_thread::sleep_for(std::chrono::milliseconds(50));  // the line has to be written
-  std::string text = ReadFile("/proc/self/cmdline").value_or("");
+  std::string text = skein::ReadFile("/proc/self/cmdline").value_or("");
   std::vector<char*> arguments;
   for (size_t at = 0; at < text.size(); at = text.find('\0', at) + 1)
     arguments.push_back(text.data() + at);

@@ -41,7 +41,7 @@ struct Keep {
   }
 };
 
-struct Encode {
+struct StagedEncoder {
   uint64_t session;
   v1::Record* out;
 
@@ -77,7 +77,7 @@ StagedBody Stage(const session::RecordBody& body) {
 }
 
 void EncodeStaged(const StagedRecord& staged, v1::Record* out) {
-  std::visit(Encode{staged.key.number, out}, staged.body);
+  std::visit(StagedEncoder{staged.key.number, out}, staged.body);
 }
 
 }  // namespace skein::storage

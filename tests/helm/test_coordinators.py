@@ -32,7 +32,7 @@ def renew(api, expired=False):
 
 
 def run_store_tests(empty, **environment):
-    tests = pathlib.Path(program()).parents[2] / "tests/unit/cluster/cluster_link_test"
+    tests = pathlib.Path(program()).parents[2] / "tests/unit/cluster/cluster_test"
     names = re.findall(r"^  (\w+)", subprocess.check_output([tests, "--gtest_filter=StateStore*", "--gtest_list_tests"], text=True), re.M)
     assert names
     for name in names:

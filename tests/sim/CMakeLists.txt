@@ -8,4 +8,4 @@ target_link_libraries(skein_sim PRIVATE skein_sim_world skein_test_flags)
 skein_test(sim_test
   SOURCES bridge_test.cc sim_test.cc
   DEPS skein_sim_world)
-set_tests_properties(sim_test PROPERTIES COST 100) # ctest begins with it: it takes longest
+set_tests_properties(sim_test PROPERTIES COST 100) # ctest begins with those that take longest

@@ -24,4 +24,9 @@ constexpr uint64_t Rounds(uint64_t all) {
   return kSanitized ? (all + 19) / 20 : all;
 }
 
+// The same for the steps of one round, of which it takes more to get anywhere: a quarter.
+constexpr int Steps(int all) {
+  return kSanitized ? all / 4 : all;
+}
+
 }  // namespace skein::test

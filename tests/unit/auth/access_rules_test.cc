@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "broker/auth/principal.h"
+#include "tests/support/rounds.h"
 #include "tests/unit/auth/client.h"
 
 namespace skein::auth {
@@ -81,7 +82,7 @@ TEST(AccessRulesTest, CoversAndOverlapsAsTheTopicsSay) {
   const Principal client = Client("c");
   int covered = 0;
   int touched = 0;
-  for (int i = 0; i < 2'000; ++i) {
+  for (int i = 0; i < test::Steps(2'000); ++i) {
     const std::string rule = RandomFilter(&random);
     const std::string asked = RandomFilter(&random);
     AccessRules allow(false);
@@ -112,8 +113,8 @@ TEST(AccessRulesTest, CoversAndOverlapsAsTheTopicsSay) {
       ASSERT_EQ(denied, Access::kAllow) << rule << " does not touch " << asked;
     }
   }
-  EXPECT_GT(covered, 100);
-  EXPECT_GT(touched, 100);
+  EXPECT_GT(covered, test::Steps(100));
+  EXPECT_GT(touched, test::Steps(100));
 }
 
 TEST(AccessRulesTest, EveryFilterCoversItself) {

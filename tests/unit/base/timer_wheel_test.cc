@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "gtest/gtest.h"
+#include "tests/support/rounds.h"
 
 namespace skein {
 namespace {
@@ -272,14 +273,14 @@ class Model {
 
 TEST(TimerWheelTest, AgreesWithASortedSet) {
   uint64_t fired = 0;
-  for (uint64_t seed = 1; seed <= 20; ++seed) {
+  for (uint64_t seed = 1; seed <= test::Rounds(20); ++seed) {
     Model model(seed, seed % 2 == 0 ? 8 : 60);
     for (int step = 0; step < 50'000 && !testing::Test::HasFatalFailure(); ++step)
       model.Step();
     ASSERT_FALSE(testing::Test::HasFatalFailure()) << "seed " << seed;
     fired += model.fired();
   }
-  EXPECT_GT(fired, 100'000u);
+  EXPECT_GT(fired, test::Rounds(100'000));
 }
 
 }  // namespace

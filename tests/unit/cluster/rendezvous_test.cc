@@ -8,12 +8,12 @@
 namespace skein::cluster {
 namespace {
 
-constexpr uint32_t kPartitions = 256;
+constexpr uint32_t kPlaced = 256;
 
 TEST(RendezvousTest, EachNodeGetsItsShare) {
   const std::vector<std::string> nodes = {"a", "b", "c"};
   std::map<uint16_t, int> shares;
-  for (const uint16_t node : RendezvousTable(kPartitions, nodes))
+  for (const uint16_t node : RendezvousTable(kPlaced, nodes))
     ++shares[node];
   ASSERT_EQ(shares.size(), nodes.size());
   for (const auto& [node, partitions] : shares) {
@@ -25,9 +25,9 @@ TEST(RendezvousTest, EachNodeGetsItsShare) {
 TEST(RendezvousTest, ANodeThatGoesMovesOnlyWhatItHad) {
   const std::vector<std::string> before = {"a", "b", "c", "d"};
   const std::vector<std::string> after = {"a", "b", "d"};
-  const std::vector<uint16_t> old_table = RendezvousTable(kPartitions, before);
-  const std::vector<uint16_t> new_table = RendezvousTable(kPartitions, after);
-  for (uint32_t partition = 0; partition < kPartitions; ++partition) {
+  const std::vector<uint16_t> old_table = RendezvousTable(kPlaced, before);
+  const std::vector<uint16_t> new_table = RendezvousTable(kPlaced, after);
+  for (uint32_t partition = 0; partition < kPlaced; ++partition) {
     const std::string& owner = before[old_table[partition]];
     if (owner == "c") continue;
     EXPECT_EQ(after[new_table[partition]], owner) << partition;
@@ -51,7 +51,7 @@ TEST(RendezvousTest, TheDigestTellsListsApart) {
 }
 
 TEST(RendezvousTest, OneNodeOwnsAll) {
-  for (const uint16_t node : RendezvousTable(kPartitions, {"alone"}))
+  for (const uint16_t node : RendezvousTable(kPlaced, {"alone"}))
     EXPECT_EQ(node, 0);
 }
 

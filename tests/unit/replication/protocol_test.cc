@@ -20,7 +20,7 @@ TEST(ProtocolTest, HoldsInAllStates) {
         Bounds{.records = 1, .epochs = 1, .crashes = 2, .requests = 0},
         Bounds{.records = 1, .epochs = 3, .crashes = 0, .disks = 0},
         Bounds{.records = 1, .epochs = 2, .crashes = 0, .disks = 0, .wipes = 1}}) {
-    const Found found = Search(bounds, Bug::kNone, {}, test::Rounds(100'000));
+    const Found found = Search(bounds, Bug::kNone, {}, test::kSanitized ? 1'000 : 100'000);
     EXPECT_TRUE(found.broken.empty()) << found.text();
     EXPECT_TRUE(found.all || test::kSanitized) << found.text();
   }

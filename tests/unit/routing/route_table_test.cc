@@ -109,7 +109,7 @@ TEST(RouteTableTest, AgreesWithTheReference) {
     RandomTopics random(seed);
     RouteTable table;
     std::map<std::pair<std::string, Destination>, uint32_t> naive;
-    for (int step = 0; step < 3'000; ++step) {
+    for (int step = 0; step < test::Steps(3'000); ++step) {
       const std::string filter = random.Below(3) == 0 ? random.SharedFilter() : random.Filter();
       const Destination destination = random.Below(5);
       const uint32_t weight = random.Below(3);

@@ -8,8 +8,8 @@
 namespace skein::shard {
 namespace {
 
-constexpr const char* kTopics[] = {"$SYS", "$SYS/broker/uptime", "$skeinmq", "$skeinmq/bans/x",
-                                   "$share/g/t"};
+constexpr const char* kBrokersTopics[] = {"$SYS", "$SYS/broker/uptime", "$skeinmq",
+                                          "$skeinmq/bans/x", "$share/g/t"};
 
 std::shared_ptr<const auth::AccessRules> Allow(std::vector<std::string> filters) {
   auto rules = std::make_shared<auth::AccessRules>(true);
@@ -31,7 +31,7 @@ mqtt::MessagePtr Forged(const std::string& topic) {
 }
 
 class BrokerTopicsTest : public testing::TestWithParam<const char*> {};
-INSTANTIATE_TEST_SUITE_P(All, BrokerTopicsTest, testing::ValuesIn(kTopics));
+INSTANTIATE_TEST_SUITE_P(All, BrokerTopicsTest, testing::ValuesIn(kBrokersTopics));
 
 TEST_P(BrokerTopicsTest, NoClientPublishesThere) {
   const std::string topic = GetParam();

@@ -4,6 +4,7 @@
 #include <vector>
 
 #include "gtest/gtest.h"
+#include "tests/unit/storage/session_ids.h"
 
 namespace skein::storage {
 namespace {
@@ -11,7 +12,7 @@ namespace {
 constexpr session::SessionKey kA{1, 1};
 constexpr session::SessionKey kB{2, 2};
 
-mqtt::MessagePtr Text(std::string_view payload) {
+mqtt::MessagePtr WithPayload(std::string_view payload) {
   mqtt::Message::Init init;
   init.topic = "t";
   init.payload = payload;
@@ -21,15 +22,8 @@ mqtt::MessagePtr Text(std::string_view payload) {
 session::Enqueued Message(uint64_t sequence, std::string_view payload) {
   session::Enqueued record;
   record.sequence = sequence;
-  record.message = Text(payload);
+  record.message = WithPayload(payload);
   return record;
-}
-
-std::vector<std::string> Ids(const session::SessionPage& page) {
-  std::vector<std::string> ids;
-  for (const session::SessionImage& image : page.sessions)
-    ids.push_back(image.client_id);
-  return ids;
 }
 
 TEST(MemorySessionStoreTest, NumbersAscendAndBecomeDurableWithTheCommit) {
@@ -54,7 +48,7 @@ TEST(MemorySessionStoreTest, ByHandNothingIsDurableBeforeItIsSaidAndCommitted) {
 TEST(MemorySessionStoreTest, TheImageFollowsTheRecords) {
   MemorySessionStore store;
   const routing::SubscriptionOptions options{Qos::kExactlyOnce, true, false, 1, 7};
-  store.Append(kA, session::Connected{"a", 60, 5, session::WillRecord{Text("gone"), 3}});
+  store.Append(kA, session::Connected{"a", 60, 5, session::WillRecord{WithPayload("gone"), 3}});
   store.Append(kA, session::Subscribed{"x/#", options});
   store.Append(kA, session::Subscribed{"y", {}});
   store.Append(kA, session::Unsubscribed{"y"});
@@ -79,7 +73,7 @@ TEST(MemorySessionStoreTest, TheImageFollowsTheRecords) {
   ASSERT_EQ(image.subscriptions.size(), 1u);
   EXPECT_EQ(image.subscriptions[0], std::make_pair(std::string("x/#"), options));
   EXPECT_EQ(image.queued_messages, 2u);
-  EXPECT_EQ(image.queued_bytes, 2 * Text("1")->cost());
+  EXPECT_EQ(image.queued_bytes, 2 * WithPayload("1")->cost());
   EXPECT_EQ(image.first_sequence, 1u);
   EXPECT_EQ(image.last_sequence, 4u);
   EXPECT_EQ(image.last_sent, 1u);
@@ -88,10 +82,10 @@ TEST(MemorySessionStoreTest, TheImageFollowsTheRecords) {
 
 TEST(MemorySessionStoreTest, AWillThatIsNotWantedIsGone) {
   MemorySessionStore store;
-  store.Append(kA, session::Connected{"a", 60, 5, session::WillRecord{Text("gone"), 0}});
+  store.Append(kA, session::Connected{"a", 60, 5, session::WillRecord{WithPayload("gone"), 0}});
   store.Append(kA, session::Disconnected{1'000, 60, kNever});
   EXPECT_FALSE(store.sessions().at(kA).image.will.has_value());
-  store.Append(kA, session::Connected{"a", 60, 5, session::WillRecord{Text("again"), 0}});
+  store.Append(kA, session::Connected{"a", 60, 5, session::WillRecord{WithPayload("again"), 0}});
   store.Append(kA, session::WillDone{});
   EXPECT_FALSE(store.sessions().at(kA).image.will.has_value());
 }

@@ -41,12 +41,12 @@ TYPED_TEST_P(RetainedSuite, StoresReplacesRemoves) {
   EXPECT_EQ(node.Put(Make("a/b", "1")), PutResult::kStored);
   EXPECT_EQ(node.Put(Make("a/c", "2")), PutResult::kStored);
   EXPECT_EQ(node.Put(Make("a/b", "3")), PutResult::kStored);
-  EXPECT_EQ(ReadAll(&store, "a/+"), (Strings{"a/b=3", "a/c=2"}));
+  EXPECT_EQ(ReadMatching(&store, "a/+"), (Strings{"a/b=3", "a/c=2"}));
   EXPECT_EQ(store.stats().messages, 2u);
   EXPECT_EQ(store.stats().bytes, Make("a/b", "3")->cost() + Make("a/c", "2")->cost());
   EXPECT_EQ(node.Put(Make("a/b", "")), PutResult::kRemoved);
   EXPECT_EQ(node.Put(Make("never", "")), PutResult::kRemoved);
-  EXPECT_EQ(ReadAll(&store, "#"), (Strings{"a/c=2"}));
+  EXPECT_EQ(ReadMatching(&store, "#"), (Strings{"a/c=2"}));
   node.Put(Make("a/c", ""));
   EXPECT_EQ(store.stats().messages, 0u);
   EXPECT_EQ(store.stats().bytes, 0u);
@@ -85,7 +85,7 @@ TYPED_TEST_P(RetainedSuite, RefusesMoreMessagesThanAllowed) {
   EXPECT_EQ(node.Put(Make("c", "")), PutResult::kRemoved);
   EXPECT_EQ(node.Put(Make("b", "")), PutResult::kRemoved);
   EXPECT_EQ(node.Put(Make("c", "1")), PutResult::kStored);
-  EXPECT_EQ(ReadAll(&store, "#"), (Strings{"a=a longer one", "c=1"}));
+  EXPECT_EQ(ReadMatching(&store, "#"), (Strings{"a=a longer one", "c=1"}));
   EXPECT_EQ(store.stats().refused, 1u);
 }
 
@@ -100,7 +100,7 @@ TYPED_TEST_P(RetainedSuite, RefusesMoreBytesThanAllowed) {
   EXPECT_EQ(store.stats().bytes, limits.max_retained_bytes);
   EXPECT_EQ(node.Put(Make("c", "1")), PutResult::kFull);
   EXPECT_EQ(node.Put(Make("a", payload + "x")), PutResult::kFull);
-  EXPECT_EQ(ReadAll(&store, "a"), (Strings{"a=" + payload})) << "the one before is kept";
+  EXPECT_EQ(ReadMatching(&store, "a"), (Strings{"a=" + payload})) << "the one before is kept";
   std::string other = payload;
   other[0] = 'y';
   EXPECT_EQ(node.Put(Make("a", other)), PutResult::kStored);
@@ -118,8 +118,8 @@ TYPED_TEST_P(RetainedSuite, SkipsAndSweepsExpiredMessages) {
   node.Put(Make("new", "1", 100));
   node.Put(Make("ever", "1"));
   node.Put(Make("old/0", "renewed"));
-  EXPECT_EQ(ReadAll(&store, "#", 999).size(), 12u);
-  EXPECT_EQ(ReadAll(&store, "#", 1'000), (Strings{"ever=1", "new=1", "old/0=renewed"}));
+  EXPECT_EQ(ReadMatching(&store, "#", 999).size(), 12u);
+  EXPECT_EQ(ReadMatching(&store, "#", 1'000), (Strings{"ever=1", "new=1", "old/0=renewed"}));
   store.Sweep(999, 100);
   EXPECT_EQ(store.stats().messages, 12u);
   store.Sweep(1'000, 4);
@@ -128,7 +128,7 @@ TYPED_TEST_P(RetainedSuite, SkipsAndSweepsExpiredMessages) {
   EXPECT_EQ(store.stats().messages, 3u);
   node.Put(Make("new", ""));
   store.Sweep(1'000'000, 100);
-  EXPECT_EQ(ReadAll(&store, "#", 1'000'000), (Strings{"ever=1", "old/0=renewed"}));
+  EXPECT_EQ(ReadMatching(&store, "#", 1'000'000), (Strings{"ever=1", "old/0=renewed"}));
 }
 
 TYPED_TEST_P(RetainedSuite, ReadsInBoundedPieces) {
@@ -138,14 +138,14 @@ TYPED_TEST_P(RetainedSuite, ReadsInBoundedPieces) {
   for (size_t i = 0; i < kTopics; ++i)
     node.Put(Make("t/" + std::to_string(i) + "/x", "1", 1));
   size_t calls = 0;
-  EXPECT_EQ(ReadAll(&store, "t/#", 0, 100, &calls).size(), kTopics);
+  EXPECT_EQ(ReadMatching(&store, "t/#", 0, 100, &calls).size(), kTopics);
   EXPECT_GE(calls, kTopics / 100);
   // Nothing to find costs calls, not one long one.
-  EXPECT_EQ(ReadAll(&store, "t/+/y", 0, 100, &calls).size(), 0u);
+  EXPECT_EQ(ReadMatching(&store, "t/+/y", 0, 100, &calls).size(), 0u);
   EXPECT_GE(calls, 3u);
-  EXPECT_EQ(ReadAll(&store, "t/#", 5'000, 100, &calls).size(), 0u);
+  EXPECT_EQ(ReadMatching(&store, "t/#", 5'000, 100, &calls).size(), 0u);
   EXPECT_GE(calls, 3u);
-  EXPECT_EQ(ReadAll(&store, "t/7/x", 0, 100, &calls).size(), 1u);
+  EXPECT_EQ(ReadMatching(&store, "t/7/x", 0, 100, &calls).size(), 1u);
   EXPECT_EQ(calls, 1u);
 }
 
@@ -173,12 +173,12 @@ TYPED_TEST_P(RetainedSuite, TopicsWithADollarAreOnlyFoundByName) {
   shard::RetainedStore& store = node.store();
   for (const char* topic : {"$SYS/a", "$SYS/b", "$", "a", "/a", "~"})
     node.Put(Make(topic, "1"));
-  EXPECT_EQ(ReadAll(&store, "#"), (Strings{"/a=1", "a=1", "~=1"}));
-  EXPECT_EQ(ReadAll(&store, "+/#"), (Strings{"/a=1", "a=1", "~=1"}));
-  EXPECT_EQ(ReadAll(&store, "+/a"), (Strings{"/a=1"}));
-  EXPECT_EQ(ReadAll(&store, "$SYS/#"), (Strings{"$SYS/a=1", "$SYS/b=1"}));
-  EXPECT_EQ(ReadAll(&store, "$SYS/+"), (Strings{"$SYS/a=1", "$SYS/b=1"}));
-  EXPECT_EQ(ReadAll(&store, "$"), (Strings{"$=1"}));
+  EXPECT_EQ(ReadMatching(&store, "#"), (Strings{"/a=1", "a=1", "~=1"}));
+  EXPECT_EQ(ReadMatching(&store, "+/#"), (Strings{"/a=1", "a=1", "~=1"}));
+  EXPECT_EQ(ReadMatching(&store, "+/a"), (Strings{"/a=1"}));
+  EXPECT_EQ(ReadMatching(&store, "$SYS/#"), (Strings{"$SYS/a=1", "$SYS/b=1"}));
+  EXPECT_EQ(ReadMatching(&store, "$SYS/+"), (Strings{"$SYS/a=1", "$SYS/b=1"}));
+  EXPECT_EQ(ReadMatching(&store, "$"), (Strings{"$=1"}));
 }
 
 TYPED_TEST_P(RetainedSuite, WhatIsReplacedDuringAReadIsNotGivenOutAnyMore) {
@@ -210,7 +210,7 @@ TYPED_TEST_P(RetainedSuite, AReaderMayEndEarly) {
     for (int call = 0; call < i % 4; ++call)
       reader->Read(0, 16, &out);
   }
-  EXPECT_EQ(ReadAll(&store, "t/#").size(), 1'000u);
+  EXPECT_EQ(ReadMatching(&store, "t/#").size(), 1'000u);
 }
 
 TYPED_TEST_P(RetainedSuite, AgreesWithTheReference) {
@@ -219,7 +219,7 @@ TYPED_TEST_P(RetainedSuite, AgreesWithTheReference) {
     TypeParam node{Limits()};
     shard::RetainedStore& store = node.store();
     std::map<std::string, std::string> naive;
-    for (int step = 0; step < 2'000; ++step) {
+    for (int step = 0; step < test::Steps(2'000); ++step) {
       const std::string topic = random.Topic();
       const std::string payload = random.Below(3) == 0 ? "" : std::to_string(step);
       node.Put(Make(topic, payload));
@@ -230,7 +230,7 @@ TYPED_TEST_P(RetainedSuite, AgreesWithTheReference) {
       for (const auto& [name, value] : naive) {
         if (routing::TopicMatchesFilter(name, filter)) expected.push_back(name + "=" + value);
       }
-      Strings got = ReadAll(&store, filter, 0, 1 + random.Below(5));
+      Strings got = ReadMatching(&store, filter, 0, 1 + random.Below(5));
       std::sort(got.begin(), got.end());
       std::sort(expected.begin(), expected.end());
       ASSERT_EQ(got, expected) << "seed " << seed << " filter " << filter;
@@ -280,9 +280,9 @@ TYPED_TEST_P(RetainedSuite, ServesSeveralThreads) {
   EXPECT_FALSE(wrong);
   EXPECT_LE(store.stats().messages, 300u);
   store.Sweep(2'000, 10'000);
-  const size_t messages = ReadAll(&store, "#", 2'000, 50).size();
+  const size_t messages = ReadMatching(&store, "#", 2'000, 50).size();
   EXPECT_EQ(messages, store.stats().messages);
-  for (const std::string& row : ReadAll(&store, "#", 0, 50)) {
+  for (const std::string& row : ReadMatching(&store, "#", 0, 50)) {
     node.Put(Make(row.substr(0, row.find('=')), ""));
   }
   EXPECT_EQ(store.stats().bytes, 0u);
@@ -310,7 +310,7 @@ TYPED_TEST_P(RetainedSuite, TheNewestWriteWinsOnEveryNode) {
   std::shuffle(writes.begin(), writes.end(), random);
   for (const MessagePtr& message : writes)
     b.store().Merge(message, 0);
-  EXPECT_EQ(ReadAll(&a.store(), "#"), ReadAll(&b.store(), "#"));
+  EXPECT_EQ(ReadMatching(&a.store(), "#"), ReadMatching(&b.store(), "#"));
   EXPECT_EQ(a.store().stats().bytes, b.store().stats().bytes);
   for (const MessagePtr& message : writes)
     EXPECT_EQ(a.store().Merge(message, 0), PutResult::kOlder);
@@ -325,11 +325,11 @@ TYPED_TEST_P(RetainedSuite, AWriteHereIsLaterThanWhatIsThere) {
   EXPECT_EQ(node.store().Merge(message, 0), PutResult::kOlder);
   EXPECT_EQ(node.store().PutLatest(&message), PutResult::kStored);
   EXPECT_EQ(message->received_at(), 1'001);
-  EXPECT_EQ(ReadAll(&node.store(), "t"), (Strings{"t=now"}));
+  EXPECT_EQ(ReadMatching(&node.store(), "t"), (Strings{"t=now"}));
   message = Make("t", "")->ReceivedAt(10);
   EXPECT_EQ(node.store().PutLatest(&message), PutResult::kRemoved);
   EXPECT_EQ(node.store().Merge(Make("t", "late")->ReceivedAt(1'001), 0), PutResult::kOlder);
-  EXPECT_EQ(ReadAll(&node.store(), "t"), Strings{});
+  EXPECT_EQ(ReadMatching(&node.store(), "t"), Strings{});
   ASSERT_EQ(node.store().Removed(kAll).size(), 1u);
   EXPECT_EQ(node.store().Removed(kAll)[0]->received_at(), 1'002);
   EXPECT_EQ(node.store().Removed(kAll)[0]->topic(), "t");
@@ -439,7 +439,7 @@ TYPED_TEST_P(RetainedSuite, AnEmptyFilterReadsEverything) {
   TypeParam node{Limits()};
   node.Put(Make("$x/y", "1"));
   node.Put(Make("a/b", "2"));
-  EXPECT_EQ(ReadAll(&node.store(), ""), (Strings{"$x/y=1", "a/b=2"}));
+  EXPECT_EQ(ReadMatching(&node.store(), ""), (Strings{"$x/y=1", "a/b=2"}));
 }
 
 REGISTER_TYPED_TEST_SUITE_P(RetainedSuite, GoesOnBehindATopic, DigestsAreEqualWhereTheContentIs,

@@ -89,8 +89,8 @@ inline Strings Texts(const std::vector<MessagePtr>& messages) {
 }
 
 // Reads to the end in pieces of `limit`.
-inline Strings ReadAll(shard::RetainedStore* store, std::string_view filter, TimeMs now = 0,
-                       size_t limit = 3, size_t* calls = nullptr, size_t* waits = nullptr) {
+inline Strings ReadMatching(shard::RetainedStore* store, std::string_view filter, TimeMs now = 0,
+                            size_t limit = 3, size_t* calls = nullptr, size_t* waits = nullptr) {
   WakeCount wakes;
   const auto reader = store->Open(filter, wakes.Callback());
   std::vector<MessagePtr> out;

@@ -78,10 +78,6 @@ class InspectTest : public testing::Test {
   std::string copy_;
 };
 
-rocksdb::Slice AsSlice(std::string_view bytes) {
-  return {bytes.data(), bytes.size()};
-}
-
 void Put(Database* database, Family family, std::string_view key, std::string_view value) {
   ASSERT_TRUE(
       database->db()

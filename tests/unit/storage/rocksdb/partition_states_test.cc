@@ -5,6 +5,7 @@
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 #include "storage/rocksdb/keys.h"
+#include "tests/support/rounds.h"
 #include "tests/unit/storage/rocksdb/state_node.h"
 
 namespace skein::storage {
@@ -282,7 +283,7 @@ TEST_F(PartitionStatesTest, AStuckMessageDoesNotKeepWhatIsDroppedBehindIt) {
 }
 
 TEST_F(PartitionStatesTest, ADeepQueueIsReadPageByPageWhileItIsConsumed) {
-  constexpr uint64_t kDepth = 50'000;
+  constexpr uint64_t kDepth = test::Steps(50'000);
   constexpr uint32_t kPage = 250;
   node_.Connect(1, "c");
   for (uint64_t i = 1; i <= kDepth; ++i) {

@@ -15,6 +15,7 @@
 #include "rocksdb/file_system.h"
 #include "tests/support/power_cut_fs.h"
 #include "tests/support/power_cut_journal.h"
+#include "tests/support/rounds.h"
 #include "tests/unit/storage/rocksdb/temp_database.h"
 
 namespace skein::storage {
@@ -312,7 +313,7 @@ class RandomCuts : public PowerCutTest {
 TEST_F(RandomCuts, NothingThatWasSyncedIsLost) {
   int first = 0;
   std::mt19937_64 random(11);
-  for (uint64_t round = 0; round < 25; ++round) {
+  for (uint64_t round = 0; round < test::Steps(25); ++round) {
     SCOPED_TRACE(round);
     const int last = RunAndKill(first, round, true, static_cast<int>(random() % 40));
     if (round % 2 == 0) {
@@ -324,7 +325,7 @@ TEST_F(RandomCuts, NothingThatWasSyncedIsLost) {
     ASSERT_GE(records, std::max(first, last + 1));
     first = records;
   }
-  EXPECT_GT(first, 100);
+  EXPECT_GT(first, test::Steps(100));
 }
 
 TEST_F(RandomCuts, AMissingSyncIsFound) {

@@ -85,10 +85,10 @@ TEST(RocksRetainedStoreTest, WhatWasCommittedIsThereAfterARestart) {
   node.Commit({"a/2"});
   const uint64_t bytes = Make("a/1", "a/1")->cost() + Make("b", "b")->cost();
   node.Reopen();
-  EXPECT_EQ(ReadAll(&node.store(), "#"), (Strings{"a/1=a/1", "b=b"}));
+  EXPECT_EQ(ReadMatching(&node.store(), "#"), (Strings{"a/1=a/1", "b=b"}));
   EXPECT_EQ(node.store().stats().messages, 2u);
   EXPECT_EQ(node.store().stats().bytes, bytes);
-  EXPECT_THAT(ReadAll(&node.store(), "#", 60'000), IsEmpty()) << "the expiry is kept";
+  EXPECT_THAT(ReadMatching(&node.store(), "#", 60'000), IsEmpty()) << "the expiry is kept";
 }
 
 TEST(RocksRetainedStoreTest, ARestartKnowsTheBounds) {
@@ -109,7 +109,7 @@ TEST(RocksRetainedStoreTest, ARemovalReachesTheDisk) {
   node.Commit({"a"});
   node.Flush();
   node.store().Put(Make("a", ""));
-  EXPECT_THAT(ReadAll(&node.store(), "#"), IsEmpty());
+  EXPECT_THAT(ReadMatching(&node.store(), "#"), IsEmpty());
   EXPECT_THAT(node.TopicsOnDisk(), ElementsAre("a"));
   node.Commit({"a"});
   EXPECT_THAT(node.TopicsOnDisk(), IsEmpty());
@@ -125,7 +125,7 @@ TEST(RocksRetainedStoreTest, ARemovalInAClusterIsKnownAfterARestartAndForgottenI
   node.Flush();
   node.Reopen();
   EXPECT_THAT(node.TopicsOnDisk(), ElementsAre("a")) << "the removal";
-  EXPECT_THAT(ReadAll(&node.store(), "#"), IsEmpty());
+  EXPECT_THAT(ReadMatching(&node.store(), "#"), IsEmpty());
   EXPECT_EQ(node.store().stats().messages, 0u);
   EXPECT_EQ(node.store().Merge(Make("a", "old")->ReceivedAt(100), 200), PutResult::kOlder);
   node.store().Sweep(101 + Tombstones::kKeepMs, 10);
@@ -157,10 +157,10 @@ TEST(RocksRetainedStoreTest, AChangeDuringAWriteIsNotLost) {
   node.store().Put(Make("a", "2"));
   ASSERT_TRUE(node.database().db()->Write(rocksdb::WriteOptions(), &batch).ok());
   node.store().Written();
-  EXPECT_EQ(ReadAll(&node.store(), "#"), (Strings{"a=2"}));
+  EXPECT_EQ(ReadMatching(&node.store(), "#"), (Strings{"a=2"}));
   node.Commit({"a"});
   node.Reopen();
-  EXPECT_EQ(ReadAll(&node.store(), "#"), (Strings{"a=2"}));
+  EXPECT_EQ(ReadMatching(&node.store(), "#"), (Strings{"a=2"}));
 }
 
 TEST(RocksRetainedStoreTest, WhatIsThereIsWrittenOnce) {
@@ -191,7 +191,7 @@ TEST(RocksRetainedStoreTest, ExpiredMessagesLeaveTheDisk) {
   node.CommitExpired(2);
   node.Commit({"b"});
   EXPECT_THAT(node.TopicsOnDisk(), ElementsAre("b"));
-  EXPECT_EQ(ReadAll(&node.store(), "#", 1'000), (Strings{"b=new"}));
+  EXPECT_EQ(ReadMatching(&node.store(), "#", 1'000), (Strings{"b=new"}));
 }
 
 TEST(RocksRetainedStoreTest, AnyCommitTakesExpiredMessagesAlong) {
@@ -215,11 +215,11 @@ TEST(RocksRetainedStoreTest, AColdReadWaitsForTheDiskElsewhere) {
   node.Flush();
   node.Reopen();
   size_t waits = 0;
-  EXPECT_EQ(ReadAll(&node.store(), "t/#", 0, 16, nullptr, &waits).size(), 1'000u);
+  EXPECT_EQ(ReadMatching(&node.store(), "t/#", 0, 16, nullptr, &waits).size(), 1'000u);
   EXPECT_GT(waits, 0u);
-  EXPECT_EQ(ReadAll(&node.store(), "t/#", 0, 16, nullptr, &waits).size(), 1'000u);
+  EXPECT_EQ(ReadMatching(&node.store(), "t/#", 0, 16, nullptr, &waits).size(), 1'000u);
   EXPECT_EQ(waits, 0u) << "cached by now";
-  EXPECT_THAT(ReadAll(&node.store(), "t/none", 0, 16, nullptr, &waits), IsEmpty());
+  EXPECT_THAT(ReadMatching(&node.store(), "t/none", 0, 16, nullptr, &waits), IsEmpty());
   EXPECT_EQ(waits, 0u) << "the index knows";
 }
 
@@ -258,10 +258,10 @@ TEST(RocksRetainedStoreTest, TwoThreadsOnOneTopicEndAlikeInMemoryAndOnDisk) {
       });
     }
   }
-  const Strings before = ReadAll(&node.store(), "#");
+  const Strings before = ReadMatching(&node.store(), "#");
   const auto stats = node.store().stats();
   node.Reopen();
-  EXPECT_EQ(ReadAll(&node.store(), "#"), before);
+  EXPECT_EQ(ReadMatching(&node.store(), "#"), before);
   EXPECT_EQ(node.store().stats().messages, stats.messages);
   EXPECT_EQ(node.store().stats().bytes, stats.bytes);
 }

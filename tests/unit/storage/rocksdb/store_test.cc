@@ -13,6 +13,7 @@
 #include "gmock/gmock.h"
 #include "storage/rocksdb/keys.h"
 #include "tests/unit/storage/rocksdb/store_node.h"
+#include "tests/unit/storage/session_ids.h"
 
 namespace skein::storage {
 namespace {
@@ -186,14 +187,6 @@ TEST(Store, CancelledRecordsAloneBecomeDurableWithoutAWrite) {
   EXPECT_TRUE(node.shard().Cancel(lsn));
   ASSERT_TRUE(node.Settle(lsn));
   EXPECT_EQ(node.store().stats().commits, commits);
-}
-
-// The clients of a page.
-std::vector<std::string> Ids(const session::SessionPage& page) {
-  std::vector<std::string> ids;
-  for (const session::SessionImage& image : page.sessions)
-    ids.push_back(image.client_id);
-  return ids;
 }
 
 TEST(Store, PagesOfSessionsGoOnWhereTheLastOneEnded) {
