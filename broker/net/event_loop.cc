@@ -53,7 +53,7 @@ void EventLoop::Modify(int fd, uint32_t events, uint64_t tag) {
 
 void EventLoop::Remove(int fd) {
   const int result = ::epoll_ctl(epoll_.get(), EPOLL_CTL_DEL, fd, nullptr);
-  SKEIN_CHECK(result == 0) << "epoll_ctl: " << ErrnoText(errno);
+  SKEIN_CHECK(result == 0 || errno == ENOENT) << "epoll_ctl: " << ErrnoText(errno);
 }
 
 std::span<const EventLoop::Event> EventLoop::Wait(int timeout_ms) {

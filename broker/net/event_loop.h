@@ -41,7 +41,7 @@ class EventLoop {
   void Modify(int fd, uint32_t events, uint64_t tag);
 
   // Call before closing the descriptor. Events already returned by Wait() are not taken back: the
-  // caller's tags must tell.
+  // caller's tags must tell. Does nothing if the descriptor was not added, or Add() has failed.
   void Remove(int fd);
 
   // Waits for events until the time is over; 0 = only look, negative = without end. Returns early,
