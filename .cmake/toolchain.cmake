@@ -95,12 +95,13 @@ target_compile_options(skein_test_flags INTERFACE -O0 -U_FORTIFY_SOURCE $<${as_r
 
 # See strings.cc. Link options stand before a program's own objects.
 add_library(skein_strings OBJECT EXCLUDE_FROM_ALL "${CMAKE_CURRENT_LIST_DIR}/strings.cc")
-target_compile_options(skein_strings PRIVATE -O2)
+target_compile_options(skein_strings PRIVATE -O2 -fPIC -fno-semantic-interposition)
 set(unoptimised skein_test_flags)
-if(SKEIN_SANITIZE)
+if(SKEIN_SANITIZE AND NOT SKEIN_FUZZ)
   set(unoptimised skein_flags)
 endif()
 target_link_options(${unoptimised} INTERFACE $<TARGET_OBJECTS:skein_strings>)
+set_property(TARGET ${unoptimised} PROPERTY INTERFACE_LINK_DEPENDS "${CMAKE_CURRENT_LIST_DIR}/strings.cc")
 add_dependencies(${unoptimised} skein_strings)
 
 # What is not released is linked by mold, in a quarter of the time.

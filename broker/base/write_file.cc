@@ -37,10 +37,10 @@ bool WriteAll(int fd, std::string_view bytes) {
   return true;
 }
 
-// Beside the file, under a name that nobody can have prepared, then in its place.
-absl::Status ThroughDraft(const std::string& file, mode_t mode,
+// Beside the file, then in its place. What is in the way of the draft is removed, never followed.
+absl::Status ThroughDraft(const std::string& file, const std::string& draft, mode_t mode,
                           const std::function<absl::Status(int fd)>& fill) {
-  const std::string draft = absl::StrCat(file, ".", std::random_device()(), ".new");
+  unlink(draft.c_str());
   const int fd = open(draft.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, mode);
   if (fd < 0) return CannotBe("written", file);
   absl::Status status = fill(fd);
@@ -55,13 +55,13 @@ absl::Status ThroughDraft(const std::string& file, mode_t mode,
 }  // namespace
 
 absl::Status WriteFile(const std::string& file, mode_t mode, std::string_view text) {
-  return ThroughDraft(file, mode, [&](int fd) {
+  return ThroughDraft(file, file + ".new", mode, [&](int fd) {
     return WriteAll(fd, text) ? absl::OkStatus() : CannotBe("written", file);
   });
 }
 
 absl::Status WriteFile(const std::string& file, mode_t mode, const FileFiller& fill) {
-  return ThroughDraft(file, mode, [&](int fd) {
+  return ThroughDraft(file, file + ".new", mode, [&](int fd) {
     absl::Status written;
     const absl::Status filled = fill([&](std::string_view piece) {
       if (written.ok() && !WriteAll(fd, piece)) written = CannotBe("written", file);
@@ -73,12 +73,15 @@ absl::Status WriteFile(const std::string& file, mode_t mode, const FileFiller& f
 
 absl::Status EditFile(const std::string& file, mode_t mode, std::string_view text) {
   std::error_code error;
-  const std::string target = std::filesystem::canonical(file, error);
+  std::string target = std::filesystem::canonical(file, error);
+  if (error) target = file;
   struct stat before {};
-  if (error || stat(target.c_str(), &before) != 0) return WriteFile(file, mode, text);
-  return ThroughDraft(target, 0600, [&](int fd) {
-    const bool written = fchown(fd, before.st_uid, before.st_gid) == 0 &&
-                         fchmod(fd, before.st_mode & 07777) == 0 && WriteAll(fd, text);
+  const bool known = stat(target.c_str(), &before) == 0;
+  const std::string draft = absl::StrCat(target, ".", std::random_device()());
+  return ThroughDraft(target, draft, 0600, [&](int fd) {
+    const bool written = (!known || fchown(fd, before.st_uid, before.st_gid) == 0) &&
+                         fchmod(fd, known ? before.st_mode & 07777 : mode) == 0 &&
+                         WriteAll(fd, text);
     return written ? absl::OkStatus() : CannotBe("written", file);
   });
 }

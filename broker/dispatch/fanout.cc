@@ -4,7 +4,6 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "absl/strings/string_view.h"
 #include "broker/base/absl_view.h"
 #include "broker/shard/tracing.h"
 

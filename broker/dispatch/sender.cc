@@ -3,7 +3,6 @@
 #include <string>
 
 #include "absl/strings/str_cat.h"
-#include "absl/strings/string_view.h"
 #include "broker/base/absl_view.h"
 #include "broker/mqtt/client_codec.h"
 #include "broker/shard/tracing.h"

@@ -1,7 +1,6 @@
 #include "broker/mqtt/message.h"
 
 #include <algorithm>
-#include <cstring>
 #include <new>
 
 #include "broker/base/check.h"

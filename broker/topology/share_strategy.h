@@ -10,7 +10,6 @@
 #include <string_view>
 
 #include "absl/container/flat_hash_map.h"
-#include "absl/strings/string_view.h"
 #include "broker/base/absl_view.h"
 
 namespace skein::shard {

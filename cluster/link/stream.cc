@@ -5,7 +5,6 @@
 #include <chrono>
 #include <utility>
 
-#include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
 #include "broker/base/read_file.h"
 #include "skein/cluster/v1/peer.grpc.pb.h"

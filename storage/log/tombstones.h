@@ -15,7 +15,6 @@
 #include <vector>
 
 #include "absl/container/flat_hash_map.h"
-#include "absl/strings/string_view.h"
 #include "broker/base/absl_view.h"
 #include "broker/base/types.h"
 #include "broker/mqtt/message.h"

@@ -6,7 +6,6 @@
 #include <random>
 #include <utility>
 
-#include "absl/strings/escaping.h"
 #include "broker/auth/scram_conversation.h"
 #include "broker/auth/scram_credential.h"
 #include "broker/auth/scram_file.h"

@@ -58,6 +58,12 @@ TEST_F(WriteFileTest, ADiskThatTakesAPartIsAnErrorAlsoIfTheSourceOverlooksIt) {
   ExpectOnly("old");
 }
 
+TEST_F(WriteFileTest, AnOldDraftGoesAndIsNotFollowed) {
+  fs::create_symlink(temp_ / "elsewhere", file_ + ".new");
+  EXPECT_TRUE(WriteFile(file_, 0600, "new").ok());
+  ExpectOnly("new");
+}
+
 TEST_F(WriteFileTest, AnEditKeepsModeAndLink) {
   fs::permissions(file_, fs::perms(0660));
   fs::create_symlink(file_, temp_ / "link");

@@ -59,6 +59,7 @@ TEST(EventLoopTest, ReportsLevelTriggeredReadinessWithTheTag) {
   EXPECT_EQ(writable[0].tag, 78u);
   EXPECT_EQ(writable[0].events, static_cast<uint32_t>(EPOLLOUT));
   loop->Remove(pair.near.get());
+  loop->Remove(pair.near.get());  // what is not watched
   EXPECT_TRUE(loop->Wait(0).empty());
 }
 

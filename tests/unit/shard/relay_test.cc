@@ -4,8 +4,11 @@
 #include <poll.h>
 #include <unistd.h>
 
+#include <atomic>
 #include <chrono>
 #include <condition_variable>
+#include <functional>
+#include <memory>
 #include <mutex>
 #include <string>
 #include <utility>
@@ -77,13 +80,13 @@ class Assigns final : public auth::Authenticator {
  public:
   auth::Decision Begin(const auth::ConnectRequest& request, const Done&,
                        std::unique_ptr<auth::Exchange>*) override {
-    if (on_login) on_login();
+    if (request.client_id.starts_with("far")) on_far_login();
     auth::Grant grant;
     if (request.client_id.empty()) grant.client_id = IdOfShard(1);
     return auth::Decision::Allow(std::move(grant));
   }
 
-  std::function<void()> on_login;
+  std::function<void()> on_far_login;
 };
 
 class RelayTest : public testing::Test {
@@ -165,15 +168,17 @@ TEST_F(RelayTest, WhoseAssignedIdIsOfAnotherShardIsSentAway) {
 // Here this node is the edge.
 TEST_F(RelayTest, WhoseOwnerDiesInTheTurnThatRelaysItIsNotLeftWaiting) {
   const std::string id = IdOfShard(0, "far");
-  Bring(0, RowChange{PartitionOf(id, 256), {1, kEdge}, true});
-  Open(IdOfShard(0));
-  ASSERT_FALSE(ear_.Await(4).empty());  // so it has the row, too
-  authenticator_.on_login = [this] {
+  const auto died = std::make_shared<std::atomic<bool>>(false);
+  authenticator_.on_far_login = [this, died] {
+    *died = true;
     PeerEvent down;
     down.kind = PeerEvent::Kind::kDown;
     down.node = kEdge;
     broker_.OnPeer(0, std::move(down));
   };
+  Bring(0, RowChange{PartitionOf(id, 256), {1, kEdge}, true});
+  Open(IdOfShard(0));
+  ASSERT_FALSE(ear_.Await(4).empty());  // so it has the row, too
   const absl::StatusOr<net::Fd> client = net::Connect(broker_.endpoints()[0], 60'000);
   ASSERT_TRUE(client.ok());
   std::string bytes = testing_support::EncodeConnect({.clean_start = false, .client_id = id});
@@ -181,6 +186,7 @@ TEST_F(RelayTest, WhoseOwnerDiesInTheTurnThatRelaysItIsNotLeftWaiting) {
   pollfd ended{client->get(), POLLIN};
   ASSERT_EQ(poll(&ended, 1, 60'000), 1);
   EXPECT_LE(read(client->get(), bytes.data(), bytes.size()), 0);
+  EXPECT_TRUE(*died);
 }
 
 TEST_F(RelayTest, AnEdgeThatOpensItTwiceIsRefused) {

@@ -75,7 +75,7 @@ TEST(DataDir, RefusesADatabaseWithoutAFormat) {
 TEST(DataDir, GoesOnAfterACrashBeforeTheFormatWasWritten) {
   const TempFolder temp;
   std::filesystem::create_directory(temp / "db");
-  WriteAll(temp / "FORMAT.17.new", "vers");
+  WriteAll(temp / "FORMAT.new", "vers");
   EXPECT_EQ(Refusal(temp.path()), "");
   EXPECT_EQ(ReadAll(temp / "FORMAT"), "version 1\npartitions 4\n");
 }

@@ -283,7 +283,7 @@ TEST_F(PartitionStatesTest, AStuckMessageDoesNotKeepWhatIsDroppedBehindIt) {
 }
 
 TEST_F(PartitionStatesTest, ADeepQueueIsReadPageByPageWhileItIsConsumed) {
-  constexpr uint64_t kDepth = test::Steps(50'000);
+  constexpr uint64_t kDepth = test::Steps(52'000);
   constexpr uint32_t kPage = 250;
   node_.Connect(1, "c");
   for (uint64_t i = 1; i <= kDepth; ++i) {

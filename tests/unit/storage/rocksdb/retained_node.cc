@@ -1,7 +1,5 @@
 #include "tests/unit/storage/rocksdb/retained_node.h"
 
-#include <stdlib.h>
-
 #include <rocksdb/db.h>
 #include <rocksdb/write_batch.h>
 

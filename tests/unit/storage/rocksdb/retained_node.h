@@ -4,7 +4,6 @@
 // methods on any thread, but for Reopen() and Flush().
 #pragma once
 
-#include <filesystem>
 #include <memory>
 #include <string>
 #include <string_view>

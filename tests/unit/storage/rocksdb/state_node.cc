@@ -1,6 +1,5 @@
 #include "tests/unit/storage/rocksdb/state_node.h"
 
-#include <cstdlib>
 #include <iterator>
 
 #include <rocksdb/db.h>

@@ -1,7 +1,6 @@
 #include "tests/unit/storage/rocksdb/store_node.h"
 
 #include <chrono>
-#include <cstdlib>
 #include <utility>
 
 #include "broker/base/check.h"
