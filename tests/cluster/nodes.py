@@ -142,9 +142,3 @@ class Nodes(EtcdCluster):
         if report:
             raise BrokerError(f"a sanitizer has found something: {report.group(0)}")
         return log
-
-    def stop(self):
-        """Kills what is left, keeping the logs."""
-        for name in list(self.nodes):
-            self.kill(name)
-        self.etcd.stop()

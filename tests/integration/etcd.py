@@ -2,6 +2,7 @@
 
 import base64
 import collections
+import contextlib
 import json
 import shutil
 import subprocess
@@ -163,10 +164,10 @@ class EtcdCluster:
                                                                    props=LASTING if lasting else [], **fields)
 
     def stop(self):
-        for node in self.nodes.values():
-            node.discard()
-        self.nodes.clear()
-        self.etcd.stop()
+        with contextlib.ExitStack() as each:  # also when one of them has crashed
+            each.callback(self.etcd.stop)
+            for name in self.nodes:
+                each.callback(self.kill, name)
 
 
 class Worker(threading.Thread):

@@ -26,6 +26,7 @@ os.environ.setdefault("SKEINMQ_ADMIN_LISTEN", "127.0.0.1:0")
 
 START_SECONDS = 60.0
 STOP_SECONDS = 60.0
+CRASHES = {-each for each in (signal.SIGABRT, signal.SIGBUS, signal.SIGFPE, signal.SIGILL, signal.SIGSEGV)}
 SANITIZER = re.compile(r"^.*(ERROR: \w*Sanitizer|WARNING: ThreadSanitizer|runtime error:).*$", re.M)
 
 
@@ -239,9 +240,12 @@ class Broker:
             self.process.wait()
 
     def discard(self):
-        """Ends the process at once and forgets its log."""
+        """Ends the process at once and forgets its log, unless it had crashed before."""
         self.kill()
+        log, code = self.log(), self.process and self.process.returncode
         self._remove_folder()
+        if (code in CRASHES and code != self.expected_exit) or SANITIZER.search(log):
+            raise BrokerError(f"the broker had failed before it was killed, exit code {code}\n{log[-8000:]}")
 
     def _remove_folder(self):
         if self.folder and not os.environ.get("KEEP_BROKER_FOLDER"):
