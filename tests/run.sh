@@ -4,7 +4,7 @@
 # Usage: tests/run.sh [--quick | --all | --fuzz SECONDS | --sim SECONDS | --cluster SECONDS | --bench]
 #
 #   (nothing)        unit, fuzz corpora, tidy, conformance, integration, dashboard, cluster and hostile clients; then under
-#                    ASan+UBSan, and under TSan, all unit tests and what of the rest is likely to find something there
+#                    TSan, and under ASan+UBSan, all unit tests and what of the rest is likely to find something there
 #   --all            the same, and everything under the sanitizers, slow tests included; conformance through a cluster
 #   --quick          unit, fuzz corpora, tidy and conformance of the release build only
 #   --fuzz SECONDS   run each fuzz target for so long, starting from its kept corpus
@@ -255,7 +255,7 @@ case $mode in
     fetching=$!
     "$root/tests/integration/setup_clients.sh" "$root/build" >"$root/build/clients-setup.log" 2>&1 &
     test_build release
-    compile_ahead asan-ubsan tsan
+    compile_ahead tsan asan-ubsan
     test_units release
     step "clients" - "$root/tests/integration/setup_clients.sh" "$root/build"
     step "each source compiles by itself" - "$python" "$root/tests/tidy/alone.py" "$root/build/release"
@@ -268,15 +268,16 @@ case $mode in
     test_cluster release -k "network or a_node_is_killed"
     test_hostile release 1
     test_helm release
-    # Hostile bytes and restarts for memory errors; several shards and the disk's threads for races.
+    # Several shards and the disk's threads for races. These wait more, which leaves time to compile the next.
+    test_build tsan
+    test_units tsan -LE tidy
+    test_integration tsan -m "not slow" -k "shards or persistence or cross or crash or access or keeps_its_queue"
+    # Hostile bytes and restarts for memory errors.
     test_build asan-ubsan
     test_units asan-ubsan -LE tidy
     test_conformance asan-ubsan
     test_integration asan-ubsan -m "not slow" \
       -k "bad or persistence or data_directory or process or crash or access or listeners or connectors or bridge"
-    test_build tsan
-    test_units tsan -LE tidy
-    test_integration tsan -m "not slow" -k "shards or persistence or cross or crash or access or keeps_its_queue"
     ;;
   all)
     ! command -v micromamba >/dev/null || step "servers" - "$root/tests/helm/setup.sh" --servers "$root/build"
