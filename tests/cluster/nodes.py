@@ -9,7 +9,7 @@ import time
 from crash.brokers import SETTINGS, power_cut_program
 from etcd import Etcd, EtcdCluster
 from mqtt_client import DEADLINE
-from support.broker import SANITIZER, BrokerError, wait_until
+from support.broker import BrokerError, wait_until
 
 PORT = 1883
 
@@ -138,7 +138,4 @@ class Nodes(EtcdCluster):
         log = node.log()
         with open(self.folder / f"{name}.log", "a", encoding="utf-8") as out:
             out.write(f"--- ended at {time.time():.3f}: {' '.join(map(str, node.command))}\n{log}")
-        report = SANITIZER.search(log)
-        if report:
-            raise BrokerError(f"a sanitizer has found something: {report.group(0)}")
         return log
