@@ -86,7 +86,7 @@ if ! mkdir -p "$build" 2>/dev/null || [[ ! -w $build ]]; then
 fi
 
 say "Building in $build"
-[[ -x $build/cmd/skeinmqd/skeinmqd ]] || echo "The first time takes about three minutes on two cores, less on more."
+[[ -x $build/cmd/skeinmqd/skeinmqd ]] || echo "The first time takes a few minutes."
 cmake -G Ninja -S "$root" -B "$build" -DCMAKE_BUILD_TYPE=Release -DSKEIN_TESTS=OFF -DCMAKE_UNITY_BUILD=ON \
   -DCMAKE_CXX_COMPILER=g++ -Wno-dev --log-level=WARNING
 NINJA_STATUS='[%p, %es] ' cmake --build "$build" --target skeinmqd skeinmqctl

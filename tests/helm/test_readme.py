@@ -1,4 +1,4 @@
-"""The way through README.md from `helm install` to five nodes, pasted block by block: Helm, kubectl and mosquitto's clients are real.
+"""docs/kubernetes.md from `helm install` to five nodes, pasted block by block: Helm, kubectl and mosquitto's clients are real.
 
 They speak to an API server of ours (fake_api.py), and what they install runs (kubelet.py). docker and `kubectl port-forward` are stand-ins
 (standin/), which look at names.
@@ -22,6 +22,7 @@ from support.terminal import Terminal, blocks, chapter
 
 pytestmark = pytest.mark.skipif(why_not() is not None, reason=str(why_not()))
 
+PAGE = ROOT / "docs" / "kubernetes.md"
 STANDINS = pathlib.Path(__file__).parent / "standin"
 KUBECONFIG = """
 apiVersion: v1
@@ -33,7 +34,7 @@ clusters: [{name: here, cluster: {server: "URL"}}]
 
 
 class Place:
-    """A Kubernetes to install into, and a person at a terminal who has the commands of the README."""
+    """A Kubernetes to install into, and a person at a terminal who has the commands of the page."""
 
     def __init__(self, folder, program):
         self.world = Kubernetes(folder / "kubernetes", {})
@@ -77,7 +78,7 @@ def place(tmp_path, program):
 
 @with_both
 def test_from_install_to_the_first_message_the_first_graph_and_five_nodes(place, program):
-    install, message, graph, more = [commands for commands, _ in blocks(chapter(ROOT / "README.md", "On Kubernetes"))]
+    install, message, graph, more = [commands for commands, _ in blocks(chapter(PAGE, "Install"))]
     place.terminal.paste(install, 4 * DEADLINE)
     cluster = Cluster(place.world)
     assert len(cluster.nodes) == 3, "--wait means that they serve"
@@ -91,7 +92,7 @@ def test_from_install_to_the_first_message_the_first_graph_and_five_nodes(place,
     assert {"ServiceMonitor", "PrometheusRule"} <= kinds
     titles = {json.loads(text)["title"] for (kind, _), document in place.api.objects.items() if kind == "ConfigMap"
               for name, text in document["data"].items() if name.endswith(".json")}
-    named = re.search(r'The dashboard "([^"]+)"', (ROOT / "README.md").read_text()).group(1)
+    named = re.search(r'The dashboard "([^"]+)"', PAGE.read_text()).group(1)
     assert named in titles
 
     place.terminal.paste(more, 4 * DEADLINE)

@@ -176,7 +176,7 @@ def commands_of(*paths):
 
 
 def test_helm_commands_of_the_documents_can_be_rendered():
-    """Those of README.md are carried out, see test_readme.py."""
+    """Those of "Install" in kubernetes.md are carried out, see test_readme.py."""
     root = CHART.parents[1]
     text = "\n".join(path.read_text() for path in (root / "README.md", root / "docs" / "kubernetes.md", CHART / "README.md"))
     commands = re.findall(r"^ *(helm (?:install|upgrade) mq \./helm/skeinmq.*)$", text.replace("\\\n", ""), re.M)

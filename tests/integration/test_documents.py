@@ -14,6 +14,8 @@ from support.terminal import Terminal, blocks, chapter
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 PATIENCE = 60
+# A reader takes some seconds to get to the next command; the test waits until the nodes have taken their shares.
+SHARED = 'until skeinmqctl cluster status | grep -q "self  84"; do sleep 0.2; done\n'
 CMAKE = """#!/bin/sh
 [ "$1" = --build ] || exit 0
 for program in skeinmqd skeinmqctl; do
@@ -52,6 +54,8 @@ class Reader:
             self.first.begin(commands)
             self.first.wait_shown(output or ["INFO listener.ready url=tcp://127.0.0.1:1883"], PATIENCE)
         else:
+            if commands == "skeinmqctl cluster status\n":
+                self.second.paste(SHARED, PATIENCE)
             self.second.paste(commands, PATIENCE)
             self.second.wait_shown(output, PATIENCE)
 
