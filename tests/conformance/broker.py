@@ -10,7 +10,7 @@ import os
 import re
 
 from support.broker import Broker as Process
-from support.broker import BrokerError, wait_until
+from support.broker import START_SECONDS, BrokerError, accepts, free_port, wait_until
 
 __all__ = ["Broker", "wait_until"]
 
@@ -38,6 +38,18 @@ class Broker(Process):
             return start()
         import edge
         return edge.start_with(start)
+
+    @classmethod
+    def start_from_file(cls, file, listener):
+        """One node with that configuration. Its `address` is a listener with the fields `listener`, a URL's query."""
+        if os.environ.get("CONFORMANCE_ADDR"):
+            raise BrokerError("an external broker cannot be given settings")
+        port = free_port()
+        url = f"tcp://127.0.0.1:{port}?{listener}".rstrip("?")
+        started = super().start(shards=2, arguments=["--config", str(file), "--listen", url])
+        started.address = (started.host, port)
+        wait_until(lambda: accepts(started.address), START_SECONDS, f"{url} listens")
+        return started
 
     def stop(self, **arguments):
         try:

@@ -1,6 +1,7 @@
 """Fixtures of the conformance tests: a broker for the whole run, others with settings, clients that are closed in the end."""
 
 import itertools
+import json
 import os
 import pathlib
 import sys
@@ -27,7 +28,7 @@ def pytest_collection_modifyitems(items):
     """Writes what a test proves into the result file, where report.py reads it."""
     for item in items:
         level = item.callspec.params.get("version") if hasattr(item, "callspec") else None
-        if "broker_with" in getattr(item, "fixturenames", ()):
+        if {"broker_with", "broker_from_file"} & set(getattr(item, "fixturenames", ())):
             item.add_marker("settings")
         for mark in item.iter_markers("statement"):
             spec, *numbers = mark.args
@@ -51,6 +52,22 @@ def broker_with():
 
     def start(**settings):
         started.append(Broker.start(**settings))
+        return started[-1]
+
+    yield start
+    for running in started:
+        running.stop()
+
+
+@pytest.fixture
+def broker_from_file(tmp_path):
+    """Starts a single node for what only a file can set: broker_from_file({"connectors": [...]}, listener="authentication=users")."""
+    started = []
+
+    def start(config, listener=""):
+        file = tmp_path / "broker.yaml"
+        file.write_text(json.dumps(config))
+        started.append(Broker.start_from_file(file, listener))
         return started[-1]
 
     yield start

@@ -24,6 +24,14 @@ their result. The tests drive the broker over TCP with raw bytes; they are in `t
 shown from outside has the reason instead. This page is generated from the tests: see `tests/conformance/report.py`.
 
 A statement that binds clients is listed with the tests that show how the broker treats a client that breaks it.
+
+Where the standards leave a choice:
+
+- MQTT 3.1 clients may set any reserved flag bits of the fixed header; the broker ignores them.
+- An empty Response Topic is an error. CONNACK has no Response Information, also when the client asks for it.
+- A protocol version above 5 is refused with CONNACK 0x84 in the form of MQTT 5.
+
+One known deviation: an AUTH challenge is sent even if it is larger than the client's Maximum Packet Size, against 3.1.2-24.
 """
 
 

@@ -2,7 +2,6 @@
 
 CLIENTS = "binds clients only, and a server cannot tell"
 NO_WEBSOCKET = "these tests speak plain TCP; tests/unit/net/websocket_test.cc and tests/integration/test_listeners.py prove it"
-NO_METHOD = "this version has no authentication method to configure, so the broker never sends AUTH"
 SUPPORTED = "the broker supports it, so the condition never holds"
 
 ROWS = (
@@ -191,9 +190,9 @@ ROWS = (
     ("3.14.4-2", "B", "The connection is closed after sending DISCONNECT."),
     ("3.14.4-3", "S", "DISCONNECT 0x00 discards the will."),
     ("3.15.1-1", "B", "AUTH with header flags other than 0 is malformed and closes the connection."),
-    ("3.15.2-1", "B", "AUTH has a code of its table.", NO_METHOD),
-    ("3.15.2-2", "B", "AUTH drops its reason string rather than exceed the maximum packet size.", NO_METHOD),
-    ("3.15.2-3", "B", "AUTH drops its user properties rather than exceed the maximum packet size.", NO_METHOD),
+    ("3.15.2-1", "B", "AUTH has a code of its table."),
+    ("3.15.2-2", "B", "AUTH drops its reason string rather than exceed the maximum packet size."),
+    ("3.15.2-3", "B", "AUTH drops its user properties rather than exceed the maximum packet size."),
     ("4.1.0-1", "B", "Session state is not discarded while the connection is open."),
     ("4.1.0-2", "S", "Session state is discarded once the connection is closed and the session expiry interval has passed."),
     ("4.2.0-1", "B", "The transport is an ordered, lossless stream in both directions."),
@@ -244,14 +243,14 @@ ROWS = (
     ("4.9.0-2", "B", "Each PUBLISH above QoS 0 takes from the quota; at 0 no more are sent."),
     ("4.9.0-3", "B", "All other packets are processed and answered even at quota 0."),
     ("4.12.0-1", "S", "An unknown authentication method closes the connection, after CONNACK 0x8C or 0x87 or without."),
-    ("4.12.0-2", "S", "A server that needs more sends AUTH 0x18.", NO_METHOD),
-    ("4.12.0-3", "C", "A client answers AUTH with AUTH 0x18.", CLIENTS),
+    ("4.12.0-2", "S", "A server that needs more sends AUTH 0x18."),
+    ("4.12.0-3", "C", "A client answers AUTH with AUTH 0x18."),
     ("4.12.0-4", "S", "A server that rejects an authentication closes the connection."),
-    ("4.12.0-5", "B", "AUTH and a successful CONNACK repeat the authentication method.", NO_METHOD),
+    ("4.12.0-5", "B", "AUTH and a successful CONNACK repeat the authentication method."),
     ("4.12.0-6", "S", "Without a method in CONNECT the server sends no AUTH, and no method in CONNACK."),
     ("4.12.0-7", "C", "Without a method in CONNECT the client sends no AUTH."),
     ("4.12.1-1", "C", "Re-authentication is AUTH 0x19 with the method of CONNECT."),
-    ("4.12.1-2", "B", "A failed re-authentication closes the connection.", NO_METHOD),
+    ("4.12.1-2", "B", "A failed re-authentication closes the connection."),
     ("4.13.1-1", "S", "A malformed packet or a protocol error closes the connection."),
     ("4.13.2-1", "B", "A reason code of 0x80 or more in CONNACK or DISCONNECT closes the connection."),
     ("6.0.0-1", "B", "WebSocket carries MQTT in binary frames; others close the connection.", NO_WEBSOCKET),

@@ -1,4 +1,4 @@
-"""AUTH and authentication methods. This version of the broker has no method to configure: each one is unknown."""
+"""AUTH and authentication methods. This broker has no method configured, so each is unknown; test_auth_scram.py has one."""
 
 import pytest
 

@@ -50,8 +50,7 @@ def test_several_receivers_see_the_same_response_topic(join, name):
         assert receiver.expect(PUBLISH).props == [(wire.RESPONSE_TOPIC, "r/\u00e9/ "), (wire.CORRELATION_DATA, b"")]
 
 
-@statement("5.0", "MQTT-3.1.2-28")
-def test_response_information_may_be_asked_for(join, name):
-    """The server may answer or not; if it does, the text is a usable topic prefix."""
+def test_a_request_for_response_information_is_accepted_and_gets_none(join, name):
+    """The standard lets a server leave it out; this one has no response topics to hand out."""
     connack = join(5, name, props=[(wire.REQUEST_RESPONSE, 1)]).connack
-    assert not set(wire.value_of(connack, wire.RESPONSE_INFO, "")) & {"+", "#"}
+    assert wire.values_of(connack, wire.RESPONSE_INFO) == []
