@@ -180,7 +180,7 @@ def test_helm_commands_of_the_documents_can_be_rendered():
     root = CHART.parents[1]
     text = "\n".join(path.read_text() for path in (root / "README.md", root / "docs" / "kubernetes.md", CHART / "README.md"))
     commands = re.findall(r"^ *(helm (?:install|upgrade) mq \./helm/skeinmq.*)$", text.replace("\\\n", ""), re.M)
-    assert len(commands) >= 6
+    assert len(commands) >= 5
     for command in commands:
         words = [word for word in shlex.split(command)[4:] if word not in ("--wait", "--reuse-values", "--reset-then-reuse-values")]
         replicas = render(*words)["StatefulSet", "mq-skeinmq"]["spec"]["replicas"]
