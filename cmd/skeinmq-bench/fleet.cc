@@ -134,7 +134,8 @@ absl::Status Fleet::FinishConnect(Client& client) {
     return SystemError(absl::StrCat(NameOf(client), ": connect"));
   }
   client.state = Client::State::kConnackWait;
-  client.out = EncodeConnect(target_.version, ClientIdOf(client.spec), client.spec.keep_alive_s);
+  client.out = EncodeConnect(target_.version, ClientIdOf(client.spec), client.spec.keep_alive_s,
+                             client.spec.durable);
   Touch(client);
   return absl::OkStatus();
 }

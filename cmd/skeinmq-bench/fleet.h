@@ -31,6 +31,7 @@ struct ClientSpec {
   std::string filter;   // subscribed to before the client counts as ready; empty: nothing
   uint8_t qos = 0;      // of the subscription
   uint16_t keep_alive_s = 0;
+  bool durable = false;  // the session outlives the connection
 };
 
 struct Client {

@@ -43,6 +43,7 @@ class Ledger {
   bool Settled() const;
 
   uint64_t sent() const { return sent_; }
+  uint32_t sent(uint32_t publisher) const { return publishers_[publisher].sent; }
   uint64_t acknowledged() const { return acknowledged_; }
   uint64_t delivered() const { return delivered_; }
   uint64_t repeated() const { return repeated_; }

@@ -69,6 +69,12 @@ void Declare(CLI::App* app, Options* options) {
       "Messages a second in total, whatever the broker does; latency counts from the moment a "
       "message was due")
       ->check(Range(0.0, 1e8));
+  app->add_flag("--same-pace", options->same_pace,
+                "No publisher gets more than a window ahead of another, so that pairs on one node "
+                "do not outweigh those on two");
+  app->add_flag("--durable", options->durable,
+                "Subscribers have durable sessions. These stay in the broker after the run; with "
+                "MQTT 5 they expire after a minute");
   add("--count", &options->count, "End after so many messages, not after --seconds")
       ->check(Range(1, 1'000'000'000));
   add("--seconds", &options->seconds, "Measured time (10)")->check(Range(0.0, kMaxSeconds));

@@ -31,6 +31,8 @@ struct Options {
   double warmup = 1;
   double stall_seconds = 10;  // no progress for so long is a failure
   uint16_t keep_alive = 0;
+  bool durable = false;          // the sessions of subscribers
+  bool same_pace = false;        // no publisher gets more than a window ahead of another
   std::string topic;             // prefix; empty: one of this run's own
   std::vector<int> broker_pids;  // of all nodes; empty: nothing is said about the broker
   bool json = false;

@@ -67,6 +67,7 @@ class Traffic : public FleetHandler {
   void Release(uint64_t now);
   uint64_t WaitNanos(uint64_t now, uint64_t end_ns) const;
   void Refill(Client& client);
+  uint64_t RoundEnd() const;
   void SendAll();
   void SendFrom(Source& source, uint64_t now);
   void Measure(bool begin);
@@ -113,7 +114,8 @@ absl::Status Traffic::OpenEverybody() {
     fleet_.Add({.role = Role::kSubscriber,
                 .number = number,
                 .filter = FilterOf(number),
-                .qos = options_.qos});
+                .qos = options_.qos,
+                .durable = options_.durable});
   }
   if (absl::Status status = OpenAll(fleet_, 0, 0, options_.stall_seconds); !status.ok())
     return status;
@@ -186,30 +188,43 @@ void Traffic::Refill(Client& client) {
 void Traffic::Release(uint64_t now) {
   if (options_.rate <= 0 || !sending_ || sources_.empty()) return;
   const double due = static_cast<double>(now - schedule_ns_) / 1e9 * options_.rate;
-  for (; released_ < static_cast<uint64_t>(due); ++released_) {
+  for (; released_ <= static_cast<uint64_t>(due); ++released_) {
     Source& source = sources_[released_ % sources_.size()];
     ++source.owed;
     Refill(*source.client);
   }
 }
 
+// How many messages each publisher may have sent by now. At the same pace they send in rounds of
+// one window, and a round begins when all have sent the one before.
+uint64_t Traffic::RoundEnd() const {
+  if (!options_.same_pace) return UINT64_MAX;
+  return (ledger_.sent() / (sources_.size() * options_.window) + 1) * options_.window;
+}
+
 void Traffic::SendAll() {
   if (wakened_.empty()) return;
   const uint64_t now = NowNanos();
+  const uint64_t round_end = RoundEnd();
   served_.swap(wakened_);
   for (Source* source : served_) {
     source->wakened = false;
     if (sending_) SendFrom(*source, now);
   }
   served_.clear();
+  if (RoundEnd() == round_end) return;
+  for (Source& source : sources_)
+    Refill(*source.client);
 }
 
 void Traffic::SendFrom(Source& source, uint64_t now) {
   Client& client = *source.client;
   const uint32_t publisher = client.spec.number;
   const bool paced = options_.rate > 0;
-  while (ledger_.MaySend(publisher) && client.unwritten() < kMaxUnwritten &&
-         ledger_.sent() < sent_limit_ && (!paced || source.owed > 0)) {
+  const uint64_t round_end = RoundEnd();
+  while (ledger_.MaySend(publisher) && ledger_.sent(publisher) < round_end &&
+         client.unwritten() < kMaxUnwritten && ledger_.sent() < sent_limit_ &&
+         (!paced || source.owed > 0)) {
     const uint32_t sequence = ledger_.Send(publisher);
     uint64_t stamp_ns = now;
     if (paced) {
@@ -235,7 +250,7 @@ uint64_t Traffic::WaitNanos(uint64_t now, uint64_t end_ns) const {
   if (!wakened_.empty()) return 0;
   uint64_t wait = std::min(kTurnNanos, end_ns > now ? end_ns - now : 0);
   if (options_.rate > 0 && sending_) {
-    const double next = static_cast<double>(released_ + 1) / options_.rate * 1e9;
+    const double next = static_cast<double>(released_) / options_.rate * 1e9;
     const uint64_t due = schedule_ns_ + static_cast<uint64_t>(next);
     wait = std::min(wait, due > now ? due - now : 0);
   }

@@ -3,6 +3,7 @@
 $SKEINMQD and $SKEINMQ_BENCH name the two programs.
 """
 
+import collections
 import json
 import os
 import pathlib
@@ -12,7 +13,7 @@ import unittest
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 
-from nodes import Fixed, stopping  # noqa: E402
+from nodes import Client, Fixed, stopping, wait_until  # noqa: E402
 from support.broker import Broker  # noqa: E402
 from support.metrics import value  # noqa: E402
 
@@ -50,6 +51,10 @@ class SmokeTest(unittest.TestCase):
         result = self.bench("pairs", "--clients", "4", "--rate", "1000", "--count", "500")
         self.assertEqual(result["delivered"], 500)
 
+    def test_a_message_is_sent_when_it_is_due_not_an_interval_later(self):
+        result = self.bench("pairs", "--clients", "1", "--rate", "0.001", "--count", "1")
+        self.assertEqual(result["delivered"], 1)
+
     def test_large_payload(self):
         result = self.bench("pairs", "--clients", "2", "--size", "262144", "--count", "40", "--qos", "1")
         self.assertEqual(result["delivered"], 40)
@@ -64,6 +69,26 @@ class SmokeTest(unittest.TestCase):
             self.assertEqual(result["delivered"], 2000)
             self.assertGreater(result["broker"]["cpu_seconds"], 0)
             self.assertEqual([now - then for now, then in zip(accepted(), before)], [8, 8])
+
+    def test_durable_subscribers_leave_their_sessions(self):
+        for version in ("3.1.1", "5"):
+            with self.subTest(version=version), Broker.start(shards=1) as broker:
+                targets = ["--port", str(broker.port)]
+                self.bench("pairs", "--clients", "3", "--count", "30", "--qos", "1", "--version", version, "--topic", "t", "--durable",
+                           targets=targets)
+                wait_until(lambda: value(broker, "skeinmq_connections") == 0, 60, "the clients have left")
+                self.bench("pub", "--clients", "3", "--count", "30", "--qos", "1", "--topic", "t", targets=targets)
+                wait_until(lambda: value(broker, "skeinmq_queued_messages") >= 30, 60, "their sessions keep the messages")
+
+    def test_at_the_same_pace_all_publishers_send_as_many(self):
+        with stopping(Fixed(["a", "b"])) as cluster:
+            watcher = Client(cluster.nodes["a"].address, 4).handshake("watcher")
+            watcher.subscribe("t/+")
+            self.bench("pairs", "--clients", "4", "--window", "2", "--count", "800", "--topic", "t", "--same-pace",
+                       targets=cluster.targets())
+            sent = collections.Counter(watcher.take().topic for _ in range(800))
+            watcher.close()
+            self.assertEqual(list(sent.values()), [200] * 4)
 
     def test_idle_connections(self):
         result = self.bench("connect", "--clients", "200", "--keep-alive", "1", "--seconds", "2")
