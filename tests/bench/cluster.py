@@ -7,7 +7,7 @@ All nodes run on this machine over loopback. Parts:
 
     crossing    what a message costs all nodes on one node, over one link, and with both clients away from the owners of their ids; alone
                 (with its latency) and 64 a write. The places take turns, so that the multiples of one node's hardly depend on the day
-    throughput  one node and three nodes, both on core 0, the generator on core 1; clients placed independently
+    throughput  one node and three nodes, both on core 0, the generator on core 1; clients placed independently, all at one pace
     scaling     the throughput of N nodes, each held to the same small share of a core, against one such node (see scaling.py)
     copies      durable messages with two copies against one, in turns: CPU, throughput, time to the PUBACK
     failover    a process is killed, a machine falls silent: until its sessions are served by others
@@ -137,7 +137,7 @@ def bench_throughput(options, out):
         for names in (("a",), NAMES):
             with stopping(Fixed(names, cpus="0")) as cluster:
                 report = json.loads(subprocess.run(
-                    ["taskset", "-c", "1", options.bench, "pairs", *cluster.targets(), "--clients", "54", "--qos", str(qos),
+                    ["taskset", "-c", "1", options.bench, "pairs", *cluster.targets(), "--clients", "54", "--qos", str(qos), "--same-pace",
                      "--seconds", str(options.seconds), "--warmup", "1", "--json"], stdout=subprocess.PIPE, timeout=SECONDS).stdout)
                 what = f"QoS {qos}, {len(names)} node{'s' * (len(names) > 1)} on one core"
                 out[f"{what}: messages/s"] = round(report["messages_per_second"])

@@ -9,6 +9,9 @@ and the table shows the median. Without skeinmqd (option or $SKEINMQD) mosquitto
 scheduler's account of the broker's threads, divided by the messages delivered while it was taken: it says what a message
 costs even when the machine has other work to do, which throughput does not.
 
+skeinmqd has its default settings. mosquitto runs with and without set_tcp_nodelay, since each is better for some loads; the ratio
+is to the better of the two.
+
 Exit code 1 when a run lost messages or a broker did not work; with --check also when a goal below is missed.
 """
 
@@ -43,8 +46,10 @@ allow_anonymous true
 persistence false
 max_inflight_messages 1000
 max_queued_messages 0
+set_tcp_nodelay {nodelay}
 log_type error
 """
+MOSQUITTOS = {"mosquitto": "false", "mosquitto, nodelay": "true"}
 
 # name -> (arguments of skeinmq-bench, goal: our CPU a message by mosquitto's)
 TRAFFIC = {
@@ -90,9 +95,9 @@ class Broker:
 
     def _command(self):
         folder = pathlib.Path(self.folder.name)
-        if self.kind == "mosquitto":
+        if self.kind in MOSQUITTOS:
             config = folder / "mosquitto.conf"
-            config.write_text(MOSQUITTO_CONFIG.format(port=self.port))
+            config.write_text(MOSQUITTO_CONFIG.format(port=self.port, nodelay=MOSQUITTOS[self.kind]))
             return [self.program, "-c", str(config)]
         return [self.program, "--listen", f"tcp://127.0.0.1:{self.port}", "--set", "admin.listen=", "--data-dir", str(folder / "data"),
                 "--shards", "1"]
@@ -173,9 +178,13 @@ def measure(name, rounds, run, brokers):
             for kind, found in rows.items()}
 
 
+def is_chosen(options, name):
+    return not options.only or any(text in name for text in options.only)
+
+
 def compare(options, brokers):
     results = {}
-    chosen = {name: entry for name, entry in TRAFFIC.items() if options.only in name}
+    chosen = {name: entry for name, entry in TRAFFIC.items() if is_chosen(options, name)}
     for name, (arguments, goal) in chosen.items():
         timing = ["--seconds", str(options.seconds), "--warmup", str(options.warmup), "--version", options.version]
         figures = measure(name, options.rounds,
@@ -183,7 +192,7 @@ def compare(options, brokers):
         results[name] = finish(figures, goal, "cpu_us_per_message")
         print_row(name, results[name])
     name = f"idle, {options.idle} connections"
-    if options.only in name:
+    if is_chosen(options, name):
         arguments = ["connect", "--clients", str(options.idle), "--seconds", "2", "--version", options.version]
         figures = measure(name, options.rounds,
                           lambda broker: idle_row(run_bench(options.bench, broker, arguments)), brokers)
@@ -195,8 +204,8 @@ def compare(options, brokers):
 def finish(figures, goal, measured_by):
     """Adds the ratios ours by mosquitto's, and whether the goal is met."""
     result = {"figures": figures, "goal": goal, "measured_by": measured_by}
-    if len(figures) == 2:
-        ours, theirs = figures["skeinmqd"], figures["mosquitto"]
+    if "skeinmqd" in figures and "mosquitto" in figures:
+        ours, theirs = figures["skeinmqd"], min((figures[kind] for kind in MOSQUITTOS), key=lambda row: row[measured_by])
         result["ratio"] = {figure: ours[figure] / theirs[figure] if theirs[figure] else None for figure in ours}
         ratio = result["ratio"][measured_by]
         result["met"] = goal is None or (ratio is not None and ratio <= goal)
@@ -206,17 +215,17 @@ def finish(figures, goal, measured_by):
 def print_row(name, result):
     for kind, row in result["figures"].items():
         if "cpu_us_per_message" in row:
-            print(f"{name:36} {kind:10} {row['cpu_us_per_message']:8.3f} us CPU a message "
+            print(f"{name:36} {kind:18} {row['cpu_us_per_message']:8.3f} us CPU a message "
                   f"{row['messages_per_second']:10.0f}/s  p50 {row['p50_us']:9.0f} us  p99 {row['p99_us']:9.0f} us"
                   f"  (cores busy: broker {row['broker_cpu_share']:.2f}, generator {row['generator_cpu_share']:.2f})")
         else:
-            print(f"{name:36} {kind:10} {row['bytes_per_connection']:8.0f} B a connection resident, "
+            print(f"{name:36} {kind:18} {row['bytes_per_connection']:8.0f} B a connection resident, "
                   f"{row['private_bytes_per_connection']:8.0f} B private; opened in {row['connect_seconds']:.2f} s")
     if "ratio" in result:
         ratio = result["ratio"]
         goal = "" if result["goal"] is None else f", goal {result['goal']}: {'met' if result['met'] else 'MISSED'}"
         extra = f", throughput x {ratio['messages_per_second']:.2f}" if "messages_per_second" in ratio else ""
-        print(f"{'':36} {'ratio':10} {ratio[result['measured_by']]:8.3f}{extra}{goal}")
+        print(f"{'':36} {'ratio':18} {ratio[result['measured_by']]:8.3f}{extra}{goal}")
     sys.stdout.flush()
 
 
@@ -252,7 +261,7 @@ def parse_arguments():
     parser.add_argument("--warmup", type=float, default=1)
     parser.add_argument("--idle", type=int, default=10_000, help="idle connections")
     parser.add_argument("--version", default="3.1.1", choices=["3.1.1", "5"])
-    parser.add_argument("--only", default="", help="scenarios whose name contains this")
+    parser.add_argument("--only", action="append", help="scenarios whose name contains this; may be repeated")
     parser.add_argument("--quick", action="store_true", help="one short round")
     parser.add_argument("--check", action="store_true", help="exit code 1 when a goal is missed")
     parser.add_argument("--json", help="also write everything to this file")
@@ -267,7 +276,7 @@ def main():
     if (os.cpu_count() or 1) < 2:
         raise Failure("two cores are needed: one for the broker, one for the generator")
     raise_descriptor_limit(options.idle + 1000)
-    brokers = {} if options.without_mosquitto else {"mosquitto": options.mosquitto}
+    brokers = {} if options.without_mosquitto else dict.fromkeys(MOSQUITTOS, options.mosquitto)
     if options.skeinmqd:
         brokers["skeinmqd"] = options.skeinmqd
     facts = machine()

@@ -164,7 +164,8 @@ def mosquitto(folder):
     (folder / "mosquitto").mkdir()
     config = folder / "mosquitto.conf"
     config.write_text(f"listener {port} 127.0.0.1\nallow_anonymous true\npersistence true\n"
-                      f"persistence_location {folder}/mosquitto/\nmax_queued_messages 0\nuser root\n")
+                      f"persistence_location {folder}/mosquitto/\nmax_queued_messages 0\nuser root\n"
+                      "max_inflight_messages 1000\nset_tcp_nodelay true\n")
     return Broker("mosquitto", [shutil.which("mosquitto") or "/usr/sbin/mosquitto", "-c", str(config)], folder, port)
 
 

@@ -1,8 +1,9 @@
 """What more nodes gain: 1, 2, 3, 5, 8 nodes, each held to the same small share of core 0, the generator on core 1.
 
-So N small nodes stand for N machines. There are N times as many clients, and publishers and subscribers are placed independently. The
-runs go through all sizes of the cluster in turn; the figures are medians. S is the throughput as a multiple of one node's. A row says
-something when the nodes have used up their share and the generator has not used up its core. Latency means nothing here.
+So N small nodes stand for N machines. There are N times as many clients, and publishers and subscribers are placed independently.
+All publishers keep one pace, or pairs that share a node would run ahead and outweigh the others. The runs go through all sizes of the
+cluster in turn; the figures are medians. S is the throughput as a multiple of one node's. A row says something when the nodes have used
+up their share and the generator has not used up its core. Latency means nothing here.
 """
 
 import contextlib
@@ -31,7 +32,7 @@ def run(options, cluster, quotas, workload):
     bench = subprocess.Popen(
         ["taskset", "-c", "1", options.bench, "fanout", *cluster.targets(), "--publishers", str(publishers), "--clients", str(subscribers),
          "--window", str(window), "--qos", str(options.qos), "--warmup", "2", "--seconds", str(options.seconds), "--stall-seconds", "60",
-         "--json"], stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True)
+         "--same-pace", "--json"], stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True)
 
     def connected():
         return sum(value(node, "skeinmq_connections") for node in nodes) == publishers * (1 + subscribers)

@@ -140,7 +140,7 @@ def main():
                 if name == "mosquitto":
                     config = pathlib.Path(folder) / "mosquitto.conf"
                     config.write_text(f"listener {port} 127.0.0.1\nallow_anonymous true\ncertfile {cert}\nkeyfile {key}\n"
-                                      "user root\nmax_queued_messages 0\nlog_type error\n")
+                                      "user root\nmax_queued_messages 0\nset_tcp_nodelay true\nlog_type error\n")
                     command = [options.mosquitto, "-c", str(config)]
                 else:
                     command = [options.skeinmqd, "--shards", "1", "--set", "log.level=error", "--set", "admin.listen=", "--listen",
