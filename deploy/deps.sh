@@ -48,7 +48,7 @@ packages_of() {
     package) echo dpkg-dev file mosquitto-clients python3-minimal $test_libraries ;;
     demo) echo mosquitto-clients ;;
     test)
-      echo git mold $test_libraries clang-14 clang-format-14 libclang-rt-14-dev \
+      echo git mold $test_libraries clang-14 clang-format-14 libclang-rt-14-dev clang-tidy-14 shellcheck mypy python3-typeshed \
         python3 python3-jsonschema python3-pytest python3-pytest-timeout python3-pytest-xdist python3-paho-mqtt python3-venv python3-yaml \
         zsh mosquitto mosquitto-clients libpaho-mqtt-dev openssl haproxy chromium etcd-server etcd-client iproute2 iptables \
         prometheus dpkg-dev file systemd python3-confluent-kafka

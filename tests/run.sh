@@ -3,10 +3,11 @@
 #
 # Usage: tests/run.sh [--quick | --all | --fuzz SECONDS | --sim SECONDS | --cluster SECONDS | --bench]
 #
-#   (nothing)        unit, fuzz corpora, tidy, conformance, integration, dashboard, cluster and hostile clients; then under
-#                    TSan, and under ASan+UBSan, all unit tests and what of the rest is likely to find something there
-#   --all            the same, and everything under the sanitizers, slow tests included; conformance through a cluster
-#   --quick          unit, fuzz corpora, tidy and conformance of the release build only
+#   (nothing)        unit, fuzz corpora, tidy, lint, conformance, integration, dashboard, a few cluster faults, hostile clients and
+#                    the chart; then under TSan, and under ASan+UBSan, the unit tests and a selection of the others
+#   --all            the same with every cluster fault, the static analyzer, and conformance through a cluster; all conformance and
+#                    integration tests under the sanitizers
+#   --quick          unit, fuzz corpora, tidy, lint and conformance of the release build only
 #   --fuzz SECONDS   run each fuzz target for so long, starting from its kept corpus
 #   --sim SECONDS    simulated clusters for so long, each with a new seed
 #   --cluster SECONDS   real nodes in network namespaces: each fault once, then faults drawn from a new seed for so long (needs root)
@@ -128,6 +129,25 @@ test_units() { # PRESET CTEST-ARGUMENTS...
   step "$1: unit" "$results/$1-unit.xml" run_ctest "$1" "$results/$1-unit.xml" "${@:2}"
 }
 
+# New files only. It reads the release build's compile commands and generated headers.
+lint() { # LINT-ARGUMENTS...
+  step "lint" - "$python" "$root/tests/lint/lint.py" --build "$root/build/release" "$@"
+}
+
+# Planted faults must fail the lint. The slow cases install ESLint.
+test_lint() { # PYTEST-ARGUMENTS...
+  step "lint: self-test" "$results/lint.xml" run_pytest release "$results/lint.xml" tests/lint "$@"
+}
+
+check_sources_alone() {
+  step "each source compiles by itself" - "$python" "$root/tests/tidy/alone.py" "$root/build/release"
+}
+
+check_conformance_page() {
+  step "docs/conformance.md is up to date" - "$python" "$root/tests/conformance/report.py" --check \
+    "$results/release-conformance.xml"
+}
+
 test_conformance() { # PRESET
   local preset=$1
   step "$preset: conformance" "$results/$preset-conformance.xml" \
@@ -228,6 +248,7 @@ case $mode in
   quick)
     test_build release
     test_units release
+    lint
     test_conformance release
     ;;
   fuzz) run_fuzzers "$2" ;;
@@ -258,10 +279,11 @@ case $mode in
     compile_ahead tsan asan-ubsan
     test_units release
     step "clients" - "$root/tests/integration/setup_clients.sh" "$root/build"
-    step "each source compiles by itself" - "$python" "$root/tests/tidy/alone.py" "$root/build/release"
+    lint
+    test_lint -k "not slow"
+    check_sources_alone
     test_conformance release
-    step "docs/conformance.md is up to date" - "$python" "$root/tests/conformance/report.py" --check \
-      "$results/release-conformance.xml"
+    check_conformance_page
     test_integration release
     test_dashboard
     # All of them take long: --cluster runs them.
@@ -288,6 +310,10 @@ case $mode in
       test_conformance "$preset"
       test_integration "$preset"
     done
+    lint --all
+    test_lint
+    check_sources_alone
+    check_conformance_page
     test_conformance_at_edge
     test_dashboard
     test_cluster release
