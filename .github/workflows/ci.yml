@@ -1,4 +1,4 @@
-# All tests, by the same command as anywhere else.
+# Lint and tests for each change, by the same command as anywhere else. nightly.yml has the longer runs.
 name: CI
 
 on:
@@ -27,7 +27,7 @@ jobs:
         run: apt-get update -q && apt-get install -y -q --no-install-recommends ca-certificates git
       - uses: actions/checkout@v4
         with:
-          fetch-depth: 20  # tests/tidy/alone.py compiles what the last commits changed
+          fetch-depth: 20  # tests/tidy/alone.py compiles what the last commits changed; lint needs no history
           persist-credentials: false
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - run: .ci/run

@@ -1,0 +1,50 @@
+# What takes too long for each push: every test under the sanitizers, the static analyzer, new simulator seeds, and the fuzzers.
+name: Nightly
+
+on:
+  schedule:
+    - cron: "17 2 * * *"
+  workflow_dispatch:
+
+permissions:
+  contents: read
+
+concurrency:
+  group: nightly-${{ github.ref }}
+
+jobs:
+  test:
+    name: ${{ matrix.name }}
+    strategy:
+      fail-fast: false
+      matrix:
+        include:
+          - { name: all, arguments: --all, minutes: 300 }
+          - { name: simulator, arguments: --sim 3600, minutes: 120 }
+          - { name: fuzzers, arguments: --fuzz 600, minutes: 240 }  # 600 s for each fuzz target, one after the other
+    runs-on: ubuntu-24.04
+    timeout-minutes: 330  # GitHub ends a job after 360
+    # Tests of clusters and of the chart's pods make network namespaces and mounts.
+    container:
+      image: debian:bookworm
+      options: --privileged --shm-size=1g
+    steps:
+      - name: Install git
+        run: apt-get update -q && apt-get install -y -q --no-install-recommends ca-certificates git
+      - uses: actions/checkout@v4
+        with:
+          fetch-depth: 20  # tests/tidy/alone.py compiles what the last commits changed
+          persist-credentials: false
+      - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
+      # The step's own limit leaves time to save the results of a run that hangs.
+      - run: tests/run.sh ${{ matrix.arguments }}
+        timeout-minutes: ${{ matrix.minutes }}
+      - name: Save results and the inputs that crashed a fuzzer
+        if: failure()
+        uses: actions/upload-artifact@v4
+        with:
+          name: ${{ matrix.name }}
+          path: |
+            build/results
+            build/fuzz/findings
+          if-no-files-found: ignore
