@@ -42,7 +42,7 @@ void StateReader::Stop() {
 void StateReader::Ask(ShardId shard, const session::QueueRead& request) {
   {
     MutexLock lock(mutex_);
-    asked_[shard].queues.push_back(request);
+    (request.after == 0 ? asked_[shard].old_queues : asked_[shard].queues).push_back(request);
   }
   waiting_.fetch_add(1);
   signal_.Raise();
@@ -145,10 +145,12 @@ StateReader::Asked StateReader::TakeReady(size_t shard) {
   Asked ready;
   MutexLock lock(mutex_);
   Asked& asked = asked_[shard];
-  while (!asked.queues.empty() && asked.queues.front().after <= applied &&
-         ready.queues.size() < kReadsInARow) {
-    ready.queues.push_back(asked.queues.front());
-    asked.queues.pop_front();
+  for (auto* const from : {&asked.old_queues, &asked.queues}) {
+    for (size_t left = kReadsInARow; left > 0 && !from->empty() && from->front().after <= applied;
+         --left) {
+      ready.queues.push_back(from->front());
+      from->pop_front();
+    }
   }
   TakeFirst(&asked.sessions, &ready.sessions);
   TakeFirst(&asked.states, &ready.states);

@@ -75,6 +75,9 @@ class StateReader {
   };
   struct Asked {
     std::deque<session::QueueRead> queues;
+    // Those that wait for no record. Behind the others they would wait for copies, and a node that
+    // starts links with its copies only when it has read its partitions.
+    std::deque<session::QueueRead> old_queues;
     std::deque<AtOnce<session::SessionRead>> sessions;
     std::deque<AtOnce<replication::StateRead>> states;
     Snapshot copied;  // of the state that is read part by part
