@@ -60,6 +60,7 @@ void Api::AddRoutes() {
               &Api::Routes);
   router_.Add("POST", "/api/v1/cluster/drain", Role::kOperate, {}, this, &Api::Drain);
   router_.Add("POST", "/api/v1/cluster/leave", Role::kAdmin, {}, this, &Api::Leave);
+  router_.Add("POST", "/api/v1/cluster/finalize", Role::kAdmin, {}, this, &Api::Finalize);
   router_.Add("POST", "/api/v1/cluster/nodes/{node}/leave", Role::kAdmin, {}, this, &Api::Forget);
   router_.Add({"GET", "/api/v1/openapi.json", Role::kRead, {}, [](const Request&, const Values&) {
                  Response response;
@@ -226,6 +227,12 @@ Response Api::Drain(const Request& /*request*/) {
 Response Api::Leave(const Request& /*request*/) {
   if (const absl::Status status = options_.node->Leave(); !status.ok()) return Fail(status);
   return {202, "{\"accepted\":true}\n", {}};
+}
+
+Response Api::Finalize(const Request& /*request*/) {
+  const absl::StatusOr<bool> raised = options_.node->Finalize();
+  if (!raised.ok()) return Fail(raised.status());
+  return Ok({{"cluster_version", kNewestClusterVersion}, {"raised", *raised}});
 }
 
 Response Api::Forget(const Request& request, const std::string& node) {

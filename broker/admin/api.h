@@ -82,6 +82,7 @@ class Api {
   Response Routes(const Request& request);
   Response Drain(const Request& request);
   Response Leave(const Request& request);
+  Response Finalize(const Request& request);
   Response Forget(const Request& request, const std::string& node);
 
   const ApiOptions options_;

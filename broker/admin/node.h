@@ -13,6 +13,7 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "broker/base/cluster_version.h"
 #include "broker/base/stats.h"
 #include "broker/base/types.h"
 #include "broker/inspect/route_scan.h"
@@ -26,6 +27,7 @@ struct Readiness {
   bool joined = false;   // what the other nodes' clients subscribe to was known before that
   bool lease = false;    // acknowledgements are possible: see docs/monitoring.md
   bool draining = false;
+  std::string waiting = {};  // what an operator has to do before the node can start
 
   bool ready() const { return serving && joined && lease && !draining; }
 };
@@ -84,6 +86,7 @@ struct ClusterStatus {
   std::string coordinator_error;  // empty: it answers
   Redundancy redundancy;
   std::vector<ClusterMember> members;
+  ClusterVersionStatus cluster_version;
 };
 
 // Seconds, of the last ten seconds; none: nothing was measured.
@@ -152,6 +155,8 @@ class Node {
   virtual absl::StatusOr<bool> RestoreState(bool lose_newer) = 0;
   // These nodes serve these offline partitions from now on, with what they have of them.
   virtual absl::Status Recover(const NewOwners& owners) = 0;
+  // Raises the cluster version to the newest; false: it was there.
+  virtual absl::StatusOr<bool> Finalize() = 0;
 };
 
 }  // namespace skein::admin

@@ -99,6 +99,7 @@ std::string RenderReadiness(const Readiness& readiness) {
   const auto unless = [&](bool good, const char* reason) {
     if (!good) json["reasons"].push_back(reason);
   };
+  unless(readiness.waiting.empty(), readiness.waiting.c_str());
   unless(readiness.serving, "clients are not let in yet");
   unless(readiness.joined, "what the other nodes' clients subscribe to is not known yet");
   unless(readiness.lease, "the lease is lost, and not all nodes can be reached");
@@ -108,6 +109,7 @@ std::string RenderReadiness(const Readiness& readiness) {
   json["joined"] = readiness.joined;
   json["lease"] = readiness.lease;
   json["draining"] = readiness.draining;
+  if (!readiness.waiting.empty()) json["waiting"] = readiness.waiting;
   return Text(json);
 }
 
@@ -116,6 +118,10 @@ std::string RenderCluster(const ClusterStatus& status, bool ready) {
   json["node"] = status.node;
   json["number"] = status.number;
   json["version"] = status.version;
+  json["cluster_version"] = status.cluster_version.current;
+  json["newest_cluster_version"] = status.cluster_version.newest;
+  json["waiting_for_finalize"] = status.cluster_version.waiting;
+  json["finalize_blocked"] = OrNull(status.cluster_version.blocker);
   json["cluster"] = status.cluster;
   json["coordinator"] = status.coordinator;
   json["lease"] = status.lease ? Json(*status.lease) : Json();

@@ -18,6 +18,23 @@ std::string ClientIdOf(PartitionId partition, std::string_view group) {
   return absl::StrCat(std::string(kPrefix), partition, "/", std::string(group));
 }
 
+// For whom a queue is.
+struct HintTarget {
+  PartitionId partition = 0;
+  std::string_view group;
+};
+
+std::optional<HintTarget> TargetOf(std::string_view client_id, size_t partitions) {
+  if (!client_id.starts_with(kPrefix)) return std::nullopt;
+  std::string_view name = client_id.substr(kPrefix.size());
+  PartitionId partition = 0;
+  const auto number = std::from_chars(name.data(), name.data() + name.size(), partition);
+  name.remove_prefix(static_cast<size_t>(number.ptr - name.data()));
+  if (number.ec != std::errc() || !name.starts_with('/') || partition >= partitions)
+    return std::nullopt;
+  return HintTarget{partition, name.substr(1)};
+}
+
 }  // namespace
 
 bool HintQueue::IsQueue(const session::SessionImage& image) {
@@ -25,15 +42,12 @@ bool HintQueue::IsQueue(const session::SessionImage& image) {
 }
 
 void HintQueue::Restore(const session::SessionImage& image) {
-  std::string_view name = std::string_view(image.client_id).substr(kPrefix.size());
-  auto queue = std::make_unique<Queue>();
-  const auto number = std::from_chars(name.data(), name.data() + name.size(), queue->partition);
-  name.remove_prefix(static_cast<size_t>(number.ptr - name.data()));
   state_.last_session_number = std::max(state_.last_session_number, image.key.number);
-  const bool known = number.ec == std::errc() && name.starts_with('/') &&
-                     queue->partition < state_.cluster.partitions();
-  if (!known) return;
-  queue->group = name.substr(1);
+  const std::optional<HintTarget> target = TargetOf(image.client_id, state_.cluster.partitions());
+  if (!target) return;
+  auto queue = std::make_unique<Queue>();
+  queue->partition = target->partition;
+  queue->group = target->group;
   queue->key = image.key;
   if (queues_.contains(KeyOf(*queue))) return;
   queue->last_sequence = image.last_sequence;
@@ -150,6 +164,16 @@ session::Lsn HintQueue::Put(PartitionId partition, std::string_view group,
   state_.stats.outbox_stored.Add();
   if (state_.tracer.on()) [[unlikely]]
     Trace(queue, *message);
+  return state_.last_lsn;
+}
+
+std::optional<session::Lsn> HintQueue::Adopt(std::string_view client_id,
+                                             std::span<const session::StoredDelivery> messages) {
+  if (!CanKeep()) return std::nullopt;
+  if (const std::optional<HintTarget> target = TargetOf(client_id, state_.cluster.partitions())) {
+    for (const session::StoredDelivery& each : messages)
+      Put(target->partition, target->group, each.message, JoinDedupId(each.subscription_ids));
+  }
   return state_.last_lsn;
 }
 

@@ -18,6 +18,8 @@
 #include <deque>
 #include <map>
 #include <memory>
+#include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <tuple>
@@ -71,6 +73,10 @@ class HintQueue {
   // has to be durable.
   session::Lsn Put(session::PartitionId partition, std::string_view group,
                    const mqtt::MessagePtr& message, uint64_t dedup_id);
+  // Puts the messages of a queue that was kept elsewhere under that client id, whatever room is
+  // left: they were acknowledged. Returns as Put(); none: not CanKeep().
+  std::optional<session::Lsn> Adopt(std::string_view client_id,
+                                    std::span<const session::StoredDelivery> messages);
   bool empty() const { return queues_.empty(); }
 
   // The next message that can go; false: there is none now.

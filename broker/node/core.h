@@ -71,6 +71,7 @@ class Core {
   const EndedSessions& ended_sessions() const { return ended_; }
   const Copies& copies() const { return copies_; }
   OperatorDesk& desk() { return desk_; }
+  HintQueue& hints() { return hints_; }
 
   void BeginTick(TimeMs now) { BeginTurn(now * 1'000); }
   // The same to the microsecond, for the latencies that are counted.

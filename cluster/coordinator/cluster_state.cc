@@ -37,6 +37,17 @@ bool IsAddress(const std::string& text) {
          absl::SimpleAtoi(text.substr(colon + 1), &port) && port > 0 && port <= UINT16_MAX;
 }
 
+std::string UnknownOf(json object, std::initializer_list<const char*> known) {
+  for (const char* const field : known)
+    object.erase(field);
+  return object.empty() ? std::string() : object.dump();
+}
+
+json WithUnknown(json object, const std::string& unknown) {
+  if (!unknown.empty()) object.update(json::parse(unknown));
+  return object;
+}
+
 std::optional<NodeEntry> ParseEntry(const json& object) {
   if (!object.is_object()) return std::nullopt;
   NodeEntry entry;
@@ -54,6 +65,8 @@ std::optional<NodeEntry> ParseEntry(const json& object) {
   entry.since = object.value("since", TimeMs{0});
   entry.suspected = object.value("suspected", uint64_t{0});
   entry.zone = object.value("zone", std::string());
+  entry.unknown = UnknownOf(
+      object, {"number", "address", "store", "life", "state", "since", "suspected", "zone"});
   return entry;
 }
 
@@ -146,28 +159,39 @@ std::string Format(const ClusterState& state) {
                    {"since", node.since}};
     if (!node.zone.empty()) nodes[name]["zone"] = node.zone;
     if (node.suspected != 0) nodes[name]["suspected"] = node.suspected;
+    nodes[name] = WithUnknown(nodes[name], node.unknown);
   }
   std::string rows;
   for (const RowEntry& row : state.rows)
     absl::StrAppend(&rows, rows.empty() ? "" : " ", FormatRow(row));
-  return json{{"format", ClusterState::kFormat},
+  json object{{"format", ClusterState::kFirstFormat},
               {"id", state.id},
               {"version", state.version},
               {"nodes", std::move(nodes)},
-              {"rows", rows}}
-      .dump();
+              {"rows", rows}};
+  if (state.cluster_version > kFirstClusterVersion) {
+    object["format"] = ClusterState::kFormat;
+    object["cluster_version"] = state.cluster_version;
+  }
+  return WithUnknown(std::move(object), state.unknown).dump();
 }
 
 absl::StatusOr<ClusterState> ParseState(std::string_view text) {
   const json object = json::parse(text, nullptr, false);
   if (!object.is_object()) return Nonsense("it is no JSON object");
   try {
-    if (object.value("format", 0) != ClusterState::kFormat) {
-      return absl::UnimplementedError(absl::StrCat("the cluster's state has format ",
-                                                   object.value("format", 0),
-                                                   ", this version knows ", ClusterState::kFormat));
-    }
     ClusterState state;
+    const int format = object.value("format", 0);
+    state.cluster_version = object.value("cluster_version", kFirstClusterVersion);
+    if (format < ClusterState::kFirstFormat || format > ClusterState::kFormat ||
+        state.cluster_version > kNewestClusterVersion) {
+      return absl::UnimplementedError(absl::StrCat(
+          "the cluster's state has format ", format, " and cluster version ", state.cluster_version,
+          "; this skeinmqd supports up to format ", ClusterState::kFormat, " and cluster version ",
+          kNewestClusterVersion, ": use the newer skeinmqd"));
+    }
+    state.unknown =
+        UnknownOf(object, {"format", "cluster_version", "id", "version", "nodes", "rows"});
     state.id = object.value("id", std::string());
     state.version = object.value("version", uint64_t{0});
     std::set<NodeNumber> numbers;
@@ -203,6 +227,7 @@ absl::StatusOr<size_t> Register(const std::string& node, NodeEntry entry, Cluste
     return 0;
   }
   entry.number = known->second.number;
+  entry.unknown = known->second.unknown;
   size_t lost = 0;
   if (known->second.store != entry.store) {
     for (RowEntry& row : state->rows) {
@@ -294,11 +319,15 @@ absl::StatusOr<size_t> Remove(const std::string& node, ClusterState* state) {
   return lost;
 }
 
+NodeEntry Awaited(NodeNumber number, TimeMs since) {
+  return {number, "0.0.0.0:1", 0, 0, NodeStatus::kAway, since};
+}
+
 ClusterState FromBackup(ClusterState state, std::string id, TimeMs now) {
   constexpr uint64_t kEpochsBetweenBackups = 1'000;  // the others were made a moment later
   state.id = std::move(id);
   for (auto& [name, node] : state.nodes)
-    node = {node.number, "0.0.0.0:1", 0, 0, NodeStatus::kAway, now};
+    node = Awaited(node.number, now);
   for (RowEntry& entry : state.rows) {
     entry.row.epoch += kEpochsBetweenBackups;
     if (entry.row.owner != shard::kNoNode) entry.row.in_sync = {{entry.row.owner, 0}};

@@ -14,6 +14,7 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "broker/base/cluster_version.h"
 #include "broker/base/types.h"
 #include "broker/replication/row.h"
 #include "broker/topology/peers.h"
@@ -38,7 +39,8 @@ struct NodeEntry {
   TimeMs since = 0;  // of the status; milliseconds since 1970
   // The version in which another node asked whether it is alive; 0: none does. See FailureDetector.
   uint64_t suspected = 0;
-  std::string zone = {};  // empty: not known
+  std::string zone = {};     // empty: not known
+  std::string unknown = {};  // see ClusterState
   // The others wait for it, and may not take what it owns.
   bool counted() const { return status != NodeStatus::kAway; }
   bool operator==(const NodeEntry&) const = default;
@@ -51,12 +53,18 @@ struct RowEntry {
 };
 
 struct ClusterState {
-  static constexpr int kFormat = 2;
+  // The first is written while the cluster version is 1: the release that knows no other one drops
+  // the fields that it does not know.
+  static constexpr int kFirstFormat = 2;
+  static constexpr int kFormat = 3;
 
   std::string id;  // differs for every cluster that was ever formed
   uint64_t version = 0;
   std::map<std::string, NodeEntry> nodes;  // by name
   std::vector<RowEntry> rows;              // by partition
+  uint32_t cluster_version = kFirstClusterVersion;
+  // The fields that a newer program has written, as a JSON object, or empty. They are written back.
+  std::string unknown;
   bool operator==(const ClusterState&) const = default;
 
   const NodeEntry* Find(shard::NodeNumber number) const;
@@ -99,6 +107,8 @@ absl::Status Promote(session::PartitionId partition, shard::NodeNumber node, Clu
 // The node is gone for good. Others that have copies go on; returns how many partitions are lost.
 // NotFound: there is none.
 absl::StatusOr<size_t> Remove(const std::string& node, ClusterState* state);
+// A node that has not started in this cluster yet. It gets its partitions when it registers.
+NodeEntry Awaited(shard::NodeNumber number, TimeMs since);
 // The cluster that is formed from the backups of its nodes. It is another one, which knows nothing
 // of where the original runs; each partition begins with what its owner's backup has.
 ClusterState FromBackup(ClusterState state, std::string id, TimeMs now);

@@ -18,11 +18,20 @@ constexpr TimeMs kReadMs = 1'000;     // between reads: that is how others hear 
 constexpr TimeMs kPauseMs = 500;      // before a store that did not answer is asked again
 constexpr TimeMs kForgetMs = 60'000;  // of a node that has nothing, after it was replaced
 
+absl::Status Pause(const std::function<bool()>& give_up) {
+  for (int i = 0; i < 10; ++i) {
+    if (give_up()) return absl::CancelledError("stopped while waiting for the coordinator");
+    std::this_thread::sleep_for(std::chrono::milliseconds(kPauseMs / 10));
+  }
+  return absl::OkStatus();
+}
+
 }  // namespace
 
 Coordinator::Coordinator(CoordinatorOptions options)
     : options_(std::move(options)),
-      shared_(std::move(options_.store), options_.data_dir, options_.partitions, options_.log) {}
+      shared_(std::move(options_.store), options_.data_dir, options_.partitions,
+              options_.cluster_version, options_.log) {}
 
 // --- joining ---
 
@@ -37,13 +46,26 @@ NodeEntry Coordinator::Self() const {
   return self;
 }
 
+absl::Status Coordinator::LeaveState1(const std::function<bool()>& give_up) {
+  const State1Upgrade upgrade{shared_.store(),     options_.node,          options_.data_dir,
+                              options_.partitions, options_.prepare_store, options_.log};
+  for (;;) {
+    const absl::StatusOr<std::string> wait = upgrade.Step(options_.wall_clock());
+    if (IsFinal(wait.status())) return wait.status();
+    if (NoteStore(wait.status())) {
+      options_.on_waiting(*wait);
+      if (wait->empty()) return absl::OkStatus();
+    }
+    if (absl::Status status = Pause(give_up); !status.ok()) return status;
+  }
+}
+
 absl::StatusOr<Membership> Coordinator::Join(const std::function<bool()>& give_up) {
+  if (absl::Status status = LeaveState1(give_up); !status.ok()) return status;
   if (absl::Status status = shared_.Load(); !status.ok()) return status;
   for (;;) {
     const absl::Status status = JoinThroughStore();
-    if (absl::IsFailedPrecondition(status) || absl::IsUnimplemented(status) ||
-        absl::IsDataLoss(status) || absl::IsResourceExhausted(status))
-      return status;
+    if (IsFinal(status)) return status;
     if (NoteStore(status)) break;
     const auto known = state_.nodes.find(options_.node);
     if (known != state_.nodes.end() && known->second.store == shared_.file().store) {
@@ -52,10 +74,7 @@ absl::StatusOr<Membership> Coordinator::Join(const std::function<bool()>& give_u
                         {{"text", "the node starts with what it knew of the cluster"}});
       break;
     }
-    for (int i = 0; i < 10; ++i) {
-      if (give_up()) return absl::CancelledError("stopped while waiting for the coordinator");
-      std::this_thread::sleep_for(std::chrono::milliseconds(50));
-    }
+    if (absl::Status paused = Pause(give_up); !paused.ok()) return paused;
   }
   if (lost_ > 0) {
     options_.log->Log(LogLevel::kError, "store.replaced",
@@ -65,6 +84,7 @@ absl::StatusOr<Membership> Coordinator::Join(const std::function<bool()>& give_u
                         "the sessions of these partitions were on the data directory that "
                         "this node had before, and nowhere else: they are lost"}});
   }
+  Publish();
   detector_ = FailureDetector(state_.nodes.at(options_.node).number);
   return MakeMembership();
 }
@@ -79,16 +99,14 @@ absl::Status Coordinator::JoinThroughStore() {
   const auto known = state_.nodes.find(options_.node);
   const bool awaited = known != state_.nodes.end() && known->second.store == 0;
   if (shared_.file().life > 1 && known != state_.nodes.end() && !awaited &&
-      known->second.store != shared_.file().store) {
-    return absl::FailedPreconditionError(
-        absl::StrCat("node '", options_.node, "' has another data directory by now than ",
-                     options_.data_dir, "; give this one another node.id, or an empty directory"));
-  }
+      known->second.store != shared_.file().store)
+    return shared_.file().Superseded(options_.node);
   // From now on the directory is this cluster's, and this life of it has begun.
   if (absl::Status status = shared_.file().Save(); !status.ok()) return status;
   return shared_.Commit([&](ClusterState* state) {
     const absl::StatusOr<size_t> lost = Register(options_.node, Self(), state);
-    if (!awaited || !restored) lost_ = std::max(lost_, lost.value_or(0));
+    if (!awaited || !(restored || shared_.file().has_data))
+      lost_ = std::max(lost_, lost.value_or(0));
     return lost.status();
   });
 }
@@ -314,6 +332,17 @@ absl::Status Coordinator::Recover(const std::map<session::PartitionId, NodeNumbe
     lost_ += owners.size();
     options_.log->Log(LogLevel::kWarn, "cluster.recovered", {{"partitions", owners.size()}});
     return status;
+  });
+}
+
+absl::Status Coordinator::RaiseVersion(
+    uint32_t version, const std::function<absl::Status(const ClusterState&)>& check) {
+  return Do([this, version, check] {
+    return ReadAndCommit([&](ClusterState* state) {
+      if (state->cluster_version >= version) return absl::OkStatus();
+      state->cluster_version = version;
+      return check(*state);
+    });
   });
 }
 

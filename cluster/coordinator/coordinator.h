@@ -27,6 +27,7 @@
 #include "cluster/coordinator/cluster_state.h"
 #include "cluster/coordinator/failure_detector.h"
 #include "cluster/coordinator/shared_state.h"
+#include "cluster/coordinator/state1_upgrade.h"
 #include "cluster/link/peer_net.h"
 
 namespace skein::cluster {
@@ -41,6 +42,11 @@ struct CoordinatorOptions {
   CopyPolicy policy;
   // A node that nobody hears from for so long does not belong to the cluster any more.
   TimeMs lease_ms = 10'000;
+  uint32_t cluster_version = kNewestClusterVersion;  // of a cluster that this node forms
+  // For a data directory of cluster state 1, see state1_upgrade.h.
+  PrepareStore prepare_store;
+  // Join() waits for an operator, who is to be told why; an empty text: not any more.
+  std::function<void(const std::string&)> on_waiting = [](const std::string&) {};
   Logger* log = nullptr;
   std::function<TimeMs()> clock;       // any thread
   std::function<TimeMs()> wall_clock;  // the same, milliseconds since 1970
@@ -113,6 +119,9 @@ class Coordinator final : public shard::Placement {
   // Writes the state to a store that has lost it; false: it has not. Waits. FailedPrecondition:
   // a node that may know a newer one cannot be reached, unless that is to be lost.
   absl::StatusOr<bool> RestoreState(bool lose_newer);
+  // Raises the cluster version, unless `check` refuses the state that would be changed. Waits.
+  absl::Status RaiseVersion(uint32_t version,
+                            const std::function<absl::Status(const ClusterState&)>& check);
   // Waits, for a second at most, until the store's state is on the disk and its events are out.
   void Refresh();
   // Over a link; something has changed about the links.
@@ -131,6 +140,7 @@ class Coordinator final : public shard::Placement {
   void Run();
   void Poke();
   NodeEntry Self() const;
+  absl::Status LeaveState1(const std::function<bool()>& give_up);
   absl::Status JoinThroughStore();
   Membership MakeMembership() const;
   // What came of a call to the store. True: it has answered.

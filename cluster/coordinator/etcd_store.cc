@@ -61,6 +61,18 @@ bool IsLoggedOut(const grpc::Status& status) {
          absl::StrContains(status.error_message(), "user name is empty");
 }
 
+// The first key after all that begin with the prefix, which ends with '/'.
+std::string EndOf(std::string prefix) {
+  ++prefix.back();
+  return prefix;
+}
+
+void AddPut(const std::string& key, const std::string& value, api::TxnRequest* request) {
+  api::PutRequest& put = *request->add_success()->mutable_request_put();
+  put.set_key(key);
+  put.set_value(value);
+}
+
 class EtcdStore final : public StateStore {
  public:
   explicit EtcdStore(EtcdOptions options) : options_(std::move(options)) {
@@ -69,17 +81,68 @@ class EtcdStore final : public StateStore {
   }
 
   absl::StatusOr<std::string> Read() override {
+    const absl::StatusOr<api::RangeResponse> response = Range(options_.key, "");
+    if (!response.ok()) return response.status();
+    return response->kvs_size() == 0 ? std::string() : response->kvs(0).value();
+  }
+
+  absl::Status Swap(const std::string& seen, const std::string& text) override {
+    return Run(SwapRequest(seen, text));
+  }
+
+  absl::StatusOr<State1Keys> ReadState1() override {
+    const std::string prefix = Prefix();
+    const absl::StatusOr<api::RangeResponse> response = Range(prefix, EndOf(prefix));
+    // State 1 needed the whole prefix, so this user has never written it.
+    if (absl::IsPermissionDenied(response.status())) return State1Keys();
+    if (!response.ok()) return response.status();
+    State1Keys keys{{}, response->header().revision()};
+    for (const api::KeyValue& each : response->kvs())
+      keys.values[each.key().substr(prefix.size())] = each.value();
+    return keys;
+  }
+
+  absl::Status ReplaceState1(const State1Keys& seen, const std::string& text) override {
+    const std::string prefix = Prefix();
+    api::TxnRequest request = SwapRequest("", text);
+    api::Compare& unchanged = *request.add_compare();
+    unchanged.set_key(prefix);
+    unchanged.set_range_end(EndOf(prefix));
+    unchanged.set_target(api::Compare::MOD);
+    unchanged.set_result(api::Compare::LESS);
+    unchanged.set_mod_revision(seen.revision + 1);
+    for (const char* const kind : {"nodes/", "numbers/", "table/", "drain/"}) {
+      api::DeleteRangeRequest& range = *request.add_success()->mutable_request_delete_range();
+      range.set_key(prefix + kind);
+      range.set_range_end(EndOf(prefix + kind));
+    }
+    // Without this key a node of state 1 would form a cluster of its own.
+    AddPut(prefix + "config", R"({"format":2})", &request);
+    return Run(request);
+  }
+
+  void Cancel() override {
+    const std::lock_guard lock(mutex_);
+    cancelled_ = true;
+    if (active_ != nullptr) active_->TryCancel();
+  }
+
+ private:
+  std::string Prefix() const { return options_.key.substr(0, options_.key.rfind('/') + 1); }
+
+  absl::StatusOr<api::RangeResponse> Range(const std::string& key, const std::string& end) {
     api::RangeRequest request;
-    request.set_key(options_.key);
+    request.set_key(key);
+    request.set_range_end(end);
     api::RangeResponse response;
     const absl::Status status = Do([&](const Endpoint& endpoint, grpc::ClientContext* context) {
       return endpoint.kv->Range(context, request, &response);
     });
     if (!status.ok()) return status;
-    return response.kvs_size() == 0 ? std::string() : response.kvs(0).value();
+    return response;
   }
 
-  absl::Status Swap(const std::string& seen, const std::string& text) override {
+  api::TxnRequest SwapRequest(const std::string& seen, const std::string& text) const {
     api::TxnRequest request;
     api::Compare& compare = *request.add_compare();
     compare.set_key(options_.key);
@@ -90,9 +153,11 @@ class EtcdStore final : public StateStore {
       compare.set_target(api::Compare::VALUE);
       compare.set_value(seen);
     }
-    api::PutRequest& put = *request.add_success()->mutable_request_put();
-    put.set_key(options_.key);
-    put.set_value(text);
+    AddPut(options_.key, text, &request);
+    return request;
+  }
+
+  absl::Status Run(const api::TxnRequest& request) {
     api::TxnResponse response;
     const absl::Status status = Do([&](const Endpoint& endpoint, grpc::ClientContext* context) {
       return endpoint.kv->Txn(context, request, &response);
@@ -101,13 +166,6 @@ class EtcdStore final : public StateStore {
     return absl::AbortedError("somebody was faster");
   }
 
-  void Cancel() override {
-    const std::lock_guard lock(mutex_);
-    cancelled_ = true;
-    if (active_ != nullptr) active_->TryCancel();
-  }
-
- private:
   // Does `call` with the endpoint that answered last, then with the others. If none does, waits
   // until one is connected. Somebody has to: gRPC goes on with a handshake while a call waits for
   // it, and with calls that fail at once it may never come to its end.

@@ -1,9 +1,11 @@
 #include "cluster/coordinator/node_file.h"
 
+#include <filesystem>
 #include <fstream>
 #include <iterator>
 #include <nlohmann/json.hpp>
 
+#include "absl/strings/ascii.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "broker/base/write_file.h"
@@ -15,15 +17,27 @@ std::string PathIn(const std::string& data_dir) {
   return data_dir + "/cluster";
 }
 
+bool IsState1Id(const std::string& text) {
+  return text.size() == 32 && text.find_first_not_of("0123456789abcdef") == std::string::npos;
+}
+
 }  // namespace
 
 absl::Status NodeFile::Load() {
+  std::error_code error;
+  has_data = std::filesystem::exists(data_dir + "/db", error);
   std::string path = PathIn(data_dir);
   std::ifstream in(path, std::ios::binary);
   const bool own = in.is_open();
   if (!own) in.open(path += ".backup", std::ios::binary);
   if (!in) return absl::OkStatus();
   const std::string text{std::istreambuf_iterator<char>(in), std::istreambuf_iterator<char>()};
+  if (const std::string id(absl::StripAsciiWhitespace(text)); IsState1Id(id)) {
+    state1_id = id;
+    // Backups of that time have the file under its own name, but no process has locked them.
+    restored = !own || !std::filesystem::exists(data_dir + "/LOCK", error);
+    return absl::OkStatus();
+  }
   const nlohmann::json object = nlohmann::json::parse(text, nullptr, false);
   const bool fine = object.is_object() && object.contains("store") && object["store"].is_string() &&
                     object.contains("life") && object["life"].is_number_unsigned() &&
@@ -31,15 +45,21 @@ absl::Status NodeFile::Load() {
                     absl::SimpleHexAtoi(object["store"].get<std::string>(), &store);
   if (!fine) {
     return absl::FailedPreconditionError(
-        absl::StrCat(path,
-                     ": it is damaged, or of a cluster that an older skeinmqd has formed, which "
-                     "this one cannot continue; use an empty directory"));
+        absl::StrCat(path, " is damaged. ", kKeepDirectory,
+                     " If `skeinmqctl cluster copies` on another node shows no offline partition, "
+                     "move the directory aside and start this node with a new one"));
   }
   life = object["life"].get<uint64_t>();
   state = object["state"].get<std::string>();
   restored = !own;
   if (restored) store = life = 0;
   return absl::OkStatus();
+}
+
+absl::Status NodeFile::Superseded(const std::string& node) const {
+  return absl::FailedPreconditionError(absl::StrCat(
+      "node '", node, "' has another data directory by now than ", data_dir,
+      "; start the node with that one. ", kKeepDirectory, " `skeinmqctl store export` shows them"));
 }
 
 absl::Status NodeFile::Save() const {

@@ -14,18 +14,26 @@
 
 namespace skein::cluster {
 
+// Part of each error that refuses a data directory.
+inline constexpr const char* kKeepDirectory =
+    "Keep the data directory: it may hold the only copy of sessions.";
+
 struct NodeFile {
   std::string data_dir;
   replication::StoreId store = 0;  // 0: the directory is new
   uint64_t life = 0;
   std::string state;      // empty: it has not belonged to a cluster
   bool restored = false;  // this is the first start on a backup
+  bool has_data = false;  // a store was there before this start
+  // Of a directory of cluster state 1, whose file has nothing else: the cluster's id. See state1.h.
+  std::string state1_id;
 
-  // The directory may be missing. FailedPrecondition: it is of a version that this one does not
-  // know.
+  // The directory may be missing. FailedPrecondition: the file is damaged.
   absl::Status Load();
   // All of it or nothing, whatever happens meanwhile.
   absl::Status Save() const;
+  // The error for a node that has joined with another data directory since it used this one.
+  absl::Status Superseded(const std::string& node) const;
 };
 
 }  // namespace skein::cluster

@@ -1,7 +1,6 @@
 #include "cluster/coordinator/shared_state.h"
 
 #include <chrono>
-#include <filesystem>
 #include <random>
 #include <thread>
 #include <utility>
@@ -18,9 +17,15 @@ uint64_t Random() {
 
 }  // namespace
 
+std::string RandomId() {
+  return absl::StrCat(absl::Hex(Random()));
+}
+
 SharedState::SharedState(std::unique_ptr<StateStore> store, std::string data_dir,
-                         uint32_t partitions, Logger* log)
-    : store_(std::move(store)), partitions_(partitions), log_(*log), file_{std::move(data_dir)} {}
+                         uint32_t partitions, uint32_t cluster_version, Logger* log)
+    : store_(std::move(store)), partitions_(partitions), log_(*log), file_{std::move(data_dir)} {
+  state_.cluster_version = cluster_version;
+}
 
 absl::Status SharedState::Load() {
   if (absl::Status status = file_.Load(); !status.ok()) return status;
@@ -41,21 +46,23 @@ absl::Status SharedState::Check(const std::string& text) const {
                                                       " partitions, this node is made for ",
                                                       partitions_));
   }
-  std::error_code error;
-  if (state_.id.empty() && !text.empty() &&
-      std::filesystem::exists(file_.data_dir + "/db", error)) {
+  if (state_.id.empty() && !text.empty() && file_.has_data) {
     return absl::FailedPreconditionError(
         absl::StrCat("data_dir ", file_.data_dir,
                      " was not part of this cluster, which has sessions of its own; its sessions "
-                     "would be lost. Use an empty directory, or form a new cluster with this one"));
+                     "would be lost. ",
+                     kKeepDirectory,
+                     " Form a new cluster with it under another cluster.name, or give this node "
+                     "another data_dir"));
   }
   if (!state_.id.empty() && !text.empty() && stored->id != state_.id) {
     return absl::FailedPreconditionError(
         absl::StrCat("data_dir ", file_.data_dir, " belongs to another cluster (", state_.id,
                      ") than the one at the coordinator (", stored->id,
                      "); use the coordinator that it belongs to. If a new node has formed that "
-                     "other cluster: stop it, empty its data_dir, delete the state at the "
-                     "coordinator and run `skeinmqctl cluster recover`"));
+                     "other cluster: stop that node, move its data_dir aside (it has what clients "
+                     "sent to it), remove the state at the coordinator and run "
+                     "`skeinmqctl cluster recover`"));
   }
   if (stored->version >= state_.version) return absl::OkStatus();
   return absl::NotFoundError(absl::StrCat(
@@ -101,7 +108,7 @@ absl::Status SharedState::Write(const std::string& seen, ClusterState next) {
 absl::Status SharedState::Commit(const Edit& edit) {
   for (uint64_t tries = 0; tries < kTries; ++tries) {
     ClusterState next = state_;
-    if (next.id.empty()) next.id = absl::StrCat(absl::Hex(Random()));
+    if (next.id.empty()) next.id = RandomId();
     next.rows.resize(partitions_);
     if (absl::Status status = edit(&next); !status.ok() || next == state_) return status;
     if (absl::Status status = Write(text(), std::move(next)); !absl::IsAborted(status))
@@ -117,7 +124,7 @@ absl::Status SharedState::FormFromBackup(TimeMs now) {
   if (!read.ok()) return read.status();
   const std::string descent = state_.id + "/";
   if (read->empty()) {
-    read = Format(FromBackup(state_, absl::StrCat(descent, absl::Hex(Random())), now));
+    read = Format(FromBackup(state_, descent + RandomId(), now));
     const absl::Status status = store_->Swap("", *read);
     if (!status.ok()) read = absl::IsAborted(status) ? store_->Read() : status;
     if (!read.ok()) return read.status();

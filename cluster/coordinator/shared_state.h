@@ -17,13 +17,19 @@
 
 namespace skein::cluster {
 
+// For the id of a cluster.
+std::string RandomId();
+
 class SharedState {
  public:
   static constexpr int kTries = 50;
   using Edit = std::function<absl::Status(ClusterState*)>;
 
+  // cluster_version: of a cluster that this node forms.
   SharedState(std::unique_ptr<StateStore> store, std::string data_dir, uint32_t partitions,
-              Logger* log);
+              uint32_t cluster_version, Logger* log);
+
+  StateStore* store() { return store_.get(); }
 
   // Reads the data directory's file, and begins its next life; file().Save() makes that last.
   absl::Status Load();

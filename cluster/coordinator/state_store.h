@@ -6,12 +6,26 @@
 // when it does not answer; then nobody knows whether a Swap() was carried out, or will be.
 #pragma once
 
+#include <cstdint>
+#include <map>
 #include <string>
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 
 namespace skein::cluster {
+
+// Trying again does not mend it.
+inline bool IsFinal(const absl::Status& status) {
+  return absl::IsFailedPrecondition(status) || absl::IsUnimplemented(status) ||
+         absl::IsDataLoss(status) || absl::IsResourceExhausted(status);
+}
+
+// Cluster state 1 was many keys of etcd, see state1.h.
+struct State1Keys {
+  std::map<std::string, std::string> values;  // by the rest of the key
+  int64_t revision = 0;
+};
 
 class StateStore {
  public:
@@ -21,6 +35,13 @@ class StateStore {
   virtual absl::StatusOr<std::string> Read() = 0;
   // Replaces `seen`. Aborted: it is another one.
   virtual absl::Status Swap(const std::string& seen, const std::string& text) = 0;
+  // None in a store that state 1 was never kept in.
+  virtual absl::StatusOr<State1Keys> ReadState1() { return State1Keys(); }
+  // Writes the first text in place of these keys, so that nodes that know only state 1 can neither
+  // go on nor start. Aborted: there is a text, or a key was written since.
+  virtual absl::Status ReplaceState1(const State1Keys& /*seen*/, const std::string& text) {
+    return Swap("", text);
+  }
   // Ends the call under way, and all later ones. Any thread.
   virtual void Cancel() = 0;
 };

@@ -13,7 +13,29 @@ bool Understood(const v1::Hello& hello) {
   return hello.version() >= PeerNetOptions::kOldestProtocol && oldest <= PeerNetOptions::kProtocol;
 }
 
+// Empty: each of the two supports the cluster version that the other is at.
+std::string WhyVersionsDiffer(const NodeVersions& ours, const NodeVersions& theirs) {
+  if (theirs.newest >= ours.current && ours.newest >= theirs.current) return {};
+  return absl::StrCat("the cluster is at cluster version ", std::max(ours.current, theirs.current),
+                      ", and ", theirs.newest < ours.current ? "that" : "this",
+                      " node supports only ", std::min(ours.newest, theirs.newest),
+                      "; start it with the newer skeinmqd");
+}
+
 }  // namespace
+
+v1::Versions ToWire(const NodeVersions& versions) {
+  v1::Versions wire;
+  wire.set_current(versions.current);
+  wire.set_newest(versions.newest);
+  wire.set_new_installation(versions.new_installation);
+  return wire;
+}
+
+NodeVersions FromWire(const v1::Versions& versions) {
+  return {std::max(versions.current(), kFirstClusterVersion),
+          std::max(versions.newest(), kFirstClusterVersion), versions.new_installation()};
+}
 
 std::string WhyRefuse(const PeerNetOptions& options, const Numbers& numbers, uint64_t digest,
                       const v1::Hello& hello, int expected, int* node) {
@@ -23,6 +45,9 @@ std::string WhyRefuse(const PeerNetOptions& options, const Numbers& numbers, uin
                         PeerNetOptions::kProtocol);
   if (hello.cluster() != options.cluster)
     return absl::StrCat("cluster '", hello.cluster(), "' instead of '", options.cluster, "'");
+  if (std::string why = WhyVersionsDiffer(options.versions(), FromWire(hello.versions()));
+      !why.empty())
+    return why;
   if (hello.partitions() != options.partitions)
     return absl::StrCat(hello.partitions(), " partitions instead of ", options.partitions);
   if (hello.members() != digest) return "another list of nodes";

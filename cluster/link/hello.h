@@ -18,6 +18,9 @@ using Numbers = std::map<std::string, shard::NodeNumber>;
 // Part of a refusal that may soon be none.
 inline constexpr const char* kNotAMember = "is not a member";
 
+v1::Versions ToWire(const NodeVersions& versions);
+NodeVersions FromWire(const v1::Versions& versions);
+
 // Empty: it may stay, and *node is who it is. expected: whom we dialed, -1 if it dialed us; digest:
 // of our list of nodes, 0 if that changes.
 std::string WhyRefuse(const PeerNetOptions& options, const Numbers& numbers, uint64_t digest,

@@ -97,7 +97,7 @@ std::vector<PeerLink> PeerNet::Impl::Links() {
   std::vector<PeerLink> links;
   for (const auto& [number, member] : known_) {
     const Peer& peer = peers_[number];
-    links.push_back({number, peer.up, peer.heard_at, peer.refused, peer.hears});
+    links.push_back({number, peer.up, peer.heard_at, peer.refused, peer.hears, peer.versions});
   }
   return links;
 }
@@ -291,6 +291,7 @@ v1::Hello PeerNet::Impl::OwnHello() const {
   hello.set_shards(options_.shards);
   hello.set_members(digest_);
   hello.set_release(options_.release);
+  *hello.mutable_versions() = ToWire(options_.versions());
   return hello;
 }
 
@@ -320,6 +321,7 @@ void PeerNet::Impl::WritePing(Stream* stream, StreamState* state) {
     if (peers_[node].up && peers_[node].heard_at > lately) ping.add_hears(node);
   }
   lock.unlock();
+  *ping.mutable_versions() = ToWire(options_.versions());
   ping.set_pong(std::exchange(state->pong, 0));
   ping.set_ping(due ? ++state->ping : 0);
   if (due) {

@@ -22,6 +22,7 @@
 
 #include "absl/status/status.h"
 #include "broker/admin/http.h"
+#include "broker/base/cluster_version.h"
 #include "broker/base/counter.h"
 #include "broker/base/log.h"
 #include "broker/topology/peers.h"
@@ -45,6 +46,7 @@ struct PeerLink {
   TimeMs heard_at = 0;                   // it said something; 0: never
   bool refused = false;                  // nobody listens at its address: the process has ended
   std::vector<shard::NodeNumber> hears;  // by its own word, a second ago
+  NodeVersions versions = {};            // as it said last
 };
 
 // What the link to a peer has counted since the peer was heard of.
@@ -77,6 +79,8 @@ struct PeerNetOptions {
   std::string ca_file, cert_file, key_file;
   Logger* log = nullptr;
   std::function<TimeMs()> clock;  // any thread
+  // This node's, for its peers. Any thread; it must not wait.
+  std::function<NodeVersions()> versions = [] { return NodeVersions(); };
   std::function<void(ShardId shard, shard::PeerEvent event)> deliver;
   // Answers what the operators of other nodes ask; on threads of its own. Empty: nothing is.
   admin::Handler answer;

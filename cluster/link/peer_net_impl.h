@@ -103,6 +103,7 @@ class PeerNet::Impl {
     TimeMs heard_at = 0;
     bool refused = false;
     std::vector<NodeNumber> hears;
+    NodeVersions versions;
     int misses = 0;         // questions in a row that it did not answer
     TimeMs mute_until = 0;  // after kMisses of them: until then nobody waits for it
     // The thread's.

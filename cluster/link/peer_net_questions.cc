@@ -40,7 +40,7 @@ std::vector<std::optional<admin::Response>> PeerNet::Impl::Ask(const std::vector
       nodes.size() - static_cast<size_t>(std::count(askers.begin(), askers.end(), nullptr));
   for (size_t i = 0; i < nodes.size(); ++i) {
     if (askers[i] == nullptr) continue;
-    askers[i]->Ask(hello, question, ms, [answers, i](const v1::Answer* answer) {
+    askers[i]->Ask(hello, question, ms, [answers, i](const v1::Answer* answer, const auto&) {
       const std::lock_guard lock(answers->mutex);
       if (answer != nullptr) {
         admin::Response& response = answers->responses[i].emplace();

@@ -143,6 +143,7 @@ void PeerNet::Impl::TakePing(v1::Ping& ping, StreamState* state) {
     const std::lock_guard lock(mutex_);
     peer.heard_at = options_.clock();
     peer.hears.assign(ping.hears().begin(), ping.hears().end());
+    peer.versions = FromWire(ping.versions());
   }
   state->version = std::max(state->version, ping.version());
   if (!ping.state().empty() && options_.on_state)
@@ -196,6 +197,7 @@ void PeerNet::Impl::OnHello(Stream* stream, StreamState* state, const v1::Hello&
   {
     const std::lock_guard lock(mutex_);
     peer.release = hello.release();
+    peer.versions = FromWire(hello.versions());
   }
   if (state->ours) SetUp(state);
 }

@@ -269,8 +269,12 @@ class QuestionWriter final : public grpc::ClientWriteReactor<v1::Question> {
     StartCall();
   }
   void OnDone(const grpc::Status& status) override {
-    done_(status.ok() ? &answer_ : nullptr);
+    const Asker::Done done = std::move(done_);
+    const v1::Answer answer = std::move(answer_);
+    // First: the asker may let go of the channel once it is told, and gRPC aborts when its last
+    // channel ends on one of its own threads.
     delete this;
+    done(status.ok() ? &answer : nullptr, status.error_message());
   }
 
  private:
@@ -278,7 +282,7 @@ class QuestionWriter final : public grpc::ClientWriteReactor<v1::Question> {
   grpc::ClientContext context_;
   const v1::Question question_;
   v1::Answer answer_;
-  const Asker::Done done_;
+  Asker::Done done_;
 };
 
 class QuestionAsker final : public Asker {

@@ -90,8 +90,8 @@ std::unique_ptr<StreamDialer> MakeDialer(const std::string& address,
 // A way to one peer, over which questions are asked. It has a connection of its own.
 class Asker {
  public:
-  // nullptr: there is no answer.
-  using Done = std::function<void(const v1::Answer*)>;
+  // nullptr: there is no answer, and `error` says why.
+  using Done = std::function<void(const v1::Answer*, const std::string& error)>;
   virtual ~Asker() = default;
   // Calls `done` once, within about `ms`, on a thread of gRPC's.
   virtual void Ask(const v1::Hello& hello, const v1::Question& question, int ms, Done done) = 0;

@@ -61,6 +61,10 @@ int ClusterRecover(AskedNode& node, bool lose_newer) {
   return json["partitions"].empty() || json["recovered"] == true ? kExitOk : kExitProblem;
 }
 
+int ClusterFinalize(AskedNode& node) {
+  return Show(node, {"POST", "/api/v1/cluster/finalize", {}, {}}, &PrintFinalized);
+}
+
 int ClusterRoutes(AskedNode& node, const RoutesOptions& which) {
   HttpRequest request{"GET", "/api/v1/routes", {}, {}};
   if (!which.prefix.empty()) request.query.emplace_back("prefix", which.prefix);

@@ -18,6 +18,7 @@ int ClusterPartitions(AskedNode& node);
 int ClusterCopies(AskedNode& node);
 // Without lose_newer nothing is given up; kExitProblem: partitions stay offline.
 int ClusterRecover(AskedNode& node, bool lose_newer);
+int ClusterFinalize(AskedNode& node);
 // kExitProblem: it is not ready; `out` says what is missing.
 int ClusterReady(AskedNode& node);
 

@@ -52,6 +52,9 @@ void AddClusterCommands(CLI::App* app, NodeCommands* commands) {
       [line](AskedNode& node) { return ClusterRecover(node, line->lose_newer); })
       ->add_flag("--lose-newer", line->lose_newer,
                  "Yes, what only the offline nodes have is lost; without it this is only shown");
+  add("finalize",
+      "Raise the cluster version after an upgrade; the release before cannot run afterwards",
+      ClusterFinalize);
   CLI::App* const routes =
       add("routes", "Show where messages go, by topic filter",
           [line](AskedNode& node) { return ClusterRoutes(node, line->routes); });

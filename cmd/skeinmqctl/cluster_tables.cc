@@ -50,6 +50,20 @@ void PrintRisks(const Json& json, std::ostream& out) {
   tell("coordinator_error", "NO FAILOVER until the coordinator is back: ", "");
 }
 
+void PrintUnfinalized(const Json& json, std::ostream& out) {
+  std::string waiting;
+  for (const Json& feature : json.value("waiting_for_finalize", Json::array()))
+    waiting +=
+        (waiting.empty() ? "" : ", ") + (feature.is_string() ? feature.get<std::string>() : "?");
+  if (waiting.empty()) return;
+  const std::string blocked = TextOf(json, "finalize_blocked");
+  out << "\nNOT FINALIZED: the release before can still take over. Waiting for cluster version "
+      << TextOf(json, "newest_cluster_version") << ": " << waiting << ".\n"
+      << (blocked == "-" ? "`skeinmqctl cluster finalize` raises it."
+                         : "It cannot be raised yet: " + blocked + ".")
+      << "\n";
+}
+
 // "a@17 b@offline": the nodes, each with the last frame of its log.
 std::string CopiesText(const Json& row, bool in_sync) {
   std::string text;
@@ -77,7 +91,8 @@ bool PrintStatus(const Json& json, std::ostream& out, std::ostream& /*err*/) {
              {"partitions", TextOf(json, "partitions") + ", " + TextOf(json, "moving") +
                                 " on the way from here to other nodes"},
              {"copies", TextOf(json, "copies") + " a partition"},
-             {"version", TextOf(json, "version")}},
+             {"version", TextOf(json, "version")},
+             {"cluster version", TextOf(json, "cluster_version")}},
             out);
   out << "\n";
   std::vector<Row> rows = {{"NODE", "STATE", "LINK", "PARTITIONS", "ADDRESS"}};
@@ -90,6 +105,7 @@ bool PrintStatus(const Json& json, std::ostream& out, std::ostream& /*err*/) {
   }
   PrintRows(rows, out);
   PrintRisks(json, out);
+  PrintUnfinalized(json, out);
   return true;
 }
 
@@ -141,6 +157,13 @@ bool PrintRecovery(const Json& json, std::ostream& out, std::ostream& /*err*/) {
   return true;
 }
 
+bool PrintFinalized(const Json& json, std::ostream& out, std::ostream& /*err*/) {
+  if (!json.contains("cluster_version")) return false;
+  out << "the cluster version is " << TextOf(json, "cluster_version")
+      << (Is(json, "raised") ? " now\n" : " already\n");
+  return true;
+}
+
 bool PrintRoutes(const Json& json, std::ostream& out, std::ostream& err) {
   const Json* const routes = ListOf(json, "routes");
   if (routes == nullptr) return false;
@@ -158,7 +181,9 @@ bool PrintRoutes(const Json& json, std::ostream& out, std::ostream& err) {
 bool PrintReady(const Json& json, std::ostream& out) {
   if (!json.is_object() || !json.contains("ready")) return false;
   out << (Is(json, "ready") ? "ready" : "not ready:");
-  if (!Is(json, "ready")) {
+  if (json.contains("waiting")) {
+    out << " " << TextOf(json, "waiting");
+  } else if (!Is(json, "ready")) {
     if (!Is(json, "serving")) out << " no clients are served;";
     if (!Is(json, "joined")) out << " it has not joined the other nodes;";
     if (!Is(json, "lease")) out << " the coordinator does not count on it;";

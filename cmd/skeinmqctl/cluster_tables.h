@@ -12,6 +12,7 @@ bool PrintStatus(const nlohmann::json& json, std::ostream& out, std::ostream& er
 bool PrintPartitions(const nlohmann::json& json, std::ostream& out, std::ostream& err);
 bool PrintCopies(const nlohmann::json& json, std::ostream& out, std::ostream& err);
 bool PrintRecovery(const nlohmann::json& json, std::ostream& out, std::ostream& err);
+bool PrintFinalized(const nlohmann::json& json, std::ostream& out, std::ostream& err);
 bool PrintRoutes(const nlohmann::json& json, std::ostream& out, std::ostream& err);
 bool PrintReady(const nlohmann::json& json, std::ostream& out);
 

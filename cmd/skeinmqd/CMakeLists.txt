@@ -20,10 +20,11 @@ skein_library(skeinmqd_run COLD
   SOURCES
     admin_clients.cc admin_door.cc admin_messages.cc admin_node.cc admin_settings.cc admin_traces.cc ban_book.cc client_memory.cc
     clustering.cc clustering_admin.cc config_board.cc node_history.cc node_metrics.cc random.cc reload.cc run.cc security.cc
-    connector_set.cc sys_publisher.cc
+    connector_set.cc outbox_feeder.cc sys_publisher.cc
   DEPS
     nlohmann_json::nlohmann_json
     absl::time skein::admin skein::admin_dashboard skein::auth skein::cluster_coordinator skein::cluster_link skein::cluster_table
+    skein::cluster_version
     skein::config skein::connectors skein::metrics skein::net skein::shard skein::storage_memory skein::storage_rocksdb)
 
 add_executable(skeinmqd main.cc)

@@ -66,11 +66,18 @@ std::vector<admin::NodeOverview::Door> DoorsOf(const config::Config& config,
 
 }  // namespace
 
-void AdminNode::Attach(shard::Broker* broker, Clustering* cluster, const storage::Store* store) {
+void AdminNode::Attach(shard::Broker* broker, Clustering* cluster, const storage::Store* store,
+                       cluster::VersionKeeper* versions) {
   MutexLock lock(mutex_);
   parts_.broker = broker;
   parts_.cluster = cluster;
   parts_.store = store;
+  parts_.versions = versions;
+}
+
+void AdminNode::SetWaiting(std::string text) {
+  MutexLock lock(mutex_);
+  parts_.waiting = std::move(text);
 }
 
 void AdminNode::Stopping() {
@@ -157,6 +164,7 @@ admin::Readiness AdminNode::Ready() {
   const Parts now = parts();
   admin::Readiness readiness;
   readiness.draining = now.stopping;
+  readiness.waiting = now.waiting;
   if (now.broker == nullptr) return readiness;
   readiness.serving = now.broker->serving();
   readiness.joined = readiness.serving || (now.cluster == nullptr && now.broker->recovered());
@@ -188,6 +196,7 @@ admin::Health AdminNode::Alive() {
 admin::Health AdminNode::Started() {
   const Parts now = parts();
   if (now.broker != nullptr && now.broker->serving()) return {};
+  if (!now.waiting.empty()) return {{now.waiting}};
   if (now.broker == nullptr) return {{"the node opens its store, or joins its cluster"}};
   if (!now.broker->recovered()) return {{"sessions are read from the disk"}};
   return {{"the other nodes' routes are not known yet"}};
@@ -198,6 +207,7 @@ admin::ClusterStatus AdminNode::Single(const Parts& now) const {
   status.node = config_.node_id;
   status.version = config::Version();
   status.cluster = config_.cluster_name;
+  status.cluster_version = now.versions->Status();
   status.coordinator = "none";
   status.partitions = now.broker->partitions();
   status.state = now.broker->serving() ? "serving" : "starting";
@@ -207,6 +217,7 @@ admin::ClusterStatus AdminNode::Single(const Parts& now) const {
 
 absl::StatusOr<admin::ClusterStatus> AdminNode::Cluster() {
   const Parts now = parts();
+  if (!now.waiting.empty()) return absl::UnavailableError(now.waiting);
   if (now.broker == nullptr) return Starting();
   admin::ClusterStatus status = Single(now);
   if (now.cluster == nullptr) return status;
@@ -305,6 +316,12 @@ absl::StatusOr<bool> AdminNode::RestoreState(bool lose_newer) {
 absl::Status AdminNode::Recover(const admin::NewOwners& owners) {
   const absl::StatusOr<Clustering*> cluster = Changeable();
   return cluster.ok() ? (*cluster)->Recover(owners) : cluster.status();
+}
+
+absl::StatusOr<bool> AdminNode::Finalize() {
+  if (const absl::StatusOr<shard::Broker*> running = broker(); !running.ok())
+    return running.status();
+  return parts().versions->Finalize();
 }
 
 admin::PeerAnswers AdminNode::Ask(const admin::Request& request, const std::string& node) {

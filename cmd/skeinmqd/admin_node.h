@@ -42,7 +42,10 @@ class AdminNode final : public admin::Node, public admin::Peers {
   absl::StatusOr<shard::Broker*> serving();
 
   // All run; cluster: null if the node is alone; store: null if nothing is written to disk.
-  void Attach(shard::Broker* broker, Clustering* cluster, const storage::Store* store);
+  void Attach(shard::Broker* broker, Clustering* cluster, const storage::Store* store,
+              cluster::VersionKeeper* versions);
+  // Before Attach(): what an operator has to do before the node can start; empty: nothing.
+  void SetWaiting(std::string text);
   // Main, about once a second: remembers the figures.
   void Tick();
   // It is not ready from now on, whatever the broker says.
@@ -63,6 +66,7 @@ class AdminNode final : public admin::Node, public admin::Peers {
   absl::StatusOr<std::vector<admin::LocalLog>> Logs() override;
   absl::StatusOr<bool> RestoreState(bool lose_newer) override;
   absl::Status Recover(const admin::NewOwners& owners) override;
+  absl::StatusOr<bool> Finalize() override;
   admin::PeerAnswers Ask(const admin::Request& request, const std::string& node) override;
 
  private:
@@ -70,7 +74,9 @@ class AdminNode final : public admin::Node, public admin::Peers {
     shard::Broker* broker = nullptr;
     Clustering* cluster = nullptr;
     const storage::Store* store = nullptr;
+    cluster::VersionKeeper* versions = nullptr;
     bool stopping = false;
+    std::string waiting;
   };
   Parts parts();
   // All but what a census knows, and latencies.

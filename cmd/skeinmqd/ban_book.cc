@@ -10,6 +10,7 @@
 #include "absl/strings/escaping.h"
 #include "broker/base/absl_view.h"
 #include "broker/base/json_text.h"
+#include "broker/node/broker.h"
 
 namespace skein {
 namespace {
@@ -37,6 +38,17 @@ std::optional<Name> NameOf(std::string_view topic) {
   return std::nullopt;
 }
 
+// A range with all of IPv4 in it, or all of IPv6 that is in use.
+bool BansEverybody(const Name& name) {
+  const std::optional<AddressRange> range =
+      name.kind == auth::BanKind::kAddress ? AddressRange::Parse(name.who) : std::nullopt;
+  const auto covers = [&range](std::string_view text) {
+    const AddressRange all = *AddressRange::Parse(text);
+    return range->bits() <= all.bits() && range->Contains(all.first());
+  };
+  return range && (covers("0.0.0.0/0") || covers("2000::/3"));
+}
+
 }  // namespace
 
 std::string BanBook::TopicOf(auth::BanKind kind, const std::string& who) {
@@ -60,10 +72,8 @@ void BanBook::Apply(const mqtt::Message& message) {
     return;
   }
   if (!message.from_broker()) {
-    log_.Log(
-        LogLevel::kWarn, "ban.ignored",
-        {{"banned", name->who},
-         {"why", "no node has set it, or one of an older version; set it again if it is wanted"}});
+    log_.Log(LogLevel::kWarn, "ban.ignored",
+             {{"banned", name->who}, {"why", "no node has set it; set it again if it is wanted"}});
     return;
   }
   const Json json = Json::parse(message.payload(), nullptr, false);
@@ -81,6 +91,48 @@ void BanBook::Apply(const mqtt::Message& message) {
   }
 }
 
+// One millisecond younger on every node: it replaces the original, and no later change.
+mqtt::MessagePtr BanBook::Import(const mqtt::Message& message) {
+  const std::optional<Name> name = NameOf(message.topic());
+  if (!name) return {};
+  const std::string_view kind = kKinds[static_cast<size_t>(name->kind)];
+  const bool everybody = BansEverybody(*name);
+  if (everybody) {
+    log_.Log(LogLevel::kWarn, "ban.ignored",
+             {{"banned", name->who},
+              {"why",
+               "this ban of release 43dda70 would ban everybody, and a client may have forged it; "
+               "it is removed"}});
+  } else {
+    log_.Log(LogLevel::kWarn, "ban.imported",
+             {{"kind", kind},
+              {"banned", name->who},
+              {"text",
+               "in release 43dda70 a client could forge a ban; if no operator has set this one, "
+               "lift it with `skeinmqctl bans remove`"}});
+  }
+  mqtt::Message::Init init;
+  init.topic = message.topic();
+  if (!everybody) init.payload = message.payload();
+  if (!everybody && message.has_expiry()) init.expiry_seconds = message.expiry_seconds();
+  init.qos = message.qos();
+  init.retain = true;
+  init.received_at = message.received_at() + 1;
+  init.from_broker = true;
+  return mqtt::Message::Make(init);
+}
+
+void BanBook::SaveImported(shard::Broker* broker) {
+  if (imported_.empty()) return;
+  broker->Ask(0, std::make_shared<shard::Question>(
+                     [imported = std::exchange(imported_, {})](shard::Core* core) {
+                       shard::ShardState& state = core->state();
+                       for (const mqtt::MessagePtr& message : imported)
+                         state.last_lsn = state.ports.store->AppendRetained(message);
+                       return shard::Question::Left::kNothing;
+                     }));
+}
+
 void BanBook::Load(shard::RetainedStore* retained, TimeMs now) {
   constexpr size_t kAtOnce = 256;
   std::binary_semaphore woken(0);
@@ -88,10 +140,19 @@ void BanBook::Load(shard::RetainedStore* retained, TimeMs now) {
   for (;;) {
     std::vector<mqtt::MessagePtr> messages;
     const auto result = reader->Read(now, kAtOnce, &messages);
-    for (const mqtt::MessagePtr& message : messages)
-      Apply(*message);
-    if (result == shard::RetainedReader::Result::kDone) return;
+    for (const mqtt::MessagePtr& message : messages) {
+      if (message->from_broker()) {
+        Apply(*message);
+      } else if (mqtt::MessagePtr imported = Import(*message)) {
+        imported_.push_back(std::move(imported));
+      }
+    }
+    if (result == shard::RetainedReader::Result::kDone) break;
     if (result == shard::RetainedReader::Result::kPending) woken.acquire();
+  }
+  for (const mqtt::MessagePtr& message : imported_) {
+    retained->Merge(message, now);
+    Apply(*message);
   }
 }
 

@@ -9,6 +9,7 @@
 
 #include <atomic>
 #include <string>
+#include <vector>
 
 #include "broker/auth/bans.h"
 #include "broker/base/log.h"
@@ -16,13 +17,19 @@
 #include "broker/retained/retained_store.h"
 
 namespace skein {
+namespace shard {
+class Broker;
+}
 
 class BanBook {
  public:
   BanBook(auth::Bans* bans, Logger* log) : bans_(*bans), log_(*log) {}
 
-  // Those that the store has.
+  // Those that the store has. Release 43dda70 did not note that a node had made a ban, and let
+  // clients write them too: each of those is imported and logged, unless it would ban everybody.
   void Load(shard::RetainedStore* retained, TimeMs now);
+  // Has the broker, which runs by now, write them; until then a start imports them again.
+  void SaveImported(shard::Broker* broker);
   // One that came, or that was taken back. Only what a node has made is a ban, whatever its topic.
   void Apply(const mqtt::Message& message);
 
@@ -35,9 +42,13 @@ class BanBook {
   void NoteChange() { changed_ = true; }
 
  private:
+  // What takes the place of a ban of 43dda70 in the store; null: it is no ban.
+  mqtt::MessagePtr Import(const mqtt::Message& message);
+
   auth::Bans& bans_;
   Logger& log_;
   std::atomic<bool> changed_{false};
+  std::vector<mqtt::MessagePtr> imported_;
 };
 
 }  // namespace skein

@@ -15,6 +15,7 @@
 #include "broker/base/read_file.h"
 #include "cluster/coordinator/etcd_store.h"
 #include "cluster/coordinator/kubernetes_store.h"
+#include "cluster/link/old_peers.h"
 #include "cluster/table/rendezvous.h"
 #include "cmd/skeinmqd/flags.h"
 #include "cmd/skeinmqd/listener_url.h"
@@ -94,13 +95,32 @@ absl::Status Clustering::Join(const sigset_t& signals, shard::BrokerOptions* opt
   net_options_.cert_file = config_.cluster_cert_file;
   net_options_.key_file = config_.cluster_key_file;
   net_options_.log = log_;
+  net_options_.versions = [versions = ports_.versions] { return versions->versions(); };
   options->digest_interval_ms = config_.cluster_digest_interval_ms;
   if (config_.coordinator() != nullptr) return JoinCoordinator(signals, options);
   if (config_.cluster_peers.size() > shard::kMaxNodes)
     return absl::InvalidArgumentError(absl::StrCat("cluster.peers: ", config_.cluster_peers.size(),
                                                    " nodes; at most ", shard::kMaxNodes));
   JoinFixed(options);
-  return absl::OkStatus();
+  return AwaitOldPeers(signals);
+}
+
+void Clustering::NoteWaiting(const std::string& text) {
+  if (std::exchange(waiting_, text) == text) return;
+  if (!text.empty()) log_->Log(LogLevel::kError, "cluster.upgrade_waits", {{"text", text}});
+  ports_.on_waiting(text);
+}
+
+absl::Status Clustering::AwaitOldPeers(const sigset_t& signals) {
+  while (!SignalWaits(signals)) {
+    const absl::StatusOr<std::vector<std::string>> old = cluster::FindOldPeers(net_options_);
+    // Start() says what is wrong with the certificates.
+    const bool waits = old.ok() && !old->empty();
+    NoteWaiting(waits ? cluster::OldNodesRun(*old) : "");
+    if (!waits) return absl::OkStatus();
+    std::this_thread::sleep_for(std::chrono::seconds(1));
+  }
+  return absl::CancelledError("stopped while waiting for the other nodes");
 }
 
 void Clustering::JoinFixed(shard::BrokerOptions* options) {
@@ -132,6 +152,9 @@ absl::Status Clustering::JoinCoordinator(const sigset_t& signals, shard::BrokerO
   coordinator.policy = {config_.cluster_copies, config_.cluster_min_copies,
                         TimeMs{config_.cluster_replace_after} * 1'000};
   coordinator.lease_ms = TimeMs{config_.cluster_lease_seconds} * 1'000;
+  coordinator.cluster_version = ports_.versions->initial();
+  coordinator.prepare_store = ports_.prepare_store;
+  coordinator.on_waiting = [this](const std::string& text) { NoteWaiting(text); };
   coordinator.log = log_;
   coordinator.clock = [clock = net::Clock()] { return clock.Now(); };
   coordinator.wall_clock = net::Clock::Wall;
@@ -178,6 +201,7 @@ absl::Status Clustering::Start() {
   // From the moment that it lives, subscribers everywhere wait for its answers.
   while (!broker_->recovered())
     std::this_thread::sleep_for(std::chrono::milliseconds(2));
+  outbox_.Run(broker_);  // before clients can publish what would overtake it
   coordinator_->Start(Events(), [broker = broker_] { return broker->serving(); });
   return absl::OkStatus();
 }

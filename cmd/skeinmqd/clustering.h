@@ -8,7 +8,9 @@
 
 #include <atomic>
 #include <csignal>
+#include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -20,7 +22,9 @@
 #include "cluster/coordinator/coordinator.h"
 #include "cluster/link/grpc_log.h"
 #include "cluster/link/peer_net.h"
+#include "cluster/version/version_keeper.h"
 #include "cmd/skeinmqd/config.h"
+#include "cmd/skeinmqd/outbox_feeder.h"
 
 namespace skein {
 
@@ -42,7 +46,15 @@ struct Standing {
   std::string coordinator_error;
 };
 
-class Clustering {
+// What joining needs of the rest of the process.
+struct JoinPorts {
+  cluster::VersionKeeper* versions = nullptr;
+  cluster::PrepareStore prepare_store;
+  // What an operator has to do before the node can join; an empty text: nothing any more.
+  std::function<void(const std::string&)> on_waiting;
+};
+
+class Clustering final : public cluster::VersionPeers {
  public:
   // Wakes the main thread of a node that was deposed. Not SIGTERM, which has to end the process.
   static constexpr int kDeposedSignal = SIGUSR2;
@@ -51,9 +63,13 @@ class Clustering {
     return config.cluster_peers.size() > 1 || config.coordinator() != nullptr;
   }
 
-  Clustering(const config::Config& config, Logger* log)
-      : config_(config), log_(log), grpc_log_(log) {}
-  ~Clustering() { Stop(); }
+  Clustering(const config::Config& config, JoinPorts ports, Logger* log)
+      : config_(config),
+        ports_(std::move(ports)),
+        log_(log),
+        grpc_log_(log),
+        outbox_(config.data_dir, log) {}
+  ~Clustering() override { Stop(); }
 
   // Before the stores are opened. Cancelled: one of the signals came while it waited.
   absl::Status Join(const sigset_t& signals, shard::BrokerOptions* options);
@@ -95,6 +111,9 @@ class Clustering {
   absl::Status Forget(const std::string& node);
   absl::StatusOr<bool> RestoreState(bool lose_newer);
   absl::Status Recover(const admin::NewOwners& owners);
+  std::vector<cluster::PeerVersions> Versions() const override;
+  std::optional<uint32_t> Committed() const override;
+  absl::Status Commit(uint32_t version) override;
   // About once a second: what follows when the last partition is gone. True: the process has to
   // end, for the node has left.
   bool Tick();
@@ -102,12 +121,18 @@ class Clustering {
  private:
   absl::Status JoinCoordinator(const sigset_t& signals, shard::BrokerOptions* options);
   void JoinFixed(shard::BrokerOptions* options);
+  absl::Status AwaitOldPeers(const sigset_t& signals);
+  void NoteWaiting(const std::string& text);
+  std::vector<cluster::PeerVersions> VersionsOf(const std::vector<cluster::Member>& members) const;
   cluster::CoordinatorEvents Events();
   void ToAllShards(const shard::PeerEvent& event);
 
   const config::Config& config_;
+  const JoinPorts ports_;
   Logger* const log_;
   const cluster::GrpcLog grpc_log_;
+  OutboxFeeder outbox_;
+  std::string waiting_;  // as it was logged last
   cluster::PeerNetOptions net_options_;
   std::unique_ptr<cluster::Coordinator> coordinator_;  // null: a fixed list
   std::unique_ptr<cluster::PeerNet> net_;

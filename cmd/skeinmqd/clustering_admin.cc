@@ -17,6 +17,13 @@ bool Contains(const std::vector<shard::NodeNumber>& numbers, shard::NodeNumber n
   return std::find(numbers.begin(), numbers.end(), number) != numbers.end();
 }
 
+std::vector<cluster::Member> MembersIn(const cluster::ClusterState& state) {
+  std::vector<cluster::Member> members;
+  for (const auto& [name, node] : state.nodes)
+    members.push_back({name, node.address, node.number});
+  return members;
+}
+
 }  // namespace
 
 Clustering::Phase Clustering::phase() const {
@@ -142,7 +149,40 @@ absl::Status Clustering::Recover(const admin::NewOwners& owners) {
   return coordinator_->Recover(owners);
 }
 
+std::vector<cluster::PeerVersions> Clustering::VersionsOf(
+    const std::vector<cluster::Member>& members) const {
+  const std::vector<cluster::PeerLink> links =
+      net_ == nullptr ? std::vector<cluster::PeerLink>() : net_->Links();
+  std::vector<cluster::PeerVersions> peers;
+  for (const cluster::Member& member : members) {
+    if (member.number == net_options_.self) continue;
+    peers.push_back({member.node, std::nullopt});
+    for (const cluster::PeerLink& link : links) {
+      if (link.node == member.number && link.up) peers.back().versions = link.versions;
+    }
+  }
+  return peers;
+}
+
+std::vector<cluster::PeerVersions> Clustering::Versions() const {
+  return VersionsOf(coordinator_ == nullptr ? net_options_.members
+                                            : MembersIn(coordinator_->View().state));
+}
+
+std::optional<uint32_t> Clustering::Committed() const {
+  if (coordinator_ == nullptr) return std::nullopt;
+  return coordinator_->View().state.cluster_version;
+}
+
+absl::Status Clustering::Commit(uint32_t version) {
+  if (coordinator_ == nullptr) return absl::OkStatus();
+  return coordinator_->RaiseVersion(version, [this, version](const cluster::ClusterState& state) {
+    return cluster::CheckSupport(version, VersionsOf(MembersIn(state)));
+  });
+}
+
 bool Clustering::Tick() {
+  if (coordinator_ != nullptr) outbox_.Run(broker_);
   if (coordinator_ == nullptr || !draining_ || coordinator_->owned() > 0) return false;
   // Again each time: a client may have been between two shards.
   shard::PeerEvent event;

@@ -219,6 +219,7 @@ struct Config {
   uint32_t cluster_lease_seconds = 10;
   uint32_t cluster_copies = 2;
   uint32_t cluster_min_copies = 1;
+  uint32_t cluster_version = 0;          // 0: not set
   uint32_t cluster_replace_after = 300;  // seconds
   uint32_t cluster_drain_timeout_ms = 30'000;
   LogLevel log_level = LogLevel::kInfo;

@@ -1,5 +1,6 @@
 // See keys.h. The table first, then what is done with it.
 #include "cmd/skeinmqd/keys.h"
+#include "broker/base/cluster_version.h"
 
 #include <algorithm>
 
@@ -133,18 +134,22 @@ constexpr Field kKeys[] = {
     Text<&Config::cluster_etcd_key_file>("cluster.etcd_key_file", kPath, "PEM: its key."),
     Number<&Config::cluster_lease_seconds>(
         "cluster.lease_seconds", Unit::kCount, {3, 600},
-        "A node that the others have not heard from for so long is not waited for any more."),
+        "How long SUBACK still waits for a node that was marked offline. It is not the failover "
+        "time, which is 3 s of silence."),
     Number<&Config::cluster_copies>(
         "cluster.copies", Unit::kCount, {1, 5},
         "On how many nodes each durable session is kept, with a coordinator: "
-        "with 2 the loss of any one node "
-        "loses nothing. Where there are fewer nodes, on all."),
+        "with 2 it outlives one node's disk. Where there are fewer nodes, on all."),
     Number<&Config::cluster_min_copies>("cluster.min_copies", Unit::kCount, {1, 5},
                                         "Nothing is acknowledged that is on fewer nodes: "
                                         "publishers and durable clients are refused instead."),
     Number<&Config::cluster_replace_after>(
         "cluster.replace_after", Unit::kSeconds, {0, 31'536'000},
         "After so long without a node its copies are made again on others."),
+    Number<&Config::cluster_version>(
+        "cluster.version", Unit::kCount, {0, kNewestClusterVersion},
+        "The cluster version rises to this once all members support it, and a new installation "
+        "starts at it. It never falls. 0: only `skeinmqctl cluster finalize` raises it."),
     Number<&Config::cluster_drain_timeout_ms>(
         "cluster.drain_timeout_ms", Unit::kMilliseconds, {0, 3'600'000},
         "How long a node that stops may take to hand its sessions over; with a coordinator."),
@@ -175,7 +180,8 @@ constexpr Field kKeys[] = {
         "PEM: the authority of operators' certificates. Requests with one need no token."),
     Text<&Config::admin_client_roles>(
         "admin.tls.client_roles", kRoles,
-        "What operators may do, by the common name of their certificate; others may nothing.")
+        "What operators may do, by the common name of their certificate; other names have "
+        "no role.")
         .Of(kAdminRoles),
     Text<&Config::backup_directory>(
         "backup.directory", kPath,
@@ -324,7 +330,8 @@ constexpr Field kKeys[] = {
                                      "Then: new connections are closed at accept."),
     Number<&Limits::max_queued_bytes>(
         "limits.max_queued_bytes", Unit::kBytes, {kKiB, kTiB},
-        "Bytes of messages that one session waits for or has not acknowledged. Beyond: as above."),
+        "Bytes of messages that one session waits for or has not acknowledged. Beyond: "
+        "limits.queue_drop says which message is dropped."),
     Number<&Limits::max_total_queued_bytes>("limits.max_total_queued_bytes", Unit::kBytes,
                                             {kMiB, kTiB},
                                             "The same of all durable sessions of the node: what is "

@@ -33,6 +33,7 @@
 #include "cmd/skeinmqd/sys_publisher.h"
 #include "storage/memory/retained_store.h"
 #include "storage/memory/session_store.h"
+#include "storage/rocksdb/inherited_outbox.h"
 #include "storage/rocksdb/store.h"
 
 extern char** environ;
@@ -192,6 +193,19 @@ class Stores {
   std::unique_ptr<skein::storage::Store> disk_;
 };
 
+skein::cluster::VersionKeeper::Options VersionOptions(const skein::config::Config& config,
+                                                      skein::Logger* log) {
+  const std::string& folder = config.data_dir;
+  skein::cluster::VersionKeeper::Options options{{}, config.cluster_version, {}, log};
+  options.raise_store = [&folder](uint32_t version) {
+    return folder.empty() ? absl::OkStatus() : skein::storage::RaiseFormat(folder, version);
+  };
+  // One that cannot be read is refused when the store opens.
+  if (const auto format = skein::storage::ReadFormat(folder); format.ok() && !folder.empty())
+    options.stored = format->version;
+  return options;
+}
+
 // --check-config: the configuration was read without a mistake; now the files that it names.
 int Check(const Options& options) {
   skein::Security security(options.config, nullptr);
@@ -219,6 +233,7 @@ class Node {
         security_(options.config, log),
         connectors_(log),
         admin_(options.config, &connectors_, log),
+        versions_(VersionOptions(options.config, log)),
         bans_(security_.bans(), log) {}
 
   // Each of these: a value is what the process ends with, before it has served anybody.
@@ -255,6 +270,7 @@ class Node {
   skein::ConnectorSet connectors_;
   skein::AdminDoor admin_;
   skein::shard::BrokerOptions broker_options_;
+  skein::cluster::VersionKeeper versions_;
   std::unique_ptr<skein::Clustering> cluster_;  // null: the node is alone
   Stores stores_;
   std::unique_ptr<skein::ClientMemory> client_memory_;
@@ -280,7 +296,16 @@ Node::Exit Node::Open() {
 Node::Exit Node::Join() {
   broker_options_ = MakeBrokerOptions(options_.config, &security_);
   if (!skein::Clustering::Wanted(options_.config) || options_.repair) return std::nullopt;
-  cluster_ = std::make_unique<skein::Clustering>(options_.config, &log_);
+  skein::JoinPorts ports{&versions_};
+  ports.prepare_store = [this]() -> absl::StatusOr<std::vector<skein::session::PartitionId>> {
+    Stores old;
+    if (absl::Status opened = old.Open(options_, broker_options_, &log_, nullptr); !opened.ok())
+      return opened;
+    return skein::storage::SetOutboxAside(old.disk(), options_.config.data_dir);
+  };
+  ports.on_waiting = [this](const std::string& text) { admin_.node().SetWaiting(text); };
+  cluster_ = std::make_unique<skein::Clustering>(options_.config, std::move(ports), &log_);
+  versions_.Attach(cluster_.get());
   const absl::Status joined = cluster_->Join(signals_, &broker_options_);
   if (joined.ok()) return std::nullopt;
   if (absl::IsCancelled(joined)) return ExitCode::kExitOk;
@@ -291,7 +316,10 @@ Node::Exit Node::OpenStores(std::shared_ptr<rocksdb::FileSystem> file_system) {
   const absl::Status opened =
       stores_.Open(options_, broker_options_, &log_, std::move(file_system));
   if (!opened.ok()) return Fail("store.failed", opened, ExitCode::kExitRuntime);
-  if (!options_.repair) return std::nullopt;
+  if (!options_.repair) {
+    versions_.Tick();
+    return std::nullopt;
+  }
   stores_.Stop();
   log_.Log(LogLevel::kInfo, "store.repaired", {{"data_dir", options_.config.data_dir}});
   return ExitCode::kExitOk;
@@ -336,10 +364,11 @@ Node::Exit Node::Serve() {
   broker_ = std::make_unique<skein::shard::Broker>(broker_options_, Ports());
   if (const absl::Status started = Start(); !started.ok())
     return Fail("broker.failed", started, ExitCode::kExitRuntime);
+  bans_.SaveImported(broker_.get());
   connectors_.SetBroker(broker_.get());
   connectors_.Apply(std::move(prepared_));
   admin_.settings().Attach({security_.bans(), &bans_, stores_.backup()});
-  admin_.node().Attach(broker_.get(), cluster_.get(), stores_.disk());
+  admin_.node().Attach(broker_.get(), cluster_.get(), stores_.disk(), &versions_);
   admin_.metrics().Attach(
       {broker_.get(), cluster_.get(), stores_.disk(), &security_, &log_, &connectors_});
   TellListeners();
@@ -390,6 +419,7 @@ int Node::WaitForStop() {
     security_.Tick();
     sys.Tick();
     admin_.node().Tick();
+    versions_.Tick();
     if (cluster_ != nullptr && cluster_->Tick()) return 0;
     const bool changed = options_.config.reload_watch && reloader_.FilesChanged();
     const bool by_operator = admin_.board().TakeAsked();

@@ -1,7 +1,7 @@
 skein_library(storage_rocksdb
   SOURCES apply.cc backup.cc body_uses.cc checkpointer.cc committer.cc crc32c.cc data_dir.cc database.cc
-    database_inspection.cc disk_space.cc fatal.cc frame_builder.cc inspect.cc interval_set.cc kept_note.cc keys.cc overlay_db.cc
-    partition_copy.cc partition_states.cc patient_fs.cc queue_page.cc replay.cc retained_reader.cc retained_store.cc
+    database_inspection.cc disk_space.cc fatal.cc frame_builder.cc inherited_outbox.cc inspect.cc interval_set.cc kept_note.cc keys.cc
+    overlay_db.cc partition_copy.cc partition_states.cc patient_fs.cc queue_page.cc replay.cc retained_reader.cc retained_store.cc
     retained_value.cc rocks_log.cc session_page.cc session_row.cc session_row_codec.cc session_rows.cc session_store.cc
     shared_logs.cc sorted_batch.cc staged_record.cc staging.cc state_reader.cc store.cc sweeper.cc verify.cc verify_partition.cc
     wal_check.cc

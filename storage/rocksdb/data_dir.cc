@@ -21,6 +21,12 @@ absl::Status Failed(const std::string& what, const std::string& path) {
   return absl::UnavailableError(absl::StrCat(what, " ", path, ": ", std::strerror(errno)));
 }
 
+absl::Status WriteFormat(const std::string& data_dir, const Format& format) {
+  return WriteFile(
+      data_dir + "/FORMAT", 0640,
+      absl::StrCat("version ", format.version, "\npartitions ", format.partitions, "\n"));
+}
+
 }  // namespace
 
 absl::StatusOr<Format> ReadFormat(const std::string& data_dir) {
@@ -41,6 +47,12 @@ absl::StatusOr<Format> ReadFormat(const std::string& data_dir) {
   }
   if (!versioned) return absl::DataLossError(absl::StrCat(path, ": not a FORMAT file"));
   return format;
+}
+
+absl::Status RaiseFormat(const std::string& data_dir, uint32_t version) {
+  const absl::StatusOr<Format> format = ReadFormat(data_dir);
+  if (!format.ok() || format->version >= version) return format.status();
+  return WriteFormat(data_dir, {version, format->partitions});
 }
 
 absl::StatusOr<std::unique_ptr<DataDir>> DataDir::Open(const std::string& path,
@@ -92,8 +104,7 @@ absl::Status DataDir::CheckFormat(uint32_t partitions) {
           path_, " holds a database, but not the file FORMAT that says of which kind"));
     }
     // Its sync of the folder is also the one of db.
-    return WriteFile(path, 0640,
-                     absl::StrCat("version ", kFormatVersion, "\npartitions ", partitions, "\n"));
+    return WriteFormat(path_, {kFirstClusterVersion, partitions});
   }
   if (!format.ok()) return format.status();
   if (format->version > kFormatVersion) {

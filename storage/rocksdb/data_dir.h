@@ -11,19 +11,24 @@
 #include <string>
 
 #include "absl/status/statusor.h"
+#include "broker/base/cluster_version.h"
 
 namespace skein::storage {
 
-// The version of everything in a data directory; raised when an older reader would go wrong.
-inline constexpr uint32_t kFormatVersion = 1;
+// The newest version of a data directory that this program reads. A directory has the number of
+// the highest cluster version that its node has reached.
+inline constexpr uint32_t kFormatVersion = kNewestClusterVersion;
 
 struct Format {
-  uint32_t version = kFormatVersion;
+  uint32_t version = kFirstClusterVersion;
   uint32_t partitions = 0;
 };
 
 // The content of <data_dir>/FORMAT. NotFound: there is none.
 absl::StatusOr<Format> ReadFormat(const std::string& data_dir);
+// From now on programs that read only lower versions refuse the directory. Never lowers it. For the
+// process that has the directory open.
+absl::Status RaiseFormat(const std::string& data_dir, uint32_t version);
 
 class DataDir {
  public:

@@ -33,6 +33,7 @@ absl::StatusOr<std::unique_ptr<StoreView>> StoreView::Open(const std::string& da
   absl::StatusOr<std::unique_ptr<Database>> database = Database::OpenForInspection(data_dir);
   if (!database.ok()) return database.status();
   std::unique_ptr<StoreView> view(new StoreView(std::move(*database), running));
+  view->format_version_ = ReadFormat(data_dir).value_or(Format()).version;
   if (absl::Status status = view->states_->Load(); !status.ok()) return status;
   for (session::PartitionId partition = 0; partition < view->partitions(); ++partition) {
     if (absl::Status status = view->Replay(partition); !status.ok()) return status;
@@ -51,9 +52,6 @@ StoreView::StoreView(std::unique_ptr<Database> database, bool running)
 
 StoreView::~StoreView() = default;
 
-uint32_t StoreView::format_version() const {
-  return kFormatVersion;
-}
 uint32_t StoreView::partitions() const {
   return database_->partitions();
 }

@@ -46,7 +46,7 @@ class StoreView {
   static absl::StatusOr<std::unique_ptr<StoreView>> Open(const std::string& data_dir);
   ~StoreView();
 
-  uint32_t format_version() const;
+  uint32_t format_version() const { return format_version_; }
   uint32_t partitions() const;
   bool running() const { return running_; }  // a broker used the store when it was opened
 
@@ -76,6 +76,7 @@ class StoreView {
     uint64_t applied = 0;
   };
   std::vector<LogRange> logs_;  // by partition
+  uint32_t format_version_ = 0;
 };
 
 }  // namespace skein::storage

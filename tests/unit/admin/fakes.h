@@ -37,6 +37,7 @@ class FakeNode final : public Node {
   absl::StatusOr<std::vector<LocalLog>> Logs() override { return std::vector<LocalLog>(); }
   absl::StatusOr<bool> RestoreState(bool) override { return false; }
   absl::Status Recover(const NewOwners&) override { return answer; }
+  absl::StatusOr<bool> Finalize() override { return true; }
   absl::Status Drain() override { return answer; }
   absl::Status Leave() override { return answer; }
   absl::Status Forget(const std::string& node) override {

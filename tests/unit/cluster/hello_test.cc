@@ -38,6 +38,15 @@ TEST_F(HelloTest, WhoIsLikeUsMayStay) {
   EXPECT_EQ(node_, 1);
 }
 
+TEST_F(HelloTest, BothHaveToSupportTheClusterVersion) {
+  options_.versions = [] { return NodeVersions{2, 2}; };
+  EXPECT_THAT(Refusal(), HasSubstr("cluster version 2, and that node supports only 1"));
+  *hello_.mutable_versions() = ToWire({1, 2});
+  EXPECT_EQ(Refusal(), "");
+  *hello_.mutable_versions() = ToWire({3, 3});
+  EXPECT_THAT(Refusal(), HasSubstr("cluster version 3, and this node supports only 2"));
+}
+
 TEST_F(HelloTest, ANewerReleaseThatStillSpeaksOurVersionMayStay) {
   hello_.set_version(PeerNetOptions::kProtocol + 1);
   hello_.set_oldest(PeerNetOptions::kProtocol);

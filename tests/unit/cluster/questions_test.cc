@@ -10,8 +10,11 @@
 
 #include "broker/net/clock.h"
 #include "broker/net/listener.h"
+#include "cluster/link/door.h"
+#include "cluster/link/old_peers.h"
 #include "cluster/link/peer_net.h"
 #include "cluster/link/question_desk.h"
+#include "cluster/link/stream.h"
 
 namespace skein::cluster {
 namespace {
@@ -56,6 +59,27 @@ admin::Response Echo(const admin::Request& request) {
     body += "|" + name + "=" + value;
   EXPECT_TRUE(request.from_node);
   return {201, body + "|" + request.body, {}};
+}
+
+TEST_F(QuestionsTest, APeerOfProtocol3IsFoundAndNoOther) {
+  // It refuses as 43dda70 does, which looks for the cluster's name in the question.
+  const auto old = ServeStreams(
+      {}, nullptr,
+      {[](const auto&, const auto&) { return "cluster '' instead of 'skeinmq'"; }, {}});
+  auto listener = net::Listener::Bind({"127.0.0.1", 0});
+  members_.push_back({"old", "127.0.0.1:" + std::to_string(listener->endpoint().port), 2});
+  members_.push_back({"offline", FreeAddress(), 3});
+  Door door(*std::move(listener), *net::EventLoop::Create(),
+            {[&old](net::Fd fd) { old->Adopt(std::move(fd)); }, {}});
+  const auto b = Start(1, Echo);
+  PeerNetOptions options;
+  options.members = members_;
+  std::vector<std::string> found;
+  for (int tries = 0; tries < 60 && found.empty(); ++tries)  // each has a second
+    found = *FindOldPeers(options);
+  EXPECT_THAT(found, testing::ElementsAre("old"));
+  door.Stop();
+  old->Shutdown();
 }
 
 TEST_F(QuestionsTest, EitherSideAsksAndIsAnswered) {

@@ -3,6 +3,8 @@
 
 #include <gtest/gtest.h>
 
+#include "storage/memory/retained_store.h"
+
 namespace skein {
 namespace {
 
@@ -25,6 +27,24 @@ TEST(BanBookTest, OnlyWhatANodeHasMadeIsOne) {
   book.Apply(*BanOf("real", "{}", true));
   ASSERT_EQ(bans.List().size(), 1u);
   EXPECT_EQ(bans.List()[0].who, "real");
+}
+
+TEST(BanBookTest, OfTheOldReleaseAllAreImportedButThoseOfEverybody) {
+  storage::MemoryRetainedStore store{Limits()};
+  for (const char* const range :
+       {"0.0.0.0/0", "9.9.9.9/0", "::/0", "::/1", "::ffff:0:0/96", "2000::/3", "10.0.0.0/8"}) {
+    const std::string topic = BanBook::TopicOf(auth::BanKind::kAddress, range);
+    store.Put(mqtt::Message::Make({.topic = topic, .payload = "{}"}));
+  }
+  auth::Bans bans([] { return TimeMs{0}; });
+  NullLogger log;
+  BanBook(&bans, &log).Load(&store, 5);
+  ASSERT_EQ(bans.List().size(), 1u);
+  EXPECT_EQ(bans.List()[0].who, "10.0.0.0/8");
+  // Another node has lifted it since, before this one was upgraded.
+  const std::string topic = BanBook::TopicOf(auth::BanKind::kAddress, "10.0.0.0/8");
+  EXPECT_EQ(store.Merge(mqtt::Message::Make({.topic = topic, .received_at = 3}), 5),
+            shard::RetainedStore::PutResult::kRemoved);
 }
 
 TEST(BanBookTest, WhatIsNoLongerRetainedIsNone) {

@@ -23,7 +23,7 @@ TEST(DataDir, MakesTheFoldersAboveItAndWritesTheFormat) {
   EXPECT_TRUE(std::filesystem::is_directory(path + "/db"));
   const auto format = ReadFormat(path);
   ASSERT_TRUE(format.ok());
-  EXPECT_EQ(format->version, kFormatVersion);
+  EXPECT_EQ(format->version, kFirstClusterVersion);
   EXPECT_EQ(format->partitions, 4u);
 }
 
@@ -44,10 +44,19 @@ TEST(DataDir, RefusesASecondOwnerAndSaysWhoTheFirstIs) {
                                        std::to_string(getpid()) + ")");
 }
 
+TEST(DataDir, TheFormatRisesAndNeverFalls) {
+  const TempFolder temp;
+  ASSERT_EQ(Refusal(temp.path()), "");
+  ASSERT_TRUE(RaiseFormat(temp.path(), 2).ok());
+  ASSERT_TRUE(RaiseFormat(temp.path(), 1).ok());
+  EXPECT_EQ(ReadAll(temp / "FORMAT"), "version 2\npartitions 4\n");
+  EXPECT_EQ(Refusal(temp.path()), "");
+}
+
 TEST(DataDir, RefusesANewerFormat) {
   const TempFolder temp;
-  WriteAll(temp / "FORMAT", "version 2\npartitions 4\nsomething new\n");
-  EXPECT_THAT(Refusal(temp.path()), HasSubstr("has format 2, this version of skeinmqd reads up "));
+  WriteAll(temp / "FORMAT", "version 3\npartitions 4\nsomething new\n");
+  EXPECT_THAT(Refusal(temp.path()), HasSubstr("has format 3, this version of skeinmqd reads up "));
 }
 
 TEST(DataDir, RefusesAnotherNumberOfPartitions) {

@@ -65,6 +65,10 @@ export interface Cluster {
   below_min: number;
   offline: number;
   coordinator_error: string | null;
+  cluster_version: number;
+  newest_cluster_version: number;
+  waiting_for_finalize: string[];
+  finalize_blocked: string | null;
   members: Member[];
 }
 

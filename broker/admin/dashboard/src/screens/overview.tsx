@@ -24,6 +24,11 @@ export function troubles(cluster: Cluster | null, overview: Overview): string[] 
   if (cluster?.coordinator_error) found.push(`No failover until the coordinator is back: ${cluster.coordinator_error}.`);
   if (cluster?.at_risk) found.push(`${plural(cluster.at_risk, "partition")} of sessions with fewer than ${cluster.copies} copies.`);
   if (cluster?.moving) found.push(`${cluster.node} is handing over ${plural(cluster.moving, "partition")}.`);
+  if (cluster?.waiting_for_finalize?.length) {
+    const how = cluster.finalize_blocked ? `Not possible yet: ${cluster.finalize_blocked}.` : "Run skeinmqctl cluster finalize.";
+    const features = cluster.waiting_for_finalize.join(", ");
+    found.push(`The upgrade is not finalized. Waiting for cluster version ${cluster.newest_cluster_version}: ${features}. ${how}`);
+  }
   const waiting = total(overview, "outbox_messages");
   if (waiting) found.push(`${plural(waiting, "message")} wait${waiting === 1 ? "s" : ""} in outboxes for offline nodes.`);
   return found;

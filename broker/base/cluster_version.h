@@ -1,0 +1,49 @@
+// The cluster version: one number that says which records and frames may be used.
+//
+// Purpose: the versions that this program knows, and what each one brings. A node uses nothing of
+// a version before the cluster has risen to it, so that until then the release before can take
+// over again (docs/adr/0020). All new formats since the last release share one version. Thread:
+// constants.
+#pragma once
+
+#include <array>
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace skein {
+
+// Also of the releases that have no cluster version.
+inline constexpr uint32_t kFirstClusterVersion = 1;
+inline constexpr uint32_t kNewestClusterVersion = 2;
+
+// Something that waits for a version, in words for operators.
+struct VersionedFeature {
+  uint32_t version;
+  std::string_view name;
+};
+inline constexpr std::array kVersionedFeatures = {
+    VersionedFeature{2, "data directory format 2"},
+    VersionedFeature{2, "cluster state format 3"},
+};
+
+// What a node tells its peers.
+struct NodeVersions {
+  uint32_t current = kFirstClusterVersion;
+  uint32_t newest = kFirstClusterVersion;  // that its program supports
+  // Its process began with no data and without the setting cluster.version.
+  bool new_installation = false;
+  bool operator==(const NodeVersions&) const = default;
+};
+
+// What operators are shown.
+struct ClusterVersionStatus {
+  uint32_t current = kFirstClusterVersion;
+  uint32_t newest = kNewestClusterVersion;
+  std::vector<std::string_view> waiting;  // features of the versions between
+  std::string blocker;                    // why it cannot rise now; empty: it can, or need not
+  bool operator==(const ClusterVersionStatus&) const = default;
+};
+
+}  // namespace skein

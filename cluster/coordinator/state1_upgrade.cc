@@ -1,0 +1,187 @@
+#include "cluster/coordinator/state1_upgrade.h"
+
+#include <optional>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "cluster/coordinator/node_file.h"
+#include "cluster/coordinator/shared_state.h"
+#include "cluster/coordinator/state1.h"
+#include "cluster/link/old_peers.h"
+
+namespace skein::cluster {
+namespace {
+
+constexpr const char* kNeedsOldDirectory =
+    "etcd has a stopped cluster of skeinmqd 43dda70 under this cluster.name, and this node's data "
+    "directory is not one of that cluster's. Start its nodes with this program and their own data "
+    "directories; this node then joins by itself. For a separate cluster set another cluster.name";
+
+// The upgrade of a node whose data directory is of state 1.
+class DirectoryUpgrade {
+ public:
+  DirectoryUpgrade(const State1Upgrade& upgrade, NodeFile file, TimeMs now)
+      : upgrade_(upgrade), file_(std::move(file)), now_(now) {}
+
+  absl::Status Run(const State1Keys& keys, const std::optional<State1>& old) {
+    if (absl::Status status = Read(); !status.ok()) return status;
+    if (text_.empty()) {
+      // Aborted: another node has done it.
+      if (absl::Status status = Form(keys, old); !status.ok() && !absl::IsAborted(status))
+        return status;
+      if (absl::Status status = Read(); !status.ok()) return status;
+      if (text_.empty()) return absl::UnavailableError("the cluster's keys in etcd still change");
+    }
+    if (absl::Status status = Check(state_); !status.ok()) return status;
+    const auto self = state_.nodes.find(upgrade_.node);
+    const bool superseded = self != state_.nodes.end() && self->second.store != 0;
+    if (superseded && !file_.restored) return file_.Superseded(upgrade_.node);
+    // A backup of a node that has gone on since learns everything from the other copies.
+    if (absl::Status status = superseded ? absl::OkStatus() : Prepare(); !status.ok())
+      return status;
+    file_.state = text_;
+    if (absl::Status status = file_.Save(); !status.ok()) return Final(status);
+    upgrade_.log->Log(LogLevel::kInfo, "store.upgraded", {{"data_dir", file_.data_dir}});
+    return absl::OkStatus();
+  }
+
+ private:
+  static absl::Status Final(const absl::Status& status) {
+    return absl::FailedPreconditionError(status.message());
+  }
+
+  absl::Status Read() {
+    absl::StatusOr<std::string> read = upgrade_.store->Read();
+    if (!read.ok()) return read.status();
+    text_ = *std::move(read);
+    absl::StatusOr<ClusterState> state = text_.empty() ? ClusterState() : ParseState(text_);
+    if (state.ok()) state_ = *state;
+    return state.status();
+  }
+
+  bool IsFromBackups(const ClusterState& state) const {
+    return state.id.starts_with(file_.state1_id + "/");
+  }
+
+  absl::Status Check(const ClusterState& state) const {
+    if (state.id != file_.state1_id && !IsFromBackups(state)) {
+      return absl::FailedPreconditionError(absl::StrCat(
+          "data_dir ", file_.data_dir, " belongs to another cluster (", file_.state1_id,
+          ") than the one at the coordinator (", state.id, "). ", kKeepDirectory,
+          " Check cluster.etcd and cluster.name. If nodes with new data directories have formed "
+          "that other cluster: stop them, move their directories aside, and remove the key `state` "
+          "in etcd"));
+    }
+    if (state.rows.size() == upgrade_.partitions) return absl::OkStatus();
+    return absl::FailedPreconditionError(absl::StrCat("the cluster has ", state.rows.size(),
+                                                      " partitions, this node is made for ",
+                                                      upgrade_.partitions));
+  }
+
+  absl::Status Form(const State1Keys& keys, const std::optional<State1>& old) const {
+    if (!old && !file_.restored) {
+      return absl::FailedPreconditionError(absl::StrCat(
+          "data_dir ", file_.data_dir,
+          " belongs to a cluster of skeinmqd 43dda70, and the coordinator does not have that "
+          "cluster. ",
+          kKeepDirectory,
+          " Use the cluster.etcd and cluster.name that it had (in the chart: coordinator=etcd). If "
+          "etcd has lost its data: stop all nodes, and rename the file `cluster` in each data "
+          "directory to `cluster.backup`"));
+    }
+    if (absl::Status status = old ? Check(old->state) : absl::OkStatus(); !status.ok())
+      return status;
+    // Partitions may have moved since a backup: the table in etcd says nothing about it.
+    const ClusterState state =
+        old && !file_.restored
+            ? old->state
+            : AwaitBackups(file_.state1_id + "/" + RandomId(), upgrade_.partitions);
+    absl::Status status = upgrade_.store->ReplaceState1(keys, NextText(state));
+    if (status.ok())
+      upgrade_.log->Log(LogLevel::kInfo, "cluster.upgraded", {{"cluster_id", state.id}});
+    return status;
+  }
+
+  static std::string NextText(ClusterState state) {
+    ++state.version;
+    return Format(state);
+  }
+
+  absl::Status Prepare() {
+    const auto used = upgrade_.prepare_store();
+    if (!used.ok()) return Final(used.status());
+    // Sessions elsewhere than the table says are what a hand-over has left behind.
+    if (!file_.restored && !IsFromBackups(state_)) return absl::OkStatus();
+    for (int tries = 0; tries < SharedState::kTries; ++tries) {
+      if (absl::Status status = Claim(*used); !absl::IsAborted(status)) return status;
+      if (absl::Status status = Read(); !status.ok()) return status;
+      if (absl::Status status = Check(state_); !status.ok()) return status;
+    }
+    return absl::UnavailableError("the cluster's state changes too often");
+  }
+
+  absl::Status Claim(const std::vector<session::PartitionId>& used) {
+    ClusterState next = state_;
+    const auto taken = ClaimFromBackup(upgrade_.node, used, now_, &next);
+    if (!taken.ok()) return taken.status();
+    if (!used.empty() && taken->size() == used.size()) {
+      return absl::FailedPreconditionError(absl::StrCat(
+          "the cluster has gone on without the sessions in data_dir ", file_.data_dir, ". ",
+          kKeepDirectory,
+          " Restore the backups of all nodes together, or give this node another data_dir"));
+    }
+    if (next != state_) {
+      std::string text = NextText(next);
+      if (absl::Status status = upgrade_.store->Swap(text_, text); !status.ok()) return status;
+      text_ = std::move(text);
+    }
+    Tell(*taken);
+    return absl::OkStatus();
+  }
+
+  void Tell(const std::vector<session::PartitionId>& taken) const {
+    if (!taken.empty()) {
+      upgrade_.log->Log(
+          LogLevel::kError, "backup.partitions_taken",
+          {{"partitions", absl::StrJoin(taken, ",")},
+           {"text",
+            "another node has these partitions, so their sessions in this node's "
+            "backup are not restored; they moved while or after the backup was made"}});
+    }
+    if (!IsFromBackups(state_)) return;
+    upgrade_.log->Log(
+        LogLevel::kWarn, "backup.awaits_nodes",
+        {{"text",
+          "a backup of 43dda70 does not say how many nodes there were. Partitions "
+          "without sessions stay offline: when the backups of all nodes have started, "
+          "run `skeinmqctl cluster recover --lose-newer`"}});
+  }
+
+  const State1Upgrade& upgrade_;
+  NodeFile file_;
+  const TimeMs now_;
+  std::string text_;  // as the store has it
+  ClusterState state_;
+};
+
+}  // namespace
+
+absl::StatusOr<std::string> State1Upgrade::Step(TimeMs now) const {
+  NodeFile file{data_dir};
+  if (absl::Status status = file.Load(); !status.ok()) return status;
+  if (!file.state.empty()) return "";
+  const absl::StatusOr<State1Keys> keys = store->ReadState1();
+  if (!keys.ok()) return keys.status();
+  const absl::StatusOr<std::optional<State1>> old = ParseState1(*keys, now);
+  if (!old.ok()) return old.status();
+  if (old->has_value() && !(*old)->running.empty()) return OldNodesRun((*old)->running);
+  if (file.state1_id.empty())
+    return old->has_value() && !keys->values.contains("state") ? kNeedsOldDirectory : "";
+  if (absl::Status status = DirectoryUpgrade(*this, std::move(file), now).Run(*keys, *old);
+      !status.ok())
+    return status;
+  return "";
+}
+
+}  // namespace skein::cluster

@@ -1,0 +1,53 @@
+#include "cmd/skeinmqd/outbox_feeder.h"
+
+#include <optional>
+
+#include "cmd/skeinmqd/admin_shards.h"
+#include "storage/rocksdb/inherited_outbox.h"
+
+namespace skein {
+
+// It may be asked several times: the messages are added once.
+struct OutboxFeeder::Order {
+  using Left = shard::Question::Left;
+
+  Left Step(shard::Core* core) {
+    if (!lsn) lsn = core->hints().Adopt(page.queue, page.messages);
+    return lsn && *lsn > core->state().durable ? Left::kWaits : Left::kNothing;
+  }
+
+  storage::OutboxPage page;
+  std::optional<session::Lsn> lsn;  // none: the shard has no partition to keep them in
+};
+
+absl::Status OutboxFeeder::Feed(shard::Broker* broker) {
+  for (;;) {
+    if (order_ == nullptr) {
+      absl::StatusOr<std::optional<storage::OutboxPage>> page = storage::ReadOutboxPage(data_dir_);
+      over_ = !page.ok() || !page->has_value();
+      if (over_) return page.status();
+      order_ = std::make_shared<Order>(Order{**std::move(page)});
+    }
+    const auto question = std::make_shared<shard::Question>(
+        [order = order_](shard::Core* core) { return order->Step(core); });
+    // The shard that had the queue: what its publishers send next stays behind it.
+    const auto shard = static_cast<ShardId>(order_->page.home % broker->shards());
+    if (!broker->Ask(shard, question) || !question->Await(kShardsMs) || !order_->lsn)
+      return absl::OkStatus();
+    const std::shared_ptr<Order> done = std::exchange(order_, nullptr);
+    log_.Log(LogLevel::kInfo, "outbox.inherited", {{"messages", done->page.messages.size()}});
+    if (absl::Status status = storage::RemoveOutboxPage(done->page); !status.ok()) return status;
+  }
+}
+
+void OutboxFeeder::Run(shard::Broker* broker) {
+  if (over_) return;
+  const absl::Status status = Feed(broker);
+  if (status.ok()) return;
+  over_ = true;
+  log_.Log(LogLevel::kError, "outbox.not_inherited",
+           {{"error", std::string(status.message())},
+            {"text", "the files that are left are tried again at the next start"}});
+}
+
+}  // namespace skein

@@ -1,0 +1,154 @@
+#include "storage/rocksdb/inherited_outbox.h"
+
+#include <algorithm>
+#include <filesystem>
+#include <memory>
+#include <semaphore>
+#include <string_view>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "broker/base/read_file.h"
+#include "broker/base/write_file.h"
+#include "skein/storage/v1/record.pb.h"
+#include "storage/log/message_codec.h"
+#include "storage/log/records.h"
+
+namespace skein::storage {
+namespace {
+
+constexpr std::string_view kOutboxOf43dda70("\0outbox/", 8);
+constexpr uint32_t kReadAtOnce = 4'096;
+
+std::string OutboxFolder(const std::string& data_dir) {
+  return data_dir + "/inherited-outbox";
+}
+
+// A session store for a thread that has nothing else to do.
+class WaitingStore {
+ public:
+  explicit WaitingStore(Store* store)
+      : store_(store->MakeSessionStore(0, [woken = woken_] { woken->release(); })) {}
+
+  session::SessionPage Sessions(session::PartitionId partition, uint64_t from) {
+    store_->ReadSessions({partition, from, kReadAtOnce, 0});
+    std::vector<session::SessionPage> pages;
+    for (store_->TakeSessions(&pages); pages.empty(); store_->TakeSessions(&pages))
+      woken_->acquire();
+    return std::move(pages.front());
+  }
+
+  session::QueuePage Queue(const session::SessionKey& key, uint64_t from) {
+    store_->ReadQueue({key, 0, from, kReadAtOnce, kOutboxPageBytes, 0});
+    std::vector<session::QueuePage> pages;
+    for (store_->TakePages(&pages); pages.empty(); store_->TakePages(&pages))
+      woken_->acquire();
+    return std::move(pages.front());
+  }
+
+  // All of them or, after a crash, none.
+  void End(const std::vector<session::SessionImage>& sessions) {
+    session::Lsn last = 0;
+    for (const session::SessionImage& image : sessions)
+      last = store_->Append(image.key, session::Ended{});
+    store_->Commit();
+    while (store_->durable() < last)
+      woken_->acquire();
+  }
+
+ private:
+  const std::shared_ptr<std::counting_semaphore<>> woken_ =
+      std::make_shared<std::counting_semaphore<>>(0);
+  const std::unique_ptr<session::SessionStore> store_;
+};
+
+// The same queues give the same files, so a second attempt overwrites those of the first.
+absl::Status WritePages(WaitingStore* store, const std::vector<session::SessionImage>& queues,
+                        const std::string& folder) {
+  uint64_t files = 0;
+  for (const session::SessionImage& queue : queues) {
+    session::QueuePage page;
+    for (page.next = queue.first_sequence; !page.end;) {
+      page = store->Queue(queue.key, page.next);
+      v1::Frame frame;
+      // In place of the session's number, which means nothing here, stands its partition.
+      EncodeRecord(queue.key.partition, session::Connected{queue.client_id}, frame.add_records());
+      for (const session::StoredDelivery& each : page.entries) {
+        if (!each.message) continue;
+        EncodeRecord(0, session::Enqueued{each.sequence, each.message, each.subscription_ids},
+                     frame.add_records());
+      }
+      absl::Status status = MakeFolders(folder, 0777);
+      status.Update(WriteFile(absl::StrCat(folder, "/", absl::Dec(++files, absl::kZeroPad10)), 0640,
+                              frame.SerializeAsString()));
+      if (!status.ok()) return status;
+    }
+  }
+  return absl::OkStatus();
+}
+
+}  // namespace
+
+absl::StatusOr<std::vector<session::PartitionId>> SetOutboxAside(Store* store,
+                                                                 const std::string& data_dir) {
+  WaitingStore waiting(store);
+  std::vector<session::SessionImage> queues;
+  std::vector<session::PartitionId> used;
+  for (session::PartitionId partition = 0; partition < store->database()->partitions();
+       ++partition) {
+    bool has_clients = false;
+    for (session::SessionPage page; !page.end;) {
+      page = waiting.Sessions(partition, page.next);
+      for (session::SessionImage& image : page.sessions) {
+        has_clients |= !image.client_id.starts_with('\0');
+        if (image.client_id.starts_with(kOutboxOf43dda70)) queues.push_back(std::move(image));
+      }
+    }
+    if (has_clients) used.push_back(partition);
+  }
+  if (absl::Status status = WritePages(&waiting, queues, OutboxFolder(data_dir)); !status.ok())
+    return status;
+  waiting.End(queues);
+  return used;
+}
+
+absl::StatusOr<std::optional<OutboxPage>> ReadOutboxPage(const std::string& data_dir) {
+  const std::string folder = OutboxFolder(data_dir);
+  std::error_code error;
+  const std::filesystem::directory_iterator files(folder, error);
+  if (error == std::errc::no_such_file_or_directory) return std::nullopt;
+  if (error) return absl::UnavailableError(absl::StrCat(folder, ": ", error.message()));
+  OutboxPage page;
+  for (const std::filesystem::directory_entry& each : files) {
+    const std::string file = each.path().string();
+    if (!each.path().has_extension() && (page.file.empty() || file < page.file)) page.file = file;
+  }
+  if (page.file.empty()) {
+    std::filesystem::remove(folder, error);
+    return std::nullopt;
+  }
+  const absl::StatusOr<std::string> bytes = ReadFile(page.file, INT32_MAX);
+  if (!bytes.ok()) return bytes.status();
+  v1::Frame frame;
+  if (!frame.ParseFromString(*bytes) || frame.records().empty())
+    return absl::DataLossError(absl::StrCat(page.file, " is damaged"));
+  page.home = static_cast<session::PartitionId>(frame.records(0).session());
+  page.queue = frame.records(0).connected().client_id();
+  for (const v1::Record& record : frame.records()) {
+    if (!record.has_enqueued()) continue;
+    const v1::Enqueued& entry = record.enqueued();
+    page.messages.push_back({entry.sequence(),
+                             DecodeMessage(entry.message()),
+                             {entry.subscription_ids().begin(), entry.subscription_ids().end()}});
+  }
+  return page;
+}
+
+absl::Status RemoveOutboxPage(const OutboxPage& page) {
+  std::error_code error;
+  std::filesystem::remove(page.file, error);
+  return error ? absl::UnavailableError(absl::StrCat(page.file, ": ", error.message()))
+               : absl::OkStatus();
+}
+
+}  // namespace skein::storage
