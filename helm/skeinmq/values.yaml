@@ -128,6 +128,8 @@ cluster:
   minCopies: 1
   # -- The pod's label that names its zone: copies are in different ones. Kubernetes sets this one from 1.35 on.
   zoneLabel: topology.kubernetes.io/zone
+  # -- The cluster version rises to this once all nodes support it; older programs then refuse the data. 0: unset. Set it after an upgrade, not with it.
+  version: 0
 
 # Certificates inside: node to node, node to etcd, etcd to etcd.
 internalTls:
@@ -208,7 +210,7 @@ persistence:
   storageClass: ""
   accessModes: [ReadWriteOnce]
   annotations: {}
-  # -- What becomes of the volumes of pods that are removed.
+  # -- What becomes of the volumes of pods that are removed. With `whenScaled: Delete`, scaling to 0 deletes all sessions.
   retention: {whenDeleted: Retain, whenScaled: Retain}
 
 backup:

@@ -29,18 +29,13 @@
 {{- with dig "limits" "memory" "" $values.resources -}}
 {{- if lt (include "skeinmq.mebibytes" . | float64) 256.0 }}{{ fail (printf "resources.limits.memory: got %v; at least 256Mi" .) }}{{ end -}}
 {{- end -}}
-{{- range list "Coordinator" "Listeners" "Secrets" "Backup" }}{{ include (print "skeinmq.check" .) $ }}{{ end -}}
+{{- /* The upgrade last: a mistake in the values must show before nodes are stopped. */ -}}
+{{- range list "Coordinator" "Listeners" "Secrets" "Backup" "Upgrade" }}{{ include (print "skeinmq.check" .) $ }}{{ end -}}
 {{- end -}}
 
 {{- define "skeinmq.checkCoordinator" -}}
 {{- if and (include "skeinmq.lease" .) .Values.etcd.external.endpoints -}}
 {{- fail "etcd.external.endpoints: needs coordinator: etcd" -}}
-{{- end -}}
-{{- $full := include "skeinmq.fullname" . -}}
-{{- $running := lookup "apps/v1" "StatefulSet" .Release.Namespace $full | dig "spec" "replicas" 0 -}}
-{{- $before := lookup "v1" "ConfigMap" .Release.Namespace $full | dig "data" "skeinmq.yaml" "" | fromYaml -}}
-{{- if and $running $before.cluster (not (hasKey $before.cluster .Values.coordinator)) -}}
-{{- fail (printf "coordinator: the running nodes have another one than %s; keep theirs, or scale to 0 first (docs/kubernetes.md)" .Values.coordinator) -}}
 {{- end -}}
 {{- end -}}
 

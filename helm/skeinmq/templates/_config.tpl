@@ -127,6 +127,8 @@ max_retained_bytes: {{ mulf $mebibytes 0.125 | int64 | max 1 | min 1048576 }}MiB
 {{- if .Values.networkPolicy.enabled }}{{ $_ := set $made.admin "allow_plaintext" true }}{{ end -}}
 {{- with .Values.trustedProxies }}{{ $_ := set $made.admin "forwarded_from" . }}{{ end -}}
 {{- if .Values.cluster.enabled }}{{ $_ := set $made "cluster" (include "skeinmq.clusterConfig" . | fromYaml) }}{{ end -}}
+{{- /* Only when it is set: 8d1647b refuses the key. A single node has a cluster version, too. */ -}}
+{{- with .Values.cluster.version }}{{ $_ := set $made "cluster" (set ($made.cluster | default dict) "version" (int .)) }}{{ end -}}
 {{- if .Values.connectorSecret }}{{ $_ := set $made "secrets_dir" "/etc/skeinmq/connectors" }}{{ end -}}
 {{- $listeners := list -}}
 {{- range $name, $listener := .Values.listeners -}}

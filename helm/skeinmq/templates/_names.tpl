@@ -80,7 +80,7 @@ helm.sh/chart: {{ printf "%s-%s" .Chart.Name .Chart.Version | replace "+" "_" }}
 {{- define "skeinmq.replicas" -}}
 {{- $there := lookup "apps/v1" "StatefulSet" .Release.Namespace (include "skeinmq.fullname" .) -}}
 {{- $same := eq (dig "metadata" "annotations" "skeinmq/replica-count" "" $there) (toString .Values.replicaCount) -}}
-{{- if $same }}{{ $there.spec.replicas }}{{ else }}{{ .Values.replicaCount }}{{ end -}}
+{{- if or $same (include "skeinmq.isOldSet" $there) }}{{ $there.spec.replicas }}{{ else }}{{ .Values.replicaCount }}{{ end -}}
 {{- end -}}
 
 {{/* A quantity in MiB. */}}

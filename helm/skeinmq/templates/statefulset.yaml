@@ -1,3 +1,4 @@
+{{- include "skeinmq.checkValuesAreComplete" . -}}
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -5,6 +6,9 @@ metadata:
   labels: {{- include "skeinmq.labels" . | nindent 4 }}
   annotations:
     skeinmq/replica-count: {{ quote .Values.replicaCount }}
+    {{- with include "skeinmq.upgradedFrom" . }}
+    skeinmq/upgraded-from: {{ quote . }}
+    {{- end }}
 spec:
   replicas: {{ include "skeinmq.replicas" . }}
   serviceName: {{ include "skeinmq.peers" . }}

@@ -1,0 +1,190 @@
+"""An upgrade of a release of 43dda70, whose objects are in released/: what the chart refuses, and the commands that it prints instead."""
+
+import copy
+import re
+import shlex
+
+import pytest
+import yaml
+from chart import CHART, ROOT, WITH_ETCD, helm, render, with_both
+from fake_api import FakeApi
+from lease_api import RealApi
+from release import BROKER, ETCD
+from support.terminal import blocks, chapter
+
+OBJECTS = ROOT / "tests" / "helm" / "released" / "43dda70.yaml"
+NEW_IMAGE = ("--set", "image.tag=0.1.0-2")
+
+
+class Release:
+    """The old objects at an API server, and what `helm upgrade` makes of them."""
+
+    def __init__(self):
+        self.api = FakeApi(filter(None, yaml.safe_load_all(OBJECTS.read_text())))
+
+    @property
+    def spec(self):
+        return self.api.objects["StatefulSet", BROKER]["spec"]
+
+    def add_pod(self, name):
+        self.api.objects["Pod", name] = {"apiVersion": "v1", "kind": "Pod", "metadata": {"name": name},
+                                         "spec": copy.deepcopy(self.spec["template"]["spec"])}
+
+    def template(self, *arguments, program="helm4", code=0):
+        return helm(program, "template", "mq", CHART, "--namespace", "iot", "--dry-run=server", "--is-upgrade",
+                    "--disable-openapi-validation", "--kube-apiserver", self.api.url, *arguments, code=code)
+
+    def refusal(self, *arguments, program="helm4"):
+        return self.template(*arguments, program=program, code=1)
+
+    def upgrade(self, *arguments, program="helm4"):
+        documents = filter(None, yaml.safe_load_all(self.template(*arguments, program=program)))
+        self.api.objects.update({(each["kind"], each["metadata"]["name"]): each for each in documents if each["kind"] != "Pod"})
+
+
+@pytest.fixture
+def release():
+    made = Release()
+    yield made
+    made.api.stop()
+
+
+def commands_in(text):
+    return re.findall(r"^ +((?:kubectl|helm) .*)$", text, re.M)
+
+
+@with_both
+@pytest.mark.parametrize("arguments", [(), WITH_ETCD], ids=["default", "etcd"])
+def test_running_nodes_are_not_upgraded_and_the_commands_are_those_of_the_manual(release, program, arguments):
+    said = release.refusal(*arguments, *NEW_IMAGE, program=program)
+    assert "cannot be upgraded pod by pod" in said and "another image.tag" not in said
+    manual = "".join(commands for commands, _ in blocks(chapter(ROOT / "docs" / "kubernetes.md", "From 43dda70")))
+    printed = [each.replace(" -n iot", "").replace("CHART", "./helm/skeinmq") for each in commands_in(said)]
+    assert printed == re.findall(r"^(?:kubectl|helm) .*$", manual, re.M)
+
+
+def test_the_commands_start_as_many_nodes_as_run(release):
+    release.spec["replicas"] = 5
+    assert re.findall(r"--replicas=(\d+)", release.refusal()) == ["0", "5"]
+
+
+def test_an_image_with_the_old_name_is_pointed_out(release):
+    assert "The image skeinmq:0.1.0 is the one that runs" in release.refusal()
+
+
+def test_a_mistake_in_the_values_shows_before_nodes_are_stopped(release):
+    said = release.refusal("--set", "auth.enabled=false")
+    assert "would refuse every client" in said and not commands_in(said)
+
+
+@with_both
+def test_pods_that_are_still_stopping_are_waited_for(release, program):
+    release.spec["replicas"] = 0
+    release.add_pod("another-skeinmq-0")
+    release.add_pod(f"{BROKER}-1")
+    assert "1 pods of SkeinMQ 43dda70 are still stopping" in release.refusal(*WITH_ETCD, program=program)
+
+
+def test_old_pods_of_a_rollout_that_is_stuck_are_seen(release):
+    release.add_pod(f"{BROKER}-0")
+    release.api.objects["StatefulSet", BROKER] = render(*WITH_ETCD)["StatefulSet", BROKER]
+    assert "cannot be upgraded pod by pod" in release.refusal(*WITH_ETCD)
+
+
+@with_both
+def test_stopped_it_is_upgraded_with_its_etcd_and_its_volumes(release, program):
+    release.spec["replicas"] = 0
+    before = copy.deepcopy(release.api.objects)
+    release.upgrade(*WITH_ETCD, program=program)
+    after = release.api.objects
+    assert release.spec["replicas"] == 0, "the operator knows how many ran, and replicaCount may be fewer"
+    assert after["StatefulSet", ETCD]["spec"] == before["StatefulSet", ETCD]["spec"], "etcd is not restarted"
+    for field in ("selector", "serviceName", "podManagementPolicy", "volumeClaimTemplates"):
+        assert release.spec[field] == before["StatefulSet", BROKER]["spec"][field], f"{field} is immutable"
+    old, new = (yaml.safe_load(each["ConfigMap", BROKER]["data"]["skeinmq.yaml"]) for each in (before, after))
+    assert (new["data_dir"], new["cluster"]["name"], new["cluster"]["etcd"]) == (old["data_dir"], old["cluster"]["name"],
+                                                                                old["cluster"]["etcd"])
+
+
+@pytest.mark.parametrize("values, remedy", [
+    ("coordinator=kubernetes", "coordinator=etcd"),
+    ("coordinator=etcd,etcd.enabled=false,etcd.external.endpoints={http://etcd:2379}", "etcd.enabled=true"),
+    ("coordinator=etcd,cluster.enabled=false,replicaCount=1", "cluster.enabled=true"),
+])
+def test_its_etcd_is_not_dropped_at_0_nodes_neither_by_this_upgrade_nor_by_later_ones(release, values, remedy):
+    release.spec["replicas"] = 0
+    for _ in range(3):
+        assert f"add --set {remedy}," in release.refusal("--set", values)
+        release.upgrade(*WITH_ETCD)
+
+
+def test_an_operator_can_allow_another_coordinator(release):
+    release.spec["replicas"] = 0
+    assert "annotate" not in release.refusal(), "not before the new program has run"
+    release.upgrade(*WITH_ETCD)
+    annotation = re.search(rf"annotate statefulset {BROKER} (\S+)-$", release.refusal(), re.M).group(1)
+    del release.api.objects["StatefulSet", BROKER]["metadata"]["annotations"][annotation]
+    release.upgrade()
+    assert f"kubernetes: {BROKER}" in release.api.objects["ConfigMap", BROKER]["data"]["skeinmq.yaml"]
+
+
+@pytest.mark.parametrize("old", [True, False], ids=["43dda70", "another coordinator"])
+def test_no_advice_scales_to_0_while_that_deletes_the_volumes(release, old):
+    if not old:
+        release.api.objects.update(copy.deepcopy(render(*WITH_ETCD)))
+    release.spec["persistentVolumeClaimRetentionPolicy"]["whenScaled"] = "Delete"
+    first, second, *_ = commands_in(release.refusal())
+    assert first.endswith('''{"whenScaled":"Retain"}}}' &&''') and second.endswith("--replicas=0")
+
+
+def test_without_volumes_the_loss_is_named_and_the_cluster_gets_another_name(release):
+    del release.spec["volumeClaimTemplates"]
+    in_memory = (*WITH_ETCD, "--set", "persistence.enabled=false")
+    said = release.refusal(*in_memory)
+    assert "no volumes: all sessions" in said and f"cluster.name={BROKER}-2" in said
+    release.spec["replicas"] = 0
+    assert f"add --set cluster.name={BROKER}-2" in release.refusal(*in_memory)
+    release.upgrade(*in_memory, "--set", f"cluster.name={BROKER}-2")
+
+
+def test_a_single_node_is_upgraded_while_it_runs(release):
+    release.spec["replicas"] = 1
+    del release.spec["template"]["spec"]["containers"][0]["lifecycle"]
+    release.api.objects["ConfigMap", BROKER]["data"]["skeinmq.yaml"] = "data_dir: /var/lib/skeinmq"
+    release.upgrade("--set", "cluster.enabled=false,replicaCount=1")
+    assert release.spec["replicas"] == 1
+
+
+@with_both
+def test_values_without_the_newer_ones_are_refused_by_name(release, program):
+    """As --reuse-values leaves them."""
+    assert "use --reset-then-reuse-values" in release.refusal("--set", "backup=null", program=program)
+
+
+@pytest.mark.servers
+@with_both
+def test_the_printed_commands_work_at_a_real_api_server(tmp_path, program):
+    """No controller runs there, so nothing becomes ready."""
+    (tmp_path / "old" / "templates").mkdir(parents=True)
+    (tmp_path / "old" / "Chart.yaml").write_text("{apiVersion: v2, name: skeinmq, version: 0.1.0}")
+    (tmp_path / "old" / "templates" / "all.yaml").write_text(OBJECTS.read_text().replace("whenScaled: Retain", "whenScaled: Delete"))
+    real = RealApi(tmp_path, {})
+
+    def spec():
+        return yaml.safe_load(real.run("kubectl", "get", "statefulset", BROKER, "-o", "yaml"))["spec"]
+    try:
+        real.run(program, "install", "mq", tmp_path / "old")
+        real.run("kubectl", "scale", "statefulset", BROKER, "--replicas=5")
+        for command in commands_in(real.run(program, "upgrade", "mq", CHART, "--reset-then-reuse-values", *NEW_IMAGE, code=1)):
+            tool, *words = (CHART if word == "CHART" else word for word in shlex.split(command) if word not in ("--wait", "&&"))
+            real.run(program if tool == "helm" else tool, *words)
+        upgraded = spec()
+        (container,) = upgraded["template"]["spec"]["containers"]
+        assert upgraded["replicas"] == 5 and upgraded["persistentVolumeClaimRetentionPolicy"]["whenScaled"] == "Retain"
+        assert container["image"] == "skeinmq:0.1.0-2" and "lifecycle" not in container
+        real.run("kubectl", "get", "statefulset", ETCD)
+        real.run(program, "upgrade", "mq", CHART, "--reuse-values", "--set", "config.shards=4")
+        real.run(program, "rollback", "mq")
+        assert spec() == upgraded
+    finally:
+        real.close()
