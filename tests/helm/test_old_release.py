@@ -161,6 +161,16 @@ def test_values_without_the_newer_ones_are_refused_by_name(release, program):
     assert "use --reset-then-reuse-values" in release.refusal("--set", "backup=null", program=program)
 
 
+@pytest.mark.parametrize("values, said, unsaid", [
+    ("replicaCount=0", "Start as many as ran before", "More nodes, or fewer"),
+    ("persistence.retention.whenScaled=Delete", "Scaling down deletes volumes", "No node runs"),
+])
+def test_the_notes_advise_no_scaling_that_loses_sessions(release, values, said, unsaid):
+    notes = helm("helm4", "install", "another", CHART, "--namespace", "iot", "--dry-run=server", "--disable-openapi-validation",
+                 "--kube-apiserver", release.api.url, "--set", values).split("NOTES:")[1]
+    assert said in notes and unsaid not in notes
+
+
 @pytest.mark.servers
 @with_both
 def test_the_printed_commands_work_at_a_real_api_server(tmp_path, program):
