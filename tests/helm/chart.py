@@ -59,4 +59,10 @@ def broken_copy(tmp_path, file, before, after):
     return copy
 
 
+def skeinmqctl_of(skeinmqd):
+    """In the same folder, or where a build puts it."""
+    folder = pathlib.Path(skeinmqd).parent
+    return folder / "skeinmqctl" if (folder / "skeinmqctl").exists() else folder.parent / "skeinmqctl" / "skeinmqctl"
+
+
 with_both = pytest.mark.parametrize("program", PROGRAMS)
