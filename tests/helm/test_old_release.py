@@ -49,6 +49,13 @@ def release():
     made.api.stop()
 
 
+def chart_of(folder, objects):
+    (folder / "templates").mkdir(parents=True)
+    (folder / "Chart.yaml").write_text("{apiVersion: v2, name: skeinmq, version: 0.1.0}")
+    (folder / "templates" / "all.yaml").write_text(objects)
+    return folder
+
+
 def commands_in(text):
     return re.findall(r"^ +((?:kubectl|helm) .*)$", text, re.M)
 
@@ -156,9 +163,11 @@ def test_a_single_node_is_upgraded_while_it_runs(release):
 
 
 @with_both
-def test_values_without_the_newer_ones_are_refused_by_name(release, program):
-    """As --reuse-values leaves them."""
-    assert "use --reset-then-reuse-values" in release.refusal("--set", "backup=null", program=program)
+def test_reuse_values_is_refused_with_the_flag_that_works(release, tmp_path, program):
+    release.api.objects.clear()
+    server = ("--namespace", "iot", "--kube-apiserver", release.api.url)
+    helm(program, "install", "mq", chart_of(tmp_path, OBJECTS.read_text()), *server)
+    assert "use --reset-then-reuse-values" in helm(program, "upgrade", "mq", CHART, "--reuse-values", *server, code=1)
 
 
 @pytest.mark.parametrize("values, said, unsaid", [
@@ -175,15 +184,13 @@ def test_the_notes_advise_no_scaling_that_loses_sessions(release, values, said, 
 @with_both
 def test_the_printed_commands_work_at_a_real_api_server(tmp_path, program):
     """No controller runs there, so nothing becomes ready."""
-    (tmp_path / "old" / "templates").mkdir(parents=True)
-    (tmp_path / "old" / "Chart.yaml").write_text("{apiVersion: v2, name: skeinmq, version: 0.1.0}")
-    (tmp_path / "old" / "templates" / "all.yaml").write_text(OBJECTS.read_text().replace("whenScaled: Retain", "whenScaled: Delete"))
+    old = chart_of(tmp_path / "old", OBJECTS.read_text().replace("whenScaled: Retain", "whenScaled: Delete"))
     real = RealApi(tmp_path, {})
 
     def spec():
         return yaml.safe_load(real.run("kubectl", "get", "statefulset", BROKER, "-o", "yaml"))["spec"]
     try:
-        real.run(program, "install", "mq", tmp_path / "old")
+        real.run(program, "install", "mq", old)
         real.run("kubectl", "scale", "statefulset", BROKER, "--replicas=5")
         for command in commands_in(real.run(program, "upgrade", "mq", CHART, "--reset-then-reuse-values", *NEW_IMAGE, code=1)):
             tool, *words = (CHART if word == "CHART" else word for word in shlex.split(command) if word not in ("--wait", "&&"))

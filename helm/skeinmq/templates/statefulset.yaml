@@ -1,4 +1,3 @@
-{{- include "skeinmq.checkValuesAreComplete" . -}}
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:

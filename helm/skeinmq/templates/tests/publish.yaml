@@ -1,3 +1,5 @@
+{{- /* Helm renders this file first. */ -}}
+{{- include "skeinmq.checkValuesAreComplete" . -}}
 {{- $full := include "skeinmq.fullname" . -}}
 {{- $host := printf "%s.%s" (include "skeinmq.peers" .) (include "skeinmq.domain" .) -}}
 {{- $last := max 0 (sub (include "skeinmq.replicas" . | int) 1) -}}
