@@ -6,7 +6,7 @@
 #   (nothing)        unit, fuzz corpora, tidy, lint, conformance, integration, dashboard, a few cluster faults, hostile clients and
 #                    the chart; then under TSan, and under ASan+UBSan, the unit tests and a selection of the others
 #   --all            the same with every cluster fault, the static analyzer, and conformance through a cluster; all conformance and
-#                    integration tests under the sanitizers
+#                    integration tests under the sanitizers; an upgrade from the last release (needs the git history)
 #   --quick          unit, fuzz corpora, tidy, lint and conformance of the release build only
 #   --fuzz SECONDS   run each fuzz target for so long, starting from its kept corpus
 #   --sim SECONDS    simulated clusters for so long, each with a new seed
@@ -319,6 +319,7 @@ case $mode in
     test_cluster release
     test_hostile release 1
     test_helm release
+    step "upgrade from 8d1647b" "$results/upgrade.xml" "$root/tests/helm/mixed_versions.sh" 8d1647b --junitxml="$results/upgrade.xml"
     ;;
 esac
 finish

@@ -27,7 +27,8 @@ KINDS = {
     "networking.k8s.io/v1": ("NetworkPolicy",),
     "monitoring.coreos.com/v1": ("ServiceMonitor", "PodMonitor", "PrometheusRule"),
 }
-PATH = re.compile(r"/apis?/(?P<version>v1|[^/]+/[^/]+)/namespaces/(?P<namespace>[^/]+)/(?P<plural>[a-z]+)(?:/(?P<name>[^/]+))?")
+PATH = re.compile(r"/apis?/(?P<version>v1|[^/]+/[^/]+)/namespaces/(?P<namespace>[^/]+)/(?P<plural>[a-z]+)(?:/(?P<name>[^/]+))?"
+                  r"(?P<scale>/scale)?")
 PAUSE = 0.05  # between two looks of a watch
 
 
@@ -250,7 +251,16 @@ class FakeApi:
             given = None
             if method in ("POST", "PUT", "PATCH"):
                 given = secret_proto.decode(body) if "protobuf" in content else yaml.safe_load(body)
+            if match["scale"]:
+                return self.scale(method, kind, match["name"], content, given)
             return self.one(method, kind, match["name"] or given["metadata"]["name"], content, given, "dryRun" in query)
+
+    def scale(self, method, kind, name, content, given):
+        """As `kubectl scale` asks for it: a patch of spec.replicas."""
+        assert method == "PATCH", method
+        code, found = self.one(method, kind, name, content, given, False)
+        scaled = {"apiVersion": "autoscaling/v1", "kind": "Scale", "metadata": {"name": name}, "spec": given["spec"]}
+        return code, scaled if code == 200 else found
 
     def one(self, method, kind, name, content, given, dry):
         there = self.objects.get((kind, name))

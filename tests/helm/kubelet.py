@@ -23,6 +23,7 @@ import sys
 import threading
 import time
 
+from chart import skeinmqctl_of
 from dns import DnsServer
 from lease_api import SmallApi
 from network import FOLDER, Network, enter
@@ -54,7 +55,7 @@ def known(fields, allowed, where):
 
 def image_of(folder, skeinmqd):
     """The file system of the broker's image, with that program and the skeinmqctl beside it."""
-    subprocess.run([IMAGE_ROOT, folder, "0", skeinmqd, str(skeinmqd).replace("skeinmqd", "skeinmqctl")], check=True)
+    subprocess.run([IMAGE_ROOT, folder, "0", skeinmqd, skeinmqctl_of(skeinmqd)], check=True)
     return folder
 
 
@@ -172,7 +173,8 @@ class Pod:
         root.mkdir(parents=True, exist_ok=True)
         spec = {
             "root": str(root), "hostname": self.name, "read_only": context["readOnlyRootFilesystem"], "mounts": self.mounts(container),
-            "image": str(self.world.image) if image == "skeinmq" else None, "uid": context["runAsUser"], "gid": context["runAsGroup"],
+            "image": str(self.world.images.get(container["image"], self.world.image)) if image == "skeinmq" else None,
+            "uid": context["runAsUser"], "gid": context["runAsGroup"],
             "groups": [context["fsGroup"]] if "fsGroup" in context else [],
             "environment": values, "command": words, "files": {
                 "/etc/resolv.conf": self.world.resolv_conf(), "/etc/hosts": f"127.0.0.1 localhost\n{self.host.address} {self.name}\n",
@@ -285,6 +287,7 @@ class Kubernetes:
         """`image`: a file system; by default what deploy/image_root.sh makes of $SKEINMQD."""
         self.folder, self.documents, self.namespace = folder, documents, namespace
         self.image = image or image_of(folder / "image", program())  # of brokers that are started from now on
+        self.images = {}  # other file systems, by the name of an image
         self.network = Network()
         self.dns_host, self.node, self.clients = (self.network.add(name) for name in ("dns", "node", "clients"))
         self.pods, self.leaving, self.count = {}, [], 0
@@ -340,7 +343,7 @@ class Kubernetes:
         return pod
 
     def members(self, stateful):
-        named = [(name, pod) for name, pod in self.pods.items() if re.fullmatch(rf"{stateful}-\d+", name)]
+        named = [(name, pod) for name, pod in list(self.pods.items()) if re.fullmatch(rf"{stateful}-\d+", name)]
         return [pod for _, pod in sorted(named, key=lambda each: int(each[0].rsplit("-", 1)[1]))]
 
     def scale(self, stateful, replicas=None):

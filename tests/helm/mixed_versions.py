@@ -1,84 +1,239 @@
-"""See mixed_versions.sh.
+"""The upgrade commands of docs/kubernetes.md, pasted into a shell under load, from an older commit's chart and programs.
 
-    python3 tests/helm/mixed_versions.py OLDER-SKEINMQD OLDER-CHART
+Not collected with the other tests: mixed_versions.sh runs it, and sets OLDER_SOURCE and OLDER_SKEINMQD. `-s` shows the figures.
 """
 
-import pathlib
-import sys
-import tempfile
+import contextlib
+import hashlib
+import os
+import re
+import signal
+import time
+import types
 
-import conftest  # noqa: F401  (puts the other folders on the path)
-import yaml
-from chart import CHART, helm
-from etcd import Load
-from fake_api import FakeApi
-from kubelet import Kubernetes, image_of
-from mqtt_client import DEADLINE
+import mqtt_wire as wire
+import pytest
+from chart import ROOT, skeinmqctl_of
+from etcd import LASTING, Load
+from kubelet import image_of
+from mqtt_client import DEADLINE, Client
+from older import NEEDS_FULL_STOP, OLDER_SKEINMQD, OLDER_SOURCE
 from release import BROKER, ETCD, Cluster
-from support.broker import program, wait_until
+from rollout import RollingControllers
+from support.broker import wait_until
+from support.terminal import blocks, chapter
+from test_readme import PAGE, Place
+
+REGISTRY = "registry.example/iot"
+OLDER_IMAGE = f"{REGISTRY}/skeinmq:0.1.0"
+LAST_POD = f"{BROKER}-2"
+SESSIONS, MESSAGES = 100, 5
 
 
-def documents_of(chart, kept=()):
-    """What `helm upgrade` makes of a chart where these Secrets are; without them, what `helm install` makes."""
-    api = FakeApi(kept)
-    etcd = ["--set", "coordinator=etcd"] if "\ncoordinator:" in pathlib.Path(chart, "values.yaml").read_text() else []  # what all have
+class Service(Cluster):
+    """Refuses connections while no pod is ready."""
+
+    @property
+    def nodes(self):
+        return super().nodes or {"none": types.SimpleNamespace(address=("127.0.0.1", 1883))}
+
+    def visit(self, client_id, action, lasting=False):
+        """Connects and calls action(client, session_present); again if the connection ends, as it does when the session moves."""
+        def attempt():
+            try:
+                with contextlib.closing(Client(next(iter(self.nodes.values())).address, 5)) as client:
+                    client.send(wire.connect(5, client_id, clean=not lasting, props=LASTING if lasting else [], **self.credentials))
+                    action(client, client.expect(wire.CONNACK, reason=0).session_present)
+            except (OSError, AssertionError) as error:
+                print(f"{client_id} connects again: {error}")
+                return False
+            return True
+        wait_until(attempt, DEADLINE, f"{client_id} is served")
+
+
+class Backlog:
+    """Offline sessions with queued messages, and a retained one."""
+
+    PAYLOADS = tuple(b"%d" % number for number in range(MESSAGES))
+
+    def __init__(self, service):
+        self.service = service
+        for number in range(SESSIONS):
+            self.fill(number)
+        service.visit("backlog", lambda client, _: client.publish("retained", b"kept", qos=1, retain=True))
+
+    def fill(self, number):
+        def subscribe(client, _):
+            client.subscribe(f"backlog/{number}", qos=1)
+            client.disconnect()
+
+        def publish(client, _):
+            for payload in self.PAYLOADS:
+                client.publish(f"backlog/{number}", payload, qos=1)
+        self.service.visit(f"offline-{number}", subscribe, lasting=True)
+        self.service.visit("backlog", publish)
+
+    def queue_of(self, number):
+        """Without the duplicates that QoS 1 allows; empty if the session is gone."""
+        got = {}
+
+        def take(client, present):
+            while present and self.PAYLOADS[-1] not in got:
+                got[client.take().payload] = True
+        self.service.visit(f"offline-{number}", take, lasting=True)
+        return tuple(got)
+
+    def check(self):
+        def read_retained(client, _):
+            client.subscribe("retained", qos=1)
+            client.take(payload=b"kept")
+        for number in range(SESSIONS):
+            assert self.queue_of(number) == self.PAYLOADS, f"offline-{number}"
+        self.service.visit("backlog", read_retained)
+
+
+class Release:
+    """The older chart and programs, installed with their defaults, with a backlog and under load."""
+
+    def __init__(self, place, folder, options):
+        self.world, self.terminal, self.folder, self.controllers = place.world, place.terminal, folder, place.api.controllers
+        self.world.images[OLDER_IMAGE] = image_of(folder / "older", OLDER_SKEINMQD)
+        place.images.write_text(OLDER_IMAGE + "\n")
+        (folder / "bin" / "skeinmqctl").symlink_to(skeinmqctl_of(OLDER_SKEINMQD))
+        for name in ("helm", "deploy"):
+            (folder / name).symlink_to(ROOT / name)
+        self.paste(f"cd {folder}\nhelm install mq {OLDER_SOURCE}/helm/skeinmq --set image.registry={REGISTRY} {options} --wait\n")
+        self.service = Service(self.world)
+        self.service.wait_shared(3)
+        self.secrets, self.etcd = self.secret_data(), self.world.members(ETCD)
+        self.backlog = Backlog(self.service)
+        self.load = Load(self.service)
+        self.load.progress()
+
+    def paste(self, commands):
+        """Each of them has to succeed."""
+        self.terminal.paste(f"failed=0; trap failed=1 ERR\n{commands}trap - ERR; test $failed = 0\n", 4 * DEADLINE)
+        assert self.controllers.failure is None
+
+    def secret_data(self):
+        return {name: document["data"] for (kind, name), document in list(self.world.documents.items())
+                if kind == "Secret" and name.startswith(BROKER)}
+
+    def statuses(self):
+        return [self.service.status(pod.name) for pod in self.world.members(BROKER)]
+
+    def roll(self, commands, older):
+        """Commands after which all pods are new ones, of the older program or of this one."""
+        before = self.world.members(BROKER)
+        self.paste(commands)
+        pods = self.world.members(BROKER)
+        assert len(pods) == 3 and all(pod.ready and (pod.container["image"] == OLDER_IMAGE) == older for pod in pods)
+        assert not any(pod.restarts or pod.failures for pod in pods)
+        assert all(pod.gone.is_set() and pod.exit_code == 0 and not pod.killed for pod in before)
+        self.wait_whole()
+
+    def wait_whole(self):
+        def whole(status):
+            return all(each["linked"] or each["self"] for each in status["members"]) and not status["at_risk"]
+        self.service.wait_shared(3)
+        wait_until(lambda: all(map(whole, self.statuses())), DEADLINE, "all nodes are linked, and all partitions have their copies")
+        self.load.progress()
+
+    def cluster_versions(self):
+        return {status["cluster_version"] for status in self.statuses()}
+
+    def volume_digest(self, name):
+        files = sorted(path for path in (self.world.folder / "claims" / f"data-{name}").rglob("*") if path.is_file())
+        return {str(path): hashlib.sha256(path.read_bytes()).hexdigest() for path in files}
+
+    def finish(self, what):
+        count = self.load.finish()
+        self.backlog.check()
+        assert self.secret_data() == self.secrets, "an upgrade makes no new secrets"
+        assert self.world.members(ETCD) == self.etcd, "etcd is neither restarted nor removed"
+        longest = max(each.longest for each in self.load.publishers)
+        print(f"\n{what}: {count} messages acknowledged, all delivered in order; {SESSIONS * MESSAGES} queued for {SESSIONS} offline "
+              f"sessions, all kept; the latest PUBACK took {longest:.1f} s")
+
+
+@contextlib.contextmanager
+def installed(folder, options=""):
+    place = Place(folder, "helm4")
+    place.api.controllers = RollingControllers(place.world, place.pulled)
     try:
-        text = helm("helm4", "template", "mq", chart, "--namespace", "iot", "--set", "minReadySeconds=0", "--dry-run=server",
-                    "--disable-openapi-validation", "--kube-apiserver", api.url, *etcd, *(["--is-upgrade"] if kept else []))
-    finally:
-        api.stop()
-    return {(each["kind"], each["metadata"]["name"]): each for each in yaml.safe_load_all(text) if each}
-
-
-def secrets(documents):
-    return [document for (kind, _), document in documents.items() if kind == "Secret"]
-
-
-def linked(status):
-    return len(status["members"]) == 3 and all(each["linked"] or each["self"] for each in status["members"])
-
-
-def roll(world, cluster, load, image, documents):
-    """Replaces one pod after the other; everybody is served in between, too."""
-    changed = {name for name in (ETCD, BROKER) if world.stateful(name) != documents["StatefulSet", name]["spec"]}
-    world.image, world.documents = image, documents
-    if ETCD in changed:
-        for pod in reversed(world.members(ETCD)):
-            world.replace(pod, 2 * DEADLINE)
-    for pod in reversed(world.members(BROKER)):
-        world.replace(pod, 2 * DEADLINE)
-        assert not pod.killed and pod.exit_code == 0, (pod.name, pod.log_path.read_text()[-3000:])
-        wait_until(lambda: all(linked(cluster.status(each)) for each in cluster.nodes), DEADLINE, "old and new nodes are linked")
-        load.progress()
-    cluster.wait_shared(3)
-
-
-def main(older, older_chart):
-    folder = pathlib.Path(tempfile.mkdtemp(prefix="skeinmq-mixed-"))
-    images = [image_of(folder / name, path) for name, path in (("older", older), ("newer", program()))]
-    before = documents_of(older_chart)
-    after = documents_of(CHART, secrets(before))
-    assert [each["data"] for each in secrets(after)] == [each["data"] for each in secrets(before)], "an upgrade makes no new secrets"
-    world = Kubernetes(folder, before)
-    try:
-        with world.clients.entered():
-            world.image = images[0]
-            world.scale(ETCD)
-            world.scale(BROKER)
-            world.wait_ready(BROKER, 2 * DEADLINE)
-            cluster = Cluster(world)
-            cluster.wait_shared(3)
-            load = Load(cluster)
-            roll(world, cluster, load, images[1], after)
-            roll(world, cluster, load, images[0], before)
-            count = load.finish()
+        with place.world.clients.entered():
+            yield Release(place, folder, options)
     except AssertionError:
-        print(world.report(), file=sys.stderr)
+        print(place.world.report())
         raise
     finally:
-        world.stop()
-    print(f"upgraded and back with a load: {count} messages acknowledged, all of them delivered, none out of order")
+        place.api.controllers.stop()
+        os.killpg(place.terminal.shell.pid, signal.SIGKILL)  # a command that has failed the test may still run
+        place.terminal.shell.wait()
+        place.stop()
 
 
-if __name__ == "__main__":
-    main(*sys.argv[1:])
+def commands_of(heading):
+    return [commands for commands, _ in blocks(chapter(PAGE, heading))]
+
+
+def go_back_in_vain(release):
+    """The older program ends at once and leaves the volume as it is, and the other pods serve."""
+    digests = []
+    release.controllers.before_start = lambda name: digests.append(release.volume_digest(name))
+    release.paste("helm rollback mq 1\n")
+
+    def refused():
+        pod = release.world.pods.get(LAST_POD)
+        return pod if pod and pod.container["image"] == OLDER_IMAGE and pod.restarts >= 2 else None
+    pod = wait_until(refused, 2 * DEADLINE, "the older program ends again and again")
+    assert pod.exit_code == 1 and re.search(r"has format \d+, this version knows \d+", pod.log_path.read_text())
+    release.load.progress()
+    release.paste("helm rollback mq --wait\n")
+    assert len(digests) == 2 and digests[0] and digests[0] == digests[1], "only the last pod was replaced, and its volume is unchanged"
+    release.wait_whole()
+
+
+@pytest.mark.skipif(NEEDS_FULL_STOP, reason="43dda70 is not upgraded node by node")
+@pytest.mark.parametrize("coordinator, finalize", [("kubernetes", "value"), ("etcd", "command")])
+def test_node_by_node_forth_and_back_then_finalized(tmp_path, coordinator, finalize):
+    backup, upgrade, rollback, by_command, by_value = commands_of("Upgrade, and change the configuration")
+    with installed(tmp_path, "" if coordinator == "kubernetes" else f"--set coordinator={coordinator}") as release:
+        release.paste(backup)
+        release.paste("".join(f"skeinmqctl store verify --data-dir backups/*/{BROKER}-{number}\n" for number in range(3)))
+        release.roll(upgrade, older=False)
+        (before,) = release.cluster_versions()
+        release.roll(rollback, older=True)
+        release.roll(upgrade, older=False)
+        assert release.cluster_versions() == {before}, "it does not rise by itself"
+
+        if finalize == "value":
+            release.roll(by_value, older=False)
+        else:
+            release.paste(by_command)
+        newest = release.service.status()["newest_cluster_version"]
+        wait_until(lambda: release.cluster_versions() == {newest}, DEADLINE, "all nodes are at the newest cluster version")
+        if newest > before:
+            go_back_in_vain(release)
+        release.finish(f"{coordinator}: forth, back, forth, cluster version {before} to {newest} by the {finalize}")
+
+
+@pytest.mark.skipif(not NEEDS_FULL_STOP, reason="only 43dda70 needs all nodes stopped")
+def test_all_nodes_stop_and_start_with_all_that_they_had(tmp_path):
+    stop, start = commands_of("From 43dda70")
+    with installed(tmp_path) as release:
+        running = release.world.members(BROKER)
+        release.paste("! helm upgrade mq ./helm/skeinmq --reuse-values && ! helm upgrade mq ./helm/skeinmq --reset-then-reuse-values\n")
+        assert "instead of --reuse-values" in release.terminal.text and "cannot be upgraded pod by pod" in release.terminal.text
+        assert release.world.members(BROKER) == running and all(pod.ready for pod in running)
+
+        began = time.monotonic()
+        release.paste(stop)
+        stopped = time.monotonic()
+        assert not release.world.members(BROKER) and not any(pod.killed for pod in running)
+        release.paste(start)
+        started = time.monotonic()
+        assert all(pod.ready and not pod.restarts for pod in release.world.members(BROKER))
+        release.wait_whole()
+        assert {status["copies"] for status in release.statuses()} == {2}
+        release.finish(f"all stopped in {stopped - began:.0f} s, upgraded and ready in {started - stopped:.0f} s")

@@ -1,30 +1,47 @@
 #!/usr/bin/env bash
-# A rolling upgrade from an older commit's chart and broker to these under load, and back: nothing that was acknowledged is lost, and nodes
-# of both versions serve side by side.
+# The documented upgrade from an older commit to this tree, with the chart under load and with the Debian package. Nothing that was
+# acknowledged may be lost. From 8d1647b on: node by node, back, forth again, and finalized. From 43dda70: with all nodes stopped.
 #
-# Usage: tests/helm/mixed_versions.sh [COMMIT]      (the default is the commit before this one)
+# Usage: tests/helm/mixed_versions.sh [COMMIT [PYTEST-ARGUMENTS...]]      (the default is the commit before this one)
 #
-# Builds the older one in build/older, which takes as long as a build takes. Needs root and tests/helm/setup.sh. The other program is
-# $SKEINMQD, or the release build.
+#   SKEINMQD         this tree's program; default: the release build
+#   OLDER_SKEINMQD   a ready program of COMMIT, with its skeinmqctl beside it; default: built in build/older/
+#
+# Needs root, and COMMIT in the repository's history.
 set -euo pipefail
 
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
-commit=$(git -C "$root" rev-parse --verify "${1:-HEAD~1}^{commit}")
-older=$root/build/older
-build=$older/build/release # where ccache knows it from, if it was built on this machine before
+commit=$(git -C "$root" rev-parse --verify --quiet "${1:-HEAD~1}^{commit}") || {
+  echo "mixed_versions.sh: the repository has no commit ${1:-HEAD~1}; a shallow clone needs git fetch --unshallow" >&2
+  exit 2
+}
 export SKEINMQD=${SKEINMQD-$root/build/release/cmd/skeinmqd/skeinmqd}
+export OLDER_SOURCE=$root/build/older/$commit
+export CONFORMANCE_DEADLINE=${CONFORMANCE_DEADLINE-150} # pods of 43dda70 take 90 s to stop together
 python=/usr/bin/python3
 [[ -x $python ]] || python=python3
 
-if [[ $(cat "$older/commit" 2>/dev/null) != "$commit" ]]; then
-  rm -rf "$older"
-  mkdir -p "$older"
-  git -C "$root" archive "$commit" | tar -x -C "$older"
-  echo "$commit" >"$older/commit"
+if ((EUID != 0)); then
+  echo "mixed_versions.sh: needs root, for network namespaces" >&2
+  exit 2
 fi
-cmake -G Ninja -S "$older" -B "$build" -DCMAKE_BUILD_TYPE=Release -DSKEIN_TESTS=OFF -DSKEIN_BENCH=OFF -Wno-dev \
-  --log-level=WARNING
-cmake --build "$build" -j "$(nproc)" --target skeinmqd skeinmqctl
+if [[ ! -d $OLDER_SOURCE ]]; then
+  mkdir -p "$OLDER_SOURCE.new"
+  git -C "$root" archive "$commit" | tar -x -C "$OLDER_SOURCE.new"
+  mv "$OLDER_SOURCE.new" "$OLDER_SOURCE"
+fi
+if [[ -z ${OLDER_SKEINMQD-} ]]; then
+  # Joined sources, with the flags and the folder of the release preset: ccache then has every file that has not changed since.
+  build=$OLDER_SOURCE/build/release
+  joined=OFF # the sources of 43dda70 cannot be joined
+  ! grep -q CMAKE_UNITY_BUILD "$OLDER_SOURCE/CMakePresets.json" || joined=ON
+  cmake -G Ninja -S "$OLDER_SOURCE" -B "$build" -DCMAKE_BUILD_TYPE=Release -DCMAKE_UNITY_BUILD="$joined" -DSKEIN_TESTS=OFF \
+    -DSKEIN_BENCH=OFF -DSKEINMQ_DASHBOARD=OFF -Wno-dev --log-level=WARNING
+  cmake --build "$build" -j "$(nproc)" --target skeinmqd skeinmqctl
+  OLDER_SKEINMQD=$build/cmd/skeinmqd/skeinmqd
+fi
+OLDER_SKEINMQD=$(realpath "$OLDER_SKEINMQD")
+export OLDER_SKEINMQD
 "$root/tests/helm/setup.sh"
 cd "$root"
-exec "$python" tests/helm/mixed_versions.py "$build/cmd/skeinmqd/skeinmqd" "$older/helm/skeinmq"
+exec "$python" -m pytest -q -s -rfE -p no:cacheprovider tests/helm/mixed_versions.py tests/helm/test_package_upgrade.py "${@:2}"
