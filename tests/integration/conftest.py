@@ -12,8 +12,9 @@ HERE = pathlib.Path(__file__).resolve().parent
 sys.path[:0] = [str(HERE), str(HERE.parent)]
 sys.path.append(str(HERE.parent / "conformance"))  # the raw client: mqtt_client, mqtt_wire
 sys.path.append(str(HERE.parent / "cluster"))  # network namespaces: network
+sys.path.append(str(HERE.parent / "compat"))  # what earlier releases stored: deployment, stored
 os.environ.setdefault("CONFORMANCE_DEADLINE", os.environ.get("INTEGRATION_PATIENCE", "60"))
-pytest.register_assert_rewrite("mqtt_client", "persistence")
+pytest.register_assert_rewrite("mqtt_client", "persistence", "stored")
 
 import client_driver  # noqa: E402  (the paths above are needed first)
 from hostile import sanitized  # noqa: E402

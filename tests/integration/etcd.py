@@ -72,7 +72,7 @@ class Etcd:
         """What the keys with the prefix hold, by the rest of the key."""
         found = self.call("/v3/kv/range", key=b64(prefix), range_end=b64(prefix[:-1] + chr(ord(prefix[-1]) + 1)))
         decoded = {base64.b64decode(each["key"]).decode(): base64.b64decode(each["value"]).decode() for each in found.get("kvs", [])}
-        return {key[len(prefix):]: json.loads(value) for key, value in decoded.items()}
+        return {key[len(prefix):]: json.loads(value) if value.startswith("{") else value for key, value in decoded.items()}
 
     def put(self, key, value):
         self.call("/v3/kv/put", key=b64(key), value=b64(value))

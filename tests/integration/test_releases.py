@@ -1,0 +1,31 @@
+"""What each release has stored opens whole: tests/compat/README.md."""
+
+import pytest
+import stored
+from admin_client import control
+from deployment import FIXTURES, unpack
+from targets import WebServer
+
+ALL = sorted(str(file.relative_to(FIXTURES)).removesuffix(".tar.xz") for file in FIXTURES.glob("*/*.tar.xz"))
+
+
+def test_each_release_has_each_kind_of_fixture():
+    kinds = [kind + backup for kind in ("single", "fixed", "etcd") for backup in ("", "-backup")]
+    assert {f"{release}/{kind}" for release in ("43dda70", "8d1647b") for kind in kinds} <= set(ALL)
+
+
+@pytest.mark.parametrize("fixture", ALL)
+def test_everything_is_there(fixture, tmp_path):
+    site, facts = unpack(fixture, tmp_path)
+    with WebServer() as web, site:
+        if "presence" in facts:
+            stored.configure_connector(site, web.url)
+        site.start()
+        if fixture == "43dda70/etcd-backup":  # as docs/upgrading.md says
+            site.wait("all have started", lambda status: sum(each["state"] == "active" for each in status["members"]) == 3)
+            control("recover", "--lose-newer", "--server", site.nodes["a"].admin_url())
+        stored.check_all(site.wait_whole(), facts, web)
+        for name, node in site.nodes.items():
+            assert site.status(name)["cluster_version"] == 1
+            assert (tmp_path / name / "FORMAT").read_text().startswith("version 1\n")
+            assert "store.replaced" not in node.log()
