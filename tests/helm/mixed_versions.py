@@ -227,6 +227,11 @@ def test_all_nodes_stop_and_start_with_all_that_they_had(tmp_path):
         assert "instead of --reuse-values" in release.terminal.text and "cannot be upgraded pod by pod" in release.terminal.text
         assert release.world.members(BROKER) == running and all(pod.ready for pod in running)
 
+        # Kubelets do not stop pods at the same moment: the first one's preStop hook succeeds, and its volume is then out of date.
+        release.paste(f"kubectl scale statefulset {BROKER} --replicas=2\n")
+        assert running[-1].gone.wait(DEADLINE) and "cluster.left" in running[-1].log_path.read_text()
+        release.load.progress()
+
         began = time.monotonic()
         release.paste(stop)
         stopped = time.monotonic()
