@@ -63,6 +63,10 @@ bool Copies::StepDown(LocalCopy* copy, NodeNumber by) {
     deposed_ = true;
     state_.ports.log->Log(LogLevel::kError, "cluster.deposed",
                           {{"partition", copy->id}, {"owner", by}});
+    // The older name.
+    state_.ports.log->Log(
+        LogLevel::kError, "partition.lost",
+        {{"partition", copy->id}, {"sessions", state_.sessions.Of(copy->id).size()}});
     if (state_.ports.deposed) state_.ports.deposed();
     return false;
   }

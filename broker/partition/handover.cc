@@ -30,6 +30,8 @@ void Handover::Begin(PartitionId partition, NodeNumber to) {
   leaving_[partition] = {Phase::kEnding, to, state_.now, fanout_.jobs_begun(), 0};
   CloseClients(partition);
   state_.ports.log->Log(LogLevel::kDebug, "partition.moving", {{"partition", partition}});
+  // The older name.
+  state_.ports.log->Log(LogLevel::kDebug, "partition.freezing", {{"partition", partition}});
 }
 
 void Handover::CloseClients(PartitionId partition) {
@@ -74,9 +76,12 @@ void Handover::LetGo(PartitionId partition) {
   const auto leaving = leaving_.find(partition);
   if (leaving != leaving_.end()) {
     const TimeMs took = state_.now - leaving->second.began;
-    state_.ports.log->Log(
-        sessions.empty() ? LogLevel::kDebug : LogLevel::kInfo, "partition.moved",
-        {{"partition", partition}, {"sessions", sessions.size()}, {"unserved_ms", took}});
+    state_.ports.log->Log(sessions.empty() ? LogLevel::kDebug : LogLevel::kInfo, "partition.moved",
+                          {{"partition", partition},
+                           {"sessions", sessions.size()},
+                           {"unserved_ms", took},
+                           {"frozen_ms", took},  // the older name
+                           {"parts", 0}});       // copied meanwhile: the heir had a whole copy
     state_.stats.handovers_out.Add();
     state_.stats.handover.Observe(static_cast<uint64_t>(took) * 1'000);
     leaving_.erase(leaving);
@@ -117,6 +122,11 @@ void Handover::ServeLoaded() {
   loaded.ForEach([this](PartitionId partition) {
     if (routes_.EndLoading(partition)) unclaimed_.Add(partition);
     SetServing(partition, true);
+    if (!begun_ || !state_.ports.log->Enabled(LogLevel::kDebug)) return;
+    state_.ports.log->Log(LogLevel::kDebug, "partition.taken",
+                          {{"partition", partition},
+                           {"epoch", state_.cluster.partition(partition).row.epoch},
+                           {"sessions", SessionsOf(partition).size()}});
   });
   if (begun_) sessions_.BeginRestored();
   // What others knew of them, and none of their sessions subscribes to: once for all that come.

@@ -249,7 +249,8 @@ bool Access::MayReceiveEach(const Session& session, std::string_view topic) cons
 void Access::Audit(std::string_view event, const Principal& client, const Connection* connection,
                    std::string_view action, std::string_view topic, std::string_view source) {
   state_.stats.access_refused.Add();
-  if (!state_.ports.log->Enabled(LogLevel::kInfo) || !state_.client_log.Admits(state_.now)) return;
+  if (!state_.ports.log->Enabled(LogLevel::kInfo) || !state_.client_log.AdmitsAudit(state_.now))
+    return;
   std::string peer = client.address;
   if (connection != nullptr) peer = state_.ports.peer(*connection).name;
   state_.ports.log->Log(LogLevel::kInfo, event,

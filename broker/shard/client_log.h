@@ -21,16 +21,26 @@ class ClientLog {
     if (now - second_ >= 1'000) {
       if (lines_ > kLinesASecond)
         log_->Log(LogLevel::kWarn, "log.suppressed", {{"lines", lines_ - kLinesASecond}});
+      if (unaudited_ > 0) log_->Log(LogLevel::kWarn, "access.unlogged", {{"lines", unaudited_}});
       second_ = now;
       lines_ = 0;
+      unaudited_ = 0;
     }
     return ++lines_ <= kLinesASecond;
+  }
+
+  // The same for a refusal by the access rules: gaps in the audit trail are also told on their own.
+  bool AdmitsAudit(TimeMs now) {
+    if (Admits(now)) return true;
+    ++unaudited_;
+    return false;
   }
 
  private:
   Logger* const log_;
   TimeMs second_ = 0;
   uint64_t lines_ = 0;
+  uint64_t unaudited_ = 0;
 };
 
 }  // namespace skein::shard

@@ -408,6 +408,9 @@ void Coordinator::TellLease() {
     options_.log->Log(counted ? LogLevel::kInfo : LogLevel::kError,
                       counted ? "coordinator.counted" : "coordinator.counted_out",
                       {{"node_id", options_.node}});
+    options_.log->Log(counted ? LogLevel::kInfo : LogLevel::kError,  // the older names
+                      counted ? "coordinator.lease" : "coordinator.lease_lost",
+                      {{"held", counted}});
   }
   counted_ = counted;
   told_until_ = counted_until_;

@@ -87,7 +87,7 @@ void BanBook::Apply(const mqtt::Message& message) {
     ban.note = json["note"].get<std::string>();
   if (const absl::Status status = bans_.Add(std::move(ban)); !status.ok()) {
     log_.Log(LogLevel::kError, "ban.not_kept",
-             {{"banned", name->who}, {"error", std::string(status.message())}});
+             {{"banned", name->who}, {"who", name->who}, {"error", std::string(status.message())}});
   }
 }
 
