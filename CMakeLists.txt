@@ -14,6 +14,7 @@ option(SKEIN_JOIN_LIBRARIES "With CMAKE_UNITY_BUILD: compile all libraries of a 
 option(SKEIN_FUZZ "Build the fuzz targets with libFuzzer (clang only)" OFF)
 option(SKEIN_OBSERVED "Count and trace; off only to measure what that costs (tests/bench/instructions.py)" ON)
 option(SKEINMQ_DASHBOARD "Build the operators' web page into skeinmqd (needs Node.js 18 and npm)" ON)
+set(SKEIN_REVISION "" CACHE STRING "The commit that --version names if the source is neither a git checkout nor from git archive")
 set(SKEIN_SANITIZE "" CACHE STRING "Sanitizers: empty, 'address,undefined' or 'thread'")
 set_property(CACHE SKEIN_SANITIZE PROPERTY STRINGS "" "address,undefined" "thread")
 

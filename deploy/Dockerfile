@@ -18,8 +18,10 @@ RUN here=$(dpkg --print-architecture) \
     else dpkg --add-architecture "$TARGETARCH" && /src/deploy/deps.sh install "$TARGETARCH"; fi
 COPY . /src
 ARG SOURCE_DATE_EPOCH
+# For a source that does not tell its commit itself, such as a linked work tree of git.
+ARG REVISION
 # The architecture that was added names the toolchain.
-RUN cmake --preset release -S /src -B /build -DSKEIN_TESTS=OFF -DSKEIN_BENCH=OFF \
+RUN cmake --preset release -S /src -B /build -DSKEIN_TESTS=OFF -DSKEIN_BENCH=OFF -DSKEIN_REVISION="$REVISION" \
       $(dpkg --print-foreign-architectures | sed 's|.*|--toolchain /src/.cmake/&.cmake|') \
  && cmake --build /build --target skeinmqd skeinmqctl \
  && /src/deploy/image_root.sh /out "$(sed -n 's/^CMAKE_PROJECT_VERSION:.*=//p' /build/CMakeCache.txt)" \

@@ -18,7 +18,7 @@
 set -euo pipefail
 
 # Tools run on this machine; libraries are of the machine that is compiled for.
-tools="cmake ninja-build ccache protobuf-compiler protobuf-compiler-grpc libcli11-dev nlohmann-json3-dev"
+tools="cmake ninja-build ccache git protobuf-compiler protobuf-compiler-grpc libcli11-dev nlohmann-json3-dev"
 libraries="libabsl-dev libargon2-dev libcurl4-openssl-dev libgrpc++-dev libprotobuf-dev librocksdb-dev libspdlog-dev libssl-dev
   librdkafka-dev libxxhash-dev libyaml-cpp-dev prometheus-cpp-dev zlib1g-dev"
 test_libraries="libgtest-dev libgmock-dev libbenchmark-dev"

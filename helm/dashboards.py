@@ -14,6 +14,7 @@ import sys
 FOLDER = pathlib.Path(__file__).resolve().parent / "skeinmq" / "dashboards"
 WHERE = 'namespace=~"$namespace",job=~"$job"'
 NODE = 'namespace=~"$namespace",job=~"$job",instance=~"$instance"'
+MEMBERS = f'skeinmq_cluster_members{{{WHERE},state!="away"}}'  # away repeats offline
 
 
 def total(metric, by="", select="", rate=False):
@@ -58,13 +59,13 @@ BOARDS = {
          graph("File descriptors", [(f"process_open_fds{{{NODE}}} / process_max_fds{{{NODE}}}", "{{instance}}")], "percentunit")],
     ]),
     "cluster": ("SkeinMQ: cluster", [
-        [stat("Members", f"max(sum by (instance) (skeinmq_cluster_members{{{WHERE}}}))"),
+        [stat("Members", f"max(sum by (instance) ({MEMBERS}))"),
          stat("Links that are down", f"count(skeinmq_peer_up{{{WHERE}}} == 0) or vector(0)"),
          stat("Partitions out of reach", f"max(skeinmq_partitions_unavailable{{{WHERE}}})"),
          stat("Partitions with too few copies", f"max(skeinmq_partitions_at_risk{{{WHERE}}})"),
          stat("Nodes not counted on", f"count(skeinmq_coordinator_lease{{{WHERE}}} == 0) or vector(0)")],
         [graph("Partitions of each node", [(total("skeinmq_partitions_led", "instance"), "{{instance}}")]),
-         graph("Members by state", [(f"max by (state) (skeinmq_cluster_members{{{WHERE}}})", "{{state}}")])],
+         graph("Members by state", [(f"max by (state) ({MEMBERS})", "{{state}}")])],
         [graph("Round trip between nodes", quantiles("skeinmq_peer_round_trip_seconds", "peer"), "s"),
          graph("Bytes between nodes", [(total("skeinmq_peer_bytes_total", "peer, direction", rate=True), "{{peer}} {{direction}}")], "Bps")],
         [graph("Messages between nodes", [(total("skeinmq_forwarded_messages_total", "direction, qos", rate=True),

@@ -6,7 +6,7 @@ skein_library(skeinmqctl_run COLD
     mosquitto_bridges.cc top_command.cc trace_command.cc trace_flags.cc trace_tables.cc verify_command.cc
   DEPS
     CLI11::CLI11 nlohmann_json::nlohmann_json absl::status absl::statusor absl::strings skein::admin skein::auth
-    absl::time skein::config skein::net_http skein::storage_rocksdb yaml-cpp)
+    absl::time skein::commit skein::config skein::net_http skein::storage_rocksdb yaml-cpp)
 
 add_executable(skeinmqctl main.cc)
 target_link_libraries(skeinmqctl PRIVATE skein_flags skein::skeinmqctl_run)

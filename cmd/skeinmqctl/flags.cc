@@ -4,6 +4,7 @@
 #include <CLI/CLI.hpp>
 #include <ostream>
 
+#include "cmd/commit.h"
 #include "cmd/skeinmqctl/backup_command.h"
 #include "cmd/skeinmqctl/commands.h"
 #include "cmd/skeinmqctl/completion.h"
@@ -154,7 +155,7 @@ int Run(int argc, const char* const* argv, std::ostream& out, std::ostream& err)
     return help ? kExitOk : kExitUsage;
   }
   if (line.version) {
-    out << "skeinmqctl " << SKEIN_VERSION << "\n";
+    out << "skeinmqctl " << SKEIN_VERSION << " (commit " << Commit() << ")\n";
     return kExitOk;
   }
   if (const std::optional<int> code = node.Run(out, err)) return *code;

@@ -14,7 +14,7 @@ skein_library(config COLD
     values.cc
     yaml_reader.cc
   DEPS absl::strings absl::time skein::auth skein::routing CLI11::CLI11 nlohmann_json::nlohmann_json spdlog::spdlog yaml-cpp
-  PUBLIC_DEPS absl::flat_hash_map skein::base skein::connectors_core Threads::Threads)
+  PUBLIC_DEPS absl::flat_hash_map skein::base skein::commit skein::connectors_core Threads::Threads)
 
 skein_library(skeinmqd_run COLD
   SOURCES

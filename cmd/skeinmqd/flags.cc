@@ -4,6 +4,7 @@
 #include <CLI/CLI.hpp>
 #include <ostream>
 
+#include "cmd/commit.h"
 #include "cmd/skeinmqd/keys.h"
 #include "cmd/skeinmqd/loader.h"
 
@@ -107,7 +108,7 @@ std::optional<int> ParseCommandLine(int argc, const char* const* argv,
     return help ? kExitOk : kExitUsage;
   }
   if (line.version) {
-    out << "skeinmqd " << Version() << "\n";
+    out << "skeinmqd " << Version() << " (commit " << Commit() << ")\n";
     return kExitOk;
   }
   if (line.print_keys) {

@@ -4,6 +4,7 @@
 
 #include "broker/metrics/broker_metrics.h"
 #include "broker/metrics/process.h"
+#include "cmd/commit.h"
 #include "cmd/skeinmqd/flags.h"
 
 namespace skein {
@@ -147,7 +148,9 @@ void NodeMetrics::AddCluster(const Parts& parts, Sheet* sheet) const {
     rows = CountRows(standing, parts.cluster->Linked(), self);
     lease = !parts.cluster->has_coordinator() || standing.counted;
   }
-  metrics::Family states = sheet->Gauge("skeinmq_cluster_members", "Nodes of the cluster.");
+  members["away"] = members["offline"];
+  metrics::Family states = sheet->Gauge("skeinmq_cluster_members",
+                                        "Nodes of the cluster; the state away repeats offline.");
   for (const auto& [state, count] : members)
     states.Set({{"state", state}}, Value(count));
   sheet->Gauge("skeinmq_cluster_partitions", "Partitions of the cluster.", Value(rows.all));
@@ -200,8 +203,8 @@ void NodeMetrics::AddLinks(const Parts& parts, Sheet* sheet) const {
 }
 
 void NodeMetrics::AddNode(const Parts& parts, Sheet* sheet) const {
-  sheet->Gauge("skeinmq_build_info", "1, with the version and the name of the node.")
-      .Set({{"version", std::string(config::Version())}, {"node", config_.node_id}}, 1);
+  sheet->Gauge("skeinmq_build_info", "1, with the version, the commit and the name of the node.")
+      .Set({{"version", config::Version()}, {"commit", Commit()}, {"node", config_.node_id}}, 1);
   metrics::Family expiry =
       sheet->Gauge("skeinmq_tls_certificate_not_after_timestamp_seconds",
                    "When the first of a listener's certificates ends, seconds since 1970.");

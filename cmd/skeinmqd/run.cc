@@ -21,6 +21,7 @@
 #include "broker/net/file_limit.h"
 #include "broker/net/socket.h"
 #include "broker/node/broker.h"
+#include "cmd/commit.h"
 #include "cmd/skeinmqd/admin_door.h"
 #include "cmd/skeinmqd/client_memory.h"
 #include "cmd/skeinmqd/clustering.h"
@@ -461,7 +462,9 @@ int RunNode(const Options& options, const sigset_t& signals,
   const auto logger =
       skein::config::MakeLogger(options.config.log_level, options.config.log_format, STDERR_FILENO);
   logger->Log(LogLevel::kInfo, "broker.starting",
-              {{"version", skein::config::Version()}, {"node_id", options.config.node_id}});
+              {{"version", skein::config::Version()},
+               {"commit", skein::Commit()},
+               {"node_id", options.config.node_id}});
   for (const std::string& warning : options.warnings)
     logger->Log(LogLevel::kWarn, "config.warning", {{"text", warning}});
   skein::net::RaiseFileLimit();

@@ -100,7 +100,8 @@ def publish(pod, *arguments):
 def check_run(world, config, version):
     pod = world.launch("strict", container(config, config["Cmd"]), {})
     wait_until(lambda: healthy(pod, config), DEADLINE, "the health check is well")
-    assert pod.execute(["skeinmqd", "--version"]).stdout.split()[1] == version
+    said = pod.execute(["skeinmqd", "--version"]).stdout
+    assert said.startswith(f"skeinmqd {version} (commit {config['Labels']['org.opencontainers.image.revision'][:7]}"), said
     refused = publish(pod, "-m", "x")
     assert refused.returncode != 0 and "ot authorized" in refused.stderr, "as it comes strangers are refused"
     for path in ("x", "usr/x", "etc/x"):

@@ -96,6 +96,37 @@ def test_each_fires_when_it_should_and_not_before(tmp_path):
     assert done.returncode == 0, done.stdout + done.stderr
 
 
+def promtool_test(folder, series, checks):
+    """checks: (expression, minute, value or None for no sample)."""
+    test = {"interval": "1m", "input_series": [{"series": key, "values": values} for key, values in series.items()],
+            "promql_expr_test": [{"expr": expression, "eval_time": f"{minute}m",
+                                  "exp_samples": [] if value is None else [{"labels": "{}", "value": value}]}
+                                 for expression, minute, value in checks]}
+    (folder / "test.yaml").write_text(yaml.safe_dump({"rule_files": [str(RULES)], "evaluation_interval": "1m", "tests": [test]}))
+    done = subprocess.run(["promtool", "test", "rules", folder / "test.yaml"], capture_output=True, text=True, timeout=300, check=False)
+    assert done.returncode == 0, done.stdout + done.stderr
+
+
+@pytest.mark.parametrize("job, commit, values, fires", [
+    ("mq", "1a2b3c4", "1x100", False), ("mq", "5d6e7f8", "1x100", True), ("mq", "", "1x100", True),
+    ("mq", "5d6e7f8", "1x30 stale", False), ("other", "5d6e7f8", "1x100", False)])
+def test_version_skew_fires_for_two_commits_of_one_version(tmp_path, job, commit, values, fires):
+    second = f'namespace="iot",job="{job}",instance="mq-1"' + (f',commit="{commit}"' if commit else "")
+    series = {f'skeinmq_build_info{{{WHO},commit="1a2b3c4",version="0.1.0"}}': "1x100",
+              f'skeinmq_build_info{{{second},version="0.1.0"}}': values, f"skeinmq_cluster_version_mismatch{{{WHO}}}": "0x100"}
+    firing = 'count(ALERTS{alertname="SkeinMQVersionSkew",alertstate="firing"})'
+    promtool_test(tmp_path, series, [(firing, 50, None), (firing, 90, 1 if fires else None)])
+
+
+def test_dashboards_count_an_offline_member_once(tmp_path):
+    members = {"active": 2, "offline": 1, "away": 1}
+    series = {f'skeinmq_cluster_members{{{WHO},state="{state}"}}': f"{count}x5" for state, count in members.items()}
+    queries = [target["expr"].replace("$namespace", "iot").replace("$job", "mq") for file in (CHART / "dashboards").glob("*.json")
+               for panel in json.loads(file.read_text())["panels"] for target in panel["targets"] if "cluster_members" in target["expr"]]
+    assert len(queries) == 2
+    promtool_test(tmp_path, series, [(f"sum({query})", 1, 3) for query in queries])
+
+
 def anchor(title):
     return re.sub(r"[^a-z0-9 -]", "", title.lower()).replace(" ", "-")
 

@@ -64,11 +64,13 @@ groups:
           summary: "{{ $labels.instance }} did not know routes of another node, and repaired it"
           runbook_url: docs/monitoring.md#skeinmqroutedivergence
       - alert: SkeinMQVersionSkew
-        expr: max by (namespace, job) (skeinmq_cluster_version_mismatch) > 0
+        expr: |-
+          max by (namespace, job) (skeinmq_cluster_version_mismatch) > 0
+          or count by (namespace, job) (count by (namespace, job, commit) (skeinmq_build_info)) > 1
         for: 1h
         labels: {severity: warning}
         annotations:
-          summary: Nodes have had different versions for an hour
+          summary: Nodes have had different versions or commits for an hour
           runbook_url: docs/monitoring.md#skeinmqversionskew
       - alert: SkeinMQOutboxGrowing
         expr: |-

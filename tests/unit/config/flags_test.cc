@@ -6,6 +6,7 @@
 
 #include <sstream>
 
+#include "cmd/commit.h"
 #include "cmd/skeinmqd/keys.h"
 
 namespace skein::config {
@@ -67,7 +68,8 @@ TEST(Flags, EnvironmentIsReadAndFlagsWin) {
 
 TEST(Flags, QuestionsEndWithZero) {
   EXPECT_EQ(Parse({"--version"}).code, kExitOk);
-  EXPECT_EQ(Parse({"--version"}).out, std::string("skeinmqd ") + Version() + "\n");
+  EXPECT_EQ(Parse({"--version"}).out,
+            std::string("skeinmqd ") + Version() + " (commit " + Commit() + ")\n");
   const Outcome help = Parse({"--help"});
   EXPECT_EQ(help.code, kExitOk);
   for (const char* flag :
