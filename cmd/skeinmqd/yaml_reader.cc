@@ -97,7 +97,8 @@ class Reader {
   void ReadField(const std::string& name, const Field& field, const YAML::Node& value,
                  void* record) {
     std::string text;
-    bool scalars = value.IsScalar() || (value.IsSequence() && field.many);
+    const bool one_in_record = record != config_ && value.size() == 1;  // `audience: [a]`
+    bool scalars = value.IsScalar() || (value.IsSequence() && (field.many || one_in_record));
     if (value.IsScalar()) text = value.Scalar();
     for (size_t i = 0; scalars && i < value.size(); ++i) {
       scalars = value[i].IsScalar();
