@@ -210,9 +210,10 @@ TEST_F(HostilePeerTest, WhoSaysNotWhoItIsIsNotListenedTo) {
     EXPECT_NE(refused->hello().refusal(), "");
     EXPECT_FALSE(stranger.Read().has_value());
     std::promise<bool> answered;
-    MakeAsker(members_[2].address, {}, {})->Ask(hello, {}, 20'000, [&](const v1::Answer* answer) {
-      answered.set_value(answer != nullptr);
-    });
+    MakeAsker(members_[2].address, {}, {})
+        ->Ask(hello, {}, 20'000, [&](const v1::Answer* answer, const auto&) {
+          answered.set_value(answer != nullptr);
+        });
     EXPECT_FALSE(answered.get_future().get());
   }
   EXPECT_EQ(questions_, 0);
