@@ -31,12 +31,12 @@ if [[ ! -d $OLDER_SOURCE ]]; then
   mv "$OLDER_SOURCE.new" "$OLDER_SOURCE"
 fi
 if [[ -z ${OLDER_SKEINMQD-} ]]; then
-  # Joined sources, with the flags and the folder of the release preset: ccache then has every file that has not changed since.
-  build=$OLDER_SOURCE/build/release
-  joined=OFF # the sources of 43dda70 cannot be joined
+  # Without optimisation and with joined sources, which 43dda70 does not allow. The commit's own CMake files add ccache.
+  build=$OLDER_SOURCE/build
+  joined=OFF
   ! grep -q CMAKE_UNITY_BUILD "$OLDER_SOURCE/CMakePresets.json" || joined=ON
-  cmake -G Ninja -S "$OLDER_SOURCE" -B "$build" -DCMAKE_BUILD_TYPE=Release -DCMAKE_UNITY_BUILD="$joined" -DSKEIN_TESTS=OFF \
-    -DSKEIN_BENCH=OFF -DSKEINMQ_DASHBOARD=OFF -Wno-dev --log-level=WARNING
+  cmake -G Ninja -S "$OLDER_SOURCE" -B "$build" -DCMAKE_BUILD_TYPE=None -DCMAKE_CXX_FLAGS="-O0 -DNDEBUG -w" -DCMAKE_UNITY_BUILD="$joined" \
+    -DSKEIN_WERROR=OFF -DSKEIN_TESTS=OFF -DSKEIN_BENCH=OFF -DSKEINMQ_DASHBOARD=OFF -Wno-dev --log-level=WARNING
   cmake --build "$build" -j "$(nproc)" --target skeinmqd skeinmqctl
   OLDER_SKEINMQD=$build/cmd/skeinmqd/skeinmqd
 fi
