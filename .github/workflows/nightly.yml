@@ -33,7 +33,7 @@ jobs:
         run: apt-get update -q && apt-get install -y -q --no-install-recommends ca-certificates git
       - uses: actions/checkout@v4
         with:
-          fetch-depth: 20  # tests/tidy/alone.py compiles what the last commits changed
+          fetch-depth: 0  # tests/helm/mixed_versions.sh builds a release
           persist-credentials: false
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
       # The step's own limit leaves time to save the results of a run that hangs.

@@ -12,7 +12,7 @@ absl::Status CheckSupport(uint32_t version, const std::vector<PeerVersions>& pee
   std::vector<std::string> reasons;
   for (const PeerVersions& peer : peers) {
     if (!peer.versions) {
-      reasons.push_back(absl::StrCat("node '", peer.node, "' is not linked: start or remove it"));
+      reasons.push_back(absl::StrCat("node '", peer.node, "' is not linked: start it"));
     } else if (peer.versions->newest < version) {
       reasons.push_back(absl::StrCat("node '", peer.node, "' supports only cluster version ",
                                      peer.versions->newest, ": upgrade it"));

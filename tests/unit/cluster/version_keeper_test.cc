@@ -47,7 +47,7 @@ TEST_F(VersionKeeperTest, MembersThatCannotAreNamedAndNothingChanges) {
   VersionKeeper& keeper = Start(1, 2);
   EXPECT_EQ(keeper.Finalize().status().message(),
             "the cluster version stays at 1: node 'b' supports only cluster version 1: upgrade it; "
-            "node 'c' is not linked: start or remove it");
+            "node 'c' is not linked: start it");
   EXPECT_THAT(keeper.Status().blocker, testing::StartsWith("node 'b'"));
   EXPECT_EQ(format_, 1U);
   EXPECT_EQ(committed_, 1U);
