@@ -93,8 +93,7 @@ class EtcdStore final : public StateStore {
   absl::StatusOr<State1Keys> ReadState1() override {
     const std::string prefix = Prefix();
     const absl::StatusOr<api::RangeResponse> response = Range(prefix, EndOf(prefix));
-    // State 1 needed the whole prefix, so this user has never written it.
-    if (absl::IsPermissionDenied(response.status())) return State1Keys();
+    if (absl::IsPermissionDenied(response.status())) return State1Keys{.denied = true};
     if (!response.ok()) return response.status();
     State1Keys keys{{}, response->header().revision()};
     for (const api::KeyValue& each : response->kvs())

@@ -16,7 +16,22 @@ namespace {
 constexpr const char* kNeedsOldDirectory =
     "etcd has a stopped cluster of skeinmqd 43dda70 under this cluster.name, and this node's data "
     "directory is not one of that cluster's. Start its nodes with this program and their own data "
-    "directories; this node then joins by itself. For a separate cluster set another cluster.name";
+    "directories first. For a separate cluster set another cluster.name";
+
+// Empty: a node without a data directory of that cluster may join. Until an old node has started,
+// its partitions have no other copy, and a new directory under its id would give them up.
+std::string WhyNewNodeWaits(const std::string& node, const State1Keys& keys, bool unconverted) {
+  const auto text = keys.values.find("state");
+  if (text == keys.values.end()) return unconverted ? kNeedsOldDirectory : "";
+  const absl::StatusOr<ClusterState> state = ParseState(text->second);
+  if (!keys.values.contains("config") || !state.ok()) return "";
+  const size_t partitions = CopiesOf(node, *state);
+  if (partitions == 0 || state->nodes.at(node).store != 0) return "";
+  return absl::StrCat("node '", node, "' has the only copy of ", partitions,
+                      " partitions in its old data directory, and this one is new. Start it with "
+                      "the old one. If that is lost: `skeinmqctl cluster leave --dead-node ",
+                      node, " --lose-sessions` on another node");
+}
 
 // The upgrade of a node whose data directory is of state 1.
 class DirectoryUpgrade {
@@ -125,6 +140,13 @@ class DirectoryUpgrade {
     ClusterState next = state_;
     const auto taken = ClaimFromBackup(upgrade_.node, used, now_, &next);
     if (!taken.ok()) return taken.status();
+    if (!taken->empty() && !file_.restored) {
+      return absl::FailedPreconditionError(absl::StrCat(
+          "the cluster was formed from a backup, which has older copies of sessions in data_dir ",
+          file_.data_dir, ". ", kKeepDirectory,
+          " Stop all nodes, remove the key `state` in etcd, and rename the file `cluster` in this "
+          "directory to `cluster.backup`. Then start this node first, and the backups afresh"));
+    }
     if (!used.empty() && taken->size() == used.size()) {
       return absl::FailedPreconditionError(absl::StrCat(
           "the cluster has gone on without the sessions in data_dir ", file_.data_dir, ". ",
@@ -176,8 +198,12 @@ absl::StatusOr<std::string> State1Upgrade::Step(TimeMs now) const {
   const absl::StatusOr<std::optional<State1>> old = ParseState1(*keys, now);
   if (!old.ok()) return old.status();
   if (old->has_value() && !(*old)->running.empty()) return OldNodesRun((*old)->running);
-  if (file.state1_id.empty())
-    return old->has_value() && !keys->values.contains("state") ? kNeedsOldDirectory : "";
+  if (file.state1_id.empty()) return WhyNewNodeWaits(node, *keys, old->has_value());
+  if (keys->denied) {
+    return absl::FailedPreconditionError(
+        "to convert the cluster of skeinmqd 43dda70, cluster.etcd_user has to read and write all "
+        "keys below /skeinmq/CLUSTER/, as it did before; nothing was changed");
+  }
   if (absl::Status status = DirectoryUpgrade(*this, std::move(file), now).Run(*keys, *old);
       !status.ok())
     return status;

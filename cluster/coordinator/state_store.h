@@ -25,6 +25,7 @@ inline bool IsFinal(const absl::Status& status) {
 struct State1Keys {
   std::map<std::string, std::string> values;  // by the rest of the key
   int64_t revision = 0;
+  bool denied = false;  // the user may only read the key of the present state
 };
 
 class StateStore {

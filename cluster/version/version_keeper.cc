@@ -23,10 +23,12 @@ absl::Status CheckSupport(uint32_t version, const std::vector<PeerVersions>& pee
 }
 
 VersionKeeper::VersionKeeper(Options options)
-    : options_(std::move(options)), current_(options_.stored.value_or(kFirstClusterVersion)) {}
+    : options_(std::move(options)),
+      current_(options_.stored.value_or(kFirstClusterVersion)),
+      new_(!options_.stored && options_.setting == 0) {}
 
 uint32_t VersionKeeper::initial() const {
-  return is_new() ? kNewestClusterVersion : std::max(current(), options_.setting);
+  return new_ ? kNewestClusterVersion : std::max(current(), options_.setting);
 }
 
 std::vector<PeerVersions> VersionKeeper::Peers() const {
@@ -46,11 +48,10 @@ uint32_t VersionKeeper::Reached(const std::vector<PeerVersions>& peers) const {
   return std::min(reached, kNewestClusterVersion);
 }
 
-// An empty node beside members that have data replaces one of them: that is no new installation.
 // With a coordinator the node that formed the cluster has decided.
 uint32_t VersionKeeper::Wanted(const std::vector<PeerVersions>& peers) const {
-  const bool all_new = is_new() && std::all_of(peers.begin(), peers.end(), [](const auto& peer) {
-                         return peer.versions && peer.versions->new_installation;
+  const bool all_new = new_ && std::all_of(peers.begin(), peers.end(), [](const auto& peer) {
+                         return peer.versions.has_value();
                        });
   return all_new && !Committed() ? kNewestClusterVersion : options_.setting;
 }
@@ -72,6 +73,10 @@ absl::Status VersionKeeper::Raise(uint32_t version) {
 void VersionKeeper::Tick() {
   const MutexLock lock(mutex_);
   const std::vector<PeerVersions> peers = Peers();
+  // An empty node beside older members replaces one of them: that is no new installation.
+  for (const PeerVersions& peer : peers) {
+    if (peer.versions && !peer.versions->new_installation) new_ = false;
+  }
   absl::Status status = Adopt(Reached(peers));
   if (const uint32_t wanted = Wanted(peers); status.ok() && wanted > current())
     status = Raise(wanted);

@@ -66,11 +66,10 @@ class VersionKeeper {
 
   // Records and frames up to this version may be used. Neither waits.
   uint32_t current() const { return current_; }
-  NodeVersions versions() const { return {current_, kNewestClusterVersion, is_new()}; }
+  NodeVersions versions() const { return {current_, kNewestClusterVersion, new_}; }
   ClusterVersionStatus Status() const;
 
  private:
-  bool is_new() const { return !options_.stored && options_.setting == 0; }
   std::vector<PeerVersions> Peers() const;
   std::optional<uint32_t> Committed() const;
   // The version that this node has to follow, and the one that it asks for.
@@ -83,7 +82,8 @@ class VersionKeeper {
   const Options options_;
   VersionPeers* peers_ = nullptr;
   std::atomic<uint32_t> current_;
-  Mutex mutex_;  // one change at a time
+  std::atomic<bool> new_;  // see NodeVersions; it ends with the first peer that is not
+  Mutex mutex_;            // one change at a time
   std::string reported_ ABSL_GUARDED_BY(mutex_);
 };
 

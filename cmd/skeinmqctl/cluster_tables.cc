@@ -57,9 +57,9 @@ void PrintUnfinalized(const Json& json, std::ostream& out) {
         (waiting.empty() ? "" : ", ") + (feature.is_string() ? feature.get<std::string>() : "?");
   if (waiting.empty()) return;
   const std::string blocked = TextOf(json, "finalize_blocked");
-  out << "\nNOT FINALIZED: the release before can still take over. Waiting for cluster version "
+  out << "\nNOT FINALIZED: these wait for cluster version "
       << TextOf(json, "newest_cluster_version") << ": " << waiting << ".\n"
-      << (blocked == "-" ? "`skeinmqctl cluster finalize` raises it."
+      << (blocked == "-" ? "`skeinmqctl cluster finalize` raises it; then there is no way back."
                          : "It cannot be raised yet: " + blocked + ".")
       << "\n";
 }

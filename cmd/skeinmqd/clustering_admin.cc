@@ -5,6 +5,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "cmd/skeinmqd/clustering.h"
+#include "storage/rocksdb/inherited_outbox.h"
 
 namespace skein {
 namespace {
@@ -50,8 +51,9 @@ Standing Clustering::View() const {
   const cluster::Standing known = coordinator_->View();
   for (const auto& [name, node] : known.state.nodes) {
     const bool live = node.status != cluster::NodeStatus::kAway;
+    const std::string address = node.store == 0 ? "" : node.address;  // it is awaited
     standing.nodes.push_back(
-        {{name, node.address, node.number}, live, live ? cluster::NameOf(node.status) : "offline"});
+        {{name, address, node.number}, live, live ? cluster::NameOf(node.status) : "offline"});
   }
   admin::Redundancy& redundancy = standing.redundancy;
   redundancy.copies = config_.cluster_copies;
@@ -109,6 +111,8 @@ admin::PeerAnswers Clustering::Ask(const admin::Request& request, const std::str
 
 absl::Status Clustering::StartDrain() {
   if (coordinator_ == nullptr) return absl::FailedPreconditionError(kFixedList);
+  if (absl::Status status = storage::CheckNoOutboxPages(config_.data_dir); !status.ok())
+    return status;
   const Standing standing = View();
   const bool others =
       std::any_of(standing.nodes.begin(), standing.nodes.end(), [this](const auto& node) {
@@ -176,6 +180,7 @@ std::optional<uint32_t> Clustering::Committed() const {
 
 absl::Status Clustering::Commit(uint32_t version) {
   if (coordinator_ == nullptr) return absl::OkStatus();
+  if (broker_ == nullptr) return absl::FailedPreconditionError("the node starts");
   return coordinator_->RaiseVersion(version, [this, version](const cluster::ClusterState& state) {
     return cluster::CheckSupport(version, VersionsOf(MembersIn(state)));
   });

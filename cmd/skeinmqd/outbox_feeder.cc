@@ -20,6 +20,17 @@ struct OutboxFeeder::Order {
   std::optional<session::Lsn> lsn;  // none: the shard has no partition to keep them in
 };
 
+bool OutboxFeeder::Offer(shard::Broker* broker) {
+  for (ShardId left = broker->shards(); left > 0; --left) {
+    const auto question = std::make_shared<shard::Question>(
+        [order = order_](shard::Core* core) { return order->Step(core); });
+    if (!broker->Ask(shard_, question) || !question->Await(kShardsMs)) return false;
+    if (order_->lsn) return true;
+    shard_ = static_cast<ShardId>((shard_ + 1) % broker->shards());
+  }
+  return false;
+}
+
 absl::Status OutboxFeeder::Feed(shard::Broker* broker) {
   for (;;) {
     if (order_ == nullptr) {
@@ -27,13 +38,11 @@ absl::Status OutboxFeeder::Feed(shard::Broker* broker) {
       over_ = !page.ok() || !page->has_value();
       if (over_) return page.status();
       order_ = std::make_shared<Order>(Order{**std::move(page)});
+      // First the shard that had the queue: what its publishers send next stays behind it.
+      if (std::exchange(home_, order_->page.home) != order_->page.home)
+        shard_ = static_cast<ShardId>(order_->page.home % broker->shards());
     }
-    const auto question = std::make_shared<shard::Question>(
-        [order = order_](shard::Core* core) { return order->Step(core); });
-    // The shard that had the queue: what its publishers send next stays behind it.
-    const auto shard = static_cast<ShardId>(order_->page.home % broker->shards());
-    if (!broker->Ask(shard, question) || !question->Await(kShardsMs) || !order_->lsn)
-      return absl::OkStatus();
+    if (!Offer(broker)) return absl::OkStatus();
     const std::shared_ptr<Order> done = std::exchange(order_, nullptr);
     log_.Log(LogLevel::kInfo, "outbox.inherited", {{"messages", done->page.messages.size()}});
     if (absl::Status status = storage::RemoveOutboxPage(done->page); !status.ok()) return status;
@@ -43,11 +52,11 @@ absl::Status OutboxFeeder::Feed(shard::Broker* broker) {
 void OutboxFeeder::Run(shard::Broker* broker) {
   if (over_) return;
   const absl::Status status = Feed(broker);
-  if (status.ok()) return;
-  over_ = true;
+  if (status.ok() && (over_ || ++runs_ != kPatientRuns)) return;
+  over_ = !status.ok();
   log_.Log(LogLevel::kError, "outbox.not_inherited",
-           {{"error", std::string(status.message())},
-            {"text", "the files that are left are tried again at the next start"}});
+           {{"error", status.ok() ? "this node has had no partition to keep the messages in"
+                                  : std::string(status.message())}});
 }
 
 }  // namespace skein

@@ -11,6 +11,7 @@
 #include "absl/strings/str_cat.h"
 #include "broker/base/read_file.h"
 #include "storage/rocksdb/database.h"
+#include "storage/rocksdb/inherited_outbox.h"
 
 namespace skein::storage {
 namespace {
@@ -84,6 +85,7 @@ void BackupDesk::Serve() {
 }
 
 absl::StatusOr<uint64_t> BackupDesk::Make(const std::string& path) {
+  if (absl::Status status = CheckNoOutboxPages(data_dir_); !status.ok()) return status;
   if (absl::Status status = CheckPlace(path, data_dir_); !status.ok()) return status;
   const absl::StatusOr<std::string> state = ReadFile(data_dir_ + "/cluster");
   rocksdb::Checkpoint* made = nullptr;

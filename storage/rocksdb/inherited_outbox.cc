@@ -144,6 +144,15 @@ absl::StatusOr<std::optional<OutboxPage>> ReadOutboxPage(const std::string& data
   return page;
 }
 
+absl::Status CheckNoOutboxPages(const std::string& data_dir) {
+  const std::string folder = OutboxFolder(data_dir);
+  std::error_code error;
+  if (std::filesystem::is_empty(folder, error) || error) return absl::OkStatus();
+  return absl::FailedPreconditionError(absl::StrCat(
+      folder,
+      " has messages from before the upgrade that are not sent yet; try again when it is gone"));
+}
+
 absl::Status RemoveOutboxPage(const OutboxPage& page) {
   std::error_code error;
   std::filesystem::remove(page.file, error);

@@ -35,6 +35,8 @@ struct OutboxPage {
 
 // The oldest page; none: there are no more, and the folder is gone.
 absl::StatusOr<std::optional<OutboxPage>> ReadOutboxPage(const std::string& data_dir);
+// FailedPrecondition while there are pages: they are in no backup, and nobody else can send them.
+absl::Status CheckNoOutboxPages(const std::string& data_dir);
 // Its messages are durable elsewhere.
 absl::Status RemoveOutboxPage(const OutboxPage& page);
 

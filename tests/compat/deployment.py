@@ -25,7 +25,7 @@ class Deployment:
         self.etcd = Etcd(folder) if kind == "etcd" else None
         self.nodes = {}
 
-    def start(self, *names, binary=None, data_dir=None, settings=None):
+    def start(self, *names, binary=None, data_dir=None, settings=None, shards=2):
         """Starts the processes, all if none is named, and does not wait for them."""
         for name in names or self.names:
             # A node that starts anew by itself keeps this address.
@@ -36,9 +36,9 @@ class Deployment:
                 arguments += ["--peers", ",".join(f"{each}=127.0.0.1:{self.ports[each]}" for each in self.names)]
             if self.kind == "etcd":
                 arguments += ["--etcd", self.etcd.url]
-            self.nodes[name] = Broker.start(shards=2, data_dir=data_dir or self.folder / name, binary=binary or self.binary, wait=False,
+            self.nodes[name] = Broker.start(shards=shards, data_dir=data_dir or self.folder / name, binary=binary or self.binary,
                                             settings={**self.settings, **(settings or {})}, arguments=arguments,
-                                            environment=self.environment)
+                                            environment=self.environment, wait=False)
         return self
 
     def status(self, name):

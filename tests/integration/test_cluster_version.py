@@ -41,7 +41,7 @@ def test_an_existing_one_rises_by_the_command_and_stays_there(kind, tmp_path):
     with site:
         wait_version(site.start().wait_whole(), 1)
         shown = control("status", "--server", site.nodes["a"].admin_url())
-        assert "Waiting for cluster version 2: data directory format 2" in shown and "`skeinmqctl cluster finalize` raises it" in shown
+        assert "wait for cluster version 2: data directory format 2" in shown and "`skeinmqctl cluster finalize` raises it" in shown
         wait_until(lambda: "cluster finalize" in site.nodes["a"].log(), DEADLINE, "the log says what waits")
         assert api(site.nodes["a"], "/api/v1/cluster/finalize", "POST") == {"cluster_version": 2, "raised": True}
         wait_version(site, 2)
@@ -73,6 +73,13 @@ def test_the_setting_raises_it_once_all_members_are_there(kind, tmp_path):
             wait_until(lambda: "why=\"node 'c' is not linked" in site.nodes["a"].log(), DEADLINE, "the log names the missing node")
             wait_version(site, 1)
         wait_version(site.start(site.names[-1]), 2)
+
+
+def test_the_setting_does_not_hold_up_the_start_of_a_cluster_of_one(tmp_path):
+    with Deployment(tmp_path, "etcd") as site:
+        site.start("a", settings={"cluster.version": 1}).wait("it is ready", lambda status: status["ready"]).kill()
+        wait_version(site.start("a", settings={"cluster.version": 2}), 2)
+        assert "does not answer" not in site.nodes["a"].log()
 
 
 def test_fields_of_a_newer_program_stay_in_the_state(tmp_path):

@@ -117,15 +117,70 @@ def test_backups_do_not_follow_a_table_that_has_changed_since(tmp_path):
         stored.check_all(site.wait_whole(), facts, None)
 
 
-def test_an_old_directory_that_comes_too_late_is_not_overwritten(tmp_path):
+def test_an_empty_directory_does_not_replace_an_old_one_until_an_operator_says_so(tmp_path):
     site, _ = unpack("43dda70/etcd", tmp_path)
     with site:
         site.start("a").wait("it has joined", bool)
-        site.start("c", data_dir=tmp_path / "empty").wait("it has joined", bool)
+        site.start("c", data_dir=tmp_path / "empty")
+        assert re.search(r"only copy of \d+ partitions.*--dead-node c", reason_of(site.nodes["c"]))
+        control("leave", "--dead-node", "c", "--lose-sessions", "--server", site.nodes["a"].admin_url())
+        site.wait("it has joined", bool)
         site.kill("c")
         files = contents(tmp_path / "c")
         assert "has another data directory by now" in site.start("c").refusal("c")
         assert contents(tmp_path / "c") == files
+
+
+def test_a_backup_that_starts_first_does_not_overwrite_newer_directories(tmp_path):
+    site, _ = unpack("43dda70/etcd-drained", tmp_path)
+    with site:
+        shutil.rmtree(tmp_path / "a")
+        shutil.copytree(tmp_path / "b", tmp_path / "a")  # it has some sessions that b has, as a backup from before a hand-over does
+        with Deployment(tmp_path, "single") as alone:
+            alone.start().wait_whole()
+            for device in stored.DEVICES:
+                stored.leave(alone.connect(f"device-{device}"))
+            alone.stop()
+        (tmp_path / "a/LOCK").unlink()
+        site.start("a").wait("it has joined", bool)
+        assert "formed from a backup, which has older copies" in site.start("b").refusal("b")
+
+
+def test_the_outbox_goes_to_another_shard_if_its_own_has_no_partition(tmp_path):
+    """The node had left the old cluster, too. Under this name it gets no partition of the shards 0 and 1."""
+    site, _ = unpack("43dda70/etcd-drained", tmp_path)
+    with site:
+        site.etcd.call("/v3/kv/deleterange", key=b64(PREFIX + "nodes/a"))
+        site.start("b", "c").start("n139", data_dir=tmp_path / "a", shards=64).wait_whole()
+        rows = ask(site.nodes["b"], "/api/v1/partitions")[1]["partitions"]
+        assert not [row for row in rows if row["node"] == "n139" and row["partition"] % 64 < 2]
+        site.names = ["b", "c"]
+        stored.check_queues(site, site.connect("publisher", "b"), hints=True)
+
+
+def test_a_node_with_an_outbox_left_to_send_makes_no_backup_and_does_not_leave(tmp_path):
+    site, _ = unpack("43dda70/etcd", tmp_path, settings={"backup.directory": tmp_path / "backups"})
+    with site:
+        (tmp_path / "b/inherited-outbox").mkdir()
+        (tmp_path / "b/inherited-outbox/0000000000").write_bytes(b"\xff")
+        node = site.start().wait_whole().nodes["b"]
+        wait_for_log(node, "0000000000 is damaged")
+        assert "not sent yet" in control("leave", "--server", node.admin_url(), code=3)
+        assert "not sent yet" in json.dumps(ask(node, "/api/v1/backup", "POST", '{"name": "one"}')[1])
+
+
+def test_an_etcd_user_without_the_old_keys_is_told_so(tmp_path):
+    site, _ = unpack("43dda70/etcd", tmp_path)
+    with site:
+        for name in ("root", "broker"):
+            site.etcd.call("/v3/auth/user/add", name=name, password="secret")
+            site.etcd.call("/v3/auth/role/add", name=name)
+            site.etcd.call("/v3/auth/user/grant", user=name, role=name)
+        site.etcd.call("/v3/auth/role/grant", name="broker", perm={"permType": "READWRITE", "key": b64(PREFIX + "state")})
+        site.etcd.call("/v3/auth/enable")
+        (tmp_path / "password").write_text("secret")
+        site.start("a", settings={"cluster.etcd_user": "broker", "cluster.etcd_password_file": tmp_path / "password"})
+        assert "has to read and write all keys below" in site.refusal("a")
 
 
 def test_a_backup_that_comes_too_late_is_refused(tmp_path):

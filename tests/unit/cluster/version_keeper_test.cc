@@ -76,6 +76,15 @@ TEST_F(VersionKeeperTest, EmptyNodesAreANewInstallationOnlyIfAllAre) {
   EXPECT_EQ(Start(std::nullopt).current(), 1U);
 }
 
+TEST_F(VersionKeeperTest, ARollingUpgradeOfNodesWithoutDataIsNoNewInstallation) {
+  peers_ = {{"b", kReleaseBefore}};
+  VersionKeeper& keeper = Start(std::nullopt);
+  peers_ = {{"b", kEmpty}};
+  keeper.Tick();
+  EXPECT_EQ(keeper.current(), 1U);
+  EXPECT_FALSE(keeper.versions().new_installation);
+}
+
 TEST_F(VersionKeeperTest, ANodeFollowsOneMemberOfAFixedListButOnlyTheCoordinatorOtherwise) {
   peers_ = {{"b", kFinalized}, {"c", std::nullopt}};
   EXPECT_EQ(Start(1).current(), 2U);
