@@ -107,9 +107,9 @@ WITH_ETCD = {"cluster.etcd": "http://127.0.0.1:2379", "cluster.listen": "127.0.0
     ({**WITH_ETCD, "node.id": "a", "data_dir": "data", "storage.durability": "os"}, "cluster.copies", "1"),
     ({"node.id": "a", "cluster.peers": "a=127.0.0.1:7883", "cluster.listen": "0.0.0.0:7883"}, "cluster.insecure", "true"),
 ])
-def test_a_configuration_of_43dda70_that_needs_one_more_key_is_told_which(upgrading, settings, key, value):
+def test_a_configuration_of_43dda70_that_needs_one_more_key_is_told_which(settings, key, value):
     refused = check_config(settings)
     assert refused.returncode == 2 and key in refused.stderr
-    assert is_told(upgrading, key)
+    assert is_told((ROOT / "docs/upgrading.md").read_text().splitlines(), key)
     mended = check_config({**settings, key: value})
     assert mended.returncode == 0, mended.stderr
