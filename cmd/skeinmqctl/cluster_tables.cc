@@ -91,8 +91,8 @@ bool PrintStatus(const Json& json, std::ostream& out, std::ostream& /*err*/) {
              {"partitions", TextOf(json, "partitions") + ", " + TextOf(json, "moving") +
                                 " on the way from here to other nodes"},
              {"copies", TextOf(json, "copies") + " a partition"},
-             {"version", TextOf(json, "version") + " (cluster version " +
-                             TextOf(json, "cluster_version") + ")"}},
+             {"version", TextOf(json, "version")},
+             {"formats", "cluster version " + TextOf(json, "cluster_version")}},
             out);
   out << "\n";
   std::vector<Row> rows = {{"NODE", "STATE", "LINK", "PARTITIONS", "ADDRESS"}};

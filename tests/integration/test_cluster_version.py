@@ -31,7 +31,7 @@ def test_a_new_installation_has_the_newest(kind, tmp_path):
     with Deployment(tmp_path, kind) as site:
         wait_version(site.start(), 2)
         shown = control("status", "--server", site.nodes["a"].admin_url())
-        assert "(cluster version 2)" in shown and "NOT FINALIZED" not in shown
+        assert "formats      cluster version 2" in shown and "NOT FINALIZED" not in shown
         assert finalize(site) == "the cluster version is 2 already\n"
 
 
