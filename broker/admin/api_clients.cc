@@ -18,8 +18,8 @@ namespace skein::admin {
 namespace {
 
 constexpr size_t kMostPeeked = 100;
-constexpr std::array<const char*, 3> kEventNames = {"client.connected", "client.disconnected",
-                                                    "client.refused"};
+constexpr std::array<const char*, 4> kEventNames = {"client.connected", "client.disconnected",
+                                                    "client.refused", "queue.dropped"};
 
 const char* VersionOf(uint8_t version) {
   return version == 5 ? "5.0" : version == 4 ? "3.1.1" : "3.1";
@@ -43,6 +43,7 @@ Json ClientJson(const shard::ClientRow& row, const ClusterStatus& cluster) {
   json["queued_messages"] = row.queued_messages;
   json["queued_bytes"] = row.queued_bytes;
   json["inflight"] = row.inflight;
+  json["dropped_messages"] = row.dropped_messages;
   return json;
 }
 
@@ -253,7 +254,8 @@ Response ApiClients::MyEvents(const Request& request) {
   if (const auto kind = ParameterOf(request, "kind")) {
     const auto found = std::find(kEventNames.begin(), kEventNames.end(), *kind);
     if (found == kEventNames.end())
-      return Fail(400, "kind: client.connected, client.disconnected or client.refused");
+      return Fail(400,
+                  "kind: client.connected, client.disconnected, client.refused or queue.dropped");
     query.kind = static_cast<shard::EventKind>(found - kEventNames.begin());
   }
   const auto events = clients_.EventsOf(query);

@@ -16,6 +16,7 @@
 #include "broker/base/cluster_version.h"
 #include "broker/base/stats.h"
 #include "broker/base/types.h"
+#include "broker/inspect/dropping_client.h"
 #include "broker/inspect/route_scan.h"
 #include "broker/topology/partition_row.h"
 
@@ -115,6 +116,7 @@ struct NodeFigures {
 struct NodeOverview : NodeFigures {
   uint64_t routes = 0;  // filters that somebody has subscribed to, on any node
   uint64_t outbox_messages = 0;
+  std::vector<shard::DroppingClient> dropping_clients;
   std::vector<NodeFigures> history;  // of the last minutes, the oldest first
   struct Door {
     std::string name;

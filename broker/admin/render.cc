@@ -67,6 +67,12 @@ Json OverviewJson(const NodeOverview& overview, const ClusterStatus& cluster, bo
   row["routes"] = overview.routes;
   row["partitions"] = partitions;
   row["outbox_messages"] = overview.outbox_messages;
+  row["dropping_clients"] = Json::array();
+  for (const shard::DroppingClient& client : overview.dropping_clients) {
+    row["dropping_clients"].push_back({{"client_id", client.client_id},
+                                       {"limit", std::string(client.limit)},
+                                       {"dropped_messages", client.dropped}});
+  }
   row["websocket_listeners"] = Json::array();
   for (const NodeOverview::Door& door : overview.websocket_listeners)
     row["websocket_listeners"].push_back({{"name", door.name}, {"url", door.url}});

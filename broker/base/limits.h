@@ -18,7 +18,17 @@ enum class QueueDrop : uint8_t {
   kOldest,  // the one that has waited longest and was not sent
 };
 
+// What happens at the node's quota of queued bytes.
+enum class WhenNodeFull : uint8_t {
+  kDrop,    // the largest queue of the user who holds most gives way
+  kRefuse,  // publishers are refused (0x97)
+};
+
 struct Limits {
+  // As max_queued_messages and max_queued_bytes: no bound.
+  static constexpr uint32_t kAnyMessages = UINT32_MAX;
+  static constexpr uint64_t kAnyBytes = uint64_t{1} << 40;
+
   // --- packets and connections
   // ----------------------------------------------------------------------------- Largest packet
   // accepted, fixed header included; bytes. Larger: DISCONNECT 0x95 (v5) or close.
@@ -83,15 +93,19 @@ struct Limits {
   // said in CONNACK.
   uint32_t max_session_expiry = UINT32_MAX;
   // Messages waiting in one session's queue. Beyond: what queue_drop says, counted.
-  uint32_t max_queued_messages = 10'000;
+  uint32_t max_queued_messages = kAnyMessages;
   QueueDrop queue_drop = QueueDrop::kNewest;
   // Bytes of messages that one session waits for or has not acknowledged. Beyond: as above.
-  uint64_t max_queued_bytes = 64u << 20;
-  // The same of all durable sessions of a node: what is on its disk. Beyond: publishers are refused
-  // (0x97).
+  uint64_t max_queued_bytes = kAnyBytes;
+  // Bytes of messages in memory for one session. Beyond: no more are sent until some are
+  // acknowledged; a transient session without a max_queued_bytes loses its connection (0x97).
+  uint64_t max_session_memory = 64u << 20;
+  // Bytes of the messages of all durable sessions of a node: what is on its disk. Near it: what
+  // when_node_full says.
   uint64_t max_total_queued_bytes = uint64_t{4} << 30;
+  WhenNodeFull when_node_full = WhenNodeFull::kDrop;
   // How much of that the sessions of one user may have; percent. Beyond: as for one session.
-  uint32_t max_user_queued_percent = 50;
+  uint32_t max_user_queued_percent = 100;
   // Bytes in the queue of one connector, and as many of its dead letters; no other bound of queues
   // holds for them. Beyond: what queue_drop says.
   uint64_t max_connector_queued_bytes = uint64_t{4} << 30;

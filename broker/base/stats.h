@@ -36,6 +36,8 @@ enum class DropReason : uint8_t {
   kOffline,          // QoS 0 for a session whose client is away
   kUserQueueBytes,   // max_user_queued_percent of the session's user
   kClientMemory,     // max_client_memory of the node: the publisher is told
+  kLargestQueue,     // the queue gives way at max_total_queued_bytes
+  kQueueRefuses,     // a queue is full, and its rule says when_full: refuse: the publisher is told
 };
 inline constexpr auto kDropReasonNames = std::to_array<std::string_view>({
     "qos0_slow",
@@ -54,6 +56,8 @@ inline constexpr auto kDropReasonNames = std::to_array<std::string_view>({
     "qos0_offline",
     "user_queue_bytes",
     "client_memory",
+    "largest_queue",
+    "queue_refuses",
 });
 
 // Why the connection of a client ended.
@@ -142,6 +146,8 @@ enum class LimitHit : uint8_t {
   kFanoutSlice,
   kPublishRate,
   kReserveBytes,
+  kMaxSessionMemory,
+  kQueueRules,
 };
 inline constexpr auto kLimitNames = std::to_array<std::string_view>({
     "max_packet_size",
@@ -178,6 +184,8 @@ inline constexpr auto kLimitNames = std::to_array<std::string_view>({
     "fanout_slice",
     "publish_rate",
     "storage_reserve_bytes",
+    "max_session_memory",
+    "queue_rules",
 });
 
 inline constexpr std::array<std::string_view, 16> kPacketTypeLabels = {

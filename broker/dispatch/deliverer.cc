@@ -61,8 +61,10 @@ void Deliverer::Offer(Publication* publication, Session& session, Qos granted, b
   const Qos qos = std::min(message->qos(), granted);
   Connection* const connection = ServingConnection(state_.connections, session);
   const bool disk_full = session.recorded() && state_.ports.store->full();
-  const Judgement judgement =
+  Judgement judgement =
       JudgeDelivery(session, connection, *message, qos, ids, state_.limits, disk_full);
+  if (judgement.room != Room::kFree) [[unlikely]]
+    judgement = JudgeAgain(session, *message, qos, ids, judgement);
   if (judgement.verdict == Verdict::kDrop) return Refuse(publication, session, judgement);
   if (qos == Qos::kAtMostOnce) {
     const Sender::Publish publish{message, qos, retain, false, 0, ids};
@@ -86,22 +88,38 @@ void Deliverer::Offer(Publication* publication, Session& session, Qos granted, b
   Queue(session, std::move(delivery), publication->gate);
 }
 
-void Deliverer::Refuse(Publication* publication, const Session& session,
-                       const Judgement& judgement) {
-  switch (judgement.reason) {
-    case DropReason::kOutputFull:
-      state_.stats.Hit(LimitHit::kMaxOutputBytes);
-      break;
-    case DropReason::kDiskFull:
-      state_.stats.Hit(LimitHit::kReserveBytes);
-      break;
-    default:
-      if (judgement.room != Room::kFree) state_.stats.Hit(WhyFull(judgement.room).limit);
+[[gnu::noinline]] Judgement Deliverer::JudgeAgain(Session& session, const mqtt::Message& message,
+                                                  Qos qos, std::span<const uint32_t> ids,
+                                                  const Judgement& first) {
+  const bool disk_full = session.recorded() && state_.ports.store->full();
+  if (trimmer_.SweepMemory(session)) {
+    return JudgeDelivery(session, ServingConnection(state_.connections, session), message, qos, ids,
+                         state_.limits, disk_full);
   }
-  const bool told = judgement.reason == DropReason::kDiskFull || judgement.room == Room::kFullTotal;
+  const bool own = first.room != Room::kFullUser && first.room != Room::kFullTotal;
+  if (own && !disk_full && !session.Refuses(first.room, state_.limits) &&
+      trimmer_.Defer(session, first.room))
+    return {Verdict::kQueue};
+  return first;
+}
+
+void Deliverer::Refuse(Publication* publication, Session& session, const Judgement& judgement) {
+  const mqtt::Message& message = *publication->message;
+  const bool bound = judgement.room != Room::kFree;
+  if (bound && !session.Refuses(judgement.room, state_.limits)) {
+    if (state_.tracer.on()) [[unlikely]]
+      TraceDrop(state_, judgement.reason, session, message);
+    return report_.Dropped(session, judgement.room);
+  }
+  if (judgement.reason == DropReason::kOutputFull) state_.stats.Hit(LimitHit::kMaxOutputBytes);
+  if (judgement.reason == DropReason::kDiskFull) state_.stats.Hit(LimitHit::kReserveBytes);
+  if (bound) state_.stats.Hit(WhyFull(judgement.room).limit);
+  if (judgement.room == Room::kFullTotal) state_.budgets.NoteMessage(message.cost());
+  const bool told = bound || judgement.reason == DropReason::kDiskFull;
   if (told && publication->gate != nullptr) publication->gate->refused = true;
   if (told && session.recorded()) publication->refused.Add(session.key.partition);
-  Drop(judgement.reason, session, *publication->message);
+  const bool by_rule = bound && judgement.room != Room::kFullTotal;
+  Drop(by_rule ? DropReason::kQueueRefuses : judgement.reason, session, message);
 }
 
 // What comes behind other messages waits for the same reason as they do.
@@ -117,21 +135,41 @@ void Deliverer::NoteWhyQueued(const Session& session, const Connection* connecti
 // The oldest go until the message fits. More than a few only go when a large one takes the place of
 // small ones.
 bool Deliverer::MakeRoom(Session& session, const Delivery& delivery, Room room) {
-  for (int dropped = 0; dropped < 64 && room != Room::kFree; ++dropped) {
-    const FullQueue full = WhyFull(room);
-    state_.stats.Hit(full.limit);
-    state_.stats.Drop(full.reason);
-    if (!stored_.DropOldest(&session)) return false;
+  for (int dropped = 0; room != Room::kFree; ++dropped) {
+    if (room == Room::kFullMemory) {
+      Overflow(session);
+      break;
+    }
+    const bool made = dropped < 64 && stored_.DropOldest(&session);
+    report_.Dropped(session, room);  // that one, or else the new one
+    if (!made) return false;
     room = session.RoomFor(delivery.cost, state_.limits);
+    // It takes the room that its own queue has made: the node has no more than before.
+    if (room == Room::kFullTotal && session.Refuses(room, state_.limits)) break;
   }
-  return room == Room::kFree;
+  return true;
+}
+
+// The message is queued, so that another member gets it if it is a shared group's.
+void Deliverer::Overflow(const Session& session) {
+  if (!session.connected()) return;
+  Connection& connection = state_.connections[session.connection];
+  if (!std::exchange(connection.overflowed, true))
+    state_.out.overflowed.push_back({connection.slot, connection.generation});
 }
 
 void Deliverer::Queue(Session& session, Delivery delivery, Gate* gate) {
   if (state_.tracer.on()) [[unlikely]]
     TraceQueued(session, *delivery.message);
+  if (session.recorded()) delivery.sequence = session.NextSequence();
+  if (delivery.message->has_expiry()) {
+    const TimeMs at = delivery.message->expires_at();
+    session.notes().expiry.Append(at, delivery.sequence);
+    state_.NoteSweep(at, at);
+  }
+  state_.Review(session);
   if (!session.recorded()) return session.outbound().Enqueue(std::move(delivery));
-  delivery.sequence = session.NextSequence();
+  if (session.budgeted()) state_.budgets.NoteMessage(delivery.cost);
   delivery.lsn =
       state_.Record(session,
                     session::Enqueued{delivery.sequence, delivery.message, delivery.ids.view(),
@@ -215,6 +253,8 @@ void Deliverer::OnPage(session::QueuePage* page) {
 void Deliverer::Pump(Session& session) {
   Connection* connection = ServingConnection(state_.connections, session);
   if (connection == nullptr) return;
+  if (session.fullness != routing::Fullness::kNone) [[unlikely]]
+    state_.Review(session);
   stored_.Fetch(&session);
   Outbound* outbound = session.outbound_if_any();
   if (outbound == nullptr) return;
@@ -225,8 +265,7 @@ void Deliverer::Pump(Session& session) {
   }
   while (!outbound->queue_empty() && outbound->WindowOpen(connection->receive_maximum) &&
          HasRoom(*connection, state_.limits)) {
-    // Only a connector has a longer queue than that.
-    if (outbound->bytes() - outbound->queued_bytes() >= state_.limits.max_queued_bytes) break;
+    if (outbound->bytes() - outbound->queued_bytes() >= session.WindowBytes(state_.limits)) break;
     Delivery delivery = outbound->TakeFront();
     const mqtt::Message& message = *delivery.message;
     const bool expired = message.expired(state_.now);

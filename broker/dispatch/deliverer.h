@@ -11,7 +11,9 @@
 
 #include "broker/dispatch/dedup_window.h"
 #include "broker/dispatch/delivery_policy.h"
+#include "broker/dispatch/drop_report.h"
 #include "broker/dispatch/publication.h"
+#include "broker/dispatch/queue_trimmer.h"
 #include "broker/dispatch/sender.h"
 #include "broker/dispatch/stored_queues.h"
 #include "broker/shard/access.h"
@@ -22,8 +24,14 @@ namespace skein::shard {
 class Deliverer {
  public:
   Deliverer(ShardState* state, Access* access, Sender* sender, StoredQueues* stored,
-            DedupWindow* window)
-      : state_(*state), access_(*access), sender_(*sender), stored_(*stored), window_(*window) {}
+            DedupWindow* window, QueueTrimmer* trimmer, DropReport* report)
+      : state_(*state),
+        access_(*access),
+        sender_(*sender),
+        stored_(*stored),
+        window_(*window),
+        trimmer_(*trimmer),
+        report_(*report) {}
 
   // Gives a message to a session, as a subscription with that QoS would; retain and ids go with it.
   void Offer(Publication* publication, session::Session& session, Qos granted, bool retain,
@@ -64,11 +72,14 @@ class Deliverer {
 
   // The publication is for this session, which does not have it yet; if so that is noted.
   bool Admits(Publication* publication, const session::Session& session);
-  // The bounds of the session and of its user cost it a message; those of the node, and a full
-  // disk, cost the publisher its acknowledgement.
-  void Refuse(Publication* publication, const session::Session& session,
-              const Judgement& judgement);
+  // The message has met a bound, where expired messages may hold the room.
+  Judgement JudgeAgain(session::Session& session, const mqtt::Message& message, Qos qos,
+                       std::span<const uint32_t> ids, const Judgement& first);
+  // A bound costs the session a message; or, where it refuses or the disk is full, the publisher
+  // its acknowledgement.
+  void Refuse(Publication* publication, session::Session& session, const Judgement& judgement);
   bool MakeRoom(session::Session& session, const session::Delivery& delivery, session::Room room);
+  void Overflow(const session::Session& session);
   void Queue(session::Session& session, session::Delivery delivery, Gate* gate);
   void NoteWhyQueued(const session::Session& session, const Connection* connection);
   void SendInFlight(session::Session& session, Connection& connection, session::Delivery delivery,
@@ -83,6 +94,8 @@ class Deliverer {
   Sender& sender_;
   StoredQueues& stored_;
   DedupWindow& window_;
+  QueueTrimmer& trimmer_;
+  DropReport& report_;
   std::deque<WaitingSend> waiting_sends_;  // by lsn
 };
 

@@ -17,7 +17,7 @@ enum class Verdict : uint8_t { kSend, kQueue, kDrop };
 struct Judgement {
   Verdict verdict = Verdict::kSend;
   DropReason reason = DropReason::kOffline;   // of kDrop
-  session::Room room = session::Room::kFree;  // of kQueue: else its oldest message goes first
+  session::Room room = session::Room::kFree;  // the bound that the message has met
 };
 
 // The bound that a message did not get past.
@@ -35,6 +35,10 @@ inline FullQueue WhyFull(session::Room room) {  // not of kFree
       return {DropReason::kUserQueueBytes, LimitHit::kMaxUserQueued};
     case session::Room::kFullConnector:
       return {DropReason::kQueueBytes, LimitHit::kMaxConnectorQueued};
+    case session::Room::kGivesWay:
+      return {DropReason::kLargestQueue, LimitHit::kMaxTotalQueuedBytes};
+    case session::Room::kFullMemory:
+      return {DropReason::kQueueBytes, LimitHit::kMaxSessionMemory};
     default:
       return {DropReason::kTotalQueueBytes, LimitHit::kMaxTotalQueuedBytes};
   }
@@ -70,6 +74,15 @@ inline bool TooLarge(const Connection& connection, const mqtt::Message& message,
   return MeasurePublish(message, shape).total > connection.maximum_packet_size;
 }
 
+// A message that has met a bound is queued all the same: the oldest ones go instead, or, at
+// kFullMemory, the session ends with all of them.
+inline bool Displaces(const session::Session& session, session::Room bound, uint64_t cost,
+                      const Limits& limits) {
+  if (bound == session::Room::kFullMemory) return true;
+  const session::QueueBounds bounds = session.Bounds(limits);
+  return bounds.drops_oldest && cost <= bounds.bytes && !session.Refuses(bound, limits);
+}
+
 // connection: as ServingConnection() has it. qos: that of the delivery. disk_full: nothing more may
 // be recorded.
 [[gnu::always_inline]] inline Judgement JudgeDelivery(const session::Session& session,
@@ -90,9 +103,7 @@ inline bool TooLarge(const Connection& connection, const mqtt::Message& message,
     if (!session.connected() && !session.durable())
       return {Verdict::kDrop, DropReason::kSessionEnded};
     const session::Room left = session.RoomFor(message.cost(), limits);
-    const bool displaces =
-        limits.queue_drop == QueueDrop::kOldest && left != session::Room::kFullTotal;
-    if (left != session::Room::kFree && !displaces)
+    if (left != session::Room::kFree && !Displaces(session, left, message.cost(), limits))
       return {Verdict::kDrop, WhyFull(left).reason, left};
     if (!session.recorded() || !disk_full) return {Verdict::kQueue, {}, left};
   }

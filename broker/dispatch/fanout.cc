@@ -5,6 +5,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "broker/base/absl_view.h"
+#include "broker/dispatch/queue_fullness.h"
 #include "broker/shard/tracing.h"
 
 namespace skein::shard {
@@ -19,6 +20,7 @@ std::span<const uint32_t> IdsOf(const uint32_t& identifier) {
 
 }  // namespace
 
+using routing::Fullness;
 using session::Session;
 
 bool Fanout::Match(std::string_view topic) {
@@ -105,7 +107,9 @@ Member Fanout::Look(const routing::Subscriber& subscriber, std::string_view topi
   // It is about to be somewhere else, or not all here yet.
   if (session.recorded() && !state_.cluster.IsServedHere(session.key.partition)) return member;
   const Connection* connection = ServingConnection(state_.connections, session);
-  if (connection == nullptr) {
+  if (waits && routing::Refuses(session.fullness) && subscriber.qos() != Qos::kAtMostOnce) {
+    member.state = MemberState::kFull;
+  } else if (connection == nullptr) {
     if (waits) member.state = MemberState::kAway;
   } else {
     const bool at_once = HasRoom(*connection, state_.limits) && !session.has_queued();
@@ -276,23 +280,36 @@ bool Fanout::RunSomeJobs() {
   return !jobs_.empty();
 }
 
-std::optional<FullQueue> Fanout::WhyNoRoom(std::string_view topic, uint64_t cost) {
-  matches_.Clear();
+Fullness Fanout::FullnessFor(const routing::Subscriber& subscriber, uint64_t cost) {
+  if (subscriber.qos() == Qos::kAtMostOnce) return Fullness::kNone;
+  const Session& session = state_.sessions[subscriber.session];
+  const Fullness fullness = FullnessOf(state_, session);
+  if (routing::Refuses(fullness) || !session.budgeted()) return fullness;
+  const Connection* connection = ServingConnection(state_.connections, session);
+  const bool at_once = connection != nullptr && HasRoom(*connection, state_.limits) &&
+                       session.SendsAtOnce(connection->receive_maximum, state_.limits);
+  const bool fits = at_once || session.RoomFor(cost, state_.limits) != session::Room::kFullTotal;
+  return fits || !session.Refuses(session::Room::kFullTotal, state_.limits) ? fullness
+                                                                            : Fullness::kNode;
+}
+
+Fullness Fanout::FullnessFor(std::string_view topic, uint64_t cost) {
   state_.subscriptions.Match(topic, &matches_);
+  Fullness fullest = Fullness::kNone;
   for (const auto* subscribers : matches_.plain) {
     for (const routing::Subscriber& subscriber : *subscribers) {
-      const Session& session = state_.sessions[subscriber.session];
-      if (!session.recorded() || subscriber.qos() == Qos::kAtMostOnce) continue;
-      if (state_.ports.store->full())
-        return FullQueue{DropReason::kDiskFull, LimitHit::kReserveBytes};
-      const Connection* connection = ServingConnection(state_.connections, session);
-      const bool at_once = connection != nullptr && HasRoom(*connection, state_.limits) &&
-                           session.SendsAtOnce(connection->receive_maximum, state_.limits);
-      if (!at_once && session.RoomFor(cost, state_.limits) == session::Room::kFullTotal)
-        return WhyFull(session::Room::kFullTotal);
+      fullest = std::max(fullest, FullnessFor(subscriber, cost));
+      if (routing::Refuses(fullest)) return fullest;
     }
   }
-  return std::nullopt;
+  if (state_.cluster.has_others()) return fullest;
+  for (const routing::SharedGroup* group : matches_.shared) {
+    Fullness least = Fullness::kDisk;
+    for (size_t i = 0; i < group->members.size() && least != Fullness::kNone; ++i)
+      least = std::min(least, FullnessFor(group->members[i], cost));
+    fullest = std::max(fullest, least);
+  }
+  return fullest;
 }
 
 }  // namespace skein::shard

@@ -56,9 +56,10 @@ class Fanout {
   uint64_t jobs_begun() const { return jobs_begun_; }
   uint64_t jobs_done() const { return jobs_begun_ - jobs_.size(); }
 
-  // What keeps a durable session of this shard from taking a message that it would have to be
-  // given; nothing: there is none. Asked before anybody is given it, where there is little room.
-  std::optional<FullQueue> WhyNoRoom(std::string_view topic, uint64_t cost);
+  // Of the fullest session of this shard that would have to be given a message with QoS 1 or 2.
+  // Asked before anybody is given it, where there is little room. Shared groups count only where
+  // all of their members are here.
+  routing::Fullness FullnessFor(std::string_view topic, uint64_t cost);
 
   // Of the last Match().
   const routing::SubscriptionTable::Matches& matches() const { return matches_; }
@@ -90,6 +91,7 @@ class Fanout {
   };
 
   bool RunSomeJobs();
+  routing::Fullness FullnessFor(const routing::Subscriber& subscriber, uint64_t cost);
   bool DeliverToSomeGroups(Publication* publication, std::vector<std::string>* groups);
   // False: no member here can have it.
   bool DeliverToGroup(Publication* publication, routing::SharedGroup* group);

@@ -7,6 +7,7 @@
 #include <cmath>
 #include <utility>
 
+#include "broker/routing/fullness.h"
 #include "broker/routing/topic.h"
 
 namespace skein::shard {
@@ -35,9 +36,9 @@ double WeightedWorth(uint64_t key, uint64_t candidate, uint32_t weight) {
   return static_cast<double>(weight) / -std::log(unit);
 }
 
-// Connected members, or 1 if all are away; see RouteChange.
+// Connected members, or 1 if all are away or full; see RouteChange.
 uint32_t MembersOf(const routing::RouteTable::Share& share) {
-  return std::max(uint32_t{share.weight} / 2, 1u);
+  return share.weight % 2 == 1 ? 1 : share.weight / 2;
 }
 
 bool IsHash(ShareStrategy strategy) {
@@ -60,6 +61,7 @@ uint32_t SharePicker::TierOf(const Share& share, ShareStrategy strategy) const {
   const routing::Destination to = share.destination;
   uint32_t tier = share.weight < 2 ? 4 : 0;
   if (!cluster_.IsReady(to)) tier += 8;
+  if (routing::Refuses(routing::FullnessOf(share.weight))) tier += 16;
   if (strategy != ShareStrategy::kLocalFirst) return tier;
   const ShardAddress shard = cluster_.ShardOf(to);
   if (shard == cluster_.self()) return tier;

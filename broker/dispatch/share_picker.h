@@ -31,6 +31,7 @@ namespace skein::shard {
 // What can be done with a member now, better ones last.
 enum class MemberState : uint8_t {
   kUnfit,  // it may not have the message, or is away and the message does not wait
+  kFull,   // its queue refuses
   kAway,   // it would get it when it comes back
   kBusy,   // connected, but the message would have to wait
   kReady,
@@ -69,8 +70,8 @@ class SharePicker {
   };
 
   ShareStrategy StrategyOf(std::string_view filter_text) const;
-  // 0: connected members; then those that are offline, then those that cannot be reached. With
-  // local_first: how far away.
+  // 0: connected members; then those that are offline, then those that cannot be reached, then
+  // those whose queues refuse. With local_first: how far away.
   uint32_t TierOf(const Share& share, ShareStrategy strategy) const;
   uint64_t KeyOf(ShareStrategy strategy, const mqtt::Message& message) const;
   const routing::Subscriber* InTurn(routing::SharedGroup* group, size_t first,

@@ -24,6 +24,7 @@ void StoredQueues::Add(Session* session, const session::Delivery& delivery, sess
     stored.next = delivery.sequence;
     stored.oldest = delivery.sequence;
     stored.since = state_.now;
+    if (!session->has_queued()) stored.holes = 0;
   }
   ++stored.messages;
   stored.last_lsn = lsn;
@@ -54,15 +55,40 @@ bool StoredQueues::DropOldest(Session* session) {
   }
   if (stored.next == stored.oldest) ++stored.next;
   ++stored.oldest;
-  stored.last_lsn =
+  stored.removed_lsn = stored.last_lsn =
       state_.Record(*session, session::DroppedOldest{stored.oldest, 1, cost}, nullptr);
   Uncount(session, cost);
   return true;
 }
 
+void StoredQueues::Remove(Session* session, const session::StoredDelivery& entry) {
+  StoredQueue& stored = session->stored;
+  stored.removed_lsn = stored.last_lsn =
+      state_.Record(*session, session::Completed{entry.sequence, entry.cost}, nullptr);
+  stored.read = 0;  // the client's page may have it
+  Uncount(session, stored.messages == 1 ? stored.bytes : entry.cost);
+  if (entry.sequence > std::max(stored.next, stored.oldest)) return;
+  SkipTo(session, entry.sequence + 1);
+  stored.since = std::max(stored.since, entry.message->received_at());
+  // The messages in memory come back before it.
+  if (session->waiting_messages() > stored.messages) stored.holes = std::max(stored.holes, 1U);
+}
+
+void StoredQueues::RemoveLoaded(Session* session, const session::Delivery& delivery) {
+  state_.RecordFinished(*session, {delivery.sequence, delivery.lsn, delivery.cost});
+  session->stored.holes = std::max(session->stored.holes, 1U);
+}
+
+void StoredQueues::SkipTo(Session* session, uint64_t sequence) {
+  StoredQueue& stored = session->stored;
+  if (stored.next >= stored.oldest) stored.next = sequence;  // else some were sent
+  stored.oldest = sequence;
+}
+
 void StoredQueues::Unload(Session* session) {
   StoredQueue& stored = session->stored;
   stored.read = 0;
+  ++stored.unloads;
   const Outbound* outbound = session->outbound_if_any();
   if (outbound == nullptr) return;
   const Outbound::Contents contents = outbound->contents();
@@ -79,7 +105,7 @@ void StoredQueues::Unload(Session* session) {
     stored.messages += contents.messages;
     session->CountStored(contents.bytes);
   }
-  stored.last_lsn = state_.last_lsn;
+  stored.removed_lsn = stored.last_lsn = state_.last_lsn;
   session->DropOutbound();
 }
 
@@ -135,7 +161,9 @@ Session* StoredQueues::Take(session::QueuePage* page) {
 }
 
 void StoredQueues::TakeEntry(Session* session, session::StoredDelivery* entry) {
-  Uncount(session, entry->cost);
+  // One that was dropped while the page was on its way is not counted any more.
+  if (entry->packet_id != 0 || entry->sequence >= session->stored.oldest)
+    Uncount(session, entry->cost);
   session::Delivery delivery;
   delivery.message = std::move(entry->message);
   delivery.ids = session::SubscriptionIds(entry->subscription_ids);
@@ -150,7 +178,7 @@ void StoredQueues::TakeEntry(Session* session, session::StoredDelivery* entry) {
         entry->released ? Outbound::State::kReleased : Outbound::State::kPublished);
     return;
   }
-  session->stored.oldest = entry->sequence + 1;
+  session->stored.oldest = std::max(session->stored.oldest, entry->sequence + 1);
   session->stored.since = std::max(session->stored.since, delivery.message->received_at());
   session->outbound().Enqueue(std::move(delivery));
 }

@@ -24,6 +24,13 @@ class StoredQueues {
   // The queue is full: its oldest waiting message goes. False if there is none.
   bool DropOldest(session::Session* session);
 
+  // A waiting message goes: one that is in the store only, as a page has shown it; one that was
+  // taken out of memory.
+  void Remove(session::Session* session, const session::StoredDelivery& entry);
+  void RemoveLoaded(session::Session* session, const session::Delivery& delivery);
+  // No message before this one waits in the store only.
+  static void SkipTo(session::Session* session, uint64_t sequence);
+
   // The client is gone: what was in memory is left to the store.
   void Unload(session::Session* session);
 

@@ -1,5 +1,6 @@
 #include "broker/forwarding/dispatcher.h"
 
+#include <algorithm>
 #include <utility>
 #include <vector>
 
@@ -105,6 +106,29 @@ Dispatcher::Outcome Dispatcher::Publish(const mqtt::MessagePtr& message, const O
   const Outcome outcome = Publish(message, &gate, known);
   tracker_.Answer(tracker_.Asked(known.number), gate.lsn, gate.refused);
   return outcome;
+}
+
+routing::Fullness Dispatcher::FullnessFor(std::string_view topic, uint64_t cost) {
+  using routing::Fullness;
+  const ClusterMap& cluster = state_.cluster;
+  Fullness fullest = fanout_.FullnessFor(topic, cost);
+  if (!cluster.has_others() || routing::Refuses(fullest)) return fullest;
+  // The mark of an owner that has failed says nothing any more: the message waits for the next one.
+  const auto mark_of = [&cluster](const routing::RouteTable::Share& share) {
+    const Fullness mark = routing::FullnessOf(share.weight);
+    const bool stale = mark != Fullness::kNone && ClusterMap::IsPartition(share.destination) &&
+                       !cluster.IsServed(ClusterMap::PartitionOf(share.destination));
+    return stale ? Fullness::kNone : mark;
+  };
+  state_.Routes()->ForEachMatch(topic, [&](std::string_view filter, auto shares) {
+    const bool any_will_do = filter.starts_with("$share/");
+    Fullness of_filter = mark_of(shares.front());
+    for (const routing::RouteTable::Share& share : shares.subspan(1))
+      of_filter =
+          any_will_do ? std::min(of_filter, mark_of(share)) : std::max(of_filter, mark_of(share));
+    fullest = std::max(fullest, of_filter);
+  });
+  return fullest;
 }
 
 bool Dispatcher::HasMembers(std::string_view group) const {

@@ -51,6 +51,11 @@ class Dispatcher {
   Outcome Publish(const mqtt::MessagePtr& message, const Options& options,
                   std::function<void(bool refused)> done);
 
+  // Of the fullest queue, on any shard or node, that a message with QoS 1 or 2 would have to enter.
+  // To be asked before Publish() while ShardState::tight: if it refuses, nobody is given the
+  // message.
+  routing::Fullness FullnessFor(std::string_view topic, uint64_t cost);
+
   // Gives one message to a member of a shared group, wherever it is; done as above. False: the
   // group has no members, and done is not called.
   bool GiveToGroup(const mqtt::MessagePtr& message, std::string_view group,

@@ -10,6 +10,7 @@ namespace skein::shard {
 
 using routing::Destination;
 using routing::FilterId;
+using routing::Fullness;
 using session::PartitionId;
 using session::Session;
 
@@ -32,13 +33,64 @@ uint64_t HashOf(std::string_view filter, Destination to) {
 uint32_t RouteReplica::WeightOf(FilterId group, Destination to, const Session* without) const {
   uint32_t members = 0;
   uint32_t connected = 0;
+  Fullness least = Fullness::kDisk;
   for (const routing::Subscriber& member : state_.subscriptions.members(group)) {
     const Session& session = state_.sessions[member.session];
     if (&session == without || state_.cluster.RouteTo(session.key) != to) continue;
     ++members;
     connected += session.connected() ? 1 : 0;
+    least = std::min(least, member.qos() == Qos::kAtMostOnce ? Fullness::kNone : session.fullness);
   }
+  if (members > 0 && least != Fullness::kNone) return routing::WeightOf(least);
   return connected > 0 ? connected * 2 : std::min(members, 1u);
+}
+
+uint32_t RouteReplica::PlainWeightOf(const Key& route) const {
+  const auto found = marked_routes_.find(route);
+  if (found == marked_routes_.end()) return 1;
+  size_t fullest = routing::kFullnessCount - 1;
+  while (fullest > 0 && found->second[fullest] == 0)
+    --fullest;
+  return routing::WeightOf(static_cast<Fullness>(fullest));
+}
+
+bool RouteReplica::Mark(const Session& session, FilterId filter, Fullness fullness) {
+  const auto old = marks_.extract(std::pair(session.slot(), filter));
+  if (old.empty() && fullness == Fullness::kNone) return false;
+  const Key route(filter, state_.cluster.RouteTo(session.key));
+  const uint32_t before = PlainWeightOf(route);
+  if (!old.empty()) --marked_routes_[route][static_cast<size_t>(old.mapped())];
+  if (fullness != Fullness::kNone) {
+    marks_[{session.slot(), filter}] = fullness;
+    ++marked_routes_[route][static_cast<size_t>(fullness)];
+  }
+  const uint32_t weight = PlainWeightOf(route);
+  if (weight == 1) marked_routes_.erase(route);
+  return weight != before;
+}
+
+void RouteReplica::OnFullness(const Session& session) {
+  for (const auto& [filter, handle] : session.subscriptions)
+    OnFullness(session, filter);
+}
+
+void RouteReplica::OnFullness(const Session& session, FilterId filter) {
+  if (!state_.cluster.has_others()) return;
+  const std::string_view text = state_.subscriptions.text(filter);
+  const Destination to = state_.cluster.RouteTo(session.key);
+  if (IsShared(text)) return Announce(text, to, WeightOf(filter, to, nullptr));
+  const bool queues =
+      state_.subscriptions.options(session.subscriptions.at(filter)).qos != Qos::kAtMostOnce;
+  if (Mark(session, filter, queues ? session.fullness : Fullness::kNone))
+    Announce(text, to, PlainWeightOf({filter, to}));
+}
+
+// No publish passes a new mark: not here, and not on the node's other shards in their next turn.
+void RouteReplica::Set(std::string_view filter, Destination to, uint32_t weight) {
+  state_.ports.routes->Set(filter, to, weight, VersionOf(to));
+  if (routing::FullnessOf(weight) == Fullness::kNone) return;
+  state_.tight = true;
+  state_.budgets.node().Signal();
 }
 
 void RouteReplica::OnSubscribed(const Session& session, FilterId filter) {
@@ -60,6 +112,8 @@ void RouteReplica::OnUnsubscribing(const Session& session, FilterId filter) {
   const std::string_view text = state_.subscriptions.text(filter);
   const Destination to = state_.cluster.RouteTo(session.key);
   if (IsShared(text)) return Announce(text, to, WeightOf(filter, to, &session));
+  if (session.fullness != Fullness::kNone && Mark(session, filter, Fullness::kNone))
+    Announce(text, to, PlainWeightOf({filter, to}));
   if (!state_.cluster.clustered()) {
     if (state_.subscriptions.subscribers(filter) == 1) Announce(text, to, 0);
     return;
@@ -88,7 +142,7 @@ void RouteReplica::Announce(std::string_view filter, Destination to, uint32_t we
     if (const auto loading = loading_.find(to); loading != loading_.end())
       loading->second.told = true;
   }
-  state_.ports.routes->Set(filter, to, weight, VersionOf(to));
+  Set(filter, to, weight);
   change.sequence = ++state_.route_sequence;
   change.weight = weight;
   change.filter = filter;
@@ -143,7 +197,9 @@ bool RouteReplica::EndLoading(PartitionId partition) {
       std::all_of(partners.begin(), partners.end(), has_them))
     return false;
   for (const FilterId filter : loading.untold) {
-    if (counts_.contains(Key(filter, to))) Announce(state_.subscriptions.text(filter), to, 1);
+    const Key route(filter, to);
+    if (counts_.contains(route))
+      Announce(state_.subscriptions.text(filter), to, PlainWeightOf(route));
   }
   return true;
 }
@@ -220,7 +276,7 @@ void RouteReplica::On(ShardAddress from, RouteChange* change) {
   const auto telling = telling_.find(from);
   if (telling != telling_.end()) telling->second.insert(HashOf(change->filter, to));
   if (!durable || Believes(from, change->partition, change->weight > 0))
-    state_.ports.routes->Set(change->filter, to, change->weight, VersionOf(to));
+    Set(change->filter, to, change->weight);
   Applied(from, change->sequence);
 }
 

@@ -9,6 +9,7 @@
 // subscriptions.
 #pragma once
 
+#include <array>
 #include <cstdint>
 #include <string_view>
 #include <utility>
@@ -17,6 +18,7 @@
 #include "absl/container/flat_hash_map.h"
 #include "absl/container/flat_hash_set.h"
 #include "absl/functional/function_ref.h"
+#include "broker/routing/fullness.h"
 #include "broker/shard/state.h"
 
 namespace skein::shard {
@@ -30,6 +32,9 @@ class RouteReplica {
   void OnUnsubscribing(const session::Session& session, routing::FilterId filter);
   // It has connected, or is offline: its shared groups prefer members who can have a message now.
   void OnPresence(const session::Session& session);
+  // Session::fullness has changed; or, while it is not kNone, one subscription has.
+  void OnFullness(const session::Session& session);
+  void OnFullness(const session::Session& session, routing::FilterId filter);
   // A partition has come from another node. The routes of the sessions that are loaded until
   // EndLoading() are told only if some node has others; then that returns true.
   void BeginLoading(session::PartitionId partition) {
@@ -66,6 +71,11 @@ class RouteReplica {
   // 0: the session is the group's last member there.
   uint32_t WeightOf(routing::FilterId group, routing::Destination to,
                     const session::Session* without) const;
+  // Of a plain route that some session here has: that of the fullest.
+  uint32_t PlainWeightOf(const Key& route) const;
+  // True: the route's weight has changed.
+  bool Mark(const session::Session& session, routing::FilterId filter, routing::Fullness fullness);
+  void Set(std::string_view filter, routing::Destination to, uint32_t weight);
   void Announce(std::string_view filter, routing::Destination to, uint32_t weight);
   // Whether a session here subscribes to the filter.
   bool IsWanted(std::string_view filter, routing::Destination to) const;
@@ -88,6 +98,9 @@ class RouteReplica {
   // How many of our sessions there are behind a plain filter; in a cluster only, where they may
   // have several destinations.
   absl::flat_hash_map<Key, uint32_t> counts_;
+  // Plain subscriptions of sessions that are full, and how many of each fullness a route has.
+  absl::flat_hash_map<std::pair<SessionSlot, routing::FilterId>, routing::Fullness> marks_;
+  absl::flat_hash_map<Key, std::array<uint32_t, routing::kFullnessCount>> marked_routes_;
   absl::flat_hash_map<routing::Destination, Loading> loading_;
   // Shards that tell all they have, and hashes of what they have said since they began.
   absl::flat_hash_map<ShardAddress, absl::flat_hash_set<uint64_t>> telling_;

@@ -1,6 +1,7 @@
 #include "broker/inspect/census.h"
 
 #include <algorithm>
+#include <utility>
 
 namespace skein::shard {
 
@@ -19,11 +20,21 @@ void CensusFigures::Merge(const CensusFigures& other) {
   queued_bytes += other.queued_bytes;
   inflight_messages += other.inflight_messages;
   queued_since = std::min(queued_since, other.queued_since);
+  for (const DroppingClient& client : other.dropping)
+    Add(client);
   filters = std::max(filters, other.filters);
   for (const auto& [node, count] : other.routes)
     routes[node] += count;
   for (const auto& [node, changes] : other.lag)
     lag[node] = std::max(lag[node], changes);
+}
+
+void CensusFigures::Add(DroppingClient client) {
+  const auto less = std::find_if(dropping.begin(), dropping.end(), [&](const DroppingClient& each) {
+    return each.dropped < client.dropped;
+  });
+  dropping.insert(less, std::move(client));
+  if (dropping.size() > DroppingClient::kMostNamed) dropping.pop_back();
 }
 
 bool Census::Step(const ShardState& state) {
@@ -53,6 +64,11 @@ void Census::Count(const Session& session, const ShardState& state) {
   }
   figures_.queued_messages += waiting;
   figures_.queued_since = std::min(figures_.queued_since, session.queued_since());
+  const session::QueueNotes* const notes = session.notes_if_any();
+  if (notes != nullptr && notes->dropped > 0 &&
+      state.now < notes->dropped_at + DroppingClient::kLatelyMs)
+    figures_.Add(
+        {session.client_id(), kLimitNames[static_cast<size_t>(notes->dropped_by)], notes->dropped});
 }
 
 void Census::CountRoutes(const ShardState& state) {

@@ -9,7 +9,9 @@
 
 #include <cstdint>
 #include <map>
+#include <vector>
 
+#include "broker/inspect/dropping_client.h"
 #include "broker/shard/state.h"
 
 namespace skein::shard {
@@ -28,6 +30,7 @@ struct CensusFigures {
   uint64_t inflight_messages = 0;
   // Since when the longest of the queues has not been empty; kNever: all are.
   TimeMs queued_since = kNever;
+  std::vector<DroppingClient> dropping;  // who has lost most first
   // Filters that somebody has subscribed to, on any node; of shard 0 only, as are routes.
   uint64_t filters = 0;
   // Filters that each node has subscribers for.
@@ -36,6 +39,7 @@ struct CensusFigures {
   std::map<NodeNumber, uint64_t> lag;
 
   void Merge(const CensusFigures& other);
+  void Add(DroppingClient client);
 };
 
 class Census {

@@ -38,6 +38,7 @@ ClientRow RowOf(const Session& session, const ShardState& state) {
   row.queued_messages = QueuedOf(session);
   row.queued_bytes = QueuedBytesOf(session);
   if (session.outbound_if_any() != nullptr) row.inflight = session.outbound_if_any()->in_flight();
+  if (session.notes_if_any() != nullptr) row.dropped_messages = session.notes_if_any()->dropped;
   const Connection* const connection = ConnectionOf(session, state);
   if (connection == nullptr) return row;
   row.connected = true;

@@ -53,6 +53,7 @@ struct ClientRow {
   uint64_t queued_messages = 0;
   uint64_t queued_bytes = 0;
   uint64_t inflight = 0;
+  uint64_t dropped_messages = 0;  // see QueueNotes
 };
 
 struct ClientList {

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "broker/dispatch/delivery_policy.h"
+#include "broker/dispatch/queue_fullness.h"
 #include "broker/routing/topic.h"
 #include "broker/shard/state.h"
 #include "broker/shard/tracing.h"
@@ -134,6 +135,8 @@ void Explain::Judge(const ShardState& state, const routing::Subscriber& subscrib
     return say(Would::kDrop, DropText(DropReason::kNotAuthorized));
   if (session.recorded() && !state.cluster.IsServedHere(session.key.partition))
     return say(Would::kQueue, "its partition is moving: the message waits until it has arrived");
+  if (routing::Refuses(session.fullness) && std::min(query_.qos, merged.qos) != Qos::kAtMostOnce)
+    return say(Would::kDrop, DropText(WhyRefused(session.fullness).reason));
   const bool disk_full = session.recorded() && state.ports.store->full();
   const Judgement judgement =
       JudgeDelivery(session, connection, *message_, std::min(query_.qos, merged.qos), {},
@@ -143,8 +146,11 @@ void Explain::Judge(const ShardState& state, const routing::Subscriber& subscrib
     say(Would::kQueue, session.connected() ? "others wait before it, or the client reads too slowly"
                                            : "offline: it waits until the client comes back");
     if (!row->share.empty()) row->why += "; members that can have it at once come first";
-    if (judgement.room != session::Room::kFree)
+    if (judgement.room == session::Room::kFullMemory) {
+      say(Would::kDrop, "limits.max_session_memory waits for the client: it loses its connection");
+    } else if (judgement.room != session::Room::kFree) {
       row->why = "the queue is full: with queue_drop = oldest it takes the oldest one's place";
+    }
     return;
   }
   say(Would::kDeliver,

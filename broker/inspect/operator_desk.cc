@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "broker/dispatch/queue_fullness.h"
+
 namespace skein::shard {
 namespace {
 
@@ -41,6 +43,15 @@ std::shared_ptr<OperatorDesk::Sent> OperatorDesk::Publish(const mqtt::MessagePtr
   if (!Admits(message->topic())) {
     sent->refused = true;
     return sent;
+  }
+  if (state_.tight && message->qos() > Qos::kAtMostOnce) {
+    const routing::Fullness fullness = dispatcher_.FullnessFor(message->topic(), message->cost());
+    sent->refused = routing::Refuses(fullness);
+    if (sent->refused) {
+      state_.stats.Drop(WhyRefused(fullness).reason);
+      state_.stats.Hit(WhyRefused(fullness).limit);
+      return sent;
+    }
   }
   Gate gate;
   const bool waits = message->qos() > Qos::kAtMostOnce || message->retain();

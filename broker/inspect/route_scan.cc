@@ -4,6 +4,7 @@
 #include <string_view>
 #include <utility>
 
+#include "broker/routing/fullness.h"
 #include "broker/shard/state.h"
 
 namespace skein::shard {
@@ -18,6 +19,7 @@ bool RouteScan::Step(const ShardState& state) {
     return part_ == routing::RouteTable::kParts;
   }
   const auto add = [&](std::string_view filter, routing::Destination to, uint32_t weight) {
+    if (routing::FullnessOf(weight) != routing::Fullness::kNone) weight = 1;
     if (ClusterMap::IsPartition(to)) {
       const session::PartitionId partition = ClusterMap::PartitionOf(to);
       Add(filter, true, partition, cluster.OwnerOf(partition), weight);

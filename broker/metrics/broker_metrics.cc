@@ -109,6 +109,14 @@ void AddSessions(const BrokerFigures& figures, Sheet* sheet) {
                Value(census.queued_messages));
   sheet->Gauge("skeinmq_queued_bytes", "Bytes of the messages that wait.",
                Value(census.queued_bytes));
+  Family dropping = sheet->Gauge(
+      "skeinmq_client_dropped_messages",
+      "Messages that a bound has cost a client; of the five that have lost most, and some in the "
+      "last five minutes.");
+  for (const shard::DroppingClient& client : census.dropping) {
+    dropping.Set({{"client_id", client.client_id}, {"limit", std::string(client.limit)}},
+                 Value(client.dropped));
+  }
   const bool any = census.queued_since != kNever;
   sheet->Gauge(
       "skeinmq_queue_oldest_age_seconds",

@@ -39,7 +39,10 @@ absl::Status Broker::Start() {
   shared_.listeners.set_gatekeeper(ports_.gatekeeper);
   if (ports_.measure_memory) {
     const Limits& limits = options_.limits;
-    shared_.memory.Begin(limits.max_client_memory, limits.max_queued_bytes + limits.max_packet_size,
+    const uint64_t session_bytes = limits.max_queued_bytes == Limits::kAnyBytes
+                                       ? limits.max_session_memory
+                                       : limits.max_queued_bytes;
+    shared_.memory.Begin(limits.max_client_memory, session_bytes + limits.max_packet_size,
                          ports_.measure_memory, ports_.log);
   }
   std::vector<std::unique_ptr<net::EventLoop>> loops;
@@ -55,6 +58,7 @@ absl::Status Broker::Start() {
     }
   }
   shared_.routes = std::make_unique<NodeRoutes>(options_.shards);
+  shared_.queues = std::make_unique<NodeQueues>(options_.shards);
   for (ShardId id = 0; id < options_.shards; ++id) {
     stores_.push_back(ports_.make_store(id, [loop = loops[id].get()] { loop->Wake(); }));
     Ports ports;
@@ -67,6 +71,7 @@ absl::Status Broker::Start() {
     if (!options_.rows.empty()) ports.logs = stores_.back()->logs();
     ports.deposed = ports_.deposed;
     ports.routes = shared_.routes.get();
+    ports.queues = shared_.queues.get();
     ports.on_kept = ports_.on_kept;
     ports.event_numbers = &shared_.event_numbers;
     ports.traces = ports_.traces;
@@ -75,6 +80,7 @@ absl::Status Broker::Start() {
     shared_.shards.push_back(
         std::make_unique<Shard>(OptionsOf(id), std::move(ports), &shared_, std::move(loops[id])));
   }
+  SetQueueRules(options_.queue_rules);
   if (ports_.rules != nullptr) SetRules(ports_.rules);
   for (auto& shard : shared_.shards)
     threads_.emplace_back([runner = shard.get()] { runner->Run(); });
@@ -87,6 +93,11 @@ void Broker::SetRules(const std::shared_ptr<const auth::AccessRules>& rules) {
   if (threads_.empty()) return;  // they begin with them
   for (auto& shard : shared_.shards)
     shard->inbox().AwaitRules();
+}
+
+void Broker::SetQueueRules(const QueueRules& rules) {
+  for (auto& shard : shared_.shards)
+    shard->inbox().SetQueueRules(rules);
 }
 
 void Broker::Stop() {

@@ -37,6 +37,7 @@ struct BrokerOptions {
   TimeMs join_timeout_ms = 0;       // how long to wait for the other nodes
   TimeMs digest_interval_ms = 0;    // see ShardOptions
   Limits limits;
+  QueueRules queue_rules;
   ShareStrategies shares;
   std::vector<TopicLimit> topic_limits;
   std::vector<BrokerListener> listeners;
@@ -77,6 +78,9 @@ class Broker {
 
   // Other access rules; they hold on every shard on return. The thread that starts and stops.
   void SetRules(const std::shared_ptr<const auth::AccessRules>& rules);
+
+  // Other rules for queues; they hold when the next SetRules() has returned. The same thread.
+  void SetQueueRules(const QueueRules& rules);
 
   // Any thread.
   TimeMs Now() const { return shared_.clock.Now(); }

@@ -15,7 +15,9 @@ Core::Core(const ShardOptions& options, const Ports& ports, TimeMs now)
       sender_(&state_),
       stored_(&state_),
       window_(&state_),
-      deliverer_(&state_, &access_, &sender_, &stored_, &window_),
+      report_(&state_),
+      trimmer_(&state_, &stored_, &report_),
+      deliverer_(&state_, &access_, &sender_, &stored_, &window_, &trimmer_, &report_),
       hold_(&state_),
       tracker_(&state_, &hold_),
       picker_(options.shares, &state_.cluster, ports.random),
@@ -29,6 +31,8 @@ Core::Core(const ShardOptions& options, const Ports& ports, TimeMs now)
       wills_(&state_, &access_, &dispatcher_, &tracker_, &feed_),
       presence_(&state_, &wills_),
       routes_(&state_),
+      full_queues_(&state_, &routes_, &report_),
+      keeper_(&state_, &trimmer_),
       sessions_(&state_, &stored_, &ended_, &routes_, &wills_, &presence_),
       claims_(&state_, &tracker_, &wills_),
       lifecycle_(&state_, &access_, &sender_, &dispatcher_, &promises_, &sessions_, &wills_,
@@ -39,8 +43,8 @@ Core::Core(const ShardOptions& options, const Ports& ports, TimeMs now)
       replay_(&state_, &deliverer_),
       rates_(&state_),
       connect_handler_(&state_, &access_, &sender_, &lifecycle_, &admission_),
-      publish_handler_(&state_, &access_, &fanout_, &dispatcher_, &tracker_, &promises_,
-                       &lifecycle_, &rates_),
+      publish_handler_(&state_, &access_, &dispatcher_, &tracker_, &promises_, &lifecycle_,
+                       &rates_),
       subscribe_handler_(&state_, &access_, &routes_, &ended_, &promises_, &lifecycle_, &replay_),
       packet_handler_(&state_, &sender_, &deliverer_, &promises_, &lifecycle_, &publish_handler_,
                       &subscribe_handler_),
@@ -102,9 +106,21 @@ Connection& Core::Accept(int fd, uint16_t listener, TimeMs accepted_at,
 
 // Often enough: who is not looked at before is refused by its receivers' queues.
 void Core::LookForRoom() {
-  const session::QueueBudget& queues = state_.budgets.all();
-  state_.tight = state_.pressure == Pressure::kNoPublishes || state_.ports.store->full() ||
-                 queues.used > queues.maximum - queues.maximum / 16;
+  QueueBudgets& budgets = state_.budgets;
+  room_signal_ = budgets.node().signal();
+  if (state_.options.count > 1) budgets.Exchange();
+  state_.tight = rules_refuse_ || state_.pressure == Pressure::kNoPublishes ||
+                 state_.ports.store->full() || budgets.nearly_full() ||
+                 (state_.cluster.has_others() && state_.Routes()->marked() > 0);
+}
+
+void Core::SetQueueRules(const QueueRules& rules) {
+  if (!sessions_.SetQueueRules(rules)) return;
+  rules_refuse_ = std::any_of(rules.begin(), rules.end(), [](const QueueRule& rule) {
+    return rule.when_full == QueueRule::WhenFull::kRefuse;
+  });
+  LookForRoom();
+  full_queues_.ReviewAll();
 }
 
 void Core::OnTransportClosed(Connection& connection, EndReason why) {
@@ -212,9 +228,13 @@ void Core::Tick() {
   if (state_.cluster.has_others()) check_.Tick();
   more_work_ |= access_.Recheck();
   CloseUnwelcome();
+  if (!state_.out.overflowed.empty()) CloseOverflowed();
   if (!state_.out.own.empty()) DeliverOwnMail();
   admission_.Run();
   reader_.ResumePaused();
+  more_work_ |= keeper_.Run(!loader_.idle());
+  more_work_ |= trimmer_.Run();
+  more_work_ |= full_queues_.Run();
 }
 
 void Core::DeliverOwnMail() {
@@ -240,12 +260,23 @@ void Core::CloseUnwelcome() {
   }
 }
 
+[[gnu::noinline]] void Core::CloseOverflowed() {
+  for (const SlotAndGeneration& each : std::exchange(state_.out.overflowed, {})) {
+    Connection* const connection = state_.connections.Find(each.slot, each.generation);
+    if (connection == nullptr || !connection->open()) continue;
+    report_.Overflowed(state_.sessions[connection->session]);
+    lifecycle_.Close(*connection, ReasonCode::kQuotaExceeded,
+                     "limits.max_session_memory: too many messages wait for this client");
+  }
+}
+
 void Core::Commit() {
   state_.ports.store->Commit();
   OnDurable();
 }
 
-void Core::OnPage(session::QueuePage* page) {
+// Out of line, so that a turn without pages pays nothing for them.
+[[gnu::noinline]] void Core::OnPage(session::QueuePage* page) {
   if ((page->token & HintQueue::kPageBit) != 0) {
     hints_.OnPage(page);
     more_work_ = true;
@@ -256,6 +287,9 @@ void Core::OnPage(session::QueuePage* page) {
     ended_.OnPage(page);
   } else if ((page->token & OperatorDesk::kPageBit) != 0) {
     desk_.OnPage(page);
+  } else if ((page->token & QueueTrimmer::kPageBit) != 0) {
+    trimmer_.OnPage(*page);
+    more_work_ = true;
   } else {
     deliverer_.OnPage(page);
   }

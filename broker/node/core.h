@@ -17,13 +17,16 @@
 #include "broker/dispatch/ack_tracker.h"
 #include "broker/dispatch/dedup_window.h"
 #include "broker/dispatch/deliverer.h"
+#include "broker/dispatch/drop_report.h"
 #include "broker/dispatch/fanout.h"
 #include "broker/dispatch/hold_queue.h"
+#include "broker/dispatch/queue_trimmer.h"
 #include "broker/dispatch/sender.h"
 #include "broker/dispatch/share_picker.h"
 #include "broker/dispatch/stored_queues.h"
 #include "broker/forwarding/dispatcher.h"
 #include "broker/forwarding/forwarder.h"
+#include "broker/forwarding/full_queues.h"
 #include "broker/forwarding/hint_queue.h"
 #include "broker/forwarding/retained_feed.h"
 #include "broker/forwarding/route_check.h"
@@ -41,6 +44,7 @@
 #include "broker/protocol/packet_reader.h"
 #include "broker/protocol/promises.h"
 #include "broker/protocol/publish_handler.h"
+#include "broker/protocol/queue_keeper.h"
 #include "broker/protocol/retained_replay.h"
 #include "broker/protocol/session_manager.h"
 #include "broker/protocol/subscribe_handler.h"
@@ -85,7 +89,7 @@ class Core {
       }
     }
     const TimeMs now = micros / 1'000;
-    if (now != state_.now) LookForRoom();
+    if (now != state_.now || room_signal_ != state_.budgets.node().signal()) LookForRoom();
     state_.now = now;
     state_.now_micros = micros;
   }
@@ -124,7 +128,10 @@ class Core {
   void Tick();
 
   // There is more to do that needs no event.
-  bool more_work() const { return more_work_ || ended_.woken() || !state_.out.own.empty(); }
+  bool more_work() const {
+    return more_work_ || ended_.woken() || !state_.out.own.empty() || !state_.out.reviews.empty() ||
+           !state_.out.overflowed.empty();
+  }
 
   // Ends the tick's batch of records; releases the replies whose promise is kept.
   void Commit();
@@ -140,6 +147,9 @@ class Core {
     access_.SetRules(std::move(rules));
   }
 
+  // The rules for queues changed.
+  void SetQueueRules(const QueueRules& rules);
+
   // Ends one connection, with DISCONNECT if it speaks MQTT 5.
   void Close(Connection& connection, mqtt::ReasonCode reason, const char* why) {
     if (connection.open()) lifecycle_.Close(connection, reason, why);
@@ -153,7 +163,7 @@ class Core {
 
   TimeMs NextWake() const {
     return std::min({state_.wheel.NextWake(state_.now), reader_.next_ready(), check_.next_at(),
-                     feed_.next_at(), copies_.next_at(), admission_.next_at()});
+                     feed_.next_at(), copies_.next_at(), admission_.next_at(), keeper_.next_at()});
   }
   ShardState& state() { return state_; }
   const Claims& claims() const { return claims_; }
@@ -165,6 +175,7 @@ class Core {
   void PassOn(ShardAddress from, const T& mail);
   // Clients that would not be let in any more.
   void CloseUnwelcome();
+  void CloseOverflowed();
   void OnDurable();
   void DeliverOwnMail();
   // Connections that waited for a record, or that a refusal ends.
@@ -177,6 +188,8 @@ class Core {
   Sender sender_;
   StoredQueues stored_;
   DedupWindow window_;
+  DropReport report_;
+  QueueTrimmer trimmer_;
   Deliverer deliverer_;
   HoldQueue hold_;
   AckTracker tracker_;
@@ -191,6 +204,8 @@ class Core {
   Wills wills_;
   Presence presence_;
   RouteReplica routes_;
+  FullQueues full_queues_;
+  QueueKeeper keeper_;
   SessionManager sessions_;
   Claims claims_;
   Lifecycle lifecycle_;
@@ -212,6 +227,8 @@ class Core {
   RouteCheck check_;
   ClusterEvents cluster_events_;
   std::vector<session::QueuePage> pages_;
+  uint64_t room_signal_ = 0;  // see NodeQueues::signal()
+  bool rules_refuse_ = false;
   bool more_work_ = false;
 };
 

@@ -28,6 +28,10 @@ void Inbox::SetRules(std::shared_ptr<const auth::AccessRules> rules) {
   });
 }
 
+void Inbox::SetQueueRules(QueueRules rules) {
+  Put([&](Contents* contents) { contents->queue_rules = std::move(rules); });
+}
+
 Inbox::Contents Inbox::Take(bool peer_events) {
   MutexLock lock(mutex_);
   Contents taken = std::exchange(contents_, {});

@@ -19,6 +19,7 @@
 #include "broker/auth/access_rules.h"
 #include "broker/auth/authenticator.h"
 #include "broker/base/mutex.h"
+#include "broker/base/queue_rule.h"
 #include "broker/net/event_loop.h"
 #include "broker/retained/sys_topics.h"
 #include "broker/shard/connection.h"
@@ -38,6 +39,7 @@ class Inbox {
     std::vector<OwnMessage> own_messages;
     // Others than before; null: everything is allowed.
     std::optional<std::shared_ptr<const auth::AccessRules>> rules;
+    std::optional<QueueRules> queue_rules;  // others than before
     std::vector<AuthAnswer> auth_answers;
     std::vector<net::Fd> connectors;  // their new connections
   };
@@ -50,6 +52,8 @@ class Inbox {
   void AddConnector(net::Fd fd);
   void SetOwnMessages(std::vector<OwnMessage> messages);
   void SetRules(std::shared_ptr<const auth::AccessRules> rules);
+  // They hold when the access rules do that are set next.
+  void SetQueueRules(QueueRules rules);
   // Until the running shard goes by what SetRules() gave it last.
   void AwaitRules() { rules_waiting_.wait(true); }
   // Bytes that peers brought and the shard has not handled yet.

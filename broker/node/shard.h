@@ -44,6 +44,7 @@ struct BrokerShared {
   std::vector<std::vector<std::unique_ptr<ShardMailbox>>> mailboxes;
   MemoryWatch memory;
   std::unique_ptr<NodeRoutes> routes;
+  std::unique_ptr<NodeQueues> queues;
   std::atomic<uint64_t> event_numbers{0};
   std::atomic<uint32_t> settled{0};   // shards whose recovered routes all others know
   std::atomic<uint32_t> finished{0};  // shards that have seen off what died with the process

@@ -7,6 +7,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "broker/auth/topic_rules.h"
+#include "broker/dispatch/queue_fullness.h"
 #include "broker/mqtt/utf8.h"
 #include "broker/shard/tracing.h"
 
@@ -228,8 +229,10 @@ bool PublishHandler::HasRoomFor(Connection& connection, Session& session) {
     full = FullQueue{DropReason::kClientMemory, LimitHit::kMaxClientMemory};
   } else if (publish_.qos > Qos::kAtMostOnce) {
     constexpr size_t kHead = 128;  // what Message::cost() adds, about
-    full =
-        fanout_.WhyNoRoom(publish_.topic, publish_.topic.size() + publish_.payload.size() + kHead);
+    const routing::Fullness fullness = dispatcher_.FullnessFor(
+        publish_.topic, publish_.topic.size() + publish_.payload.size() + kHead);
+    if (fullness == routing::Fullness::kNearly) rates_.Throttle(connection);
+    if (routing::Refuses(fullness)) full = WhyRefused(fullness);
   }
   if (!full) return true;
   state_.stats.Drop(full->reason);

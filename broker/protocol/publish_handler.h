@@ -26,11 +26,10 @@ class PublishHandler {
  public:
   static constexpr size_t kMaxDelayed = 16'384;
 
-  PublishHandler(ShardState* state, Access* access, Fanout* fanout, Dispatcher* dispatcher,
-                 AckTracker* tracker, Promises* promises, Lifecycle* lifecycle, RateLimiter* rates)
+  PublishHandler(ShardState* state, Access* access, Dispatcher* dispatcher, AckTracker* tracker,
+                 Promises* promises, Lifecycle* lifecycle, RateLimiter* rates)
       : state_(*state),
         access_(*access),
-        fanout_(*fanout),
         dispatcher_(*dispatcher),
         tracker_(*tracker),
         promises_(*promises),
@@ -86,7 +85,6 @@ class PublishHandler {
 
   ShardState& state_;
   Access& access_;
-  Fanout& fanout_;
   Dispatcher& dispatcher_;
   AckTracker& tracker_;
   Promises& promises_;

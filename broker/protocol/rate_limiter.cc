@@ -47,6 +47,13 @@ void RateLimiter::CountTopicLimits(Connection& connection, std::string_view topi
   connection.rates->topics_ready_at = ready;
 }
 
+void RateLimiter::Throttle(Connection& connection) {
+  state_.stats.publish_rate_limited.Add();
+  if (connection.rates == nullptr) connection.rates = std::make_unique<PublishRates>();
+  TimeMs& ready = connection.rates->topics_ready_at;
+  ready = std::max(ready, state_.now + kThrottleMs);
+}
+
 TimeMs RateLimiter::ReadyAt(const Connection& connection) const {
   const ListenerInfo& listener = state_.options.listeners[connection.listener];
   const TimeMs all = listener.total == nullptr ? 0 : listener.total->ready_at();

@@ -16,6 +16,8 @@ namespace skein::shard {
 
 class RateLimiter {
  public:
+  static constexpr TimeMs kThrottleMs = 20;  // a message
+
   explicit RateLimiter(ShardState* state) : state_(*state) {}
 
   // False: the client has been over its rate for longer than the listener's publish_patience.
@@ -24,6 +26,8 @@ class RateLimiter {
   void CountTopic(Connection& connection, std::string_view topic, size_t bytes) {
     if (!state_.options.topic_limits.empty()) CountTopicLimits(connection, topic, bytes);
   }
+  // It has published to a queue that is nearly full.
+  void Throttle(Connection& connection);
   // When its next packet may be taken.
   TimeMs ReadyAt(const Connection& connection) const;
 

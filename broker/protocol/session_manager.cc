@@ -15,6 +15,7 @@ void SessionManager::GoOffline(Session& session, bool want_will) {
   if (!want_will) session.will.reset();
   if (!session.durable()) return End(session, {});
   stored_.Unload(&session);
+  state_.Review(session);
   session.expires_at = ExpiryOf(session, state_.now);
   if (session.will != nullptr) {
     session.will_due =
@@ -121,6 +122,12 @@ Session& SessionManager::Restore(const session::SessionImage& image) {
                     0,
                     0,
                     state_.now};
+  if (image.queued_messages > 0) {
+    session.stored.expiries = session::StoredQueue::Expiries::kUnknown;
+    session.stored.holes =
+        image.last_sequence + 1 > session.stored.oldest + image.queued_messages ? 1 : 0;
+    state_.NoteSweep(0, 0);
+  }
   for (const session::InboundTaken& taken : image.inbound)
     session.inbound().Restore(taken);
   if (!image.user_name.empty()) {
@@ -146,7 +153,22 @@ Session& SessionManager::Restore(const session::SessionImage& image) {
   return session;
 }
 
+void SessionManager::FindRule(Session* session) const {
+  session->rule = session->of_connector() ? nullptr
+                                          : FindQueueRule(state_.queue_rules, session->user_name(),
+                                                          session->client_id());
+}
+
+bool SessionManager::SetQueueRules(const QueueRules& rules) {
+  if (rules == state_.queue_rules) return false;
+  state_.queue_rules = rules;
+  state_.sessions.ForEach([this](Session& session) { FindRule(&session); });
+  return true;
+}
+
 void SessionManager::CountForUser(Session* session) {
+  FindRule(session);
+  state_.Review(*session);
   if (!session->recorded() || session->of_connector()) return;
   const auth::Principal* const client = session->principal.get();
   session->SetBudget(state_.budgets.Of(client == nullptr ? std::string_view() : client->user_name));

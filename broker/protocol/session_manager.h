@@ -49,10 +49,13 @@ class SessionManager {
   // What was restored may act: those whose connection died with their process are seen off.
   void BeginRestored();
 
-  // What a durable session has on the disk counts for its user.
+  // What a durable session has on the disk counts for its user, whose rule it gets.
   void CountForUser(session::Session* session);
+  // Other rules, for all sessions. False: they are the same.
+  bool SetQueueRules(const QueueRules& rules);
 
  private:
+  void FindRule(session::Session* session) const;
   void DropSubscriptions(session::Session& session);
   TimeMs ExpiryOf(const session::Session& session, TimeMs offline_since) const;
   void Free(session::Session& session);

@@ -103,6 +103,7 @@ ReasonCode SubscribeHandler::Subscribe(Session& session, const mqtt::SubscribeEn
     state_.stats.subscriptions.Add(1);
     routes_.OnSubscribed(session, filter);
   }
+  if (changed && session.fullness != routing::Fullness::kNone) routes_.OnFullness(session, filter);
   // Also for a filter that was known: the one who brought it may still be waiting for the other
   // shards, or for the disk.
   gate->routes = state_.route_sequence + 1;

@@ -6,6 +6,7 @@
 
 #include <algorithm>
 
+#include "broker/routing/fullness.h"
 #include "broker/routing/topic.h"
 
 namespace skein::routing {
@@ -98,7 +99,9 @@ void RouteTable::Assign(std::string_view filter_text, Destination destination, u
   const bool known = found != shares->end();
   if (!known && weight == 0) return;
   uint64_t& digest = digests_[destination];
+  if (FullnessOf(weight) != Fullness::kNone) ++marked_;
   if (known) {
+    if (FullnessOf(found->weight) != Fullness::kNone) --marked_;
     digest -= RouteHash(filter_text, found->weight);
     if (weight == 0) {
       --size_;

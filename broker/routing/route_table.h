@@ -96,6 +96,8 @@ class RouteTable {
 
   // Pairs of filter and destination.
   size_t size() const { return size_; }
+  // Those of them that are marked, see fullness.h.
+  size_t marked() const { return marked_; }
 
   // What a destination said, in a number to compare replicas by: equal where that is, whatever the
   // order of the calls, on any machine.
@@ -148,6 +150,7 @@ class RouteTable {
   Slab<Group> groups_;
   TextIndex group_index_;
   size_t size_ = 0;
+  size_t marked_ = 0;
   absl::flat_hash_map<Destination, uint64_t> digests_;
   absl::flat_hash_map<Destination, size_t> counts_;
 };

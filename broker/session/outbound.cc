@@ -124,6 +124,14 @@ Delivery Outbound::TakeFront() {
   return delivery;
 }
 
+Delivery Outbound::TakeBack() {
+  Delivery delivery = std::move(queue_.back());
+  queue_.pop_back();
+  queued_bytes_ -= delivery.cost;
+  Uncount(delivery.cost);
+  return delivery;
+}
+
 Outbound::Contents Outbound::contents() const {
   Contents sum;
   const auto count = [&sum](const Delivery& delivery) {

@@ -106,6 +106,7 @@ class Outbound {
   void Enqueue(Delivery delivery);
   const Delivery& front() const { return queue_[0]; }
   Delivery TakeFront();
+  Delivery TakeBack();
 
   // --- what other clients may have ---
   // Takes out what waits and came through the shared group.

@@ -31,20 +31,59 @@ std::string_view Session::user_name() const {
   return principal == nullptr ? std::string_view() : std::string_view(principal->user_name);
 }
 
-Room Session::RoomFor(uint64_t cost, const Limits& limits) const {
-  uint64_t messages = stored.messages;
-  uint64_t bytes = stored.bytes + cost;
-  if (outbound_ != nullptr) {
-    messages += outbound_->queued();
-    bytes += outbound_->bytes();
-  }
+QueueNotes& Session::notes() {
+  if (notes_ == nullptr) notes_ = std::make_unique<QueueNotes>();
+  return *notes_;
+}
+
+QueueBounds Session::Bounds(const Limits& limits) const {
+  QueueBounds bounds{limits.max_queued_messages, MaxQueuedBytes(limits), Room::kFullBytes,
+                     limits.queue_drop == QueueDrop::kOldest};
   if (of_connector())
-    return bytes > limits.max_connector_queued_bytes ? Room::kFullConnector : Room::kFree;
-  if (messages >= limits.max_queued_messages) return Room::kFull;
-  if (bytes > limits.max_queued_bytes) return Room::kFullBytes;
+    return {Limits::kAnyMessages, limits.max_connector_queued_bytes, Room::kFullConnector,
+            bounds.drops_oldest};
+  const QueueRule::WhenFull when_full =
+      rule == nullptr ? QueueRule::WhenFull::kDefault : rule->when_full;
+  bounds.refuses = when_full == QueueRule::WhenFull::kRefuse;
+  if (rule != nullptr && rule->max_queued_messages != 0)
+    bounds.messages = rule->max_queued_messages;
+  if (rule != nullptr && rule->queue_drop != QueueRule::Drop::kDefault)
+    bounds.drops_oldest = rule->queue_drop == QueueRule::Drop::kOldest;
+  if (!recorded() && bounds.bytes == Limits::kAnyBytes) {
+    bounds.bytes = limits.max_session_memory;
+    if (when_full == QueueRule::WhenFull::kDefault) bounds.bytes_bound = Room::kFullMemory;
+  }
+  if (notes_ != nullptr && notes_->cap < bounds.bytes) {
+    bounds.bytes = notes_->cap;
+    bounds.bytes_bound = Room::kGivesWay;
+  }
+  return bounds;
+}
+
+bool Session::RefusesAtQuota(const Limits& limits) const {
+  if (rule == nullptr || rule->when_full == QueueRule::WhenFull::kDefault)
+    return limits.when_node_full == WhenNodeFull::kRefuse;
+  return rule->when_full == QueueRule::WhenFull::kRefuse;
+}
+
+// A node that drops has no room only when its queues do not give way fast enough.
+bool Session::Refuses(Room bound, const Limits& limits) const {
+  if (bound == Room::kFullTotal)
+    return limits.when_node_full == WhenNodeFull::kDrop || RefusesAtQuota(limits);
+  return bound != Room::kFree && rule != nullptr && rule->when_full == QueueRule::WhenFull::kRefuse;
+}
+
+Room Session::RoomFor(uint64_t cost, const Limits& limits) const {
+  const QueueBounds bounds = Bounds(limits);
+  if (waiting_messages() >= bounds.messages + (bounds.refuses ? kUnderWayMessages : 0))
+    return Room::kFull;
+  if (bounds.refuses ? held_bytes() >= bounds.bytes + kUnderWayBytes
+                     : held_bytes() + cost > bounds.bytes)
+    return bounds.bytes_bound;
   for (const QueueBudget* each = budget_.get(); each != nullptr; each = each->whole) {
-    if (each->used + cost > each->maximum)
-      return each->whole != nullptr ? Room::kFullUser : Room::kFullTotal;
+    if (each->used + cost <= each->maximum) continue;
+    if (each->whole == nullptr) return Room::kFullTotal;
+    if (!bounds.refuses) return Room::kFullUser;
   }
   return Room::kFree;
 }

@@ -7,6 +7,7 @@
 // the shard. Pure: decisions come back as values. Limits: Limits (subscriptions, queue, window).
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <memory>
 #include <string>
@@ -14,13 +15,16 @@
 
 #include "absl/container/flat_hash_map.h"
 #include "broker/base/limits.h"
+#include "broker/base/queue_rule.h"
 #include "broker/base/timer_wheel.h"
 #include "broker/base/types.h"
+#include "broker/routing/fullness.h"
 #include "broker/routing/subscription_table.h"
 #include "broker/session/connector_ids.h"
 #include "broker/session/delivery.h"
 #include "broker/session/inbound.h"
 #include "broker/session/outbound.h"
+#include "broker/session/queue_notes.h"
 #include "broker/session/store.h"
 
 namespace skein::auth {
@@ -49,6 +53,13 @@ struct StoredQueue {
   Lsn last_lsn = 0;     // of the newest record about it
   uint64_t read = 0;    // the page that was asked for, 0 = none
   TimeMs since = 0;     // about when its oldest message came; not earlier than the broker's start
+
+  Lsn removed_lsn = 0;   // of the newest record about it that added no message
+  uint32_t unloads = 0;  // how often what was in memory has come back to it
+  uint32_t holes = 0;    // gaps that were made between its waiting messages
+  // Whether QueueNotes::expiry covers it: not when it was loaded, until it has been read.
+  enum class Expiries : uint8_t { kKnown, kUnknown, kNoneAtHead };
+  Expiries expiries = Expiries::kKnown;
 };
 
 // Whether a session may hold one more message; else the bound that says no.
@@ -59,6 +70,17 @@ enum class Room : uint8_t {
   kFullUser,       // max_user_queued_percent
   kFullConnector,  // max_connector_queued_bytes
   kFullTotal,      // max_total_queued_bytes: the publisher is to be told
+  kGivesWay,       // max_total_queued_bytes: QueueNotes::cap
+  kFullMemory,     // max_session_memory: the connection is to be closed
+};
+
+// The bounds of one queue, and what happens at them.
+struct QueueBounds {
+  uint64_t messages = 0;
+  uint64_t bytes = 0;
+  Room bytes_bound = Room::kFullBytes;  // which one that is
+  bool drops_oldest = false;
+  bool refuses = false;  // nothing is dropped
 };
 
 class Session {
@@ -71,6 +93,10 @@ class Session {
   Session(std::string client_id, SessionSlot slot, uint64_t token);
 
   static constexpr uint8_t kTimerKind = 1;
+  // A queue that refuses takes so much beyond its bounds: publishers are refused where they are
+  // connected, and what they sent before they knew has reached other subscribers.
+  static constexpr uint64_t kUnderWayMessages = 65'536;
+  static constexpr uint64_t kUnderWayBytes = uint64_t{64} << 20;
 
   const std::string& client_id() const { return client_id_; }
   // The same for a client id on every node; never 0.
@@ -103,8 +129,23 @@ class Session {
   bool SendsAtOnce(size_t window, const Limits& limits) const {
     if (stored.messages > 0 || outbound_ == nullptr) return stored.messages == 0;
     return outbound_->queue_empty() && outbound_->WindowOpen(window) &&
-           outbound_->bytes() < limits.max_queued_bytes;
+           outbound_->bytes() < WindowBytes(limits);
   }
+  // Bytes in flight at which no more is sent.
+  uint64_t WindowBytes(const Limits& limits) const {
+    return std::min(MaxQueuedBytes(limits), limits.max_session_memory);
+  }
+  // Of what waits; the bytes also of what is in flight.
+  uint64_t waiting_messages() const {
+    return stored.messages + (outbound_ == nullptr ? 0 : outbound_->queued());
+  }
+  uint64_t held_bytes() const {
+    return stored.bytes + (outbound_ == nullptr ? 0 : outbound_->bytes());
+  }
+  QueueBounds Bounds(const Limits& limits) const;
+  bool RefusesAtQuota(const Limits& limits) const;
+  // A message that meets this bound is refused to its publisher; else a message is dropped.
+  bool Refuses(Room bound, const Limits& limits) const;
   // Whether a message of `cost` bytes may wait.
   Room RoomFor(uint64_t cost, const Limits& limits) const;
   // Forgets what was in memory: the store has it.
@@ -121,6 +162,11 @@ class Session {
   }
   // Who counts what it holds from now on; at first nobody does.
   void SetBudget(std::shared_ptr<QueueBudget> budget);
+  // What it holds counts towards the node's quota.
+  bool budgeted() const { return budget_ != nullptr; }
+
+  QueueNotes& notes();
+  const QueueNotes* notes_if_any() const { return notes_.get(); }
 
   // The number of the next delivery of a durable session.
   uint64_t NextSequence() { return ++last_sequence_; }
@@ -152,6 +198,8 @@ class Session {
   bool rules_unknown = false;
   // It is or was a member of shared groups.
   bool shares = false;
+  routing::Fullness fullness = routing::Fullness::kNone;  // as its routes say
+  bool in_review = false;                                 // see ShardState::Review()
   uint32_t access_epoch = 0;  // of the rules its subscriptions were judged with
   // Who the client is; null: anonymous. Stays while the session is offline.
   std::shared_ptr<const auth::Principal> principal;
@@ -159,14 +207,21 @@ class Session {
   std::string_view user_name() const;
   SessionKey key;  // number 0: the store does not know it
   StoredQueue stored;
+  const QueueRule* rule = nullptr;  // one of ShardState::queue_rules; null: none matches
 
   bool recorded() const { return key.number != 0; }
 
  private:
+  uint64_t MaxQueuedBytes(const Limits& limits) const {
+    return rule != nullptr && rule->max_queued_bytes != 0 ? rule->max_queued_bytes
+                                                          : limits.max_queued_bytes;
+  }
+
   std::string client_id_;
   std::shared_ptr<QueueBudget> budget_;
   std::unique_ptr<Outbound> outbound_;
   std::unique_ptr<Inbound> inbound_;
+  std::unique_ptr<QueueNotes> notes_;
   TimerEntry timer_;
   uint64_t token_;
   uint64_t last_sequence_ = 0;

@@ -126,6 +126,7 @@ struct Connection {
   // A PUBLISH was refused and the client may not know yet. It would repeat that one after a
   // reconnect, so those that come meanwhile are refused, too. Those under way already are not.
   bool refusing = false;
+  bool overflowed = false;   // is in Outputs::overflowed
   bool dirty = false;        // is in Outputs::dirty
   bool read_paused = false;  // the runner must not read
   bool waiting = false;      // is in the shard's list of connections with held replies

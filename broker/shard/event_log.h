@@ -1,4 +1,4 @@
-// The last clients that came, went and were refused.
+// The last clients that came, went, were refused or lost messages.
 //
 // Purpose: what an operator looks at first when a client does not get in. Owner and thread:
 // ShardState, confined to the shard; others ask (Question). Limits: kEvents of a shard; an older
@@ -15,7 +15,7 @@
 
 namespace skein::shard {
 
-enum class EventKind : uint8_t { kConnected, kDisconnected, kRefused };
+enum class EventKind : uint8_t { kConnected, kDisconnected, kRefused, kDropped };
 
 struct ClientEvent {
   uint64_t number = 0;  // of all shards of the node, in order

@@ -1,60 +1,80 @@
 // What durable sessions may have on the disk.
 //
-// Purpose: counts the bytes of their messages, of all on this shard and of each user, so that no
-// user fills the node's queues for the others. Clients without a user name count among all only.
-// Owner and thread: ShardState, confined to the shard. Limits: Limits::max_total_queued_bytes and
-// max_user_queued_percent, this shard's part.
+// Purpose: counts the bytes of their messages, of all on this shard and of each user, and knows how
+// near the whole node is to its quota. Clients without a user name count among all only. Owner and
+// thread: ShardState, confined to the shard. Limits: Limits::max_total_queued_bytes for the node;
+// of max_user_queued_percent this shard's part.
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <string>
 #include <string_view>
 
 #include "absl/container/flat_hash_map.h"
 #include "broker/session/outbound.h"
+#include "broker/topology/node_queues.h"
+#include "broker/topology/options.h"
 
 namespace skein::shard {
 
 class QueueBudgets {
  public:
-  QueueBudgets(uint64_t maximum, uint32_t user_percent)
-      : all_(std::make_shared<session::QueueBudget>()),
-        user_maximum_(user_percent == 100 ? UINT64_MAX : maximum / 100 * user_percent) {
-    all_->maximum = maximum;
-  }
+  // Where queues give way, the node holds so much beyond its quota at least before it refuses:
+  // cutting a queue takes a moment.
+  static constexpr uint64_t kLeastOverdraft = uint64_t{64} << 20;
+
+  // node: null if this shard knows of no others. wake: see NodeQueues::SetWake().
+  QueueBudgets(const ShardOptions& options, NodeQueues* node, std::function<void()> wake);
 
   const session::QueueBudget& all() const { return *all_; }
   session::QueueBudget& all() { return *all_; }
+  NodeQueues& node() const { return node_; }
 
   // Where a durable session of this user is counted.
-  std::shared_ptr<session::QueueBudget> Of(std::string_view user) {
-    if (user.empty()) return all_;
-    if (users_.size() >= look_at_) Forget();
-    std::weak_ptr<session::QueueBudget>& known = users_[std::string(user)];
-    std::shared_ptr<session::QueueBudget> budget = known.lock();
-    if (budget == nullptr) {
-      budget = std::make_shared<session::QueueBudget>();
-      budget->maximum = user_maximum_;
-      budget->whole = all_.get();
-      known = budget;
-    }
-    return budget;
-  }
+  std::shared_ptr<session::QueueBudget> Of(std::string_view user);
+
+  // A message of this size has come for a queue: the next one is expected to be like it.
+  void NoteMessage(uint64_t cost) { message_bytes_ = cost; }
+  // The other shards do not know yet what this one holds.
+  bool untold() const { return all_->used != told_.bytes || message_bytes_ != told_.message_bytes; }
+  // Tells them, and hears what they hold.
+  void Exchange();
+
+  uint64_t quota() const { return quota_; }
+  // Bytes of the whole node.
+  uint64_t used() const { return all_->used + others_.bytes; }
+  // Above this queues give way.
+  uint64_t level() const { return level_; }
+  bool over_level() const { return used() > level_; }
+  // Publishers may soon be refused.
+  bool nearly_full() const { return full_ || used() > (refuses_ ? level_ : quota_); }
+  // Messages that would have to wait are refused, until there is room for some.
+  bool full() const { return full_; }
 
  private:
   // Those whose last session has gone.
-  void Forget() {
-    absl::erase_if(users_, [](const auto& each) { return each.second.expired(); });
-    look_at_ = 2 * users_.size() + kFew;
-  }
+  void Forget();
+  void Judge();
 
   static constexpr size_t kFew = 1'024;
 
-  const std::shared_ptr<session::QueueBudget> all_;
+  const std::unique_ptr<NodeQueues> alone_;
+  NodeQueues& node_;
+  const ShardId seat_;
+  const bool refuses_;
+  const uint64_t quota_;
+  const uint64_t ceiling_;  // never exceeded, but by what other shards queue in the same turn
   const uint64_t user_maximum_;
+  const std::shared_ptr<session::QueueBudget> all_ = std::make_shared<session::QueueBudget>();
   absl::flat_hash_map<std::string, std::weak_ptr<session::QueueBudget>> users_;
   size_t look_at_ = kFew;
+  uint64_t message_bytes_ = 0;
+  NodeQueues::Usage told_;
+  NodeQueues::Usage others_;
+  uint64_t level_ = 0;
+  bool full_ = false;
 };
 
 }  // namespace skein::shard

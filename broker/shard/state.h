@@ -6,6 +6,7 @@
 // socket, a clock or another thread. Thread: confined to the shard.
 #pragma once
 
+#include <algorithm>
 #include <bit>
 #include <cstdint>
 #include <functional>
@@ -62,6 +63,7 @@ struct Ports {
   replication::Logs* logs = nullptr;               // null: partitions stay, in one copy
   std::function<void()> deposed;                   // see Copies; the process has to begin anew
   NodeRoutes* routes = nullptr;                    // of the node; null: there are no others
+  NodeQueues* queues = nullptr;                    // of the node; null: this shard's are all
   std::atomic<uint64_t>* event_numbers = nullptr;  // of the node's EventLogs; null: one shard's own
   // Hears what the broker keeps for itself among the retained messages, when another node brings
   // it.
@@ -104,6 +106,9 @@ struct Outputs {
   std::vector<Move> moves;
   // The client's packet at hand has made mail for this node, which is slow; kNoNode: for none.
   NodeNumber slow_node = kNoNode;
+  std::vector<SessionRef> reviews;  // see ShardState::Review()
+  // Transient sessions that hold more than Limits::max_session_memory.
+  std::vector<SlotAndGeneration> overflowed;
 };
 
 // Where the numbers of a shard begin that starts at this time.
@@ -120,7 +125,7 @@ struct ShardState {
         cluster(options),
         events(p.event_numbers),
         client_log(p.log),
-        budgets(PartOf(o.limits.max_total_queued_bytes), o.limits.max_user_queued_percent),
+        budgets(o, p.queues, p.wake),
         sessions(cluster.self().index()),
         shallow_levels(static_cast<uint32_t>(std::bit_width(o.limits.max_match_steps + 1u)) - 2),
         wheel(start),
@@ -153,6 +158,24 @@ struct ShardState {
   // This shard's part of a bound that holds for the node.
   uint64_t PartOf(uint64_t bound) const {
     return bound / options.count + (bound % options.count != 0 ? 1 : 0);
+  }
+
+  // What is done to the session now is not lost: its partition is neither leaving nor loading.
+  bool Serves(const session::Session& session) const {
+    return !session.recorded() || cluster.IsServedHere(session.key.partition);
+  }
+
+  // The session's queue has changed: FullQueues looks at it in this turn, if it may be full.
+  void Review(session::Session& session) {
+    if ((!tight && session.fullness == routing::Fullness::kNone) || session.in_review) return;
+    session.in_review = true;
+    out.reviews.push_back({session.slot(), session.token()});
+  }
+
+  // See QueueTrimmer::SweepDue().
+  void NoteSweep(TimeMs due, TimeMs thorough_due) {
+    sweep_due = std::min(sweep_due, due);
+    thorough_sweep_due = std::min(thorough_sweep_due, thorough_due);
   }
 
   // Mail for another shard; what is for this one is a mistake.
@@ -217,7 +240,11 @@ struct ShardState {
   EventLog events;
   ClientLog client_log;
 
-  QueueBudgets budgets;  // outlives the sessions
+  QueueBudgets budgets;    // outlives the sessions
+  QueueRules queue_rules;  // the same; changed by SessionManager::SetQueueRules()
+  // No queue has to be searched for expired messages before then.
+  TimeMs sweep_due = kNever;
+  TimeMs thorough_sweep_due = kNever;
   ConnectionTable connections;
   SessionTable sessions;
   routing::SubscriptionTable subscriptions;

@@ -31,7 +31,9 @@ inline constexpr std::array<std::string_view, kDropReasonNames.size()> kDropText
     "no subscription on any node matches",
     "QoS 0, and the client is not connected",
     "the queues of the session's user are full: limits.max_user_queued_percent",
-    "clients use too much memory: limits.max_client_memory; the publish is refused"};
+    "clients use too much memory: limits.max_client_memory; the publish is refused",
+    "the node's queues are full, and this is the largest: limits.max_total_queued_bytes",
+    "a queue is full, and queue_rules say when_full: refuse; the publish is refused"};
 
 inline std::string_view DropText(DropReason reason) {
   return kDropTexts[static_cast<size_t>(reason)];

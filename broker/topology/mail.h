@@ -41,7 +41,8 @@ struct MovedConnection {
 
 // Who subscribes to the filter: durable sessions of `partition`, or with kNoPartition transient
 // ones of the sender. weight: 0 = nobody any more; of a shared group 2 for each connected member,
-// or 1 if all are offline, so that those who can deliver at once are preferred. The owner speaks
+// or 1 if all are offline, so that those who can deliver at once are preferred; or the mark of
+// queues that are full (routing/fullness.h). The owner speaks
 // for its partitions; what another shard says of one counts only where the owner's word is missing.
 struct RouteChange {
   uint64_t sequence = 0;

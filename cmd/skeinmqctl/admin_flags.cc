@@ -100,11 +100,12 @@ void AddClients(CLI::App* app, NodeCommands* commands) {
   line->AddQuery(subscriptions, "--filter", "filter", "FILTER", "Only this very filter");
   line->AddQuery(subscriptions, "--client", "client_id", "ID", "Only this client's");
   line->AddRows(subscriptions);
-  CLI::App* const events =
-      commands->Add(app, "events", "Show clients that connected, disconnected or were refused",
-                    [line](AskedNode& node) { return ShowEvents(node, line->list, line->follow); });
+  CLI::App* const events = commands->Add(
+      app, "events", "Show clients that connected, disconnected, were refused or lost messages",
+      [line](AskedNode& node) { return ShowEvents(node, line->list, line->follow); });
   line->AddQuery(events, "--kind", "kind", "KIND", "Only these")
-      ->check(CLI::IsMember({"client.connected", "client.disconnected", "client.refused"}));
+      ->check(CLI::IsMember(
+          {"client.connected", "client.disconnected", "client.refused", "queue.dropped"}));
   events->add_option("--limit", line->list.rows, "The newest so many (default: 100)")
       ->type_name("N")
       ->check(CLI::Range(1, 1'000));

@@ -91,7 +91,7 @@ void MaxQueuedMessages(const Setting& setting, Result* result) {
   const int64_t count = NumberOf(setting);
   result->keys["limits.max_queued_messages"] = std::to_string(count > 0 ? count : UINT32_MAX);
   if (count <= 0)
-    result->Differs(setting, "unlimited, but limits.max_queued_bytes bounds a session's queue");
+    result->Differs(setting, "unlimited, but limits.max_total_queued_bytes bounds all queues");
 }
 
 void MaxQueuedBytes(const Setting& setting, Result* result) {

@@ -154,6 +154,7 @@ absl::StatusOr<admin::NodeOverview> AdminNode::Overview() {
   static_cast<admin::NodeFigures&>(overview) = history_.FiguresOf(Measure(broker, totals));
   overview.queued_messages = census->queued_messages;
   overview.routes = census->filters;
+  overview.dropping_clients = census->dropping;
   overview.outbox_messages = static_cast<uint64_t>(totals.outbox_messages.value());
   overview.history = history_.All();
   overview.websocket_listeners = DoorsOf(config_, broker.endpoints());

@@ -13,6 +13,7 @@
 
 #include "broker/base/limits.h"
 #include "broker/base/log.h"
+#include "broker/base/queue_rule.h"
 #include "broker/connectors/spec.h"
 #include "broker/topology/share_strategy.h"
 
@@ -255,6 +256,7 @@ struct Config {
   bool session_keeps_user = true;
   std::vector<Ban> bans;
   std::vector<TopicLimit> topic_limits;
+  QueueRules queue_rules;
   // A client that connects more often than this within the window is banned for a while; 0: none.
   uint32_t flapping_connects = 0;
   uint32_t flapping_window = 60;  // seconds

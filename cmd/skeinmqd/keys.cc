@@ -25,6 +25,7 @@ constexpr std::string_view kFormats[] = {"text", "json"};
 constexpr std::string_view kDurabilities[] = {"fsync", "os", "memory"};
 constexpr std::string_view kMetricsAccess[] = {"open", "token", "off"};
 constexpr std::string_view kQueueDrops[] = {"newest", "oldest"};
+constexpr std::string_view kWhenNodeFull[] = {"drop", "refuse"};
 
 constexpr std::string_view kPath = "a path, or empty";
 constexpr std::string_view kAddress = "ADDR:PORT, or empty";
@@ -214,6 +215,9 @@ constexpr Field kKeys[] = {
     Records("bans", kMaps, &kBans, "Clients that may not connect, see below."),
     Records("topic_limits", kMaps, &kTopicLimits,
             "How much clients may publish to some topics, see below."),
+    Records("queue_rules", kMaps, &kQueueRules,
+            "Bounds of the queues of some users or clients, see below. The first rule that matches "
+            "a session applies."),
     Flag<&Config::user_name_is_client_id>(
         "security.user_name_is_client_id",
         "A client whose user name is proven must have it as its client id. Else: CONNACK 0x85."),
@@ -311,8 +315,9 @@ constexpr Field kKeys[] = {
         "Longest Session Expiry Interval granted. A longer wish is cut, and CONNACK says so.")
         .OrUnlimited(),
     Number<&Limits::max_queued_messages>(
-        "limits.max_queued_messages", Unit::kCount, {1, UINT32_MAX},
-        "Messages waiting for one session. Beyond: limits.queue_drop says which one is dropped."),
+        "limits.max_queued_messages", Unit::kCount, {1, Limits::kAnyMessages},
+        "Messages waiting for one session. Beyond: limits.queue_drop says which one is dropped.")
+        .OrUnlimited(),
     Word<&Limits::queue_drop>(
         "limits.queue_drop", kQueueDrops,
         "Which message is dropped (and counted) when a session's queue is full."),
@@ -329,17 +334,27 @@ constexpr Field kKeys[] = {
                                      "A turn of a shard's loop that takes longer is an overload. "
                                      "Then: new connections are closed at accept."),
     Number<&Limits::max_queued_bytes>(
-        "limits.max_queued_bytes", Unit::kBytes, {kKiB, kTiB},
+        "limits.max_queued_bytes", Unit::kBytes, {kKiB, Limits::kAnyBytes},
         "Bytes of messages that one session waits for or has not acknowledged. Beyond: "
-        "limits.queue_drop says which message is dropped."),
-    Number<&Limits::max_total_queued_bytes>("limits.max_total_queued_bytes", Unit::kBytes,
-                                            {kMiB, kTiB},
-                                            "The same of all durable sessions of the node: what is "
-                                            "on its disk. Beyond: publishers are refused (0x97)."),
-    Number<&Limits::max_user_queued_percent>("limits.max_user_queued_percent", Unit::kCount,
-                                             {1, 100},
-                                             "How much of that the sessions of one user may have, "
-                                             "in percent. Beyond: as for one session."),
+        "limits.queue_drop says which one is dropped.")
+        .OrUnlimited(),
+    Number<&Limits::max_session_memory>(
+        "limits.max_session_memory", Unit::kBytes, {kKiB, kTiB},
+        "Bytes of messages in flight to one client; and in the queue of a clean session while "
+        "limits.max_queued_bytes is unlimited. Beyond: such a client is disconnected (0x97)."),
+    Number<&Limits::max_total_queued_bytes>(
+        "limits.max_total_queued_bytes", Unit::kBytes, {kMiB, kTiB},
+        "The node's quota: bytes of the messages of all of its durable sessions. Near it: what "
+        "limits.when_node_full says."),
+    Word<&Limits::when_node_full>(
+        "limits.when_node_full", kWhenNodeFull,
+        "drop: the largest queue of the user who holds most loses messages. refuse: publishers are "
+        "refused (0x97). Where limits.max_total_queued_bytes is set and this is not: refuse, and "
+        "limits.max_user_queued_percent is 50 unless set."),
+    Number<&Limits::max_user_queued_percent>(
+        "limits.max_user_queued_percent", Unit::kCount, {1, 100},
+        "How much of the quota the sessions of one user may have, "
+        "in percent. Beyond: as for one session."),
     Number<&Limits::max_connector_queued_bytes>(
         "limits.max_connector_queued_bytes", Unit::kBytes, {kKiB, kTiB},
         "Bytes in the queue of one connector, and as many of its dead letters; no other limit of "

@@ -196,6 +196,28 @@ void CheckBans(const Config& config, Problems* problems) {
   }
 }
 
+// A quota that is given alone refuses, and then no user may fill it for the others.
+void CompleteQuota(const Origins& origins, Limits* limits) {
+  if (!origins.contains("limits.max_total_queued_bytes") ||
+      origins.contains("limits.when_node_full"))
+    return;
+  limits->when_node_full = WhenNodeFull::kRefuse;
+  if (!origins.contains("limits.max_user_queued_percent")) limits->max_user_queued_percent = 50;
+}
+
+// A client picks its own client id, and with a rule that refuses could hold up other publishers.
+void CheckQueueRules(const Config& config, Problems* problems) {
+  for (size_t i = 0; i < config.queue_rules.size(); ++i) {
+    const QueueRule& rule = config.queue_rules[i];
+    if (rule.when_full != QueueRule::WhenFull::kRefuse || rule.client_id.empty() ||
+        !rule.user_name.empty() || config.user_name_is_client_id)
+      continue;
+    problems->warnings.push_back("queue_rules[" + std::to_string(i) +
+                                 "]: any client that takes the client id '" + rule.client_id +
+                                 "' can have publishers refused; add user_name");
+  }
+}
+
 void CheckAdminFields(const Config& config, Problems* problems) {
   std::set<std::string> names;
   for (const AdminToken& token : config.admin_tokens) {
@@ -250,7 +272,9 @@ Config Load(const Sources& sources, Problems* problems, Origins* origins) {
     Apply(assignment, "flag", &config, problems, origins);
   ReplaceListeners(sources.listen, &config, problems);
   if (!sources.listen.empty()) (*origins)["listeners"] = "flag";
+  CompleteQuota(*origins, &config.limits);
   TellApart(&config);
+  CheckQueueRules(config, problems);
   CheckAdmin(config, problems);
   CheckAuthorization(config, problems);
   // A value that was refused is not there.

@@ -15,9 +15,16 @@ constexpr std::string_view kTypes[] = {"password_file", "certificate", "scram_fi
 constexpr std::string_view kTokenPlaces[] = {"password", "user_name"};
 constexpr std::string_view kNames[] = {"cn", "dns", "uri", "email", "subject"};
 constexpr std::string_view kUnknownUser[] = {"ignore", "deny"};
+constexpr std::string_view kRuleDrops[] = {"default", "newest", "oldest"};
+constexpr std::string_view kRuleWhenFull[] = {"default", "drop", "refuse"};
+constexpr std::string_view kNamePattern = "a name, or the beginning of names and a *";
 
 bool IsSaid(std::string_view text) {
   return !text.empty();
+}
+
+bool IsNamePattern(std::string_view text) {
+  return !text.empty() && text.find('*') >= text.size() - 1;
 }
 
 bool IsAuthenticatorName(std::string_view text) {
@@ -175,6 +182,27 @@ constexpr Field kTopicLimitFields[] = {
     Number<&TopicLimit::publish_bytes>("publish_bytes", Unit::kBytes, kRates, "The same in bytes."),
 };
 
+constexpr Field kQueueRuleFields[] = {
+    Text<&QueueRule::user_name>("user_name", kNamePattern, "The authenticated user of the session.",
+                                IsNamePattern)
+        .Usually("any"),
+    Text<&QueueRule::client_id>("client_id", kNamePattern, "The client id.", IsNamePattern)
+        .Usually("any"),
+    Number<&QueueRule::max_queued_messages>("max_queued_messages", Unit::kCount,
+                                            {0, Limits::kAnyMessages},
+                                            "Instead of limits.max_queued_messages; 0: that one.")
+        .OrUnlimited(),
+    Number<&QueueRule::max_queued_bytes>("max_queued_bytes", Unit::kBytes, {0, Limits::kAnyBytes},
+                                         "Instead of limits.max_queued_bytes; 0: that one.")
+        .OrUnlimited(),
+    Word<&QueueRule::queue_drop>("queue_drop", kRuleDrops, "Instead of limits.queue_drop."),
+    Word<&QueueRule::when_full>(
+        "when_full", kRuleWhenFull,
+        "At a bound of the queue, and at the node's quota. drop: messages are dropped. refuse: "
+        "publishers are throttled, then refused (0x97), and nothing is dropped. default: drop, and "
+        "at the node's quota what limits.when_node_full says."),
+};
+
 constexpr Field kAdminTokenFields[] = {
     Text<&AdminToken::name>("name", kNodeIdAllowed, "The operator's name in the log.", IsNodeId)
         .Usually("required"),
@@ -194,6 +222,8 @@ constinit const RecordList kBans =
     ListOf<&Config::bans>(kBanFields, "a map with one of the first three of these");
 constinit const RecordList kTopicLimits =
     ListOf<&Config::topic_limits>(kTopicLimitFields, "a map of these");
+constinit const RecordList kQueueRules =
+    ListOf<&Config::queue_rules>(kQueueRuleFields, "a map of these");
 constinit const RecordList kAdminTokens =
     ListOf<&Config::admin_tokens>(kAdminTokenFields, "a map of these");
 

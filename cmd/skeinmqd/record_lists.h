@@ -16,6 +16,7 @@ extern const RecordList kAuthenticators;
 extern const RecordList kConnectors;  // in connector_fields.cc
 extern const RecordList kBans;
 extern const RecordList kTopicLimits;
+extern const RecordList kQueueRules;
 extern const RecordList kAdminTokens;
 
 inline constexpr std::array<std::string_view, 3> kAdminRoles = {"read", "operate", "admin"};

@@ -19,6 +19,7 @@ using config::Listener;
 
 constexpr std::string_view kReloadable[] = {"log.level",
                                             "bans",
+                                            "queue_rules",
                                             "connectors",
                                             "secrets_dir",
                                             "security.flapping_connects",

@@ -103,6 +103,7 @@ skein::shard::BrokerOptions MakeBrokerOptions(const skein::config::Config& confi
   options.shards = static_cast<skein::ShardId>(config.shards != 0 ? config.shards : cores);
   options.limits = config.limits;
   FitToMemory(!config.data_dir.empty(), &options.limits);
+  options.queue_rules = config.queue_rules;
   options.node_name = config.node_id;
   options.client_events = config.sys_client_events;
   options.presence = config.presence_events;
@@ -431,6 +432,7 @@ int Node::WaitForStop() {
     const char* const why = by_operator ? "an operator" : asked ? "SIGHUP" : "files changed";
     std::optional<std::vector<skein::PreparedConnector>> connectors;
     admin_.metrics().NoteReload(reloader_.Reload(why, &security_, [&](auto prepared) {
+      broker_->SetQueueRules(reloader_.running().queue_rules);
       broker_->SetRules(security_.rules());
       connectors = std::move(prepared);
     }));

@@ -35,6 +35,11 @@ CASES = {
                   'skeinmq_messages_total{%s,direction="out",qos="1"}': "0+1000x60"},
                  {'skeinmq_messages_dropped_total{%s,reason="queue_full"}': "0+50x60",
                   'skeinmq_messages_total{%s,direction="out",qos="1"}': "0+1000x60"}, 30),
+    "QueueDrops": ({'skeinmq_limit_hits_total{%s,limit="max_inflight"}': "0+5x60",
+                    'skeinmq_limit_hits_total{%s,limit="max_session_memory"}': "2x60"},
+                   {'skeinmq_limit_hits_total{%s,limit="max_session_memory"}': "0x27 1x30"}, 30),
+    "QueueRefuses": ({'skeinmq_messages_dropped_total{%s,reason="queue_refuses"}': "0x9 7x50"},
+                     {'skeinmq_messages_dropped_total{%s,reason="queue_refuses"}': "0+5x60"}, 30),
     "QueueGrowth": ({"skeinmq_queued_messages{%s}": "500000x60"}, {"skeinmq_queued_messages{%s}": "0+1200x60"}, 55),
     "ConnectionChurn": ({'skeinmq_connections_accepted_total{%s,listener="mqtt"}': "0+600x60", "skeinmq_connections{%s}": "10000x60"},
                         {'skeinmq_connections_accepted_total{%s,listener="mqtt"}': "0+3000x60", "skeinmq_connections{%s}": "10000x60"}, 30),
@@ -71,14 +76,14 @@ def rules():
 
 
 def test_each_rule_has_a_case_and_the_names_are_those_of_the_issue():
-    assert {rule["alert"] for rule in rules()} == {f"SkeinMQ{name}" for name in CASES} and len(CASES) == 25
+    assert {rule["alert"] for rule in rules()} == {f"SkeinMQ{name}" for name in CASES} and len(CASES) == 27
     for rule in rules():
         assert rule["labels"]["severity"] in ("warning", "critical") and rule["annotations"]["summary"]
 
 
 def test_promtool_takes_the_rules():
     done = subprocess.run(["promtool", "check", "rules", RULES], capture_output=True, text=True, check=False)
-    assert done.returncode == 0 and "25 rules found" in done.stdout, done.stdout + done.stderr
+    assert done.returncode == 0 and "27 rules found" in done.stdout, done.stdout + done.stderr
 
 
 def test_each_fires_when_it_should_and_not_before(tmp_path):
@@ -125,6 +130,20 @@ def test_dashboards_count_an_offline_member_once(tmp_path):
                for panel in json.loads(file.read_text())["panels"] for target in panel["targets"] if "cluster_members" in target["expr"]]
     assert len(queries) == 2
     promtool_test(tmp_path, series, [(f"sum({query})", 1, 3) for query in queries])
+
+
+def test_the_alert_for_dropped_messages_names_the_client_and_the_limit(tmp_path):
+    labels = {"namespace": "iot", "job": "mq", "client_id": "archive", "limit": "max_total_queued_bytes", "severity": "warning"}
+    annotations = {"summary": "Acknowledged messages for archive are dropped at limits.max_total_queued_bytes",
+                   "runbook_url": "docs/monitoring.md#skeinmqqueuedrops"}
+    series = f'skeinmq_client_dropped_messages{{{WHO},client_id="archive",limit="max_total_queued_bytes"}}'
+    test = {"interval": "1m", "input_series": [{"series": series, "values": "1x5"}],
+            "alert_rule_test": [{"eval_time": "1m", "alertname": "SkeinMQQueueDrops",
+                                 "exp_alerts": [{"exp_labels": labels, "exp_annotations": annotations}]}]}
+    path = tmp_path / "test.yaml"
+    path.write_text(yaml.safe_dump({"rule_files": [str(RULES)], "evaluation_interval": "1m", "tests": [test]}))
+    done = subprocess.run(["promtool", "test", "rules", path], capture_output=True, text=True, timeout=300, check=False)
+    assert done.returncode == 0, done.stdout + done.stderr
 
 
 def anchor(title):

@@ -92,6 +92,21 @@ groups:
         annotations:
           summary: One message for every hundred that are delivered is dropped, or more
           runbook_url: docs/monitoring.md#skeinmqdroprate
+      - alert: SkeinMQQueueDrops
+        expr: |-
+          max by (namespace, job, client_id, limit) (skeinmq_client_dropped_messages) > 0
+            or sum by (namespace, job, limit) (increase(skeinmq_limit_hits_total{limit="max_session_memory"}[5m])) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: 'Acknowledged messages for {{ or $labels.client_id "a clean session" }} are dropped at limits.{{ $labels.limit }}'
+          runbook_url: docs/monitoring.md#skeinmqqueuedrops
+      - alert: SkeinMQQueueRefuses
+        expr: sum by (namespace, job) (rate(skeinmq_messages_dropped_total{reason=~"queue_refuses|total_queue_bytes"}[5m])) > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $value | humanize }} publishes a second are refused, since a queue is full"
+          runbook_url: docs/monitoring.md#skeinmqqueuerefuses
       - alert: SkeinMQQueueGrowth
         expr: |-
           sum by (namespace, job) (skeinmq_queued_messages) > 10000

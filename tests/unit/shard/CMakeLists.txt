@@ -27,6 +27,10 @@ skein_test(shard_test
     peer_links_test.cc
     presence_test.cc
     promises_test.cc
+    queue_expiry_test.cc
+    queue_quota_test.cc
+    queue_refusal_test.cc
+    queue_scene.cc
     rate_test.cc
     relay_test.cc
     retained_pace_test.cc

@@ -169,6 +169,7 @@ TEST(DeliveryTest, QueuedBytesOfOneAndOfAll) {
   NodeOptions options;
   options.limits.max_queued_bytes = 3'000;
   options.limits.max_total_queued_bytes = 4'500;
+  options.limits.when_node_full = WhenNodeFull::kRefuse;
   Transcript t(options);
   t.Play(R"(
     d> connect keep expiry=100

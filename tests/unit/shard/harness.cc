@@ -83,6 +83,7 @@ Node::Node(const NodeOptions& options) : options_(options) {
   for (NodeNumber node = 0; node < options_.nodes; ++node)
     sys_.push_back(std::make_unique<SysTopics>());
   routes_.resize(options_.nodes);
+  queues_.resize(options_.nodes);
   decided_.resize(options_.nodes);
   for (ShardId index = 0; index < shards(); ++index)
     stores_.push_back(std::make_unique<JournalStore>());
@@ -129,8 +130,10 @@ void Node::Make(ShardId index) {
   if (!options.rows.empty()) ports.logs = stores_[index].get();
   ports.deposed = [this, node = options.node] { deposed_.push_back(node); };
   ports.routes = routes_[NodeOf(index)].get();
+  ports.queues = queues_[NodeOf(index)].get();
+  ports.wake = [this] { woken_ = true; };
   ports.traces = &traces_;
-  ports.log = &log_;
+  ports.log = options_.log != nullptr ? options_.log : &log_;
   ports.stats = stats_[index].get();
   ports.wall_clock = [this] { return now_ + wall_ahead_; };
   ports.random = [this] { return random_ = random_ * 6364136223846793005u + 1442695040888963407u; };
@@ -141,6 +144,7 @@ void Node::Make(ShardId index) {
     cores_[index]->OnAuthDecision(slot, generation, decision);
   };
   cores_[index] = std::make_unique<Core>(options, ports, now_);
+  cores_[index]->SetQueueRules(queue_rules_);
 }
 
 void Node::Trace(const std::string& client_id, const std::string& filter) {
@@ -160,6 +164,8 @@ void Node::Start() {
   sees_.assign(options_.nodes, std::vector<bool>(options_.nodes, false));
   for (auto& routes : routes_)
     routes = std::make_unique<NodeRoutes>(options_.shards);
+  for (auto& queues : queues_)
+    queues = std::make_unique<NodeQueues>(options_.shards);
   for (ShardId index = 0; index < shards(); ++index) {
     mail_[index].resize(shards());
     Make(index);
@@ -377,7 +383,7 @@ bool Node::Round() {
     Tick(shard);
     more |= cores_[shard]->more_work() || !cores_[shard]->state().out.dirty.empty();
   }
-  return more;
+  return std::exchange(woken_, false) || more;
 }
 
 // A real store wakes the shard.
@@ -419,6 +425,14 @@ void Node::Settle() {
 
 void Node::Advance(TimeMs ms) {
   now_ += ms;
+  Settle();
+}
+
+void Node::SetQueueRules(const QueueRules& rules) {
+  queue_rules_ = rules;
+  for (auto& core : cores_) {
+    if (core != nullptr) core->SetQueueRules(rules);
+  }
   Settle();
 }
 

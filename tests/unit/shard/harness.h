@@ -32,6 +32,8 @@ struct NodeOptions {
   uint32_t min_copies = 1;
   bool fixed = false;  // there is no coordinator: partitions stay where they are
   Limits limits;
+  QueueRules queue_rules;
+  Logger* log = nullptr;  // null: nothing is logged
   ShareStrategies shares;
   uint32_t publish_rate = 0;  // of its listener
   uint64_t publish_bytes = 0;
@@ -114,6 +116,7 @@ class Node : private Placement {
   void SetFull(bool full, ShardId shard = 0) { stores_[shard]->set_full(full); }
   // Other access rules; null: everything is allowed.
   void SetRules(std::shared_ptr<const auth::AccessRules> rules);
+  void SetQueueRules(const QueueRules& rules);
   // The process dies and a new one starts on the same disk. In a cluster: all of them.
   void Crash();
   // One node of a cluster dies, and its peers notice; or starts again.
@@ -239,6 +242,9 @@ class Node : private Placement {
   std::vector<std::unique_ptr<storage::MemoryRetainedStore>> retained_;  // by node
   std::vector<std::unique_ptr<SysTopics>> sys_;                          // by node
   std::vector<std::unique_ptr<NodeRoutes>> routes_;                      // by node
+  std::vector<std::unique_ptr<NodeQueues>> queues_;                      // by node
+  bool woken_ = false;                                                   // some shard by another
+  QueueRules queue_rules_ = options_.queue_rules;
   ScriptedAuthenticator authenticator_;
   const std::shared_ptr<SharedRates> total_ = std::make_shared<SharedRates>();
   NullLogger log_;

@@ -227,6 +227,7 @@ void Node::Boot(NodeNumber node) {
   }
   decided_[node] = placed_;
   routes_[node] = std::make_unique<NodeRoutes>(options_.shards);
+  queues_[node] = std::make_unique<NodeQueues>(options_.shards);
   for (ShardId index = First(node); index < First(node) + options_.shards; ++index)
     Make(index);
   Load(node);

@@ -69,7 +69,7 @@ constexpr const char* kOfflineSessions = R"(
 TEST(QueueBytesTest, TheNodesQuotaRefusesBeforeAnybodyHasTheMessage) {
   NodeOptions options;
   options.limits.max_total_queued_bytes = 4'500;
-  options.limits.max_user_queued_percent = 100;
+  options.limits.when_node_full = WhenNodeFull::kRefuse;
   Transcript t(options);
   t.Play(kOfflineSessions);
   t.Play(R"(
@@ -97,6 +97,7 @@ TEST(QueueBytesTest, TheNodesQuotaRefusesBeforeAnybodyHasTheMessage) {
 TEST(QueueBytesTest, AUserCannotFillTheNodesQuota) {
   NodeOptions options;
   options.limits.max_total_queued_bytes = 4'500;
+  options.limits.when_node_full = WhenNodeFull::kRefuse;
   options.limits.max_user_queued_percent = 50;
   Transcript t(options);
   t.Play(kOfflineSessions);

@@ -105,7 +105,7 @@ TEST_F(OnceTest, WhatComesAgainWhileItsAnswerWaitsIsRefusedAsOften) {
 TEST(OnceAndFullTest, WhatAFullNodeHasRefusedIsNoDuplicateWhenItComesAgain) {
   NodeOptions options = ThreeNodes();
   options.limits.max_total_queued_bytes = 4'500;
-  options.limits.max_user_queued_percent = 100;
+  options.limits.when_node_full = WhenNodeFull::kRefuse;
   Transcript t(options);
   t.Play(Script(R"(
     s> connect id=@s1 keep expiry=1000 at=2

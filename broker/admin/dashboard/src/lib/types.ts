@@ -30,6 +30,7 @@ export interface NodeOverview extends NodeFigures {
   routes: number;
   partitions: number;
   outbox_messages: number;
+  dropping_clients?: { client_id: string; limit: string; dropped_messages: number }[];
   history?: NodeFigures[]; // of the last minutes, the oldest first; only if it was asked for
   websocket_listeners?: { name: string; url: string }[];
 }
@@ -96,6 +97,7 @@ export interface Client {
   queued_messages: number;
   queued_bytes: number;
   inflight: number;
+  dropped_messages?: number;
 }
 
 export interface Subscription {

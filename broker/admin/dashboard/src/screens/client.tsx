@@ -29,6 +29,7 @@ function FactsOf({ client }: { client: ClientDetail }) {
         ["Keep alive", client.keep_alive_seconds ? duration(client.keep_alive_seconds) : "none"],
         ["Queued", `${count(client.queued_messages)} (${bytes(client.queued_bytes)})`],
         ["In flight", count(client.inflight)],
+        ["Dropped", count(client.dropped_messages)],
       ]}
     />
   );

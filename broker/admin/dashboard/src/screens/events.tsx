@@ -1,4 +1,4 @@
-// The log of connects, disconnects and refused clients, as it comes.
+// The log of connects, disconnects, refused clients and dropped messages, as it comes.
 import { useEffect, useRef, useState } from "preact/hooks";
 import { ask } from "../lib/api";
 import { moment } from "../lib/format";
@@ -11,8 +11,9 @@ const MOST = 500; // the oldest go
 
 const KINDS: [string, string][] = [
   ["", "All"], ["client.refused", "Refused"], ["client.connected", "Connected"], ["client.disconnected", "Disconnected"],
+  ["queue.dropped", "Dropped"],
 ];
-const TONES: Record<string, Tone> = { refused: "bad", connected: "good" };
+const TONES: Record<string, Tone> = { refused: "bad", dropped: "bad", connected: "good" };
 
 interface Answer {
   events: BrokerEvent[];
@@ -31,7 +32,7 @@ export function merge(old: BrokerEvent[], fresh: BrokerEvent[]): BrokerEvent[] {
 }
 
 function Row({ event }: { event: BrokerEvent }) {
-  const kind = event.kind.replace(/^client\./, "");
+  const kind = event.kind.replace(/^(client|queue)\./, "");
   return (
     <tr>
       <td class="mono nowrap">{moment(event.time)}</td>

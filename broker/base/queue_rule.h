@@ -1,0 +1,54 @@
+// What an operator says about the queues of some sessions.
+//
+// Purpose: bounds by user name and client id, and what happens at them. The first rule that matches
+// a session applies; what it leaves open is as Limits says. Thread: plain values; a list is never
+// changed once the shards have it.
+#pragma once
+
+#include <algorithm>
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace skein {
+
+struct QueueRule {
+  enum class Drop : uint8_t { kDefault, kNewest, kOldest };
+  // kDefault: drops at the queue's own bound, and does at the node's as Limits::when_node_full
+  // says.
+  enum class WhenFull : uint8_t { kDefault, kDrop, kRefuse };
+
+  // Empty matches all; a '*' at the end stands for any rest. An anonymous client has no user name.
+  std::string user_name;
+  std::string client_id;
+  uint32_t max_queued_messages = 0;  // 0: as Limits says
+  uint64_t max_queued_bytes = 0;     // the same
+  Drop queue_drop = Drop::kDefault;
+  WhenFull when_full = WhenFull::kDefault;
+
+  bool Matches(std::string_view user, std::string_view client) const {
+    return Fits(user_name, user) && Fits(client_id, client);
+  }
+  bool operator==(const QueueRule&) const = default;
+
+ private:
+  static bool Fits(std::string_view pattern, std::string_view name) {
+    if (pattern.empty()) return true;
+    if (!pattern.ends_with('*')) return pattern == name;
+    return !name.empty() && name.starts_with(pattern.substr(0, pattern.size() - 1));
+  }
+};
+
+using QueueRules = std::vector<QueueRule>;
+
+// Null: none matches.
+inline const QueueRule* FindQueueRule(const QueueRules& rules, std::string_view user,
+                                      std::string_view client) {
+  const auto found = std::find_if(rules.begin(), rules.end(), [&](const QueueRule& rule) {
+    return rule.Matches(user, client);
+  });
+  return found == rules.end() ? nullptr : &*found;
+}
+
+}  // namespace skein

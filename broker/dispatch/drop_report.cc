@@ -1,0 +1,61 @@
+#include "broker/dispatch/drop_report.h"
+
+#include "absl/strings/str_cat.h"
+#include "broker/base/absl_view.h"
+#include "broker/dispatch/delivery_policy.h"
+
+namespace skein::shard {
+
+using session::Session;
+
+void DropReport::Dropped(Session& session, session::Room bound) {
+  const FullQueue full = WhyFull(bound);
+  state_.stats.Drop(full.reason);
+  Lost(session, full.limit, 1);
+}
+
+// The messages are counted for the node when the session ends.
+void DropReport::Overflowed(Session& session) {
+  Lost(session, LimitHit::kMaxSessionMemory, session.waiting_messages());
+}
+
+void DropReport::Lost(Session& session, LimitHit limit, uint64_t messages) {
+  state_.stats.Hit(limit);
+  session::QueueNotes& notes = session.notes();
+  notes.dropped += messages;
+  notes.dropped_at = state_.now;
+  notes.dropped_by = limit;
+  if (!MayWarn(session)) return;
+  const std::string_view name = kLimitNames[static_cast<size_t>(limit)];
+  state_.ports.log->Log(LogLevel::kWarn, "queue.dropped",
+                        {{"client_id", session.client_id()},
+                         {"user", session.user_name()},
+                         {"limit", name},
+                         {"dropped", notes.dropped},
+                         {"queued_messages", session.waiting_messages()},
+                         {"queued_bytes", session.held_bytes()}});
+  state_.events.Add(state_.now, EventKind::kDropped, session.client_id(), {}, {},
+                    absl::StrCat("limits.", AsAbsl(name), ": ", notes.dropped, " dropped so far"));
+}
+
+void DropReport::Refusing(Session& session) {
+  if (!MayWarn(session)) return;
+  const session::QueueBounds bounds = session.Bounds(state_.limits);
+  const session::Room bound =
+      session.waiting_messages() >= bounds.messages ? session::Room::kFull : bounds.bytes_bound;
+  state_.ports.log->Log(LogLevel::kWarn, "queue.refusing",
+                        {{"client_id", session.client_id()},
+                         {"user", session.user_name()},
+                         {"limit", kLimitNames[static_cast<size_t>(WhyFull(bound).limit)]},
+                         {"queued_messages", session.waiting_messages()},
+                         {"queued_bytes", session.held_bytes()}});
+}
+
+bool DropReport::MayWarn(Session& session) {
+  session::QueueNotes& notes = session.notes();
+  if (state_.now < notes.next_warning) return false;
+  notes.next_warning = state_.now + kWarnEveryMs;
+  return lines_.Admits(state_.now);
+}
+
+}  // namespace skein::shard

@@ -1,0 +1,48 @@
+// Tells all publishers which of this shard's queues refuse messages.
+//
+// Purpose: keeps Session::fullness true to FullnessOf(), and with it the marks on the session's
+// routes (routing/fullness.h). So a publish is refused where it enters, before anybody has it.
+// Sessions are looked at when their queue has changed (ShardState::Review()), and all of them when
+// the node or its disk has become full or has room again. Thread: confined to the shard. Limits:
+// kSlice sessions a turn for the latter.
+#pragma once
+
+#include <cstddef>
+
+#include "broker/dispatch/drop_report.h"
+#include "broker/forwarding/route_replica.h"
+#include "broker/shard/state.h"
+
+namespace skein::shard {
+
+class FullQueues {
+ public:
+  static constexpr size_t kSlice = 2'000;
+
+  FullQueues(ShardState* state, RouteReplica* routes, DropReport* report)
+      : state_(*state), routes_(*routes), report_(*report) {}
+
+  // True: there is more to do.
+  bool Run() { return (state_.tight || busy_ || !state_.out.reviews.empty()) && RunSome(); }
+  // Other rules hold.
+  void ReviewAll() {
+    next_ = 0;
+    busy_ = true;
+  }
+
+ private:
+  bool RunSome();
+  void Review(session::Session& session);
+  void WarnNodeFull();
+
+  ShardState& state_;
+  RouteReplica& routes_;
+  DropReport& report_;
+  bool node_full_ = false;
+  bool disk_full_ = false;
+  bool busy_ = false;       // one of the two is so, or not all sessions have been looked at
+  size_t next_ = SIZE_MAX;  // the slot at which that goes on
+  TimeMs next_warning_ = 0;
+};
+
+}  // namespace skein::shard

@@ -1,0 +1,105 @@
+// Keeps the node's queues within their quota, and free of expired messages.
+//
+// Purpose: finds the queues in which messages have expired, soon if room is short and else every
+// kSweepEveryMs. When the node holds more than QueueBudgets::level(), it takes part in a round
+// (NodeQueues): first expired messages go, then the largest queues of the users who hold most give
+// way. Such a queue gets a cap, which is a bound like its own, and is cut down to it; one that
+// refuses is only capped. Thread: confined to the shard. Limits: kSlice
+// sessions a turn; a shard reports its kUsersReported largest users; a round cuts a sixteenth of a
+// queue at most, and sizes within a sixteenth count as equal.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <vector>
+
+#include "broker/dispatch/queue_trimmer.h"
+#include "broker/shard/state.h"
+#include "broker/topology/node_queues.h"
+
+namespace skein::shard {
+
+class QueueKeeper {
+ public:
+  static constexpr size_t kSlice = 2'000;
+  static constexpr size_t kUsersReported = 64;
+  static constexpr TimeMs kSweepEveryMs = 20'000;
+  // After so long a round is repeated that had no effect, and caps are lifted if there is room.
+  static constexpr TimeMs kReviseMs = 10'000;
+
+  QueueKeeper(ShardState* state, QueueTrimmer* trimmer)
+      : state_(*state), trimmer_(*trimmer), next_sweep_(state->now + kSweepEveryMs) {}
+
+  // loading: sessions are being read, the largest perhaps among them; nothing begins meanwhile.
+  // True: there is more to do.
+  bool Run(bool loading) {
+    const bool quiet = phase_ == Phase::kIdle && state_.now < look_at_ &&
+                       !state_.budgets.untold() && signal_ == state_.budgets.node().signal();
+    return !quiet && RunSome(loading);
+  }
+  // When it has something to do without an event.
+  TimeMs next_at() const { return next_at_; }
+
+ private:
+  enum class Phase : uint8_t {
+    kIdle,
+    kFindExpired,  // looks at each session
+    kSweep,        // waits for the trimmer
+    kWeigh,        // looks at each session
+    kAwaitResult,  // waits for the other shards
+    kCut,
+  };
+  struct Queue {
+    SessionRef session;
+    uint64_t user = 0;
+    uint64_t bytes = 0;
+    bool refuses = false;
+  };
+
+  bool RunSome(bool loading);
+  // One step of the phase. True: the next one need not wait.
+  bool Step();
+  bool Begin();
+  bool IsRoomShort() const;
+  TimeMs SweepAt() const;
+  TimeMs RoundAt() const;
+  // How long to pause after each session has been looked at.
+  TimeMs Rest() const;
+  // Calls visit(session) for the next kSlice sessions. True: those were the last.
+  template <class Visit>
+  bool VisitSlice(Visit visit);
+
+  void BeginFindExpired(bool thorough);
+  void SweepIfDue(session::Session& session);
+  void Weigh(const session::Session& session);
+  void Report();
+  void Choose(const Holdings& node);
+  bool CutSome();
+  void Cap(session::Session& session, uint64_t bytes);
+  void LiftCaps();
+
+  ShardState& state_;
+  QueueTrimmer& trimmer_;
+  Phase phase_ = Phase::kIdle;
+  size_t slot_ = 0;
+  uint64_t signal_ = 0;
+  TimeMs look_at_ = 0;
+  TimeMs next_at_ = kNever;
+
+  bool thorough_ = false;
+  TimeMs next_sweep_;  // while there is room
+  TimeMs next_urgent_sweep_ = 0;
+
+  uint64_t swept_round_ = 0;
+  uint64_t reported_round_ = 0;
+  TimeMs round_ended_ = 0;
+  uint64_t used_after_round_ = 0;  // 0: the next round need not wait for the queues to grow
+  Holdings holdings_;              // of all users of this shard
+  std::vector<Queue> queues_;      // that can give way; then those that do, the largest last
+  uint64_t target_ = 0;            // bytes of the node at which cutting stops
+  bool cut_ = false;               // in this round
+  std::vector<SessionRef> capped_;
+  TimeMs capped_at_ = 0;
+};
+
+}  // namespace skein::shard

@@ -1,0 +1,51 @@
+// What is known of a queue that has met a bound, or has messages that expire.
+//
+// Purpose: few sessions need this, so a session makes it at its first use. None of it is stored: it
+// begins anew when the session is loaded. Thread: confined to the session's shard.
+#pragma once
+
+#include <algorithm>
+#include <cstdint>
+
+#include "broker/base/stats.h"
+#include "broker/base/types.h"
+
+namespace skein::session {
+
+// When the messages of a part of a queue expire. Bounds only: some may have left since.
+struct QueueExpiry {
+  TimeMs earliest = kNever;
+  TimeMs latest = 0;
+  // No message expires longer than this before one that is ahead of it.
+  TimeMs disorder = 0;
+  uint64_t from = UINT64_MAX;  // no message with a lower sequence expires
+
+  // A message, or a part of the queue, behind all that are known.
+  void Append(TimeMs at, uint64_t sequence) { Append({at, at, 0, sequence}); }
+  void Append(const QueueExpiry& behind) {
+    if (behind.earliest == kNever) return;
+    disorder = std::max({disorder, behind.disorder, latest - behind.earliest});
+    earliest = std::min(earliest, behind.earliest);
+    latest = std::max(latest, behind.latest);
+    from = std::min(from, behind.from);
+  }
+};
+
+struct QueueNotes {
+  QueueExpiry expiry;
+  TimeMs next_sweep = 0;  // expired messages are not looked for before then
+
+  // The queue gives way at the node's quota: it may hold so many bytes.
+  uint64_t cap = UINT64_MAX;
+  // It could not be cut below so many bytes: the rest was in flight.
+  uint64_t uncut = 0;
+  TimeMs nearly_full_since = kNever;
+
+  // Messages that a bound has cost the session; when it lost the last one, and to which bound.
+  uint64_t dropped = 0;
+  TimeMs dropped_at = 0;
+  LimitHit dropped_by = LimitHit::kMaxQueuedMessages;
+  TimeMs next_warning = 0;
+};
+
+}  // namespace skein::session

@@ -1,0 +1,59 @@
+#include "broker/topology/node_queues.h"
+
+#include <utility>
+
+namespace skein::shard {
+
+void NodeQueues::Publish(ShardId shard, const Usage& usage) {
+  seats_[shard].bytes.store(usage.bytes, std::memory_order_relaxed);
+  seats_[shard].message_bytes.store(usage.message_bytes, std::memory_order_relaxed);
+}
+
+NodeQueues::Usage NodeQueues::OthersThan(ShardId shard) const {
+  Usage sum;
+  for (size_t other = 0; other < seats_.size(); ++other) {
+    if (other == shard) continue;
+    const Seat& seat = seats_[other];
+    sum.bytes += seat.bytes.load(std::memory_order_relaxed);
+    sum.message_bytes =
+        std::max(sum.message_bytes, seat.message_bytes.load(std::memory_order_relaxed));
+  }
+  return sum;
+}
+
+void NodeQueues::WakeAll() {
+  Signal();
+  for (const Seat& seat : seats_) {
+    if (seat.wake) seat.wake();
+  }
+}
+
+void NodeQueues::OpenRound() {
+  {
+    const MutexLock lock(mutex_);
+    if (awaited_ > 0) return;
+    awaited_ = seats_.size();
+    round_.fetch_add(1, std::memory_order_release);
+  }
+  WakeAll();
+}
+
+void NodeQueues::Report(const Holdings& holdings) {
+  {
+    const MutexLock lock(mutex_);
+    for (const auto& [user, holding] : holdings.users)
+      sum_.users[user].Add(holding);
+    sum_.refusing += holdings.refusing;
+    if (--awaited_ > 0) return;
+    result_ = std::make_shared<const Holdings>(std::exchange(sum_, {}));
+    closed_ = round();
+  }
+  WakeAll();
+}
+
+std::shared_ptr<const Holdings> NodeQueues::ResultOf(uint64_t round) const {
+  const MutexLock lock(mutex_);
+  return closed_ == round ? result_ : nullptr;
+}
+
+}  // namespace skein::shard

@@ -1,0 +1,99 @@
+// What the durable sessions of all shards of a node hold.
+//
+// Purpose: the node's quota is one for all shards, so each says here how many bytes it holds. Near
+// the quota a shard opens a round: every shard reports who holds most of its part, and all get the
+// sum. Thread: any; Publish() and Report() of a shard only on its own. Life cycle: SetWake() for
+// each shard before any of them runs. Limits: one round at a time; what a shard reads of the others
+// is as old as their last turn.
+#pragma once
+
+#include <algorithm>
+#include <atomic>
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <vector>
+
+#include "absl/base/thread_annotations.h"
+#include "absl/container/flat_hash_map.h"
+#include "broker/base/mutex.h"
+#include "broker/base/types.h"
+
+namespace skein::shard {
+
+// Bytes in some queues, and in the largest of them that can give way.
+struct Holding {
+  uint64_t bytes = 0;
+  uint64_t largest = 0;
+
+  void Add(const Holding& other) {
+    bytes += other.bytes;
+    largest = std::max(largest, other.largest);
+  }
+};
+
+// The queues of one user, by what they do at the quota.
+struct UserHolding {
+  Holding dropping;
+  Holding refusing;
+
+  uint64_t bytes() const { return dropping.bytes + refusing.bytes; }
+  void Add(const UserHolding& other) {
+    dropping.Add(other.dropping);
+    refusing.Add(other.refusing);
+  }
+};
+
+struct Holdings {
+  absl::flat_hash_map<uint64_t, UserHolding> users;  // by a hash of the name; those who hold most
+  uint64_t refusing = 0;                             // bytes in all queues that refuse
+};
+
+class NodeQueues {
+ public:
+  struct Usage {
+    uint64_t bytes = 0;
+    uint64_t message_bytes = 0;  // of the last message that came for a queue; of several the most
+  };
+
+  explicit NodeQueues(ShardId shards) : seats_(shards) {}
+
+  // wake: any thread; the shard takes a turn.
+  void SetWake(ShardId shard, std::function<void()> wake) { seats_[shard].wake = std::move(wake); }
+
+  void Publish(ShardId shard, const Usage& usage);
+  Usage OthersThan(ShardId shard) const;
+
+  // Moves when every shard should look again.
+  uint64_t signal() const { return signal_.load(std::memory_order_acquire); }
+  void Signal() { signal_.fetch_add(1, std::memory_order_release); }
+  // The same, and those that sleep are woken.
+  void WakeAll();
+
+  // The number of the last round that was opened, from 1.
+  uint64_t round() const { return round_.load(std::memory_order_acquire); }
+  // Does nothing while a round waits for reports.
+  void OpenRound();
+  // Once a shard and round.
+  void Report(const Holdings& holdings);
+  // Null: some shard has not reported yet.
+  std::shared_ptr<const Holdings> ResultOf(uint64_t round) const;
+
+ private:
+  struct alignas(64) Seat {
+    std::atomic<uint64_t> bytes{0};
+    std::atomic<uint64_t> message_bytes{0};
+    std::function<void()> wake;
+  };
+
+  std::vector<Seat> seats_;
+  std::atomic<uint64_t> signal_{0};
+  std::atomic<uint64_t> round_{0};  // written under the mutex
+  mutable Mutex mutex_;
+  size_t awaited_ ABSL_GUARDED_BY(mutex_) = 0;
+  Holdings sum_ ABSL_GUARDED_BY(mutex_);
+  uint64_t closed_ ABSL_GUARDED_BY(mutex_) = 0;
+  std::shared_ptr<const Holdings> result_ ABSL_GUARDED_BY(mutex_);  // of round closed_
+};
+
+}  // namespace skein::shard
