@@ -53,6 +53,27 @@ def test_connectors_find_their_secrets(tmp_path):
     assert check(tmp_path, documents, "mq-skeinmq", {}).returncode == 0
 
 
+def test_quotas_with_copies_and_dead_letters_fit_the_volume(tmp_path):
+    hooks = [{"name": name, "type": "http", "url": "https://crm.example/", "from": ["#"]} for name in ("a", "b")]
+    (values := tmp_path / "values.yaml").write_text(yaml.safe_dump({"config": {"connectors": hooks}}))
+    for copies in (1, 2, 3):
+        text = render("-f", str(values), "--set", f"cluster.copies={copies}")["ConfigMap", "mq-skeinmq"]["data"]["skeinmq.yaml"]
+        mib = {key: int(value.removesuffix("MiB")) for key, value in yaml.safe_load(text)["limits"].items()}
+        copied = copies * (mib["max_total_queued_bytes"] + mib["max_outbox_bytes"])
+        assert 6140 <= copied + 2 * len(hooks) * mib["max_connector_queued_bytes"] + mib["max_retained_bytes"] <= 6144  # 3/4 of 8Gi
+
+
+@pytest.mark.parametrize("values, wanted", [((), "drop"), (("--set", "config.limits.when_node_full=refuse"), "refuse")])
+def test_the_largest_queue_gives_way_unless_the_values_say_otherwise(tmp_path, values, wanted):
+    documents = render("-f", str(CHART / "ci/single-values.yaml"), *values)
+    variables = documents["StatefulSet", "mq-skeinmq"]["spec"]["template"]["spec"]["containers"][0]["env"]
+    environment = {each["name"]: each["value"] for each in variables if "value" in each}
+    assert check(tmp_path, documents, "mq-skeinmq", environment).returncode == 0
+    printed = subprocess.run([program(), "--print-config", f"--config={tmp_path}/etc/skeinmq/config/skeinmq.yaml"], capture_output=True,
+                             text=True, env=environment, check=True).stdout
+    assert yaml.safe_load(printed)["limits"]["when_node_full"] == wanted
+
+
 def names_of(path):
     """All keys of a configuration, nested at their dots."""
     if isinstance(path, dict):

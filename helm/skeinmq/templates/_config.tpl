@@ -106,13 +106,17 @@ etcd_password_file: /etc/skeinmq/etcd-password/password
 {{- mustMergeOverwrite $made (.listener.options | default dict) | toJson -}}
 {{- end -}}
 
-{{/* What may wait on the volume: three quarters of it. The rest is for compaction, logs and storage.reserve_bytes. */}}
+{{/*
+What may wait on the volume: three quarters of it. The rest is for compaction, logs and storage.reserve_bytes. Beside its own queues and
+outbox a pod keeps copies of the others'. Of a connector it has one copy at most, with as many bytes of dead letters.
+*/}}
 {{- define "skeinmq.diskLimits" -}}
 {{- $mebibytes := include "skeinmq.mebibytes" .Values.persistence.size | float64 -}}
-max_total_queued_bytes: {{ mulf $mebibytes 0.375 | int64 | max 1 | min 1048576 }}MiB
-max_outbox_bytes: {{ mulf $mebibytes (ternary 0.25 0.125 (empty .Values.config.connectors)) | int64 | max 1 | min 1048576 }}MiB
+{{- $own := divf $mebibytes (ternary .Values.cluster.copies 1 .Values.cluster.enabled) -}}
+max_total_queued_bytes: {{ mulf $own 0.375 | int64 | max 1 | min 1048576 }}MiB
+max_outbox_bytes: {{ mulf $own (ternary 0.25 0.125 (empty .Values.config.connectors)) | int64 | max 1 | min 1048576 }}MiB
 {{- with .Values.config.connectors }}
-max_connector_queued_bytes: {{ divf $mebibytes 8 (len .) | int64 | max 1 | min 1048576 }}MiB
+max_connector_queued_bytes: {{ divf $mebibytes 16 (len .) | int64 | max 1 | min 1048576 }}MiB
 {{- end }}
 max_retained_bytes: {{ mulf $mebibytes 0.125 | int64 | max 1 | min 1048576 }}MiB
 {{- end -}}

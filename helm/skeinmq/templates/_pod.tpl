@@ -32,6 +32,10 @@
   valueFrom: {fieldRef: {fieldPath: "metadata.labels['{{ . }}']"}}
 {{- end }}
 {{- end }}
+{{- /* Not in the file: pods of 8d1647b read that during an upgrade, and refuse the key. */}}
+{{- if not (or (dig "limits" "when_node_full" "" .Values.config) (get .Values.config "limits.when_node_full")) }}
+- {name: SKEINMQ_LIMITS_WHEN_NODE_FULL, value: drop}
+{{- end }}
 {{- with .Values.extraEnv }}
 {{ toYaml . }}
 {{- end }}

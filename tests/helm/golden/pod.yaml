@@ -13,6 +13,8 @@ containers:
     valueFrom:
       fieldRef:
         fieldPath: metadata.labels['topology.kubernetes.io/zone']
+  - name: SKEINMQ_LIMITS_WHEN_NODE_FULL
+    value: drop
   image: skeinmq:0.1.0
   imagePullPolicy: IfNotPresent
   livenessProbe:

@@ -20,9 +20,9 @@ cluster:
   name: mq-skeinmq
 data_dir: /var/lib/skeinmq
 limits:
-  max_outbox_bytes: 2048MiB
+  max_outbox_bytes: 1024MiB
   max_retained_bytes: 1024MiB
-  max_total_queued_bytes: 3072MiB
+  max_total_queued_bytes: 1536MiB
 listeners:
 - authentication:
   - users
