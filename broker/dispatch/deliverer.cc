@@ -123,8 +123,11 @@ void Deliverer::Refuse(Publication* publication, Session& session, const Judgeme
 }
 
 // What comes behind other messages waits for the same reason as they do.
-void Deliverer::NoteWhyQueued(const Session& session, const Connection* connection) {
+void Deliverer::NoteWhyQueued(const Session& session, Connection* connection) {
   if (connection == nullptr) return;
+  if (connection->queued_behind < Outputs::kBehind &&
+      ++connection->queued_behind == Outputs::kBehind)
+    state_.out.behind.push_back({connection->slot, connection->generation});
   if (!HasRoom(*connection, state_.limits)) {
     state_.stats.Hit(LimitHit::kMaxOutputBytes);
   } else if (!session.has_queued()) {

@@ -81,7 +81,7 @@ class Deliverer {
   bool MakeRoom(session::Session& session, const session::Delivery& delivery, session::Room room);
   void Overflow(const session::Session& session);
   void Queue(session::Session& session, session::Delivery delivery, Gate* gate);
-  void NoteWhyQueued(const session::Session& session, const Connection* connection);
+  void NoteWhyQueued(const session::Session& session, Connection* connection);
   void SendInFlight(session::Session& session, Connection& connection, session::Delivery delivery,
                     ImageCache* images, Gate* gate);
   void SendAllWaiting(session::Lsn durable);

@@ -132,7 +132,13 @@ void StoredQueues::Fetch(Session* session) {
   request.from = stored.next;
   request.max_messages = state_.limits.queue_page_messages;
   request.max_bytes = state_.limits.queue_page_bytes;
-  request.after = stored.last_lsn;
+  // A page of a long queue is durable already: it need not wait for the newest messages.
+  const bool durable_page = stored.messages > state_.last_lsn -
+                                                  std::min(state_.durable, state_.last_lsn) +
+                                                  request.max_messages;
+  request.after = durable_page
+                      ? std::max(stored.removed_lsn, std::min(state_.durable, stored.last_lsn))
+                      : stored.last_lsn;
   stored.read = request.token;
   reads_[request.token] = {SessionRef{session->slot(), session->token()}, request.after};
   state_.ports.store->ReadQueue(request);

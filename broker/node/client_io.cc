@@ -216,6 +216,16 @@ bool ClientIo::Settle(Connection& connection) {
   return true;
 }
 
+// It is dirty if it has output, so Settle() sees to the rest.
+void ClientIo::Exchange(Connection& connection) {
+  if (!connection.read_paused) Read(connection);
+  if (connection.state != Connection::State::kServing || connection.out.empty() ||
+      connection.write_armed)
+    return;
+  if (!Write(connection, TransportOf(connection))) return OnGone(connection);
+  core_.Drained(connection);
+}
+
 bool ClientIo::Write(Connection& connection, net::Transport* transport) {
   iovec parts[kIovecs];
   while (!connection.out.empty()) {

@@ -45,6 +45,9 @@ class ClientIo {
   // Writes what the connection has, then shuts or watches it as its state says. False: it is to be
   // closed.
   bool Settle(Connection& connection);
+  // In the middle of a turn: reads what a serving client has sent, and writes what it is then
+  // given.
+  void Exchange(Connection& connection);
   void Close(Connection& connection);
   // The client is gone; the connection is closed at the end of the turn.
   void OnGone(Connection& connection, EndReason why = EndReason::kClosed);

@@ -295,12 +295,16 @@ void Core::Commit() {
   }
 }
 
-void Core::OnStore() {
-  more_work_ |= loader_.OnStore();
+void Core::TakePages() {
   state_.ports.store->TakePages(&pages_);
   for (session::QueuePage& page : pages_)
     OnPage(&page);
   pages_.clear();
+}
+
+void Core::OnStore() {
+  more_work_ |= loader_.OnStore();
+  TakePages();
   OnDurable();
 }
 

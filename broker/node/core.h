@@ -138,6 +138,8 @@ class Core {
 
   // The store made records durable or brought messages since.
   void OnStore();
+  // Only the latter; at any time of a turn.
+  void TakePages();
 
   // What the broker says about itself, on one shard of the node. kept: for who subscribes later.
   void PublishOwn(const OwnMessage& own);

@@ -207,6 +207,18 @@ void Shard::Dispatch(std::span<const net::EventLoop::Event> events) {
       case EventSource::kListener:
         acceptor_.OnEvent(static_cast<uint16_t>(id));
     }
+    ServeBehind();
+  }
+}
+
+[[gnu::noinline]] void Shard::ServeSomeBehind() {
+  core_.TakePages();
+  for (const SlotAndGeneration& each : std::exchange(state_.out.behind, {})) {
+    Connection* const connection = state_.connections.Find(each.slot, each.generation);
+    if (connection == nullptr) continue;
+    connection->queued_behind = 0;
+    if (connection->state == Connection::State::kServing && !RelayedClients::Has(*connection))
+      clients_.Exchange(*connection);
   }
 }
 
@@ -223,6 +235,7 @@ void Shard::TakeMail() {
           clients_.Adopt(std::move(*moved));
         } else {
           core_.OnMail({options.node, from}, std::move(mail));
+          ServeBehind();
         }
       }
       batch.clear();
@@ -295,6 +308,7 @@ void Shard::OnPeerMail(ShardAddress from, Mail* mail) {
   switch (SideOf(*mail)) {
     case RelaySide::kNone:
       core_.OnMail(from, std::move(*mail));
+      ServeBehind();
       return PassOnHeard();
     case RelaySide::kEdge:
       return relays_.OnMail(from, *mail);

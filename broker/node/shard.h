@@ -100,6 +100,11 @@ class Shard {
 
   // --- what has come
   void Dispatch(std::span<const net::EventLoop::Event> events);
+  // See Outputs::behind.
+  void ServeBehind() {
+    if (!state_.out.behind.empty()) ServeSomeBehind();
+  }
+  void ServeSomeBehind();
   void TakeMail();
   void TakeInbox();
   void OnPeerEvent(PeerEvent* event);

@@ -126,15 +126,16 @@ struct Connection {
   // A PUBLISH was refused and the client may not know yet. It would repeat that one after a
   // reconnect, so those that come meanwhile are refused, too. Those under way already are not.
   bool refusing = false;
-  bool overflowed = false;   // is in Outputs::overflowed
-  bool dirty = false;        // is in Outputs::dirty
-  bool read_paused = false;  // the runner must not read
-  bool waiting = false;      // is in the shard's list of connections with held replies
-  bool write_shut = false;   // runner: lingering has shut the write side
-  bool write_armed = false;  // runner: waits for writability
-  bool handshaking = false;  // runner: counts among its listener's handshakes
-  bool read_again = false;   // runner: its transport holds input that no event will announce
-  bool read_armed = true;    // runner: waits for readability
+  uint8_t queued_behind = 0;  // messages that had to wait since it was last in Outputs::behind
+  bool overflowed = false;    // is in Outputs::overflowed
+  bool dirty = false;         // is in Outputs::dirty
+  bool read_paused = false;   // the runner must not read
+  bool waiting = false;       // is in the shard's list of connections with held replies
+  bool write_shut = false;    // runner: lingering has shut the write side
+  bool write_armed = false;   // runner: waits for writability
+  bool handshaking = false;   // runner: counts among its listener's handshakes
+  bool read_again = false;    // runner: its transport holds input that no event will announce
+  bool read_armed = true;     // runner: waits for readability
 };
 
 }  // namespace skein::shard

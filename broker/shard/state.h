@@ -109,6 +109,11 @@ struct Outputs {
   std::vector<SessionRef> reviews;  // see ShardState::Review()
   // Transient sessions that hold more than Limits::max_session_memory.
   std::vector<SlotAndGeneration> overflowed;
+  // Subscribers for which kBehind messages have been queued. The runner writes to them and reads
+  // their acknowledgements before it goes on with publishers, and then clears queued_behind. Else a
+  // subscriber would get one window a turn, in which each of many publishers can send one.
+  static constexpr uint8_t kBehind = 64;
+  std::vector<SlotAndGeneration> behind;
 };
 
 // Where the numbers of a shard begin that starts at this time.
