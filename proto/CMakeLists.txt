@@ -21,7 +21,7 @@ add_library(skein::storage_proto ALIAS skein_storage_proto)
 add_library(skein_cluster_proto STATIC)
 target_link_libraries(skein_cluster_proto PUBLIC protobuf::libprotobuf gRPC::grpc++)
 target_include_directories(skein_cluster_proto SYSTEM PUBLIC "${CMAKE_CURRENT_BINARY_DIR}")
-foreach(file IN ITEMS skein/cluster/v1/peer etcd/etcd)
+foreach(file IN ITEMS skein/cluster/v1/routes skein/cluster/v1/peer etcd/etcd)
   set(base "${CMAKE_CURRENT_BINARY_DIR}/${file}")
   set(outputs ${base}.pb.cc ${base}.pb.h ${base}.grpc.pb.cc ${base}.grpc.pb.h)
   add_custom_command(
@@ -29,12 +29,13 @@ foreach(file IN ITEMS skein/cluster/v1/peer etcd/etcd)
     COMMAND protobuf::protoc "--proto_path=${CMAKE_CURRENT_SOURCE_DIR}" "--cpp_out=${CMAKE_CURRENT_BINARY_DIR}"
             "--grpc_out=${CMAKE_CURRENT_BINARY_DIR}" "--plugin=protoc-gen-grpc=$<TARGET_FILE:gRPC::grpc_cpp_plugin>"
             "${CMAKE_CURRENT_SOURCE_DIR}/${file}.proto"
-    DEPENDS ${file}.proto
+    DEPENDS ${file}.proto skein/cluster/v1/routes.proto
     VERBATIM)
   target_sources(skein_cluster_proto PRIVATE ${outputs})
   set_source_files_properties(${base}.pb.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 endforeach()
 target_compile_options(skein_cluster_proto PRIVATE ${SKEIN_COLD_FLAGS})
-# Routes travel as these.
-set_source_files_properties("${CMAKE_CURRENT_BINARY_DIR}/skein/cluster/v1/peer.pb.cc" PROPERTIES COMPILE_OPTIONS "$<${as_released}:-O2>")
+# Routes and letters travel as these.
+set_source_files_properties("${CMAKE_CURRENT_BINARY_DIR}/skein/cluster/v1/routes.pb.cc"
+  "${CMAKE_CURRENT_BINARY_DIR}/skein/cluster/v1/peer.pb.cc" PROPERTIES COMPILE_OPTIONS "$<${as_released}:-O2>")
 add_library(skein::cluster_proto ALIAS skein_cluster_proto)

@@ -188,6 +188,7 @@ void Core::OnMail(ShardAddress from, Mail&& mail) {
           [&](const RollCall& call) { registry_.On(from, call); },
           [&](const ClaimAnswer& answer) { admission_.OnAnswer(from, answer); },
           [&](const std::unique_ptr<MovedConnection>& moved) { not_here(moved); },
+          [&](const RouteMarker& marker) { not_here(marker); },
           [&](const RelayOpen& open) { not_here(open); },
           [&](const RelayData& data) { not_here(data); },
           [&](const RelayCredit& credit) { not_here(credit); },

@@ -24,10 +24,11 @@ std::string WhyEnded(const net::Transport* transport, const net::IoResult& resul
 
 }  // namespace
 
-void PeerLinks::OnUp(NodeNumber node, uint32_t epoch) {
+void PeerLinks::OnUp(NodeNumber node, uint32_t epoch, std::shared_ptr<RouteStream> routes) {
   if (links_.size() <= node) links_.resize(node + size_t{1});
   links_[node].up = true;
   links_[node].epoch = epoch;
+  links_[node].routes = std::move(routes);
   if (buffer_ == nullptr) buffer_.reset(new char[kReadBytes]);
   onward_.resize(state_.options.count);
 }
@@ -61,18 +62,34 @@ void PeerLinks::OnDown(NodeNumber node) {
   });
 }
 
+void PeerLinks::OnRoutes(NodeNumber node) {
+  for (const auto& [id, connection] : connections_) {
+    if (connection->node == node && connection->merger.holding()) OnEvent(id, EPOLLIN);
+  }
+}
+
 void PeerLinks::OnEvent(uint64_t id, uint32_t events) {
   const auto found = connections_.find(id);
   if (found == connections_.end()) return;
   Connection* const connection = found->second.get();
   if ((events & EPOLLOUT) != 0) Write(connection);
   if ((events & (EPOLLIN | EPOLLHUP | EPOLLERR)) == 0) return;
+  if (connection->merger.holding()) {
+    // No read would find the error, and the loop would report it in every turn.
+    if ((events & EPOLLERR) != 0) return End(connection, {net::IoStatus::kError, 0, ECONNRESET});
+    if (!hooks_.behind()) Release(connection);
+  }
   int reads = 0;
   while (reads < kReadsATurn && !hooks_.behind() && Read(connection))
     ++reads;
   const net::Transport* const transport = connection->is.transport.get();
-  if (hooks_.behind() || (transport != nullptr && transport->has_input())) unread_.push_back(id);
+  const bool buffered = transport != nullptr && transport->has_input();
+  if (hooks_.behind() || (buffered && !connection->merger.holding())) ReadLater(id);
   Watch(connection);
+}
+
+void PeerLinks::ReadLater(uint64_t id) {
+  if (std::find(unread_.begin(), unread_.end(), id) == unread_.end()) unread_.push_back(id);
 }
 
 void PeerLinks::ReadAgain() {
@@ -82,7 +99,7 @@ void PeerLinks::ReadAgain() {
 }
 
 bool PeerLinks::Read(Connection* connection) {
-  if (connection->over) return false;
+  if (connection->over || connection->merger.holding()) return false;
   net::Transport* const transport = connection->is.transport.get();
   const net::IoResult got = transport == nullptr
                                 ? net::Read(connection->is.fd.get(), buffer_.get(), kReadBytes)
@@ -100,8 +117,7 @@ bool PeerLinks::Read(Connection* connection) {
   const std::optional<size_t> taken = Take(connection, bytes);
   PassOn(connection->node);
   if (!taken.has_value()) {
-    loop_.Remove(connection->is.fd.get());
-    connection->over = true;
+    Abandon(connection);
     return false;
   }
   if (joined) {
@@ -110,6 +126,7 @@ bool PeerLinks::Read(Connection* connection) {
   } else {
     partial.assign(bytes.substr(*taken));
   }
+  if (connection->merger.holding()) Release(connection);
   return transport == nullptr ? got.bytes == kReadBytes : transport->has_input();
 }
 
@@ -136,16 +153,39 @@ std::optional<size_t> PeerLinks::Take(Connection* connection, std::string_view b
       Refuse(from, why.empty() ? "mail for a shard that there is not" : std::move(why));
       return std::nullopt;
     }
-    if (to == state_.options.id) {
-      hooks_.take(from, &mail);
-      continue;
-    }
-    PeerEvent& event = onward_[to];
-    event.shard = from.shard();
-    event.bytes += size;
-    event.mail.push_back(std::move(mail));
+    if (!connection->merger.Hold(to, &mail, size)) Deliver(from, to, &mail, size);
   }
   return taken;
+}
+
+void PeerLinks::Deliver(ShardAddress from, ShardId to, Mail* mail, size_t bytes) {
+  if (to == state_.options.id) return hooks_.take(from, mail);
+  PeerEvent& event = onward_[to];
+  event.shard = from.shard();
+  event.bytes += bytes;
+  event.mail.push_back(std::move(*mail));
+}
+
+void PeerLinks::Release(Connection* connection) {
+  if (connection->over) return;
+  const ShardAddress from(connection->node, connection->is.number);
+  RouteStream* const routes = links_[connection->node].routes.get();
+  const auto deliver = [&](ShardId to, Mail* mail, size_t bytes) {
+    Deliver(from, to, mail, bytes);
+  };
+  const RouteMerger::State state = routes == nullptr
+                                       ? RouteMerger::State::kMismatch
+                                       : connection->merger.Release(*routes, from.shard(), deliver);
+  PassOn(connection->node);
+  if (state == RouteMerger::State::kPaused) ReadLater(connection->id);
+  if (state != RouteMerger::State::kMismatch) return;
+  Refuse(from, "a marker for routes that were not sent");
+  Abandon(connection);
+}
+
+void PeerLinks::Abandon(Connection* connection) {
+  loop_.Remove(connection->is.fd.get());
+  connection->over = true;
 }
 
 void PeerLinks::PassOn(NodeNumber node) {
@@ -161,17 +201,26 @@ void PeerLinks::PassOn(NodeNumber node) {
 void PeerLinks::Send(ShardAddress to, std::vector<Mail>* mail) {
   if (to.node() >= links_.size() || !links_[to.node()].up) return mail->clear();
   Link& link = links_[to.node()];
-  if (link.waiting() >= kMostWaiting) return state_.stats.mailbox_full.Add();
+  // A write would fail and end the link before the peer has taken the last mail.
+  if (link.writer != nullptr && link.writer->shut) return mail->clear();
+  if (!std::exchange(link.flushing, true)) flushing_.push_back(to.node());
+  if (link.waiting() >= kMostWaiting || link.unsent_routes >= kMostUnsentRoutes)
+    return state_.stats.mailbox_full.Add();
+  if (link.routes != nullptr)
+    link.splitter.Split(state_.options.id, to.shard(), mail, &link.batches);
   const bool several = state_.cluster.ShardsOf(to.node()) > 1;
   peers_->Encode(mail, to.shard(), state_.now, several ? &link.shared : nullptr, &link.out);
   if (mail->capacity() > kKeptMail) *mail = std::vector<Mail>();
-  if (!std::exchange(link.flushing, true)) flushing_.push_back(to.node());
 }
 
 void PeerLinks::Flush() {
   for (const NodeNumber node : flushing_) {
     Link& link = links_[node];
     if (!std::exchange(link.flushing, false)) continue;
+    if (!link.batches.empty() || link.unsent_routes >= kMostUnsentRoutes) {
+      if (!link.batches.empty()) link.routes->Send(&link.batches);
+      link.unsent_routes = link.routes->Unsent(state_.options.id);
+    }
     if (!link.shared.empty()) {
       peers_->EncodeEnd(&link.out);
       link.shared.Clear();
@@ -217,7 +266,8 @@ void PeerLinks::Watch(Connection* connection) {
   if (connection->over) return;
   const Link& link = links_[connection->node];
   const net::Transport* const transport = connection->is.transport.get();
-  const bool read = std::find(unread_.begin(), unread_.end(), connection->id) == unread_.end();
+  const bool read = !connection->merger.holding() &&
+                    std::find(unread_.begin(), unread_.end(), connection->id) == unread_.end();
   const bool write = (link.writer == connection && link.waiting() > 0) ||
                      (transport != nullptr && transport->wants_write());
   if (read == connection->read_armed && write == connection->write_armed) return;
@@ -229,8 +279,8 @@ void PeerLinks::Watch(Connection* connection) {
 }
 
 void PeerLinks::End(Connection* connection, const net::IoResult& result) {
-  if (std::exchange(connection->over, true)) return;
-  loop_.Remove(connection->is.fd.get());
+  if (connection->over) return;
+  Abandon(connection);
   const bool orderly = result.status == net::IoStatus::kClosed;
   peers_->OnEnded(connection->node, links_[connection->node].epoch, orderly,
                   orderly ? "" : WhyEnded(connection->is.transport.get(), result));

@@ -3,11 +3,13 @@
 // Purpose: sends the shard's mail for peers and takes theirs, over connections that are read and
 // written as those of clients are: what a turn has for a node leaves at its end, in one write. A
 // shard sends over the connection with its own number; who reads one passes on what is for other
-// shards of its node, in order. Each life of a link has a number (PeerEvent::epoch), so that
-// nothing of one reaches the next. Owner: Shard. Thread: confined to the shard. Limits: a node that
-// has not taken kSlowBytes is slow, which holds up those who publish to it (ClusterMap::IsSlow());
-// at kMostWaiting the shard reads no client until there is room. While a shard of this node is
-// behind with what peers sent it, they are not read.
+// shards of its node, in order. Routes travel on the link's RouteStream, in one order with the rest
+// (route_order.h). Each life of a link has a number (PeerEvent::epoch), so that nothing of one
+// reaches the next. Owner: Shard. Thread: confined to the shard. Limits: a node that has not taken
+// kSlowBytes is slow, which holds up those who publish to it (ClusterMap::IsSlow()); at
+// kMostWaiting, or kMostUnsentRoutes, the shard reads no client until there is room. While a shard
+// of this node is behind with what peers sent it, they are not read; nor is a connection whose mail
+// waits for routes, so that it holds one read at most.
 #pragma once
 
 #include <cstdint>
@@ -23,6 +25,8 @@
 #include "broker/net/event_loop.h"
 #include "broker/shard/state.h"
 #include "broker/topology/peers.h"
+#include "broker/topology/route_order.h"
+#include "broker/topology/route_stream.h"
 
 namespace skein::shard {
 
@@ -30,6 +34,8 @@ class PeerLinks {
  public:
   static constexpr size_t kSlowBytes = 1u << 20;
   static constexpr size_t kMostWaiting = 64u << 20;
+  // Of memory, where a route takes about twice what it does on the wire.
+  static constexpr size_t kMostUnsentRoutes = 2 * kMostWaiting;
 
   struct Hooks {
     // Mail for this shard.
@@ -43,9 +49,12 @@ class PeerLinks {
   PeerLinks(ShardState* state, net::EventLoop* loop, Peers* peers, Hooks hooks)
       : state_(*state), loop_(*loop), peers_(peers), hooks_(std::move(hooks)) {}
 
-  void OnUp(NodeNumber node, uint32_t epoch);
+  // routes: null: they travel as mail.
+  void OnUp(NodeNumber node, uint32_t epoch, std::shared_ptr<RouteStream> routes = nullptr);
   void OnConnection(NodeNumber node, uint32_t epoch, PeerConnection connection);
   void OnDown(NodeNumber node);
+  // A batch has arrived that mail of the node waits for.
+  void OnRoutes(NodeNumber node);
   // id: of its EventTag.
   void OnEvent(uint64_t id, uint32_t events);
   // Whether what another shard has read is of the link's present life.
@@ -81,6 +90,7 @@ class PeerLinks {
     NodeNumber node = 0;
     std::string partial;  // of a record
     SharedMessages shared;
+    RouteMerger merger;
     bool read_armed = true;
     bool write_armed = false;
     bool over = false;  // the peer has finished, or it is broken
@@ -94,6 +104,11 @@ class PeerLinks {
     size_t sent = 0;  // of `out`
     SharedMessages shared;
     bool flushing = false;
+    std::shared_ptr<RouteStream> routes;
+    RouteSplitter splitter;
+    std::vector<RouteBatch> batches;  // of this turn
+    // As of the last Flush(): within a turn no mail is taken after some was left.
+    size_t unsent_routes = 0;
     size_t waiting() const { return out.size() - sent; }
   };
 
@@ -101,6 +116,13 @@ class PeerLinks {
   bool Read(Connection* connection);
   // How many of the bytes were whole records. Nothing: they cannot be right.
   std::optional<size_t> Take(Connection* connection, std::string_view bytes);
+  // To this shard, or into onward_.
+  void Deliver(ShardAddress from, ShardId to, Mail* mail, size_t bytes);
+  // Delivers what the connection holds, as far as its routes have arrived.
+  void Release(Connection* connection);
+  void ReadLater(uint64_t id);
+  // Nothing more is read from it or written to it.
+  void Abandon(Connection* connection);
   void PassOn(NodeNumber node);
   // What its transport holds, and what the link has for it.
   void Write(Connection* connection);

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "broker/node/event_tag.h"
+#include "broker/topology/route_order.h"
 
 namespace skein::shard {
 namespace {
@@ -273,10 +274,12 @@ void Shard::TakeInbox() {
 void Shard::OnPeerEvent(PeerEvent* event) {
   switch (event->kind) {
     case PeerEvent::Kind::kUp:
-      peers_.OnUp(event->node, event->epoch);
+      peers_.OnUp(event->node, event->epoch, std::move(event->routes));
       return core_.cluster_events().OnPeerUp(event->node, event->shard);
     case PeerEvent::Kind::kConnection:
       return peers_.OnConnection(event->node, event->epoch, std::move(*event->connection));
+    case PeerEvent::Kind::kRoutes:
+      return peers_.OnRoutes(event->node);
     case PeerEvent::Kind::kDown:
       peers_.OnDown(event->node);
       relays_.EndOf(event->node);
@@ -394,6 +397,7 @@ void Shard::FlushDirty() {
 void Shard::SendMail() {
   bool congested = !SendHere();
   std::vector<ShardAddress>& addressed = state_.out.addressed;
+  PutPartnersFirst(state_.cluster, &addressed);
   for (const ShardAddress to : addressed) {
     MailBatch& mail = state_.out.mail[to.index()];
     if (to.node() == state_.options.node || mail.empty()) continue;

@@ -126,6 +126,11 @@ struct RoutesKnown {
 // The receiver's routes are not what it says they are: RouteReset is asked for.
 struct RouteAsk {};
 
+// On a connection between nodes, in the place of route mail that travels apart (route_order.h).
+struct RouteMarker {
+  uint64_t batch = 0;  // RouteBatch::number
+};
+
 // Names a QoS 2 message, however often it is sent.
 struct DedupId {
   uint64_t id = 0;        // 0: it has none
@@ -279,6 +284,6 @@ using Mail = std::variant<std::unique_ptr<MovedConnection>, RouteChange, RouteAp
                           RouteReady, RouteDigest, RouteAsk, ForwardedPublish, PublishDone,
                           RetainedChange, RetainedDigestMail, RelayOpen, RelayData, RelayCredit,
                           RelayEnd, RowChange, CopiedFrame, CopiedState, CopyAnswer, ClientClaim,
-                          ClientRelease, ClaimAnswer, RollCall, RoutesKnown>;
+                          ClientRelease, ClaimAnswer, RollCall, RoutesKnown, RouteMarker>;
 
 }  // namespace skein::shard

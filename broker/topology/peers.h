@@ -20,6 +20,8 @@
 
 namespace skein::shard {
 
+class RouteStream;  // route_stream.h
+
 // Of a link to a peer: the shard with that number sends its mail over it, on either side. Where a
 // node has fewer shards than the other, some of them read several.
 struct PeerConnection {
@@ -45,6 +47,7 @@ struct PeerEvent {
     kDown,
     kGone,     // its process has ended, or it is counted out: `node` is that peer; no: it is back
     kMail,     // that another shard of this node has read
+    kRoutes,   // have arrived that this shard waits for
     kRows,     // of the partition table have changed, or what is wanted of them
     kMembers,  // who belongs to the cluster and is alive
     kLease,    // whether the others count on us
@@ -55,6 +58,7 @@ struct PeerEvent {
   ShardId shard = 0;   // kUp: how many the peer has; kMail: the one it comes from
   uint32_t epoch = 0;  // names this life of the link; not of kDown
   std::unique_ptr<PeerConnection> connection;
+  std::shared_ptr<RouteStream> routes;  // kUp; null: the peer has none, routes travel as mail
   std::vector<Mail> mail;
   size_t bytes = 0;  // about, of the mail
   std::vector<PlacedRow> rows;

@@ -209,6 +209,7 @@ void PeerNet::Impl::Run() {
     std::optional<std::vector<Member>> members;
     std::vector<Arrived> arrived;
     std::vector<Ended> ended;
+    std::vector<RouteNews> route_news;
     {
       std::unique_lock lock(mutex_);
       const TimeMs wait = std::clamp<TimeMs>(NextDial() - options_.clock(), 0, kKnockMs);
@@ -219,6 +220,7 @@ void PeerNet::Impl::Run() {
       members.swap(new_members_);
       arrived.swap(arrived_);
       ended.swap(ended_);
+      route_news.swap(route_news_);
       if (stopping_ && !std::exchange(ending, true)) {
         for (auto& [stream, state] : streams_)
           stream->End();
@@ -240,6 +242,8 @@ void PeerNet::Impl::Run() {
       OnArrived(std::move(each));
     for (const Ended& each : ended)
       OnEnded(each);
+    for (const RouteNews& each : route_news)
+      OnRouteNews(each);
     if (members.has_value()) TakeMembers(std::move(*members));
     const TimeMs now = options_.clock();
     EndFinished(now);
@@ -291,6 +295,7 @@ v1::Hello PeerNet::Impl::OwnHello() const {
   hello.set_shards(options_.shards);
   hello.set_members(digest_);
   hello.set_release(options_.release);
+  hello.set_route_stream(true);
   *hello.mutable_versions() = ToWire(options_.versions());
   return hello;
 }
@@ -300,6 +305,7 @@ void PeerNet::Impl::WriteHello(Stream* stream, StreamState* state, const std::st
   hello = OwnHello();
   hello.set_refusal(refusal);
   hello.set_key(state->key);
+  hello.set_route_stream(state->routes != nullptr);
   state->writing = true;
   stream->Write();
 }
@@ -382,7 +388,7 @@ void PeerNet::Impl::DialDue(TimeMs now) {
   for (auto& [stream, state] : streams_) {
     const Peer* const peer = state.node < 0 ? nullptr : &peers_[static_cast<size_t>(state.node)];
     const bool silent = peer == nullptr || peer->dialing == stream ||
-                        (peer->stream == stream && state.connections.size() < Connections(state));
+                        (peer->stream == stream && !IsComplete(state));
     if (silent && now - state.opened_at > kHelloMs) stream->End();
   }
 }

@@ -2,15 +2,16 @@
 //
 // Purpose: keeps one gRPC stream to each peer (the node with the smaller number opens it, and opens
 // it again when it ends, with growing pauses), on which both say who they are and see that the
-// other lives; opens the connections over which their shards send each other mail, and tells the
-// shards who is there. Stream and connections end together. Owner: cmd/. Thread: the functions of
-// shard::Peers on any shard's; everything else on one thread of its own; gRPC's threads only hand
-// over. `deliver` is called on that thread. Limits: as many connections to a peer as the node with
-// more shards has of them. Questions of operators go beside the streams, over connections of their
-// own (Ask() waits on the asker's thread; question_desk.h answers). Errors: a peer of another
-// cluster, another list of nodes, another number of partitions or another protocol is refused, and
-// the log says which. One that sends what makes no sense loses its link (peer.distrusted); no other
-// does.
+// other lives; opens the gRPC stream for their routes (route_service.h) and the connections over
+// which their shards send each other mail, and tells the shards who is there. Streams and
+// connections end together. Owner: cmd/. Thread: the functions of shard::Peers on any shard's;
+// everything else on one thread of its own; gRPC's threads only hand over. `deliver` is called on
+// that thread, and for kRoutes on that of the route streams. Limits: as many connections to a peer
+// as the node with more shards has of them. Questions of operators go beside the streams, over
+// connections of their own (Ask() waits on the asker's thread; question_desk.h answers). Errors: a
+// peer of another cluster, another list of nodes, another number of partitions or another protocol
+// is refused, and the log says which. One that sends what makes no sense loses its link
+// (peer.distrusted); no other does.
 #pragma once
 
 #include <functional>
@@ -54,7 +55,7 @@ struct LinkFigures {
   Member member;
   bool up = false;
   std::string release;    // of the peer's program; empty: it has not said so
-  uint64_t bytes_in = 0;  // of mail
+  uint64_t bytes_in = 0;  // of mail and routes
   uint64_t bytes_out = 0;
   LatencyHistogram round_trip;  // microseconds, about one a second
 };

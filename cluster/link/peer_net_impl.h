@@ -24,6 +24,7 @@
 #include "cluster/link/hello.h"
 #include "cluster/link/peer_net.h"
 #include "cluster/link/question_desk.h"
+#include "cluster/link/route_service.h"
 #include "cluster/link/stream.h"
 #include "cluster/table/rendezvous.h"
 
@@ -129,6 +130,8 @@ class PeerNet::Impl {
     // For mail; the link is up when there are as many as Connections() says.
     std::string key;
     std::vector<PeerConnection> connections;
+    std::shared_ptr<RouteQueues> routes;  // null: the peer has no route stream
+    bool awaits_routes = false;           // the peer has yet to open it
     bool writing = false;
     int64_t pinged_at = 0;  // steady clock, microseconds
     uint64_t ping = 0;      // the last one
@@ -154,6 +157,13 @@ class PeerNet::Impl {
     std::string why;
   };
 
+  // What has become of the route stream of the link with this key.
+  struct RouteNews {
+    std::string key;
+    RouteEvent event;
+    std::string why;
+  };
+
   void Run();
   // On threads of gRPC's.
   std::string WhyNoAnswer(const v1::Hello& hello, const std::vector<std::string>& names);
@@ -163,6 +173,7 @@ class PeerNet::Impl {
   void OnFrame(Stream* stream, StreamState* state);
   void OnArrived(Arrived arrived);
   void OnEnded(const Ended& ended);
+  void OnRouteNews(const RouteNews& news);
   // Ends the link to a peer that is up; the others stay.
   void Distrust(NodeNumber node, const std::string& why);
   void TakePing(v1::Ping& ping, StreamState* state);
@@ -172,10 +183,15 @@ class PeerNet::Impl {
   size_t Connections(const StreamState& state) const {
     return std::max<size_t>(options_.shards, state.shards);
   }
+  // All that the link consists of is there.
+  bool IsComplete(const StreamState& state) const {
+    return state.connections.size() == Connections(state) && !state.awaits_routes;
+  }
+  void OpenRoutes(const Stream& stream, StreamState* state);
   // To a peer that we have dialed. False: it cannot be done.
   bool Connect(Stream* stream, StreamState* state);
   void AddConnection(StreamState* state, net::Fd fd, ShardId number);
-  // The stream has said hello, and all connections are there.
+  // The stream has said hello, and the link is complete.
   void SetUp(StreamState* state);
   void SetDown(NodeNumber node);
   v1::Hello OwnHello() const;
@@ -207,6 +223,7 @@ class PeerNet::Impl {
   std::string state_;
   std::vector<Arrived> arrived_;
   std::vector<Ended> ended_;
+  std::vector<RouteNews> route_news_;
   std::vector<Peer> peers_;             // by number
   std::map<NodeNumber, Member> known_;  // who has a place in peers_; guarded by mutex_
   Numbers numbers_;

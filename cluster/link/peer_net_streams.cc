@@ -98,7 +98,55 @@ void PeerNet::Impl::OnArrived(Arrived arrived) {
                                    [&](const auto& each) { return each.number == number; });
   if (!wanted) return;
   AddConnection(&state, std::move(arrived.fd), number);
-  if (state.connections.size() == Connections(state)) SetUp(&state);
+  if (IsComplete(state)) SetUp(&state);
+}
+
+void PeerNet::Impl::OpenRoutes(const Stream& stream, StreamState* state) {
+  const auto node = static_cast<NodeNumber>(state->node);
+  RouteLink link;
+  link.hello = OwnHello();
+  link.hello.set_key(state->key);
+  link.peer = peers_[node].member.node;
+  if (state->ours) link.address = stream.address;
+  link.peer_shards = static_cast<ShardId>(state->shards);
+  link.on_event = [this, key = state->key](RouteEvent event, std::string why) {
+    const std::lock_guard lock(mutex_);
+    route_news_.push_back({key, event, std::move(why)});
+    work_ = true;
+    wake_.notify_one();
+  };
+  link.wake_reader = [this, node](ShardId from) {
+    PeerEvent event;
+    event.kind = PeerEvent::Kind::kRoutes;
+    event.node = node;
+    options_.deliver(static_cast<ShardId>(from % options_.shards), std::move(event));
+  };
+  link.count_bytes = [this, node](uint64_t in, uint64_t out) { CountBytes(node, in, out); };
+  state->routes = server_->routes().Open(std::move(link));
+  state->awaits_routes = !state->ours;
+}
+
+void PeerNet::Impl::OnRouteNews(const RouteNews& news) {
+  const auto found = std::find_if(streams_.begin(), streams_.end(), [&](const auto& entry) {
+    const StreamState& each = entry.second;
+    return each.routes != nullptr && each.key == news.key &&
+           peers_[static_cast<size_t>(each.node)].stream == entry.first;
+  });
+  if (found == streams_.end()) return;  // its link has ended meanwhile
+  StreamState& state = found->second;
+  const auto node = static_cast<NodeNumber>(state.node);
+  if (news.event == RouteEvent::kDistrusted) return Distrust(node, news.why);
+  if (news.event == RouteEvent::kAccepted) {
+    state.awaits_routes = false;
+    if (IsComplete(state)) SetUp(&state);
+    return;
+  }
+  if (!news.why.empty()) {
+    options_.log->Log(LogLevel::kWarn, "peer.broken",
+                      {{"node", peers_[node].member.node}, {"why", "route stream: " + news.why}});
+  }
+  SetDown(node);
+  found->first->End();
 }
 
 void PeerNet::Impl::OnEnded(const Ended& ended) {
@@ -188,8 +236,9 @@ void PeerNet::Impl::OnHello(Stream* stream, StreamState* state, const v1::Hello&
     if (!Connect(stream, state)) return;
   } else {
     state->key = NewKey();
-    WriteHello(stream, state, {});
   }
+  if (hello.route_stream()) OpenRoutes(*stream, state);
+  if (!state->ours) WriteHello(stream, state, {});
   peer.stream = stream;
   peer.dialing = nullptr;
   peer.pause = kFirstPauseMs;
@@ -227,6 +276,7 @@ void PeerNet::Impl::SetUp(StreamState* state) {
   event.kind = PeerEvent::Kind::kUp;
   event.node = node;
   event.shard = static_cast<ShardId>(state->shards);
+  event.routes = state->routes;
   {
     std::lock_guard lock(mutex_);
     peer.up = true;
@@ -254,6 +304,7 @@ void PeerNet::Impl::SetUp(StreamState* state) {
 
 void PeerNet::Impl::SetDown(NodeNumber node) {
   Peer& peer = peers_[node];
+  if (const auto routes = std::exchange(streams_.at(peer.stream).routes, nullptr)) routes->Close();
   peer.stream = nullptr;
   peer.finish_by = kNever;
   peer.dial_at = options_.clock() + kFirstPauseMs;
@@ -277,6 +328,7 @@ void PeerNet::Impl::DeliverToAll(const PeerEvent& event) {
     copy.node = event.node;
     copy.shard = event.shard;
     copy.epoch = event.epoch;
+    copy.routes = event.routes;
     options_.deliver(to, std::move(copy));
   }
 }

@@ -1,13 +1,16 @@
 #include "cluster/link/stream.h"
 
 #include <grpcpp/grpcpp.h>
+#include <netinet/in.h>
+#include <netinet/tcp.h>
+#include <sys/socket.h>
 
 #include <chrono>
 #include <utility>
 
 #include "absl/strings/str_replace.h"
 #include "broker/base/read_file.h"
-#include "skein/cluster/v1/peer.grpc.pb.h"
+#include "cluster/link/grpc_parts.h"
 
 namespace skein::cluster {
 namespace {
@@ -20,27 +23,6 @@ constexpr int kStreamsAConnection = 64;  // a link, or questions
 constexpr int kMostMessageBytes = (256 + 16) << 20;
 // Ends with "-bin", so that it may hold any bytes.
 constexpr const char* kHelloKey = "skeinmq-hello-bin";
-
-void Introduce(const v1::Hello& hello, grpc::ClientContext* context) {
-  context->AddMetadata(kHelloKey, hello.SerializeAsString());
-}
-
-v1::Hello HelloOf(const grpc::CallbackServerContext& context) {
-  v1::Hello hello;
-  const auto found = context.client_metadata().find(kHelloKey);
-  if (found == context.client_metadata().end() ||
-      !hello.ParseFromArray(found->second.data(), static_cast<int>(found->second.size())))
-    return {};
-  return hello;
-}
-
-std::vector<std::string> NamesOf(const grpc::CallbackServerContext& context) {
-  std::vector<std::string> names;
-  for (const grpc::string_ref& name :
-       context.auth_context()->FindPropertyValues(GRPC_X509_SAN_PROPERTY_NAME))
-    names.emplace_back(name.data(), name.size());
-  return names;
-}
 
 // "ipv4:192.0.2.7:7001" or "ipv6:%5B2001:db8::7%5D:7001", without the scheme and the escapes.
 std::string AddressOf(std::string uri) {
@@ -110,7 +92,7 @@ class QuestionReader final : public grpc::ServerReadReactor<v1::Question> {
   v1::Question question_;
 };
 
-class Service final : public v1::Peer::CallbackService {
+class Service final : public PeerService {
  public:
   Service(Stream::Post post, QuestionTaker taker)
       : post_(std::move(post)), taker_(std::move(taker)) {}
@@ -138,6 +120,7 @@ class Service final : public v1::Peer::CallbackService {
 class Server final : public StreamServer {
  public:
   Server(Stream::Post post, QuestionTaker taker) : service_(std::move(post), std::move(taker)) {}
+  ~Server() override { Shutdown(); }
 
   bool Start(const StreamCredentials& credentials) {
     using Type = grpc::ServerBuilder::experimental_type::ExternalConnectionType;
@@ -153,16 +136,26 @@ class Server final : public StreamServer {
     builder.AddChannelArgument(GRPC_ARG_KEEPALIVE_PERMIT_WITHOUT_CALLS, 1);
     builder.AddChannelArgument(GRPC_ARG_HTTP2_MIN_RECV_PING_INTERVAL_WITHOUT_DATA_MS, 1'000);
     builder.AddChannelArgument(GRPC_ARG_HTTP2_MAX_PING_STRIKES, 0);
+    queue_ = builder.AddCompletionQueue();
     server_ = builder.BuildAndStart();
-    return server_ != nullptr;
+    if (server_ == nullptr) return false;
+    routes_ = RunRoutes(&service_, queue_.get(), credentials);
+    return true;
   }
   void Adopt(net::Fd fd) override {
+    // gRPC does not give up a connection, even at shutdown, while a write to it is blocked.
+    const unsigned patience_ms = kKeepAliveMs + kKeepAliveTimeoutMs;
+    ::setsockopt(fd.get(), IPPROTO_TCP, TCP_USER_TIMEOUT, &patience_ms, sizeof patience_ms);
     grpc::experimental::ExternalConnectionAcceptor::NewConnectionParameters connection;
     connection.fd = fd.Release();
     acceptor_->HandleNewConnection(&connection);
   }
+  RouteService& routes() override { return *routes_; }
   void Shutdown() override {
-    if (server_ != nullptr) server_->Shutdown(std::chrono::system_clock::now());
+    if (server_ == nullptr) return;
+    routes_->EndStreams();
+    server_->Shutdown(std::chrono::system_clock::now());
+    routes_->Join();
   }
 
  private:
@@ -176,6 +169,8 @@ class Server final : public StreamServer {
   }
 
   Service service_;
+  std::unique_ptr<grpc::ServerCompletionQueue> queue_;
+  std::unique_ptr<RouteRunner> routes_;
   std::unique_ptr<grpc::experimental::ExternalConnectionAcceptor> acceptor_;
   std::unique_ptr<grpc::Server> server_;
 };
@@ -217,29 +212,6 @@ class ClientStream final : public Stream, public grpc::ClientBidiReactor<v1::Fra
   grpc::ClientContext context_;
   bool ended_ = false;  // the owner's thread
 };
-
-std::shared_ptr<grpc::Channel> ChannelTo(const std::string& address, const StreamCredentials& given,
-                                         const std::string& name) {
-  grpc::ChannelArguments arguments;
-  arguments.SetMaxReceiveMessageSize(kMostMessageBytes);
-  arguments.SetInt(GRPC_ARG_KEEPALIVE_TIME_MS, kKeepAliveMs);
-  arguments.SetInt(GRPC_ARG_KEEPALIVE_TIMEOUT_MS, kKeepAliveTimeoutMs);
-  arguments.SetInt(GRPC_ARG_KEEPALIVE_PERMIT_WITHOUT_CALLS, 1);
-  arguments.SetInt(GRPC_ARG_HTTP2_MAX_PINGS_WITHOUT_DATA, 0);
-  arguments.SetInt(GRPC_ARG_MAX_RECONNECT_BACKOFF_MS, 500);
-  arguments.SetInt(GRPC_ARG_INITIAL_RECONNECT_BACKOFF_MS, 100);
-  arguments.SetInt(GRPC_ARG_MIN_RECONNECT_BACKOFF_MS, 1'000);
-  arguments.SetInt(GRPC_ARG_ENABLE_HTTP_PROXY, 0);
-  arguments.SetInt(GRPC_ARG_DNS_MIN_TIME_BETWEEN_RESOLUTIONS_MS, 1'000);
-  // Peers of one address must not share a connection that another process's end has broken.
-  arguments.SetInt(GRPC_ARG_USE_LOCAL_SUBCHANNEL_POOL, 1);
-  std::shared_ptr<grpc::ChannelCredentials> credentials = grpc::InsecureChannelCredentials();
-  if (!given.cert.empty()) {
-    credentials = grpc::SslCredentials({given.ca, given.key, given.cert});
-    if (!name.empty()) arguments.SetSslTargetNameOverride(name);
-  }
-  return grpc::CreateCustomChannel(address, credentials, arguments);
-}
 
 class Dialer final : public StreamDialer {
  public:
@@ -299,6 +271,50 @@ class QuestionAsker final : public Asker {
 };
 
 }  // namespace
+
+void Introduce(const v1::Hello& hello, grpc::ClientContext* context) {
+  context->AddMetadata(kHelloKey, hello.SerializeAsString());
+}
+
+v1::Hello HelloOf(const grpc::ServerContextBase& context) {
+  v1::Hello hello;
+  const auto found = context.client_metadata().find(kHelloKey);
+  if (found == context.client_metadata().end() ||
+      !hello.ParseFromArray(found->second.data(), static_cast<int>(found->second.size())))
+    return {};
+  return hello;
+}
+
+std::vector<std::string> NamesOf(const grpc::ServerContextBase& context) {
+  std::vector<std::string> names;
+  for (const grpc::string_ref& name :
+       context.auth_context()->FindPropertyValues(GRPC_X509_SAN_PROPERTY_NAME))
+    names.emplace_back(name.data(), name.size());
+  return names;
+}
+
+std::shared_ptr<grpc::Channel> ChannelTo(const std::string& address, const StreamCredentials& given,
+                                         const std::string& name) {
+  grpc::ChannelArguments arguments;
+  arguments.SetMaxReceiveMessageSize(kMostMessageBytes);
+  arguments.SetInt(GRPC_ARG_KEEPALIVE_TIME_MS, kKeepAliveMs);
+  arguments.SetInt(GRPC_ARG_KEEPALIVE_TIMEOUT_MS, kKeepAliveTimeoutMs);
+  arguments.SetInt(GRPC_ARG_KEEPALIVE_PERMIT_WITHOUT_CALLS, 1);
+  arguments.SetInt(GRPC_ARG_HTTP2_MAX_PINGS_WITHOUT_DATA, 0);
+  arguments.SetInt(GRPC_ARG_MAX_RECONNECT_BACKOFF_MS, 500);
+  arguments.SetInt(GRPC_ARG_INITIAL_RECONNECT_BACKOFF_MS, 100);
+  arguments.SetInt(GRPC_ARG_MIN_RECONNECT_BACKOFF_MS, 1'000);
+  arguments.SetInt(GRPC_ARG_ENABLE_HTTP_PROXY, 0);
+  arguments.SetInt(GRPC_ARG_DNS_MIN_TIME_BETWEEN_RESOLUTIONS_MS, 1'000);
+  // Peers of one address must not share a connection that another process's end has broken.
+  arguments.SetInt(GRPC_ARG_USE_LOCAL_SUBCHANNEL_POOL, 1);
+  std::shared_ptr<grpc::ChannelCredentials> credentials = grpc::InsecureChannelCredentials();
+  if (!given.cert.empty()) {
+    credentials = grpc::SslCredentials({given.ca, given.key, given.cert});
+    if (!name.empty()) arguments.SetSslTargetNameOverride(name);
+  }
+  return grpc::CreateCustomChannel(address, credentials, arguments);
+}
 
 absl::StatusOr<StreamCredentials> ReadCredentials(const std::string& ca_file,
                                                   const std::string& cert_file,

@@ -38,12 +38,15 @@ class Stream {
   std::string address;
 };
 
+class RouteService;  // route_service.h
+
 // The listening side.
 class StreamServer {
  public:
   virtual ~StreamServer() = default;
   // A connection of somebody who speaks gRPC. Any thread, not after Shutdown().
   virtual void Adopt(net::Fd fd) = 0;
+  virtual RouteService& routes() = 0;
   virtual void Shutdown() = 0;
 };
 

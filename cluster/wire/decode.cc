@@ -6,6 +6,7 @@
 #include "broker/auth/claim_rules.h"
 #include "cluster/wire/content.h"
 #include "cluster/wire/letters.h"
+#include "cluster/wire/routes.h"
 #include "skein/cluster/v1/peer.pb.h"
 
 namespace skein::cluster {
@@ -13,20 +14,6 @@ namespace {
 
 using shard::Decoded;
 using shard::Mail;
-
-// Two for each member of a shared group.
-constexpr uint32_t kMostWeight = uint32_t{1} << 30;
-
-// False: one that there is not, or one too many.
-bool TakePartitions(const google::protobuf::RepeatedField<uint32_t>& in, uint32_t partitions,
-                    shard::PartitionSet* out) {
-  if (static_cast<size_t>(in.size()) > partitions) return false;
-  for (const uint32_t partition : in) {
-    if (partition >= partitions) return false;
-    out->Add(partition);
-  }
-  return true;
-}
 
 // Null: it makes no sense.
 mqtt::MessagePtr MessageOf(const v1::Retained& retained, bool retain) {
@@ -120,51 +107,6 @@ bool DecodeDigest(const v1::RetainedDigest& in, Mail* mail) {
   return true;
 }
 
-// What is said of routes.
-bool DecodeRoutes(v1::Letter* letter, uint32_t partitions, Mail* mail) {
-  switch (letter->kind_case()) {
-    case v1::Letter::kRouteChange: {
-      v1::RouteChange& change = *letter->mutable_route_change();
-      if (!IsFilter(change.filter())) return false;
-      if (change.weight() > kMostWeight) return false;
-      if (change.has_partition() && change.partition() >= partitions) return false;
-      *mail = shard::RouteChange{change.sequence(),
-                                 change.has_partition() ? change.partition() : shard::kNoPartition,
-                                 change.weight(), std::move(*change.mutable_filter())};
-      return true;
-    }
-    case v1::Letter::kRouteReset:
-      *mail = shard::RouteReset{letter->route_reset().sequence()};
-      return true;
-    case v1::Letter::kRouteApplied:
-      *mail = shard::RouteApplied{letter->route_applied()};
-      return true;
-    case v1::Letter::kRouteReady: {
-      shard::RouteReady ready;
-      const bool known =
-          TakePartitions(letter->route_ready().partitions(), partitions, &ready.partitions);
-      *mail = std::move(ready);
-      return known;
-    }
-    case v1::Letter::kRouteDigest: {
-      const v1::RouteDigest& digest = letter->route_digest();
-      *mail = shard::RouteDigest{digest.sequence(), digest.transient(), digest.rows(),
-                                 digest.durable()};
-      return true;
-    }
-    case v1::Letter::kRoutesKnown: {
-      const v1::RoutesKnown& known = letter->routes_known();
-      *mail = shard::RoutesKnown{known.partition(), known.epoch(), known.digest()};
-      return true;
-    }
-    case v1::Letter::kRouteAsk:
-      *mail = shard::RouteAsk{};
-      return true;
-    default:
-      return false;
-  }
-}
-
 // Who owns a partition, and whether it is served.
 bool DecodeRow(const v1::RowChange& change, shard::NodeNumber from, Mail* mail) {
   if (change.node() != from) return false;  // each speaks for itself only
@@ -227,7 +169,7 @@ bool DecodeKnown(v1::Letter* letter, shard::NodeNumber from, uint32_t partitions
     case v1::Letter::kRowChange:
       return DecodeRow(letter->row_change(), from, mail);
     default:
-      return DecodeRoutes(letter, partitions, mail);
+      return DecodeRouteLetter(letter, partitions, mail) == Decoded::kOk;
   }
 }
 

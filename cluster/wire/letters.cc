@@ -5,6 +5,7 @@
 
 #include "broker/base/check.h"
 #include "cluster/wire/content.h"
+#include "cluster/wire/routes.h"
 #include "skein/cluster/v1/peer.pb.h"
 
 namespace skein::cluster {
@@ -24,12 +25,10 @@ struct Encoder {
   void operator()(shard::RelayData&) const { NoLetter(); }
   void operator()(shard::RelayCredit&) const { NoLetter(); }
   void operator()(shard::RelayEnd&) const { NoLetter(); }
-  void operator()(shard::RouteChange& change) const {
-    v1::RouteChange& out = *letter.mutable_route_change();
-    out.set_sequence(change.sequence);
-    out.set_weight(change.weight);
-    out.set_filter(std::move(change.filter));
-    if (change.partition != shard::kNoPartition) out.set_partition(change.partition);
+  void operator()(shard::RouteMarker&) const { NoLetter(); }
+  template <shard::RouteKind Kind>
+  void operator()(Kind& route) const {
+    EncodeRouteLetter(std::move(route), &letter);
   }
   void operator()(shard::RowChange& change) const {
     v1::RowChange& out = *letter.mutable_row_change();
@@ -41,30 +40,6 @@ struct Encoder {
   void operator()(shard::CopiedFrame&) const { NoLetter(); }
   void operator()(shard::CopiedState&) const { NoLetter(); }
   void operator()(shard::CopyAnswer&) const { NoLetter(); }
-  void operator()(shard::RouteApplied& applied) const {
-    letter.set_route_applied(applied.sequence);
-  }
-  void operator()(shard::RouteReady& ready) const {
-    v1::RouteReady& out = *letter.mutable_route_ready();
-    ready.partitions.ForEach([&](session::PartitionId id) { out.add_partitions(id); });
-  }
-  void operator()(shard::RouteReset& reset) const {
-    letter.mutable_route_reset()->set_sequence(reset.sequence);
-  }
-  void operator()(shard::RouteDigest& digest) const {
-    v1::RouteDigest& out = *letter.mutable_route_digest();
-    out.set_sequence(digest.sequence);
-    out.set_transient(digest.transient);
-    out.set_rows(digest.rows);
-    out.set_durable(digest.durable);
-  }
-  void operator()(shard::RoutesKnown& known) const {
-    v1::RoutesKnown& out = *letter.mutable_routes_known();
-    out.set_partition(known.partition);
-    out.set_epoch(known.epoch);
-    out.set_digest(known.digest);
-  }
-  void operator()(shard::RouteAsk&) const { letter.set_route_ask(true); }
   void operator()(shard::RetainedChange& change) const {
     v1::Retained& out = *letter.mutable_retained();
     Put(*change.message, &out);

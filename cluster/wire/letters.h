@@ -1,8 +1,8 @@
 // Mail that is rare between nodes, as protobuf messages and back.
 //
-// Purpose: routes, rows of the partition table, partitions that move, retained messages and the
-// beginnings of relays (proto/skein/cluster/v1/peer.proto). A part of records.h, which says what
-// holds for all. Thread: pure.
+// Purpose: rows of the partition table, claims, retained messages, the beginnings of relays, and
+// routes for a peer without a route stream (proto/skein/cluster/v1/peer.proto). A part of
+// records.h, which says what holds for all. Thread: pure.
 #pragma once
 
 #include <string>

@@ -31,7 +31,8 @@ enum class Kind : uint8_t {
   kEndOfTurn,
   kCopiedFrame,
   kCopiedState,
-  kCopyAnswer
+  kCopyAnswer,
+  kRouteMarker
 };
 
 // Of a publish.
@@ -276,6 +277,9 @@ struct RecordEncoder {
     writer.Put(answer.answer.sequence);
     writer.Put(answer.complete);
   }
+  void operator()(const shard::RouteMarker& marker) const {
+    Writer(out, Kind::kRouteMarker, to).Put(marker.batch);
+  }
   // All that there is little of.
   template <typename T>
   void operator()(const T&) const {
@@ -452,6 +456,9 @@ Decoded DecodeRecord(std::string_view record, shard::NodeNumber from, uint32_t p
       return judge(DecodeCopiedState(&reader, partitions, mail), "copied_state");
     case Kind::kCopyAnswer:
       return judge(DecodeCopyAnswer(&reader, partitions, mail), "copy_answer");
+    case Kind::kRouteMarker:
+      *mail = shard::RouteMarker{reader.Take<uint64_t>()};
+      return judge(reader.done(), "route_marker");
     case Kind::kLetter:
       break;
     default:

@@ -89,6 +89,8 @@ class Victim {
         return true;
       case Decoded::kOk:
         if (to >= 2) return false;
+        // PeerLinks puts routes in its place; the input has them as letters.
+        if (std::holds_alternative<shard::RouteMarker>(mail)) return true;
         node_.Bring(static_cast<ShardId>(2 + from), to, std::move(mail));
         node_.Step();
         return true;

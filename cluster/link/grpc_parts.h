@@ -1,0 +1,45 @@
+// What the gRPC calls between nodes share.
+//
+// Purpose: the service's type, channels, and who is calling. For .cc files of this folder only,
+// since it brings in gRPC's headers. Thread: any.
+#pragma once
+
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "cluster/link/route_service.h"
+#include "cluster/link/stream.h"
+#include "skein/cluster/v1/peer.grpc.pb.h"
+
+namespace skein::cluster {
+
+// ReplicateRoutes runs on a completion queue of its own. The threads behind gRPC's callbacks sleep
+// for 100 ms after each idle second, and a SUBACK would wait for them.
+using PeerService = v1::Peer::WithAsyncMethod_ReplicateRoutes<
+    v1::Peer::WithCallbackMethod_Link<v1::Peer::WithCallbackMethod_Ask<v1::Peer::Service>>>;
+
+// Has a connection of its own. name: as of MakeDialer().
+std::shared_ptr<grpc::Channel> ChannelTo(const std::string& address, const StreamCredentials& given,
+                                         const std::string& name);
+
+void Introduce(const v1::Hello& hello, grpc::ClientContext* context);
+// Empty if the caller has not introduced itself.
+v1::Hello HelloOf(const grpc::ServerContextBase& context);
+// Of the caller's certificate.
+std::vector<std::string> NamesOf(const grpc::ServerContextBase& context);
+
+// A RouteService as its server runs it.
+class RouteRunner : public RouteService {
+ public:
+  // Before the server shuts down, which waits for its calls: ends all streams, and any later one.
+  virtual void EndStreams() = 0;
+  // After the server has shut down: waits for the thread.
+  virtual void Join() = 0;
+};
+
+// Needs a server that has started with the service and the queue; both outlive the result.
+std::unique_ptr<RouteRunner> RunRoutes(PeerService* service, grpc::ServerCompletionQueue* queue,
+                                       StreamCredentials credentials);
+
+}  // namespace skein::cluster

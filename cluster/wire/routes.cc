@@ -1,0 +1,145 @@
+#include "cluster/wire/routes.h"
+
+#include <utility>
+#include <variant>
+
+#include "cluster/wire/content.h"
+#include "skein/cluster/v1/peer.pb.h"
+#include "skein/cluster/v1/routes.pb.h"
+
+namespace skein::cluster {
+namespace {
+
+using shard::Decoded;
+
+// Two for each member of a shared group.
+constexpr uint32_t kMostWeight = uint32_t{1} << 30;
+
+// Message: v1::RouteUpdate or v1::Letter, which have the same names for these fields.
+template <class Message>
+struct RouteEncoder {
+  Message& message;
+
+  void operator()(shard::RouteChange& change) const {
+    v1::RouteChange& out = *message.mutable_route_change();
+    out.set_sequence(change.sequence);
+    out.set_weight(change.weight);
+    out.set_filter(std::move(change.filter));
+    if (change.partition != shard::kNoPartition) out.set_partition(change.partition);
+  }
+  void operator()(const shard::RouteApplied& applied) const {
+    message.set_route_applied(applied.sequence);
+  }
+  void operator()(const shard::RouteReset& reset) const {
+    message.mutable_route_reset()->set_sequence(reset.sequence);
+  }
+  void operator()(const shard::RouteReady& ready) const {
+    v1::RouteReady& out = *message.mutable_route_ready();
+    ready.partitions.ForEach([&](session::PartitionId id) { out.add_partitions(id); });
+  }
+  void operator()(const shard::RouteDigest& digest) const {
+    v1::RouteDigest& out = *message.mutable_route_digest();
+    out.set_sequence(digest.sequence);
+    out.set_transient(digest.transient);
+    out.set_rows(digest.rows);
+    out.set_durable(digest.durable);
+  }
+  void operator()(const shard::RouteAsk&) const { message.set_route_ask(true); }
+  void operator()(const shard::RoutesKnown& known) const {
+    v1::RoutesKnown& out = *message.mutable_routes_known();
+    out.set_partition(known.partition);
+    out.set_epoch(known.epoch);
+    out.set_digest(known.digest);
+  }
+};
+
+template <class Variant>
+Decoded DecodeChange(v1::RouteChange* in, uint32_t partitions, Variant* out) {
+  if (!IsFilter(in->filter()) || in->weight() > kMostWeight) return Decoded::kBad;
+  if (in->has_partition() && in->partition() >= partitions) return Decoded::kBad;
+  *out = shard::RouteChange{in->sequence(),
+                            in->has_partition() ? in->partition() : shard::kNoPartition,
+                            in->weight(), std::move(*in->mutable_filter())};
+  return Decoded::kOk;
+}
+
+template <class Variant>
+Decoded DecodeReady(const v1::RouteReady& in, uint32_t partitions, Variant* out) {
+  if (static_cast<size_t>(in.partitions_size()) > partitions) return Decoded::kBad;
+  shard::RouteReady ready;
+  for (const uint32_t partition : in.partitions()) {
+    if (partition >= partitions) return Decoded::kBad;
+    ready.partitions.Add(partition);
+  }
+  *out = ready;
+  return Decoded::kOk;
+}
+
+// Variant: shard::RouteMail or shard::Mail.
+template <class Message, class Variant>
+Decoded DecodeRoute(Message* in, uint32_t partitions, Variant* out) {
+  switch (in->kind_case()) {
+    case Message::kRouteChange:
+      return DecodeChange(in->mutable_route_change(), partitions, out);
+    case Message::kRouteApplied:
+      *out = shard::RouteApplied{in->route_applied()};
+      return Decoded::kOk;
+    case Message::kRouteReset:
+      *out = shard::RouteReset{in->route_reset().sequence()};
+      return Decoded::kOk;
+    case Message::kRouteReady:
+      return DecodeReady(in->route_ready(), partitions, out);
+    case Message::kRouteDigest: {
+      const v1::RouteDigest& digest = in->route_digest();
+      *out = shard::RouteDigest{digest.sequence(), digest.transient(), digest.rows(),
+                                digest.durable()};
+      return Decoded::kOk;
+    }
+    case Message::kRouteAsk:
+      *out = shard::RouteAsk{};
+      return Decoded::kOk;
+    case Message::kRoutesKnown: {
+      const v1::RoutesKnown& known = in->routes_known();
+      *out = shard::RoutesKnown{known.partition(), known.epoch(), known.digest()};
+      return known.partition() < partitions ? Decoded::kOk : Decoded::kBad;
+    }
+    default:
+      return Decoded::kUnknown;
+  }
+}
+
+}  // namespace
+
+void EncodeRouteBatch(shard::RouteBatch* batch, v1::RouteBatch* out) {
+  out->set_from_shard(batch->from);
+  out->set_to_shard(batch->to);
+  out->set_number(batch->number);
+  for (shard::RouteMail& route : batch->routes)
+    std::visit(RouteEncoder<v1::RouteUpdate>{*out->add_updates()}, route);
+}
+
+bool DecodeRouteBatch(v1::RouteBatch* in, uint32_t partitions, shard::RouteBatch* batch) {
+  if (in->from_shard() >= shard::kMaxShardsANode || in->to_shard() >= shard::kMaxShardsANode)
+    return false;
+  batch->from = static_cast<ShardId>(in->from_shard());
+  batch->to = static_cast<ShardId>(in->to_shard());
+  batch->number = in->number();
+  batch->routes.reserve(static_cast<size_t>(in->updates_size()));
+  for (v1::RouteUpdate& update : *in->mutable_updates()) {
+    shard::RouteMail route;
+    const Decoded verdict = DecodeRoute(&update, partitions, &route);
+    if (verdict == Decoded::kBad) return false;
+    if (verdict == Decoded::kOk) batch->Add(std::move(route));
+  }
+  return true;
+}
+
+void EncodeRouteLetter(shard::RouteMail route, v1::Letter* letter) {
+  std::visit(RouteEncoder<v1::Letter>{*letter}, route);
+}
+
+Decoded DecodeRouteLetter(v1::Letter* letter, uint32_t partitions, shard::Mail* mail) {
+  return DecodeRoute(letter, partitions, mail);
+}
+
+}  // namespace skein::cluster
