@@ -1,5 +1,5 @@
 skein_library(sim_world COLD
-  SOURCES books.cc client.cc mutations.cc presence_judge.cc world.cc
+  SOURCES books.cc client.cc mutations.cc presence_judge.cc requests.cc world.cc
   PUBLIC_DEPS skein::connectors_core skein_shard_harness skein_test_support)
 
 add_executable(skein_sim main.cc)

@@ -43,6 +43,10 @@ const char* NameOf(Mutation mutation) {
       return "will by both";
     case Mutation::kTwoOwners:
       return "two owners";
+    case Mutation::kIgnoresMarkers:
+      return "ignores markers";
+    case Mutation::kAnyShardFirst:
+      return "any shard first";
   }
   return "?";
 }

@@ -15,10 +15,12 @@ TEST_P(SimTest, KeepsItsPromises) {
     WorldOptions options;
     options.seed = GetParam() * 1'000 + run;
     options.presence = GetParam() % 4 == 0;
+    options.route_stream = run % 2 == GetParam() / 4 % 2;
     World world(options);
     const std::vector<std::string> broken = world.Run();
     for (const std::string& text : broken)
       ADD_FAILURE() << "skein_sim --seed " << options.seed
+                    << (options.route_stream ? " --route-stream" : "")
                     << (options.presence ? " --presence: " : ": ") << text;
     EXPECT_GT(world.books().acknowledged(), 0u);
     if (!broken.empty()) return;
@@ -68,6 +70,17 @@ TEST(SimTest, WithoutFaultsNothingIsRefused) {
     World world(options);
     EXPECT_EQ(world.Run(), std::vector<std::string>{}) << "seed " << seed;
     EXPECT_EQ(world.faults(), 0);
+  }
+}
+
+TEST(SimTest, RequestsAreAnsweredWhileRoutesAndMailOvertakeEachOther) {
+  for (uint64_t seed = 1; seed <= test::Rounds(16); ++seed) {
+    World world({.seed = seed, .faults = false, .route_stream = true});
+    const size_t mail_first = world.streamed().mail_first();
+    const size_t routes_first = world.streamed().routes_first();
+    EXPECT_EQ(world.Run(), std::vector<std::string>{}) << "seed " << seed;
+    EXPECT_GT(world.streamed().mail_first(), mail_first + 20);
+    EXPECT_GT(world.streamed().routes_first(), routes_first + 20);
   }
 }
 

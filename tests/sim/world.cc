@@ -18,9 +18,25 @@ constexpr ShardId kShards = 2;  // of each
 constexpr int kTopics = 3;
 constexpr const char* kGroup = "$share/g/s/0";
 
-shard::NodeOptions Options(uint64_t seed, bool presence) {
+shard::OrderBug OrderBugOf(Mutation mutation) {
+  if (mutation == Mutation::kIgnoresMarkers) return shard::OrderBug::kIgnoresMarkers;
+  return mutation == Mutation::kAnyShardFirst ? shard::OrderBug::kAnyShardFirst
+                                              : shard::OrderBug::kNone;
+}
+
+WorldOptions WithWhatItsMutationNeeds(WorldOptions options) {
+  if (OrderBugOf(options.mutation) == shard::OrderBug::kNone) return options;
+  options.route_stream = true;
+  options.faults = false;
+  return options;
+}
+
+shard::NodeOptions Options(const WorldOptions& world) {
+  const uint64_t seed = world.seed;
   shard::NodeOptions options;
-  options.presence = presence;
+  options.presence = world.presence;
+  options.route_stream = world.route_stream;
+  options.order_bug = OrderBugOf(world.mutation);
   options.nodes = kNodes;
   options.shards = kShards;
   options.copies = seed % 5 == 3 ? 3 : 2;
@@ -38,9 +54,9 @@ std::string TopicOf(const char* kind, uint64_t number) {
 }  // namespace
 
 World::World(const WorldOptions& options)
-    : options_(options),
+    : options_(WithWhatItsMutationNeeds(options)),
       random_(options.seed),
-      node_(std::make_unique<shard::Node>(Options(options.seed, options.presence))),
+      node_(std::make_unique<shard::Node>(Options(options_))),
       states_(kNodes, NodeState::kServing),
       member_(kNodes, true),
       members_heard_(kNodes, false) {
@@ -54,6 +70,8 @@ World::World(const WorldOptions& options)
   for (NodeNumber node = 0; node < kNodes; ++node)
     TellMembers(node);
   if (options_.presence) WatchPresence(node_.get());
+  if (options_.route_stream && !options_.faults)
+    requests_ = std::make_unique<Requests>(node_.get());
   node_->disk_runs = node_->mail_runs = node_->table_runs = false;
   if (options_.mutation != Mutation::kNone)
     node_->on_mail = [this](ShardId from, ShardId to, Mail* mail) {
@@ -133,6 +151,11 @@ std::vector<std::string> World::Run() {
 
 void World::Step() {
   ClientActs();
+  if (requests_ != nullptr) {
+    requests_->Turn();
+    const uint64_t dice = random_();
+    if (OneIn(4)) requests_->Ask(dice, dice >> 16, dice >> 32);
+  }
   Traffic();
   Coordinate();
   if (options_.faults && OneIn(options_.calm)) Fault();
@@ -233,11 +256,21 @@ void World::Traffic() {
     Boot(node);
   }
   for (int i = 0; i < 16; ++i) {
+    if (options_.route_stream) CarryBetweenNodes();
     node_->DeliverMail(static_cast<ShardId>(Chance(shards)), static_cast<ShardId>(Chance(shards)),
                        OneIn(2) ? SIZE_MAX : 1 + Chance(3));
   }
   for (NodeNumber node = 0; node < kNodes; ++node)
     TryServe(node);
+}
+
+// By the seed routes are much slower than mail, about as fast, or faster.
+void World::CarryBetweenNodes() {
+  const auto from = static_cast<NodeNumber>(Chance(kNodes));
+  const auto to = static_cast<NodeNumber>((from + 1 + Chance(kNodes - 1)) % kNodes);
+  const auto shard = static_cast<ShardId>(Chance(kShards));
+  if (Chance(8) <= options_.seed % 8) node_->streamed().CarryRoutes(from, to, 1);
+  node_->streamed().CarryMail({from, shard}, to, OneIn(2) ? SIZE_MAX : 1 + Chance(3));
 }
 
 // What the coordinator decides, and when each node hears of it.
@@ -386,6 +419,7 @@ void World::Settle() {
           ConnectSomewhere(client.get());
         client->Turn(SIZE_MAX);
       }
+      if (requests_ != nullptr) requests_->Turn();
       node_->Advance(250);
     }
   };
@@ -415,6 +449,7 @@ void World::Judge() {
     if (client->HasGhost()) books_.Broken(client->id() + " is served on two connections");
   }
   books_.Judge(last_fault_);
+  if (requests_ != nullptr) requests_->Judge(&books_);
   for (uint64_t number = 0; number < 2; ++number) {
     std::vector<std::optional<std::string>> at_nodes;
     for (NodeNumber node = 0; node < kNodes; ++node)

@@ -17,6 +17,7 @@
 
 #include "tests/sim/books.h"
 #include "tests/sim/client.h"
+#include "tests/sim/requests.h"
 #include "tests/unit/shard/harness.h"
 
 namespace skein::sim {
@@ -42,8 +43,11 @@ enum class Mutation : uint8_t {
   kReleasesEarly,       // ... takes a connection for ended that its edge still serves
   kWillByBoth,          // the edge publishes a will, too
   kTwoOwners,           // a node does not hear that a partition has moved
+  // These two run with a route stream and without faults.
+  kIgnoresMarkers,  // mail does not wait for the routes before it
+  kAnyShardFirst,   // a publish for another shard leaves before the routes of its turn
 };
-inline constexpr int kMutations = static_cast<int>(Mutation::kTwoOwners);
+inline constexpr int kMutations = static_cast<int>(Mutation::kAnyShardFirst);
 const char* NameOf(Mutation mutation);
 
 struct WorldOptions {
@@ -53,6 +57,9 @@ struct WorldOptions {
   bool faults = true;
   uint64_t calm = 25;     // steps from one attempt at a fault to the next, on average
   bool presence = false;  // its events are published, and judged
+  // Routes and mail overtake each other between nodes; without faults, Requests are judged. Else
+  // routes are mail, and each pair of shards has its own pace.
+  bool route_stream = false;
   Mutation mutation = Mutation::kNone;
   bool trace = false;  // tell what happens on stdout
 };
@@ -65,6 +72,7 @@ class World {
   std::vector<std::string> Run();
   const Books& books() const { return books_; }
   int faults() const { return faults_; }
+  const shard::StreamedLinks& streamed() const { return node_->streamed(); }
 
  private:
   enum class NodeState : uint8_t { kDead, kBooting, kServing };
@@ -74,6 +82,7 @@ class World {
   void ClientActs();
   void ConnectSomewhere(Client* client);
   void Traffic();
+  void CarryBetweenNodes();
   void Fault();
   void Kill(shard::NodeNumber node);
   void LoseDisk(shard::NodeNumber node);
@@ -101,6 +110,7 @@ class World {
   std::unique_ptr<shard::Node> node_;
   Books books_;
   std::vector<std::unique_ptr<Client>> clients_;
+  std::unique_ptr<Requests> requests_;  // null: there are none
   std::vector<NodeState> states_;
   std::vector<bool> member_;         // as the coordinator has it
   std::vector<bool> members_heard_;  // by node: it has the present list

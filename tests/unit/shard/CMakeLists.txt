@@ -1,7 +1,7 @@
 skein_library(shard_harness
-  SOURCES harness.cc harness_nodes.cc journal_store.cc
+  SOURCES harness.cc harness_nodes.cc journal_store.cc streamed_links.cc
   PUBLIC_DEPS skein::shard_core skein::storage_memory
-  DEPS skein::cluster_proto skein::cluster_wire)
+  DEPS skein::cluster_link skein::cluster_proto skein::cluster_wire)
 
 skein_test(shard_test
   SOURCES
@@ -44,4 +44,4 @@ skein_test(shard_test
     trace_test.cc
     transcript.cc
     work_test.cc
-  DEPS skein_shard_harness skein_test_support skein::cluster_wire skein::shard skein::storage_memory)
+  DEPS skein_shard_harness skein_test_support skein::cluster_link skein::cluster_wire skein::shard skein::storage_memory)

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "broker/base/check.h"
+#include "broker/topology/route_order.h"
 
 namespace skein::shard {
 
@@ -159,6 +160,9 @@ void Node::Start() {
   cores_.resize(shards());
   mail_.clear();
   mail_.resize(shards());
+  streamed_ = std::make_unique<StreamedLinks>(
+      options_.shards, options_.order_bug,
+      [this](ShardAddress from, ShardAddress to, Mail mail) { OnRead(from, to, std::move(mail)); });
   stats_.clear();
   stats_.resize(shards());
   sees_.assign(options_.nodes, std::vector<bool>(options_.nodes, false));
@@ -304,7 +308,12 @@ void Node::Tick(ShardId shard) {
     l.moving = may;
     l.cut |= !may;
     core.Release(connection);
-    if (may) mail_[shard][target].push_back(std::move(moved));
+    if (!may) continue;
+    if (options_.route_stream) {
+      core.state().MailTo(move.target).emplace_back(std::move(moved));
+    } else {
+      mail_[shard][target].push_back(std::move(moved));
+    }
   }
   Flush(shard);
   if (disk_runs) MakeDurable(shard);
@@ -315,23 +324,37 @@ bool Node::MoveMail() {
   bool moved = false;
   for (ShardId from = 0; from < shards(); ++from) {
     if (!Alive(from)) continue;
-    auto& boxes = cores_[from]->state().out.mail;
-    for (const ShardAddress address : std::exchange(cores_[from]->state().out.addressed, {})) {
-      const size_t index = address.index();
-      if (boxes[index].empty()) continue;
-      const ShardId to = IndexOf(address);
-      for (Mail& mail : boxes[index])
-        mail_[from][to].push_back(std::move(mail));
-      boxes[index].clear();
-      const NodeNumber a = NodeOf(from);
-      const NodeNumber b = NodeOf(to);
-      if (a != b && !(sees_[a][b] && sees_[b][a])) LoseMail(from, to);
+    ShardState& state = cores_[from]->state();
+    if (options_.route_stream && options_.order_bug != OrderBug::kAnyShardFirst)
+      PutPartnersFirst(state.cluster, &state.out.addressed);
+    for (const ShardAddress address : std::exchange(state.out.addressed, {})) {
+      std::vector<Mail>& box = state.out.mail[address.index()];
+      if (!box.empty()) Post(from, IndexOf(address), &box);
     }
     for (ShardId to = 0; to < shards(); ++to) {
       if (mail_runs && Alive(to)) moved |= DeliverAll(from, to, SIZE_MAX);
     }
   }
+  if (mail_runs) moved |= streamed_->CarryAll();
   return moved;
+}
+
+void Node::Post(ShardId from, ShardId to, std::vector<Mail>* mail) {
+  const NodeNumber a = NodeOf(from);
+  const NodeNumber b = NodeOf(to);
+  const bool linked = sees_[a][b] && sees_[b][a];
+  if (options_.route_stream && a != b && linked)
+    return streamed_->Send(AddressOf(from), AddressOf(to), mail);
+  for (Mail& each : *mail)
+    mail_[from][to].push_back(std::move(each));
+  mail->clear();
+  if (a != b && !linked) LoseMail(from, to);
+}
+
+// As PeerLinks::Deliver(): the shard that reads the connection handles its own mail at once.
+void Node::OnRead(ShardAddress from, ShardAddress to, Mail mail) {
+  mail_[IndexOf(from)][IndexOf(to)].push_back(std::move(mail));
+  if (to.shard() == from.shard()) DeliverAll(IndexOf(from), IndexOf(to), SIZE_MAX);
 }
 
 bool Node::DeliverAll(ShardId from, ShardId to, size_t at_most) {

@@ -22,6 +22,7 @@
 #include "broker/trace/book.h"
 #include "storage/memory/retained_store.h"
 #include "tests/unit/shard/journal_store.h"
+#include "tests/unit/shard/streamed_links.h"
 
 namespace skein::shard {
 
@@ -44,6 +45,9 @@ struct NodeOptions {
   TimeMs digest_interval_ms = 0;  // of a cluster
   bool client_events = false;
   bool presence = false;
+  // Between nodes, routes travel apart from mail; see Node::streamed(). Else they are mail.
+  bool route_stream = false;
+  OrderBug order_bug = OrderBug::kNone;
 };
 
 // Answers as the script in user name and data says.
@@ -106,6 +110,9 @@ class Node : private Placement {
 
   void MakeDurable(ShardId shard);
   void DeliverMail(ShardId from, ShardId to, size_t at_most = SIZE_MAX);
+  // With route_stream: where mail between nodes is until it has been read. DeliverMail() is then
+  // for what the reader has passed on.
+  StreamedLinks& streamed() { return *streamed_; }
   void Settle();
   void Step();  // one tick on every shard, nothing more
   void Step(ShardId shard);
@@ -236,6 +243,9 @@ class Node : private Placement {
   void Cross(ShardId from, Mail* mail) const;
   void Hand(ShardId from, ShardId to, Mail mail);
   void LoseMail(ShardId from, ShardId to);
+  // Takes the mail, and puts it on its way.
+  void Post(ShardId from, ShardId to, std::vector<Mail>* mail);
+  void OnRead(ShardAddress from, ShardAddress to, Mail mail);
   void Adopt(ShardId shard, std::unique_ptr<MovedConnection> moved);
 
   const NodeOptions options_;
@@ -261,6 +271,7 @@ class Node : private Placement {
 
   std::vector<std::vector<std::deque<Mail>>> mail_;  // [from][to]
   std::vector<PlacedRow> placed_;                    // as the coordinator has them
+  std::unique_ptr<StreamedLinks> streamed_;
   // Asked for, not decided.
   std::vector<std::pair<session::PartitionId, replication::Change>> changes_;
   std::vector<std::vector<PlacedRow>> decided_;  // by node: what it has not heard

@@ -163,6 +163,8 @@ void Node::LoseMail(ShardId from, ShardId to) {
       link((*moved)->fd).moving = false;
   }
   mail_[from][to].clear();
+  for (const int moving : streamed_->Cut(NodeOf(from), NodeOf(to)))
+    link(moving).moving = false;
 }
 
 void Node::Lose(NodeNumber at, NodeNumber peer) {

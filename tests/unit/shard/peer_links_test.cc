@@ -12,6 +12,7 @@
 
 #include "broker/node/event_tag.h"
 #include "broker/node/peer_links.h"
+#include "cluster/link/route_queues.h"
 #include "cluster/wire/records.h"
 
 namespace skein::shard {
@@ -64,7 +65,7 @@ class Side {
                {[this](ShardAddress from, Mail* mail) { Take(from, mail); },
                 [this](ShardId to, PeerEvent event) { Pass(to, std::move(event)); },
                 [this] { return behind; }}) {
-    links_.OnUp(Other(), kEpoch);
+    links_.OnUp(Other(), kEpoch, routes);
     state_.cluster.PeerUp(Other(), 2);
   }
 
@@ -80,6 +81,7 @@ class Side {
   bool Turn() {
     links_.Flush();
     links_.ReadAgain();
+    if (std::exchange(woken, false)) links_.OnRoutes(Other());
     const auto events = loop_->Wait(0);
     for (const auto& event : events)
       links_.OnEvent(IdOf(event.tag), event.events);
@@ -90,6 +92,9 @@ class Side {
   ShardState& state() { return state_; }
 
   Notes notes;
+  bool woken = false;  // for routes that have arrived
+  const std::shared_ptr<cluster::RouteQueues> routes = std::make_shared<cluster::RouteQueues>(
+      2, 2, cluster::RouteQueues::Hooks{[] {}, [this](ShardId) { woken = true; }});
   bool behind = false;
   std::vector<std::string> got;     // payloads for this shard
   std::vector<std::string> passed;  // "SHARD:PAYLOAD" for others
@@ -111,6 +116,7 @@ class Side {
   }
   void Take(ShardAddress from, const Mail* mail) {
     EXPECT_EQ(from.node(), Other());
+    if (const auto* route = std::get_if<RouteChange>(mail)) return got.push_back(route->filter);
     got.emplace_back(std::get<ForwardedPublish>(*mail).message->payload());
   }
   void Pass(ShardId to, PeerEvent event) {
@@ -149,6 +155,18 @@ class PeerLinksTest : public testing::Test {
       for (Side* const side : {&a_, &b_})
         if (side->Turn()) quiet = 0;
     }
+  }
+
+  // All routes that a_ has sent reach b_.
+  void CarryRoutes() {
+    a_.Turn();
+    while (a_.routes->Unsent(0) > 0) {
+      for (RouteBatch& batch : a_.routes->NextFrame())
+        EXPECT_TRUE(b_.routes->Add(std::move(batch)));
+    }
+  }
+  static Mail Route(std::string filter) {
+    return RouteChange{1, kNoPartition, 1, std::move(filter)};
   }
 
   Side a_{0, 0};
@@ -248,6 +266,92 @@ TEST_F(PeerLinksTest, AfterTheLastMailALinkIsFinished) {
   EXPECT_THAT(a_.notes.ended, ElementsAre("finished"));
   a_.links().OnDown(1);
   EXPECT_TRUE(a_.links().Finish());
+}
+
+TEST_F(PeerLinksTest, MailForAllShardsWaitsForTheRoutesBeforeItWithoutSpinning) {
+  a_.Send(0, Publish("before"));
+  a_.Send(0, Route("answer"));
+  a_.Send(1, Publish("request"));
+  Run();
+  a_.Send(0, Publish("later"));
+  Run();
+  EXPECT_THAT(b_.got, ElementsAre("before"));
+  EXPECT_THAT(b_.passed, IsEmpty());
+  EXPECT_FALSE(b_.links().has_unread());
+  CarryRoutes();
+  Run();
+  EXPECT_THAT(b_.got, ElementsAre("before", "answer", "later"));
+  EXPECT_THAT(b_.passed, ElementsAre("1:request"));
+}
+
+TEST_F(PeerLinksTest, RoutesWaitForTheMailBeforeThem) {
+  a_.Send(0, Publish("before"));
+  a_.Send(0, Route("route"));
+  CarryRoutes();
+  Run();
+  EXPECT_THAT(b_.got, ElementsAre("before", "route"));
+}
+
+TEST_F(PeerLinksTest, AWholeTableTakesSeveralTurns) {
+  std::vector<Mail> table;
+  for (int i = 0; i < 30'000; ++i)
+    table.push_back(Route("devices/" + std::to_string(i)));
+  a_.links().Send({1, 0}, &table);
+  CarryRoutes();
+  b_.Turn();
+  EXPECT_LT(b_.got.size(), 10'000u);
+  while (b_.links().has_unread())
+    b_.Turn();
+  EXPECT_EQ(b_.got.size(), 30'000u);
+}
+
+TEST_F(PeerLinksTest, NoMailIsTakenWhileTooManyRoutesAreUnsent) {
+  std::vector<RouteBatch> backlog(1, {.bytes = PeerLinks::kMostUnsentRoutes});
+  a_.routes->Send(&backlog);
+  a_.Send(0, Route("route"));
+  a_.Turn();
+  std::vector<Mail> mail;
+  mail.push_back(Publish("left"));
+  a_.links().Send({1, 0}, &mail);
+  a_.routes->NextFrame();
+  a_.links().Send({1, 1}, &mail);
+  EXPECT_EQ(mail.size(), 1u) << "nor later in the turn, when it would overtake";
+  a_.Turn();
+  a_.links().Send({1, 0}, &mail);
+  EXPECT_THAT(mail, IsEmpty());
+}
+
+TEST_F(PeerLinksTest, ALinkIsFinishedOnlyWhenItsLastRoutesHaveArrived) {
+  a_.Send(0, Route("route"));
+  a_.Send(0, Publish("last"));
+  a_.Turn();
+  a_.links().Finish();
+  a_.Send(0, Publish("too late"));
+  Run();
+  EXPECT_THAT(a_.notes.ended, IsEmpty());
+  EXPECT_THAT(b_.notes.ended, IsEmpty());
+  CarryRoutes();
+  Run();
+  EXPECT_THAT(b_.got, ElementsAre("route", "last"));
+  EXPECT_THAT(b_.notes.ended, ElementsAre("finished"));
+}
+
+TEST_F(PeerLinksTest, AMarkerOnALinkWithoutARouteStreamEndsIt) {
+  b_.links().OnUp(0, kEpoch, nullptr);
+  a_.Send(0, Route("route"));
+  a_.Send(0, Publish("after"));
+  Run();
+  EXPECT_THAT(b_.got, IsEmpty());
+  EXPECT_THAT(b_.notes.ended, ElementsAre("a marker for routes that were not sent"));
+}
+
+TEST_F(PeerLinksTest, WithoutARouteStreamRoutesAreMail) {
+  a_.links().OnUp(1, kEpoch, nullptr);
+  b_.links().OnUp(0, kEpoch, nullptr);
+  a_.Send(0, Route("route"));
+  a_.Send(0, Publish("after"));
+  Run();
+  EXPECT_THAT(b_.got, ElementsAre("route", "after"));
 }
 
 TEST_F(PeerLinksTest, AnotherLifeOfALinkHearsNothingOfThisOne) {
