@@ -13,6 +13,8 @@ All nodes run on this machine over loopback. Parts:
     failover    a process is killed, a machine falls silent: until its sessions are served by others
     fleet       the same with a million sessions
     routes      so many subscriptions at one node: until all SUBACKs are there, so until every node has them; memory a route
+    learn       a million routes reach running nodes, then a node that starts: how long it takes, and what other clients notice meanwhile
+    against     with --baseline: CPU a message, also beside SUBSCRIBEs, CPU a route and a lone SUBACK, in turns with that build
     handover    SIGTERM with a million queued messages; how often a rolling restart disconnects a client
     join        a third node joins: until it serves clients with all routes, until it has all retained messages
 
@@ -33,6 +35,7 @@ import time
 
 import failover
 import plot
+import route_costs
 import scaling
 from nodes import SECONDS, Client, Fixed, stopping, wait_until, wire, with_etcd
 
@@ -152,6 +155,7 @@ def bench_scaling(options, out):
 
 
 bench_copies, bench_failover, bench_fleet, bench_handover = failover.copies, failover.failover, failover.fleet, failover.handover
+bench_learn, bench_against = route_costs.learn, route_costs.against
 
 
 def subscribe_many(address, count, each=10_000):
@@ -224,11 +228,12 @@ def parse():
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--bench", required=True)
     parser.add_argument("--skeinmqd", required=True)
-    parser.add_argument("--parts", default="crossing,throughput,scaling,copies,failover,fleet,routes,handover,join")
+    parser.add_argument("--baseline", help="learn, against: another skeinmqd to compare with")
+    parser.add_argument("--parts", default="crossing,throughput,scaling,copies,failover,fleet,routes,learn,handover,join")
     parser.add_argument("--quick", action="store_true", help="a tenth of everything")
     parser.add_argument("--json", help="write the figures here, too")
-    parser.add_argument("--shards", type=int, default=1, help="crossing, routes: of each node (%(default)s)")
-    parser.add_argument("--tls", action="store_true", help="crossing, routes: nodes prove to each other who they are")
+    parser.add_argument("--shards", type=int, default=1, help="crossing, routes, learn, against: of each node (%(default)s)")
+    parser.add_argument("--tls", action="store_true", help="crossing, routes, learn, against: nodes prove to each other who they are")
     parser.add_argument("--nodes", default="1,2,3,5,8", help="scaling: sizes of the cluster (%(default)s)")
     parser.add_argument("--quota", type=float, default=0.1, help="scaling: share of a core that a node may use (%(default)s)")
     parser.add_argument("--qos", type=int, default=0, help="scaling: of all messages (%(default)s)")
@@ -238,6 +243,8 @@ def parse():
     unknown = [part for part in options.parts.split(",") if f"bench_{part}" not in globals()]
     if unknown:
         parser.error(f"--parts: there is no {', '.join(unknown)}")
+    if "against" in options.parts.split(",") and not options.baseline:
+        parser.error("--parts against needs --baseline")
     options.nodes = sorted({1, *map(int, options.nodes.split(","))})  # one node is what the others are compared with
     tenth = 10 if options.quick else 1
     options.messages, options.seconds, options.rounds = 100_000 // tenth, 6 // (3 if options.quick else 1), 5 if tenth == 1 else 2

@@ -19,24 +19,18 @@ SECONDS = 600.0
 
 
 class Fixed:
-    """A fixed list of nodes; `cpus`: the cores they are pinned to, all alike; `tls`: they prove to each other who they are."""
+    """A fixed list of nodes; `cpus`: the cores they are pinned to, all alike; `tls`: they prove to each other who they are;
+    `binary`: another program than $SKEINMQD."""
 
-    def __init__(self, names, cpus=None, log="debug", shards=1, tls=False):
-        ports = {name: free_port() for name in names}
-        peers = ",".join(f"{name}=127.0.0.1:{port}" for name, port in ports.items())
-        launcher = ["taskset", "-c", cpus] if cpus else []
+    def __init__(self, names, cpus=None, log="debug", shards=1, tls=False, binary=None):
+        self.ports = {name: free_port() for name in names}
+        self.log, self.common = log, {"shards": shards, "launcher": ["taskset", "-c", cpus] if cpus else [], "binary": binary}
         self.nodes = {}
         self.files = contextlib.ExitStack()
-        certificates = Certificates(self.files.enter_context(tempfile.TemporaryDirectory())) if tls else None
+        self.certificates = Certificates(self.files.enter_context(tempfile.TemporaryDirectory())) if tls else None
         try:
             for name in names:
-                settings = {"log.level": log, "cluster.join_timeout_ms": 100}
-                if tls and len(names) > 1:
-                    certificate, key = certificates.issue(name, f"DNS:{name}")
-                    settings |= {"cluster.ca_file": certificates.ca, "cluster.cert_file": certificate, "cluster.key_file": key}
-                cluster = ["--cluster-listen", f"127.0.0.1:{ports[name]}", "--peers", peers] if len(names) > 1 else []
-                self.nodes[name] = Broker.start(shards=shards, arguments=["--node-id", name, *cluster], launcher=launcher,
-                                                settings=settings)
+                self.start(name)
             for name, node in self.nodes.items():
                 for other in set(names) - {name}:
                     wait_until(lambda node=node, other=other: f"peer.up node={other}" in node.log(), SECONDS,
@@ -44,6 +38,17 @@ class Fixed:
         except BaseException:
             self.stop()
             raise
+
+    def start(self, name, **settings):
+        settings = {"log.level": self.log, "cluster.join_timeout_ms": 100, **settings}
+        arguments = ["--node-id", name]
+        if len(self.ports) > 1:
+            peers = ",".join(f"{each}=127.0.0.1:{port}" for each, port in self.ports.items())
+            arguments += ["--cluster-listen", f"127.0.0.1:{self.ports[name]}", "--peers", peers]
+            if self.certificates:
+                certificate, key = self.certificates.issue(name, f"DNS:{name}")
+                settings |= {"cluster.ca_file": self.certificates.ca, "cluster.cert_file": certificate, "cluster.key_file": key}
+        self.nodes[name] = Broker.start(arguments=arguments, settings=settings, **self.common)
 
     def stop(self):
         for node in self.nodes.values():
