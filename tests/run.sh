@@ -214,8 +214,11 @@ run_sim() { # SECONDS
   seed=$(date +%s%N)
   step "release: build" - build release skein_sim
   say "first seed $seed"
-  step "sim" - "$root/build/release/tests/sim/skein_sim" --seconds "$(($1 / 2))" --seed "$seed"
-  step "sim --presence" - "$root/build/release/tests/sim/skein_sim" --seconds "$(($1 / 2))" --seed "$seed" --presence
+  local options
+  for options in "" --presence --route-stream "--route-stream --presence"; do
+    # shellcheck disable=SC2086
+    step "sim${options:+ $options}" - "$root/build/release/tests/sim/skein_sim" --seconds "$((($1 + 3) / 4))" --seed "$seed" $options
+  done
 }
 
 mode=full
@@ -293,7 +296,8 @@ case $mode in
     # Several shards and the disk's threads for races. These wait more, which leaves time to compile the next.
     test_build tsan
     test_units tsan -LE tidy
-    test_integration tsan -m "not slow" -k "shards or persistence or cross or crash or access or keeps_its_queue"
+    test_integration tsan -m "not slow" \
+      -k "shards or persistence or cross or crash or access or keeps_its_queue or test_route_stream or any_publisher_reaches"
     # Hostile bytes and restarts for memory errors.
     test_build asan-ubsan
     test_units asan-ubsan -LE tidy
