@@ -141,7 +141,8 @@ void Shard::Stop() {
 // --- one turn ------------------------------------------------------------------------------------
 
 void Shard::Turn(int timeout_ms) {
-  const auto events = loop_->Wait(timeout_ms);
+  // Also while the shard starts or stops: no event announces the rest of a peer's routes.
+  const auto events = loop_->Wait(peers_.has_unread() ? 0 : timeout_ms);
   const int64_t began = shared_.clock.NowMicros();
   core_.BeginTurn(began);
   LookAtMemory();
