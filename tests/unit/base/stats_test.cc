@@ -17,11 +17,11 @@ void ExpectNames(const std::array<std::string_view, N>& names, Enum last) {
 }
 
 TEST(StatsTest, EveryLabelHasItsName) {
-  ExpectNames(kDropReasonNames, DropReason::kClientMemory);
+  ExpectNames(kDropReasonNames, DropReason::kQueueRefuses);
   ExpectNames(kEndReasonNames, EndReason::kOther);
   ExpectNames(kShedReasonNames, ShedReason::kClientMemory);
   ExpectNames(kAuthResultNames, AuthResult::kError);
-  ExpectNames(kLimitNames, LimitHit::kReserveBytes);
+  ExpectNames(kLimitNames, LimitHit::kQueueRules);
 }
 
 // Whatever is added to ShardStats has to be added up, too: all of it but the list of listeners is
