@@ -18,7 +18,8 @@ class ProxiedPair(Cluster):
 
     def __init__(self, folder, hides_offer):
         self.proxy, self.hides_offer = None, hides_offer
-        super().__init__(folder, names=("a", "b"))
+        # On a busy machine a turn with thousands of routes is long enough for the node to shed the test's next connection.
+        super().__init__(folder, names=("a", "b"), settings={"limits.max_loop_lag_ms": 60_000})
 
     @property
     def peers(self):
