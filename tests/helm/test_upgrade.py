@@ -73,6 +73,20 @@ def test_a_running_release_keeps_its_number_of_pods_and_its_coordinator(program,
     assert "replicas: 0" in rendered()
 
 
+def test_an_upgrade_does_not_lower_the_quota_of_what_is_queued_already(api):
+    """The quota of a release of 8d1647b does not count copies; beyond a lower one the largest queues would be cut."""
+    def quota(*arguments):
+        text = helm("helm4", "template", "mq", CHART, "--namespace", "iot", "--dry-run=server", "--disable-openapi-validation",
+                    "--kube-apiserver", api.url, "--is-upgrade", *WITH_ETCD, *arguments)
+        found = next(each for each in yaml.safe_load_all(text) if each and "skeinmq.yaml" in each.get("data", {}))
+        return yaml.safe_load(found["data"]["skeinmq.yaml"])["limits"]["max_total_queued_bytes"]
+    api.objects.update(render(*WITH_ETCD))
+    assert quota() == "1536MiB"
+    api.objects.update(render(*WITH_ETCD, "--set", "config.limits.max_total_queued_bytes=3072MiB"))
+    assert quota() == "3072MiB"
+    assert quota("--set", "config.limits.max_total_queued_bytes=1536MiB") == "1536MiB"
+
+
 @pytest.mark.servers
 def test_kubectl_scale_and_helm_4_at_a_real_api_server(tmp_path):
     real = RealApi(tmp_path, {})

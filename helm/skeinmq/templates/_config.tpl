@@ -108,12 +108,16 @@ etcd_password_file: /etc/skeinmq/etcd-password/password
 
 {{/*
 What may wait on the volume: three quarters of it. The rest is for compaction, logs and storage.reserve_bytes. Beside its own queues and
-outbox a pod keeps copies of the others'. Of a connector it has one copy at most, with as many bytes of dead letters.
+outbox a pod keeps copies of the others'. Of a connector it has one copy at most, with as many bytes of dead letters. A release whose
+quota of queues does not count copies keeps it: a lower one would cut what is queued.
 */}}
 {{- define "skeinmq.diskLimits" -}}
 {{- $mebibytes := include "skeinmq.mebibytes" .Values.persistence.size | float64 -}}
 {{- $own := divf $mebibytes (ternary .Values.cluster.copies 1 .Values.cluster.enabled) -}}
-max_total_queued_bytes: {{ mulf $own 0.375 | int64 | max 1 | min 1048576 }}MiB
+{{- $before := lookup "v1" "ConfigMap" .Release.Namespace (include "skeinmq.fullname" .) | dig "data" "skeinmq.yaml" "" | fromYaml -}}
+{{- $undivided := printf "%dMiB" (mulf $mebibytes 0.375 | int64) -}}
+{{- $keeps := eq (dig "limits" "max_total_queued_bytes" "" $before | toString) $undivided -}}
+max_total_queued_bytes: {{ mulf (ternary $mebibytes $own $keeps) 0.375 | int64 | max 1 | min 1048576 }}MiB
 max_outbox_bytes: {{ mulf $own (ternary 0.25 0.125 (empty .Values.config.connectors)) | int64 | max 1 | min 1048576 }}MiB
 {{- with .Values.config.connectors }}
 max_connector_queued_bytes: {{ divf $mebibytes 16 (len .) | int64 | max 1 | min 1048576 }}MiB
