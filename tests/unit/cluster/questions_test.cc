@@ -62,6 +62,7 @@ admin::Response Echo(const admin::Request& request) {
 }
 
 TEST_F(QuestionsTest, APeerOfProtocol3IsFoundAndNoOther) {
+  const auto b = Start(1, Echo);  // it knows of no other, so it opens no stream to them
   // It refuses as 43dda70 does, which looks for the cluster's name in the question.
   const auto old = ServeStreams(
       {}, nullptr,
@@ -71,7 +72,6 @@ TEST_F(QuestionsTest, APeerOfProtocol3IsFoundAndNoOther) {
   members_.push_back({"offline", FreeAddress(), 3});
   Door door(*std::move(listener), *net::EventLoop::Create(),
             {[&old](net::Fd fd) { old->Adopt(std::move(fd)); }, {}});
-  const auto b = Start(1, Echo);
   PeerNetOptions options;
   options.members = members_;
   std::vector<std::string> found;
