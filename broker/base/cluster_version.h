@@ -26,6 +26,7 @@ struct VersionedFeature {
 inline constexpr std::array kVersionedFeatures = {
     VersionedFeature{2, "data directory format 2"},
     VersionedFeature{2, "cluster state format 3"},
+    VersionedFeature{2, "retained replays that outlive a restart or failover"},
 };
 
 // What a node tells its peers.

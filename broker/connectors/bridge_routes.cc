@@ -47,11 +47,18 @@ std::vector<mqtt::SubscribeEntry> BridgeRoutes::Subscriptions(bool inbound) cons
     const TopicPattern::Side& side = pattern.source(inbound);
     const bool retained =
         pattern.both() ? spec_.retained_from == here : spec_.retained_from != RetainedFrom::kNone;
+    const int retain_handling = inbound && FetchesAgain(pattern) ? 0 : retained ? 1 : 2;
     if (side.sends)
       entries.push_back({side.filter, pattern.qos, !side.filter.starts_with("$share/"), true,
-                         static_cast<uint8_t>(retained ? 1 : 2)});
+                         static_cast<uint8_t>(retain_handling)});
   }
   return entries;
+}
+
+// The remote broker keeps no QoS 0 for a bridge that is away. With a `both` pattern its value might
+// replace a newer local one.
+bool BridgeRoutes::FetchesAgain(const TopicPattern& pattern) const {
+  return pattern.remote.sends && !pattern.both() && spec_.retained_from != RetainedFrom::kNone;
 }
 
 bool BridgeRoutes::NeedsNoLocal() const {
@@ -89,7 +96,11 @@ absl::StatusOr<mqtt::MessagePtr> BridgeRoutes::Map(const Delivery& delivery) {
 }
 
 void BridgeRoutes::OnPassed(const mqtt::Message& as_remote_has_it) {
-  if (spec_.v5 || !as_remote_has_it.retain()) return;
+  if (!as_remote_has_it.retain()) return;
+  const auto fetched = [&](const TopicPattern& pattern) {
+    return FetchesAgain(pattern) && pattern.Map(as_remote_has_it.topic(), /*inbound=*/true);
+  };
+  if (spec_.v5 && absl::c_none_of(patterns_, fetched)) return;
   const uint64_t topic = HashOf(as_remote_has_it.topic());
   retained_.erase(topic);
   if (!as_remote_has_it.payload().empty() && retained_.size() < kMaxRetained)

@@ -34,8 +34,9 @@ class BridgeRoutes {
   // Null: it does not pass. An error: it has no valid topic on the other side.
   absl::StatusOr<mqtt::MessagePtr> Map(const Delivery& delivery);
 
-  // MQTT 3.1.1 sends all retained messages again at each SUBSCRIBE. So the last one of up to
-  // kMaxRetained topics is remembered, and does not pass when it comes once more.
+  // At each SUBSCRIBE the retained messages come again: those of `in` patterns, and with MQTT 3.1.1
+  // all. So the last one of up to kMaxRetained topics is remembered, and does not pass when it
+  // comes once more.
   void OnPassed(const mqtt::Message& as_remote_has_it);
   void OnSubscribing(bool session_present);
 
@@ -44,6 +45,7 @@ class BridgeRoutes {
     uint64_t payload = 0;
     bool expected = false;
   };
+  bool FetchesAgain(const TopicPattern& pattern) const;
   bool IsRepeated(const mqtt::Message& message);
 
   const Spec& spec_;

@@ -58,5 +58,7 @@ struct Tally : std::array<uint64_t, kOutcomeNames.size()> {
 inline constexpr size_t kMaxHeldBytes = 64u << 20;
 // Beyond it QoS 0 is dropped.
 inline constexpr size_t kMaxHeldQos0Bytes = kMaxHeldBytes / 2;
+// Up to here a bridge still takes the newest retained QoS 0 message of each topic.
+inline constexpr size_t kMaxHeldRetainedBytes = kMaxHeldBytes / 4 * 3;
 
 }  // namespace skein::connectors

@@ -19,10 +19,34 @@ bool BlamesTheMessage(ReasonCode reason) {
 
 void Flow::OnPublish(Delivery delivery) {
   const PacketId id = delivery.packet_id;
-  if (id == 0 && bytes_ >= kMaxHeldQos0Bytes) return local_.tally().Add(Outcome::kDropped);
+  if (id == 0 && bytes_ >= kMaxHeldQos0Bytes) return OnExcess(std::move(delivery));
   // Some brokers repeat on a living connection what is not answered soon.
   if (id != 0 && (open_[id] || releases_.contains(id))) return;
-  open_[id] = true;
+  if (delivery.message->retain()) excess_.erase(std::string(delivery.message->topic()));
+  Add(std::move(delivery));
+}
+
+// A retained message takes the place of an older one of its topic that waits.
+void Flow::OnExcess(Delivery delivery) {
+  if (!delivery.message->retain()) return local_.tally().Add(Outcome::kDropped);
+  const std::string topic(delivery.message->topic());
+  const auto older = excess_.find(topic);
+  const bool replaces = older != excess_.end() && older->second >= sent_ &&
+                        At(older->second).state == State::kWaiting;
+  const size_t freed = replaces ? At(older->second).delivery.message->cost() : 0;
+  if (bytes_ - freed >= kMaxHeldRetainedBytes) return local_.tally().Add(Outcome::kDropped);
+  if (!replaces) {
+    excess_[topic] = answered_ + entries_.size();
+    return Add(std::move(delivery));
+  }
+  local_.tally().Add(Outcome::kDropped);
+  bytes_ += delivery.message->cost() - freed;
+  absl::StatusOr<mqtt::MessagePtr> mapped = routes_.Map(delivery);
+  At(older->second) = {std::move(delivery), std::move(mapped)};
+}
+
+void Flow::Add(Delivery delivery) {
+  open_[delivery.packet_id] = true;
   bytes_ += delivery.message->cost();
   absl::StatusOr<mqtt::MessagePtr> mapped = routes_.Map(delivery);
   entries_.push_back({std::move(delivery), std::move(mapped)});
@@ -144,6 +168,10 @@ void Flow::Finish(uint64_t ordinal) {
     const bool once = delivery.message->qos() == Qos::kExactlyOnce;
     bytes_ -= delivery.message->cost();
     open_[delivery.packet_id] = false;
+    if (!excess_.empty() && delivery.message->retain()) {
+      const auto excess = excess_.find(std::string(delivery.message->topic()));
+      if (excess != excess_.end() && excess->second == answered_) excess_.erase(excess);
+    }
     if (delivery.packet_id != 0)
       source_.Acknowledge(once ? PacketType::kPubrec : PacketType::kPuback, delivery.packet_id);
   }
@@ -180,6 +208,7 @@ void Flow::OnSourceLost() {
     open_[delivery.packet_id] = false;
     if (delivery.packet_id == 0) local_.tally().Add(Outcome::kDropped);
   }
+  excess_.clear();
   SendReleases();
   absl::erase_if(releases_, [](const auto& each) { return each.second != Release::kSent; });
   clean_.reset();

@@ -8,6 +8,7 @@
 
 #include <bitset>
 #include <deque>
+#include <string>
 
 #include "absl/container/flat_hash_map.h"
 #include "broker/connectors/bridge_routes.h"
@@ -65,6 +66,9 @@ class Flow {
   enum class Release : uint8_t { kAwaited, kDue, kSent };
 
   Entry& At(uint64_t ordinal) { return entries_[ordinal - answered_]; }
+  // Of QoS 0 beyond kMaxHeldQos0Bytes.
+  void OnExcess(Delivery delivery);
+  void Add(Delivery delivery);
   void SendReleases();
   void SendEntry(uint64_t ordinal, TimeMs now);
   void OnRefused(uint64_t ordinal, mqtt::ReasonCode reason);
@@ -85,6 +89,8 @@ class Flow {
   uint64_t answered_ = 0;                               // the ordinal of the first entry
   uint64_t sent_ = 0;                                   // of the next one to look at
   absl::flat_hash_map<PacketId, uint64_t> unanswered_;  // their ordinals
+  // Ordinals of the retained messages that OnExcess() took and that may still wait, by topic.
+  absl::flat_hash_map<std::string, uint64_t> excess_;
   absl::flat_hash_map<PacketId, Release> releases_;
   std::deque<PacketId> pubrels_;  // in the source's order; the first awaited_pubcomps_ are sent
   size_t awaited_pubcomps_ = 0;

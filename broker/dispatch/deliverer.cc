@@ -12,6 +12,27 @@ using session::Outbound;
 using session::Room;
 using session::Session;
 
+namespace {
+
+[[gnu::always_inline]] inline Delivery MakeDelivery(const mqtt::MessagePtr& message, Qos qos,
+                                                    bool retain, std::span<const uint32_t> ids) {
+  Delivery delivery;
+  delivery.message = message;
+  delivery.ids = session::SubscriptionIds(ids);
+  delivery.qos = qos;
+  delivery.retain = retain;
+  delivery.cost = static_cast<uint32_t>(message->cost());
+  return delivery;
+}
+
+// A QoS 0 message is in the queue as one of QoS 1. A connector gets it so: it sends again what its
+// target has not answered, and has to keep the order then, too.
+bool LeavesWithQos0(const Connection& connection, const mqtt::Message& message) {
+  return message.qos() == Qos::kAtMostOnce && !connection.internal;
+}
+
+}  // namespace
+
 void Deliverer::Drop(DropReason reason, const Session& session, const mqtt::Message& message) {
   state_.stats.Drop(reason);
   if (state_.tracer.on()) [[unlikely]]
@@ -62,23 +83,20 @@ void Deliverer::Offer(Publication* publication, Session& session, Qos granted, b
   Connection* const connection = ServingConnection(state_.connections, session);
   const bool disk_full = session.recorded() && state_.ports.store->full();
   Judgement judgement =
-      JudgeDelivery(session, connection, *message, qos, ids, state_.limits, disk_full);
+      JudgeDelivery(session, connection, *message, granted, ids, state_.limits, disk_full);
   if (judgement.room != Room::kFree) [[unlikely]]
-    judgement = JudgeAgain(session, *message, qos, ids, judgement);
+    judgement = JudgeAgain(session, *message, granted, ids, disk_full, judgement);
   if (judgement.verdict == Verdict::kDrop) return Refuse(publication, session, judgement);
   if (qos == Qos::kAtMostOnce) {
+    if (judgement.verdict != Verdict::kSend) [[unlikely]]
+      return Postpone(message, session, retain, ids, judgement);
     const Sender::Publish publish{message, qos, retain, false, 0, ids};
     if (sender_.SendPublish(*connection, publish, publication->images) ==
         Sender::SendResult::kTooLarge)
       Drop(DropReason::kPacketTooLarge, session, *message);
     return;
   }
-  Delivery delivery;
-  delivery.message = message;
-  delivery.ids = session::SubscriptionIds(ids);
-  delivery.qos = qos;
-  delivery.retain = retain;
-  delivery.cost = static_cast<uint32_t>(message->cost());
+  Delivery delivery = MakeDelivery(message, qos, retain, ids);
   if (publication->share != nullptr) delivery.share = *publication->share;
   if (judgement.verdict == Verdict::kSend)
     return SendInFlight(session, *connection, std::move(delivery), publication->images,
@@ -88,13 +106,26 @@ void Deliverer::Offer(Publication* publication, Session& session, Qos granted, b
   Queue(session, std::move(delivery), publication->gate);
 }
 
+[[gnu::noinline]] void Deliverer::Postpone(const mqtt::MessagePtr& message, Session& session,
+                                           bool retain, std::span<const uint32_t> ids,
+                                           const Judgement& judgement) {
+  if (judgement.verdict == Verdict::kBuffer) {
+    if (state_.tracer.on()) TraceQueued(session, *message);
+    NoteWhyQueued(session, &state_.connections[session.connection]);
+    return session.outbound().Buffer(MakeDelivery(message, Qos::kAtMostOnce, retain, ids));
+  }
+  Delivery delivery = MakeDelivery(message, Qos::kAtLeastOnce, retain, ids);
+  if (judgement.room != Room::kFree && !MakeRoom(session, delivery, judgement.room)) return;
+  Queue(session, std::move(delivery), nullptr);
+  Pump(session);
+}
+
 [[gnu::noinline]] Judgement Deliverer::JudgeAgain(Session& session, const mqtt::Message& message,
-                                                  Qos qos, std::span<const uint32_t> ids,
-                                                  const Judgement& first) {
-  const bool disk_full = session.recorded() && state_.ports.store->full();
+                                                  Qos granted, std::span<const uint32_t> ids,
+                                                  bool disk_full, const Judgement& first) {
   if (trimmer_.SweepMemory(session)) {
-    return JudgeDelivery(session, ServingConnection(state_.connections, session), message, qos, ids,
-                         state_.limits, disk_full);
+    return JudgeDelivery(session, ServingConnection(state_.connections, session), message, granted,
+                         ids, state_.limits, disk_full);
   }
   const bool own = first.room != Room::kFullUser && first.room != Room::kFullTotal;
   if (own && !disk_full && !session.Refuses(first.room, state_.limits) &&
@@ -106,11 +137,8 @@ void Deliverer::Offer(Publication* publication, Session& session, Qos granted, b
 void Deliverer::Refuse(Publication* publication, Session& session, const Judgement& judgement) {
   const mqtt::Message& message = *publication->message;
   const bool bound = judgement.room != Room::kFree;
-  if (bound && !session.Refuses(judgement.room, state_.limits)) {
-    if (state_.tracer.on()) [[unlikely]]
-      TraceDrop(state_, judgement.reason, session, message);
-    return report_.Dropped(session, judgement.room);
-  }
+  if (bound && !session.Refuses(judgement.room, state_.limits))
+    return report_.Dropped(session, judgement.room, message);
   if (judgement.reason == DropReason::kOutputFull) state_.stats.Hit(LimitHit::kMaxOutputBytes);
   if (judgement.reason == DropReason::kDiskFull) state_.stats.Hit(LimitHit::kReserveBytes);
   if (bound) state_.stats.Hit(WhyFull(judgement.room).limit);
@@ -164,6 +192,7 @@ void Deliverer::Overflow(const Session& session) {
 void Deliverer::Queue(Session& session, Delivery delivery, Gate* gate) {
   if (state_.tracer.on()) [[unlikely]]
     TraceQueued(session, *delivery.message);
+  NoteQueued(session, *delivery.message);
   if (session.recorded()) delivery.sequence = session.NextSequence();
   if (delivery.message->has_expiry()) {
     const TimeMs at = delivery.message->expires_at();
@@ -191,6 +220,8 @@ void Deliverer::TraceQueued(const Session& session, const mqtt::Message& message
     why = !HasRoom(*connection, state_.limits) ? "the client does not read fast enough"
           : session.has_queued()               ? "others wait before it"
                                                : "the client's Receive Maximum is in flight";
+    if (message.retain() && FollowsRetained(session, message, Qos::kExactlyOnce))
+      why = "an older retained message of its topic may be on its way";
   } else if (session.connected()) {
     why = "the client's CONNACK is on its way";
   }
@@ -253,37 +284,74 @@ void Deliverer::OnPage(session::QueuePage* page) {
   if (Session* session = stored_.Take(page)) Pump(*session);
 }
 
+void Deliverer::Resume(Session& session) {
+  const session::QueueNotes* const notes = session.notes_if_any();
+  if (notes != nullptr && !notes->replays.empty())
+    resumed_.push_back({session.slot(), session.token()});
+  Pump(session);
+}
+
+[[gnu::always_inline]] inline std::optional<DropReason> Deliverer::WhyNotSent(
+    Session& session, const Connection& connection, const Delivery& delivery) {
+  const mqtt::Message& message = *delivery.message;
+  if (message.expired(state_.now)) return DropReason::kExpired;
+  if (!access_.MayReceive(session, message.topic())) return DropReason::kNotAuthorized;
+  if (TooLarge(connection, message, delivery.qos, delivery.ids.view()))
+    return DropReason::kPacketTooLarge;
+  return std::nullopt;
+}
+
 void Deliverer::Pump(Session& session) {
   Connection* connection = ServingConnection(state_.connections, session);
   if (connection == nullptr) return;
   if (session.fullness != routing::Fullness::kNone) [[unlikely]]
     state_.Review(session);
-  stored_.Fetch(&session);
+  if (session.stored.messages > 0) stored_.Fetch(&session);
   Outbound* outbound = session.outbound_if_any();
   if (outbound == nullptr) return;
-  while (HasRoom(*connection, state_.limits)) {
+  // What was buffered does not take the queue's room, so neither keeps the other out.
+  size_t full_at = state_.limits.max_output_bytes;
+  if (outbound->has_qos0()) [[unlikely]]
+    full_at += PumpQos0(session, *connection);
+  while (connection->out.bytes() < full_at) {
     Outbound::InFlight* sent = outbound->NextToResend(connection->receive_maximum);
     if (sent == nullptr) break;
     Resend(session, *connection, sent);
   }
   while (!outbound->queue_empty() && outbound->WindowOpen(connection->receive_maximum) &&
-         HasRoom(*connection, state_.limits)) {
+         connection->out.bytes() < full_at) {
     if (outbound->bytes() - outbound->queued_bytes() >= session.WindowBytes(state_.limits)) break;
+    const mqtt::Message& message = *outbound->front().message;
+    if (message.retain() && AwaitsQos2(*outbound, message, outbound->front().qos)) break;
     Delivery delivery = outbound->TakeFront();
-    const mqtt::Message& message = *delivery.message;
-    const bool expired = message.expired(state_.now);
-    const bool allowed = access_.MayReceive(session, message.topic());
-    if (expired || !allowed || TooLarge(*connection, message, delivery.qos, delivery.ids.view())) {
-      const DropReason reason = expired    ? DropReason::kExpired
-                                : !allowed ? DropReason::kNotAuthorized
-                                           : DropReason::kPacketTooLarge;
-      Drop(reason, session, message);
+    if (const std::optional<DropReason> reason = WhyNotSent(session, *connection, delivery)) {
+      Drop(*reason, session, message);
       state_.RecordFinished(session, {delivery.sequence, delivery.lsn, delivery.cost});
       continue;
     }
+    if (LeavesWithQos0(*connection, message)) outbound->LowerToQos0(&delivery);
     SendInFlight(session, *connection, std::move(delivery), nullptr, nullptr);
   }
-  stored_.Fetch(&session);
+  if (session.stored.messages > 0) stored_.Fetch(&session);
+}
+
+[[gnu::noinline]] size_t Deliverer::PumpQos0(Session& session, Connection& connection) {
+  Outbound& outbound = session.outbound();
+  for (session::Finished finished; outbound.FinishQos0(connection.waiting_sends, &finished);)
+    state_.RecordFinished(session, finished);
+  if (!HasRoom(connection, state_.limits)) return 0;
+  const size_t before = connection.out.bytes();
+  const std::unique_ptr<session::Qos0Buffer> buffer = outbound.TakeBuffer();
+  for (size_t i = 0; buffer != nullptr && i < buffer->size(); ++i) {
+    const Delivery& d = (*buffer)[i];
+    if (const std::optional<DropReason> reason = WhyNotSent(session, connection, d)) {
+      Drop(*reason, session, *d.message);
+    } else {
+      sender_.SendPublish(connection, {d.message, d.qos, d.retain, false, 0, d.ids.view()},
+                          nullptr);
+    }
+  }
+  return connection.out.bytes() - before;
 }
 
 void Deliverer::Resend(Session& session, Connection& connection, Outbound::InFlight* sent) {
@@ -293,10 +361,15 @@ void Deliverer::Resend(Session& session, Connection& connection, Outbound::InFli
   }
   // The id is in use until the client acknowledges it, so what has expired meanwhile is sent all
   // the same.
-  const Delivery& d = sent->delivery;
+  Delivery& d = sent->delivery;
+  const bool dup = !LeavesWithQos0(connection, *d.message);  // [MQTT-3.3.1-2]
   const auto result = sender_.SendPublish(
-      connection, {d.message, d.qos, d.retain, true, sent->id, d.ids.view()}, nullptr);
-  if (result == Sender::SendResult::kSent) return;
+      connection,
+      {d.message, dup ? d.qos : Qos::kAtMostOnce, d.retain, dup, sent->id, d.ids.view()}, nullptr);
+  if (result == Sender::SendResult::kSent) {
+    if (!dup) session.outbound().LowerToQos0(&d);
+    return;
+  }
   Drop(DropReason::kPacketTooLarge, session, *d.message);
   state_.RecordFinished(session, session.outbound().Discard(sent));
 }

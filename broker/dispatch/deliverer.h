@@ -7,7 +7,10 @@
 #pragma once
 
 #include <deque>
+#include <optional>
 #include <span>
+#include <utility>
+#include <vector>
 
 #include "broker/dispatch/dedup_window.h"
 #include "broker/dispatch/delivery_policy.h"
@@ -37,10 +40,17 @@ class Deliverer {
   void Offer(Publication* publication, session::Session& session, Qos granted, bool retain,
              std::span<const uint32_t> ids);
 
-  // Sends what the session has for its client as far as window and output allow: first again what
-  // was in flight when the last connection ended, in order [MQTT-4.4.0-1] [MQTT-4.6.0-1], then the
-  // queue.
+  // Sends what the session has for its client as far as window and output allow: buffered QoS 0,
+  // then again what was in flight when the last connection ended, in order [MQTT-4.4.0-1]
+  // [MQTT-4.6.0-1], then the queue. The caller does so after each write, so QoS 0 is buffered only
+  // while the output is full.
   void Pump(session::Session& session);
+
+  // The session's client has its CONNACK.
+  void Resume(session::Session& session);
+  // Of those sessions, the ones with a retained replay that is not over.
+  bool any_resumed() const { return !resumed_.empty(); }
+  std::vector<SessionRef> TakeResumed() { return std::exchange(resumed_, {}); }
 
   // Messages that were asked for from the store.
   void OnPage(session::QueuePage* page);
@@ -73,8 +83,16 @@ class Deliverer {
   // The publication is for this session, which does not have it yet; if so that is noted.
   bool Admits(Publication* publication, const session::Session& session);
   // The message has met a bound, where expired messages may hold the room.
-  Judgement JudgeAgain(session::Session& session, const mqtt::Message& message, Qos qos,
-                       std::span<const uint32_t> ids, const Judgement& first);
+  Judgement JudgeAgain(session::Session& session, const mqtt::Message& message, Qos granted,
+                       std::span<const uint32_t> ids, bool disk_full, const Judgement& first);
+  // QoS 0 that is buffered, or queued behind a retained message.
+  void Postpone(const mqtt::MessagePtr& message, session::Session& session, bool retain,
+                std::span<const uint32_t> ids, const Judgement& judgement);
+  // Returns the bytes that it has added to the output.
+  size_t PumpQos0(session::Session& session, Connection& connection);
+  // Why a message that has waited is not sent any more.
+  std::optional<DropReason> WhyNotSent(session::Session& session, const Connection& connection,
+                                       const session::Delivery& delivery);
   // A bound costs the session a message; or, where it refuses or the disk is full, the publisher
   // its acknowledgement.
   void Refuse(Publication* publication, session::Session& session, const Judgement& judgement);
@@ -97,6 +115,7 @@ class Deliverer {
   QueueTrimmer& trimmer_;
   DropReport& report_;
   std::deque<WaitingSend> waiting_sends_;  // by lsn
+  std::vector<SessionRef> resumed_;
 };
 
 }  // namespace skein::shard

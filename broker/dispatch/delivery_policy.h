@@ -6,13 +6,19 @@
 
 #include "broker/base/limits.h"
 #include "broker/base/stats.h"
+#include "broker/dispatch/retained_order.h"
 #include "broker/mqtt/encode.h"
 #include "broker/session/session.h"
 #include "broker/shard/tables.h"
 
 namespace skein::shard {
 
-enum class Verdict : uint8_t { kSend, kQueue, kDrop };
+enum class Verdict : uint8_t {
+  kSend,
+  kBuffer,  // QoS 0 that waits for room in the output, see session::Qos0Buffer
+  kQueue,
+  kDrop,
+};
 
 struct Judgement {
   Verdict verdict = Verdict::kSend;
@@ -58,6 +64,17 @@ inline bool HasRoom(const Connection& connection, const Limits& limits) {
   return connection.out.bytes() < limits.max_output_bytes;
 }
 
+// There is room behind its output for a QoS 0 message of that cost. allowance: what
+// Limits::max_output_bytes allows, or a part of it.
+inline bool MayBuffer(const session::Session& session, const Connection& connection, uint64_t cost,
+                      uint64_t allowance) {
+  using session::Qos0Buffer;
+  const session::Outbound* const outbound = session.outbound_if_any();
+  const Qos0Buffer::Bytes held = outbound == nullptr ? Qos0Buffer::Bytes() : outbound->buffered();
+  if (cost <= Qos0Buffer::kLargeBytes) return held.small < allowance;
+  return held.large + connection.out.bytes() < Qos0Buffer::kLargeOutputs * allowance;
+}
+
 // Over the client's Maximum Packet Size [MQTT-3.1.2-24].
 inline bool TooLarge(const Connection& connection, const mqtt::Message& message, Qos qos,
                      std::span<const uint32_t> ids) {
@@ -83,33 +100,44 @@ inline bool Displaces(const session::Session& session, session::Room bound, uint
   return bounds.drops_oldest && cost <= bounds.bytes && !session.Refuses(bound, limits);
 }
 
-// connection: as ServingConnection() has it. qos: that of the delivery. disk_full: nothing more may
-// be recorded.
+// Of a message that has to wait in the queue.
+[[gnu::always_inline]] inline Judgement JudgeQueueing(const session::Session& session,
+                                                      const mqtt::Message& message,
+                                                      const Limits& limits, bool disk_full) {
+  if (!session.connected() && !session.durable())
+    return {Verdict::kDrop, DropReason::kSessionEnded};
+  const session::Room left = session.RoomFor(message.cost(), limits);
+  if (left != session::Room::kFree && !Displaces(session, left, message.cost(), limits))
+    return {Verdict::kDrop, WhyFull(left).reason, left};
+  if (disk_full) return {Verdict::kDrop, DropReason::kDiskFull};
+  return {Verdict::kQueue, {}, left};
+}
+
+// connection: as ServingConnection() has it. granted: the QoS of the subscription. disk_full: the
+// session is recorded, and nothing more may be.
 [[gnu::always_inline]] inline Judgement JudgeDelivery(const session::Session& session,
                                                       const Connection* connection,
-                                                      const mqtt::Message& message, Qos qos,
+                                                      const mqtt::Message& message, Qos granted,
                                                       std::span<const uint32_t> ids,
                                                       const Limits& limits, bool disk_full) {
+  const Qos qos = std::min(message.qos(), granted);
+  if (message.retain() && FollowsRetained(session, message, granted)) [[unlikely]] {
+    const Judgement queued = JudgeQueueing(session, message, limits, disk_full);
+    // QoS 0 that the queue does not take is better early than lost.
+    if (queued.verdict == Verdict::kQueue || qos != Qos::kAtMostOnce) return queued;
+  }
   const bool room = connection != nullptr && HasRoom(*connection, limits);
   if (qos == Qos::kAtMostOnce) {
     if (connection == nullptr) return {Verdict::kDrop, DropReason::kOffline};
-    if (!room) return {Verdict::kDrop, DropReason::kOutputFull};
+    if (!room && !MayBuffer(session, *connection, message.cost(), limits.max_output_bytes))
+      return {Verdict::kDrop, DropReason::kOutputFull};
+  } else if (!room || !session.SendsAtOnce(connection->receive_maximum, limits)) {
+    return JudgeQueueing(session, message, limits, disk_full);
   }
-  const bool at_once =
-      room && (qos == Qos::kAtMostOnce || session.SendsAtOnce(connection->receive_maximum, limits));
-  if (at_once && TooLarge(*connection, message, qos, ids))
+  if (TooLarge(*connection, message, qos, ids))
     return {Verdict::kDrop, DropReason::kPacketTooLarge};
-  if (!at_once) {
-    if (!session.connected() && !session.durable())
-      return {Verdict::kDrop, DropReason::kSessionEnded};
-    const session::Room left = session.RoomFor(message.cost(), limits);
-    if (left != session::Room::kFree && !Displaces(session, left, message.cost(), limits))
-      return {Verdict::kDrop, WhyFull(left).reason, left};
-    if (!session.recorded() || !disk_full) return {Verdict::kQueue, {}, left};
-  }
-  const bool records = qos != Qos::kAtMostOnce && session.recorded();
-  if (records && disk_full) return {Verdict::kDrop, DropReason::kDiskFull};
-  return {Verdict::kSend};
+  if (qos != Qos::kAtMostOnce && disk_full) return {Verdict::kDrop, DropReason::kDiskFull};
+  return {room ? Verdict::kSend : Verdict::kBuffer};
 }
 
 }  // namespace skein::shard

@@ -3,10 +3,17 @@
 #include "absl/strings/str_cat.h"
 #include "broker/base/absl_view.h"
 #include "broker/dispatch/delivery_policy.h"
+#include "broker/shard/tracing.h"
 
 namespace skein::shard {
 
 using session::Session;
+
+void DropReport::Dropped(Session& session, session::Room bound, const mqtt::Message& message) {
+  if (state_.tracer.on()) [[unlikely]]
+    TraceDrop(state_, WhyFull(bound).reason, session, message);
+  Dropped(session, bound);
+}
 
 void DropReport::Dropped(Session& session, session::Room bound) {
   const FullQueue full = WhyFull(bound);

@@ -18,7 +18,8 @@ class DropReport {
 
   explicit DropReport(ShardState* state) : state_(*state), lines_(state->ports.log) {}
 
-  // The session has lost a message to that bound.
+  // The session has lost a message to that bound. The first also tells traces which one.
+  void Dropped(session::Session& session, session::Room bound, const mqtt::Message& message);
   void Dropped(session::Session& session, session::Room bound);
   // A transient session ends with all that waits for it: Limits::max_session_memory.
   void Overflowed(session::Session& session);

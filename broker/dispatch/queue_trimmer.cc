@@ -298,7 +298,7 @@ void QueueTrimmer::CutMemory(const Job& job, Session& session, bool oldest) {
   session::Outbound* const outbound = session.outbound_if_any();
   while (outbound != nullptr && !outbound->queue_empty() && IsOver(job, session)) {
     const Delivery delivery = oldest ? outbound->TakeFront() : outbound->TakeBack();
-    Report(session, *delivery.message, job.bound);
+    report_.Dropped(session, job.bound, *delivery.message);
     stored_.RemoveLoaded(&session, delivery);
   }
 }
@@ -312,7 +312,7 @@ void QueueTrimmer::CutOldest(Job* job, Session& session, const QueuePage& page) 
     job->below = UINT64_MAX;
     stored_.SkipTo(&session, entry.sequence);
     if (!IsOver(*job, session)) return;
-    Report(session, *entry.message, job->bound);
+    report_.Dropped(session, job->bound, *entry.message);
     stored_.Remove(&session, entry);
   }
 }
@@ -329,17 +329,11 @@ void QueueTrimmer::CutNewest(Job* job, Session& session, const QueuePage& page) 
     if (entry->sequence >= job->below || !StillWaits(session, *entry)) continue;
     if (!IsOver(*job, session)) return;
     if (!std::exchange(any, true) && session.stored.holes == 0) session.stored.holes = 1;
-    Report(session, *entry->message, job->bound);
+    report_.Dropped(session, job->bound, *entry->message);
     stored_.Remove(&session, *entry);
   }
   job->span = any ? 0 : 2 * (job->below - job->from);
   job->below = job->from;
-}
-
-void QueueTrimmer::Report(Session& session, const mqtt::Message& message, Room bound) {
-  if (state_.tracer.on()) [[unlikely]]
-    TraceDrop(state_, WhyFull(bound).reason, session, message);
-  report_.Dropped(session, bound);
 }
 
 }  // namespace skein::shard

@@ -98,7 +98,6 @@ class QueueTrimmer {
   void CutMemory(const Job& job, session::Session& session, bool oldest);
   void CutOldest(Job* job, session::Session& session, const session::QueuePage& page);
   void CutNewest(Job* job, session::Session& session, const session::QueuePage& page);
-  void Report(session::Session& session, const mqtt::Message& message, session::Room bound);
   void ReportExpired(const session::Session& session, const mqtt::Message& message);
 
   ShardState& state_;

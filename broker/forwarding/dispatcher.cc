@@ -1,6 +1,7 @@
 #include "broker/forwarding/dispatcher.h"
 
 #include <algorithm>
+#include <optional>
 #include <utility>
 #include <vector>
 
@@ -74,8 +75,10 @@ Dispatcher::Outcome Dispatcher::PublishEverywhere(const mqtt::MessagePtr& messag
   if (state_.tracer.on()) [[unlikely]]
     TraceMatched(*message, &plan);
   outcome.matched = plan.leaves();
+  std::optional<Gate> unanswered;  // of QoS 0 that is held behind older messages
   if (message->retain() && !options.retained) {
     const mqtt::MessagePtr kept = RetainHere(message, gate);
+    if (gate == nullptr && plan.waits() && forwarder_.MayHoldQos0()) gate = &unanswered.emplace();
     outcome.retained_full = !kept;
     if (kept) forwarder_.PlanRetained(kept->received_at());
   }

@@ -55,7 +55,14 @@ void Forwarder::PlanPartition(PartitionId partition, const mqtt::Message& messag
     return;
   }
   plan_.all_here &= !state_.cluster.IsHere(partition);
-  if (message.qos() != Qos::kAtMostOnce) plan_.held.Add(partition);
+  // An older retained message of the topic may be among those that wait.
+  const Partition& each = state_.cluster.partition(partition);
+  const bool follows = message.retain() && (each.held > 0 || each.hinted || each.unanswered > 0);
+  if (message.qos() != Qos::kAtMostOnce || follows) plan_.held.Add(partition);
+}
+
+bool Forwarder::MayHoldQos0() const {
+  return hints_.HasRoom(hold_.bytes() + state_.PartOf(state_.limits.max_outbox_bytes) / 2);
 }
 
 void Forwarder::PlanGroup(const routing::RouteTable::SharedRoute& route,

@@ -63,8 +63,14 @@ class Forwarder {
   // Every peer is to retain it, as this node has at that time.
   void PlanRetained(TimeMs retained_at) {
     for (const ShardAddress partner : state_.cluster.partners())
-      PartFor(partner).retained_at = retained_at;
+      PartFor(partner);
+    // Whichever shard there comes first: no replay may give the older value behind this one.
+    for (Part& part : plan_.parts) {
+      if (part.to.node() != state_.cluster.self().node()) part.retained_at = retained_at;
+    }
   }
+  // Half of the outbox is left to messages that are acknowledged.
+  bool MayHoldQos0() const;
   // Sends the parts of others, and holds what has to wait; the gate, for what goes to the disk at
   // once. number: the publication that they answer for; 0: nobody waits, and what would have to is
   // dropped.

@@ -139,12 +139,15 @@ void Explain::Judge(const ShardState& state, const routing::Subscriber& subscrib
     return say(Would::kDrop, DropText(WhyRefused(session.fullness).reason));
   const bool disk_full = session.recorded() && state.ports.store->full();
   const Judgement judgement =
-      JudgeDelivery(session, connection, *message_, std::min(query_.qos, merged.qos), {},
-                    state.limits, disk_full);
+      JudgeDelivery(session, connection, *message_, merged.qos, {}, state.limits, disk_full);
   if (judgement.verdict == Verdict::kDrop) return say(Would::kDrop, DropText(judgement.reason));
+  if (judgement.verdict == Verdict::kBuffer)
+    return say(Would::kQueue, "QoS 0: it waits in memory until the client has read its output");
   if (judgement.verdict == Verdict::kQueue) {
     say(Would::kQueue, session.connected() ? "others wait before it, or the client reads too slowly"
                                            : "offline: it waits until the client comes back");
+    if (query_.retain && FollowsRetained(session, *message_, merged.qos))
+      row->why = "an older retained message of its topic may be on its way: it waits behind that";
     if (!row->share.empty()) row->why += "; members that can have it at once come first";
     if (judgement.room == session::Room::kFullMemory) {
       say(Would::kDrop, "limits.max_session_memory waits for the client: it loses its connection");
@@ -197,6 +200,7 @@ void Explain::Away(const ShardState& state, std::string_view filter, uint32_t pa
   if (query_.qos == Qos::kAtMostOnce) {
     row.would = Would::kDrop;
     row.why = "QoS 0, and the node cannot be reached";
+    if (query_.retain) row.why += "; it is kept only behind older messages that wait for that node";
   } else if (waiting + message_->cost() > state.PartOf(state.limits.max_outbox_bytes)) {
     row.would = Would::kDrop;
     row.why = DropText(DropReason::kOutboxFull);

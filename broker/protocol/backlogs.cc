@@ -40,7 +40,8 @@ uint64_t Backlogs::Held(const Connection& connection) const {
   if (connection.auth != nullptr) bytes += connection.auth->packet.capacity();
   if (connection.session == kNoSession) return bytes;
   const session::Outbound* const outbound = state_.sessions[connection.session].outbound_if_any();
-  return bytes + (outbound == nullptr ? 0 : outbound->bytes());
+  if (outbound == nullptr) return bytes;
+  return bytes + outbound->bytes() + outbound->buffered().small + outbound->buffered().large;
 }
 
 void Backlogs::End(uint64_t least) {

@@ -97,7 +97,7 @@ void Promises::ReplyConnack(Connection& connection, const Gate& gate, std::strin
 
 void Promises::BeginServing(Connection& connection) {
   connection.state = Connection::State::kServing;
-  deliverer_.Pump(state_.sessions[connection.session]);
+  deliverer_.Resume(state_.sessions[connection.session]);
 }
 
 void Promises::Release(Connection& connection) {

@@ -1,33 +1,135 @@
 #include "broker/protocol/retained_replay.h"
 
+#include <algorithm>
+#include <utility>
+
+#include "broker/base/absl_view.h"
+#include "broker/routing/retained_scan.h"
+#include "broker/routing/topic.h"
+
 namespace skein::shard {
 
-void RetainedReplay::Start(const session::Session& session, std::string_view filter,
-                           const routing::SubscriptionOptions& options, bool existed,
-                           uint64_t suback) {
+using session::Session;
+
+namespace {
+
+constexpr uint32_t kMarksFromVersion = 2;
+// So many messages leave for each one that a replay adds to those that wait.
+constexpr uint64_t kSentAReplayTurn = 2;
+
+uint64_t SentTo(const Session& session) {
+  return session.outbound_if_any() == nullptr ? 0 : session.outbound_if_any()->sent();
+}
+
+}  // namespace
+
+// --- how replays begin, rest and end ---
+
+RetainedReplay::Plan RetainedReplay::PlanFor(const Session& session, std::string_view filter,
+                                             const routing::SubscriptionOptions& options,
+                                             bool existed, bool changed) {
   if (filter.starts_with("$share/"))
-    return;  // [MQTT-3.3.1-9] does not hold for shared subscriptions (4.8.2)
-  if (options.retain_handling == 2 || (options.retain_handling == 1 && existed)) return;
-  const bool own = SysTopics::IsAbout(filter);
-  if (own && state_.ports.sys == nullptr) return;
+    return Plan::kNone;  // [MQTT-3.3.1-9] does not hold for shared subscriptions (4.8.2)
+  if (SysTopics::IsAbout(filter) && state_.ports.sys == nullptr) return Plan::kNone;
+  const bool asked = options.retain_handling == 0 || (options.retain_handling == 1 && !existed);
+  // Other options begin it anew: their record replaces its mark.
+  const bool under_way = existed && IsUnderWay(session, filter);
+  if (!asked && !(changed && under_way)) return Plan::kNone;
+  return Stores(session) && (under_way || MayMatch(filter)) ? Plan::kMarked : Plan::kInMemory;
+}
+
+bool RetainedReplay::Stores(const Session& session) const {
+  return session.recorded() && state_.ClusterVersion() >= kMarksFromVersion;
+}
+
+bool RetainedReplay::IsUnderWay(const Session& session, std::string_view filter) const {
+  const auto found = of_session_.find(session.token());
+  if (found != of_session_.end() && found->second->newest.contains(AsAbsl(filter))) return true;
+  // Start() takes them from there, so this is searched for one SUBSCRIBE of a connection.
+  const session::QueueNotes* const notes = session.notes_if_any();
+  return notes != nullptr && std::any_of(notes->replays.begin(), notes->replays.end(),
+                                         [&](const auto& mark) { return mark.filter == filter; });
+}
+
+// Most devices subscribe to a topic of their own, under which nothing is retained.
+bool RetainedReplay::MayMatch(std::string_view filter) {
+  if (routing::HasWildcard(filter) || SysTopics::IsAbout(filter)) return true;
+  found_.clear();
+  const RetainedReader::Result result =
+      state_.ports.retained->Open(filter, state_.ports.wake)->Read(state_.now, 1, &found_);
+  return result != RetainedReader::Result::kDone || !found_.empty();
+}
+
+void RetainedReplay::Start(Session& session, std::string_view filter, Plan plan, uint64_t suback) {
+  if (plan == Plan::kNone) return;
+  Add(&WaitingOf(session),
+      {.mark = {std::string(filter), {}}, .suback = suback, .marked = plan == Plan::kMarked});
+}
+
+RetainedReplay::Waiting& RetainedReplay::WaitingOf(Session& session) {
   const auto [found, added] = of_session_.try_emplace(session.token());
-  if (added) {
-    found->second = waiting_.emplace(waiting_.end());
-    found->second->session = {session.slot(), session.token()};
-  }
+  if (added) found->second = waiting_.emplace(waiting_.end());
   Waiting& waiting = *found->second;
-  waiting.newest[std::string(filter)] = ++number_;
-  waiting.replays.push_back(
-      {std::string(filter), options, suback, number_,
-       own ? nullptr : state_.ports.retained->Open(filter, state_.ports.wake)});
+  const Connection& connection = state_.connections[session.connection];
+  if (!added && waiting.connection.slot == connection.slot &&
+      waiting.connection.generation == connection.generation)
+    return waiting;
+  Suspend(&waiting, session);
+  waiting.session = {session.slot(), session.token()};
+  waiting.connection = {connection.slot, connection.generation};
+  waiting.spent = SentTo(session);
+  if (session.notes_if_any() == nullptr) return waiting;
+  for (session::ReplayMark& mark : std::exchange(session.notes().replays, {})) {
+    const bool begun = !mark.after.empty();
+    Add(&waiting, {.mark = std::move(mark), .marked = Stores(session), .repeating = begun});
+  }
+  return waiting;
+}
+
+void RetainedReplay::Add(Waiting* waiting, Replay replay) {
+  waiting->newest[replay.mark.filter] = replay.number = ++number_;
+  waiting->replays.push_back(std::move(replay));
   // Whoever asks for the same again and again has what it asked for before waiting in between.
-  if (waiting.replays.size() < 2 * waiting.newest.size() + kFilters) return;
-  std::erase_if(waiting.replays, [&](const Replay& replay) {
-    return waiting.newest.at(replay.filter) != replay.number;
+  if (waiting->replays.size() < 2 * waiting->newest.size() + kFilters) return;
+  std::erase_if(waiting->replays, [&](const Replay& each) {
+    return waiting->newest.at(each.mark.filter) != each.number;
   });
 }
 
-bool RetainedReplay::Run() {
+void RetainedReplay::Suspend(Waiting* waiting, Session& session) {
+  for (Replay& replay : waiting->replays) {
+    if (waiting->newest.at(replay.mark.filter) != replay.number) continue;
+    if (replay.unmarked > 0) Store(session, replay, /*over=*/false);
+    if (OptionsOf(session, replay.mark.filter))
+      session.notes().replays.push_back(std::move(replay.mark));
+  }
+  waiting->replays.clear();
+  waiting->newest.clear();
+}
+
+std::optional<routing::SubscriptionOptions> RetainedReplay::OptionsOf(
+    const Session& session, std::string_view filter) const {
+  const auto found = session.subscriptions.find(state_.subscriptions.Find(filter));
+  if (found == session.subscriptions.end()) return std::nullopt;
+  return state_.subscriptions.options(found->second);
+}
+
+void RetainedReplay::Store(const Session& session, const Replay& replay, bool over) {
+  if (!replay.marked) return;
+  const auto options = OptionsOf(session, replay.mark.filter);
+  if (!options) return;
+  session::Subscribed record{replay.mark.filter, *options};
+  if (!over) record.replay_after = replay.mark.after;
+  state_.Record(session, record, nullptr);
+}
+
+// --- their turns ---
+
+bool RetainedReplay::RunSome() {
+  for (const SessionRef& ref : deliverer_.TakeResumed()) {
+    Session* const session = state_.sessions.Find(ref);
+    if (session != nullptr && session->connected()) WaitingOf(*session);
+  }
   bool more = false;
   for (size_t sessions = waiting_.size(); sessions > 0; --sessions) {
     if (left_ <= 0) return true;
@@ -47,13 +149,21 @@ bool RetainedReplay::Run() {
 }
 
 RetainedReplay::Progress RetainedReplay::Serve(Waiting* waiting, int64_t* steps) {
+  Session* const session = state_.sessions.Find(waiting->session);
+  if (session == nullptr) return Progress::kDone;
+  if (!session->connected()) {
+    Suspend(waiting, *session);
+    return Progress::kDone;
+  }
+  WaitingOf(*session);  // its connection may have been taken over
   while (!waiting->replays.empty()) {
     if (*steps <= 0) return Progress::kMore;
     Replay& replay = waiting->replays.front();
-    const auto newest = waiting->newest.find(replay.filter);
+    const auto newest = waiting->newest.find(replay.mark.filter);
     if (newest->second == replay.number) {
-      const Progress progress = Slice(waiting->session, &replay, steps);
+      const Progress progress = Slice(waiting, *session, &replay, steps);
       if (progress != Progress::kDone) return progress;
+      Store(*session, replay, /*over=*/true);
       waiting->newest.erase(newest);
     }
     waiting->replays.pop_front();
@@ -62,43 +172,74 @@ RetainedReplay::Progress RetainedReplay::Serve(Waiting* waiting, int64_t* steps)
   return Progress::kDone;
 }
 
-RetainedReplay::Progress RetainedReplay::Slice(const SessionRef& ref, Replay* replay,
+RetainedReplay::Progress RetainedReplay::Slice(Waiting* waiting, Session& session, Replay* replay,
                                                int64_t* steps) {
-  session::Session* session = state_.sessions.Find(ref);
-  if (session == nullptr) return Progress::kDone;
-  const routing::FilterId filter = state_.subscriptions.Find(replay->filter);
-  if (filter == routing::kNoFilter || !session->subscriptions.contains(filter))
-    return Progress::kDone;
-  if (!session->connected()) return Progress::kDone;
-  if (session->has_queued()) return Progress::kWait;
-  const Connection& connection = state_.connections[session->connection];
-  if (connection.state != Connection::State::kServing || !HasRoom(connection, state_.limits))
+  const std::string& filter = replay->mark.filter;
+  const auto options = OptionsOf(session, filter);
+  if (!options) return Progress::kDone;
+  const Connection* const connection = ServingConnection(state_.connections, session);
+  if (connection == nullptr || !state_.Serves(session)) return Progress::kWait;
+  if (connection->held != nullptr && connection->held->Waits(replay->suback))
     return Progress::kWait;
-  if (connection.held != nullptr && connection.held->Waits(replay->suback)) return Progress::kWait;
-  const uint32_t identifier = replay->options.identifier;
-  const std::span<const uint32_t> ids =
-      identifier == 0 ? std::span<const uint32_t>{} : std::span(&identifier, 1);
-  if (replay->reader == nullptr) {
-    replay->reader = state_.ports.sys->Open(replay->filter);
-    *steps -= static_cast<int64_t>(replay->reader->examined());
-  }
-  // What waits costs nothing: else a turn of those only would be followed by the next at once. One
-  // message at a time, so that no more than one ever waits in the session's queue for this.
+  if (options->qos != Qos::kAtMostOnce && session.recorded() && state_.ports.store->full())
+    return Progress::kWait;
+  // What waits costs nothing: else a turn of those only would be followed by the next at once. A
+  // message is read when it can be given, so that no newer one of its topic comes in between.
   while (*steps > 0) {
+    if (!HasTurn(waiting, session)) return Progress::kWait;
+    if (replay->reader == nullptr) {
+      const bool own = SysTopics::IsAbout(filter);
+      if (own && state_.ports.sys == nullptr) return Progress::kDone;
+      replay->reader = own ? state_.ports.sys->Open(filter)
+                           : state_.ports.retained->Open(filter, state_.ports.wake);
+      *steps -= static_cast<int64_t>(replay->reader->examined());
+    }
     found_.clear();
     const size_t before = replay->reader->examined();
     const RetainedReader::Result result = replay->reader->Read(state_.now, 1, &found_);
     *steps -= static_cast<int64_t>(replay->reader->examined() - before + found_.size());
-    for (const mqtt::MessagePtr& message : found_) {
-      if (replay->options.no_local && message->publisher() == session->token()) continue;
-      Publication publication{message};
-      deliverer_.Offer(&publication, *session, replay->options.qos, true, ids);
-    }
+    if (!found_.empty() && Offer(session, *options, found_.front(), replay))
+      waiting->spent = std::min(waiting->spent + kSentAReplayTurn, SentTo(session));
     if (result == RetainedReader::Result::kDone) return Progress::kDone;
     if (result == RetainedReader::Result::kPending) return Progress::kWait;
-    if (session->has_queued() || !HasRoom(connection, state_.limits)) return Progress::kWait;
   }
   return Progress::kMore;
+}
+
+// Half of each bound is left to live messages.
+bool RetainedReplay::HasTurn(Waiting* waiting, const Session& session) const {
+  const Limits& limits = state_.limits;
+  const Connection& connection = state_.connections[session.connection];
+  if (!session.has_queued() && HasRoom(connection, limits)) {
+    waiting->spent = SentTo(session);
+    return true;
+  }
+  if (SentTo(session) < waiting->spent + kSentAReplayTurn) return false;
+  const session::QueueBounds bounds = session.Bounds(limits);
+  const uint64_t allowance = limits.max_output_bytes / 2;
+  return session.waiting_messages() < bounds.messages / 2 &&
+         session.held_bytes() < bounds.bytes / 2 &&
+         session.RoomFor(limits.max_output_bytes, limits) != session::Room::kFullTotal &&
+         MayBuffer(session, connection, 0, allowance) &&
+         MayBuffer(session, connection, UINT64_MAX, allowance);
+}
+
+bool RetainedReplay::Offer(Session& session, const routing::SubscriptionOptions& options,
+                           const mqtt::MessagePtr& message, Replay* replay) {
+  replay->repeating = replay->repeating && routing::EncodeRetainedKey(message->topic()) <=
+                                               routing::EncodeRetainedKey(replay->mark.after);
+  if (replay->repeating && std::min(message->qos(), options.qos) != Qos::kAtMostOnce) return false;
+  if (options.no_local && message->publisher() == session.token()) return false;
+  Publication publication{message};
+  deliverer_.Offer(&publication, session, options.qos, true,
+                   std::span(&options.identifier, options.identifier == 0 ? 0 : 1));
+  if (replay->repeating) return true;
+  replay->mark.after = message->topic();
+  if (++replay->unmarked == kMarkEvery) {
+    replay->unmarked = 0;
+    Store(session, *replay, /*over=*/false);
+  }
+  return true;
 }
 
 }  // namespace skein::shard

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "broker/dispatch/retained_order.h"
 #include "broker/shard/tracing.h"
 
 namespace skein::shard {
@@ -14,6 +15,7 @@ void SessionManager::GoOffline(Session& session, bool want_will) {
   session.connection = Session::kOffline;
   if (!want_will) session.will.reset();
   if (!session.durable()) return End(session, {});
+  NoteUnloaded(session);
   stored_.Unload(&session);
   state_.Review(session);
   session.expires_at = ExpiryOf(session, state_.now);
@@ -127,7 +129,9 @@ Session& SessionManager::Restore(const session::SessionImage& image) {
     session.stored.holes =
         image.last_sequence + 1 > session.stored.oldest + image.queued_messages ? 1 : 0;
     state_.NoteSweep(0, 0);
+    session.notes().retained.AddAll();
   }
+  if (!image.replays.empty()) session.notes().replays = image.replays;
   for (const session::InboundTaken& taken : image.inbound)
     session.inbound().Restore(taken);
   if (!image.user_name.empty()) {

@@ -56,7 +56,7 @@ void SubscribeHandler::OnSubscribe(Connection& connection, const mqtt::Frame& fr
                      connection.version, &bytes);
   const uint64_t suback = promises_.Reply(connection, gate, bytes);
   for (const Granted& each : granted)
-    replay_.Start(session, each.entry.filter, each.options, each.existed, suback);
+    replay_.Start(session, each.filter, each.replay, suback);
 }
 
 ReasonCode SubscribeHandler::Subscribe(Session& session, const mqtt::SubscribeEntry& entry,
@@ -107,13 +107,17 @@ ReasonCode SubscribeHandler::Subscribe(Session& session, const mqtt::SubscribeEn
   // Also for a filter that was known: the one who brought it may still be waiting for the other
   // shards, or for the disk.
   gate->routes = state_.route_sequence + 1;
-  if (changed) {
-    ++state_.subscription_epoch;
+  if (changed) ++state_.subscription_epoch;
+  const RetainedReplay::Plan replay =
+      replay_.PlanFor(session, entry.filter, options, existed, changed);
+  if (replay == RetainedReplay::Plan::kMarked) {
+    state_.Record(session, session::Subscribed{entry.filter, options, std::string()}, gate);
+  } else if (changed) {
     state_.Record(session, session::Subscribed{entry.filter, options}, gate);
   } else if (session.recorded()) {
     gate->lsn = state_.last_lsn;
   }
-  granted->push_back({entry, options, existed});
+  granted->push_back({entry.filter, replay});
   return static_cast<ReasonCode>(entry.qos);
 }
 

@@ -37,9 +37,8 @@ class SubscribeHandler {
  private:
   // Of a SUBSCRIBE: what was granted.
   struct Granted {
-    mqtt::SubscribeEntry entry;
-    routing::SubscriptionOptions options;
-    bool existed;
+    std::string_view filter;
+    RetainedReplay::Plan replay;
   };
 
   // The bound that the filter is beyond by itself, if any.

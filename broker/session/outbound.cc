@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "broker/session/retained_topics.h"
+
 namespace skein::session {
 namespace {
 
@@ -98,7 +100,8 @@ Outbound::AckResult Outbound::OnPubrec(PacketId id, bool error, Finished* finish
     return AckResult::kOk;
   }
   entry->state = State::kReleased;  // also on a repeated PUBREC: PUBREL is sent again
-  entry->delivery.message = mqtt::MessagePtr();
+  const mqtt::MessagePtr message = std::move(entry->delivery.message);
+  if (message && message->retain()) entry->retained_topic = TopicHash(message->topic());
   return AckResult::kOk;
 }
 
@@ -108,6 +111,56 @@ Outbound::AckResult Outbound::OnPubcomp(PacketId id, Finished* finished) {
   if (entry->state != State::kReleased) return AckResult::kMismatch;
   *finished = Finish(entry);
   return AckResult::kOk;
+}
+
+bool Outbound::RetainedInFlight(std::string_view topic, Qos least) const {
+  for (size_t i = 0; i < window_.size(); ++i) {
+    const InFlight& entry = window_[i];
+    if (entry.delivery.qos < least || entry.state == State::kDone) continue;
+    const mqtt::MessagePtr& message = entry.delivery.message;
+    if (message ? message->retain() && message->topic() == topic
+                : entry.retained_topic != 0 && entry.retained_topic == TopicHash(topic))
+      return true;
+  }
+  return false;
+}
+
+std::vector<uint32_t> Outbound::RetainedTopicsInFlight() const {
+  std::vector<uint32_t> hashes;
+  for (size_t i = 0; i < window_.size(); ++i) {
+    const InFlight& entry = window_[i];
+    const mqtt::MessagePtr& message = entry.delivery.message;
+    if (message && message->retain()) hashes.push_back(TopicHash(message->topic()));
+    if (entry.state == State::kReleased && entry.retained_topic != 0)
+      hashes.push_back(entry.retained_topic);
+  }
+  return hashes;
+}
+
+void Outbound::Buffer(Delivery delivery) {
+  if (buffer_ == nullptr) buffer_ = std::make_unique<Qos0Buffer>();
+  buffer_->Add(std::move(delivery));
+  ++qos0_;
+}
+
+std::unique_ptr<Qos0Buffer> Outbound::TakeBuffer() {
+  if (buffer_ == nullptr) return nullptr;
+  qos0_ -= static_cast<uint32_t>(buffer_->size());
+  unbuffered_ += buffer_->size();
+  return std::move(buffer_);
+}
+
+void Outbound::LowerToQos0(Delivery* delivery) {
+  if (std::exchange(delivery->qos, Qos::kAtMostOnce) != Qos::kAtMostOnce) ++qos0_;
+}
+
+bool Outbound::FinishQos0(size_t unwritten, Finished* finished) {
+  if (window_.size() <= unwritten || next_to_send_ == first_ ||
+      window_.front().delivery.qos != Qos::kAtMostOnce)
+    return false;
+  --qos0_;
+  *finished = Finish(&window_.front());
+  return true;
 }
 
 void Outbound::Enqueue(Delivery delivery) {

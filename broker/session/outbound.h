@@ -8,12 +8,14 @@
 #pragma once
 
 #include <cstdint>
+#include <memory>
 #include <string_view>
 #include <vector>
 
 #include "broker/base/ring.h"
 #include "broker/base/types.h"
 #include "broker/session/delivery.h"
+#include "broker/session/qos0_buffer.h"
 
 namespace skein::session {
 
@@ -51,6 +53,7 @@ class Outbound {
     Delivery delivery;
     PacketId id = 0;
     State state = State::kDone;
+    uint32_t retained_topic = 0;  // kReleased: the TopicHash() of a message that was retained
   };
   enum class AckResult : uint8_t {
     kOk,
@@ -77,7 +80,7 @@ class Outbound {
   bool WindowOpen(size_t window) const {
     return outstanding_ < window && next_to_send_ == End() && window_.size() < kMaxSpan;
   }
-  // Assigns a packet id and puts the message in flight. Needs WindowOpen() and qos > 0.
+  // Assigns a packet id and puts the message in flight. Needs WindowOpen().
   InFlight& Send(Delivery delivery);
 
   // Each sets *finished on kOk if the handshake is over by it; else it stays as it is.
@@ -98,6 +101,29 @@ class Outbound {
   // Puts back what was in flight on an earlier connection, to be sent again; ids in the order they
   // were sent, before anything new is sent.
   void Restore(Delivery delivery, PacketId id, State state);
+
+  // A retained message of the topic is in flight with at least this QoS.
+  bool RetainedInFlight(std::string_view topic, Qos least) const;
+  // The TopicHash() of each.
+  std::vector<uint32_t> RetainedTopicsInFlight() const;
+  // How many messages have left the queue and the buffer for the client.
+  uint64_t sent() const { return End() + unbuffered_; }
+
+  // --- QoS 0 ---
+  // In the buffer, or in the window.
+  bool has_qos0() const { return qos0_ > 0; }
+  void Buffer(Delivery delivery);
+  Qos0Buffer::Bytes buffered() const {
+    return buffer_ == nullptr ? Qos0Buffer::Bytes() : buffer_->bytes();
+  }
+  // Null: it is empty.
+  std::unique_ptr<Qos0Buffer> TakeBuffer();
+  // A delivery that is in the window, or about to be, goes out with QoS 0. Nobody acknowledges it:
+  // it stays while an older one may have to be sent again, and then follows that one again.
+  void LowerToQos0(Delivery* delivery);
+  // Finishes such an entry if it is the oldest. unwritten: so many of the newest entries are not in
+  // the output yet.
+  bool FinishQos0(size_t unwritten, Finished* finished);
 
   // --- the queue behind it ---
   bool queue_empty() const { return queue_.empty(); }
@@ -156,11 +182,14 @@ class Outbound {
 
   Ring<InFlight> window_;  // consecutive ids; the first one is not kDone
   Ring<Delivery> queue_;
+  std::unique_ptr<Qos0Buffer> buffer_;
   QueueBudget* budget_;
   uint64_t bytes_ = 0;
   uint64_t queued_bytes_ = 0;
   uint64_t first_ = 0;         // ordinal of the window's first entry
   uint64_t next_to_send_ = 0;  // ordinal: entries before it were sent on this connection
+  uint64_t unbuffered_ = 0;
+  uint32_t qos0_ = 0;
   uint32_t unfinished_ = 0;
   uint32_t outstanding_ = 0;  // unfinished ones before next_to_send_
   PacketId next_id_ = 1;

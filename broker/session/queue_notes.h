@@ -1,14 +1,17 @@
-// What is known of a queue that has met a bound, or has messages that expire.
+// What is known of a queue that has met a bound, or has messages that expire or are retained.
 //
-// Purpose: few sessions need this, so a session makes it at its first use. None of it is stored: it
+// Purpose: few sessions need this, so a session makes it at its first use. But for the replays, it
 // begins anew when the session is loaded. Thread: confined to the session's shard.
 #pragma once
 
 #include <algorithm>
 #include <cstdint>
+#include <vector>
 
 #include "broker/base/stats.h"
 #include "broker/base/types.h"
+#include "broker/session/retained_topics.h"
+#include "broker/session/store.h"
 
 namespace skein::session {
 
@@ -34,6 +37,9 @@ struct QueueExpiry {
 struct QueueNotes {
   QueueExpiry expiry;
   TimeMs next_sweep = 0;  // expired messages are not looked for before then
+
+  RetainedTopics retained;
+  std::vector<ReplayMark> replays;  // that go on when the client is back
 
   // The queue gives way at the node's quota: it may hold so many bytes.
   uint64_t cap = UINT64_MAX;

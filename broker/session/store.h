@@ -74,12 +74,14 @@ struct Ended {};
 struct Subscribed {
   std::string_view filter;  // as in SUBSCRIBE
   routing::SubscriptionOptions options;
+  // See ReplayMark; none: its retained replay is over. From cluster version 2 on.
+  std::optional<std::string> replay_after = {};
 };
 struct Unsubscribed {
   std::string_view filter;
 };
 // A message entered the session's queue; sequences ascend. packet_id: it was sent with it at once,
-// 0 = it waits.
+// 0 = it waits. qos is 1 for a QoS 0 message that waits behind a retained one of its topic.
 struct Enqueued {
   uint64_t sequence = 0;
   mqtt::MessagePtr message;
@@ -128,6 +130,12 @@ using RecordBody =
                  Released, Completed, DroppedOldest, InboundTaken, InboundReleased>;
 
 // --- the state that follows ----------------------------------------------------------------------
+// A retained replay that is not over.
+struct ReplayMark {
+  std::string filter;
+  std::string after;  // the session has the topics up to this one; empty: none
+};
+
 // What the store tells of a session. Its queue stays there.
 struct SessionImage {
   SessionKey key;
@@ -141,6 +149,7 @@ struct SessionImage {
   std::optional<WillRecord> will;
   TimeMs will_due = kNever;
   std::vector<std::pair<std::string, routing::SubscriptionOptions>> subscriptions;
+  std::vector<ReplayMark> replays;
   std::vector<InboundTaken> inbound;
   // The queue, sent and waiting: from which sequence on, the highest so far, how many, what they
   // cost. last_sent: no waiting message has a lower sequence; 0 = none was sent.

@@ -268,8 +268,9 @@ constexpr Field kKeys[] = {
         "limits.server_keep_alive", Unit::kSeconds, {0, UINT16_MAX},
         "Keep alive imposed on a client that asks for more or for none; 0 leaves the client's."),
     Number<&Limits::max_output_bytes>("limits.max_output_bytes", Unit::kBytes, {4 * kKiB, kGiB},
-                                      "Output waiting for one connection. Beyond: QoS 0 is "
-                                      "dropped, QoS 1 and 2 wait in the queue."),
+                                      "Output waiting for one connection. Beyond: QoS 1 and 2 wait "
+                                      "in the queue. As much QoS 0 again waits, or 32 times as "
+                                      "much in messages above 64 KiB; the rest is dropped."),
     Number<&Limits::receive_maximum>(
         "limits.receive_maximum", Unit::kCount, {1, UINT16_MAX},
         "Unacknowledged QoS 1 and 2 PUBLISH from one client. Beyond: DISCONNECT 0x93."),

@@ -41,10 +41,13 @@ struct Apply {
   bool operator()(const session::Ended&) const { return false; }
   bool operator()(const session::Subscribed& record) const {
     session.subscriptions[std::string(record.filter)] = record.options;
+    session.replays.erase(std::string(record.filter));
+    if (record.replay_after) session.replays.emplace(record.filter, *record.replay_after);
     return true;
   }
   bool operator()(const session::Unsubscribed& record) const {
     session.subscriptions.erase(std::string(record.filter));
+    session.replays.erase(std::string(record.filter));
     return true;
   }
   bool operator()(const session::Enqueued& record) const {
@@ -107,6 +110,8 @@ bool ApplyRecord(const session::RecordBody& body, MemorySession* session) {
 SessionImage Describe(const MemorySession& session) {
   SessionImage image = session.image;
   image.subscriptions.assign(session.subscriptions.begin(), session.subscriptions.end());
+  for (const auto& [filter, after] : session.replays)
+    image.replays.push_back({filter, after});
   image.first_sequence =
       session.queue.empty() ? image.last_sequence + 1 : session.queue.begin()->first;
   image.last_sent = 0;

@@ -27,13 +27,16 @@ skein_test(shard_test
     peer_links_test.cc
     presence_test.cc
     promises_test.cc
+    qos0_room_test.cc
     queue_expiry_test.cc
     queue_quota_test.cc
     queue_refusal_test.cc
     queue_scene.cc
     rate_test.cc
     relay_test.cc
+    retained_order_test.cc
     retained_pace_test.cc
+    retained_resume_test.cc
     route_scan_test.cc
     session_user_test.cc
     share_picker_test.cc

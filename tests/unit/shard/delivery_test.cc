@@ -209,13 +209,14 @@ TEST(DeliveryTest, ASlowReader) {
     s sleeps
     p> connect
     p< connack
-    p> publish - t bytes:1900 + publish - t bytes:1900 + publish - t lost
+    p> publish - t bytes:1900 + publish - t bytes:1900 + publish - t bytes:2000 + publish - t lost
     p> publish 1 t kept q1 + publish 2 t too q1
     p< puback 1
     p< puback 2
     s wakes
     s< publish t bytes:1900
     s< publish t bytes:1900
+    s< publish t bytes:2000
     s< publish t kept q1 #1
     s< publish t too q1 #2
   )");

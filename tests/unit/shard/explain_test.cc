@@ -69,6 +69,36 @@ TEST(ExplainTest, WhoeverMatchesIsNamed) {
   EXPECT_THAT(Rows(Ask(&t.node(), About("t"))), ElementsAre("b #: deliver"));
 }
 
+TEST(ExplainTest, Qos0ThatWouldWait) {
+  NodeOptions options;
+  options.limits.max_output_bytes = 1'000;
+  Transcript t(options);
+  t.Play(R"(
+    a> connect id=a keep expiry=100
+    a< connack
+    a> subscribe 1 t/+ q1
+    a< suback 1 0x01
+    a drops
+    b> connect id=b
+    b< connack
+    b> subscribe 1 t/+
+    b< suback 1 0x00
+    b sleeps
+    p> connect
+    p< connack
+    p> publish 1 t/x bytes:1000 q1 retain
+    p< puback 1
+  )");
+  ExplainQuery query = About("t/x", Qos::kAtMostOnce);
+  EXPECT_THAT(Rows(Ask(&t.node(), query)), UnorderedElementsAre("a t/+: drop", "b t/+: queue"));
+  query.retain = true;
+  EXPECT_THAT(Rows(Ask(&t.node(), query)), UnorderedElementsAre("a t/+: queue", "b t/+: queue"));
+  EXPECT_THAT(Why(Ask(&t.node(), query), "a"), HasSubstr("older retained message"));
+  t.Play("p> publish - t/y bytes:1000");
+  query.topic = "t/y";
+  EXPECT_THAT(Rows(Ask(&t.node(), query)), UnorderedElementsAre("a t/+: drop", "b t/+: drop"));
+}
+
 TEST(ExplainTest, NothingIsDoneByIt) {
   Transcript t;
   t.Play(R"(
