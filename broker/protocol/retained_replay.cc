@@ -33,9 +33,8 @@ RetainedReplay::Plan RetainedReplay::PlanFor(const Session& session, std::string
   if (SysTopics::IsAbout(filter) && state_.ports.sys == nullptr) return Plan::kNone;
   const bool asked = options.retain_handling == 0 || (options.retain_handling == 1 && !existed);
   // Other options begin it anew: their record replaces its mark.
-  const bool under_way = existed && IsUnderWay(session, filter);
-  if (!asked && !(changed && under_way)) return Plan::kNone;
-  return Stores(session) && (under_way || MayMatch(filter)) ? Plan::kMarked : Plan::kInMemory;
+  if (!asked && !(existed && changed && IsUnderWay(session, filter))) return Plan::kNone;
+  return Stores(session) && MayMatch(filter) ? Plan::kMarked : Plan::kInMemory;
 }
 
 bool RetainedReplay::Stores(const Session& session) const {
@@ -51,12 +50,14 @@ bool RetainedReplay::IsUnderWay(const Session& session, std::string_view filter)
                                          [&](const auto& mark) { return mark.filter == filter; });
 }
 
-// Most devices subscribe to a topic of their own, under which nothing is retained.
+// Most devices subscribe to topics of their own, under which nothing is retained. A look costs less
+// than the records that set and clear a mark.
 bool RetainedReplay::MayMatch(std::string_view filter) {
-  if (routing::HasWildcard(filter) || SysTopics::IsAbout(filter)) return true;
+  if (SysTopics::IsAbout(filter) || (left_ <= 0 && routing::HasWildcard(filter))) return true;
   found_.clear();
-  const RetainedReader::Result result =
-      state_.ports.retained->Open(filter, state_.ports.wake)->Read(state_.now, 1, &found_);
+  const auto reader = state_.ports.retained->Open(filter, state_.ports.wake);
+  const RetainedReader::Result result = reader->Read(state_.now, 1, &found_);
+  left_ -= static_cast<int64_t>(reader->examined()) + 1;
   return result != RetainedReader::Result::kDone || !found_.empty();
 }
 

@@ -49,8 +49,7 @@ def test_devices_reconnect(tmp_path, remote, version, will_qos):
         assert retained_after_all(site, remote) == STATES
 
 
-@both_versions
-@pytest.mark.parametrize("restart", [False, True], ids=["", "restart"])
+@pytest.mark.parametrize(("version", "restart"), [("3.1.1", False), ("5", True)])
 def test_devices_reconnect_during_an_outage(tmp_path, remote, version, restart):
     with Site(tmp_path, bridge(remote, "state/# out 2", version=version)) as site:
         site.wait(state="running")

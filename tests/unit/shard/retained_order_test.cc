@@ -232,7 +232,7 @@ TEST(RetainedOrderTest, AShardThatDeliversAValueOfAnotherNodeDoesNotReplayTheOld
     p> connect id=p at=0
     p< connack
     p> publish 1 a old q1 retain
-    p< puback 1
+    p< puback 1 0x10
     s> connect at=3 id=)" +
                 id + R"(
     s< connack

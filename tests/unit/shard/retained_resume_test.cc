@@ -79,7 +79,7 @@ TEST(RetainedResumeTest, AfterACrashFromWhereTheClientLeft) {
 TEST(RetainedResumeTest, AfterACrashWithTheClientConnectedItRepeats) {
   Transcript t;
   BeginReplay(t);
-  t.Play("crash\ns< closed");
+  t.Play("crash");
   EXPECT_EQ(t.PlayAndCount("s> connect keep expiry=1000")["s"], 1 + 2 + 4);
 }
 
@@ -92,6 +92,14 @@ TEST(RetainedResumeTest, ClusterVersion1StoresNoMark) {
   EXPECT_EQ(t.PlayAndCount("s> connect keep expiry=1000")["s"], 1 + 2);
 }
 
+TEST(RetainedResumeTest, AFilterUnderWhichNothingIsRetainedCostsOneRecord) {
+  Transcript t;
+  t.Play("s> connect keep expiry=1000\ns< connack\ns> publish - other x retain");
+  const session::Lsn before = t.node().core().state().last_lsn;
+  t.Play("s> subscribe 1 r/# q1\ns< suback 1 0x01\ns> subscribe 2 r/# q1\ns< suback 2 0x01");
+  EXPECT_EQ(t.node().core().state().last_lsn, before + 1);
+}
+
 TEST(RetainedResumeTest, NotAfterUnsubscribe) {
   Transcript t;
   BeginReplay(t);
@@ -102,7 +110,7 @@ TEST(RetainedResumeTest, NotAfterUnsubscribe) {
 TEST(RetainedResumeTest, ASubscribeThatAsksForNoReplayLeavesItsMark) {
   Transcript t;
   BeginReplay(t);
-  t.Play("s> subscribe 2 r/# q2 rh=1\ns< suback 2 0x02\ncrash\ns< closed");
+  t.Play("s> subscribe 2 r/# q2 rh=1\ns< suback 2 0x02\ncrash");
   EXPECT_EQ(t.PlayAndCount("s> connect keep expiry=1000")["s"], 1 + 2 + 4);
 }
 
