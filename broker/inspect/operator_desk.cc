@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "broker/dispatch/queue_fullness.h"
+#include "broker/forwarding/room_check.h"
 
 namespace skein::shard {
 namespace {
@@ -40,19 +40,11 @@ OperatorDesk::Result OperatorDesk::EndSession(std::string_view client_id, sessio
 
 std::shared_ptr<OperatorDesk::Sent> OperatorDesk::Publish(const mqtt::MessagePtr& message) {
   auto sent = std::make_shared<Sent>();
-  if (!Admits(message->topic())) {
-    sent->refused = true;
-    return sent;
-  }
-  if (state_.tight && message->qos() > Qos::kAtMostOnce) {
-    const routing::Fullness fullness = dispatcher_.FullnessFor(message->topic(), message->cost());
-    sent->refused = routing::Refuses(fullness);
-    if (sent->refused) {
-      state_.stats.Drop(WhyRefused(fullness).reason);
-      state_.stats.Hit(WhyRefused(fullness).limit);
-      return sent;
-    }
-  }
+  sent->refused =
+      !Admits(message->topic()) ||
+      (state_.tight &&
+       CheckRoom(&state_, &dispatcher_, message->topic(), message->qos(), message->cost()).refused);
+  if (sent->refused) return sent;
   Gate gate;
   const bool waits = message->qos() > Qos::kAtMostOnce || message->retain();
   const Dispatcher::Outcome outcome = dispatcher_.Publish(message, waits ? &gate : nullptr);

@@ -1,13 +1,12 @@
 #include "broker/protocol/publish_handler.h"
 
 #include <algorithm>
-#include <optional>
 #include <string>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "broker/auth/topic_rules.h"
-#include "broker/dispatch/queue_fullness.h"
+#include "broker/forwarding/room_check.h"
 #include "broker/mqtt/utf8.h"
 #include "broker/shard/tracing.h"
 
@@ -224,21 +223,13 @@ void PublishHandler::AnswerRefused(Connection& connection, ReasonCode reason) {
 }
 
 bool PublishHandler::HasRoomFor(Connection& connection, Session& session) {
-  std::optional<FullQueue> full;
-  if (state_.pressure == Pressure::kNoPublishes) {
-    full = FullQueue{DropReason::kClientMemory, LimitHit::kMaxClientMemory};
-  } else if (publish_.qos > Qos::kAtMostOnce) {
-    constexpr size_t kHead = 128;  // what Message::cost() adds, about
-    const routing::Fullness fullness = dispatcher_.FullnessFor(
-        publish_.topic, publish_.topic.size() + publish_.payload.size() + kHead);
-    if (fullness == routing::Fullness::kNearly) rates_.Throttle(connection);
-    if (routing::Refuses(fullness)) full = WhyRefused(fullness);
-  }
-  if (!full) return true;
-  state_.stats.Drop(full->reason);
-  state_.stats.Hit(full->limit);
+  constexpr size_t kHead = 128;  // what Message::cost() adds, about
+  const RoomVerdict room = CheckRoom(&state_, &dispatcher_, publish_.topic, publish_.qos,
+                                     publish_.topic.size() + publish_.payload.size() + kHead);
+  if (room.nearly_full) rates_.Throttle(connection);
+  if (!room.refused) return true;
   if (state_.tracer.on()) [[unlikely]]
-    Trace(connection, session, trace::Step::kDropped, DropText(full->reason));
+    Trace(connection, session, trace::Step::kDropped, DropText(*room.refused));
   if (publish_.qos != Qos::kAtMostOnce) RefuseForNow(connection, session);
   return false;
 }

@@ -5,6 +5,7 @@
 #include <ostream>
 #include <vector>
 
+#include "absl/strings/str_join.h"
 #include "cmd/skeinmqctl/table.h"
 
 namespace skein::ctl {
@@ -50,11 +51,14 @@ void PrintRisks(const Json& json, std::ostream& out) {
   tell("coordinator_error", "NO FAILOVER until the coordinator is back: ", "");
 }
 
+std::string JoinTexts(const Json& list, const char* between) {
+  return absl::StrJoin(list, between, [](std::string* out, const Json& each) {
+    out->append(each.is_string() ? each.get<std::string>() : "?");
+  });
+}
+
 void PrintUnfinalized(const Json& json, std::ostream& out) {
-  std::string waiting;
-  for (const Json& feature : json.value("waiting_for_finalize", Json::array()))
-    waiting +=
-        (waiting.empty() ? "" : ", ") + (feature.is_string() ? feature.get<std::string>() : "?");
+  const std::string waiting = JoinTexts(json.value("waiting_for_finalize", Json::array()), ", ");
   if (waiting.empty()) return;
   const std::string blocked = TextOf(json, "finalize_blocked");
   out << "\nNOT FINALIZED: these wait for cluster version "
@@ -114,9 +118,7 @@ bool PrintPartitions(const Json& json, std::ostream& out, std::ostream& /*err*/)
   if (partitions == nullptr) return false;
   std::vector<Row> rows = {{"PARTITION", "EPOCH", "NODE", "COPIES"}};
   for (const Json& row : *partitions) {
-    std::string copies;
-    for (const Json& node : row.value("copies", Json::array()))
-      copies += (copies.empty() ? "" : " ") + (node.is_string() ? node.get<std::string>() : "?");
+    const std::string copies = JoinTexts(row.value("copies", Json::array()), " ");
     rows.push_back({TextOf(row, "partition"), TextOf(row, "epoch"), TextOf(row, "node"), copies});
   }
   PrintRows(rows, out);
