@@ -1,12 +1,16 @@
 #include "cmd/skeinmqd/ban_book.h"
 
+#include <algorithm>
 #include <array>
 #include <nlohmann/json.hpp>
 #include <optional>
 #include <semaphore>
+#include <set>
+#include <tuple>
 #include <utility>
 #include <vector>
 
+#include "absl/numeric/int128.h"
 #include "absl/strings/escaping.h"
 #include "broker/base/absl_view.h"
 #include "broker/base/json_text.h"
@@ -38,15 +42,68 @@ std::optional<Name> NameOf(std::string_view topic) {
   return std::nullopt;
 }
 
-// A range with all of IPv4 in it, or all of IPv6 that is in use.
-bool BansEverybody(const Name& name) {
-  const std::optional<AddressRange> range =
-      name.kind == auth::BanKind::kAddress ? AddressRange::Parse(name.who) : std::nullopt;
-  const auto covers = [&range](std::string_view text) {
-    const AddressRange all = *AddressRange::Parse(text);
-    return range->bits() <= all.bits() && range->Contains(all.first());
-  };
-  return range && (covers("0.0.0.0/0") || covers("2000::/3"));
+absl::uint128 NumberOf(const IpBytes& address) {
+  absl::uint128 number = 0;
+  for (const uint8_t byte : address)
+    number = number << 8 | byte;
+  return number;
+}
+
+struct BannedRange {
+  absl::uint128 first;
+  absl::uint128 last;
+  std::string_view topic;
+};
+
+// In ascending order; of two that begin alike the wider one first.
+std::vector<BannedRange> RangesOf(const std::vector<mqtt::MessagePtr>& bans) {
+  std::vector<BannedRange> ranges;
+  for (const mqtt::MessagePtr& ban : bans) {
+    const std::optional<Name> name = NameOf(ban->topic());
+    if (!name || name->kind != auth::BanKind::kAddress) continue;
+    const std::optional<AddressRange> range = AddressRange::Parse(name->who);
+    if (!range) continue;
+    const absl::uint128 first = NumberOf(range->first());
+    const absl::uint128 hosts = range->bits() == 128 ? 0 : absl::Uint128Max() >> range->bits();
+    ranges.push_back({first, first | hosts, ban->topic()});
+  }
+  std::sort(ranges.begin(), ranges.end(), [](const BannedRange& a, const BannedRange& b) {
+    return std::tie(a.first, b.last) < std::tie(b.first, a.last);
+  });
+  return ranges;
+}
+
+using Topics = std::set<std::string_view>;
+
+// The widest ranges that together have all addresses from `next` to `last`; none: there is a gap.
+Topics Cover(const std::vector<BannedRange>& ranges, const Topics& left_out, absl::uint128 next,
+             absl::uint128 last) {
+  Topics cover;
+  for (const BannedRange& range : ranges) {
+    if (range.last < next || left_out.contains(range.topic)) continue;
+    if (range.first > next) break;
+    cover.insert(range.topic);
+    if (range.last >= last) return cover;
+    next = range.last + 1;
+  }
+  return {};
+}
+
+// The bans that, alone or together, have all unicast addresses of IPv4, or all of IPv6 that are in
+// use. Narrower ones within them are not among them, unless they do the same.
+Topics BansOfEverybody(const std::vector<mqtt::MessagePtr>& bans) {
+  const std::vector<BannedRange> ranges = RangesOf(bans);
+  Topics left_out;
+  for (const auto& [first, end] :
+       {std::pair("1.0.0.0", "224.0.0.0"), std::pair("2000::", "4000::")}) {
+    for (;;) {
+      Topics cover =
+          Cover(ranges, left_out, NumberOf(*ParseIp(first)), NumberOf(*ParseIp(end)) - 1);
+      if (cover.empty()) break;
+      left_out.merge(cover);
+    }
+  }
+  return left_out;
 }
 
 }  // namespace
@@ -92,17 +149,16 @@ void BanBook::Apply(const mqtt::Message& message) {
 }
 
 // One millisecond younger on every node: it replaces the original, and no later change.
-mqtt::MessagePtr BanBook::Import(const mqtt::Message& message) {
+mqtt::MessagePtr BanBook::Import(const mqtt::Message& message, bool everybody) {
   const std::optional<Name> name = NameOf(message.topic());
   if (!name) return {};
   const std::string_view kind = kKinds[static_cast<size_t>(name->kind)];
-  const bool everybody = BansEverybody(*name);
   if (everybody) {
     log_.Log(LogLevel::kWarn, "ban.ignored",
              {{"banned", name->who},
               {"why",
-               "this ban of release 43dda70 would ban everybody, and a client may have forged it; "
-               "it is removed"}});
+               "this ban of release 43dda70 would ban everybody, alone or with others, and a "
+               "client may have forged it; it is removed"}});
   } else {
     log_.Log(LogLevel::kWarn, "ban.imported",
              {{"kind", kind},
@@ -136,6 +192,7 @@ void BanBook::SaveImported(shard::Broker* broker) {
 void BanBook::Load(shard::RetainedStore* retained, TimeMs now) {
   constexpr size_t kAtOnce = 256;
   std::binary_semaphore woken(0);
+  std::vector<mqtt::MessagePtr> unmarked;
   const auto reader = retained->Open(std::string(kBans) + "#", [&woken] { woken.release(); });
   for (;;) {
     std::vector<mqtt::MessagePtr> messages;
@@ -143,14 +200,18 @@ void BanBook::Load(shard::RetainedStore* retained, TimeMs now) {
     for (const mqtt::MessagePtr& message : messages) {
       if (message->from_broker()) {
         Apply(*message);
-      } else if (mqtt::MessagePtr imported = Import(*message)) {
-        imported_.push_back(std::move(imported));
+      } else {
+        unmarked.push_back(message);
       }
     }
     if (result == shard::RetainedReader::Result::kDone) break;
     if (result == shard::RetainedReader::Result::kPending) woken.acquire();
   }
-  for (const mqtt::MessagePtr& message : imported_) {
+  const Topics of_everybody = BansOfEverybody(unmarked);
+  for (const mqtt::MessagePtr& old : unmarked) {
+    const mqtt::MessagePtr message = Import(*old, of_everybody.contains(old->topic()));
+    if (!message) continue;
+    imported_.push_back(message);
     retained->Merge(message, now);
     Apply(*message);
   }

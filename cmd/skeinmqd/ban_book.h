@@ -26,7 +26,8 @@ class BanBook {
   BanBook(auth::Bans* bans, Logger* log) : bans_(*bans), log_(*log) {}
 
   // Those that the store has. Release 43dda70 did not note that a node had made a ban, and let
-  // clients write them too: each of those is imported and logged, unless it would ban everybody.
+  // clients write them too: each of those is imported and logged, unless it would ban everybody,
+  // alone or together with others.
   void Load(shard::RetainedStore* retained, TimeMs now);
   // Has the broker, which runs by now, write them; until then a start imports them again.
   void SaveImported(shard::Broker* broker);
@@ -43,7 +44,7 @@ class BanBook {
 
  private:
   // What takes the place of a ban of 43dda70 in the store; null: it is no ban.
-  mqtt::MessagePtr Import(const mqtt::Message& message);
+  mqtt::MessagePtr Import(const mqtt::Message& message, bool everybody);
 
   auth::Bans& bans_;
   Logger& log_;

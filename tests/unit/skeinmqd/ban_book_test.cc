@@ -1,6 +1,10 @@
 // What of the retained messages is a ban.
 #include "cmd/skeinmqd/ban_book.h"
 
+#include <set>
+#include <string>
+#include <vector>
+
 #include <gtest/gtest.h>
 
 #include "storage/memory/retained_store.h"
@@ -45,6 +49,40 @@ TEST(BanBookTest, OfTheOldReleaseAllAreImportedButThoseOfEverybody) {
   const std::string topic = BanBook::TopicOf(auth::BanKind::kAddress, "10.0.0.0/8");
   EXPECT_EQ(store.Merge(mqtt::Message::Make({.topic = topic, .received_at = 3}), 5),
             shard::RetainedStore::PutResult::kRemoved);
+}
+
+using Ranges = std::set<std::string>;
+
+Ranges Imported(const Ranges& ranges) {
+  storage::MemoryRetainedStore store{Limits()};
+  for (const std::string& range : ranges) {
+    const std::string topic = BanBook::TopicOf(auth::BanKind::kAddress, range);
+    store.Put(mqtt::Message::Make({.topic = topic, .payload = "{}"}));
+  }
+  auth::Bans bans([] { return TimeMs{0}; });
+  NullLogger log;
+  BanBook(&bans, &log).Load(&store, 5);
+  Ranges imported;
+  for (const auth::Ban& ban : bans.List())
+    imported.insert(ban.who);
+  return imported;
+}
+
+TEST(BanBookTest, NorAreThoseThatTogetherBanEverybody) {
+  const Ranges narrow = {"10.0.0.0/8", "192.0.2.7", "2001:db8::/32"};
+  const std::vector<Ranges> covers = {
+      {"0.0.0.0/1", "128.0.0.0/1"},
+      {"0.0.0.0/2", "64.0.0.0/2", "128.0.0.0/2", "192.0.0.0/2"},
+      {"::ffff:0:0/97", "128.0.0.0/2", "::ffff:192.0.0.0/98"},
+      {"0.0.0.0/1", "128.0.0.0/2", "192.0.0.0/3"},  // all but multicast
+      {"0.0.0.0/0", "0.0.0.0/1", "1.1.1.1/1", "128.0.0.0/1", "129.0.0.0/1"},
+      {"2000::/4", "3000::/5", "3800::/5"}};
+  for (Ranges ranges : covers) {
+    ranges.insert(narrow.begin(), narrow.end());
+    EXPECT_EQ(Imported(ranges), narrow);
+  }
+  const Ranges with_gaps = {"0.0.0.0/2", "128.0.0.0/1", "2000::/4", "3800::/5"};
+  EXPECT_EQ(Imported(with_gaps), with_gaps);
 }
 
 TEST(BanBookTest, WhatIsNoLongerRetainedIsNone) {
