@@ -92,10 +92,11 @@ class EtcdStore final : public StateStore {
 
   absl::StatusOr<State1Keys> ReadState1() override {
     const std::string prefix = Prefix();
-    const absl::StatusOr<api::RangeResponse> response = Range(prefix, EndOf(prefix));
-    if (absl::IsPermissionDenied(response.status())) return State1Keys{.denied = true};
+    absl::StatusOr<api::RangeResponse> response = Range(prefix, EndOf(prefix));
+    const bool denied = absl::IsPermissionDenied(response.status());
+    if (denied) response = Range(options_.key, "");
     if (!response.ok()) return response.status();
-    State1Keys keys{{}, response->header().revision()};
+    State1Keys keys{{}, response->header().revision(), denied};
     for (const api::KeyValue& each : response->kvs())
       keys.values[each.key().substr(prefix.size())] = each.value();
     return keys;

@@ -61,7 +61,7 @@ absl::Status SharedState::Check(const std::string& text) const {
                      ") than the one at the coordinator (", stored->id,
                      "); use the coordinator that it belongs to. If a new node has formed that "
                      "other cluster: stop that node, move its data_dir aside (it has what clients "
-                     "sent to it), remove the state at the coordinator and run "
+                     "sent to it), save and remove the state at the coordinator and run "
                      "`skeinmqctl cluster recover`"));
   }
   if (stored->version >= state_.version) return absl::OkStatus();

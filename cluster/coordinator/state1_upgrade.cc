@@ -18,11 +18,20 @@ constexpr const char* kNeedsOldDirectory =
     "directory is not one of that cluster's. Start its nodes with this program and their own data "
     "directories first. For a separate cluster set another cluster.name";
 
+constexpr const char* kCannotSeeOldKeys =
+    "this node would form a new cluster, but etcd is in use, and cluster.etcd_user may not read "
+    "the keys that would show a cluster of skeinmqd 43dda70 under this cluster.name. Let it read "
+    "them: `etcdctl role grant-permission ROLE --prefix=true readwrite /skeinmq/CLUSTER/`. This "
+    "node has changed nothing, and then goes on by itself";
+
 // Empty: a node without a data directory of that cluster may join. Until an old node has started,
 // its partitions have no other copy, and a new directory under its id would give them up.
 std::string WhyNewNodeWaits(const std::string& node, const State1Keys& keys, bool unconverted) {
   const auto text = keys.values.find("state");
-  if (text == keys.values.end()) return unconverted ? kNeedsOldDirectory : "";
+  if (text == keys.values.end()) {
+    if (keys.denied && keys.revision > 1) return kCannotSeeOldKeys;
+    return unconverted ? kNeedsOldDirectory : "";
+  }
   const absl::StatusOr<ClusterState> state = ParseState(text->second);
   if (!keys.values.contains("config") || !state.ok()) return "";
   const size_t partitions = CopiesOf(node, *state);
@@ -85,8 +94,8 @@ class DirectoryUpgrade {
           "data_dir ", file_.data_dir, " belongs to another cluster (", file_.state1_id,
           ") than the one at the coordinator (", state.id, "). ", kKeepDirectory,
           " Check cluster.etcd and cluster.name. If nodes with new data directories have formed "
-          "that other cluster: stop them, move their directories aside, and remove the key `state` "
-          "in etcd"));
+          "that other cluster: stop them, move their directories aside, and save and remove the "
+          "key `state` in etcd"));
     }
     if (state.rows.size() == upgrade_.partitions) return absl::OkStatus();
     return absl::FailedPreconditionError(absl::StrCat("the cluster has ", state.rows.size(),
@@ -144,7 +153,8 @@ class DirectoryUpgrade {
       return absl::FailedPreconditionError(absl::StrCat(
           "the cluster was formed from a backup, which has older copies of sessions in data_dir ",
           file_.data_dir, ". ", kKeepDirectory,
-          " Stop all nodes, remove the key `state` in etcd, and rename the file `cluster` in this "
+          " Stop all nodes, save and remove the key `state` in etcd, and rename the file `cluster` "
+          "in this "
           "directory to `cluster.backup`. Then start this node first, and the backups afresh"));
     }
     if (!used.empty() && taken->size() == used.size()) {

@@ -24,8 +24,8 @@ inline bool IsFinal(const absl::Status& status) {
 // Cluster state 1 was many keys of etcd, see state1.h.
 struct State1Keys {
   std::map<std::string, std::string> values;  // by the rest of the key
-  int64_t revision = 0;
-  bool denied = false;  // the user may only read the key of the present state
+  int64_t revision = 0;                       // of all of etcd; 1: no key was ever written
+  bool denied = false;                        // the user may only read the key of the present state
 };
 
 class StateStore {

@@ -2,8 +2,10 @@
 
 import hashlib
 import json
+import os
 import re
 import shutil
+import subprocess
 
 import mqtt_wire as wire
 import pytest
@@ -169,18 +171,42 @@ def test_a_node_with_an_outbox_left_to_send_makes_no_backup_and_does_not_leave(t
         assert "not sent yet" in json.dumps(ask(node, "/api/v1/backup", "POST", '{"name": "one"}')[1])
 
 
+def user_of_one_key(site):
+    """Returns the settings for an etcd user with the key `state` only, as 8d1647b asked for."""
+    for name in ("root", "broker"):
+        site.etcd.call("/v3/auth/user/add", name=name, password="secret")
+        site.etcd.call("/v3/auth/role/add", name=name)
+        site.etcd.call("/v3/auth/user/grant", user=name, role=name)
+    site.etcd.call("/v3/auth/role/grant", name="broker", perm={"permType": "READWRITE", "key": b64(PREFIX + "state")})
+    site.etcd.call("/v3/auth/enable")
+    (site.folder / "password").write_text("secret")
+    return {"cluster.etcd_user": "broker", "cluster.etcd_password_file": site.folder / "password"}
+
+
 def test_an_etcd_user_without_the_old_keys_is_told_so(tmp_path):
     site, _ = unpack("43dda70/etcd", tmp_path)
     with site:
-        for name in ("root", "broker"):
-            site.etcd.call("/v3/auth/user/add", name=name, password="secret")
-            site.etcd.call("/v3/auth/role/add", name=name)
-            site.etcd.call("/v3/auth/user/grant", user=name, role=name)
-        site.etcd.call("/v3/auth/role/grant", name="broker", perm={"permType": "READWRITE", "key": b64(PREFIX + "state")})
-        site.etcd.call("/v3/auth/enable")
-        (tmp_path / "password").write_text("secret")
-        site.start("a", settings={"cluster.etcd_user": "broker", "cluster.etcd_password_file": tmp_path / "password"})
+        site.start("a", settings=user_of_one_key(site))
         assert "has to read and write all keys below" in site.refusal("a")
+
+
+def test_an_empty_node_that_cannot_see_the_old_keys_forms_no_cluster(tmp_path):
+    site, facts = unpack("43dda70/etcd", tmp_path)
+    with site:
+        site.etcd.put(f"{PREFIX}live/a", facts["etcd"]["nodes/a"])
+        node = site.start("new", settings=user_of_one_key(site)).nodes["new"]
+        assert "role grant-permission" in reason_of(node)
+        subprocess.run(["etcdctl", "--endpoints", site.etcd.url, "--user", "root:secret", "role", "grant-permission", "broker",
+                        "--prefix=true", "readwrite", PREFIX], env={**os.environ, "ETCDCTL_API": "3"}, check=True)
+        wait_for_log(node, "these nodes run skeinmqd 43dda70")
+        assert not (tmp_path / "new").exists()
+
+
+def test_the_one_key_is_enough_in_an_unused_etcd_and_to_join(tmp_path):
+    with Deployment(tmp_path, "etcd") as site:
+        settings = user_of_one_key(site)
+        site.start("a", settings=settings).wait("it is ready", lambda status: status["ready"])
+        site.start("b", settings=settings).wait("b has joined", lambda status: len(status["members"]) == 2)
 
 
 def test_a_backup_that_comes_too_late_is_refused(tmp_path):
