@@ -1,6 +1,7 @@
 #include "storage/rocksdb/database.h"
 
 #include <algorithm>
+#include <filesystem>
 #include <utility>
 #include <vector>
 
@@ -91,11 +92,13 @@ bool IsDamage(const rocksdb::Status& status) {
   return status.IsCorruption() || status.IsPathNotFound();
 }
 
-absl::Status Explain(const rocksdb::Status& status, const std::string& path) {
+absl::Status Explain(const rocksdb::Status& status, const std::string& path, bool repaired) {
   if (IsDamage(status)) {
-    return absl::DataLossError(absl::StrCat(
-        "the database ", path, " is damaged: ", status.ToString(), "; restore a backup, or run ",
-        "skeinmqd --repair, which keeps what it drops"));
+    std::error_code error;
+    const bool mendable = !repaired && std::filesystem::exists(path, error);
+    return absl::DataLossError(absl::StrCat("the database ", path,
+                                            " is damaged: ", status.ToString(),
+                                            DamageAdvice(mendable ? "db/lost/" : "")));
   }
   return absl::UnavailableError(
       absl::StrCat("cannot open the database ", path, ": ", status.ToString()));
@@ -228,7 +231,7 @@ absl::StatusOr<std::unique_ptr<Database>> Database::Open(const DatabaseOptions& 
   const rocksdb::ColumnFamilyOptions family_options = MakeFamilyOptions(options, database->cache_);
   Opening opening(db_options, family_options, path);
   const rocksdb::Status opened = OpenOrRepair(path, options.repair, options.log, &opening);
-  if (!opened.ok()) return Explain(opened, path);
+  if (!opened.ok()) return Explain(opened, path, options.repair);
   database->db_ = opening.TakeDb();
   std::copy(opening.handles().begin(), opening.handles().end(), database->families_.begin());
   return database;
@@ -243,7 +246,7 @@ void Database::CheckRead(const rocksdb::Status& status, std::string_view doing) 
 }
 
 void Database::CheckRow(bool sound, std::string_view row) const {
-  if (!sound) Fatal(log_, absl::StrCat("reading ", std::string(row)), "Corruption: it is damaged");
+  if (!sound) Fatal(log_, absl::StrCat("reading ", std::string(row)), "DATA_LOSS: it is damaged");
 }
 
 void Database::Compact() {

@@ -7,18 +7,26 @@
 #include "storage/rocksdb/patient_fs.h"
 
 namespace skein::storage {
-namespace {
 
-// What an operator can do about it. Without that the next start may end the same way.
-std::string_view Advice(std::string_view why) {
-  const bool damaged = why.substr(0, 10) == "Corruption" || why.substr(0, 9) == "DATA_LOSS";
-  return damaged ? "; restore a backup, or run skeinmqd --repair, which keeps what it drops" : "";
+std::string DamageAdvice(std::string_view saved_to) {
+  const std::string advice =
+      ". Copy the data directory first: it may hold the only copy of sessions. With a coordinator "
+      "do not repair: when no partition is offline, move the directory aside and start with a new "
+      "one. Otherwise move it aside and restore a backup";
+  if (saved_to.empty()) return advice + "; skeinmqd --repair cannot mend this damage";
+  return advice + ", or run skeinmqd --repair, which moves what it drops to " +
+         std::string(saved_to) + " in the data directory";
 }
 
-}  // namespace
+std::string ReadAdvice(std::string_view why) {
+  if (why.find("Corruption") != std::string_view::npos) return DamageAdvice("db/lost/");
+  return why.starts_with("DATA_LOSS") && why.find("IO error") == std::string_view::npos
+             ? DamageAdvice({})
+             : "";
+}
 
 void Fatal(Logger* log, std::string_view doing, std::string_view why) {
-  const std::string error = std::string(why).append(Advice(why));
+  const std::string error = std::string(why) + ReadAdvice(why);
   if (log != nullptr)
     log->Log(LogLevel::kError, "store.failed", {{"doing", doing}, {"error", error}});
   // The log's own thread may not get to it any more.

@@ -8,6 +8,7 @@
 #include "skein/storage/v1/state.pb.h"
 #include "storage/rocksdb/body_uses.h"
 #include "storage/rocksdb/database.h"
+#include "storage/rocksdb/fatal.h"
 #include "storage/rocksdb/keys.h"
 #include "storage/rocksdb/queue_page.h"
 #include "storage/rocksdb/session_rows.h"
@@ -40,7 +41,8 @@ absl::Status PartitionStates::LoadPartition(session::PartitionId partition) {
   const rocksdb::Status status = database_->db()->Get(
       rocksdb::ReadOptions(), family, AsSlice(StateKey(partition, StateKind::kApplied)), &value);
   if (!status.ok() && !status.IsNotFound()) {
-    return absl::DataLossError("reading an applied position: " + status.ToString());
+    return absl::DataLossError("reading an applied position: " + status.ToString() +
+                               ReadAdvice(status.ToString()));
   }
   if (status.ok()) {
     v1::AppliedPosition position;
@@ -78,7 +80,7 @@ absl::Status PartitionStates::LoadNumbers(session::PartitionId partition) {
   const rocksdb::Status status = ended->status().ok() ? live->status() : ended->status();
   if (status.ok()) return absl::OkStatus();
   return absl::DataLossError("reading the session numbers: " + status.ToString() +
-                             "; restore a backup, or run skeinmqd --repair");
+                             ReadAdvice(status.ToString()));
 }
 
 PartitionStates::Position PartitionStates::applied(session::PartitionId partition) const {

@@ -1,5 +1,8 @@
 #include "storage/rocksdb/replay.h"
 
+#include <fcntl.h>
+#include <unistd.h>
+
 #include <algorithm>
 #include <deque>
 #include <filesystem>
@@ -15,6 +18,7 @@
 #include "storage/log/frame.h"
 #include "storage/rocksdb/checkpointer.h"
 #include "storage/rocksdb/database.h"
+#include "storage/rocksdb/fatal.h"
 #include "storage/rocksdb/kept_note.h"
 #include "storage/rocksdb/keys.h"
 #include "storage/rocksdb/partition_states.h"
@@ -24,10 +28,9 @@ namespace skein::storage {
 namespace {
 
 absl::Status Damaged(session::PartitionId partition, uint64_t sequence, absl::string_view why) {
-  return absl::DataLossError(
-      absl::StrCat("the log of partition ", partition, " is damaged at frame ", sequence, ": ", why,
-                   "; restore a backup, or run skeinmqd --repair, which writes what it drops to a "
-                   "file"));
+  return absl::DataLossError(absl::StrCat("the log of partition ", partition,
+                                          " is damaged at frame ", sequence, ": ", why,
+                                          DamageAdvice("dropped-log-*.bin")));
 }
 
 rocksdb::ReadOptions UpTo(const rocksdb::Slice* bound) {
@@ -42,6 +45,15 @@ void PutNumber(uint64_t value, size_t width, std::ofstream* out) {
     out->put(static_cast<char>(value >> (8 * i) & 0xFF));
 }
 
+// Of a file or a folder.
+bool Sync(const std::filesystem::path& path) {
+  const int fd = open(path.c_str(), O_RDONLY | O_CLOEXEC);
+  if (fd < 0) return false;
+  const bool synced = fsync(fd) == 0;
+  close(fd);
+  return synced;
+}
+
 class Replay {
  public:
   Replay(Database* database, PartitionStates* states, Checkpointer* checkpointer,
@@ -53,22 +65,27 @@ class Replay {
         options_(options) {}
 
   absl::Status Partition(session::PartitionId partition) {
-    const absl::Status status = ApplyAll(partition);
+    // No damage of the log: dropping frames would not mend it.
+    const absl::StatusOr<replication::Kept> kept = ReadKept(database_, partition);
+    if (!kept.ok() && !absl::IsNotFound(kept.status())) {
+      return absl::DataLossError(
+          absl::StrCat(kept.status().message(), ReadAdvice(kept.status().ToString())));
+    }
+    const absl::Status status = ApplyAll(partition, kept);
     if (!absl::IsDataLoss(status) || options_.repair_to.empty()) return status;
     if (absl::Status dropped = Drop(partition, states_->applied(partition).sequence + 1, status);
         !dropped.ok())
       return dropped;
-    return ApplyAll(partition);
+    return ApplyAll(partition, kept);
   }
 
   const ReplayReport& report() const { return report_; }
 
  private:
   // All of a log that nobody else has; of another one what is known to be complete.
-  absl::Status ApplyAll(session::PartitionId partition) {
+  absl::Status ApplyAll(session::PartitionId partition,
+                        const absl::StatusOr<replication::Kept>& kept) {
     replication::FoundLog found;
-    const absl::StatusOr<replication::Kept> kept = ReadKept(database_, partition);
-    if (!kept.ok() && !absl::IsNotFound(kept.status())) return kept.status();
     if (kept.ok()) found.kept = *kept;
     uint64_t complete = options_.shared ? 0 : kAllComplete;
     PartitionStates::Position at = states_->applied(partition);
@@ -140,7 +157,10 @@ class Replay {
       out.write(each->value().data(), static_cast<std::streamsize>(each->value().size()));
     }
     out.close();
-    if (out.fail()) return absl::UnavailableError("cannot write " + path.string());
+    // Nothing is deleted that is not safe in the file.
+    if (!each->status().ok()) return absl::UnavailableError(each->status().ToString());
+    if (out.fail() || !Sync(path) || !Sync(options_.repair_to))
+      return absl::UnavailableError("cannot write " + path.string());
     rocksdb::WriteOptions sync;
     sync.sync = true;
     const rocksdb::Status status = database_->db()->DeleteRange(

@@ -8,6 +8,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "storage/rocksdb/crc32c.h"
+#include "storage/rocksdb/fatal.h"
 
 namespace skein::storage {
 namespace {
@@ -288,10 +289,10 @@ absl::StatusOr<WalReport> CheckWal(rocksdb::FileSystem* files, const std::string
       report.dropped_bytes += scan.size - scan.good_end;
     }
     if (followed && !repair) {
-      return absl::DataLossError(absl::StrCat(
-          "the write-ahead log ", file->second, " is damaged at byte ", scan.good_end,
-          " and goes on after that: acknowledged messages may be lost. Restore a backup, or run "
-          "skeinmqd --repair, which cuts the log there and writes what it drops to a file"));
+      return absl::DataLossError(
+          absl::StrCat("the write-ahead log ", file->second, " is damaged at byte ", scan.good_end,
+                       " and goes on after that: acknowledged messages may be lost",
+                       DamageAdvice("dropped-*.bin")));
     }
     if (dry_run) continue;
     if (!followed) {

@@ -154,6 +154,7 @@ class DamagedDatabase : public ::testing::Test {
       EXPECT_TRUE(absl::IsDataLoss(refused.status())) << refused.status();
       EXPECT_THAT(Text(refused.status()), HasSubstr(why));
       EXPECT_THAT(Text(refused.status()), HasSubstr("skeinmqd --repair"));
+      EXPECT_THAT(Text(refused.status()), HasSubstr("Copy the data directory first"));
     }
   }
 
@@ -220,6 +221,7 @@ TEST_F(DamagedDatabase, WithADamagedManifest) {
 TEST_F(DamagedDatabase, WithoutItsFolder) {
   std::filesystem::remove_all(temp_ / "db");
   Refuses("the folder is missing");
+  Refuses("--repair cannot mend");
 }
 
 TEST(Database, GoesOnAfterACrashBeforeItWasMade) {

@@ -336,8 +336,10 @@ TEST(Store, ADamagedFrameStopsTheStart) {
                   ->Put(sync, database->family(Family::kLog), AsSlice(LogKey(1, 3)), "\1damaged!!")
                   .ok());
   const absl::Status status = node.Crash();
-  EXPECT_THAT(status.ToString(), AllOf(HasSubstr("partition 1"), HasSubstr("frame 3"),
-                                       HasSubstr("skeinmqd --repair")));
+  EXPECT_THAT(status.ToString(),
+              AllOf(HasSubstr("partition 1"), HasSubstr("frame 3"),
+                    HasSubstr("Copy the data directory first"),
+                    HasSubstr("skeinmqd --repair, which moves what it drops to dropped-log-")));
 }
 
 TEST(Store, ARepairSavesAndDropsWhatCannotBeRead) {
@@ -374,7 +376,21 @@ TEST(StoreDeathTest, ADamagedRowComesWithAdvice) {
                   ->Put(rocksdb::WriteOptions(), database->family(Family::kState), AsSlice(key),
                         "\1damaged!!")
                   .ok());
-  EXPECT_DEATH(node.Sessions(), "reading a session: .*skeinmqd --repair");
+  EXPECT_DEATH(node.Sessions(),
+               "reading a session: .*Copy the data directory first.*--repair cannot mend");
+}
+
+TEST(Store, ARepairDropsNoFramesForDamageElsewhere) {
+  StoreNode node;
+  ASSERT_TRUE(node.Settle(node.Connect(1)));
+  Database* database = node.store().database();
+  ASSERT_TRUE(database->db()
+                  ->Put(rocksdb::WriteOptions(), database->family(Family::kDefault),
+                        AsSlice(Key().AddU8('K').AddU16(1)), "\1damaged!!")
+                  .ok());
+  node.options().database.repair = true;
+  EXPECT_THAT(node.Crash().ToString(), HasSubstr("--repair cannot mend"));
+  EXPECT_FALSE(std::filesystem::exists(node.directory() / "dropped-log-1-1.bin"));
 }
 
 TEST(Store, AMissingFrameStopsTheStart) {
