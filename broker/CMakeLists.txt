@@ -15,7 +15,7 @@ skein_library(shard_core
     protocol/backlogs.cc protocol/client_events.cc protocol/connect_handler.cc protocol/ended_sessions.cc protocol/lifecycle.cc
     protocol/packet_handler.cc protocol/packet_reader.cc protocol/promises.cc protocol/publish_handler.cc protocol/rate_limiter.cc
     protocol/queue_keeper.cc protocol/retained_replay.cc protocol/session_manager.cc protocol/subscribe_handler.cc
-    protocol/timers.cc protocol/wills.cc
+    protocol/insured_wills.cc protocol/timers.cc protocol/wills.cc
     partition/cluster_events.cc partition/copies.cc partition/copy_table.cc partition/handover.cc partition/log_receiver.cc
     partition/log_sender.cc partition/partition_loader.cc partition/row_proposer.cc
     inspect/census.cc inspect/client_scan.cc inspect/explain.cc inspect/operator_desk.cc inspect/question_queue.cc inspect/route_scan.cc

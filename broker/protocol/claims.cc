@@ -14,10 +14,18 @@ Claims::Claims(ShardState* state, AckTracker* tracker, Wills* wills)
       next_(first_),
       parts_(state->cluster.partitions() / state->options.count + 1) {}
 
-void Claims::Tell(PartitionId partition, Mail mail) {
+bool Claims::Tell(PartitionId partition, Mail mail) {
   const ClusterMap& cluster = state_.cluster;
-  if (cluster.IsServed(partition) && Of(partition).told == cluster.partition(partition).servings)
-    state_.Post(cluster.OwnerShard(partition), std::move(mail));
+  if (!cluster.IsServed(partition) || Of(partition).told != cluster.partition(partition).servings)
+    return false;
+  state_.Post(cluster.OwnerShard(partition), std::move(mail));
+  return true;
+}
+
+void Claims::TellUnheard(PartitionId partition) {
+  unheard_ -= Of(partition).unheard.size();
+  for (auto& [client_id, release] : std::exchange(Of(partition).unheard, {}))
+    Tell(partition, std::move(release));
 }
 
 void Claims::Open(Connection& connection, ClientClaim claim) {
@@ -40,7 +48,8 @@ Connection* Claims::OnAnswer(ShardAddress from, const ClaimAnswer& answer) {
     return nullptr;
   const auto found = Of(answer.partition).open.find(answer.id);
   if (found == Of(answer.partition).open.end()) return nullptr;
-  auto& [claim, slot] = found->second;
+  auto& [claim, slot, granted] = found->second;
+  granted |= answer.kind == ClaimAnswer::Kind::kGranted;
   if (answer.kind == ClaimAnswer::Kind::kExpired) claim.will = {};
   Connection* const connection = state_.connections.Find(slot.slot, slot.generation);
   if (connection == nullptr || !connection->open()) return nullptr;
@@ -60,6 +69,7 @@ void Claims::AnswerRollCalls() {
     part.told = cluster.partition(id).servings;
     for (const auto& [claim, ended] : part.unanswered)
       Tell(id, ended.release);
+    TellUnheard(id);
     for (const auto& [claim, held] : part.open)
       Tell(id, held.claim);
     Tell(id, RollCall{id, first_, next_});
@@ -96,8 +106,15 @@ void Claims::ReleaseEnded() {
 void Claims::Release(Ended ended) {
   const ClaimId id = ended.release.id;
   Part& part = Of(ended.release.partition);
-  part.open.erase(id);
-  Tell(ended.release.partition, ended.release);
+  const auto open = part.open.extract(id);
+  const ClientClaim& claim = open.mapped().claim;
+  if (!Tell(claim.partition, ended.release) && claim.served && !open.mapped().granted &&
+      unheard_ < kMostUnheard) {
+    const ClientRelease unheard{
+        claim.partition,  id, claim.client_id, claim.connected_at, {}, false, /*late=*/true,
+        ended.release.why};
+    unheard_ += part.unheard.try_emplace(claim.client_id, unheard).second ? 1 : 0;
+  }
   if (!ended.release.answer) return;
   ended.release.late = true;  // if it has to be said again
   unanswered_bytes_ += CostOf(ended.release);

@@ -9,6 +9,7 @@
 
 #include <cstdint>
 #include <map>
+#include <string>
 #include <vector>
 
 #include "broker/dispatch/ack_tracker.h"
@@ -23,6 +24,8 @@ inline constexpr TimeMs kClaimPatienceMs = 1'000;
 class Claims {
  public:
   static constexpr uint64_t kMostUnansweredBytes = 32 << 20;
+  // Further connections that no owner has heard of are not told afterwards.
+  static constexpr size_t kMostUnheard = 65'536;
 
   Claims(ShardState* state, AckTracker* tracker, Wills* wills);
 
@@ -54,6 +57,7 @@ class Claims {
   struct Held {
     ClientClaim claim;
     SlotAndGeneration connection;
+    bool granted = false;
   };
   struct Ended {
     ClientRelease release;
@@ -63,12 +67,16 @@ class Claims {
   struct Part {
     std::map<ClaimId, Held> open;
     std::map<ClaimId, Ended> unanswered;
-    uint32_t told = 0;  // Partition::servings at the last roll call
+    std::map<std::string, ClientRelease> unheard;  // by client id, see TellUnheard()
+    uint32_t told = 0;                             // Partition::servings at the last roll call
   };
 
   Part& Of(session::PartitionId partition) { return parts_[partition / state_.options.count]; }
-  // What cannot be sent now goes with the next roll call.
-  void Tell(session::PartitionId partition, Mail mail);
+  // False: it cannot be sent now, and goes with the next roll call.
+  bool Tell(session::PartitionId partition, Mail mail);
+  // Of clients that have come and gone without an owner, the first connection: as a late release
+  // that needs no answer, with the time when it began. An older will must not follow its messages.
+  void TellUnheard(session::PartitionId partition);
   static uint64_t CostOf(const ClientRelease& release) {
     return 1024 + (release.will ? release.will->cost() : 0);
   }
@@ -87,6 +95,7 @@ class Claims {
   std::vector<Part> parts_;
   std::vector<Ended> ending_;  // they wait for their publications
   uint64_t unanswered_bytes_ = 0;
+  size_t unheard_ = 0;
   uint64_t seen_version_ = 0;
   TimeMs expire_at_ = 0;
 };

@@ -44,22 +44,26 @@ ClientRegistry::Place ClientRegistry::FindHolder(PartitionId partition,
 void ClientRegistry::Answer(PartitionId partition, const Entry& entry, ClaimAnswer::Kind kind,
                             session::Lsn lsn) {
   const ClaimAnswer answer{partition, entry.id, kind};
-  if (lsn > state_.durable) return answers_.push_back({lsn, entry.edge, answer});
-  state_.Post(entry.edge, answer);
+  if (lsn <= state_.durable) return state_.Post(entry.edge, answer);
+  answers_.push_back({lsn, entry.edge, answer});
+  waits_ = true;
 }
 
 // --- who has an id ---
 
 void ClientRegistry::Handle(ShardAddress from, const ClientClaim& claim) {
   const PartitionId partition = claim.partition;
+  const uint64_t insured = insured_.On(claim);
   Place place = Find(partition, claim.client_id, claim.id);
   if (place == Of(partition).entries.end()) {
     place = Of(partition).entries.emplace(claim.client_id, Entry{from, claim.id, claim.user_name});
     if (state_.options.presence)
       place->second.origin = std::make_unique<ClientOrigin>(claim.origin);
+    place->second.insured = insured;
     if (claim.served) KeepWill(claim, &place->second);
   }
   Entry& entry = place->second;
+  entry.edge = from;
   entry.doubtful = false;
   entry.any_session = claim.any_session;
   if (entry.ended()) return Answer(partition, entry, ClaimAnswer::Kind::kExpired);
@@ -90,7 +94,7 @@ void ClientRegistry::ReportOnline(PartitionId partition, const std::string& clie
 void ClientRegistry::KeepWill(const ClientClaim& claim, Entry* entry) {
   if (!claim.will || entry->will) return;
   entry->will = claim.will;
-  if (entry->edge == state_.cluster.self()) entry->insured = wills_.Insure(claim).number;
+  if (entry->insured == 0) entry->insured = wills_.Insure(claim, entry->edge.node());
 }
 
 ClaimAnswer ClientRegistry::Judge(const ClientClaim& claim) {
@@ -140,6 +144,7 @@ void ClientRegistry::EvictHolder(PartitionId partition, const std::string& clien
 }
 
 bool ClientRegistry::IsFree(PartitionId partition, const std::string& client_id) {
+  EndFoundOf(partition, client_id);
   const auto [first, last] = Of(partition).entries.equal_range(client_id);
   return AllCalled(Of(partition)) && std::all_of(first, last, [](const auto& each) {
            return each.second.state == State::kExpired;
@@ -154,6 +159,7 @@ void ClientRegistry::GrantIfAlone(PartitionId partition, const std::string& clie
     waiting = &each->second;
   }
   if (waiting == nullptr || !AllCalled(Of(partition))) return;
+  if (EndFoundOf(partition, client_id)) return;  // it is granted when these are out
   waiting->state = State::kGranted;
   ReportOnline(partition, client_id, *waiting);
   Answer(partition, *waiting, ClaimAnswer::Kind::kGranted, waiting->lsn);
@@ -161,16 +167,10 @@ void ClientRegistry::GrantIfAlone(PartitionId partition, const std::string& clie
 
 void ClientRegistry::GrantAll(PartitionId partition) {
   if (!AllCalled(Of(partition))) return;
-  for (auto& [client_id, due] : wills_.TakeInsured(partition)) {
-    // It must not replace what its client has retained since, from another node.
-    const Place successor = FindHolder(partition, client_id);
-    if (successor != Of(partition).entries.end())
-      due.since = std::min(due.since, successor->second.connected_at - 1);
-    wills_.Publish(std::move(due));
-  }
   for (const auto& [client_id, entry] : Of(partition).entries) {
     if (entry.state == State::kWaiting) GrantIfAlone(partition, client_id);
   }
+  EndFound(partition);
   presence_.Settle(partition);
 }
 
@@ -183,6 +183,8 @@ void ClientRegistry::Handle(ShardAddress from, const ClientRelease& release) {
   Place place = Find(partition, release.client_id, release.id);
   if (place == entries.end()) place = entries.emplace(release.client_id, Entry{from, release.id});
   Entry& entry = place->second;
+  if (const uint64_t insured = insured_.On(release); insured != 0) entry.insured = insured;
+  entry.edge = from;
   entry.released = true;
   entry.doubtful = false;
   if (entry.state == State::kEnding) return;
@@ -199,8 +201,7 @@ void ClientRegistry::Handle(ShardAddress from, const ClientRelease& release) {
 }
 
 session::Lsn ClientRegistry::EndInsurance(PartitionId partition, Entry* entry) {
-  if (entry->insured == 0) return 0;
-  return state_.Append({partition, std::exchange(entry->insured, 0)}, session::Ended{});
+  return insured_.End({partition, std::exchange(entry->insured, 0)});
 }
 
 void ClientRegistry::End(PartitionId partition, Place place, bool late) {
@@ -208,15 +209,65 @@ void ClientRegistry::End(PartitionId partition, Place place, bool late) {
   entry.state = State::kEnding;
   const auto done = [this, published = Published{partition, place->first, entry.id}] {
     published_.push_back(published);
+    waits_ = true;
   };
   if (!entry.will) return done();
   late |= state_.now - entry.ended_at >= kClaimPatienceMs;
+  if (entry.will->retain()) insured_.MarkDue({partition, entry.insured}, entry.ended_at);
   wills_.Publish({{partition, std::exchange(entry.insured, 0)},
                   std::exchange(entry.will, {}),
                   entry.id,
                   entry.ended_at,
                   late,
                   done});
+}
+
+void ClientRegistry::EndFound(PartitionId partition) {
+  for (const InsuredWills::Found& found : insured_.TakeDue(partition))
+    EndFound(found);
+  for (const InsuredWills::Found& found : insured_.ListUnretained(partition))
+    wills_.RetainLate({{}, found.will, 0, found.ended_by});
+  waits_ |= insured_.any_found();
+}
+
+bool ClientRegistry::EndFoundOf(PartitionId partition, const std::string& client_id) {
+  if (!insured_.any_found() || !AllCalled(Of(partition))) return false;
+  const auto all = insured_.TakeBeforeSuccessor(partition, client_id);
+  for (const InsuredWills::Found& found : all)
+    EndFound(found);
+  return !all.empty();
+}
+
+// As an entry, so that the client's next connection waits for the will, and an edge that was only
+// thought to be gone hears of it.
+void ClientRegistry::EndFound(const InsuredWills::Found& found) {
+  const PartitionId partition = found.key.partition;
+  const bool ended = found.edge == kNoNode;
+  const Place place = Of(partition).entries.emplace(
+      found.client_id,
+      Entry{ended ? state_.cluster.self() : ShardAddress(found.edge, 0), found.claim});
+  Entry& entry = place->second;
+  entry.released = ended;
+  entry.doubtful = !ended;
+  if (!ended) lost_.try_emplace(found.edge, Lost{state_.now, state_.options.partitions});
+  entry.ended_at = found.ended_by;
+  entry.insured = found.key.number;
+  if (insured_.IsSuperseded(found)) {
+    wills_.RetainLate({{}, found.will, 0, found.ended_by});
+    EndInsurance(partition, &entry);
+  } else {
+    entry.will = found.will;
+  }
+  End(partition, place, /*late=*/true);
+}
+
+void ClientRegistry::LookAtFound() {
+  const bool may_promise = state_.cluster.MayPromise(state_.now);
+  if (std::exchange(might_promise_, may_promise) == may_promise && state_.now < look_at_) return;
+  look_at_ = state_.now + kLookMs;
+  for (const PartitionId partition : insured_.PartitionsWithFound()) {
+    if (state_.cluster.IsServedHere(partition) && AllCalled(Of(partition))) EndFound(partition);
+  }
 }
 
 void ClientRegistry::OnPublished(const Published& published) {
@@ -239,6 +290,7 @@ void ClientRegistry::OnPublished(const Published& published) {
 void ClientRegistry::Handle(ShardAddress from, const RollCall& call) {
   Part& part = Of(call.partition);
   part.called.insert(from.node());
+  insured_.On(from.node(), call);
   for (Place next = part.entries.begin(); next != part.entries.end();) {
     const Place place = next++;
     Entry& entry = place->second;
@@ -249,6 +301,7 @@ void ClientRegistry::Handle(ShardAddress from, const RollCall& call) {
     const bool edge_knows = entry.id >= call.first && entry.id < call.next;
     if (entry.state == State::kEnding) continue;
     if (edge_knows || entry.state == State::kExpired) {
+      EndInsurance(call.partition, &entry);
       part.entries.erase(place);
     } else {
       End(call.partition, place, /*late=*/true);
@@ -259,7 +312,8 @@ void ClientRegistry::Handle(ShardAddress from, const RollCall& call) {
 
 void ClientRegistry::OnPeerDown(NodeNumber peer) {
   std::erase_if(early_, [peer](const auto& each) { return each.first.node() == peer; });
-  wills_.OnPeerDown();
+  insured_.OnPeerDown();
+  waits_ = true;
   lost_[peer] = {state_.now, state_.options.id};
   for (PartitionId id = state_.options.id; id < state_.cluster.partitions();
        id += state_.options.count) {
@@ -309,6 +363,7 @@ bool ClientRegistry::ExpireNext(NodeNumber node, Lost* lost) {
 }
 
 bool ClientRegistry::RunWaiting() {
+  if (insured_.any_found()) LookAtFound();
   bool changed = !published_.empty();
   for (const Published& published : std::exchange(published_, {}))
     OnPublished(published);
@@ -322,6 +377,7 @@ bool ClientRegistry::RunWaiting() {
       std::erase_if(Of(id).entries, [&](const auto& each) {
         if (each.second.edge.node() != lost.first) return false;
         presence_.Lost({id, each.first, each.second.id});
+        insured_.End({id, each.second.insured});
         return true;
       });
     }
@@ -329,6 +385,7 @@ bool ClientRegistry::RunWaiting() {
   });
   for (auto& [node, lost] : lost_)
     changed |= ExpireNext(node, &lost);
+  waits_ = !published_.empty() || !answers_.empty() || !lost_.empty() || insured_.any_found();
   return changed;
 }
 

@@ -26,17 +26,18 @@ namespace skein::shard {
 
 class ClientRegistry {
  public:
-  // Without a coordinator nobody says that a node is gone: it is when its link has been for so
-  // long.
-  static constexpr TimeMs kLinkGraceMs = 3'000;
+  static constexpr TimeMs kLinkGraceMs = InsuredWills::kLinkGraceMs;
   // A node that was thought to be gone may return with clients whose wills have been published.
   static constexpr TimeMs kRememberMs = 3'600'000;
+  // Between looks at wills that were found in the store and are not due yet.
+  static constexpr TimeMs kLookMs = 250;
   using Request = std::variant<ClientClaim, ClientRelease, RollCall>;
 
   ClientRegistry(ShardState* state, Lifecycle* lifecycle, Wills* wills, Presence* presence)
       : state_(*state),
         lifecycle_(*lifecycle),
         wills_(*wills),
+        insured_(wills->insured()),
         presence_(*presence),
         parts_(state->cluster.partitions() / state->options.count + 1) {}
 
@@ -58,9 +59,7 @@ class ClientRegistry {
   bool IsFree(session::PartitionId partition, const std::string& client_id);
 
   // True: an id may have become free, or there is more to do.
-  bool Run() {
-    return (!published_.empty() || !answers_.empty() || !lost_.empty()) && RunWaiting();
-  }
+  bool Run() { return waits_ && RunWaiting(); }
 
  private:
   enum class State : uint8_t {
@@ -80,7 +79,7 @@ class ClientRegistry {
     TimeMs connected_at = 0;
     TimeMs ended_at = kNever;  // or was succeeded
     session::Lsn lsn = 0;      // of the end of a durable session that it replaces
-    uint64_t insured = 0;      // the number of its key, see Wills::Insure()
+    uint64_t insured = 0;      // the number of its key, see InsuredWills
     State state = State::kRejected;
     bool any_session = false;
     bool doubtful = false;  // its link has ended since it was said
@@ -134,6 +133,12 @@ class ClientRegistry {
               session::Lsn lsn = 0);
   // Publishes its will, if it has one.
   void End(session::PartitionId partition, Place place, bool late);
+  // Wills that were found in the store, after a complete roll call.
+  void EndFound(session::PartitionId partition);
+  void EndFound(const InsuredWills::Found& found);
+  // True: there were some.
+  bool EndFoundOf(session::PartitionId partition, const std::string& client_id);
+  void LookAtFound();
   // Returns the record that says so; 0: there is none.
   session::Lsn EndInsurance(session::PartitionId partition, Entry* entry);
   bool RunWaiting();
@@ -144,9 +149,13 @@ class ClientRegistry {
   ShardState& state_;
   Lifecycle& lifecycle_;
   Wills& wills_;
+  InsuredWills& insured_;
   Presence& presence_;
   std::vector<Part> parts_;
   bool begun_ = false;
+  bool waits_ = false;          // RunWaiting() may have work
+  TimeMs look_at_ = 0;          // for wills that were found in the store
+  bool might_promise_ = false;  // at the last look
   std::vector<std::pair<ShardAddress, Request>> early_;
   std::vector<Published> published_;
   std::deque<HeldAnswer> answers_;

@@ -190,6 +190,7 @@ void Lifecycle::Attach(Connection& connection, Session* session, const mqtt::Con
                 session::Connected{grant.client_id, terms.expiry_seconds, session->version,
                                    std::move(will), std::string(session->user_name())},
                 gate);
+  if (connection.claim == 0) wills_.Insure(*session);
 
   connection.session = session->slot();
   connection.state = Connection::State::kConnecting;
@@ -404,7 +405,7 @@ void Lifecycle::OnDisconnect(Connection& connection, const mqtt::Disconnect& pac
                         {{"client_id", session.client_id()}});
   Detach(connection, EndReason::kClient, want_will);
   Linger(connection);
-  const bool recorded = session.recorded();
+  const bool recorded = session.recorded() || wills_.insured().IsInsured(session);
   sessions_.GoOffline(session, want_will);
   // The end of the connection is all that tells the client that its DISCONNECT was heard: after it,
   // no crash may bring the will back.

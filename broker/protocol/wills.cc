@@ -4,7 +4,6 @@
 #include <xxhash.h>
 
 #include <algorithm>
-#include <charconv>
 #include <memory>
 #include <optional>
 #include <utility>
@@ -13,11 +12,6 @@
 
 namespace skein::shard {
 namespace {
-
-// No client id has U+0000 in it [MQTT-1.5.4-2]; the claim and the client id follow.
-constexpr std::string_view kInsured("\0will/", 6);
-// A partition that comes so soon after a link has ended is that node's.
-constexpr TimeMs kFailoverMs = 10'000;
 
 // The same if a crash makes us send it again, and no other will's.
 uint64_t DedupIdOf(std::string_view client_id, const mqtt::Message& given, uint64_t number) {
@@ -45,6 +39,7 @@ mqtt::MessagePtr Wills::TakeAllowed(session::Session* session) {
 
 void Wills::Publish(session::Session* session) {
   session->will_due = kNever;
+  const bool recorded = insured_.End(*session) || session->recorded();
   if (session->will == nullptr) return;
   if (const mqtt::MessagePtr message = TakeAllowed(session)) {
     const uint64_t number = ++state_.last_session_number;
@@ -58,7 +53,7 @@ void Wills::Publish(session::Session* session) {
       Keep(&due, session->client_id());
       state_.last_will = due.kept_at;
       if (state_.cluster.MayWrite(due.key.partition)) waiting_.push_back(std::move(due));
-    } else if (const Gate gate = Send(due); session->recorded() && gate.publication != 0) {
+    } else if (const Gate gate = Send(due); recorded && gate.publication != 0) {
       // What it led to on this shard is in the same commit as the end of the will.
       Keep(&due, session->client_id());
       EndBehind(gate, due);
@@ -84,22 +79,16 @@ size_t Wills::pending() const {
 void Wills::Publish(Due due) {
   if (MaySend(due.key.partition) && !parked_.contains(due.key.partition))
     return EndBehind(Send(due), due);
+  Park(std::move(due));
+}
+
+void Wills::Park(Due due) {
+  waits_ = true;
   parked_[due.key.partition].push_back(std::move(due));
 }
 
-session::SessionKey Wills::Insure(const ClientClaim& claim) {
-  if (state_.ports.logs == nullptr || state_.ports.store->full() ||
-      state_.cluster.starved().Has(claim.partition))
-    return {claim.partition, 0};
-  const session::SessionKey key{claim.partition, ++state_.last_session_number};
-  const std::string name = std::string(kInsured) + std::to_string(claim.id) + "/" + claim.client_id;
-  state_.Append(key, session::Connected{name, 0, 5, session::WillRecord{claim.will, 0, true}});
-  return key;
-}
-
-Gate Wills::Send(const Due& due) {
+mqtt::MessagePtr Wills::MessageOf(const Due& due, TimeMs at) {
   const mqtt::Message& given = *due.message;
-  if (!given.from_broker()) state_.stats.wills_sent.Add();
   mqtt::Message::Init init;
   init.topic = given.topic();
   init.properties = given.properties();
@@ -108,17 +97,32 @@ Gate Wills::Send(const Due& due) {
   init.retain = given.retain();
   init.from_broker = given.from_broker();
   init.expiry_seconds = given.expiry_seconds();
-  init.received_at = state_.now;
+  init.received_at = at;
   init.publisher = due.publisher;
   init.client_hash = due.client_hash;
-  const mqtt::MessagePtr message = mqtt::Message::Make(init);
+  return mqtt::Message::Make(init);
+}
+
+void Wills::RetainLate(const Due& due) {
+  const mqtt::MessagePtr message = MessageOf(due, due.since);
+  feed_.Retain(*message, due.since);
+  feed_.Announce(message);
+}
+
+Gate Wills::Send(const Due& due) {
+  const mqtt::Message& given = *due.message;
+  if (!given.from_broker()) state_.stats.wills_sent.Add();
+  const mqtt::MessagePtr message = MessageOf(due, state_.now);
   Dispatcher::Options options;
   options.anyhow = true;
   // It must not replace what was retained since: it keeps the time when it came due.
   options.retained = due.late;
-  if (options.retained && given.retain() && state_.cluster.clustered()) {
-    feed_.Retain(*message, due.since);
-    feed_.Announce(message->ReceivedAt(due.since));
+  if (due.late && given.retain() && state_.cluster.clustered()) RetainLate(due);
+  // A full disk takes no retained messages, but a status must not stay "online" for that.
+  if (!due.late && given.retain() && state_.ports.store->full()) {
+    const TimeMs written_at = state_.ports.retained->WrittenAt(given.topic());
+    options.retained = written_at != 0;
+    if (options.retained) RetainLate({{}, message, 0, std::max(state_.now, written_at + 1)});
   }
   const bool acknowledged = given.qos() != Qos::kAtMostOnce;
   if (acknowledged && (state_.cluster.has_others() || given.from_broker()))
@@ -136,14 +140,14 @@ void Wills::Keep(Due* due, std::string_view client_id) {
 
 void Wills::EndBehind(const Gate& gate, const Due& due) {
   if (!state_.cluster.has_others() && gate.publication == 0) {
-    state_.Append(due.key, session::Ended{});  // in one commit with all that it has led to
+    insured_.End(due.key);  // in one commit with all that it has led to
     return;
   }
   const uint64_t number = gate.publication != 0 ? gate.publication : tracker_.Open({}, 0);
   sending_.insert(due.key.partition);
   tracker_.Find(number)->done = [this, key = due.key, done = due.done](bool) {
     sending_.erase(sending_.find(key.partition));
-    if (key.number != 0) state_.Append(key, session::Ended{});
+    insured_.End(key);
     if (done) done();
   };
   tracker_.Answer(gate.publication != 0 ? tracker_.Await(number) : tracker_.Asked(number), gate.lsn,
@@ -157,30 +161,17 @@ void Wills::SendDurable() {
 
 bool Wills::Restore(const session::SessionImage& image) {
   if (!image.will.has_value() || image.expiry_seconds != 0) return false;
-  const std::string& name = image.client_id;
-  Due due{image.key, image.will->message, DedupIdOf(name, *image.will->message, image.key.number),
-          image.will_due};
-  if (name.starts_with(kInsured)) {
-    std::from_chars(name.data() + kInsured.size(), name.data() + name.size(), due.dedup_id);
-    due.since = state_.now - peer_down_at_ < kFailoverMs ? peer_down_at_ : state_.now;
-    due.late = true;
-    insured_[image.key.partition].emplace_back(name.substr(name.find('/', kInsured.size()) + 1),
-                                               due);
-  } else if (image.disconnected_at == kNever || image.will_due == kNever) {
-    return false;
-  } else {
-    parked_[image.key.partition].push_back(std::move(due));
+  if (!insured_.Restore(image)) {
+    if (image.disconnected_at == kNever || image.will_due == kNever) return false;
+    const mqtt::MessagePtr& will = image.will->message;
+    Park({image.key, will, DedupIdOf(image.client_id, *will, image.key.number), image.will_due});
   }
   state_.last_session_number = std::max(state_.last_session_number, image.key.number);
   return true;
 }
 
-Wills::Insured Wills::TakeInsured(session::PartitionId partition) {
-  auto found = insured_.extract(partition);
-  return found.empty() ? Insured() : std::move(found.mapped());
-}
-
-void Wills::SendParked() {
+void Wills::RunWaiting() {
+  insured_.WriteDeferred();
   for (auto& [partition, wills] : parked_) {
     if (!MaySend(partition)) continue;
     for (Due& due : std::exchange(wills, {})) {
@@ -189,11 +180,12 @@ void Wills::SendParked() {
     }
   }
   std::erase_if(parked_, [](const auto& each) { return each.second.empty(); });
+  waits_ = !parked_.empty() || insured_.any_deferred();
 }
 
 void Wills::Forget(session::PartitionId partition) {
   parked_.erase(partition);
-  insured_.erase(partition);
+  insured_.Forget(partition);
   std::erase_if(waiting_, [partition](const Due& due) { return due.key.partition == partition; });
 }
 

@@ -18,6 +18,7 @@
 
 #include "absl/algorithm/container.h"
 #include "broker/forwarding/dispatcher.h"
+#include "broker/protocol/insured_wills.h"
 #include "broker/shard/access.h"
 #include "broker/shard/state.h"
 
@@ -43,7 +44,8 @@ class Wills {
         access_(*access),
         dispatcher_(*dispatcher),
         tracker_(*tracker),
-        feed_(*feed) {}
+        feed_(*feed),
+        insured_(state) {}
 
   // The session's will is due, if it has one; it has none afterwards.
   void Publish(session::Session* session);
@@ -60,13 +62,19 @@ class Wills {
   // As the owner of due.key.partition; or in place of an owner that cannot be reached.
   void Publish(Due due);
   void PublishWithoutOwner(const Due& due) { Send(due); }
-  // For a transient client of the owner's own node, which no other node knows of: whoever owns the
-  // partition next publishes the will, unless that key has ended. Nobody waits for the record.
-  session::SessionKey Insure(const ClientClaim& claim);
-  // Those that the last owner has left, with their client ids.
-  using Insured = std::vector<std::pair<std::string, Due>>;
-  Insured TakeInsured(session::PartitionId partition);
-  void OnPeerDown() { peer_down_at_ = state_.now; }
+  // A late will is retained as of Due::since; that needs no subscribers, and may be repeated.
+  void RetainLate(const Due& due);
+  // See InsuredWills; the same for a claim.
+  void Insure(const session::Session& session) {
+    insured_.Insure(session);
+    waits_ |= insured_.any_deferred();
+  }
+  uint64_t Insure(const ClientClaim& claim, NodeNumber edge) {
+    const uint64_t number = insured_.Insure(claim, edge);
+    waits_ |= insured_.any_deferred();
+    return number;
+  }
+  InsuredWills& insured() { return insured_; }
 
   // True, and counted: the topic of a will is beyond a bound.
   bool IsBeyondBound(std::string_view topic);
@@ -77,7 +85,7 @@ class Wills {
   void Begin() { begun_ = true; }
   // Sends those that had to wait for their partition, or until all subscribers were known.
   void Run() {
-    if (!parked_.empty()) SendParked();
+    if (waits_) RunWaiting();
   }
   // The partition has left: its new owner finds them in the store.
   void Forget(session::PartitionId partition);
@@ -96,11 +104,14 @@ class Wills {
  private:
   // Returns what has to be answered before the will is safe.
   Gate Send(const Due& due);
+  // As it is published at that time.
+  static mqtt::MessagePtr MessageOf(const Due& due, TimeMs at);
   void Keep(Due* due, std::string_view client_id);
   // A kept will leaves the store when the gate is open.
   void EndBehind(const Gate& gate, const Due& due);
   void SendDurable();
-  void SendParked();
+  void Park(Due due);
+  void RunWaiting();
   bool MaySend(session::PartitionId partition) const {
     return begun_ && state_.cluster.IsServedHere(partition) &&
            (state_.ports.logs == nullptr || state_.cluster.MayPromise(state_.now));
@@ -111,11 +122,11 @@ class Wills {
   Dispatcher& dispatcher_;
   AckTracker& tracker_;
   RetainedFeed& feed_;
+  InsuredWills insured_;
   bool begun_ = false;
-  TimeMs peer_down_at_ = 0;
-  std::deque<Due> waiting_;                                  // for Due::kept_at
+  bool waits_ = false;       // a will is parked, or its record is deferred
+  std::deque<Due> waiting_;  // for Due::kept_at
   std::map<session::PartitionId, std::vector<Due>> parked_;  // until MaySend()
-  std::map<session::PartitionId, Insured> insured_;
   std::multiset<session::PartitionId> sending_;
 };
 

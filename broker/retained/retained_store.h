@@ -66,6 +66,8 @@ class RetainedStore {
   // older where nothing is retained. Both remember removals.
   virtual PutResult PutLatest(mqtt::MessagePtr* message) = 0;
   virtual PutResult Merge(const mqtt::MessagePtr& message, TimeMs now) = 0;
+  // When the topic was last set or removed; 0: never, or too long ago.
+  virtual TimeMs WrittenAt(std::string_view topic) const = 0;
   // The removals in the buckets that are remembered, as messages without a payload.
   virtual std::vector<mqtt::MessagePtr> Removed(const RetainedBuckets& buckets) const = 0;
   // Of all that is retained or was removed, as of the last full minute or a later one that was

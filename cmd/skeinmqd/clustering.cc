@@ -184,7 +184,11 @@ absl::Status Clustering::JoinCoordinator(const sigset_t& signals, shard::BrokerO
 void Clustering::Connect(shard::Broker* broker) {
   broker_ = broker;
   net_options_.clock = [broker] { return broker->Now(); };
-  net_options_.deliver = [broker](ShardId shard, shard::PeerEvent event) {
+  net_options_.deliver = [this, broker](ShardId shard, shard::PeerEvent event) {
+    // A new fixed list has its cluster version before its first client.
+    if (event.kind == shard::PeerEvent::Kind::kUp && coordinator_ == nullptr &&
+        ports_.versions->initial() > ports_.versions->current())
+      ports_.versions->Tick();
     broker->OnPeer(shard, std::move(event));
   };
   if (coordinator_ != nullptr) {

@@ -38,6 +38,12 @@ shard::RetainedStore::PutResult MemoryRetainedStore::Merge(const mqtt::MessagePt
   return StoreStamped(key, message, &replaced);
 }
 
+TimeMs MemoryRetainedStore::WrittenAt(std::string_view topic) const {
+  const std::string key = routing::EncodeRetainedKey(topic);
+  MutexLock lock(mutex_);
+  return StampOf(key).time;
+}
+
 std::vector<mqtt::MessagePtr> MemoryRetainedStore::Removed(
     const shard::RetainedBuckets& buckets) const {
   MutexLock lock(mutex_);

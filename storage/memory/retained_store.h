@@ -37,6 +37,7 @@ class MemoryRetainedStore : public shard::RetainedStore {
   PutResult Put(const mqtt::MessagePtr& message) override;
   PutResult PutLatest(mqtt::MessagePtr* message) override;
   PutResult Merge(const mqtt::MessagePtr& message, TimeMs now) override;
+  TimeMs WrittenAt(std::string_view topic) const override;
   std::vector<mqtt::MessagePtr> Removed(const shard::RetainedBuckets& buckets) const override;
   shard::RetainedDigest Digest(TimeMs now) override;
   // Never wakes: no read is ever pending.

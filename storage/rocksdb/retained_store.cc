@@ -13,6 +13,7 @@
 #include "absl/status/status.h"
 #include "absl/strings/str_cat.h"
 #include "storage/rocksdb/database.h"
+#include "storage/rocksdb/fatal.h"
 #include "storage/rocksdb/keys.h"
 #include "storage/rocksdb/retained_reader.h"
 #include "storage/rocksdb/retained_value.h"
@@ -60,7 +61,8 @@ absl::Status RocksRetainedStore::Load() {
     const mqtt::MessagePtr message = DecodeRetained(key, each->value().ToStringView());
     if (!message) {
       return absl::DataLossError(absl::StrCat("the retained message of topic '",
-                                              routing::DecodeRetainedKey(key), "' is damaged"));
+                                              routing::DecodeRetainedKey(key), "' is damaged",
+                                              DamageAdvice({})));
     }
     if (message->payload().empty()) {
       tombstones_.Set(key, message->received_at());
@@ -70,7 +72,7 @@ absl::Status RocksRetainedStore::Load() {
   }
   if (each->status().ok()) return absl::OkStatus();
   return absl::DataLossError("reading retained messages: " + each->status().ToString() +
-                             "; restore a backup, or run skeinmqd --repair");
+                             ReadAdvice(each->status().ToString()));
 }
 
 uint64_t RocksRetainedStore::Hash(std::string_view key) const {
@@ -105,6 +107,12 @@ shard::RetainedStore::PutResult RocksRetainedStore::Merge(const mqtt::MessagePtr
                          : message->expired(now);
   if (ended && !index_.contains(Hash(key))) return PutResult::kOlder;
   return StoreStamped(key, message, &replaced);
+}
+
+TimeMs RocksRetainedStore::WrittenAt(std::string_view topic) const {
+  const std::string key = routing::EncodeRetainedKey(topic);
+  MutexLock lock(mutex_);
+  return StampOf(key).time;
 }
 
 std::vector<mqtt::MessagePtr> RocksRetainedStore::Removed(
