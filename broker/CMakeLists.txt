@@ -9,13 +9,14 @@ skein_library(shard_core
     shard/access.cc shard/queue_budgets.cc shard/tables.cc shard/tracing.cc
     dispatch/ack_tracker.cc dispatch/dedup_window.cc dispatch/deliverer.cc dispatch/fanout.cc dispatch/sender.cc
     dispatch/drop_report.cc dispatch/queue_trimmer.cc dispatch/share_picker.cc dispatch/stored_queues.cc
+    dispatch/group_holders.cc dispatch/offer_taker.cc
     forwarding/dispatcher.cc forwarding/forwarder.cc forwarding/hint_queue.cc forwarding/retained_feed.cc forwarding/route_check.cc
-    forwarding/full_queues.cc forwarding/route_replica.cc
+    forwarding/full_queues.cc forwarding/group_offers.cc forwarding/paused_groups.cc forwarding/route_replica.cc
     protocol/admission.cc protocol/claims.cc protocol/client_registry.cc protocol/presence.cc
     protocol/backlogs.cc protocol/client_events.cc protocol/connect_handler.cc protocol/ended_sessions.cc protocol/lifecycle.cc
     protocol/packet_handler.cc protocol/packet_reader.cc protocol/promises.cc protocol/publish_handler.cc protocol/rate_limiter.cc
     protocol/queue_keeper.cc protocol/retained_replay.cc protocol/session_manager.cc protocol/subscribe_handler.cc
-    protocol/timers.cc protocol/wills.cc
+    protocol/group_backlogs.cc protocol/timers.cc protocol/wills.cc
     partition/cluster_events.cc partition/copies.cc partition/copy_table.cc partition/handover.cc partition/log_receiver.cc
     partition/log_sender.cc partition/partition_loader.cc partition/row_proposer.cc
     inspect/census.cc inspect/client_scan.cc inspect/explain.cc inspect/operator_desk.cc inspect/question_queue.cc inspect/route_scan.cc

@@ -319,7 +319,8 @@ case $mode in
     check_sources_alone
     check_conformance_page
     QUEUES_FULL_SIZE=1 step "queues at full size" "$results/queues.xml" \
-      run_pytest release "$results/queues.xml" tests/integration/test_queues.py -k "backlog or burst" -o timeout=1800
+      run_pytest release "$results/queues.xml" tests/integration/test_queues.py tests/integration/test_shared_backlog.py \
+      -k "backlog or burst" -o timeout=1800
     test_conformance_at_edge
     test_dashboard
     test_cluster release

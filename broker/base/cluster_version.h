@@ -26,6 +26,7 @@ struct VersionedFeature {
 inline constexpr std::array kVersionedFeatures = {
     VersionedFeature{2, "data directory format 2"},
     VersionedFeature{2, "cluster state format 3"},
+    VersionedFeature{2, "backlogs of shared groups that move to connected members"},
 };
 
 // What a node tells its peers.

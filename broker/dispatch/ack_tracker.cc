@@ -113,6 +113,15 @@ std::vector<std::pair<uint64_t, AckTracker::Part>> AckTracker::TakePartsOf(NodeN
   return taken;
 }
 
+bool AckTracker::AwaitsGroup(std::string_view group) const {
+  for (const auto& [number, publication] : publications_) {
+    for (const Part& part : publication.parts) {
+      if (part.at && std::count(part.groups.begin(), part.groups.end(), group) > 0) return true;
+    }
+  }
+  return false;
+}
+
 void AckTracker::Answer(const Asker& asker, session::Lsn lsn, bool refused, PartitionSet unserved) {
   if (asker.token == 0) return;
   PublishDone done{asker.token, refused, std::move(unserved), 0};

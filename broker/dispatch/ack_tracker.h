@@ -11,6 +11,7 @@
 #include <deque>
 #include <functional>
 #include <string>
+#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -98,6 +99,9 @@ class AckTracker {
   // A peer is gone: what its shards had not answered, in the order of the publications. Each is
   // closed as a part; the caller sees to what was in it, and then calls Answered().
   std::vector<std::pair<uint64_t, Part>> TakePartsOf(NodeNumber peer);
+
+  // Some shard has not answered for the shared group. Looks at every publication.
+  bool AwaitsGroup(std::string_view group) const;
 
   size_t size() const { return publications_.size(); }
 

@@ -80,9 +80,14 @@ bool Fanout::DeliverToGroup(Publication* publication, routing::SharedGroup* grou
                       publication->dedup.repeated};
   if (deliverer_.AnybodyHas(dedup)) return true;
   const bool waits = message.qos() != Qos::kAtMostOnce;
-  const routing::Subscriber* member = picker_.PickMember(
-      group, message,
-      [&](const routing::Subscriber& each) { return Look(each, message.topic(), waits); });
+  const bool backlog = waits && holders_.HasBacklog(group->text());
+  const auto look = [&](const routing::Subscriber& each) {
+    Member member = Look(each, message.topic(), waits);
+    if (backlog && member.state != MemberState::kUnfit)
+      member.precedence = holders_.PrecedenceOf(each.handle);
+    return member;
+  };
+  const routing::Subscriber* member = picker_.PickMember(group, message, look, backlog);
   if (member == nullptr) {
     if (state_.tracer.on()) [[unlikely]]
       TraceNoMember(message, *group);
@@ -97,6 +102,7 @@ bool Fanout::DeliverToGroup(Publication* publication, routing::SharedGroup* grou
   deliverer_.Offer(&own, session, member->qos(), message.retain() && member->retain_as_published(),
                    IdsOf(member->identifier));
   if (dedup.id != 0 && (own.gate == nullptr || !own.gate->refused)) deliverer_.Remember(&own);
+  if (waits) holders_.OnGiven(*member, session, /*unwanted=*/false);
   return true;
 }
 
@@ -305,8 +311,11 @@ Fullness Fanout::FullnessFor(std::string_view topic, uint64_t cost) {
   if (state_.cluster.has_others()) return fullest;
   for (const routing::SharedGroup* group : matches_.shared) {
     Fullness least = Fullness::kDisk;
-    for (size_t i = 0; i < group->members.size() && least != Fullness::kNone; ++i)
-      least = std::min(least, FullnessFor(group->members[i], cost));
+    const bool backlog = holders_.HasBacklog(group->text());
+    for (size_t i = 0; i < group->members.size() && least != Fullness::kNone; ++i) {
+      if (!backlog || holders_.PrecedenceOf(group->members[i].handle) > 0)
+        least = std::min(least, FullnessFor(group->members[i], cost));
+    }
     fullest = std::max(fullest, least);
   }
   return fullest;

@@ -18,6 +18,7 @@
 #include "absl/container/flat_hash_map.h"
 #include "broker/dispatch/ack_tracker.h"
 #include "broker/dispatch/deliverer.h"
+#include "broker/dispatch/group_holders.h"
 #include "broker/dispatch/publication.h"
 #include "broker/dispatch/share_picker.h"
 #include "broker/shard/state.h"
@@ -29,12 +30,13 @@ class Fanout {
   static constexpr size_t kMaxJobs = 1024;
 
   Fanout(ShardState* state, Access* access, Deliverer* deliverer, AckTracker* tracker,
-         SharePicker* picker)
+         SharePicker* picker, GroupHolders* holders)
       : state_(*state),
         access_(*access),
         deliverer_(*deliverer),
         tracker_(*tracker),
-        picker_(*picker) {}
+        picker_(*picker),
+        holders_(*holders) {}
 
   // Finds the subscribers. True: it takes more than this turn to serve them, so who waits for it
   // has to be named to Deliver().
@@ -116,6 +118,7 @@ class Fanout {
   Deliverer& deliverer_;
   AckTracker& tracker_;
   SharePicker& picker_;
+  GroupHolders& holders_;
   ImageCache images_;
   routing::SubscriptionTable::Matches matches_;
   size_t receivers_ = 0;  // of the plain ones

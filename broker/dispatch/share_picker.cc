@@ -7,7 +7,7 @@
 #include <cmath>
 #include <utility>
 
-#include "broker/routing/fullness.h"
+#include "broker/routing/group_weight.h"
 #include "broker/routing/topic.h"
 
 namespace skein::shard {
@@ -36,32 +36,54 @@ double WeightedWorth(uint64_t key, uint64_t candidate, uint32_t weight) {
   return static_cast<double>(weight) / -std::log(unit);
 }
 
-// Connected members, or 1 if all are away or full; see RouteChange.
-uint32_t MembersOf(const routing::RouteTable::Share& share) {
-  return share.weight % 2 == 1 ? 1 : share.weight / 2;
-}
+// See SharePicker::TierOf(); the last two are added.
+constexpr uint32_t kHolders = 0;
+constexpr uint32_t kReceivers = 1;
+constexpr uint32_t kConnected = 2;
+constexpr uint32_t kUnreadyBacklog = 5;
+constexpr uint32_t kOffline = 6;
+constexpr uint32_t kUnready = 8;
+constexpr uint32_t kRefusing = 16;
 
-bool IsHash(ShareStrategy strategy) {
-  return strategy == ShareStrategy::kSticky || strategy == ShareStrategy::kHashClient ||
-         strategy == ShareStrategy::kHashTopic;
+// Those that count in the tier; 1 if all are away or full.
+uint32_t MembersOf(const routing::RouteTable::Share& share, uint32_t tier) {
+  if (share.weight % 2 == 0) return share.weight / 2;
+  const routing::GroupWeight weight = routing::GroupWeight::Decode(share.weight);
+  if (tier == kHolders) return weight.holders;
+  return tier == kReceivers ? weight.receivers : std::max(weight.connected, 1U);
 }
 
 }  // namespace
 
 SharePicker::SharePicker(ShareStrategies strategies, const ClusterMap* cluster,
-                         std::function<uint64_t()> random)
-    : strategies_(std::move(strategies)), cluster_(*cluster), seed_(std::move(random)) {}
+                         std::function<uint64_t()> random, std::function<bool()> backlogs_move)
+    : strategies_(std::move(strategies)),
+      cluster_(*cluster),
+      seed_(std::move(random)),
+      backlogs_move_(std::move(backlogs_move)) {}
 
 ShareStrategy SharePicker::StrategyOf(std::string_view filter_text) const {
   if (strategies_.groups.empty()) return strategies_.usual;
   return strategies_.Of(routing::ParseFilter(filter_text).share_name);
 }
 
-uint32_t SharePicker::TierOf(const Share& share, ShareStrategy strategy) const {
+uint32_t SharePicker::TierOf(const Share& share, ShareStrategy strategy,
+                             bool behind_backlog) const {
   const routing::Destination to = share.destination;
-  uint32_t tier = share.weight < 2 ? 4 : 0;
-  if (!cluster_.IsReady(to)) tier += 8;
-  if (routing::Refuses(routing::FullnessOf(share.weight))) tier += 16;
+  uint32_t tier = kConnected;
+  if (share.weight % 2 == 1) {
+    const routing::GroupWeight weight = routing::GroupWeight::Decode(share.weight);
+    if (behind_backlog && weight.has_backlog()) {
+      if (cluster_.IsReady(to)) return weight.holders > 0 ? kHolders : kReceivers;
+      return kUnreadyBacklog;
+    }
+    if (routing::Refuses(weight.fullness)) {
+      tier += kRefusing;
+    } else if (weight.connected == 0) {
+      tier = kOffline;
+    }
+  }
+  if (!cluster_.IsReady(to)) tier += kUnready;
   if (strategy != ShareStrategy::kLocalFirst) return tier;
   const ShardAddress shard = cluster_.ShardOf(to);
   if (shard == cluster_.self()) return tier;
@@ -92,20 +114,22 @@ std::optional<routing::Destination> SharePicker::PickDestination(
     const ShardAddress shard = cluster_.ShardOf(share.destination);
     return std::find(tried.begin(), tried.end(), shard) != tried.end();
   };
+  const bool hash = IsHash(strategy);
+  const bool behind_backlog = hash && message.qos() != Qos::kAtMostOnce;
   uint32_t tier = UINT32_MAX;
   uint64_t members = 0;  // in that tier
   for (const Share& share : route.shares) {
     if (is_out(share)) continue;
-    const uint32_t own = TierOf(share, strategy);
+    const uint32_t own = TierOf(share, strategy, behind_backlog);
     if (own > tier) continue;
     if (own < tier) members = 0;
     tier = own;
-    members += MembersOf(share);
+    members += MembersOf(share, tier);
   }
   if (members == 0) return std::nullopt;
-  const bool hash = IsHash(strategy);
-  const bool sticky = strategy == ShareStrategy::kSticky;
-  const uint64_t key = hash ? KeyOf(strategy, message) : 0;
+  const bool begins_backlog = hash && tier == kOffline && backlogs_move_();
+  const bool sticky = strategy == ShareStrategy::kSticky && !begins_backlog;
+  const uint64_t key = !hash ? 0 : begins_backlog ? HashOf(route.text) : KeyOf(strategy, message);
   Choice* const remembered = sticky ? &Remembered(key ^ HashOf(route.text)) : nullptr;
   uint64_t rest = hash                                 ? 0
                   : strategy == ShareStrategy::kRandom ? Random() % members
@@ -113,27 +137,28 @@ std::optional<routing::Destination> SharePicker::PickDestination(
   const Share* best = nullptr;
   double best_worth = -1;
   for (const Share& share : route.shares) {
-    if (TierOf(share, strategy) != tier || is_out(share)) continue;
+    if (TierOf(share, strategy, behind_backlog) != tier || is_out(share)) continue;
     if (remembered != nullptr && remembered->chosen == uint64_t{share.destination} + 1)
       return share.destination;
     if (hash) {
-      const double worth = WeightedWorth(key, share.destination, MembersOf(share));
+      const double worth = WeightedWorth(key, share.destination, MembersOf(share, tier));
       if (worth <= best_worth) continue;
       best = &share;
       best_worth = worth;
       continue;
     }
     best = &share;
-    if (rest < MembersOf(share)) break;
-    rest -= MembersOf(share);
+    if (rest < MembersOf(share, tier)) break;
+    rest -= MembersOf(share, tier);
   }
-  if (remembered != nullptr) remembered->chosen = uint64_t{best->destination} + 1;
+  if (remembered != nullptr && tier >= kConnected)
+    remembered->chosen = uint64_t{best->destination} + 1;
   return best->destination;
 }
 
 const routing::Subscriber* SharePicker::PickMember(
     routing::SharedGroup* group, const mqtt::Message& message,
-    absl::FunctionRef<Member(const routing::Subscriber&)> look) {
+    absl::FunctionRef<Member(const routing::Subscriber&)> look, bool ranked) {
   if (group->members.empty()) return nullptr;
   const ShareStrategy strategy = strategies_.Of(group->share_name());
   if (strategy == ShareStrategy::kRandom)
@@ -143,11 +168,16 @@ const routing::Subscriber* SharePicker::PickMember(
   if (strategy != ShareStrategy::kSticky) return ByHash(*group, key, look);
   // The shard's choice is remembered under another key.
   Choice& remembered = Remembered(~(key ^ HashOf(group->text())));
+  const routing::Subscriber* const first = ranked ? ByHash(*group, key, look) : nullptr;
+  const uint8_t precedence = first == nullptr ? 0 : look(*first).precedence;
   for (const routing::Subscriber& member : group->members) {
     if (member.session + uint64_t{1} != remembered.chosen) continue;
-    if (look(member).state >= MemberState::kBusy) return &member;
+    const Member seen = look(member);
+    if (seen.precedence == precedence && (precedence > 0 || seen.state >= MemberState::kBusy))
+      return &member;
     break;
   }
+  if (ranked) return first;
   const routing::Subscriber* const chosen = ByHash(*group, key, look);
   remembered.chosen = chosen == nullptr ? 0 : chosen->session + uint64_t{1};
   return chosen;
@@ -179,17 +209,20 @@ const routing::Subscriber* SharePicker::ByHash(
     const routing::SharedGroup& group, uint64_t key,
     absl::FunctionRef<Member(const routing::Subscriber&)> look) {
   const routing::Subscriber* best = nullptr;
-  MemberState best_state = MemberState::kUnfit;
+  std::pair<uint8_t, MemberState> best_rank(0, MemberState::kUnfit);
   uint64_t best_worth = 0;
   for (const routing::Subscriber& each : group.members) {
     const Member member = look(each);
     // Whether it is busy changes from one message to the next: it must not matter.
-    const MemberState state = std::min(member.state, MemberState::kBusy);
-    if (state == MemberState::kUnfit || state < best_state) continue;
-    const uint64_t worth = Worth(key, member.hash);
-    if (state == best_state && worth <= best_worth) continue;
+    const std::pair rank(member.precedence, member.precedence > 0
+                                                ? MemberState::kBusy
+                                                : std::min(member.state, MemberState::kBusy));
+    if (member.state == MemberState::kUnfit || rank < best_rank) continue;
+    const bool begins_backlog = rank.second == MemberState::kAway && backlogs_move_();
+    const uint64_t worth = Worth(begins_backlog ? 0 : key, member.hash);
+    if (rank == best_rank && worth <= best_worth) continue;
     best = &each;
-    best_state = state;
+    best_rank = rank;
     best_worth = worth;
   }
   return best;

@@ -5,6 +5,8 @@
 // members come before those that are not, and those before who cannot be reached. Hashes are
 // rendezvous hashes, of the destinations by their weight, then of the members by their client id:
 // publishers on all nodes agree, and a member that comes or goes moves few keys besides its own.
+// With those, members that have the group's backlog come before all others, and a backlog begins
+// with one member for all keys (docs/adr/0024).
 // Thread: confined to its shard; pure but for the random numbers it is given. Limits: in turn and
 // at random kMembersTried members are looked at, hashes look at all that the shard has. About the
 // last kStickyEntries choices of `sticky` are remembered; what was forgotten is chosen by hash.
@@ -40,7 +42,8 @@ enum class MemberState : uint8_t {
 // A member as the picker sees it.
 struct Member {
   MemberState state = MemberState::kUnfit;
-  uint64_t hash = 0;  // of its client id
+  uint64_t hash = 0;       // of its client id
+  uint8_t precedence = 0;  // with hashes, a fit member with a higher one wins in whatever state
 };
 
 class SharePicker {
@@ -48,18 +51,22 @@ class SharePicker {
   static constexpr size_t kMembersTried = 256;
   static constexpr size_t kStickyEntries = 16'384;
 
-  // cluster outlives it. random: unpredictable enough to spread a load.
-  SharePicker(ShareStrategies strategies, const ClusterMap* cluster,
-              std::function<uint64_t()> random);
+  // cluster outlives it. random: unpredictable enough to spread a load. backlogs_move: see
+  // GroupHolders.
+  SharePicker(
+      ShareStrategies strategies, const ClusterMap* cluster, std::function<uint64_t()> random,
+      std::function<bool()> backlogs_move = [] { return false; });
 
   // Nothing: all shards with members are among `tried`. Weights as RouteChange has them.
   std::optional<routing::Destination> PickDestination(const routing::RouteTable::SharedRoute& route,
                                                       const mqtt::Message& message,
                                                       std::span<const ShardAddress> tried = {});
 
-  // Null: no member is fit. `look` is asked about members of the group.
+  // Null: no member is fit. `look` is asked about members of the group. ranked: some may have
+  // a precedence.
   const routing::Subscriber* PickMember(routing::SharedGroup* group, const mqtt::Message& message,
-                                        absl::FunctionRef<Member(const routing::Subscriber&)> look);
+                                        absl::FunctionRef<Member(const routing::Subscriber&)> look,
+                                        bool ranked = false);
 
  private:
   using Share = routing::RouteTable::Share;
@@ -70,9 +77,10 @@ class SharePicker {
   };
 
   ShareStrategy StrategyOf(std::string_view filter_text) const;
-  // 0: connected members; then those that are offline, then those that cannot be reached, then
-  // those whose queues refuse. With local_first: how far away.
-  uint32_t TierOf(const Share& share, ShareStrategy strategy) const;
+  // Lower ones are chosen first: who has the backlog, if the message is to get behind it; connected
+  // members; those that are offline, those that cannot be reached, those whose queues refuse. With
+  // local_first: how far away.
+  uint32_t TierOf(const Share& share, ShareStrategy strategy, bool behind_backlog) const;
   uint64_t KeyOf(ShareStrategy strategy, const mqtt::Message& message) const;
   const routing::Subscriber* InTurn(routing::SharedGroup* group, size_t first,
                                     absl::FunctionRef<Member(const routing::Subscriber&)> look);
@@ -90,6 +98,7 @@ class SharePicker {
   const ShareStrategies strategies_;
   const ClusterMap& cluster_;
   const std::function<uint64_t()> seed_;
+  const std::function<bool()> backlogs_move_;
   uint64_t random_ = 0;          // 0: not seeded yet
   std::vector<uint32_t> turns_;  // by SharedRoute::number
   // From the first use on: sets of kWays, by key, the newest of a set first.

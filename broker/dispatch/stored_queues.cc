@@ -66,9 +66,10 @@ void StoredQueues::Remove(Session* session, const session::StoredDelivery& entry
   stored.removed_lsn = stored.last_lsn =
       state_.Record(*session, session::Completed{entry.sequence, entry.cost}, nullptr);
   stored.read = 0;  // the client's page may have it
+  ++stored.unloads;
   Uncount(session, stored.messages == 1 ? stored.bytes : entry.cost);
-  if (entry.sequence > std::max(stored.next, stored.oldest)) return;
-  SkipTo(session, entry.sequence + 1);
+  if (entry.packet_id != 0 || entry.sequence > std::max(stored.next, stored.oldest)) return;
+  SkipTo(session, std::max(entry.sequence + 1, stored.oldest));
   stored.since = std::max(stored.since, entry.message->received_at());
   // The messages in memory come back before it.
   if (session->waiting_messages() > stored.messages) stored.holes = std::max(stored.holes, 1U);
@@ -121,7 +122,7 @@ uint64_t StoredQueues::Forget(Session* session) {
 
 void StoredQueues::Fetch(Session* session) {
   StoredQueue& stored = session->stored;
-  if (stored.messages == 0 || stored.read != 0) return;
+  if (stored.messages == 0 || stored.read != 0 || stored.moving > 0) return;
   const Outbound* outbound = session->outbound_if_any();
   if (outbound != nullptr && (outbound->queued() > state_.limits.queue_page_messages / 2 ||
                               outbound->queued_bytes() > state_.limits.queue_page_bytes))

@@ -24,7 +24,7 @@ class StoredQueues {
   // The queue is full: its oldest waiting message goes. False if there is none.
   bool DropOldest(session::Session* session);
 
-  // A waiting message goes: one that is in the store only, as a page has shown it; one that was
+  // A message goes: one that is in the store only, as a page has shown it; a waiting one that was
   // taken out of memory.
   void Remove(session::Session* session, const session::StoredDelivery& entry);
   void RemoveLoaded(session::Session* session, const session::Delivery& delivery);

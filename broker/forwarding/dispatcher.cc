@@ -50,7 +50,13 @@ Dispatcher::Outcome Dispatcher::PublishHere(const mqtt::MessagePtr& message, Gat
     TraceMatched(*message, nullptr);
   // What takes several commits needs a name, so that a crash in between doubles nothing.
   if (sliced && gate != nullptr) publication.dedup = options.dedup;
-  outcome.matched = fanout_.DeliverToGroups(&publication, nullptr);
+  if (!fanout_.matches().shared.empty()) {
+    if (gate != nullptr && (paused_.any() || options.dedup.repeated)) [[unlikely]] {
+      outcome.matched = DeliverBesidePause(&publication, options, sliced);
+      return outcome;
+    }
+    outcome.matched = fanout_.DeliverToGroups(&publication, nullptr);
+  }
   if (!sliced || gate == nullptr) {
     outcome.matched |= fanout_.Deliver(&publication, {});
     return outcome;
@@ -60,6 +66,22 @@ Dispatcher::Outcome Dispatcher::PublishHere(const mqtt::MessagePtr& message, Gat
   outcome.matched |= fanout_.Deliver(&publication, tracker_.Await(number));
   if (options.number == 0) tracker_.Leave(number, gate);
   return outcome;
+}
+
+[[gnu::noinline]] bool Dispatcher::DeliverBesidePause(Publication* publication,
+                                                      const Options& options, bool sliced) {
+  const mqtt::MessagePtr& message = publication->message;
+  publication->dedup = options.dedup;
+  const uint64_t number =
+      options.number != 0 ? options.number : tracker_.Open(message, options.dedup.id);
+  std::vector<std::string> groups;
+  for (const routing::SharedGroup* group : fanout_.matches().shared)
+    groups.emplace_back(group->text());
+  paused_.Hold({message, options.dedup, number}, &groups);
+  fanout_.DeliverToGroups(publication, &groups);
+  fanout_.Deliver(publication, sliced ? tracker_.Await(number) : Asker());
+  if (options.number == 0) tracker_.Leave(number, publication->gate);
+  return true;
 }
 
 Dispatcher::Outcome Dispatcher::PublishEverywhere(const mqtt::MessagePtr& message, Gate* gate,
@@ -86,7 +108,10 @@ Dispatcher::Outcome Dispatcher::PublishEverywhere(const mqtt::MessagePtr& messag
   Publication publication{message, gate};
   publication.dedup = options.dedup;
   std::vector<std::string> groups = std::move(plan.here.groups);
-  if (!options.dedup.repeated) outcome.matched |= fanout_.DeliverToGroups(&publication, &groups);
+  if (!groups.empty() && !options.dedup.repeated) {
+    if (paused_.any()) outcome.matched |= paused_.Hold({message, options.dedup, number}, &groups);
+    outcome.matched |= fanout_.DeliverToGroups(&publication, &groups);
+  }
   for (const std::string& group : groups)
     outcome.matched |= forwarder_.PassToGroup(message, options.dedup, number, group, {});
   const DeliveryScope scope = std::move(plan.here.scope);
@@ -122,10 +147,17 @@ routing::Fullness Dispatcher::FullnessFor(std::string_view topic, uint64_t cost)
   };
   state_.Routes()->ForEachMatch(topic, [&](std::string_view filter, auto shares) {
     const bool any_will_do = filter.starts_with("$share/");
-    Fullness of_filter = mark_of(shares.front());
-    for (const routing::RouteTable::Share& share : shares.subspan(1))
+    // In a group that keeps its order, only members with the backlog will do.
+    const auto has_backlog = [](const routing::RouteTable::Share& share) {
+      return routing::GroupWeight::Decode(share.weight).has_backlog();
+    };
+    const bool backlog = any_will_do && std::any_of(shares.begin(), shares.end(), has_backlog);
+    Fullness of_filter = any_will_do ? Fullness::kDisk : Fullness::kNone;
+    for (const routing::RouteTable::Share& share : shares) {
+      if (backlog && !has_backlog(share)) continue;
       of_filter =
           any_will_do ? std::min(of_filter, mark_of(share)) : std::max(of_filter, mark_of(share));
+    }
     fullest = std::max(fullest, of_filter);
   });
   return fullest;
@@ -141,18 +173,30 @@ bool Dispatcher::GiveToGroup(const mqtt::MessagePtr& message, std::string_view g
   if (!HasMembers(group)) return false;
   const uint64_t number = tracker_.Open(message, 0);
   Gate gate;
-  bool given = false;
-  if (state_.cluster.has_others()) {
-    given = forwarder_.SendToGroup(message, {}, number, group, {});
-  } else {
-    Publication publication{message, &gate};
-    std::vector<std::string> groups(1, std::string(group));
-    given = fanout_.DeliverToGroups(&publication, &groups) && groups.empty();
-  }
+  const bool given = SendToGroup({message, {}, number}, group, &gate);
   AckTracker::Publication* const publication = tracker_.Find(number);
   if (given) publication->done = std::move(done);
   tracker_.Answer(tracker_.Asked(number), gate.lsn, gate.refused);
   return given;
+}
+
+bool Dispatcher::SendToGroup(const PausedGroups::Held& held, std::string_view group, Gate* gate) {
+  if (state_.cluster.has_others())
+    return forwarder_.SendToGroup(held.message, held.dedup, held.number, group, {});
+  Publication publication{held.message, gate};
+  publication.dedup = held.dedup;
+  std::vector<std::string> groups(1, std::string(group));
+  return fanout_.DeliverToGroups(&publication, &groups) && groups.empty();
+}
+
+void Dispatcher::ResumeGroups() {
+  for (const auto& [group, messages] : paused_.TakeDue()) {
+    for (const PausedGroups::Held& held : messages) {
+      Gate gate;
+      if (!SendToGroup(held, group, &gate)) state_.stats.Drop(DropReason::kNoSubscriber);
+      tracker_.Answer(tracker_.Asked(held.number), gate.lsn, gate.refused);
+    }
+  }
 }
 
 bool Dispatcher::CostsTooMuch(std::string_view topic) {

@@ -13,6 +13,7 @@
 #include "broker/dispatch/ack_tracker.h"
 #include "broker/dispatch/fanout.h"
 #include "broker/forwarding/forwarder.h"
+#include "broker/forwarding/paused_groups.h"
 #include "broker/forwarding/retained_feed.h"
 #include "broker/shard/state.h"
 
@@ -21,12 +22,13 @@ namespace skein::shard {
 class Dispatcher {
  public:
   Dispatcher(ShardState* state, Fanout* fanout, Forwarder* forwarder, AckTracker* tracker,
-             RetainedFeed* feed)
+             RetainedFeed* feed, PausedGroups* paused)
       : state_(*state),
         fanout_(*fanout),
         forwarder_(*forwarder),
         tracker_(*tracker),
         feed_(*feed),
+        paused_(*paused),
         dedup_salt_(state->ports.random()) {}
 
   struct Options {
@@ -61,6 +63,8 @@ class Dispatcher {
   bool GiveToGroup(const mqtt::MessagePtr& message, std::string_view group,
                    std::function<void(bool refused)> done);
   bool HasMembers(std::string_view group) const;
+  // Sends what has waited for the end of a group's pause.
+  void ResumeGroups();
 
   // Retains a message that is delivered to nobody. False: there is no room.
   bool Retain(const mqtt::MessagePtr& message, Gate* gate) {
@@ -82,6 +86,10 @@ class Dispatcher {
   // As it is retained, perhaps at a later time; null: there is no room.
   mqtt::MessagePtr RetainHere(const mqtt::MessagePtr& message, Gate* gate);
   Outcome PublishHere(const mqtt::MessagePtr& message, Gate* gate, const Options& options);
+  // Its part after the match, where a group's copy may have to wait, or has waited before a crash.
+  bool DeliverBesidePause(Publication* publication, const Options& options, bool sliced);
+  // False: no member can have it.
+  bool SendToGroup(const PausedGroups::Held& held, std::string_view group, Gate* gate);
   Outcome PublishEverywhere(const mqtt::MessagePtr& message, Gate* gate, const Options& options);
   void TraceMatched(const mqtt::Message& message, const Forwarder::Plan* plan);
   void TraceDropped(const mqtt::Message& message, DropReason reason);
@@ -91,6 +99,7 @@ class Dispatcher {
   Forwarder& forwarder_;
   AckTracker& tracker_;
   RetainedFeed& feed_;
+  PausedGroups& paused_;
   uint64_t dedup_salt_;
 };
 

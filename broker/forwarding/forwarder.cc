@@ -62,6 +62,10 @@ void Forwarder::PlanGroup(const routing::RouteTable::SharedRoute& route,
                           const mqtt::Message& message) {
   const std::optional<routing::Destination> to = picker_.PickDestination(route, message);
   if (!to) return;
+  if (message.qos() != Qos::kAtMostOnce && paused_.IsPaused(route)) {
+    plan_.here.groups.emplace_back(route.text);  // and waits here
+    return;
+  }
   plan_.starved |=
       ClusterMap::IsPartition(*to) && state_.cluster.starved().Has(ClusterMap::PartitionOf(*to));
   if (state_.cluster.IsReady(*to)) {

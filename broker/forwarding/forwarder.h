@@ -18,6 +18,7 @@
 #include "broker/dispatch/hold_queue.h"
 #include "broker/dispatch/share_picker.h"
 #include "broker/forwarding/hint_queue.h"
+#include "broker/forwarding/paused_groups.h"
 #include "broker/forwarding/retained_feed.h"
 #include "broker/shard/state.h"
 
@@ -26,7 +27,8 @@ namespace skein::shard {
 class Forwarder {
  public:
   Forwarder(ShardState* state, Fanout* fanout, AckTracker* tracker, HoldQueue* hold,
-            HintQueue* hints, DedupWindow* window, SharePicker* picker, RetainedFeed* feed)
+            HintQueue* hints, DedupWindow* window, SharePicker* picker, RetainedFeed* feed,
+            PausedGroups* paused)
       : state_(*state),
         fanout_(*fanout),
         tracker_(*tracker),
@@ -34,7 +36,8 @@ class Forwarder {
         hints_(*hints),
         window_(*window),
         picker_(*picker),
-        feed_(*feed) {}
+        feed_(*feed),
+        paused_(*paused) {}
 
   // Where a message has to go.
   struct Part {
@@ -120,6 +123,7 @@ class Forwarder {
   DedupWindow& window_;
   SharePicker& picker_;
   RetainedFeed& feed_;
+  PausedGroups& paused_;
   Plan plan_;
   routing::RouteTable::Matches matches_;
   uint64_t seen_version_ = 0;  // ClusterMap::version() when what is held was looked at

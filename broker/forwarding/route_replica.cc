@@ -30,21 +30,6 @@ uint64_t HashOf(std::string_view filter, Destination to) {
 
 }  // namespace
 
-uint32_t RouteReplica::WeightOf(FilterId group, Destination to, const Session* without) const {
-  uint32_t members = 0;
-  uint32_t connected = 0;
-  Fullness least = Fullness::kDisk;
-  for (const routing::Subscriber& member : state_.subscriptions.members(group)) {
-    const Session& session = state_.sessions[member.session];
-    if (&session == without || state_.cluster.RouteTo(session.key) != to) continue;
-    ++members;
-    connected += session.connected() ? 1 : 0;
-    least = std::min(least, member.qos() == Qos::kAtMostOnce ? Fullness::kNone : session.fullness);
-  }
-  if (members > 0 && least != Fullness::kNone) return routing::WeightOf(least);
-  return connected > 0 ? connected * 2 : std::min(members, 1u);
-}
-
 uint32_t RouteReplica::PlainWeightOf(const Key& route) const {
   const auto found = marked_routes_.find(route);
   if (found == marked_routes_.end()) return 1;
@@ -78,7 +63,7 @@ void RouteReplica::OnFullness(const Session& session, FilterId filter) {
   if (!state_.cluster.has_others()) return;
   const std::string_view text = state_.subscriptions.text(filter);
   const Destination to = state_.cluster.RouteTo(session.key);
-  if (IsShared(text)) return Announce(text, to, WeightOf(filter, to, nullptr));
+  if (IsShared(text)) return OnGroup(text, to);
   const bool queues =
       state_.subscriptions.options(session.subscriptions.at(filter)).qos != Qos::kAtMostOnce;
   if (Mark(session, filter, queues ? session.fullness : Fullness::kNone))
@@ -94,10 +79,11 @@ void RouteReplica::Set(std::string_view filter, Destination to, uint32_t weight)
 }
 
 void RouteReplica::OnSubscribed(const Session& session, FilterId filter) {
-  if (!state_.cluster.has_others()) return;
   const std::string_view text = state_.subscriptions.text(filter);
+  if (IsShared(text)) holders_.OnSubscribed(session, filter);
+  if (!state_.cluster.has_others()) return;
   const Destination to = state_.cluster.RouteTo(session.key);
-  if (IsShared(text)) return Announce(text, to, WeightOf(filter, to, nullptr));
+  if (IsShared(text)) return OnGroup(text, to);
   const bool first = state_.cluster.clustered() ? ++counts_[{filter, to}] == 1
                                                 : state_.subscriptions.subscribers(filter) == 1;
   if (!first) return;
@@ -108,10 +94,11 @@ void RouteReplica::OnSubscribed(const Session& session, FilterId filter) {
 }
 
 void RouteReplica::OnUnsubscribing(const Session& session, FilterId filter) {
-  if (!state_.cluster.has_others()) return;
   const std::string_view text = state_.subscriptions.text(filter);
+  if (IsShared(text)) holders_.OnUnsubscribing(session, filter);
+  if (!state_.cluster.has_others()) return;
   const Destination to = state_.cluster.RouteTo(session.key);
-  if (IsShared(text)) return Announce(text, to, WeightOf(filter, to, &session));
+  if (IsShared(text)) return Announce(text, to, holders_.WeightOf(text, to, &session));
   if (session.fullness != Fullness::kNone && Mark(session, filter, Fullness::kNone))
     Announce(text, to, PlainWeightOf({filter, to}));
   if (!state_.cluster.clustered()) {
@@ -125,12 +112,17 @@ void RouteReplica::OnUnsubscribing(const Session& session, FilterId filter) {
 }
 
 void RouteReplica::OnPresence(const Session& session) {
-  if (!state_.cluster.has_others() || !session.shares) return;
-  const Destination to = state_.cluster.RouteTo(session.key);
+  if (!session.shares) return;
   for (const auto& [filter, handle] : session.subscriptions) {
     const std::string_view text = state_.subscriptions.text(filter);
-    if (IsShared(text)) Announce(text, to, WeightOf(filter, to, nullptr));
+    if (!IsShared(text)) continue;
+    holders_.OnPresence(session, filter);
+    OnGroup(text, state_.cluster.RouteTo(session.key));
   }
+}
+
+void RouteReplica::OnGroup(std::string_view group, Destination to) {
+  if (state_.cluster.has_others()) Announce(group, to, holders_.WeightOf(group, to, nullptr));
 }
 
 void RouteReplica::Announce(std::string_view filter, Destination to, uint32_t weight) {
@@ -163,7 +155,8 @@ std::vector<NodeRoutes::Route> RouteReplica::Find(
 bool RouteReplica::IsWanted(std::string_view filter, Destination to) const {
   const FilterId id = state_.subscriptions.Find(filter);
   if (id == routing::kNoFilter) return false;
-  return IsShared(filter) ? WeightOf(id, to, nullptr) > 0 : counts_.contains(Key(id, to));
+  return IsShared(filter) ? holders_.WeightOf(filter, to, nullptr) > 0
+                          : counts_.contains(Key(id, to));
 }
 
 void RouteReplica::TellKnown(ShardAddress owner, PartitionId partition) {

@@ -18,6 +18,7 @@
 #include "absl/container/flat_hash_map.h"
 #include "absl/container/flat_hash_set.h"
 #include "absl/functional/function_ref.h"
+#include "broker/dispatch/group_holders.h"
 #include "broker/routing/fullness.h"
 #include "broker/shard/state.h"
 
@@ -25,13 +26,15 @@ namespace skein::shard {
 
 class RouteReplica {
  public:
-  explicit RouteReplica(ShardState* state) : state_(*state) {}
+  RouteReplica(ShardState* state, GroupHolders* holders) : state_(*state), holders_(*holders) {}
 
   // A session of this shard has subscribed; or is about to unsubscribe, or to end.
   void OnSubscribed(const session::Session& session, routing::FilterId filter);
   void OnUnsubscribing(const session::Session& session, routing::FilterId filter);
   // It has connected, or is offline: its shared groups prefer members who can have a message now.
   void OnPresence(const session::Session& session);
+  // What GroupHolders has to say of a shared group there has changed.
+  void OnGroup(std::string_view group, routing::Destination to);
   // Session::fullness has changed; or, while it is not kNone, one subscription has.
   void OnFullness(const session::Session& session);
   void OnFullness(const session::Session& session, routing::FilterId filter);
@@ -68,9 +71,6 @@ class RouteReplica {
     absl::flat_hash_map<NodeNumber, uint64_t> known;
   };
 
-  // 0: the session is the group's last member there.
-  uint32_t WeightOf(routing::FilterId group, routing::Destination to,
-                    const session::Session* without) const;
   // Of a plain route that some session here has: that of the fullest.
   uint32_t PlainWeightOf(const Key& route) const;
   // True: the route's weight has changed.
@@ -95,6 +95,7 @@ class RouteReplica {
   void Applied(ShardAddress from, uint64_t sequence);
 
   ShardState& state_;
+  GroupHolders& holders_;
   // How many of our sessions there are behind a plain filter; in a cluster only, where they may
   // have several destinations.
   absl::flat_hash_map<Key, uint32_t> counts_;

@@ -19,7 +19,7 @@ bool RouteScan::Step(const ShardState& state) {
     return part_ == routing::RouteTable::kParts;
   }
   const auto add = [&](std::string_view filter, routing::Destination to, uint32_t weight) {
-    if (routing::FullnessOf(weight) != routing::Fullness::kNone) weight = 1;
+    if (weight % 2 == 1) weight = 1;  // without its marks
     if (ClusterMap::IsPartition(to)) {
       const session::PartitionId partition = ClusterMap::PartitionOf(to);
       Add(filter, true, partition, cluster.OwnerOf(partition), weight);

@@ -70,6 +70,7 @@ absl::Status Broker::Start() {
     ports.placement = ports_.placement;
     if (!options_.rows.empty()) ports.logs = stores_.back()->logs();
     ports.deposed = ports_.deposed;
+    ports.cluster_version = ports_.cluster_version;
     ports.routes = shared_.routes.get();
     ports.queues = shared_.queues.get();
     ports.on_kept = ports_.on_kept;

@@ -61,7 +61,8 @@ struct BrokerPorts {
   Gatekeeper* gatekeeper = nullptr;                   // null: everybody may knock
   std::shared_ptr<const auth::AccessRules> rules;     // null: everything is allowed
   Logger* log = nullptr;
-  std::function<uint64_t()> random;  // any thread
+  std::function<uint64_t()> random;           // any thread
+  std::function<uint32_t()> cluster_version;  // see Ports; any shard
   // What clients use, compared with Limits::max_client_memory; one thread at a time. Empty: nobody
   // looks.
   MemoryWatch::Measure measure_memory;

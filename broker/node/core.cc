@@ -20,17 +20,25 @@ Core::Core(const ShardOptions& options, const Ports& ports, TimeMs now)
       deliverer_(&state_, &access_, &sender_, &stored_, &window_, &trimmer_, &report_),
       hold_(&state_),
       tracker_(&state_, &hold_),
-      picker_(options.shares, &state_.cluster, ports.random),
-      fanout_(&state_, &access_, &deliverer_, &tracker_, &picker_),
+      picker_(options.shares, &state_.cluster, ports.random,
+              [this] { return holders_.BacklogsMove(); }),
+      holders_(&state_, &groups_alarm_),
+      taker_(&state_, &access_, &deliverer_, &tracker_, &picker_, &holders_),
+      paused_(&state_, &holders_, &tracker_, &groups_alarm_),
+      fanout_(&state_, &access_, &deliverer_, &tracker_, &picker_, &holders_),
       hints_(&state_),
       feed_(&state_),
-      forwarder_(&state_, &fanout_, &tracker_, &hold_, &hints_, &window_, &picker_, &feed_),
-      dispatcher_(&state_, &fanout_, &forwarder_, &tracker_, &feed_),
+      forwarder_(&state_, &fanout_, &tracker_, &hold_, &hints_, &window_, &picker_, &feed_,
+                 &paused_),
+      dispatcher_(&state_, &fanout_, &forwarder_, &tracker_, &feed_, &paused_),
       promises_(&state_, &sender_, &deliverer_, &tracker_),
-      ended_(&state_, &dispatcher_, &stored_),
+      offers_(&state_, &holders_, &picker_, &taker_, &dispatcher_),
+      ended_(&state_, &dispatcher_, &stored_, &holders_, &offers_, &groups_alarm_),
       wills_(&state_, &access_, &dispatcher_, &tracker_, &feed_),
       presence_(&state_, &wills_),
-      routes_(&state_),
+      routes_(&state_, &holders_),
+      group_backlogs_(&state_, &holders_, &stored_, &deliverer_, &paused_, &routes_, &ended_,
+                      &groups_alarm_),
       full_queues_(&state_, &routes_, &report_),
       keeper_(&state_, &trimmer_),
       sessions_(&state_, &stored_, &ended_, &routes_, &wills_, &presence_),
@@ -57,8 +65,8 @@ Core::Core(const ShardOptions& options, const Ports& ports, TimeMs now)
                 &wills_, &presence_, &registry_, &copies_, &loader_),
       desk_(&state_, &dispatcher_, &tracker_, &lifecycle_, &sessions_),
       check_(&state_, &routes_),
-      cluster_events_(&state_, &routes_, &check_, &feed_, &forwarder_, &registry_, &copies_,
-                      &handover_) {}
+      cluster_events_(&state_, &routes_, &check_, &feed_, &forwarder_, &offers_, &registry_,
+                      &copies_, &handover_) {}
 
 Core::~Core() {
   for (ConnectionSlot slot = 0; slot < state_.connections.slots(); ++slot) {
@@ -159,6 +167,8 @@ void Core::OnMail(ShardAddress from, Mail&& mail) {
       Overloaded{
           [&](ForwardedPublish& publish) { forwarder_.OnForwarded(from, std::move(publish)); },
           [&](const PublishDone& done) { tracker_.OnDone(from, done); },
+          [&](const GroupOffer& offer) { taker_.On(from, offer); },
+          [&](const GroupAnswer& answer) { offers_.On(from, answer); },
           [&](RouteChange& change) {
             check_.OnSequence(from, change.sequence);
             routes_.On(from, &change);
@@ -224,7 +234,7 @@ void Core::Tick() {
   if (!handover_.idle()) handover_.Run();
   wills_.Run();
   presence_.Run();
-  if (!ended_.idle()) more_work_ |= ended_.Run();
+  if (groups_alarm_.at() <= state_.now) RunGroups();
   more_work_ |= forwarder_.Run();
   if (state_.cluster.has_others()) check_.Tick();
   more_work_ |= access_.Recheck();
@@ -236,6 +246,13 @@ void Core::Tick() {
   more_work_ |= keeper_.Run(!loader_.idle());
   more_work_ |= trimmer_.Run();
   more_work_ |= full_queues_.Run();
+}
+
+[[gnu::noinline]] void Core::RunGroups() {
+  groups_alarm_.Clear();
+  group_backlogs_.Run();
+  ended_.Run();
+  dispatcher_.ResumeGroups();
 }
 
 void Core::DeliverOwnMail() {
@@ -286,6 +303,8 @@ void Core::Commit() {
     more_work_ = true;
   } else if ((page->token & EndedSessions::kPageBit) != 0) {
     ended_.OnPage(page);
+  } else if ((page->token & GroupBacklogs::kPageBit) != 0) {
+    group_backlogs_.OnPage(page);
   } else if ((page->token & OperatorDesk::kPageBit) != 0) {
     desk_.OnPage(page);
   } else if ((page->token & QueueTrimmer::kPageBit) != 0) {

@@ -20,6 +20,7 @@
 #include "broker/dispatch/drop_report.h"
 #include "broker/dispatch/fanout.h"
 #include "broker/dispatch/hold_queue.h"
+#include "broker/dispatch/offer_taker.h"
 #include "broker/dispatch/queue_trimmer.h"
 #include "broker/dispatch/sender.h"
 #include "broker/dispatch/share_picker.h"
@@ -39,6 +40,7 @@
 #include "broker/protocol/backlogs.h"
 #include "broker/protocol/connect_handler.h"
 #include "broker/protocol/ended_sessions.h"
+#include "broker/protocol/group_backlogs.h"
 #include "broker/protocol/lifecycle.h"
 #include "broker/protocol/packet_handler.h"
 #include "broker/protocol/packet_reader.h"
@@ -129,8 +131,8 @@ class Core {
 
   // There is more to do that needs no event.
   bool more_work() const {
-    return more_work_ || ended_.woken() || !state_.out.own.empty() || !state_.out.reviews.empty() ||
-           !state_.out.overflowed.empty();
+    return more_work_ || groups_alarm_.at() <= state_.now || !state_.out.own.empty() ||
+           !state_.out.reviews.empty() || !state_.out.overflowed.empty();
   }
 
   // Ends the tick's batch of records; releases the replies whose promise is kept.
@@ -165,7 +167,8 @@ class Core {
 
   TimeMs NextWake() const {
     return std::min({state_.wheel.NextWake(state_.now), reader_.next_ready(), check_.next_at(),
-                     feed_.next_at(), copies_.next_at(), admission_.next_at(), keeper_.next_at()});
+                     feed_.next_at(), copies_.next_at(), admission_.next_at(), keeper_.next_at(),
+                     groups_alarm_.at()});
   }
   ShardState& state() { return state_; }
   const Claims& claims() const { return claims_; }
@@ -178,6 +181,7 @@ class Core {
   // Clients that would not be let in any more.
   void CloseUnwelcome();
   void CloseOverflowed();
+  void RunGroups();
   void OnDurable();
   void DeliverOwnMail();
   // Connections that waited for a record, or that a refusal ends.
@@ -196,16 +200,22 @@ class Core {
   HoldQueue hold_;
   AckTracker tracker_;
   SharePicker picker_;
+  Alarm groups_alarm_;  // of RunGroups()
+  GroupHolders holders_;
+  OfferTaker taker_;
+  PausedGroups paused_;
   Fanout fanout_;
   HintQueue hints_;
   RetainedFeed feed_;
   Forwarder forwarder_;
   Dispatcher dispatcher_;
   Promises promises_;
+  GroupOffers offers_;
   EndedSessions ended_;
   Wills wills_;
   Presence presence_;
   RouteReplica routes_;
+  GroupBacklogs group_backlogs_;
   FullQueues full_queues_;
   QueueKeeper keeper_;
   SessionManager sessions_;

@@ -18,6 +18,7 @@ void ClusterEvents::OnPeerDown(NodeNumber peer) {
   routes_.OnPeerDown(peer);
   check_.Forget(peer);
   forwarder_.OnPeerDown(peer);
+  offers_.OnPeerDown(peer);
   registry_.OnPeerDown(peer);
   copies_.OnLink(peer);
 }

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "broker/forwarding/forwarder.h"
+#include "broker/forwarding/group_offers.h"
 #include "broker/forwarding/retained_feed.h"
 #include "broker/forwarding/route_check.h"
 #include "broker/forwarding/route_replica.h"
@@ -21,12 +22,14 @@ namespace skein::shard {
 class ClusterEvents {
  public:
   ClusterEvents(ShardState* state, RouteReplica* routes, RouteCheck* check, RetainedFeed* feed,
-                Forwarder* forwarder, ClientRegistry* registry, Copies* copies, Handover* handover)
+                Forwarder* forwarder, GroupOffers* offers, ClientRegistry* registry, Copies* copies,
+                Handover* handover)
       : state_(*state),
         routes_(*routes),
         check_(*check),
         feed_(*feed),
         forwarder_(*forwarder),
+        offers_(*offers),
         registry_(*registry),
         copies_(*copies),
         handover_(*handover) {}
@@ -48,6 +51,7 @@ class ClusterEvents {
   RouteCheck& check_;
   RetainedFeed& feed_;
   Forwarder& forwarder_;
+  GroupOffers& offers_;
   ClientRegistry& registry_;
   Copies& copies_;
   Handover& handover_;

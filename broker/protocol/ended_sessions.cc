@@ -4,11 +4,16 @@
 #include <utility>
 #include <vector>
 
+#include "absl/strings/str_cat.h"
+#include "broker/dispatch/dedup_window.h"
+
 namespace skein::shard {
 
 using session::Delivery;
 using session::Outbound;
 using session::Session;
+
+// --- what comes ---
 
 bool EndedSessions::TakeOver(Session* session) {
   if (!session->shares) return false;
@@ -20,8 +25,7 @@ bool EndedSessions::TakeOver(Session* session) {
   if (session->stored.messages == 0) return false;
   // From here on it is a queue without a session, see Restore().
   state_.Record(*session, session::Disconnected{state_.now, 0, kNever}, nullptr);
-  queues_.push_back({session->key, session->stored.next, state_.last_lsn});
-  woken_ = true;
+  Add(session->key, session->stored.next);
   return true;
 }
 
@@ -32,133 +36,253 @@ void EndedSessions::OnUnsubscribed(Session* session, std::string_view filter) {
   Keep(outbound->TakeWaiting(filter));
 }
 
+void EndedSessions::Adopt(const Session& session,
+                          const std::vector<session::StoredDelivery>& entries,
+                          std::shared_ptr<Pace> pace, std::function<void()> done) {
+  const session::SessionKey key{session.key.partition, ++state_.last_session_number};
+  state_.Append(key, session::Connected{session.client_id(), 0, session.version, {}});
+  state_.Append(key, session::Disconnected{state_.now, 0, kNever});
+  uint64_t sequence = 0;
+  for (const session::StoredDelivery& entry : entries) {
+    state_.Append(
+        key, session::Enqueued{++sequence, entry.message, {}, entry.qos, false, 0, entry.share});
+  }
+  Queue& queue = Add(key, 1);
+  queue.pace = std::move(pace);
+  queue.done = std::move(done);
+}
+
 bool EndedSessions::Restore(const session::SessionImage& image) {
   if (image.disconnected_at == kNever || image.expiry_seconds != 0) return false;
-  queues_.push_back({image.key, image.first_sequence, 0});
+  Add(image.key, image.first_sequence).doubt_since = state_.now;
   state_.last_session_number = std::max(state_.last_session_number, image.key.number);
   return true;
 }
 
-void EndedSessions::Forget(session::PartitionId partition) {
-  if (!queues_.empty() && queues_.front().key.partition == partition) DropFirst();
-  std::erase_if(queues_,
-                [partition](const StoredQueue& queue) { return queue.key.partition == partition; });
-}
-
-void EndedSessions::DropFirst() {
-  queues_.pop_front();
-  reading_ = read_all_ = false;
-  open_ = 0;
-  std::erase_if(waiting_, [](const Item& item) { return item.sequence != 0; });
-  absl::erase_if(under_way_, [](const auto& each) { return each.second.sequence != 0; });
+EndedSessions::Queue& EndedSessions::Add(const session::SessionKey& key, uint64_t next) {
+  Queue& queue = queues_[++last_id_];
+  queue.key = key;
+  queue.next = next;
+  queue.after = state_.last_lsn;
+  queue.read_all = !queue.stored();
+  Schedule(last_id_, state_.now);
+  return queue;
 }
 
 void EndedSessions::Keep(std::vector<Delivery> deliveries) {
+  if (deliveries.empty()) return;
+  Queue& queue = Add({}, 1);
+  queue.pace->offer = kPageMessages;
   for (Delivery& delivery : deliveries) {
     state_.budgets.all().Add(delivery.cost);
     budgeted_ += delivery.cost;
-    waiting_.push_back({std::move(delivery.message), std::move(delivery.share), delivery.cost});
-    woken_ = true;
+    queue.unstored.push_back(
+        {std::move(delivery.message), std::move(delivery.share), delivery.cost});
   }
+  // At once: what is on its way to the member that has left must not overtake these.
+  if (begun_ && agenda_.erase({state_.now, last_id_}) == 1) GoOn(last_id_, &queue);
 }
 
-bool EndedSessions::Run() {
-  woken_ = false;
-  for (const auto& [id, refused] : std::exchange(answers_, {}))
-    OnAnswer(id, refused);
-  if (!begun_) return false;
-  for (size_t left = state_.limits.fanout_slice; left > 0 && !waiting_.empty(); --left) {
-    if (under_way_.size() >= kUnderWay) return false;  // an answer comes
-    Item item = std::move(waiting_.front());
-    waiting_.pop_front();
-    if (item.message->expired(state_.now)) {
-      Drop(item, DropReason::kExpired);
-    } else {
-      Give(std::move(item));
-    }
-  }
-  Advance();
-  return !waiting_.empty();
-}
-
-void EndedSessions::Give(Item item) {
-  const uint64_t id = ++last_id_;
-  const auto answer = [this, id](bool refused) {
-    answers_.emplace_back(id, refused);
-    woken_ = true;
+bool EndedSessions::HasUnstored(std::string_view group) const {
+  const auto has = [group](const std::deque<Item>& items) {
+    return std::any_of(items.begin(), items.end(),
+                       [group](const Item& item) { return item.group.text() == group; });
   };
-  if (dispatcher_.GiveToGroup(item.message, item.group.text(), answer)) {
-    under_way_.emplace(id, std::move(item));
+  return std::any_of(queues_.begin(), queues_.end(), [&has](const auto& each) {
+    return !each.second.stored() && (has(each.second.items) || has(each.second.unstored));
+  });
+}
+
+void EndedSessions::Forget(session::PartitionId partition) {
+  std::vector<uint64_t> ids;
+  for (const auto& [id, queue] : queues_) {
+    if (queue.stored() && queue.key.partition == partition) ids.push_back(id);
+  }
+  for (const uint64_t id : ids)
+    Erase(id);
+}
+
+// --- steps ---
+
+void EndedSessions::Schedule(uint64_t id, TimeMs at) {
+  agenda_.emplace(at, id);
+  alarm_.SetAt(at);
+}
+
+void EndedSessions::Run() {
+  if (!begun_) return;
+  for (size_t left = kPages; left > 0 && !agenda_.empty(); --left) {
+    const auto [at, id] = *agenda_.begin();
+    if (at > state_.now) break;
+    agenda_.erase(agenda_.begin());
+    if (const auto found = queues_.find(id); found != queues_.end()) GoOn(id, &found->second);
+  }
+  for (; pages_ < kPages && !unread_.empty(); unread_.pop_front()) {
+    const auto found = queues_.find(unread_.front());
+    if (found == queues_.end()) continue;
+    Queue& queue = found->second;
+    ++pages_;
+    queue.page_since = state_.now;
+    state_.ports.store->ReadQueue(
+        {queue.key, kPageBit | found->first, queue.next, kPageMessages, kPageBytes, queue.after});
+  }
+  if (!agenda_.empty()) alarm_.SetAt(agenda_.begin()->first);
+}
+
+void EndedSessions::GoOn(uint64_t id, Queue* queue) {
+  // What is recorded of a partition that is leaving may be lost.
+  if (queue->stored() && !state_.cluster.IsServedHere(queue->key.partition))
+    return Schedule(id, state_.now + kMostRestMs);
+  if (queue->outcome && !Settle(queue)) return Rest(id, queue);
+  for (; !queue->unstored.empty() && queue->items.size() < kPageMessages;
+       queue->unstored.pop_front())
+    queue->items.push_back(std::move(queue->unstored.front()));
+  std::erase_if(queue->items, [&](const Item& item) {
+    const bool expired = item.message->expired(state_.now);
+    if (expired) Drop(*queue, item, DropReason::kExpired);
+    return expired;
+  });
+  if (!queue->items.empty()) return Offer(id, queue);
+  if (!queue->unstored.empty()) return Schedule(id, state_.now);
+  FreePage(queue);
+  if (queue->read_all) {
+    if (queue->stored()) state_.Append(queue->key, session::Ended{});
+    Erase(id);
+  } else if (queue->done) {
+    unread_.push_front(id);  // its group may be paused
   } else {
-    Drop(item, DropReason::kSessionEnded);
-  }
-}
-
-void EndedSessions::OnAnswer(uint64_t id, bool refused) {
-  const auto found = under_way_.find(id);
-  if (found == under_way_.end()) return;  // of a partition that has left
-  Item item = std::move(found->second);
-  under_way_.erase(found);
-  if (!refused) {
-    state_.stats.messages_redispatched.Add();
-    Release(item);
-  } else if (++item.attempts < kAttempts) {
-    waiting_.push_back(std::move(item));
-  } else {
-    Drop(item, DropReason::kSessionEnded);
-  }
-}
-
-void EndedSessions::Release(const Item& item) {
-  if (item.sequence == 0) {
-    state_.budgets.all().Subtract(item.cost);
-    budgeted_ -= item.cost;
-    return;
-  }
-  --open_;
-  state_.Append(queues_.front().key, session::Completed{item.sequence, item.cost});
-}
-
-void EndedSessions::Drop(const Item& item, DropReason reason) {
-  state_.stats.Drop(reason);
-  Release(item);
-}
-
-void EndedSessions::Advance() {
-  while (!queues_.empty() && !reading_) {
-    StoredQueue& queue = queues_.front();
-    if (!read_all_) {
-      if (!waiting_.empty()) return;  // the next page can wait
-      reading_ = true;
-      state_.ports.store->ReadQueue({queue.key, kPageBit, queue.next,
-                                     state_.limits.queue_page_messages,
-                                     state_.limits.queue_page_bytes, queue.after});
-      return;
-    }
-    if (open_ > 0) return;
-    state_.Append(queue.key, session::Ended{});
-    queues_.pop_front();
-    read_all_ = false;
+    unread_.push_back(id);
   }
 }
 
 void EndedSessions::OnPage(session::QueuePage* page) {
-  if (!reading_ || queues_.empty() || queues_.front().key != page->key) return;
-  reading_ = false;
-  woken_ = true;
-  read_all_ = page->end;
-  queues_.front().next = page->next;
+  const uint64_t id = page->token & ~kPageBit;
+  const auto found = queues_.find(id);
+  if (found == queues_.end()) return;
+  Queue& queue = found->second;
+  queue.read_all = page->end;
+  queue.next = page->next;
   for (session::StoredDelivery& entry : page->entries) {
     if (entry.released) continue;
     const bool begun = entry.packet_id != 0 && entry.qos == Qos::kExactlyOnce;
-    if (!entry.share || begun) {
+    if (entry.share && !begun) {
+      queue.items.push_back({std::move(entry.message), std::move(entry.share),
+                             static_cast<uint32_t>(entry.cost), entry.sequence});
+    } else if (entry.sequence >= queue.seen) {
       state_.stats.Drop(DropReason::kSessionEnded);
-      continue;
     }
-    ++open_;
-    waiting_.push_back({std::move(entry.message), std::move(entry.share),
-                        static_cast<uint32_t>(entry.cost), 0, entry.sequence});
   }
+  queue.seen = std::max(queue.seen, queue.next);
+  Schedule(id, state_.now);
+}
+
+// An offer is for one group.
+void EndedSessions::Offer(uint64_t id, Queue* queue) {
+  const std::string group(queue->items.front().group.text());
+  std::vector<GroupOffer::Entry> entries;
+  uint64_t bytes = 0;
+  for (Item& item : queue->items) {
+    if (entries.size() >= queue->pace->offer || bytes >= kPageBytes) break;
+    if (item.group.text() != group) continue;
+    item.offered = true;
+    bytes += item.cost;
+    // The same for whoever has the queue after a crash.
+    const bool named = queue->stored() && item.message->qos() == Qos::kExactlyOnce;
+    entries.push_back(
+        {item.message, named ? GroupDedupId(item.sequence, absl::StrCat(queue->key.partition, "/",
+                                                                        queue->key.number))
+                             : 0});
+  }
+  GroupOffers::Terms terms;
+  terms.paced = queue->stored() && !holders_.KeepsOrder(group) && !IsStalled(*queue);
+  terms.doubt_since = queue->doubt_since;
+  terms.first = queue->pace->first;
+  offers_.Give(group, std::move(entries), std::move(terms),
+               [this, id](GroupOffers::Outcome outcome) {
+                 const auto found = queues_.find(id);
+                 if (found == queues_.end()) return;  // of a partition that has left
+                 found->second.outcome = std::move(outcome);
+                 Schedule(id, state_.now);
+               });
+}
+
+bool EndedSessions::IsStalled(const Queue& queue) const {
+  return queue.stalled_since <= state_.now - kPatienceMs;
+}
+
+bool EndedSessions::Settle(Queue* queue) {
+  using Fate = GroupOffers::Fate;
+  const GroupOffers::Outcome outcome = *std::exchange(queue->outcome, std::nullopt);
+  if (outcome.answer_lost) queue->doubt_since = state_.now;
+  const bool gives_up =
+      !queue->stored() && IsStalled(*queue) && budgeted_ > state_.limits.max_session_memory;
+  size_t index = 0;
+  size_t taken = 0;
+  std::deque<Item> left;
+  for (Item& item : queue->items) {
+    const Fate fate = std::exchange(item.offered, false) ? outcome.fates[index++] : Fate::kOpen;
+    if (fate == Fate::kTaken) {
+      ++taken;
+      state_.stats.messages_redispatched.Add();
+      Release(*queue, item);
+    } else if (fate == Fate::kNobody || (fate == Fate::kLater && gives_up)) {
+      Drop(*queue, item, DropReason::kSessionEnded);
+    } else {
+      left.push_back(std::move(item));
+    }
+  }
+  const bool all = left.size() + index == queue->items.size();
+  queue->items = std::move(left);
+  if (taken > 0) {
+    queue->rest = kLeastRestMs;
+    queue->stalled_since = kNever;
+  }
+  uint32_t& offer = queue->pace->offer;
+  offer = std::clamp(all ? 2 * offer : offer / 2, kLeastOffer, kPageMessages);
+  return all;
+}
+
+void EndedSessions::Rest(uint64_t id, Queue* queue) {
+  queue->stalled_since = std::min(queue->stalled_since, state_.now);
+  if (!unread_.empty() && queue->page_since <= state_.now - kPatienceMs) {  // others go first
+    queue->next = queue->items.front().sequence;
+    queue->after = state_.last_lsn;
+    queue->read_all = false;
+    queue->items.clear();
+    FreePage(queue);
+    unread_.push_back(id);
+    return;
+  }
+  Schedule(id, state_.now + queue->rest);
+  queue->rest = std::min(2 * queue->rest, kMostRestMs);
+}
+
+// --- what goes ---
+
+void EndedSessions::Release(const Queue& queue, const Item& item) {
+  if (queue.stored()) {
+    state_.Append(queue.key, session::Completed{item.sequence, item.cost});
+    return;
+  }
+  state_.budgets.all().Subtract(item.cost);
+  budgeted_ -= item.cost;
+}
+
+void EndedSessions::Drop(const Queue& queue, const Item& item, DropReason reason) {
+  state_.stats.Drop(reason);
+  Release(queue, item);
+}
+
+void EndedSessions::FreePage(Queue* queue) {
+  if (std::exchange(queue->page_since, kNever) == kNever) return;
+  --pages_;
+  if (!unread_.empty()) alarm_.SetNow();
+}
+
+void EndedSessions::Erase(uint64_t id) {
+  Queue queue = std::move(queues_.extract(id).mapped());
+  FreePage(&queue);
+  if (queue.done) queue.done();
 }
 
 }  // namespace skein::shard

@@ -2,45 +2,73 @@
 //
 // Purpose: what a session that ends had not acknowledged of its shared groups is given to other
 // members, wherever they are: what waited, and of QoS 1 also what was sent. A QoS 2 message that
-// was sent is not, for the client may have it [MQTT-4.8.2-5]. Of a session that lives, only what a
-// transient one has waiting when it unsubscribes: all else is completed with it [MQTT-3.10.4-3]
-// [MQTT-4.8.2-4].
-// A durable session's messages stay in the store until others have them, page by page: its records
-// end (session::Ended) after that, also when the process was ended meanwhile; so a crash may give
-// one of them twice, and loses none. Thread: confined to the shard. Limits: kUnderWay messages are
-// given and not answered at a time, one stored queue is read at a time; what waits in memory counts
-// in the queues' budget. What is refused kAttempts times, or finds no member, is dropped
-// (DropReason::kSessionEnded).
+// was sent is not, for the client may have it [MQTT-4.8.2-5]. So is what a transient session has
+// waiting when it unsubscribes [MQTT-3.10.4-3], and what GroupBacklogs takes from offline members.
+// Stored messages stay in their queue, which has no session, until others have them: its records
+// end (session::Ended) after that, also when the process was ended meanwhile. So a crash loses
+// none; it may give one of QoS 1 twice, and those of QoS 2 have a deduplication id.
+// Thread: confined to the shard. Limits: kPages pages of stored queues are in memory. What has no
+// stored queue counts in the queues' budget; beyond Limits::max_session_memory of that, what no
+// member takes for kPatienceMs is dropped, as is what finds no member (DropReason::kSessionEnded).
 #pragma once
 
 #include <cstdint>
 #include <deque>
+#include <functional>
+#include <map>
+#include <memory>
+#include <optional>
+#include <set>
 #include <string_view>
 #include <utility>
 #include <vector>
 
-#include "absl/container/flat_hash_map.h"
+#include "broker/dispatch/alarm.h"
 #include "broker/dispatch/stored_queues.h"
 #include "broker/forwarding/dispatcher.h"
+#include "broker/forwarding/group_offers.h"
 #include "broker/shard/state.h"
 
 namespace skein::shard {
 
 class EndedSessions {
  public:
-  static constexpr size_t kUnderWay = 256;
-  static constexpr uint8_t kAttempts = 3;
+  static constexpr size_t kPages = 32;
+  static constexpr uint32_t kPageMessages = 1'024;
+  static constexpr uint64_t kPageBytes = uint64_t{1} << 20;
+  // Offers grow from here to a page while they are taken, and shrink when they are not.
+  static constexpr uint32_t kLeastOffer = 32;
+  static constexpr TimeMs kLeastRestMs = 2;
+  static constexpr TimeMs kMostRestMs = 128;
+  // After so long without progress an offer is not paced: new messages cannot starve a backlog.
+  static constexpr TimeMs kPatienceMs = 2'000;
   // Marks the pages that are for this class.
   static constexpr uint64_t kPageBit = uint64_t{1} << 60;
 
-  EndedSessions(ShardState* state, Dispatcher* dispatcher, StoredQueues* stored)
-      : state_(*state), dispatcher_(*dispatcher), stored_(*stored) {}
+  // What the queues of one backlog, which come one after the other, have in common.
+  struct Pace {
+    uint32_t offer = kLeastOffer;
+    FirstMembers first;
+  };
+
+  EndedSessions(ShardState* state, Dispatcher* dispatcher, StoredQueues* stored,
+                GroupHolders* holders, GroupOffers* offers, Alarm* alarm)
+      : state_(*state),
+        dispatcher_(*dispatcher),
+        stored_(*stored),
+        holders_(*holders),
+        offers_(*offers),
+        alarm_(*alarm) {}
 
   // A session ends; its subscriptions are gone. Takes what others are to have out of its memory.
   // True: its store has such messages; Ended is appended here, not by the caller.
   bool TakeOver(session::Session* session);
   // A connected session has left a group.
   void OnUnsubscribed(session::Session* session, std::string_view filter);
+  // Writes the messages, which leave the session's queue in the same commit, to a queue of their
+  // own. done: that queue has ended, or left with its partition.
+  void Adopt(const session::Session& session, const std::vector<session::StoredDelivery>& entries,
+             std::shared_ptr<Pace> pace, std::function<void()> done);
 
   // What the store holds may be such a queue. True: it is, and no session.
   bool Restore(const session::SessionImage& image);
@@ -49,60 +77,75 @@ class EndedSessions {
   // The other shards and nodes are there.
   void Begin() {
     begun_ = true;
-    woken_ = !idle();
+    alarm_.SetNow();
   }
+  bool begun() const { return begun_; }
 
   void OnPage(session::QueuePage* page);
 
-  // Gives what there is to give, and hears what became of it. True if there is more to do.
-  bool Run();
+  // Gives what there is to give, and hears what became of it.
+  void Run();
+  // A transient session has left messages of the group that no other member has yet.
+  bool HasUnstored(std::string_view group) const;
   // What it holds of the queues' budget.
   uint64_t budgeted() const { return budgeted_; }
-  // Something came since.
-  bool woken() const { return woken_; }
-  bool idle() const { return waiting_.empty() && under_way_.empty() && queues_.empty(); }
 
  private:
   struct Item {
     mqtt::MessagePtr message;
     routing::ShareRef group;
     uint32_t cost = 0;
-    uint8_t attempts = 0;
-    uint64_t sequence = 0;  // in the first stored queue; 0: it is in memory only
+    uint64_t sequence = 0;  // in the stored queue
+    bool offered = false;   // in the round at hand
   };
-  // The queue of a durable session that is over.
-  struct StoredQueue {
-    session::SessionKey key;
-    uint64_t next = 1;
+  // It is on the agenda, or waits for one of: a page's room, a page, the outcome of an offer.
+  struct Queue {
+    session::SessionKey key;  // number 0: it is in memory only
+    uint64_t next = 1;        // the next page begins here
+    uint64_t seen = 0;        // it has been read up to here before
     session::Lsn after = 0;
+    bool read_all = false;
+    TimeMs page_since = kNever;  // kNever: it is not one of the kPages
+    std::deque<Item> items;      // a page
+    std::deque<Item> unstored;   // behind it, of one that is in memory only
+    std::optional<GroupOffers::Outcome> outcome;
+    std::shared_ptr<Pace> pace = std::make_shared<Pace>();
+    TimeMs rest = kLeastRestMs;
+    TimeMs stalled_since = kNever;
+    TimeMs doubt_since = kNever;  // see GroupOffers::Terms
+    std::function<void()> done;
+
+    bool stored() const { return key.number != 0; }
   };
 
+  Queue& Add(const session::SessionKey& key, uint64_t next);
   void Keep(std::vector<session::Delivery> deliveries);
-  void Give(Item item);
-  void OnAnswer(uint64_t id, bool refused);
+  void Schedule(uint64_t id, TimeMs at);
+  void GoOn(uint64_t id, Queue* queue);
+  void Offer(uint64_t id, Queue* queue);
+  // False: some of the offer was declined.
+  bool Settle(Queue* queue);
+  void Rest(uint64_t id, Queue* queue);
+  bool IsStalled(const Queue& queue) const;
   // The message is with another member, or lost: it need not be kept.
-  void Release(const Item& item);
-  void Drop(const Item& item, DropReason reason);
-  // The next page of the first stored queue, or its end.
-  void Advance();
-  // Nothing more is done with the first stored queue.
-  void DropFirst();
+  void Release(const Queue& queue, const Item& item);
+  void Drop(const Queue& queue, const Item& item, DropReason reason);
+  void FreePage(Queue* queue);
+  void Erase(uint64_t id);
 
   ShardState& state_;
   Dispatcher& dispatcher_;
   StoredQueues& stored_;
+  GroupHolders& holders_;
+  GroupOffers& offers_;
+  Alarm& alarm_;
   bool begun_ = false;
-  bool woken_ = false;
   uint64_t budgeted_ = 0;
-  std::deque<Item> waiting_;
-  absl::flat_hash_map<uint64_t, Item> under_way_;   // by id
-  std::vector<std::pair<uint64_t, bool>> answers_;  // of those, and whether they were refused
   uint64_t last_id_ = 0;
-  std::deque<StoredQueue> queues_;
-  // Of the first of them:
-  bool reading_ = false;
-  bool read_all_ = false;
-  size_t open_ = 0;  // messages that others do not have yet
+  std::map<uint64_t, Queue> queues_;  // by id
+  std::set<std::pair<TimeMs, uint64_t>> agenda_;
+  std::deque<uint64_t> unread_;  // those that wait for a page's room
+  size_t pages_ = 0;
 };
 
 }  // namespace skein::shard

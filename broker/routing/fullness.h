@@ -30,8 +30,9 @@ constexpr uint32_t WeightOf(Fullness fullness) {
 }
 
 constexpr Fullness FullnessOf(uint32_t weight) {
-  const bool marked = weight % 2 == 1 && weight / 2 < kFullnessCount;
-  return marked ? static_cast<Fullness>(weight / 2) : Fullness::kNone;
+  const uint32_t mark = weight % 16;  // the rest: see GroupWeight
+  const bool marked = mark % 2 == 1 && mark / 2 < kFullnessCount;
+  return marked ? static_cast<Fullness>(mark / 2) : Fullness::kNone;
 }
 
 }  // namespace skein::routing

@@ -55,11 +55,13 @@ struct StoredQueue {
   TimeMs since = 0;     // about when its oldest message came; not earlier than the broker's start
 
   Lsn removed_lsn = 0;   // of the newest record about it that added no message
-  uint32_t unloads = 0;  // how often what was in memory has come back to it
+  uint32_t unloads = 0;  // how often its pages were outdated: by Unload() or Remove()
   uint32_t holes = 0;    // gaps that were made between its waiting messages
   // Whether QueueNotes::expiry covers it: not when it was loaded, until it has been read.
   enum class Expiries : uint8_t { kKnown, kUnknown, kNoneAtHead };
   Expiries expiries = Expiries::kKnown;
+  uint16_t moving =
+      0;  // groups whose messages leave it in order: its client is given none meanwhile
 };
 
 // Whether a session may hold one more message; else the bound that says no.

@@ -18,6 +18,7 @@
 #include "broker/auth/authenticator.h"
 #include "broker/auth/chain.h"
 #include "broker/auth/principal.h"
+#include "broker/base/cluster_version.h"
 #include "broker/base/limits.h"
 #include "broker/base/log.h"
 #include "broker/base/rate.h"
@@ -71,6 +72,7 @@ struct Ports {
   trace::Sink* traces = nullptr;  // null: nothing can be traced
   Logger* log = nullptr;
   ShardStats* stats = nullptr;
+  std::function<uint32_t()> cluster_version;    // that is in force; empty: the newest
   std::function<TimeMs()> wall_clock;           // see Clocks; empty: it is never set
   std::function<uint64_t()> random;             // unpredictable: makes client ids
   std::function<Peer(const Connection&)> peer;  // of an open connection
@@ -159,6 +161,11 @@ struct ShardState {
 
   // What the credentials of clients are judged by.
   TimeMs WallNow() const { return ports.wall_clock ? ports.wall_clock() : now; }
+
+  // Records up to this version may be written.
+  uint32_t ClusterVersion() const {
+    return ports.cluster_version ? ports.cluster_version() : kNewestClusterVersion;
+  }
 
   // This shard's part of a bound that holds for the node.
   uint64_t PartOf(uint64_t bound) const {

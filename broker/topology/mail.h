@@ -42,7 +42,7 @@ struct MovedConnection {
 // Who subscribes to the filter: durable sessions of `partition`, or with kNoPartition transient
 // ones of the sender. weight: 0 = nobody any more; of a shared group 2 for each connected member,
 // or 1 if all are offline, so that those who can deliver at once are preferred; or the mark of
-// queues that are full (routing/fullness.h). The owner speaks
+// queues that are full (routing/fullness.h, group_weight.h). The owner speaks
 // for its partitions; what another shard says of one counts only where the owner's word is missing.
 struct RouteChange {
   uint64_t sequence = 0;
@@ -171,6 +171,40 @@ struct PublishDone {
   uint16_t more = 0;      // so many publishes that follow have the same answer
 };
 
+// Acknowledged messages of a shared group, for the receiver's members. The sender keeps what is not
+// taken. Between nodes from cluster version 2 on.
+struct GroupOffer {
+  // The values go over the wire.
+  enum class Kind : uint8_t {
+    kAsk,        // nobody takes them: has a member got them already?
+    kConnected,  // for connected members
+    kAnybody,    // for offline ones, too
+  };
+  struct Entry {
+    mqtt::MessagePtr message;
+    uint64_t dedup_id = 0;  // 0: it has none
+    bool unwanted = false;  // no connected member may have it
+  };
+  uint64_t token = 0;
+  std::string group;
+  std::vector<Entry> entries;
+  TimeMs since = 0;  // see FirstMembers
+  Kind kind = Kind::kAsk;
+  bool paced = false;  // not for members for which messages wait
+};
+
+struct GroupAnswer {
+  // The values go over the wire.
+  enum class Verdict : uint8_t {
+    kTaken,     // a member has it, and a durable one on disk
+    kBusy,      // a member may take it later
+    kUnwanted,  // none of the members may have it
+    kAbsent,    // there is no such member
+  };
+  uint64_t token = 0;
+  std::vector<Verdict> verdicts;  // of each entry
+};
+
 // What the sender retains, or without a payload: has removed, and the receiver was not sent as a
 // publish, or may have missed.
 struct RetainedChange {
@@ -280,10 +314,11 @@ struct RelayEnd {
   bool gone = false;
 };
 
-using Mail = std::variant<std::unique_ptr<MovedConnection>, RouteChange, RouteApplied, RouteReset,
-                          RouteReady, RouteDigest, RouteAsk, ForwardedPublish, PublishDone,
-                          RetainedChange, RetainedDigestMail, RelayOpen, RelayData, RelayCredit,
-                          RelayEnd, RowChange, CopiedFrame, CopiedState, CopyAnswer, ClientClaim,
-                          ClientRelease, ClaimAnswer, RollCall, RoutesKnown, RouteMarker>;
+using Mail =
+    std::variant<std::unique_ptr<MovedConnection>, RouteChange, RouteApplied, RouteReset,
+                 RouteReady, RouteDigest, RouteAsk, ForwardedPublish, PublishDone, RetainedChange,
+                 RetainedDigestMail, RelayOpen, RelayData, RelayCredit, RelayEnd, RowChange,
+                 CopiedFrame, CopiedState, CopyAnswer, ClientClaim, ClientRelease, ClaimAnswer,
+                 RollCall, RoutesKnown, RouteMarker, GroupOffer, GroupAnswer>;
 
 }  // namespace skein::shard

@@ -25,6 +25,12 @@ enum class ShareStrategy : uint8_t {
 inline constexpr std::array<std::string_view, 6> kShareStrategyNames = {
     "round_robin", "random", "sticky", "local_first", "hash_client", "hash_topic"};
 
+// It gives all messages of a key to one member.
+constexpr bool IsHash(ShareStrategy strategy) {
+  return strategy == ShareStrategy::kSticky || strategy == ShareStrategy::kHashClient ||
+         strategy == ShareStrategy::kHashTopic;
+}
+
 struct ShareStrategies {
   ShareStrategy usual = ShareStrategy::kRoundRobin;
   absl::flat_hash_map<std::string, ShareStrategy> groups;  // by share name, where it differs

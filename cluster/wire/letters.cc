@@ -22,6 +22,8 @@ struct Encoder {
   }
   void operator()(shard::ForwardedPublish&) const { NoLetter(); }
   void operator()(shard::PublishDone&) const { NoLetter(); }
+  void operator()(shard::GroupOffer&) const { NoLetter(); }
+  void operator()(shard::GroupAnswer&) const { NoLetter(); }
   void operator()(shard::RelayData&) const { NoLetter(); }
   void operator()(shard::RelayCredit&) const { NoLetter(); }
   void operator()(shard::RelayEnd&) const { NoLetter(); }

@@ -1,13 +1,12 @@
 #include "cluster/wire/records.h"
 
-#include <array>
-#include <bit>
-#include <cstring>
+#include <optional>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "cluster/wire/content.h"
 #include "cluster/wire/letters.h"
+#include "cluster/wire/record_bytes.h"
 #include "skein/cluster/v1/peer.pb.h"
 
 namespace skein::cluster {
@@ -16,24 +15,9 @@ namespace {
 using shard::Decoded;
 using shard::ForwardedPublish;
 using shard::Mail;
-using shard::PartitionSet;
-
-static_assert(std::endian::native == std::endian::little, "records are written as they lie");
-static_assert(shard::kMaxPartitions == 256, "a partition is a byte");
-
-enum class Kind : uint8_t {
-  kLetter,
-  kPublish,
-  kPublishDone,
-  kRelayData,
-  kRelayCredit,
-  kRelayEnd,
-  kEndOfTurn,
-  kCopiedFrame,
-  kCopiedState,
-  kCopyAnswer,
-  kRouteMarker
-};
+using wire::Kind;
+using wire::Reader;
+using wire::Writer;
 
 // Of a publish.
 constexpr uint16_t kQosBits = 3;
@@ -68,110 +52,39 @@ constexpr uint8_t kLast = 2;
 // No log gets there by itself, and whoever adds to a sequence need not look.
 constexpr uint64_t kMostSequence = uint64_t{1} << 60;
 
-// Numbers are gathered, and appended when a text follows.
-class Writer {
- public:
-  Writer(std::string* out, Kind kind, ShardId to) : out_(*out), begin_(out->size()) {
-    Put(uint32_t{0});
-    Put(kind);
-    Put(static_cast<uint8_t>(to));
-  }
-  // The record is whole.
-  ~Writer() {
-    Spill();
-    const auto size = static_cast<uint32_t>(out_.size() - begin_ - sizeof(uint32_t));
-    std::memcpy(out_.data() + begin_, &size, sizeof size);
-  }
-  Writer(const Writer&) = delete;
-  Writer& operator=(const Writer&) = delete;
+uint16_t Flag(bool set, uint16_t bit) {
+  return set ? bit : uint16_t{0};
+}
 
-  template <typename T>
-  void Put(T value) {
-    if (used_ + sizeof value > scratch_.size()) Spill();
-    std::memcpy(scratch_.data() + used_, &value, sizeof value);
-    used_ += sizeof value;
-  }
-  void PutBytes(std::string_view bytes) {
-    Spill();
-    out_.append(bytes);
-  }
-  void PutText(std::string_view text) {
-    Put(static_cast<uint16_t>(text.size()));
-    PutBytes(text);
-  }
-  // Needs one with something in it.
-  void PutSet(const PartitionSet& set) {
-    Put(static_cast<uint8_t>(set.size() - 1));
-    set.ForEach([this](session::PartitionId id) { Put(static_cast<uint8_t>(id)); });
-  }
-
- private:
-  void Spill() {
-    out_.append(scratch_.data(), used_);
-    used_ = 0;
-  }
-
-  std::string& out_;
-  const size_t begin_;
-  size_t used_ = 0;
-  std::array<char, 96> scratch_;
-};
-
-// What is asked for beyond the end is zero or empty, and ok() is false from then on.
-class Reader {
- public:
-  explicit Reader(std::string_view bytes) : left_(bytes) {}
-
-  bool ok() const { return ok_; }
-  // All of it was read, and it was there.
-  bool done() const { return ok_ && left_.empty(); }
-  std::string_view rest() { return std::exchange(left_, {}); }
-
-  template <typename T>
-  T Take() {
-    T value{};
-    const std::string_view bytes = TakeBytes(sizeof value);
-    if (!bytes.empty()) std::memcpy(&value, bytes.data(), sizeof value);
-    return value;
-  }
-  std::string_view TakeBytes(size_t size) {
-    if (size > left_.size()) {
-      ok_ = false;
-      left_ = {};
-      return {};
-    }
-    const std::string_view bytes = left_.substr(0, size);
-    left_.remove_prefix(size);
-    return bytes;
-  }
-  std::string_view TakeText() { return TakeBytes(Take<uint16_t>()); }
-  // False: a partition that there is not.
-  bool TakeSet(uint32_t partitions, PartitionSet* set) {
-    for (int left = Take<uint8_t>() + 1; left > 0 && ok_; --left) {
-      const auto id = Take<uint8_t>();
-      if (id >= partitions) return false;
-      set->Add(id);
-    }
-    return ok_;
-  }
-
- private:
-  std::string_view left_;
-  bool ok_ = true;
-};
+uint16_t FlagsOf(const mqtt::Message& message) {
+  return static_cast<uint16_t>(
+      static_cast<uint16_t>(message.qos()) | Flag(message.retain(), kRetain) |
+      Flag(message.from_broker(), kFromBroker) |
+      Flag(!message.properties().empty(), kHasProperties) | Flag(message.has_expiry(), kHasExpiry));
+}
 
 uint16_t FlagsOf(const ForwardedPublish& publish) {
-  const mqtt::Message& message = *publish.message;
-  const auto flag = [](bool set, uint16_t bit) { return set ? bit : uint16_t{0}; };
   return static_cast<uint16_t>(
-      static_cast<uint16_t>(message.qos()) | flag(message.retain(), kRetain) |
-      flag(message.from_broker(), kFromBroker) | flag(publish.scope.transient, kTransient) |
-      flag(publish.dedup.repeated, kRepeated) |
-      flag(!message.properties().empty(), kHasProperties) | flag(message.has_expiry(), kHasExpiry) |
-      flag(publish.token != 0, kHasToken) | flag(publish.dedup.id != 0, kHasDedupId) |
-      flag(!publish.scope.partitions.empty(), kHasPartitions) |
-      flag(!publish.scope.resumed.empty(), kHasResumed) |
-      flag(!publish.groups.empty(), kHasGroups) | flag(publish.retained_at != 0, kRetained));
+      FlagsOf(*publish.message) | Flag(publish.scope.transient, kTransient) |
+      Flag(publish.dedup.repeated, kRepeated) | Flag(publish.token != 0, kHasToken) |
+      Flag(publish.dedup.id != 0, kHasDedupId) |
+      Flag(!publish.scope.partitions.empty(), kHasPartitions) |
+      Flag(!publish.scope.resumed.empty(), kHasResumed) |
+      Flag(!publish.groups.empty(), kHasGroups) | Flag(publish.retained_at != 0, kRetained));
+}
+
+// All of a message but its flags and its payload.
+[[gnu::always_inline]] inline void PutHead(const mqtt::Message& message, TimeMs now,
+                                           Writer* writer) {
+  writer->Put(AgeOf(message.received_at(), now));
+  writer->Put(message.publisher());
+  writer->Put(message.client_hash());
+  if (message.has_expiry()) writer->Put(message.expiry_seconds());
+  if (!message.properties().empty()) {
+    writer->Put(static_cast<uint32_t>(message.properties().size()));
+    writer->PutBytes(message.properties());
+  }
+  writer->PutText(message.topic());
 }
 
 struct RecordEncoder {
@@ -206,16 +119,30 @@ struct RecordEncoder {
     }
     if ((flags & kRetained) != 0) writer.Put(publish.retained_at);
     if (age > 0) return writer.Put(static_cast<uint8_t>(age));
-    writer.Put(AgeOf(message.received_at(), now));
-    writer.Put(message.publisher());
-    writer.Put(message.client_hash());
-    if ((flags & kHasExpiry) != 0) writer.Put(message.expiry_seconds());
-    if ((flags & kHasProperties) != 0) {
-      writer.Put(static_cast<uint32_t>(message.properties().size()));
-      writer.PutBytes(message.properties());
-    }
-    writer.PutText(message.topic());
+    PutHead(message, now, &writer);
     writer.PutBytes(message.payload());
+  }
+  void operator()(const shard::GroupOffer& offer) const {
+    Writer writer(out, Kind::kGroupOffer, to);
+    writer.Put(offer.kind);
+    writer.Put(static_cast<uint8_t>(offer.paced));
+    writer.Put(offer.token);
+    writer.Put(AgeOf(offer.since, now));
+    writer.PutText(offer.group);
+    for (const shard::GroupOffer::Entry& entry : offer.entries) {
+      writer.Put(FlagsOf(*entry.message));
+      writer.Put(static_cast<uint8_t>(entry.unwanted));
+      writer.Put(entry.dedup_id);
+      writer.Put(static_cast<uint32_t>(entry.message->payload().size()));
+      PutHead(*entry.message, now, &writer);
+      writer.PutBytes(entry.message->payload());
+    }
+  }
+  void operator()(const shard::GroupAnswer& answer) const {
+    Writer writer(out, Kind::kGroupAnswer, to);
+    writer.Put(answer.token);
+    for (const shard::GroupAnswer::Verdict verdict : answer.verdicts)
+      writer.Put(verdict);
   }
   void operator()(const shard::PublishDone& done) const {
     const bool unserved = !done.unserved.empty();
@@ -305,8 +232,9 @@ bool TakeGroups(Reader* reader, ForwardedPublish* publish) {
   return reader->ok();
 }
 
-// The rest of a publish. Null: it makes no sense.
-mqtt::MessagePtr DecodeMessage(Reader* reader, uint16_t flags, TimeMs now) {
+// payload_bytes: none, if it is the rest of the record. Null: it makes no sense.
+[[gnu::always_inline]] inline mqtt::MessagePtr DecodeMessage(
+    Reader* reader, uint16_t flags, TimeMs now, std::optional<uint32_t> payload_bytes = {}) {
   mqtt::Message::Init init;
   init.qos = static_cast<Qos>(flags & kQosBits);
   init.retain = (flags & kRetain) != 0;
@@ -317,7 +245,7 @@ mqtt::MessagePtr DecodeMessage(Reader* reader, uint16_t flags, TimeMs now) {
   if ((flags & kHasExpiry) != 0) init.expiry_seconds = reader->Take<uint32_t>();
   if ((flags & kHasProperties) != 0) init.properties = reader->TakeBytes(reader->Take<uint32_t>());
   init.topic = reader->TakeText();
-  init.payload = reader->rest();
+  init.payload = payload_bytes ? reader->TakeBytes(*payload_bytes) : reader->rest();
   if (!reader->ok() || !IsContent(init)) return {};
   return mqtt::Message::Make(init);
 }
@@ -357,6 +285,35 @@ bool DecodeDone(Reader* reader, uint32_t partitions, Mail* mail) {
   if ((flags & kHasMore) != 0) done.more = reader->Take<uint16_t>();
   if ((flags & kHasUnserved) != 0 && !reader->TakeSet(partitions, &done.unserved)) return false;
   return reader->done();
+}
+
+bool DecodeGroupOffer(Reader* reader, TimeMs now, Mail* mail) {
+  shard::GroupOffer& offer = mail->emplace<shard::GroupOffer>();
+  offer.kind = reader->Take<shard::GroupOffer::Kind>();
+  offer.paced = reader->Take<uint8_t>() != 0;
+  offer.token = reader->Take<uint64_t>();
+  offer.since = TimeOf(reader->Take<uint64_t>(), now);
+  offer.group = reader->TakeText();
+  while (reader->ok() && !reader->done()) {
+    shard::GroupOffer::Entry& entry = offer.entries.emplace_back();
+    const auto flags = reader->Take<uint16_t>();
+    if ((flags & kQosBits) > 2) return false;
+    entry.unwanted = reader->Take<uint8_t>() != 0;
+    entry.dedup_id = reader->Take<uint64_t>();
+    entry.message = DecodeMessage(reader, flags, now, reader->Take<uint32_t>());
+    if (!entry.message) return false;
+  }
+  return reader->ok() && IsGroup(offer.group) && offer.kind <= shard::GroupOffer::Kind::kAnybody;
+}
+
+bool DecodeGroupAnswer(Reader* reader, Mail* mail) {
+  using Verdict = shard::GroupAnswer::Verdict;
+  shard::GroupAnswer& answer = mail->emplace<shard::GroupAnswer>();
+  answer.token = reader->Take<uint64_t>();
+  while (reader->ok() && !reader->done()) {
+    if (answer.verdicts.emplace_back(reader->Take<Verdict>()) > Verdict::kAbsent) return false;
+  }
+  return reader->ok();
 }
 
 bool DecodeRelay(Kind kind, Reader* reader, Mail* mail) {
@@ -443,6 +400,10 @@ Decoded DecodeRecord(std::string_view record, shard::NodeNumber from, uint32_t p
       return judge(DecodePublish(&reader, partitions, now, shared, mail), "publish");
     case Kind::kPublishDone:
       return judge(DecodeDone(&reader, partitions, mail), "publish_done");
+    case Kind::kGroupOffer:
+      return judge(DecodeGroupOffer(&reader, now, mail), "group_offer");
+    case Kind::kGroupAnswer:
+      return judge(DecodeGroupAnswer(&reader, mail), "group_answer");
     case Kind::kRelayData:
     case Kind::kRelayCredit:
     case Kind::kRelayEnd:

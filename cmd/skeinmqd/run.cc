@@ -336,6 +336,7 @@ skein::shard::BrokerPorts Node::Ports() {
   ports.on_kept = [this](const skein::mqtt::Message& message) { bans_.Apply(message); };
   ports.bans = security_.bans();
   if (cluster_ != nullptr) ports.deposed = [this] { cluster_->OnDeposed(); };
+  ports.cluster_version = [this] { return versions_.current(); };
   ports.gatekeeper = &security_;
   ports.rules = security_.rules();
   ports.traces = admin_.traces().sink();

@@ -31,6 +31,7 @@ mqtt::MessagePtr DecodeMessage(const v1::Message& message) {
   if (message.has_expiry_seconds()) init.expiry_seconds = message.expiry_seconds();
   init.received_at = message.received_at_ms();
   init.from_broker = message.from_broker();
+  init.client_hash = message.client_hash();
   return mqtt::Message::Make(init);
 }
 

@@ -65,6 +65,8 @@ void FrameBuilder::SetContent(const mqtt::MessagePtr& message, Entry* entry, v1:
   const bool full = entry->frame->bodies_size() == kMaxBodies;
   if (!may_share || known == partition.recent.end() || (known->body == 0 && full)) {
     EncodeMessage(*message, enqueued->mutable_message());
+    if (!enqueued->share().empty())
+      enqueued->mutable_message()->set_client_hash(message->client_hash());
     entry->bytes += message->cost();
     if (!may_share) return;
     partition.recent[partition.next_recent++ % partition.recent.size()] = {message.get(), record};

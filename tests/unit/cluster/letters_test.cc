@@ -144,6 +144,35 @@ TEST(LettersTest, AMessageKeepsItsAgeNotItsTime) {
   EXPECT_EQ(got.retained_at, 123) << "a time that all nodes have to agree on";
 }
 
+TEST(LettersTest, OffersToASharedGroup) {
+  using shard::GroupAnswer;
+  using shard::GroupOffer;
+  const GroupOffer sent{5,
+                        "$share/g/t",
+                        {{MakeMessage(), 99, true}, {MakeMessage(), 0, false}},
+                        kThere - 20,
+                        GroupOffer::Kind::kAnybody,
+                        true};
+  const GroupOffer got = Cross(sent);
+  EXPECT_TRUE(got.token == 5 && got.group == sent.group && got.kind == sent.kind && got.paced);
+  EXPECT_EQ(got.since, kHere - 20);
+  ASSERT_EQ(got.entries.size(), 2u);
+  EXPECT_TRUE(got.entries[0].dedup_id == 99 && got.entries[0].unwanted && !got.entries[1].unwanted);
+  for (const GroupOffer::Entry& entry : got.entries) {
+    EXPECT_EQ(entry.message->payload(), std::string_view("\0p", 2));
+    EXPECT_EQ(entry.message->expires_at(), kHere - 1'500 + 60'000);
+    EXPECT_EQ(entry.message->client_hash(), 78u);
+  }
+  const std::vector verdicts{GroupAnswer::Verdict::kTaken, GroupAnswer::Verdict::kAbsent};
+  EXPECT_EQ(Cross(GroupAnswer{5, verdicts}).verdicts, verdicts);
+
+  Mail bad;
+  const std::string record = RecordOf(sent);
+  EXPECT_EQ(Judge(record.substr(0, record.size() - 1), &bad), Decoded::kBad);
+  EXPECT_EQ(Judge(RecordOf(GroupOffer{5, "t", {}}), &bad), Decoded::kBad);
+  EXPECT_EQ(Judge(RecordOf(GroupAnswer{5, verdicts}) + '\4', &bad), Decoded::kBad);
+}
+
 TEST(LettersTest, AnswersAndRetainedMessages) {
   shard::PublishDone answer{5, true, {}, 9};
   answer.unserved.Add(7);

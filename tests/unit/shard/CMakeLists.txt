@@ -37,6 +37,7 @@ skein_test(shard_test
     route_scan_test.cc
     session_user_test.cc
     share_picker_test.cc
+    shared_backlog_test.cc
     shared_groups_test.cc
     shards_and_restart_test.cc
     stored_queue_test.cc

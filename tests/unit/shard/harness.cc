@@ -127,6 +127,7 @@ void Node::Make(ShardId index) {
   ports.sys = sys_[NodeOf(index)].get();
   ports.authenticator = &authenticator_;
   ports.bans = options_.bans;
+  ports.cluster_version = [this] { return options_.cluster_version; };
   if (!options_.fixed) ports.placement = this;
   if (!options.rows.empty()) ports.logs = stores_[index].get();
   ports.deposed = [this, node = options.node] { deposed_.push_back(node); };

@@ -45,6 +45,7 @@ struct NodeOptions {
   TimeMs digest_interval_ms = 0;  // of a cluster
   bool client_events = false;
   bool presence = false;
+  uint32_t cluster_version = kNewestClusterVersion;
   // Between nodes, routes travel apart from mail; see Node::streamed(). Else they are mail.
   bool route_stream = false;
   OrderBug order_bug = OrderBug::kNone;

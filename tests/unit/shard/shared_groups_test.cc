@@ -20,6 +20,16 @@ std::string Members(const std::string& words, const std::string& published, int 
          "b> connect\nb< connack\nb> subscribe 1 $share/g/t q" + q + "\nb< suback 1 0x0" + q + "\n";
 }
 
+// After these b is a durable member that is offline, so that a keeps its queue when it is, too.
+const char kOtherAway[] = R"(
+    b drops
+    b> connect keep expiry=1000
+    b< connack
+    b> subscribe 1 $share/g/t q2
+    b< suback 1 0x02
+    b drops
+)";
+
 TEST(RedispatchTest, WhatATransientMemberHadNotAcknowledgedGoesToAnotherOnce) {
   Transcript t;
   t.Play(Members("rm=2", R"(
@@ -149,24 +159,26 @@ const char kLasting[] = R"(
     p< pubcomp 3
 )";
 
-TEST(RedispatchTest, ADurableMemberThatIsAwayKeepsItsMessages) {
+TEST(RedispatchTest, ADurableMemberThatIsAwayKeepsWhatItWasSentWithQos2) {
   Transcript t;
   t.Play(Members("keep expiry=100 rm=2", kLasting) + R"(
     a drops
+    b< publish t sent q1 #1
+    b< publish t waits q2 #2
     wait 50000
     a> connect keep expiry=100 rm=3
     a< connack present
-    a< publish t sent q1 #1 dup
     a< publish t begun q2 #2 dup
-    a< publish t waits q2 #3
   )");
 }
 
 TEST(RedispatchTest, WhenADurableMembersSessionExpiresOthersHaveItsMessages) {
   Transcript t;
-  t.Play(Members("keep expiry=100 rm=2", kLasting) + R"(
+  t.Play(Members("keep expiry=100 rm=2", kLasting) + kOtherAway + R"(
     a drops
     wait 101000
+    b> connect keep expiry=1000
+    b< connack present
     b< publish t sent q1 #1
     b< publish t waits q2 #2
     b> puback 1 + pubrec 2
@@ -175,15 +187,16 @@ TEST(RedispatchTest, WhenADurableMembersSessionExpiresOthersHaveItsMessages) {
   EXPECT_EQ(t.node().Dropped(DropReason::kSessionEnded), 1u) << "what was sent with QoS 2";
   t.Play("crash");
   EXPECT_EQ(t.node().session("a"), nullptr);
-  EXPECT_TRUE(t.node().core().state().sessions.size() == 0);
+  EXPECT_TRUE(t.node().core().state().sessions.size() == 1) << "b";
 }
 
 TEST(RedispatchTest, ACleanStartGivesTheMessagesOfTheSessionBeforeAway) {
   Transcript t;
   t.Play(Members("keep expiry=100 rm=2", kLasting) + R"(
-    a drops
-    a> connect expiry=100
-    a< connack
+    a2> connect id=a expiry=100
+    a< disconnect 0x8e
+    a< closed
+    a2< connack
     b< publish t sent q1 #1
     b< publish t waits q2 #2
     b> puback 1 + pubrec 2
@@ -258,7 +271,6 @@ TEST(RedispatchTest, TheGroupIsRememberedOverARestart) {
     b< connack
     b> subscribe 1 $share/g/t q1
     b< suback 1 0x01
-    wait 101000
     b< publish t one q1 #1
     b< publish t two q1 #2
   )");
@@ -273,9 +285,11 @@ TEST(RedispatchTest, AMessageThatExpiresOnTheWayIsDropped) {
     p< puback 2
   )",
                  1) +
-         R"(
+         kOtherAway + R"(
     a drops
     wait 101000
+    b> connect keep expiry=1000
+    b< connack present
     b< publish t long q1 #1
   )");
   EXPECT_EQ(t.node().Dropped(DropReason::kExpired), 1u);
@@ -287,20 +301,22 @@ TEST(RedispatchTest, MoreThanFitOnePageAndMoreThanAreGivenAtATime) {
   Transcript t(options);
   t.Play(Members("keep expiry=100", "", 1));
   t.Play("b drops\na drops");
-  for (int i = 1; i <= 600; ++i) {
+  constexpr int kCount = EndedSessions::kPageMessages + 100;
+  for (int i = 1; i <= kCount; ++i) {
     const std::string id = std::to_string(i);
     t.Play("p> publish " + id + " t m" + id + " q1\np< puback " + id);
   }
-  t.Play("b> connect rm=1000\nb< connack\nb> subscribe 1 $share/g/t q1\nb< suback 1 0x01");
-  int got = t.PlayAndCount("wait 101000")["b"];
+  t.Play("b> connect rm=1000\nb< connack\nsneak 101000");
+  int got = t.PlayAndCount("b> subscribe 1 $share/g/t q1")["b"] - 1;  // and SUBACK
   for (int acknowledged = 0; acknowledged < got;) {
     std::string acks;
     while (acknowledged < got)
       acks += (acks.empty() ? "" : " + ") + ("puback " + std::to_string(++acknowledged));
     got += t.PlayAndCount("b> " + acks)["b"];
+    got += t.PlayAndCount("wait 200")["b"];
   }
-  EXPECT_EQ(got, 600);
-  EXPECT_EQ(t.node().stats().messages_redispatched.value(), 600u);
+  EXPECT_EQ(got, kCount);
+  EXPECT_EQ(t.node().stats().messages_redispatched.value(), uint64_t{kCount});
   EXPECT_EQ(t.node().session("a"), nullptr);
 }
 
@@ -393,6 +409,7 @@ TEST_F(ClusterSharedTest, WhatOnlyAMemberOfADeadNodeMayHaveWaitsForIt) {
     crash 1
     wait 101000
     revive 1
+    wait 200
     b> connect id=@b1 keep expiry=1000 at=2
     b< connack present
     b< publish t/x sent q1 #1

@@ -1,0 +1,60 @@
+// Takes what is offered to this shard's members of a shared group.
+//
+// Purpose: the receiver's side of GroupOffer. A member takes a message only if that costs no
+// message: not at a bound of its queue, not near the node's quota. The answer leaves when what was
+// taken is durable. Thread: confined to the shard. Limits: a transient member is given up to
+// 1/kMemoryParts of what it may hold.
+#pragma once
+
+#include <cstdint>
+
+#include "absl/container/flat_hash_set.h"
+#include "broker/dispatch/ack_tracker.h"
+#include "broker/dispatch/deliverer.h"
+#include "broker/dispatch/group_holders.h"
+#include "broker/dispatch/share_picker.h"
+#include "broker/shard/access.h"
+#include "broker/shard/state.h"
+
+namespace skein::shard {
+
+class OfferTaker {
+ public:
+  static constexpr uint64_t kMemoryParts = 2;
+
+  OfferTaker(ShardState* state, Access* access, Deliverer* deliverer, AckTracker* tracker,
+             SharePicker* picker, GroupHolders* holders)
+      : state_(*state),
+        access_(*access),
+        deliverer_(*deliverer),
+        tracker_(*tracker),
+        picker_(*picker),
+        holders_(*holders) {}
+
+  void On(ShardAddress from, const GroupOffer& offer);
+
+ private:
+  // The members that an offer is for, as they were when it came.
+  struct Candidates {
+    routing::SharedGroup group;
+    bool ordered = false;
+    absl::flat_hash_set<SessionSlot> behind;  // too far for a paced offer
+  };
+
+  Candidates CandidatesFor(const GroupOffer& offer) const;
+  GroupAnswer::Verdict Take(const GroupOffer& offer, const GroupOffer::Entry& entry,
+                            Candidates* candidates);
+  Member Look(const GroupOffer& offer, const Candidates& candidates,
+              const routing::Subscriber& subscriber, const mqtt::Message& message);
+  bool HasRoomFor(const routing::Subscriber& subscriber, const mqtt::Message& message) const;
+
+  ShardState& state_;
+  Access& access_;
+  Deliverer& deliverer_;
+  AckTracker& tracker_;
+  SharePicker& picker_;
+  GroupHolders& holders_;
+  uint32_t turn_ = 0;  // see SharedGroup::next
+};
+
+}  // namespace skein::shard

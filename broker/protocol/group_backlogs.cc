@@ -1,0 +1,268 @@
+#include "broker/protocol/group_backlogs.h"
+
+#include <algorithm>
+#include <utility>
+#include <vector>
+
+#include "broker/dispatch/queue_trimmer.h"
+
+namespace skein::shard {
+
+using session::Session;
+using session::StoredDelivery;
+
+void GroupBacklogs::Run() {
+  std::set<std::string> groups = holders_.TakeTouched();
+  groups.merge(std::exchange(ending_, {}));
+  for (const std::string& group : groups)
+    Look(group);
+  if (state_.now >= look_at_) LookAround();
+  while (!queued_.empty() && reads_.size() < kReads) {
+    const std::string group = std::move(queued_.front());
+    queued_.pop_front();
+    const auto found = moves_.find(group);
+    if (found == moves_.end() || found->second.phase != Move::Phase::kQueued) continue;
+    found->second.phase = Move::Phase::kReady;
+    Look(group);
+  }
+  EndDepartures();
+  Announce();
+  if (!holders_.groups().empty()) alarm_.SetAt(look_at_);
+}
+
+void GroupBacklogs::Announce() {
+  for (const GroupHolders::Handle member : holders_.TakeUnannounced()) {
+    const Session& session = state_.sessions[state_.subscriptions.session(member)];
+    routes_.OnGroup(state_.subscriptions.text(state_.subscriptions.filter(member)),
+                    state_.cluster.RouteTo(session.key));
+  }
+}
+
+// --- when a backlog moves ---
+
+// No event tells of a member that connects on another shard or node.
+void GroupBacklogs::LookAround() {
+  constexpr size_t kLookedAtAMs = 100;  // keeps this a small part of the time
+  for (size_t left = kGroupsATurn; left > 0; --left) {
+    const auto next = holders_.groups().upper_bound(looked_up_to_);
+    if (next == holders_.groups().end()) {
+      looked_up_to_.clear();
+      look_at_ =
+          state_.now + kLookMs + static_cast<TimeMs>(std::exchange(looked_at_, 0) / kLookedAtAMs);
+      return;
+    }
+    looked_up_to_ = next->first;
+    looked_at_ += next->second.in(State::kHolding).size() + 4;
+    Look(looked_up_to_);
+  }
+}
+
+void GroupBacklogs::Look(const std::string& group) {
+  const GroupSurvey survey = holders_.Survey(group);
+  Review(group, survey);
+  if (!moves_.contains(group)) Begin(group, survey);
+  if (const auto found = moves_.find(group); found != moves_.end())
+    GoOn(group, &found->second, survey);
+}
+
+void GroupBacklogs::Review(const std::string& group, const GroupSurvey& survey) {
+  const auto found = holders_.groups().find(group);
+  if (found == holders_.groups().end()) return;
+  std::vector<GroupHolders::Handle> members;
+  const auto add = [&](State state) {
+    members.insert(members.end(), found->second.in(state).begin(), found->second.in(state).end());
+  };
+  add(State::kRestored);
+  if (!survey.sum.moving) add(State::kReceiving);
+  if (found->second.unwanted_by != survey.connected_digest + state_.access_epoch)
+    add(State::kUnwanted);
+  for (const GroupHolders::Handle member : members) {
+    Holder& holder = *holders_.Find(member);
+    const Session& session = *state_.sessions.Find(holder.session);
+    holder.last = session.last_sequence();
+    holder.unwanted = false;
+    const bool holds =
+        session.stored.messages > 0 && state_.subscriptions.options(member).qos != Qos::kAtMostOnce;
+    holders_.Set(member, holds ? State::kHolding : State::kIdle);
+  }
+}
+
+void GroupBacklogs::Begin(const std::string& group, const GroupSurvey& survey) {
+  const auto found = holders_.groups().find(group);
+  if (found == holders_.groups().end() || survey.sum.connected == 0 || !ended_.begun() ||
+      state_.draining || !holders_.BacklogsMove())
+    return;
+  for (const GroupHolders::Handle member : found->second.in(State::kHolding)) {
+    const SessionRef ref = holders_.Find(member)->session;
+    Session& session = *state_.sessions.Find(ref);
+    if (!state_.Serves(session)) continue;
+    Move& move = moves_[group];
+    move.id = ++last_id_;
+    move.member = member;
+    move.session = ref;
+    move.ordered = holders_.KeepsOrder(group);
+    if (move.ordered) {
+      // Another shard's time may be a tick ahead.
+      *move.pace = {EndedSessions::kPageMessages, {survey.places, state_.now + 1}};
+      ++session.stored.moving;
+    }
+    return holders_.Set(move.member, State::kMoving);
+  }
+}
+
+GroupBacklogs::Holder* GroupBacklogs::HolderOf(const Move& move) {
+  Holder* const holder = holders_.Find(move.member);
+  const bool same = holder != nullptr && holder->state == State::kMoving &&
+                    holder->session.token == move.session.token;
+  return same ? holder : nullptr;
+}
+
+void GroupBacklogs::GoOn(const std::string& group, Move* move, const GroupSurvey& survey) {
+  const Holder* const holder = HolderOf(*move);
+  if (holder == nullptr) return End(group, State::kIdle);
+  const Session& session = *state_.sessions.Find(move->session);
+  move->blocks_since = session.connected() ? std::min(move->blocks_since, state_.now) : kNever;
+  if (session.connected() && (!move->ordered || move->blocks_since <= state_.now - kMostPauseMs))
+    return End(group, State::kIdle);
+  const uint64_t from = std::max(holder->from, session.stored.next);
+  const uint64_t left =
+      from > holder->last ? 0 : std::min(holder->last - from + 1, session.stored.messages);
+  const bool ready = move->phase == Move::Phase::kReady;
+  if (ready && (!state_.Serves(session) || survey.sum.connected + survey.sum.receivers == 0))
+    return End(group, State::kHolding);
+  const bool over = ready && left == 0;
+  if (move->ordered) {
+    const TimeMs since = move->pause.since == kNever ? kNever : state_.now - move->pause.since;
+    const bool begins = left <= kLastMessages && since >= 2 * kMostPauseMs;
+    Pause(group, move, over || (holder->pausing ? since < kMostPauseMs : begins));
+  }
+  if (!over) {
+    if (ready) Read(group, move);
+    return;
+  }
+  if (move->ordered && !IsKnown(move->pause)) {
+    ending_.insert(group);
+    return alarm_.SetAt(state_.now + PausedGroups::kLookMs);
+  }
+  End(group, holder->unwanted ? State::kUnwanted : State::kIdle);
+}
+
+void GroupBacklogs::Pause(const std::string& group, Move* move, bool pausing) {
+  if (HolderOf(*move)->pausing == pausing) return;
+  holders_.Set(move->member, State::kMoving, pausing);
+  if (!pausing) return;
+  Announce();
+  paused_.Pause(group);
+  move->pause = {state_.now, state_.route_sequence};
+}
+
+bool GroupBacklogs::IsKnown(const GroupHolders::Pause& pause) {
+  const TimeMs lasted = state_.now - pause.since;
+  return lasted >= kMostPauseMs ||
+         (lasted >= kLeastPauseMs && state_.cluster.RoutesApplied(pause.route));
+}
+
+void GroupBacklogs::EndDepartures() {
+  GroupHolders::Departures& departures = holders_.departures();
+  for (auto each = departures.begin(); each != departures.end();) {
+    auto& [group, pause] = *each;
+    if (pause.route == 0) pause.route = state_.route_sequence;
+    if (state_.now - pause.since < kMostPauseMs && (!IsKnown(pause) || ended_.HasUnstored(group))) {
+      paused_.Pause(group);
+      ++each;
+      continue;
+    }
+    const auto over = departures.extract(each++);
+    routes_.OnGroup(over.key(), ClusterMap::ToRoute(state_.cluster.self()));
+  }
+}
+
+void GroupBacklogs::End(const std::string& group, State next) {
+  const Move move = std::move(moves_.extract(group).mapped());
+  Session* const session = state_.sessions.Find(move.session);
+  if (HolderOf(move) != nullptr)
+    holders_.Set(move.member, session->connected() ? State::kIdle : next);
+  holders_.Touch(group);
+  if (session == nullptr || !move.ordered) return;
+  --session->stored.moving;
+  deliverer_.Pump(*session);
+}
+
+// --- a page ---
+
+void GroupBacklogs::Read(const std::string& group, Move* move) {
+  if (reads_.size() >= kReads) {
+    move->phase = Move::Phase::kQueued;
+    queued_.push_back(group);
+    return;
+  }
+  const Session& session = *state_.sessions.Find(move->session);
+  Holder& holder = *HolderOf(*move);
+  holder.from = std::max(holder.from, session.stored.next);
+  move->phase = Move::Phase::kReading;
+  move->unloads = session.stored.unloads;
+  move->last = holder.last;
+  reads_[move->id] = group;
+  state_.ports.store->ReadQueue({session.key, kPageBit | move->id, holder.from,
+                                 EndedSessions::kPageMessages, EndedSessions::kPageBytes,
+                                 session.stored.last_lsn});
+}
+
+void GroupBacklogs::OnPage(session::QueuePage* page) {
+  const auto read = reads_.extract(page->token & ~kPageBit);
+  if (read.empty()) return;
+  alarm_.SetNow();
+  const std::string& group = read.mapped();
+  const auto found = moves_.find(group);
+  if (found == moves_.end() || found->second.id != read.key()) return;
+  Move& move = found->second;
+  move.phase = Move::Phase::kReady;
+  holders_.Touch(group);
+  if (HolderOf(move) == nullptr) return;
+  // The page may show what has left the queue since.
+  const Session& session = *state_.sessions.Find(move.session);
+  if (session.stored.unloads == move.unloads && state_.Serves(session) &&
+      (move.ordered || !session.connected()))
+    TakePage(group, &move, page);
+}
+
+void GroupBacklogs::TakePage(const std::string& group, Move* move, session::QueuePage* page) {
+  Session& session = *state_.sessions.Find(move->session);
+  session::StoredQueue& stored = session.stored;
+  Holder& holder = *HolderOf(*move);
+  bool at_head = holder.from <= std::max(stored.next, stored.oldest);
+  holder.from = std::max(page->next, page->end ? move->last + 1 : 0);
+  std::vector<StoredDelivery> taken;
+  for (StoredDelivery& entry : page->entries) {
+    const bool waits = entry.packet_id == 0;
+    if (stored.messages == 0 || entry.sequence < stored.next ||
+        (waits && entry.sequence < stored.oldest))
+      continue;
+    if (waits && at_head) StoredQueues::SkipTo(&session, entry.sequence);
+    const bool moves = entry.share.text() == group && (waits || entry.qos != Qos::kExactlyOnce);
+    if (waits && moves && !at_head && !move->in_run) {
+      if (stored.holes >= QueueTrimmer::kMostHoles) {
+        holder.from = entry.sequence;
+        holder.last = entry.sequence - 1;
+        break;
+      }
+      ++stored.holes;
+    }
+    if (waits) move->in_run = moves;
+    at_head &= moves || !waits;
+    if (moves) taken.push_back(std::move(entry));
+  }
+  if (taken.empty()) return;
+  move->phase = Move::Phase::kGiving;
+  ended_.Adopt(session, taken, move->pace, [this, group, id = move->id] {
+    const auto found = moves_.find(group);
+    if (found == moves_.end() || found->second.id != id) return;
+    found->second.phase = Move::Phase::kReady;
+    holders_.Touch(group);
+  });
+  for (const StoredDelivery& entry : taken)
+    stored_.Remove(&session, entry);
+  state_.Review(session);
+}
+
+}  // namespace skein::shard
