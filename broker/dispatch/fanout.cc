@@ -102,7 +102,7 @@ bool Fanout::DeliverToGroup(Publication* publication, routing::SharedGroup* grou
   deliverer_.Offer(&own, session, member->qos(), message.retain() && member->retain_as_published(),
                    IdsOf(member->identifier));
   if (dedup.id != 0 && (own.gate == nullptr || !own.gate->refused)) deliverer_.Remember(&own);
-  if (waits) holders_.OnGiven(*member, session, /*unwanted=*/false);
+  if (waits) holders_.OnGiven(*member, session, GroupHolders::State::kHolding);
   return true;
 }
 

@@ -56,23 +56,28 @@ void GroupHolders::OnPresence(const Session& session, FilterId group) {
   State next = session.stored.messages > 0 ? State::kHolding : State::kIdle;
   if (KeepsOrder(text)) {
     const GroupWeight others = Survey(text).sum;
+    if (others.moving && next == State::kHolding) next = State::kReceiving;
     // Even with an empty queue: messages may be on their way to it.
     if (!others.has_backlog()) next = State::kHolding;
-    if (others.moving) next = State::kReceiving;
   }
+  holder.present_since =
+      next == State::kReceiving ? std::min(holder.present_since, session.connected_at) : kNever;
   Enter(member, next);
 }
 
-void GroupHolders::OnQueued(const routing::Subscriber& member, const Session& session,
-                            bool unwanted) {
+void GroupHolders::OnQueued(const routing::Subscriber& member, const Session& session, State as) {
   if (session.stored.messages == 0) return;
   Holder& holder = HolderOf(member.handle, session);
   if (holder.state == State::kIdle && session.connected()) return;
   if (holder.state == State::kIdle) holder.from = session.last_sequence();
-  if (!unwanted) holder.last = session.last_sequence();
-  holder.unwanted |= unwanted;
-  if (holder.state == State::kIdle)
-    Set(member.handle, unwanted ? State::kUnwanted : State::kHolding);
+  if (as == State::kUnwanted) {
+    holder.unwanted = true;
+  } else {
+    holder.last = session.last_sequence();
+  }
+  if (holder.state != State::kIdle) return;
+  Set(member.handle, as);
+  if (as == State::kReceiving) holder.present_since = state_.now;
 }
 
 // --- states ---
@@ -102,6 +107,7 @@ void GroupHolders::Set(Handle member, State state, bool pausing) {
   Holder& holder = holders_.at(member);
   if (holder.state == state && holder.pausing == pausing) return;
   holder.pausing = pausing;
+  holder.present_since = kNever;
   Enter(member, state);
   if (!KeepsOrder(GroupOf(member))) return;
   unannounced_.insert(member);
@@ -141,6 +147,13 @@ uint8_t GroupHolders::PrecedenceOf(Handle member) const {
   const State state = StateOf(member);
   if (state == State::kHolding || state == State::kMoving) return 2;
   return state == State::kReceiving ? 1 : 0;
+}
+
+uint8_t GroupHolders::SeniorityOf(Handle member, const Session& session, TimeMs since) const {
+  const auto found = holders_.find(member);
+  const TimeMs present_since = found == holders_.end() ? kNever : found->second.present_since;
+  if (std::min(session.connected_at, present_since) <= since) return 2;
+  return present_since == kNever ? 0 : 1;
 }
 
 // --- routes ---

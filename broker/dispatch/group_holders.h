@@ -55,6 +55,8 @@ class GroupHolders {
     // Sequences in its queue: no message that may move is outside of these.
     uint64_t from = 0;
     uint64_t last = 0;
+    // It has been connected or receiving ever since; kNever: since its last CONNECT.
+    TimeMs present_since = kNever;
     bool pausing = false;   // see GroupWeight
     bool unwanted = false;  // it has such messages behind `last`
   };
@@ -84,9 +86,9 @@ class GroupHolders {
   void OnSubscribed(const session::Session& session, routing::FilterId group);
   void OnUnsubscribing(const session::Session& session, routing::FilterId group);
   void OnPresence(const session::Session& session, routing::FilterId group);
-  // A member was given a message of its group. unwanted: no connected member may have it.
-  void OnGiven(const routing::Subscriber& member, const session::Session& session, bool unwanted) {
-    if (!session.connected() || session.stored.moving > 0) OnQueued(member, session, unwanted);
+  // A member was given a message of its group. as: its state then, if it is offline and was idle.
+  void OnGiven(const routing::Subscriber& member, const session::Session& session, State as) {
+    if (!session.connected() || session.stored.moving > 0) OnQueued(member, session, as);
   }
 
   // Null: it has never held anything.
@@ -102,6 +104,10 @@ class GroupHolders {
   // For new messages of such a group; see Member::precedence.
   uint8_t PrecedenceOf(Handle member) const;
 
+  // For messages of a move that began then: 2 if it has been connected or receiving since, 1 if it
+  // has been receiving later.
+  uint8_t SeniorityOf(Handle member, const session::Session& session, TimeMs since) const;
+
   // Of this shard's members at the destination; 0: there is none but `without`.
   uint32_t WeightOf(std::string_view group, routing::Destination to,
                     const session::Session* without) const;
@@ -114,7 +120,7 @@ class GroupHolders {
   std::set<Handle> TakeUnannounced() { return std::exchange(unannounced_, {}); }
 
  private:
-  void OnQueued(const routing::Subscriber& member, const session::Session& session, bool unwanted);
+  void OnQueued(const routing::Subscriber& member, const session::Session& session, State as);
   bool FindBacklog(std::string_view group) const;
   Holder& HolderOf(Handle member, const session::Session& session);
   std::string_view GroupOf(Handle member) const;

@@ -49,6 +49,7 @@ OfferTaker::Candidates OfferTaker::CandidatesFor(const GroupOffer& offer) const 
       candidates.behind.insert(member.session);
     if (offer.kind == GroupOffer::Kind::kAnybody) return false;
     const GroupHolders::State state = holders_.StateOf(member.handle);
+    if (offer.kind == GroupOffer::Kind::kIdle) return holders_.PrecedenceOf(member.handle) > 1;
     if (!session.connected()) return state != GroupHolders::State::kReceiving;
     return candidates.ordered && state == GroupHolders::State::kMoving;
   });
@@ -74,7 +75,9 @@ GroupAnswer::Verdict OfferTaker::Take(const GroupOffer& offer, const GroupOffer:
   deliverer_.Offer(&publication, session, member->qos(),
                    message.retain() && member->retain_as_published(), IdentifiersOf(*member));
   deliverer_.Remember(&publication);
-  holders_.OnGiven(*member, session, entry.unwanted);
+  using State = GroupHolders::State;
+  const State holds = candidates->ordered ? State::kReceiving : State::kHolding;
+  holders_.OnGiven(*member, session, entry.unwanted ? State::kUnwanted : holds);
   return GroupAnswer::Verdict::kTaken;
 }
 
@@ -91,10 +94,10 @@ Member OfferTaker::Look(const GroupOffer& offer, const Candidates& candidates,
   if (!candidates.ordered) {
     if (candidates.behind.contains(subscriber.session) || !HasRoomFor(subscriber, message))
       member.state = MemberState::kFull;
-  } else if (offer.kind == GroupOffer::Kind::kAnybody) {
-    member.precedence = holders_.PrecedenceOf(subscriber.handle);
+  } else if (offer.kind == GroupOffer::Kind::kConnected) {
+    member.precedence = holders_.SeniorityOf(subscriber.handle, session, offer.since);
   } else {
-    member.precedence = session.connected_at <= offer.since ? 1 : 0;
+    member.precedence = holders_.PrecedenceOf(subscriber.handle);
   }
   return member;
 }

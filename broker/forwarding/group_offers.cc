@@ -68,7 +68,7 @@ GroupOffers::Wave GroupOffers::PlanGiving(const Round& round, const GroupSurvey&
 }
 
 routing::RouteTable::SharedRoute GroupOffers::RouteOf(const Round& round,
-                                                      const GroupSurvey& survey) {
+                                                      const GroupSurvey& survey) const {
   routing::RouteTable::SharedRoute route{round.group, {}, survey.number};
   const std::vector<GroupSurvey::Place>& first = round.terms.first.places;
   for (const GroupSurvey::Place& place : survey.places) {
@@ -77,8 +77,16 @@ routing::RouteTable::SharedRoute GroupOffers::RouteOf(const Round& round,
       route.shares.push_back({place.to, place.weight.Encode()});
       continue;
     }
+    // Behind a holder's backlog these older messages would be out of order.
+    if (round.stage == Stage::kIdle) {
+      if (holders_.KeepsOrder(round.group))
+        route.shares.push_back({place.to, routing::GroupWeight().Encode()});
+      continue;
+    }
     uint32_t members = place.weight.connected + place.weight.receivers;
-    if (round.stage == Stage::kFirstMembers && members > 0) {
+    if (round.stage == Stage::kFirstMembers && first.empty()) {
+      members = place.weight.receivers;
+    } else if (round.stage == Stage::kFirstMembers && members > 0) {
       const auto then = std::find_if(first.begin(), first.end(),
                                      [&place](const auto& each) { return each.to == place.to; });
       members = then == first.end() ? 0 : then->weight.connected;
@@ -86,6 +94,19 @@ routing::RouteTable::SharedRoute GroupOffers::RouteOf(const Round& round,
     if (members > 0) route.shares.push_back({place.to, routing::GroupWeight{members}.Encode()});
   }
   return route;
+}
+
+GroupOffer::Kind GroupOffers::KindOf(Stage stage) {
+  switch (stage) {
+    case Stage::kAsk:
+      return GroupOffer::Kind::kAsk;
+    case Stage::kIdle:
+      return GroupOffer::Kind::kIdle;
+    case Stage::kAnybody:
+      return GroupOffer::Kind::kAnybody;
+    default:
+      return GroupOffer::Kind::kConnected;
+  }
 }
 
 void GroupOffers::EndStage(Round* round, const GroupSurvey& survey) const {
@@ -112,9 +133,7 @@ void GroupOffers::Send(uint64_t number, Round* round, ShardAddress to,
   GroupOffer offer;
   offer.token = ++last_number_;
   offer.group = round->group;
-  offer.kind = round->stage == Stage::kAsk       ? GroupOffer::Kind::kAsk
-               : round->stage == Stage::kAnybody ? GroupOffer::Kind::kAnybody
-                                                 : GroupOffer::Kind::kConnected;
+  offer.kind = KindOf(round->stage);
   offer.paced = round->terms.paced;
   offer.since = round->terms.first.since;
   for (const size_t entry : entries) {
@@ -152,6 +171,9 @@ void GroupOffers::Note(Round* round, size_t entry, GroupAnswer::Verdict verdict)
   switch (verdict) {
     case GroupAnswer::Verdict::kTaken:
       fate = Fate::kTaken;
+      round->outcome.strayed |=
+          round->stage > Stage::kFirstMembers && !round->entries[entry].unwanted;
+      round->outcome.returned |= round->stage == Stage::kAnybody;
       break;
     case GroupAnswer::Verdict::kBusy:
       round->progress[entry].busy = true;

@@ -24,7 +24,7 @@ namespace skein::shard {
 // The members that were connected when a backlog began to move in order. They get all of it, so
 // that a key is not split between members.
 struct FirstMembers {
-  std::vector<GroupSurvey::Place> places;
+  std::vector<GroupSurvey::Place> places;  // none: those that are receiving
   TimeMs since = 0;
 };
 
@@ -47,6 +47,8 @@ class GroupOffers {
   struct Outcome {
     std::vector<Fate> fates;  // of each message; none is kOpen
     bool answer_lost = false;
+    bool strayed = false;   // some were not taken by Terms::first
+    bool returned = false;  // some were taken by offline members that may hold a backlog
   };
   // Called once, maybe before Give() returns.
   using Done = std::function<void(Outcome)>;
@@ -64,7 +66,7 @@ class GroupOffers {
   void OnPeerDown(NodeNumber peer);
 
  private:
-  enum class Stage : uint8_t { kAsk, kFirstMembers, kConnected, kAnybody, kOver };
+  enum class Stage : uint8_t { kAsk, kFirstMembers, kConnected, kIdle, kAnybody, kOver };
   // What has become of a message in the round.
   struct Progress {
     std::vector<ShardAddress> tried;
@@ -93,7 +95,8 @@ class GroupOffers {
   Wave PlanAsking(Round* round, const GroupSurvey& survey) const;
   Wave PlanGiving(const Round& round, const GroupSurvey& survey);
   // The part of the group's route that the stage chooses from.
-  static routing::RouteTable::SharedRoute RouteOf(const Round& round, const GroupSurvey& survey);
+  routing::RouteTable::SharedRoute RouteOf(const Round& round, const GroupSurvey& survey) const;
+  static GroupOffer::Kind KindOf(Stage stage);
   void EndStage(Round* round, const GroupSurvey& survey) const;
   void Send(uint64_t number, Round* round, ShardAddress to, std::vector<size_t> entries);
   void Note(Round* round, size_t entry, GroupAnswer::Verdict verdict) const;

@@ -214,6 +214,8 @@ bool EndedSessions::Settle(Queue* queue) {
   using Fate = GroupOffers::Fate;
   const GroupOffers::Outcome outcome = *std::exchange(queue->outcome, std::nullopt);
   if (outcome.answer_lost) queue->doubt_since = state_.now;
+  if (outcome.strayed) queue->pace->first.places.clear();
+  queue->pace->returned |= outcome.returned;
   const bool gives_up =
       !queue->stored() && IsStalled(*queue) && budgeted_ > state_.limits.max_session_memory;
   size_t index = 0;

@@ -49,6 +49,7 @@ class EndedSessions {
   struct Pace {
     uint32_t offer = kLeastOffer;
     FirstMembers first;
+    bool returned = false;  // see GroupOffers::Outcome
   };
 
   EndedSessions(ShardState* state, Dispatcher* dispatcher, StoredQueues* stored,

@@ -128,8 +128,8 @@ void GroupBacklogs::GoOn(const std::string& group, Move* move, const GroupSurvey
   const uint64_t left =
       from > holder->last ? 0 : std::min(holder->last - from + 1, session.stored.messages);
   const bool ready = move->phase == Move::Phase::kReady;
-  if (ready && (!state_.Serves(session) || survey.sum.connected + survey.sum.receivers == 0))
-    return End(group, State::kHolding);
+  const bool in_vain = survey.sum.connected == 0 && (!move->ordered || move->pace->returned);
+  if (ready && (in_vain || !state_.Serves(session))) return End(group, State::kHolding);
   const bool over = ready && left == 0;
   if (move->ordered) {
     const TimeMs since = move->pause.since == kNever ? kNever : state_.now - move->pause.since;

@@ -178,7 +178,8 @@ struct GroupOffer {
   enum class Kind : uint8_t {
     kAsk,        // nobody takes them: has a member got them already?
     kConnected,  // for connected members
-    kAnybody,    // for offline ones, too
+    kIdle,       // for offline ones that hold no backlog of the group
+    kAnybody,
   };
   struct Entry {
     mqtt::MessagePtr message;

@@ -12,8 +12,7 @@
 #include <string_view>
 #include <utility>
 
-#include "broker/topology/partition_set.h"
-#include "broker/topology/shard_address.h"
+#include "broker/topology/mail.h"
 
 namespace skein::cluster::wire {
 

@@ -147,14 +147,16 @@ def test_a_crash_in_the_middle_of_a_move_loses_nothing(tmp_path):
     def join(broker, client_id):
         return Client(broker.address, 5).handshake(client_id, clean=False, props=LASTING)
 
-    with Broker.start(shards=3, data_dir=tmp_path) as broker:
+    broker = Broker.start(shards=3, data_dir=tmp_path)
+    try:
         for number in range(3):
             worker = join(broker, f"w{number}")
             worker.subscribe("$share/g/jobs", qos=1)
             worker.disconnect()
         publish_all([Publisher(Client(broker.address, 5).handshake(""), "jobs")], count, 500)
         seen.update(receive(join(broker, "w0"), count // 2))
-        broker.kill()
+    finally:
+        broker.discard()
     with Broker.start(shards=2, data_dir=tmp_path) as broker:
         worker = join(broker, "w1")
         while len(seen) < count:

@@ -123,8 +123,8 @@ TEST(FullMemberTest, AGroupRefusesOnlyWhenAllOfItsMembersDo) {
   scene.Away({"b", "$share/g/t", 1, "small"});
   scene.Away({"c", "$share/g/t", 1, "large"});
   EXPECT_EQ(scene.Publish({"t", 20}), Numbers(1, 14));
-  EXPECT_EQ(scene.Drain("a").size(), 2U);
-  EXPECT_EQ(scene.Drain("b").size(), 2U);
+  EXPECT_EQ(scene.session("a").waiting_messages(), 2U);
+  EXPECT_EQ(scene.session("b").waiting_messages(), 2U);
 }
 
 TEST(FullMemberTest, AMarkMovesWithItsPartitionAndEndsWithItsSession) {

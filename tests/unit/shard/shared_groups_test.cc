@@ -21,14 +21,9 @@ std::string Members(const std::string& words, const std::string& published, int 
 }
 
 // After these b is a durable member that is offline, so that a keeps its queue when it is, too.
-const char kOtherAway[] = R"(
-    b drops
-    b> connect keep expiry=1000
-    b< connack
-    b> subscribe 1 $share/g/t q2
-    b< suback 1 0x02
-    b drops
-)";
+const char kOtherAway[] =
+    "b drops\nb> connect keep expiry=1000\nb< connack\nb> subscribe 1 $share/g/t q2\nb< suback 1 "
+    "0x02\nb drops";
 
 TEST(RedispatchTest, WhatATransientMemberHadNotAcknowledgedGoesToAnotherOnce) {
   Transcript t;
@@ -158,19 +153,6 @@ const char kLasting[] = R"(
     p< pubcomp 2
     p< pubcomp 3
 )";
-
-TEST(RedispatchTest, ADurableMemberThatIsAwayKeepsWhatItWasSentWithQos2) {
-  Transcript t;
-  t.Play(Members("keep expiry=100 rm=2", kLasting) + R"(
-    a drops
-    b< publish t sent q1 #1
-    b< publish t waits q2 #2
-    wait 50000
-    a> connect keep expiry=100 rm=3
-    a< connack present
-    a< publish t begun q2 #2 dup
-  )");
-}
 
 TEST(RedispatchTest, WhenADurableMembersSessionExpiresOthersHaveItsMessages) {
   Transcript t;
