@@ -27,6 +27,8 @@ inline constexpr std::array kVersionedFeatures = {
     VersionedFeature{2, "data directory format 2"},
     VersionedFeature{2, "cluster state format 3"},
     VersionedFeature{2, "retained replays that outlive a restart or failover"},
+    VersionedFeature{2, "backlogs of shared groups that move to connected members"},
+    VersionedFeature{2, "retained wills on disk for clients of other nodes"},
 };
 
 // What a node tells its peers.
