@@ -58,6 +58,7 @@ add_compile_definitions(_GLIBCXX_ASSERTIONS)
 # (tests/integration/test_hardening.py). Not -fcf-protection: Linux tells no program to use it before glibc 2.39, and it costs as well.
 if(NOT SKEIN_SANITIZE)
   include(CheckCXXCompilerFlag)
+  set(CMAKE_REQUIRED_FLAGS -Werror) # clang only warns of a flag for another processor
   foreach(guard -fstack-protector-strong -fstack-clash-protection -mbranch-protection=standard)
     string(MAKE_C_IDENTIFIER "SKEIN_HAS${guard}" known)
     check_cxx_compiler_flag(${guard} ${known})
@@ -65,6 +66,7 @@ if(NOT SKEIN_SANITIZE)
       add_compile_options(${guard})
     endif()
   endforeach()
+  unset(CMAKE_REQUIRED_FLAGS)
   # glibc has these checks only with optimisation; a distribution's compiler may set another level.
   add_compile_options("$<$<NOT:$<CONFIG:Debug>>:-U_FORTIFY_SOURCE;-D_FORTIFY_SOURCE=2>")
   add_link_options(-Wl,-z,relro,-z,now)
