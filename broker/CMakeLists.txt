@@ -6,7 +6,7 @@ skein_library(shard_core
     retained/sys_topics.cc
     topology/cluster_map.cc
     topology/node_queues.cc topology/node_routes.cc topology/route_order.cc
-    shard/access.cc shard/queue_budgets.cc shard/tables.cc shard/tracing.cc
+    shard/access.cc shard/queue_budgets.cc shard/state.cc shard/tables.cc shard/tracing.cc
     dispatch/ack_tracker.cc dispatch/dedup_window.cc dispatch/deliverer.cc dispatch/fanout.cc dispatch/sender.cc
     dispatch/drop_report.cc dispatch/queue_trimmer.cc dispatch/share_picker.cc dispatch/stored_queues.cc
     forwarding/dispatcher.cc forwarding/forwarder.cc forwarding/hint_queue.cc forwarding/retained_feed.cc forwarding/route_check.cc
@@ -17,7 +17,7 @@ skein_library(shard_core
     protocol/queue_keeper.cc protocol/retained_replay.cc protocol/session_manager.cc protocol/subscribe_handler.cc
     protocol/timers.cc protocol/wills.cc
     partition/cluster_events.cc partition/copies.cc partition/copy_table.cc partition/handover.cc partition/log_receiver.cc
-    partition/log_sender.cc partition/partition_loader.cc partition/row_proposer.cc
+    partition/log_sender.cc partition/partition_loader.cc partition/payload_exchange.cc partition/row_proposer.cc
     inspect/census.cc inspect/client_scan.cc inspect/explain.cc inspect/operator_desk.cc inspect/question_queue.cc inspect/route_scan.cc
     node/core.cc
   PUBLIC_DEPS skein::auth skein::base skein::mqtt skein::replication skein::routing skein::session skein::trace absl::flat_hash_map

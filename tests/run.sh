@@ -215,7 +215,7 @@ run_sim() { # SECONDS
   step "release: build" - build release skein_sim
   say "first seed $seed"
   local options
-  for options in "" --presence --route-stream "--route-stream --presence"; do
+  for options in "" --presence --route-stream "--route-stream --presence" --payloads; do
     # shellcheck disable=SC2086
     step "sim${options:+ $options}" - "$root/build/release/tests/sim/skein_sim" --seconds "$((($1 + 3) / 4))" --seed "$seed" $options
   done
@@ -319,7 +319,8 @@ case $mode in
     check_sources_alone
     check_conformance_page
     QUEUES_FULL_SIZE=1 step "queues at full size" "$results/queues.xml" \
-      run_pytest release "$results/queues.xml" tests/integration/test_queues.py -k "backlog or burst" -o timeout=1800
+      run_pytest release "$results/queues.xml" tests/integration/test_queues.py \
+      tests/integration/test_large_payloads.py -k "backlog or burst or fleet or disk" -o timeout=1800
     test_conformance_at_edge
     test_dashboard
     test_cluster release

@@ -18,6 +18,9 @@ namespace skein {
 inline constexpr uint32_t kFirstClusterVersion = 1;
 inline constexpr uint32_t kNewestClusterVersion = 2;
 
+// From this one on a large payload is stored apart from the frames that name it.
+inline constexpr uint32_t kLargePayloadVersion = 2;
+
 // Something that waits for a version, in words for operators.
 struct VersionedFeature {
   uint32_t version;
@@ -26,6 +29,7 @@ struct VersionedFeature {
 inline constexpr std::array kVersionedFeatures = {
     VersionedFeature{2, "data directory format 2"},
     VersionedFeature{2, "cluster state format 3"},
+    VersionedFeature{kLargePayloadVersion, "large payloads stored once"},
 };
 
 // What a node tells its peers.

@@ -124,6 +124,9 @@ struct Limits {
   // Records of one shard (a durable message a session is one) that wait for the disk. Beyond: the
   // shard reads no more from its clients until some are durable.
   uint32_t max_waiting_records = 100'000;
+  // Bytes of the messages in those records. Beyond: the same. Also of the messages that other
+  // shards and nodes have not answered for. Beyond: a client publishes one message at a time.
+  uint64_t max_waiting_bytes = 32u << 20;
 
   // How long a publish waits in memory, unacknowledged, for durable sessions whose node cannot take
   // it; milliseconds. Then it goes to the disk of the publisher's node and is acknowledged.

@@ -148,6 +148,7 @@ enum class LimitHit : uint8_t {
   kReserveBytes,
   kMaxSessionMemory,
   kQueueRules,
+  kMaxWaitingBytes,
 };
 inline constexpr auto kLimitNames = std::to_array<std::string_view>({
     "max_packet_size",
@@ -186,6 +187,7 @@ inline constexpr auto kLimitNames = std::to_array<std::string_view>({
     "storage_reserve_bytes",
     "max_session_memory",
     "queue_rules",
+    "max_waiting_bytes",
 });
 
 inline constexpr std::array<std::string_view, 16> kPacketTypeLabels = {
@@ -296,6 +298,7 @@ struct alignas(64) ShardStats {
   Counter copies_dropped;      // out of the in-sync set, since they failed or were too slow
   Counter copied_frame_bytes;
   Counter copied_snapshot_bytes;
+  Counter copied_payload_bytes;
   Counter handovers_out;
   Counter handovers_in;
   Counter handovers_failed;   // given up, by the giver

@@ -14,6 +14,8 @@ uint64_t AckTracker::Open(const mqtt::MessagePtr& message, uint64_t dedup_id) {
   Publication& publication = publications_[next_];
   publication.message = message;
   publication.dedup_id = dedup_id;
+  if (message) publication.bytes = static_cast<uint32_t>(message->payload().size());
+  state_.forwarded_bytes += publication.bytes;
   return next_++;
 }
 
@@ -49,6 +51,7 @@ void AckTracker::Leave(uint64_t number, Gate* gate) {
     return;
   }
   gate->refused |= found->second.refused;
+  state_.forwarded_bytes -= found->second.bytes;
   publications_.erase(found);
 }
 
@@ -92,7 +95,9 @@ HoldQueue::Entry& AckTracker::Hold(uint64_t number) {
     Publication& publication = publications_.at(number);
     ++publication.open;
     found->second.since = state_.now;
-    found->second.cost = publication.message->cost();
+    found->second.shared = state_.SharedBytes(*publication.message);
+    found->second.cost = publication.message->cost() - found->second.shared;
+    state_.forwarded_bytes -= std::exchange(publication.bytes, 0);  // HoldQueue has its own bound
   }
   return found->second;
 }
@@ -150,6 +155,7 @@ void AckTracker::TellWaiting(session::Lsn durable) {
 void AckTracker::Finish(uint64_t number) {
   const auto found = publications_.find(number);
   const Publication over = std::move(found->second);
+  state_.forwarded_bytes -= over.bytes;
   publications_.erase(found);
   Connection* const connection = state_.connections.Find(over.reply.slot, over.reply.generation);
   if (connection != nullptr && connection->held != nullptr) {

@@ -47,7 +47,8 @@ class AckTracker {
   struct Publication {
     mqtt::MessagePtr message;
     uint64_t dedup_id = 0;
-    uint32_t open = 1;  // answers to come
+    uint32_t open = 1;   // answers to come
+    uint32_t bytes = 0;  // its part of ShardState::forwarded_bytes
     bool refused = false;
     bool unwanted = false;  // nobody has subscribed to it
     // It is sent from the disk, and again if it is not taken (HintQueue).

@@ -146,7 +146,7 @@ bool Deliverer::MakeRoom(Session& session, const Delivery& delivery, Room room) 
     const bool made = dropped < 64 && stored_.DropOldest(&session);
     report_.Dropped(session, room);  // that one, or else the new one
     if (!made) return false;
-    room = session.RoomFor(delivery.cost, state_.limits);
+    room = session.RoomFor(delivery.cost, state_.limits, delivery.message.get());
     // It takes the room that its own queue has made: the node has no more than before.
     if (room == Room::kFullTotal && session.Refuses(room, state_.limits)) break;
   }

@@ -102,7 +102,7 @@ inline bool Displaces(const session::Session& session, session::Room bound, uint
   if (!at_once) {
     if (!session.connected() && !session.durable())
       return {Verdict::kDrop, DropReason::kSessionEnded};
-    const session::Room left = session.RoomFor(message.cost(), limits);
+    const session::Room left = session.RoomFor(message.cost(), limits, &message);
     if (left != session::Room::kFree && !Displaces(session, left, message.cost(), limits))
       return {Verdict::kDrop, WhyFull(left).reason, left};
     if (!session.recorded() || !disk_full) return {Verdict::kQueue, {}, left};

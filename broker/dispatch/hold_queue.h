@@ -28,6 +28,8 @@ class HoldQueue {
     std::vector<Group> groups;
     TimeMs since = 0;
     uint64_t cost = 0;     // of the message, for each partition and group
+    uint64_t shared = 0;   // beside that, once
+    uint32_t holders = 0;  // partitions and groups that are counted
     session::Lsn lsn = 0;  // of what has gone to the disk
 
     bool empty() const { return partitions.empty() && groups.empty(); }
@@ -50,10 +52,13 @@ class HoldQueue {
     entry->groups.push_back(std::move(group));
   }
   // It is not held for the partition, or for one of its groups, any more; the caller removes it.
-  void Release(const Entry& entry, session::PartitionId partition) { Count(entry, partition, -1); }
+  void Release(Entry& entry, session::PartitionId partition) { Count(entry, partition, -1); }
 
  private:
-  void Count(const Entry& entry, session::PartitionId partition, int by) {
+  void Count(Entry& entry, session::PartitionId partition, int by) {
+    if (entry.holders == 0) bytes_ += entry.shared;
+    entry.holders += static_cast<uint32_t>(by);
+    if (entry.holders == 0) bytes_ -= entry.shared;
     state_.cluster.partition(partition).held += static_cast<uint32_t>(by);
     bytes_ += static_cast<uint64_t>(by) * entry.cost;
     state_.stats.held_publishes.Add(by);

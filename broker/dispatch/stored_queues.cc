@@ -48,7 +48,7 @@ bool StoredQueues::DropOldest(Session* session) {
   StoredQueue& stored = session->stored;
   if (stored.messages == 0 || stored.oldest > session->last_sequence()) return false;
   // What the message costs only the store knows; the sum is exact again once the queue was read.
-  const uint64_t cost = stored.bytes / stored.messages;
+  const uint64_t cost = session->OldestStoredCost();
   if (state_.tracer.on()) [[unlikely]] {
     TraceClient(state_, trace::Step::kDropped, session->client_id(), nullptr,
                 "the oldest message of the queue, which is full: limits.queue_drop is oldest");

@@ -189,7 +189,7 @@ mqtt::MessagePtr Dispatcher::RetainHere(const mqtt::MessagePtr& message, Gate* g
     detail.retain = true;
     state_.tracer.Message(state_.now, trace::Step::kRetained, *message, detail);
   }
-  state_.last_lsn = state_.ports.store->AppendRetained(kept);
+  state_.AppendRetained(kept);
   if (gate != nullptr) gate->lsn = state_.last_lsn;
   return kept;
 }

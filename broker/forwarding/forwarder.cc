@@ -80,7 +80,9 @@ std::optional<DropReason> Forwarder::WhyNoPromise(const Plan& plan,
     return DropReason::kPeerDown;
   if (!plan.waits()) return std::nullopt;
   const uint64_t copies = plan.held.size() + plan.held_groups.size();
-  if (hints_.HasRoom(hold_.bytes() + copies * message.cost())) return std::nullopt;
+  const uint64_t shared = state_.SharedBytes(message);
+  if (hints_.HasRoom(hold_.bytes() + shared + copies * (message.cost() - shared)))
+    return std::nullopt;
   return state_.ports.store->full() ? DropReason::kDiskFull : DropReason::kOutboxFull;
 }
 

@@ -54,12 +54,15 @@ void HintQueue::Restore(const session::SessionImage& image) {
   queue->read_from = image.first_sequence;
   state_.cluster.NoteStopped(queue->partition);  // what is under way may come back, and goes first
   Queue& added = Add(std::move(queue));
+  for (const session::QueuedPayload& payload : image.payloads)
+    added.payloads.Add(payload);
   Count(&added, static_cast<int>(image.queued_messages), static_cast<int64_t>(image.queued_bytes));
   if (added.messages == 0) Close(&added);
 }
 
 HintQueue::Queue& HintQueue::Add(std::unique_ptr<Queue> queue) {
   queue->id = next_id_++;
+  queue->payloads.SetBudget(&budget_);
   if (queue->group.empty()) state_.cluster.partition(queue->partition).hinted = true;
   by_id_[queue->id] = queue.get();
   auto& entry = queues_[KeyOf(*queue)];
@@ -104,6 +107,7 @@ void HintQueue::Forget(PartitionId home) {
     if (queue->key.partition == home) gone.push_back(queue.get());
   }
   for (Queue* const queue : gone) {
+    queue->payloads.SetBudget(nullptr);
     Count(queue, -static_cast<int>(queue->messages), -queue->bytes);
     Erase(queue);
   }
@@ -145,13 +149,13 @@ HintQueue::Queue* HintQueue::Find(uint64_t id) {
 void HintQueue::Count(Queue* queue, int messages, int64_t bytes) {
   queue->messages += static_cast<uint64_t>(messages);
   queue->bytes += bytes;
-  used_bytes_ += static_cast<uint64_t>(bytes);
+  budget_.used += static_cast<uint64_t>(bytes);
   if (messages > 0 && queue->since == 0) {
     queue->since = state_.now;
     NoteSince();
   }
   state_.stats.outbox_messages.Add(messages);
-  state_.stats.outbox_bytes.Add(bytes);
+  state_.stats.outbox_bytes.Set(static_cast<int64_t>(budget_.counted()));
 }
 
 session::Lsn HintQueue::Put(PartitionId partition, std::string_view group,
@@ -160,6 +164,8 @@ session::Lsn HintQueue::Put(PartitionId partition, std::string_view group,
   const auto ids = SplitDedupId(dedup_id);
   state_.Append(queue.key, session::Enqueued{++queue.last_sequence, message, ids, message->qos(),
                                              message->retain(), 0});
+  if (state_.SharedBytes(*message) > 0)
+    queue.payloads.Add(session::PayloadOf(queue.last_sequence, *message));
   Count(&queue, 1, static_cast<int64_t>(message->cost()));
   state_.stats.outbox_stored.Add();
   if (state_.tracer.on()) [[unlikely]]
@@ -223,6 +229,10 @@ bool HintQueue::Take(Queue* queue, Hint* hint) {
     Fetch(queue);
     return false;
   }
+  // A large payload crosses the link once for each partition; not for all of them at once.
+  if (queue->page.front().message->has_large_payload() &&
+      state_.forwarded_bytes > state_.limits.max_waiting_bytes / 2)
+    return false;
   session::StoredDelivery entry = std::move(queue->page.front());
   queue->page.pop_front();
   queue->read_from = entry.sequence + 1;
@@ -273,6 +283,7 @@ void HintQueue::OnPage(session::QueuePage* page) {
 
 void HintQueue::Finish(Queue* queue, uint64_t sequence, uint64_t cost) {
   state_.Append(queue->key, session::Completed{sequence, cost});
+  queue->payloads.Remove(sequence);
   Count(queue, -1, -static_cast<int64_t>(cost));
   state_.stats.outbox_sent.Add();
 }

@@ -26,6 +26,7 @@
 #include <utility>
 
 #include "absl/container/flat_hash_map.h"
+#include "broker/session/queue_payloads.h"
 #include "broker/shard/state.h"
 
 namespace skein::shard {
@@ -61,7 +62,7 @@ class HintQueue {
   // So many bytes more could be kept.
   bool HasRoom(uint64_t bytes) const {
     return !state_.ports.store->full() && CanKeep() &&
-           used_bytes_ + bytes <= state_.PartOf(state_.limits.max_outbox_bytes);
+           budget_.counted() + bytes <= state_.PartOf(state_.limits.max_outbox_bytes);
   }
   // This shard serves a partition that queues can be kept in.
   bool CanKeep() const { return Home() != kNoPartition; }
@@ -100,6 +101,7 @@ class HintQueue {
     uint64_t last_sequence = 0;
     uint64_t messages = 0;  // stored, those under way included
     int64_t bytes = 0;      // of them
+    session::QueuePayloads payloads{nullptr};
     uint64_t read_from = 1;
     std::deque<session::StoredDelivery> page;  // read, not sent
     bool page_waits = false;
@@ -132,10 +134,10 @@ class HintQueue {
   void Trace(const Queue& queue, const mqtt::Message& message);
 
   ShardState& state_;
+  session::QueueBudget budget_;  // outlives the queues
   std::map<Key, std::unique_ptr<Queue>> queues_;
   absl::flat_hash_map<uint64_t, Queue*> by_id_;
   uint64_t next_id_ = 1;
-  uint64_t used_bytes_ = 0;
 };
 
 }  // namespace skein::shard

@@ -140,7 +140,7 @@ void RetainedFeed::Merge(const mqtt::MessagePtr& message, bool repair) {
     case RetainedStore::PutResult::kStored:
     case RetainedStore::PutResult::kRemoved:
       if (repair && IsLate(*message)) state_.stats.retained_divergence.Add();
-      state_.last_lsn = state_.ports.store->AppendRetained(message);
+      state_.AppendRetained(message);
       if (state_.ports.on_kept != nullptr && auth::IsOwnTopic(message->topic()))
         state_.ports.on_kept(*message);
       return;

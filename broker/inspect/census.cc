@@ -18,6 +18,7 @@ void CensusFigures::Merge(const CensusFigures& other) {
   shared_subscriptions += other.shared_subscriptions;
   queued_messages += other.queued_messages;
   queued_bytes += other.queued_bytes;
+  quota_used_bytes += other.quota_used_bytes;
   inflight_messages += other.inflight_messages;
   queued_since = std::min(queued_since, other.queued_since);
   for (const DroppingClient& client : other.dropping)
@@ -38,7 +39,11 @@ void CensusFigures::Add(DroppingClient client) {
 }
 
 bool Census::Step(const ShardState& state) {
-  if (next_ == 0) CountRoutes(state);
+  if (next_ == 0) {
+    CountRoutes(state);
+    const session::QueueBudget& all = state.budgets.all();
+    figures_.quota_used_bytes = state.options.id == 0 ? all.counted() : all.without_payloads();
+  }
   const auto end =
       static_cast<SessionSlot>(std::min<size_t>(state.sessions.slots(), size_t{next_} + kSlice));
   for (; next_ < end; ++next_) {

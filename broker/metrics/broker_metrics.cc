@@ -109,6 +109,9 @@ void AddSessions(const BrokerFigures& figures, Sheet* sheet) {
                Value(census.queued_messages));
   sheet->Gauge("skeinmq_queued_bytes", "Bytes of the messages that wait.",
                Value(census.queued_bytes));
+  sheet->Gauge("skeinmq_queue_quota_used_bytes",
+               "What counts towards limits.max_total_queued_bytes; a large payload counts once.",
+               Value(census.quota_used_bytes));
   Family dropping = sheet->Gauge(
       "skeinmq_client_dropped_messages",
       "Messages that a bound has cost a client; of the five that have lost most, and some in the "
@@ -227,7 +230,8 @@ void AddCluster(const BrokerFigures& figures, Sheet* sheet) {
                  Value(totals.copies_dropped));
   sheet->Counter("skeinmq_copy_bytes_total", "Bytes sent to the copies of this node's partitions.")
       .Set({{"kind", "log"}}, Value(totals.copied_frame_bytes))
-      .Set({{"kind", "snapshot"}}, Value(totals.copied_snapshot_bytes));
+      .Set({{"kind", "snapshot"}}, Value(totals.copied_snapshot_bytes))
+      .Set({{"kind", "payload"}}, Value(totals.copied_payload_bytes));
   sheet->Counter("skeinmq_handovers_total", "Partitions handed over, or given up on.")
       .Set({{"direction", "in"}, {"result", "done"}}, Value(totals.handovers_in))
       .Set({{"direction", "out"}, {"result", "done"}}, Value(totals.handovers_out))

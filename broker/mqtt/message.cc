@@ -4,6 +4,7 @@
 #include <new>
 
 #include "broker/base/check.h"
+#include "broker/base/large_payload.h"
 #include "broker/mqtt/constants.h"
 #include "broker/mqtt/wire.h"
 
@@ -11,19 +12,23 @@ namespace skein::mqtt {
 
 namespace {
 
-// What an allocator adds to one allocation, roughly.
-constexpr size_t kAllocationOverhead = 16;
+// Where a message has the pointer to its large payload: behind topic and properties, aligned.
+size_t PointerOffset(size_t topic_and_properties) {
+  constexpr size_t kAlign = alignof(LargePayloadPtr);
+  return (topic_and_properties + kAlign - 1) / kAlign * kAlign;
+}
+
+[[gnu::noinline]] void ReleasePayload(const Message& message) {
+  std::destroy_at(&message.large_payload());
+}
 
 }  // namespace
 
-MessagePtr Message::Make(const Init& init) {
-  SKEIN_CHECK(init.topic.size() <= UINT16_MAX);
-  SKEIN_CHECK(init.properties.size() <= kMaxVarint && init.payload.size() <= kMaxVarint);
-  const size_t bytes = init.topic.size() + init.properties.size() + init.payload.size();
-  auto* message = new (::operator new(sizeof(Message) + bytes)) Message();
+[[gnu::always_inline]] inline Message* Message::MakeHead(const Init& init, size_t room) {
+  SKEIN_CHECK(init.topic.size() <= UINT16_MAX && init.properties.size() <= kMaxVarint);
+  auto* message = new (::operator new(sizeof(Message) + room)) Message();
   message->topic_size_ = static_cast<uint16_t>(init.topic.size());
   message->properties_size_ = static_cast<uint32_t>(init.properties.size());
-  message->payload_size_ = static_cast<uint32_t>(init.payload.size());
   message->expiry_seconds_ = init.expiry_seconds;
   message->received_at_ = init.received_at;
   message->publisher_ = init.publisher;
@@ -33,11 +38,43 @@ MessagePtr Message::Make(const Init& init) {
                                         (init.from_broker ? kFromBrokerBit : uint8_t{0}));
   message->fraction_ = init.fraction;
   char* at = reinterpret_cast<char*>(message + 1);
-  wire::PutBytes(wire::PutBytes(wire::PutBytes(at, init.topic), init.properties), init.payload);
+  message->payload_ = wire::PutBytes(wire::PutBytes(at, init.topic), init.properties);
+  return message;
+}
+
+MessagePtr Message::Make(const Init& init) {
+  if (init.payload.size() >= kLargePayloadBytes) [[unlikely]]
+    return MakeLarge(init);
+  Message* const message =
+      MakeHead(init, init.topic.size() + init.properties.size() + init.payload.size());
+  message->payload_size_ = static_cast<uint32_t>(init.payload.size());
+  wire::PutBytes(const_cast<char*>(message->payload_), init.payload);
   return MessagePtr::Adopt(message);
 }
 
+[[gnu::noinline]] MessagePtr Message::MakeLarge(const Init& init) {
+  return Make(init, std::make_shared<const LargePayload>(std::string(init.payload)));
+}
+
+MessagePtr Message::Make(const Init& init, LargePayloadPtr payload) {
+  const std::string_view bytes = payload->bytes();
+  SKEIN_CHECK(bytes.size() >= kLargePayloadBytes && bytes.size() <= kMaxVarint);
+  const size_t offset = PointerOffset(init.topic.size() + init.properties.size());
+  Message* const message = MakeHead(init, offset + sizeof(LargePayloadPtr));
+  message->payload_ = bytes.data();
+  message->payload_size_ = static_cast<uint32_t>(bytes.size());
+  new (reinterpret_cast<char*>(message + 1) + offset) LargePayloadPtr(std::move(payload));
+  return MessagePtr::Adopt(message);
+}
+
+const LargePayloadPtr& Message::large_payload() const {
+  const char* const at = data() + PointerOffset(size_t{topic_size_} + properties_size_);
+  return *std::launder(reinterpret_cast<const LargePayloadPtr*>(at));
+}
+
 void Message::Free(const Message* message) {
+  if (message->has_large_payload()) [[unlikely]]
+    ReleasePayload(*message);
   message->~Message();
   ::operator delete(const_cast<Message*>(message));
 }
@@ -60,16 +97,12 @@ Message::Init Message::ToInit() const {
 MessagePtr Message::ReceivedAt(TimeMs time) const {
   Init init = ToInit();
   init.received_at = time;
-  return Make(init);
+  return has_large_payload() ? Make(init, large_payload()) : Make(init);
 }
 
 uint32_t Message::expiry_left(TimeMs now) const {
   const TimeMs waited = std::max<TimeMs>(now - received_at_, 0) / 1000;
   return waited >= expiry_seconds_ ? 1 : static_cast<uint32_t>(expiry_seconds_ - waited);
-}
-
-size_t Message::cost() const {
-  return sizeof(Message) + topic_size_ + properties_size_ + payload_size_ + kAllocationOverhead;
 }
 
 }  // namespace skein::mqtt

@@ -1,8 +1,9 @@
-// An application message inside the broker: immutable, reference counted, one allocation.
+// An application message inside the broker: immutable, reference counted.
 //
 // Purpose: what a PUBLISH carries, in the form in which it is fanned out: topic, the forwardable
 // MQTT 5 properties as wire bytes, payload. It is made once, on the publisher's shard, and only
-// references travel from there.
+// references travel from there. It is one allocation, unless its payload is a LargePayload, which
+// several messages can share.
 // Thread: immutable after Make(); references may be dropped on any thread.
 // Limits: topic <= 65,535 bytes, properties and payload together < 256 MiB (a PUBLISH cannot be
 // longer).
@@ -10,11 +11,16 @@
 
 #include <atomic>
 #include <cstdint>
+#include <memory>
 #include <string_view>
 #include <utility>
 
 #include "broker/base/counter.h"
 #include "broker/base/types.h"
+
+namespace skein {
+class LargePayload;
+}
 
 namespace skein::mqtt {
 
@@ -24,6 +30,7 @@ class Message {
  public:
   static constexpr uint32_t kNoExpiry = UINT32_MAX;
   static constexpr uint8_t kNotTimed = UINT8_MAX;
+  static constexpr size_t kLargePayloadBytes = size_t{16} << 10;
   static uint8_t FractionOf(int64_t micros) {
     return static_cast<uint8_t>(micros % 1'000 / kFraction);
   }
@@ -53,6 +60,8 @@ class Message {
   };
 
   static MessagePtr Make(const Init& init);
+  // With this payload instead of init.payload; it has kLargePayloadBytes or more.
+  static MessagePtr Make(const Init& init, std::shared_ptr<const LargePayload> payload);
   // For a copy that differs; views into this one.
   Init ToInit() const;
   // A copy that was received at another time.
@@ -60,9 +69,10 @@ class Message {
 
   std::string_view topic() const { return {data(), topic_size_}; }
   std::string_view properties() const { return {data() + topic_size_, properties_size_}; }
-  std::string_view payload() const {
-    return {data() + topic_size_ + properties_size_, payload_size_};
-  }
+  std::string_view payload() const { return {payload_, payload_size_}; }
+  bool has_large_payload() const { return payload_size_ >= kLargePayloadBytes; }
+  // Needs has_large_payload().
+  const std::shared_ptr<const LargePayload>& large_payload() const;
   Qos qos() const { return static_cast<Qos>(bits_ & 3); }
   bool retain() const { return (bits_ & kRetainBit) != 0; }
   bool from_broker() const { return (bits_ & kFromBrokerBit) != 0; }
@@ -86,14 +96,19 @@ class Message {
   uint32_t expiry_left(TimeMs now) const;
 
   // Bytes this message counts for in a queue's byte limit.
-  size_t cost() const;
+  size_t cost() const { return kOverhead + topic_size_ + properties_size_ + payload_size_; }
 
  private:
   friend class MessagePtr;
   Message() = default;
+  // All but the payload, with `room` bytes behind the head.
+  static Message* MakeHead(const Init& init, size_t room);
+  static MessagePtr MakeLarge(const Init& init);
   static void Free(const Message* message);
   const char* data() const { return reinterpret_cast<const char*>(this + 1); }
 
+  // About what the head and the allocator add. Stored queues are counted with it.
+  static constexpr size_t kOverhead = 56;
   static constexpr int kFraction = 4;  // microseconds, so that a millisecond has fewer than 255
   static constexpr uint8_t kRetainBit = 0x80;
   static constexpr uint8_t kFromBrokerBit = 0x40;
@@ -102,6 +117,7 @@ class Message {
   uint32_t properties_size_ = 0;
   uint32_t payload_size_ = 0;
   uint32_t expiry_seconds_ = kNoExpiry;
+  const char* payload_ = nullptr;
   TimeMs received_at_ = 0;
   uint64_t publisher_ = 0;
   uint32_t client_hash_ = 0;

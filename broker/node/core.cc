@@ -180,9 +180,11 @@ void Core::OnMail(ShardAddress from, Mail&& mail) {
             cluster_events_.On(from, change);
             PassOn(from, change);
           },
-          [&](const CopiedFrame& frame) { copies_.On(from, frame); },
-          [&](const CopiedState& part) { copies_.On(from, part); },
+          [&](CopiedFrame& frame) { copies_.On(from, std::move(frame)); },
+          [&](CopiedState& part) { copies_.On(from, std::move(part)); },
           [&](const CopyAnswer& answer) { copies_.On(from, answer); },
+          [&](const PayloadWanted& wanted) { copies_.On(from, wanted); },
+          [&](const PayloadSent& sent) { copies_.On(from, sent); },
           [&](ClientClaim& claim) { registry_.On(from, std::move(claim)); },
           [&](ClientRelease& release) { registry_.On(from, std::move(release)); },
           [&](const RollCall& call) { registry_.On(from, call); },

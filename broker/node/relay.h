@@ -6,7 +6,8 @@
 // each way are under way, fewer from a client that has not logged in, to the owner as many as came
 // with RelayOpen if these are more; the sender then waits for credit, so a client that does not
 // read holds up itself only. A peer that sends more than it may, or gives more credit than there
-// can be, breaks the protocol.
+// can be, breaks the protocol. The owner uses less of its credit while many clients get much at
+// once: see RelayRoom.
 #pragma once
 
 #include <algorithm>
@@ -25,6 +26,20 @@ namespace skein::shard {
 
 inline constexpr uint64_t kRelayWindow = 256 * 1024;
 inline constexpr uint64_t kRelayLoginWindow = 16 * 1024;
+// An edge gives credit back when the client has taken so much.
+inline constexpr uint64_t kRelayStep = kRelayWindow / 4;
+
+// What the relayed clients of one shard and one edge may copy together. Without it, one large
+// message for thousands of them would be in memory a window for each, at both ends.
+struct RelayRoom {
+  static constexpr uint64_t kTurnBytes = 512 * 1024;
+  static constexpr uint64_t kSpareBytes = 2 * 1024 * 1024;
+  // A write of less needs no room in the turn.
+  static constexpr uint64_t kSmallWrite = 8 * 1024;
+
+  uint64_t turn = kTurnBytes;    // left in this turn
+  uint64_t spare = kSpareBytes;  // for what clients have under way beyond kRelayStep each
+};
 
 // Which end of a relay mail is for.
 enum class RelaySide : uint8_t {
@@ -91,14 +106,17 @@ struct Relay {
 // At the owner. The descriptor of its connection is -1.
 class RelayTransport final : public net::Transport {
  public:
-  RelayTransport(RelayOpen* open, ShardAddress edge)
-      : relay_(open->relay),
+  RelayTransport(RelayOpen* open, ShardAddress edge,
+                 std::shared_ptr<RelayRoom> room = std::make_shared<RelayRoom>())
+      : room_(std::move(room)),
+        relay_(open->relay),
         edge_(edge),
         peer_(open->peer),
         certificate_(std::move(open->certificate)),
         window_(std::max<uint64_t>(kRelayLoginWindow, open->unread.size())) {
     in_.Append(open->unread);
   }
+  ~RelayTransport() override { SetCredit(kRelayWindow); }
 
   // From the edge. False: more than it may send.
   bool Feed(std::string_view bytes) {
@@ -109,7 +127,7 @@ class RelayTransport final : public net::Transport {
   // False: more than there can be.
   bool AddCredit(uint64_t bytes) {
     if (bytes > kRelayWindow - credit_) return false;
-    credit_ += bytes;
+    SetCredit(credit_ + bytes);
     return true;
   }
   // The client has logged in.
@@ -122,6 +140,9 @@ class RelayTransport final : public net::Transport {
   // The same of credit; none until a quarter of the window is used.
   uint64_t TakeConsumed() { return consumed_ < window_ / 4 ? 0 : std::exchange(consumed_, 0); }
   bool TakeShutdown() { return std::exchange(shut_, false); }
+  // True once when a write has found no room in the turn; again only after EndWait().
+  bool BeginWait() { return std::exchange(starved_, false) && !std::exchange(waiting_, true); }
+  void EndWait() { waiting_ = false; }
 
   uint64_t relay() const { return relay_; }
   ShardAddress edge() const { return edge_; }
@@ -135,14 +156,23 @@ class RelayTransport final : public net::Transport {
     return {net::IoStatus::kOk, bytes};
   }
   net::IoResult Write(const iovec* parts, int count) override {
-    size_t taken = 0;
-    for (int i = 0; i < count && credit_ > 0; ++i) {
-      const size_t bytes = std::min<uint64_t>(parts[i].iov_len, credit_);
-      out_.append(static_cast<const char*>(parts[i].iov_base), bytes);
-      credit_ -= bytes;
-      taken += bytes;
-    }
+    uint64_t wanted = 0;
+    for (int i = 0; i < count; ++i)
+      wanted += parts[i].iov_len;
+    const uint64_t unused = kRelayStep - std::min(kRelayStep, kRelayWindow - credit_);
+    const uint64_t taken = std::min({wanted, credit_, unused + room_->spare});
     if (taken == 0) return {net::IoStatus::kWouldBlock};
+    if (wanted >= RelayRoom::kSmallWrite) {
+      starved_ = room_->turn == 0;
+      if (starved_) return {net::IoStatus::kWouldBlock};
+      room_->turn -= std::min(room_->turn, taken);
+    }
+    for (uint64_t left = taken; left > 0; ++parts) {
+      const size_t bytes = std::min<uint64_t>(parts->iov_len, left);
+      out_.append(static_cast<const char*>(parts->iov_base), bytes);
+      left -= bytes;
+    }
+    SetCredit(credit_ - taken);
     return {net::IoStatus::kOk, taken};
   }
   net::IoResult Flush() override { return {net::IoStatus::kOk}; }
@@ -155,6 +185,14 @@ class RelayTransport final : public net::Transport {
   std::string_view failure() const override { return {}; }
 
  private:
+  uint64_t BeyondStep() const { return std::max(kRelayWindow - credit_, kRelayStep) - kRelayStep; }
+  void SetCredit(uint64_t credit) {
+    room_->spare += BeyondStep();
+    credit_ = credit;
+    room_->spare -= BeyondStep();
+  }
+
+  const std::shared_ptr<RelayRoom> room_;
   const uint64_t relay_;
   const ShardAddress edge_;
   const net::PeerAddress peer_;
@@ -164,6 +202,8 @@ class RelayTransport final : public net::Transport {
   std::string out_;
   uint64_t credit_ = kRelayWindow;
   uint64_t consumed_ = 0;
+  bool starved_ = false;
+  bool waiting_ = false;
   bool shut_ = false;
 };
 

@@ -51,8 +51,9 @@ void RelayedClients::OnOpen(ShardAddress from, RelayOpen* open) {
     state_.MailTo(from).emplace_back(RelayEnd{id, false, true});
     return;
   }
-  Connection& connection = clients_.Open(-1, std::make_unique<RelayTransport>(open, from), listener,
-                                         open->accepted_at, std::move(open->login));
+  auto transport = std::make_unique<RelayTransport>(open, from, edges_[from.node()].room);
+  Connection& connection =
+      clients_.Open(-1, std::move(transport), listener, open->accepted_at, std::move(open->login));
   connection.edge = from;
   relayed_[{from, id}] = {connection.slot, connection.generation};
   clients_.Read(connection);
@@ -105,6 +106,9 @@ void RelayedClients::EndOf(NodeNumber node) {
 void RelayedClients::Settle(const Connection& connection) {
   RelayTransport& transport = TransportOf(connection);
   if (connection.open() && !connection.handshaking) transport.WidenWindow();
+  if (transport.BeginWait())
+    edges_[transport.edge().node()].waiting.push_back({connection.slot, connection.generation});
+  spent_ = true;
   if (!state_.cluster.IsUp(transport.edge())) return;
   std::vector<Mail>& mail = state_.MailTo(transport.edge());
   std::string output = transport.TakeOutput();
@@ -112,6 +116,32 @@ void RelayedClients::Settle(const Connection& connection) {
   const uint64_t consumed = transport.TakeConsumed();
   if (consumed > 0) mail.emplace_back(RelayCredit{transport.relay(), false, consumed});
   if (transport.TakeShutdown()) mail.emplace_back(RelayEnd{transport.relay(), false, false});
+}
+
+// A link that is slow gets no more until it has taken what it has; that is an event.
+bool RelayedClients::ResumeSome() {
+  bool any = false;
+  spent_ = false;
+  for (auto& [node, edge] : edges_) {
+    if (state_.cluster.IsSlow(node)) {
+      edge.room->turn = 0;
+      spent_ = true;
+      continue;
+    }
+    edge.room->turn = RelayRoom::kTurnBytes;
+    for (uint64_t given = 0; given < RelayRoom::kTurnBytes && !edge.waiting.empty();) {
+      const SlotAndGeneration next = edge.waiting.front();
+      edge.waiting.pop_front();
+      Connection* const connection = state_.connections.Find(next.slot, next.generation);
+      if (connection == nullptr) continue;
+      TransportOf(*connection).EndWait();
+      state_.MarkDirty(*connection);
+      given += std::clamp<uint64_t>(connection->out.bytes(), RelayRoom::kSmallWrite, kRelayStep);
+      any = true;
+    }
+    spent_ |= !edge.waiting.empty();
+  }
+  return any;
 }
 
 void RelayedClients::Close(Connection& connection) {

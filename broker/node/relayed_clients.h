@@ -8,6 +8,9 @@
 #pragma once
 
 #include <cstdint>
+#include <deque>
+#include <map>
+#include <memory>
 #include <optional>
 #include <utility>
 #include <vector>
@@ -42,7 +45,17 @@ class RelayedClients {
   void Settle(const Connection& connection);
   void Close(Connection& connection);
 
+  // Once a turn, when its mail is sent: there is new room, and connections that have waited for it
+  // are written in the next turn, in order. True: there are some.
+  bool Resume() { return spent_ && ResumeSome(); }
+
  private:
+  struct Edge {
+    std::shared_ptr<RelayRoom> room = std::make_shared<RelayRoom>();
+    std::deque<SlotAndGeneration> waiting;  // for RelayRoom::turn
+  };
+
+  bool ResumeSome();
   void OnOpen(ShardAddress from, RelayOpen* open);
   void OnData(ShardAddress from, const RelayData& data);
   void OnCredit(ShardAddress from, const RelayCredit& credit);
@@ -62,8 +75,10 @@ class RelayedClients {
   Acceptor& acceptor_;
   PeerLinks& peers_;
   absl::flat_hash_map<std::pair<ShardAddress, uint64_t>, SlotAndGeneration> relayed_;
+  std::map<NodeNumber, Edge> edges_;
   std::vector<std::pair<ShardAddress, Mail>> held_;  // until Serve()
   bool serving_ = false;
+  bool spent_ = false;  // a RelayRoom::turn may not be whole
 };
 
 }  // namespace skein::shard

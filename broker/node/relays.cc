@@ -132,7 +132,7 @@ bool Relays::Write(Relay* relay) {
     relay->out.Consume(wrote.bytes);
     relay->earned += wrote.bytes;
   }
-  if (relay->earned >= kRelayWindow / 4) {
+  if (relay->earned >= kRelayStep) {
     state_.MailTo(relay->owner)
         .emplace_back(RelayCredit{relay->id, true, std::exchange(relay->earned, 0)});
   }

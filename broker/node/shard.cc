@@ -356,7 +356,8 @@ void Shard::CarryOut() {
   MoveOut();
   FlushDirty();
   SendMail();
-  more_work_ |= core_.more_work() || clients_.has_unread() || peers_.has_unread();
+  more_work_ |=
+      relayed_.Resume() || core_.more_work() || clients_.has_unread() || peers_.has_unread();
 }
 
 void Shard::MoveOut() {

@@ -81,6 +81,7 @@ bool Copies::StepDown(LocalCopy* copy, NodeNumber by) {
 
 void Copies::OnLink(NodeNumber peer) {
   sender_.OnLink(peer);
+  exchange_.OnLink(peer);
   for (LocalCopy& copy : table_.all()) {
     if (copy.follows && copy.follows.node() == peer) copy.follows = ShardAddress();
   }
@@ -93,6 +94,7 @@ void Copies::CheckAll() {
   heirs_.Clear();
   for (LocalCopy& copy : table_.all()) {
     if (copy.replica.owner()) sender_.TellComplete(&copy);
+    sender_.ReclaimLent(&copy);
     if (proposer_.Check(&copy)) CheckWithin(kLookMs);
     if (proposer_.HeirOf(copy) != kNoNode) heirs_.Add(copy.id);
     if (IsSpare(copy)) receiver_.Discard(&copy);
@@ -102,15 +104,34 @@ void Copies::CheckAll() {
 
 // --- mail ---
 
-void Copies::On(ShardAddress from, const CopiedFrame& copied) {
-  LocalCopy* const copy = Find(copied.partition);
-  if (copy == nullptr) return;
-  const bool succeeded = copy->replica.owner() && copied.frame.epoch > copy->replica.epoch();
-  if (!succeeded || StepDown(copy, from.node())) receiver_.OnFrame(copy, from, copied);
+void Copies::On(ShardAddress from, CopiedFrame copied) {
+  const PartitionId partition = copied.partition;
+  Receive({from, partition, std::move(copied)});
 }
 
-void Copies::On(ShardAddress from, const CopiedState& copied) {
-  if (LocalCopy* const copy = Find(copied.part.partition)) receiver_.OnSnapshot(copy, from, copied);
+void Copies::On(ShardAddress from, CopiedState copied) {
+  const PartitionId partition = copied.part.partition;
+  Receive({from, partition, std::move(copied)});
+}
+
+void Copies::Receive(PayloadExchange::Copied copied) {
+  if (Find(copied.partition) != nullptr && exchange_.Admit(&copied)) Store(std::move(copied));
+}
+
+void Copies::Store(PayloadExchange::Copied copied) {
+  LocalCopy* const copy = Find(copied.partition);
+  if (copy == nullptr) return;
+  std::shared_ptr<const void> payloads = replication::Bundle(std::move(copied.payloads));
+  if (const auto* frame = std::get_if<CopiedFrame>(&copied.mail)) {
+    const bool succeeded = copy->replica.owner() && frame->frame.epoch > copy->replica.epoch();
+    if (!succeeded || StepDown(copy, copied.from.node()))
+      receiver_.OnFrame(copy, copied.from, *frame, std::move(payloads));
+  } else if (auto* state = std::get_if<CopiedState>(&copied.mail)) {
+    state->part.payloads = std::move(payloads);
+    receiver_.OnSnapshot(copy, copied.from, *state);
+  } else {
+    receiver_.OnGivenUp(*copy, copied.from);
+  }
 }
 
 void Copies::On(ShardAddress from, const CopyAnswer& answer) {
@@ -138,6 +159,11 @@ session::Lsn Copies::Release() {
   written_.clear();
   if (synced > table_.synced()) OnSynced(synced);
   sender_.OnStore();
+  if (!exchange_.idle()) [[unlikely]] {
+    for (PayloadExchange::Copied& copied : exchange_.Run(synced))
+      Store(std::move(copied));
+    if (exchange_.holding()) CheckWithin(kLookMs);  // another shard's request may be in vain
+  }
   const session::Lsn durable = commits_.Release([this](const CommitQueue::FrameId& frame) {
     return table_[frame.partition].applied >= frame.sequence;
   });

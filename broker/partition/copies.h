@@ -1,9 +1,9 @@
 // The copies of this shard's partitions on other nodes, and those that it keeps for them.
 //
 // Purpose: brings rows, links, mail and the store's progress to the parts of replication
-// (LogSender, LogReceiver, RowProposer), and says how far the shard's records are durable. All that
-// follows for sessions is Handover's. Thread: confined to the shard. Limits: those of the parts.
-// Source of the rules: docs/adr/0015.
+// (LogSender, LogReceiver, PayloadExchange, RowProposer), and says how far the shard's records are
+// durable. All that follows for sessions is Handover's. Thread: confined to the shard. Limits:
+// those of the parts. Source of the rules: docs/adr/0015.
 #pragma once
 
 #include <algorithm>
@@ -13,6 +13,7 @@
 #include "broker/partition/copy_table.h"
 #include "broker/partition/log_receiver.h"
 #include "broker/partition/log_sender.h"
+#include "broker/partition/payload_exchange.h"
 #include "broker/partition/row_proposer.h"
 #include "broker/replication/commit_queue.h"
 
@@ -27,6 +28,7 @@ class Copies {
         table_(state),
         sender_(state, &table_),
         receiver_(state, &table_),
+        exchange_(state),
         proposer_(state, &table_) {}
 
   // Partitions have copies, and can have another owner.
@@ -40,8 +42,10 @@ class Copies {
   void OnRow(const PlacedRow& placed);
   // The link to the node has ended or is new.
   void OnLink(NodeNumber peer);
-  void On(ShardAddress from, const CopiedFrame& copied);
-  void On(ShardAddress from, const CopiedState& copied);
+  void On(ShardAddress from, CopiedFrame copied);
+  void On(ShardAddress from, CopiedState copied);
+  void On(ShardAddress from, const PayloadWanted& wanted) { exchange_.On(from, wanted); }
+  void On(ShardAddress from, const PayloadSent& sent) { exchange_.On(from, sent); }
   void On(ShardAddress from, const CopyAnswer& answer);
 
   // Takes what the store has done. Returns the last record that is durable wherever it has to be.
@@ -81,6 +85,9 @@ class Copies {
  private:
   // Null: it is not this shard's business.
   LocalCopy* Find(session::PartitionId partition);
+  void Receive(PayloadExchange::Copied copied);
+  // This node has its payloads.
+  void Store(PayloadExchange::Copied copied);
   // The partition has had another owner. False: this node was deposed.
   bool StepDown(LocalCopy* copy, NodeNumber by);
   // Enough others have it, and nobody wants it here.
@@ -94,6 +101,7 @@ class Copies {
   CopyTable table_;
   LogSender sender_;
   LogReceiver receiver_;
+  PayloadExchange exchange_;
   RowProposer proposer_;
   replication::CommitQueue commits_;
   PartitionSet heirs_;

@@ -7,6 +7,7 @@
 
 #include <cstdint>
 #include <deque>
+#include <memory>
 #include <optional>
 #include <utility>
 #include <vector>
@@ -24,6 +25,13 @@ struct Follower {
   TimeMs begun_at = kNever;  // when it was told where the log goes on
   uint64_t sent = 0;         // up to this frame
   bool needs_snapshot = false;
+  // Large payloads that it may still ask for, by the frame or the snapshot that names them.
+  struct Lent {
+    uint64_t sequence = 0;
+    TimeMs since = 0;
+    std::shared_ptr<const void> payloads;
+  };
+  std::vector<Lent> lent{};
 
   bool begun() const { return begun_at != kNever; }
 };

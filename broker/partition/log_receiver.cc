@@ -1,14 +1,16 @@
 #include "broker/partition/log_receiver.h"
 
 #include <algorithm>
+#include <utility>
 
 namespace skein::shard {
 
-void LogReceiver::OnFrame(LocalCopy* copy, ShardAddress from, const CopiedFrame& copied) {
+void LogReceiver::OnFrame(LocalCopy* copy, ShardAddress from, const CopiedFrame& copied,
+                          std::shared_ptr<const void> payloads) {
   using replication::Verdict;
   const replication::Frame& frame = copied.frame;
-  const replication::LogFrame stored{copy->id, frame.sequence, frame.chain, frame.before,
-                                     copied.bytes};
+  const replication::LogFrame stored{copy->id,     frame.sequence, frame.chain,
+                                     frame.before, copied.bytes,   std::move(payloads)};
   if (!frame.bare && !state_.ports.logs->Fits(stored)) return;
   // An owner sends no frames amid a snapshot, unless it has given that up.
   if (copy->learning && copy->replica.Follow(frame.epoch, frame.life)) Discard(copy);
@@ -18,7 +20,7 @@ void LogReceiver::OnFrame(LocalCopy* copy, ShardAddress from, const CopiedFrame&
   copy->follows = from;
   table_.Note(copy);
   if (verdict == Verdict::kGap || verdict == Verdict::kFork)
-    return Answer(*copy, CopyAnswer::Kind::kLacks);
+    return Answer(*copy, CopyAnswer::Kind::kLacks, from);
   if (verdict == Verdict::kStored) {
     if (frame.sequence <= end) Cut(copy, frame.sequence - 1);
     copy->frames.push_back(stored);
@@ -71,15 +73,14 @@ void LogReceiver::AnswerSynced() {
     LocalCopy& copy = table_[id];
     table_.Advance(&copy);
     if (copy.replica.owner() || !table_.IsNoted(copy)) return;
-    Answer(copy, copy.learning ? CopyAnswer::Kind::kNext : CopyAnswer::Kind::kHas);
+    Answer(copy, copy.learning ? CopyAnswer::Kind::kNext : CopyAnswer::Kind::kHas, copy.follows);
   });
 }
 
-void LogReceiver::Answer(const LocalCopy& copy, CopyAnswer::Kind kind) {
-  if (!copy.follows || !state_.cluster.IsUp(copy.follows)) return;
-  state_.MailTo(copy.follows)
-      .emplace_back(CopyAnswer{copy.id, kind, state_.options.store, copy.replica.answer(),
-                               copy.replica.complete()});
+void LogReceiver::Answer(const LocalCopy& copy, CopyAnswer::Kind kind, ShardAddress to) {
+  if (!to || !state_.cluster.IsUp(to)) return;
+  state_.MailTo(to).emplace_back(CopyAnswer{copy.id, kind, state_.options.store,
+                                            copy.replica.answer(), copy.replica.complete()});
 }
 
 }  // namespace skein::shard

@@ -8,6 +8,7 @@
 
 #include <cstdint>
 #include <deque>
+#include <memory>
 
 #include "broker/partition/copy_table.h"
 
@@ -17,8 +18,14 @@ class LogReceiver {
  public:
   LogReceiver(ShardState* state, CopyTable* table) : state_(*state), table_(*table) {}
 
-  void OnFrame(LocalCopy* copy, ShardAddress from, const CopiedFrame& copied);
+  // payloads: see replication::LogFrame.
+  void OnFrame(LocalCopy* copy, ShardAddress from, const CopiedFrame& copied,
+               std::shared_ptr<const void> payloads);
   void OnSnapshot(LocalCopy* copy, ShardAddress from, const CopiedState& copied);
+  // Frames or a part of that node were thrown away: their payloads did not come.
+  void OnGivenUp(const LocalCopy& copy, ShardAddress from) {
+    Answer(copy, CopyAnswer::Kind::kLacks, from);
+  }
   // One answer for all of a partition that has reached the disk.
   void AnswerSynced();
   // Deletes all that this node has of the partition.
@@ -34,7 +41,7 @@ class LogReceiver {
 
   // The log ends with that frame now: what was on its way behind it never becomes durable.
   void Cut(LocalCopy* copy, uint64_t last);
-  void Answer(const LocalCopy& copy, CopyAnswer::Kind kind);
+  void Answer(const LocalCopy& copy, CopyAnswer::Kind kind, ShardAddress to);
 
   ShardState& state_;
   CopyTable& table_;

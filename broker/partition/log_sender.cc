@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "broker/base/check.h"
+#include "broker/replication/payloads.h"
 
 namespace skein::shard {
 
@@ -86,6 +87,8 @@ void LogSender::SendFrames(LocalCopy* copy, Follower* follower) {
     box.emplace_back(CopiedFrame{
         copy->id, replica.Describe(frame.sequence, frame.chain, frame.before), frame.bytes});
     state_.stats.copied_frame_bytes.Add(frame.bytes->size());
+    if (frame.payloads != nullptr)
+      follower->lent.push_back({frame.sequence, state_.now, frame.payloads});
   }
   follower->sent = replica.end();
   copy->told = replica.complete();
@@ -101,6 +104,13 @@ void LogSender::TellComplete(LocalCopy* copy) {
   }
 }
 
+void LogSender::ReclaimLent(LocalCopy* copy) const {
+  for (Follower& follower : copy->followers) {
+    std::erase_if(follower.lent,
+                  [this](const Follower::Lent& lent) { return state_.now - lent.since > kPartMs; });
+  }
+}
+
 void LogSender::OnAnswer(LocalCopy* copy, NodeNumber from, const CopyAnswer& answer) {
   Follower* const follower = copy->FindFollower(from);
   if (follower == nullptr) return;
@@ -109,6 +119,9 @@ void LogSender::OnAnswer(LocalCopy* copy, NodeNumber from, const CopyAnswer& ans
       if (follower->needs_snapshot) return;
       // It has applied what `cluster recover` has given up.
       if (answer.complete > copy->replica.end()) return NeedSnapshot(copy, follower);
+      std::erase_if(follower->lent, [&answer](const Follower::Lent& lent) {
+        return lent.sequence <= answer.answer.sequence;
+      });
       copy->replica.OnAnswer({from, answer.store}, answer.answer);
       if (follower->sent < copy->replica.end()) Feed(copy);
       return table_.Advance(copy);
@@ -141,6 +154,8 @@ void LogSender::BeginSnapshot() {
         continue;
       snapshot_ = Snapshot{copy.id, follower.node};
       copy.pinned = true;
+      if (replication::Payloads* const payloads = state_.ports.logs->payloads())
+        snapshot_->payloads = payloads->HoldAll(copy.id);
       return state_.ports.logs->ReadState({copy.id, state_.durable, {}});
     }
   }
@@ -168,6 +183,7 @@ void LogSender::SendPart(replication::StatePart part) {
   MailTo(copy.id, follower->node).emplace_back(CopiedState{bare.epoch, bare.life, std::move(part)});
   if (!snapshot_->next.empty()) return;
   follower->needs_snapshot = false;
+  follower->lent.push_back({bare.sequence, state_.now, std::move(snapshot_->payloads)});
   Begin(copy, follower, bare);
   Feed(&copy);
   EndSnapshot();

@@ -8,6 +8,7 @@
 
 #include <cstdint>
 #include <map>
+#include <memory>
 #include <optional>
 #include <string>
 #include <vector>
@@ -33,6 +34,8 @@ class LogSender {
   void Feed(LocalCopy* copy);
   // A partition that has become quiet has no frame to say it with.
   void TellComplete(LocalCopy* copy);
+  // Lets go of the payloads that a follower has not answered for in kPartMs.
+  void ReclaimLent(LocalCopy* copy) const;
   void OnAnswer(LocalCopy* copy, NodeNumber from, const CopyAnswer& answer);
   // The link to the node has ended or is new.
   void OnLink(NodeNumber peer);
@@ -48,8 +51,9 @@ class LogSender {
     NodeNumber to = kNoNode;  // kNoNode: it was given up, and a part is still to come
     std::string next;         // where the next part begins
     bool reading = true;
-    uint64_t held = 0;   // bytes of frames that came since
-    TimeMs sent_at = 0;  // the last part
+    uint64_t held = 0;                       // bytes of frames that came since
+    TimeMs sent_at = 0;                      // the last part
+    std::shared_ptr<const void> payloads{};  // that it may name
   };
 
   std::vector<Mail>& MailTo(session::PartitionId partition, NodeNumber node);

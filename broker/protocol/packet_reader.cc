@@ -115,7 +115,7 @@ bool PacketReader::MustPause(const Connection& connection) const {
   if (rates_.ReadyAt(connection) > state_.now) return true;
   if (connection.slow_node != kNoNode && state_.cluster.IsSlow(connection.slow_node)) return true;
   return mail_congested_ || fanout_.congested() || publish_handler_.congested() || StoreBehind() ||
-         Promises::TooMany(connection) || Stalls(connection);
+         Promises::TooMany(connection) || OthersBehind(connection) || Stalls(connection);
 }
 
 bool PacketReader::Stalls(const Connection& connection) const {
@@ -125,14 +125,29 @@ bool PacketReader::Stalls(const Connection& connection) const {
 // Few publishes can make very many records. What is being fanned out goes on: a group of records
 // that is not complete holds up all that came after it.
 bool PacketReader::StoreBehind() const {
+  return state_.last_lsn > state_.durable &&
+         (TooManyRecords() || state_.waiting_bytes.Exceeded(state_.durable));
+}
+
+bool PacketReader::TooManyRecords() const {
   return state_.last_lsn > state_.durable + state_.limits.max_waiting_records;
+}
+
+// A slow shard or node holds up only clients that wait for an answer already.
+bool PacketReader::OthersBehind(const Connection& connection) const {
+  return connection.held != nullptr && !connection.held->empty() &&
+         state_.forwarded_bytes > state_.limits.max_waiting_bytes;
 }
 
 void PacketReader::Pause(Connection& connection) {
   connection.read_paused = true;
   connection.output_left = SIZE_MAX;
   state_.stats.reads_paused.Add();
-  if (StoreBehind()) state_.stats.Hit(LimitHit::kMaxWaitingRecords);
+  if (TooManyRecords()) {
+    state_.stats.Hit(LimitHit::kMaxWaitingRecords);
+  } else if (StoreBehind() || OthersBehind(connection)) {
+    state_.stats.Hit(LimitHit::kMaxWaitingBytes);
+  }
   NoteReady(connection);
   paused_.push_back({connection.slot, connection.generation});
   state_.MarkDirty(connection);

@@ -61,6 +61,8 @@ class PacketReader {
   // It does not take what it is sent.
   bool Stalls(const Connection& connection) const;
   bool StoreBehind() const;
+  bool TooManyRecords() const;
+  bool OthersBehind(const Connection& connection) const;
   void Pause(Connection& connection);
   void ResumeSome();
   bool CanResumeSome() const;

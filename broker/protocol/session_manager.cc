@@ -146,6 +146,8 @@ Session& SessionManager::Restore(const session::SessionImage& image) {
             : session::WillDeadline(state_.now, image.will->delay_seconds, session.expiry_seconds);
   }
   session.CountStored(image.queued_bytes);
+  for (const session::QueuedPayload& payload : image.payloads)
+    session.AddPayload(payload);
   CountForUser(&session);
   if (image.disconnected_at != kNever)
     session.expires_at = ExpiryOf(session, image.disconnected_at);

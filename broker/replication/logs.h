@@ -17,6 +17,8 @@
 
 namespace skein::replication {
 
+class Payloads;
+
 // A frame of a partition's log.
 struct LogFrame {
   session::PartitionId partition = 0;
@@ -24,6 +26,7 @@ struct LogFrame {
   uint64_t chain = 0;                        // hash over it and all before
   uint64_t before = 0;                       // that of the frame before; 0: there is none
   std::shared_ptr<const std::string> bytes;  // as the log has it; they also say what was complete
+  std::shared_ptr<const void> payloads{};    // holds those that it names; null: it names none
 };
 
 // What is written at once of the shard's records, as far as it is in such logs.
@@ -54,11 +57,15 @@ struct StatePart {
                      // after the frame `sequence`, with the chain hash `chain`
   uint64_t sequence = 0;
   uint64_t chain = 0;
+  std::shared_ptr<const void> payloads{};  // of the receiver: holds those that it names
 };
 
 class Logs {
  public:
   virtual ~Logs() = default;
+
+  // Null: frames have their payloads in them.
+  virtual Payloads* payloads() { return nullptr; }
 
   // Before anything is appended to the partition, once.
   virtual FoundLog Find(session::PartitionId partition) = 0;

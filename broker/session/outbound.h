@@ -14,24 +14,9 @@
 #include "broker/base/ring.h"
 #include "broker/base/types.h"
 #include "broker/session/delivery.h"
+#include "broker/session/queue_budget.h"
 
 namespace skein::session {
-
-// Bytes of messages that sessions of one shard hold together: those of a user, or all.
-struct QueueBudget {
-  uint64_t used = 0;
-  uint64_t maximum = UINT64_MAX;
-  QueueBudget* whole = nullptr;  // of which this is a part
-
-  void Add(uint64_t bytes) {
-    for (QueueBudget* each = this; each != nullptr; each = each->whole)
-      each->used += bytes;
-  }
-  void Subtract(uint64_t bytes) {
-    for (QueueBudget* each = this; each != nullptr; each = each->whole)
-      each->used -= bytes;
-  }
-};
 
 // A delivery whose handshake is over.
 struct Finished {

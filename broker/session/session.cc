@@ -7,6 +7,8 @@
 #include <utility>
 
 #include "broker/auth/principal.h"
+#include "broker/base/large_payload.h"
+#include "broker/session/queue_payloads.h"
 
 namespace skein::session {
 
@@ -16,6 +18,8 @@ Session::Session(std::string client_id, SessionSlot slot, uint64_t token)
       token_(token),
       slot_(slot),
       client_hash_(static_cast<uint32_t>(XXH3_64bits(client_id_.data(), client_id_.size())) | 1) {}
+
+Session::~Session() = default;
 
 Outbound& Session::outbound() {
   if (outbound_ == nullptr) outbound_ = std::make_unique<Outbound>(budget_.get());
@@ -73,7 +77,7 @@ bool Session::Refuses(Room bound, const Limits& limits) const {
   return bound != Room::kFree && rule != nullptr && rule->when_full == QueueRule::WhenFull::kRefuse;
 }
 
-Room Session::RoomFor(uint64_t cost, const Limits& limits) const {
+Room Session::RoomFor(uint64_t cost, const Limits& limits, const mqtt::Message* message) const {
   const QueueBounds bounds = Bounds(limits);
   if (waiting_messages() >= bounds.messages + (bounds.refuses ? kUnderWayMessages : 0))
     return Room::kFull;
@@ -81,7 +85,12 @@ Room Session::RoomFor(uint64_t cost, const Limits& limits) const {
                      : held_bytes() + cost > bounds.bytes)
     return bounds.bytes_bound;
   for (const QueueBudget* each = budget_.get(); each != nullptr; each = each->whole) {
-    if (each->used + cost <= each->maximum) continue;
+    const uint64_t needed = each->counted() + cost;
+    if (needed <= each->maximum) continue;
+    if (message != nullptr && message->has_large_payload() &&
+        needed - message->payload().size() <= each->maximum &&
+        each->Counts(message->large_payload()->id().prefix()))
+      continue;
     if (each->whole == nullptr) return Room::kFullTotal;
     if (!bounds.refuses) return Room::kFullUser;
   }
@@ -93,7 +102,34 @@ void Session::SetBudget(std::shared_ptr<QueueBudget> budget) {
   if (budget_ != nullptr) budget_->Subtract(stored.bytes);
   budget->Add(stored.bytes);
   if (outbound_ != nullptr) outbound_->SetBudget(budget.get());
+  if (payloads_ != nullptr) payloads_->SetBudget(budget.get());
   budget_ = std::move(budget);
+}
+
+void Session::AddPayload(const QueuedPayload& payload) {
+  if (payloads_ == nullptr) payloads_ = std::make_unique<QueuePayloads>(budget_.get());
+  payloads_->Add(payload);
+}
+
+void Session::RemovePayload(uint64_t sequence) {
+  if (payloads_ == nullptr) return;
+  payloads_->Remove(sequence);
+  if (payloads_->bytes() == 0) payloads_.reset();
+}
+
+uint64_t Session::weight() const {
+  const uint64_t held = held_bytes();
+  return payloads_ == nullptr ? held
+                              : held - std::min(held, payloads_->bytes()) + payloads_->Part();
+}
+
+uint64_t Session::OldestStoredCost() const {
+  if (payloads_ == nullptr) return stored.bytes / stored.messages;
+  const uint64_t held = held_bytes();
+  const uint64_t messages =
+      waiting_messages() + (outbound_ == nullptr ? 0 : outbound_->in_flight());
+  const uint64_t rest = (held - std::min(held, payloads_->bytes())) / messages;
+  return std::min(stored.bytes, payloads_->SizeOf(stored.oldest) + rest);
 }
 
 TimeMs Session::NextDeadline() const {

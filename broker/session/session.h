@@ -33,6 +33,8 @@ struct Principal;
 
 namespace skein::session {
 
+class QueuePayloads;
+
 inline constexpr uint32_t kExpiryNever =
     UINT32_MAX;  // Session Expiry Interval 0xFFFFFFFF [MQTT-3.1.2.11.2]
 
@@ -91,6 +93,7 @@ class Session {
 
   // token: unique on the node, marks this session's publishes for No Local.
   Session(std::string client_id, SessionSlot slot, uint64_t token);
+  ~Session();
 
   static constexpr uint8_t kTimerKind = 1;
   // A queue that refuses takes so much beyond its bounds: publishers are refused where they are
@@ -146,8 +149,9 @@ class Session {
   bool RefusesAtQuota(const Limits& limits) const;
   // A message that meets this bound is refused to its publisher; else a message is dropped.
   bool Refuses(Room bound, const Limits& limits) const;
-  // Whether a message of `cost` bytes may wait.
-  Room RoomFor(uint64_t cost, const Limits& limits) const;
+  // Whether a message of `cost` bytes may wait. With the message itself, a large payload that a
+  // quota counts already needs no room there.
+  Room RoomFor(uint64_t cost, const Limits& limits, const mqtt::Message* message = nullptr) const;
   // Forgets what was in memory: the store has it.
   void DropOutbound() { outbound_.reset(); }
 
@@ -160,6 +164,15 @@ class Session {
     stored.bytes -= bytes;
     if (budget_ != nullptr) budget_->Subtract(bytes);
   }
+  // Large payloads that the store keeps once; see QueuePayloads.
+  void AddPayload(const QueuedPayload& payload);
+  void RemovePayload(uint64_t sequence);
+  bool has_payloads() const { return payloads_ != nullptr; }
+  // held_bytes(), but of a payload that several queues hold only this queue's part.
+  uint64_t weight() const;
+  // About what the oldest waiting message of the store costs. Needs one.
+  uint64_t OldestStoredCost() const;
+
   // Who counts what it holds from now on; at first nobody does.
   void SetBudget(std::shared_ptr<QueueBudget> budget);
   // What it holds counts towards the node's quota.
@@ -220,6 +233,7 @@ class Session {
   std::string client_id_;
   std::shared_ptr<QueueBudget> budget_;
   std::unique_ptr<Outbound> outbound_;
+  std::unique_ptr<QueuePayloads> payloads_;  // null: there are none
   std::unique_ptr<Inbound> inbound_;
   std::unique_ptr<QueueNotes> notes_;
   TimerEntry timer_;

@@ -25,6 +25,7 @@
 #include "broker/mqtt/message.h"
 #include "broker/routing/subscription_table.h"
 #include "broker/session/delivery.h"
+#include "broker/session/queue_budget.h"
 
 namespace skein::replication {
 class Logs;
@@ -149,6 +150,7 @@ struct SessionImage {
   uint64_t last_sent = 0;
   uint64_t queued_messages = 0;
   uint64_t queued_bytes = 0;
+  std::vector<QueuedPayload> payloads;  // those that the store keeps once, in order
 };
 
 // One message of a page.
@@ -221,6 +223,9 @@ class SessionStore {
 
   // New durable work should be refused: the disk is nearly full.
   virtual bool full() const = 0;
+
+  // A large payload that is enqueued now is kept once, however many queues have it.
+  virtual bool shares_payloads() const { return false; }
 
   // Asks for a page. It comes by TakePages(), any time later.
   virtual void ReadQueue(const QueueRead& request) = 0;

@@ -23,6 +23,7 @@ QueueBudgets::QueueBudgets(const ShardOptions& options, NodeQueues* node,
       quota_(options.limits.max_total_queued_bytes),
       ceiling_(refuses_ ? quota_ : quota_ + std::max(quota_ / 16, kLeastOverdraft)),
       user_maximum_(UserMaximum(options)) {
+  all_->node = node_.payloads();
   node_.SetWake(seat_, std::move(wake));
   Judge();
 }
@@ -47,14 +48,12 @@ void QueueBudgets::Forget() {
 }
 
 void QueueBudgets::Exchange() {
-  const NodeQueues::Usage others = node_.OthersThan(seat_);
   if (untold()) {
-    told_ = {all_->used, message_bytes_};
-    node_.Publish(seat_, told_);
-  } else if (others.bytes == others_.bytes && others.message_bytes == others_.message_bytes) {
-    return;
+    told_used_ = all_->used;
+    told_message_bytes_ = message_bytes_;
+    node_.Publish(seat_, {all_->without_payloads(), message_bytes_});
   }
-  others_ = others;
+  others_ = node_.OthersThan(seat_);
   Judge();
 }
 

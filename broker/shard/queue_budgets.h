@@ -38,13 +38,13 @@ class QueueBudgets {
   // A message of this size has come for a queue: the next one is expected to be like it.
   void NoteMessage(uint64_t cost) { message_bytes_ = cost; }
   // The other shards do not know yet what this one holds.
-  bool untold() const { return all_->used != told_.bytes || message_bytes_ != told_.message_bytes; }
+  bool untold() const { return all_->used != told_used_ || message_bytes_ != told_message_bytes_; }
   // Tells them, and hears what they hold.
   void Exchange();
 
   uint64_t quota() const { return quota_; }
   // Bytes of the whole node.
-  uint64_t used() const { return all_->used + others_.bytes; }
+  uint64_t used() const { return all_->counted() + others_.bytes; }
   // Above this queues give way.
   uint64_t level() const { return level_; }
   bool over_level() const { return used() > level_; }
@@ -71,7 +71,8 @@ class QueueBudgets {
   absl::flat_hash_map<std::string, std::weak_ptr<session::QueueBudget>> users_;
   size_t look_at_ = kFew;
   uint64_t message_bytes_ = 0;
-  NodeQueues::Usage told_;
+  uint64_t told_used_ = 0;
+  uint64_t told_message_bytes_ = 0;
   NodeQueues::Usage others_;
   uint64_t level_ = 0;
   bool full_ = false;

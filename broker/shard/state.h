@@ -33,6 +33,7 @@
 #include "broker/shard/memory_watch.h"
 #include "broker/shard/queue_budgets.h"
 #include "broker/shard/tables.h"
+#include "broker/shard/waiting_bytes.h"
 #include "broker/topology/cluster_map.h"
 #include "broker/topology/mail.h"
 #include "broker/topology/node_routes.h"
@@ -131,6 +132,7 @@ struct ShardState {
         events(p.event_numbers),
         client_log(p.log),
         budgets(o, p.queues, p.wake),
+        waiting_bytes(o.limits.max_waiting_bytes),
         sessions(cluster.self().index()),
         shallow_levels(static_cast<uint32_t>(std::bit_width(o.limits.max_match_steps + 1u)) - 2),
         wheel(start),
@@ -215,26 +217,32 @@ struct ShardState {
 
   // Appends a record if the session is durable; the gate then waits for it. Returns its number, 0 =
   // none.
-  session::Lsn Record(const session::Session& session, const session::RecordBody& body,
-                      Gate* gate) {
-    if (!session.recorded() || !cluster.MayWrite(session.key.partition)) return 0;
-    Append(session.key, body);
-    if (gate != nullptr) gate->lsn = last_lsn;
-    return last_lsn;
+  session::Lsn Record(session::Session& session, const session::RecordBody& body, Gate* gate) {
+    return session.recorded() ? RecordDurable(session, body, gate) : 0;
   }
+  session::Lsn RecordDurable(session::Session& session, const session::RecordBody& body,
+                             Gate* gate);
 
   // All records go through here. Only who serves a partition writes its log: what comes of one that
   // has left is nobody's business any more. Returns the last record's number.
-  session::Lsn Append(const session::SessionKey& key, const session::RecordBody& body) {
-    if (cluster.MayWrite(key.partition)) last_lsn = ports.store->Append(key, body);
-    return last_lsn;
+  session::Lsn Append(const session::SessionKey& key, const session::RecordBody& body);
+  // See SessionStore::AppendRetained().
+  session::Lsn AppendRetained(const mqtt::MessagePtr& message);
+
+  // So many bytes of the message's cost the store keeps once, however many queues have it.
+  uint64_t SharedBytes(const mqtt::Message& message) const {
+    return message.has_large_payload() && ports.store->shares_payloads() ? message.payload().size()
+                                                                         : 0;
   }
 
   // A delivery's handshake is over, or it was dropped: the store need not keep it.
-  void RecordFinished(const session::Session& session, const session::Finished& finished) {
+  void RecordFinished(session::Session& session, const session::Finished& finished) {
     if (!session.recorded()) return;
-    if (finished.lsn != 0 && ports.store->Cancel(finished.lsn)) return;
-    Record(session, session::Completed{finished.sequence, finished.cost}, nullptr);
+    if (finished.lsn == 0 || !ports.store->Cancel(finished.lsn)) {
+      RecordDurable(session, session::Completed{finished.sequence, finished.cost}, nullptr);
+    } else if (session.has_payloads()) {
+      session.RemovePayload(finished.sequence);
+    }
   }
 
   const ShardOptions options;
@@ -247,6 +255,8 @@ struct ShardState {
 
   QueueBudgets budgets;    // outlives the sessions
   QueueRules queue_rules;  // the same; changed by SessionManager::SetQueueRules()
+  WaitingBytes waiting_bytes;
+  uint64_t forwarded_bytes = 0;  // of payloads that other shards and nodes have not answered for
   // No queue has to be searched for expired messages before then.
   TimeMs sweep_due = kNever;
   TimeMs thorough_sweep_due = kNever;

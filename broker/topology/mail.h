@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "broker/auth/authenticator.h"
+#include "broker/base/large_payload.h"
 #include "broker/base/stats.h"
 #include "broker/base/types.h"
 #include "broker/mqtt/message.h"
@@ -84,6 +85,14 @@ struct CopyAnswer {
   replication::StoreId store = 0;  // of whoever answers
   replication::Answer answer;
   uint64_t complete = 0;  // so much of its own log it will never cut
+};
+// A frame or a part of the receiver's names a large payload that the sender's node lacks.
+struct PayloadWanted {
+  PayloadId id;
+};
+struct PayloadSent {
+  PayloadId id;
+  LargePayloadPtr payload;  // null: the sender no longer has it
 };
 
 // What a shard tells of routes, rows and digests goes to its partner at each node (ClusterMap),
@@ -280,10 +289,11 @@ struct RelayEnd {
   bool gone = false;
 };
 
-using Mail = std::variant<std::unique_ptr<MovedConnection>, RouteChange, RouteApplied, RouteReset,
-                          RouteReady, RouteDigest, RouteAsk, ForwardedPublish, PublishDone,
-                          RetainedChange, RetainedDigestMail, RelayOpen, RelayData, RelayCredit,
-                          RelayEnd, RowChange, CopiedFrame, CopiedState, CopyAnswer, ClientClaim,
-                          ClientRelease, ClaimAnswer, RollCall, RoutesKnown, RouteMarker>;
+using Mail =
+    std::variant<std::unique_ptr<MovedConnection>, RouteChange, RouteApplied, RouteReset,
+                 RouteReady, RouteDigest, RouteAsk, ForwardedPublish, PublishDone, RetainedChange,
+                 RetainedDigestMail, RelayOpen, RelayData, RelayCredit, RelayEnd, RowChange,
+                 CopiedFrame, CopiedState, CopyAnswer, ClientClaim, ClientRelease, ClaimAnswer,
+                 RollCall, RoutesKnown, RouteMarker, PayloadWanted, PayloadSent>;
 
 }  // namespace skein::shard

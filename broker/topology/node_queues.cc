@@ -3,6 +3,36 @@
 #include <utility>
 
 namespace skein::shard {
+namespace {
+
+class LockedPayloads final : public session::NodePayloads {
+ public:
+  void Add(const session::QueuedPayload& payload) override {
+    const MutexLock lock(mutex_);
+    counts_.Add(payload);
+    bytes_.store(counts_.bytes(), std::memory_order_relaxed);
+  }
+  void Remove(const session::QueuedPayload& payload) override {
+    const MutexLock lock(mutex_);
+    counts_.Remove(payload);
+    bytes_.store(counts_.bytes(), std::memory_order_relaxed);
+  }
+  uint32_t holders(uint64_t key) const override {
+    const MutexLock lock(mutex_);
+    return counts_.holders(key);
+  }
+  uint64_t bytes() const override { return bytes_.load(std::memory_order_relaxed); }
+
+ private:
+  mutable Mutex mutex_;
+  session::PayloadCounts counts_ ABSL_GUARDED_BY(mutex_);
+  std::atomic<uint64_t> bytes_{0};
+};
+
+}  // namespace
+
+NodeQueues::NodeQueues(ShardId shards)
+    : seats_(shards), payloads_(std::make_shared<LockedPayloads>()) {}
 
 void NodeQueues::Publish(ShardId shard, const Usage& usage) {
   seats_[shard].bytes.store(usage.bytes, std::memory_order_relaxed);

@@ -18,6 +18,7 @@
 #include "absl/container/flat_hash_map.h"
 #include "broker/base/mutex.h"
 #include "broker/base/types.h"
+#include "broker/session/queue_budget.h"
 
 namespace skein::shard {
 
@@ -52,17 +53,18 @@ struct Holdings {
 class NodeQueues {
  public:
   struct Usage {
-    uint64_t bytes = 0;
+    uint64_t bytes = 0;          // without large payloads
     uint64_t message_bytes = 0;  // of the last message that came for a queue; of several the most
   };
 
-  explicit NodeQueues(ShardId shards) : seats_(shards) {}
+  explicit NodeQueues(ShardId shards);
 
   // wake: any thread; the shard takes a turn.
   void SetWake(ShardId shard, std::function<void()> wake) { seats_[shard].wake = std::move(wake); }
 
   void Publish(ShardId shard, const Usage& usage);
   Usage OthersThan(ShardId shard) const;
+  const std::shared_ptr<session::NodePayloads>& payloads() const { return payloads_; }
 
   // Moves when every shard should look again.
   uint64_t signal() const { return signal_.load(std::memory_order_acquire); }
@@ -87,6 +89,7 @@ class NodeQueues {
   };
 
   std::vector<Seat> seats_;
+  const std::shared_ptr<session::NodePayloads> payloads_;
   std::atomic<uint64_t> signal_{0};
   std::atomic<uint64_t> round_{0};  // written under the mutex
   mutable Mutex mutex_;

@@ -40,6 +40,8 @@ struct Encoder {
   void operator()(shard::CopiedFrame&) const { NoLetter(); }
   void operator()(shard::CopiedState&) const { NoLetter(); }
   void operator()(shard::CopyAnswer&) const { NoLetter(); }
+  void operator()(shard::PayloadWanted&) const { NoLetter(); }
+  void operator()(shard::PayloadSent&) const { NoLetter(); }
   void operator()(shard::RetainedChange& change) const {
     v1::Retained& out = *letter.mutable_retained();
     Put(*change.message, &out);

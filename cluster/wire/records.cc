@@ -20,6 +20,7 @@ using shard::PartitionSet;
 
 static_assert(std::endian::native == std::endian::little, "records are written as they lie");
 static_assert(shard::kMaxPartitions == 256, "a partition is a byte");
+static_assert(sizeof(PayloadId) == 36, "a digest and a size");
 
 enum class Kind : uint8_t {
   kLetter,
@@ -32,7 +33,9 @@ enum class Kind : uint8_t {
   kCopiedFrame,
   kCopiedState,
   kCopyAnswer,
-  kRouteMarker
+  kRouteMarker,
+  kPayloadWanted,
+  kPayloadSent
 };
 
 // Of a publish.
@@ -277,6 +280,14 @@ struct RecordEncoder {
     writer.Put(answer.answer.sequence);
     writer.Put(answer.complete);
   }
+  void operator()(const shard::PayloadWanted& wanted) const {
+    Writer(out, Kind::kPayloadWanted, to).Put(wanted.id);
+  }
+  void operator()(const shard::PayloadSent& sent) const {
+    Writer writer(out, Kind::kPayloadSent, to);
+    writer.Put(sent.id);
+    if (sent.payload != nullptr) writer.PutBytes(sent.payload->bytes());
+  }
   void operator()(const shard::RouteMarker& marker) const {
     Writer(out, Kind::kRouteMarker, to).Put(marker.batch);
   }
@@ -416,6 +427,15 @@ bool DecodeCopyAnswer(Reader* reader, uint32_t partitions, Mail* mail) {
   return reader->done() && answer.partition < partitions && answer.kind <= AnswerKind::kNext;
 }
 
+bool DecodePayloadSent(Reader* reader, Mail* mail) {
+  shard::PayloadSent& sent = mail->emplace<shard::PayloadSent>();
+  sent.id = reader->Take<PayloadId>();
+  const std::string_view bytes = reader->rest();
+  if (bytes.empty()) return reader->done();
+  sent.payload = std::make_shared<const LargePayload>(std::string(bytes));
+  return sent.payload->id() == sent.id;
+}
+
 }  // namespace
 
 void EncodeRecord(Mail* mail, ShardId to, TimeMs now, shard::SharedMessages* shared,
@@ -459,6 +479,11 @@ Decoded DecodeRecord(std::string_view record, shard::NodeNumber from, uint32_t p
     case Kind::kRouteMarker:
       *mail = shard::RouteMarker{reader.Take<uint64_t>()};
       return judge(reader.done(), "route_marker");
+    case Kind::kPayloadWanted:
+      *mail = shard::PayloadWanted{reader.Take<PayloadId>()};
+      return judge(reader.done(), "payload_wanted");
+    case Kind::kPayloadSent:
+      return judge(DecodePayloadSent(&reader, mail), "payload_sent");
     case Kind::kLetter:
       break;
     default:

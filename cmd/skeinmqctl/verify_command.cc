@@ -16,6 +16,8 @@ void PrintJson(const storage::VerifyReport& report, std::ostream& out) {
   json["subscriptions"] = report.subscriptions;
   json["queue_entries"] = report.queue_entries;
   json["bodies"] = report.bodies;
+  json["large_payloads"] = report.large_payloads;
+  json["large_payload_bytes"] = report.large_payload_bytes;
   json["retained"] = report.retained;
   json["notes"] = report.notes;
   json["problem_count"] = report.problem_count;
@@ -30,6 +32,10 @@ void PrintText(const storage::VerifyReport& report, std::ostream& out) {
     out << "problem: and " << report.problem_count - report.problems.size() << " more\n";
   for (const std::string& note : report.notes)
     out << "note: " << note << "\n";
+  if (report.large_payloads > 0) {
+    out << "checked " << report.large_payloads << " large payloads of "
+        << report.large_payload_bytes << " bytes\n";
+  }
   out << "checked " << report.frames << " frames, " << report.sessions << " sessions, "
       << report.subscriptions << " subscriptions, " << report.queue_entries << " queue entries, "
       << report.bodies << " shared bodies, " << report.retained << " retained messages: ";

@@ -330,6 +330,10 @@ constexpr Field kKeys[] = {
         "limits.max_waiting_records", Unit::kCount, {1'000, 100'000'000},
         "Records of one shard (a durable message a session is one) that wait for the disk. Beyond: "
         "the shard stops reading from its clients until some are durable."),
+    Number<&Limits::max_waiting_bytes>(
+        "limits.max_waiting_bytes", Unit::kBytes, {kMiB, kTiB},
+        "Bytes of messages of one shard that wait for the disk. Beyond: the same. As many may wait "
+        "for other shards and nodes; beyond that a client publishes one message at a time."),
     Number<&Limits::max_loop_lag_ms>("limits.max_loop_lag_ms", Unit::kMilliseconds, {10, 3'600'000},
                                      "A turn of a shard's loop that takes longer is an overload. "
                                      "Then: new connections are closed at accept."),

@@ -196,11 +196,12 @@ class Stores {
 };
 
 skein::cluster::VersionKeeper::Options VersionOptions(const skein::config::Config& config,
-                                                      skein::Logger* log) {
+                                                      Stores* stores, skein::Logger* log) {
   const std::string& folder = config.data_dir;
   skein::cluster::VersionKeeper::Options options{{}, config.cluster_version, {}, log};
-  options.raise_store = [&folder](uint32_t version) {
-    return folder.empty() ? absl::OkStatus() : skein::storage::RaiseFormat(folder, version);
+  options.raise_store = [stores](uint32_t version) {
+    skein::storage::Store* const disk = stores->disk();
+    return disk == nullptr ? absl::OkStatus() : disk->database()->RaiseFormat(version);
   };
   // One that cannot be read is refused when the store opens.
   if (const auto format = skein::storage::ReadFormat(folder); format.ok() && !folder.empty())
@@ -235,7 +236,7 @@ class Node {
         security_(options.config, log),
         connectors_(log),
         admin_(options.config, &connectors_, log),
-        versions_(VersionOptions(options.config, log)),
+        versions_(VersionOptions(options.config, &stores_, log)),
         bans_(security_.bans(), log) {}
 
   // Each of these: a value is what the process ends with, before it has served anybody.

@@ -29,13 +29,16 @@ uint64_t ChainHash(std::string_view serialized_frame, uint64_t previous) {
 
 uint64_t EncodeFrame(const v1::Frame& frame, uint64_t previous, uint64_t complete,
                      std::string* value) {
-  const bool alone = complete == kAllComplete;
+  const uint8_t format = frame.payloads_size() > 0  ? kPayloadFrameFormat
+                         : complete == kAllComplete ? kFrameFormat
+                                                    : kCopiedFrameFormat;
+  const bool alone = format == kFrameFormat;
   const size_t header = alone ? kFrameHeaderSize : kCopiedFrameHeaderSize;
   value->assign(header, '\0');
   frame.AppendToString(value);
   const std::string_view serialized = std::string_view(*value).substr(header);
   const uint64_t chain = ChainHash(serialized, previous);
-  (*value)[0] = static_cast<char>(alone ? kFrameFormat : kCopiedFrameFormat);
+  (*value)[0] = static_cast<char>(format);
   StoreU64(chain, value->data() + 1);
   if (!alone) StoreU64(complete, value->data() + kFrameHeaderSize);
   return chain;
@@ -44,11 +47,11 @@ uint64_t EncodeFrame(const v1::Frame& frame, uint64_t previous, uint64_t complet
 absl::Status OpenFrame(std::string_view value, uint64_t previous, FrameView* view) {
   if (value.size() < kFrameHeaderSize) return absl::DataLossError("the frame is too short");
   const auto format = static_cast<uint8_t>(value[0]);
-  if (format != kFrameFormat && format != kCopiedFrameFormat) {
+  if (format < kFrameFormat || format > kPayloadFrameFormat) {
     return absl::UnimplementedError(
-        absl::StrCat("the frame has format ", format, ", known is ", kCopiedFrameFormat));
+        absl::StrCat("the frame has format ", format, ", known is ", kPayloadFrameFormat));
   }
-  if (format == kCopiedFrameFormat && value.size() < kCopiedFrameHeaderSize)
+  if (format != kFrameFormat && value.size() < kCopiedFrameHeaderSize)
     return absl::DataLossError("the frame is too short");
   *view = ReopenFrame(value);
   if (ChainHash(view->serialized, previous) == view->chain) return absl::OkStatus();
@@ -58,7 +61,9 @@ absl::Status OpenFrame(std::string_view value, uint64_t previous, FrameView* vie
 FrameView ReopenFrame(std::string_view value) {
   FrameView view;
   view.chain = LoadU64(value.data() + 1);
-  const bool copied = static_cast<uint8_t>(value[0]) == kCopiedFrameFormat;
+  const auto format = static_cast<uint8_t>(value[0]);
+  const bool copied = format != kFrameFormat;
+  view.names_payloads = format == kPayloadFrameFormat;
   if (copied) view.complete = LoadU64(value.data() + kFrameHeaderSize);
   view.serialized = value.substr(copied ? kCopiedFrameHeaderSize : kFrameHeaderSize);
   return view;

@@ -24,6 +24,8 @@ inline constexpr size_t kFrameHeaderSize = 9;  // format byte, chain hash
 // Of one with copies: the header also says up to which sequence all were complete.
 inline constexpr uint8_t kCopiedFrameFormat = 2;
 inline constexpr size_t kCopiedFrameHeaderSize = 17;
+// Of a frame that names large payloads, with copies or without. The header is that of format 2.
+inline constexpr uint8_t kPayloadFrameFormat = 3;
 inline constexpr uint64_t kAllComplete = UINT64_MAX;
 
 // The chain hash of a frame that follows one with the chain hash `previous`, 0 at the very first.
@@ -38,6 +40,7 @@ uint64_t EncodeFrame(const v1::Frame& frame, uint64_t previous, uint64_t complet
 struct FrameView {
   uint64_t chain = 0;
   uint64_t complete = kAllComplete;
+  bool names_payloads = false;
   std::string_view serialized;
 };
 

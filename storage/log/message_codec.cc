@@ -1,27 +1,16 @@
 // Field by field.
 #include "storage/log/message_codec.h"
 
+#include <algorithm>
 #include <cstdint>
+#include <utility>
 
 #include "skein/storage/v1/record.pb.h"
 
 namespace skein::storage {
+namespace {
 
-void EncodeMessage(const mqtt::Message& message, v1::Message* out) {
-  out->Clear();
-  out->set_topic(message.topic().data(), message.topic().size());
-  if (!message.properties().empty()) {
-    out->set_properties(message.properties().data(), message.properties().size());
-  }
-  out->set_payload(message.payload().data(), message.payload().size());
-  out->set_qos(static_cast<uint32_t>(message.qos()));
-  out->set_retain(message.retain());
-  if (message.has_expiry()) out->set_expiry_seconds(message.expiry_seconds());
-  out->set_received_at_ms(message.received_at());
-  out->set_from_broker(message.from_broker());
-}
-
-mqtt::MessagePtr DecodeMessage(const v1::Message& message) {
+mqtt::Message::Init InitOf(const v1::Message& message) {
   mqtt::Message::Init init;
   init.topic = message.topic();
   init.properties = message.properties();
@@ -31,7 +20,49 @@ mqtt::MessagePtr DecodeMessage(const v1::Message& message) {
   if (message.has_expiry_seconds()) init.expiry_seconds = message.expiry_seconds();
   init.received_at = message.received_at_ms();
   init.from_broker = message.from_broker();
-  return mqtt::Message::Make(init);
+  return init;
+}
+
+}  // namespace
+
+void EncodeHead(const mqtt::Message& message, v1::Message* out) {
+  out->Clear();
+  out->set_topic(message.topic().data(), message.topic().size());
+  if (!message.properties().empty()) {
+    out->set_properties(message.properties().data(), message.properties().size());
+  }
+  out->set_qos(static_cast<uint32_t>(message.qos()));
+  out->set_retain(message.retain());
+  if (message.has_expiry()) out->set_expiry_seconds(message.expiry_seconds());
+  out->set_received_at_ms(message.received_at());
+  out->set_from_broker(message.from_broker());
+}
+
+void EncodeMessage(const mqtt::Message& message, v1::Message* out) {
+  EncodeHead(message, out);
+  out->set_payload(message.payload().data(), message.payload().size());
+}
+
+mqtt::MessagePtr DecodeMessage(const v1::Message& message) {
+  return mqtt::Message::Make(InitOf(message));
+}
+
+mqtt::MessagePtr DecodeHead(const v1::Message& head, LargePayloadPtr payload) {
+  return mqtt::Message::Make(InitOf(head), std::move(payload));
+}
+
+void EncodePayloadId(const PayloadId& id, v1::PayloadId* out) {
+  out->set_digest(id.digest.data(), id.digest.size());
+  out->set_size(id.size);
+}
+
+std::optional<PayloadId> DecodePayloadId(const v1::PayloadId& id) {
+  PayloadId decoded;
+  if (id.digest().size() != decoded.digest.size() || id.size() < mqtt::Message::kLargePayloadBytes)
+    return std::nullopt;
+  std::copy(id.digest().begin(), id.digest().end(), decoded.digest.begin());
+  decoded.size = id.size();
+  return decoded;
 }
 
 }  // namespace skein::storage

@@ -114,6 +114,8 @@ SessionImage Describe(const MemorySession& session) {
     ++image.queued_messages;
     image.queued_bytes += stored.cost;
     if (stored.packet_id != 0) image.last_sent = sequence;
+    if (stored.message && stored.message->has_large_payload())
+      image.payloads.push_back(session::PayloadOf(sequence, *stored.message));
   }
   return image;
 }

@@ -45,6 +45,7 @@ class MemorySessionStore final : public session::SessionStore {
   void Commit() override;
   session::Lsn durable() const override { return durable_; }
   bool full() const override { return full_; }
+  bool shares_payloads() const override { return true; }
   void ReadQueue(const session::QueueRead& request) override;
   void TakePages(std::vector<session::QueuePage>* pages) override;
   void ReadSessions(const session::SessionRead& request) override;

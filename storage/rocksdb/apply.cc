@@ -10,6 +10,7 @@
 #include "storage/rocksdb/database.h"
 #include "storage/rocksdb/keys.h"
 #include "storage/rocksdb/partition_states.h"
+#include "storage/rocksdb/payload_uses.h"
 #include "storage/rocksdb/session_rows.h"
 #include "storage/rocksdb/sweeper.h"
 
@@ -95,6 +96,7 @@ void PartitionStates::ApplyToSession(CachedRow* cached, Position at, const v1::R
       break;
     case v1::Record::kEnded:
       row.End();
+      payload_uses_->Release(cached->key, row.queue, 0, UINT64_MAX);
       cached->life = RowLife::kEnded;
       sweeper_->Add(cached->key);
       break;
@@ -119,6 +121,7 @@ void PartitionStates::ApplyToSession(CachedRow* cached, Position at, const v1::R
       break;
     case v1::Record::kDroppedOldest:
       row.DropOldest(record.dropped_oldest().below(), record.dropped_oldest().cost());
+      payload_uses_->Release(cached->key, row.queue, 0, record.dropped_oldest().below());
       break;
     case v1::Record::kInboundTaken:
       row.TakeInbound({static_cast<PacketId>(record.inbound_taken().packet_id()),
@@ -146,6 +149,8 @@ void PartitionStates::ApplyEnqueued(CachedRow* cached, Position at, const v1::En
       bodies_->Add(cached->key.partition, enqueued.body(), 1, /*is_new=*/false);
     }
   }
+  if (enqueued.has_payload())
+    payload_uses_->Add(cached->key, enqueued.sequence(), enqueued.payload(), batch);
   enqueued.SerializeToString(&scratch_);
   batch->Put(database_->family(Family::kQueue), AsSlice(QueueKey(cached->key, enqueued.sequence())),
              scratch_);
@@ -155,6 +160,8 @@ void PartitionStates::ApplyCompleted(CachedRow* cached, Position at,
                                      const v1::Completed& completed) {
   uint64_t body = 0;
   cached->row.Complete(completed.sequence(), completed.cost(), &body);
+  payload_uses_->Release(cached->key, cached->row.queue, completed.sequence(),
+                         completed.sequence());
   size_t index = 0;
   if (body == 0) return;
   if (IndexInFrame(body, at.sequence, uses_.size(), &index)) {

@@ -7,6 +7,7 @@
 #include "storage/rocksdb/fatal.h"
 #include "storage/rocksdb/keys.h"
 #include "storage/rocksdb/partition_states.h"
+#include "storage/rocksdb/payload_store.h"
 #include "storage/rocksdb/store_stats.h"
 
 namespace skein::storage {
@@ -64,6 +65,7 @@ void Checkpointer::RunAndWait() {
 void Checkpointer::WriteCheckpoint() {
   rocksdb::WriteBatch batch;
   states_->Checkpoint(&batch);
+  if (deletes_payloads_) states_->payloads()->DeleteUnheld(&batch);
   for (session::PartitionId partition = 0; partition < applied_.size(); ++partition) {
     if (applied_[partition] == deleted_[partition]) continue;
     // The first range begins at 0 and so covers what an earlier process may have left.

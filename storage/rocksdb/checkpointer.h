@@ -34,6 +34,11 @@ class Checkpointer {
   // A frame of so many bytes was applied.
   void Applied(session::PartitionId partition, uint64_t sequence, uint64_t bytes);
 
+  // A large payload of so many bytes was written.
+  void Stored(uint64_t bytes) { frame_bytes_ += bytes; }
+  // All logs are replayed: a payload that nothing holds from now on is needed by no frame.
+  void BeginDeletingPayloads() { deletes_payloads_ = true; }
+
   // The partition was replaced by a copy that begins behind this frame.
   void Reset(session::PartitionId partition, uint64_t sequence) {
     applied_[partition] = deleted_[partition] = sequence;
@@ -66,6 +71,7 @@ class Checkpointer {
   std::vector<uint64_t> applied_;
   std::vector<uint64_t> deleted_;
   uint64_t frame_bytes_ = 0;  // since the last checkpoint
+  bool deletes_payloads_ = false;
 };
 
 }  // namespace skein::storage

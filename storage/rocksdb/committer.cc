@@ -16,6 +16,7 @@
 #include "storage/rocksdb/kept_note.h"
 #include "storage/rocksdb/keys.h"
 #include "storage/rocksdb/partition_copy.h"
+#include "storage/rocksdb/payload_store.h"
 #include "storage/rocksdb/retained_store.h"
 #include "storage/rocksdb/shard_link.h"
 #include "storage/rocksdb/shared_logs.h"
@@ -29,6 +30,9 @@ namespace {
 constexpr size_t kSweepSteps = 256;  // after each commit, and at a time when idle
 constexpr int kQuietSeconds = 10;    // without a commit
 constexpr size_t kExpiredASecond = 1'000;
+constexpr uint64_t kFreeSeconds = 5;  // between looks for payloads that nothing holds
+// A batch keeps its memory when it is cleared.
+constexpr size_t kKeptLogBatch = size_t{8} << 20;
 // What follows from several commits is written together, the more the cheaper, unless a page waits
 // for it.
 constexpr size_t kMaxStateBatch = size_t{2} << 20;
@@ -56,6 +60,7 @@ Committer::~Committer() {
 }
 
 void Committer::Start() {
+  parts_.checkpointer->BeginDeletingPayloads();
   for (session::PartitionId each = 0; each < parts_.database->partitions(); ++each) {
     written_.push_back(parts_.shared->end(each));
     builder_.SetNext(each, written_.back().sequence + 1);
@@ -138,11 +143,36 @@ void Committer::Build() {
       } else if (const auto* other = std::get_if<std::unique_ptr<LogChange>>(&staged.body)) {
         std::visit([this](const auto& each) { Take(each); }, **other);
       } else {
-        builder_.Add(staged);
+        builder_.Add(staged, StorePayloadOf(staged));
       }
     }
   }
   StoreStats::Add(&parts_.stats->records_cancelled, cancelled);
+}
+
+replication::PayloadHold Committer::StorePayloadOf(const StagedRecord& staged) {
+  const auto* const enqueued = std::get_if<StagedEnqueued>(&staged.body);
+  if (enqueued == nullptr || !enqueued->message->has_large_payload() ||
+      parts_.database->format() < kLargePayloadVersion)
+    return nullptr;
+  return StorePayload(enqueued->message->large_payload());
+}
+
+replication::PayloadHold Committer::StorePayload(const LargePayloadPtr& payload) {
+  PayloadStore& payloads = *parts_.states->payloads();
+  replication::PayloadHold hold = payloads.Hold(payload->id());
+  const uint64_t bytes = payloads.Put(hold, payload, &log_batch_);
+  payload_awaited_ |= bytes > 0 && hold->asked_at != 0;
+  parts_.checkpointer->Stored(bytes);
+  StoreStats::Add(&parts_.stats->bytes_written, bytes);
+  return hold;
+}
+
+// Its sender has reached the cluster version, perhaps before this node has heard of that.
+void Committer::Take(const LargePayloadPtr& payload) {
+  const absl::Status status = parts_.database->RaiseFormat(kLargePayloadVersion);
+  if (!status.ok()) Fatal(parts_.logger, "raising the format", status.ToString());
+  StorePayload(payload);
 }
 
 void Committer::Take(const KeptNote& note) {
@@ -161,7 +191,7 @@ void Committer::Take(const replication::LogFrame& frame) {
   at = {frame.sequence, frame.chain};
   builder_.SetNext(frame.partition, frame.sequence + 1);
   log_batch_.Put(family, AsSlice(LogKey(frame.partition, frame.sequence)), AsSlice(*frame.bytes));
-  parts_.shared->Add(frame.partition, at, frame.bytes);
+  parts_.shared->Add(frame);
 }
 
 void Committer::Take(const replication::StatePart& part) {
@@ -170,8 +200,10 @@ void Committer::Take(const replication::StatePart& part) {
     parts_.states->Forget(part.partition);
     parts_.shared->Cut(part.partition, 0);
     parts_.checkpointer->Reset(part.partition, 0);
+    learned_.erase(part.partition);
   }
   WriteStatePart(parts_.database, part, &log_batch_);
+  if (part.payloads != nullptr) learned_[part.partition].push_back(part.payloads);
   written_[part.partition] = {part.sequence, part.chain};
   builder_.SetNext(part.partition, part.sequence + 1);
   if (part.next.empty()) replaced_.push_back(part.partition);
@@ -182,6 +214,7 @@ void Committer::LoadReplaced() {
     const absl::Status status = parts_.states->Reload(partition);
     if (!status.ok()) Fatal(parts_.logger, "reading a copy", status.ToString());
     parts_.checkpointer->Reset(partition, parts_.states->applied(partition).sequence);
+    learned_.erase(partition);
   }
   replaced_.clear();
 }
@@ -202,10 +235,11 @@ void Committer::BuildBatch() {
       continue;
     }
     frames_.push_back({at, 0});
-    const auto value = std::make_shared<const std::string>(std::move(value_));
-    parts_.shared->Add(partition, at, value);
-    handed_out_[partition % handed_out_.size()].frames.push_back(
-        {partition, at.sequence, at.chain, before, value});
+    std::vector<replication::LogFrame>& out = handed_out_[partition % handed_out_.size()].frames;
+    out.push_back({partition, at.sequence, at.chain, before,
+                   std::make_shared<const std::string>(std::move(value_)),
+                   replication::Bundle(entry.payloads)});
+    parts_.shared->Add(out.back());
   }
   StoreStats::Add(&parts_.stats->bytes_written, bytes);
 }
@@ -231,6 +265,7 @@ void Committer::WriteLog() {
     StoreStats::Add(&parts_.stats->fsyncs, 1);
     parts_.stats->fsync.Observe(MicrosSince(before));
   }
+  if (log_batch_.GetDataSize() > kKeptLogBatch) log_batch_ = rocksdb::WriteBatch();
   log_batch_.Clear();
   parts_.database->disk()->Check();  // a fast writer fills much of it in a second
   if (parts_.retained != nullptr) parts_.retained->Written();
@@ -241,11 +276,11 @@ void Committer::WriteLog() {
 
 void Committer::PublishDurable() {
   for (size_t shard = 0; shard < taken_.size(); ++shard) {
-    if (taken_[shard].records.empty()) continue;
     ShardLink& link = *(*parts_.links)[shard];
-    link.set_durable(taken_[shard].next() - 1);
-    link.Wake();
+    if (!taken_[shard].records.empty()) link.set_durable(taken_[shard].next() - 1);
+    if (!taken_[shard].records.empty() || payload_awaited_) link.Wake();
   }
+  payload_awaited_ = false;
 }
 
 void Committer::ApplyFrames() {
@@ -338,6 +373,7 @@ void Committer::EverySecond() {
   commits_seen_ = commits;
   const bool due = quiet_seconds_ > 0 && quiet_seconds_ % kQuietSeconds == 0;
   if (due && parts_.checkpointer->dirty()) parts_.checkpointer->Run();
+  FreePayloads();
   parts_.database->disk()->Check();
   if (!parts_.database->disk()->full()) return;
   // Only a checkpoint gives back what left the queues, and only a compaction what left the files.
@@ -346,6 +382,15 @@ void Committer::EverySecond() {
   } else {
     parts_.database->Compact();
   }
+}
+
+void Committer::FreePayloads() {
+  parts_.database->payload_cache()->Age();
+  if (++seconds_ % kFreeSeconds != 0) return;
+  PayloadStore& payloads = *parts_.states->payloads();
+  if (payloads.AnyUnheld()) parts_.checkpointer->Run();
+  if (!parts_.database->compacting_payloads() && payloads.TakeCompactionDue())
+    parts_.database->CompactPayloads();
 }
 
 }  // namespace skein::storage

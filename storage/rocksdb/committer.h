@@ -11,6 +11,7 @@
 #include <atomic>
 #include <chrono>
 #include <cstdint>
+#include <map>
 #include <memory>
 #include <string>
 #include <thread>
@@ -79,6 +80,10 @@ class Committer {
   void Take(const KeptNote& note);
   void Take(const replication::LogFrame& frame);
   void Take(const replication::StatePart& part);
+  void Take(const LargePayloadPtr& payload);
+  // Null: the record has no payload that is stored apart.
+  replication::PayloadHold StorePayloadOf(const StagedRecord& staged);
+  replication::PayloadHold StorePayload(const LargePayloadPtr& payload);
   void BuildBatch();
   // What is being written goes to who keeps copies of it meanwhile.
   void HandOut();
@@ -94,6 +99,7 @@ class Committer {
   void TellReader(bool wants_snapshot);
   bool Housekeep();
   void EverySecond();
+  void FreePayloads();
 
   const Parts parts_;
   const Durability durability_;
@@ -113,6 +119,9 @@ class Committer {
   std::vector<WrittenFrame> frames_;              // of this commit, as builder_.frames()
   std::vector<replication::Written> handed_out_;  // by shard
   std::vector<session::PartitionId> replaced_;    // in this commit, as a whole
+  // By partition: the payloads of the parts of a snapshot that is not whole yet.
+  std::map<session::PartitionId, std::vector<std::shared_ptr<const void>>> learned_;
+  bool payload_awaited_ = false;  // this commit has one that a shard has asked another node for
   rocksdb::WriteBatch log_batch_;
   rocksdb::WriteBatch state_batch_;    // of frames that were applied; not written yet
   rocksdb::WriteBatch sorted_batch_;   // empty but in WriteState()
@@ -123,6 +132,7 @@ class Committer {
   Clock::time_point next_second_{};
   int quiet_seconds_ = 0;      // since the last commit
   uint64_t commits_seen_ = 0;  // a second ago
+  uint64_t seconds_ = 0;
 };
 
 }  // namespace skein::storage

@@ -1,6 +1,7 @@
 #include "storage/rocksdb/database.h"
 
 #include <algorithm>
+#include <chrono>
 #include <utility>
 #include <vector>
 
@@ -12,6 +13,7 @@
 #include "rocksdb/write_buffer_manager.h"
 #include "storage/rocksdb/disk_space.h"
 #include "storage/rocksdb/fatal.h"
+#include "storage/rocksdb/keys.h"
 #include "storage/rocksdb/patient_fs.h"
 #include "storage/rocksdb/rocks_log.h"
 #include "storage/rocksdb/wal_check.h"
@@ -190,6 +192,7 @@ absl::StatusOr<std::unique_ptr<Database>> Database::Open(const DatabaseOptions& 
       DataDir::Open(options.data_dir, options.partitions);
   if (!dir.ok()) return dir.status();
   database->dir_ = std::move(*dir);
+  database->format_ = ReadFormat(options.data_dir).value_or(Format()).version;
   database->disk_ = std::make_unique<DiskSpace>(
       DiskSpace::ProbeOf(options.data_dir),
       std::max(options.reserve_bytes, kReserveBuffers * options.write_buffer_bytes), options.log);
@@ -246,13 +249,43 @@ void Database::CheckRow(bool sound, std::string_view row) const {
   if (!sound) Fatal(log_, absl::StrCat("reading ", std::string(row)), "Corruption: it is damaged");
 }
 
+absl::Status Database::RaiseFormat(uint32_t version) {
+  const MutexLock lock(raising_);
+  if (format() >= version) return absl::OkStatus();
+  const absl::Status status = storage::RaiseFormat(dir_->path(), version);
+  if (status.ok()) format_.store(version, std::memory_order_release);
+  return status;
+}
+
 void Database::Compact() {
   for (rocksdb::ColumnFamilyHandle* family : families_)
     db_->SuggestCompactRange(family, nullptr, nullptr);
 }
 
+// A failure here is RocksDB's background error: the next write reports it.
+void Database::CompactPayloads() {
+  compaction_ = std::async(std::launch::async, [this] {
+    rocksdb::CompactRangeOptions options;
+    options.exclusive_manual_compaction = false;
+    // Else a file with one payload and a file with its deletion are only moved.
+    options.bottommost_level_compaction = rocksdb::BottommostLevelCompaction::kForceOptimized;
+    const Key first = BodyKey(kNoPartition, 0);
+    const rocksdb::Slice begin = AsSlice(first);
+    db_->CompactRange(options, family(Family::kBodies), &begin, nullptr);
+  });
+}
+
+bool Database::compacting_payloads() const {
+  return compaction_.valid() &&
+         compaction_.wait_for(std::chrono::seconds(0)) != std::future_status::ready;
+}
+
 Database::~Database() {
   if (db_ == nullptr) return;
+  if (compaction_.valid()) {
+    db_->DisableManualCompaction();
+    compaction_.wait();
+  }
   if (flush_at_end_) db_->Flush(rocksdb::FlushOptions(), all_families());
   for (rocksdb::ColumnFamilyHandle* family : families_)
     db_->DestroyColumnFamilyHandle(family);

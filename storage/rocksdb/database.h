@@ -10,6 +10,7 @@
 #include <array>
 #include <atomic>
 #include <cstdint>
+#include <future>
 #include <memory>
 #include <string>
 #include <string_view>
@@ -19,6 +20,7 @@
 #include "rocksdb/db.h"
 #include "rocksdb/file_system.h"
 #include "storage/rocksdb/data_dir.h"
+#include "storage/rocksdb/payload_cache.h"
 
 namespace skein::storage {
 
@@ -77,12 +79,19 @@ class Database {
   void CheckRow(bool sound, std::string_view row) const;
 
   DiskSpace* disk() const { return disk_.get(); }
+  PayloadCache* payload_cache() const { return payload_cache_.get(); }
+  // Of the data directory; see RaiseFormat() in data_dir.h. Any thread.
+  uint32_t format() const { return format_.load(std::memory_order_acquire); }
+  absl::Status RaiseFormat(uint32_t version);
   // On a small disk less than was asked for.
   uint64_t write_buffer_bytes() const { return write_buffer_bytes_; }
 
   // Gives back, in the background, the room of what was deleted. By itself the database does so
   // only while more is written.
   void Compact();
+  // The same for the large payloads, however few files they are in. Needs !compacting_payloads().
+  void CompactPayloads();
+  bool compacting_payloads() const;
 
   // Closes as a crash would: nothing is flushed. For tests.
   void Abandon() { flush_at_end_ = false; }
@@ -92,6 +101,9 @@ class Database {
 
   std::unique_ptr<DataDir> dir_;
   std::unique_ptr<DiskSpace> disk_;
+  const std::unique_ptr<PayloadCache> payload_cache_ = std::make_unique<PayloadCache>();
+  Mutex raising_;
+  std::atomic<uint32_t> format_{kFirstClusterVersion};
   uint64_t write_buffer_bytes_ = 0;
   std::shared_ptr<rocksdb::Logger> info_log_;
   std::unique_ptr<rocksdb::Env> env_;
@@ -102,6 +114,7 @@ class Database {
   uint32_t partitions_ = 0;
   Logger* log_ = nullptr;
   bool flush_at_end_ = true;
+  std::future<void> compaction_;
 };
 
 }  // namespace skein::storage

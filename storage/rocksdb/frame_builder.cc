@@ -1,6 +1,7 @@
 #include "storage/rocksdb/frame_builder.h"
 
 #include <algorithm>
+#include <utility>
 #include <variant>
 
 #include <google/protobuf/arena.h>
@@ -35,13 +36,27 @@ FrameBuilder::FrameBuilder(uint32_t partitions)
 
 FrameBuilder::~FrameBuilder() = default;
 
-void FrameBuilder::Add(const StagedRecord& staged) {
+void FrameBuilder::Add(const StagedRecord& staged, replication::PayloadHold payload) {
   Entry& entry = EntryFor(staged.key.partition);
   v1::Record* record = entry.frame->add_records();
   EncodeStaged(staged, record);
   entry.bytes += kRecordOverhead;
-  if (const auto* enqueued = std::get_if<StagedEnqueued>(&staged.body))
-    SetContent(enqueued->message, &entry, record);
+  const auto* const enqueued = std::get_if<StagedEnqueued>(&staged.body);
+  if (enqueued == nullptr) return;
+  if (payload == nullptr) return SetContent(enqueued->message, &entry, record);
+  NamePayload(*enqueued->message, std::move(payload), &entry, record);
+}
+
+void FrameBuilder::NamePayload(const mqtt::Message& message, replication::PayloadHold payload,
+                               Entry* entry, v1::Record* record) {
+  v1::Enqueued* const enqueued = record->mutable_enqueued();
+  EncodeHead(message, enqueued->mutable_message());
+  EncodePayloadId(payload->id, enqueued->mutable_payload());
+  entry->bytes += message.cost() - message.payload().size();
+  // A fan-out comes in one piece; a name that stands twice does no harm.
+  if (!entry->payloads.empty() && entry->payloads.back() == payload) return;
+  *entry->frame->add_payloads() = enqueued->payload();
+  entry->payloads.push_back(std::move(payload));
 }
 
 FrameBuilder::Entry& FrameBuilder::EntryFor(session::PartitionId number) {

@@ -1,9 +1,9 @@
 // Groups the records of a commit into frames.
 //
 // Purpose: one frame a partition, or several where one would get too long; a message that goes to
-// several queues of a partition stands once in the frame. Owner: the committer. Thread: confined to
-// it. Life: Add() every record of a commit, use frames(), Reset(). Limits: kMaxFrameBytes, after
-// which the partition's next frame begins.
+// several queues of a partition stands once in the frame, and a large payload may be only named.
+// Owner: the committer. Thread: confined to it. Life: Add() every record of a commit, use frames(),
+// Reset(). Limits: kMaxFrameBytes, after which the partition's next frame begins.
 #pragma once
 
 #include <array>
@@ -12,6 +12,7 @@
 #include <memory>
 #include <vector>
 
+#include "broker/replication/payloads.h"
 #include "broker/session/store.h"
 #include "storage/rocksdb/staged_record.h"
 
@@ -36,7 +37,8 @@ class FrameBuilder {
     session::PartitionId partition = 0;
     uint64_t sequence = 0;  // of the frame in its partition's log
     v1::Frame* frame = nullptr;
-    size_t bytes = 0;  // about
+    size_t bytes = 0;                      // about
+    replication::PayloadHolds payloads{};  // that it names
   };
 
   explicit FrameBuilder(uint32_t partitions);
@@ -47,8 +49,8 @@ class FrameBuilder {
     next_sequence_[partition] = sequence;
   }
 
-  // Not for Cancelled and RetainedChange.
-  void Add(const StagedRecord& staged);
+  // Not for Cancelled and RetainedChange. payload: that of an Enqueued, if it is stored apart.
+  void Add(const StagedRecord& staged, replication::PayloadHold payload = nullptr);
 
   // The frames so far; those of a partition in their order.
   const std::vector<Entry>& frames() const { return entries_; }
@@ -71,6 +73,8 @@ class FrameBuilder {
 
   Entry& EntryFor(session::PartitionId partition);
   void SetContent(const mqtt::MessagePtr& message, Entry* entry, v1::Record* record);
+  static void NamePayload(const mqtt::Message& message, replication::PayloadHold payload,
+                          Entry* entry, v1::Record* record);
 
   std::vector<char> block_;  // the arena's first block
   std::unique_ptr<google::protobuf::Arena> arena_;

@@ -40,6 +40,14 @@ std::string SubscriptionKey(const session::SessionKey& session, std::string_view
   return key.append(prefix.view()).append(filter);
 }
 
+Key PayloadUseKey(const session::SessionKey& session, uint64_t sequence) {
+  return StateKey(session.partition, StateKind::kPayloadUse, session.number).AddU64(sequence);
+}
+
+std::string PayloadKey(std::string_view digest) {
+  return std::string(StateKey(kNoPartition, StateKind::kPayload).view()).append(digest);
+}
+
 Key QueueKey(const session::SessionKey& session, uint64_t sequence) {
   return PartitionKey(session.partition).AddU64(session.number).AddU64(sequence);
 }
@@ -52,6 +60,14 @@ std::optional<NumberedKey> ParseStateKey(std::string_view key) {
   constexpr size_t kHead = kPartitionSize + kKindSize;
   if (key.size() < kHead + kNumberSize) return std::nullopt;
   return NumberedKey{ReadU64(key.substr(kHead)), key.substr(kHead + kNumberSize)};
+}
+
+std::optional<PayloadUse> ParsePayloadUseKey(std::string_view key) {
+  const std::optional<NumberedKey> parsed = ParseStateKey(key);
+  if (!parsed || key[kPartitionSize] != static_cast<char>(StateKind::kPayloadUse) ||
+      parsed->rest.size() != kNumberSize)
+    return std::nullopt;
+  return PayloadUse{parsed->number, ReadU64(parsed->rest)};
 }
 
 uint64_t ParseLogKey(const rocksdb::Slice& key) {

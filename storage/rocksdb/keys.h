@@ -34,7 +34,7 @@ class Key {
     return *this;
   }
 
-  std::array<char, 18> bytes_;
+  std::array<char, 19> bytes_;
   size_t size_ = 0;
 };
 
@@ -51,8 +51,13 @@ enum class StateKind : uint8_t {
   kBodyUses = 'B',      // + body number: how many queue entries still use it
   kGarbage = 'E',       // + session number: what is left to sweep of a session, ended or not
   kSubscription = 'F',  // + session number + filter
+  kPayloadUse = 'L',    // + session number + sequence: that message's large payload
+  kPayload = 'P',       // + digest, in kNoPartition: where its bytes are
   kSession = 'S',       // + session number
 };
+
+// In place of a partition, for what belongs to the node.
+inline constexpr session::PartitionId kNoPartition = 0xFFFF;
 
 // Family "log".
 Key LogKey(session::PartitionId partition, uint64_t sequence);
@@ -61,11 +66,13 @@ Key LogKey(session::PartitionId partition, uint64_t sequence);
 Key StateKey(session::PartitionId partition, StateKind kind);
 Key StateKey(session::PartitionId partition, StateKind kind, uint64_t number);
 std::string SubscriptionKey(const session::SessionKey& session, std::string_view filter);
+Key PayloadUseKey(const session::SessionKey& session, uint64_t sequence);
+std::string PayloadKey(std::string_view digest);
 
 // Family "queue".
 Key QueueKey(const session::SessionKey& session, uint64_t sequence);
 
-// Family "bodies".
+// Family "bodies". In kNoPartition: the bytes of a large payload.
 Key BodyKey(session::PartitionId partition, uint64_t number);
 
 // The body at `index` of a frame has this number. An index needs 16 bits.
@@ -80,6 +87,13 @@ struct NumberedKey {
 };
 // Nothing: the key is not long enough.
 std::optional<NumberedKey> ParseStateKey(std::string_view key);
+struct PayloadUse {
+  uint64_t session = 0;
+  uint64_t sequence = 0;
+  auto operator<=>(const PayloadUse&) const = default;
+};
+// Nothing: it is a key of another kind.
+std::optional<PayloadUse> ParsePayloadUseKey(std::string_view key);
 // The sequence of a log key.
 uint64_t ParseLogKey(const rocksdb::Slice& key);
 // The sequence of a queue key.

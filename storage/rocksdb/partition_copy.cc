@@ -3,14 +3,17 @@
 #include <array>
 #include <cstring>
 #include <memory>
+#include <optional>
 #include <string_view>
 
 #include <rocksdb/db.h>
 #include <rocksdb/write_batch.h>
 
+#include "absl/container/flat_hash_set.h"
 #include "skein/storage/v1/state.pb.h"
 #include "storage/rocksdb/database.h"
 #include "storage/rocksdb/keys.h"
+#include "storage/rocksdb/payload_uses.h"
 
 namespace skein::storage {
 namespace {
@@ -56,6 +59,18 @@ bool ForEachEntry(const replication::StatePart& part, const Put& put) {
   return true;
 }
 
+// The large payloads that entries name.
+struct Named {
+  void Add(Family family, std::string_view key, std::string_view value) {
+    if (family != Family::kState || !ParsePayloadUseKey(key)) return;
+    const std::optional<PayloadId> id = ParsePayloadUse(value);
+    if (id && ids.insert(*id).second) bytes += id->size;
+  }
+
+  absl::flat_hash_set<PayloadId> ids;
+  size_t bytes = 0;
+};
+
 }  // namespace
 
 replication::StatePart ReadStatePart(Database* database, const rocksdb::Snapshot* snapshot,
@@ -74,19 +89,21 @@ replication::StatePart ReadStatePart(Database* database, const rocksdb::Snapshot
   // A place is a family and a key in it.
   size_t family = part.first ? 0 : static_cast<size_t>(request.from.front());
   std::string from = part.first ? prefix : request.from.substr(1);
+  Named named;
   for (; family < kStateFamilies.size(); ++family, from = prefix) {
     const std::unique_ptr<rocksdb::Iterator> each(
         database->db()->NewIterator(options, database->family(kStateFamilies[family])));
     for (each->Seek(from); each->Valid(); each->Next()) {
       if (each->key() == AsSlice(applied))
         continue;  // it comes last: before, the copy is not whole
-      if (part.bytes.size() >= kPartBytes) {
+      if (part.bytes.size() >= kPartBytes || named.bytes >= kPartPayloadBytes) {
         part.next = static_cast<char>(family) + each->key().ToString();
         return part;
       }
       part.bytes.push_back(static_cast<char>(family));
       PutText(each->key().ToStringView(), &part.bytes);
       PutText(each->value().ToStringView(), &part.bytes);
+      named.Add(kStateFamilies[family], each->key().ToStringView(), each->value().ToStringView());
     }
     database->CheckRead(each->status(), "copying a partition");
   }
@@ -104,6 +121,14 @@ replication::StatePart ReadStatePart(Database* database, const rocksdb::Snapshot
 
 bool IsStatePart(const replication::StatePart& part) {
   return ForEachEntry(part, [](Family, std::string_view, std::string_view) {});
+}
+
+std::vector<PayloadId> PayloadsOf(const replication::StatePart& part) {
+  Named named;
+  ForEachEntry(part, [&named](Family family, std::string_view key, std::string_view value) {
+    named.Add(family, key, value);
+  });
+  return {named.ids.begin(), named.ids.end()};
 }
 
 void WriteStatePart(Database* database, const replication::StatePart& part,

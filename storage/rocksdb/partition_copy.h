@@ -3,12 +3,15 @@
 // Purpose: what a node needs that lacks the beginning of a partition's log: all keys of the
 // partition as of one moment, in parts. They are what a crash would leave then, so the frames after
 // the position that they name can follow. Thread: any; plain functions over the database. Limits: a
-// part has about kPartBytes. Errors: a failing read ends the process, with advice.
+// part has about kPartBytes, and names about kPartPayloadBytes of large payloads at most. Errors: a
+// failing read ends the process, with advice.
 #pragma once
 
 #include <cstddef>
 #include <string>
+#include <vector>
 
+#include "broker/base/large_payload.h"
 #include "broker/replication/logs.h"
 
 namespace rocksdb {
@@ -21,12 +24,15 @@ namespace skein::storage {
 class Database;
 
 inline constexpr size_t kPartBytes = size_t{256} << 10;
+inline constexpr size_t kPartPayloadBytes = size_t{32} << 20;
 
 replication::StatePart ReadStatePart(Database* database, const rocksdb::Snapshot* snapshot,
                                      const replication::StateRead& request);
 
 // False: it is no such part.
 bool IsStatePart(const replication::StatePart& part);
+// The large payloads that it names, each once.
+std::vector<PayloadId> PayloadsOf(const replication::StatePart& part);
 // Appends what it says. The first one deletes all that there is of the partition.
 void WriteStatePart(Database* database, const replication::StatePart& part,
                     rocksdb::WriteBatch* batch);

@@ -9,6 +9,7 @@
 #include "storage/rocksdb/body_uses.h"
 #include "storage/rocksdb/database.h"
 #include "storage/rocksdb/keys.h"
+#include "storage/rocksdb/payload_uses.h"
 #include "storage/rocksdb/queue_page.h"
 #include "storage/rocksdb/session_rows.h"
 #include "storage/rocksdb/sweeper.h"
@@ -20,6 +21,8 @@ PartitionStates::PartitionStates(Database* database, uint32_t partitions, size_t
     : database_(database),
       rows_(std::make_unique<SessionRows>(database, partitions, max_clean_rows)),
       bodies_(std::make_unique<BodyUses>(database, max_clean_rows)),
+      payloads_(std::make_unique<PayloadStore>(database)),
+      payload_uses_(std::make_unique<PayloadUses>(database, payloads_.get(), partitions)),
       sweeper_(std::make_unique<Sweeper>(database, rows_.get(), bodies_.get())),
       applied_(partitions),
       moved_(partitions) {}
@@ -27,6 +30,7 @@ PartitionStates::PartitionStates(Database* database, uint32_t partitions, size_t
 PartitionStates::~PartitionStates() = default;
 
 absl::Status PartitionStates::Load() {
+  if (absl::Status status = payloads_->Load(); !status.ok()) return status;
   MutexLock lock(mutex_);
   for (session::PartitionId partition = 0; partition < applied_.size(); ++partition) {
     if (absl::Status status = LoadPartition(partition); !status.ok()) return status;
@@ -49,6 +53,7 @@ absl::Status PartitionStates::LoadPartition(session::PartitionId partition) {
     }
     applied_[partition] = {position.sequence(), position.chain()};
   }
+  if (absl::Status loaded = payload_uses_->Load(partition); !loaded.ok()) return loaded;
   return LoadNumbers(partition);
 }
 
@@ -90,6 +95,7 @@ void PartitionStates::Forget(session::PartitionId partition) {
   MutexLock lock(mutex_);
   rows_->Forget(partition);
   bodies_->Forget(partition);
+  payload_uses_->Forget(partition);
   sweeper_->Forget(partition);
   applied_[partition] = {};
   moved_[partition] = false;
@@ -109,6 +115,7 @@ void PartitionStates::Checkpoint(rocksdb::WriteBatch* batch) {
   MutexLock lock(mutex_);
   rows_->Write(batch);
   bodies_->Write(batch);
+  payload_uses_->Write(batch);
   v1::AppliedPosition position;
   for (session::PartitionId partition = 0; partition < applied_.size(); ++partition) {
     if (!moved_[partition]) continue;
@@ -147,7 +154,8 @@ absl::Status PartitionStates::ReadPage(const session::QueueRead& request,
   }
   if (!cached) found = SessionRows::ReadLive(database_, request.key, snapshot, &row);
   if (!found) row.queue = {};
-  const absl::Status status = ReadQueuePage(database_, snapshot, row.queue, request, page);
+  const absl::Status status =
+      ReadQueuePage(database_, *payloads_, snapshot, row.queue, request, page);
   database_->db()->ReleaseSnapshot(snapshot);
   return status;
 }

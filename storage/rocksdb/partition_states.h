@@ -52,6 +52,8 @@ namespace skein::storage {
 
 class Database;
 class BodyUses;
+class PayloadStore;
+class PayloadUses;
 class SessionRows;
 class Sweeper;
 struct CachedRow;
@@ -74,6 +76,7 @@ class PartitionStates {
   absl::Status Load();
 
   Position applied(session::PartitionId partition) const;
+  PayloadStore* payloads() const { return payloads_.get(); }
 
   // The partition's keys are about to be replaced; and have been, by those that a database had
   // after the frame `at`.
@@ -118,6 +121,8 @@ class PartitionStates {
   mutable Mutex mutex_;
   const std::unique_ptr<SessionRows> rows_ ABSL_PT_GUARDED_BY(mutex_);
   const std::unique_ptr<BodyUses> bodies_ ABSL_PT_GUARDED_BY(mutex_);
+  const std::unique_ptr<PayloadStore> payloads_;
+  const std::unique_ptr<PayloadUses> payload_uses_ ABSL_PT_GUARDED_BY(mutex_);
   const std::unique_ptr<Sweeper> sweeper_ ABSL_PT_GUARDED_BY(mutex_);
   std::vector<Position> applied_ ABSL_GUARDED_BY(mutex_);
   std::vector<bool> moved_ ABSL_GUARDED_BY(mutex_);  // applied_ changed since the last checkpoint

@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <climits>
 #include <memory>
+#include <optional>
 #include <utility>
 #include <vector>
 
@@ -14,6 +15,7 @@
 #include "storage/rocksdb/database.h"
 #include "storage/rocksdb/keys.h"
 #include "storage/rocksdb/parse_proto.h"
+#include "storage/rocksdb/payload_store.h"
 
 namespace skein::storage {
 namespace {
@@ -23,9 +25,9 @@ constexpr uint64_t kMaxSkip = 16;
 
 class PageReader {
  public:
-  PageReader(Database* database, const rocksdb::Snapshot* snapshot, const QueueOutline& queue,
-             const session::QueueRead& request, session::QueuePage* page)
-      : database_(database), queue_(queue), request_(request), page_(page) {
+  PageReader(Database* database, const PayloadStore& payloads, const rocksdb::Snapshot* snapshot,
+             const QueueOutline& queue, const session::QueueRead& request, session::QueuePage* page)
+      : database_(database), payloads_(payloads), queue_(queue), request_(request), page_(page) {
     options_.snapshot = snapshot;
   }
 
@@ -35,6 +37,10 @@ class PageReader {
   absl::Status ReadEntries();
   absl::Status AddEntry(uint64_t sequence, const rocksdb::Slice& value);
   absl::Status ReadBodies();
+  // Before cluster version 2 a large payload is stored with its message.
+  mqtt::MessagePtr Decode(const v1::Message& message) const {
+    return database_->payload_cache()->Share(DecodeMessage(message));
+  }
   // Those of one queue are mostly of one group.
   const routing::ShareRef& ShareOf(std::string_view text) {
     if (share_.text() != text) share_ = routing::ShareRef(text);
@@ -46,6 +52,7 @@ class PageReader {
   }
 
   Database* const database_;
+  const PayloadStore& payloads_;
   const QueueOutline& queue_;
   const session::QueueRead& request_;
   session::QueuePage* const page_;
@@ -115,8 +122,13 @@ absl::Status PageReader::AddEntry(uint64_t sequence, const rocksdb::Slice& value
   if (entry.released) return absl::OkStatus();
   if (enqueued_.body() != 0) {
     shared_.emplace_back(enqueued_.body(), page_->entries.size() - 1);
+  } else if (!enqueued_.has_payload()) {
+    entry.message = Decode(enqueued_.message());
   } else {
-    entry.message = DecodeMessage(enqueued_.message());
+    const std::optional<PayloadId> id = DecodePayloadId(enqueued_.payload());
+    LargePayloadPtr payload = id ? payloads_.Read(*id, options_.snapshot) : nullptr;
+    if (payload == nullptr) return absl::DataLossError("a large payload is missing or damaged");
+    entry.message = DecodeHead(enqueued_.message(), std::move(payload));
   }
   return absl::OkStatus();
 }
@@ -151,7 +163,7 @@ absl::Status PageReader::ReadBodies() {
       return absl::DataLossError("a message body is missing or damaged: " +
                                  statuses[at].ToString());
     }
-    entry.message = DecodeMessage(body);
+    entry.message = Decode(body);
     ++at;
   }
   return absl::OkStatus();
@@ -159,10 +171,10 @@ absl::Status PageReader::ReadBodies() {
 
 }  // namespace
 
-absl::Status ReadQueuePage(Database* database, const rocksdb::Snapshot* snapshot,
-                           const QueueOutline& queue, const session::QueueRead& request,
-                           session::QueuePage* page) {
-  return PageReader(database, snapshot, queue, request, page).Read();
+absl::Status ReadQueuePage(Database* database, const PayloadStore& payloads,
+                           const rocksdb::Snapshot* snapshot, const QueueOutline& queue,
+                           const session::QueueRead& request, session::QueuePage* page) {
+  return PageReader(database, payloads, snapshot, queue, request, page).Read();
 }
 
 }  // namespace skein::storage

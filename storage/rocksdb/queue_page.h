@@ -16,11 +16,12 @@ class Snapshot;
 namespace skein::storage {
 
 class Database;
+class PayloadStore;
 
 // `queue` says what is queued and what was sent, as of the snapshot or a little earlier. Fills
 // entries, next and end of *page.
-absl::Status ReadQueuePage(Database* database, const rocksdb::Snapshot* snapshot,
-                           const QueueOutline& queue, const session::QueueRead& request,
-                           session::QueuePage* page);
+absl::Status ReadQueuePage(Database* database, const PayloadStore& payloads,
+                           const rocksdb::Snapshot* snapshot, const QueueOutline& queue,
+                           const session::QueueRead& request, session::QueuePage* page);
 
 }  // namespace skein::storage

@@ -18,6 +18,7 @@
 #include "storage/rocksdb/kept_note.h"
 #include "storage/rocksdb/keys.h"
 #include "storage/rocksdb/partition_states.h"
+#include "storage/rocksdb/payload_store.h"
 #include "storage/rocksdb/shared_logs.h"
 
 namespace skein::storage {
@@ -102,6 +103,7 @@ class Replay {
     found.end = {applied.sequence, applied.chain, {}};
     for (replication::LogFrame& frame : waiting) {
       found.end.tail.push_back(frame.chain);
+      frame.payloads = replication::Bundle(states_->payloads()->HoldAllOf(*frame.bytes));
       found.tail.push_back(std::move(frame));
     }
     shared_->SetFound(std::move(found), partition);

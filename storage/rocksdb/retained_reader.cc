@@ -103,7 +103,7 @@ State Merge::Walk(rocksdb::Iterator* stored, const RetainedScan& scan) {
     } else {
       mqtt::MessagePtr message = DecodeRetained(key, stored->value().ToStringView());
       database_.CheckRow(static_cast<bool>(message), "a retained message");
-      if (!message->payload().empty()) Take(std::move(message));
+      if (!message->payload().empty()) Take(database_.payload_cache()->Share(std::move(message)));
     }
     chunk_.position = KeyAfter(key);
     if (Full()) return State::kMore;

@@ -1,8 +1,9 @@
-// Sessions and subscriptions in one pass of two iterators.
+// Sessions, subscriptions and large payloads in one pass of three iterators.
 #include "storage/rocksdb/session_page.h"
 
 #include <algorithm>
 #include <memory>
+#include <optional>
 #include <string>
 
 #include <rocksdb/db.h>
@@ -11,6 +12,8 @@
 #include "storage/rocksdb/database.h"
 #include "storage/rocksdb/keys.h"
 #include "storage/rocksdb/parse_proto.h"
+#include "storage/rocksdb/payload_uses.h"
+#include "storage/rocksdb/prefix_scan.h"
 #include "storage/rocksdb/session_row.h"
 
 namespace skein::storage {
@@ -22,44 +25,34 @@ class KindScan {
   KindScan(Database* database, const rocksdb::Snapshot* snapshot, StateKind kind,
            const session::SessionRead& request)
       : database_(*database),
-        end_(PrefixEnd(StateKey(request.partition, kind).view())),
-        bound_(end_) {
-    rocksdb::ReadOptions options;
-    options.snapshot = snapshot;
-    options.iterate_upper_bound = &bound_;
-    options.fill_cache = false;
-    iterator_.reset(database->db()->NewIterator(options, database->family(Family::kState)));
-    iterator_->Seek(AsSlice(StateKey(request.partition, kind, request.from)));
+        scan_(database, Family::kState, StateKey(request.partition, kind).view(), snapshot,
+              StateKey(request.partition, kind, request.from).view()) {
     Take();
   }
 
-  bool valid() const { return valid_; }
+  bool valid() const { return scan_.valid(); }
+  std::string_view key() const { return scan_.key(); }
   uint64_t number() const { return key_.number; }
   std::string_view rest() const { return key_.rest; }
-  std::string_view value() const { return iterator_->value().ToStringView(); }
+  std::string_view value() const { return scan_.value(); }
 
   void Next() {
-    iterator_->Next();
+    scan_.Next();
     Take();
   }
 
  private:
   void Take() {
-    // The iterator of OverlayDb may go one key beyond its bound.
-    valid_ = iterator_->Valid() && iterator_->key().compare(bound_) < 0;
-    database_.CheckRead(iterator_->status(), "reading the sessions");
-    if (!valid_) return;
-    const auto key = ParseStateKey(iterator_->key().ToStringView());
+    database_.CheckRead(scan_.status(), "reading the sessions");
+    if (!valid()) return;
+    const auto key = ParseStateKey(scan_.key());
     database_.CheckRow(key.has_value(), "a key of the state family");
     key_ = *key;
   }
 
   const Database& database_;
-  const std::string end_;
-  const rocksdb::Slice bound_;
-  std::unique_ptr<rocksdb::Iterator> iterator_;
+  PrefixScan scan_;
   NumberedKey key_;
-  bool valid_ = false;
 };
 
 // Moves *subscriptions behind those of the session.
@@ -76,6 +69,18 @@ void ReadSubscriptions(const Database& database, uint64_t number, KindScan* subs
     options.retain_handling = static_cast<uint8_t>(subscribed.retain_handling());
     options.identifier = subscribed.identifier();
     image->subscriptions.emplace_back(subscriptions->rest(), options);
+  }
+}
+
+// The same for the uses of large payloads.
+void ReadPayloads(const Database& database, uint64_t number, const QueueOutline& queue,
+                  KindScan* uses, session::SessionImage* image) {
+  for (; uses->valid() && uses->number() <= number; uses->Next()) {
+    const std::optional<PayloadUse> use = ParsePayloadUseKey(uses->key());
+    const std::optional<PayloadId> id = ParsePayloadUse(uses->value());
+    database.CheckRow(use && id, "the use of a large payload");
+    if (use->session == number && queue.Queued(use->sequence))
+      image->payloads.push_back({use->sequence, id->prefix(), id->size});
   }
 }
 
@@ -106,6 +111,7 @@ session::SessionPage ReadSessionPage(Database* database, const rocksdb::Snapshot
   page.next = request.from;
   KindScan sessions(database, snapshot, StateKind::kSession, request);
   KindScan subscriptions(database, snapshot, StateKind::kSubscription, request);
+  KindScan payloads(database, snapshot, StateKind::kPayloadUse, request);
   SessionRow row;
   for (; sessions.valid() && page.sessions.size() < request.max_sessions; sessions.Next()) {
     database->CheckRow(DecodeRow(sessions.value(), &row), "a session");
@@ -113,6 +119,7 @@ session::SessionPage ReadSessionPage(Database* database, const rocksdb::Snapshot
     image.key = {request.partition, sessions.number()};
     RowToImage(row, &image);
     ReadSubscriptions(*database, sessions.number(), &subscriptions, &image);
+    ReadPayloads(*database, sessions.number(), row.queue, &payloads, &image);
     page.next = sessions.number() + 1;
   }
   page.end = !sessions.valid();

@@ -2,8 +2,10 @@
 
 #include "broker/base/check.h"
 #include "storage/rocksdb/committer.h"
+#include "storage/rocksdb/database.h"
 #include "storage/rocksdb/disk_space.h"
 #include "storage/rocksdb/partition_copy.h"
+#include "storage/rocksdb/payload_store.h"
 #include "storage/rocksdb/shard_link.h"
 #include "storage/rocksdb/shared_logs.h"
 #include "storage/rocksdb/state_reader.h"
@@ -44,7 +46,11 @@ session::Lsn RocksSessionStore::durable() const {
 }
 
 bool RocksSessionStore::full() const {
-  return parts_.disk != nullptr && parts_.disk->full();
+  return parts_.database->disk()->full();
+}
+
+bool RocksSessionStore::shares_payloads() const {
+  return parts_.database->format() >= kLargePayloadVersion;
 }
 
 void RocksSessionStore::ReadQueue(const session::QueueRead& request) {
@@ -116,6 +122,35 @@ void RocksSessionStore::TakeState(std::vector<replication::StatePart>* parts) {
 
 session::Lsn RocksSessionStore::WriteState(const replication::StatePart& part) {
   return Add(part);
+}
+
+// --- large payloads of such logs ---
+
+replication::PayloadHolds RocksSessionStore::Hold(const replication::LogFrame& frame) {
+  return parts_.payloads->HoldAllOf(*frame.bytes);
+}
+
+replication::PayloadHolds RocksSessionStore::Hold(const replication::StatePart& part) {
+  replication::PayloadHolds holds;
+  for (const PayloadId& id : PayloadsOf(part))
+    holds.push_back(parts_.payloads->Hold(id));
+  return holds;
+}
+
+std::shared_ptr<const void> RocksSessionStore::HoldAll(session::PartitionId partition) {
+  return parts_.payloads->HoldReleased(partition);
+}
+
+session::Lsn RocksSessionStore::Store(LargePayloadPtr payload) {
+  return Add(std::move(payload));
+}
+
+void RocksSessionStore::Read(const replication::PayloadRead& request) {
+  parts_.reader->Ask(parts_.shard, request);
+}
+
+void RocksSessionStore::TakeRead(std::vector<replication::PayloadRead>* answers) {
+  parts_.link->payloads.Take(answers);
 }
 
 }  // namespace skein::storage

@@ -1,31 +1,36 @@
 // A shard's end of the store on disk.
 //
-// Purpose: the ports broker/session/store.h and broker/replication/logs.h over the committer and
-// the reader. Thread: confined to its shard. Life: made by Store, which outlives it. What was not
-// committed when it goes is forgotten, as after a crash.
+// Purpose: the ports broker/session/store.h, broker/replication/logs.h and payloads.h over the
+// committer and the reader. Thread: confined to its shard. Life: made by Store, which outlives it.
+// What was not committed when it goes is forgotten, as after a crash.
 #pragma once
 
 #include <vector>
 
 #include "broker/base/types.h"
+#include "broker/replication/payloads.h"
 #include "broker/session/store.h"
 #include "storage/rocksdb/staged_record.h"
 
 namespace skein::storage {
 
 class Committer;
-class DiskSpace;
+class Database;
+class PayloadStore;
 class ShardLink;
 class SharedLogs;
 class StateReader;
 
-class RocksSessionStore final : public session::SessionStore, public replication::Logs {
+class RocksSessionStore final : public session::SessionStore,
+                                public replication::Logs,
+                                public replication::Payloads {
  public:
   // What it is part of.
   struct Parts {
     Committer* committer = nullptr;
     StateReader* reader = nullptr;
-    const DiskSpace* disk = nullptr;  // null: never full
+    const Database* database = nullptr;
+    PayloadStore* payloads = nullptr;
     ShardLink* link = nullptr;
     SharedLogs* shared = nullptr;
     uint32_t partitions = 0;
@@ -39,6 +44,7 @@ class RocksSessionStore final : public session::SessionStore, public replication
   void Commit() override;
   session::Lsn durable() const override;
   bool full() const override;
+  bool shares_payloads() const override;
   void ReadQueue(const session::QueueRead& request) override;
   void TakePages(std::vector<session::QueuePage>* pages) override;
   void ReadSessions(const session::SessionRead& request) override;
@@ -55,6 +61,14 @@ class RocksSessionStore final : public session::SessionStore, public replication
   void ReadState(const replication::StateRead& request) override;
   void TakeState(std::vector<replication::StatePart>* parts) override;
   session::Lsn WriteState(const replication::StatePart& part) override;
+  replication::Payloads* payloads() override { return this; }
+
+  replication::PayloadHolds Hold(const replication::LogFrame& frame) override;
+  replication::PayloadHolds Hold(const replication::StatePart& part) override;
+  std::shared_ptr<const void> HoldAll(session::PartitionId partition) override;
+  session::Lsn Store(LargePayloadPtr payload) override;
+  void Read(const replication::PayloadRead& request) override;
+  void TakeRead(std::vector<replication::PayloadRead>* answers) override;
 
  private:
   session::Lsn Add(LogChange change);

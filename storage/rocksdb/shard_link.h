@@ -14,6 +14,7 @@
 #include "absl/base/thread_annotations.h"
 #include "broker/base/mutex.h"
 #include "broker/replication/logs.h"
+#include "broker/replication/payloads.h"
 #include "broker/session/store.h"
 
 namespace skein::storage {
@@ -72,6 +73,7 @@ class ShardLink {
   PageBox<session::SessionPage> session_pages;
   PageBox<replication::Written> written;
   PageBox<replication::StatePart> state_parts;
+  PageBox<replication::PayloadRead> payloads;
 
  private:
   alignas(64) std::atomic<session::Lsn> durable_{0};

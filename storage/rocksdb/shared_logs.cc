@@ -18,8 +18,7 @@ SharedLogs::SharedLogs(uint32_t partitions)
 }
 
 void SharedLogs::SetFound(replication::FoundLog found, session::PartitionId partition) {
-  for (const replication::LogFrame& frame : found.tail)
-    waiting_[partition].push_back({{frame.sequence, frame.chain}, frame.bytes});
+  waiting_[partition].assign(found.tail.begin(), found.tail.end());
   if (!found.tail.empty()) SetComplete(partition, found.end.complete);
   found_[partition] = std::move(found);
 }
@@ -34,14 +33,9 @@ PartitionStates::Position SharedLogs::end(session::PartitionId partition) const 
   return {found.tail.back().sequence, found.tail.back().chain};
 }
 
-void SharedLogs::Add(session::PartitionId partition, const PartitionStates::Position& at,
-                     std::shared_ptr<const std::string> value) {
-  waiting_[partition].push_back({at, std::move(value)});
-}
-
 void SharedLogs::Cut(session::PartitionId partition, uint64_t from) {
-  std::deque<Frame>& frames = waiting_[partition];
-  while (!frames.empty() && frames.back().at.sequence >= from)
+  std::deque<replication::LogFrame>& frames = waiting_[partition];
+  while (!frames.empty() && frames.back().sequence >= from)
     frames.pop_back();
 }
 
@@ -49,16 +43,16 @@ void SharedLogs::Apply(PartitionStates* states, Checkpointer* checkpointer,
                        rocksdb::WriteBatch* batch) {
   google::protobuf::Arena arena;
   for (session::PartitionId partition = 0; partition < waiting_.size(); ++partition) {
-    std::deque<Frame>& frames = waiting_[partition];
+    std::deque<replication::LogFrame>& frames = waiting_[partition];
     if (frames.empty()) continue;
     const uint64_t complete = this->complete(partition);
-    for (; !frames.empty() && frames.front().at.sequence <= complete; frames.pop_front()) {
-      const Frame& next = frames.front();
+    for (; !frames.empty() && frames.front().sequence <= complete; frames.pop_front()) {
+      const replication::LogFrame& next = frames.front();
       auto* const frame = google::protobuf::Arena::CreateMessage<v1::Frame>(&arena);
-      const std::string_view records = ReopenFrame(*next.value).serialized;
+      const std::string_view records = ReopenFrame(*next.bytes).serialized;
       SKEIN_CHECK(frame->ParseFromArray(records.data(), static_cast<int>(records.size())));
-      states->Apply(partition, next.at, *frame, batch);
-      checkpointer->Applied(partition, next.at.sequence, next.value->size());
+      states->Apply(partition, {next.sequence, next.chain}, *frame, batch);
+      checkpointer->Applied(partition, next.sequence, next.bytes->size());
     }
   }
 }

@@ -45,21 +45,15 @@ class SharedLogs {
   }
 
   // A frame that is being written.
-  void Add(session::PartitionId partition, const PartitionStates::Position& at,
-           std::shared_ptr<const std::string> value);
+  void Add(const replication::LogFrame& frame) { waiting_[frame.partition].push_back(frame); }
   // The frames from this one on are cut.
   void Cut(session::PartitionId partition, uint64_t from);
   // Applies what is complete by now.
   void Apply(PartitionStates* states, Checkpointer* checkpointer, rocksdb::WriteBatch* batch);
 
  private:
-  struct Frame {
-    PartitionStates::Position at;
-    std::shared_ptr<const std::string> value;
-  };
-
   std::vector<std::atomic<uint64_t>> complete_;
-  std::vector<std::deque<Frame>> waiting_;
+  std::vector<std::deque<replication::LogFrame>> waiting_;
   std::vector<replication::FoundLog> found_;
 };
 

@@ -10,6 +10,7 @@
 #include <variant>
 #include <vector>
 
+#include "broker/base/large_payload.h"
 #include "broker/replication/logs.h"
 #include "broker/session/store.h"
 
@@ -37,7 +38,8 @@ struct KeptNote {
   session::PartitionId partition = 0;
   replication::Kept kept;
 };
-using LogChange = std::variant<KeptNote, replication::LogFrame, replication::StatePart>;
+using LogChange =
+    std::variant<KeptNote, replication::LogFrame, replication::StatePart, LargePayloadPtr>;
 
 struct StagedEnqueued {
   uint64_t sequence = 0;

@@ -11,6 +11,7 @@
 #include "storage/rocksdb/fatal.h"
 #include "storage/rocksdb/partition_copy.h"
 #include "storage/rocksdb/partition_states.h"
+#include "storage/rocksdb/payload_store.h"
 #include "storage/rocksdb/session_page.h"
 #include "storage/rocksdb/shard_link.h"
 #include "storage/rocksdb/store_stats.h"
@@ -45,6 +46,14 @@ void StateReader::Ask(ShardId shard, const session::QueueRead& request) {
     (request.after == 0 ? asked_[shard].old_queues : asked_[shard].queues).push_back(request);
   }
   waiting_.fetch_add(1);
+  signal_.Raise();
+}
+
+void StateReader::Ask(ShardId shard, const replication::PayloadRead& request) {
+  {
+    MutexLock lock(mutex_);
+    asked_[shard].payloads.push_back(request);
+  }
   signal_.Raise();
 }
 
@@ -125,10 +134,16 @@ void StateReader::Run() {
 bool StateReader::ServeSome() {
   bool any = false;
   for (size_t shard = 0; shard < parts_.links->size() && !stop_.load(); ++shard) {
-    const Asked ready = TakeReady(shard);
-    if (ready.queues.empty() && ready.sessions.empty() && ready.states.empty()) continue;
+    Asked ready = TakeReady(shard);
+    if (ready.queues.empty() && ready.sessions.empty() && ready.states.empty() &&
+        ready.payloads.empty())
+      continue;
     any = true;
     ShardLink* const link = (*parts_.links)[shard].get();
+    for (replication::PayloadRead& read : ready.payloads) {
+      read.payload = parts_.states->payloads()->Read(read.id, nullptr);
+      link->payloads.Put(std::move(read));
+    }
     for (const session::QueueRead& request : ready.queues)
       Serve(request, link);
     for (const auto& asked : ready.sessions)
@@ -152,6 +167,7 @@ StateReader::Asked StateReader::TakeReady(size_t shard) {
       from->pop_front();
     }
   }
+  ready.payloads.swap(asked.payloads);
   TakeFirst(&asked.sessions, &ready.sessions);
   TakeFirst(&asked.states, &ready.states);
   if (!ready.states.empty()) asked.copied = ready.states.back().snapshot;

@@ -21,6 +21,7 @@
 #include "broker/base/mutex.h"
 #include "broker/base/types.h"
 #include "broker/replication/logs.h"
+#include "broker/replication/payloads.h"
 #include "broker/session/store.h"
 #include "storage/rocksdb/signal.h"
 
@@ -53,6 +54,7 @@ class StateReader {
   void Stop();
 
   void Ask(ShardId shard, const session::QueueRead& request);
+  void Ask(ShardId shard, const replication::PayloadRead& request);
   // The committer has to be woken for it.
   void Ask(ShardId shard, const session::SessionRead& request);
 
@@ -80,6 +82,7 @@ class StateReader {
     std::deque<session::QueueRead> old_queues;
     std::deque<AtOnce<session::SessionRead>> sessions;
     std::deque<AtOnce<replication::StateRead>> states;
+    std::vector<replication::PayloadRead> payloads;
     Snapshot copied;  // of the state that is read part by part
   };
 

@@ -104,7 +104,8 @@ std::unique_ptr<session::SessionStore> Store::MakeSessionStore(ShardId shard,
   RocksSessionStore::Parts parts;
   parts.committer = committer_.get();
   parts.reader = reader_.get();
-  parts.disk = database_->disk();
+  parts.database = database_.get();
+  parts.payloads = states_->payloads();
   parts.link = links_[shard].get();
   parts.shared = shared_.get();
   parts.partitions = database_->partitions();

@@ -53,8 +53,10 @@ VerifyReport VerifyOnce(const std::string& data_dir) {
     report.Problem(std::string(database.status().message()));
     return report;
   }
+  PayloadVerifier payloads(database->get(), &report);
   for (session::PartitionId partition = 0; partition < (*database)->partitions(); ++partition)
-    PartitionVerifier(database->get(), partition, &report).Run();
+    PartitionVerifier(database->get(), partition, &payloads, &report).Run();
+  payloads.Run();
   VerifyRetained(database->get(), &report);
   return report;
 }

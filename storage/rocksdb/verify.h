@@ -21,6 +21,8 @@ struct VerifyReport {
   uint64_t subscriptions = 0;
   uint64_t queue_entries = 0;
   uint64_t bodies = 0;
+  uint64_t large_payloads = 0;
+  uint64_t large_payload_bytes = 0;
   uint64_t retained = 0;
   // What is not wrong, but may be worth knowing.
   std::vector<std::string> notes;

@@ -12,8 +12,10 @@
 #include "skein/storage/v1/record.pb.h"
 #include "skein/storage/v1/state.pb.h"
 #include "storage/log/frame.h"
+#include "storage/log/message_codec.h"
 #include "storage/rocksdb/keys.h"
 #include "storage/rocksdb/parse_proto.h"
+#include "storage/rocksdb/payload_uses.h"
 
 namespace skein::storage {
 namespace {
@@ -102,6 +104,9 @@ void PartitionVerifier::CheckFrame(std::string_view key, std::string_view value)
   if (*sequence <= applied_) return;
   for (const v1::Record& record : frame.records())
     ahead_.insert(record.session());
+  for (const v1::PayloadId& named : frame.payloads()) {
+    if (const std::optional<PayloadId> id = DecodePayloadId(named)) payloads_.Need(*id);
+  }
 }
 
 void PartitionVerifier::CheckState(std::string_view key, std::string_view value) {
@@ -114,6 +119,8 @@ void PartitionVerifier::CheckState(std::string_view key, std::string_view value)
       return CheckSession(parsed->number, value);
     case StateKind::kGarbage:
       return CheckGarbage(parsed->number, value);
+    case StateKind::kPayloadUse:
+      return CheckPayloadUse(key, value);
     case StateKind::kSubscription: {
       ++report_.subscriptions;
       subscribers_.insert(parsed->number);
@@ -165,6 +172,30 @@ void PartitionVerifier::CheckEntry(std::string_view key, std::string_view value)
   }
   CheckPlace(*number, *sequence);
   if (entry.body() != 0) ++references_[entry.body()];
+  if (entry.has_payload()) CheckPayloadOf({*number, *sequence}, DecodePayloadId(entry.payload()));
+}
+
+void PartitionVerifier::CheckPayloadUse(std::string_view key, std::string_view value) {
+  const std::optional<PayloadUse> use = ParsePayloadUseKey(key);
+  const std::optional<PayloadId> id = ParsePayloadUse(value);
+  if (!use || !id) return Problem("the use of a large payload is damaged");
+  payload_uses_.emplace(*use, *id);
+  payloads_.Need(*id);
+}
+
+bool PartitionVerifier::IsQueued(const PayloadUse& entry) const {
+  const auto found = queues_.find(entry.session);
+  return found != queues_.end() && !found->second.ended &&
+         found->second.row.queue.Queued(entry.sequence);
+}
+
+void PartitionVerifier::CheckPayloadOf(const PayloadUse& entry,
+                                       const std::optional<PayloadId>& id) {
+  if (!IsQueued(entry)) return;
+  const auto use = payload_uses_.extract(entry);
+  if (!use.empty() && use.mapped() == id) return;
+  Problem(absl::StrCat("message ", entry.sequence, " of session ", entry.session,
+                       " does not hold its large payload"));
 }
 
 // Whether the session knows the entry.
@@ -212,6 +243,11 @@ void PartitionVerifier::CheckSums() {
   for (const uint64_t number : subscribers_) {
     if (!queues_.contains(number) && !ahead_.contains(number))
       Problem(absl::StrCat("subscriptions of session ", number, ", which is not there"));
+  }
+  for (const auto& [use, id] : payload_uses_) {
+    if (ahead_.contains(use.session)) continue;
+    Problem(absl::StrCat("message ", use.sequence, " of session ", use.session,
+                         " has left its queue, and still holds a large payload"));
   }
   for (const auto& [body, count] : references_) {
     if (Ahead(body)) continue;

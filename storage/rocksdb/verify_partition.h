@@ -7,6 +7,8 @@
 
 #include <cstdint>
 #include <functional>
+#include <map>
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -14,15 +16,18 @@
 #include "absl/container/flat_hash_set.h"
 #include "broker/session/store.h"
 #include "storage/rocksdb/database.h"
+#include "storage/rocksdb/keys.h"
 #include "storage/rocksdb/session_row.h"
 #include "storage/rocksdb/verify.h"
+#include "storage/rocksdb/verify_payloads.h"
 
 namespace skein::storage {
 
 class PartitionVerifier {
  public:
-  PartitionVerifier(Database* database, session::PartitionId partition, VerifyReport* report)
-      : database_(database), partition_(partition), report_(*report) {}
+  PartitionVerifier(Database* database, session::PartitionId partition, PayloadVerifier* payloads,
+                    VerifyReport* report)
+      : database_(database), partition_(partition), payloads_(*payloads), report_(*report) {}
 
   void Run();
 
@@ -45,6 +50,9 @@ class PartitionVerifier {
   void CheckGarbage(uint64_t number, std::string_view value);
   void CheckEntry(std::string_view key, std::string_view value);
   void CheckPlace(uint64_t number, uint64_t sequence);
+  void CheckPayloadUse(std::string_view key, std::string_view value);
+  void CheckPayloadOf(const PayloadUse& entry, const std::optional<PayloadId>& id);
+  bool IsQueued(const PayloadUse& entry) const;
   void CheckBody(std::string_view key, std::string_view value);
   void CheckSums();
 
@@ -53,6 +61,7 @@ class PartitionVerifier {
 
   Database* const database_;
   const session::PartitionId partition_;
+  PayloadVerifier& payloads_;
   VerifyReport& report_;
   uint64_t applied_ = 0;
   uint64_t applied_chain_ = 0;
@@ -64,6 +73,7 @@ class PartitionVerifier {
   absl::flat_hash_set<std::string> client_ids_;
   absl::flat_hash_map<uint64_t, uint64_t> uses_;        // of bodies, as counted
   absl::flat_hash_map<uint64_t, uint64_t> references_;  // of bodies, as found
+  std::map<PayloadUse, PayloadId> payload_uses_;        // that no queued message has accounted for
 };
 
 }  // namespace skein::storage

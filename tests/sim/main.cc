@@ -1,7 +1,7 @@
 // skein_sim: runs simulated clusters until one breaks a promise.
 //
 //   skein_sim [--seed N] [--runs N] [--seconds N] [--calm N] [--mutation N] [--presence] [--trace]
-//             [--route-stream]
+//             [--route-stream] [--payloads]
 //
 // --seed: of the first run, each later one has the next. --runs or --seconds say when to stop. Exit
 // code 1 when a promise was broken; the seed is printed, and the run can be repeated by it.
@@ -38,6 +38,10 @@ int main(int argc, char** argv) {
     const std::string option = argv[i];
     if (option == "--trace" || option == "--presence") {
       (option == "--trace" ? options.trace : options.presence) = true;
+      continue;
+    }
+    if (option == "--payloads") {
+      options.payloads = true;
       continue;
     }
     if (option == "--route-stream") {

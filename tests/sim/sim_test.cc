@@ -16,11 +16,13 @@ TEST_P(SimTest, KeepsItsPromises) {
     options.seed = GetParam() * 1'000 + run;
     options.presence = GetParam() % 4 == 0;
     options.route_stream = run % 2 == GetParam() / 4 % 2;
+    options.payloads = GetParam() % 3 == 0;
     World world(options);
     const std::vector<std::string> broken = world.Run();
     for (const std::string& text : broken)
       ADD_FAILURE() << "skein_sim --seed " << options.seed
                     << (options.route_stream ? " --route-stream" : "")
+                    << (options.payloads ? " --payloads" : "")
                     << (options.presence ? " --presence: " : ": ") << text;
     EXPECT_GT(world.books().acknowledged(), 0u);
     if (!broken.empty()) return;

@@ -36,6 +36,7 @@ shard::NodeOptions Options(const WorldOptions& world) {
   shard::NodeOptions options;
   options.presence = world.presence;
   options.route_stream = world.route_stream;
+  options.payloads = world.payloads;
   options.order_bug = OrderBugOf(world.mutation);
   options.nodes = kNodes;
   options.shards = kShards;

@@ -60,6 +60,7 @@ struct WorldOptions {
   // Routes and mail overtake each other between nodes; without faults, Requests are judged. Else
   // routes are mail, and each pair of shards has its own pace.
   bool route_stream = false;
+  bool payloads = false;  // copies have to fetch large payloads before they store a frame
   Mutation mutation = Mutation::kNone;
   bool trace = false;  // tell what happens on stdout
 };

@@ -232,6 +232,13 @@ TEST(LettersTest, OfAStatesEndTheReceiverKnowsOnlyWhetherItIsThere) {
   EXPECT_TRUE(Cross(std::move(sent)).part.next.empty());
 }
 
+TEST(LettersTest, LargePayloads) {
+  const auto payload = std::make_shared<const LargePayload>(std::string(20'000, 'p'));
+  EXPECT_EQ(Cross(shard::PayloadWanted{payload->id()}).id, payload->id());
+  EXPECT_EQ(Cross(shard::PayloadSent{payload->id(), payload}).payload->bytes(), payload->bytes());
+  EXPECT_EQ(Cross(shard::PayloadSent{payload->id(), nullptr}).payload, nullptr);
+}
+
 TEST(LettersTest, Relays) {
   shard::RelayOpen open;
   open.relay = 9;
@@ -380,6 +387,13 @@ TEST(BadRecordTest, GroupsAndPartitions) {
   EXPECT_EQ(Judge(RecordOf(shard::CopyAnswer{200, {}, 1, {}}), &got, 128), Decoded::kBad);
   const auto unheard = static_cast<shard::CopyAnswer::Kind>(3);
   EXPECT_EQ(Judge(RecordOf(shard::CopyAnswer{1, unheard, 1, {}}), &got), Decoded::kBad);
+}
+
+TEST(BadRecordTest, APayloadWithAnotherName) {
+  const auto payload = std::make_shared<const LargePayload>(std::string(20'000, 'p'));
+  const LargePayload other(std::string(20'000, 'o'));
+  Mail got;
+  EXPECT_EQ(Judge(RecordOf(shard::PayloadSent{other.id(), payload}), &got), Decoded::kBad);
 }
 
 // Cut anywhere, with a byte too many, or with another value in any byte: nothing may be read beyond

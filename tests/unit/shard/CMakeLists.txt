@@ -17,6 +17,7 @@ skein_test(shard_test
     failover_test.cc
     fanout_test.cc
     inbox_test.cc
+    large_payloads_test.cc
     listeners_test.cc
     memory_test.cc
     move_test.cc

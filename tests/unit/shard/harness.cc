@@ -87,7 +87,7 @@ Node::Node(const NodeOptions& options) : options_(options) {
   queues_.resize(options_.nodes);
   decided_.resize(options_.nodes);
   for (ShardId index = 0; index < shards(); ++index)
-    stores_.push_back(std::make_unique<JournalStore>());
+    stores_.push_back(std::make_unique<JournalStore>(options_.payloads));
   Start();
 }
 

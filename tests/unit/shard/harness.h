@@ -48,6 +48,7 @@ struct NodeOptions {
   // Between nodes, routes travel apart from mail; see Node::streamed(). Else they are mail.
   bool route_stream = false;
   OrderBug order_bug = OrderBug::kNone;
+  bool payloads = false;  // frames and snapshots name some, see JournalPayloads
 };
 
 // Answers as the script in user name and data says.

@@ -23,8 +23,13 @@ JournalStore::Names& JournalStore::NamesOfAll() {
   return names;
 }
 
-JournalStore::JournalStore() {
+JournalStore::JournalStore(bool names_payloads) {
   ++NamesOfAll().stores;
+  if (!names_payloads) return;
+  payloads_ = std::make_unique<JournalPayloads>([this] {
+    open_.push_back(nullptr);
+    return ++last_;
+  });
 }
 
 JournalStore::~JournalStore() {
@@ -100,6 +105,7 @@ void JournalStore::Write(PartitionId partition, Records records, replication::Wr
   const Frame frame{chain, complete == complete_.end() ? sequence : complete->second,
                     std::make_shared<const Records>(std::move(records))};
   names.frames.push_back(frame);
+  if (payloads_ != nullptr) payloads_->Made(NameOf(name));
   OnDisk([partition, frame](Disk* disk) { (*disk)[partition].frames.push_back(frame); });
   written->frames.push_back(
       {partition, sequence, chain, before, std::make_shared<const std::string>(NameOf(name))});
@@ -121,6 +127,7 @@ void JournalStore::MakeDurable(const std::vector<JournalStore*>& stores) {
 
 void JournalStore::Crash() {
   if (lies_) disk_ = safe_;
+  if (payloads_ != nullptr) payloads_->Crash();
   writes_.clear();
   open_.clear();
   written_.clear();
@@ -138,6 +145,7 @@ void JournalStore::Crash() {
 }
 
 void JournalStore::Lose() {
+  if (payloads_ != nullptr) payloads_->Lose();
   disk_.clear();
   Crash();
 }
@@ -230,6 +238,7 @@ bool JournalStore::Fits(const LogFrame& frame) const {
 Lsn JournalStore::Append(const LogFrame& frame) {
   uint64_t name = 0;
   SKEIN_CHECK(NumberIn(*frame.bytes, NamesOfAll().frames.size(), &name));
+  SKEIN_CHECK(payloads_ == nullptr || payloads_->HasAllOf(*frame.bytes));
   open_.push_back(nullptr);
   ++last_;
   ends_[frame.partition] = {frame.sequence, frame.chain};
@@ -261,6 +270,7 @@ void JournalStore::TakeState(std::vector<replication::StatePart>* parts) {
     } else {
       const State& state = Apply(part.partition);
       part.bytes = NameOf(NamesOfAll().states.size());
+      if (payloads_ != nullptr) payloads_->Made(part.bytes);
       NamesOfAll().states.push_back(std::make_shared<const State>(state));
       part.sequence = states_[part.partition].first;
       part.chain = disk_[part.partition].ChainAt(part.sequence);
@@ -270,6 +280,7 @@ void JournalStore::TakeState(std::vector<replication::StatePart>* parts) {
 }
 
 Lsn JournalStore::WriteState(const replication::StatePart& part) {
+  SKEIN_CHECK(payloads_ == nullptr || payloads_->HasAllOf(part.bytes));
   open_.push_back(nullptr);
   ++last_;
   const PartitionId partition = part.partition;

@@ -18,18 +18,21 @@
 #include "broker/replication/logs.h"
 #include "broker/session/store.h"
 #include "storage/memory/session_store.h"
+#include "tests/unit/shard/journal_payloads.h"
 
 namespace skein::shard {
 
 class JournalStore final : public session::SessionStore, public replication::Logs {
  public:
-  JournalStore();
+  // names_payloads: see JournalPayloads.
+  explicit JournalStore(bool names_payloads = false);
   ~JournalStore() override;
 
   session::Lsn Append(const session::SessionKey& key, const session::RecordBody& body) override;
   session::Lsn AppendRetained(const mqtt::MessagePtr& message) override;
   bool Cancel(session::Lsn lsn) override;
   bool full() const override { return full_; }
+  bool shares_payloads() const override { return true; }
   void ReadQueue(const session::QueueRead& request) override { queue_reads_.push_back(request); }
   void TakePages(std::vector<session::QueuePage>* pages) override;
   void ReadSessions(const session::SessionRead& request) override {
@@ -40,6 +43,7 @@ class JournalStore final : public session::SessionStore, public replication::Log
   session::Lsn durable() const override { return durable_; }
   replication::Logs* logs() override { return this; }
 
+  replication::Payloads* payloads() override { return payloads_.get(); }
   replication::FoundLog Find(session::PartitionId partition) override;
   void TakeWritten(std::vector<replication::Written>* written) override;
   void SetComplete(session::PartitionId partition, uint64_t sequence) override;
@@ -61,7 +65,7 @@ class JournalStore final : public session::SessionStore, public replication::Log
       return !reads.empty() && ShowsAll(reads.front().after);
     };
     return due(queue_reads_) || due(session_reads_) || due(state_reads_) || !written_.empty() ||
-           durable_ < last_;
+           durable_ < last_ || (payloads_ != nullptr && payloads_->busy());
   }
   // 0: the disk does not have that frame.
   uint64_t ChainOnDisk(session::PartitionId partition, uint64_t sequence) {
@@ -117,6 +121,7 @@ class JournalStore final : public session::SessionStore, public replication::Log
   State& Apply(session::PartitionId partition);
   bool ShowsAll(session::Lsn lsn) const { return lsn <= (shared_ ? applied_lsn_ : durable_); }
 
+  std::unique_ptr<JournalPayloads> payloads_;  // null: none are named
   Disk disk_;
   Disk safe_;  // as of before the last write; only if it lies
   std::deque<std::pair<session::Lsn, std::function<void(Disk*)>>> writes_;

@@ -64,7 +64,7 @@ TEST(Frame, ATruncatedValueIsSeen) {
 TEST(Frame, OfALaterFormatIsRefused) {
   std::string value;
   EncodeFrame(Example(7), 99, kAllComplete, &value);
-  value[0] = 3;
+  value[0] = kPayloadFrameFormat + 1;
   FrameView view;
   EXPECT_EQ(OpenFrame(value, 99, &view).code(), absl::StatusCode::kUnimplemented);
 }

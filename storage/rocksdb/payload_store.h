@@ -1,0 +1,86 @@
+// The large payloads on a node's disk, each once.
+//
+// Purpose: writes a payload in the commit of the first frame that names it, and deletes it in the
+// first checkpoint at which nothing holds it. No count is stored: queue entries (PayloadUses),
+// frames that are not applied yet and snapshots under way each have a replication::PayloadHold, and
+// a start makes the holds anew. So a payload that a crash or a cut frame has left over goes with
+// the next checkpoint. Owner: PartitionStates. Thread: Put() and DeleteUnheld() the committer's;
+// the rest any. Life: Load(), the holds of all logs, then the first DeleteUnheld(). Limits: about
+// 150 bytes of memory a payload. Errors: a failing read aborts the process.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string_view>
+#include <vector>
+
+#include "absl/base/thread_annotations.h"
+#include "absl/container/flat_hash_map.h"
+#include "absl/status/status.h"
+#include "broker/base/mutex.h"
+#include "broker/replication/payloads.h"
+
+namespace rocksdb {
+class Snapshot;
+class WriteBatch;
+}  // namespace rocksdb
+
+namespace skein::storage {
+
+class Database;
+
+class PayloadStore {
+ public:
+  explicit PayloadStore(Database* database) : database_(*database) {}
+
+  absl::Status Load();
+
+  // Also of a payload that is not stored, or not yet.
+  replication::PayloadHold Hold(const PayloadId& id);
+  // Of those that a frame names, by its value in the log.
+  replication::PayloadHolds HoldAllOf(std::string_view frame);
+  // See replication::Payloads::HoldAll().
+  std::shared_ptr<const void> HoldReleased(session::PartitionId partition);
+  // A queue of the partition lets go.
+  void Release(session::PartitionId partition, replication::PayloadHold hold);
+
+  // Appends the payload to a batch with a write-ahead log, unless it is stored. Returns the bytes
+  // that it has appended.
+  uint64_t Put(const replication::PayloadHold& hold, const LargePayloadPtr& payload,
+               rocksdb::WriteBatch* batch);
+
+  // Null: it is not stored. snapshot: null for the present state.
+  LargePayloadPtr Read(const PayloadId& id, const rocksdb::Snapshot* snapshot) const;
+
+  bool AnyUnheld() const;
+  // For a batch that has the rows of all applied frames, too.
+  void DeleteUnheld(rocksdb::WriteBatch* batch);
+  // True once when so much was deleted that giving back its room is worth a compaction.
+  bool TakeCompactionDue();
+
+ private:
+  struct Entry {
+    replication::PayloadHold hold;  // a new one is made only under the mutex
+    uint64_t number = 0;            // of its bytes; 0: it is not stored
+  };
+
+  Database& database_;
+  mutable Mutex mutex_;
+  absl::flat_hash_map<PayloadId, Entry> entries_ ABSL_GUARDED_BY(mutex_);
+  absl::flat_hash_map<session::PartitionId, std::weak_ptr<replication::PayloadHolds>> released_
+      ABSL_GUARDED_BY(mutex_);
+  // Ascending numbers keep the bytes in the order of their arrival, which spares compactions.
+  uint64_t last_number_ ABSL_GUARDED_BY(mutex_) = 0;
+  uint64_t stored_bytes_ ABSL_GUARDED_BY(mutex_) = 0;
+  uint64_t deleted_bytes_ ABSL_GUARDED_BY(mutex_) = 0;  // since the last compaction
+};
+
+// What a key of StateKind::kPayload and its value say. Nothing: they are damaged.
+struct PlacedPayload {
+  PayloadId id;
+  uint64_t number = 0;
+};
+std::optional<PlacedPayload> ParsePayloadPlace(std::string_view key, std::string_view value);
+
+}  // namespace skein::storage
