@@ -18,6 +18,9 @@ namespace skein {
 inline constexpr uint32_t kFirstClusterVersion = 1;
 inline constexpr uint32_t kNewestClusterVersion = 2;
 
+// From this one on a large payload is stored apart from the frames that name it.
+inline constexpr uint32_t kLargePayloadVersion = 2;
+
 // Something that waits for a version, in words for operators.
 struct VersionedFeature {
   uint32_t version;
@@ -29,6 +32,7 @@ inline constexpr std::array kVersionedFeatures = {
     VersionedFeature{2, "retained replays that outlive a restart or failover"},
     VersionedFeature{2, "backlogs of shared groups that move to connected members"},
     VersionedFeature{2, "retained wills on disk for clients of other nodes"},
+    VersionedFeature{kLargePayloadVersion, "large payloads stored once"},
 };
 
 // What a node tells its peers.

@@ -32,7 +32,9 @@ enum class Kind : uint8_t {
   kCopyAnswer,
   kRouteMarker,
   kGroupOffer,
-  kGroupAnswer
+  kGroupAnswer,
+  kPayloadWanted,
+  kPayloadSent
 };
 
 // Numbers are gathered, and appended when a text follows.

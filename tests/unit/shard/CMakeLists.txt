@@ -18,6 +18,7 @@ skein_test(shard_test
     fanout_test.cc
     inbox_test.cc
     insured_wills_test.cc
+    large_payloads_test.cc
     listeners_test.cc
     memory_test.cc
     move_test.cc
