@@ -130,7 +130,8 @@ void Handover::ServeLoaded() {
   });
   if (begun_) sessions_.BeginRestored();
   // What others knew of them, and none of their sessions subscribes to: once for all that come.
-  if (loader_.idle() && !state_.cluster.partners().empty() && !unclaimed_.empty())
+  // Only a node that starts alone has heard of no route.
+  if (loader_.idle() && (begun_ || !state_.cluster.partners().empty()) && !unclaimed_.empty())
     routes_.Claim(unclaimed_);
   if (loader_.idle()) unclaimed_.Clear();
 }

@@ -2,6 +2,8 @@
 // cast; the copy of a partition is with the next node.
 #include <gtest/gtest.h>
 
+#include "tests/support/client_packets.h"
+#include "tests/unit/shard/queue_scene.h"
 #include "tests/unit/shard/three_nodes.h"
 #include "tests/unit/shard/transcript.h"
 
@@ -191,6 +193,25 @@ TEST_F(FailoverTest, WhoWasReplacedBeginsAnew) {
     s< publish t m q1 #1
     p< puback 1
   )");
+}
+
+TEST(LastNodeTest, WithdrawsTheRouteOfASubscriptionThatNoCopyHas) {
+  NodeOptions options;
+  options.nodes = options.copies = 2;
+  QueueScene scene(options);
+  scene.Listen({"s", "old", 1});
+  Node& node = scene.node();
+  node.on_mail = [](ShardId, ShardId, Mail* mail) {
+    return !std::holds_alternative<CopiedFrame>(*mail);
+  };
+  node.Feed(0, testing_support::EncodeSubscribe(mqtt::ProtocolVersion::k5, 2,
+                                                {{"new", Qos::kAtLeastOnce}}));
+  node.Settle();
+  node.Kill(1);
+  node.Refuse(1);
+  node.Advance(10'000);
+  ASSERT_EQ(node.OwnerOf(PartitionOf(scene.IdOf("s"), 256)), 0);
+  EXPECT_EQ(node.CompareRoutes(), std::vector<std::string>());
 }
 
 }  // namespace
