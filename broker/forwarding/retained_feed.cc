@@ -86,6 +86,7 @@ void RetainedFeed::Send(NodeNumber peer, const RetainedBuckets& buckets, bool re
 
 bool RetainedFeed::Run() {
   if (state_.now >= tell_at_) TellDigests();
+  if (snapshots_.empty()) return false;
   bool more = false;
   std::erase_if(snapshots_, [&](Snapshot& snapshot) { return !Slice(&snapshot, &more); });
   return more;

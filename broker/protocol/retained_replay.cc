@@ -121,7 +121,7 @@ void RetainedReplay::Store(const Session& session, const Replay& replay, bool ov
   if (!options) return;
   session::Subscribed record{replay.mark.filter, *options};
   if (!over) record.replay_after = replay.mark.after;
-  state_.Record(session, record, nullptr);
+  if (session.recorded()) state_.Append(session.key, record);
 }
 
 // --- their turns ---
