@@ -76,8 +76,9 @@ inline bool MayBuffer(const session::Session& session, const Connection& connect
 }
 
 // Over the client's Maximum Packet Size [MQTT-3.1.2-24].
-inline bool TooLarge(const Connection& connection, const mqtt::Message& message, Qos qos,
-                     std::span<const uint32_t> ids) {
+[[gnu::always_inline]] inline bool TooLarge(const Connection& connection,
+                                            const mqtt::Message& message, Qos qos,
+                                            std::span<const uint32_t> ids) {
   if (connection.maximum_packet_size == mqtt::kMaxPacketBytes) return false;
   // A packet is smaller than what its message counts in memory, but for the identifiers.
   constexpr size_t kIdentifierBytes = 5;

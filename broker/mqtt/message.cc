@@ -38,7 +38,7 @@ size_t PointerOffset(size_t topic_and_properties) {
                                         (init.from_broker ? kFromBrokerBit : uint8_t{0}));
   message->fraction_ = init.fraction;
   char* at = reinterpret_cast<char*>(message + 1);
-  message->payload_ = wire::PutBytes(wire::PutBytes(at, init.topic), init.properties);
+  wire::PutBytes(wire::PutBytes(at, init.topic), init.properties);
   return message;
 }
 
@@ -48,7 +48,8 @@ MessagePtr Message::Make(const Init& init) {
   Message* const message =
       MakeHead(init, init.topic.size() + init.properties.size() + init.payload.size());
   message->payload_size_ = static_cast<uint32_t>(init.payload.size());
-  wire::PutBytes(const_cast<char*>(message->payload_), init.payload);
+  char* const at = reinterpret_cast<char*>(message + 1);
+  wire::PutBytes(at + init.topic.size() + init.properties.size(), init.payload);
   return MessagePtr::Adopt(message);
 }
 
@@ -61,7 +62,6 @@ MessagePtr Message::Make(const Init& init, LargePayloadPtr payload) {
   SKEIN_CHECK(bytes.size() >= kLargePayloadBytes && bytes.size() <= kMaxVarint);
   const size_t offset = PointerOffset(init.topic.size() + init.properties.size());
   Message* const message = MakeHead(init, offset + sizeof(LargePayloadPtr));
-  message->payload_ = bytes.data();
   message->payload_size_ = static_cast<uint32_t>(bytes.size());
   new (reinterpret_cast<char*>(message + 1) + offset) LargePayloadPtr(std::move(payload));
   return MessagePtr::Adopt(message);
@@ -70,6 +70,10 @@ MessagePtr Message::Make(const Init& init, LargePayloadPtr payload) {
 const LargePayloadPtr& Message::large_payload() const {
   const char* const at = data() + PointerOffset(size_t{topic_size_} + properties_size_);
   return *std::launder(reinterpret_cast<const LargePayloadPtr*>(at));
+}
+
+const char* Message::large_bytes() const {
+  return large_payload()->bytes().data();
 }
 
 void Message::Free(const Message* message) {

@@ -69,7 +69,11 @@ class Message {
 
   std::string_view topic() const { return {data(), topic_size_}; }
   std::string_view properties() const { return {data() + topic_size_, properties_size_}; }
-  std::string_view payload() const { return {payload_, payload_size_}; }
+  std::string_view payload() const {
+    if (has_large_payload()) [[unlikely]]
+      return {large_bytes(), payload_size_};
+    return {data() + topic_size_ + properties_size_, payload_size_};
+  }
   bool has_large_payload() const { return payload_size_ >= kLargePayloadBytes; }
   // Needs has_large_payload().
   const std::shared_ptr<const LargePayload>& large_payload() const;
@@ -104,6 +108,7 @@ class Message {
   // All but the payload, with `room` bytes behind the head.
   static Message* MakeHead(const Init& init, size_t room);
   static MessagePtr MakeLarge(const Init& init);
+  [[gnu::pure]] const char* large_bytes() const;
   static void Free(const Message* message);
   const char* data() const { return reinterpret_cast<const char*>(this + 1); }
 
@@ -117,7 +122,6 @@ class Message {
   uint32_t properties_size_ = 0;
   uint32_t payload_size_ = 0;
   uint32_t expiry_seconds_ = kNoExpiry;
-  const char* payload_ = nullptr;
   TimeMs received_at_ = 0;
   uint64_t publisher_ = 0;
   uint32_t client_hash_ = 0;

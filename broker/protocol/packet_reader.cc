@@ -114,8 +114,9 @@ bool PacketReader::MustPause(const Connection& connection) const {
   if (connection.auth != nullptr && connection.auth->pending) return true;
   if (rates_.ReadyAt(connection) > state_.now) return true;
   if (connection.slow_node != kNoNode && state_.cluster.IsSlow(connection.slow_node)) return true;
-  return mail_congested_ || fanout_.congested() || publish_handler_.congested() || StoreBehind() ||
-         Promises::TooMany(connection) || OthersBehind(connection) || Stalls(connection);
+  return mail_congested_ || fanout_.congested() || publish_handler_.congested() ||
+         (state_.last_lsn > state_.durable && StoreBehind()) || Promises::TooMany(connection) ||
+         OthersBehind(connection) || Stalls(connection);
 }
 
 bool PacketReader::Stalls(const Connection& connection) const {
@@ -125,8 +126,7 @@ bool PacketReader::Stalls(const Connection& connection) const {
 // Few publishes can make very many records. What is being fanned out goes on: a group of records
 // that is not complete holds up all that came after it.
 bool PacketReader::StoreBehind() const {
-  return state_.last_lsn > state_.durable &&
-         (TooManyRecords() || state_.waiting_bytes.Exceeded(state_.durable));
+  return TooManyRecords() || state_.waiting_bytes.Exceeded(state_.durable);
 }
 
 bool PacketReader::TooManyRecords() const {

@@ -21,7 +21,7 @@ class SubscriptionIds {
  public:
   SubscriptionIds() = default;
   explicit SubscriptionIds(uint32_t single) : single_(single) {}
-  explicit SubscriptionIds(std::span<const uint32_t> ids) {
+  [[gnu::always_inline]] explicit SubscriptionIds(std::span<const uint32_t> ids) {
     if (ids.size() == 1) single_ = ids[0];
     if (ids.size() > 1) many_ = std::make_unique<std::vector<uint32_t>>(ids.begin(), ids.end());
   }
