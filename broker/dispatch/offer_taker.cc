@@ -109,7 +109,7 @@ bool OfferTaker::HasRoomFor(const routing::Subscriber& subscriber,
       JudgeDelivery(session, ServingConnection(state_.connections, session), message,
                     std::min(message.qos(), subscriber.qos()), IdentifiersOf(subscriber),
                     state_.limits, session.recorded() && state_.ports.store->full());
-  if (judgement.verdict != Verdict::kQueue) return judgement.verdict != Verdict::kDrop;
+  if (judgement.verdict != Verdict::kQueue) return judgement.verdict == Verdict::kSend;
   if (judgement.room != session::Room::kFree || routing::Refuses(session.fullness)) return false;
   if (session.budgeted()) return state_.budgets.used() + message.cost() <= state_.budgets.level();
   return session.recorded() ||

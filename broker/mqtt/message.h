@@ -69,7 +69,7 @@ class Message {
 
   std::string_view topic() const { return {data(), topic_size_}; }
   std::string_view properties() const { return {data() + topic_size_, properties_size_}; }
-  std::string_view payload() const {
+  [[gnu::always_inline]] std::string_view payload() const {
     if (has_large_payload()) [[unlikely]]
       return {large_bytes(), payload_size_};
     return {data() + topic_size_ + properties_size_, payload_size_};

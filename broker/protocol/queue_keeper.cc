@@ -164,16 +164,18 @@ void QueueKeeper::SweepIfDue(Session& session) {
 
 // Anonymous clients count as one user.
 void QueueKeeper::Weigh(const Session& session) {
-  if (!session.budgeted() || session.held_bytes() == 0) return;
-  const uint64_t bytes = std::max<uint64_t>(session.weight(), 1);
+  const uint64_t bytes = session.held_bytes();
+  if (!session.budgeted() || bytes == 0) return;
+  // A user holds only a part of a shared payload; among the user's queues each has all of it.
+  const uint64_t weight = std::max<uint64_t>(session.weight(), 1);
   const uint64_t user = std::hash<std::string_view>()(session.user_name());
   const bool refuses = session.RefusesAtQuota(state_.limits);
   const session::QueueNotes* const notes = session.notes_if_any();
-  const bool can = session.has_queued() && state_.Serves(session) &&
-                   (notes == nullptr || session.held_bytes() > notes->uncut);
+  const bool can =
+      session.has_queued() && state_.Serves(session) && (notes == nullptr || bytes > notes->uncut);
   UserHolding& holding = holdings_.users[user];
-  (refuses ? holding.refusing : holding.dropping).Add({bytes, can ? bytes : 0});
-  if (refuses) holdings_.refusing += bytes;
+  (refuses ? holding.refusing : holding.dropping).Add({weight, can ? bytes : 0});
+  if (refuses) holdings_.refusing += weight;
   if (can) queues_.push_back({{session.slot(), session.token()}, user, bytes, refuses});
 }
 
@@ -215,7 +217,7 @@ void QueueKeeper::Choose(const Holdings& node) {
         IsAbout(queue.bytes, std::max(user.refusing.largest, user.dropping.largest));
     Session* const session = state_.sessions.Find(queue.session);
     if (caps_refusing && session != nullptr && (largest || node.refusing > budgets.level()))
-      Cap(*session, session->held_bytes());
+      Cap(*session, queue.bytes);
     return true;
   });
   std::stable_sort(queues_.begin(), queues_.end(),
@@ -232,9 +234,8 @@ bool QueueKeeper::CutSome() {
   const uint64_t used = state_.budgets.used();
   uint64_t excess = used - std::min(used, target_);
   while (excess > 0 && !queues_.empty() && trimmer_.awaited() < kSlice) {
-    const Queue queue = queues_.back();
+    Session* const session = state_.sessions.Find(queues_.back().session);
     queues_.pop_back();
-    Session* const session = state_.sessions.Find(queue.session);
     if (session == nullptr || !session->has_queued()) continue;
     const uint64_t bytes = session->held_bytes();
     const uint64_t cut = std::min({excess, (bytes / 16) + 1, bytes});
@@ -242,7 +243,8 @@ bool QueueKeeper::CutSome() {
     trimmer_.Cut(*session, bytes - cut);
     const uint64_t freed = std::max(cut, bytes / session->waiting_messages());
     // A payload that many queues hold is freed when all of them have given it up.
-    excess -= std::min(excess, freed / std::max<uint64_t>(bytes / queue.bytes, 1));
+    const uint64_t holders = bytes / std::max<uint64_t>(session->weight(), 1);
+    excess -= std::min(excess, freed / std::max<uint64_t>(holders, 1));
     cut_ = true;
   }
   if (trimmer_.awaited() > 0) return true;

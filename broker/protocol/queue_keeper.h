@@ -52,7 +52,7 @@ class QueueKeeper {
   struct Queue {
     SessionRef session;
     uint64_t user = 0;
-    uint64_t bytes = 0;  // Session::weight()
+    uint64_t bytes = 0;
     bool refuses = false;
   };
 

@@ -93,6 +93,15 @@ TEST(PayloadQuotaTest, ImagesThatAllQueuesShareGiveWayAtTheQuota) {
   EXPECT_THAT(ImagesCounted(&scene), testing::AllOf(testing::Ge(5U), testing::Le(8U)));
 }
 
+TEST(PayloadQuotaTest, AShortQueueLosesNothingToLongOnesThatShareTheirPayloads) {
+  QueueScene scene(QuotaOf(8));
+  EnrolFleet(&scene);
+  scene.Away({"short", "events", 1, "fleet"});
+  scene.Publish({"events", 40});
+  scene.Publish({"image", 20, 0, {}, kImageBytes});
+  EXPECT_EQ(scene.Drain("short"), Numbers(1, 40));
+}
+
 TEST(PayloadQuotaTest, APayloadThatIsDroppedOrExpiresIsUncounted) {
   NodeOptions options = QuotaOf(8);
   options.limits.max_queued_messages = 2;
