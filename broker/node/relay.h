@@ -62,9 +62,11 @@ class RelayBuffer {
   bool empty() const { return size() == 0; }
   char* data() { return bytes_.data() + gone_; }
   void Append(std::string_view more) {
-    // Somebody who is always a little behind must not make it grow for ever.
-    if (gone_ > 0 && gone_ >= size()) {
-      bytes_.erase(0, gone_);
+    // Thousands of slow clients each have one: it takes little more than what waits.
+    if (bytes_.size() + more.size() > bytes_.capacity()) {
+      std::string larger;
+      larger.reserve(size() + size() / 4 + more.size());
+      bytes_.swap(larger.append(bytes_, gone_));
       gone_ = 0;
     }
     bytes_.append(more);
@@ -74,7 +76,7 @@ class RelayBuffer {
     if (gone_ < bytes_.size()) return;
     bytes_.clear();
     gone_ = 0;
-    if (bytes_.capacity() > kKept) bytes_ = {};
+    if (bytes_.capacity() > kKept) bytes_.shrink_to_fit();
   }
 
  private:
