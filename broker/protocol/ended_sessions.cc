@@ -13,6 +13,18 @@ using session::Delivery;
 using session::Outbound;
 using session::Session;
 
+namespace {
+
+// The same for whoever has the queue after a crash. Deduplication windows outlive the queue, whose
+// number a later one may have: the time tells their messages apart.
+uint64_t DedupIdOfEntry(const session::SessionKey& queue, uint64_t sequence,
+                        const mqtt::Message& message) {
+  return GroupDedupId(sequence,
+                      absl::StrCat(queue.partition, "/", queue.number, "/", message.received_at()));
+}
+
+}  // namespace
+
 // --- what comes ---
 
 bool EndedSessions::TakeOver(Session* session) {
@@ -39,6 +51,8 @@ void EndedSessions::OnUnsubscribed(Session* session, std::string_view filter) {
 void EndedSessions::Adopt(const Session& session,
                           const std::vector<session::StoredDelivery>& entries,
                           std::shared_ptr<Pace> pace, std::function<void()> done) {
+  // The number names its QoS 2 messages, and a single node would use it again after a restart.
+  state_.last_session_number = std::max(state_.last_session_number, FirstSessionNumber(state_.now));
   const session::SessionKey key{session.key.partition, ++state_.last_session_number};
   state_.Append(key, session::Connected{session.client_id(), 0, session.version, {}});
   state_.Append(key, session::Disconnected{state_.now, 0, kNever});
@@ -186,12 +200,9 @@ void EndedSessions::Offer(uint64_t id, Queue* queue) {
     if (item.group.text() != group) continue;
     item.offered = true;
     bytes += item.cost;
-    // The same for whoever has the queue after a crash.
     const bool named = queue->stored() && item.message->qos() == Qos::kExactlyOnce;
     entries.push_back(
-        {item.message, named ? GroupDedupId(item.sequence, absl::StrCat(queue->key.partition, "/",
-                                                                        queue->key.number))
-                             : 0});
+        {item.message, named ? DedupIdOfEntry(queue->key, item.sequence, *item.message) : 0});
   }
   GroupOffers::Terms terms;
   terms.paced = queue->stored() && !holders_.KeepsOrder(group) && !IsStalled(*queue);

@@ -79,6 +79,7 @@ class Database {
   void CheckRow(bool sound, std::string_view row) const;
 
   DiskSpace* disk() const { return disk_.get(); }
+  Logger* log() const { return log_; }  // null: there is none
   PayloadCache* payload_cache() const { return payload_cache_.get(); }
   // Of the data directory; see RaiseFormat() in data_dir.h. Any thread.
   uint32_t format() const { return format_.load(std::memory_order_acquire); }

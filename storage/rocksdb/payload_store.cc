@@ -33,6 +33,23 @@ std::optional<PlacedPayload> ParsePayloadPlace(std::string_view key, std::string
   return placed;
 }
 
+absl::Status ForgetLostPayloads(Database* database) {
+  rocksdb::WriteBatch batch;
+  std::string bytes;
+  for (PrefixScan each(database, Family::kState, PayloadKey({})); each.valid(); each.Next()) {
+    const std::optional<PlacedPayload> placed = ParsePayloadPlace(each.key(), each.value());
+    const Key key = BodyKey(kNoPartition, placed ? placed->number : 0);
+    if (database->db()
+            ->Get({}, database->family(Family::kBodies), AsSlice(key), &bytes)
+            .IsNotFound())
+      batch.Delete(database->family(Family::kState), AsSlice(each.key()));
+  }
+  rocksdb::WriteOptions options;
+  options.sync = true;
+  const rocksdb::Status status = database->db()->Write(options, &batch);
+  return status.ok() ? absl::OkStatus() : absl::UnavailableError(status.ToString());
+}
+
 absl::Status PayloadStore::Load() {
   const MutexLock lock(mutex_);
   PrefixScan each(&database_, Family::kState, PayloadKey({}));
@@ -125,6 +142,13 @@ LargePayloadPtr PayloadStore::Read(const PayloadId& id, const rocksdb::Snapshot*
   database_.CheckRead(status, "reading a large payload");
   if (value.size() != id.size) return nullptr;
   return cache.Share(std::make_shared<const LargePayload>(std::move(value), id));
+}
+
+void PayloadStore::ReportLost(const session::SessionKey& key, uint64_t sequence) const {
+  if (database_.log() == nullptr) return;
+  database_.log()->Log(
+      LogLevel::kError, "store.payload_lost",
+      {{"partition", key.partition}, {"session", key.number}, {"sequence", sequence}});
 }
 
 bool PayloadStore::AnyUnheld() const {

@@ -53,6 +53,9 @@ class PayloadStore {
   // Null: it is not stored. snapshot: null for the present state.
   LargePayloadPtr Read(const PayloadId& id, const rocksdb::Snapshot* snapshot) const;
 
+  // A queued message is left out of a page, since a repair has dropped its payload.
+  void ReportLost(const session::SessionKey& key, uint64_t sequence) const;
+
   bool AnyUnheld() const;
   // For a batch that has the rows of all applied frames, too.
   void DeleteUnheld(rocksdb::WriteBatch* batch);
@@ -75,6 +78,9 @@ class PayloadStore {
   uint64_t stored_bytes_ ABSL_GUARDED_BY(mutex_) = 0;
   uint64_t deleted_bytes_ ABSL_GUARDED_BY(mutex_) = 0;  // since the last compaction
 };
+
+// After a repair, before Load(): a payload whose bytes were dropped no longer counts as stored.
+absl::Status ForgetLostPayloads(Database* database);
 
 // What a key of StateKind::kPayload and its value say. Nothing: they are damaged.
 struct PlacedPayload {

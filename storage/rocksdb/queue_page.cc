@@ -127,7 +127,11 @@ absl::Status PageReader::AddEntry(uint64_t sequence, const rocksdb::Slice& value
   } else {
     const std::optional<PayloadId> id = DecodePayloadId(enqueued_.payload());
     LargePayloadPtr payload = id ? payloads_.Read(*id, options_.snapshot) : nullptr;
-    if (payload == nullptr) return absl::DataLossError("a large payload is missing or damaged");
+    if (payload == nullptr) {
+      payloads_.ReportLost(request_.key, sequence);
+      page_->entries.pop_back();
+      return absl::OkStatus();
+    }
     entry.message = DecodeHead(enqueued_.message(), std::move(payload));
   }
   return absl::OkStatus();

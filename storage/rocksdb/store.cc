@@ -8,6 +8,7 @@
 #include "storage/rocksdb/checkpointer.h"
 #include "storage/rocksdb/disk_space.h"
 #include "storage/rocksdb/partition_states.h"
+#include "storage/rocksdb/payload_store.h"
 #include "storage/rocksdb/replay.h"
 #include "storage/rocksdb/retained_store.h"
 #include "storage/rocksdb/session_store.h"
@@ -40,6 +41,9 @@ absl::Status Store::Load() {
   auto database = Database::Open(options);
   if (!database.ok()) return database.status();
   database_ = std::move(*database);
+  if (options.repair) {
+    if (absl::Status status = ForgetLostPayloads(database_.get()); !status.ok()) return status;
+  }
   auto retained = RocksRetainedStore::Create(database_.get(), options_.limits);
   if (!retained.ok()) return retained.status();
   retained_ = std::move(*retained);
