@@ -5,7 +5,9 @@
 #include <string>
 #include <utility>
 
+#include "absl/algorithm/container.h"
 #include "broker/auth/topic_rules.h"
+#include "broker/base/time_text.h"
 #include "broker/routing/retained_scan.h"
 
 namespace skein::shard {
@@ -41,6 +43,15 @@ void RetainedFeed::TellDigests() {
   for (NodeNumber peer = 0; peer < comparisons_.size(); ++peer) {
     if (comparisons_[peer] != nullptr && !Sends(peer)) TellDigest(peer);
   }
+  if (state_.now >= warn_at_) WarnOfForgotten();
+}
+
+void RetainedFeed::WarnOfForgotten() {
+  const TimeMs until = state_.ports.retained->stats().removals_forgotten_until;
+  if (std::exchange(forgotten_until_, until) == until) return;
+  warn_at_ = state_.now + kWarnMs;
+  state_.ports.log->Log(LogLevel::kWarn, "retained.deletions_forgotten",
+                        {{"until", TimeText(until)}});
 }
 
 void RetainedFeed::OnDigest(ShardAddress from, const RetainedDigest& theirs) {
@@ -67,6 +78,7 @@ void RetainedFeed::OnDigest(ShardAddress from, const RetainedDigest& theirs) {
       if (times >= kPatience && due) differ.set(bucket);
     }
   }
+  if (first && absl::c_all_of(theirs.buckets, [](uint64_t sum) { return sum == 0; })) differ.set();
   if (differ.any()) Send(peer, differ, !first);
 }
 

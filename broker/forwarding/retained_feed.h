@@ -4,7 +4,8 @@
 // (Forwarder::PlanRetained), and its acknowledgement waits for their disks. When a link comes up,
 // and regularly from then on, one shard of each node tells the peer a digest; who receives one that
 // differs from its own sends all that it has in the buckets that differ, and the receiver keeps
-// what it knows better: see RetainedStore::Merge(). Thread: confined to the shard. Limits: one
+// what it knows better: see RetainedStore::Merge(). A node that has nothing is sent all
+// removals, also those too old for a digest. Thread: confined to the shard. Limits: one
 // slice at a time and at most kWaiting messages wait for a peer's link; the rest is read when they
 // have left. A bucket is sent again when it has differed kPatience times in a row, for a change may
 // be under way, then ever less often: some differences stay, as between nodes with other limits.
@@ -29,8 +30,11 @@ class RetainedFeed {
   static constexpr uint32_t kLongestPatience = 64;
   // Nodes whose clocks differ by more do not compare.
   static constexpr TimeMs kClockSkewMs = 300'000;
+  static constexpr TimeMs kWarnMs = 3'600'000;
 
-  explicit RetainedFeed(ShardState* state) : state_(*state), tell_at_(NextTelling()) {}
+  explicit RetainedFeed(ShardState* state) : state_(*state), tell_at_(NextTelling()) {
+    if (state_.cluster.clustered()) state_.ports.retained->RememberExpired();
+  }
 
   // What is retained, or removed, here without being published.
   void Announce(const mqtt::MessagePtr& message) { state_.TellPeers(RetainedChange{message}); }
@@ -74,6 +78,7 @@ class RetainedFeed {
   bool IsLate(const mqtt::Message& message) const;
   void TellDigest(NodeNumber peer);
   void TellDigests();
+  void WarnOfForgotten();
   void Send(NodeNumber peer, const RetainedBuckets& buckets, bool repair);
   void Merge(const mqtt::MessagePtr& message, bool repair);
   // False: it is done.
@@ -84,6 +89,8 @@ class RetainedFeed {
   std::deque<Snapshot> snapshots_;
   std::vector<std::unique_ptr<Comparison>> comparisons_;  // by NodeNumber; null: it is not up
   TimeMs links_changed_at_ = 0;
+  TimeMs forgotten_until_ = 0;  // as the last warning has it
+  TimeMs warn_at_ = 0;          // not before
   std::vector<mqtt::MessagePtr> found_;
 };
 

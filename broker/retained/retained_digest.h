@@ -1,9 +1,9 @@
 // A node's retained messages and the removals it remembers, in numbers to compare nodes by.
 //
 // Purpose: topics are divided into buckets (routing::RetainedBucket()); two nodes that have the
-// same in a bucket have the same number there. What ends by itself, an expired message or a removal
-// that has been remembered for long enough, leaves the digest at a full minute before its end: at
-// the same as_of on every node, and before any of them drops it. Thread: a value.
+// same in a bucket have the same number there. A message that expires, and a removal that is a day
+// old, leave the digest at a full minute before that: at the same as_of on every node, and before
+// any of them drops it. Thread: a value.
 #pragma once
 
 #include <array>

@@ -63,9 +63,12 @@ class RetainedStore {
   // received_at, which here is a hybrid logical clock. PutLatest() is for a message that was
   // published here: if its time is not later than what the topic had, it is replaced by a copy with
   // one that is. Merge() is for what another node has; what has ended by itself at `now` counts as
-  // older where nothing is retained. Both remember removals.
+  // older where nothing is retained. Both remember removals, for as long as there is room.
   virtual PutResult PutLatest(mqtt::MessagePtr* message) = 0;
   virtual PutResult Merge(const mqtt::MessagePtr& message, TimeMs now) = 0;
+  // From now on a message that expires is remembered as removed: a node that is offline may have
+  // the one that it replaced.
+  virtual void RememberExpired() = 0;
   // When the topic was last set or removed; 0: never, or too long ago.
   virtual TimeMs WrittenAt(std::string_view topic) const = 0;
   // The removals in the buckets that are remembered, as messages without a payload.
@@ -85,7 +88,8 @@ class RetainedStore {
   struct Stats {
     uint64_t messages = 0;
     uint64_t bytes = 0;
-    uint64_t refused = 0;  // Put() calls that returned kFull
+    uint64_t refused = 0;                 // Put() calls that returned kFull
+    TimeMs removals_forgotten_until = 0;  // for want of room; 0: none was
   };
   virtual Stats stats() const = 0;
 };

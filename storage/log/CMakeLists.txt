@@ -1,4 +1,5 @@
 skein_library(storage_log
   SOURCES frame.cc message_codec.cc records.cc retained_stamp.cc retained_sums.cc tombstones.cc
-  PUBLIC_DEPS skein::base skein::mqtt skein::routing skein::session skein::storage_proto absl::flat_hash_map absl::status absl::statusor
+  PUBLIC_DEPS skein::base skein::mqtt skein::routing skein::session skein::storage_proto absl::btree absl::flat_hash_map
+    absl::node_hash_map absl::status absl::statusor
   DEPS absl::strings)

@@ -1,62 +1,62 @@
 #include "storage/log/tombstones.h"
 
+#include <algorithm>
+
 #include "broker/base/absl_view.h"
 #include "broker/routing/retained_scan.h"
 
 namespace skein::storage {
 
-std::optional<std::string> Tombstones::Set(std::string_view key, TimeMs stamp) {
+// A ban that comes back locks a client out, and there are few of them.
+Tombstones::Rank Tombstones::RankOf(std::string_view key, TimeMs stamp) {
+  static const std::string own_prefix = routing::EncodeRetainedKey("$skeinmq/");
+  return {key.starts_with(own_prefix) ? kNever : stamp, key};
+}
+
+std::vector<std::string> Tombstones::Set(std::string_view key, TimeMs stamp) {
   Erase(key);
-  stamps_.emplace(std::string(key), stamp);
-  by_age_.emplace(stamp, std::string(key));
+  ranks_.insert(RankOf(stamps_.emplace(std::string(key), stamp).first->first, stamp));
+  bytes_ += kEntryBytes + key.size();
   Count(key, stamp);
-  if (stamps_.size() <= kMaximum) return std::nullopt;
-  ++forgotten_;
-  return DropOldest();
+  std::vector<std::string> forgotten;
+  while (bytes_ > most_bytes_) {
+    const std::string& oldest = forgotten.emplace_back(ranks_.begin()->second);
+    forgotten_until_ = std::max(forgotten_until_, stamps_.at(oldest));
+    Erase(oldest);
+  }
+  return forgotten;
 }
 
 void Tombstones::Erase(std::string_view key) {
   const auto found = stamps_.find(AsAbsl(key));
   if (found == stamps_.end()) return;
   Count(key, found->second);
-  by_age_.erase({found->second, found->first});
+  bytes_ -= kEntryBytes + key.size();
+  ranks_.erase(RankOf(key, found->second));
   stamps_.erase(found);
 }
 
-std::optional<std::string> Tombstones::Expire(TimeMs now) {
-  if (by_age_.empty() || by_age_.begin()->first > now - kKeepMs) return std::nullopt;
-  return DropOldest();
-}
-
-bool Tombstones::WouldKeep(TimeMs stamp, TimeMs now) const {
-  return stamp > now - kKeepMs && (stamps_.size() < kMaximum || stamp > by_age_.begin()->first);
+bool Tombstones::WouldKeep(std::string_view key, TimeMs stamp) const {
+  return bytes_ + kEntryBytes + key.size() <= most_bytes_ ||
+         (!ranks_.empty() && RankOf(key, stamp) > *ranks_.begin());
 }
 
 std::vector<mqtt::MessagePtr> Tombstones::AsMessages(const shard::RetainedBuckets& buckets) const {
   std::vector<mqtt::MessagePtr> removals;
-  for (const auto& [stamp, key] : by_age_) {
+  for (const auto& [rank, key] : ranks_) {
     if (!buckets[routing::RetainedBucket(key)]) continue;
     const std::string topic = routing::DecodeRetainedKey(key);
     mqtt::Message::Init init;
     init.topic = topic;
     init.retain = true;
-    init.received_at = stamp;
+    init.received_at = stamps_.find(AsAbsl(key))->second;
     removals.push_back(mqtt::Message::Make(init));
   }
   return removals;
 }
 
 void Tombstones::Count(std::string_view key, TimeMs stamp) {
-  sums_.Flip(key, {stamp, 0}, stamp + kKeepMs);
-}
-
-std::string Tombstones::DropOldest() {
-  const auto oldest = by_age_.begin();
-  std::string key = oldest->second;
-  Count(key, oldest->first);
-  by_age_.erase(oldest);
-  stamps_.erase(key);
-  return key;
+  sums_.Flip(key, {stamp, 0}, stamp + kComparedMs);
 }
 
 }  // namespace skein::storage

@@ -1,20 +1,21 @@
 // Which retained messages were removed, and when.
 //
-// Purpose: in a cluster a removal must win over an older message that another node still has; it is
-// remembered for kKeepMs. Owner: a retained store, under its lock; the sums are the store's.
-// Limits: kMaximum; the oldest is forgotten first, and counted.
+// Purpose: in a cluster a removal must win over an older message that another node still has,
+// however long that node was offline; so no time ends it (docs/adr/0027). Owner: a retained store,
+// under its lock; the sums are the store's. Limits: kMostBytes of memory; beyond, the oldest is
+// forgotten, but those of the broker's own topics last.
 #pragma once
 
 #include <cstddef>
 #include <cstdint>
 #include <optional>
-#include <set>
 #include <string>
 #include <string_view>
 #include <utility>
 #include <vector>
 
-#include "absl/container/flat_hash_map.h"
+#include "absl/container/btree_set.h"
+#include "absl/container/node_hash_map.h"
 #include "broker/base/absl_view.h"
 #include "broker/base/types.h"
 #include "broker/mqtt/message.h"
@@ -24,36 +25,43 @@ namespace skein::storage {
 
 class Tombstones {
  public:
-  static constexpr TimeMs kKeepMs = TimeMs{24} * 3600 * 1000;
-  static constexpr size_t kMaximum = 1'000'000;
+  // For so long one counts in the digest. Release 8d1647b forgets it then, and compares with us.
+  static constexpr TimeMs kComparedMs = TimeMs{24} * 3600 * 1000;
+  static constexpr uint64_t kMostBytes = uint64_t{160} << 20;
+  static constexpr uint64_t kEntryBytes = 110;  // beside its topic
 
-  explicit Tombstones(RetainedSums* sums) : sums_(*sums) {}
+  explicit Tombstones(RetainedSums* sums, uint64_t most_bytes = kMostBytes)
+      : sums_(*sums), most_bytes_(most_bytes) {}
 
   std::optional<TimeMs> Find(std::string_view key) const {
     const auto found = stamps_.find(AsAbsl(key));
     return found == stamps_.end() ? std::nullopt : std::optional(found->second);
   }
-  // Returns a key that had to be forgotten for it, or nothing.
-  std::optional<std::string> Set(std::string_view key, TimeMs stamp);
+  // Returns the keys that had to be forgotten for it.
+  std::vector<std::string> Set(std::string_view key, TimeMs stamp);
   void Erase(std::string_view key);
-  // Forgets one that is older than kKeepMs.
-  std::optional<std::string> Expire(TimeMs now);
-  // One with this stamp would not be forgotten at once.
-  bool WouldKeep(TimeMs stamp, TimeMs now) const;
+  // It would not be forgotten at once.
+  bool WouldKeep(std::string_view key, TimeMs stamp) const;
   // Those in the buckets, as messages without a payload.
   std::vector<mqtt::MessagePtr> AsMessages(const shard::RetainedBuckets& buckets) const;
   size_t size() const { return stamps_.size(); }
-  uint64_t forgotten() const { return forgotten_; }
+  // The stamp of the youngest one that was forgotten; 0: none was.
+  TimeMs forgotten_until() const { return forgotten_until_; }
 
  private:
+  // Its place in the order of forgetting.
+  using Rank = std::pair<TimeMs, std::string_view>;
+  static Rank RankOf(std::string_view key, TimeMs stamp);
+
   // It is there from now on, or not any more.
   void Count(std::string_view key, TimeMs stamp);
-  std::string DropOldest();
 
   RetainedSums& sums_;
-  absl::flat_hash_map<std::string, TimeMs> stamps_;
-  std::set<std::pair<TimeMs, std::string>> by_age_;
-  uint64_t forgotten_ = 0;
+  const uint64_t most_bytes_;
+  absl::node_hash_map<std::string, TimeMs> stamps_;
+  absl::btree_set<Rank> ranks_;  // the views are keys of stamps_
+  uint64_t bytes_ = 0;
+  TimeMs forgotten_until_ = 0;
 };
 
 }  // namespace skein::storage

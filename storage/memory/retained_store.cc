@@ -32,10 +32,15 @@ shard::RetainedStore::PutResult MemoryRetainedStore::Merge(const mqtt::MessagePt
   MutexLock lock(mutex_);
   if (RetainedStamp::Of(*message) <= StampOf(key)) return PutResult::kOlder;
   const bool ended = message->payload().empty()
-                         ? !tombstones_.WouldKeep(message->received_at(), now)
+                         ? !tombstones_.WouldKeep(key, message->received_at())
                          : message->expired(now);
   if (ended && !messages_.contains(key)) return PutResult::kOlder;
   return StoreStamped(key, message, &replaced);
+}
+
+void MemoryRetainedStore::RememberExpired() {
+  MutexLock lock(mutex_);
+  remembers_expired_ = true;
 }
 
 TimeMs MemoryRetainedStore::WrittenAt(std::string_view topic) const {
@@ -147,15 +152,15 @@ void MemoryRetainedStore::Sweep(TimeMs now, size_t max_steps) {
   MutexLock lock(mutex_);
   sums_.AsOf(now);
   while (dropped.size() < max_steps && !expiries_.empty() && expiries_.begin()->first <= now) {
-    dropped.push_back(Replace(messages_.find(expiries_.begin()->second), mqtt::MessagePtr()));
-  }
-  for (size_t step = 0; step < max_steps && tombstones_.Expire(now); ++step) {
+    const auto entry = messages_.find(expiries_.begin()->second);
+    if (remembers_expired_) tombstones_.Set(entry->first, entry->second->received_at());
+    dropped.push_back(Replace(entry, mqtt::MessagePtr()));
   }
 }
 
 shard::RetainedStore::Stats MemoryRetainedStore::stats() const {
   MutexLock lock(mutex_);
-  return {messages_.size(), bytes_, refused_};
+  return {messages_.size(), bytes_, refused_, tombstones_.forgotten_until()};
 }
 
 mqtt::MessagePtr MemoryRetainedStore::Replace(Messages::iterator entry, mqtt::MessagePtr message) {

@@ -37,6 +37,7 @@ class MemoryRetainedStore : public shard::RetainedStore {
   PutResult Put(const mqtt::MessagePtr& message) override;
   PutResult PutLatest(mqtt::MessagePtr* message) override;
   PutResult Merge(const mqtt::MessagePtr& message, TimeMs now) override;
+  void RememberExpired() override;
   TimeMs WrittenAt(std::string_view topic) const override;
   std::vector<mqtt::MessagePtr> Removed(const shard::RetainedBuckets& buckets) const override;
   shard::RetainedDigest Digest(TimeMs now) override;
@@ -71,6 +72,7 @@ class MemoryRetainedStore : public shard::RetainedStore {
   Tombstones tombstones_ ABSL_GUARDED_BY(mutex_){&sums_};
   uint64_t bytes_ ABSL_GUARDED_BY(mutex_) = 0;
   uint64_t refused_ ABSL_GUARDED_BY(mutex_) = 0;
+  bool remembers_expired_ ABSL_GUARDED_BY(mutex_) = false;
 };
 
 }  // namespace skein::storage

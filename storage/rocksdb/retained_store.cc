@@ -65,7 +65,7 @@ absl::Status RocksRetainedStore::Load() {
                                               DamageAdvice({})));
     }
     if (message->payload().empty()) {
-      tombstones_.Set(key, message->received_at());
+      SetTombstone(key, message->received_at());
     } else {
       Insert(key, index_.try_emplace(Hash(key)).first, *message);
     }
@@ -103,10 +103,15 @@ shard::RetainedStore::PutResult RocksRetainedStore::Merge(const mqtt::MessagePtr
   MutexLock lock(mutex_);
   if (RetainedStamp::Of(*message) <= StampOf(key)) return PutResult::kOlder;
   const bool ended = message->payload().empty()
-                         ? !tombstones_.WouldKeep(message->received_at(), now)
+                         ? !tombstones_.WouldKeep(key, message->received_at())
                          : message->expired(now);
   if (ended && !index_.contains(Hash(key))) return PutResult::kOlder;
   return StoreStamped(key, message, &replaced);
+}
+
+void RocksRetainedStore::RememberExpired() {
+  MutexLock lock(mutex_);
+  remembers_expired_ = true;
 }
 
 TimeMs RocksRetainedStore::WrittenAt(std::string_view topic) const {
@@ -140,9 +145,13 @@ shard::RetainedStore::PutResult RocksRetainedStore::StoreStamped(const std::stri
     if (result == PutResult::kStored) tombstones_.Erase(key);
     return result;
   }
-  if (std::optional<std::string> forgotten = tombstones_.Set(key, message->received_at()))
-    expired_.push_back(std::move(*forgotten));
+  SetTombstone(key, message->received_at());
   return Remove(key, true, replaced);
+}
+
+void RocksRetainedStore::SetTombstone(std::string_view key, TimeMs stamp) {
+  for (std::string& forgotten : tombstones_.Set(key, stamp))
+    expired_.push_back(std::move(forgotten));
 }
 
 shard::RetainedStore::PutResult RocksRetainedStore::Remove(const std::string& key, bool must_record,
@@ -217,23 +226,15 @@ void RocksRetainedStore::Sweep(TimeMs now, size_t max_steps) {
   for (size_t step = 0; step < max_steps; ++step) {
     if (expiries_.empty() || expiries_.begin()->first > now) break;
     std::string key = expiries_.begin()->second;
-    Erase(key, index_.find(Hash(key)));
-    if (const auto changed = overlay_.find(key); changed != overlay_.end()) {
-      dropped.push_back(std::exchange(changed->second.message, {}));
-      changed->second.version = ++version_;
-    }
+    if (remembers_expired_) SetTombstone(key, StampOf(key).time);
+    Remove(key, true, &dropped.emplace_back());
     expired_.push_back(std::move(key));
-  }
-  for (size_t step = 0; step < max_steps; ++step) {
-    std::optional<std::string> key = tombstones_.Expire(now);
-    if (!key) return;
-    expired_.push_back(std::move(*key));
   }
 }
 
 shard::RetainedStore::Stats RocksRetainedStore::stats() const {
   MutexLock lock(mutex_);
-  return {index_.size(), bytes_, refused_};
+  return {index_.size(), bytes_, refused_, tombstones_.forgotten_until()};
 }
 
 void RocksRetainedStore::Collect(std::string_view topic, rocksdb::WriteBatch* batch) {

@@ -63,6 +63,7 @@ class RocksRetainedStore : public shard::RetainedStore {
   PutResult Put(const mqtt::MessagePtr& message) override;
   PutResult PutLatest(mqtt::MessagePtr* message) override;
   PutResult Merge(const mqtt::MessagePtr& message, TimeMs now) override;
+  void RememberExpired() override;
   TimeMs WrittenAt(std::string_view topic) const override;
   std::vector<mqtt::MessagePtr> Removed(const shard::RetainedBuckets& buckets) const override;
   shard::RetainedDigest Digest(TimeMs now) override;
@@ -124,6 +125,7 @@ class RocksRetainedStore : public shard::RetainedStore {
                   mqtt::MessagePtr* replaced) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   PutResult Remove(const std::string& key, bool must_record, mqtt::MessagePtr* replaced)
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  void SetTombstone(std::string_view key, TimeMs stamp) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   // Of what was last set or removed there.
   RetainedStamp StampOf(const std::string& key) const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   PutResult StoreStamped(const std::string& key, const mqtt::MessagePtr& message,
@@ -157,6 +159,7 @@ class RocksRetainedStore : public shard::RetainedStore {
   uint64_t version_ ABSL_GUARDED_BY(mutex_) = 0;
   uint64_t bytes_ ABSL_GUARDED_BY(mutex_) = 0;
   uint64_t refused_ ABSL_GUARDED_BY(mutex_) = 0;
+  bool remembers_expired_ ABSL_GUARDED_BY(mutex_) = false;
 
   std::unique_ptr<RetainedPrefetcher> prefetcher_;
 };

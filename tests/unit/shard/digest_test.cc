@@ -315,15 +315,13 @@ TEST_F(DigestTest, AfterAnAbsenceOnlyWhatDiffersIsSent) {
   ExpectDivergence(0, 0);
 }
 
-// Its clock is a little ahead.
-TEST_F(DigestTest, ARemovalThatOneNodeHasForgottenIsNoDifference) {
-  Play("p> connect id=@p0 at=0\np< connack\np> publish - r kept retain\np> publish - r - retain");
-  const TimeMs forgotten = node().now() + TimeMs{24} * 3600 * 1000;
+// The first nodes that knew of the removal may all be replaced before the last one is back.
+TEST_F(DigestTest, ANodeThatHasNothingLearnsOfOldRemovals) {
+  Play("crash 2\np> connect id=@p0 at=0\np< connack\np> publish - r - retain\np drops");
+  node().Advance(TimeMs{48} * 3600 * 1000);
+  Play("revive 2");
+  EXPECT_EQ(node().retained(2).Removed(RetainedBuckets().set()).size(), 1u);
   Count<RetainedChange>(0, 4);
-  node().Advance(forgotten - 1'000 - node().now());
-  node().retained(2).Sweep(forgotten + 1'000, 10);
-  EXPECT_TRUE(node().retained(2).Removed(RetainedBuckets().set()).empty());
-  EXPECT_FALSE(node().retained(0).Removed(RetainedBuckets().set()).empty());
   for (int i = 0; i < 6; ++i)
     node().Advance(kInterval);
   EXPECT_EQ(counted_, 0);

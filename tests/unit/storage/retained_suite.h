@@ -399,23 +399,24 @@ TYPED_TEST_P(RetainedSuite, WhatEndsByItselfLeavesTheDigestBeforeIt) {
   // Asked for a later time, it does not go back.
   EXPECT_EQ(a.store().Digest(10 * kMinute).as_of, 10 * kMinute);
   EXPECT_EQ(a.store().Digest(3 * kMinute + 5).as_of, 10 * kMinute);
-  a.store().Sweep(2 + Tombstones::kKeepMs, 1'000);
-  EXPECT_TRUE(a.store().Removed(kAll).empty());
-  EXPECT_FALSE(b.store().Removed(kAll).empty());
-  EXPECT_EQ(Differ(&a.store(), &b.store(), 2 + Tombstones::kKeepMs), std::vector<size_t>{});
+  // As a node that never had the removal, or has forgotten it.
+  TypeParam c{Limits()};
+  c.store().Merge(Make("stays", "x")->ReceivedAt(1), 1);
+  EXPECT_EQ(Differ(&a.store(), &c.store(), 10 * kMinute).size(), 1u);
+  EXPECT_EQ(Differ(&a.store(), &c.store(), 2 + Tombstones::kComparedMs), std::vector<size_t>{});
 }
 
-TYPED_TEST_P(RetainedSuite, WhatHasEndedElsewhereIsNoNewsHere) {
-  const TimeMs late = 2 + Tombstones::kKeepMs;
+TYPED_TEST_P(RetainedSuite, NoTimeEndsARemoval) {
+  const TimeMs late = 400 * Tombstones::kComparedMs;
   TypeParam node{Limits()};
-  const MessagePtr removal = Make("t", "")->ReceivedAt(1);
-  EXPECT_EQ(node.store().Merge(removal, late), PutResult::kOlder);
-  EXPECT_EQ(node.store().Merge(Make("u", "x", 10)->ReceivedAt(1), late), PutResult::kOlder);
-  EXPECT_TRUE(node.store().Removed(kAll).empty());
-  EXPECT_EQ(node.store().stats().messages, 0u);
-  // But it ends what is older.
-  EXPECT_EQ(node.store().Merge(Make("t", "x")->ReceivedAt(0), late), PutResult::kStored);
-  EXPECT_EQ(node.store().Merge(removal, late), PutResult::kRemoved);
+  node.store().RememberExpired();
+  EXPECT_EQ(node.store().Merge(Make("u", "x", 10)->ReceivedAt(5), late), PutResult::kOlder);
+  EXPECT_EQ(node.store().Merge(Make("removed", "")->ReceivedAt(5), late), PutResult::kRemoved);
+  EXPECT_EQ(node.store().Merge(Make("expired", "x", 10)->ReceivedAt(5), 5), PutResult::kStored);
+  node.store().Sweep(late, 1'000);
+  for (const char* topic : {"removed", "expired"})
+    EXPECT_EQ(node.store().Merge(Make(topic, "old")->ReceivedAt(4), late), PutResult::kOlder);
+  EXPECT_EQ(node.store().Removed(kAll).size(), 2u);
   EXPECT_EQ(node.store().stats().messages, 0u);
 }
 
@@ -443,13 +444,13 @@ TYPED_TEST_P(RetainedSuite, AnEmptyFilterReadsEverything) {
 }
 
 REGISTER_TYPED_TEST_SUITE_P(RetainedSuite, GoesOnBehindATopic, DigestsAreEqualWhereTheContentIs,
-                            WhatEndsByItselfLeavesTheDigestBeforeIt,
-                            WhatHasEndedElsewhereIsNoNewsHere, RemovalsAreGivenOutByBuckets,
-                            TheNewestWriteWinsOnEveryNode, AWriteHereIsLaterThanWhatIsThere,
-                            AnEmptyFilterReadsEverything, StoresReplacesRemoves,
-                            RefusesMoreMessagesThanAllowed, RefusesMoreBytesThanAllowed,
-                            SkipsAndSweepsExpiredMessages, ReadsInBoundedPieces,
-                            TheCursorHoldsWhenTopicsComeAndGo, TopicsWithADollarAreOnlyFoundByName,
+                            WhatEndsByItselfLeavesTheDigestBeforeIt, NoTimeEndsARemoval,
+                            RemovalsAreGivenOutByBuckets, TheNewestWriteWinsOnEveryNode,
+                            AWriteHereIsLaterThanWhatIsThere, AnEmptyFilterReadsEverything,
+                            StoresReplacesRemoves, RefusesMoreMessagesThanAllowed,
+                            RefusesMoreBytesThanAllowed, SkipsAndSweepsExpiredMessages,
+                            ReadsInBoundedPieces, TheCursorHoldsWhenTopicsComeAndGo,
+                            TopicsWithADollarAreOnlyFoundByName,
                             WhatIsReplacedDuringAReadIsNotGivenOutAnyMore, AReaderMayEndEarly,
                             AgreesWithTheReference, ServesSeveralThreads);
 

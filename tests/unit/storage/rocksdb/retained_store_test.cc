@@ -115,7 +115,7 @@ TEST(RocksRetainedStoreTest, ARemovalReachesTheDisk) {
   EXPECT_THAT(node.TopicsOnDisk(), IsEmpty());
 }
 
-TEST(RocksRetainedStoreTest, ARemovalInAClusterIsKnownAfterARestartAndForgottenInTime) {
+TEST(RocksRetainedStoreTest, ARemovalInAClusterIsKnownAfterARestart) {
   RetainedNode node{Limits()};
   MessagePtr message = Make("a", "1")->ReceivedAt(100);
   node.store().PutLatest(&message);
@@ -128,10 +128,15 @@ TEST(RocksRetainedStoreTest, ARemovalInAClusterIsKnownAfterARestartAndForgottenI
   EXPECT_THAT(ReadMatching(&node.store(), "#"), IsEmpty());
   EXPECT_EQ(node.store().stats().messages, 0u);
   EXPECT_EQ(node.store().Merge(Make("a", "old")->ReceivedAt(100), 200), PutResult::kOlder);
-  node.store().Sweep(101 + Tombstones::kKeepMs, 10);
+  node.store().RememberExpired();
+  node.store().Merge(Make("b", "1", 10)->ReceivedAt(100), 100);
+  node.Commit({"b"});
+  node.store().Sweep(101 + Tombstones::kComparedMs, 10);
   node.CommitExpired(10);
-  EXPECT_THAT(node.TopicsOnDisk(), IsEmpty());
-  EXPECT_THAT(node.store().Removed(kAll), IsEmpty());
+  node.Flush();
+  node.Reopen();
+  EXPECT_EQ(node.store().stats().messages, 0u);
+  EXPECT_EQ(node.store().Removed(kAll).size(), 2u) << "also that of the message that has expired";
 }
 
 TEST(RocksRetainedStoreTest, TheDigestIsKnownAfterARestart) {
