@@ -321,7 +321,8 @@ case $mode in
     QUEUES_FULL_SIZE=1 step "queues at full size" "$results/queues.xml" \
       run_pytest release "$results/queues.xml" tests/integration/test_queues.py tests/integration/test_shared_backlog.py \
       tests/integration/test_large_payloads.py tests/integration/test_retained_delivery.py \
-      -k "backlog or burst or fleet or lost_with or test_retained_delivery" -o timeout=1800
+      tests/integration/test_cluster_absence.py \
+      -k "backlog or burst or fleet or lost_with or test_retained_delivery or was_missed" -o timeout=1800
     test_conformance_at_edge
     test_dashboard
     test_cluster release

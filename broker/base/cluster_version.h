@@ -20,6 +20,12 @@ inline constexpr uint32_t kNewestClusterVersion = 2;
 
 // From this one on a large payload is stored apart from the frames that name it.
 inline constexpr uint32_t kLargePayloadVersion = 2;
+// From this one on the outbox keeps messages for partitions whose routes are unknown.
+inline constexpr uint32_t kUnroutedHintsVersion = 2;
+// From this one on a snapshot is stored beside the copy that it replaces until it is whole.
+inline constexpr uint32_t kStagedSnapshotVersion = 2;
+// From this one on the deduplication id of a refused QoS 2 message stays on the disk.
+inline constexpr uint32_t kRefusedIdsVersion = 2;
 
 // Something that waits for a version, in words for operators.
 struct VersionedFeature {
@@ -31,8 +37,11 @@ inline constexpr std::array kVersionedFeatures = {
     VersionedFeature{2, "cluster state format 3"},
     VersionedFeature{2, "retained replays that outlive a restart or failover"},
     VersionedFeature{2, "backlogs of shared groups that move to connected members"},
-    VersionedFeature{2, "retained wills on disk for clients of other nodes"},
+    VersionedFeature{2, "wills on disk for clients of other nodes"},
     VersionedFeature{kLargePayloadVersion, "large payloads stored once"},
+    VersionedFeature{kUnroutedHintsVersion, "publishing on a node that starts during an outage"},
+    VersionedFeature{kStagedSnapshotVersion, "old copies kept until their snapshot is whole"},
+    VersionedFeature{kRefusedIdsVersion, "refused QoS 2 messages recognized after a crash"},
 };
 
 // What a node tells its peers.

@@ -136,6 +136,8 @@ struct Limits {
   // Bytes of messages a node keeps for durable sessions on nodes that cannot be reached. Beyond:
   // their publishers are refused (0x97).
   uint64_t max_outbox_bytes = uint64_t{4} << 30;
+  // Memory for the frames that copies on offline nodes have missed. Beyond: they get snapshots.
+  uint64_t max_catch_up_bytes = 128u << 20;
 
   // --- retained messages
   // ----------------------------------------------------------------------------------- Retained

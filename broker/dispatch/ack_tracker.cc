@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "broker/dispatch/dedup_window.h"
+
 namespace skein::shard {
 
 AckTracker::AckTracker(ShardState* state, HoldQueue* hold)
@@ -178,7 +180,8 @@ void AckTracker::Finish(uint64_t number) {
   if (over.packet_id != 0) {
     session::Session* const publisher = state_.sessions.Find(over.publisher);
     if (publisher != nullptr && over.refused) {
-      publisher->inbound().Unsettle(over.packet_id, over.dedup_id);
+      publisher->inbound().Unsettle(over.packet_id, over.dedup_id,
+                                    ContentHash(over.message->topic(), over.message->payload()));
     } else if (publisher != nullptr) {
       publisher->inbound().Arrived(over.packet_id);
     }

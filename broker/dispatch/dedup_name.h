@@ -17,7 +17,7 @@ inline std::array<uint32_t, 2> SplitDedupId(uint64_t id) {
 
 // 0: the entry has none.
 inline uint64_t JoinDedupId(const std::vector<uint32_t>& ids) {
-  return ids.size() == 2 ? uint64_t{ids[1]} << 32 | ids[0] : 0;
+  return ids.size() >= 2 ? uint64_t{ids[1]} << 32 | ids[0] : 0;
 }
 
 }  // namespace skein::shard

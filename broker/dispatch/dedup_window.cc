@@ -34,6 +34,11 @@ uint64_t GroupDedupId(uint64_t id, std::string_view group) {
   return id == 0 ? 0 : XXH3_64bits_withSeed(group.data(), group.size(), id) | 1;
 }
 
+uint64_t ContentHash(std::string_view topic, std::string_view payload) {
+  const uint64_t seed = XXH3_64bits(topic.data(), topic.size());
+  return XXH3_64bits_withSeed(payload.data(), payload.size(), seed) << 1;
+}
+
 DedupWindow::DedupWindow(ShardState* state) : state_(*state), entry_(MakeEntry()) {}
 
 bool DedupWindow::IsWindow(const session::SessionImage& image) {

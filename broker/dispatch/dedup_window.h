@@ -24,6 +24,8 @@ namespace skein::shard {
 
 // What a shared group is given is another message than what others are. 0 stays 0.
 uint64_t GroupDedupId(uint64_t id, std::string_view group);
+// Tells a refused message from another one with its packet id, see session::Inbound::Refuse().
+uint64_t ContentHash(std::string_view topic, std::string_view payload);
 
 class DedupWindow {
  public:

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "absl/algorithm/container.h"
 #include "absl/strings/str_cat.h"
 #include "broker/shard/tracing.h"
 
@@ -45,7 +46,30 @@ Forwarder::Plan& Forwarder::MakePlan(const mqtt::Message& message, bool node_onl
   }
   for (const routing::RouteTable::SharedRoute* route : matches_.shared)
     PlanGroup(*route, message);
+  if (state_.cluster.keeps_unrouted() && !node_only && message.qos() != Qos::kAtMostOnce)
+    PlanUnrouted();
   return plan_;
+}
+
+void Forwarder::PlanUnrouted() {
+  state_.cluster.routes_missing().ForEach([this](PartitionId partition) {
+    plan_.unrouted = true;
+    plan_.held.Remove(partition);  // by a route that is known, though not all are
+    plan_.all_here &= !state_.cluster.IsHere(partition);
+  });
+}
+
+// Once it has begun it goes on, also while an owner that returns is still loading.
+void Forwarder::CheckUnrouted() {
+  ClusterMap& cluster = state_.cluster;
+  if (cluster.routes_missing().empty()) return;
+  bool older = false;  // messages that would be overtaken
+  cluster.routes_missing().ForEach([&](PartitionId id) {
+    older |= cluster.partition(id).held > 0 || cluster.partition(id).unanswered > 0;
+  });
+  const bool may_begin =
+      begun_ && !older && cluster.Settled() && state_.ClusterVersion() >= kUnroutedHintsVersion;
+  cluster.SetKeepsUnrouted((cluster.keeps_unrouted() || may_begin) && hints_.CanKeep());
 }
 
 void Forwarder::PlanPartition(PartitionId partition, const mqtt::Message& message) {
@@ -89,8 +113,8 @@ std::optional<DropReason> Forwarder::WhyNoPromise(const Plan& plan,
   const size_t disks = state_.cluster.partners().size() + 1;
   if (plan.starved || (message.retain() && disks < state_.options.min_copies))
     return DropReason::kPeerDown;
-  if (!plan.waits()) return std::nullopt;
-  const uint64_t copies = plan.held.size() + plan.held_groups.size();
+  if (!plan.waits() && !plan.unrouted) return std::nullopt;
+  const uint64_t copies = plan.held.size() + plan.held_groups.size() + (plan.unrouted ? 1 : 0);
   const uint64_t shared = state_.SharedBytes(message);
   if (hints_.HasRoom(hold_.bytes() + shared + copies * (message.cost() - shared)))
     return std::nullopt;
@@ -128,6 +152,8 @@ void Forwarder::Send(const Plan& plan, const mqtt::MessagePtr& message, const De
                      uint64_t number, Gate* gate) {
   for (const Part& part : plan.parts)
     SendPart(part, message, dedup, number);
+  if (plan.unrouted && number != 0 && hints_.CanKeep())
+    gate->lsn = KeepUnrouted(plan, message, dedup.id);
   if (number == 0 || !plan.waits()) return;
   if (state_.tracer.on()) [[unlikely]]
     TraceHeld(*message);
@@ -146,6 +172,17 @@ void Forwarder::Send(const Plan& plan, const mqtt::MessagePtr& message, const De
   if (!entry.empty()) return;
   hold_.entries().erase(number);
   tracker_.Answered(number, false);
+}
+
+session::Lsn Forwarder::KeepUnrouted(const Plan& plan, const mqtt::MessagePtr& message,
+                                     uint64_t dedup_id) {
+  std::vector<GroupHash> served;
+  absl::c_transform(plan.here.groups, std::back_inserter(served), HashOfGroup);
+  for (const Part& part : plan.parts)
+    absl::c_transform(part.groups, std::back_inserter(served), HashOfGroup);
+  for (const HoldQueue::Group& group : plan.held_groups)
+    served.push_back(HashOfGroup(group.text));
+  return hints_.PutUnrouted(message, dedup_id, served);
 }
 
 bool Forwarder::SendToGroup(const mqtt::MessagePtr& message, const DedupId& dedup, uint64_t number,
@@ -250,7 +287,7 @@ Asker Forwarder::PassOn(ForwardedPublish* mail, const Asker& asker) {
   for (const std::string& group : mail->groups) {
     const bool passed = PassToGroup(mail->message, mail->dedup, number, group, mail->tried);
     // There may be members whose nodes have not said so yet, as when this one has just started.
-    if (!passed && number != 0 && !state_.cluster.MayPromise(state_.now))
+    if (!passed && number != 0 && !state_.cluster.KnowsAllRoutes(state_.now))
       tracker_.Find(number)->refused = true;
   }
   return number == 0 ? asker : tracker_.Asked(number);
@@ -278,6 +315,7 @@ void Forwarder::OnPeerDown(NodeNumber peer) {
 // --- what had to wait ---
 
 bool Forwarder::RunWaiting() {
+  CheckUnrouted();
   if (!hold_.empty() && (seen_version_ != state_.cluster.version() || state_.now >= look_at_))
     RunHeld();
   if (hints_.empty()) return false;
@@ -297,7 +335,8 @@ PartitionSet Forwarder::LatePartitions() const {
   const bool too_much = hold_.bytes() > state_.PartOf(state_.limits.max_held_bytes);
   const auto check = [&](const HoldQueue::Entry& entry, PartitionId partition) {
     const Partition& each = state_.cluster.partition(partition);
-    const bool due = too_much || state_.now - entry.since >= state_.limits.hold_ms;
+    const bool due =
+        too_much || !each.routes_known || state_.now - entry.since >= state_.limits.hold_ms;
     if (due && each.unanswered == 0 && !state_.cluster.TakesHeld(partition)) late.Add(partition);
   };
   for (const auto& held : hold_.entries()) {
@@ -356,6 +395,13 @@ void Forwarder::RunEntry(uint64_t number, HoldQueue::Entry* entry, const Partiti
   const session::Lsn lsn = entry->lsn;
   const bool over = entry->empty();
   if (over) hold_.entries().erase(number);
+  SendPlanned(message, dedup, number);
+  // The entry itself counts as an answer; what went to the disk is safe when that has it.
+  if (over) tracker_.Answer(tracker_.Asked(number), lsn, false);
+}
+
+void Forwarder::SendPlanned(const mqtt::MessagePtr& message, const DedupId& dedup,
+                            uint64_t number) {
   Plan plan = std::exchange(plan_, {});
   if (!plan.here.scope.partitions.empty() || !plan.here.groups.empty()) {
     plan.here.to = state_.cluster.self();
@@ -363,8 +409,6 @@ void Forwarder::RunEntry(uint64_t number, HoldQueue::Entry* entry, const Partiti
   }
   for (Part& part : plan.parts)
     SendPart(std::move(part), message, dedup, number);
-  // The entry itself counts as an answer; what went to the disk is safe when that has it.
-  if (over) tracker_.Answer(tracker_.Asked(number), lsn, false);
 }
 
 void Forwarder::SendHint(const HintQueue::Hint& hint) {
@@ -374,15 +418,38 @@ void Forwarder::SendHint(const HintQueue::Hint& hint) {
   publication.done = [this, ticket = hint.ticket](bool refused) {
     hints_.OnAnswer(ticket, refused);
   };
-  Part part;
-  part.to = state_.cluster.OwnerShard(hint.partition);
-  if (hint.group.empty()) {
-    part.scope.partitions.Add(hint.partition);
+  plan_ = Plan();
+  const HintTarget& target = hint.target;
+  if (target.is_unrouted()) {
+    RouteHint(hint);
+  } else if (target.group.empty()) {
+    PartFor(state_.cluster.OwnerShard(target.partition)).scope.partitions.Add(target.partition);
   } else {
-    part.groups.push_back(hint.group);
+    PartFor(state_.cluster.OwnerShard(target.partition)).groups.push_back(target.group);
   }
-  SendPart(std::move(part), hint.message, hint.dedup, number);
+  SendPlanned(hint.message, hint.dedup, number);
   tracker_.Answered(number, false);
+}
+
+void Forwarder::RouteHint(const HintQueue::Hint& hint) {
+  const auto is_in_pass = [&hint](routing::Destination to) {
+    return ClusterMap::IsPartition(to) && hint.target.unrouted.Has(ClusterMap::PartitionOf(to));
+  };
+  const NodeRoutes::View routes = state_.Routes();
+  routes->Match(hint.message->topic(), &matches_);
+  for (const routing::Destination to : matches_.destinations) {
+    if (is_in_pass(to))
+      PartFor(state_.cluster.ShardOf(to)).scope.partitions.Add(ClusterMap::PartitionOf(to));
+  }
+  for (const routing::RouteTable::SharedRoute* route : matches_.shared) {
+    const auto share = absl::c_find_if(
+        route->shares, [&](const auto& each) { return is_in_pass(each.destination); });
+    const GroupHash group = HashOfGroup(route->text);
+    if (share == route->shares.end() || absl::c_linear_search(hint.target.served_groups, group))
+      continue;
+    PartFor(state_.cluster.ShardOf(share->destination)).groups.emplace_back(route->text);
+    hints_.NoteGroup(hint.ticket, group);
+  }
 }
 
 // --- traces ---

@@ -54,11 +54,17 @@ class Forwarder {
     PartitionSet held;
     std::vector<HoldQueue::Group> held_groups;
 
-    bool starved = false;  // a partition with subscribers has too few copies
+    bool starved = false;   // a partition with subscribers has too few copies
+    bool unrouted = false;  // it is kept for ClusterMap::routes_missing()
 
-    bool leaves() const { return !parts.empty() || waits(); }
+    bool leaves() const { return !parts.empty() || waits() || unrouted; }
     bool waits() const { return !held.empty() || !held_groups.empty(); }
   };
+  // The other nodes have had their time to tell their routes.
+  void Begin() {
+    begun_ = true;
+    CheckUnrouted();
+  }
   // node_only: not to other nodes. Holds until the next call.
   Plan& MakePlan(const mqtt::Message& message, bool node_only);
   // Why the publisher cannot be promised what the plan says; nothing: it can.
@@ -94,12 +100,19 @@ class Forwarder {
   void OnPeerDown(NodeNumber peer);
   // Sends what was held and can go, and puts on the disk what has waited for too long; then what is
   // on the disk and can go. True: more can go at once.
-  bool Run() { return (!hold_.empty() || !hints_.empty()) && RunWaiting(); }
+  bool Run() {
+    return (!hold_.empty() || !hints_.empty() || !state_.cluster.routes_missing().empty()) &&
+           RunWaiting();
+  }
 
  private:
   Part& PartFor(ShardAddress to);
   void PlanPartition(session::PartitionId partition, const mqtt::Message& message);
   void PlanGroup(const routing::RouteTable::SharedRoute& route, const mqtt::Message& message);
+  void PlanUnrouted();
+  session::Lsn KeepUnrouted(const Plan& plan, const mqtt::MessagePtr& message, uint64_t dedup_id);
+  // Decides ClusterMap::keeps_unrouted().
+  void CheckUnrouted();
   // The first shard with members that was not tried; none: all were. Nothing: there is no member.
   std::optional<ShardAddress> NextOf(std::string_view group,
                                      const std::vector<ShardAddress>& tried) const;
@@ -117,6 +130,10 @@ class Forwarder {
   void RunEntry(uint64_t number, HoldQueue::Entry* entry, const PartitionSet& late);
   PartitionSet LatePartitions() const;
   void SendHint(const HintQueue::Hint& hint);
+  // Plans it for those that match in the partitions of its pass.
+  void RouteHint(const HintQueue::Hint& hint);
+  // Sends all parts of plan_, that for this shard, too.
+  void SendPlanned(const mqtt::MessagePtr& message, const DedupId& dedup, uint64_t number);
   void TraceHeld(const mqtt::Message& message);
   void TraceForward(const Part& part, const mqtt::Message& message);
   void TraceTaken(ShardAddress from, const ForwardedPublish& mail);
@@ -134,6 +151,7 @@ class Forwarder {
   routing::RouteTable::Matches matches_;
   uint64_t seen_version_ = 0;  // ClusterMap::version() when what is held was looked at
   TimeMs look_at_ = 0;         // when that is due whatever the map says
+  bool begun_ = false;
 };
 
 }  // namespace skein::shard

@@ -45,7 +45,7 @@ GroupOffers::Wave GroupOffers::PlanAsking(Round* round, const GroupSurvey& surve
   }
   if (round->terms.doubt_since == kNever || entries.empty()) return {};
   Wave wave;
-  bool all = state_.cluster.MayPromise(state_.now);
+  bool all = state_.cluster.KnowsAllRoutes(state_.now);
   for (const GroupSurvey::Place& place : survey.places) {
     all &= place.served;
     if (place.served) wave[state_.cluster.ShardOf(place.to).index()] = entries;
@@ -112,7 +112,7 @@ GroupOffer::Kind GroupOffers::KindOf(Stage stage) {
 void GroupOffers::EndStage(Round* round, const GroupSurvey& survey) const {
   const Stage ended = round->stage;
   round->stage = static_cast<Stage>(static_cast<uint8_t>(ended) + 1);
-  const bool asked_all = state_.cluster.MayPromise(state_.now) &&
+  const bool asked_all = state_.cluster.KnowsAllRoutes(state_.now) &&
                          std::all_of(survey.places.begin(), survey.places.end(),
                                      [](const auto& place) { return place.served; });
   for (size_t i = 0; i < round->entries.size(); ++i) {

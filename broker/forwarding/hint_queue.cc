@@ -1,58 +1,33 @@
 #include "broker/forwarding/hint_queue.h"
 
 #include <algorithm>
-#include <charconv>
 
-#include "absl/strings/str_cat.h"
+#include "absl/algorithm/container.h"
 #include "broker/dispatch/dedup_name.h"
 
 namespace skein::shard {
-namespace {
 
 using session::PartitionId;
 
-// No client id has U+0000 in it [MQTT-1.5.4-2].
-constexpr std::string_view kPrefix("\0outbox/", 8);
-
-std::string ClientIdOf(PartitionId partition, std::string_view group) {
-  return absl::StrCat(std::string(kPrefix), partition, "/", std::string(group));
-}
-
-// For whom a queue is.
-struct HintTarget {
-  PartitionId partition = 0;
-  std::string_view group;
-};
-
-std::optional<HintTarget> TargetOf(std::string_view client_id, size_t partitions) {
-  if (!client_id.starts_with(kPrefix)) return std::nullopt;
-  std::string_view name = client_id.substr(kPrefix.size());
-  PartitionId partition = 0;
-  const auto number = std::from_chars(name.data(), name.data() + name.size(), partition);
-  name.remove_prefix(static_cast<size_t>(number.ptr - name.data()));
-  if (number.ec != std::errc() || !name.starts_with('/') || partition >= partitions)
-    return std::nullopt;
-  return HintTarget{partition, name.substr(1)};
-}
-
-}  // namespace
-
 bool HintQueue::IsQueue(const session::SessionImage& image) {
-  return image.client_id.starts_with(kPrefix);
+  return HintTarget::IsClientId(image.client_id);
 }
 
 void HintQueue::Restore(const session::SessionImage& image) {
   state_.last_session_number = std::max(state_.last_session_number, image.key.number);
-  const std::optional<HintTarget> target = TargetOf(image.client_id, state_.cluster.partitions());
+  std::optional<HintTarget> target =
+      HintTarget::Parse(image.client_id, state_.cluster.partitions());
   if (!target) return;
   auto queue = std::make_unique<Queue>();
-  queue->partition = target->partition;
-  queue->group = target->group;
+  queue->target = std::move(*target);
+  queue->sealed = queue->target.is_unrouted();
   queue->key = image.key;
   if (queues_.contains(KeyOf(*queue))) return;
   queue->last_sequence = image.last_sequence;
   queue->read_from = image.first_sequence;
-  state_.cluster.NoteStopped(queue->partition);  // what is under way may come back, and goes first
+  // What is under way may come back, and goes first.
+  if (!queue->target.is_unrouted()) state_.cluster.NoteStopped(queue->target.partition);
+  queue->target.unrouted.ForEach([this](PartitionId id) { state_.cluster.NoteStopped(id); });
   Queue& added = Add(std::move(queue));
   for (const session::QueuedPayload& payload : image.payloads)
     added.payloads.Add(payload);
@@ -63,30 +38,42 @@ void HintQueue::Restore(const session::SessionImage& image) {
 HintQueue::Queue& HintQueue::Add(std::unique_ptr<Queue> queue) {
   queue->id = next_id_++;
   queue->payloads.SetBudget(&budget_);
-  if (queue->group.empty()) state_.cluster.partition(queue->partition).hinted = true;
+  const PartitionSet ordered = queue->target.Ordered();
+  ordered.ForEach([this](PartitionId id) { state_.cluster.partition(id).hinted = true; });
+  for (const auto& [key, other] : queues_) {
+    if (other->target.Ordered().Intersects(ordered))
+      (other->key.number < queue->key.number ? other : queue)->sealed = true;
+  }
   by_id_[queue->id] = queue.get();
   auto& entry = queues_[KeyOf(*queue)];
   entry = std::move(queue);
   return *entry;
 }
 
-HintQueue::Queue& HintQueue::Open(PartitionId partition, std::string_view group) {
-  const auto behind = queues_.lower_bound(Key(partition, group, UINT64_MAX, 0));
+HintQueue::Queue& HintQueue::Open(HintTarget target) {
+  home_ = Home();
+  const auto behind = queues_.lower_bound(Key(target.partition, target.group, UINT64_MAX, 0));
   if (behind != queues_.begin()) {
     Queue& last = *std::prev(behind)->second;
-    if (last.partition == partition && last.group == group &&
-        state_.cluster.MayWrite(last.key.partition))
+    if (last.target.partition == target.partition && last.target.group == target.group &&
+        last.target.unrouted == target.unrouted && !last.sealed &&
+        (last.key.partition == home_ ||
+         (home_ == kNoPartition && state_.cluster.MayWrite(last.key.partition))))
       return last;
   }
   auto queue = std::make_unique<Queue>();
-  queue->partition = partition;
-  queue->group = group;
-  queue->key = {Home(), ++state_.last_session_number};
-  state_.Append(queue->key, session::Connected{ClientIdOf(partition, group), UINT32_MAX, 5, {}});
+  queue->target = std::move(target);
+  queue->key = {home_, ++state_.last_session_number};
+  AppendName(*queue);
   return Add(std::move(queue));
 }
 
+void HintQueue::AppendName(const Queue& queue) {
+  state_.Append(queue.key, session::Connected{queue.target.ClientId(), UINT32_MAX, 5, {}});
+}
+
 PartitionId HintQueue::Home() const {
+  if (home_ != kNoPartition && state_.cluster.IsServedHere(home_)) return home_;
   for (PartitionId id = state_.options.id; id < state_.options.partitions;
        id += state_.options.count) {
     // Before a partition is loaded nobody knows which numbers its sessions have.
@@ -119,18 +106,31 @@ void HintQueue::Close(Queue* queue) {
 }
 
 void HintQueue::Erase(Queue* queue) {
-  const PartitionId partition = queue->partition;
-  const bool plain = queue->group.empty();
+  const PartitionSet ordered = queue->target.Ordered();
   by_id_.erase(queue->id);
   queues_.erase(KeyOf(*queue));
-  if (plain) {
-    const auto other = queues_.lower_bound(Key(partition, "", 0, 0));
-    state_.cluster.partition(partition).hinted = other != queues_.end() &&
-                                                 other->second->partition == partition &&
-                                                 other->second->group.empty();
-    state_.cluster.NoteOpened();
-  }
+  NoteHinted(ordered);
   NoteSince();
+}
+
+void HintQueue::NoteHinted(const PartitionSet& partitions) {
+  if (partitions.empty()) return;
+  partitions.ForEach([this](PartitionId id) { state_.cluster.partition(id).hinted = false; });
+  for (const auto& [key, queue] : queues_) {
+    queue->target.Ordered().ForEach(
+        [this](PartitionId id) { state_.cluster.partition(id).hinted = true; });
+  }
+  state_.cluster.NoteOpened();
+}
+
+bool HintQueue::IsBehindAnother(const Queue& queue, PartitionId partition) const {
+  // Unrouted queues are the last in the map.
+  const auto first = queues_.lower_bound(
+      Key(queue.target.is_unrouted() ? partition : kNoPartition, std::string(), 0, 0));
+  return std::any_of(first, queues_.end(), [&](const auto& each) {
+    return each.second->key.number < queue.key.number &&
+           each.second->target.Ordered().Has(partition);
+  });
 }
 
 void HintQueue::NoteSince() {
@@ -160,42 +160,64 @@ void HintQueue::Count(Queue* queue, int messages, int64_t bytes) {
 
 session::Lsn HintQueue::Put(PartitionId partition, std::string_view group,
                             const mqtt::MessagePtr& message, uint64_t dedup_id) {
-  Queue& queue = Open(partition, group);
-  const auto ids = SplitDedupId(dedup_id);
-  state_.Append(queue.key, session::Enqueued{++queue.last_sequence, message, ids, message->qos(),
-                                             message->retain(), 0});
+  return Append(&Open({partition, std::string(group)}), message, SplitDedupId(dedup_id));
+}
+
+session::Lsn HintQueue::PutUnrouted(const mqtt::MessagePtr& message, uint64_t dedup_id,
+                                    std::span<const GroupHash> served_groups) {
+  std::vector<uint32_t> ids;
+  const auto add = [&ids](uint64_t id) { absl::c_copy(SplitDedupId(id), std::back_inserter(ids)); };
+  add(dedup_id);
+  absl::c_for_each(served_groups, add);
+  return Append(&Open({kNoPartition, {}, state_.cluster.routes_missing()}), message, ids);
+}
+
+session::Lsn HintQueue::Append(Queue* queue, const mqtt::MessagePtr& message,
+                               std::span<const uint32_t> ids) {
+  state_.Append(queue->key, session::Enqueued{++queue->last_sequence, message, ids, message->qos(),
+                                              message->retain(), 0});
   if (state_.SharedBytes(*message) > 0)
-    queue.payloads.Add(session::PayloadOf(queue.last_sequence, *message));
-  Count(&queue, 1, static_cast<int64_t>(message->cost()));
+    queue->payloads.Add(session::PayloadOf(queue->last_sequence, *message));
+  Count(queue, 1, static_cast<int64_t>(message->cost()));
   state_.stats.outbox_stored.Add();
   if (state_.tracer.on()) [[unlikely]]
-    Trace(queue, *message);
+    Trace(*queue, *message);
   return state_.last_lsn;
 }
 
 std::optional<session::Lsn> HintQueue::Adopt(std::string_view client_id,
                                              std::span<const session::StoredDelivery> messages) {
   if (!CanKeep()) return std::nullopt;
-  if (const std::optional<HintTarget> target = TargetOf(client_id, state_.cluster.partitions())) {
+  if (const auto target = HintTarget::Parse(client_id, state_.cluster.partitions())) {
     for (const session::StoredDelivery& each : messages)
-      Put(target->partition, target->group, each.message, JoinDedupId(each.subscription_ids));
+      Append(&Open(*target), each.message, SplitDedupId(JoinDedupId(each.subscription_ids)));
   }
   return state_.last_lsn;
 }
 
 void HintQueue::Trace(const Queue& queue, const mqtt::Message& message) {
   trace::Detail detail;
-  detail.why = queue.group.empty()
-                   ? "durable sessions of a node that cannot be reached want it"
-                   : "all members of a shared group are on nodes that cannot be reached";
   detail.qos = message.qos();
-  const NodeNumber owner = state_.cluster.OwnerOf(queue.partition);
-  if (owner != kNoNode) detail.nodes = {owner};
+  if (queue.target.is_unrouted()) {
+    detail.why = "the subscriptions of offline partitions are not known on this node";
+  } else {
+    detail.why = queue.target.group.empty()
+                     ? "durable sessions of a node that cannot be reached want it"
+                     : "all members of a shared group are on nodes that cannot be reached";
+    const NodeNumber owner = state_.cluster.OwnerOf(queue.target.partition);
+    if (owner != kNoNode) detail.nodes = {owner};
+  }
   state_.tracer.Message(state_.now, trace::Step::kOutbox, message, detail);
 }
 
 bool HintQueue::MayGo(Queue* queue) {
-  if (!state_.cluster.TakesHeld(queue->partition)) return false;
+  const HintTarget& target = queue->target;
+  if (target.is_unrouted()) {
+    if (!(queue->pass.partitions.empty() ? BeginPass(queue) : ContinuePass(queue))) return false;
+  } else if (!state_.cluster.TakesHeld(target.partition) ||
+             IsBehindAnother(*queue, target.partition)) {
+    return false;
+  }
   if (queue->rewind_to == 0) return true;
   if (!queue->under_way.empty() || queue->page_waits || state_.now < queue->rests_until)
     return false;
@@ -204,14 +226,61 @@ bool HintQueue::MayGo(Queue* queue) {
   return true;
 }
 
+bool HintQueue::BeginPass(Queue* queue) {
+  if (queue->page_waits) return false;
+  queue->target.unrouted.ForEach([&](PartitionId id) {
+    if (state_.cluster.TakesHeld(id) && !IsBehindAnother(*queue, id))
+      queue->pass.partitions.Add(id);
+  });
+  if (queue->pass.partitions.empty()) return false;
+  queue->sealed = true;
+  queue->read_from = 1;
+  queue->rewind_to = 0;
+  queue->page.clear();
+  return true;
+}
+
+// A partition that moves is waited for. One that is offline again is left to a later pass.
+bool HintQueue::ContinuePass(Queue* queue) {
+  Pass& pass = queue->pass;
+  PartitionSet served;
+  pass.partitions.ForEach([&](PartitionId id) { served.Set(id, state_.cluster.TakesHeld(id)); });
+  if (served == pass.partitions) {
+    pass.stalled_since = kNever;
+    return true;
+  }
+  pass.stalled_since = std::min(pass.stalled_since, state_.now);
+  if (!queue->under_way.empty() || state_.now - pass.stalled_since < state_.limits.hold_ms)
+    return false;
+  // Groups that were served so far may have no member left in this pass.
+  pass = {served};
+  return false;
+}
+
+void HintQueue::EndPass(Queue* queue) {
+  const Pass pass = std::exchange(queue->pass, {});
+  pass.partitions.ForEach([queue](PartitionId id) { queue->target.unrouted.Remove(id); });
+  absl::c_copy(pass.groups, std::back_inserter(queue->target.served_groups));
+  AppendName(*queue);
+  NoteHinted(pass.partitions);
+}
+
+void HintQueue::NoteGroup(const Ticket& ticket, GroupHash group) {
+  Queue* const queue = Find(ticket.queue);
+  if (queue != nullptr && !absl::c_linear_search(queue->pass.groups, group))
+    queue->pass.groups.push_back(group);
+}
+
 bool HintQueue::Next(Hint* hint) {
   std::vector<Queue*> empty;
   bool found = false;
   const Queue* older = nullptr;
   for (auto& [key, queue] : queues_) {
     const Queue* const before = std::exchange(older, queue.get());
-    const bool waits =
-        before != nullptr && before->partition == queue->partition && before->group == queue->group;
+    const HintTarget& target = queue->target;
+    const bool waits = before != nullptr && !target.is_unrouted() &&
+                       before->target.partition == target.partition &&
+                       before->target.group == target.group;
     if (waits || !MayGo(queue.get())) continue;
     found = Take(queue.get(), hint);
     if (found) break;
@@ -227,6 +296,7 @@ bool HintQueue::Take(Queue* queue, Hint* hint) {
   DropExpired(queue);
   if (queue->page.empty()) {
     Fetch(queue);
+    if (!queue->page_waits && queue->under_way.empty() && !queue->is_last_pass()) EndPass(queue);
     return false;
   }
   // A large payload crosses the link once for each partition; not for all of them at once.
@@ -237,8 +307,11 @@ bool HintQueue::Take(Queue* queue, Hint* hint) {
   queue->page.pop_front();
   queue->read_from = entry.sequence + 1;
   queue->under_way.push_back({entry.sequence, entry.message->cost()});
-  hint->partition = queue->partition;
-  hint->group = queue->group;
+  hint->target = queue->target;
+  hint->target.unrouted = queue->pass.partitions;
+  const std::vector<uint32_t>& ids = entry.subscription_ids;
+  for (size_t at = 2; at + 1 < ids.size(); at += 2)
+    hint->target.served_groups.push_back(JoinDedupId({ids[at], ids[at + 1]}));
   hint->message = std::move(entry.message);
   hint->dedup.id = JoinDedupId(entry.subscription_ids);
   hint->dedup.repeated = hint->dedup.id != 0;
@@ -303,6 +376,7 @@ void HintQueue::OnAnswer(const Ticket& ticket, bool refused) {
     queue->rests_until = state_.now + kRestMs;
     return;
   }
+  if (!queue->is_last_pass()) return;
   Finish(queue, answered.sequence, answered.cost);
   if (queue->messages == 0) Close(queue);
 }

@@ -8,10 +8,16 @@
 // members are all there. In the store a queue is a session with a client id that no client can
 // have, in a partition that this shard serves, which is not handed over meanwhile: what is
 // published next would overtake the queue. If this node fails, whoever takes that partition sends
-// them. Order is not
-// kept for a client that publishes through another node meanwhile. Owner: Forwarder. Thread:
-// confined to the shard. Limits: max_outbox_bytes, what is held in memory included: whoever has no
-// room is refused before anybody is given the message. kWindow messages of a queue are under way.
+// them. Order is not kept for a client that publishes through another node meanwhile.
+//
+// A node that has started while partitions are offline does not know their routes. It keeps every
+// message once, in an *unrouted* queue for all of them. When some are served again the queue makes
+// a *pass*: its messages are matched, and sent to those. They stay for the others, until the pass
+// that is for all that are left.
+//
+// Owner: Forwarder. Thread: confined to the shard. Limits: max_outbox_bytes, what is held in memory
+// included: whoever has no room is refused before anybody is given the message. kWindow messages of
+// a queue are under way.
 #pragma once
 
 #include <cstdint>
@@ -24,8 +30,10 @@
 #include <string_view>
 #include <tuple>
 #include <utility>
+#include <vector>
 
 #include "absl/container/flat_hash_map.h"
+#include "broker/forwarding/hint_target.h"
 #include "broker/session/queue_payloads.h"
 #include "broker/shard/state.h"
 
@@ -46,8 +54,7 @@ class HintQueue {
   };
   // What is to be sent to the partition's owner now.
   struct Hint {
-    session::PartitionId partition = 0;
-    std::string group;  // empty: for all sessions of the partition that match
+    HintTarget target;  // of an unrouted queue: with the partitions of this pass
     mqtt::MessagePtr message;
     DedupId dedup;
     Ticket ticket;
@@ -74,6 +81,10 @@ class HintQueue {
   // has to be durable.
   session::Lsn Put(session::PartitionId partition, std::string_view group,
                    const mqtt::MessagePtr& message, uint64_t dedup_id);
+  // For whatever matches in ClusterMap::routes_missing(), but for the groups that have been given
+  // it. Returns as Put().
+  session::Lsn PutUnrouted(const mqtt::MessagePtr& message, uint64_t dedup_id,
+                           std::span<const GroupHash> served_groups);
   // Puts the messages of a queue that was kept elsewhere under that client id, whatever room is
   // left: they were acknowledged. Returns as Put(); none: not CanKeep().
   std::optional<session::Lsn> Adopt(std::string_view client_id,
@@ -82,6 +93,8 @@ class HintQueue {
 
   // The next message that can go; false: there is none now.
   bool Next(Hint* hint);
+  // A message of an unrouted queue goes to that group in this pass, and so in no later one.
+  void NoteGroup(const Ticket& ticket, GroupHash group);
   // refused: it was not taken, or nobody knows. It is sent again.
   void OnAnswer(const Ticket& ticket, bool refused);
   void OnPage(session::QueuePage* page);
@@ -93,11 +106,17 @@ class HintQueue {
     uint64_t sequence = 0;
     uint64_t cost = 0;
   };
+  struct Pass {
+    PartitionSet partitions;  // empty: none is under way
+    std::vector<GroupHash> groups;
+    TimeMs stalled_since = kNever;  // one of the partitions is not served
+  };
   struct Queue {
     uint64_t id = 0;
     session::SessionKey key;
-    session::PartitionId partition = 0;
-    std::string group;
+    HintTarget target;
+    bool sealed = false;  // nothing is added: that would overtake a younger queue, or miss a pass
+    Pass pass;
     uint64_t last_sequence = 0;
     uint64_t messages = 0;  // stored, those under way included
     int64_t bytes = 0;      // of them
@@ -110,21 +129,35 @@ class HintQueue {
     uint64_t rewind_to = 0;  // refused: all from there on that is left is to be sent again; 0: none
     TimeMs rests_until = 0;
     TimeMs since = 0;  // it is not empty; of one from before a start: since then
+
+    // Nobody else needs a message that has been answered.
+    bool is_last_pass() const { return pass.partitions == target.unrouted; }
   };
 
   static Key KeyOf(const Queue& queue) {
-    return {queue.partition, queue.group, queue.key.number, queue.key.partition};
+    return {queue.target.partition, queue.target.group, queue.key.number, queue.key.partition};
   }
-  // Where a new queue can be kept; kNoPartition: nowhere now.
+  // Where messages are added; kNoPartition: nowhere now. It stays the same for as long as it can,
+  // so that after a failure one node finds them all, and sends them in order.
   session::PartitionId Home() const;
-  // The youngest there is, if any, and if it can be written.
-  Queue& Open(session::PartitionId partition, std::string_view group);
+  // The youngest there is, if any, and if it is in Home().
+  Queue& Open(HintTarget target);
+  void AppendName(const Queue& queue);
+  session::Lsn Append(Queue* queue, const mqtt::MessagePtr& message, std::span<const uint32_t> ids);
   Queue& Add(std::unique_ptr<Queue> queue);
   void Close(Queue* queue);
   void Erase(Queue* queue);
+  // Sets Partition::hinted of these anew.
+  void NoteHinted(const PartitionSet& partitions);
+  // An unrouted queue and another one have messages for the partition; the other one is older.
+  bool IsBehindAnother(const Queue& queue, session::PartitionId partition) const;
   Queue* Find(uint64_t id);
   void Fetch(Queue* queue);
   bool MayGo(Queue* queue);
+  // False: no partition of the unrouted queue can take its messages now.
+  bool BeginPass(Queue* queue);
+  bool ContinuePass(Queue* queue);
+  void EndPass(Queue* queue);
   // The next message of a queue that may go; false: it has to be read first, or there is none.
   bool Take(Queue* queue, Hint* hint);
   void DropExpired(Queue* queue);
@@ -138,6 +171,7 @@ class HintQueue {
   std::map<Key, std::unique_ptr<Queue>> queues_;
   absl::flat_hash_map<uint64_t, Queue*> by_id_;
   uint64_t next_id_ = 1;
+  session::PartitionId home_ = kNoPartition;  // as messages were last added
 };
 
 }  // namespace skein::shard

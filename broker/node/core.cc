@@ -42,7 +42,7 @@ Core::Core(const ShardOptions& options, const Ports& ports, TimeMs now)
       full_queues_(&state_, &routes_, &report_),
       keeper_(&state_, &trimmer_),
       sessions_(&state_, &stored_, &ended_, &routes_, &wills_, &presence_),
-      claims_(&state_, &tracker_, &wills_),
+      claims_(&state_, &sender_, &tracker_, &wills_),
       lifecycle_(&state_, &access_, &sender_, &dispatcher_, &promises_, &sessions_, &wills_,
                  &routes_, &claims_, &presence_),
       registry_(&state_, &lifecycle_, &wills_, &presence_),
@@ -88,6 +88,7 @@ void Core::Recover() {
 }
 
 void Core::FinishRecovery() {
+  forwarder_.Begin();
   ended_.Begin();
   wills_.Begin();
   wills_.Run();

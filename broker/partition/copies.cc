@@ -37,6 +37,11 @@ void Copies::OnRow(const PlacedRow& placed) {
   const bool begins = replica.owner() && !stays;
   if (begins && asked) state_.stats.failovers.Add();
   if (begins && may_have_half) receiver_.Discard(copy);
+  if (begins) {
+    receiver_.AbandonSnapshot(copy);
+    copy->divergence = LocalCopy::Divergence::kNone;
+  }
+  table_.KeepTailIfMissed(copy, /*again=*/false);
   table_.Note(copy);
   sender_.SetFollowers(copy);
   sender_.Feed(copy);
@@ -51,8 +56,9 @@ bool Copies::IsSpare(const LocalCopy& copy) const {
            absl::c_any_of(placed.row.in_sync,
                           [node](const auto& each) { return each.node == node; });
   };
-  return (copy.replica.end() > 0 || copy.learning) && copy.replica.MayDiscard(placed.row) &&
-         !placed.wanted.empty() && absl::c_all_of(placed.wanted, has_it);
+  return (copy.replica.end() > 0 || copy.learning != LocalCopy::Learning::kNo) &&
+         copy.replica.MayDiscard(placed.row) && !placed.wanted.empty() &&
+         absl::c_all_of(placed.wanted, has_it);
 }
 
 // Records that are written or may still come would never be complete.
@@ -92,7 +98,11 @@ void Copies::CheckAll() {
   look_at_ = state_.now + 20 * kLookMs;
   if (deposed_) return;
   heirs_.Clear();
+  table_.TrimTails();
   for (LocalCopy& copy : table_.all()) {
+    if (copy.installing) receiver_.CheckInstalled(&copy);
+    if (copy.installing) CheckWithin(kLookMs);
+    if (copy.tail.kept) sender_.Feed(&copy);  // its window may have room again
     if (copy.replica.owner()) sender_.TellComplete(&copy);
     sender_.ReclaimLent(&copy);
     if (proposer_.Check(&copy)) CheckWithin(kLookMs);
@@ -129,8 +139,9 @@ void Copies::Store(PayloadExchange::Copied copied) {
   } else if (auto* state = std::get_if<CopiedState>(&copied.mail)) {
     state->part.payloads = std::move(payloads);
     receiver_.OnSnapshot(copy, copied.from, *state);
+    CheckWithin(kLookMs);
   } else {
-    receiver_.OnGivenUp(*copy, copied.from);
+    receiver_.OnGivenUp(copy, copied.from);
   }
 }
 

@@ -2,6 +2,9 @@
 
 #include <algorithm>
 
+#include "absl/algorithm/container.h"
+#include "broker/replication/payloads.h"
+
 namespace skein::shard {
 
 using session::PartitionId;
@@ -49,15 +52,72 @@ void CopyTable::Advance(LocalCopy* copy) {
     copy->applied = copy->replica.applicable();
     state_.ports.logs->SetComplete(copy->id, copy->applied);
   }
+  if (copy->tail.kept) [[unlikely]] {
+    CountTail(copy);
+  } else {
+    ForgetApplied(copy);
+  }
+  if (copy->IsWhole() && !std::exchange(copy->was_whole, true)) whole_.Add(copy->id);
+}
+
+inline void CopyTable::ForgetApplied(LocalCopy* copy) {
   while (!copy->pinned && !copy->frames.empty() && copy->frames.front().sequence <= copy->applied)
     copy->frames.pop_front();
-  if (copy->IsWhole() && !std::exchange(copy->was_whole, true)) whole_.Add(copy->id);
+}
+
+// Every copy in sync keeps it: any of them may be the owner when the other node is back.
+void CopyTable::KeepTailIfMissed(LocalCopy* copy, bool again) {
+  const replication::Row& row = copy->placed.row;
+  const auto is_in_sync = [&row](NodeNumber node) {
+    return absl::c_any_of(row.in_sync, [node](const auto& each) { return each.node == node; });
+  };
+  if (!row.Has(self()) || absl::c_all_of(copy->placed.wanted, is_in_sync)) {
+    EndTail(copy);
+  } else if (again || !copy->tail.given_up) {
+    copy->tail.kept = true;
+    copy->tail.given_up = false;
+  }
+}
+
+void CopyTable::CountTail(LocalCopy* copy) {
+  constexpr uint64_t kFrameOverhead = 160;
+  constexpr uint64_t kDiskPerMemory = 8;  // large payloads stay on the disk, not in memory
+  const uint64_t begin = copy->FramesBegin();
+  LocalCopy::Tail& tail = copy->tail;
+  for (tail.end = std::max(tail.end, begin); tail.end < copy->applied; ++tail.end) {
+    const replication::LogFrame& frame = copy->frames[tail.end - begin];
+    const uint64_t bytes = kFrameOverhead + frame.bytes->capacity() +
+                           replication::BytesOfBundle(frame.payloads) / kDiskPerMemory;
+    tail.bytes += bytes;
+    tail_bytes_ += bytes;
+  }
+  TrimTails();
+}
+
+void CopyTable::TrimTails() {
+  const bool tight = state_.pressure != Pressure::kNone || state_.ports.store->full();
+  const uint64_t most = tight ? 0 : state_.PartOf(state_.limits.max_catch_up_bytes);
+  while (tail_bytes_ > most) {
+    LocalCopy& largest = *absl::c_max_element(copies_, [](const LocalCopy& a, const LocalCopy& b) {
+      return a.tail.bytes < b.tail.bytes;
+    });
+    state_.ports.log->Log(LogLevel::kInfo, "copy.tail_dropped",
+                          {{"partition", largest.id}, {"bytes", largest.tail.bytes}});
+    EndTail(&largest);
+    largest.tail.given_up = true;
+  }
+}
+
+void CopyTable::EndTail(LocalCopy* copy) {
+  tail_bytes_ -= std::exchange(copy->tail, {}).bytes;
+  ForgetApplied(copy);
 }
 
 // The store hears what is complete only when the part is on the disk: until then it would take
 // that to mean the frames that the part replaces.
 void CopyTable::Replace(LocalCopy* copy, const replication::StatePart& part) {
   copy->frames.clear();
+  EndTail(copy);
   copy->replica.Reset(part.sequence, part.chain);
   copy->applied = 0;
   state_.ports.logs->SetComplete(copy->id, 0);

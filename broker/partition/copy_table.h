@@ -2,7 +2,10 @@
 //
 // Purpose: a replication::Replica for each, with the frames that are not complete. Keeps the store
 // in step with them, and sees to it that nothing is sent or applied before the note that allows it
-// is on the disk. Thread: confined to the shard. Limits: incomplete frames stay in memory.
+// is on the disk. While a node that should have a partition is not in sync, the frames that it
+// misses stay, too: the *tail*, from which it catches up. Thread: confined to the shard. Limits:
+// incomplete frames stay in memory; tails have Limits::max_catch_up_bytes together, and the largest
+// is given up first.
 #pragma once
 
 #include <cstdint>
@@ -25,6 +28,10 @@ struct Follower {
   TimeMs begun_at = kNever;  // when it was told where the log goes on
   uint64_t sent = 0;         // up to this frame
   bool needs_snapshot = false;
+  bool probing = false;  // its next answer says where in the tail it has to go on
+  // Frames of the tail that it has not answered for: the last one, and their bytes.
+  uint64_t batch_end = 0;
+  uint64_t batch_bytes = 0;
   // Large payloads that it may still ask for, by the frame or the snapshot that names them.
   struct Lent {
     uint64_t sequence = 0;
@@ -48,6 +55,22 @@ struct LocalCopy {
     bool open() const { return asked || change.has_value(); }
   };
 
+  // Applied frames that stay in `frames`.
+  struct Tail {
+    bool kept = false;
+    bool given_up = false;  // until all are in sync, or the next snapshot
+    uint64_t end = 0;       // the last frame that is counted
+    uint64_t bytes = 0;
+  };
+  // How the parts of a snapshot are stored while they come.
+  enum class Learning : uint8_t { kNo, kInPlace, kStaged };
+  // Whether it has applied frames that the owner lacks.
+  enum class Divergence : uint8_t {
+    kNone,
+    kAhead,   // of what the owner says is complete; so it is if a snapshot comes unasked
+    kForked,  // the owner has another frame in the place of one
+  };
+
   // Null: the node is none.
   Follower* FindFollower(NodeNumber node);
   // Acknowledgements wait for it, and it has answered this owner.
@@ -55,6 +78,10 @@ struct LocalCopy {
     return replica.Counts(node) && replica.HeardOf(node) != 0;
   }
   bool IsWhole() const { return replica.owner() && replica.applicable() == replica.end(); }
+  // All frames behind this one are in `frames`.
+  uint64_t FramesBegin() const {
+    return frames.empty() ? replica.complete() : frames.front().sequence - 1;
+  }
 
   session::PartitionId id = 0;
   replication::Replica replica;
@@ -64,6 +91,7 @@ struct LocalCopy {
   Proposal proposal;
   std::deque<replication::LogFrame> frames;  // behind the last complete one, or more
   uint64_t applied = 0;                      // complete, as the store has heard
+  Tail tail;
 
   // The owner's:
   std::vector<Follower> followers;
@@ -75,8 +103,10 @@ struct LocalCopy {
   TimeMs take_at = 0;  // not before: the coordinator may refuse it again
 
   // A follower's:
-  ShardAddress follows;   // who has sent the last frame
-  bool learning = false;  // parts of a snapshot are coming
+  ShardAddress follows;  // who has sent the last frame
+  Learning learning = Learning::kNo;
+  bool installing = false;  // a staged snapshot is whole, and the store is busy with it
+  Divergence divergence = Divergence::kNone;
 };
 
 class CopyTable {
@@ -105,16 +135,25 @@ class CopyTable {
 
   // After anything that may have completed more.
   void Advance(LocalCopy* copy);
-  // Writes a part of a snapshot; the first one replaces all that there is of the partition.
+  // After a new row. again: also if it was given up.
+  void KeepTailIfMissed(LocalCopy* copy, bool again);
+  // Gives up tails until they fit: into their bound, and what room the node has.
+  void TrimTails();
+  // Writes a part of a snapshot; nothing of the old copy is left with it.
   void Replace(LocalCopy* copy, const replication::StatePart& part);
   // Partitions of ours all of whose log has become complete: they can be loaded.
   PartitionSet& whole() { return whole_; }
   const PartitionSet& whole() const { return whole_; }
 
  private:
+  void CountTail(LocalCopy* copy);
+  void EndTail(LocalCopy* copy);
+  static void ForgetApplied(LocalCopy* copy);
+
   ShardState& state_;
   std::vector<LocalCopy> copies_;
   session::Lsn synced_ = 0;
+  uint64_t tail_bytes_ = 0;
   PartitionSet unnoted_;
   PartitionSet whole_;
 };

@@ -5,6 +5,9 @@
 
 namespace skein::shard {
 
+using Divergence = LocalCopy::Divergence;
+using Learning = LocalCopy::Learning;
+
 void LogReceiver::OnFrame(LocalCopy* copy, ShardAddress from, const CopiedFrame& copied,
                           std::shared_ptr<const void> payloads) {
   using replication::Verdict;
@@ -13,14 +16,22 @@ void LogReceiver::OnFrame(LocalCopy* copy, ShardAddress from, const CopiedFrame&
                                      frame.before, copied.bytes,   std::move(payloads)};
   if (!frame.bare && !state_.ports.logs->Fits(stored)) return;
   // An owner sends no frames amid a snapshot, unless it has given that up.
-  if (copy->learning && copy->replica.Follow(frame.epoch, frame.life)) Discard(copy);
+  if (copy->learning != Learning::kNo && copy->replica.Follow(frame.epoch, frame.life))
+    AbandonSnapshot(copy);
   const uint64_t end = copy->replica.end();
+  const uint64_t complete = copy->replica.complete();
   const Verdict verdict = copy->replica.OnFrame(frame);
   if (verdict == Verdict::kStale) return;
   copy->follows = from;
+  if (verdict == Verdict::kFork) {
+    copy->divergence = Divergence::kForked;
+  } else if (verdict != Verdict::kGap && frame.sequence >= complete) {
+    copy->divergence = Divergence::kNone;  // the chain hash covers all before
+  } else if (frame.complete < complete && copy->divergence == Divergence::kNone) {
+    copy->divergence = Divergence::kAhead;
+  }
   table_.Note(copy);
-  if (verdict == Verdict::kGap || verdict == Verdict::kFork)
-    return Answer(*copy, CopyAnswer::Kind::kLacks, from);
+  if (verdict == Verdict::kGap || verdict == Verdict::kFork) return AskForSnapshot(copy, from);
   if (verdict == Verdict::kStored) {
     if (frame.sequence <= end) Cut(copy, frame.sequence - 1);
     copy->frames.push_back(stored);
@@ -33,25 +44,64 @@ void LogReceiver::OnFrame(LocalCopy* copy, ShardAddress from, const CopiedFrame&
   table_.Advance(copy);
 }
 
+void LogReceiver::AskForSnapshot(LocalCopy* copy, ShardAddress owner) {
+  if (copy->divergence == Divergence::kAhead) copy->divergence = Divergence::kNone;
+  Answer(*copy, CopyAnswer::Kind::kLacks, owner);
+}
+
 void LogReceiver::OnSnapshot(LocalCopy* copy, ShardAddress from, const CopiedState& copied) {
-  const replication::StatePart& part = copied.part;
+  replication::StatePart part = copied.part;
   if (copy->replica.owner() || !copy->replica.Follow(copied.epoch, copied.life)) return;
   table_.Note(copy);
-  if (!part.first && !(copy->learning && copy->follows == from)) return;
+  if (!part.first && (copy->learning == Learning::kNo || copy->follows != from)) return;
+  const bool last = part.next.empty();
   // An earlier snapshot has done the work, and the answers since then may have been counted.
-  if (part.next.empty() && copy->replica.answer().sequence > part.sequence) return;
+  if (last && copy->replica.answer().sequence > part.sequence) return;
+  part.staged = part.first ? !last && copy->replica.end() > 0 &&
+                                 state_.ClusterVersion() >= kStagedSnapshotVersion
+                           : copy->learning == Learning::kStaged;
   copy->follows = from;
-  copy->learning = !part.next.empty();
+  copy->learning = last ? Learning::kNo : part.staged ? Learning::kStaged : Learning::kInPlace;
+  if (part.staged && !last) {
+    state_.last_lsn = state_.ports.logs->WriteState(part);
+  } else {
+    Replace(copy, std::move(part));
+  }
+  stored_.push_back({state_.last_lsn, copy->id, 0});
+}
+
+void LogReceiver::Replace(LocalCopy* copy, replication::StatePart part) {
+  part.set_aside = std::exchange(copy->divergence, Divergence::kNone) != Divergence::kNone;
+  if (part.set_aside) {
+    state_.ports.log->Log(LogLevel::kError, "copy.diverged",
+                          {{"partition", copy->id}, {"frames", copy->replica.complete()}});
+  }
+  copy->installing = part.staged;
   Cut(copy, 0);
   table_.Replace(copy, part);
-  stored_.push_back({state_.last_lsn, copy->id, 0});
 }
 
 void LogReceiver::Discard(LocalCopy* copy) {
   copy->follows = ShardAddress();
-  copy->learning = false;
-  Cut(copy, 0);
-  table_.Replace(copy, {copy->id, /*first=*/true});
+  copy->learning = Learning::kNo;
+  if (copy->divergence == Divergence::kAhead) copy->divergence = Divergence::kNone;
+  Replace(copy, {copy->id, /*first=*/true});
+}
+
+void LogReceiver::AbandonSnapshot(LocalCopy* copy) {
+  if (copy->learning == Learning::kInPlace) return Discard(copy);
+  if (std::exchange(copy->learning, Learning::kNo) == Learning::kNo) return;
+  replication::StatePart nothing{copy->id, /*first=*/true, {}, /*next=*/"+"};
+  nothing.staged = true;
+  state_.last_lsn = state_.ports.logs->WriteState(nothing);
+}
+
+// An earlier answer would have it taken in, and be handed a partition that it cannot load yet.
+void LogReceiver::CheckInstalled(LocalCopy* copy) {
+  if (!table_.IsNoted(*copy) || state_.ports.logs->IsInstalling(copy->id)) return;
+  copy->installing = false;
+  if (!copy->replica.owner() && copy->learning == Learning::kNo)
+    Answer(*copy, CopyAnswer::Kind::kHas, copy->follows);
 }
 
 void LogReceiver::Cut(LocalCopy* copy, uint64_t last) {
@@ -73,7 +123,8 @@ void LogReceiver::AnswerSynced() {
     LocalCopy& copy = table_[id];
     table_.Advance(&copy);
     if (copy.replica.owner() || !table_.IsNoted(copy)) return;
-    Answer(copy, copy.learning ? CopyAnswer::Kind::kNext : CopyAnswer::Kind::kHas, copy.follows);
+    if (copy.learning != Learning::kNo) return Answer(copy, CopyAnswer::Kind::kNext, copy.follows);
+    if (!copy.installing) Answer(copy, CopyAnswer::Kind::kHas, copy.follows);
   });
 }
 

@@ -1,9 +1,10 @@
 // A follower's side of replication: frames and snapshots of other nodes' partitions.
 //
-// Purpose: stores what replication::Replica accepts, and answers when it is on the disk. Thread:
-// confined to the shard. Limits: an owner has at most its incomplete frames and one part of a
-// snapshot under way. Errors: a frame that does not match its hash gets no answer, so the owner
-// drops this copy.
+// Purpose: stores what replication::Replica accepts, and answers when it is on the disk. A
+// snapshot replaces a copy only when it is whole; a copy with frames that the owner lacks is set
+// aside first. Thread: confined to the shard. Limits: an owner has at most its incomplete frames
+// and one part of a snapshot under way. Errors: a frame that does not match its hash gets no
+// answer, so the owner drops this copy.
 #pragma once
 
 #include <cstdint>
@@ -23,13 +24,15 @@ class LogReceiver {
                std::shared_ptr<const void> payloads);
   void OnSnapshot(LocalCopy* copy, ShardAddress from, const CopiedState& copied);
   // Frames or a part of that node were thrown away: their payloads did not come.
-  void OnGivenUp(const LocalCopy& copy, ShardAddress from) {
-    Answer(copy, CopyAnswer::Kind::kLacks, from);
-  }
+  void OnGivenUp(LocalCopy* copy, ShardAddress from) { AskForSnapshot(copy, from); }
   // One answer for all of a partition that has reached the disk.
   void AnswerSynced();
   // Deletes all that this node has of the partition.
   void Discard(LocalCopy* copy);
+  // Deletes the parts of a snapshot that will not become whole.
+  void AbandonSnapshot(LocalCopy* copy);
+  // Answers when the store has installed a snapshot.
+  void CheckInstalled(LocalCopy* copy);
 
  private:
   // A frame on its way to the disk; 0: one that was there.
@@ -39,6 +42,8 @@ class LogReceiver {
     uint64_t sequence = 0;
   };
 
+  void AskForSnapshot(LocalCopy* copy, ShardAddress owner);
+  void Replace(LocalCopy* copy, replication::StatePart part);
   // The log ends with that frame now: what was on its way behind it never becomes durable.
   void Cut(LocalCopy* copy, uint64_t last);
   void Answer(const LocalCopy& copy, CopyAnswer::Kind kind, ShardAddress to);

@@ -11,6 +11,16 @@ namespace skein::shard {
 using replication::LogFrame;
 using session::PartitionId;
 
+namespace {
+
+// It lacks frames of the tail, and no acknowledgement waits for it.
+bool IsCatchingUp(const LocalCopy& copy, const Follower& follower) {
+  return copy.tail.kept && follower.sent < copy.replica.complete() &&
+         !copy.replica.Counts(follower.node);
+}
+
+}  // namespace
+
 std::vector<Mail>& LogSender::MailTo(PartitionId partition, NodeNumber node) {
   return state_.MailTo({node, static_cast<ShardId>(partition % state_.cluster.ShardsOf(node))});
 }
@@ -61,8 +71,12 @@ void LogSender::Feed(LocalCopy* copy) {
   if (!table_.IsNoted(*copy)) return;
   for (Follower& follower : copy->followers) {
     if (follower.needs_snapshot || !state_.cluster.IsUp(follower.node)) continue;
-    if (!follower.begun()) Begin(*copy, &follower, copy->replica.DescribeComplete());
-    if (follower.sent < copy->replica.end()) SendFrames(copy, &follower);
+    if (!follower.begun()) {
+      const bool may_lack_tail = copy->tail.kept && !copy->replica.Counts(follower.node);
+      BeginAt(*copy, &follower, may_lack_tail ? 0 : copy->replica.complete());
+      follower.probing = follower.sent < copy->replica.complete();
+    }
+    if (follower.sent < copy->replica.end() && !follower.probing) SendFrames(copy, &follower);
   }
 }
 
@@ -70,10 +84,24 @@ void LogSender::Begin(const LocalCopy& copy, Follower* follower, const replicati
   MailTo(copy.id, follower->node).emplace_back(CopiedFrame{copy.id, bare, nullptr});
   follower->begun_at = state_.now;
   follower->sent = bare.sequence;
+  follower->probing = false;
+  follower->batch_bytes = 0;
+}
+
+void LogSender::BeginAt(const LocalCopy& copy, Follower* follower, uint64_t sequence) {
+  replication::Frame bare = copy.replica.DescribeComplete();
+  sequence = std::max(sequence, copy.FramesBegin());
+  if (sequence < bare.sequence) {
+    bare.sequence = sequence;
+    bare.chain = copy.frames[sequence - copy.FramesBegin()].before;
+  }
+  Begin(copy, follower, bare);
 }
 
 void LogSender::SendFrames(LocalCopy* copy, Follower* follower) {
   const replication::Replica& replica = copy->replica;
+  if (IsCatchingUp(*copy, *follower) && copy->FramesBegin() <= follower->sent) [[unlikely]]
+    return SendBatch(*copy, follower);
   // Frames would pile up in the memory of a learner whose disk hangs.
   if (!replica.Counts(follower->node) && replica.HeardOf(follower->node) == 0 &&
       state_.now - follower->begun_at > kCopySilenceMs)
@@ -81,17 +109,35 @@ void LogSender::SendFrames(LocalCopy* copy, Follower* follower) {
   if (copy->frames.empty() || copy->frames.front().sequence > follower->sent + 1)
     return NeedSnapshot(copy, follower);
   std::vector<Mail>& box = MailTo(copy->id, follower->node);
-  for (size_t at = follower->sent + 1 - copy->frames.front().sequence; at < copy->frames.size();
-       ++at) {
-    const LogFrame& frame = copy->frames[at];
-    box.emplace_back(CopiedFrame{
-        copy->id, replica.Describe(frame.sequence, frame.chain, frame.before), frame.bytes});
-    state_.stats.copied_frame_bytes.Add(frame.bytes->size());
-    if (frame.payloads != nullptr)
-      follower->lent.push_back({frame.sequence, state_.now, frame.payloads});
-  }
-  follower->sent = replica.end();
+  while (follower->sent < replica.end())
+    SendNext(*copy, follower, &box);
   copy->told = replica.complete();
+}
+
+void LogSender::SendBatch(const LocalCopy& copy, Follower* follower) {
+  if (follower->batch_bytes > 0) return;
+  uint64_t under_way = 0;
+  for (LocalCopy& each : table_.all()) {
+    const Follower* const same = each.FindFollower(follower->node);
+    if (same != nullptr && !same->needs_snapshot) under_way += same->batch_bytes;
+  }
+  if (under_way >= kWindowBytes) return;
+  std::vector<Mail>& box = MailTo(copy.id, follower->node);
+  while (follower->sent < copy.replica.end() && follower->batch_bytes < kBatchBytes)
+    follower->batch_bytes += SendNext(copy, follower, &box);
+  follower->batch_end = follower->sent;
+  follower->begun_at = state_.now;
+}
+
+inline uint64_t LogSender::SendNext(const LocalCopy& copy, Follower* follower,
+                                    std::vector<Mail>* box) {
+  const LogFrame& frame = copy.frames[++follower->sent - copy.frames.front().sequence];
+  box->emplace_back(CopiedFrame{
+      copy.id, copy.replica.Describe(frame.sequence, frame.chain, frame.before), frame.bytes});
+  state_.stats.copied_frame_bytes.Add(frame.bytes->size());
+  if (frame.payloads != nullptr)
+    follower->lent.push_back({frame.sequence, state_.now, frame.payloads});
+  return frame.bytes->size();
 }
 
 void LogSender::TellComplete(LocalCopy* copy) {
@@ -116,21 +162,41 @@ void LogSender::OnAnswer(LocalCopy* copy, NodeNumber from, const CopyAnswer& ans
   if (follower == nullptr) return;
   switch (answer.kind) {
     case CopyAnswer::Kind::kHas:
-      if (follower->needs_snapshot) return;
-      // It has applied what `cluster recover` has given up.
-      if (answer.complete > copy->replica.end()) return NeedSnapshot(copy, follower);
-      std::erase_if(follower->lent, [&answer](const Follower::Lent& lent) {
-        return lent.sequence <= answer.answer.sequence;
-      });
-      copy->replica.OnAnswer({from, answer.store}, answer.answer);
-      if (follower->sent < copy->replica.end()) Feed(copy);
-      return table_.Advance(copy);
+      return OnHas(copy, follower, answer);
     case CopyAnswer::Kind::kLacks:
       return NeedSnapshot(copy, follower);
     case CopyAnswer::Kind::kNext:
       if (copy->pinned && snapshot_->to == from && !std::exchange(snapshot_->reading, true))
         state_.ports.logs->ReadState({copy->id, 0, snapshot_->next});
   }
+}
+
+void LogSender::OnHas(LocalCopy* copy, Follower* follower, const CopyAnswer& answer) {
+  if (follower->needs_snapshot) return;
+  // It has applied what `cluster recover` has given up.
+  if (answer.complete > copy->replica.end()) return NeedSnapshot(copy, follower);
+  if (follower->probing) [[unlikely]] {
+    if (!follower->begun() || !table_.IsNoted(*copy)) {
+      follower->begun_at = kNever;  // the epoch has changed: it is asked again
+      return;
+    }
+    BeginAt(*copy, follower, answer.complete);
+    return Feed(copy);
+  }
+  std::erase_if(follower->lent, [&answer](const Follower::Lent& lent) {
+    return lent.sequence <= answer.answer.sequence;
+  });
+  // A learner that is heard is taken in, and acknowledgements wait for it from then on.
+  if (!IsCatchingUp(*copy, *follower))
+    copy->replica.OnAnswer({follower->node, answer.store}, answer.answer);
+  if (follower->batch_bytes > 0 && answer.answer.sequence >= follower->batch_end) [[unlikely]] {
+    follower->batch_bytes = 0;
+    Feed(copy);
+    for (LocalCopy& each : table_.all())
+      Feed(&each);
+  }
+  if (follower->sent < copy->replica.end()) Feed(copy);
+  table_.Advance(copy);
 }
 
 // --- snapshots ---
@@ -154,6 +220,7 @@ void LogSender::BeginSnapshot() {
         continue;
       snapshot_ = Snapshot{copy.id, follower.node};
       copy.pinned = true;
+      table_.KeepTailIfMissed(&copy, /*again=*/true);
       if (replication::Payloads* const payloads = state_.ports.logs->payloads())
         snapshot_->payloads = payloads->HoldAll(copy.id);
       return state_.ports.logs->ReadState({copy.id, state_.durable, {}});

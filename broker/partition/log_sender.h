@@ -1,9 +1,10 @@
 // The owner's side of replication: frames and snapshots go out, answers come back.
 //
-// Purpose: sends each follower the frames that it has not been sent. One that lacks the log's
-// beginning gets a snapshot in parts, then the frames behind it, while the partition is served.
-// Thread: confined to the shard. Limits: one snapshot at a time, given up when kMostHeld bytes of
-// frames have come meanwhile.
+// Purpose: sends each follower the frames that it has not been sent. One that was offline catches
+// up from the tail (CopyTable), a batch at a time. One that lacks the tail's beginning gets a
+// snapshot in parts, then the frames behind it. The partition is served meanwhile. Thread: confined
+// to the shard. Limits: kWindowBytes of tails are under way to a node; one snapshot at a time,
+// given up when kMostHeld bytes of frames have come meanwhile.
 #pragma once
 
 #include <cstdint>
@@ -20,6 +21,8 @@ namespace skein::shard {
 class LogSender {
  public:
   static constexpr uint64_t kMostHeld = uint64_t{64} << 20;
+  static constexpr uint64_t kBatchBytes = uint64_t{512} << 10;
+  static constexpr uint64_t kWindowBytes = 4 * kBatchBytes;
   // For a part to be taken: a node whose disk hangs must not hold up the others.
   static constexpr TimeMs kPartMs = 30'000;
   // Before a snapshot that was given up is tried again.
@@ -58,7 +61,13 @@ class LogSender {
 
   std::vector<Mail>& MailTo(session::PartitionId partition, NodeNumber node);
   void Begin(const LocalCopy& copy, Follower* follower, const replication::Frame& bare);
+  // Begins behind that frame, or as near to it as the frames that are complete and at hand allow.
+  void BeginAt(const LocalCopy& copy, Follower* follower, uint64_t sequence);
   void SendFrames(LocalCopy* copy, Follower* follower);
+  void SendBatch(const LocalCopy& copy, Follower* follower);
+  // Returns its bytes.
+  uint64_t SendNext(const LocalCopy& copy, Follower* follower, std::vector<Mail>* box);
+  void OnHas(LocalCopy* copy, Follower* follower, const CopyAnswer& answer);
   void NeedSnapshot(LocalCopy* copy, Follower* follower);
   void SendPart(replication::StatePart part);
   void EndSnapshot();

@@ -6,8 +6,9 @@ namespace skein::shard {
 
 using session::PartitionId;
 
-Claims::Claims(ShardState* state, AckTracker* tracker, Wills* wills)
+Claims::Claims(ShardState* state, Sender* sender, AckTracker* tracker, Wills* wills)
     : state_(*state),
+      sender_(*sender),
       tracker_(*tracker),
       wills_(*wills),
       first_(state->cluster.clustered() ? state->ports.random() >> 1 | 1 : 1),
@@ -42,6 +43,9 @@ Connection* Claims::OnAnswer(ShardAddress from, const ClaimAnswer& answer) {
     OnReleased(answer);
     return nullptr;
   }
+  const auto ended = Of(answer.partition).unanswered.find(answer.id);
+  if (answer.kind == ClaimAnswer::Kind::kExpired && ended != Of(answer.partition).unanswered.end())
+    OnDisconnectTooLate(ended->second);
   // What an earlier owner has granted the next one may give to somebody else.
   if (answer.kind == ClaimAnswer::Kind::kGranted &&
       from != state_.cluster.OwnerShard(answer.partition))
@@ -137,6 +141,23 @@ void Claims::OnReleased(const ClaimAnswer& answer) {
     connection->linger_until = 0;
     state_.MarkDirty(*connection);
   }
+}
+
+// A connection that ends without a word says that its DISCONNECT has discarded the will.
+void Claims::OnDisconnectTooLate(const Ended& ended) {
+  if (ended.release.will) return;
+  if (state_.client_log.Admits(state_.now)) {
+    state_.ports.log->Log(LogLevel::kWarn, "will.not_withdrawn",
+                          {{"client_id", ended.release.client_id}});
+  }
+  Connection* const connection =
+      state_.connections.Find(ended.connection.slot, ended.connection.generation);
+  if (connection == nullptr || !connection->v5() || connection->linger_until != UINT64_MAX) return;
+  mqtt::Disconnect packet;
+  packet.reason = mqtt::ReasonCode::kSessionTakenOver;
+  std::string bytes;
+  mqtt::EncodeDisconnect(packet, &bytes);
+  sender_.SendBytes(*connection, bytes);
 }
 
 void Claims::ExpireUnanswered() {

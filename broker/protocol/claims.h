@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "broker/dispatch/ack_tracker.h"
+#include "broker/dispatch/sender.h"
 #include "broker/protocol/wills.h"
 #include "broker/shard/state.h"
 
@@ -27,7 +28,7 @@ class Claims {
   // Further connections that no owner has heard of are not told afterwards.
   static constexpr size_t kMostUnheard = 65'536;
 
-  Claims(ShardState* state, AckTracker* tracker, Wills* wills);
+  Claims(ShardState* state, Sender* sender, AckTracker* tracker, Wills* wills);
 
   // Gives the claim its id, which Connection::claim has from now on.
   void Open(Connection& connection, ClientClaim claim);
@@ -84,10 +85,14 @@ class Claims {
   void ReleaseEnded();
   void Release(Ended ended);
   void OnReleased(const ClaimAnswer& answer);
+  // The owner has published the will, and the client has sent DISCONNECT before that was known
+  // here.
+  void OnDisconnectTooLate(const Ended& ended);
   void ExpireUnanswered();
   void GiveUp(const ClientRelease& release);
 
   ShardState& state_;
+  Sender& sender_;
   AckTracker& tracker_;
   Wills& wills_;
   const ClaimId first_;

@@ -187,6 +187,8 @@ void ClientRegistry::Handle(ShardAddress from, const ClientRelease& release) {
   entry.edge = from;
   entry.released = true;
   entry.doubtful = false;
+  if (entry.ended() && release.answer && !release.will)
+    Answer(partition, entry, ClaimAnswer::Kind::kExpired);
   if (entry.state == State::kEnding) return;
   const bool repeated = release.late && absl::c_linear_search(answered_, release.id);
   if (entry.state != State::kExpired && release.will && !repeated) {

@@ -22,8 +22,8 @@ constexpr uint32_t kOtherEdgesVersion = 2;
 
 uint64_t InsuredWills::Insure(const ClientClaim& claim, NodeNumber edge) {
   const bool own = edge == state_.options.node;
-  const bool wanted = own ? claim.will->retain() || state_.ports.logs != nullptr
-                          : claim.will->retain() && state_.ClusterVersion() >= kOtherEdgesVersion;
+  const bool wanted = (claim.will->retain() || state_.ports.logs != nullptr) &&
+                      (own || state_.ClusterVersion() >= kOtherEdgesVersion);
   if (!wanted) return 0;
   const std::string name = std::string(kInsured) + std::to_string(claim.id) +
                            (own ? "" : "@" + std::to_string(edge)) + "/" + claim.client_id;

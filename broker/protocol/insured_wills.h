@@ -2,7 +2,7 @@
 //
 // Purpose: the owner of a client id records the will when the connection begins, and ends the
 // record with it. Nobody waits for that record, but it precedes all that the client publishes.
-// Recorded are retained wills, and with copies also the others of the owner's own node. A record
+// Recorded are retained wills, and with copies all others, too. A record
 // that is found at a start or a failover stays here until the roll call has shown whether its
 // connection still exists, and whether the client has been back (docs/adr/0025). Thread: confined
 // to the shard. Limits: one record a connection. While the disk is full or a partition lacks

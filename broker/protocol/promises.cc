@@ -9,6 +9,19 @@ mqtt::PacketType TypeOf(Qos qos) {
   return qos == Qos::kExactlyOnce ? mqtt::PacketType::kPubrec : mqtt::PacketType::kPuback;
 }
 
+void RememberRefusal(ShardState* state, session::Session& session, PacketId id) {
+  session::Inbound& inbound = session.inbound();
+  for (const PacketId forgotten : inbound.MakeRoomForRefusal())
+    state->Record(session, session::InboundReleased{forgotten}, nullptr);
+  if (!inbound.Refuse(id)) return;
+  const std::optional<session::InboundTaken> refusal = inbound.RecordOfRefusal(id);
+  if (refusal && state->ClusterVersion() >= kRefusedIdsVersion) {
+    state->Record(session, *refusal, nullptr);
+  } else {
+    state->Record(session, session::InboundReleased{id}, nullptr);
+  }
+}
+
 }  // namespace
 
 bool Promises::Satisfied(const Gate& gate) const {
@@ -64,10 +77,8 @@ void Promises::AckPublish(Connection& connection, const Gate& gate, Qos qos, Pac
 void Promises::RefusePublish(Connection& connection, Qos qos, PacketId id) {
   state_.stats.refusals[static_cast<uint8_t>(mqtt::ReasonCode::kQuotaExceeded)].Add();
   // If this PUBREC is lost the client repeats the PUBLISH: its name is remembered for that.
-  if (qos == Qos::kExactlyOnce && connection.hears_refusals()) {
-    session::Session& session = state_.sessions[connection.session];
-    if (session.inbound().Refuse(id)) state_.Record(session, session::InboundReleased{id}, nullptr);
-  }
+  if (qos == Qos::kExactlyOnce && connection.hears_refusals())
+    RememberRefusal(&state_, state_.sessions[connection.session], id);
   if (connection.hears_refusals())
     return sender_.SendAck(connection, TypeOf(qos), id, mqtt::ReasonCode::kQuotaExceeded);
   connection.refusing = true;

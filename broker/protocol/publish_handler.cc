@@ -111,6 +111,9 @@ bool PublishHandler::Accept(Connection& connection, Session& session) {
   } else if (publish_.qos == Qos::kExactlyOnce) {
     switch (session.inbound().OnPublish(publish_.packet_id, held, maximum, publish_.dup)) {
       case session::Inbound::PublishResult::kNew:
+        if (publish_.dup && session.inbound().OnceOf(publish_.packet_id) != 0) [[unlikely]]
+          session.inbound().Unmix(publish_.packet_id,
+                                  ContentHash(publish_.topic, publish_.payload));
         break;
       case session::Inbound::PublishResult::kDuplicate:
         if (!AcceptRepeated(connection, session)) return false;
@@ -248,7 +251,8 @@ void PublishHandler::RefuseForNow(Connection& connection, Session& session) {
   // Until the client has been told, it may send it again.
   if (publish_.qos == Qos::kExactlyOnce) {
     session::Inbound& inbound = session.inbound();
-    inbound.Unsettle(publish_.packet_id, inbound.OnceOf(publish_.packet_id));
+    inbound.Unsettle(publish_.packet_id, inbound.OnceOf(publish_.packet_id),
+                     ContentHash(publish_.topic, publish_.payload));
   }
   Gate gate;
   gate.refused = true;
@@ -315,7 +319,8 @@ void PublishHandler::Deliver(Connection& connection, Session& session) {
       publication.packet_id = publish_.packet_id;
       publication.refused |= gate.refused;
     } else if (gate.refused) {
-      inbound.Unsettle(publish_.packet_id, id);  // until the client has been told
+      // Until the client has been told.
+      inbound.Unsettle(publish_.packet_id, id, ContentHash(publish_.topic, publish_.payload));
     } else {
       inbound.Arrived(publish_.packet_id);
     }

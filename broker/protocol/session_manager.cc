@@ -132,8 +132,10 @@ Session& SessionManager::Restore(const session::SessionImage& image) {
     session.notes().retained.AddAll();
   }
   if (!image.replays.empty()) session.notes().replays = image.replays;
-  for (const session::InboundTaken& taken : image.inbound)
-    session.inbound().Restore(taken);
+  for (const session::InboundTaken& taken : image.inbound) {
+    session::Inbound& inbound = session.inbound();
+    session::Inbound::IsRefusal(taken) ? inbound.RestoreRefusal(taken) : inbound.Restore(taken);
+  }
   if (!image.user_name.empty()) {
     session.principal = std::make_shared<const auth::Principal>(
         auth::Principal{image.client_id, image.user_name, {}, {}, false, kNever, nullptr});

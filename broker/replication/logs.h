@@ -58,6 +58,13 @@ struct StatePart {
   uint64_t sequence = 0;
   uint64_t chain = 0;
   std::shared_ptr<const void> payloads{};  // of the receiver: holds those that it names
+  // Of the receiver: what is there of the partition stays until the last part.
+  bool staged = false;
+  // Of the receiver: what this part replaces is first saved where an operator finds it.
+  bool set_aside = false;
+
+  // With this part all that there was of the partition is gone, its log included.
+  bool replaces() const { return staged ? next.empty() : first; }
 };
 
 class Logs {
@@ -87,8 +94,10 @@ class Logs {
   // A part comes by TakeState(), any time later; one partition at a time.
   virtual void ReadState(const StateRead& request) = 0;
   virtual void TakeState(std::vector<StatePart>* parts) = 0;
-  // The first part replaces all that there is of the partition, its log included.
+  // A first part ends a staged snapshot that is not whole.
   virtual session::Lsn WriteState(const StatePart& part) = 0;
+  // The last part of a staged snapshot is durable, but the partition's sessions cannot be read yet.
+  virtual bool IsInstalling(session::PartitionId partition) = 0;
 };
 
 }  // namespace skein::replication

@@ -40,6 +40,15 @@ inline std::shared_ptr<const void> Bundle(PayloadHolds holds) {
   return std::make_shared<const PayloadHolds>(std::move(holds));
 }
 
+// The sizes of the payloads in what Bundle() has made.
+inline uint64_t BytesOfBundle(const std::shared_ptr<const void>& bundle) {
+  uint64_t bytes = 0;
+  if (bundle == nullptr) return bytes;
+  for (const PayloadHold& hold : *static_cast<const PayloadHolds*>(bundle.get()))
+    bytes += hold->id.size;
+  return bytes;
+}
+
 struct PayloadRead {
   PayloadId id;
   uint64_t token = 0;       // of the asker

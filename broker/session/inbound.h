@@ -9,6 +9,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <vector>
 
 #include "absl/container/flat_hash_map.h"
@@ -44,13 +45,35 @@ class Inbound {
   // False: it was.
   bool Forget(PacketId id) { return taken_.erase(id) > 0; }
   // The same, but some may have it: should the client not hear of the refusal it is sent again.
+  // What is remembered is its name mixed with its content, so that no other message that comes with
+  // this id and DUP is taken for it; see Unmix().
   bool Refuse(PacketId id) {
     const auto found = taken_.find(id);
     if (found == taken_.end()) return false;
-    if (refused_.size() >= kMaxRefused) refused_.clear();
-    if (found->second.once != 0) refused_[id] = found->second.once;
+    if (found->second.once != 0) refused_[id] = found->second.once ^ found->second.content;
     taken_.erase(found);
     return true;
+  }
+  // After OnPublish() has found such a refusal. content: an even hash of the message.
+  void Unmix(PacketId id, uint64_t content) { Unsettle(id, OnceOf(id) ^ content, content); }
+  // What keeps a refusal in the store: its name is even, and no other is. Nothing: there is none.
+  std::optional<InboundTaken> RecordOfRefusal(PacketId id) const {
+    const auto found = refused_.find(id);
+    if (found == refused_.end()) return std::nullopt;
+    return InboundTaken{id, found->second & ~uint64_t{1}};
+  }
+  static bool IsRefusal(const InboundTaken& record) {
+    return record.once != 0 && record.once % 2 == 0;
+  }
+  void RestoreRefusal(const InboundTaken& record) { refused_[record.packet_id] = record.once | 1; }
+  // Forgets all refusals if there are kMaxRefused, and returns their ids.
+  std::vector<PacketId> MakeRoomForRefusal() {
+    std::vector<PacketId> forgotten;
+    if (refused_.size() < kMaxRefused) return forgotten;
+    for (const auto& [id, name] : refused_)
+      forgotten.push_back(id);
+    refused_.clear();
+    return forgotten;
   }
   // PUBREL. False: the id is not known (answer 0x92 in v5).
   bool OnPubrel(PacketId id) { return taken_.erase(id) > 0; }
@@ -60,9 +83,9 @@ class Inbound {
   void Arrived(PacketId id) {
     if (const auto found = taken_.find(id); found != taken_.end()) found->second = Taken{};
   }
-  void Unsettle(PacketId id, uint64_t once) {
+  void Unsettle(PacketId id, uint64_t once, uint64_t content = 0) {
     if (const auto found = taken_.find(id); found != taken_.end())
-      found->second = {kUnsettled, once};
+      found->second = {kUnsettled, once, content};
   }
   // Of one that was taken. OnceOf: what it is called on other nodes (InboundTaken::once).
   uint64_t StateOf(PacketId id) const { return taken_.at(id).state; }
@@ -84,7 +107,8 @@ class Inbound {
  private:
   struct Taken {
     uint64_t state = kArrived;
-    uint64_t once = 0;  // of those that come again
+    uint64_t once = 0;     // of those that come again
+    uint64_t content = 0;  // of those that are refused
   };
   absl::flat_hash_map<PacketId, Taken> taken_;
   absl::flat_hash_map<PacketId, uint64_t> refused_;  // what they were called

@@ -89,6 +89,7 @@ void ClusterMap::SetLease(bool counted, TimeMs until) {
       partition.routes_known = false;
   }
   counted_ = counted;
+  keeps_unrouted_ = false;
   Refresh();
 }
 

@@ -134,11 +134,19 @@ class ClusterMap {
     }
   }
   // What is published can be promised to everybody who has subscribed: the cluster counts on us,
-  // and we know who has. Without a lease each member must have told that on its present link.
+  // and we know who has, or keep it for the partitions of which we do not. Without a lease each
+  // member must have told that on its present link.
   bool MayPromise(TimeMs now) const {
     return (now < counted_until_ || (unserved_.empty() ? AllMembersUp() : Joined())) &&
-           routes_missing_.empty();
+           (routes_missing_.empty() || keeps_unrouted_);
   }
+  // The same, and no subscriber is unknown.
+  bool KnowsAllRoutes(TimeMs now) const { return MayPromise(now) && routes_missing_.empty(); }
+  // Partitions that have been offline since this node joined: any message may be for them.
+  const PartitionSet& routes_missing() const { return routes_missing_; }
+  // Every message is kept for those, see HintQueue. It ends when the node has to join again.
+  bool keeps_unrouted() const { return keeps_unrouted_; }
+  void SetKeepsUnrouted(bool keeps) { keeps_unrouted_ = keeps; }
 
   // --- partitions ---
   size_t partitions() const { return partitions_.size(); }
@@ -242,6 +250,7 @@ class ClusterMap {
   absl::flat_hash_set<NodeNumber> refused_;
   bool await_members_ = false;
   bool counted_ = true;
+  bool keeps_unrouted_ = false;
   TimeMs counted_until_ = kNever;
   std::vector<Partition> partitions_;  // empty: there is no cluster
   PartitionSet unserved_;

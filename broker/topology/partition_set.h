@@ -28,6 +28,12 @@ class PartitionSet {
     return partition < kMaxPartitions && (words_[partition / 64] & Bit(partition)) != 0;
   }
   bool empty() const { return (words_[0] | words_[1] | words_[2] | words_[3]) == 0; }
+  bool Intersects(const PartitionSet& other) const {
+    for (size_t i = 0; i < words_.size(); ++i) {
+      if ((words_[i] & other.words_[i]) != 0) return true;
+    }
+    return false;
+  }
   bool operator==(const PartitionSet&) const = default;
   size_t size() const {
     size_t count = 0;

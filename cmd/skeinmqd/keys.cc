@@ -380,6 +380,10 @@ constexpr Field kKeys[] = {
         "limits.max_outbox_bytes", Unit::kBytes, {kMiB, kTiB},
         "Bytes of messages kept for durable sessions of nodes that cannot be reached. Beyond: "
         "their publishers are refused (0x97)."),
+    Number<&Limits::max_catch_up_bytes>(
+        "limits.max_catch_up_bytes", Unit::kBytes, {16 * kMiB, kTiB},
+        "Memory for the log frames that copies on offline nodes have missed. Beyond: the partition "
+        "that has missed most is copied whole when its node is back."),
     Number<&Limits::max_retained_messages>(
         "limits.max_retained_messages", Unit::kCount, {0, kMany},
         "Retained messages of the node. Beyond: delivered but not retained, 0x97 for QoS 1 and 2."),

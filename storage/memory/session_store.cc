@@ -85,6 +85,7 @@ struct Apply {
     return true;
   }
   bool operator()(const session::InboundTaken& record) const {
+    (*this)(session::InboundReleased{record.packet_id});
     session.image.inbound.push_back(record);
     return true;
   }

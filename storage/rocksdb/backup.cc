@@ -10,6 +10,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "broker/base/read_file.h"
+#include "broker/base/write_file.h"
 #include "storage/rocksdb/database.h"
 #include "storage/rocksdb/inherited_outbox.h"
 
@@ -52,6 +53,15 @@ uint64_t BytesOf(const std::string& path) {
   return bytes;
 }
 
+// flush_from_bytes: a write-ahead log that is smaller is copied instead.
+rocksdb::Status LinkDatabase(Database* database, const std::string& path,
+                             uint64_t flush_from_bytes) {
+  rocksdb::Checkpoint* made = nullptr;
+  const rocksdb::Status status = rocksdb::Checkpoint::Create(database->db(), &made);
+  const std::unique_ptr<rocksdb::Checkpoint> checkpoint(made);
+  return status.ok() ? checkpoint->CreateCheckpoint(path + "/db", flush_from_bytes) : status;
+}
+
 }  // namespace
 
 absl::StatusOr<uint64_t> BackupDesk::Ask(const std::string& path,
@@ -84,15 +94,26 @@ void BackupDesk::Serve() {
   done_.notify_all();
 }
 
+absl::StatusOr<std::string> BackupDesk::SetAside() {
+  const auto now = std::chrono::system_clock::now().time_since_epoch();
+  const std::string path = absl::StrCat(
+      data_dir_, "/set-aside-", std::chrono::duration_cast<std::chrono::milliseconds>(now).count());
+  const absl::StatusOr<std::string> format = ReadFile(data_dir_ + "/FORMAT");
+  if (!format.ok()) return format.status();
+  if (absl::Status status = MakeFolders(path, 0700); !status.ok()) return status;
+  const rocksdb::Status status = LinkDatabase(&database_, path, /*flush_from_bytes=*/0);
+  if (!status.ok()) return absl::UnavailableError(absl::StrCat(path, ": ", status.ToString()));
+  if (absl::Status written = WriteFile(path + "/FORMAT", 0600, *format); !written.ok())
+    return written;
+  return path;
+}
+
 absl::StatusOr<uint64_t> BackupDesk::Make(const std::string& path) {
   if (absl::Status status = CheckNoOutboxPages(data_dir_); !status.ok()) return status;
   if (absl::Status status = CheckPlace(path, data_dir_); !status.ok()) return status;
   const absl::StatusOr<std::string> state = ReadFile(data_dir_ + "/cluster");
-  rocksdb::Checkpoint* made = nullptr;
-  rocksdb::Status status = rocksdb::Checkpoint::Create(database_.db(), &made);
-  const std::unique_ptr<rocksdb::Checkpoint> checkpoint(made);
   // All is flushed: what is left of the write-ahead log is copied as it is.
-  if (status.ok()) status = checkpoint->CreateCheckpoint(path + "/db", UINT64_MAX);
+  rocksdb::Status status = LinkDatabase(&database_, path, UINT64_MAX);
   std::error_code error;
   for (const auto& [name, there] : kBeside) {
     const fs::path from = fs::path(data_dir_) / name;

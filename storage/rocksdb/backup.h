@@ -38,6 +38,9 @@ class BackupDesk {
   bool asked() const { return asked_.load(std::memory_order_acquire); }
   // What was written before has to be flushed.
   void Serve();
+  // Saves the database as it is in a new folder of the data directory, and returns its path. That
+  // is a data directory of no cluster. Thread: the committer's.
+  absl::StatusOr<std::string> SetAside();
 
  private:
   absl::StatusOr<uint64_t> Make(const std::string& path);

@@ -7,6 +7,7 @@
 #include <rocksdb/db.h>
 #include <rocksdb/snapshot.h>
 
+#include "broker/base/check.h"
 #include "skein/storage/v1/record.pb.h"
 #include "storage/log/frame.h"
 #include "storage/rocksdb/backup.h"
@@ -53,6 +54,7 @@ Committer::Committer(const Parts& parts, Durability durability)
       staging_(static_cast<ShardId>(parts.links->size())),
       builder_(parts.database->partitions()),
       handed_out_(parts.links->size()),
+      staged_(parts.database),
       applied_(parts.links->size()) {}
 
 Committer::~Committer() {
@@ -90,6 +92,10 @@ void Committer::Run() {
     parts_.stats->committing_since.Set(
         std::chrono::duration_cast<std::chrono::milliseconds>(Clock::now().time_since_epoch())
             .count());
+    if (staged_.installing()) [[unlikely]] {
+      InstallSome();
+      more = true;
+    }
     if (CommitOnce()) {
       if (!StateIsDue()) continue;
     } else if (stopping) {
@@ -195,18 +201,49 @@ void Committer::Take(const replication::LogFrame& frame) {
 }
 
 void Committer::Take(const replication::StatePart& part) {
-  if (part.first) {
+  if (part.set_aside) SetAside(part.partition);
+  if (part.replaces()) {
     WriteStateBatch();  // or it would come behind what replaces it
     parts_.states->Forget(part.partition);
     parts_.shared->Cut(part.partition, 0);
+    parts_.shared->SetInstalling(part.partition, part.staged);
     parts_.checkpointer->Reset(part.partition, 0);
     learned_.erase(part.partition);
   }
-  WriteStatePart(parts_.database, part, &log_batch_);
-  if (part.payloads != nullptr) learned_[part.partition].push_back(part.payloads);
+  if (part.staged) {
+    const absl::Status status = parts_.database->RaiseFormat(kStagedSnapshotVersion);
+    if (!status.ok()) Fatal(parts_.logger, "raising the format", status.ToString());
+    staged_.Add(part, &log_batch_);
+    if (!part.replaces()) return;
+  } else {
+    if (part.first) staged_.Drop(part.partition, &log_batch_);
+    WriteStatePart(parts_.database, part, &log_batch_);
+    if (part.payloads != nullptr) learned_[part.partition].push_back(part.payloads);
+    if (part.next.empty()) replaced_.push_back(part.partition);
+  }
   written_[part.partition] = {part.sequence, part.chain};
   builder_.SetNext(part.partition, part.sequence + 1);
-  if (part.next.empty()) replaced_.push_back(part.partition);
+}
+
+// One folder serves all partitions that have not changed since it was made.
+void Committer::SetAside(session::PartitionId partition) {
+  if (!set_aside_.empty() && set_aside_[partition] == written_[partition]) return;
+  SKEIN_CHECK(parts_.backups != nullptr);
+  const absl::StatusOr<std::string> path = parts_.backups->SetAside();
+  if (!path.ok()) Fatal(parts_.logger, "setting a newer copy aside", path.status().ToString());
+  set_aside_ = written_;
+  if (parts_.logger != nullptr)
+    parts_.logger->Log(LogLevel::kError, "store.set_aside", {{"saved_to", *path}});
+}
+
+void Committer::InstallSome() {
+  const std::optional<StagedSnapshots::Installed> installed = staged_.InstallSome(&log_batch_);
+  records_ = 0;
+  WriteLog();
+  if (!installed) return;
+  replaced_.push_back(installed->partition);
+  LoadReplaced();
+  parts_.shared->SetInstalling(installed->partition, false);
 }
 
 void Committer::LoadReplaced() {

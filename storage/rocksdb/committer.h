@@ -26,6 +26,7 @@
 #include "storage/rocksdb/frame_builder.h"
 #include "storage/rocksdb/partition_states.h"
 #include "storage/rocksdb/signal.h"
+#include "storage/rocksdb/staged_snapshots.h"
 #include "storage/rocksdb/staging.h"
 
 namespace skein::storage {
@@ -81,6 +82,8 @@ class Committer {
   void Take(const replication::LogFrame& frame);
   void Take(const replication::StatePart& part);
   void Take(const LargePayloadPtr& payload);
+  void SetAside(session::PartitionId partition);
+  void InstallSome();
   // Null: the record has no payload that is stored apart.
   replication::PayloadHold StorePayloadOf(const StagedRecord& staged);
   replication::PayloadHold StorePayload(const LargePayloadPtr& payload);
@@ -121,6 +124,8 @@ class Committer {
   std::vector<session::PartitionId> replaced_;    // in this commit, as a whole
   // By partition: the payloads of the parts of a snapshot that is not whole yet.
   std::map<session::PartitionId, std::vector<std::shared_ptr<const void>>> learned_;
+  StagedSnapshots staged_;
+  std::vector<PartitionStates::Position> set_aside_;  // written_ as the last SetAside() saved it
   bool payload_awaited_ = false;  // this commit has one that a shard has asked another node for
   rocksdb::WriteBatch log_batch_;
   rocksdb::WriteBatch state_batch_;    // of frames that were applied; not written yet

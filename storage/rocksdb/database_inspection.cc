@@ -12,6 +12,7 @@
 #include "absl/strings/str_cat.h"
 #include "storage/rocksdb/database.h"
 #include "storage/rocksdb/overlay_db.h"
+#include "storage/rocksdb/staged_snapshots.h"
 
 namespace skein::storage {
 namespace {
@@ -72,6 +73,7 @@ absl::StatusOr<std::unique_ptr<Database>> Database::OpenForInspection(const std:
   database->partitions_ = format->partitions;
   database->flush_at_end_ = false;
   std::copy(handles.begin(), handles.end(), database->families_.begin());
+  if (absl::Status staged = StagedSnapshots::Recover(database.get()); !staged.ok()) return staged;
   return database;
 }
 

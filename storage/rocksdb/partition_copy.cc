@@ -131,14 +131,17 @@ std::vector<PayloadId> PayloadsOf(const replication::StatePart& part) {
   return {named.ids.begin(), named.ids.end()};
 }
 
+void DeletePartition(Database* database, session::PartitionId partition,
+                     rocksdb::WriteBatch* batch) {
+  const std::string begin = PrefixOf(partition);
+  const std::string end = PrefixEnd(begin);
+  for (const Family family : {Family::kLog, Family::kState, Family::kQueue, Family::kBodies})
+    batch->DeleteRange(database->family(family), begin, end);
+}
+
 void WriteStatePart(Database* database, const replication::StatePart& part,
                     rocksdb::WriteBatch* batch) {
-  if (part.first) {
-    const std::string begin = PrefixOf(part.partition);
-    const std::string end = PrefixEnd(begin);
-    for (const Family family : {Family::kLog, Family::kState, Family::kQueue, Family::kBodies})
-      batch->DeleteRange(database->family(family), begin, end);
-  }
+  if (part.first) DeletePartition(database, part.partition, batch);
   ForEachEntry(part, [&](Family family, std::string_view key, std::string_view value) {
     batch->Put(database->family(family), AsSlice(key), AsSlice(value));
   });

@@ -33,6 +33,9 @@ replication::StatePart ReadStatePart(Database* database, const rocksdb::Snapshot
 bool IsStatePart(const replication::StatePart& part);
 // The large payloads that it names, each once.
 std::vector<PayloadId> PayloadsOf(const replication::StatePart& part);
+// Appends the deletes of all that there is of the partition.
+void DeletePartition(Database* database, session::PartitionId partition,
+                     rocksdb::WriteBatch* batch);
 // Appends what it says. The first one deletes all that there is of the partition.
 void WriteStatePart(Database* database, const replication::StatePart& part,
                     rocksdb::WriteBatch* batch);

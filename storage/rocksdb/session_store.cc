@@ -124,6 +124,10 @@ session::Lsn RocksSessionStore::WriteState(const replication::StatePart& part) {
   return Add(part);
 }
 
+bool RocksSessionStore::IsInstalling(session::PartitionId partition) {
+  return parts_.shared->installing(partition);
+}
+
 // --- large payloads of such logs ---
 
 replication::PayloadHolds RocksSessionStore::Hold(const replication::LogFrame& frame) {

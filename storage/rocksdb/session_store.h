@@ -61,6 +61,7 @@ class RocksSessionStore final : public session::SessionStore,
   void ReadState(const replication::StateRead& request) override;
   void TakeState(std::vector<replication::StatePart>* parts) override;
   session::Lsn WriteState(const replication::StatePart& part) override;
+  bool IsInstalling(session::PartitionId partition) override;
   replication::Payloads* payloads() override { return this; }
 
   replication::PayloadHolds Hold(const replication::LogFrame& frame) override;

@@ -12,7 +12,7 @@
 namespace skein::storage {
 
 SharedLogs::SharedLogs(uint32_t partitions)
-    : complete_(partitions), waiting_(partitions), found_(partitions) {
+    : complete_(partitions), installing_(partitions), waiting_(partitions), found_(partitions) {
   for (std::atomic<uint64_t>& complete : complete_)
     complete.store(kAllComplete);
 }
@@ -44,7 +44,7 @@ void SharedLogs::Apply(PartitionStates* states, Checkpointer* checkpointer,
   google::protobuf::Arena arena;
   for (session::PartitionId partition = 0; partition < waiting_.size(); ++partition) {
     std::deque<replication::LogFrame>& frames = waiting_[partition];
-    if (frames.empty()) continue;
+    if (frames.empty() || installing(partition)) continue;
     const uint64_t complete = this->complete(partition);
     for (; !frames.empty() && frames.front().sequence <= complete; frames.pop_front()) {
       const replication::LogFrame& next = frames.front();

@@ -2,9 +2,9 @@
 //
 // Purpose: keeps the frames that are written and may still have to be cut, until they are complete
 // and become part of the state; and what a start found, until the shard asks for it. Owner: Store.
-// Thread: complete() and SetComplete() any; TakeFound() the shard's, once a partition; the rest on
-// the committer's, or before it runs. Limits: none of its own; what is not complete stays in
-// memory.
+// Thread: complete(), SetComplete() and installing() any; TakeFound() the shard's, once a
+// partition; the rest on the committer's, or before it runs. Limits: none of its own; what is not
+// complete stays in memory.
 #pragma once
 
 #include <atomic>
@@ -44,6 +44,14 @@ class SharedLogs {
     complete_[partition].store(sequence, std::memory_order_release);
   }
 
+  // The state is half of a snapshot (StagedSnapshots): it is neither read nor applied to.
+  bool installing(session::PartitionId partition) const {
+    return installing_[partition].load(std::memory_order_acquire);
+  }
+  void SetInstalling(session::PartitionId partition, bool installing) {
+    installing_[partition].store(installing, std::memory_order_release);
+  }
+
   // A frame that is being written.
   void Add(const replication::LogFrame& frame) { waiting_[frame.partition].push_back(frame); }
   // The frames from this one on are cut.
@@ -53,6 +61,7 @@ class SharedLogs {
 
  private:
   std::vector<std::atomic<uint64_t>> complete_;
+  std::vector<std::atomic<bool>> installing_;
   std::vector<std::deque<replication::LogFrame>> waiting_;
   std::vector<replication::FoundLog> found_;
 };

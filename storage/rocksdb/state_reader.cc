@@ -14,6 +14,7 @@
 #include "storage/rocksdb/payload_store.h"
 #include "storage/rocksdb/session_page.h"
 #include "storage/rocksdb/shard_link.h"
+#include "storage/rocksdb/shared_logs.h"
 #include "storage/rocksdb/store_stats.h"
 
 namespace skein::storage {
@@ -83,9 +84,11 @@ bool Note(Requests* requests) {
 }
 
 template <class Requests, class Snapshot>
-void Give(const Snapshot& snapshot, session::Lsn applied, Requests* requests) {
+void Give(const Snapshot& snapshot, session::Lsn applied, const SharedLogs& logs,
+          Requests* requests) {
   for (auto& asked : *requests) {
-    if (asked.snapshot == nullptr && asked.noted && asked.request.after <= applied)
+    if (asked.snapshot == nullptr && asked.noted && asked.request.after <= applied &&
+        !logs.installing(asked.request.partition))
       asked.snapshot = snapshot;
   }
 }
@@ -117,8 +120,8 @@ void StateReader::Applied(const Snapshot& snapshot) {
     MutexLock lock(mutex_);
     for (size_t shard = 0; shard < asked_.size(); ++shard) {
       const session::Lsn applied = (*parts_.links)[shard]->applied();
-      Give(snapshot, applied, &asked_[shard].sessions);
-      Give(snapshot, applied, &asked_[shard].states);
+      Give(snapshot, applied, *parts_.shared, &asked_[shard].sessions);
+      Give(snapshot, applied, *parts_.shared, &asked_[shard].states);
     }
   }
   signal_.Raise();

@@ -34,6 +34,7 @@ namespace skein::storage {
 class Database;
 class PartitionStates;
 class ShardLink;
+class SharedLogs;
 struct StoreStats;
 
 class StateReader {
@@ -43,6 +44,7 @@ class StateReader {
   struct Parts {  // all outlive it
     Database* database = nullptr;
     PartitionStates* states = nullptr;
+    const SharedLogs* shared = nullptr;
     std::vector<std::unique_ptr<ShardLink>>* links = nullptr;
     StoreStats* stats = nullptr;
     Logger* logger = nullptr;

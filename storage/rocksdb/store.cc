@@ -14,6 +14,7 @@
 #include "storage/rocksdb/session_store.h"
 #include "storage/rocksdb/shard_link.h"
 #include "storage/rocksdb/shared_logs.h"
+#include "storage/rocksdb/staged_snapshots.h"
 #include "storage/rocksdb/state_reader.h"
 
 namespace skein::storage {
@@ -41,6 +42,7 @@ absl::Status Store::Load() {
   auto database = Database::Open(options);
   if (!database.ok()) return database.status();
   database_ = std::move(*database);
+  if (absl::Status status = StagedSnapshots::Recover(database_.get()); !status.ok()) return status;
   if (options.repair) {
     if (absl::Status status = ForgetLostPayloads(database_.get()); !status.ok()) return status;
   }
@@ -80,6 +82,7 @@ void Store::Start() {
   StateReader::Parts reading;
   reading.database = database_.get();
   reading.states = states_.get();
+  reading.shared = shared_.get();
   reading.links = &links_;
   reading.stats = &stats_;
   reading.logger = logger_;

@@ -295,6 +295,8 @@ def test_a_client_of_a_dead_node_is_told(fragile, name):
 
 
 def test_a_frozen_node_does_not_hold_up_subscribers_for_long(fragile, name):
+    for node in NAMES:
+        fragile.join(node).close()  # a node serves when it has the routes of all
     os.kill(fragile.nodes["c"].pid, signal.SIGSTOP)
     try:
         client = fragile.join("a", client_of(fragile, name, "a"))

@@ -50,4 +50,6 @@ skein_test(shard_test
     trace_test.cc
     transcript.cc
     work_test.cc
+    catch_up_test.cc
+    unrouted_test.cc
   DEPS skein_shard_harness skein_test_support skein::cluster_link skein::cluster_wire skein::shard skein::storage_memory)

@@ -110,6 +110,22 @@ TEST_F(EdgeTest, NeitherAMoveNorAFailoverDisconnectsIt) {
   )");
 }
 
+TEST_F(EdgeTest, ADisconnectThatComesAfterATakeoverIsNotConfirmed) {
+  Play(R"(
+    a> connect id=@a0 will=wills:gone at=2
+    a< connack
+    hold table
+    part 0 1
+    b> connect id=@a0 at=0
+    w< publish wills gone
+    b< connack
+    a> disconnect
+    join 0 1
+    a< disconnect 0x8e
+    a< closed
+  )");
+}
+
 TEST_F(EdgeTest, WithoutTheOwnerBothAreServedAndTheYoungerOneStays) {
   Play(R"(
     part 0 1

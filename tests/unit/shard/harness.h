@@ -199,6 +199,8 @@ class Node : private Placement {
 
   Core& core(ShardId shard = 0) { return *cores_[shard]; }
   ShardStats& stats(ShardId shard = 0) { return *stats_[shard]; }
+  JournalStore& store(ShardId shard) { return *stores_[shard]; }
+  NodeNumber nodes() const { return options_.nodes; }
   uint64_t Dropped(DropReason reason, ShardId shard = 0) {
     return stats(shard).messages_dropped[static_cast<size_t>(reason)].value();
   }

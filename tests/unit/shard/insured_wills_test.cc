@@ -250,6 +250,11 @@ TEST_F(InsuredWillsFailoverTest, ItDoesNotFollowAClientThatIsFasterThanTheFailov
   ExpectHeard({});
 }
 
+TEST_F(InsuredWillsFailoverTest, OneWithoutRetainOutlivesTheCrashOfAllNodes) {
+  Play("a> connect id=@a1 will=state:offline willqos=1 at=0\na< connack\ncrash\nwait 5000");
+  ExpectHeard({"offline"});
+}
+
 class InsuredWillsVersionTest : public InsuredWillsScene {
  protected:
   InsuredWillsVersionTest()

@@ -4,6 +4,7 @@
 #include <cstring>
 
 #include "broker/base/check.h"
+#include "broker/forwarding/hint_target.h"
 
 namespace skein::shard {
 
@@ -60,20 +61,30 @@ Lsn JournalStore::Append(const session::SessionKey& key, const session::RecordBo
     record->text = *view;
     *view = record->text;
   };
-  if (auto* connected = std::get_if<session::Connected>(&record->body)) keep(&connected->client_id);
+  if (auto* connected = std::get_if<session::Connected>(&record->body)) {
+    keep(&connected->client_id);
+    if (const auto target = HintTarget::Parse(connected->client_id, kMaxPartitions))
+      target->Ordered().ForEach([this](PartitionId partition) { hinted_.Add(partition); });
+  }
   if (auto* subscribed = std::get_if<session::Subscribed>(&record->body)) keep(&subscribed->filter);
   if (auto* gone = std::get_if<session::Unsubscribed>(&record->body)) keep(&gone->filter);
   if (auto* enqueued = std::get_if<session::Enqueued>(&record->body)) {
     record->ids.assign(enqueued->subscription_ids.begin(), enqueued->subscription_ids.end());
     enqueued->subscription_ids = record->ids;
   }
+  if (on_record && !on_record(&record->body)) record.reset();
   open_.push_back(std::move(record));
   return ++last_;
 }
 
-Lsn JournalStore::AppendRetained(const mqtt::MessagePtr&) {
+Lsn JournalStore::AppendRetained(const mqtt::MessagePtr& message) {
   open_.push_back(nullptr);
-  return ++last_;
+  ++last_;
+  OnDisk([this, message](Disk*) {
+    TimeMs& written_at = retained_[std::string(message->topic())];
+    written_at = std::max(written_at, message->received_at());
+  });
+  return last_;
 }
 
 bool JournalStore::Cancel(Lsn lsn) {
@@ -284,6 +295,9 @@ Lsn JournalStore::WriteState(const replication::StatePart& part) {
   open_.push_back(nullptr);
   ++last_;
   const PartitionId partition = part.partition;
+  if (part.set_aside) set_aside_.Add(partition);
+  if (part.staged && !part.replaces()) return last_;  // all of the state is in the last part
+  installing_.Set(partition, part.staged);
   states_.erase(partition);
   ends_[partition] = {0, 0};
   uint64_t name = 0;
@@ -303,6 +317,13 @@ Lsn JournalStore::WriteState(const replication::StatePart& part) {
     log.base = state;
   });
   return last_;
+}
+
+// Until it is asked again.
+bool JournalStore::IsInstalling(PartitionId partition) {
+  const bool installing = installing_.Has(partition);
+  installing_.Remove(partition);
+  return installing;
 }
 
 }  // namespace skein::shard

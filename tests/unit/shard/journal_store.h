@@ -17,6 +17,7 @@
 
 #include "broker/replication/logs.h"
 #include "broker/session/store.h"
+#include "broker/topology/partition_set.h"
 #include "storage/memory/session_store.h"
 #include "tests/unit/shard/journal_payloads.h"
 
@@ -54,6 +55,7 @@ class JournalStore final : public session::SessionStore, public replication::Log
   void ReadState(const replication::StateRead& request) override;
   void TakeState(std::vector<replication::StatePart>* parts) override;
   session::Lsn WriteState(const replication::StatePart& part) override;
+  bool IsInstalling(session::PartitionId partition) override;
 
   // The disk has written what was committed.
   void MakeDurable();
@@ -72,6 +74,14 @@ class JournalStore final : public session::SessionStore, public replication::Log
     const Log& log = disk_[partition];
     return sequence < log.first || sequence > log.end() ? 0 : log.ChainAt(sequence);
   }
+  // Partitions whose copy was set aside.
+  const PartitionSet& set_aside() const { return set_aside_; }
+  // Partitions for which it has ever been given a hint queue.
+  const PartitionSet& hinted() const { return hinted_; }
+  // When the newest retained message or removal of the topic on the disk was written; 0: none was.
+  TimeMs RetainedOnDisk(const std::string& topic) { return retained_[topic]; }
+  // May change each record before it is stored; false: it is lost.
+  std::function<bool(session::RecordBody* body)> on_record;
   void set_full(bool full) { full_ = full; }
   // From now on a crash takes what was last made durable as well.
   void lie() { lies_ = true; }
@@ -130,12 +140,16 @@ class JournalStore final : public session::SessionStore, public replication::Log
   session::Lsn last_ = 0;
   session::Lsn committed_ = 0;
   session::Lsn durable_ = 0;
+  PartitionSet set_aside_;
+  PartitionSet hinted_;
+  std::map<std::string, TimeMs> retained_;
 
   // Of the process:
   bool shared_ = false;  // somebody says what is complete
   session::Lsn applied_lsn_ = 0;
   std::map<session::PartitionId, std::pair<uint64_t, uint64_t>> ends_;  // sequence, chain hash
   std::map<session::PartitionId, uint64_t> complete_;
+  PartitionSet installing_;
   std::map<session::PartitionId, std::pair<uint64_t, std::unique_ptr<State>>> states_;
   std::deque<session::QueueRead> queue_reads_;
   std::deque<session::SessionRead> session_reads_;

@@ -102,6 +102,60 @@ TEST_F(OnceTest, WhatComesAgainWhileItsAnswerWaitsIsRefusedAsOften) {
   )");
 }
 
+// One subscriber has the message, and the node of another one has refused it.
+class RefusedOnceTest : public OnceTest {
+ protected:
+  RefusedOnceTest() {
+    Play(R"(
+      full> connect id=@s1 keep expiry=1000 at=2
+      full< connack
+      full> subscribe 1 t q2
+      full< suback 1 0x02
+      full drops
+      o> connect id=@o2 keep expiry=1000 at=4
+      o< connack
+      o> subscribe 1 t q2
+      o< suback 1 0x02
+      p> connect id=@p0 keep expiry=1000 at=0
+      p< connack
+    )");
+    SetFull(true);
+    Play("p> publish 7 t m q2\no< publish t m q2 #1\np< pubrec 7 0x97");
+    SetFull(false);
+  }
+  void SetFull(bool full) {
+    t_.node().SetFull(full, 2);
+    t_.node().SetFull(full, 3);
+  }
+};
+
+TEST_F(RefusedOnceTest, ItIsKnownWhenItsRefusalWasLostInACrash) {
+  Play(R"(
+    crash 0
+    p< closed
+    revive 0
+    p> connect id=@p0 keep expiry=1000 at=0
+    p< connack present
+    p> publish 7 t m q2 dup
+    p< pubrec 7
+    full> connect id=@s1 keep expiry=1000 at=2
+    full< connack present
+    full< publish t m q2 #1
+  )");
+}
+
+// The client has heard the refusal, used the packet id again, and that PUBLISH was lost.
+TEST_F(RefusedOnceTest, AnotherMessageWithItsPacketIdIsNotTakenForIt) {
+  Play(R"(
+    p drops
+    p> connect id=@p0 keep expiry=1000 at=0
+    p< connack present
+    p> publish 7 t other q2 dup
+    o< publish t other q2 #2
+    p< pubrec 7
+  )");
+}
+
 TEST(OnceAndFullTest, WhatAFullNodeHasRefusedIsNoDuplicateWhenItComesAgain) {
   NodeOptions options = ThreeNodes();
   options.limits.max_total_queued_bytes = 4'500;

@@ -115,5 +115,57 @@ TEST_F(OutboxTest, WhatComesWhileTheOutboxIsEmptiedGoesBehindIt) {
   )");
 }
 
+// Partition p is on the nodes p % 5 and the next. The queues of node 1 come to node 2, and go back.
+TEST(OutboxOrderTest, WhatOneNodeHasKeptStaysTogetherBesideTheQueuesOfAFailedOne) {
+  std::string id = "s";
+  while (PartitionOf(id, 256) % 5 != 3)
+    id += 's';
+  const std::string connect = "s> connect id=" + id + " keep expiry=1000 at=3\n";
+  Transcript({.nodes = 5, .copies = 2}).Play(connect + R"(
+    s< connack
+    s> subscribe 1 t q1
+    s< suback 1 0x01
+    s drops
+    p> connect id=p at=2
+    p< connack
+    hold table
+    crash 3
+    crash 4
+    release table
+    p> publish 1 t one q1
+    wait 15000
+    wait 100
+    p< puback 1
+    crash 1
+    revive 1
+    wait 100
+    wait 100
+    wait 100
+    q> connect id=q at=1
+    q< connack
+    q> publish 1 t other q1
+    wait 15000
+    q< puback 1
+    q drops
+    crash 1
+    p> publish 2 t two q1
+    p< puback 2
+    p drops
+    revive 1
+    wait 100
+    wait 100
+    wait 100
+    crash 2
+    revive 3
+    revive 4
+    revive 2
+  )" + connect + R"(
+    s< connack present
+    s< publish t other q1 #1
+    s< publish t one q1 #2
+    s< publish t two q1 #3
+  )");
+}
+
 }  // namespace
 }  // namespace skein::shard

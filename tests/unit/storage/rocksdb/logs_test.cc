@@ -4,6 +4,7 @@
 #include <vector>
 
 #include "gmock/gmock.h"
+#include "storage/rocksdb/verify.h"
 #include "tests/unit/storage/rocksdb/store_node.h"
 
 namespace skein::storage {
@@ -185,6 +186,82 @@ TEST_F(LogsTest, TheStateIsCopiedInPartsAndTheLogGoesOnBehindIt) {
   ASSERT_EQ(payloads.size(), 9u);
   EXPECT_EQ(payloads[7], large + "8");
   EXPECT_EQ(payloads[8], "behind");
+}
+
+// The copy has "old"; the owner has 8 other messages, in a snapshot that takes several batches.
+class StagedSnapshotTest : public LogsTest {
+ protected:
+  StagedSnapshotTest() {
+    copy_.Connect(kOld, "old");
+    EXPECT_TRUE(copy_.Settle(copy_.Enqueue(kOld, 1, "old")));
+    Complete(&copy_, 1, copy_.shard().durable());
+    for (uint64_t i = 1; i <= 8; ++i)
+      Write(i, std::string(700'000, 'x'));
+    Complete(&owner_, 8, last_);
+    do {
+      Logs(&owner_).ReadState({1, last_, parts_.empty() ? "" : parts_.back().next});
+      for (const size_t before = parts_.size(); parts_.size() == before;)
+        Logs(&owner_).TakeState(&parts_);
+      parts_.back().staged = true;
+    } while (!parts_.back().next.empty());
+  }
+  void Stage(size_t count) {
+    for (size_t i = 0; i < count; ++i)
+      ASSERT_TRUE(copy_.Settle(Logs(&copy_).WriteState(parts_[i])));
+  }
+  void ExpectTheSnapshot(size_t messages) {
+    const auto sessions = copy_.Sessions();
+    ASSERT_THAT(sessions, SizeIs(1));
+    EXPECT_EQ(sessions.begin()->first, kSession);
+    EXPECT_EQ(sessions.begin()->second.queued_messages, messages);
+    EXPECT_THAT(VerifyStore(copy_.directory()).problems, IsEmpty());
+  }
+
+  static constexpr uint64_t kOld = 5;
+  std::vector<StatePart> parts_;
+};
+
+TEST_F(StagedSnapshotTest, ACrashBeforeTheLastPartLeavesTheOldCopy) {
+  Stage(parts_.size() - 1);
+  ASSERT_TRUE(copy_.Crash().ok());
+  Begin(&copy_);
+  Complete(&copy_, 1, 0);
+  EXPECT_THAT(copy_.Sessions(), SizeIs(1));
+  EXPECT_THAT(copy_.Payloads(kOld), ElementsAre("old"));
+  Stage(parts_.size());
+  ExpectTheSnapshot(8);
+}
+
+TEST_F(StagedSnapshotTest, ACrashBehindTheLastPartLeavesTheSnapshot) {
+  Stage(parts_.size());
+  ASSERT_TRUE(copy_.Restart().ok());  // does not wait for the installation
+  EXPECT_EQ(Begin(&copy_).end.complete, 8u);
+  ExpectTheSnapshot(8);
+}
+
+TEST_F(StagedSnapshotTest, FramesAndReadsWaitUntilItIsInstalled) {
+  const LogFrame behind = Write(9, "behind");
+  Stage(2);  // and its sender begins again
+  Stage(parts_.size());
+  Logs(&copy_).SetComplete(1, 9);
+  Store(behind);
+  ExpectTheSnapshot(9);
+  EXPECT_FALSE(Logs(&copy_).IsInstalling(1));
+}
+
+TEST_F(StagedSnapshotTest, WhatIsSetAsideIsADataDirectory) {
+  parts_.back().set_aside = true;
+  Stage(parts_.size());
+  ExpectTheSnapshot(8);
+  size_t folders = 0;
+  for (const auto& entry : std::filesystem::directory_iterator(copy_.directory())) {
+    if (!entry.path().filename().string().starts_with("set-aside-")) continue;
+    ++folders;
+    const VerifyReport report = VerifyStore(entry.path());
+    EXPECT_THAT(report.problems, IsEmpty());
+    EXPECT_EQ(report.frames, 1u) << "that of the old copy";
+  }
+  EXPECT_EQ(folders, 1u);
 }
 
 // Shards that ask at the same moment share a snapshot, which the first to finish must not end.
