@@ -94,11 +94,11 @@ void Books::Received(size_t session, const std::string& topic, const std::string
     last = std::max(last, publication.number);
   };
   // Sent again, it may overtake what is kept where it was sent first.
-  if (publication.repeated && outbox_used_) return;
+  if (publication.repeated && book.hinted) return;
   // A fault may have cost a transient session the first copy.
   if (publication.repeated && !book.durable && book.connected < last_fault_) return;
   check(publication.stretch);
-  if (publication.durable_publisher && !outbox_used_) check(-1);
+  if (publication.durable_publisher && !book.hinted) check(-1);
 }
 
 void Books::Judge(Event last_fault) {
@@ -154,6 +154,18 @@ void Books::JudgeShared(const std::string& group_filter) {
     });
     if (!had) Broken("nobody in " + group_filter + " ever got " + Describe(p));
   }
+}
+
+void Books::JudgeRetainedDisks(size_t publication, int disks) {
+  const Publication& p = publications_[publication];
+  if (disks > 1 || !p.all_linked || p.sent < last_fault_) return;
+  // A node that has a newer message does not store this one.
+  const bool raced =
+      std::any_of(publications_.begin(), publications_.end(), [&](const auto& other) {
+        return &other != &p && other.retain && other.topic == p.topic &&
+               other.acknowledged > p.sent;
+      });
+  if (!raced) Broken(Describe(p) + " is retained on " + std::to_string(disks) + " disks only");
 }
 
 void Books::JudgeRetained(const std::string& topic,

@@ -28,14 +28,16 @@ struct Publication {
   int publisher = 0;
   int number = 0;  // counts the publisher's
   // A life of a transient session, or a durable one's stay on one node. Order is promised within
-  // it; and of a durable one beyond, unless messages were kept for nodes that are away: what is
-  // kept does not follow its publisher, nor the publisher what a dead node had kept.
+  // it; and of a durable one beyond, unless messages were kept for the subscriber's partition: what
+  // is kept does not follow its publisher, nor the publisher what a dead node had kept.
   int stretch = 0;
   Event sent = 0;
   Event acknowledged = kNotYet;
   bool retain = false;
   bool durable_publisher = false;
   bool repeated = false;
+  TimeMs sent_at = 0;
+  bool all_linked = false;  // all nodes were when it was sent
 };
 
 struct SubscriptionEntry {
@@ -49,6 +51,7 @@ struct SessionBook {
   std::string client_id;
   bool durable = false;
   Event connected = 0;  // the present connection, or the last
+  bool hinted = false;  // some node has kept messages for its partition
   std::vector<SubscriptionEntry> subscriptions;
   std::map<std::string, int> received;  // by payload
   // By publisher, topic and stretch; stretch -1: of all.
@@ -90,6 +93,9 @@ class Books {
 
   // A session got a message that was not a retained one, for the first time as its handshake goes.
   void Received(size_t session, const std::string& topic, const std::string& payload, Qos qos);
+
+  // A retained publication is acknowledged, and so many disks have it.
+  void JudgeRetainedDisks(size_t publication, int disks);
 
   // When everything has settled. last_fault: what came after it must be without a gap.
   void Judge(Event last_fault);

@@ -13,6 +13,35 @@ using mqtt::ProtocolVersion;
 using testing_support::PropertyBlock;
 using testing_support::ServerPacket;
 
+namespace {
+
+bool AllLinked(const shard::Node& node) {
+  for (shard::NodeNumber at = 0; at < node.nodes(); ++at) {
+    for (shard::NodeNumber peer = 0; peer < node.nodes(); ++peer) {
+      if (at != peer && !node.Sees(at, peer)) return false;
+    }
+  }
+  return true;
+}
+
+bool HadHints(shard::Node* node, session::PartitionId partition) {
+  for (ShardId shard = 0; shard < node->shards(); ++shard) {
+    if (node->store(shard).hinted().Has(partition)) return true;
+  }
+  return false;
+}
+
+int DisksThatRetain(shard::Node* node, const Publication& publication) {
+  std::set<int> disks;
+  for (ShardId shard = 0; shard < node->shards(); ++shard) {
+    if (node->store(shard).RetainedOnDisk(publication.topic) >= publication.sent_at)
+      disks.insert(shard * node->nodes() / node->shards());
+  }
+  return static_cast<int>(disks.size());
+}
+
+}  // namespace
+
 bool Client::HasGhost() const {
   return std::any_of(abandoned_.begin(), abandoned_.end(),
                      [this](int id) { return !node_.link(id).closed(); });
@@ -73,6 +102,8 @@ void Client::Publish(const std::string& topic, Qos qos, bool retain, bool empty)
   publication.publisher = number_;
   publication.number = ++numbers_;
   publication.durable_publisher = durable_;
+  publication.sent_at = node_.now();
+  publication.all_linked = AllLinked(node_);
   const session::PartitionId partition = shard::PartitionOf(id_, 256);
   const int stay = static_cast<int>(node_.RowOf(partition).epoch) * 1'000 +
                    books_.TimesOrphaned(node_.OwnerOf(partition));
@@ -210,6 +241,7 @@ void Client::OnPublish(const ServerPacket& packet) {
     std::cout << books_.now() << "    " << id_ << " < " << packet.payload << " " << packet.topic
               << " q" << int(packet.qos) << " #" << packet.packet_id << (packet.dup ? " dup" : "")
               << "\n";
+  books_.session(*session_).hinted = durable_ && HadHints(&node_, shard::PartitionOf(id_, 256));
   if (!packet.retain) books_.Received(*session_, packet.topic, packet.payload, packet.qos);
 }
 
@@ -240,6 +272,8 @@ void Client::OnAnswer(const ServerPacket& packet) {
                                   [&](auto& s) { return s.packet_id == packet.packet_id; });
   if (found == sending_.end()) return;
   const bool refused = packet.reason >= 0x80;
+  if (const Publication& sent = books_.publication(found->publication); sent.retain && !refused)
+    books_.JudgeRetainedDisks(found->publication, DisksThatRetain(&node_, sent));
   switch (packet.type) {
     case PacketType::kPuback:
       if (!refused) books_.Acknowledged(found->publication);

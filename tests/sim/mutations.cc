@@ -1,4 +1,4 @@
-// What each mutation does to the mail between shards.
+// What each mutation does to the mail between shards, or to the records on a disk.
 #include "tests/sim/world.h"
 
 namespace skein::sim {
@@ -43,6 +43,14 @@ const char* NameOf(Mutation mutation) {
       return "will by both";
     case Mutation::kTwoOwners:
       return "two owners";
+    case Mutation::kSkipsMissedFrames:
+      return "skips missed frames";
+    case Mutation::kWillDoneEarly:
+      return "will done early";
+    case Mutation::kTakenIsDelivered:
+      return "taken is delivered";
+    case Mutation::kRetainedOnOneDisk:
+      return "retained on one disk";
     case Mutation::kIgnoresMarkers:
       return "ignores markers";
     case Mutation::kAnyShardFirst:
@@ -58,6 +66,40 @@ shard::CopyAnswer World::AnswerFor(ShardId to, const shard::CopiedFrame& copied)
           shard::CopyAnswer::Kind::kHas,
           node_->DiskOf(node),
           {copied.frame.epoch, copied.frame.life, copied.frame.sequence}};
+}
+
+void World::MutateRecords() {
+  const Mutation mutation = options_.mutation;
+  if (mutation == Mutation::kAnswersBeforeDisk) node_->LieAboutDisk();
+  if (mutation != Mutation::kWillDoneEarly && mutation != Mutation::kTakenIsDelivered) return;
+  const auto on_record = [mutation](session::RecordBody* body) {
+    if (auto* const taken = std::get_if<session::InboundTaken>(body);
+        taken != nullptr && mutation == Mutation::kTakenIsDelivered)
+      taken->once = 0;
+    // The record that keeps a will while it is under way, see Wills::Keep().
+    if (auto* const kept = std::get_if<session::Connected>(body);
+        kept != nullptr && mutation == Mutation::kWillDoneEarly && kept->expiry_seconds == 0 &&
+        !kept->client_id.starts_with('\0'))
+      kept->will.reset();
+    return true;
+  };
+  for (ShardId shard = 0; shard < node_->shards(); ++shard)
+    node_->store(shard).on_record = on_record;
+}
+
+bool World::MutateAnswers(ShardId from, ShardId to, Mail* mail) {
+  if (options_.mutation == Mutation::kRetainedOnOneDisk) {
+    auto* const forward = std::get_if<shard::ForwardedPublish>(mail);
+    if (forward != nullptr && forward->retained_at != 0 && forward->token != 0)
+      node_->Bring(to, from, shard::PublishDone{std::exchange(forward->token, 0), false, {}});
+    return true;
+  }
+  auto* const copied = std::get_if<shard::CopiedFrame>(mail);
+  if (copied == nullptr || copied->frame.bare) return true;
+  const bool missed = copied->frame.sequence <= copied->frame.complete;
+  if (options_.mutation == Mutation::kSkipsMissedFrames && !missed) return true;
+  node_->Bring(to, from, AnswerFor(to, *copied));
+  return false;
 }
 
 bool World::MutateClaims(ShardId from, ShardId to, Mail* mail) {
@@ -111,12 +153,10 @@ bool World::Mutate(ShardId from, ShardId to, Mail* mail) {
     case Mutation::kForgetsUnserved:
       if (auto* done = std::get_if<shard::PublishDone>(mail)) done->unserved.Clear();
       return true;
-    case Mutation::kAnswersForCopies: {
-      auto* const copied = std::get_if<shard::CopiedFrame>(mail);
-      if (copied == nullptr || copied->frame.bare) return true;
-      node_->Bring(to, from, AnswerFor(to, *copied));
-      return false;
-    }
+    case Mutation::kAnswersForCopies:
+    case Mutation::kSkipsMissedFrames:
+    case Mutation::kRetainedOnOneDisk:
+      return MutateAnswers(from, to, mail);
     case Mutation::kCopiesWithoutState:
       if (auto* copied = std::get_if<shard::CopiedState>(mail)) copied->part.bytes.clear();
       return true;

@@ -43,6 +43,7 @@ shard::NodeOptions Options(const WorldOptions& world) {
   options.copies = seed % 5 == 3 ? 3 : 2;
   options.min_copies = seed % 10 == 3 ? 2 : 1;
   options.limits.hold_ms = 2'000;
+  if (seed % 4 == 1) options.limits.max_catch_up_bytes = 4'000;  // tails are given up
   // Long enough for faults to come between; what a node has missed meanwhile is mended in the end.
   options.digest_interval_ms = 10'000;
   return options;
@@ -83,7 +84,7 @@ World::World(const WorldOptions& options)
       TellMail(from, to, *mail);
       return true;
     };
-  if (options_.mutation == Mutation::kAnswersBeforeDisk) node_->LieAboutDisk();
+  MutateRecords();
 }
 
 void World::Say(const std::string& text) const {
@@ -448,6 +449,9 @@ void World::Judge() {
     if (!node_->IsPlaced(shard::PartitionOf(client->id(), 256)))
       books_.Broken("the partition of " + client->id() + " is not where it should be");
     if (client->HasGhost()) books_.Broken(client->id() + " is served on two connections");
+  }
+  for (ShardId shard = 0; shard < node_->shards(); ++shard) {
+    if (!node_->store(shard).set_aside().empty()) books_.Broken("a sound copy was set aside");
   }
   books_.Judge(last_fault_);
   if (requests_ != nullptr) requests_->Judge(&books_);

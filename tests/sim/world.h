@@ -43,6 +43,10 @@ enum class Mutation : uint8_t {
   kReleasesEarly,       // ... takes a connection for ended that its edge still serves
   kWillByBoth,          // the edge publishes a will, too
   kTwoOwners,           // a node does not hear that a partition has moved
+  kSkipsMissedFrames,   // a copy that catches up is taken in without the frames that it has missed
+  kWillDoneEarly,       // a will is recorded as done before its subscribers have it
+  kTakenIsDelivered,    // the next owner takes a QoS 2 message that was only taken for delivered
+  kRetainedOnOneDisk,   // a retained message is acknowledged before other nodes have stored it
   // These two run with a route stream and without faults.
   kIgnoresMarkers,  // mail does not wait for the routes before it
   kAnyShardFirst,   // a publish for another shard leaves before the routes of its turn
@@ -97,6 +101,8 @@ class World {
   void Settle();
   void Judge();
   bool Mutate(ShardId from, ShardId to, shard::Mail* mail);
+  void MutateRecords();
+  bool MutateAnswers(ShardId from, ShardId to, shard::Mail* mail);
   bool MutateClaims(ShardId from, ShardId to, shard::Mail* mail);
   shard::CopyAnswer AnswerFor(ShardId to, const shard::CopiedFrame& copied) const;
 
