@@ -167,6 +167,13 @@ void HttpServer::JudgeHead(std::string_view text, Client* client) {
   if (head.refusal) return Answer(*std::move(head.refusal), client);
   Verdict verdict = judge_(client->request);
   if (verdict.answer) return Answer(*std::move(verdict.answer), client);
+  size_t bodies = head.body_bytes;
+  for (const auto& [id, each] : clients_)
+    bodies += each->body_bytes;
+  if (head.body_bytes > kMaxBodyBytes && bodies > 3 * kMaxPublishBodyBytes)
+    return Answer({503, RenderError("other large messages are being published; try again"), {}},
+                  client);
+  client->body_bytes = head.body_bytes;
   client->handle = std::move(verdict.handle);
   client->known = verdict.known;
   client->connection.ExpectBody(head.body_bytes, head.asks_first);

@@ -72,6 +72,7 @@ class HttpServer {
     Request request;
     Handler handle;
     bool known = false;
+    size_t body_bytes = 0;  // that it may send
   };
   using Clients = absl::flat_hash_map<uint64_t, std::unique_ptr<Client>>;
 

@@ -41,7 +41,7 @@ std::string_view ReasonOf(int status) {
   return found == std::end(kReasons) ? "" : found->second;
 }
 
-Response Refusal(int status, const char* why) {
+Response Refusal(int status, const std::string& why) {
   return {status, RenderError(why), {}};
 }
 
@@ -59,11 +59,13 @@ std::multimap<std::string, std::string> QueryOf(std::string_view text) {
   return query;
 }
 
-std::optional<Response> ReadLength(std::string_view value, size_t* bytes) {
+std::optional<Response> ReadLength(std::string_view value, size_t most, size_t* bytes) {
   if (value.empty() || value.find_first_not_of("0123456789") != value.npos)
     return Refusal(400, "Content-Length is no number");
-  if (!absl::SimpleAtoi(AsAbsl(value), bytes) || *bytes > kMaxBodyBytes)
-    return Refusal(413, "the body is too large");
+  if (!absl::SimpleAtoi(AsAbsl(value), bytes) || *bytes > most) {
+    return Refusal(413, absl::StrCat("the body is too large: ", AsAbsl(value.substr(0, 20)),
+                                     " bytes; allowed: ", most));
+  }
   return std::nullopt;
 }
 
@@ -92,7 +94,8 @@ std::optional<Response> ReadHeader(std::string_view name, std::string_view value
     head->request.forwarded_for.append(",").append(value);
   } else if (is("Content-Length")) {
     if (head->body_bytes > 0) return Refusal(400, "a header is given twice");
-    return ReadLength(value, &head->body_bytes);
+    const bool publish = head->request.path == "/api/v1/publish";
+    return ReadLength(value, publish ? kMaxPublishBodyBytes : kMaxBodyBytes, &head->body_bytes);
   } else if (is("Transfer-Encoding")) {
     return Refusal(411, "a body needs a Content-Length");
   } else if (is("Content-Encoding") && !EqualsIgnoringCase(value, "identity")) {

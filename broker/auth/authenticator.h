@@ -59,6 +59,9 @@ inline uint64_t ProofOf(std::string_view stored) {
   return std::hash<std::string_view>()(stored) | 1;
 }
 
+// Decision::why if no authenticator of the listener knows the client; the log adds the name.
+inline constexpr char kUnknownUser[] = "unknown user";
+
 struct Decision {
   enum class Kind : uint8_t { kAllow, kDeny, kContinue, kPending, kIgnore };
   Kind kind = Kind::kDeny;

@@ -117,7 +117,9 @@ class Walk : public std::enable_shared_from_this<Walk> {
     const bool nameless = !request.user_name.has_value() && !request.password.has_value();
     if (!nameless && (!list_.empty() || !request.listener_allows_anonymous)) {
       return Decision::Deny(ReasonCode::kBadUserNameOrPassword,
-                            "no authenticator of the listener accepts the client");
+                            list_.empty()                   ? "the listener has no authentication"
+                            : request.user_name.has_value() ? kUnknownUser
+                                                            : "a password without a user name");
     }
     if (!request.listener_allows_anonymous) {
       return Decision::Deny(ReasonCode::kNotAuthorized,

@@ -126,9 +126,13 @@ absl::StatusOr<Template> Template::Parse(std::string_view text) {
     Slot& slot = parsed.slots_.emplace_back();
     slot.before = text.substr(done, at - done);
     if (end == text.npos || !ParseSlot(text.substr(at + 2, end - at - 2), &slot)) {
+      const std::string cause =
+          end == text.npos
+              ? "'${' is not closed"
+              : "unknown variable '" + std::string(text.substr(at + 2, end - at - 2)) + "'";
       return absl::InvalidArgumentError(
-          absl::StrCat("column ", at + 1,
-                       ": no value such as ${topic}, ${topic[1]}, ${payload.a.b}, "
+          absl::StrCat("column ", at + 1, ": ", cause,
+                       "; there are, for example, ${topic}, ${topic[1]}, ${payload.a.b}, "
                        "${user.NAME:-default} or ${payload|json}"));
     }
     done = end + 1;

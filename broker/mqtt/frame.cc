@@ -63,8 +63,10 @@ FrameResult NextFrame(std::string_view bytes, uint32_t max_packet_size, Protocol
   }
   const size_t size = head + length;
   if (size > max_packet_size) {
-    return Refuse(ReasonCode::kPacketTooLarge,
-                  "[MQTT-3.2.2-15] packet larger than the maximum packet size");
+    FrameResult refused = Refuse(ReasonCode::kPacketTooLarge,
+                                 "[MQTT-3.2.2-15] packet larger than the maximum packet size");
+    refused.needed = size;
+    return refused;
   }
   if (bytes.size() < size) return NeedMore(size);
 

@@ -190,7 +190,13 @@ std::string PeerAddress::AddressText() const {
 PeerAddress PeerAddress::Of(int fd) {
   sockaddr_storage address{};
   socklen_t size = sizeof address;
-  if (getpeername(fd, reinterpret_cast<sockaddr*>(&address), &size) != 0) return PeerAddress();
+  // After a reset only SO_PEERNAME still tells, and it wants no more room than the address takes.
+  const auto after_reset = [&](socklen_t room) {
+    return getsockopt(fd, SOL_SOCKET, SO_PEERNAME, &address, &room) == 0;
+  };
+  if (getpeername(fd, reinterpret_cast<sockaddr*>(&address), &size) != 0 &&
+      !after_reset(sizeof(sockaddr_in6)) && !after_reset(sizeof(sockaddr_in)))
+    return PeerAddress();
   if (address.ss_family == AF_INET6)
     return PeerAddress(reinterpret_cast<const sockaddr_in6&>(address));
   if (address.ss_family != AF_INET) return PeerAddress();

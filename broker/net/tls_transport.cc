@@ -203,6 +203,10 @@ int TlsTransport::BioWrite(BIO* bio, const char* data, int size) {
 
 std::string TlsTransport::Reason(unsigned long code, const char* text) const {  // NOLINT
   if (plain_text_) return "plain text on a TLS port";
+  if (ERR_GET_LIB(code) == ERR_LIB_SSL && ERR_GET_REASON(code) == SSL_R_TLSV1_ALERT_UNKNOWN_CA) {
+    return std::string(text) + ": the " + (SSL_is_server(ssl_) == 1 ? "client" : "server") +
+           " does not trust this certificate; give it the authority's";
+  }
   if (ERR_GET_LIB(code) != ERR_LIB_SSL || ERR_GET_REASON(code) != SSL_R_CERTIFICATE_VERIFY_FAILED)
     return text;
   return std::string(text) + ": " + X509_verify_cert_error_string(SSL_get_verify_result(ssl_));

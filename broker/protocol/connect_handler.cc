@@ -54,6 +54,10 @@ void ConnectHandler::OnFirstPacket(Connection& connection, const mqtt::Frame& fr
   mqtt::Connect connect;
   const auto error = mqtt::DecodeConnect(frame, &connect);
   connection.version = connect.version;
+  if (error.has_value() && bytes.starts_with("\x16\x03")) {  // a record of a TLS handshake
+    return lifecycle_.Close(connection, ReasonCode::kMalformedPacket,
+                            "TLS on a plain port; connect without TLS, or to a tls:// listener");
+  }
   if (error.has_value()) return RefuseMalformed(connection, connect, *error);
   if (connect.properties.Has(PropertyId::kMaximumPacketSize)) {
     connection.maximum_packet_size = connect.properties.maximum_packet_size;
@@ -248,7 +252,11 @@ void ConnectHandler::DecideConnect(Connection& connection, const mqtt::Connect& 
                                    const Decision& decision, std::string_view bytes) {
   if (Denied(decision)) {
     NoteDenied(connection, decision.reason);
-    return lifecycle_.RefuseConnect(connection, decision.reason, decision.why, connect.client_id,
+    std::string why = decision.why;
+    // A longer name may be a token.
+    if (why == auth::kUnknownUser && connect.user_name.value_or("").size() <= 64)
+      why.append(" '").append(connect.user_name.value_or("")).append("'");
+    return lifecycle_.RefuseConnect(connection, decision.reason, why.c_str(), connect.client_id,
                                     ToldTo(connect, decision.reason));
   }
   const std::string& id = decision.grant.client_id;

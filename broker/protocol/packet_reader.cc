@@ -1,6 +1,7 @@
 #include "broker/protocol/packet_reader.h"
 
 #include <algorithm>
+#include <string>
 #include <utility>
 
 namespace skein::shard {
@@ -67,9 +68,7 @@ size_t PacketReader::Process(Connection& connection, std::string_view bytes) {
       break;
     }
     if (next.status == mqtt::FrameStatus::kError) {
-      if (next.error.code == ReasonCode::kPacketTooLarge)
-        state_.stats.Hit(stranger ? LimitHit::kMaxConnectBytes : LimitHit::kMaxPacketSize);
-      lifecycle_.Close(connection, next.error.code, next.error.rule);
+      RefuseFrame(connection, next.error, next.needed, stranger);
       break;
     }
     state_.out.slow_node = kNoNode;
@@ -88,6 +87,20 @@ size_t PacketReader::Process(Connection& connection, std::string_view bytes) {
     done += next.frame.size;
   }
   return done;
+}
+
+void PacketReader::RefuseFrame(Connection& connection, mqtt::Error error, size_t size,
+                               bool stranger) {
+  if (error.code != ReasonCode::kPacketTooLarge)
+    return lifecycle_.Close(connection, error.code, error.rule);
+  state_.stats.Hit(stranger ? LimitHit::kMaxConnectBytes : LimitHit::kMaxPacketSize);
+  const Limits& limits = state_.limits;
+  const bool connect = stranger && limits.max_connect_bytes < limits.max_packet_size;
+  const std::string rule =
+      std::string(error.rule) + ": " + std::to_string(size) + " bytes; " +
+      (connect ? "limits.max_connect_bytes is " : "limits.max_packet_size is ") +
+      std::to_string(connect ? limits.max_connect_bytes : limits.max_packet_size);
+  lifecycle_.Close(connection, error.code, rule.c_str());
 }
 
 void PacketReader::HandleFrame(Connection& connection, const mqtt::Frame& frame,

@@ -54,6 +54,9 @@ class PacketReader {
  private:
   // Handles whole packets at the front of `bytes`, returns how many bytes they had.
   size_t Process(Connection& connection, std::string_view bytes);
+  // size: of a packet that is too large. stranger: the client has not logged in.
+  [[gnu::cold]] void RefuseFrame(Connection& connection, mqtt::Error error, size_t size,
+                                 bool stranger);
   void HandleFrame(Connection& connection, const mqtt::Frame& frame, std::string_view bytes);
   void Keep(Connection& connection, std::string_view rest);
   void ProcessKept(Connection& connection);

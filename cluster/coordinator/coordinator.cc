@@ -407,7 +407,7 @@ void Coordinator::TellLease() {
   if (counted != counted_) {
     options_.log->Log(counted ? LogLevel::kInfo : LogLevel::kError,
                       counted ? "coordinator.counted" : "coordinator.counted_out",
-                      {{"node_id", options_.node}});
+                      {{"node_id", options_.node}, {"text", counted ? "joined" : "offline"}});
     options_.log->Log(counted ? LogLevel::kInfo : LogLevel::kError,  // the older names
                       counted ? "coordinator.lease" : "coordinator.lease_lost",
                       {{"held", counted}});

@@ -109,6 +109,11 @@ absl::StatusOr<admin::RetainedPage> AdminMessages::Retained(const std::string& f
 absl::StatusOr<admin::Published> AdminMessages::Publish(const mqtt::Message::Init& message) {
   const auto broker = node_.serving();
   if (!broker.ok()) return broker.status();
+  const size_t size = message.topic.size() + message.properties.size() + message.payload.size();
+  if (const size_t most = (*broker)->limits().max_packet_size; size > most) {
+    return absl::InvalidArgumentError("the message has " + std::to_string(size) +
+                                      " bytes; limits.max_packet_size is " + std::to_string(most));
+  }
   const auto order = std::make_shared<PublishOrder>();
   Add(message, order.get());
   if (absl::Status status = Run(*broker, order); !status.ok()) return status;

@@ -25,6 +25,9 @@ class RocksLog final : public rocksdb::Logger {
   void Write(LogLevel level, const char* format, va_list arguments) {
     char text[1024];
     std::vsnprintf(text, sizeof text, format, arguments);
+    // RocksDB warns of its own steps in a backup that goes well.
+    if (std::string_view(text).find("File Deletions") != std::string_view::npos)
+      level = LogLevel::kDebug;
     log_.Log(level, "rocksdb", {{"text", text}});
   }
 

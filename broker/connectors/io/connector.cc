@@ -199,9 +199,15 @@ void Connector::Post(State state, const Worker::Standing& standing) {
     logged_ = state;
     log_at_ = now + kLogEveryMs;
     const std::string event = "connector." + std::string(kStateNames[static_cast<size_t>(state)]);
-    trouble.ok()
-        ? log_.Log(LogLevel::kInfo, event, {{"connector", spec_.name}})
-        : log_.Log(LogLevel::kWarn, event, {{"connector", spec_.name}, {"error", trouble.why}});
+    if (!trouble.ok()) {
+      log_.Log(LogLevel::kWarn, event, {{"connector", spec_.name}, {"error", trouble.why}});
+    } else if (state == State::kElsewhere) {
+      log_.Log(LogLevel::kInfo, event,
+               {{"connector", spec_.name},
+                {"text", "moved to another node; `skeinmqctl connectors list` names it"}});
+    } else {
+      log_.Log(LogLevel::kInfo, event, {{"connector", spec_.name}});
+    }
   }
   MutexLock lock(mutex_);
   if (std::exchange(status_.state, state) != state) status_.since = now;

@@ -49,6 +49,7 @@ TEST(TemplateTest, AMistakeNamesItsColumn) {
   for (const char* text : {"ab${topic", "ab${}", "ab${topik}", "ab${topic[0]}", "ab${user}",
                            "ab${id.x}", "ab${id|rot13}"})
     EXPECT_TRUE(Rendered(text).starts_with("! column 3: ")) << text;
+  EXPECT_TRUE(Rendered("${clientid}").starts_with("! column 1: unknown variable 'clientid'"));
 }
 
 TEST(TemplateTest, OnlyOneWholeValueIsJson) {
