@@ -6,12 +6,11 @@
 #include <algorithm>
 #include <array>
 #include <cctype>
-#include <cerrno>
-#include <cstring>
-#include <fstream>
 
 #include "absl/strings/str_cat.h"
 #include "broker/base/octets.h"
+#include "broker/base/read_file.h"
+#include "broker/base/typed_text.h"
 
 namespace skein::admin {
 namespace {
@@ -39,14 +38,10 @@ bool IsScheme(std::string_view text) {
 }  // namespace
 
 absl::StatusOr<std::string> ReadToken(const std::string& file) {
-  errno = 0;
-  std::ifstream in(file);
-  std::string line;
-  if (!std::getline(in, line) && !in.eof()) {
-    return absl::InvalidArgumentError(
-        absl::StrCat(file, ": cannot be read: ", std::strerror(errno != 0 ? errno : EIO)));
-  }
-  const std::string token = line.substr(0, line.find('\r'));
+  const absl::StatusOr<std::string> text = skein::ReadText(file);
+  if (!text.ok()) return text.status();
+  std::string_view lines = WithoutBlanks(*text);
+  const std::string token(WithoutBlanks(TakeLine(&lines)));
   const bool good =
       std::all_of(token.begin(), token.end(), [](unsigned char c) { return std::isgraph(c) != 0; });
   if (!good || token.size() < kShortest || token.size() > kLongest) {

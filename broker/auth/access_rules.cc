@@ -19,7 +19,7 @@ namespace skein::auth {
 namespace {
 
 struct Level {
-  enum class Kind : uint8_t { kText, kPlus, kHash, kUser, kClient };
+  enum class Kind : uint8_t { kText, kPlus, kHash, kUser, kClient, kMixed };  // kMixed: "dev-%c"
   Kind kind = Kind::kText;
   std::string text;
 };
@@ -75,8 +75,8 @@ absl::StatusOr<AddressBlock> ParseBlock(std::string_view text) {
       "'", std::string(text), "' is no address; allowed: 192.0.2.7, 192.0.2.0/24, 2001:db8::/32"));
 }
 
-absl::StatusOr<Levels> ParseFilter(std::string_view filter) {
-  const auto refuse = [&](const char* why) {
+absl::StatusOr<Levels> ParseFilter(std::string_view filter, Rule::Syntax syntax) {
+  const auto refuse = [filter](const char* why) {
     return absl::InvalidArgumentError(
         absl::StrCat("topic filter '", std::string(filter), "': ", why));
   };
@@ -93,15 +93,18 @@ absl::StatusOr<Levels> ParseFilter(std::string_view filter) {
       level.kind = Level::Kind::kPlus;
     } else if (text == "#") {
       level.kind = Level::Kind::kHash;
+    } else if (text.find_first_of("+#") != std::string_view::npos) {
+      return refuse("'+' and '#' stand for whole levels");
+    } else if (syntax == Rule::Syntax::kAclTopic) {
+      level.text = text;
     } else if (text == "%u") {
       level.kind = Level::Kind::kUser;
     } else if (text == "%c") {
       level.kind = Level::Kind::kClient;
-    } else if (text.find_first_of("+#") != std::string_view::npos) {
-      return refuse("'+' and '#' stand for whole levels");
     } else if (text.find("%u") != std::string_view::npos ||
                text.find("%c") != std::string_view::npos) {
-      return refuse("%u and %c stand for whole levels");
+      if (syntax == Rule::Syntax::kOurs) return refuse("%u and %c stand for whole levels");
+      level = {Level::Kind::kMixed, std::string(text)};
     } else {
       level.text = text;
     }
@@ -114,8 +117,11 @@ absl::StatusOr<Levels> ParseFilter(std::string_view filter) {
 // One compiled rule's filter, seen by one client.
 class Pattern {
  public:
-  Pattern(const Levels& levels, const Principal& client, bool allow)
-      : levels_(levels), client_(client), allow_(allow) {}
+  Pattern(const Levels& levels, const Principal& client, const Rule& rule)
+      : levels_(levels),
+        client_(client),
+        allow_(rule.allow),
+        acl_(rule.syntax != Rule::Syntax::kOurs) {}
 
   // The levels of a topic name that match.
   bool Matches(std::string_view topic) const {
@@ -127,7 +133,7 @@ class Pattern {
       if (at == levels_.size()) return false;
       const One one = At(at);
       if (one.kind == One::kRest) return true;
-      if (one.kind == One::kNothing || (one.kind == One::kText && one.text != text)) return false;
+      if (one.kind == One::kNothing || (one.kind == One::kText && !Is(one, text))) return false;
     }
     return at == levels_.size() || RestAt(at);
   }
@@ -143,7 +149,7 @@ class Pattern {
       const One one = At(at);
       if (one.kind == One::kRest) return true;
       if (one.kind == One::kNothing || text == "#") return false;
-      if (one.kind == One::kText && one.text != text) return false;
+      if (one.kind == One::kText && !Is(one, text)) return false;
     }
     return at == levels_.size() || RestAt(at);
   }
@@ -162,7 +168,7 @@ class Pattern {
       const One one = At(at);
       if (one.kind == One::kRest) return true;
       if (one.kind == One::kNothing) return false;
-      if (one.kind == One::kText && text != "+" && one.text != text) return false;
+      if (one.kind == One::kText && text != "+" && !Is(one, text)) return false;
     }
     return at == levels_.size() || RestAt(at);
   }
@@ -172,7 +178,22 @@ class Pattern {
     enum Kind : uint8_t { kText, kAny, kRest, kNothing };
     Kind kind;
     std::string_view text;
+    bool mixed = false;  // `text` has placeholders
   };
+
+  bool Is(const One& one, std::string_view level) const {
+    if (!one.mixed) return one.text == level;
+    for (std::string_view rest = one.text; !rest.empty();) {
+      const bool user = rest.starts_with("%u");
+      const bool name = user || rest.starts_with("%c");
+      const std::string_view part =
+          name ? std::string_view(user ? client_.user_name : client_.client_id) : rest.substr(0, 1);
+      if (!level.starts_with(part)) return false;
+      level.remove_prefix(part.size());
+      rest.remove_prefix(name ? 2 : 1);
+    }
+    return level.empty();
+  }
 
   One At(size_t at) const {
     const Level& level = levels_[at];
@@ -185,6 +206,8 @@ class Pattern {
         return Name(client_.user_name);
       case Level::Kind::kClient:
         return Name(client_.client_id);
+      case Level::Kind::kMixed:
+        return Mixed(level.text);
       case Level::Kind::kText:
         break;
     }
@@ -193,13 +216,24 @@ class Pattern {
   // A name that is not one level is covered by nothing that allows, and by all that denies.
   One Name(std::string_view name) const {
     if (IsOneLevel(name)) return {One::kText, name};
+    // mosquitto skips the line for a client without a name, and lets a name span levels.
+    if (acl_) return {allow_ || name.empty() ? One::kNothing : One::kRest, {}};
     return {allow_ ? One::kNothing : One::kAny, {}};
+  }
+  One Mixed(std::string_view text) const {
+    for (const auto& [placeholder, name] :
+         {std::pair("%u", &client_.user_name), std::pair("%c", &client_.client_id)}) {
+      if (text.find(placeholder) != text.npos && !IsOneLevel(*name)) return Name(*name);
+    }
+    return {One::kText, text, true};
   }
   bool RestAt(size_t at) const {
     return at + 1 == levels_.size() && levels_[at].kind == Level::Kind::kHash;
   }
   // A wildcard that allows does not reach what the '$' sets apart; one that denies does.
   bool HiddenTopic(std::string_view topic) const {
+    // In an acl_file a name does not open such a topic either.
+    if (acl_ && allow_ && topic.starts_with('$')) return !levels_[0].text.starts_with('$');
     return allow_ && topic.starts_with('$') &&
            (levels_[0].kind == Level::Kind::kPlus || levels_[0].kind == Level::Kind::kHash);
   }
@@ -207,6 +241,7 @@ class Pattern {
   const Levels& levels_;
   const Principal& client_;
   const bool allow_;
+  const bool acl_;
 };
 
 struct Compiled {
@@ -225,7 +260,15 @@ bool Names(const Compiled& compiled, const Principal& client) {
   const Rule& rule = compiled.rule;
   if (rule.anonymous_only && !client.user_name.empty()) return false;
   if (!rule.users.empty() &&
-      std::find(rule.users.begin(), rule.users.end(), client.user_name) == rule.users.end())
+      std::none_of(rule.users.begin(), rule.users.end(), [&](const std::string& user) {
+        if (rule.syntax != Rule::Syntax::kOurs) return user == client.user_name;
+        return !client.user_name.empty() && MatchesId(user, client.user_name);
+      }))
+    return false;
+  // mosquitto grants no pattern to a client with a wildcard in either of its names.
+  if (rule.syntax == Rule::Syntax::kAclPattern && rule.allow &&
+      (client.user_name.find_first_of("+#") != std::string::npos ||
+       client.client_id.find_first_of("+#") != std::string::npos))
     return false;
   if (!rule.client_ids.empty() &&
       std::none_of(rule.client_ids.begin(), rule.client_ids.end(),
@@ -248,9 +291,8 @@ bool AnyFilter(const Compiled& compiled, const Principal& client, std::string_vi
   if (rule.literal)
     return std::find(rule.filters.begin(), rule.filters.end(), text) != rule.filters.end();
   return compiled.filters.empty() ||
-         std::any_of(compiled.filters.begin(), compiled.filters.end(), [&](const Levels& levels) {
-           return test(Pattern(levels, client, rule.allow));
-         });
+         std::any_of(compiled.filters.begin(), compiled.filters.end(),
+                     [&](const Levels& levels) { return test(Pattern(levels, client, rule)); });
 }
 
 }  // namespace
@@ -262,6 +304,14 @@ struct AccessRules::Impl {
   absl::flat_hash_map<std::string, Order> by_user;
   absl::flat_hash_map<std::string, Order> by_client;
   Order others;
+  absl::flat_hash_map<std::string, std::shared_ptr<const AccessRules>> by_listener;
+
+  // Null: its listener has no rules of its own.
+  const AccessRules* RulesOf(const Principal& client) const {
+    if (by_listener.empty()) return nullptr;
+    const auto found = by_listener.find(client.listener);
+    return found == by_listener.end() ? nullptr : found->second.get();
+  }
 
   static std::span<const uint32_t> Look(const absl::flat_hash_map<std::string, Order>& map,
                                         const std::string& name) {
@@ -298,7 +348,7 @@ absl::Status AccessRules::Add(const Rule& rule) {
   Compiled compiled;
   compiled.rule = rule;
   for (const std::string& filter : rule.filters) {
-    absl::StatusOr<Levels> levels = ParseFilter(filter);
+    absl::StatusOr<Levels> levels = ParseFilter(filter, rule.syntax);
     if (!levels.ok()) return levels.status();
     if (!rule.literal) compiled.filters.push_back(std::move(*levels));
   }
@@ -309,14 +359,17 @@ absl::Status AccessRules::Add(const Rule& rule) {
   }
   if (!rule.literal) compiled.rule.filters.clear();
   const auto index = static_cast<uint32_t>(impl_->rules.size());
-  const bool exact_ids = std::none_of(rule.client_ids.begin(), rule.client_ids.end(),
-                                      [](const std::string& id) { return id.ends_with('*'); });
-  if (!rule.users.empty()) {
+  const auto exact = [](const std::vector<std::string>& names) {
+    return !names.empty() && std::none_of(names.begin(), names.end(), [](const std::string& name) {
+      return name.ends_with('*');
+    });
+  };
+  if (exact(rule.users)) {
     for (const std::string& user : rule.users) {
       Impl::Order& order = impl_->by_user[user];
       if (order.empty() || order.back() != index) order.push_back(index);
     }
-  } else if (!rule.client_ids.empty() && exact_ids) {
+  } else if (exact(rule.client_ids)) {
     for (const std::string& id : rule.client_ids) {
       Impl::Order& order = impl_->by_client[id];
       if (order.empty() || order.back() != index) order.push_back(index);
@@ -326,6 +379,11 @@ absl::Status AccessRules::Add(const Rule& rule) {
   }
   impl_->rules.push_back(std::move(compiled));
   return absl::OkStatus();
+}
+
+void AccessRules::SetRulesOf(const std::string& listener,
+                             std::shared_ptr<const AccessRules> rules) {
+  impl_->by_listener[listener] = std::move(rules);
 }
 
 std::optional<AccessRules::Verdict> AccessRules::Find(const Principal& client, Action action,
@@ -347,11 +405,21 @@ bool AccessRules::DefaultFor(std::string_view topic) const {
 
 AccessRules::Verdict AccessRules::Check(const Principal& client, Action action,
                                         std::string_view topic) const {
+  if (const AccessRules* own = impl_->RulesOf(client)) return own->Check(client, action, topic);
+  // A restored session has no listener until its client is back; its will had the leave of one.
+  if (client.listener.empty()) {
+    for (const auto& [listener, rules] : impl_->by_listener) {
+      if (const Verdict verdict = rules->Check(client, action, topic); verdict.allowed)
+        return verdict;
+    }
+  }
   return Find(client, action, topic).value_or(Verdict{DefaultFor(topic), {}});
 }
 
 AccessRules::FilterVerdict AccessRules::CheckFilter(const Principal& client, Action action,
                                                     std::string_view filter) const {
+  if (const AccessRules* own = impl_->RulesOf(client))
+    return own->CheckFilter(client, action, filter);
   FilterVerdict verdict{DefaultFor(filter) ? Access::kAllow : Access::kDeny, {}};
   bool partly_denied = false;
   bool partly_allowed = false;

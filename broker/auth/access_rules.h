@@ -52,15 +52,20 @@ enum class Grants : uint8_t {
 
 // One rule as it is read from a file. Empty lists mean "any".
 struct Rule {
+  // Of the filters. In an acl_file's `topic` line %u and %c are text; in its `pattern` line they
+  // may be part of a level, and the rule decides as mosquitto does, or more strictly.
+  enum class Syntax : uint8_t { kOurs, kAclTopic, kAclPattern };
+
   bool allow = false;
   uint8_t actions = kAllActions;
-  std::vector<std::string> users;       // exact names
+  std::vector<std::string> users;       // as client_ids; none matches an anonymous client
   std::vector<std::string> client_ids;  // exact; a trailing '*' matches any rest
   std::vector<std::string> addresses;   // "192.0.2.0/24", "2001:db8::/32", "192.0.2.7"
   bool anonymous_only = false;          // clients without a user name
   std::vector<std::string> filters;     // topic filters; "%u", "%c" as whole levels
   bool literal = false;                 // filters are compared as text: '+', '#' are no wildcards
   std::string source;                   // "acl.yaml:12", for the audit log
+  Syntax syntax = Syntax::kOurs;
 };
 
 class AccessRules {
@@ -72,6 +77,9 @@ class AccessRules {
   // Appends a rule. INVALID_ARGUMENT says what is wrong (a bad filter, a placeholder that is not a
   // whole level, a bad address); nothing is added then.
   absl::Status Add(const Rule& rule);
+
+  // Clients of that listener are judged by `rules` alone.
+  void SetRulesOf(const std::string& listener, std::shared_ptr<const AccessRules> rules);
 
   struct Verdict {
     bool allowed = false;

@@ -23,13 +23,13 @@ TimeMs SteadyNow() {
 
 // A folder with a file for each user, as the lines of a password file. The passwords lie there in
 // the clear: a slow hash would protect nothing.
-absl::StatusOr<std::string> ReadPasswordFolder(const std::string& folder) {
+absl::StatusOr<std::string> ReadPasswordFolder(const std::string& folder, Remarks* remarks) {
   std::string lines;
   std::error_code error;
   for (const auto& entry : std::filesystem::directory_iterator(folder, error)) {
     const std::string user = entry.path().filename();
     if (user.starts_with('.')) continue;
-    const absl::StatusOr<std::string> password = ReadLine(entry.path());
+    const absl::StatusOr<std::string> password = ReadLine(entry.path(), remarks);
     if (!password.ok()) return password.status();
     if (password->empty()) continue;  // that user cannot log in; the others can
     const std::string salt = (user + std::string(12, '/')).substr(0, 12);
@@ -47,29 +47,31 @@ absl::StatusOr<std::string> ReadPasswordFolder(const std::string& folder) {
 
 absl::StatusOr<std::shared_ptr<PasswordFile>> PasswordFile::Load(const PasswordFileOptions& options,
                                                                  WorkerPool* pool,
-                                                                 PasswordMemory* memory) {
+                                                                 PasswordMemory* memory,
+                                                                 Remarks* remarks) {
   std::error_code error;
   const absl::StatusOr<std::string> text = std::filesystem::is_directory(options.file, error)
-                                               ? ReadPasswordFolder(options.file)
-                                               : ReadFile(options.file);
+                                               ? ReadPasswordFolder(options.file, remarks)
+                                               : ReadText(options.file);
   if (!text.ok()) return text.status();
-  return Parse(options, *text, pool, memory);
+  return Parse(options, *text, pool, memory, remarks);
 }
 
 absl::StatusOr<std::shared_ptr<PasswordFile>> PasswordFile::Parse(
     const PasswordFileOptions& options, std::string_view text, WorkerPool* pool,
-    PasswordMemory* memory) {
+    PasswordMemory* memory, Remarks* remarks) {
   std::shared_ptr<PasswordFile> made(new PasswordFile(options, pool, memory));
   made->self_ = made;
   std::array<size_t, PasswordHash::kKinds> counts{};
   size_t most = 0;
   const auto take = [&](std::string_view user, std::string_view rest) -> const char* {
+    rest = rest.substr(0, rest.find(':'));  // as mosquitto does
     const std::optional<PasswordHash> hash = PasswordHash::Parse(rest);
     if (!hash.has_value())
       return "the password is not hashed as $argon2id$, $7$ or $6$; use skeinmqctl passwd";
     const User known{*hash, ProofOf(rest)};
-    if (!made->users_.try_emplace(std::string(user), known).second)
-      return "this user is given twice";
+    if (!made->users_.insert_or_assign(std::string(user), known).second)
+      return "this user is given twice; a node takes the last line";
     // What most users have, so that somebody unknown does not stand out.
     const auto kind = static_cast<size_t>(hash->kind());
     if (++counts[kind] > most) {
@@ -78,7 +80,8 @@ absl::StatusOr<std::shared_ptr<PasswordFile>> PasswordFile::Parse(
     }
     return nullptr;
   };
-  const absl::Status read = ForEachUser(options.file, text, "not of the form user:hash", take);
+  const absl::Status read =
+      ForEachUser(options.file, text, "not of the form user:hash", take, remarks);
   if (!read.ok()) return read;
   return made;
 }

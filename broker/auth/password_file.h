@@ -19,6 +19,7 @@
 #include "broker/auth/authenticator.h"
 #include "broker/auth/password_hash.h"
 #include "broker/auth/worker_pool.h"
+#include "broker/base/typed_text.h"
 
 namespace skein::auth {
 
@@ -36,14 +37,17 @@ struct PasswordMemory {
 
 class PasswordFile final : public Authenticator {
  public:
-  // pool and memory outlive the file; null where nobody logs in.
+  // pool and memory outlive the file; null where nobody logs in. With `remarks` wrong lines are
+  // warnings, as in mosquitto.
   static absl::StatusOr<std::shared_ptr<PasswordFile>> Load(const PasswordFileOptions& options,
                                                             WorkerPool* pool,
-                                                            PasswordMemory* memory);
+                                                            PasswordMemory* memory,
+                                                            Remarks* remarks = nullptr);
   static absl::StatusOr<std::shared_ptr<PasswordFile>> Parse(const PasswordFileOptions& options,
                                                              std::string_view text,
                                                              WorkerPool* pool,
-                                                             PasswordMemory* memory);
+                                                             PasswordMemory* memory,
+                                                             Remarks* remarks = nullptr);
 
   Decision Begin(const ConnectRequest& request, const Done& done,
                  std::unique_ptr<Exchange>* exchange) override;

@@ -1,11 +1,16 @@
-// yaml-cpp throws; nothing of that leaves this file.
+// Access rules in YAML, see rules_file.h.
 #include "broker/auth/rules_file.h"
 
+#include <algorithm>
 #include <iterator>
 #include <set>
 #include <vector>
 
+#include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_replace.h"
+#include "absl/strings/str_split.h"
+#include "broker/auth/rule_text.h"
 #include "broker/auth/yaml_document.h"
 #include "broker/base/read_file.h"
 #include "yaml-cpp/yaml.h"
@@ -13,243 +18,275 @@
 namespace skein::auth {
 namespace {
 
-constexpr size_t kMaxRules = 100'000;
 constexpr std::string_view kActionWords[] = {"publish", "retain", "will", "subscribe", "share"};
 
-absl::Status Wrong(const std::string& where, std::string_view what) {
-  return absl::InvalidArgumentError(absl::StrCat(where, ": ", std::string(what)));
+std::vector<std::string> SplitAtCommas(const std::string& text) {
+  std::vector<std::string> parts = absl::StrSplit(text, ',', absl::SkipWhitespace());
+  for (std::string& part : parts)
+    absl::StripAsciiWhitespace(&part);
+  return parts;
 }
 
+// "ann, bob" and "a/1,b/2", but not the subject "CN=ann,O=acme" or the topic "geo/1,2".
+bool LooksLikeList(const std::string& text, bool topic) {
+  if (text.find(',') == text.npos || text.find('=') != text.npos) return false;
+  if (!topic || text.find(", ") != text.npos) return true;
+  const std::vector<std::string> parts = SplitAtCommas(text);
+  return std::all_of(parts.begin(), parts.end(),
+                     [](const std::string& part) { return part.find('/') != part.npos; });
+}
+
+// It allows its actions to every client, on all ordinary topics.
+bool AllowsEverybody(const Rule& rule) {
+  const bool everybody = rule.users.empty() && rule.client_ids.empty() && rule.addresses.empty() &&
+                         !rule.anonymous_only;
+  return rule.allow && everybody && !rule.literal &&
+         (rule.filters.empty() || std::count(rule.filters.begin(), rule.filters.end(), "#") > 0);
+}
+
+// Keeps the first mistake, and reads on without harm.
 class YamlRules {
  public:
-  explicit YamlRules(std::string file) : file_(std::move(file)) {}
+  YamlRules(const std::string& file, const YamlDocument& document, Remarks* remarks)
+      : file_(file), document_(document), remarks_(*remarks) {}
 
-  absl::StatusOr<RulesPtr> Read(const YAML::Node& root) {
-    if (root.IsDefined() && !root.IsNull() && !root.IsMap())
-      return Wrong(At(root), "a map with 'default' and 'rules' is expected");
-    bool default_allow = false;
-    YAML::Node rules;
-    for (const auto& entry : root) {
-      const std::string key = entry.first.Scalar();
-      const YAML::Node value = entry.second;
-      if (key == "default") {
-        const std::string word = value.IsScalar() ? value.Scalar() : "";
-        if (word != "allow" && word != "deny")
-          return Wrong(At(value), "key 'default': allowed: allow or deny");
-        default_allow = word == "allow";
-      } else if (key == "rules") {
-        if (!value.IsNull() && !value.IsSequence())
-          return Wrong(At(value), "key 'rules': allowed: a list of rules");
-        rules = value;
-      } else {
-        return Wrong(At(entry.first), "unknown key '" + key + "'; allowed: default, rules");
-      }
+  absl::StatusOr<RulesPtr> Read() {
+    const YAML::Node& root = *document_.root;
+    if (!root.IsNull() && !root.IsMap()) {
+      Refuse(root, "a map with 'default' and 'rules' is expected");
+      return status_;
     }
-    auto made = std::make_shared<AccessRules>(default_allow);
-    if (rules.size() > kMaxRules) return Wrong(At(rules), "more than 100000 rules");
-    for (size_t i = 0; i < rules.size(); ++i) {
-      absl::StatusOr<Rule> rule = ReadRule(rules[i]);
-      if (!rule.ok()) return rule.status();
-      if (absl::Status added = made->Add(*rule); !added.ok())
-        return Wrong(At(rules[i]), std::string(added.message()));
-    }
+    CheckKeys(root, "default, rules");
+    const YAML::Node usual = root.IsMap() ? root["default"] : YAML::Node(YAML::NodeType::Undefined);
+    const std::string word = usual ? absl::AsciiStrToLower(usual.Scalar()) : "deny";
+    if (word != "allow" && word != "deny") Refuse(usual, "key 'default': allowed: allow or deny");
+    auto made = std::make_shared<AccessRules>(word == "allow");
+    if (root.IsMap() && root["rules"]) ReadRules(root["rules"], made.get());
+    if (!status_.ok()) return status_;
     return RulesPtr(std::move(made));
   }
 
  private:
-  std::string At(const YAML::Node& node) const {
-    const YAML::Mark mark = node.Mark();
-    return absl::StrCat(file_, ":", mark.line + 1, ":", mark.column + 1);
+  void Refuse(const YAML::Node& node, const std::string& what) {
+    status_.Update(absl::InvalidArgumentError(PlaceOf(file_, node.Mark()) + ": " + what));
   }
 
-  // A scalar or a list of scalars.
-  absl::Status ReadList(const YAML::Node& value, const std::string& key,
-                        std::vector<std::string>* list) {
-    if (value.IsScalar()) {
-      list->push_back(value.Scalar());
-      return absl::OkStatus();
-    }
-    for (size_t i = 0; value.IsSequence() && i < value.size(); ++i) {
-      if (!value[i].IsScalar()) return Wrong(At(value[i]), "key '" + key + "': a text is expected");
-      list->push_back(value[i].Scalar());
-    }
-    // An empty list would mean "any", which nobody means who writes one.
-    if (list->empty()) return Wrong(At(value), "key '" + key + "': a list with something in it");
-    return absl::OkStatus();
+  // The rule would match less than it seems to. A denial must not; a grant only helps nobody.
+  void Doubt(const Rule& rule, const YAML::Node& node, const std::string& what) {
+    rule.allow ? remarks_.Warn(LineOf(node), what) : Refuse(node, what);
   }
 
-  absl::Status ReadActions(const YAML::Node& value, const std::string& key, Rule* rule) {
-    std::vector<std::string> words;
-    if (absl::Status read = ReadList(value, key, &words); !read.ok()) return read;
-    rule->allow = key == "allow";
-    rule->actions = 0;
-    for (const std::string& word : words) {
-      uint8_t bit = word == "all" ? uint8_t{kAllActions} : uint8_t{0};
-      for (size_t i = 0; i < std::size(kActionWords); ++i) {
-        if (word == kActionWords[i]) bit = static_cast<uint8_t>(1u << i);
-      }
-      if (bit == 0) {
-        return Wrong(At(value),
-                     "key '" + key + "': allowed: publish, retain, will, subscribe, share, all");
-      }
-      rule->actions = static_cast<uint8_t>(rule->actions | bit);
-    }
-    return absl::OkStatus();
+  std::string LineOf(const YAML::Node& node) const {
+    return absl::StrCat(file_, ":", node.Mark().line + 1);
   }
 
-  absl::Status ReadFlag(const YAML::Node& value, const std::string& key, bool* flag) {
-    const std::string word = value.IsScalar() ? value.Scalar() : "";
-    *flag = word == "true";
-    if (word == "true" || word == "false") return absl::OkStatus();
-    return Wrong(At(value), "key '" + key + "': allowed: true or false");
-  }
-
-  absl::StatusOr<Rule> ReadRule(const YAML::Node& node) {
-    if (!node.IsMap()) return Wrong(At(node), "a rule is a map");
-    Rule rule;
+  void CheckKeys(const YAML::Node& map, const std::string& allowed) {
+    const std::vector<std::string> known = SplitAtCommas(allowed);
     std::set<std::string> seen;
-    for (const auto& entry : node) {
-      const std::string key = entry.first.Scalar();
-      if (!seen.insert(key).second)
-        return Wrong(At(entry.first), "key '" + key + "' is given twice");
-      absl::Status read;
-      if (key == "allow" || key == "deny") {
-        read = ReadActions(entry.second, key, &rule);
-      } else if (key == "users") {
-        read = ReadList(entry.second, key, &rule.users);
-      } else if (key == "clients") {
-        read = ReadList(entry.second, key, &rule.client_ids);
-      } else if (key == "from") {
-        read = ReadList(entry.second, key, &rule.addresses);
-      } else if (key == "topics") {
-        read = ReadList(entry.second, key, &rule.filters);
-      } else if (key == "anonymous") {
-        read = ReadFlag(entry.second, key, &rule.anonymous_only);
-      } else if (key == "literal") {
-        read = ReadFlag(entry.second, key, &rule.literal);
-      } else {
-        read =
-            Wrong(At(entry.first),
-                  "unknown key '" + key +
-                      "'; allowed: allow, deny, users, clients, from, anonymous, topics, literal");
-      }
-      if (!read.ok()) return read;
+    for (const auto& entry : map) {
+      const std::string& key = entry.first.Scalar();
+      if (std::count(known.begin(), known.end(), key) == 0)
+        Refuse(entry.first, "unknown key " + Quoted(key) + "; allowed: " + allowed);
+      if (!seen.insert(key).second) Refuse(entry.first, "key " + Quoted(key) + " is given twice");
     }
-    if (seen.contains("allow") == seen.contains("deny"))
-      return Wrong(At(node), "a rule has either 'allow' or 'deny'");
-    rule.source = At(node).substr(0, At(node).rfind(':'));
+  }
+
+  void ReadRules(const YAML::Node& list, AccessRules* rules) {
+    if (!list.IsNull() && !list.IsSequence())
+      return Refuse(list, "key 'rules': allowed: a list of rules");
+    if (list.size() > kMaxRulesOfFile) return Refuse(list, "more than 100000 rules");
+    uint8_t open_actions = 0;
+    for (const YAML::Node& node : list) {
+      const Rule rule = ReadRule(node);
+      if (!status_.ok()) return;
+      if (const absl::Status added = rules->Add(rule); !added.ok())
+        return Refuse(node, std::string(added.message()));
+      if (AllowsEverybody(rule)) open_actions |= rule.actions;
+      const auto ordinary = [](const std::string& filter) {
+        return filter != "#" && !filter.starts_with('$');
+      };
+      const bool overruled = !rule.allow && (rule.actions & ~open_actions) == 0;
+      const bool narrow = !rule.users.empty() || !rule.client_ids.empty() ||
+                          std::any_of(rule.filters.begin(), rule.filters.end(), ordinary);
+      if (overruled && narrow)
+        remarks_.Warn(rule.source, "an earlier rule allows what this one denies; move it up");
+    }
+  }
+
+  Rule ReadRule(const YAML::Node& node) {
+    Rule rule;
+    if (!node.IsMap()) {
+      Refuse(node, "a rule is a map");
+      return rule;
+    }
+    CheckKeys(node, "allow, deny, users, clients, from, anonymous, topics, literal");
+    rule.allow = node["allow"].IsDefined();
+    if (rule.allow == node["deny"].IsDefined()) Refuse(node, "a rule has either 'allow' or 'deny'");
+    rule.source = LineOf(node);
+    rule.actions = ReadActions(node, rule.allow ? "allow" : "deny");
+    rule.literal = ReadFlag(node, "literal").value_or(false);
+    rule.users = ReadNames(rule, node, "users");
+    rule.client_ids = ReadNames(rule, node, "clients");
+    rule.filters = ReadFilters(rule, node);
+    for (const YAML::Node& item : ItemsOf(node, "from")) {
+      for (std::string& address : SplitAtCommas(item.Scalar()))
+        rule.addresses.push_back(std::move(address));
+    }
+    const std::optional<bool> anonymous = ReadFlag(node, "anonymous");
+    rule.anonymous_only = anonymous.value_or(false);
+    if (rule.anonymous_only && !rule.users.empty())
+      Doubt(rule, node, "no client is anonymous and one of 'users'; write two rules");
+    if (anonymous == false && rule.users.empty()) {
+      rule.users = {"*"};
+      remarks_.Note(rule.source, "'anonymous: false' limits the rule to clients with a user name");
+    }
+    if (rule.literal && rule.filters.empty()) Doubt(rule, node, "'literal' needs 'topics'");
     return rule;
   }
 
-  const std::string file_;
+  // The scalar, or the list of scalars, of that key. Empty: the rule does not have the key.
+  std::vector<YAML::Node> ItemsOf(const YAML::Node& rule, const std::string& key) {
+    const YAML::Node value = rule[key];
+    if (!value) return {};
+    std::vector<YAML::Node> items;
+    if (value.IsScalar()) items.push_back(value);
+    for (size_t i = 0; value.IsSequence() && i < value.size(); ++i)
+      items.push_back(value[i]);
+    // An empty list would mean "any", which nobody means who writes one.
+    if (items.empty())
+      Refuse(value.IsNull() ? rule : value, "key '" + key + "': a list with something in it");
+    for (const YAML::Node& item : items) {
+      if (!item.IsScalar()) {
+        Refuse(item.IsNull() ? value : item,
+               "key '" + key + "': a text is expected; put one that begins with # in quotes");
+      } else if (item.Scalar().find_first_not_of(" \t\n,") == std::string::npos) {
+        Refuse(item, "key '" + key + "': an entry is empty");
+      } else if (document_.SpansLines(item)) {
+        Refuse(item, "key '" + key + "': " + Quoted(item.Scalar()) +
+                         " spans lines; write each entry on one line, behind '- '");
+      }
+    }
+    return status_.ok() ? items : std::vector<YAML::Node>();
+  }
+
+  std::optional<bool> ReadFlag(const YAML::Node& rule, const std::string& key) {
+    if (!rule[key]) return std::nullopt;
+    const std::optional<bool> flag = ParseBool(rule[key].Scalar());
+    if (!flag) Refuse(rule[key], "key '" + key + "': allowed: true or false");
+    return flag;
+  }
+
+  uint8_t ReadActions(const YAML::Node& rule, const std::string& key) {
+    uint8_t actions = 0;
+    for (const YAML::Node& item : ItemsOf(rule, key)) {
+      for (const std::string& word : SplitAtCommas(absl::AsciiStrToLower(item.Scalar()))) {
+        const auto* const found = std::find(std::begin(kActionWords), std::end(kActionWords), word);
+        if (found != std::end(kActionWords)) {
+          actions |= static_cast<uint8_t>(1u << (found - kActionWords));
+        } else if (word == "all") {
+          actions = kAllActions;
+        } else {
+          Refuse(item, "key '" + key + "': allowed: publish, retain, will, subscribe, share, all");
+        }
+      }
+    }
+    return actions;
+  }
+
+  // The texts that an item stands for. Where that is open, a denial takes both readings.
+  std::vector<std::string> ReadingsOf(const Rule& rule, const YAML::Node& item, bool topic) {
+    const std::string& text = item.Scalar();
+    std::vector<std::string> readings;
+    if (LooksLikeList(text, topic)) {
+      if (!rule.allow) readings = SplitAtCommas(text);
+      remarks_.Warn(LineOf(item), Quoted(text) + " is one entry" +
+                                      (rule.allow ? "" : ", and its parts are denied, too") +
+                                      "; write several as a list: [a, b]");
+    } else if (WithoutBlanks(text) != text) {
+      if (!rule.allow) readings.emplace_back(WithoutBlanks(text));
+      remarks_.Warn(LineOf(item), Quoted(text) + " begins or ends with a blank; remove it");
+    }
+    if (readings.empty() || text.find_first_of("+#*\n") == text.npos) readings.push_back(text);
+    return readings;
+  }
+
+  std::vector<std::string> ReadNames(const Rule& rule, const YAML::Node& node,
+                                     const std::string& key) {
+    std::vector<std::string> names;
+    for (const YAML::Node& item : ItemsOf(node, key)) {
+      for (std::string& name : ReadingsOf(rule, item, /*topic=*/false)) {
+        std::string flaw = FlawOfText(name);
+        const size_t star = name.find('*');
+        if (name == "%u" || name == "%c") flaw = "is a placeholder for topics only";
+        // The name in a wildcard certificate has "*.".
+        if (star < name.size() - 1 && name[star + 1] != '.')
+          flaw = "has a * that is no wildcard; it is one only at the end";
+        if (!FindPlaceholder(name).empty()) Refuse(item, Quoted(name) + " " + flaw);
+        if (!flaw.empty()) {
+          Doubt(rule, item, Quoted(name) + " " + flaw);
+        } else if (star < name.size() - 1) {
+          remarks_.Warn(LineOf(item),
+                        Quoted(name) + " is one name; * is a wildcard only at the end");
+        } else if (star != name.npos && key == "users") {
+          remarks_.Note(LineOf(item), Quoted(name) + " matches all user names that begin so");
+        }
+        names.push_back(std::move(name));
+      }
+    }
+    return names;
+  }
+
+  std::vector<std::string> ReadFilters(const Rule& rule, const YAML::Node& node) {
+    std::vector<std::string> filters;
+    for (const YAML::Node& item : ItemsOf(node, "topics")) {
+      for (const std::string& text : ReadingsOf(rule, item, /*topic=*/true)) {
+        std::string filter =
+            absl::StrReplaceAll(text, {{"${username}", "%u"}, {"${clientid}", "%c"}});
+        if (filter != text) remarks_.Note(LineOf(item), Quoted(text) + " means " + Quoted(filter));
+        const std::string flaw = rule.literal ? FlawOfLiteral(rule, filter) : FlawOfFilter(filter);
+        if (!FindPlaceholder(filter).empty() && !rule.literal)
+          Refuse(item, Quoted(text) + " " + flaw);
+        if (!flaw.empty()) Doubt(rule, item, Quoted(text) + " " + flaw);
+        filters.push_back(std::move(filter));
+      }
+    }
+    return filters;
+  }
+
+  static std::string FlawOfLiteral(const Rule& rule, const std::string& filter) {
+    if (filter.find("%u") != filter.npos || filter.find("%c") != filter.npos)
+      return "has a placeholder, which a literal rule does not replace; remove 'literal'";
+    if (filter.find_first_of("+#") != filter.npos && (rule.actions & (kSubscribe | kShare)) == 0)
+      return "is compared as text, and no client publishes to a wildcard; remove 'literal'";
+    return FlawOfText(filter);
+  }
+
+  const std::string& file_;
+  const YamlDocument& document_;
+  Remarks& remarks_;
+  absl::Status status_;
 };
-
-// One line of an acl_file, its words taken off from the left.
-class Line {
- public:
-  explicit Line(std::string_view text) : rest_(text) { Skip(); }
-
-  bool empty() const { return rest_.empty(); }
-  std::string_view rest() const { return rest_; }
-  std::string_view Word() {
-    const size_t end = std::min(rest_.find_first_of(" \t"), rest_.size());
-    const std::string_view word = rest_.substr(0, end);
-    rest_.remove_prefix(end);
-    Skip();
-    return word;
-  }
-
- private:
-  void Skip() {
-    const size_t begin = rest_.find_first_not_of(" \t");
-    rest_.remove_prefix(std::min(begin, rest_.size()));
-    const size_t end = rest_.find_last_not_of(" \t\r");
-    rest_ = rest_.substr(0, end == rest_.npos ? 0 : end + 1);
-  }
-
-  std::string_view rest_;
-};
-
-// [read|write|readwrite|deny] TOPIC
-bool ReadAccess(Line* line, Rule* rule) {
-  constexpr uint8_t kRead = kSubscribe | kShare;
-  constexpr uint8_t kWrite = kPublish | kRetain | kWill;
-  rule->allow = true;
-  rule->actions = kAllActions;
-  Line ahead = *line;
-  const std::string_view word = ahead.Word();
-  const bool keyword = word == "read" || word == "write" || word == "readwrite" || word == "deny";
-  if (keyword && !ahead.empty()) {
-    *line = ahead;
-    if (word == "read") rule->actions = kRead;
-    if (word == "write") rule->actions = kWrite;
-    rule->allow = word != "deny";
-  }
-  if (line->empty()) return false;
-  rule->filters = {std::string(line->rest())};
-  return true;
-}
 
 }  // namespace
 
-absl::StatusOr<RulesPtr> ParseRules(const std::string& file, const std::string& yaml) {
+absl::StatusOr<RulesPtr> ParseRules(const std::string& file, const std::string& yaml,
+                                    Remarks* remarks) {
+  const absl::StatusOr<YamlDocument> document = ParseYaml(file, yaml);
+  if (!document.ok()) return document.status();
+  Remarks unheard;
   try {
-    if (CountYamlDocuments(yaml) > 1)
-      return Wrong(file, "has several YAML documents; allowed: one");
-    return YamlRules(file).Read(YAML::Load(yaml));
+    return YamlRules(file, *document, remarks == nullptr ? &unheard : remarks).Read();
   } catch (const YAML::Exception& error) {
-    return Wrong(absl::StrCat(file, ":", error.mark.line + 1, ":", error.mark.column + 1),
-                 error.msg);
+    return absl::InvalidArgumentError(PlaceOf(file, error.mark) + ": " + error.msg);
   }
 }
 
-absl::StatusOr<RulesPtr> ParseMosquittoRules(const std::string& file, std::string_view text) {
-  std::vector<Rule> denying;
-  std::vector<Rule> allowing;
-  std::string user;
-  for (size_t number = 1; !text.empty(); ++number) {
-    const size_t end = std::min(text.find('\n'), text.size());
-    Line line(text.substr(0, end));
-    text.remove_prefix(std::min(end + 1, text.size()));
-    if (line.empty() || line.rest().front() == '#') continue;
-    const std::string where = absl::StrCat(file, ":", number);
-    const std::string_view word = line.Word();
-    if (word == "user") {
-      if (line.empty()) return Wrong(where, "a user name is missing");
-      user = line.rest();
-      continue;
-    }
-    Rule rule;
-    rule.source = where;
-    if (word != "topic" && word != "pattern")
-      return Wrong(where, "allowed: user, topic, pattern, or a comment");
-    if (!ReadAccess(&line, &rule)) return Wrong(where, "a topic is missing");
-    if (word == "topic") {
-      rule.anonymous_only = user.empty();
-      if (!user.empty()) rule.users = {user};
-      for (const char* placeholder : {"%u", "%c"}) {
-        if (rule.filters[0].find(placeholder) != std::string::npos)
-          return Wrong(where, "%u and %c are for patterns");
-      }
-    }
-    (rule.allow ? allowing : denying).push_back(std::move(rule));
-    if (allowing.size() + denying.size() > kMaxRules) return Wrong(where, "more than 100000 rules");
-  }
-  auto made = std::make_shared<AccessRules>(false, Grants::kOverlapping);
-  for (const auto* rules : {&denying, &allowing}) {
-    for (const Rule& rule : *rules) {
-      if (absl::Status added = made->Add(rule); !added.ok())
-        return Wrong(rule.source, std::string(added.message()));
-    }
-  }
-  return RulesPtr(std::move(made));
-}
-
-absl::StatusOr<RulesPtr> LoadRules(const std::string& file) {
-  absl::StatusOr<std::string> text = ReadFile(file);
-  if (!text.ok()) return text.status();
-  if (file.ends_with(".yaml") || file.ends_with(".yml")) return ParseRules(file, *text);
-  return ParseMosquittoRules(file, *text);
+absl::StatusOr<RulesPtr> LoadRules(const std::string& file, Remarks* remarks) {
+  const absl::StatusOr<std::string> bytes = ReadFile(file);
+  if (!bytes.ok()) return bytes.status();
+  const std::string name = absl::AsciiStrToLower(file);
+  if (name.ends_with(".yaml") || name.ends_with(".yml")) return ParseRules(file, *bytes, remarks);
+  return ParseMosquittoRules(file, *bytes, remarks);
 }
 
 }  // namespace skein::auth

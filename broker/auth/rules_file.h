@@ -2,16 +2,16 @@
 //
 // Purpose: reads our own form (YAML) and mosquitto's acl_file. Thread: any, at start and reload.
 // Limits: 16 MiB and 100,000 rules a file. Errors: INVALID_ARGUMENT with "file:line: what"; nothing
-// of a file with an error is used. A file without rules allows nothing.
+// of a file with an error is used. A file without rules allows nothing. `remarks` may be null.
 //
 // YAML:
 //   default: deny                 # or allow: what no rule speaks of
 //   rules:
 //     - allow: [publish, subscribe]   # or deny; of publish, retain, will, subscribe, share, all
-//       users: [ann, bob]         # all conditions that are given must hold
+//       users: [ann, bob]         # all conditions that are given must hold; an* as below
 //       clients: [dev-*]
 //       from: [10.0.0.0/8]
-//       anonymous: true           # clients without a user name
+//       anonymous: true           # clients without a user name; false: those with one
 //       topics: ["devices/%c/#"]  # none: every topic
 //       literal: false            # true: topics are filters as text, '#' means '#'
 #pragma once
@@ -22,19 +22,25 @@
 
 #include "absl/status/statusor.h"
 #include "broker/auth/access_rules.h"
+#include "broker/base/typed_text.h"
 
 namespace skein::auth {
 
 using RulesPtr = std::shared_ptr<const AccessRules>;
 
 // By its name: .yaml and .yml are ours, everything else is mosquitto's.
-absl::StatusOr<RulesPtr> LoadRules(const std::string& file);
+absl::StatusOr<RulesPtr> LoadRules(const std::string& file, Remarks* remarks = nullptr);
 
-absl::StatusOr<RulesPtr> ParseRules(const std::string& file, const std::string& yaml);
+// An entry that cannot match what it seems to (rule_text.h) is an error in a denial, and a warning
+// in a grant.
+absl::StatusOr<RulesPtr> ParseRules(const std::string& file, const std::string& yaml,
+                                    Remarks* remarks = nullptr);
 
 // `topic`, `user` and `pattern` as in mosquitto.conf(5): lines before the first `user` are for
-// anonymous clients, those after it for that user, patterns for everybody. `deny` comes first. A
-// subscription that is wider than what may be read is granted, and only that is delivered.
-absl::StatusOr<RulesPtr> ParseMosquittoRules(const std::string& file, std::string_view text);
+// anonymous clients, those after it for that user, patterns for everybody. A client's `topic` lines
+// go before patterns, and within each `deny` comes first. A subscription that is wider than what
+// may be read is granted, and only that is delivered. What mosquitto loads is no error.
+absl::StatusOr<RulesPtr> ParseMosquittoRules(const std::string& file, std::string_view bytes,
+                                             Remarks* remarks = nullptr);
 
 }  // namespace skein::auth

@@ -67,7 +67,7 @@ std::string ScramFile::NewSecret() {
 }
 
 absl::StatusOr<std::shared_ptr<ScramFile>> ScramFile::Load(const ScramFileOptions& options) {
-  const absl::StatusOr<std::string> text = ReadFile(options.file);
+  const absl::StatusOr<std::string> text = ReadText(options.file);
   if (!text.ok()) return text.status();
   return Parse(options, *text);
 }

@@ -1,15 +1,37 @@
-// Whether a text is one YAML document.
+// The one document of a YAML file, for the configuration and for access rules.
 //
-// Purpose: a file of ours is one document; yaml-cpp's LoadAll(), which would tell, never ends on
-// some texts ("[a], b"), and Load() passes over what follows the first. Thread: pure. Errors:
-// throws YAML::Exception, as the parser does.
+// Purpose: refuses what yaml-cpp would read in a way that the author cannot have meant (an open
+// quote, a list item that is indented too far, a tag, a second document), and resolves merge keys.
+// Repeated keys stay, for the reader to name. Thread: pure. Limits: 64 levels, and ten million
+// nodes through aliases. Errors: INVALID_ARGUMENT with "FILE:LINE:COLUMN: cause"; nothing is
+// thrown.
 #pragma once
 
+#include <memory>
+#include <set>
 #include <string>
+
+#include "absl/status/statusor.h"
+
+namespace YAML {
+class Node;
+struct Mark;
+}  // namespace YAML
 
 namespace skein {
 
-// 0, 1, or 2 for several.
-int CountYamlDocuments(const std::string& text);
+struct YamlDocument {
+  // Whether the scalar is written on more than one line.
+  bool SpansLines(const YAML::Node& scalar) const;
+
+  std::shared_ptr<const YAML::Node> root;  // a null node if the file has only comments
+  std::set<int> multiline;                 // positions of scalars
+};
+
+// bytes: in any form that DecodeText() takes.
+absl::StatusOr<YamlDocument> ParseYaml(const std::string& file, const std::string& bytes);
+
+// "FILE:LINE:COLUMN".
+std::string PlaceOf(const std::string& file, const YAML::Mark& mark);
 
 }  // namespace skein

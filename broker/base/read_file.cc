@@ -6,6 +6,7 @@
 #include <fstream>
 
 #include "absl/strings/str_cat.h"
+#include "broker/base/typed_text.h"
 
 namespace skein {
 
@@ -29,10 +30,22 @@ absl::StatusOr<std::string> ReadFile(const std::string& file, size_t max_bytes) 
   return text;
 }
 
-absl::StatusOr<std::string> ReadLine(const std::string& file) {
-  absl::StatusOr<std::string> text = ReadFile(file);
-  if (text.ok()) text->erase(text->find_last_not_of("\r\n") + 1);
-  return text;
+absl::StatusOr<std::string> ReadText(const std::string& file, size_t max_bytes) {
+  absl::StatusOr<std::string> bytes = ReadFile(file, max_bytes);
+  if (!bytes.ok()) return bytes;
+  return DecodeText(file, std::move(*bytes));
+}
+
+absl::StatusOr<std::string> ReadLine(const std::string& file, Remarks* remarks) {
+  absl::StatusOr<std::string> bytes = ReadFile(file);
+  if (!bytes.ok()) return bytes;
+  std::string secret = DecodeSecret(*bytes);
+  if (remarks == nullptr) return secret;
+  if (secret.starts_with(' ') || secret.ends_with(' ') || secret.ends_with('\t'))
+    remarks->Warn(file + ":1", "the secret begins or ends with a blank, which is part of it");
+  if (*bytes != secret && *bytes != secret + "\n" && *bytes != secret + "\r\n")
+    remarks->Note(file + ":1", "a byte order mark and empty lines are not part of the secret");
+  return secret;
 }
 
 }  // namespace skein

@@ -10,10 +10,14 @@
 
 namespace skein {
 
+struct Remarks;
+
 inline constexpr size_t kLargestFile = 16u << 20;
 
 absl::StatusOr<std::string> ReadFile(const std::string& file, size_t max_bytes = kLargestFile);
-// A password or a token: the file without the line ends at its end.
-absl::StatusOr<std::string> ReadLine(const std::string& file);
+// A file that people write, see DecodeText().
+absl::StatusOr<std::string> ReadText(const std::string& file, size_t max_bytes = kLargestFile);
+// A password or a key, see DecodeSecret(). remarks: may be null.
+absl::StatusOr<std::string> ReadLine(const std::string& file, Remarks* remarks = nullptr);
 
 }  // namespace skein

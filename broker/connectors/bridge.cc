@@ -57,13 +57,13 @@ void Bridge::OnRemotePublish(const mqtt::Publish& packet) {
 void Bridge::Connect() {
   mqtt::Connect packet{
       .version = spec_.v5 ? mqtt::ProtocolVersion::k5 : mqtt::ProtocolVersion::k311,
-      .clean_start = false,
+      .clean_start = spec_.clean_session,
       .bridge = as_bridge_,
       .keep_alive = spec_.keep_alive,
       .client_id = spec_.client_id};
   if (!spec_.username.empty()) packet.user_name = spec_.username;
   if (!spec_.password.empty()) packet.password = spec_.password;
-  packet.properties.session_expiry_interval = UINT32_MAX;
+  packet.properties.session_expiry_interval = spec_.clean_session ? 0 : UINT32_MAX;
   packet.properties.Mark(mqtt::PropertyId::kSessionExpiryInterval);
   packet.properties.receive_maximum = spec_.window;
   packet.properties.Mark(mqtt::PropertyId::kReceiveMaximum);

@@ -96,7 +96,7 @@ void Flow::SendEntry(uint64_t ordinal, TimeMs now) {
   const PacketId id = entry.delivery.packet_id;
   const Qos qos = std::min(message.qos(), terms.maximum_qos);
   mqtt::PublishShape shape{destination_.version(), entry.delivery.dup && qos != Qos::kAtMostOnce,
-                           qos, message.retain() && terms.retain_available, id};
+                           qos, message.retain() && passes_retain_ && terms.retain_available, id};
   if (message.has_expiry()) shape.expiry_left = message.expiry_left(now);
   if (inbound_) {
     if (const auto objection = local_.Objection(message)) return Bury(ordinal, *objection);

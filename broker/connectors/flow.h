@@ -20,6 +20,7 @@ class Flow {
  public:
   Flow(const Spec& spec, bool inbound, Client* remote, LocalSessions* local, BridgeRoutes* routes)
       : inbound_(inbound),
+        passes_retain_(inbound || spec.outgoing_retain),
         source_(inbound ? *remote : local->queue()),
         destination_(inbound ? local->queue() : *remote),
         local_(*local),
@@ -78,6 +79,7 @@ class Flow {
   void Finish(uint64_t ordinal);
 
   const bool inbound_;
+  const bool passes_retain_;
   Client& source_;
   Client& destination_;
   LocalSessions& local_;

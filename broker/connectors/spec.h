@@ -50,6 +50,8 @@ struct Spec {
   std::string password;
   bool v5 = true;
   bool try_private = true;
+  bool clean_session = false;
+  bool outgoing_retain = true;
   uint16_t keep_alive = 30;  // seconds
   RetainedFrom retained_from = RetainedFrom::kRemote;
   std::string alpn;

@@ -4,6 +4,7 @@
 #include <sstream>
 #include <vector>
 
+#include "absl/strings/ascii.h"
 #include "broker/mqtt/utf8.h"
 #include "broker/routing/topic.h"
 
@@ -22,7 +23,7 @@ std::optional<TopicPattern> TopicPattern::Parse(std::string_view line) {
   for (std::string word; in >> std::quoted(word); words[count++] = word) {
     if (count == words.size()) return std::nullopt;
   }
-  const std::string& direction = words[1];
+  const std::string direction = absl::AsciiStrToLower(words[1]);
   if (words[2] != "0" && words[2] != "1" && words[2] != "2") return std::nullopt;
   TopicPattern pattern{{words[3], words[3] + words[0], direction == "out" || direction == "both"},
                        {words[4], words[4] + words[0], direction == "in" || direction == "both"},

@@ -10,6 +10,7 @@ skein_library(config COLD
     loader.cc
     log_format.cc
     logging.cc
+    node_rules.cc
     record_lists.cc
     values.cc
     yaml_reader.cc

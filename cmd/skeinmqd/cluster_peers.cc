@@ -24,8 +24,8 @@ std::vector<std::string> ExpandRange(std::string_view entry) {
   const std::string_view range = entry.substr(open, close - open + 1);
   const size_t dots = range.find("..");
   if (dots == range.npos) return {};
-  const auto first = ParseNumber(range.substr(1, dots - 1), Unit::kCount);
-  const auto last = ParseNumber(range.substr(dots + 2, range.size() - dots - 3), Unit::kCount);
+  const auto first = ParseDigits(range.substr(1, dots - 1));
+  const auto last = ParseDigits(range.substr(dots + 2, range.size() - dots - 3));
   if (!first || !last || *last < *first || *last - *first >= kMostOfARange) return {};
   std::vector<std::string> expanded;
   for (uint64_t number = *first; number <= *last; ++number) {

@@ -69,6 +69,8 @@ struct Listener {
   std::vector<std::string> authentication;
   // Load balancers that send a PROXY header, as addresses or ranges; empty: there is none.
   std::vector<std::string> proxy_from;
+  // Empty: the rules of the node.
+  std::string authorization_file;
 
   // tls:// and wss://
   std::vector<std::string> cert_files;

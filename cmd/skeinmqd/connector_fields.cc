@@ -73,6 +73,11 @@ constexpr Field kConnectorFields[] = {
     Flag<&Spec::try_private>(
         "try_private",
         "mqtt, 3.1.1: tell the remote broker that this is a bridge, as mosquitto does."),
+    Flag<&Spec::clean_session>("clean_session",
+                               "mqtt: for a remote broker that keeps no sessions. What it receives "
+                               "while the bridge is away does not come in."),
+    Flag<&Spec::outgoing_retain>("outgoing_retain",
+                                 "mqtt: false clears RETAIN, for a remote broker that refuses it."),
     Number<&Spec::keep_alive>("keep_alive", Unit::kSeconds, {1, 65'535},
                               "mqtt: it reconnects after one and a half times as much silence."),
     Word<&Spec::retained_from>(
@@ -117,7 +122,8 @@ struct FieldNames {
 };
 constexpr FieldNames kFieldsOfType[] = {
     {"url topics client_id",
-     "max_refusals username password version try_private keep_alive retained_from alpn"},
+     "max_refusals username password version try_private keep_alive retained_from alpn "
+     "clean_session outgoing_retain"},
     {"url from",
      "max_refusals qos headers signing_secret format batch concurrency timeout payload"},
     {"brokers from topic", "max_refusals qos headers properties key payload"},

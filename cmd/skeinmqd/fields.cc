@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "absl/strings/ascii.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
 #include "cmd/skeinmqd/cluster_peers.h"
@@ -13,6 +14,12 @@ namespace skein::config {
 namespace {
 
 constexpr std::string_view kUnlimited = "unlimited";
+
+// Tools that write YAML turn `off` into `false`, and 5 into 5.0.
+bool IsWord(std::string_view text, std::string_view word) {
+  const std::string given = absl::AsciiStrToLower(std::string(WithoutBlanks(text)));
+  return given == word || given == std::string(word) + ".0" || (word == "off" && given == "false");
+}
 
 }  // namespace
 
@@ -41,7 +48,7 @@ const Field& NearestField(std::span<const Field> fields, std::string_view name) 
 std::string_view TakeElement(std::string_view* list) {
   const std::string_view element = list->substr(0, list->find(','));
   list->remove_prefix(std::min(list->size(), element.size() + 1));
-  return element;
+  return WithoutBlanks(element);
 }
 
 std::vector<std::string> SplitList(std::string_view text) {
@@ -101,13 +108,14 @@ bool ReadValue(const Field& field, std::string_view text, bool* value) {
 
 bool ReadValue(const Field& field, std::string_view text, uint64_t* value) {
   if (!field.words.empty()) {
-    const auto found = std::find(field.words.begin(), field.words.end(), text);
+    const auto found = std::find_if(field.words.begin(), field.words.end(),
+                                    [&](std::string_view word) { return IsWord(text, word); });
     if (found == field.words.end()) return false;
     *value = static_cast<uint64_t>(found - field.words.begin());
     return true;
   }
   std::optional<uint64_t> number = ParseNumber(text, field.unit);
-  if (field.unlimited && text == kUnlimited) number = field.range.max;
+  if (field.unlimited && IsWord(text, kUnlimited)) number = field.range.max;
   if (!number || *number < field.range.min || *number > field.range.max) return false;
   *value = *number;
   return true;

@@ -76,7 +76,7 @@ std::string Allowed(const Field& field);
 const Field* FindField(std::span<const Field> fields, std::string_view name);
 const Field& NearestField(std::span<const Field> fields, std::string_view name);
 
-// Removes the first element of a list with commas, and returns it.
+// Removes the first element of a list with commas, and returns it without blanks around it.
 std::string_view TakeElement(std::string_view* list);
 std::vector<std::string> SplitList(std::string_view text);
 // A list of addresses and ranges of them.
@@ -174,7 +174,7 @@ constexpr Field Text(std::string_view name, std::string_view allowed, std::strin
   field.valid = valid;
   field.set = [](const Field& self, std::string_view text, void* record) -> Refusal {
     if (ReadValue(self, text, &In<kMember>(*static_cast<Record*>(record)))) return std::nullopt;
-    return Allowed(self);
+    return Allowed(self).append(DescribeUnits(self.unit));
   };
   field.get = [](const Field& self, const void* record) {
     const Record plain{};

@@ -12,6 +12,10 @@ namespace skein::config {
 namespace {
 
 constexpr char kFooter[] =
+    "\nExamples:"
+    "\n  skeinmqd --data-dir data"
+    "\n  skeinmqd --check-config --config skeinmq.yaml"
+    "\n  skeinmqd --config skeinmq.yaml --set log.level=debug\n"
     "\nLater wins: defaults, --config, environment (SKEINMQ_LOG_LEVEL for log.level), --set, flags."
     "\nExit codes: 0 stopped cleanly, 1 failure while starting or running, 2 wrong command line or "
     "configuration.";
@@ -30,7 +34,7 @@ struct CommandLine {
 };
 
 void Declare(CLI::App& app, CommandLine* line) {
-  app.add_option("--config", line->file, "Read this YAML file")->type_name("FILE");
+  app.add_option("-c,--config", line->file, "Read this YAML file")->type_name("FILE");
   app.add_option("--set", line->sets, "Set any key, repeatable; --print-keys lists them")
       ->type_name("KEY=VALUE")
       ->allow_extra_args(false);
@@ -40,22 +44,31 @@ void Declare(CLI::App& app, CommandLine* line) {
                  "'tcp://0.0.0.0:1883?allow_anonymous=true'")
       ->type_name("URL")
       ->allow_extra_args(false);
-  const auto add = [&](const char* flag, const char* key, const char* type, const char* more = "") {
+  const Config defaults = DefaultConfig();
+  const auto add = [&](const char* flag, const char* key, const char* type, const char* help) {
     const auto set = [line, flag, key](const std::string& text) {
       line->keys.push_back({flag, key, text});
     };
-    app.add_option_function<std::string>(flag, set, std::string("Key ") + key + more)
+    const std::string usual = GetKey(*FindKey(key), defaults);
+    app.add_option_function<std::string>(flag, set,
+                                         std::string(help) + " (key " + key +
+                                             "; default: " + (usual.empty() ? "none" : usual) + ")")
         ->type_name(type);
   };
-  add("--data-dir", "data_dir", "DIR");
-  add("--admin-listen", "admin.listen", "ADDR:PORT", "; empty: nowhere");
-  add("--node-id", "node.id", "ID");
-  add("--shards", "shards", "N");
-  add("--cluster-listen", "cluster.listen", "ADDR:PORT");
-  add("--peers", "cluster.peers", "NODE=HOST:PORT,...", ": all nodes, this one among them");
-  add("--etcd", "cluster.etcd", "URL,...", ": endpoints of etcd, which keeps the list of members");
-  add("--cluster-advertise", "cluster.advertise", "HOST:PORT");
-  app.add_flag("--check-config", line->check_config, "Check the configuration and exit");
+  add("--data-dir", "data_dir", "DIR",
+      "Keep sessions, queues and retained messages here; without it they end with the process");
+  add("--admin-listen", "admin.listen", "ADDR:PORT",
+      "Serve the admin API, the dashboard and metrics here; empty: nowhere");
+  add("--node-id", "node.id", "ID", "Name of this node, unique in its cluster");
+  add("--shards", "shards", "N", "Event loop threads; 0: one for each core");
+  add("--cluster-listen", "cluster.listen", "ADDR:PORT", "Listen here for the other nodes");
+  add("--peers", "cluster.peers", "NODE=HOST:PORT,...",
+      "All nodes of a cluster without a coordinator, this one among them");
+  add("--etcd", "cluster.etcd", "URL,...", "Endpoints of etcd, which keeps the list of members");
+  add("--cluster-advertise", "cluster.advertise", "HOST:PORT",
+      "Where the other nodes reach this one, if not at --cluster-listen");
+  app.add_flag("--check-config", line->check_config,
+               "Check the configuration and the files that it names, and exit");
   app.add_flag("--print-config", line->print_config, "Print the resulting configuration and exit");
   app.add_flag("--print-keys", line->print_keys, "Print all keys as a Markdown table and exit");
   app.add_flag("--repair", line->repair,
@@ -83,12 +96,12 @@ Sources ToSources(const CommandLine& line, const char* const* environment, Probl
   return sources;
 }
 
+}  // namespace
+
 void Tell(const char* kind, const std::vector<std::string>& texts, std::ostream& err) {
   for (const std::string& text : texts)
     err << "skeinmqd: " << kind << ": " << text << "\n";
 }
-
-}  // namespace
 
 const char* Version() {
   return SKEIN_VERSION;
@@ -125,6 +138,7 @@ std::optional<int> ParseCommandLine(int argc, const char* const* argv,
     problems.errors.push_back("--repair: needs a data directory (--data-dir or the key data_dir)");
   const bool only_asked = line.check_config || line.print_config;
   if (only_asked) Tell("warning", problems.warnings, err);
+  if (line.check_config) Tell("note", problems.notes, err);
   Tell("error", problems.errors, err);
   if (!problems.errors.empty()) return kExitUsage;
   if (line.print_config) out << PrintYaml(options->config);

@@ -39,6 +39,9 @@ std::optional<int> ParseCommandLine(int argc, const char* const* argv,
                                     const char* const* environment, std::ostream& out,
                                     std::ostream& err, Options* options);
 
+// "skeinmqd: KIND: TEXT" for each.
+void Tell(const char* kind, const std::vector<std::string>& texts, std::ostream& err);
+
 // "0.1.0".
 const char* Version();
 

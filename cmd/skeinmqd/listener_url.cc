@@ -113,6 +113,9 @@ constexpr Field kListenerFields[] = {
     Text<&Listener::authentication>("authentication", "names of authenticators",
                                     "Authenticators that are asked about a client, in this order. "
                                     "The first that allows or denies decides."),
+    Text<&Listener::authorization_file>("authorization_file", kFile,
+                                        "Access rules for the clients of this listener.")
+        .Usually("authorization.file"),
     Number<&Listener::max_handshakes>(
         "max_handshakes", Unit::kCount, kConnections,
         "Connections without an accepted CONNECT; more are closed at accept."),
@@ -213,7 +216,7 @@ std::optional<Address> ParseAddress(std::string_view text, std::optional<uint16_
     if (!default_port) return std::nullopt;
     return Address{host, *default_port};
   }
-  const auto port = ParseNumber(rest.substr(1), Unit::kCount);
+  const auto port = ParseDigits(rest.substr(1));
   if (rest.front() != ':' || !port || *port > UINT16_MAX) return std::nullopt;
   return Address{host, static_cast<uint16_t>(*port)};
 }

@@ -1,6 +1,7 @@
 // See loader.h.
 #include "cmd/skeinmqd/loader.h"
 
+#include <algorithm>
 #include <set>
 
 #include "broker/base/mask_url.h"
@@ -39,9 +40,12 @@ void Apply(const Assignment& assignment, const char* origin, Config* config, Pro
 
 // Kubernetes gives every container variables about the Services of its namespace; a Service that is
 // called skeinmq yields SKEINMQ_SERVICE_HOST, SKEINMQ_PORT_1883_TCP and so on.
-bool IsServiceLink(std::string_view name) {
-  return name.find("_SERVICE_") != name.npos || name.ends_with("_PORT") ||
-         name.find("_PORT_") != name.npos;
+bool IsServiceLink(std::string_view name, std::string_view value) {
+  const bool url =
+      value.starts_with("tcp://") || value.starts_with("udp://") || value.starts_with("sctp://");
+  const auto has = [&](std::string_view part) { return name.find(part) != name.npos; };
+  return name.ends_with("_SERVICE_HOST") || has("_SERVICE_PORT") || (has("_PORT") && url) ||
+         (has("_PORT_") && (has("_TCP_") || has("_UDP_") || has("_SCTP_")));
 }
 
 void ReadEnvironment(const std::vector<std::string>& environment, Config* config,
@@ -57,8 +61,10 @@ void ReadEnvironment(const std::vector<std::string>& environment, Config* config
     if (found != nullptr) {
       Apply({"environment " + name, std::string(found->name), entry.substr(equals + 1)},
             "environment", config, problems, origins);
-    } else if (!IsServiceLink(name)) {
-      problems->warnings.push_back("environment " + name + " names no key and is ignored");
+    } else if (!IsServiceLink(name, entry.substr(equals + 1))) {
+      problems->warnings.push_back(
+          "environment " + name + " names no key and is ignored" +
+          (name == "SKEINMQ_PORT" ? "; set SKEINMQ_LISTENERS=tcp://HOST:PORT" : ""));
     }
   }
 }
@@ -86,6 +92,8 @@ void CheckTransport(const Listener& listener, Problems* problems) {
                         !listener.ciphers.empty() || !listener.ciphersuites.empty();
   if (!listener.tls() && (files || settings))
     refuse("certificates and TLS settings are for tls:// and wss:// only");
+  if (!listener.websocket() && listener.origins != Listener().origins)
+    problems->warnings.push_back(at + "origins has no effect: it is for ws:// and wss://");
   if (!listener.tls()) return;
   if (listener.cert_files.empty()) refuse("cert_file and key_file are missing");
   if (listener.cert_files.size() != listener.key_files.size())
@@ -148,6 +156,16 @@ void CheckAuthenticator(const Authenticator& each, Problems* problems) {
   }
   if (each.type == AuthenticatorType::kHttp && each.url.empty())
     problems->errors.push_back(at + "url is missing");
+  if (each.type != AuthenticatorType::kCertificate && each.client_id_must_match) {
+    problems->warnings.push_back(at +
+                                 "client_id_must_match has no effect: it is for the type "
+                                 "certificate; see security.user_name_is_client_id");
+  }
+  if (each.type != AuthenticatorType::kJwt &&
+      !(each.issuer + each.audience + each.client_id_claim).empty()) {
+    problems->warnings.push_back(
+        at + "issuer, audience and client_id_claim have no effect: they are for the type jwt");
+  }
   if (each.cert_file.empty() != each.key_file.empty())
     problems->errors.push_back(at + "cert_file and key_file go together");
   for (const std::string& url : {each.url, each.jwks_url}) {
@@ -193,6 +211,11 @@ void CheckBans(const Config& config, Problems* problems) {
     if (named != 1)
       problems->errors.push_back("bans[" + std::to_string(i) +
                                  "]: exactly one of client_id, user_name and address is needed");
+    const std::string name = ban.client_id + ban.user_name;
+    if (name.ends_with('*') || name.find(", ") != name.npos || WithoutBlanks(name) != name) {
+      problems->warnings.push_back("bans[" + std::to_string(i) + "]: '" + name +
+                                   "' bans exactly this name; write one entry for each name");
+    }
   }
 }
 
@@ -249,7 +272,10 @@ void CheckAdmin(const Config& config, Problems* problems) {
 }
 
 void CheckAuthorization(const Config& config, Problems* problems) {
-  if (config.authentication.empty() || !config.authorization_file.empty() ||
+  const bool own_rules =
+      std::none_of(config.listeners.begin(), config.listeners.end(),
+                   [](const Listener& listener) { return listener.authorization_file.empty(); });
+  if (config.authentication.empty() || !config.authorization_file.empty() || own_rules ||
       config.allow_without_rules)
     return;
   problems->warnings.push_back(
@@ -274,16 +300,20 @@ Config Load(const Sources& sources, Problems* problems, Origins* origins) {
   if (!sources.listen.empty()) (*origins)["listeners"] = "flag";
   CompleteQuota(*origins, &config.limits);
   TellApart(&config);
+  Check(config, *origins, problems);
+  return config;
+}
+
+void Check(const Config& config, const Origins& origins, Problems* problems) {
   CheckQueueRules(config, problems);
   CheckAdmin(config, problems);
   CheckAuthorization(config, problems);
   // A value that was refused is not there.
   if (problems->errors.empty()) CheckBans(config, problems);
   if (problems->errors.empty()) {
-    CheckCluster(config, origins->contains("node.id"), problems);
+    CheckCluster(config, origins.contains("node.id"), problems);
     CheckListeners(config, problems);
   }
-  return config;
 }
 
 }  // namespace skein::config

@@ -37,4 +37,7 @@ using Origins = std::map<std::string, std::string>;
 // be null.
 Config Load(const Sources& sources, Problems* problems, Origins* origins = nullptr);
 
+// The part of Load() that looks at how the keys fit together.
+void Check(const Config& config, const Origins& origins, Problems* problems);
+
 }  // namespace skein::config

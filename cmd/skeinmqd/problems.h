@@ -21,6 +21,7 @@ inline std::string Shown(std::string_view key, std::string_view value) {
 struct Problems {
   std::vector<std::string> errors;    // the broker does not start
   std::vector<std::string> warnings;  // it does, and logs them
+  std::vector<std::string> notes;     // for --check-config: see Remarks::Note()
 
   // "WHERE: key 'KEY': got 'TEXT'; allowed: ALLOWED".
   void Refuse(std::string_view where, std::string_view key, std::string_view text,

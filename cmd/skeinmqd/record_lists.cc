@@ -98,7 +98,7 @@ constexpr Field kAuthenticatorFields[] = {
         .Usually("one of four for jwt"),
     Text<&Authenticator::secret_file>(
         "secret_file", "a path",
-        "jwt: the secret, the file's bytes without a line break at the end; 32 at least.")
+        "jwt: the secret, without the line breaks around it; 32 bytes at least.")
         .Usually("one of four for jwt"),
     Text<&Authenticator::algorithms>(
         "algorithms", "of HS256, HS384, HS512, RS256, ..., PS256, ..., ES256, ES384, ES512",

@@ -78,6 +78,7 @@ std::vector<std::string> FilesOf(const Config& config, const std::string& config
     files.push_back(listener.key_password_file);
     files.push_back(listener.client_ca_file);
     files.push_back(listener.crl_file);
+    files.push_back(listener.authorization_file);
   }
   for (std::string& file : ConnectorFiles(config))
     files.push_back(std::move(file));

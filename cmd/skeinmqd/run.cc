@@ -213,6 +213,8 @@ skein::cluster::VersionKeeper::Options VersionOptions(const skein::config::Confi
 int Check(const Options& options) {
   skein::Security security(options.config, nullptr);
   absl::Status status = security.Load(options.config);
+  skein::config::Tell("warning", security.remarks().warnings, std::cerr);
+  skein::config::Tell("note", security.remarks().notes, std::cerr);
   status.Update(skein::CheckAdminFiles(options.config));
   status.Update(
       skein::PrepareConnectors(options.config, options.sources.file, options.origins).status());

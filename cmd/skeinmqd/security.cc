@@ -5,7 +5,6 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "absl/strings/str_split.h"
 #include "absl/time/time.h"
 #include "broker/auth/certificate_authenticator.h"
 #include "broker/auth/http_backend.h"
@@ -14,6 +13,7 @@
 #include "broker/auth/token_authenticator.h"
 #include "broker/base/read_file.h"
 #include "broker/net/tls_transport.h"
+#include "cmd/skeinmqd/node_rules.h"
 
 namespace skein {
 namespace {
@@ -68,11 +68,19 @@ std::vector<auth::Ban> BansOf(const config::Config& config) {
 
 constexpr size_t kMaxKeyFileBytes = 1u << 20;
 
-// Without the line break that editors put there.
-std::string_view WithoutEnd(std::string_view text) {
-  if (text.ends_with('\n')) text.remove_suffix(1);
-  if (text.ends_with('\r')) text.remove_suffix(1);
-  return text;
+// Those who use them report a file that cannot be read.
+Remarks RemarksOnSecrets(const config::Config& config) {
+  Remarks remarks;
+  const auto read = [&](const std::string& file) { return ReadLine(file, &remarks); };
+  read(config.cluster_etcd_password_file).IgnoreError();
+  for (const config::Authenticator& each : config.authentication)
+    read(each.secret_file).IgnoreError();
+  const auto read_named = [&](const std::string& name) {
+    return read(config.secrets_dir + "/" + name);
+  };
+  for (connectors::Spec spec : config.connectors)
+    connectors::ResolveSecrets(read_named, &spec).IgnoreError();
+  return remarks;
 }
 
 }  // namespace
@@ -136,7 +144,7 @@ absl::StatusOr<std::shared_ptr<auth::Authenticator>> Security::MakeAuthenticator
   options.file = authenticator.file;
   options.unknown_user_denied = authenticator.unknown_user_denied;
   options.remember_seconds = static_cast<int>(authenticator.remember_seconds);
-  auto loaded = auth::PasswordFile::Load(options, &workers_, &passwords_);
+  auto loaded = auth::PasswordFile::Load(options, &workers_, &passwords_, &remarks_);
   if (!loaded.ok()) return loaded.status();
   return std::shared_ptr<auth::Authenticator>(std::move(*loaded));
 }
@@ -157,11 +165,12 @@ absl::StatusOr<std::shared_ptr<auth::KeySource>> Security::MakeKeys(
   const std::string& file = !given.jwks_file.empty()         ? given.jwks_file
                             : !given.public_key_file.empty() ? given.public_key_file
                                                              : given.secret_file;
-  absl::StatusOr<std::string> text = ReadFile(file, kMaxKeyFileBytes);
+  absl::StatusOr<std::string> text = given.secret_file.empty() ? ReadText(file, kMaxKeyFileBytes)
+                                                               : ReadFile(file, kMaxKeyFileBytes);
   if (!text.ok()) return text.status();
   auto keys = !given.jwks_file.empty()         ? auth::TokenKeys::FromJwks(*text)
               : !given.public_key_file.empty() ? auth::TokenKeys::FromPem(*text)
-                                               : auth::TokenKeys::FromSecret(WithoutEnd(*text));
+                                               : auth::TokenKeys::FromSecret(DecodeSecret(*text));
   if (!keys.ok()) return At(file, keys.status());
   return std::make_shared<auth::KeySource>(std::move(*keys));
 }
@@ -202,12 +211,15 @@ absl::StatusOr<std::shared_ptr<auth::Authenticator>> Security::MakeHttp(
   options.url = given.url;
   options.headers = given.headers;
   if (!given.headers_file.empty()) {
-    const absl::StatusOr<std::string> text = ReadFile(given.headers_file, kMaxKeyFileBytes);
+    const absl::StatusOr<std::string> text = ReadText(given.headers_file, kMaxKeyFileBytes);
     if (!text.ok()) return text.status();
-    for (const auto line : absl::StrSplit(*text, absl::ByAnyChar("\r\n"), absl::SkipEmpty())) {
+    std::string_view rest = *text;
+    for (size_t number = 1; !rest.empty(); ++number) {
+      const std::string_view line = WithoutBlanks(TakeLine(&rest));
+      if (line.empty() || line.starts_with('#')) continue;
       if (line.find(": ") == line.npos)
-        return absl::InvalidArgumentError(given.headers_file +
-                                          ": allowed: lines of the form Name: value");
+        return absl::InvalidArgumentError(absl::StrCat(given.headers_file, ":", number,
+                                                       ": allowed: lines of the form Name: value"));
       options.headers.emplace_back(line);
     }
   }
@@ -230,6 +242,7 @@ void Security::Tick() {
 
 absl::Status Security::Load(const config::Config& config) {
   next_keys_.clear();
+  remarks_ = RemarksOnSecrets(config);
   std::vector<std::shared_ptr<const Door>> doors;
   for (size_t i = 0; i < config.listeners.size(); ++i) {
     const std::shared_ptr<const Door> previous = DoorOf(i);
@@ -243,14 +256,8 @@ absl::Status Security::Load(const config::Config& config) {
     if (!made.ok()) return At("authentication '" + each.name + "'", made.status());
     known[each.name] = std::move(*made);
   }
-  auth::RulesPtr rules;
-  if (!config.authorization_file.empty()) {
-    auto loaded = auth::LoadRules(config.authorization_file);
-    if (!loaded.ok()) return At("authorization", loaded.status());
-    rules = std::move(*loaded);
-  } else if (!config.authentication.empty() && !config.allow_without_rules) {
-    rules = std::make_shared<const auth::AccessRules>(false);
-  }
+  absl::StatusOr<auth::RulesPtr> rules = config::LoadNodeRules(config, &remarks_);
+  if (!rules.ok()) return At("authorization", rules.status());
   if (const absl::Status status = bans_->Configure(BanOptionsOf(config), BansOf(config));
       !status.ok())
     return At("bans", status);
@@ -265,7 +272,10 @@ absl::Status Security::Load(const config::Config& config) {
     for (const std::string& name : listener.authentication)
       chain.listeners[listener.name].push_back(known[name]);
   }
-  rules_ = std::move(rules);
+  rules_ = std::move(*rules);
+  for (const std::string& warning : remarks_.warnings) {
+    if (log_ != nullptr) log_->Log(LogLevel::kWarn, "config.warning", {{"text", warning}});
+  }
   chain_.Replace(std::move(chain));
   MutexLock lock(mutex_);
   doors_ = std::move(doors);

@@ -58,6 +58,8 @@ class Security final : public shard::Gatekeeper {
   // Logins that were refused since security.worker_queue others waited. Any thread.
   uint64_t refused_logins() const { return workers_.refused(); }
   auth::Bans* bans() { return bans_.get(); }
+  // Of the last Load(), which has logged the warnings.
+  const Remarks& remarks() const { return remarks_; }
   // Null: no rules.
   auth::RulesPtr rules() const { return rules_; }
   // For the listener of that index. Empty: plain TCP.
@@ -118,6 +120,7 @@ class Security final : public shard::Gatekeeper {
   const std::shared_ptr<auth::Bans> bans_;
   auth::Chain chain_{{}};
   auth::RulesPtr rules_;
+  Remarks remarks_;
   mutable Mutex mutex_;
   std::vector<std::shared_ptr<const Door>> doors_ ABSL_GUARDED_BY(mutex_);
 };

@@ -1,13 +1,16 @@
 // Text to number and back, with units.
 //
-// Purpose: the small grammar of configuration values: integers, sizes (512, 64KiB, 16MiB, 1GiB) and
-// durations (250ms, 10s, 5m, 2h). Pure functions, any thread.
+// Purpose: the grammar of configuration values: integers (10_000, 1e+06), sizes (512, 64KiB, 10MB,
+// 1.5Gi) and durations (250ms, 7d, 1h30m, 5 minutes). kB, MB and GB count in thousands. Pure
+// functions, any thread.
 #pragma once
 
 #include <cstdint>
 #include <optional>
 #include <string>
 #include <string_view>
+
+#include "broker/base/typed_text.h"
 
 namespace skein::config {
 
@@ -29,8 +32,11 @@ std::string FormatNumber(uint64_t value, Unit unit);
 // For messages and tables: "integer 1..65535", "size 1KiB..1GiB", "duration 10ms..1h".
 std::string DescribeNumber(Unit unit, Range range);
 
-// "true" and "false", also yes/no and on/off as YAML 1.1 has them.
-std::optional<bool> ParseBool(std::string_view text);
+// What follows that in a refusal: ", in seconds or with s, m, h, d or w".
+std::string_view DescribeUnits(Unit unit);
+
+// Decimal digits and nothing else, as in a port.
+std::optional<uint64_t> ParseDigits(std::string_view text);
 
 // Number of single-character edits between two words; bounded by their lengths.
 size_t EditDistance(std::string_view a, std::string_view b);

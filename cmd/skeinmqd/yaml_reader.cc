@@ -1,15 +1,22 @@
 // See yaml_reader.h. yaml-cpp throws; nothing of that leaves this file.
 #include "cmd/skeinmqd/yaml_reader.h"
 
+#include <algorithm>
 #include <set>
 #include <span>
 
+#include "absl/strings/str_replace.h"
+#include "broker/auth/rule_text.h"
 #include "broker/auth/yaml_document.h"
 #include "cmd/skeinmqd/keys.h"
 #include "yaml-cpp/yaml.h"
 
 namespace skein::config {
 namespace {
+
+bool IsOneOf(std::string_view name, std::initializer_list<std::string_view> names) {
+  return std::find(names.begin(), names.end(), name) != names.end();
+}
 
 class Reader {
  public:
@@ -108,14 +115,50 @@ class Reader {
       scalars = true;
       for (const auto& entry : value) {
         scalars &= entry.second.IsScalar();
+        IsFirst(entry.first, name + "." + Text(entry.first));
         text += Text(entry.first) + ": " + Text(entry.second) + "\n";
       }
     }
+    // Of a block scalar (`key: |`).
+    if (!field.lines && !name.ends_with(".payload") && text.ends_with('\n')) text.pop_back();
     if (!scalars) {
       problems_->Refuse(At(value), name, Text(value), Allowed(field));
+    } else if (!Review(name, field, value, text)) {
+      return;
     } else if (const Refusal allowed = field.set(field, text, record)) {
       problems_->Refuse(At(value), name, text, *allowed);
     }
+  }
+
+  // Looks for what a templating tool or a word processor has left. False: the value is refused.
+  bool Review(const std::string& name, const Field& field, const YAML::Node& value,
+              const std::string& text) {
+    const std::string key = At(value) + ": key '" + name + "'";
+    const bool connector = name.starts_with("connectors[");
+    if (connector && IsOneOf(field.name, {"topic", "key", "payload", "headers"})) return true;
+    const std::string rest = connector ? absl::StrReplaceAll(text, {{"${secret:", ""}}) : text;
+    const std::string placeholder(FindPlaceholder(rest));
+    const bool free = IsOneOf(field.name, {"password", "signing_secret", "properties", "headers"});
+    if (!placeholder.empty() && free) {
+      problems_->warnings.push_back(key + " seems to have a placeholder, which is not replaced");
+    } else if (!placeholder.empty() && field.name != "note") {
+      problems_->errors.push_back(key + ": unknown placeholder '" + placeholder +
+                                  "'; variables are not replaced in this file");
+      return false;
+    }
+    if (!free && field.name != "note" && placeholder.empty() && !field.lines) {
+      if (const std::string flaw = auth::FlawOfText(text); !flaw.empty())
+        problems_->warnings.push_back(key + " " + flaw);
+    }
+    const bool given_empty = text.empty() && (value.IsScalar() || value.size() > 0);
+    if (given_empty &&
+        IsOneOf(field.name, {"authentication", "client_ca_file", "crl_file", "issuer", "audience",
+                             "client_id_claim", "authorization_file"}))
+      problems_->warnings.push_back(key + " is empty, so it restricts nothing");
+    if (text.find(", ") != text.npos &&
+        IsOneOf(field.name, {"origins", "admin.tls.client_roles", "shared_subscriptions.groups"}))
+      problems_->notes.push_back(key + ": the blank behind a comma is not part of the next entry");
+    return true;
   }
 
   bool IsFirst(const YAML::Node& key, const std::string& name) {
@@ -125,10 +168,7 @@ class Reader {
   }
 
   // "file:line:column" of a node.
-  std::string At(const YAML::Node& node) const {
-    const YAML::Mark mark = node.Mark();
-    return file_ + ":" + std::to_string(mark.line + 1) + ":" + std::to_string(mark.column + 1);
-  }
+  std::string At(const YAML::Node& node) const { return PlaceOf(file_, node.Mark()); }
 
   static std::string Text(const YAML::Node& node) {
     switch (node.Type()) {
@@ -154,21 +194,20 @@ class Reader {
 
 void ReadYaml(const std::string& file, const std::string& text, Config* config, Problems* problems,
               std::map<std::string, int>* lines) {
+  const absl::StatusOr<YamlDocument> document = ParseYaml(file, text);
+  if (!document.ok()) {
+    problems->errors.emplace_back(document.status().message());
+    return;
+  }
+  if (document->root->IsNull()) return;
+  if (!document->root->IsMap()) {
+    problems->errors.push_back(file + ":1:1: a map of keys is expected");
+    return;
+  }
   try {
-    if (CountYamlDocuments(text) > 1) {
-      problems->errors.push_back(file + ": has several YAML documents; allowed: one");
-      return;
-    }
-    const YAML::Node document = YAML::Load(text);
-    if (document.IsNull()) return;
-    if (!document.IsMap()) {
-      problems->errors.push_back(file + ":1:1: a map of keys is expected");
-      return;
-    }
-    Reader(file, config, problems, lines).ReadSection("", document);
+    Reader(file, config, problems, lines).ReadSection("", *document->root);
   } catch (const YAML::Exception& error) {
-    problems->errors.push_back(file + ":" + std::to_string(error.mark.line + 1) + ":" +
-                               std::to_string(error.mark.column + 1) + ": " + error.msg);
+    problems->errors.push_back(PlaceOf(file, error.mark) + ": " + error.msg);
   }
 }
 

@@ -58,7 +58,7 @@ class SecureBroker:
     def __init__(self, folder, listeners, more="", arguments=(), environment=None):
         self.folder = pathlib.Path(folder)
         self.config = self.folder / "skeinmq.yaml"
-        self.config.write_text(more)
+        self.config.write_bytes(more if isinstance(more, bytes) else more.encode())
         arguments = ["--config", str(self.config), *arguments]
         for name, url in listeners.items():
             arguments += ["--listen", f"{url}{'&' if '?' in url else '?'}name={name}"]

@@ -77,7 +77,7 @@ topic write in
 user ann smith
 topic readwrite a/+
 topic deny a/secret
-topic plain topic
+topic readwrite plain topic
 
 user bob
 topic read a/b
@@ -128,7 +128,7 @@ TEST(RulesFileTest, MistakesInAnAclFile) {
   EXPECT_THAT(error("\ntopics a"), HasSubstr("acl:2: allowed: user, topic, pattern"));
   EXPECT_THAT(error("user"), HasSubstr("acl:1: a user name is missing"));
   EXPECT_THAT(error("topic"), HasSubstr("acl:1: a topic is missing"));
-  EXPECT_THAT(error("topic a/%u"), HasSubstr("acl:1: %u and %c are for patterns"));
+  EXPECT_THAT(error("topic plain topic"), HasSubstr("acl:1: unknown access 'plain'"));
   EXPECT_THAT(error("topic read a/#/b"), HasSubstr("acl:1: "));
 }
 

@@ -8,6 +8,7 @@ skein_test(config_test
     logging_test.cc
     origins_test.cc
     queues_test.cc
+    typed_forms_test.cc
     values_test.cc
   DEPS skein::config nlohmann_json::nlohmann_json)
 target_compile_definitions(config_test PRIVATE SKEIN_SOURCE_DIR="${PROJECT_SOURCE_DIR}")

@@ -76,9 +76,10 @@ TEST(Keys, NumbersAreRefusedJustOutsideTheirRange) {
     EXPECT_EQ(ParseNumber(GetKey(key, config), key.unit).value_or(key.range.max), key.range.max);
     EXPECT_EQ(SetKey(key, std::to_string(key.range.min), &config), std::nullopt) << key.name;
     EXPECT_EQ(GetKey(key, config), FormatNumber(key.range.min, key.unit)) << key.name;
-    EXPECT_EQ(SetKey(key, std::to_string(key.range.max + 1), &config), Allowed(key)) << key.name;
+    const std::string allowed = Allowed(key).append(DescribeUnits(key.unit));
+    EXPECT_EQ(SetKey(key, std::to_string(key.range.max + 1), &config), allowed) << key.name;
     if (key.range.min > 0) {
-      EXPECT_EQ(SetKey(key, std::to_string(key.range.min - 1), &config), Allowed(key));
+      EXPECT_EQ(SetKey(key, std::to_string(key.range.min - 1), &config), allowed);
     }
     EXPECT_EQ(GetKey(key, config), FormatNumber(key.range.min, key.unit))
         << "changed: " << key.name;

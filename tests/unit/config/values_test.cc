@@ -20,8 +20,15 @@ TEST(Values, NumbersWithUnits) {
       {"", Unit::kCount, std::nullopt},
       {"-1", Unit::kCount, std::nullopt},
       {"+1", Unit::kCount, std::nullopt},
-      {" 1", Unit::kCount, std::nullopt},
-      {"1 ", Unit::kCount, std::nullopt},
+      {" 1", Unit::kCount, 1},
+      {"1 ", Unit::kCount, 1},
+      {"1 000", Unit::kCount, std::nullopt},
+      {"1,000", Unit::kCount, std::nullopt},
+      {"1.000", Unit::kCount, std::nullopt},
+      {"10_000", Unit::kCount, 10'000},
+      {"1000.0", Unit::kCount, 1'000},
+      {"1.048576e+06", Unit::kCount, 1 << 20},
+      {"1e20", Unit::kCount, std::nullopt},
       {"1.5", Unit::kCount, std::nullopt},
       {"0x10", Unit::kCount, std::nullopt},
       {"1KiB", Unit::kCount, std::nullopt},
@@ -31,14 +38,23 @@ TEST(Values, NumbersWithUnits) {
       {"4GiB", Unit::kBytes, uint64_t{4} << 30},
       {"17179869183GiB", Unit::kBytes, (uint64_t{17179869183}) << 30},
       {"17179869184GiB", Unit::kBytes, std::nullopt},
-      {"16MB", Unit::kBytes, std::nullopt},
-      {"16mib", Unit::kBytes, std::nullopt},
+      {"16MB", Unit::kBytes, 16'000'000},
+      {"16mib", Unit::kBytes, 16u << 20},
+      {"1.5 Gi", Unit::kBytes, 3u << 29},
+      {"64k", Unit::kBytes, 64'000},
+      {"0.1KiB", Unit::kBytes, std::nullopt},
+      {"1GB 1MB", Unit::kBytes, std::nullopt},
       {"250", Unit::kMilliseconds, 250},
       {"250ms", Unit::kMilliseconds, 250},
       {"10s", Unit::kMilliseconds, 10'000},
       {"5m", Unit::kMilliseconds, 300'000},
       {"2h", Unit::kMilliseconds, 7'200'000},
-      {"2d", Unit::kMilliseconds, std::nullopt},
+      {"2d", Unit::kMilliseconds, 172'800'000},
+      {"0.5s", Unit::kMilliseconds, 500},
+      {"1h30m", Unit::kSeconds, 5'400},
+      {"1h30", Unit::kSeconds, std::nullopt},
+      {"2 Weeks", Unit::kSeconds, 1'209'600},
+      {"1y", Unit::kSeconds, std::nullopt},
       {"60", Unit::kSeconds, 60},
       {"5m", Unit::kSeconds, 300},
       {"2000ms", Unit::kSeconds, 2},
@@ -71,7 +87,9 @@ TEST(Values, Descriptions) {
 TEST(Values, Bools) {
   EXPECT_EQ(ParseBool("true"), true);
   EXPECT_EQ(ParseBool("off"), false);
-  EXPECT_EQ(ParseBool("1"), std::nullopt);
+  EXPECT_EQ(ParseBool("1"), true);
+  EXPECT_EQ(ParseBool("FALSE"), false);
+  EXPECT_EQ(ParseBool("2"), std::nullopt);
   EXPECT_EQ(ParseBool(""), std::nullopt);
 }
 

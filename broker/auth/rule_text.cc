@@ -1,0 +1,70 @@
+#include "broker/auth/rule_text.h"
+
+#include <algorithm>
+
+#include "absl/strings/ascii.h"
+#include "absl/strings/escaping.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_split.h"
+#include "broker/base/typed_text.h"
+#include "broker/mqtt/utf8.h"
+
+namespace skein::auth {
+namespace {
+
+// No-break space, zero width space, byte order mark.
+constexpr std::string_view kInvisible[] = {"\xC2\xA0", "\xE2\x80\x8B", "\xEF\xBB\xBF"};
+// With those of word processors.
+constexpr std::string_view kQuotes[] = {
+    "\"", "'", "`", "\xE2\x80\x98", "\xE2\x80\x99", "\xE2\x80\x9C", "\xE2\x80\x9D", "\xE2\x80\x9E"};
+
+// "%U", "%i", "{username}", "$clientid", "<client_id>".
+bool IsForeignPlaceholder(const std::string& level) {
+  if (level.size() == 2 && level[0] == '%')
+    return absl::ascii_isalpha(static_cast<unsigned char>(level[1])) && level != "%u" &&
+           level != "%c";
+  if (level.find_first_of("$%{<") != 0) return false;
+  std::string word = absl::AsciiStrToLower(level);
+  std::erase_if(word, [](unsigned char c) { return !absl::ascii_isalpha(c); });
+  return word == "username" || word == "clientid";
+}
+
+}  // namespace
+
+std::string FlawOfText(std::string_view text) {
+  const auto at_an_end = [&](std::string_view part) {
+    return text.starts_with(part) || text.ends_with(part);
+  };
+  const auto in_front = [&](std::string_view part) { return text.starts_with(part); };
+  if (!mqtt::IsUtf8(text)) return "is not UTF-8; save the file as UTF-8";
+  if (std::any_of(text.begin(), text.end(), [](unsigned char c) { return c < ' '; }))
+    return "has a line break or another control character; remove it";
+  if (std::any_of(std::begin(kInvisible), std::end(kInvisible), at_an_end))
+    return "begins or ends with an invisible character, such as a no-break space; remove it";
+  if (std::any_of(std::begin(kQuotes), std::end(kQuotes), in_front))
+    return "has quotes that count as part of it; remove them";
+  if (const std::string_view left = FindPlaceholder(text); !left.empty())
+    return absl::StrCat("has the unknown placeholder ", Quoted(left),
+                        "; a topic may have %u and %c");
+  return {};
+}
+
+std::string FlawOfFilter(std::string_view filter) {
+  if (std::string flaw = FlawOfText(filter); !flaw.empty()) return flaw;
+  for (const auto& part : absl::StrSplit(absl::string_view(filter.data(), filter.size()), '/')) {
+    const std::string level(part);
+    if (level.ends_with('*') || level == ">")
+      return absl::StrCat("has ", Quoted(level), ", which is no wildcard; use + or #");
+    if (IsForeignPlaceholder(level))
+      return absl::StrCat("has the unknown placeholder ", Quoted(level), "; use %u or %c");
+  }
+  return {};
+}
+
+std::string Quoted(std::string_view text) {
+  const std::string shown(text.substr(0, 200));
+  return "'" + (mqtt::IsUtf8(shown) ? absl::Utf8SafeCHexEscape(shown) : absl::CHexEscape(shown)) +
+         "'";
+}
+
+}  // namespace skein::auth
