@@ -3,10 +3,10 @@ skein_library(skeinmqctl_run COLD
     admin_command.cc admin_flags.cc archive.cc ask.cc backup_command.cc cluster_command.cc cluster_flags.cc cluster_tables.cc completion.cc
     export_command.cc flags.cc http_client.cc import_command.cc inspect_command.cc json.cc mosquitto_conf.cc mosquitto_import.cc
     mosquitto_listeners.cc mosquitto_options.cc node_commands.cc passwd_command.cc settings_command.cc table.cc
-    mosquitto_bridges.cc top_command.cc trace_command.cc trace_flags.cc trace_tables.cc verify_command.cc
+    mosquitto_access.cc mosquitto_bridges.cc top_command.cc trace_command.cc trace_flags.cc trace_tables.cc usage.cc verify_command.cc
   DEPS
     CLI11::CLI11 nlohmann_json::nlohmann_json absl::status absl::statusor absl::strings skein::admin skein::auth
-    absl::time skein::commit skein::config skein::net_http skein::storage_rocksdb yaml-cpp)
+    absl::time skein::commit skein::config skein::connectors skein::net_http skein::storage_rocksdb yaml-cpp)
 
 add_executable(skeinmqctl main.cc)
 target_link_libraries(skeinmqctl PRIVATE skein_flags skein::skeinmqctl_run)

@@ -13,10 +13,11 @@ namespace {
 // What the options of some commands are read into.
 struct AdminLine {
   void AddRows(CLI::App* command) {
-    auto* const limit = command->add_option("--limit", list.rows, "At most so many (default: 100)")
-                            ->type_name("N")
-                            ->check(CLI::Range(1, 10'000'000));
-    command->add_flag("--all", list.all, "All there are")->excludes(limit);
+    auto* const limit =
+        command->add_option("--limit", list.rows, "Show at most N rows (default: 100)")
+            ->type_name("N")
+            ->check(CLI::Range(1, 10'000'000));
+    command->add_flag("--all", list.all, "Show all rows")->excludes(limit);
   }
   // A parameter of the request.
   CLI::Option* AddQuery(CLI::App* command, const char* flag, const char* name, const char* type,
@@ -85,13 +86,13 @@ void AddClients(CLI::App* app, NodeCommands* commands) {
         ->required();
   };
   add("show", "Show one client and its subscriptions", &ShowClient);
-  add("kick", "Disconnect it; it may reconnect", &KickClient);
-  add("delete", "End its session, with subscriptions and queue", &DeleteClient);
+  add("kick", "Disconnect a client; it may reconnect", &KickClient);
+  add("delete", "End a client's session, with subscriptions and queue", &DeleteClient);
   CLI::App* const queue = commands->Add(
       app, "queue", "Show the first messages that wait for a client",
       [line](AskedNode& node) { return ShowQueue(node, line->subject, line->peeked); });
   queue->add_option("CLIENT", line->subject, "Its client id")->required();
-  queue->add_option("--limit", line->peeked, "At most so many (default: 20)")
+  queue->add_option("--limit", line->peeked, "Show at most N rows (default: 20)")
       ->type_name("N")
       ->check(CLI::Range(1, 100));
   CLI::App* const subscriptions =
@@ -103,7 +104,7 @@ void AddClients(CLI::App* app, NodeCommands* commands) {
   CLI::App* const events = commands->Add(
       app, "events", "Show clients that connected, disconnected, were refused or lost messages",
       [line](AskedNode& node) { return ShowEvents(node, line->list, line->follow); });
-  line->AddQuery(events, "--kind", "kind", "KIND", "Only these")
+  line->AddQuery(events, "--kind", "kind", "KIND", "Only events of this kind")
       ->check(CLI::IsMember(
           {"client.connected", "client.disconnected", "client.refused", "queue.dropped"}));
   events->add_option("--limit", line->list.rows, "The newest so many (default: 100)")
@@ -124,7 +125,7 @@ void AddMessages(CLI::App* app, NodeCommands* commands) {
   list->add_option("FILTER", line->subject, "A topic filter")->required();
   line->AddRows(list);
   commands
-      ->Add(retained, "get", "Print the payload of one",
+      ->Add(retained, "get", "Print the payload of a retained message",
             [line](AskedNode& node) { return GetRetained(node, line->subject); })
       ->add_option("TOPIC", line->subject, "Its topic")
       ->required();
@@ -151,7 +152,9 @@ void AddMessages(CLI::App* app, NodeCommands* commands) {
       ->type_name("TEXT");
   publish->add_option("--expiry", line->publish.expiry_seconds, "Its Message Expiry Interval")
       ->type_name("SECONDS");
-  publish->add_option("--user-property", line->publish.user_properties, "Repeatable")
+  publish
+      ->add_option("--user-property", line->publish.user_properties,
+                   "Add a User Property; repeatable")
       ->type_name("NAME=VALUE")
       ->allow_extra_args(false);
 }
@@ -180,14 +183,14 @@ void AddBans(CLI::App* app, NodeCommands* commands) {
   add->add_option("--until", line->ban.until, "Until then, as 2027-01-31T12:00:00Z")
       ->type_name("TIME")
       ->excludes(seconds);
-  add->add_option("--note", line->ban.note, "Why")->type_name("TEXT");
+  add->add_option("--note", line->ban.note, "The reason, for other operators")->type_name("TEXT");
 }
 
 void AddConnectors(CLI::App* app, NodeCommands* commands) {
   static constexpr ConnectorOrder kOrders[] = {
       {"pause", "Stop sending; its queue grows", "POST", "/pause", "paused"},
       {"resume", "Go on after a pause", "POST", "/resume", "resumed"},
-      {"skip", "Make dead letters of what it is stuck on", "POST", "/skip",
+      {"skip", "Turn the message that it is stuck on into a dead letter", "POST", "/skip",
        "skipping; see its dead letters"},
       {"replay", "Send its dead letters again", "POST", "/dead/replay", "replaying $0"},
       {"drop", "Delete its dead letters", "DELETE", "/dead", "dropping $0"}};
@@ -200,10 +203,11 @@ void AddConnectors(CLI::App* app, NodeCommands* commands) {
     command->add_option("NAME", line->subject, "Of the connector")->required();
     return command;
   };
-  add("show", "Show one", [line](AskedNode& node) { return ShowConnector(node, line->subject); });
+  add("show", "Show one connector",
+      [line](AskedNode& node) { return ShowConnector(node, line->subject); });
   add("dead", "Show its oldest dead letters",
       [line](AskedNode& node) { return ShowDeadLetters(node, line->subject, line->peeked); })
-      ->add_option("--limit", line->peeked, "At most so many (default: 20)")
+      ->add_option("--limit", line->peeked, "Show at most N rows (default: 20)")
       ->type_name("N")
       ->check(CLI::Range(1, 1'000));
   for (const ConnectorOrder& order : kOrders)
@@ -218,7 +222,7 @@ void AddSettings(CLI::App* app, NodeCommands* commands) {
       [line](AskedNode& node) { return ShowConfig(node, line->subject, line->changed); });
   config->add_option("--node", line->subject, "Of this node (default: the one of --server)")
       ->type_name("ID");
-  config->add_flag("--changed", line->changed, "Without what has its default");
+  config->add_flag("--changed", line->changed, "Leave out keys that have their default");
   commands->Add(app, "reload", "Read the configuration again, on all nodes",
                 [line](AskedNode& node) { return ReloadConfig(node); });
   commands
@@ -227,9 +231,9 @@ void AddSettings(CLI::App* app, NodeCommands* commands) {
       ->add_option("LEVEL", line->subject, "trace, debug, info, warn or error")
       ->check(CLI::IsMember({"trace", "debug", "info", "warn", "error"}));
   commands
-      ->Add(app, "top", "Show all nodes, each second anew",
+      ->Add(app, "top", "Show the load of all nodes, updated every second",
             [line](AskedNode& node) { return Top(node, line->once); })
-      ->add_flag("--once", line->once, "One look, without rates");
+      ->add_flag("--once", line->once, "Print once, without rates");
 }
 
 }  // namespace

@@ -44,7 +44,7 @@ void AddClusterCommands(CLI::App* app, NodeCommands* commands) {
         ->check(CLI::IsMember({"table", "json"}));
     return sub;
   };
-  add("status", "Show the nodes, and how this one stands", ClusterStatus);
+  add("status", "Show the members, and the state of this node", ClusterStatus);
   add("ready", "Say whether the node is ready for clients, also as the exit code", ClusterReady);
   add("partitions", "Show the node that owns each partition of the client ids", ClusterPartitions);
   add("copies", "Show which nodes have each partition, and how far their logs go", ClusterCopies);

@@ -87,7 +87,7 @@ bool PrintStatus(const Json& json, std::ostream& out, std::ostream& /*err*/) {
   if (members == nullptr) return false;
   std::string coordinator = TextOf(json, "coordinator");
   if (coordinator == "etcd" || coordinator == "kubernetes")
-    coordinator += Is(json, "lease") ? ", the others count on this node" : ", NOT counted on";
+    coordinator += Is(json, "lease") ? ", connected" : ", NOT connected, or marked offline";
   PrintRows({{"node", TextOf(json, "node")},
              {"state", TextOf(json, "state") + (Is(json, "ready") ? ", ready" : ", not ready")},
              {"cluster", TextOf(json, "cluster")},

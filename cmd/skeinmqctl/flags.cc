@@ -9,6 +9,7 @@
 #include "cmd/skeinmqctl/commands.h"
 #include "cmd/skeinmqctl/completion.h"
 #include "cmd/skeinmqctl/node_commands.h"
+#include "cmd/skeinmqctl/usage.h"
 
 namespace skein::ctl {
 namespace {
@@ -105,7 +106,8 @@ Commands Declare(CLI::App* app, CommandLine* line) {
   one->excludes(retained)->excludes(all);
   retained->excludes(all);
 
-  commands.passwd = app->add_subcommand("passwd", "Add or change a user of a password file");
+  commands.passwd =
+      app->add_subcommand("passwd", "Add, change or remove a user of a password file");
   commands.passwd->add_option("FILE", line->passwd.file, "The file; made if it is not there")
       ->required();
   auto* user = commands.passwd->add_option("USER", line->passwd.user, "The user name");
@@ -119,13 +121,12 @@ Commands Declare(CLI::App* app, CommandLine* line) {
                                           "The file has credentials for SCRAM-SHA-256");
   commands.passwd
       ->add_option("--iterations", line->passwd.iterations,
-                   "What a login costs the client, and a thief a guess (default: 65536)")
+                   "PBKDF2 rounds, 4096 to 10000000 (default: 65536)")
       ->type_name("N")
       ->check(CLI::Range(4096, 10'000'000))
       ->needs(scram)
       ->excludes(remove);
-  commands.passwd
-      ->add_flag("--check", line->passwd.check, "Only say whether a node would take the file")
+  commands.passwd->add_flag("--check", line->passwd.check, "Only check each line of the file")
       ->excludes(user)
       ->excludes(from)
       ->excludes(remove);
@@ -147,6 +148,7 @@ int Run(int argc, const char* const* argv, std::ostream& out, std::ostream& err)
   completion->add_option("SHELL", shell, "bash or zsh")
       ->required()
       ->check(CLI::IsMember({"bash", "zsh"}));
+  DescribeUsage(&app);
   try {
     app.parse(argc, argv);
   } catch (const CLI::ParseError& error) {

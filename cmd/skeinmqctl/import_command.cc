@@ -8,11 +8,13 @@
 #include <utility>
 
 #include "absl/strings/ascii.h"
+#include "broker/auth/password_file.h"
 #include "broker/base/read_file.h"
 #include "broker/base/write_file.h"
 #include "cmd/skeinmqctl/ask.h"
 #include "cmd/skeinmqctl/commands.h"
 #include "cmd/skeinmqctl/mosquitto_import.h"
+#include "cmd/skeinmqd/node_rules.h"
 
 namespace skein::ctl {
 namespace {
@@ -42,6 +44,31 @@ absl::StatusOr<std::vector<SourceFile>> ReadConfFolder(const std::string& path) 
   return files;
 }
 
+// About the files that the result names. They may be on another machine, so nothing is an error.
+std::vector<std::string> WarningsOfFiles(const config::Config& config) {
+  Remarks remarks;
+  const auto check = [&](const absl::Status& status) {
+    if (!status.ok()) remarks.Warn("skeinmqd will not start", std::string(status.message()));
+  };
+  check(config::LoadNodeRules(config, &remarks).status());
+  for (const config::Authenticator& each : config.authentication) {
+    if (each.type == config::AuthenticatorType::kPasswordFile)
+      check(auth::PasswordFile::Load({.file = each.file}, nullptr, nullptr, &remarks).status());
+  }
+  std::vector<std::string> files;
+  for (const config::Listener& each : config.listeners) {
+    files.insert(files.end(), each.cert_files.begin(), each.cert_files.end());
+    files.insert(files.end(), each.key_files.begin(), each.key_files.end());
+    files.insert(files.end(), {each.client_ca_file, each.crl_file});
+  }
+  for (const connectors::Spec& each : config.connectors)
+    files.insert(files.end(), {each.ca_file, each.cert_file, each.key_file});
+  for (const std::string& file : files) {
+    if (!file.empty()) check(ReadText(file).status());
+  }
+  return remarks.warnings;
+}
+
 }  // namespace
 
 int ImportConfiguration(const ImportOptions& options, std::ostream& out, std::ostream& err) {
@@ -56,6 +83,8 @@ int ImportConfiguration(const ImportOptions& options, std::ostream& out, std::os
   for (const std::string& error : import.errors)
     err << "skeinmqctl: error: " << error << "\n";
   if (!import.errors.empty()) return Fail("nothing is written", err);
+  for (const std::string& warning : WarningsOfFiles(import.config))
+    err << "skeinmqctl: warning: " << warning << "\n";
   if (options.output.empty()) {
     out << import.yaml;
     return kExitOk;

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "absl/strings/str_split.h"
+#include "broker/connectors/bridge_routes.h"
 #include "broker/connectors/topic_pattern.h"
 #include "cmd/skeinmqctl/text.h"
 #include "cmd/skeinmqd/cluster_peers.h"
@@ -39,13 +40,33 @@ std::vector<std::string> BridgeTopics(const MosquittoSettings& bridge, Mosquitto
   std::vector<std::string> topics;
   for (const MosquittoSetting& setting : bridge.all()) {
     if (setting.option->name != "topic") continue;
-    topics.push_back(setting.value.substr(0, setting.value.find(" #")));  // a comment
-    if (!connectors::TopicPattern::Parse(topics.back()))
+    const size_t comment = std::min(setting.value.find(" #"), setting.value.find("\t#"));
+    const std::string line(Trimmed(std::string_view(setting.value).substr(0, comment)));
+    if (connectors::TopicPattern::Parse(line))
+      topics.push_back(line);
+    else
       result->errors.push_back(Concat(
           setting.where,
           ": option 'topic': allowed: PATTERN [out|in|both [QOS [LOCAL-PREFIX REMOTE-PREFIX]]]"));
   }
   return topics;
+}
+
+const char* BridgeVersion(const MosquittoSettings& bridge, const std::vector<std::string>& topics,
+                          MosquittoResult* result) {
+  const MosquittoSetting* const version = bridge.Find("bridge_protocol_version");
+  if (version != nullptr && version->is("mqttv50")) return "5";
+  connectors::Spec spec;
+  spec.topics.assign(topics.begin(), topics.end());
+  if (bridge.Value("try_private") == "false" && connectors::BridgeRoutes(spec).NeedsNoLocal()) {
+    result->Differs(*bridge.Find("try_private"),
+                    "with MQTT 3.1.1 what goes out would come back, so the bridge uses version 5; "
+                    "for a broker without it, give 'in' and 'out' different topics");
+    return "5";
+  }
+  if (version != nullptr && version->is("mqttv31"))
+    result->Differs(*version, "a bridge speaks 3.1.1 or 5");
+  return "3.1.1";
 }
 
 void AddBridgeLogin(const MosquittoSettings& bridge, const std::string& name, std::string_view host,
@@ -81,25 +102,29 @@ YamlRecord ImportBridge(const MosquittoSettings& bridge, std::string_view host,
   const bool tls = EitherOf(bridge, "bridge_cafile", "bridge_capath") != nullptr ||
                    bridge.IsTrue("bridge_tls_use_os_certs");
   const std::vector<std::string> urls = BridgeUrls(*addresses, tls);
-  const std::string_view version = bridge.Value("bridge_protocol_version");
+  const std::vector<std::string> topics = BridgeTopics(bridge, result);
   YamlRecord record = {{"name", {name}},
                        {"type", {"mqtt"}},
                        {"url", urls, urls.size() != 1},
-                       {"version", {version == "mqttv50" ? "5" : "3.1.1"}}};
-  if (version == "mqttv31")
-    result->Differs(*bridge.Find("bridge_protocol_version"), "a bridge speaks 3.1.1 or 5");
+                       {"version", {BridgeVersion(bridge, topics, result)}}};
+  if (bridge.Find("notifications") == nullptr) {
+    result->Differs(connection,
+                    "no state is published to $SYS/broker/connection/ID/state; see skeinmqctl "
+                    "connectors and the metric skeinmq_connector_state");
+  }
   if (const MosquittoSetting* const folder = bridge.Find("bridge_capath"))
     result->Differs(*folder, "the authorities are those of ca_file, or else the system's");
   AddBridgeLogin(bridge, name, host, &record, result);
   constexpr std::pair<const char*, const char*> kSame[] = {
       {"keepalive_interval", "keep_alive"}, {"try_private", "try_private"},
       {"bridge_cafile", "ca_file"},         {"bridge_certfile", "cert_file"},
-      {"bridge_keyfile", "key_file"},       {"bridge_alpn", "alpn"}};
+      {"bridge_keyfile", "key_file"},       {"bridge_alpn", "alpn"},
+      {"cleansession", "clean_session"},    {"bridge_outgoing_retain", "outgoing_retain"}};
   for (const auto& [theirs, ours] : kSame) {
     if (const MosquittoSetting* const setting = bridge.Find(theirs))
       record.push_back({ours, {setting->value}});
   }
-  record.push_back({"topics", BridgeTopics(bridge, result), true});
+  record.push_back({"topics", topics, true});
   return record;
 }
 

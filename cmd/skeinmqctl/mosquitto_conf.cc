@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "absl/strings/escaping.h"
+#include "broker/base/typed_text.h"
 #include "cmd/skeinmqctl/text.h"
 #include "cmd/skeinmqd/values.h"
 
@@ -26,6 +27,24 @@ std::string_view NearestOption(std::string_view name) {
       ->name;
 }
 
+// Whether mosquitto 2.0 opens port 1883 for this option, if it stands before all listeners.
+bool OpensDefaultListener(const MosquittoSetting& setting) {
+  const std::string name = Concat(" ", setting.option->name, " ");
+  const auto among = [&](std::string_view names) { return names.find(name) != names.npos; };
+  if (among(" require_certificate use_identity_as_username use_subject_as_username "
+            "use_username_as_clientid "))
+    return setting.is("true");
+  if (among(" allow_zero_length_clientid ")) return setting.is("false");
+  if (among(" max_connections ")) return ReadInteger(setting.value).value_or(-1) >= 0;
+  if (among(" max_qos maximum_qos ")) return !setting.is("2");
+  if (among(" protocol ")) return !setting.is("mqtt");
+  if (among(" tls_keyform ")) return !setting.is("pem");
+  return among(
+      " port bind_address bind_interface socket_domain mount_point cafile capath certfile keyfile "
+      "crlfile dhparamfile ciphers ciphers_tls1.3 tls_engine tls_engine_kpass_sha1 psk_hint "
+      "password_file psk_file plugin auth_plugin ");
+}
+
 class ConfReader {
  public:
   ConfReader(const ReadFolder& read_folder, MosquittoConf* conf, MosquittoResult* result)
@@ -33,10 +52,16 @@ class ConfReader {
 
   void Read(const SourceFile& file, bool main) {
     at_ = Place();
+    const absl::StatusOr<std::string> text = DecodeText(file.name, file.text);
+    if (!text.ok()) return result_.errors.push_back(std::string(text.status().message()));
+    if (WithoutBlanks(*text).starts_with('{')) {
+      return result_.errors.push_back(
+          Concat(file.name, ":1: this is JSON, not a mosquitto.conf; ", kNoDynamicSecurity));
+    }
     int number = 0;
-    for (std::string_view rest = file.text; !rest.empty();) {
+    for (std::string_view rest = *text; !rest.empty();) {
       ++number;
-      std::string_view line = Trimmed(TakeUntil("\n", &rest));
+      std::string_view line = WithoutBlanks(TakeLine(&rest));
       if (line.empty() || line.front() == '#') continue;
       MosquittoSetting setting;
       setting.where = Concat(file.name, ":", std::to_string(number));
@@ -49,17 +74,37 @@ class ConfReader {
                                         "'; did you mean '", NearestOption(name), "'?"));
       } else if (SetValue(line, &setting)) {
         Take(setting, main);
+        NotePlugin(name, setting);
       }
     }
   }
 
-  // The default listener is there if anything was said about it.
+  // Decides what becomes of the options before the first listener.
   void Finish() {
-    if (!default_used_) return;
-    const MosquittoSetting* const port = default_listener_.settings.Find("port");
+    const MosquittoSettings& settings = default_listener_.settings;
+    const MosquittoSetting* const port = settings.Find("port");
     if (port != nullptr) default_listener_.port = ReadInteger(port->value).value_or(0);
     if (default_listener_.port < 1) result_.Refuse(*port);
-    default_listener_.host = default_listener_.settings.Value("bind_address");
+    default_listener_.host = settings.Value("bind_address");
+    const bool named = port != nullptr || !default_listener_.host.empty();
+    const auto opener =
+        std::find_if(settings.all().begin(), settings.all().end(), OpensDefaultListener);
+    if (opener != settings.all().end()) default_listener_.place = *opener;
+    conf_.local_only = !named && conf_.listeners.empty();
+    if (conf_.local_only) {
+      default_listener_.host = "127.0.0.1";
+      if (opener != settings.all().end())
+        result_.Differs(*opener,
+                        "without a listener only this machine is served; early versions of "
+                        "mosquitto 2.0 served every address");
+    } else if (opener == settings.all().end()) {
+      for (const MosquittoSetting& setting : settings.all())
+        result_.Note(setting, "ignored", "it stands before the first listener, and opens none");
+      return;
+    } else if (!named) {
+      result_.Note(*opener, "warning",
+                   "before the first listener it opens port 1883 to the network, as in mosquitto");
+    }
     conf_.listeners.push_back(std::move(default_listener_));
   }
 
@@ -69,6 +114,7 @@ class ConfReader {
   // What the next option belongs to; each file begins anew.
   struct Place {
     size_t listener = kDefaultListener;
+    bool behind_port = false;  // which stands behind that listener
     bool bridge = false;
     bool plugin = false;
   };
@@ -78,12 +124,12 @@ class ConfReader {
     const MosquittoOption& option = *setting->option;
     std::string_view rest = text;
     const std::string_view word = TakeWord(&rest);
-    setting->value = option.value == OptionValue::kText ? text : word;
+    setting->value = option.value == OptionValue::kText && !option.one_word ? text : word;
     bool good = !word.empty();
     if (option.value == OptionValue::kFlag) {
-      if (word == "1") setting->value = "true";
-      if (word == "0") setting->value = "false";
-      good = setting->is("true") || setting->is("false");
+      const std::optional<bool> flag = ParseBool(word);
+      if (flag) setting->value = *flag ? "true" : "false";
+      good = flag.has_value();
     } else if (option.value == OptionValue::kNumber) {
       const std::optional<int64_t> number = ReadInteger(word);
       good = number.has_value() && *number <= option.max;
@@ -99,10 +145,12 @@ class ConfReader {
     if (name == "listener") return OpenListener(setting);
     if (name == "include_dir") return Include(setting, main);
     if (name == "per_listener_settings") conf_.per_listener |= setting.is("true");
-    if (name == "port" || name == "bind_address") at_.listener = kDefaultListener;
+    if (name == "port" || name == "bind_address") {
+      at_.behind_port = at_.listener != kDefaultListener;
+      return Keep(setting, &default_listener_.settings);
+    }
     at_.bridge |= name == "connection";
     if (name == "connection") conf_.bridges.emplace_back();
-    at_.plugin |= name.ends_with("plugin") || name == "plugin_load" || name == "plugin_use";
     switch (setting.option->of) {
       case OptionOf::kBridge:
         if (!at_.bridge) return Wrong(setting, "belongs after a 'connection'");
@@ -114,7 +162,13 @@ class ConfReader {
         if (!conf_.per_listener) break;
         [[fallthrough]];
       case OptionOf::kListener:
-        return Keep(setting, &Current(setting).settings);
+        if (at_.behind_port) {
+          return Wrong(
+              setting,
+              "follows a 'port' or 'bind_address' behind a 'listener', and mosquitto 2.0 and "
+              "2.1 give it to different listeners; write 'listener PORT ADDRESS' instead");
+        }
+        return Keep(setting, &Current().settings);
       case OptionOf::kNode:
         break;
     }
@@ -131,14 +185,27 @@ class ConfReader {
     result_.errors.push_back(Concat(setting.where, ": option '", setting.option->name, "' ", what));
   }
 
-  // An `allow_anonymous` before all listeners does not open the default one.
-  MosquittoListener& Current(const MosquittoSetting& setting) {
-    if (at_.listener != kDefaultListener) return conf_.listeners[at_.listener];
-    if (setting.option->name != "allow_anonymous" && !default_used_) {
-      default_used_ = true;
-      default_listener_.place = setting;
+  MosquittoListener& Current() {
+    return at_.listener == kDefaultListener ? default_listener_ : conf_.listeners[at_.listener];
+  }
+
+  // word: the option as it is written.
+  void NotePlugin(std::string_view word, const MosquittoSetting& setting) {
+    if (word.ends_with("plugin") && setting.option->of != OptionOf::kPlugin) {
+      conf_.plugins.push_back({setting, "", setting.value, {}});
+      at_.plugin = true;
+    } else if (word == "plugin_load") {
+      std::string_view path = setting.value;
+      const std::string name(TakeWord(&path));
+      conf_.plugins.push_back({setting, name, std::string(path), {}});
+      at_.plugin = true;
+    } else if (word == "plugin_use") {
+      const auto named = [&](const MosquittoPlugin& each) { return setting.is(each.name); };
+      if (std::none_of(conf_.plugins.begin(), conf_.plugins.end(), named))
+        Wrong(setting, Concat("got '", setting.value, "', which no plugin_load before it names"));
+    } else if (at_.plugin && setting.option->name.ends_with("_opt_")) {
+      conf_.plugins.back().options[std::string(word.substr(setting.option->name.size()))] = setting;
     }
-    return default_listener_;
   }
 
   void OpenListener(const MosquittoSetting& setting) {
@@ -154,6 +221,7 @@ class ConfReader {
       return Wrong(setting, "got '0'; allowed: a port, or 0 and the path of a Unix socket");
     listener.place = setting;
     at_.listener = conf_.listeners.size();
+    at_.behind_port = false;
     conf_.listeners.push_back(std::move(listener));
   }
 
@@ -171,7 +239,6 @@ class ConfReader {
   MosquittoConf& conf_;
   MosquittoResult& result_;
   MosquittoListener default_listener_;
-  bool default_used_ = false;
   Place at_;
   size_t order_ = 0;
 };

@@ -6,6 +6,7 @@
 #pragma once
 
 #include <functional>
+#include <map>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -47,10 +48,28 @@ struct MosquittoListener {
   MosquittoSettings settings;
 };
 
+struct MosquittoPlugin {
+  MosquittoSetting place;  // the option that loads it
+  std::string name;        // for plugin_use; empty: it is for what `place` belongs to
+  std::string path;
+  std::map<std::string, MosquittoSetting> options;  // by what follows plugin_opt_ or auth_opt_
+};
+
+inline constexpr std::string_view kNoDynamicSecurity =
+    "the users and roles of the dynamic security plugin cannot be imported; add the users with "
+    "skeinmqctl passwd, and write the roles as access rules";
+
 struct MosquittoConf {
+  // Where its allow_anonymous, password_file and acl_file are.
+  const MosquittoSettings& SecurityOf(const MosquittoListener& listener) const {
+    return per_listener ? listener.settings : node;
+  }
+
   MosquittoSettings node;
-  // None: mosquitto serves this machine only.
   std::vector<MosquittoListener> listeners;
+  // The file has no listener, port or bind_address: the one listener serves this machine only.
+  bool local_only = false;
+  std::vector<MosquittoPlugin> plugins;
   std::vector<MosquittoSettings> bridges;  // each begins with its `connection`
   // Each listener has its own passwords and rules.
   bool per_listener = false;

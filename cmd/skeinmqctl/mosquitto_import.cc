@@ -1,10 +1,14 @@
 #include "cmd/skeinmqctl/mosquitto_import.h"
 
 #include <algorithm>
+#include <set>
 #include <utility>
 
+#include "broker/connectors/io/workers.h"
+#include "cmd/skeinmqctl/mosquitto_access.h"
 #include "cmd/skeinmqctl/mosquitto_bridges.h"
 #include "cmd/skeinmqctl/mosquitto_listeners.h"
+#include "cmd/skeinmqd/loader.h"
 #include "cmd/skeinmqd/yaml_reader.h"
 #include "yaml-cpp/yaml.h"
 
@@ -52,6 +56,27 @@ std::string ToYaml(const std::map<std::string, std::string>& keys,
   return std::string(out.c_str()) + "\n";
 }
 
+// Reads the result as a node does.
+std::vector<std::string> ErrorsOfResult(const std::string& yaml, config::Config* read) {
+  config::Problems problems;
+  config::ReadYaml("the result", yaml, read, &problems);
+  if (!problems.errors.empty()) return problems.errors;
+  config::Check(*read, {}, &problems);
+  std::set<std::string> names;
+  for (connectors::Spec spec : read->connectors) {
+    // Files may be on another machine; the command warns of them.
+    if (spec.url.front().starts_with("mqtts:") && spec.cert_file.empty() == spec.key_file.empty())
+      spec.ca_file = spec.cert_file = spec.key_file = "";
+    if (!names.insert(spec.name).second)
+      problems.errors.push_back("two connections get the name '" + spec.name + "'; rename one");
+    if (const absl::Status status = connectors::CheckSpec(spec); !status.ok())
+      problems.errors.push_back("connection '" + spec.name + "': " + std::string(status.message()));
+  }
+  for (std::string& error : problems.errors)
+    error.insert(0, "skeinmqd would refuse the result: ");
+  return problems.errors;
+}
+
 }  // namespace
 
 MosquittoImport ImportMosquitto(const SourceFile& file, const ReadFolder& read_folder,
@@ -65,6 +90,7 @@ MosquittoImport ImportMosquitto(const SourceFile& file, const ReadFolder& read_f
     for (const MosquittoSetting& setting : listener.settings.all())
       Carry(setting, &result);
   }
+  NotePlugins(conf, &result);
   const ImportedListeners imported = ImportListeners(conf, &result);
   const std::vector<YamlRecord> bridges = ImportBridges(conf, host, &result);
 
@@ -77,11 +103,7 @@ MosquittoImport ImportMosquitto(const SourceFile& file, const ReadFolder& read_f
   if (!import.errors.empty()) return import;
   import.yaml =
       "# From " + file.name + ", by skeinmqctl import.\n" + ToYaml(result.keys, imported, bridges);
-  // What a node would refuse is not written: an address of a form that it does not know.
-  config::Config read;
-  config::Problems problems;
-  config::ReadYaml("the result", import.yaml, &read, &problems);
-  import.errors = std::move(problems.errors);
+  import.errors = ErrorsOfResult(import.yaml, &import.config);
   if (!import.errors.empty()) import.yaml.clear();
   return import;
 }

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "cmd/skeinmqctl/mosquitto_conf.h"
+#include "cmd/skeinmqd/config.h"
 
 namespace skein::ctl {
 
@@ -15,6 +16,7 @@ struct MosquittoImport {
   std::string yaml;                 // a node takes it; empty if there are errors
   std::vector<std::string> notes;   // what differs and what has no counterpart, in file order
   std::vector<std::string> errors;  // "mosquitto.conf:12: option '...': got ...; allowed: ..."
+  config::Config config;            // what a node makes of `yaml`
 };
 
 // host: see ImportBridges().

@@ -4,6 +4,7 @@
 #include <map>
 #include <utility>
 
+#include "cmd/skeinmqctl/mosquitto_access.h"
 #include "cmd/skeinmqctl/text.h"
 
 namespace skein::ctl {
@@ -21,29 +22,15 @@ bool HasTls(const MosquittoSettings& settings) {
   return settings.Find("certfile") != nullptr && settings.Find("keyfile") != nullptr;
 }
 
-// Plugins that store or count say nothing about clients.
-bool Guards(const MosquittoSetting& setting) {
-  const std::string_view name = setting.option->name;
-  if (name != "auth_plugin" && name != "plugin" && name != "global_plugin" && name != "plugin_load")
-    return false;
-  return setting.value.find("persist_") == std::string::npos &&
-         setting.value.find("sparkplug") == std::string::npos;
-}
-
-bool HasGuard(const MosquittoSettings& settings) {
-  return std::any_of(settings.all().begin(), settings.all().end(), Guards);
-}
-
-// ECDHE with an AEAD: others are not spoken, and a list with one of them is refused.
-std::string ModernCiphers(std::string_view list) {
-  std::string kept;
+// The list names only ciphers with ECDHE and an AEAD. A word such as HIGH stands for others, too.
+bool AreModernCiphers(std::string_view list) {
   while (!list.empty()) {
-    const std::string_view cipher = TakeUntil(":", &list);
-    const bool aead = cipher.find("GCM") != cipher.npos || cipher.find("CHACHA20") != cipher.npos ||
-                      cipher.find("CCM") != cipher.npos;
-    if (cipher.starts_with("ECDHE-") && aead) kept += Concat(kept.empty() ? "" : ":", cipher);
+    const std::string_view cipher = TakeUntil(":, ", &list);
+    if (cipher.empty() || cipher.find_first_of("!-+@") == 0) continue;  // adds none
+    const auto has = [&](std::string_view part) { return cipher.find(part) != cipher.npos; };
+    if (!has("ECDH") || !(has("GCM") || has("CHACHA20") || has("CCM"))) return false;
   }
-  return kept;
+  return true;
 }
 
 constexpr std::string_view kLeaf = "/cert.pem";
@@ -60,20 +47,11 @@ class ListenerImport {
 
   ImportedListeners Run() {
     for (const MosquittoListener& listener : conf_.listeners) {
-      if (rules_ == nullptr && !LeftOut(listener)) rules_ = Security(listener).Find("acl_file");
-    }
-    for (const MosquittoListener& listener : conf_.listeners) {
       if (const char* const why = LeftOut(listener)) {
         result_.Missing(listener.place, Concat("the listener is left out: ", why));
       } else {
         Convert(listener);
       }
-    }
-    if (conf_.listeners.empty()) {
-      MosquittoListener local;
-      local.host = "127.0.0.1";
-      rules_ = conf_.node.Find("acl_file");
-      Convert(local);
     }
     if (imported_.listeners.empty()) result_.errors.push_back("no listener is left to import");
     Authorize();
@@ -81,10 +59,6 @@ class ListenerImport {
   }
 
  private:
-  const MosquittoSettings& Security(const MosquittoListener& listener) const {
-    return conf_.per_listener ? listener.settings : conf_.node;
-  }
-
   // Why clients of this listener cannot be served under its own terms; null: they can.
   const char* LeftOut(const MosquittoListener& listener) const {
     const MosquittoSettings& settings = listener.settings;
@@ -94,10 +68,8 @@ class ListenerImport {
       return "TLS is with certificates, not with keys (PSK)";
     if (settings.Find("mount_point") != nullptr)
       return "there is no mount_point; access rules can keep clients apart";
-    const MosquittoSetting* const rules = Security(listener).Find("acl_file");
-    if (rules != nullptr && rules_ != nullptr && rules->value != rules_->value)
-      return "a node has one set of access rules, and another listener comes first with its "
-             "acl_file; merge the two";
+    if (settings.IsTrue("proxy_protocol_v2_require_tls"))
+      return "whether a client speaks TLS to the load balancer is not checked";
     return nullptr;
   }
 
@@ -124,11 +96,12 @@ class ListenerImport {
 
   std::string HostOf(const MosquittoListener& listener) {
     const std::string& host = listener.host;
-    if (!host.empty()) return host.find(':') == host.npos ? host : Concat("[", host, "]");
-    if (const MosquittoSetting* const interface = listener.settings.Find("bind_interface")) {
+    const MosquittoSetting* const interface = listener.settings.Find("bind_interface");
+    if (interface != nullptr && (host.empty() || host == "0.0.0.0" || host == "::")) {
       result_.Missing(*interface, "the listener is on 127.0.0.1 until you name an address of it");
       return "127.0.0.1";
     }
+    if (!host.empty()) return host.find(':') == host.npos ? host : Concat("[", host, "]");
     const std::string_view domain = listener.settings.Value("socket_domain");
     if (domain == "ipv6") return "[::]";
     if (domain.empty() && !std::exchange(told_ipv4_, true))
@@ -200,10 +173,12 @@ class ListenerImport {
     if (version != nullptr && version->value < "tlsv1.2")
       result_.Differs(*version, "TLS 1.2 is the oldest");
     if (const MosquittoSetting* const ciphers = settings.Find("ciphers")) {
-      const std::string kept = ModernCiphers(ciphers->value);
-      if (kept != ciphers->value)
-        result_.Differs(*ciphers, "only ciphers with ECDHE and an AEAD, as ECDHE-...-GCM-...");
-      if (!kept.empty()) SetText("ciphers", kept, record);
+      SetText("ciphers", ciphers->value, record);
+      if (!AreModernCiphers(ciphers->value)) {
+        result_.Note(*ciphers, "warning",
+                     "the list allows old ciphers, without ECDHE or an AEAD; remove 'ciphers' from "
+                     "the listener unless its devices need them");
+      }
     }
     if (settings.Find("ciphers_tls1.3") != nullptr)
       SetText("ciphersuites", settings.Value("ciphers_tls1.3"), record);
@@ -220,36 +195,34 @@ class ListenerImport {
 
   void SetAccess(const MosquittoListener& listener, YamlRecord* record) {
     const MosquittoSettings& settings = listener.settings;
-    const MosquittoSettings& security = Security(listener);
+    const MosquittoAccess& access = access_.emplace_back(AccessOf(conf_, listener, &result_));
+    if (conf_.node.Find("clientid_prefixes") != nullptr)
+      return SetText("allow_anonymous", "false", record);
     const MosquittoSetting* anonymous = settings.Find("listener_allow_anonymous");
-    if (anonymous == nullptr) anonymous = security.Find("allow_anonymous");
-    bool allowed = anonymous == nullptr ? conf_.listeners.empty() : anonymous->is("true");
-    const bool guarded = HasGuard(security) || HasGuard(conf_.node);
+    if (anonymous == nullptr) anonymous = conf_.SecurityOf(listener).Find("allow_anonymous");
+    bool allowed = anonymous == nullptr ? conf_.local_only : anonymous->is("true");
     std::string who;
     if (HasTls(settings) && settings.IsTrue("use_identity_as_username")) {
       who = Certificates("certificates", "cn");
     } else if (HasTls(settings) && settings.IsTrue("use_subject_as_username")) {
       who = Certificates("subjects", "subject");
-    } else if (const MosquittoSetting* const file = security.Find("password_file")) {
-      who = PasswordFile(file->value);
-    } else if (anonymous == nullptr && !allowed && !guarded) {
+    } else if (access.passwords != nullptr) {
+      who = PasswordFile(access.passwords->value);
+    } else if (anonymous == nullptr && !allowed && !access.foreign_plugin) {
       result_.Differs(listener.place,
                       "allow_anonymous is not set, so no client can connect, as with mosquitto 2; "
                       "with 1.x every client could");
     }
-    const bool certificates = who == "certificates" || who == "subjects";
-    allowed = allowed && !guarded && !certificates;
+    const bool needs_name = who == "certificates" || who == "subjects" ||
+                            (!who.empty() && settings.IsTrue("use_username_as_clientid"));
+    allowed = allowed && !access.foreign_plugin && !needs_name;
     SetText("allow_anonymous", allowed ? "true" : "false", record);
     if (!who.empty()) SetList("authentication", {who}, record);
-    guarded_ |= guarded;
-    if (rules_ == nullptr) return;
-    if (who.empty() && allowed) {
-      result_.Differs(*rules_,
+    if (access.rules != nullptr && who.empty() && allowed) {
+      result_.Differs(*access.rules,
                       "without a password_file no user name is believed: all clients have the "
                       "rights of anonymous ones");
     }
-    if (security.Find("acl_file") == nullptr)
-      result_.Differs(listener.place, "the rules of the other listeners' acl_file hold here, too");
   }
 
   std::string Certificates(const std::string& name, std::string_view from) {
@@ -276,21 +249,37 @@ class ListenerImport {
     return name;
   }
 
+  // One file for the node if all listeners have the same, or else one for each listener.
   void Authorize() {
-    if (rules_ != nullptr) {
-      result_.keys["authorization.file"] = rules_->value;
-    } else if (!imported_.authentication.empty() && !guarded_) {
+    const auto file_of = [](const MosquittoAccess& access) {
+      return access.rules == nullptr ? std::string() : access.rules->value;
+    };
+    const bool same = std::all_of(access_.begin(), access_.end(), [&](const auto& each) {
+      return file_of(each) == file_of(access_.front());
+    });
+    const bool open = std::any_of(access_.begin(), access_.end(), [](const auto& each) {
+      return each.rules == nullptr && !each.foreign_plugin;
+    });
+    if (open && !imported_.authentication.empty())
       result_.keys["authorization.allow_without_rules"] = "true";
+    for (size_t i = 0; i < access_.size(); ++i) {
+      if (access_[i].rules != nullptr && same) {
+        result_.keys["authorization.file"] = file_of(access_[i]);
+      } else if (access_[i].rules != nullptr) {
+        SetText("authorization_file", file_of(access_[i]), &imported_.listeners[i]);
+      } else if (access_[i].foreign_plugin && open) {
+        // Its clients must not share the freedom of the others: an empty file allows nothing.
+        SetText("authorization_file", "/dev/null", &imported_.listeners[i]);
+      }
     }
   }
 
   const MosquittoConf& conf_;
   MosquittoResult& result_;
   ImportedListeners imported_;
-  const MosquittoSetting* rules_ = nullptr;   // the acl_file that holds
+  std::vector<MosquittoAccess> access_;       // beside imported_.listeners
   std::map<std::string, std::string> names_;  // of authenticators
   int password_files_ = 0;
-  bool guarded_ = false;  // by a plugin that is no more
   bool told_ipv4_ = false;
 };
 

@@ -27,6 +27,9 @@ constexpr Option Word(std::string_view name, OptionOf of, std::string_view words
 constexpr Option Text(std::string_view name, OptionOf of) {
   return {.name = name, .of = of};
 }
+constexpr Option Name(std::string_view name, OptionOf of) {
+  return {.name = name, .of = of, .one_word = true};
+}
 constexpr Option Many(Option option) {
   option.many = true;
   return option;
@@ -80,7 +83,9 @@ void MaxPacketSize(const Setting& setting, Result* result) {
 }
 
 void MessageSizeLimit(const Setting& setting, Result* result) {
-  if (NumberOf(setting) <= 0) return;
+  if (NumberOf(setting) <= 0)
+    return result->Differs(setting,
+                           "there is no 'unlimited': limits.max_packet_size is 16MiB unless set");
   BoundPackets(NumberOf(setting) + (64 << 10), result);
   result->Differs(setting,
                   "limits.max_packet_size bounds the whole packet, so 64 KiB are added for topic "
@@ -160,9 +165,9 @@ void UserNameAsClientId(const Setting& setting, Result* result) {
                   "listeners");
 }
 
-constexpr std::string_view kPlugins =
-    "there are no plugins, and what it may have guarded is closed; see authentication of type jwt "
-    "and http, and authorization.file";
+void HeadersSize(const Setting& setting, Result* result) {
+  if (NumberOf(setting) > 32 << 10) result->Differs(setting, "headers may have 32 KiB");
+}
 
 constexpr Option kOptions[] = {
     // --- listeners
@@ -181,12 +186,11 @@ constexpr Option kOptions[] = {
     Missing(Number("maximum_qos", kListener, 2), "QoS 0, 1 and 2 are served", "2"),
     Missing(Text("accept_protocol_versions", kListener), "MQTT 3.1, 3.1.1 and 5 are served"),
     Number("enable_proxy_protocol", kListener, 2),
-    Missing(Flag("proxy_protocol_v2_require_tls", kListener),
-            "whether the client speaks TLS to the load balancer is not looked at", "false"),
+    Flag("proxy_protocol_v2_require_tls", kListener),
     Many(Text("websockets_origin", kListener)),
     Missing(Text("http_dir", kListener), "a web server serves files"),
     Needless(Number("websockets_log_level", kNode), "see log_type"),
-    Needless(Number("websockets_headers_size", kNode), "buffers grow"),
+    Built(Number("websockets_headers_size", kNode), HeadersSize),
     Needless(Number("packet_buffer_size", kNode), "buffers grow"),
 
     // --- TLS
@@ -201,7 +205,7 @@ constexpr Option kOptions[] = {
     Text("ciphers", kListener),
     Text("ciphers_tls1.3", kListener),
     Word("tls_version", kListener, "tlsv1.3 tlsv1.2 tlsv1.1 tlsv1"),
-    Needless(Text("dhparamfile", kListener), "key exchange is ECDHE"),
+    Needless(Text("dhparamfile", kListener), "OpenSSL chooses the parameters"),
     Missing(Text("tls_engine", kListener), "private keys are in files"),
     Missing(Text("tls_engine_kpass_sha1", kListener), "private keys are in files"),
     Missing(Word("tls_keyform", kListener, "pem engine"), "private keys are in files", "pem"),
@@ -216,13 +220,13 @@ constexpr Option kOptions[] = {
     Flag("listener_allow_anonymous", kListener),
     Text("password_file", kSecurity),
     Text("acl_file", kSecurity),
-    Missing(Many(Text("auth_plugin", kSecurity)), kPlugins),
-    Missing(Many(Text("plugin", kSecurity)), kPlugins),
-    Missing(Many(Text("global_plugin", kNode)), kPlugins),
-    Missing(Many(Text("plugin_load", kNode)), kPlugins),
-    Needless(Many(Text("plugin_use", kListener)), "see plugin_load"),
-    Needless(Many(Text("auth_opt_", kPlugin)), "see auth_plugin"),
-    Needless(Many(Text("plugin_opt_", kPlugin)), "see plugin"),
+    Many(Text("auth_plugin", kSecurity)),
+    Many(Text("plugin", kSecurity)),
+    Many(Text("global_plugin", kNode)),
+    Many(Text("plugin_load", kNode)),
+    Many(Name("plugin_use", kListener)),
+    Many(Text("auth_opt_", kPlugin)),
+    Many(Text("plugin_opt_", kPlugin)),
     Needless(Flag("auth_plugin_deny_special_chars", kPlugin), "see auth_plugin"),
     Missing(Flag("allow_zero_length_clientid", kSecurity),
             "a client without a client id is given one", "true"),
@@ -231,7 +235,8 @@ constexpr Option kOptions[] = {
     Missing(Text("listener_auto_id_prefix", kListener),
             "client ids that the broker gives begin with auto-", "auto-"),
     Missing(Text("clientid_prefixes", kNode),
-            "every client id may connect; access rules can name client ids: clients: [PREFIX*]"),
+            "every client is refused, since other ids would get in; write access rules with "
+            "clients: [PREFIX*], remove this line, and import again"),
     Missing(Flag("check_retain_source", kNode),
             "a retained message stays when its publisher loses the right to publish it", "false"),
     Missing(Flag("enable_control_api", kNode), "skeinmqctl and the admin API do that", "false"),
@@ -251,7 +256,7 @@ constexpr Option kOptions[] = {
             "it bounds what clients use, not the process"),
     Carried(Number("global_max_connections", kNode), "limits.max_connections"),
     Carried(Number("global_max_clients", kNode), "limits.max_sessions"),
-    Built(Text("persistent_client_expiration", kNode), ClientExpiration),
+    Built(Name("persistent_client_expiration", kNode), ClientExpiration),
     Missing(Flag("queue_qos0_messages", kNode), "QoS 0 messages are not kept for offline clients",
             "false"),
     Built(Flag("retain_available", kNode), RetainAvailable),
@@ -291,7 +296,7 @@ constexpr Option kOptions[] = {
     Needless(Flag("connection_messages", kNode), "log.level: debug shows them"),
 
     // --- bridges, see mosquitto_bridges.cc
-    Text("connection", kBridge),
+    Name("connection", kBridge),
     Text("address", kBridge),
     Text("addresses", kBridge),
     Many(Text("topic", kBridge)),
@@ -313,13 +318,12 @@ constexpr Option kOptions[] = {
     Missing(Text("bridge_psk", kBridge), "TLS needs certificates; this bridge is left out"),
     Missing(Flag("bridge_insecure", kBridge), "the name in the certificate is always checked",
             "false"),
-    Missing(Flag("bridge_outgoing_retain", kBridge),
-            "RETAIN is passed on, unless an MQTT 5 broker says that it has none", "true"),
+    Flag("bridge_outgoing_retain", kBridge),
     Needless(Flag("bridge_attempt_unsubscribe", kBridge),
              "a bridge unsubscribes only from what it has subscribed to"),
     Needless(Text("bridge_tls_version", kBridge), "the best of TLS 1.2 and 1.3 is taken"),
     Missing(Many(Text("bridge_", kBridge)), "docs/bridge.md lists what a bridge can be told"),
-    Missing(Flag("cleansession", kBridge), "the remote session is always kept", "false"),
+    Flag("cleansession", kBridge),
     Missing(Flag("local_cleansession", kBridge), "the queue is always kept", "false"),
     Missing(Text("local_username", kBridge), "no access rules hold for a bridge, only its topics"),
     Needless(Text("local_password", kBridge), "a bridge does not log in here"),
@@ -335,10 +339,6 @@ constexpr Option kOptions[] = {
     Needless(Text("idle_timeout", kBridge), "see start_type"),
     Needless(Text("threshold", kBridge), "see start_type"),
 };
-
-std::string Note(const Setting& setting, std::string_view kind, std::string_view why) {
-  return Concat(setting.where, ": ", setting.option->name, ": ", kind, ": ", why);
-}
 
 }  // namespace
 
@@ -371,11 +371,17 @@ std::string AllowedFor(const MosquittoOption& option) {
 }
 
 void MosquittoResult::Differs(const MosquittoSetting& setting, std::string_view why) {
-  notes.emplace_back(setting.order, Note(setting, "differs", why));
+  Note(setting, "differs", why);
 }
 
 void MosquittoResult::Missing(const MosquittoSetting& setting, std::string_view why) {
-  notes.emplace_back(setting.order, Note(setting, "no counterpart", why));
+  Note(setting, "no counterpart", why);
+}
+
+void MosquittoResult::Note(const MosquittoSetting& setting, std::string_view kind,
+                           std::string_view why) {
+  notes.emplace_back(setting.order,
+                     Concat(setting.where, ": ", setting.option->name, ": ", kind, ": ", why));
 }
 
 void MosquittoResult::Refuse(const MosquittoSetting& setting) {

@@ -38,6 +38,7 @@ struct MosquittoResult {
   // It has a counterpart that does not do the same in everything.
   void Differs(const MosquittoSetting& setting, std::string_view why);
   void Missing(const MosquittoSetting& setting, std::string_view why);
+  void Note(const MosquittoSetting& setting, std::string_view kind, std::string_view why);
   void Refuse(const MosquittoSetting& setting);
 };
 
@@ -66,6 +67,7 @@ struct MosquittoOption {
   std::string_view words;   // of kWord: "mqtt websockets"
   int64_t max = INT32_MAX;  // of kNumber
   bool many = false;        // each counts, not the last
+  bool one_word = false;    // of kText: a comment may follow
 
   Fate fate = Fate::kBuilt;
   std::string_view key;

@@ -5,13 +5,13 @@
 namespace skein::ctl {
 
 NodeCommands::NodeCommands(CLI::App* app) {
+  AddServerOptions(app);
   AddClusterCommands(app, this);
   AddAdminCommands(app, this);
   AddTraceCommands(app, this);
 }
 
-CLI::App* NodeCommands::Add(CLI::App* to, const char* name, const char* help, Command command) {
-  CLI::App* const sub = to->add_subcommand(name, help);
+void NodeCommands::AddServerOptions(CLI::App* sub) {
   sub->add_option("--server", server_.url,
                   "The node's admin.listen (default: http://127.0.0.1:9883)")
       ->type_name("URL");
@@ -28,6 +28,11 @@ CLI::App* NodeCommands::Add(CLI::App* to, const char* name, const char* help, Co
   cert->needs(key);
   key->needs(cert);
   sub->add_flag("--json", json_, "Print what the node answers");
+}
+
+CLI::App* NodeCommands::Add(CLI::App* to, const char* name, const char* help, Command command) {
+  CLI::App* const sub = to->add_subcommand(name, help);
+  AddServerOptions(sub);
   commands_.emplace_back(sub, std::move(command));
   return sub;
 }

@@ -31,6 +31,9 @@ class NodeCommands {
   std::optional<int> Run(std::ostream& out, std::ostream& err) const;
 
  private:
+  // They may stand before the command, too.
+  void AddServerOptions(CLI::App* sub);
+
   ServerOptions server_;
   bool json_ = false;
   std::vector<std::pair<CLI::App*, Command>> commands_;

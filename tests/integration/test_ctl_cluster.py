@@ -56,7 +56,7 @@ def forget(node, dead):
 def test_what_it_shows(cluster):
     node = cluster.nodes["b"]
     shown = control("status", *server(node))
-    assert "state        serving, ready" in shown and "coordinator  etcd, the others count on this node" in shown
+    assert "state        serving, ready" in shown and "coordinator  etcd, connected" in shown
     assert re.search(r"^copies +2 a partition$", shown, re.M), "and none is at risk"
     rows = {row[0]: row for row in (line.split() for line in shown.splitlines()) if len(row) == 5}
     assert set(rows) == {"NODE", "a", "b", "c"}

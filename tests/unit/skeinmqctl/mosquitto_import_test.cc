@@ -60,7 +60,7 @@ constexpr Case kCases[] = {
     {"max_queued_bytes 0", "max_queued_bytes: 1024GiB", ""},
     {"max_queued_bytes 5000", "max_queued_bytes: 5000", ""},
     {"max_packet_size 20", "max_packet_size: 64", ""},
-    {"message_size_limit 0", "", ""},
+    {"message_size_limit 0", "", "limits.max_packet_size is 16MiB"},
     {"message_size_limit 1000", "max_packet_size: 66536", "differs: limits.max_packet_size"},
     {"message_size_limit 1000\nmax_packet_size 5000", "max_packet_size: 5000", "differs"},
     {"max_keepalive 300", "server_keep_alive: 300", "differs: MQTT 3.x"},
@@ -69,6 +69,8 @@ constexpr Case kCases[] = {
     {"global_max_connections -1", "", ""},
     {"global_max_clients 10", "max_sessions: 10", ""},
     {"persistent_client_expiration 2w", "max_session_expiry: 1209600", ""},
+    {"persistent_client_expiration 14d # two weeks", "max_session_expiry: 1209600", ""},
+    {"websockets_headers_size 65535", "", "headers may have 32 KiB"},
     {"persistent_client_expiration 900y", "max_session_expiry: 4294967294", ""},
     {"retain_available true", "", ""},
     {"retain_available false", "max_retained_messages: 0", "differs"},
@@ -87,11 +89,15 @@ constexpr Case kCases[] = {
     {"queue_qos0_messages true", "", "no counterpart: QoS 0"},
     {"max_qos 1", "", "no counterpart: QoS 0, 1 and 2 are served"},
     {"connection north\naddress a.example\ntopic # both",
-     "client_id: here.north\n    topics: [\"# both\"]", ""},
-    {"connection n\naddresses a ::1:88\ntopic a\nbridge_cafile /ca",
+     "client_id: here.north\n    topics: [\"# both\"]", "no state is published"},
+    {"connection n\naddress a\ntopic a/# both 1 cloud/ things/\ntry_private false\nnotifications 0",
+     "version: 5", "so the bridge uses version 5"},
+    {"connection n # north\naddress a\ntopic a OUT\ntry_private false\nnotifications 0",
+     "version: 3.1.1\n    client_id: here.n\n", ""},
+    {"connection n\naddresses a ::1:88\ntopic a\nbridge_cafile /ca\nnotifications 0",
      "url: [mqtts://a:1883, \"mqtts://[::1]:88\"]", ""},
-    {"connection n\naddress a\ntopic a\nremote_password hush", "password: ${secret:n}",
-     "write it to /etc/skeinmq/secrets/n"},
+    {"connection n\naddress a\ntopic a\nremote_password hush\nnotifications 0",
+     "password: ${secret:n}", "write it to /etc/skeinmq/secrets/n"},
     {"connection n\naddress a\ntopic a\nbridge_psk 00", "", "this bridge is left out"},
     {"max_connections -1", "", ""},
     {"max_connections 10", "max_connections: 10", ""},
@@ -145,6 +151,7 @@ TEST(MosquittoImportTest, Addresses) {
       {"listener 1 mq.example", "mq.example"},
       {"listener 1\nsocket_domain ipv6", "::"},
       {"listener 1\nbind_interface eth0", "127.0.0.1"},
+      {"listener 1 0.0.0.0\nbind_interface eth0", "127.0.0.1"},
       {"port 1", "0.0.0.0"},
       {"max_connections 5\nbind_address 10.0.0.1\nport 1", "10.0.0.1"}};
   for (const auto& [text, host] : hosts)
@@ -182,15 +189,60 @@ TEST(MosquittoImportTest, PerListenerSettings) {
       "listener 2 ::1\npassword_file /two\n"
       "listener 3 ::1\nallow_anonymous true\nacl_file /other\n";
   const config::Config config = Loaded(text);
-  // The third one's clients would have the rights of the first one's.
-  ASSERT_EQ(config.listeners.size(), 2u);
+  ASSERT_EQ(config.listeners.size(), 3u);
   EXPECT_THAT(config.listeners[0].authentication, ElementsAre("users"));
   EXPECT_THAT(config.listeners[1].authentication, ElementsAre("users-2"));
   EXPECT_FALSE(config.listeners[0].allow_anonymous);
-  EXPECT_EQ(config.authorization_file, "/acl");
+  EXPECT_EQ(config.listeners[0].authorization_file, "/acl");
+  EXPECT_EQ(config.listeners[1].authorization_file, "");
+  EXPECT_EQ(config.listeners[2].authorization_file, "/other");
+  EXPECT_EQ(config.authorization_file, "");
+  EXPECT_TRUE(config.allow_without_rules);
   EXPECT_THAT(Import(text).notes,
-              ElementsAre(HasSubstr("m.conf:6: listener: differs: the rules of the other"),
-                          HasSubstr("m.conf:8: listener: no counterpart: the listener is left")));
+              ElementsAre(HasSubstr("m.conf:2: allow_anonymous: ignored"),
+                          HasSubstr("m.conf:10: acl_file: differs: without a")));
+}
+
+TEST(MosquittoImportTest, TheDefaultListenerOpensOnlyWhereMosquittosDoes) {
+  const std::string local = "\nlistener 1884 127.0.0.1\nallow_anonymous true\n";
+  for (const std::string first :
+       {"protocol mqtt", "max_connections -1", "require_certificate false", "tls_version tlsv1.2",
+        "max_qos 2", "max_topic_alias 10", "use_username_as_clientid false", "http_dir /www",
+        "per_listener_settings true\nacl_file /acl"}) {
+    EXPECT_EQ(Loaded(first + local).listeners.size(), 1u) << first;
+    EXPECT_THAT(Import(first + local).notes, ElementsAre(HasSubstr(": ignored: "))) << first;
+  }
+  for (const std::string first : {"protocol websockets", "max_connections 5", "cafile /ca"}) {
+    EXPECT_EQ(Loaded(first + local).listeners.size(), 2u) << first;
+    EXPECT_THAT(Import(first + local).notes[0], HasSubstr("warning: before the first listener"));
+    EXPECT_EQ(FirstListener(first + "\nallow_anonymous true").address.host, "127.0.0.1") << first;
+  }
+  EXPECT_EQ(Loaded("protocol mqtt\nlistener 1883").listeners.size(), 1u);
+  EXPECT_FALSE(FirstListener("per_listener_settings true\nallow_anonymous false").allow_anonymous);
+}
+
+TEST(MosquittoImportTest, ThePluginsForPasswordsAndRules) {
+  const std::string text =
+      "listener 1 ::1\nplugin /usr/lib/mosquitto_password_file.so\nplugin_opt_password_file /p\n"
+      "global_plugin C:\\m\\mosquitto_acl_file.dll\nplugin_opt_acl_file /acl\n";
+  const config::Config config = Loaded(text);
+  ASSERT_EQ(config.authentication.size(), 1u);
+  EXPECT_EQ(config.authentication[0].file, "/p");
+  EXPECT_EQ(config.authorization_file, "/acl");
+  EXPECT_THAT(Import(text).notes, IsEmpty());
+  EXPECT_FALSE(FirstListener("allow_anonymous true\nplugin mosquitto_acl_file.so").allow_anonymous);
+}
+
+TEST(MosquittoImportTest, AnOpenListenerDoesNotOpenAGuardedOne) {
+  const config::Config config = Loaded(
+      "per_listener_settings true\nlistener 1 ::1\nallow_anonymous true\n"
+      "listener 2 ::1\npassword_file /p\nplugin /persist_me/mosquitto_dynamic_security.so\n");
+  ASSERT_EQ(config.listeners.size(), 2u);
+  EXPECT_TRUE(config.listeners[0].allow_anonymous && config.allow_without_rules);
+  EXPECT_EQ(config.listeners[1].authorization_file, "/dev/null");
+  const config::Listener prefixed =
+      FirstListener("listener 1\nallow_anonymous true\npassword_file /p\nclientid_prefixes x-");
+  EXPECT_TRUE(!prefixed.allow_anonymous && prefixed.authentication.empty());
 }
 
 // What guarded a listener and is not there any more does not leave it open.
@@ -230,9 +282,11 @@ TEST(MosquittoImportTest, Tls) {
   EXPECT_TRUE(FirstListener(std::string(kTls) + "tls_version tlsv1.3").only_tls13);
   EXPECT_THAT(Import("listener 1\ncertfile /c").errors,
               ElementsAre("m.conf:2: certfile and keyfile go together"));
-  EXPECT_EQ(FirstListener(std::string(kTls) + "ciphers AES128-SHA:ECDHE-RSA-AES128-GCM-SHA256:HIGH")
-                .ciphers,
-            "ECDHE-RSA-AES128-GCM-SHA256");
+  for (const std::string old : {"AES128-SHA:ECDHE-RSA-AES128-GCM-SHA256", "HIGH:!aNULL"}) {
+    EXPECT_EQ(FirstListener(kTls + ("ciphers " + old)).ciphers, old);
+    EXPECT_THAT(Import(kTls + ("ciphers " + old)).notes, ElementsAre(HasSubstr("old ciphers")));
+  }
+  EXPECT_THAT(Import(std::string(kTls) + "ciphers ECDHE+AESGCM:!aNULL").notes, IsEmpty());
 }
 
 TEST(MosquittoImportTest, ClientCertificates) {
@@ -278,8 +332,8 @@ TEST(MosquittoImportTest, FilesOfAFolder) {
 TEST(MosquittoImportTest, MistakesAreNamedWithTheirPlace) {
   const std::map<std::string, std::string> mistakes = {
       {"alow_anonymous true", "m.conf:1: unknown option 'alow_anonymous'; did you mean 'allow_"},
-      {"# x\n\nallow_anonymous yes",
-       "m.conf:3: option 'allow_anonymous': got 'yes'; allowed: true"},
+      {"# x\n\nallow_anonymous maybe",
+       "m.conf:3: option 'allow_anonymous': got 'maybe'; allowed: true"},
       {"allow_anonymous", "got ''; allowed: true or false"},
       {"password_file", "option 'password_file': got ''; allowed: a text"},
       {"max_inflight_messages 70000", "allowed: an integer up to 65535"},
@@ -292,6 +346,13 @@ TEST(MosquittoImportTest, MistakesAreNamedWithTheirPlace) {
       {"port 0", "option 'port': got '0'"},
       {"acl_file /a\nacl_file /b", "m.conf:2: option 'acl_file' is given twice, first at m.conf:1"},
       {"topic # out", "option 'topic' belongs after a 'connection'"},
+      {"listener 1\nplugin_use a", "which no plugin_load before it names"},
+      {"listener 1 ::1\nport 2\nrequire_certificate true", "give it to different listeners"},
+      {"listener 1 ::1\nlistener 1 ::1",
+       "would refuse the result: listeners: tcp://[::1]:1 is given"},
+      {"connection a\naddress a\ntopic a\nbridge_alpn x", "connection 'a': url: ca_file"},
+      {"connection a/b\naddress a\ntopic a\nconnection a-b\naddress a\ntopic a", "two connections"},
+      {"acl_file /a\nplugin mosquitto_acl_file.so\nplugin_opt_acl_file /b", "merge the two"},
       {"auth_opt_x y", "belongs after a 'plugin'"},
       {"\x1b[2J x", "unknown option '\\x1b[2J'"}};
   for (const auto& [text, error] : mistakes) {

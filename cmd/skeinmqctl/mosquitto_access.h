@@ -1,0 +1,25 @@
+// What guards a listener of mosquitto: its password file, its rules and its plugins.
+//
+// Purpose: one answer for the options of mosquitto 2.0 and the plugins that replace them in 2.1.
+// Thread: pure.
+#pragma once
+
+#include "cmd/skeinmqctl/mosquitto_conf.h"
+
+namespace skein::ctl {
+
+// The settings belong to the MosquittoConf.
+struct MosquittoAccess {
+  const MosquittoSetting* passwords = nullptr;  // its value is the file
+  const MosquittoSetting* rules = nullptr;      // the same
+  bool foreign_plugin = false;                  // a plugin that is not imported judges clients
+};
+
+// Two different files of one kind are an error in `result`.
+MosquittoAccess AccessOf(const MosquittoConf& conf, const MosquittoListener& listener,
+                         MosquittoResult* result);
+
+// Notes each plugin that is not imported.
+void NotePlugins(const MosquittoConf& conf, MosquittoResult* result);
+
+}  // namespace skein::ctl

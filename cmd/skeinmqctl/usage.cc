@@ -1,0 +1,190 @@
+#include "cmd/skeinmqctl/usage.h"
+
+#include <CLI/CLI.hpp>
+#include <algorithm>
+#include <memory>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "absl/strings/str_join.h"
+#include "cmd/skeinmqctl/text.h"
+#include "cmd/skeinmqd/values.h"
+
+namespace skein::ctl {
+namespace {
+
+// A command shows those that begin with it; a group of commands the first of each.
+constexpr std::string_view kExamples[] = {
+    "store inspect --data-dir /var/lib/skeinmq --client-id pump-7",
+    "store verify --data-dir /var/lib/skeinmq",
+    "store export --data-dir /var/lib/skeinmq --retained",
+    "passwd users.txt ann",
+    "passwd --delete users.txt ann",
+    "import /etc/mosquitto/mosquitto.conf --output skeinmq.yaml",
+    "restore --from /mnt/backups/nightly --node mq-0 --data-dir /var/lib/skeinmq",
+    "cluster status",
+    "cluster ready",
+    "cluster partitions --json",
+    "cluster copies",
+    "cluster recover",
+    "cluster finalize",
+    "cluster routes --prefix plant/",
+    "cluster drain --wait 60",
+    "cluster leave --wait 60",
+    "cluster leave --dead-node mq-2 --lose-sessions",
+    "backup --to /mnt/backups --keep 7",
+    "clients list --offline --slow",
+    "clients show pump-7",
+    "clients kick pump-7",
+    "clients delete pump-7",
+    "queue pump-7 --limit 5",
+    "subscriptions --client pump-7",
+    "events --kind client.refused --follow",
+    "retained list 'plant/#'",
+    "retained get plant/1/state",
+    "retained delete 'plant/1/#'",
+    "publish plant/1/command --message stop",
+    "publish firmware/latest --file image.bin --retain",
+    "bans list",
+    "bans add --address 192.0.2.0/24 --seconds 3600",
+    "bans remove --address 192.0.2.0/24",
+    "connectors list",
+    "connectors show head-office",
+    "connectors dead head-office --limit 5",
+    "connectors pause head-office",
+    "connectors resume head-office",
+    "connectors skip head-office",
+    "connectors replay head-office",
+    "connectors drop head-office",
+    "config --changed",
+    "reload",
+    "log-level debug",
+    "top --once",
+    "explain plant/1/temperature --client pump-7",
+    "trace --topic 'plant/#' --seconds 30",
+    "completion bash"};
+
+std::vector<CLI::App*> CommandsOf(CLI::App* app) {
+  return app->get_subcommands([](CLI::App* each) { return !each->get_name().empty(); });
+}
+
+std::string NamesOf(const std::set<CLI::Option*>& options) {
+  std::set<std::string> names;
+  for (const CLI::Option* const option : options)
+    names.insert(option->get_name());
+  return absl::StrJoin(names, ", ");
+}
+
+// CLI11 puts its types and constraints between an option and its description.
+class PlainFormatter final : public CLI::Formatter {
+ public:
+  std::string make_option_opts(const CLI::Option* option) const override {
+    if (option->get_type_size() == 0 || !option->nonpositional()) return {};
+    const std::string type = option->get_type_name();
+    const std::string name = type.substr(0, type.find(':'));
+    return name == "INT" || name == "UINT" ? " N" : " " + name;
+  }
+
+  std::string make_option_desc(const CLI::Option* option) const override {
+    std::string text = option->get_description();
+    const std::string type = option->get_type_name();
+    if (const size_t open = type.find_first_of("[{"); open != type.npos && type[open] == '{')
+      text += "; one of " + type.substr(open + 1, type.find('}') - open - 1);
+    if (option->get_required() && option->nonpositional()) text += "; required";
+    if (!option->get_needs().empty()) text += "; needs " + NamesOf(option->get_needs());
+    if (!option->get_excludes().empty()) text += "; not with " + NamesOf(option->get_excludes());
+    return text;
+  }
+};
+
+// Empty: none is near.
+std::string NearestWord(const std::string& typed, const std::vector<std::string>& known) {
+  std::string nearest;
+  size_t least = std::max<size_t>(2, typed.size() / 3) + 1;
+  for (const std::string& word : known) {
+    const size_t edits = word.starts_with(typed) ? 1 : config::EditDistance(typed, word);
+    if (edits >= least) continue;
+    least = edits;
+    nearest = word;
+  }
+  return nearest;
+}
+
+// About the first word that the command does not know; empty: it knows all.
+std::string DescribeUnknownWord(CLI::App* command) {
+  const std::vector<std::string> rest = command->remaining();
+  if (rest.empty()) return {};
+  const bool option = rest[0].starts_with('-');
+  std::vector<std::string> known;
+  if (option) {
+    for (const CLI::Option* const each : command->get_options())
+      known.push_back(each->get_name());
+  } else {
+    for (const CLI::App* const each : CommandsOf(command))
+      known.push_back(each->get_name());
+  }
+  if (known.empty()) return Concat("unexpected argument '", rest[0], "'");
+  const std::string word = rest[0].substr(0, rest[0].find('='));
+  const std::string nearest = NearestWord(word, known);
+  return Concat("unknown ", option ? "option '" : "command '", word, "'; ",
+                nearest.empty() ? Concat("allowed: ", absl::StrJoin(known, ", "))
+                                : Concat("did you mean '", nearest, "'?"));
+}
+
+std::string DescribeFailure(CLI::App* app, const CLI::Error& error) {
+  std::string path = app->get_name();
+  std::string what = DescribeUnknownWord(app);
+  while (what.empty() && !app->get_subcommands().empty() &&
+         !app->get_subcommands()[0]->get_name().empty()) {
+    app = app->get_subcommands()[0];
+    path += " " + app->get_name();
+    what = DescribeUnknownWord(app);
+  }
+  if (what.empty() && !CommandsOf(app).empty() && error.get_name() == "RequiredError") {
+    what = "a command is missing; allowed: " +
+           absl::StrJoin(CommandsOf(app), ", ", [](std::string* text, const CLI::App* each) {
+             text->append(each->get_name());
+           });
+  }
+  return Concat(path, ": ", what.empty() ? error.what() : what, "\nSee '", path, " --help'.\n");
+}
+
+std::string ExamplesOf(const std::string& path, CLI::App* command) {
+  std::string text = "Examples:";
+  const auto add = [&](const std::string& prefix, size_t most) {
+    for (const std::string_view example : kExamples) {
+      if (!Concat(example, " ").starts_with(prefix) || most == 0) continue;
+      text += Concat("\n  skeinmqctl ", example);
+      --most;
+    }
+  };
+  if (CommandsOf(command).empty()) add(path, SIZE_MAX);
+  for (const CLI::App* const each : CommandsOf(command))
+    add(path + each->get_name() + " ", 1);
+  return text;
+}
+
+// path: with a blank at its end.
+void DescribeCommand(const std::string& path, CLI::App* command,
+                     const std::shared_ptr<CLI::Formatter>& formatter) {
+  command->formatter(formatter);
+  if (command->get_name().empty()) {  // a group of options
+    command->footer("");
+    return;
+  }
+  const std::string usual = command->get_footer();
+  command->footer("\n" + ExamplesOf(path, command) + (usual.empty() ? "" : "\n" + usual));
+  for (CLI::App* const each : command->get_subcommands([](CLI::App*) { return true; }))
+    DescribeCommand(path + each->get_name() + " ", each, formatter);
+}
+
+}  // namespace
+
+void DescribeUsage(CLI::App* app) {
+  DescribeCommand("", app, std::make_shared<PlainFormatter>());
+  app->failure_message(
+      [app](const CLI::App*, const CLI::Error& error) { return DescribeFailure(app, error); });
+}
+
+}  // namespace skein::ctl

@@ -1,0 +1,101 @@
+"""Each kind of file, as editors on Windows and templating tools save it, gives the result of the clean one."""
+
+import base64
+import hashlib
+import hmac
+import json
+import re
+import subprocess
+import urllib.request
+
+import pytest
+from mqtt_client import DEADLINE
+from secure import HASH, Certificates, SecureBroker, trusting
+from support.broker import program
+from test_ctl_admin import ctl
+
+TOKEN, KEY = "0123456789abcdef0123", "a key of more than thirty-two bytes"
+
+FORMS = {
+    "notepad": lambda text: text.replace("\n", "\r\n").encode("utf-8-sig"),
+    "powershell": lambda text: text.replace("\n", "\r\n").encode("utf-16"),
+    "carriage returns": lambda text: text.replace("\n", "\r").encode(),
+    "template": lambda text: f"\n{text}  \n\n".encode(),
+    "no last line end": lambda text: text.rstrip("\n").encode(),
+}
+RULES = {"acl.yaml": "rules:\n  - deny: all\n    topics:\n      - door/open\n  - allow: all\n    users: [ann, bob, eve]\n",
+         "acl": "pattern deny door/open\npattern readwrite #\n"}
+
+
+def token_of(user):
+    def part(data):
+        return base64.urlsafe_b64encode(data).rstrip(b"=")
+    signed = b".".join(part(json.dumps(each).encode()) for each in ({"alg": "HS256"}, {"sub": user, "exp": 4_000_000_000}))
+    return signed + b"." + part(hmac.digest(KEY.encode(), signed, hashlib.sha256))
+
+
+@pytest.fixture(scope="module")
+def tls(tmp_path_factory):
+    return Certificates(tmp_path_factory.mktemp("pki") / "pki")
+
+
+@pytest.mark.parametrize("form", FORMS)
+def test_a_node_serves_with_them(tmp_path, tls, form):
+    (tmp_path / "folder").mkdir()
+    files = {**RULES, "users": f"ann:{HASH}\n", "folder/bob": "secret\n", "key": KEY + "\n", "token": TOKEN + "\n"}
+    for name, source in zip(("tls.crt", "tls.key"), tls.files("server")):
+        with open(source) as pem:
+            files[name] = pem.read()
+    files["skeinmq.yaml"] = (
+        f"authentication:\n  - {{name: u, type: password_file, file: {tmp_path}/users}}\n"
+        f"  - {{name: f, type: password_file, file: {tmp_path}/folder}}\n  - {{name: j, type: jwt, secret_file: {tmp_path}/key}}\n"
+        f"authorization:\n  file: {tmp_path}/acl.yaml\nadmin:\n  token_file: {tmp_path}/token\n")
+    for name, text in files.items():
+        (tmp_path / ("saved.yaml" if name == "skeinmq.yaml" else name)).write_bytes(FORMS[form](text))
+    listeners = {"plain": "tcp://127.0.0.1:0?authentication=u,f,j",
+                 "tls": f"tls://127.0.0.1:0?authentication=u,f,j&cert_file={tmp_path}/tls.crt&key_file={tmp_path}/tls.key"
+                        f"&authorization_file={tmp_path}/acl"}
+    with SecureBroker(tmp_path, listeners, (tmp_path / "saved.yaml").read_bytes(), ["--admin-listen", "127.0.0.1:0"]) as broker:
+        for listener, context in (("plain", None), ("tls", trusting(tls.ca))):
+            for user, password in (("ann", "secret"), ("bob", "secret"), ("eve", token_of("eve"))):
+                client = broker.client(listener, context=context).handshake(user, user=user, password=password)
+                client.publish("door/bell", qos=1)
+                client.publish("door/open", qos=1, ok=(0x87,))
+                client.disconnect()
+        request = urllib.request.Request(broker.running.admin_url() + "/api/v1/config", headers={"Authorization": f"Bearer {TOKEN}"})
+        with urllib.request.urlopen(request, timeout=DEADLINE) as answer:
+            assert answer.status == 200
+        assert "config.warning" not in broker.running.log()
+
+
+@pytest.mark.parametrize("form", FORMS)
+def test_skeinmqctl_reads_them(tmp_path, form):
+    conf, users, password = tmp_path / "mosquitto.conf", tmp_path / "users", tmp_path / "password"
+    conf.write_text("listener 1884 127.0.0.1\nallow_anonymous true\n")
+    clean = ctl("import", str(conf))
+    conf.write_bytes(FORMS[form](conf.read_text()))
+    assert ctl("import", str(conf)) == clean
+    users.write_bytes(FORMS[form](f"ann:{HASH}\n bob :{HASH}\neve:{HASH}\nbob:{HASH}\n"))
+    ctl("passwd", "--delete", str(users), "ann")
+    ctl("passwd", "--delete", str(users), "bob")
+    assert re.findall(r"(\w+) ?:", users.read_text()) == ["eve"]
+    password.write_bytes(FORMS[form]("secret\n"))
+    ctl("passwd", "--scram", "--iterations", "4096", "--password-file", str(password), str(tmp_path / "scram"), "ann")
+    salt, stored = re.search(r"4096:(.+)\$(.+):", (tmp_path / "scram").read_text()).groups()
+    salted = hashlib.pbkdf2_hmac("sha256", b"secret", base64.b64decode(salt), 4096)
+    assert hashlib.sha256(hmac.digest(salted, b"Client Key", hashlib.sha256)).digest() == base64.b64decode(stored)
+
+
+def test_check_config_names_the_lines(tmp_path):
+    (tmp_path / "users").write_text(f" ann :{HASH}\n  \nbob\neve:plain text\nann:{HASH}\n")
+    (tmp_path / "acl.yaml").write_text("rules:\n  - {allow: all, anonymous: false}\n")
+    (tmp_path / "key").write_text(KEY + " \n\n")
+    (tmp_path / "token").write_text(TOKEN + " \n")
+    (tmp_path / "b.yaml").write_text(
+        "listeners: ['tcp://127.0.0.1:1883?authentication=u,j']\nauthorization.file: acl.yaml\nadmin.token_file: token\n"
+        "authentication: [{name: u, type: password_file, file: users}, {name: j, type: jwt, secret_file: key}]\n")
+    done = subprocess.run([program(), "--check-config", "-c", "b.yaml"], cwd=tmp_path, capture_output=True, text=True, timeout=DEADLINE,
+                          check=True)
+    assert sorted(re.findall(r"skeinmqd: (\w+: \S+):", done.stderr)) == [
+        "note: acl.yaml:2", "note: key:1", "note: users:1", "warning: key:1", "warning: users:3", "warning: users:4", "warning: users:5"]
+    assert "plain text" not in done.stderr
