@@ -52,7 +52,7 @@ class AclFile {
   }
 
   absl::StatusOr<RulesPtr> Finish() {
-    NotePatternsThatYield();
+    NoteChangedPatterns();
     auto made = std::make_shared<AccessRules>(false, Grants::kOverlapping);
     for (const std::vector<Rule>& rules : stages_) {
       for (const Rule& rule : rules) {
@@ -122,7 +122,7 @@ class AclFile {
     return true;
   }
 
-  void NotePatternsThatYield() {
+  void NoteChangedPatterns() {
     std::set<std::string> granted;
     for (const Rule& rule : stages_[kOwnGrant])
       granted.insert(FirstLevelOf(rule));
@@ -131,6 +131,16 @@ class AclFile {
       if (granted.contains(level) || granted.contains("+") || (level == "+" && !granted.empty()))
         remarks_.Note(rule.source,
                       "as in mosquitto, a client's 'topic' lines go before this denial");
+      if (HasPlaceholder(rule.filters[0])) {
+        remarks_.Note(rule.source,
+                      "as in mosquitto, this denial skips a client without that name, "
+                      "and covers further levels for a name with '/'");
+      }
+    }
+    if (!stages_[kPatternGrant].empty()) {
+      remarks_.Note(
+          stages_[kPatternGrant].front().source,
+          "as in mosquitto, no pattern allows anything to a client with + or # in a name");
     }
   }
 

@@ -52,7 +52,7 @@ absl::StatusOr<std::shared_ptr<PasswordFile>> PasswordFile::Load(const PasswordF
   std::error_code error;
   const absl::StatusOr<std::string> text = std::filesystem::is_directory(options.file, error)
                                                ? ReadPasswordFolder(options.file, remarks)
-                                               : ReadText(options.file);
+                                               : ReadText(options.file, kLargestFile, remarks);
   if (!text.ok()) return text.status();
   return Parse(options, *text, pool, memory, remarks);
 }

@@ -207,15 +207,31 @@ void ResolveMergeKeys(const YAML::Node& node, YamlInspector* inspector) {
   if (node.IsMap()) MergeInto(node, inspector);
 }
 
-// The first line up to `last` that has `blank` in its indentation.
-std::optional<YAML::Mark> FindIndentation(std::string_view text, std::string_view blank, int last) {
+// The first line up to `last` that passes `test`, which gets it without the spaces in front.
+std::optional<YAML::Mark> FindLine(std::string_view text, int last,
+                                   bool (*test)(std::string_view)) {
   YAML::Mark mark;
   for (; !text.empty() && mark.line <= last; ++mark.line) {
     const std::string_view line = TakeLine(&text);
-    const std::string_view rest = line.substr(std::min(line.find_first_not_of(' '), line.size()));
-    if (rest.starts_with(blank) && !WithoutBlanks(rest).empty()) return mark;
+    if (test(line.substr(std::min(line.find_first_not_of(' '), line.size())))) return mark;
   }
   return std::nullopt;
+}
+
+// As indentation, or behind "key:" or "-".
+bool HasNoBreakSpace(std::string_view line) {
+  const size_t at = line.find("\xC2\xA0");
+  if (at == line.npos) return false;
+  const std::string_view before = line.substr(0, at);
+  return at == 0 || (before.find(' ') == before.npos && LooksLikeYaml(std::string(before) + " "));
+}
+
+bool IsIndentedByTab(std::string_view line) {
+  return line.starts_with('\t') && !WithoutBlanks(line).empty();
+}
+
+bool IsMarkdownFence(std::string_view line) {
+  return line.starts_with("```");
 }
 
 YAML::Node LoadInspected(const std::string& text, YamlInspector* inspector) {
@@ -246,14 +262,16 @@ absl::StatusOr<YamlDocument> ParseYaml(const std::string& file, const std::strin
   // With it the parser hands out a scalar whose quote is open, which the inspector then names.
   if (!text->ends_with('\n') && text->find_first_of("'\"") != text->npos) text->push_back('\n');
   YamlInspector inspector(*text);
-  if (const auto line = FindIndentation(*text, "\xC2\xA0", INT32_MAX))
-    inspector.Refuse(*line, "the line is indented with a no-break space (U+00A0); use spaces");
+  if (const auto line = FindLine(*text, INT32_MAX, HasNoBreakSpace))
+    inspector.Refuse(*line, "the line has a no-break space (U+00A0) where YAML needs a space");
   try {
     const auto root = std::make_shared<const YAML::Node>(LoadInspected(*text, &inspector));
     if (!inspector.mistake) return YamlDocument{root, std::move(inspector.multiline)};
   } catch (const YAML::Exception& error) {
-    if (const auto line = FindIndentation(*text, "\t", error.mark.line))
+    if (const auto line = FindLine(*text, error.mark.line, IsIndentedByTab))
       inspector.Refuse(*line, "the line is indented with a tab; use spaces");
+    if (const auto line = FindLine(*text, error.mark.line, IsMarkdownFence))
+      inspector.Refuse(*line, "``` is Markdown, not YAML; remove the line");
     inspector.Refuse(error.mark, error.msg);
   }
   return absl::InvalidArgumentError(

@@ -30,9 +30,11 @@ absl::StatusOr<std::string> ReadFile(const std::string& file, size_t max_bytes) 
   return text;
 }
 
-absl::StatusOr<std::string> ReadText(const std::string& file, size_t max_bytes) {
+absl::StatusOr<std::string> ReadText(const std::string& file, size_t max_bytes, Remarks* remarks) {
   absl::StatusOr<std::string> bytes = ReadFile(file, max_bytes);
   if (!bytes.ok()) return bytes;
+  if (remarks != nullptr && bytes->starts_with("\xEF\xBB\xBF"))
+    remarks->Note(file + ":1", "the byte order mark is not part of the line");
   return DecodeText(file, std::move(*bytes));
 }
 

@@ -144,7 +144,12 @@ class ConfReader {
     const std::string_view name = setting.option->name;
     if (name == "listener") return OpenListener(setting);
     if (name == "include_dir") return Include(setting, main);
-    if (name == "per_listener_settings") conf_.per_listener |= setting.is("true");
+    if (name == "per_listener_settings" && setting.is("true")) {
+      const auto guards = [](const auto& each) { return each.option->of == OptionOf::kSecurity; };
+      if (std::any_of(conf_.node.all().begin(), conf_.node.all().end(), guards))
+        Wrong(setting, "belongs before allow_anonymous, password_file, acl_file and plugins");
+      conf_.per_listener = true;
+    }
     if (name == "port" || name == "bind_address") {
       at_.behind_port = at_.listener != kDefaultListener;
       return Keep(setting, &default_listener_.settings);

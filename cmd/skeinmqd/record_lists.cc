@@ -59,6 +59,17 @@ bool IsTime(std::string_view text) {
   return absl::ParseTime(absl::RFC3339_full, {text.data(), text.size()}, &time, &error);
 }
 
+// YAML and RFC 3339 allow a blank for the T.
+constexpr Field UntilField(Field field) {
+  field.set = [](const Field& self, std::string_view text, void* record) -> Refusal {
+    std::string time(text);
+    if (time.size() > 10 && time[10] == ' ') time[10] = 'T';
+    if (ReadValue(self, time, &static_cast<Ban*>(record)->until)) return std::nullopt;
+    return Allowed(self);
+  };
+  return field;
+}
+
 bool IsTopicFilter(std::string_view text) {
   return !text.starts_with("$share/") &&
          routing::ValidateTopicFilter(text, UINT16_MAX) == routing::FilterError::kOk;
@@ -166,7 +177,8 @@ constexpr Field kBanFields[] = {
         "Where the client connects from; behind a load balancer, what its PROXY header says.",
         IsAddressRange)
         .Usually("one of three"),
-    Text<&Ban::until>("until", "a time, 2030-12-31T23:59:59Z", "When the ban is over.", IsTime)
+    UntilField(
+        Text<&Ban::until>("until", "a time, 2030-12-31T23:59:59Z", "When the ban is over.", IsTime))
         .Usually("permanent"),
     Text<&Ban::note>("note", "a text", "For people.", IsSaid),
 };

@@ -353,6 +353,7 @@ TEST(MosquittoImportTest, MistakesAreNamedWithTheirPlace) {
       {"connection a\naddress a\ntopic a\nbridge_alpn x", "connection 'a': url: ca_file"},
       {"connection a/b\naddress a\ntopic a\nconnection a-b\naddress a\ntopic a", "two connections"},
       {"acl_file /a\nplugin mosquitto_acl_file.so\nplugin_opt_acl_file /b", "merge the two"},
+      {"acl_file /a\nper_listener_settings true", "belongs before allow_anonymous"},
       {"auth_opt_x y", "belongs after a 'plugin'"},
       {"\x1b[2J x", "unknown option '\\x1b[2J'"}};
   for (const auto& [text, error] : mistakes) {
