@@ -1,11 +1,11 @@
 // What a TLS listener needs to know, ready for use.
 //
 // Purpose: certificates with their keys, client authorities, revocation list and rules of one
-// listener, loaded as a whole: TLS 1.2 with AEAD ciphers and forward secrecy only, TLS 1.3, no
-// renegotiation, no compression. Owner: shared by the listener and its connections; a reload makes
-// a new one, and connections keep theirs. Thread: immutable after Load(), any thread.
+// listener, loaded as a whole: TLS 1.3, and TLS 1.2 with ECDHE and an AEAD unless `ciphers` names
+// others; no renegotiation, no compression. Owner: shared by the listener and its connections; a
+// reload makes a new one, and connections keep theirs. Thread: immutable after Load(), any thread.
 //
-// Several certificates: the first whose names cover the client's SNI is shown, else the first one.
+// Several certificates are chosen by SNI and key type (tls_certificates.h).
 // Session tickets are stateless. Their keys change in time (tls_tickets.h) and are kept as long as
 // what decides about client certificates (authorities, revocation list, whether one is required)
 // stays the same, also over reloads: so a reload of a certificate keeps sessions resumable, and a
@@ -24,6 +24,8 @@
 struct ssl_st;
 
 namespace skein::net {
+
+class ServerCertificates;
 
 struct TlsCertificate {
   std::string cert_file;          // PEM: the certificate, then those that lead to its authority
@@ -58,6 +60,9 @@ class TlsContext {
   // replaces, or null.
   static absl::StatusOr<std::shared_ptr<const TlsContext>> Load(const TlsOptions& options,
                                                                 const TlsContext* previous);
+  // The same with the certificates of this one, whose files are not read.
+  absl::StatusOr<std::shared_ptr<const TlsContext>> ReloadClientChecks(
+      const TlsOptions& options) const;
   ~TlsContext();
   TlsContext(const TlsContext&) = delete;
 
@@ -69,10 +74,16 @@ class TlsContext {
   bool Revokes(ssl_st* connection) const;
 
   const std::vector<CertificateInfo>& certificates() const { return infos_; }
+  // What loads, but is weak or cannot work.
+  const std::vector<std::string>& warnings() const;
 
  private:
   struct Impl;
   TlsContext();
+  static absl::StatusOr<std::shared_ptr<const TlsContext>> Make(
+      const TlsOptions& options, std::shared_ptr<const ServerCertificates> certificates,
+      const TlsContext* previous);
+
   std::unique_ptr<Impl> impl_;
   std::vector<CertificateInfo> infos_;
 };

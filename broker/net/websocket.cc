@@ -7,6 +7,7 @@
 #include <string>
 #include <utility>
 
+#include "broker/net/http_head.h"
 #include "broker/net/websocket_frames.h"
 
 namespace skein::net {
@@ -99,9 +100,11 @@ IoResult WebSocketTransport::Upgrade(char* buffer, size_t size, size_t* rest) {
   for (;;) {
     const IoResult got = ReadBelow(buffer, std::min(size, kHandshakeRead));
     if (got.status != IoStatus::kOk) return Pass(got);
+    const size_t seen = head_.size();
     head_.append(buffer, got.bytes);
+    // A request that trickles in is not searched from its beginning each time.
+    if (HttpHeadSize(head_, seen) == 0 && head_.size() < kMaxRequestBytes) continue;
     const UpgradeResult result = JudgeUpgrade(head_, *options_);
-    if (result.status == UpgradeResult::Status::kNeedMore) continue;
     control_ = result.answer;
     if (result.status == UpgradeResult::Status::kRefuse) {
       FlushControl();

@@ -26,7 +26,8 @@ struct WebSocketOptions {
   std::vector<AddressRange> forwarded_from = {};
 };
 
-inline constexpr size_t kMaxRequestBytes = 8 * 1024;
+// Browsers send all cookies of the domain.
+inline constexpr size_t kMaxRequestBytes = 32 * 1024;
 
 struct UpgradeResult {
   enum class Status : unsigned char { kNeedMore, kAccept, kRefuse };

@@ -462,10 +462,8 @@ TEST_F(TlsTest, WrongFilesAreNamed) {
   options = Server();
   options.ciphers = "NONSENSE";
   EXPECT_THAT(ErrorOf(options), HasSubstr("ciphers: 'NONSENSE'"));
-  options.ciphers = "AES128-SHA";
-  EXPECT_THAT(ErrorOf(options), HasSubstr("is not an AEAD cipher"));
-  options.ciphers = "AES128-GCM-SHA256";
-  EXPECT_THAT(ErrorOf(options), HasSubstr("has no forward secrecy"));
+  options.ciphers = "NULL-SHA256:ADH-AES128-SHA:@SECLEVEL=0";
+  EXPECT_THAT(ErrorOf(options), HasSubstr("no cipher match"));
   options = Mutual(TlsOptions::ClientCertificates::kRequired);
   options.crl_file = good.cert_file;
   EXPECT_THAT(ErrorOf(options), HasSubstr("not a PEM revocation list"));

@@ -62,8 +62,9 @@ TEST(UpgradeTest, IsRefused) {
   EXPECT_THAT(Judge("GET /mqtt HTTP/1.1\r\nHost: b\r\nUpgrade: websocket\r\nConnection: upgrade\r\n"
                     "Sec-WebSocket-Version: 8\r\n\r\n"),
               HasSubstr("Sec-WebSocket-Version: 13\r\n"));
-  EXPECT_THAT(Judge(std::string(9000, 'a')), StartsWith("HTTP/1.1 431 "));
-  EXPECT_THAT(Judge(Request("X: " + std::string(8192, 'a') + "\r\n")), StartsWith("HTTP/1.1 431 "));
+  EXPECT_THAT(Judge(std::string(kMaxRequestBytes, 'a')), StartsWith("HTTP/1.1 431 "));
+  EXPECT_THAT(Judge(Request("X: " + std::string(kMaxRequestBytes, 'a') + "\r\n")),
+              StartsWith("HTTP/1.1 431 "));
 }
 
 TEST(UpgradeTest, OnlyListedPagesComeIn) {

@@ -1,0 +1,138 @@
+#include "broker/net/tls_certificates.h"
+
+#include <openssl/x509v3.h>
+
+#include <algorithm>
+#include <ctime>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+
+namespace skein::net {
+namespace {
+
+using NamesPtr = std::unique_ptr<GENERAL_NAMES, Deleter<GENERAL_NAMES, GENERAL_NAMES_free>>;
+
+NamesPtr AlternativeNames(const X509* certificate) {
+  return NamesPtr(static_cast<GENERAL_NAMES*>(
+      X509_get_ext_d2i(certificate, NID_subject_alt_name, nullptr, nullptr)));
+}
+
+// A client that accepts the names of `first` accepts those of `other`.
+bool HasNamesOf(const X509* other, const X509* first) {
+  const NamesPtr wanted = AlternativeNames(first);
+  const NamesPtr given = AlternativeNames(other);
+  if (wanted == nullptr || given == nullptr) {
+    return wanted == given &&
+           X509_NAME_cmp(X509_get_subject_name(first), X509_get_subject_name(other)) == 0;
+  }
+  for (int i = 0; i < sk_GENERAL_NAME_num(wanted.get()); ++i) {
+    bool found = false;
+    for (int j = 0; j < sk_GENERAL_NAME_num(given.get()) && !found; ++j) {
+      found = GENERAL_NAME_cmp(sk_GENERAL_NAME_value(wanted.get(), i),
+                               sk_GENERAL_NAME_value(given.get(), j)) == 0;
+    }
+    if (!found) return false;
+  }
+  return true;
+}
+
+std::string SubjectOf(const X509* certificate) {
+  const BioPtr out(BIO_new(BIO_s_mem()));
+  X509_NAME_print_ex(out.get(), X509_get_subject_name(certificate), 0, XN_FLAG_RFC2253);
+  char* text = nullptr;
+  const auto size = BIO_get_mem_data(out.get(), &text);
+  return {text, static_cast<size_t>(size)};
+}
+
+int64_t NotAfter(const X509* certificate) {
+  tm parts{};
+  if (ASN1_TIME_to_tm(X509_get0_notAfter(certificate), &parts) != 1) return 0;
+  return static_cast<int64_t>(timegm(&parts));
+}
+
+}  // namespace
+
+absl::StatusOr<ServerCertificates::Entry> ServerCertificates::Read(const TlsCertificate& files) {
+  absl::StatusOr<std::vector<X509Ptr>> bundle = ReadCertificates(files.cert_file, nullptr);
+  if (!bundle.ok()) return bundle.status();
+  absl::StatusOr<KeyPtr> key = ReadPrivateKey(files.key_file, files.key_password_file);
+  if (!key.ok()) return key.status();
+  Entry entry{files.cert_file, std::move(bundle->front()), *std::move(key), {}};
+  if (X509_check_private_key(entry.leaf.get(), entry.key.get()) != 1) {
+    LastTlsError();
+    return RefuseTlsFile(files.key_file, absl::StrCat("is not the key of ", files.cert_file));
+  }
+  bundle->erase(bundle->begin());
+  entry.chain = *std::move(bundle);
+  return entry;
+}
+
+absl::StatusOr<std::shared_ptr<const ServerCertificates>> ServerCertificates::Load(
+    const std::vector<TlsCertificate>& files) {
+  if (files.empty()) return absl::InvalidArgumentError("no certificate is given");
+  auto made = std::make_shared<ServerCertificates>();
+  for (const TlsCertificate& each : files) {
+    absl::StatusOr<Entry> entry = Read(each);
+    if (!entry.ok()) return entry.status();
+    Entry& added = made->entries_.emplace_back(*std::move(entry));
+    added.is_default = HasNamesOf(added.leaf.get(), made->entries_.front().leaf.get());
+  }
+  return std::shared_ptr<const ServerCertificates>(std::move(made));
+}
+
+absl::Status ServerCertificates::Serve(SSL_CTX* ctx) const {
+  for (const Entry& entry : entries_) {
+    X509* const leaf = entry.leaf.get();
+    if (SSL_CTX_use_cert_and_key(ctx, leaf, entry.key.get(), nullptr, /*override=*/1) != 1)
+      return RefuseTlsFile(entry.file, LastTlsError());
+    // An authority that is too weak for the security level is left out; clients may have it.
+    for (const X509Ptr& authority : entry.chain) {
+      if (SSL_CTX_add1_chain_cert(ctx, authority.get()) != 1) LastTlsError();
+    }
+  }
+  void* const self = const_cast<ServerCertificates*>(this);
+  SSL_CTX_set_tlsext_servername_callback(ctx, OnServerName);
+  SSL_CTX_set_tlsext_servername_arg(ctx, self);
+  if (entries_.size() > 1) SSL_CTX_set_cert_cb(ctx, Choose, self);
+  return absl::OkStatus();
+}
+
+bool ServerCertificates::Covers(const Entry& entry, const SSL* ssl) {
+  const char* const name = SSL_get_servername(ssl, TLSEXT_NAMETYPE_host_name);
+  return name != nullptr && X509_check_host(entry.leaf.get(), name, 0, 0, nullptr) == 1;
+}
+
+bool ServerCertificates::CoversRequest(const SSL* ssl) const {
+  return std::any_of(entries_.begin(), entries_.end(),
+                     [ssl](const Entry& entry) { return Covers(entry, ssl); });
+}
+
+int ServerCertificates::OnServerName(SSL* ssl, int*, void* self) {
+  return static_cast<const ServerCertificates*>(self)->CoversRequest(ssl) ? SSL_TLSEXT_ERR_OK
+                                                                          : SSL_TLSEXT_ERR_NOACK;
+}
+
+// A connection holds one certificate of each key type, the last that it was given.
+int ServerCertificates::Choose(SSL* ssl, void* self) {
+  const auto& all = *static_cast<const ServerCertificates*>(self);
+  const bool by_name = all.CoversRequest(ssl);
+  SSL_certs_clear(ssl);
+  for (auto entry = all.entries_.rbegin(); entry != all.entries_.rend(); ++entry) {
+    if (by_name ? !Covers(*entry, ssl) : !entry->is_default) continue;
+    if (SSL_use_cert_and_key(ssl, entry->leaf.get(), entry->key.get(), nullptr, 1) != 1) return 0;
+    for (const X509Ptr& authority : entry->chain) {
+      if (SSL_add1_chain_cert(ssl, authority.get()) != 1) LastTlsError();
+    }
+  }
+  return 1;
+}
+
+std::vector<CertificateInfo> ServerCertificates::Describe() const {
+  std::vector<CertificateInfo> infos;
+  for (const Entry& entry : entries_)
+    infos.push_back({entry.file, SubjectOf(entry.leaf.get()), NotAfter(entry.leaf.get())});
+  return infos;
+}
+
+}  // namespace skein::net

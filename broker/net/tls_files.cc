@@ -1,0 +1,92 @@
+#include "broker/net/tls_files.h"
+
+#include <openssl/err.h>
+
+#include <cstring>
+
+#include "absl/strings/str_cat.h"
+#include "broker/base/read_file.h"
+
+namespace skein::net {
+namespace {
+
+BioPtr AsBio(const std::string& text) {
+  return BioPtr(BIO_new_mem_buf(text.data(), static_cast<int>(text.size())));
+}
+
+int GivePassword(char* buffer, int size, int, void* password) {
+  const auto& text = *static_cast<const std::string*>(password);
+  if (text.size() > static_cast<size_t>(size)) return -1;
+  std::memcpy(buffer, text.data(), text.size());
+  return static_cast<int>(text.size());
+}
+
+// Reading has stopped at the end of the text, not at a block that is damaged.
+bool ReachedEnd() {
+  return ERR_GET_REASON(ERR_peek_last_error()) == PEM_R_NO_START_LINE;
+}
+
+}  // namespace
+
+std::string LastTlsError() {
+  const auto code = ERR_peek_last_error();
+  const char* const reason = code == 0 ? nullptr : ERR_reason_error_string(code);
+  ERR_clear_error();
+  return reason == nullptr ? "not understood" : reason;
+}
+
+absl::Status RefuseTlsFile(const std::string& file, std::string_view what) {
+  return absl::InvalidArgumentError(absl::StrCat(file, ": ", std::string(what)));
+}
+
+absl::StatusOr<std::vector<X509Ptr>> ReadCertificates(const std::string& file,
+                                                      std::string* digest) {
+  const absl::StatusOr<std::string> text = ReadFile(file);
+  if (!text.ok()) return text.status();
+  if (digest != nullptr) digest->append(*text);
+  const BioPtr bio = AsBio(*text);
+  std::vector<X509Ptr> found;
+  while (X509* one = PEM_read_bio_X509_AUX(bio.get(), nullptr, nullptr, nullptr))
+    found.emplace_back(one);
+  const bool whole = ReachedEnd();
+  const std::string error = LastTlsError();
+  if (!whole) return RefuseTlsFile(file, absl::StrCat("not a PEM certificate: ", error));
+  if (found.empty()) return RefuseTlsFile(file, "has no PEM certificate");
+  return found;
+}
+
+absl::StatusOr<std::vector<CrlPtr>> ReadRevocationLists(const std::string& file,
+                                                        std::string* digest) {
+  const absl::StatusOr<std::string> text = ReadFile(file);
+  if (!text.ok()) return text.status();
+  if (digest != nullptr) digest->append(*text);
+  const BioPtr bio = AsBio(*text);
+  std::vector<CrlPtr> found;
+  while (X509_CRL* one = PEM_read_bio_X509_CRL(bio.get(), nullptr, nullptr, nullptr))
+    found.emplace_back(one);
+  const bool whole = ReachedEnd();
+  const std::string error = LastTlsError();
+  if (!whole) return RefuseTlsFile(file, absl::StrCat("not a PEM revocation list: ", error));
+  if (found.empty()) return RefuseTlsFile(file, "not a PEM revocation list");
+  return found;
+}
+
+absl::StatusOr<KeyPtr> ReadPrivateKey(const std::string& file, const std::string& password_file) {
+  absl::StatusOr<std::string> text = ReadFile(file);
+  if (!text.ok()) return text.status();
+  std::string password;
+  if (!password_file.empty()) {
+    absl::StatusOr<std::string> read = ReadFile(password_file);
+    if (!read.ok()) return read.status();
+    password = read->substr(0, read->find_first_of("\r\n"));
+  }
+  const BioPtr bio = AsBio(*text);
+  KeyPtr key(PEM_read_bio_PrivateKey(bio.get(), nullptr, GivePassword, &password));
+  OPENSSL_cleanse(password.data(), password.size());
+  OPENSSL_cleanse(text->data(), text->size());
+  if (key == nullptr)
+    return RefuseTlsFile(file, absl::StrCat("not a PEM private key: ", LastTlsError()));
+  return key;
+}
+
+}  // namespace skein::net
