@@ -198,10 +198,10 @@ class Pattern {
   bool RestAt(size_t at) const {
     return at + 1 == levels_.size() && levels_[at].kind == Level::Kind::kHash;
   }
-  // A wildcard that allows does not reach what the '$' sets apart; one that denies does.
+  // A wildcard or a client's name that allows does not reach what the '$' sets apart; one that
+  // denies does.
   bool HiddenTopic(std::string_view topic) const {
-    return allow_ && topic.starts_with('$') &&
-           (levels_[0].kind == Level::Kind::kPlus || levels_[0].kind == Level::Kind::kHash);
+    return allow_ && topic.starts_with('$') && !levels_[0].text.starts_with('$');
   }
 
   const Levels& levels_;
@@ -240,17 +240,26 @@ bool Names(const Compiled& compiled, const Principal& client) {
                      [&](const AddressBlock& block) { return block.Contains(bytes); });
 }
 
-// Whether any of the rule's filters passes `test`.
+// Whether any of the rule's filters passes `test`; or, of a literal rule, is the text `filter`. A
+// literal filter without wildcards is a topic name, and so passes both ways.
 template <typename Test>
-bool AnyFilter(const Compiled& compiled, const Principal& client, std::string_view text,
+bool AnyFilter(const Compiled& compiled, const Principal& client, std::string_view filter,
                Test test) {
   const Rule& rule = compiled.rule;
-  if (rule.literal)
-    return std::find(rule.filters.begin(), rule.filters.end(), text) != rule.filters.end();
-  return compiled.filters.empty() ||
+  if (!rule.literal && compiled.filters.empty()) return true;
+  return std::find(rule.filters.begin(), rule.filters.end(), filter) != rule.filters.end() ||
          std::any_of(compiled.filters.begin(), compiled.filters.end(), [&](const Levels& levels) {
            return test(Pattern(levels, client, rule.allow));
          });
+}
+
+bool IsPlainText(const Levels& levels) {
+  return std::all_of(levels.begin(), levels.end(),
+                     [](const Level& level) { return level.kind == Level::Kind::kText; });
+}
+
+bool HasWildcard(std::string_view filter) {
+  return filter.find_first_of("+#") != std::string_view::npos;
 }
 
 }  // namespace
@@ -300,7 +309,7 @@ absl::Status AccessRules::Add(const Rule& rule) {
   for (const std::string& filter : rule.filters) {
     absl::StatusOr<Levels> levels = ParseFilter(filter);
     if (!levels.ok()) return levels.status();
-    if (!rule.literal) compiled.filters.push_back(std::move(*levels));
+    if (!rule.literal || IsPlainText(*levels)) compiled.filters.push_back(std::move(*levels));
   }
   for (const std::string& address : rule.addresses) {
     absl::StatusOr<AddressBlock> block = ParseBlock(address);
@@ -325,14 +334,26 @@ absl::Status AccessRules::Add(const Rule& rule) {
     impl_->others.push_back(index);
   }
   impl_->rules.push_back(std::move(compiled));
+  Summarize(rule);
   return absl::OkStatus();
 }
 
+void AccessRules::Summarize(const Rule& rule) {
+  for (const std::string& filter : rule.filters) {
+    summary_.literal_wildcards |= rule.literal && HasWildcard(filter);
+    summary_.names_events |= IsEventTopic(filter);
+    const bool by_id = filter.find("%c") != filter.npos && filter.find("%u") == filter.npos;
+    if (rule.allow && by_id && summary_.trusts_client_id.empty())
+      summary_.trusts_client_id = rule.source;
+  }
+}
+
 std::optional<AccessRules::Verdict> AccessRules::Find(const Principal& client, Action action,
-                                                      std::string_view topic) const {
+                                                      std::string_view topic,
+                                                      std::string_view filter) const {
   std::optional<Verdict> verdict;
   impl_->Each(client, action, [&](const Compiled& compiled) {
-    if (!AnyFilter(compiled, client, topic,
+    if (!AnyFilter(compiled, client, filter.empty() ? topic : filter,
                    [&](const Pattern& pattern) { return pattern.Matches(topic); }))
       return false;
     verdict = Verdict{compiled.rule.allow, compiled.rule.source};
@@ -342,12 +363,12 @@ std::optional<AccessRules::Verdict> AccessRules::Find(const Principal& client, A
 }
 
 bool AccessRules::DefaultFor(std::string_view topic) const {
-  return default_allow_ && !IsSysTopic(topic);
+  return default_allow_ && !IsSysTopic(topic) && !IsEventTopic(topic);
 }
 
 AccessRules::Verdict AccessRules::Check(const Principal& client, Action action,
-                                        std::string_view topic) const {
-  return Find(client, action, topic).value_or(Verdict{DefaultFor(topic), {}});
+                                        std::string_view topic, std::string_view filter) const {
+  return Find(client, action, topic, filter).value_or(Verdict{DefaultFor(topic), {}});
 }
 
 AccessRules::FilterVerdict AccessRules::CheckFilter(const Principal& client, Action action,

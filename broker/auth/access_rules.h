@@ -17,6 +17,8 @@
 //     granted, and every message is asked about (ActionBit kSubscribe) with its own topic
 //   else kDeny; with kOverlapping kCheckEach, if an allowing rule overlaps it
 // `$share/group/filter` is asked with the inner filter and the right kShare besides kSubscribe.
+// A message is asked about with its topic and the filter that it comes through, so that a literal
+// rule decides it as it decided the subscription: where that was kAllow, every message is allowed.
 #pragma once
 
 #include <cstdint>
@@ -77,11 +79,13 @@ class AccessRules {
     bool allowed = false;
     std::string_view source;  // of the rule that decided; empty: the default
   };
-  // Publish, retain or will to a topic name; or (kSubscribe) to be given a message with it. One
-  // action. superuser is the caller's to look at.
-  Verdict Check(const Principal& client, Action action, std::string_view topic) const;
+  // Publish, retain or will to a topic name; or (kSubscribe, kShare) to be given a message with it,
+  // through a subscription to `filter`. One action. superuser is the caller's to look at.
+  Verdict Check(const Principal& client, Action action, std::string_view topic,
+                std::string_view filter = {}) const;
   // The same, but nullopt if no rule applies.
-  std::optional<Verdict> Find(const Principal& client, Action action, std::string_view topic) const;
+  std::optional<Verdict> Find(const Principal& client, Action action, std::string_view topic,
+                              std::string_view filter = {}) const;
 
   struct FilterVerdict {
     Access access = Access::kDeny;
@@ -96,14 +100,26 @@ class AccessRules {
 
   size_t size() const;
   bool default_allow() const { return default_allow_; }
+  // They are those of a mosquitto acl_file.
+  bool from_acl_file() const { return grants_ == Grants::kOverlapping; }
+
+  // What the rules have in them, whomever they name.
+  struct Summary {
+    bool literal_wildcards = false;  // what a message may do can depend on its subscription
+    bool names_events = false;       // a filter below $events
+    std::string trusts_client_id;    // source of the first rule that allows by %c alone
+  };
+  const Summary& summary() const { return summary_; }
 
  private:
   struct Impl;
-  // What the broker says about itself is for those whom a rule lets have it.
+  // What the broker says about itself and its clients is for those whom a rule lets have it.
   bool DefaultFor(std::string_view topic) const;
+  void Summarize(const Rule& rule);
 
   std::unique_ptr<Impl> impl_;
   std::string claim_;
+  Summary summary_;
   const bool default_allow_;
   const Grants grants_;
 };

@@ -133,6 +133,10 @@ class Authenticator {
                           uint64_t /*proof*/) {
     return false;
   }
+
+  // Nobody can log in as this user any more. An authenticator without a list of its users cannot
+  // tell, unless the user is known to come from such a list (`listed`). Any thread.
+  virtual bool IsRemoved(std::string_view /*user_name*/, bool listed) { return listed; }
 };
 
 }  // namespace skein::auth

@@ -27,6 +27,9 @@ class KeptRequest {
     request_.client_id = client_id_;
     if (request_.user_name.has_value()) request_.user_name = user_name_;
     if (request_.password.has_value()) request_.password = password_;
+    // Devices send empty fields where nothing was configured.
+    if (user_name_.empty() && password_.empty())
+      request_.user_name = request_.password = std::nullopt;
     request_.method = method_;
     request_.data = data_;
     request_.listener = listener_;
@@ -114,7 +117,8 @@ class Walk : public std::enable_shared_from_this<Walk> {
       return Decision::Deny(ReasonCode::kBadAuthenticationMethod,
                             "[MQTT-4.12.0-1] no authenticator supports the method");
     }
-    const bool nameless = !request.user_name.has_value() && !request.password.has_value();
+    const bool nameless =
+        request.user_name.has_value() ? request.user_name->empty() : !request.password.has_value();
     if (!nameless && (!list_.empty() || !request.listener_allows_anonymous)) {
       return Decision::Deny(ReasonCode::kBadUserNameOrPassword,
                             "no authenticator of the listener accepts the client");
@@ -173,6 +177,18 @@ bool Chain::StillHolds(std::string_view listener, std::string_view user_name, ui
          std::any_of(found->second.begin(), found->second.end(), [&](const auto& each) {
            return each->StillHolds(listener, user_name, proof);
          });
+}
+
+bool Chain::IsRemoved(std::string_view user_name, bool listed) {
+  const std::shared_ptr<const ChainOptions> options = Options();
+  bool asked = false;
+  for (const auto& [listener, list] : options->listeners) {
+    for (const auto& each : list) {
+      if (!each->IsRemoved(user_name, listed)) return false;
+      asked = true;
+    }
+  }
+  return asked;
 }
 
 Decision Chain::Begin(const ConnectRequest& request, const Done& done,

@@ -1,14 +1,14 @@
 // The authenticators of a node, and which listener asks which, in order.
 //
 // Purpose: the authenticator that shards know. The first answer that allows or denies is the
-// answer; whoever ignores passes on to the next. Without an answer: an anonymous client (no user
-// name, no password, no method) comes in where the listener allows that; a listener
-// that has no authenticators and allows anonymous clients lets anybody in, but believes no name;
-// everybody else is denied. Bans come first. Names that an authenticator grants (a token's, a back
-// end's) keep the rules of those in CONNECT: UTF-8 without U+0000, which names the broker's own
-// queues. Thread: Begin() on any shard; Replace() on any thread:
-// conversations that have begun end with the chain they began with. Limits: none of its own; who
-// never answers is closed by Limits::connect_timeout_ms.
+// answer; whoever ignores passes on to the next. Without an answer: an anonymous client (no method;
+// an empty user name, or neither name nor password) comes in where the listener allows that; a
+// listener that has no authenticators and allows anonymous clients lets anybody in, but believes no
+// name; everybody else is denied. Bans come first. Names that an authenticator grants (a token's, a
+// back end's) keep the rules of those in CONNECT: UTF-8 without U+0000, which names the broker's
+// own queues. Thread: Begin() on any shard; Replace() on any thread: conversations that have begun
+// end with the chain they began with. Limits: none of its own; who never answers is closed by
+// Limits::connect_timeout_ms.
 #pragma once
 
 #include <functional>
@@ -60,6 +60,8 @@ class Chain final : public Authenticator {
                  std::unique_ptr<Exchange>* exchange) override;
   // By any authenticator that the listener has now.
   bool StillHolds(std::string_view listener, std::string_view user_name, uint64_t proof) override;
+  // For all authenticators of all listeners. Without any, nothing is known about users.
+  bool IsRemoved(std::string_view user_name, bool listed) override;
 
  private:
   std::shared_ptr<const ChainOptions> Options();

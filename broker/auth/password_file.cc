@@ -51,7 +51,7 @@ absl::StatusOr<std::shared_ptr<PasswordFile>> PasswordFile::Load(const PasswordF
   std::error_code error;
   const absl::StatusOr<std::string> text = std::filesystem::is_directory(options.file, error)
                                                ? ReadPasswordFolder(options.file)
-                                               : ReadFile(options.file);
+                                               : ReadFile(options.file, kLargestUserFile);
   if (!text.ok()) return text.status();
   return Parse(options, *text, pool, memory);
 }
@@ -67,8 +67,8 @@ absl::StatusOr<std::shared_ptr<PasswordFile>> PasswordFile::Parse(
     const std::optional<PasswordHash> hash = PasswordHash::Parse(rest);
     if (!hash.has_value())
       return "the password is not hashed as $argon2id$, $7$ or $6$; use skeinmqctl passwd";
-    const User known{*hash, ProofOf(rest)};
-    if (!made->users_.try_emplace(std::string(user), known).second)
+    const std::string_view known = made->Keep(rest);
+    if (!made->users_.try_emplace(made->Keep(user), known).second)
       return "this user is given twice";
     // What most users have, so that somebody unknown does not stand out.
     const auto kind = static_cast<size_t>(hash->kind());
@@ -81,6 +81,11 @@ absl::StatusOr<std::shared_ptr<PasswordFile>> PasswordFile::Parse(
   const absl::Status read = ForEachUser(options.file, text, "not of the form user:hash", take);
   if (!read.ok()) return read;
   return made;
+}
+
+std::string_view PasswordFile::Keep(std::string_view text) {
+  char* const copy = static_cast<char*>(texts_.allocate(text.size(), 1));
+  return {copy, text.copy(copy, text.size())};
 }
 
 std::optional<bool> PasswordFile::Remembered(const std::string& key) {
@@ -108,13 +113,17 @@ Decision PasswordFile::Verdict(bool good, std::string_view user, uint64_t proof)
 }
 
 bool PasswordFile::StillHolds(std::string_view, std::string_view user_name, uint64_t proof) {
-  const auto found = users_.find(std::string(user_name));
-  return found != users_.end() && found->second.proof == proof;
+  const auto found = users_.find(user_name);
+  return found != users_.end() && ProofOf(found->second) == proof;
+}
+
+bool PasswordFile::IsRemoved(std::string_view user_name, bool) {
+  return !users_.contains(user_name);
 }
 
 Decision PasswordFile::Begin(const ConnectRequest& request, const Done& done,
                              std::unique_ptr<Exchange>*) {
-  if (!request.method.empty() || !request.user_name.has_value()) return Decision::Ignore();
+  if (!request.method.empty() || request.user_name.value_or("").empty()) return Decision::Ignore();
   const std::string name(*request.user_name);
   const std::string_view given = request.password.value_or("");
   const auto found = users_.find(name);
@@ -123,20 +132,22 @@ Decision PasswordFile::Begin(const ConnectRequest& request, const Done& done,
   const bool may = known && request.password.has_value();
   const Decision otherwise =
       options_.unknown_user_denied || known ? Verdict(false, name, 0) : Decision::Ignore();
-  if (!known && !decoy_.has_value()) return otherwise;
-  const User& user = known ? found->second : *decoy_;
-  const Decision allowed = Verdict(true, name, user.proof);
-  if (user.hash.quick()) return user.hash.Verify(given) && may ? allowed : otherwise;
+  const std::string_view stored = known ? found->second : decoy_;
+  std::optional<PasswordHash> hash = PasswordHash::Parse(stored);
+  if (!hash.has_value()) return otherwise;  // the file has no users
+  const uint64_t proof = ProofOf(stored);
+  const Decision allowed = Verdict(true, name, proof);
+  if (hash->quick()) return hash->Verify(given) && may ? allowed : otherwise;
   const std::string key = memory_->good.KeyOf(
-      {name, given, std::to_string(user.proof), request.password.has_value() ? "given" : ""});
+      {name, given, std::to_string(proof), request.password.has_value() ? "given" : ""});
   if (const std::optional<bool> good = Remembered(key)) return *good ? allowed : otherwise;
   WorkerPool::Job job;
-  job.run = [self = self_.lock(), &user, may, key, allowed, otherwise, done,
+  job.run = [self = self_.lock(), hash = *std::move(hash), may, key, allowed, otherwise, done,
              password = std::string(given)]() mutable {
     // It may have come several times at once.
     std::optional<bool> good = self->Remembered(key);
     if (!good.has_value()) {
-      good = user.hash.Verify(password) && may;
+      good = hash.Verify(password) && may;
       self->Remember(key, *good);
     }
     OPENSSL_cleanse(password.data(), password.size());

@@ -1,15 +1,16 @@
 // Users and their hashed passwords, from a file.
 //
 // Purpose: an authenticator over lines `user:hash` (password_hash.h), the format of mosquitto's
-// password_file. Owner: the chain; a reload makes a new one. Thread: any. Limits: 16 MiB and
-// kMaxUsersOfFile a file; the last logins, good and bad, are remembered for `remember_seconds`
-// (keyed, never the password itself), so that neither a fleet that comes back nor a device with an
-// old password keeps the workers busy. Who has been let in before goes first. Errors: a malformed
-// line, an unknown format or a user given twice refuses the file, with its line; a file without
-// users lets nobody in.
+// password_file. Owner: the chain; a reload makes a new one. Thread: any. Limits:
+// kLargestUserFile and kMaxUsersOfFile a file; the last logins, good and bad, are remembered for
+// `remember_seconds` (keyed, never the password itself), so that neither a fleet that comes back
+// nor a device with an old password keeps the workers busy. Who has been let in before goes first.
+// Errors: a malformed line, an unknown format or a user given twice refuses the file, with its
+// line; a file without users lets nobody in.
 #pragma once
 
 #include <memory>
+#include <memory_resource>
 #include <string>
 #include <string_view>
 
@@ -48,17 +49,15 @@ class PasswordFile final : public Authenticator {
   Decision Begin(const ConnectRequest& request, const Done& done,
                  std::unique_ptr<Exchange>* exchange) override;
   bool StillHolds(std::string_view listener, std::string_view user_name, uint64_t proof) override;
+  bool IsRemoved(std::string_view user_name, bool listed) override;
 
   size_t size() const { return users_.size(); }
 
  private:
-  struct User {
-    PasswordHash hash;
-    uint64_t proof = 0;
-  };
-
   PasswordFile(const PasswordFileOptions& options, WorkerPool* pool, PasswordMemory* memory)
       : options_(options), pool_(pool), memory_(memory) {}
+  // A copy in texts_.
+  std::string_view Keep(std::string_view text);
   // Whether the login of that key was good, if that is known.
   std::optional<bool> Remembered(const std::string& key);
   void Remember(const std::string& key, bool good);
@@ -68,9 +67,12 @@ class PasswordFile final : public Authenticator {
   WorkerPool* const pool_;
   PasswordMemory* const memory_;
   std::weak_ptr<PasswordFile> self_;
-  absl::flat_hash_map<std::string, User> users_;
+  // Names and the text of their hashes. They lie in one arena and are parsed at a login, which
+  // halves what a million users take.
+  std::pmr::monotonic_buffer_resource texts_;
+  absl::flat_hash_map<std::string_view, std::string_view> users_;
   // For users that are not there, so that asking takes as long.
-  std::optional<User> decoy_;
+  std::string_view decoy_;
 };
 
 }  // namespace skein::auth

@@ -67,7 +67,7 @@ std::string ScramFile::NewSecret() {
 }
 
 absl::StatusOr<std::shared_ptr<ScramFile>> ScramFile::Load(const ScramFileOptions& options) {
-  const absl::StatusOr<std::string> text = ReadFile(options.file);
+  const absl::StatusOr<std::string> text = ReadFile(options.file, kLargestUserFile);
   if (!text.ok()) return text.status();
   return Parse(options, *text);
 }
@@ -124,6 +124,10 @@ ScramCredential ScramFile::DecoyOf(std::string_view user) const {
 bool ScramFile::StillHolds(std::string_view, std::string_view user_name, uint64_t proof) {
   const auto found = users_.find(std::string(user_name));
   return found != users_.end() && found->second.proof == proof;
+}
+
+bool ScramFile::IsRemoved(std::string_view user_name, bool) {
+  return !users_.contains(std::string(user_name));
 }
 
 Decision ScramFile::Begin(const ConnectRequest& request, const Done&,

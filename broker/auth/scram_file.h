@@ -6,10 +6,10 @@
 // (scram_credential.h); comments and empty lines are skipped. Owner: the chain; a reload makes a
 // new one, and conversations that have begun end with the old one's credentials. Thread: any;
 // immutable. It needs no worker: the slow part of SCRAM is the client's.
-// Limits: 16 MiB and kMaxUsersOfFile a file. Errors: a malformed line or a user given twice refuses
-// the file, with its line; a file without users lets nobody in. Who is not in the file is led
-// through the same conversation, with a salt that stays the same, and denied at its end: such a
-// client is not passed on to the next authenticator.
+// Limits: kLargestUserFile and kMaxUsersOfFile a file. Errors: a malformed line or a user given
+// twice refuses the file, with its line; a file without users lets nobody in. Who is not in the
+// file is led through the same conversation, with a salt that stays the same, and denied at its
+// end: such a client is not passed on to the next authenticator.
 #pragma once
 
 #include <cstddef>
@@ -46,6 +46,7 @@ class ScramFile final : public Authenticator {
   Decision Begin(const ConnectRequest& request, const Done& done,
                  std::unique_ptr<Exchange>* exchange) override;
   bool StillHolds(std::string_view listener, std::string_view user_name, uint64_t proof) override;
+  bool IsRemoved(std::string_view user_name, bool listed) override;
 
   size_t size() const { return users_.size(); }
 

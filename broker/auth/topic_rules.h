@@ -25,6 +25,11 @@ inline bool IsSysTopic(std::string_view text) {
   return IsBelow(text, "$SYS");
 }
 
+// What the broker says about its clients.
+inline bool IsEventTopic(std::string_view text) {
+  return IsBelow(text, "$events");
+}
+
 // What connectors could not deliver. They alone publish there.
 inline bool IsDeadLetterTopic(std::string_view text) {
   return IsBelow(text, "$dead");
@@ -32,7 +37,7 @@ inline bool IsDeadLetterTopic(std::string_view text) {
 
 [[gnu::cold]] inline bool IsReserved(std::string_view topic) {
   return IsSysTopic(topic) || IsOwnTopic(topic) || IsBelow(topic, "$share") ||
-         IsBelow(topic, "$events") || IsDeadLetterTopic(topic);
+         IsEventTopic(topic) || IsDeadLetterTopic(topic);
 }
 
 // PUBLISH, retained or not, and wills.

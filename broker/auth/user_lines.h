@@ -13,6 +13,8 @@
 namespace skein::auth {
 
 inline constexpr size_t kMaxUsersOfFile = 1'000'000;
+// Room for so many, with long names.
+inline constexpr size_t kLargestUserFile = size_t{512} << 20;
 
 // What is wrong with a user's line; null: it was taken.
 using TakeUser = absl::FunctionRef<const char*(std::string_view name, std::string_view rest)>;

@@ -39,7 +39,7 @@ struct Limits {
   // Bytes that a node keeps of all clients that have not logged in yet. Beyond: close.
   uint64_t max_handshake_bytes = 64u << 20;
   // Time from accept to a complete CONNECT; milliseconds. Later: close.
-  TimeMs connect_timeout_ms = 10'000;
+  TimeMs connect_timeout_ms = 60'000;
   // Time from the first byte of a later packet to its last; milliseconds. Later: DISCONNECT 0x8D.
   TimeMs packet_timeout_ms = 300'000;
   // Network connections a node; more are closed at accept.

@@ -74,7 +74,7 @@ void Deliverer::Remember(Publication* publication) {
 void Deliverer::Offer(Publication* publication, Session& session, Qos granted, bool retain,
                       std::span<const uint32_t> ids) {
   const mqtt::MessagePtr& message = publication->message;
-  if (!access_.MayReceive(session, message->topic()))
+  if (!access_.MayReceive(session, message->topic(), publication->share))
     return Drop(DropReason::kNotAuthorized, session, *message);
   if ((publication->scope != nullptr || publication->dedup.id != 0) &&
       !Admits(publication, session))
@@ -89,7 +89,7 @@ void Deliverer::Offer(Publication* publication, Session& session, Qos granted, b
   if (judgement.verdict == Verdict::kDrop) return Refuse(publication, session, judgement);
   if (qos == Qos::kAtMostOnce) {
     if (judgement.verdict != Verdict::kSend) [[unlikely]]
-      return Postpone(message, session, retain, ids, judgement);
+      return Postpone(*publication, session, retain, ids, judgement);
     const Sender::Publish publish{message, qos, retain, false, 0, ids};
     if (sender_.SendPublish(*connection, publish, publication->images) ==
         Sender::SendResult::kTooLarge)
@@ -106,15 +106,18 @@ void Deliverer::Offer(Publication* publication, Session& session, Qos granted, b
   Queue(session, std::move(delivery), publication->gate);
 }
 
-[[gnu::noinline]] void Deliverer::Postpone(const mqtt::MessagePtr& message, Session& session,
+[[gnu::noinline]] void Deliverer::Postpone(const Publication& publication, Session& session,
                                            bool retain, std::span<const uint32_t> ids,
                                            const Judgement& judgement) {
-  if (judgement.verdict == Verdict::kBuffer) {
-    if (state_.tracer.on()) TraceQueued(session, *message);
+  const bool buffered = judgement.verdict == Verdict::kBuffer;
+  Delivery delivery = MakeDelivery(publication.message,
+                                   buffered ? Qos::kAtMostOnce : Qos::kAtLeastOnce, retain, ids);
+  if (publication.share != nullptr) delivery.share = *publication.share;
+  if (buffered) {
+    if (state_.tracer.on()) TraceQueued(session, *publication.message);
     NoteWhyQueued(session, &state_.connections[session.connection]);
-    return session.outbound().Buffer(MakeDelivery(message, Qos::kAtMostOnce, retain, ids));
+    return session.outbound().Buffer(std::move(delivery));
   }
-  Delivery delivery = MakeDelivery(message, Qos::kAtLeastOnce, retain, ids);
   if (judgement.room != Room::kFree && !MakeRoom(session, delivery, judgement.room)) return;
   Queue(session, std::move(delivery), nullptr);
   Pump(session);
@@ -274,6 +277,10 @@ void Deliverer::SendWaiting(const WaitingSend& waiting) {
   if (connection.generation != waiting.generation || !connection.open()) return;
   --connection.waiting_sends;
   const Outbound::InFlight* sent = session->outbound().Find(waiting.packet_id);
+  if (waiting.release && sent != nullptr) {
+    return sender_.SendAck(connection, mqtt::PacketType::kPubrel, sent->id,
+                           mqtt::ReasonCode::kSuccess);
+  }
   if (sent == nullptr || sent->state != Outbound::State::kPublished) return;
   const Delivery& d = sent->delivery;
   sender_.SendPublish(connection, {d.message, d.qos, d.retain, false, sent->id, d.ids.view()},
@@ -295,10 +302,22 @@ void Deliverer::Resume(Session& session) {
     Session& session, const Connection& connection, const Delivery& delivery) {
   const mqtt::Message& message = *delivery.message;
   if (message.expired(state_.now)) return DropReason::kExpired;
-  if (!access_.MayReceive(session, message.topic())) return DropReason::kNotAuthorized;
+  if (!access_.MayReceive(session, message.topic(), &delivery.share))
+    return DropReason::kNotAuthorized;
   if (TooLarge(connection, message, delivery.qos, delivery.ids.view()))
     return DropReason::kPacketTooLarge;
   return std::nullopt;
+}
+
+[[gnu::noinline]] void Deliverer::Abandon(DropReason reason, const Session& session,
+                                          const Delivery& delivery) {
+  if (reason != DropReason::kNotAuthorized) return Drop(reason, session, *delivery.message);
+  access_.NoteWithheld(session, delivery);
+  if (state_.tracer.on())
+    TraceDrop(state_, reason, session, *delivery.message, delivery.share.text());
+  const bool acknowledged = std::min(delivery.qos, delivery.message->qos()) != Qos::kAtMostOnce;
+  if (!delivery.share || !acknowledged || !return_to_group_(session, delivery))
+    state_.stats.Drop(reason);
 }
 
 void Deliverer::Pump(Session& session) {
@@ -325,7 +344,7 @@ void Deliverer::Pump(Session& session) {
     if (message.retain() && AwaitsQos2(*outbound, message, outbound->front().qos)) break;
     Delivery delivery = outbound->TakeFront();
     if (const std::optional<DropReason> reason = WhyNotSent(session, *connection, delivery)) {
-      Drop(*reason, session, message);
+      Abandon(*reason, session, delivery);
       state_.RecordFinished(session, {delivery.sequence, delivery.lsn, delivery.cost});
       continue;
     }
@@ -345,7 +364,7 @@ void Deliverer::Pump(Session& session) {
   for (size_t i = 0; buffer != nullptr && i < buffer->size(); ++i) {
     const Delivery& d = (*buffer)[i];
     if (const std::optional<DropReason> reason = WhyNotSent(session, connection, d)) {
-      Drop(*reason, session, *d.message);
+      Abandon(*reason, session, d);
     } else {
       sender_.SendPublish(connection, {d.message, d.qos, d.retain, false, 0, d.ids.view()},
                           nullptr);
@@ -362,6 +381,8 @@ void Deliverer::Resend(Session& session, Connection& connection, Outbound::InFli
   // The id is in use until the client acknowledges it, so what has expired meanwhile is sent all
   // the same.
   Delivery& d = sent->delivery;
+  if (!access_.MayReceive(session, d.message->topic(), &d.share))
+    return Withhold(session, connection, sent);
   const bool dup = !LeavesWithQos0(connection, *d.message);  // [MQTT-3.3.1-2]
   const auto result = sender_.SendPublish(
       connection,
@@ -372,6 +393,24 @@ void Deliverer::Resend(Session& session, Connection& connection, Outbound::InFli
   }
   Drop(DropReason::kPacketTooLarge, session, *d.message);
   state_.RecordFinished(session, session.outbound().Discard(sent));
+}
+
+void Deliverer::Withhold(Session& session, Connection& connection, Outbound::InFlight* sent) {
+  if (sent->delivery.qos != Qos::kExactlyOnce) {
+    Abandon(DropReason::kNotAuthorized, session, sent->delivery);
+    return state_.RecordFinished(session, session.outbound().Discard(sent));
+  }
+  // The client may have the message: no other member gets it [MQTT-4.8.2-5], and PUBREL frees its
+  // packet id there.
+  access_.NoteWithheld(session, sent->delivery);
+  Drop(DropReason::kNotAuthorized, session, *sent->delivery.message);
+  session::Finished unfinished;
+  session.outbound().OnPubrec(sent->id, /*error=*/false, &unfinished);
+  const session::Lsn lsn =
+      state_.Record(session, session::Released{sent->delivery.sequence}, nullptr);
+  ++connection.waiting_sends;
+  waiting_sends_.push_back({lsn, SessionRef{session.slot(), session.token()}, connection.slot,
+                            connection.generation, sent->id, /*release=*/true});
 }
 
 }  // namespace skein::shard

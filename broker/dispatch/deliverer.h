@@ -7,6 +7,7 @@
 #pragma once
 
 #include <deque>
+#include <functional>
 #include <optional>
 #include <span>
 #include <utility>
@@ -26,15 +27,21 @@ namespace skein::shard {
 
 class Deliverer {
  public:
+  // Takes a message that the session may not have any more, for the other members of its shared
+  // group. It gives nothing to anybody during the call. False: there are none.
+  using ReturnToGroup = std::function<bool(const session::Session&, const session::Delivery&)>;
+
   Deliverer(ShardState* state, Access* access, Sender* sender, StoredQueues* stored,
-            DedupWindow* window, QueueTrimmer* trimmer, DropReport* report)
+            DedupWindow* window, QueueTrimmer* trimmer, DropReport* report,
+            ReturnToGroup return_to_group)
       : state_(*state),
         access_(*access),
         sender_(*sender),
         stored_(*stored),
         window_(*window),
         trimmer_(*trimmer),
-        report_(*report) {}
+        report_(*report),
+        return_to_group_(std::move(return_to_group)) {}
 
   // Gives a message to a session, as a subscription with that QoS would; retain and ids go with it.
   void Offer(Publication* publication, session::Session& session, Qos granted, bool retain,
@@ -78,6 +85,7 @@ class Deliverer {
     ConnectionSlot slot;
     uint32_t generation;
     PacketId packet_id;
+    bool release = false;  // PUBREL instead of the message
   };
 
   // The publication is for this session, which does not have it yet; if so that is noted.
@@ -86,13 +94,19 @@ class Deliverer {
   Judgement JudgeAgain(session::Session& session, const mqtt::Message& message, Qos granted,
                        std::span<const uint32_t> ids, bool disk_full, const Judgement& first);
   // QoS 0 that is buffered, or queued behind a retained message.
-  void Postpone(const mqtt::MessagePtr& message, session::Session& session, bool retain,
+  void Postpone(const Publication& publication, session::Session& session, bool retain,
                 std::span<const uint32_t> ids, const Judgement& judgement);
   // Returns the bytes that it has added to the output.
   size_t PumpQos0(session::Session& session, Connection& connection);
   // Why a message that has waited is not sent any more.
   std::optional<DropReason> WhyNotSent(session::Session& session, const Connection& connection,
                                        const session::Delivery& delivery);
+  // Drops it; but what the access rules deny to a member goes back to its group.
+  void Abandon(DropReason reason, const session::Session& session,
+               const session::Delivery& delivery);
+  // Ends the handshake of a message that was in flight, and that the access rules deny now.
+  void Withhold(session::Session& session, Connection& connection,
+                session::Outbound::InFlight* sent);
   // A bound costs the session a message; or, where it refuses or the disk is full, the publisher
   // its acknowledgement.
   void Refuse(Publication* publication, session::Session& session, const Judgement& judgement);
@@ -114,6 +128,7 @@ class Deliverer {
   DedupWindow& window_;
   QueueTrimmer& trimmer_;
   DropReport& report_;
+  const ReturnToGroup return_to_group_;
   std::deque<WaitingSend> waiting_sends_;  // by lsn
   std::vector<SessionRef> resumed_;
 };

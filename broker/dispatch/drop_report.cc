@@ -62,7 +62,8 @@ bool DropReport::MayWarn(Session& session) {
   session::QueueNotes& notes = session.notes();
   if (state_.now < notes.next_warning) return false;
   notes.next_warning = state_.now + kWarnEveryMs;
-  return lines_.Admits(state_.now);
+  return state_.client_log.Admits(ClientLog::Kind::kQueue,
+                                  {{}, session.user_name(), session.client_id()}, state_.now);
 }
 
 }  // namespace skein::shard

@@ -7,7 +7,6 @@
 
 #include <string_view>
 
-#include "broker/shard/client_log.h"
 #include "broker/shard/state.h"
 
 namespace skein::shard {
@@ -16,7 +15,7 @@ class DropReport {
  public:
   static constexpr TimeMs kWarnEveryMs = 10'000;
 
-  explicit DropReport(ShardState* state) : state_(*state), lines_(state->ports.log) {}
+  explicit DropReport(ShardState* state) : state_(*state) {}
 
   // The session has lost a message to that bound. The first also tells traces which one.
   void Dropped(session::Session& session, session::Room bound, const mqtt::Message& message);
@@ -31,7 +30,6 @@ class DropReport {
   bool MayWarn(session::Session& session);
 
   ShardState& state_;
-  ClientLog lines_;
 };
 
 }  // namespace skein::shard

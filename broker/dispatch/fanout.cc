@@ -82,7 +82,7 @@ bool Fanout::DeliverToGroup(Publication* publication, routing::SharedGroup* grou
   const bool waits = message.qos() != Qos::kAtMostOnce;
   const bool backlog = waits && holders_.HasBacklog(group->text());
   const auto look = [&](const routing::Subscriber& each) {
-    Member member = Look(each, message.topic(), waits);
+    Member member = Look(*group, each, message.topic(), waits);
     if (backlog && member.state != MemberState::kUnfit)
       member.precedence = holders_.PrecedenceOf(each.handle);
     return member;
@@ -106,10 +106,11 @@ bool Fanout::DeliverToGroup(Publication* publication, routing::SharedGroup* grou
   return true;
 }
 
-Member Fanout::Look(const routing::Subscriber& subscriber, std::string_view topic, bool waits) {
+Member Fanout::Look(const routing::SharedGroup& group, const routing::Subscriber& subscriber,
+                    std::string_view topic, bool waits) {
   Session& session = state_.sessions[subscriber.session];
   Member member{MemberState::kUnfit, session.client_hash()};
-  if (!access_.MayReceive(session, topic)) return member;
+  if (!access_.MayReceive(session, topic, &group.name)) return member;
   // It is about to be somewhere else, or not all here yet.
   if (session.recorded() && !state_.cluster.IsServedHere(session.key.partition)) return member;
   const Connection* connection = ServingConnection(state_.connections, session);

@@ -97,7 +97,8 @@ class Fanout {
   bool DeliverToSomeGroups(Publication* publication, std::vector<std::string>* groups);
   // False: no member here can have it.
   bool DeliverToGroup(Publication* publication, routing::SharedGroup* group);
-  Member Look(const routing::Subscriber& subscriber, std::string_view topic, bool waits);
+  Member Look(const routing::SharedGroup& group, const routing::Subscriber& subscriber,
+              std::string_view topic, bool waits);
   // The subscription matches and does not bring the message all the same: No Local.
   bool IsOwn(const routing::Subscriber& subscriber, const session::Session& session,
              const mqtt::Message& message);

@@ -89,7 +89,7 @@ Member OfferTaker::Look(const GroupOffer& offer, const Candidates& candidates,
   const bool fit = session.connected() ? !TooLarge(state_.connections[session.connection], message,
                                                    qos, IdentifiersOf(subscriber))
                                        : qos != Qos::kAtMostOnce;
-  if (!fit || !access_.MayReceive(session, message.topic())) return member;
+  if (!fit || !access_.MayReceive(session, message.topic(), &candidates.group.name)) return member;
   member.state = session.connected() ? MemberState::kReady : MemberState::kAway;
   if (!candidates.ordered) {
     if (candidates.behind.contains(subscriber.session) || !HasRoomFor(subscriber, message))

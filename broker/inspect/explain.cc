@@ -14,14 +14,6 @@ namespace {
 using session::Outbound;
 using session::Session;
 
-// As Access::MayReceive().
-bool MayReceive(const ShardState& state, const Session& session,
-                const auth::AccessRules::Verdict& verdict) {
-  if (session.access_epoch == state.access_epoch && !session.check_each) return true;
-  if (session.rules_unknown && !session.connected()) return true;
-  return verdict.allowed;
-}
-
 }  // namespace
 
 bool Explain::Step(const ShardState& state) {
@@ -120,7 +112,8 @@ void Explain::Judge(const ShardState& state, const routing::Subscriber& subscrib
                     ExplainRow* row) {
   const Session& session = state.sessions[subscriber.session];
   const Connection* const connection = ServingConnection(state.connections, session);
-  const auto verdict = RuleFor(state, PrincipalOf(state, session), auth::kSubscribe, query_.topic);
+  const std::string group = row->share.empty() ? "" : "$share/" + row->share + "/" + row->filter;
+  const auto verdict = RuleForDelivery(state, session, query_.topic, group);
   if (state.rules != nullptr || !verdict.source.empty()) row->rule = RuleText(verdict);
   Merged merged{subscriber.qos(), 1};
   if (const auto found = merged_.find(subscriber.session);
@@ -131,7 +124,7 @@ void Explain::Judge(const ShardState& state, const routing::Subscriber& subscrib
     row->why = why;
   };
   if (row->share.empty() && IsOwn(state, subscriber)) return say(Would::kDrop, kNoLocalText);
-  if (!MayReceive(state, session, verdict))
+  if (!MayDeliver(state, session, query_.topic, group))
     return say(Would::kDrop, DropText(DropReason::kNotAuthorized));
   if (session.recorded() && !state.cluster.IsServedHere(session.key.partition))
     return say(Would::kQueue, "its partition is moving: the message waits until it has arrived");

@@ -181,12 +181,17 @@ void ClientIo::LogTransportFailure(const Connection& connection) {
   if (transport == nullptr || transport->failure().empty()) return;
   state_.stats.transport_failures.Add();
   const std::string& listener = state_.options.listeners[connection.listener].name;
-  const std::string peer = PeerOf(connection).name;
+  const Peer peer = PeerOf(connection);
   if (connection.session == kNoSession) {
-    state_.events.Add(state_.now, EventKind::kRefused, {}, listener, peer, transport->failure());
+    state_.events.Add(state_.now, EventKind::kRefused, {}, listener, peer.name,
+                      transport->failure());
   }
-  state_.ports.log->Log(LogLevel::kInfo, "client.refused",
-                        {{"peer", peer}, {"listener", listener}, {"rule", transport->failure()}});
+  if (!state_.ports.log->Enabled(LogLevel::kInfo) ||
+      !state_.client_log.Admits(ClientLog::Kind::kStranger, {peer.address, {}, {}}, state_.now))
+    return;
+  state_.ports.log->Log(
+      LogLevel::kInfo, "client.refused",
+      {{"peer", peer.name}, {"listener", listener}, {"rule", transport->failure()}});
 }
 
 // --- what they get -------------------------------------------------------------------------------

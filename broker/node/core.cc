@@ -17,7 +17,10 @@ Core::Core(const ShardOptions& options, const Ports& ports, TimeMs now)
       window_(&state_),
       report_(&state_),
       trimmer_(&state_, &stored_, &report_),
-      deliverer_(&state_, &access_, &sender_, &stored_, &window_, &trimmer_, &report_),
+      deliverer_(&state_, &access_, &sender_, &stored_, &window_, &trimmer_, &report_,
+                 [this](const auto& session, const auto& delivery) {
+                   return ended_.Return(session, delivery);
+                 }),
       hold_(&state_),
       tracker_(&state_, &hold_),
       picker_(options.shares, &state_.cluster, ports.random,

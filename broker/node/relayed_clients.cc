@@ -43,7 +43,8 @@ void RelayedClients::OnOpen(ShardAddress from, RelayOpen* open) {
   if (relayed_.contains({from, id})) return peers_.Refuse(from, "a client came twice");
   const uint16_t listener = ListenerFor(*open);
   if (!acceptor_.AdmitRelayed(listener)) {
-    if (state_.ports.log->Enabled(LogLevel::kWarn) && state_.client_log.Admits(state_.now)) {
+    if (state_.ports.log->Enabled(LogLevel::kWarn) &&
+        state_.client_log.Admits(ClientLog::Kind::kStranger, {}, state_.now)) {
       state_.ports.log->Log(LogLevel::kWarn, "relay.refused",
                             {{"listener", state_.options.listeners[listener].name},
                              {"why", "the listener's max_handshakes"}});

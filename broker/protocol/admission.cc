@@ -63,8 +63,8 @@ void Admission::Claim(Arrival* arrival) {
   const auth::Grant& grant = arrival->login.grant;
   claims_.Open(arrival->connection,
                {arrival->partition, 0, grant.client_id, grant.user_name, state_.now,
-                WillOf(arrival->connect, state_.now), grant.any_session, false,
-                OriginOf(state_, arrival->connection)});
+                lifecycle_.AllowedWill(arrival->connection, arrival->connect, grant),
+                grant.any_session, false, OriginOf(state_, arrival->connection)});
   Wait(arrival, state_.now + kClaimPatienceMs);
 }
 
@@ -151,6 +151,8 @@ void Admission::Wait(Arrival* arrival, TimeMs until) {
       arrival->bytes.substr(0, mqtt::NextFrame(arrival->bytes, UINT32_MAX).frame.size);
   connection.auth->login = std::make_unique<auth::Decision>(std::move(arrival->login));
   connection.auth->pending = true;
+  if (connection.timer.deadline() > state_.now + kPartitionPatienceMs)
+    state_.wheel.Schedule(&connection.timer, state_.now + kPartitionPatienceMs);
   waiting_.push_back(
       {{connection.slot, connection.generation}, arrival->partition, until, connection.claim});
   next_at_ = std::min(next_at_, IsOver(waiting_.back(), connection) ? state_.now : until);

@@ -4,7 +4,7 @@
 // the owner; any other goes to the owner, with its login. A CONNECT waits here for that owner's
 // answer, for older connections to end, or for a partition that moves. Thread: confined to the
 // shard. Limits: kClaimPatienceMs for another node's word, then the client is served without it;
-// Limits::connect_timeout_ms for a partition. Source of the rules: docs/adr/0017.
+// kPartitionPatienceMs for a partition, then it is closed. Source of the rules: docs/adr/0017.
 #pragma once
 
 #include <memory>
@@ -30,6 +30,10 @@ struct KeptConnect {
 
 class Admission {
  public:
+  // Limits::connect_timeout_ms is made for slow networks; a client that waits so long for its
+  // partition does better to try another node.
+  static constexpr TimeMs kPartitionPatienceMs = 10'000;
+
   Admission(ShardState* state, Lifecycle* lifecycle, Backlogs* backlogs, Claims* claims,
             ClientRegistry* registry)
       : state_(*state),

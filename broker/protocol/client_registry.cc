@@ -110,7 +110,8 @@ ClaimAnswer ClientRegistry::Judge(const ClientClaim& claim) {
     user_name = entry.user_name;
     verdict.newest = entry.connected_at;
   } else if (const session::Session* const session = lifecycle_.FindOwned(claim.client_id)) {
-    if (session->expires_at > state_.now) user_name = session->user_name();
+    if (session->expires_at > state_.now && !lifecycle_.IsOfRemovedUser(*session))
+      user_name = session->user_name();
     verdict.newest = session->connected_at;
   }
   if (!MayTakeOver(claim.user_name, claim.any_session, user_name)) {

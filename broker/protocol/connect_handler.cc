@@ -39,7 +39,8 @@ bool Denied(const Decision& decision) {
 // A banned client is told what it would be told if nobody knew its credentials.
 ReasonCode ToldTo(const mqtt::Connect& connect, ReasonCode reason) {
   if (reason != ReasonCode::kBanned) return reason;
-  const bool nameless = !connect.user_name.has_value() && !connect.password.has_value();
+  const bool nameless = connect.user_name.has_value() ? connect.user_name->empty()
+                                                      : connect.password.value_or("").empty();
   return nameless ? ReasonCode::kNotAuthorized : ReasonCode::kBadUserNameOrPassword;
 }
 
@@ -158,7 +159,12 @@ void ConnectHandler::SendAuth(Connection& connection, ReasonCode reason, std::st
   }
   std::string bytes;
   mqtt::EncodeAuth(packet, &bytes);
-  sender_.SendBytes(connection, bytes);
+  if (bytes.size() <= connection.maximum_packet_size) return sender_.SendBytes(connection, bytes);
+  constexpr const char* kRule =
+      "[MQTT-3.1.2-24] AUTH does not fit the client's Maximum Packet Size";
+  if (connection.session != kNoSession)
+    return lifecycle_.Close(connection, ReasonCode::kPacketTooLarge, kRule);
+  lifecycle_.RefuseConnect(connection, ReasonCode::kPacketTooLarge, kRule);
 }
 
 void ConnectHandler::OnPacketWhileAuthenticating(Connection& connection, const mqtt::Frame& frame) {
@@ -281,6 +287,7 @@ void ConnectHandler::DecideAgain(Connection& connection, const Decision& decisio
   session.principal = lifecycle_.MakePrincipal(connection, session.client_id(), decision.grant);
   connection.expires_at = decision.grant.expires_at;
   lifecycle_.ScheduleTimer(connection);
+  connection.allowed_publish.reset();
   access_.Judge(session);
   state.reauthenticating = false;
   state.exchange.reset();

@@ -48,14 +48,19 @@ void EndedSessions::OnUnsubscribed(Session* session, std::string_view filter) {
   Keep(outbound->TakeWaiting(filter));
 }
 
-void EndedSessions::Adopt(const Session& session,
-                          const std::vector<session::StoredDelivery>& entries,
-                          std::shared_ptr<Pace> pace, std::function<void()> done) {
+session::SessionKey EndedSessions::CreateStored(const Session& session) {
   // The number names its QoS 2 messages, and a single node would use it again after a restart.
   state_.last_session_number = std::max(state_.last_session_number, FirstSessionNumber(state_.now));
   const session::SessionKey key{session.key.partition, ++state_.last_session_number};
   state_.Append(key, session::Connected{session.client_id(), 0, session.version, {}});
   state_.Append(key, session::Disconnected{state_.now, 0, kNever});
+  return key;
+}
+
+void EndedSessions::Adopt(const Session& session,
+                          const std::vector<session::StoredDelivery>& entries,
+                          std::shared_ptr<Pace> pace, std::function<void()> done) {
+  const session::SessionKey key = CreateStored(session);
   uint64_t sequence = 0;
   for (const session::StoredDelivery& entry : entries) {
     state_.Append(
@@ -64,6 +69,26 @@ void EndedSessions::Adopt(const Session& session,
   Queue& queue = Add(key, 1);
   queue.pace = std::move(pace);
   queue.done = std::move(done);
+}
+
+bool EndedSessions::Return(const Session& session, const Delivery& delivery) {
+  if (!dispatcher_.HasMembers(delivery.share.text())) return false;
+  if (returns_.session != session.token() || !queues_.contains(returns_.queue)) {
+    const bool stored = session.recorded() && holders_.BacklogsMove();
+    Add(stored ? CreateStored(session) : session::SessionKey(), 1).unwanted =
+        DropReason::kNotAuthorized;
+    returns_ = {last_id_, session.token(), 0};
+  }
+  Queue& queue = queues_.at(returns_.queue);
+  if (queue.stored()) {
+    queue.after = state_.Append(
+        queue.key,
+        session::Enqueued{
+            ++returns_.sequence, delivery.message, {}, delivery.qos, false, 0, delivery.share});
+  } else {
+    Append(delivery, &queue);
+  }
+  return true;
 }
 
 bool EndedSessions::Restore(const session::SessionImage& image) {
@@ -83,16 +108,18 @@ EndedSessions::Queue& EndedSessions::Add(const session::SessionKey& key, uint64_
   return queue;
 }
 
+void EndedSessions::Append(const Delivery& delivery, Queue* queue) {
+  state_.budgets.all().Add(delivery.cost);
+  budgeted_ += delivery.cost;
+  queue->unstored.push_back({delivery.message, delivery.share, delivery.cost});
+}
+
 void EndedSessions::Keep(std::vector<Delivery> deliveries) {
   if (deliveries.empty()) return;
   Queue& queue = Add({}, 1);
   queue.pace->offer = kPageMessages;
-  for (Delivery& delivery : deliveries) {
-    state_.budgets.all().Add(delivery.cost);
-    budgeted_ += delivery.cost;
-    queue.unstored.push_back(
-        {std::move(delivery.message), std::move(delivery.share), delivery.cost});
-  }
+  for (const Delivery& delivery : deliveries)
+    Append(delivery, &queue);
   // At once: what is on its way to the member that has left must not overtake these.
   if (begun_ && agenda_.erase({state_.now, last_id_}) == 1) GoOn(last_id_, &queue);
 }
@@ -144,6 +171,7 @@ void EndedSessions::Run() {
 }
 
 void EndedSessions::GoOn(uint64_t id, Queue* queue) {
+  if (returns_.queue == id) returns_ = {};
   // What is recorded of a partition that is leaving may be lost.
   if (queue->stored() && !state_.cluster.IsServedHere(queue->key.partition))
     return Schedule(id, state_.now + kMostRestMs);
@@ -239,7 +267,7 @@ bool EndedSessions::Settle(Queue* queue) {
       state_.stats.messages_redispatched.Add();
       Release(*queue, item);
     } else if (fate == Fate::kNobody || (fate == Fate::kLater && gives_up)) {
-      Drop(*queue, item, DropReason::kSessionEnded);
+      Drop(*queue, item, queue->unwanted);
     } else {
       left.push_back(std::move(item));
     }

@@ -70,6 +70,8 @@ class EndedSessions {
   // own. done: that queue has ended, or left with its partition.
   void Adopt(const session::Session& session, const std::vector<session::StoredDelivery>& entries,
              std::shared_ptr<Pace> pace, std::function<void()> done);
+  // See Deliverer::ReturnToGroup. The message leaves the session's queue in the same commit.
+  bool Return(const session::Session& session, const session::Delivery& delivery);
 
   // What the store holds may be such a queue. True: it is, and no session.
   bool Restore(const session::SessionImage& image);
@@ -115,11 +117,16 @@ class EndedSessions {
     TimeMs stalled_since = kNever;
     TimeMs doubt_since = kNever;  // see GroupOffers::Terms
     std::function<void()> done;
+    DropReason unwanted = DropReason::kSessionEnded;  // of a message that no member takes
 
     bool stored() const { return key.number != 0; }
   };
 
   Queue& Add(const session::SessionKey& key, uint64_t next);
+  // An empty one in the store, in the session's partition.
+  session::SessionKey CreateStored(const session::Session& session);
+  // To a queue that is in memory only.
+  void Append(const session::Delivery& delivery, Queue* queue);
   void Keep(std::vector<session::Delivery> deliveries);
   void Schedule(uint64_t id, TimeMs at);
   void GoOn(uint64_t id, Queue* queue);
@@ -147,6 +154,13 @@ class EndedSessions {
   std::set<std::pair<TimeMs, uint64_t>> agenda_;
   std::deque<uint64_t> unread_;  // those that wait for a page's room
   size_t pages_ = 0;
+  // The queue that Return() adds to, until it has its first step: so messages keep their order.
+  struct Returns {
+    uint64_t queue = 0;
+    uint64_t session = 0;  // its token
+    uint64_t sequence = 0;
+  };
+  Returns returns_;
 };
 
 }  // namespace skein::shard

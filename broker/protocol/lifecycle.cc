@@ -46,6 +46,12 @@ EndReason EndReasonOf(ReasonCode code, std::string_view rule) {
   }
 }
 
+// The client has been judged by who it is.
+bool IsLoginRefusal(ReasonCode code) {
+  return code == ReasonCode::kNotAuthorized || code == ReasonCode::kBadUserNameOrPassword ||
+         code == ReasonCode::kBanned || code == ReasonCode::kClientIdentifierNotValid;
+}
+
 size_t VersionIndex(mqtt::ProtocolVersion version) {
   return static_cast<size_t>(version) - static_cast<size_t>(mqtt::ProtocolVersion::k31);
 }
@@ -138,13 +144,29 @@ bool Lifecycle::Allows(Connection& connection, const mqtt::Connect& connect,
                   "client ids below $connector/ are the broker's own", grant.client_id);
     return false;
   }
-  if (!connect.will.has_value() ||
-      access_.MayHaveWill(MakePrincipal(connection, grant.client_id, grant).get(),
-                          connect.will->topic, connect.will->retain, &connection))
+  if (!connect.will.has_value()) return true;
+  const auth::PrincipalPtr client = MakePrincipal(connection, grant.client_id, grant);
+  const mqtt::Will& will = *connect.will;
+  if (access_.JudgeWill(client.get(), will.topic, will.retain) != Access::WillFate::kRefused)
     return true;
+  access_.NoteRefusedWill(*client, will.topic, will.retain, connection);
   RefuseConnect(connection, ReasonCode::kNotAuthorized, "the access rules forbid the will",
                 grant.client_id);
   return false;
+}
+
+mqtt::MessagePtr Lifecycle::AllowedWill(const Connection& connection, const mqtt::Connect& connect,
+                                        const auth::Grant& grant) const {
+  if (!connect.will.has_value()) return {};
+  const auth::PrincipalPtr client = MakePrincipal(connection, grant.client_id, grant);
+  const auto fate = access_.JudgeWill(client.get(), connect.will->topic, connect.will->retain);
+  return fate == Access::WillFate::kKept ? WillOf(connect, state_.now) : mqtt::MessagePtr();
+}
+
+bool Lifecycle::IsOfRemovedUser(const Session& session) const {
+  const auth::Principal* const client = session.principal.get();
+  return client != nullptr && !client->user_name.empty() &&
+         state_.ports.authenticator->IsRemoved(client->user_name, client->proof != 0);
 }
 
 Session* Lifecycle::Create(Connection& connection, const std::string& client_id,
@@ -180,7 +202,8 @@ void Lifecycle::Attach(Connection& connection, Session* session, const mqtt::Con
   session->access_epoch = state_.access_epoch;
   session->will.reset();
   std::optional<session::WillRecord> will;
-  if (connect.will.has_value()) {
+  if (connect.will.has_value() &&
+      access_.MayPublishWill(*session, connect.will->topic, connect.will->retain)) {
     will = {WillOf(connect, state_.now), connect.will->properties.will_delay_interval,
             grant.rules != nullptr};
     session->will = std::make_unique<session::Will>(
@@ -217,14 +240,15 @@ bool Lifecycle::Establish(Connection& connection, const mqtt::Connect& connect,
     return false;
   }
   const Session* const known = state_.sessions.Find(client_id);
-  if (known != nullptr && known->expires_at > state_.now &&
-      !MayTakeOver(grant.user_name, grant.any_session, known->user_name())) {
+  const bool foreign = known != nullptr && known->expires_at > state_.now &&
+                       !MayTakeOver(grant.user_name, grant.any_session, known->user_name());
+  if (foreign && !IsOfRemovedUser(*known)) {
     RefuseConnect(connection, ReasonCode::kClientIdentifierNotValid, kAnotherUsersSession,
                   client_id);
     return false;
   }
   Gate gate;
-  Session* session = Resume(client_id, connect.clean_start, &gate);
+  Session* session = Resume(client_id, connect.clean_start || foreign, &gate);
   const bool present = session != nullptr;
   if (!present) session = Create(connection, client_id, terms);
   if (session == nullptr) return false;
@@ -345,10 +369,17 @@ void Lifecycle::LogRefusal(const Connection& connection, ReasonCode reason, cons
                        : std::string(mqtt::ReasonCodeName(reason)) + ": " + rule);
   state_.stats.refusals[static_cast<uint8_t>(reason)].Add();
   const LogLevel level = state_.draining ? LogLevel::kDebug : LogLevel::kInfo;
-  if (!state_.ports.log->Enabled(level) || !state_.client_log.Admits(state_.now)) return;
+  if (!state_.ports.log->Enabled(level)) return;
+  using Kind = ClientLog::Kind;
+  const Kind kind = in ? Kind::kClosed : IsLoginRefusal(reason) ? Kind::kLogin : Kind::kStranger;
+  const Peer peer = state_.ports.peer(connection);
+  const ClientLog::Source source{peer.address,
+                                 in ? state_.sessions[connection.session].user_name() : "",
+                                 kind == Kind::kStranger ? "" : client_id};
+  if (!state_.client_log.Admits(kind, source, state_.now)) return;
   state_.ports.log->Log(level, in ? "client.closed" : "client.refused",
                         {{"client_id", client_id},
-                         {"peer", state_.ports.peer(connection).name},
+                         {"peer", peer.name},
                          {"listener", state_.options.listeners[connection.listener].name},
                          {"reason", mqtt::ReasonCodeName(reason)},
                          {"rule", rule}});

@@ -94,7 +94,13 @@ class Lifecycle {
   }
   // The session that this shard has as the owner of the client id; null: there is none.
   session::Session* FindOwned(std::string_view client_id);
-  // Ends that, for a clean start. Returns the record that says so; 0: there is none.
+  // It does not hold its client id against other users, who end it by connecting.
+  bool IsOfRemovedUser(const session::Session& session) const;
+  // Null: the CONNECT has none, or one that is dropped.
+  mqtt::MessagePtr AllowedWill(const Connection& connection, const mqtt::Connect& connect,
+                               const auth::Grant& grant) const;
+  // Ends the session of FindOwned(), for a clean start. Returns the record that says so; 0: there
+  // is none.
   session::Lsn EndOwned(const std::string& client_id);
   // Another connection has its client id.
   void TakeOver(Connection& connection);

@@ -188,16 +188,21 @@ DedupId PublishHandler::DedupIdOf(Session& session) {
 // Answers a message that is not delivered: the acknowledgement says why in MQTT 5; 3.x has no word
 // for it, so it is acknowledged and dropped [MQTT-3.3.5-2].
 void PublishHandler::RefusePublish(Connection& connection, ReasonCode reason, const char* rule) {
-  if (state_.ports.log->Enabled(LogLevel::kInfo) && state_.client_log.Admits(state_.now)) {
+  const Session& session = state_.sessions[connection.session];
+  if (state_.ports.log->Enabled(LogLevel::kInfo) &&
+      state_.client_log.Admits(
+          ClientLog::Kind::kPublish,
+          {state_.ports.peer(connection).address, session.user_name(), session.client_id()},
+          state_.now)) {
     state_.ports.log->Log(LogLevel::kInfo, "publish.refused",
-                          {{"client_id", state_.sessions[connection.session].client_id()},
+                          {{"client_id", session.client_id()},
                            {"listener", state_.options.listeners[connection.listener].name},
                            {"topic", publish_.topic},
                            {"reason", mqtt::ReasonCodeName(reason)},
                            {"rule", rule}});
   }
   if (state_.tracer.on()) [[unlikely]]
-    Trace(connection, state_.sessions[connection.session], trace::Step::kDenied, rule);
+    Trace(connection, session, trace::Step::kDenied, rule);
   AnswerRefused(connection, reason);
 }
 

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "broker/auth/topic_rules.h"
+#include "broker/routing/topic.h"
 
 namespace skein::shard {
 
@@ -28,6 +29,58 @@ SplitFilter Split(std::string_view filter) {
   return {filter, true};
 }
 
+// No rule has a say: there are none, or the client is above them.
+bool IsFree(const ShardState& state, const Principal* client) {
+  if (client != nullptr && client->superuser) return true;
+  return state.rules == nullptr && (client == nullptr || client->own_rules == nullptr);
+}
+
+// filter: of the subscription, with kSubscribe and kShare.
+AccessRules::Verdict RuleFor(const ShardState& state, const Principal& client, auth::Action action,
+                             std::string_view topic, std::string_view filter = {}) {
+  const bool reads = action == auth::kSubscribe || action == auth::kShare;
+  if (!(reads ? auth::ClientMayRead(topic) : auth::ClientMayPublishTo(topic)))
+    return {false, kBrokersTopic};
+  if (client.superuser) return {true, "superuser"};
+  if (client.own_rules != nullptr) {
+    if (const auto verdict = client.own_rules->Find(client, action, topic, filter)) return *verdict;
+  }
+  if (state.rules == nullptr) return {true, {}};
+  return state.rules->Check(client, action, topic, filter);
+}
+
+// A message does not say which of the session's own subscriptions it came through: any will do.
+// Without one, as after UNSUBSCRIBE, the topic decides.
+AccessRules::Verdict RuleForSubscriber(const ShardState& state, const Session& session,
+                                       const Principal& client, std::string_view topic) {
+  const auto by_filter = [](const auto& rules) {
+    return rules != nullptr && rules->summary().literal_wildcards;
+  };
+  if (!by_filter(state.rules) && !by_filter(client.own_rules))
+    return RuleFor(state, client, auth::kSubscribe, topic);
+  std::optional<AccessRules::Verdict> verdict;
+  for (const auto& [id, handle] : session.subscriptions) {
+    const SplitFilter filter = Split(state.subscriptions.text(id));
+    if (filter.shared || !routing::TopicMatchesFilter(topic, filter.inner)) continue;
+    verdict = RuleFor(state, client, auth::kSubscribe, topic, filter.inner);
+    if (verdict->allowed) break;
+  }
+  return verdict ? *verdict : RuleFor(state, client, auth::kSubscribe, topic);
+}
+
+AccessRules::Verdict RuleForReceiver(const ShardState& state, const Session& session,
+                                     const Principal& client, std::string_view topic,
+                                     std::string_view group) {
+  if (group.empty()) return RuleForSubscriber(state, session, client, topic);
+  const std::string_view filter = Split(group).inner;
+  const AccessRules::Verdict subscribe = RuleFor(state, client, auth::kSubscribe, topic, filter);
+  return subscribe.allowed ? RuleFor(state, client, auth::kShare, topic, filter) : subscribe;
+}
+
+uint8_t WillActions(bool retain) {
+  return auth::kPublish | auth::kWill | (retain ? auth::kRetain : 0);
+}
+
 }  // namespace
 
 Principal PrincipalOf(const ShardState& state, const Session& session) {
@@ -41,17 +94,21 @@ Principal PrincipalOf(const ShardState& state, const Session& session) {
   return client;
 }
 
-AccessRules::Verdict RuleFor(const ShardState& state, const Principal& client, auth::Action action,
-                             std::string_view topic) {
-  const bool open =
-      action == auth::kSubscribe ? auth::ClientMayRead(topic) : auth::ClientMayPublishTo(topic);
-  if (!open) return {false, kBrokersTopic};
-  if (client.superuser) return {true, "superuser"};
-  if (client.own_rules != nullptr) {
-    if (const auto verdict = client.own_rules->Find(client, action, topic)) return *verdict;
-  }
-  if (state.rules == nullptr) return {true, {}};
-  return state.rules->Check(client, action, topic);
+AccessRules::Verdict RuleForDelivery(const ShardState& state, const Session& session,
+                                     std::string_view topic, std::string_view group) {
+  if (session.principal != nullptr)
+    return RuleForReceiver(state, session, *session.principal, topic, group);
+  return RuleForReceiver(state, session, PrincipalOf(state, session), topic, group);
+}
+
+bool MayDeliver(const ShardState& state, const Session& session, std::string_view topic,
+                std::string_view group) {
+  if (session.access_epoch == state.access_epoch && !session.check_each) return true;
+  if (IsFree(state, session.principal.get())) return true;
+  // It is asked again when it leaves the queue, then with the rules and the address that the
+  // client brings.
+  if (!session.connected() && (session.rules_unknown || session.principal == nullptr)) return true;
+  return RuleForDelivery(state, session, topic, group).allowed;
 }
 
 AccessRules::Verdict RuleForPublish(const ShardState& state, const Principal& client,
@@ -107,21 +164,24 @@ std::optional<Access::Unwelcome> Access::CheckLogin(const Connection& connection
 
 void Access::Judge(Session& session) {
   session.access_epoch = state_.access_epoch;
-  if (session.rules_unknown || Free(session.principal.get())) {
+  if (session.rules_unknown || IsFree(state_, session.principal.get())) {
     session.check_each = session.rules_unknown;
     return;
   }
   const Principal& client = Of(session);
   // What waits for the session was matched when other rules held.
-  bool check = session.has_queued();
+  bool check = session.has_queued() || session.held_bytes() > 0 ||
+               (session.outbound_if_any() != nullptr && session.outbound_if_any()->has_qos0());
   for (const auto& [filter, handle] : session.subscriptions) {
     std::string_view source;
     const std::string_view text = state_.subscriptions.text(filter);
     const auth::Access access = CheckFilter(client, text, &source);
     if (access == auth::Access::kAllow) continue;
     check = true;
-    if (access == auth::Access::kDeny)
-      Audit("access.subscription_lost", client, nullptr, "subscribe", text, source);
+    if (access != auth::Access::kDeny) continue;
+    state_.stats.access_refused.Add();
+    Audit(ClientLog::Kind::kWithheld, "access.subscription_lost", client, nullptr, "subscribe",
+          text, source);
   }
   session.check_each = check;
 }
@@ -139,11 +199,6 @@ const Principal& Access::Of(const Session& session) const {
   return unknown_;
 }
 
-AccessRules::Verdict Access::Check(const Principal& client, auth::Action action,
-                                   std::string_view topic) const {
-  return RuleFor(state_, client, action, topic);
-}
-
 auth::Access Access::CheckFilter(const Principal& client, std::string_view filter,
                                  std::string_view* source) const {
   const SplitFilter split = Split(filter);
@@ -158,10 +213,12 @@ auth::Access Access::CheckFilter(const Principal& client, std::string_view filte
     AccessRules::FilterVerdict verdict{auth::Access::kAllow, {}};
     if (client.own_rules != nullptr) {
       verdict = client.own_rules->CheckFilter(client, action, split.inner);
-      // Rules of its own that say nothing about the filter leave it to the node's.
+      // Rules of its own that do not cover the filter leave it to the node's, and may deny a part.
       if (verdict.access == auth::Access::kDeny && verdict.source.empty() &&
-          state_.rules != nullptr)
+          state_.rules != nullptr) {
         verdict = state_.rules->CheckFilter(client, action, split.inner);
+        if (verdict.access == auth::Access::kAllow) verdict.access = auth::Access::kCheckEach;
+      }
     } else if (state_.rules != nullptr) {
       verdict = state_.rules->CheckFilter(client, action, split.inner);
     }
@@ -173,16 +230,18 @@ auth::Access Access::CheckFilter(const Principal& client, std::string_view filte
 }
 
 bool Access::CheckPublish(const Principal& client, uint8_t actions, std::string_view topic,
-                          std::string_view event, const Connection* connection) {
+                          const Connection* connection) {
   for (const auth::Action action : {auth::kPublish, auth::kRetain, auth::kWill}) {
     if ((actions & action) == 0) continue;
-    const AccessRules::Verdict verdict = Check(client, action, topic);
+    const AccessRules::Verdict verdict = RuleFor(state_, client, action, topic);
     if (verdict.allowed) continue;
-    const std::string_view word = action == auth::kPublish  ? "publish"
-                                  : action == auth::kRetain ? "retain"
-                                                            : "will";
+    const std::string_view word = (actions & auth::kWill) != 0 ? "will"
+                                  : action == auth::kRetain    ? "retain"
+                                                               : "publish";
     state_.stats.publish_allowed[0].Add();
-    Audit(event, client, connection, word, topic, verdict.source);
+    state_.stats.access_refused.Add();
+    Audit(ClientLog::Kind::kDenied, "access.refused", client, connection, word, topic,
+          verdict.source);
     return false;
   }
   state_.stats.publish_allowed[1].Add();
@@ -191,7 +250,7 @@ bool Access::CheckPublish(const Principal& client, uint8_t actions, std::string_
 
 bool Access::MayPublish(Connection& connection, Session& session, std::string_view topic,
                         bool retain) {
-  if (Free(session.principal.get()) && auth::ClientMayPublishTo(topic)) return true;
+  if (IsFree(state_, session.principal.get()) && auth::ClientMayPublishTo(topic)) return true;
   if (connection.internal && auth::IsDeadLetterTopic(topic)) return true;
   // Most clients publish to one topic: its last answer is kept until the rules change.
   AllowedPublish* const last = connection.allowed_publish.get();
@@ -201,7 +260,7 @@ bool Access::MayPublish(Connection& connection, Session& session, std::string_vi
     return true;
   }
   const uint8_t actions = auth::kPublish | (retain ? auth::kRetain : 0);
-  if (!CheckPublish(Of(session), actions, topic, "access.refused", &connection)) return false;
+  if (!CheckPublish(Of(session), actions, topic, &connection)) return false;
   if (last == nullptr) connection.allowed_publish = std::make_unique<AllowedPublish>();
   connection.allowed_publish->epoch = state_.access_epoch;
   connection.allowed_publish->retain = retain;
@@ -209,21 +268,33 @@ bool Access::MayPublish(Connection& connection, Session& session, std::string_vi
   return true;
 }
 
-bool Access::MayHaveWill(const Principal* client, std::string_view topic, bool retain,
-                         const Connection* connection) {
-  if (Free(client) && auth::ClientMayPublishTo(topic)) return true;
-  const uint8_t actions = auth::kPublish | auth::kWill | (retain ? auth::kRetain : 0);
-  return CheckPublish(client == nullptr ? Principal() : *client, actions, topic, "access.refused",
-                      connection);
+Access::WillFate Access::JudgeWill(const Principal* client, std::string_view topic,
+                                   bool retain) const {
+  if (!auth::ClientMayPublishTo(topic)) return WillFate::kDropped;
+  if (IsFree(state_, client)) return WillFate::kKept;
+  if (RuleForPublish(state_, *client, topic, retain).allowed &&
+      RuleFor(state_, *client, auth::kWill, topic).allowed)
+    return WillFate::kKept;
+  const bool by_acl_file = client->own_rules == nullptr && state_.rules->from_acl_file();
+  return by_acl_file ? WillFate::kDropped : WillFate::kRefused;
+}
+
+void Access::NoteRefusedWill(const Principal& client, std::string_view topic, bool retain,
+                             const Connection& connection) {
+  CheckPublish(client, WillActions(retain), topic, &connection);
 }
 
 bool Access::MayPublishWill(const Session& session, std::string_view topic, bool retain) {
-  return MayHaveWill(&Of(session), topic, retain, nullptr);
+  if (IsFree(state_, session.principal.get()) && auth::ClientMayPublishTo(topic)) return true;
+  const Connection* const connection =
+      session.connected() ? &state_.connections[session.connection] : nullptr;
+  return CheckPublish(Of(session), WillActions(retain), topic, connection);
 }
 
 bool Access::MaySubscribe(Session& session, std::string_view filter) {
   if (session.of_connector() && auth::IsDeadLetterTopic(filter)) return true;
-  if (Free(session.principal.get()) && auth::ClientMayRead(Split(filter).inner)) return true;
+  if (IsFree(state_, session.principal.get()) && auth::ClientMayRead(Split(filter).inner))
+    return true;
   std::string_view source;
   const Principal& client = Of(session);
   const auth::Access access = CheckFilter(client, filter, &source);
@@ -231,7 +302,9 @@ bool Access::MaySubscribe(Session& session, std::string_view filter) {
     const Connection* connection =
         session.connected() ? &state_.connections[session.connection] : nullptr;
     state_.stats.subscribe_allowed[0].Add();
-    Audit("access.refused", client, connection, "subscribe", filter, source);
+    state_.stats.access_refused.Add();
+    Audit(ClientLog::Kind::kDenied, "access.refused", client, connection, "subscribe", filter,
+          source);
     return false;
   }
   session.check_each |= access == auth::Access::kCheckEach;
@@ -239,17 +312,19 @@ bool Access::MaySubscribe(Session& session, std::string_view filter) {
   return true;
 }
 
-bool Access::MayReceiveEach(const Session& session, std::string_view topic) const {
-  if (Free(session.principal.get())) return true;
-  // It is asked again when it leaves the queue, then with the rules the client brings.
-  if (session.rules_unknown && !session.connected()) return true;
-  return Check(Of(session), auth::kSubscribe, topic).allowed;
+void Access::NoteWithheld(const Session& session, const session::Delivery& delivery) {
+  const std::string_view topic = delivery.message->topic();
+  Audit(ClientLog::Kind::kWithheld, "access.withheld", Of(session), nullptr,
+        delivery.share ? "share" : "subscribe", topic,
+        RuleForDelivery(state_, session, topic, delivery.share.text()).source);
 }
 
-void Access::Audit(std::string_view event, const Principal& client, const Connection* connection,
-                   std::string_view action, std::string_view topic, std::string_view source) {
-  state_.stats.access_refused.Add();
-  if (!state_.ports.log->Enabled(LogLevel::kInfo) || !state_.client_log.AdmitsAudit(state_.now))
+void Access::Audit(ClientLog::Kind kind, std::string_view event, const Principal& client,
+                   const Connection* connection, std::string_view action, std::string_view topic,
+                   std::string_view source) {
+  if (!state_.ports.log->Enabled(LogLevel::kInfo) ||
+      !state_.client_log.Admits(kind, {client.address, client.user_name, client.client_id},
+                                state_.now))
     return;
   std::string peer = client.address;
   if (connection != nullptr) peer = state_.ports.peer(*connection).name;

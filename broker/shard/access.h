@@ -26,10 +26,14 @@ namespace skein::shard {
 
 // The session's principal, or one made of what is known.
 auth::Principal PrincipalOf(const ShardState& state, const session::Session& session);
-// The rule that decides whether the client may; no action but kSubscribe is asked with a filter.
-auth::AccessRules::Verdict RuleFor(const ShardState& state, const auth::Principal& client,
-                                   auth::Action action, std::string_view topic);
-// The same for PUBLISH, with RETAIN or without: what denies it, or what allows it.
+// The rule that decides whether the session may be given a message, on whatever way: live, from its
+// queue, retained, or through a shared group ("$share/name/filter"; empty: none).
+auth::AccessRules::Verdict RuleForDelivery(const ShardState& state, const session::Session& session,
+                                           std::string_view topic, std::string_view group);
+// What delivery goes by: that rule, unless it is known to allow or cannot be asked yet.
+bool MayDeliver(const ShardState& state, const session::Session& session, std::string_view topic,
+                std::string_view group);
+// The rule that decides a PUBLISH, with RETAIN or without: what denies it, or what allows it.
 auth::AccessRules::Verdict RuleForPublish(const ShardState& state, const auth::Principal& client,
                                           std::string_view topic, bool retain);
 
@@ -68,9 +72,14 @@ class Access {
   // PUBLISH by a connected client. False: it is to be refused with 0x87; the log has it.
   bool MayPublish(Connection& connection, session::Session& session, std::string_view topic,
                   bool retain);
-  // A will in CONNECT, and once more when it is published. `connection` may be null.
-  bool MayHaveWill(const auth::Principal* client, std::string_view topic, bool retain,
-                   const Connection* connection);
+  // A will in CONNECT. One that may not be published is dropped where mosquitto would let the
+  // client in: on the broker's own topics, and under an acl_file. Else the client is refused.
+  enum class WillFate : uint8_t { kKept, kDropped, kRefused };
+  WillFate JudgeWill(const auth::Principal* client, std::string_view topic, bool retain) const;
+  // Counts and logs kRefused.
+  void NoteRefusedWill(const auth::Principal& client, std::string_view topic, bool retain,
+                       const Connection& connection);
+  // When the session gets it, and once more when it is published. False: the log has it.
   bool MayPublishWill(const session::Session& session, std::string_view topic, bool retain);
   // SUBSCRIBE, `filter` as in the packet. False: SUBACK 0x87.
   bool MaySubscribe(session::Session& session, std::string_view filter);
@@ -81,33 +90,29 @@ class Access {
     return CheckFilter(Of(session), filter, source);
   }
 
-  // A message with this topic may be given to the session.
-  bool MayReceive(const session::Session& session, std::string_view topic) {
+  // A message with this topic may be given to the session; group: that it comes through, or null.
+  bool MayReceive(const session::Session& session, std::string_view topic,
+                  const routing::ShareRef* group) const {
     if (session.access_epoch == state_.access_epoch && !session.check_each) [[likely]]
       return true;
-    return MayReceiveEach(session, topic);
+    return MayDeliver(state_, session, topic, group == nullptr ? "" : group->text());
   }
+  // Logs that a message which has waited for the session may not be given to it any more.
+  void NoteWithheld(const session::Session& session, const session::Delivery& delivery);
 
-  // A log line about a refusal, unless there were too many this second.
-  void Audit(std::string_view event, const auth::Principal& client, const Connection* connection,
-             std::string_view action, std::string_view topic, std::string_view source);
   // Nothing: neither a reload nor a ban has overtaken this login.
   std::optional<Unwelcome> CheckLogin(const Connection& connection, std::string_view client_id,
                                       std::string_view user_name, uint64_t proof) const;
 
  private:
-  // No rule has a say: there are none, or the client is above them.
-  bool Free(const auth::Principal* client) const {
-    return (client == nullptr || client->own_rules == nullptr || client->superuser) &&
-           (state_.rules == nullptr || (client != nullptr && client->superuser));
-  }
-  auth::AccessRules::Verdict Check(const auth::Principal& client, auth::Action action,
-                                   std::string_view topic) const;
+  // A log line about a refusal, unless there were too many this second.
+  void Audit(ClientLog::Kind kind, std::string_view event, const auth::Principal& client,
+             const Connection* connection, std::string_view action, std::string_view topic,
+             std::string_view source);
   auth::Access CheckFilter(const auth::Principal& client, std::string_view filter,
                            std::string_view* source) const;
   bool CheckPublish(const auth::Principal& client, uint8_t actions, std::string_view topic,
-                    std::string_view event, const Connection* connection);
-  bool MayReceiveEach(const session::Session& session, std::string_view topic) const;
+                    const Connection* connection);
   void CheckClient(const session::Session& session);
   // The session's principal, or one made of what is known.
   const auth::Principal& Of(const session::Session& session) const;

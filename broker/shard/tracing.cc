@@ -19,14 +19,14 @@ void Trace(ShardState& state, Step step, const session::Session& session,
 }
 
 void TraceDrop(ShardState& state, DropReason reason, const session::Session& session,
-               const mqtt::Message& message) {
+               const mqtt::Message& message, std::string_view group) {
   Detail detail;
   detail.client = session.client_id();
   detail.why = DropText(reason);
   detail.qos = message.qos();
   auth::AccessRules::Verdict verdict;
   if (reason == DropReason::kNotAuthorized) {
-    verdict = RuleFor(state, PrincipalOf(state, session), auth::kSubscribe, message.topic());
+    verdict = RuleForDelivery(state, session, message.topic(), group);
     detail.rule = RuleText(verdict);
   }
   state.tracer.Message(state.now, Step::kDropped, message, detail);

@@ -49,9 +49,9 @@ inline std::string_view RuleText(const auth::AccessRules::Verdict& verdict) {
 // A step that needs nothing but the session and the message.
 void Trace(ShardState& state, trace::Step step, const session::Session& session,
            const mqtt::Message& message, std::string_view why);
-// A message that was dropped on its way to the session.
+// A message that was dropped on its way to the session, through that shared group if any.
 void TraceDrop(ShardState& state, DropReason reason, const session::Session& session,
-               const mqtt::Message& message);
+               const mqtt::Message& message, std::string_view group = {});
 // What a PUBLISH on the connection sent or would send.
 void TraceSent(ShardState& state, const Connection& connection, const mqtt::Message& message,
                const trace::Detail& detail);

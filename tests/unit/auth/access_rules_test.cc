@@ -182,6 +182,16 @@ TEST(AccessRulesTest, WildcardsThatAllowDoNotReachTheDollar) {
   EXPECT_FALSE(deny.Check(Client("c"), kSubscribe, "$SYS/x").allowed);
 }
 
+TEST(AccessRulesTest, NeitherTheDefaultNorAClientsNameReachesTheBrokersTopics) {
+  AccessRules rules(true);
+  ASSERT_TRUE(rules.Add(Of(true, kAllActions, {"%c/#", "%u/#"})).ok());
+  for (const std::string root : {"$SYS", "$events"}) {
+    const Principal client = Client(root, root);
+    EXPECT_FALSE(rules.Check(client, kSubscribe, root + "/x").allowed);
+    EXPECT_EQ(rules.CheckFilter(client, kSubscribe, root + "/#").access, Access::kDeny);
+  }
+}
+
 TEST(AccessRulesTest, LiteralFiltersAreText) {
   AccessRules rules(true);
   Rule rule = Of(false, kSubscribe, {"#"});

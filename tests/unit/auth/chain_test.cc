@@ -175,6 +175,26 @@ TEST_F(ChainTest, WithoutAnAnswerNobodyComesIn) {
   EXPECT_EQ(Ask().kind, Kind::kDeny);
 }
 
+TEST_F(ChainTest, AnEmptyUserNameIsAnonymous) {
+  Add(Decision::Ignore());
+  request_.user_name = "";
+  for (const char* password : {"", "x"}) {
+    request_.password = password;
+    request_.listener_allows_anonymous = true;
+    EXPECT_EQ(Ask().kind, Kind::kAllow);
+    request_.listener_allows_anonymous = false;
+    EXPECT_EQ(Ask().kind, Kind::kDeny);
+  }
+}
+
+TEST_F(ChainTest, AnAuthenticatorWithoutAListMayKnowAnyUserThatCameFromNone) {
+  EXPECT_FALSE(chain_.IsRemoved("ann", /*listed=*/true));
+  Add(Decision::Ignore());
+  chain_.Replace(options_);
+  EXPECT_FALSE(chain_.IsRemoved("ann", /*listed=*/false));
+  EXPECT_TRUE(chain_.IsRemoved("ann", /*listed=*/true));
+}
+
 TEST_F(ChainTest, NobodyToAskMeansNoNameIsBelieved) {
   EXPECT_EQ(Ask().kind, Kind::kDeny);
   request_.listener_allows_anonymous = true;

@@ -5,8 +5,10 @@ skein_library(shard_harness
 
 skein_test(shard_test
   SOURCES
+    access_model_test.cc
     access_test.cc
     broker_topics_test.cc
+    client_log_test.cc
     cluster_test.cc
     connection_life_test.cc
     counts_test.cc

@@ -213,6 +213,98 @@ TEST(AccessTest, AWillIsAskedAboutAtConnect) {
   )");
 }
 
+// The client may have the packet id, so the handshake is ended for it.
+TEST(AccessTest, QoS2InFlightThatIsDeniedNowIsReleasedAndNotSentAgain) {
+  Transcript t;
+  t.Play(R"(
+    a> connect keep expiry=100
+    a< connack
+    a> subscribe 1 # q2
+    a< suback 1 0x02
+    p> connect user=root
+    p< connack
+    p> publish 1 no m q2
+    a< publish no m q2 #1
+    p< pubrec 1
+    p> publish 2 ok/x m q2
+    a< publish ok/x m q2 #2
+    p< pubrec 2
+    a drops
+  )");
+  t.node().SetRules(OnlyBelow("ok/#"));
+  t.Play(R"(
+    a> connect keep expiry=100
+    a< connack present
+    a< publish ok/x m q2 #2 dup
+    a< pubrel 1
+    a> pubcomp 1
+  )");
+  EXPECT_EQ(t.node().Dropped(DropReason::kNotAuthorized), 1u);
+}
+
+TEST(AccessTest, WhatWaitsForAConnectedMemberGoesToAnotherWhenShareIsTakenAway) {
+  for (const std::string session : {"", " keep expiry=100"}) {
+    Transcript t;
+    t.Play("a> connect user=ann rm=1" + session + R"(
+      a< connack
+      a> subscribe 1 $share/g/# q1
+      a< suback 1 0x01
+      p> connect user=root
+      p< connack
+      p> publish 1 pay m1 q1
+      a< publish pay m1 q1 #1
+      p< puback 1
+      p> publish 2 pay m2 q1
+      p< puback 2
+      p> publish 3 pay m3 q1
+      p< puback 3
+      b> connect user=bob
+      b< connack
+      b> subscribe 1 $share/g/# q1
+      b< suback 1 0x01
+    )");
+    t.node().SetRules(Make({Of(false, auth::kShare, "ann", {"pay"}), Of(true, kAll, "", {"#"})}));
+    t.Play(R"(
+      a> puback 1
+      b< publish pay m2 q1 #1
+      b< publish pay m3 q1 #2
+    )");
+    EXPECT_EQ(t.node().Dropped(DropReason::kNotAuthorized), 0u);
+  }
+}
+
+TEST(AccessTest, AnOfflineClientOfBeforeTheRulesIsJudgedWhenItIsBack) {
+  Transcript t;
+  t.Play(R"(
+    a> connect keep expiry=100
+    a< connack
+    a> subscribe 1 t q1
+    a< suback 1 0x01
+    a drops
+    p> connect user=root
+    p< connack
+  )");
+  auth::Rule by_address = Of(true, kAll, "", {"#"});
+  by_address.addresses = {"0.0.0.0/0"};
+  t.node().SetRules(Make({by_address}));
+  t.Play(R"(
+    p> publish 1 t m q1
+    p< puback 1
+    a> connect keep expiry=100
+    a< connack present
+    a< publish t m q1 #1
+  )");
+}
+
+TEST(AccessTest, AChallengeKeepsToTheClientsMaximumPacketSize) {
+  Transcript t;
+  t.Play(R"(
+    a> connect method=M data=x max=12
+    a< connack 0x95
+    a< closed
+  )");
+}
+
 TEST(AccessTest, AWillIsAskedAboutAgainWhenItIsPublished) {
   Transcript t;
   t.Play(R"(

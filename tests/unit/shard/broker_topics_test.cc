@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 
 #include "broker/auth/access_rules.h"
+#include "tests/unit/shard/three_nodes.h"
 #include "tests/unit/shard/transcript.h"
 
 namespace skein::shard {
@@ -53,15 +54,24 @@ TEST_P(BrokerTopicsTest, NoClientPublishesThere) {
 
 TEST_P(BrokerTopicsTest, NoWillGoesThere) {
   const std::string will = " will=" + std::string(GetParam()) + ":m willretain";
-  Transcript t;
-  for (const bool rules : {false, true}) {
-    t.node().SetRules(rules ? Allow({}) : nullptr);
-    for (const char* user : {"", " user=ann", " user=root"}) {
-      t.Play("a> connect" + std::string(user) + will + "\na< connack 0x87\na< closed");
-      t.Play("b> connect v311" + std::string(user) + will + "\nb< connack 0x05\nb< closed");
+  for (const NodeOptions& options : {NodeOptions(), ThreeNodes()}) {
+    Transcript t(options);
+    uint64_t dropped = 0;
+    for (const bool rules : {false, true}) {
+      t.node().SetRules(rules ? Allow({}) : nullptr);
+      for (const char* user : {"", " user=ann", " user=root"}) {
+        t.Play("a> connect" + std::string(user) + will + "\na< connack\na drops");
+        t.Play("b> connect v311" + std::string(user) + will + "\nb< connack\nb drops");
+        dropped += 2;
+      }
     }
+    for (ShardId shard = 0; shard < t.node().shards(); ++shard) {
+      dropped -= t.node().stats(shard).access_refused.value();
+      EXPECT_EQ(t.node().stats(shard).wills_sent.value(), 0u);
+    }
+    EXPECT_EQ(dropped, 0u) << "each is reported once";
+    EXPECT_FALSE(t.node().Retains(0, GetParam()));
   }
-  EXPECT_FALSE(t.node().Retains(0, GetParam()));
 }
 
 // An older version took such wills; they may be on disk, also as ones that nobody asks about again.
@@ -115,6 +125,39 @@ TEST(BrokerTopicsTest, WhatTheBrokerSaysIsReadAsTheRulesAllowAlsoByGroups) {
     a> subscribe 2 $SYS/# $share/g/$SYS/# $SYS/broker/# $share/g/$SYS/broker/#
     a< suback 2 0x87 0x87 0x00 0x00
   )");
+}
+
+// It stays dropped, also where nobody asks again: at the owner of its client id, after a crash.
+TEST(BrokerTopicsTest, UnderAnAclFileTheClientComesInWithoutItsWill) {
+  Transcript t(ThreeNodes());
+  auto acl_file = std::make_shared<auth::AccessRules>(false, auth::Grants::kOverlapping);
+  auth::Rule rule;
+  rule.allow = true;
+  rule.filters = {"ok/#"};
+  ASSERT_TRUE(acl_file->Add(rule).ok());
+  t.node().SetRules(acl_file);
+  t.Play(Script(R"(
+    w> connect user=root id=@w0 at=0
+    w< connack
+    w> subscribe 1 #
+    w< suback 1 0x00
+    a> connect id=@a0 at=2 will=no/w:gone willretain
+    a< connack
+    b> connect id=@b0 at=0 keep expiry=100 will=no/w:gone willretain
+    b< connack
+    c> connect id=@c0 at=0 will=ok/w:gone
+    c< connack
+  )"));
+  t.node().SetRules(nullptr);
+  t.Play(R"(
+    b drops
+    c drops
+    w< publish ok/w gone
+    crash 1
+    a< closed
+    wait 60000
+  )");
+  EXPECT_FALSE(t.node().Retains(0, "no/w"));
 }
 
 TEST(BrokerTopicsTest, AWillKeepsTheBoundsOfATopic) {

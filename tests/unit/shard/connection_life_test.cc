@@ -188,7 +188,7 @@ TEST(KeepAliveTest, AConnectionThatNeverSaysConnectIsClosed) {
   Transcript t;
   const int silent = t.node().Open();
   t.node().Feed(silent, std::string_view("\x10\x20\x00", 3));
-  t.node().Advance(9'000);
+  t.node().Advance(59'000);
   EXPECT_TRUE(t.node().link(silent).connected);
   t.node().Advance(4'000);
   EXPECT_FALSE(t.node().link(silent).connected);

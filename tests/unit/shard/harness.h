@@ -66,6 +66,7 @@ class ScriptedAuthenticator final : public auth::Authenticator {
   bool StillHolds(std::string_view, std::string_view user_name, uint64_t) override {
     return user_name != removed_user;
   }
+  bool IsRemoved(std::string_view user_name, bool) override { return user_name == removed_user; }
 
   std::vector<Done> answers;  // of those that asked for time
   std::shared_ptr<const auth::AccessRules> token_rules;

@@ -1,7 +1,6 @@
 // What clients can make the broker keep, and what happens when it is too much.
 #include <gtest/gtest.h>
 
-#include "broker/shard/client_log.h"
 #include "broker/shard/memory_watch.h"
 #include "tests/unit/shard/transcript.h"
 
@@ -289,18 +288,6 @@ TEST(MemoryWatchTest, EachPartAboveTheLimitHasItsAction) {
   EXPECT_EQ(watch.pressure(), Pressure::kNone);
   EXPECT_EQ(watch.backlog(), 4 * MemoryWatch::kSmallBacklog);
   EXPECT_EQ(log.events, std::vector<std::string>{"memory.pressure"}) << "one line a second";
-}
-
-TEST(ClientLogTest, ManyLinesASecondAreCountedAndNotWritten) {
-  Lines log;
-  ClientLog lines(&log);
-  uint32_t admitted = 0;
-  for (int i = 0; i < 1'000; ++i)
-    admitted += lines.Admits(5'000) ? 1 : 0;
-  EXPECT_EQ(admitted, ClientLog::kLinesASecond);
-  EXPECT_TRUE(log.events.empty());
-  EXPECT_TRUE(lines.Admits(6'000));
-  EXPECT_EQ(log.events, std::vector<std::string>{"log.suppressed"});
 }
 
 }  // namespace

@@ -57,6 +57,30 @@ TEST(SessionUserTest, TheUserIsKnownAfterARestart) {
   t.Play(kAnnGetsIt);
 }
 
+// The next client gets the id, and nothing of the session.
+TEST(SessionUserTest, ARemovedUserHoldsNoClientId) {
+  for (const NodeOptions& options : {NodeOptions(), ThreeNodes()}) {
+    for (const std::string session : {"", " keep", " keep expiry=100"}) {
+      Transcript t(options);
+      t.Play(R"(
+        a> connect id=x user=ann keep expiry=100
+        a< connack
+        a> subscribe 1 mail q1
+        a< suback 1 0x01
+        a drops
+        p> connect user=root
+        p< connack
+        p> publish 1 mail secret q1
+        p< puback 1
+        crash
+      )");
+      t.node().authenticator().removed_user = "ann";
+      t.Play("b> connect id=x user=bob" + session + "\nb< connack");
+      EXPECT_EQ(t.node().session("x")->subscriptions.size(), 0u);
+    }
+  }
+}
+
 TEST(SessionUserTest, AConnectedClientIsNotDisturbed) {
   Transcript t;
   t.Play(R"(
