@@ -117,6 +117,7 @@ struct NodeOverview : NodeFigures {
   uint64_t routes = 0;  // filters that somebody has subscribed to, on any node
   uint64_t outbox_messages = 0;
   std::vector<shard::DroppingClient> dropping_clients;
+  bool reload_refused = false;       // the last one, whole or in part
   std::vector<NodeFigures> history;  // of the last minutes, the oldest first
   struct Door {
     std::string name;

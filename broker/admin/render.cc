@@ -67,6 +67,7 @@ Json OverviewJson(const NodeOverview& overview, const ClusterStatus& cluster, bo
   row["routes"] = overview.routes;
   row["partitions"] = partitions;
   row["outbox_messages"] = overview.outbox_messages;
+  row["reload_refused"] = overview.reload_refused;
   row["dropping_clients"] = Json::array();
   for (const shard::DroppingClient& client : overview.dropping_clients) {
     row["dropping_clients"].push_back({{"client_id", client.client_id},

@@ -12,4 +12,7 @@ namespace skein {
 // masked than too little: all up to the last '@', and all after '?' or '#'.
 std::string MaskUrl(std::string_view url);
 
+// The same, and of an HTTP URL the path: "https://host/***". Many services have their secret there.
+std::string MaskUrlAndPath(std::string_view url);
+
 }  // namespace skein

@@ -1,13 +1,16 @@
 #include "broker/base/write_file.h"
 
 #include <fcntl.h>
+#include <sys/file.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
 #include <cerrno>
+#include <chrono>
 #include <cstring>
 #include <filesystem>
 #include <random>
+#include <thread>
 
 #include "absl/strings/str_cat.h"
 
@@ -26,6 +29,12 @@ bool SyncFolderOf(const std::filesystem::path& path) {
   const bool synced = fsync(fd) == 0;
   close(fd);
   return synced;
+}
+
+std::filesystem::path BehindLinks(const std::string& file) {
+  std::error_code error;
+  const std::filesystem::path target = std::filesystem::canonical(file, error);
+  return error ? std::filesystem::path(file) : target;
 }
 
 bool WriteAll(int fd, std::string_view bytes) {
@@ -72,9 +81,7 @@ absl::Status WriteFile(const std::string& file, mode_t mode, const FileFiller& f
 }
 
 absl::Status EditFile(const std::string& file, mode_t mode, std::string_view text) {
-  std::error_code error;
-  std::string target = std::filesystem::canonical(file, error);
-  if (error) target = file;
+  const std::string target = BehindLinks(file);
   struct stat before {};
   const bool known = stat(target.c_str(), &before) == 0;
   const std::string draft = absl::StrCat(target, ".", std::random_device()());
@@ -84,6 +91,28 @@ absl::Status EditFile(const std::string& file, mode_t mode, std::string_view tex
                          WriteAll(fd, text);
     return written ? absl::OkStatus() : CannotBe("written", file);
   });
+}
+
+absl::Status WithFileLocked(const std::string& file, const std::function<absl::Status()>& edit) {
+  const std::filesystem::path folder = BehindLinks(file).parent_path() / ".";
+  const int fd = open(folder.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+  if (fd < 0) return CannotBe("written", file);
+  const auto until = std::chrono::steady_clock::now() + std::chrono::seconds(kLockSeconds);
+  absl::Status status;
+  while (status.ok() && flock(fd, LOCK_EX | LOCK_NB) != 0) {
+    if (errno != EWOULDBLOCK && errno != EINTR) {
+      status = CannotBe("locked", file);
+    } else if (std::chrono::steady_clock::now() > until) {
+      status = absl::UnavailableError(absl::StrCat(
+          file, ": cannot be locked: another process has held the lock on its folder for ",
+          kLockSeconds, " s"));
+    } else {
+      std::this_thread::sleep_for(std::chrono::milliseconds(10));
+    }
+  }
+  if (status.ok()) status = edit();
+  close(fd);
+  return status;
 }
 
 absl::Status MakeFolders(const std::string& folder, mode_t mode) {

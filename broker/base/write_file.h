@@ -27,6 +27,12 @@ absl::Status WriteFile(const std::string& file, mode_t mode, const FileFiller& f
 // A new one has `mode` itself. The draft has a name that nobody else uses.
 absl::Status EditFile(const std::string& file, mode_t mode, std::string_view text);
 
+// Runs `edit` while no other process does so for this file: one that reads, changes and writes it
+// loses no other's change. The lock is on the file's folder, since the file itself is replaced.
+// Errors: "PATH: cannot be locked: REASON" after kLockSeconds, or what `edit` returns.
+inline constexpr int kLockSeconds = 120;
+absl::Status WithFileLocked(const std::string& file, const std::function<absl::Status()>& edit);
+
 // Makes the folder and those above it, unless they are there.
 absl::Status MakeFolders(const std::string& folder, mode_t mode);
 

@@ -1,18 +1,23 @@
-// `skeinmqctl passwd`. The file is replaced as a whole, so that a broker never reads half of it.
+// `skeinmqctl passwd`. The file is replaced as a whole, so that a broker never reads half of it,
+// and under a lock, so that no run undoes another. The password is asked for before that.
 #include <termios.h>
 #include <unistd.h>
 
-#include <cerrno>
-#include <cstdio>
-#include <cstring>
+#include <algorithm>
+#include <filesystem>
 #include <fstream>
 #include <iostream>
-#include <vector>
+#include <utility>
 
+#include "absl/strings/ascii.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/strip.h"
 #include "broker/auth/password_file.h"
 #include "broker/auth/password_hash.h"
 #include "broker/auth/scram_conversation.h"
 #include "broker/auth/scram_file.h"
+#include "broker/auth/user_lines.h"
+#include "broker/base/read_file.h"
 #include "broker/base/write_file.h"
 #include "cmd/skeinmqctl/ask.h"
 #include "cmd/skeinmqctl/commands.h"
@@ -68,19 +73,32 @@ std::optional<std::string> GetPassword(const PasswdOptions& options, std::ostrea
   return std::nullopt;
 }
 
-// Comments and order stay; true if the user was there.
-bool SetUser(const std::string& user, const std::string& line, std::vector<std::string>* lines) {
-  for (auto each = lines->begin(); each != lines->end(); ++each) {
-    if (!each->starts_with(user + ":")) continue;
-    if (line.empty()) {
-      lines->erase(each);
-    } else {
-      *each = line;
+// Whose line it is, however it is indented, and behind a byte order mark.
+bool IsLineOf(const std::string& user, absl::string_view line) {
+  absl::ConsumePrefix(&line, "\xEF\xBB\xBF");
+  const absl::string_view name = line.substr(0, line.find(':'));
+  return name == user || absl::StripAsciiWhitespace(name) == user;
+}
+
+// The user's first line becomes `line`, and all others go: a file may have a user twice. Comments
+// and order stay. True if the user was there.
+bool SetUser(const std::string& user, const std::string& line, std::string* text) {
+  std::string changed;
+  changed.reserve(text->size() + line.size() + 2);
+  bool known = false;
+  const auto add = [&changed](absl::string_view each) { absl::StrAppend(&changed, each, "\n"); };
+  for (absl::string_view rest = *text; !rest.empty();) {
+    const absl::string_view each = rest.substr(0, rest.find('\n'));
+    rest.remove_prefix(std::min(rest.size(), each.size() + 1));
+    if (!IsLineOf(user, each)) {
+      add(each);
+    } else if (!std::exchange(known, true) && !line.empty()) {
+      add(line);
     }
-    return true;
   }
-  if (!line.empty()) lines->push_back(line);
-  return false;
+  if (!known && !line.empty()) add(line);
+  *text = std::move(changed);
+  return known;
 }
 
 bool ValidUser(const std::string& user) {
@@ -138,16 +156,37 @@ std::optional<std::string> MakeLine(const PasswdOptions& options, std::ostream& 
   return options.user + ":" + *hash;
 }
 
-// False: the reason is on err. A file that is not there has no lines.
-bool ReadLines(const std::string& file, std::vector<std::string>* lines, std::ostream& err) {
-  errno = 0;
-  std::ifstream in(file);
-  if (!in.is_open() && errno == ENOENT) return true;
-  for (std::string line; std::getline(in, line);)
-    lines->push_back(line);
-  if (in.is_open() && !in.bad()) return true;
-  Fail(file + ": cannot be read: " + std::strerror(errno != 0 ? errno : EIO), err);
-  return false;
+// line: empty to remove the user. Says what was done on out.
+absl::Status EditUsers(const PasswdOptions& options, const std::string& line, std::ostream& out) {
+  std::error_code error;
+  const bool is_new = !std::filesystem::exists(options.file, error) && !error;
+  absl::StatusOr<std::string> text =
+      is_new ? std::string() : ReadFile(options.file, auth::kLargestUserFile);
+  if (!text.ok()) return text.status();
+  const bool known = SetUser(options.user, line, &*text);
+  if (options.remove && !known)
+    return absl::NotFoundError("no user '" + options.user + "' in " + options.file);
+  absl::Status readable = CountUsers(options, &*text).status();
+  if (text->size() > auth::kLargestUserFile) {
+    readable = absl::OutOfRangeError(absl::StrCat(options.file, ": would be larger than ",
+                                                  auth::kLargestUserFile >> 20, " MiB"));
+  }
+  // To remove a user is allowed in a damaged file: it may be the damage.
+  if (!options.remove && !readable.ok())
+    return absl::InvalidArgumentError(absl::StrCat("nothing changed: ", readable.message()));
+  if (absl::Status written = EditFile(options.file, 0600, *text); !written.ok()) return written;
+  if (!readable.ok()) {
+    return absl::InvalidArgumentError(absl::StrCat(
+        "user '", options.user,
+        "' is out of the file, but a running node keeps its old users until this is corrected: ",
+        readable.message()));
+  }
+  out << "user '" << options.user << "' "
+      << (options.remove ? "removed"
+          : known        ? "changed"
+                         : "added")
+      << "\n";
+  return absl::OkStatus();
 }
 
 }  // namespace
@@ -159,29 +198,12 @@ int ChangePassword(const PasswdOptions& options, std::ostream& out, std::ostream
            "characters, and does not begin with '#'\n";
     return kExitUsage;
   }
-  std::vector<std::string> lines;
-  if (!ReadLines(options.file, &lines, err)) return kExitProblem;
   std::optional<std::string> line = "";
   if (!options.remove) line = MakeLine(options, err);
   if (!line.has_value()) return kExitProblem;
-  const bool known = SetUser(options.user, *line, &lines);
-  if (options.remove && !known)
-    return Fail("no user '" + options.user + "' in " + options.file, err);
-  std::string text;
-  for (const std::string& each : lines)
-    text += each + "\n";
-  // To remove a user is allowed in a damaged file: it may be the damage.
-  const absl::StatusOr<size_t> users = CountUsers(options, &text);
-  if (!options.remove && !users.ok())
-    return Fail("nothing changed: " + std::string(users.status().message()), err);
-  if (const absl::Status written = EditFile(options.file, 0600, text); !written.ok())
-    return Fail(std::string(written.message()), err);
-  out << "user '" << options.user << "' "
-      << (options.remove ? "removed"
-          : known        ? "changed"
-                         : "added")
-      << "\n";
-  return kExitOk;
+  const absl::Status edited =
+      WithFileLocked(options.file, [&] { return EditUsers(options, *line, out); });
+  return edited.ok() ? kExitOk : Fail(std::string(edited.message()), err);
 }
 
 }  // namespace skein::ctl

@@ -155,6 +155,7 @@ absl::StatusOr<admin::NodeOverview> AdminNode::Overview() {
   overview.queued_messages = census->queued_messages;
   overview.routes = census->filters;
   overview.dropping_clients = census->dropping;
+  overview.reload_refused = reload_refused_;
   overview.outbox_messages = static_cast<uint64_t>(totals.outbox_messages.value());
   overview.history = history_.All();
   overview.websocket_listeners = DoorsOf(config_, broker.endpoints());

@@ -6,6 +6,7 @@
 // within kAnswerMs, or nobody waits for it. Errors: Unavailable while there is no broker.
 #pragma once
 
+#include <atomic>
 #include <chrono>
 #include <string>
 #include <vector>
@@ -46,6 +47,7 @@ class AdminNode final : public admin::Node, public admin::Peers {
               cluster::VersionKeeper* versions);
   // Before Attach(): what an operator has to do before the node can start; empty: nothing.
   void SetWaiting(std::string text);
+  void NoteReload(bool whole) { reload_refused_ = !whole; }
   // Main, about once a second: remembers the figures.
   void Tick();
   // It is not ready from now on, whatever the broker says.
@@ -89,6 +91,7 @@ class AdminNode final : public admin::Node, public admin::Peers {
   const config::Config& config_;
   const std::chrono::steady_clock::time_point began_ = std::chrono::steady_clock::now();
   NodeHistory history_;
+  std::atomic<bool> reload_refused_{false};
   // Of the last census for history_; main's only.
   uint64_t queued_ = 0;
   TimeMs next_census_ = 0;

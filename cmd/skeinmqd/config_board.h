@@ -23,7 +23,7 @@ std::vector<admin::ConfigValue> ValuesOf(const config::Config& config,
 
 class ConfigBoard {
  public:
-  static constexpr int kReloadMs = 3'000;
+  static constexpr int kReloadMs = 15'000;  // a million users take seconds
 
   void Post(const config::Config& config, const config::Origins& origins);
   bool TakeAsked();

@@ -17,8 +17,9 @@ namespace skein {
 namespace {
 
 std::string TargetOf(const connectors::Spec& spec) {
-  return absl::StrJoin(spec.url.empty() ? spec.brokers : spec.url, ",",
-                       [](std::string* out, const std::string& url) { *out += MaskUrl(url); });
+  return absl::StrJoin(
+      spec.url.empty() ? spec.brokers : spec.url, ",",
+      [](std::string* out, const std::string& url) { *out += MaskUrlAndPath(url); });
 }
 
 connectors::SessionFacts FactsOf(const shard::ShardState& state, const std::string& client_id) {

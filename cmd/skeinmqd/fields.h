@@ -44,11 +44,15 @@ struct Field {
   bool (*valid)(std::string_view text) = nullptr;
   // Of keys that are a list of maps.
   const RecordList* records = nullptr;
+  // A reload applies a change; else it needs a restart. Of keys, and of the fields
+  // of a listener; other records go with their key.
+  bool reloads = false;
 
   // `record` is what the table is about, the Config or a record. When set() refuses, the record is
   // unchanged. get() gives what set() reads; null stands for a new record.
   Refusal (*set)(const Field& field, std::string_view text, void* record) = nullptr;
   std::string (*get)(const Field& field, const void* record) = nullptr;
+  void (*copy)(const void* from, void* to) = nullptr;  // lists have RecordList::copy
 
   bool required() const { return usual == "required"; }
   // For tables: the field with one thing changed.
@@ -60,6 +64,11 @@ struct Field {
   constexpr Field Of(std::span<const std::string_view> these) const {
     Field field = *this;
     field.words = these;
+    return field;
+  }
+  constexpr Field Reloads() const {
+    Field field = *this;
+    field.reloads = true;
     return field;
   }
   constexpr Field OrUnlimited() const {
@@ -181,6 +190,9 @@ constexpr Field Text(std::string_view name, std::string_view allowed, std::strin
     const Record& given = record == nullptr ? plain : *static_cast<const Record*>(record);
     return WriteValue(self, In<kMember>(given));
   };
+  field.copy = [](const void* from, void* to) {
+    In<kMember>(*static_cast<Record*>(to)) = In<kMember>(*static_cast<const Record*>(from));
+  };
   return field;
 }
 
@@ -211,6 +223,7 @@ struct RecordList {
   // There has to be one, and a URL may stand for a map: it is the first field.
   bool urls = false;
   void (*clear)(Config* config) = nullptr;
+  void (*copy)(const Config& from, Config* to) = nullptr;
   // Adds a record whose fields `fill` sets.
   void (*add)(Config* config, const std::function<void(void* record)>& fill) = nullptr;
   std::vector<const void*> (*all)(const Config& config) = nullptr;
@@ -225,6 +238,7 @@ constexpr RecordList ListOf(std::span<const Field> fields, std::string_view entr
   list.fields = fields;
   list.entry = entry;
   list.clear = [](Config* config) { (config->*kList).clear(); };
+  list.copy = [](const Config& from, Config* to) { to->*kList = from.*kList; };
   list.add = [](Config* config, const std::function<void(void*)>& fill) {
     fill(&(config->*kList).emplace_back());
   };

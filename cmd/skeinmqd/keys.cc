@@ -154,7 +154,8 @@ constexpr Field kKeys[] = {
     Number<&Config::cluster_drain_timeout_ms>(
         "cluster.drain_timeout_ms", Unit::kMilliseconds, {0, 3'600'000},
         "How long a node that stops may take to hand its sessions over; with a coordinator."),
-    Word<&Config::log_level>("log.level", kLevels, "Least important level that is logged."),
+    Word<&Config::log_level>("log.level", kLevels, "Least important level that is logged.")
+        .Reloads(),
     Word<&Config::log_format>("log.format", kFormats, "Log lines for people or for machines."),
     Text<&Config::admin_listen>("admin.listen", kAddress,
                                 "Address of the admin API and the dashboard. Empty: none. Off the "
@@ -199,39 +200,49 @@ constexpr Field kKeys[] = {
         "Whether one QoS 1 event for each client that connects, disconnects or loses its session "
         "is published below $events/clients. The same on all nodes."),
     Records("connectors", kMaps, &kConnectors,
-            "Bridges, webhooks and Kafka, see below. The same on all nodes."),
+            "Bridges, webhooks and Kafka, see below. The same on all nodes.")
+        .Reloads(),
     Text<&Config::secrets_dir>(
         "secrets_dir", "a path",
-        "The folder with a file NAME for each `${secret:NAME}` of the connectors."),
+        "The folder with a file NAME for each `${secret:NAME}` of the connectors.")
+        .Reloads(),
     Records("listeners", kUrls, &kListeners, "Where clients connect, see below."),
-    Records("authentication", kMaps, &kAuthenticators, "Authenticators, see below."),
+    Records("authentication", kMaps, &kAuthenticators, "Authenticators, see below.").Reloads(),
     Text<&Config::authorization_file>(
         "authorization.file", kPath,
-        "File with access rules. Without it, and without authentication, everything is allowed."),
+        "File with access rules. Without it, and without authentication, everything is allowed.")
+        .Reloads(),
     Flag<&Config::allow_without_rules>(
         "authorization.allow_without_rules",
         "Whether clients may do everything when authentication is configured and there is no file "
-        "with rules. Else they may do nothing."),
-    Records("bans", kMaps, &kBans, "Clients that may not connect, see below."),
+        "with rules. Else they may do nothing.")
+        .Reloads(),
+    Records("bans", kMaps, &kBans, "Clients that may not connect, see below.").Reloads(),
     Records("topic_limits", kMaps, &kTopicLimits,
             "How much clients may publish to some topics, see below."),
     Records("queue_rules", kMaps, &kQueueRules,
             "Bounds of the queues of some users or clients, see below. The first rule that matches "
-            "a session applies."),
+            "a session applies.")
+        .Reloads(),
     Flag<&Config::user_name_is_client_id>(
         "security.user_name_is_client_id",
-        "A client whose user name is proven must have it as its client id. Else: CONNACK 0x85."),
+        "A client whose user name is proven must have it as its client id. Else: CONNACK 0x85.")
+        .Reloads(),
     Flag<&Config::session_keeps_user>("security.session_keeps_user",
                                       "A session belongs to its authenticated user: another user "
-                                      "with its client id gets CONNACK 0x85."),
+                                      "with its client id gets CONNACK 0x85.")
+        .Reloads(),
     Number<&Config::flapping_connects>(
         "security.flapping_connects", Unit::kCount, {0, 1'000'000},
         "A client id that connects more often than this within security.flapping_window is banned "
-        "for security.flapping_ban. 0: none is."),
+        "for security.flapping_ban. 0: none is.")
+        .Reloads(),
     Number<&Config::flapping_window>("security.flapping_window", Unit::kSeconds, {1, 86'400},
-                                     "See security.flapping_connects."),
+                                     "See security.flapping_connects.")
+        .Reloads(),
     Number<&Config::flapping_ban>("security.flapping_ban", Unit::kSeconds, {1, 31'536'000},
-                                  "See security.flapping_connects."),
+                                  "See security.flapping_connects.")
+        .Reloads(),
     Number<&Config::worker_threads>("security.worker_threads", Unit::kCount, {1, 256},
                                     "Threads that hash passwords."),
     Number<&Config::worker_queue>("security.worker_queue", Unit::kCount, {1, 1'000'000},

@@ -33,7 +33,8 @@ std::string Cell(std::string_view text) {
 void AppendRow(const std::string& name, const std::string& usual, const Field& field,
                std::string* text) {
   text->append("| `" + name + "` | " + (usual.empty() ? "empty" : usual) + " | ");
-  text->append(Cell(Allowed(field)) + " | " + Cell(field.help) + " |\n");
+  text->append(Cell(Allowed(field)) + " | " + Cell(field.help));
+  text->append(field.reloads ? " *Reloads.* |\n" : " |\n");
 }
 
 }  // namespace

@@ -112,7 +112,8 @@ constexpr Field kListenerFields[] = {
         .Usually("1000000"),
     Text<&Listener::authentication>("authentication", "names of authenticators",
                                     "Authenticators that are asked about a client, in this order. "
-                                    "The first that allows or denies decides."),
+                                    "The first that allows or denies decides.")
+        .Reloads(),
     Number<&Listener::max_handshakes>(
         "max_handshakes", Unit::kCount, kConnections,
         "Connections without an accepted CONNECT; more are closed at accept."),
@@ -133,49 +134,67 @@ constexpr Field kListenerFields[] = {
                                            "The same in bytes."),
     Number<&Listener::connection_rate>(
         "connection_rate", Unit::kCount, kRates,
-        "New connections a second; more are closed at accept. 0 is no limit."),
+        "New connections a second; more are closed at accept. 0 is no limit.")
+        .Reloads(),
     Number<&Listener::connection_rate_per_source>(
         "connection_rate_per_source", Unit::kCount, kRates,
         "The same from one IPv4 address or one IPv6 /64. Behind a load balancer it is the client's "
-        "address that counts, and CONNACK says 0x9F. 0 is no limit."),
-    Text<&Listener::proxy_from>("proxy_from", "addresses and ranges, 192.0.2.0/24",
-                                "Load balancers. A PROXY header (version 1 or 2) is then required, "
-                                "and other sources are refused."),
-    Text<&Listener::cert_files>("cert_file", kFile,
-                                "PEM: the certificate and those that lead to its authority. "
-                                "Several files: chosen by SNI, the first is the default.")
-        .Usually("required for tls and wss"),
+        "address that counts, and CONNACK says 0x9F. 0 is no limit.")
+        .Reloads(),
+    Text<&Listener::proxy_from>(
+        "proxy_from", "addresses and ranges, 192.0.2.0/24",
+        "Load balancers. A PROXY header (version 1 or 2) is then required, "
+        "and other sources are refused. Turning it on or off needs a restart.")
+        .Reloads(),
+    Text<&Listener::cert_files>(
+        "cert_file", kFile,
+        "PEM: the certificate and those that lead to its authority. "
+        "Several files: chosen by SNI and key type, the first is the default.")
+        .Usually("required for tls and wss")
+        .Reloads(),
     Text<&Listener::key_files>("key_file", kFile, "PEM: the private key; as many as cert_file.")
-        .Usually("required for tls and wss"),
+        .Usually("required for tls and wss")
+        .Reloads(),
     Text<&Listener::key_password_file>("key_password_file", kFile,
-                                       "First line: the password of the private keys."),
+                                       "First line: the password of the private keys.")
+        .Reloads(),
     Text<&Listener::client_ca_file>("client_ca_file", kFile,
-                                    "PEM: authorities that client certificates must come from."),
-    ClientCertificatesField(),
+                                    "PEM: authorities that client certificates must come from.")
+        .Reloads(),
+    ClientCertificatesField().Reloads(),
     Text<&Listener::crl_file>(
         "crl_file", kFile,
         "PEM: revoked client certificates, signed by an authority of client_ca_file. When it is "
-        "overdue, certificates of that authority are refused."),
-    Word<&Listener::only_tls13>("tls_min_version", kTlsVersions, "Oldest TLS."),
-    Text<&Listener::ciphers>("ciphers", "OpenSSL's notation",
-                             "Ciphers of TLS 1.2. What is not an AEAD is refused.")
-        .Usually("ECDHE with an AEAD"),
+        "overdue, certificates of that authority are refused.")
+        .Reloads(),
+    Word<&Listener::only_tls13>("tls_min_version", kTlsVersions, "Oldest TLS.").Reloads(),
+    Text<&Listener::ciphers>(
+        "ciphers", "OpenSSL's notation",
+        "Ciphers of TLS 1.2. Old ones, without AEAD or forward secrecy, are taken with a warning.")
+        .Usually("ECDHE with an AEAD")
+        .Reloads(),
     Text<&Listener::ciphersuites>("ciphersuites", "OpenSSL's notation", "Ciphers of TLS 1.3.")
-        .Usually("OpenSSL's"),
+        .Usually("OpenSSL's")
+        .Reloads(),
     Flag<&Listener::session_resumption>("session_resumption",
-                                        "Whether TLS sessions can be resumed."),
+                                        "Whether TLS sessions can be resumed.")
+        .Reloads(),
     Text<&Listener::paths>("paths", "paths that begin with /",
-                           "WebSocket paths served; empty: all.", ArePaths),
+                           "WebSocket paths served; empty: all.", ArePaths)
+        .Reloads(),
     Text<&Listener::origins>(
         "origins", "origins, https://app.example, or *",
-        "Web pages that may connect. Clients that are no browsers send no origin and may."),
+        "Web pages that may connect. Clients that are no browsers send no origin and may.")
+        .Reloads(),
     Text<&Listener::forwarded_from>("forwarded_from", "addresses and ranges, 192.0.2.0/24",
                                     "WebSocket: HTTP proxies whose X-Forwarded-For names the "
                                     "client, for bans, rates and rules.",
-                                    AreRanges),
+                                    AreRanges)
+        .Reloads(),
     Number<&Listener::max_message_bytes>(
         "max_message_bytes", Unit::kBytes, {1 << 10, 1 << 30},
-        "Largest WebSocket message, which may hold many packets. Larger: closed with 1009."),
+        "Largest WebSocket message, which may hold many packets. Larger: closed with 1009.")
+        .Reloads(),
 };
 
 // Reads `name=value` pairs joined by `&`.

@@ -7,59 +7,12 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
-#include "cmd/skeinmqd/keys.h"
-#include "cmd/skeinmqd/listener_url.h"
 #include "cmd/skeinmqd/loader.h"
 
 namespace skein {
-namespace {
 
 using config::Config;
 using config::Listener;
-
-constexpr std::string_view kReloadable[] = {"log.level",
-                                            "bans",
-                                            "queue_rules",
-                                            "connectors",
-                                            "secrets_dir",
-                                            "security.flapping_connects",
-                                            "security.flapping_window",
-                                            "security.flapping_ban",
-                                            "listeners",
-                                            "authentication",
-                                            "authorization.file",
-                                            "authorization.allow_without_rules",
-                                            "security.user_name_is_client_id",
-                                            "security.session_keeps_user"};
-
-// What of a listener is fixed while it listens.
-std::string Fixed(const Listener& listener) {
-  return absl::StrCat(config::FormatUrl(listener), " ", listener.name, " ",
-                      listener.allow_anonymous ? "anonymous" : "", " ", listener.max_connections,
-                      " ", listener.max_handshakes, " ", listener.publish_rate, " ",
-                      listener.publish_bytes, " ", listener.publish_patience, " ",
-                      listener.total_publish_rate, " ", listener.total_publish_bytes, " ",
-                      listener.proxy_from.empty() ? "" : "proxy");
-}
-
-}  // namespace
-
-std::vector<std::string> NeedsRestart(const Config& running, const Config& next) {
-  std::vector<std::string> keys;
-  for (const config::Key& key : config::Keys()) {
-    if (std::find(std::begin(kReloadable), std::end(kReloadable), key.name) !=
-        std::end(kReloadable))
-      continue;
-    if (config::GetKey(key, running) != config::GetKey(key, next)) keys.emplace_back(key.name);
-  }
-  const bool same_doors =
-      running.listeners.size() == next.listeners.size() &&
-      std::equal(running.listeners.begin(), running.listeners.end(), next.listeners.begin(),
-                 [](const Listener& a, const Listener& b) { return Fixed(a) == Fixed(b); });
-  if (!same_doors)
-    keys.emplace_back("listeners (url, name, allow_anonymous, max_..., publish_...)");
-  return keys;
-}
 
 std::vector<std::string> FilesOf(const Config& config, const std::string& config_file) {
   std::vector<std::string> files = {config_file, config.authorization_file,
@@ -112,43 +65,56 @@ bool Reloader::FilesChanged() {
   return quiet && seen_ != known_;
 }
 
-bool Reloader::Reload(std::string_view why, Security* security,
-                      const std::function<void(std::vector<PreparedConnector>)>& apply) {
+absl::Status Reloader::Take(ReloadPlan plan, Security* security, const Apply& apply) {
+  auto connectors = PrepareConnectors(plan.config, sources_.file, plan.origins);
+  if (!connectors.ok()) return connectors.status();
+  if (absl::Status loaded = security->Load(plan.config); !loaded.ok()) return loaded;
+  running_ = std::move(plan.config);
+  origins_ = std::move(plan.origins);
+  apply(*std::move(connectors));
+  log_.set_level(running_.log_level);
+  return absl::OkStatus();
+}
+
+bool Reloader::Reload(std::string_view why, Security* security, const Apply& apply) {
   config::Problems problems;
   config::Origins origins;
   refused_ = config::Load(sources_, &problems, &origins);
   // Before anything is read: what changes from here on is read again.
   known_ = seen_ = Look();
-  std::string error = absl::StrJoin(problems.errors, "; ");
-  if (error.empty()) {
-    const std::vector<std::string> keys = NeedsRestart(running_, refused_);
-    if (!keys.empty()) error = "needs a restart: " + absl::StrJoin(keys, ", ");
+  std::vector<std::string> errors = std::move(problems.errors);
+  std::vector<std::string> needs_restart;
+  if (errors.empty()) {
+    ReloadPlan plan = PlanReload(running_, origins_, refused_, origins);
+    needs_restart = plan.needs_restart;
+    const absl::Status taken = Take(std::move(plan), security, apply);
+    if (!taken.ok()) errors.emplace_back(taken.message());
   }
-  absl::StatusOr<std::vector<PreparedConnector>> prepared;
-  if (error.empty()) {
-    prepared = PrepareConnectors(refused_, sources_.file, origins);
-    error = std::string(prepared.status().message());
+  const bool mistaken = !errors.empty();
+  if (mistaken) {
+    for (std::string& error : security->Refresh(running_)) {
+      if (std::count(errors.begin(), errors.end(), error) == 0) errors.push_back(std::move(error));
+    }
+    apply(std::nullopt);
+  } else {
+    for (const std::string& warning : problems.warnings)
+      log_.Log(LogLevel::kWarn, "config.warning", {{"text", warning}});
   }
-  if (error.empty()) {
-    if (const absl::Status loaded = security->Load(refused_); !loaded.ok())
-      error = std::string(loaded.message());
+  if (!needs_restart.empty())
+    errors.push_back("needs a restart: " + absl::StrJoin(needs_restart, ", "));
+  error_ = absl::StrJoin(errors, "; ");
+  if (errors.empty()) {
+    log_.Log(LogLevel::kInfo, "config.reloaded", {{"why", why}});
+    return true;
   }
-  if (!error.empty()) {
-    ++failures_;
-    error_ = error;
-    log_.Log(LogLevel::kError, "config.refused",
-             {{"why", why}, {"error", error}, {"text", "the old configuration stays in force"}});
-    return false;
-  }
-  running_ = refused_;
-  origins_ = std::move(origins);
-  error_.clear();
-  apply(*std::move(prepared));
-  log_.set_level(running_.log_level);
-  for (const std::string& warning : problems.warnings)
-    log_.Log(LogLevel::kWarn, "config.warning", {{"text", warning}});
-  log_.Log(LogLevel::kInfo, "config.reloaded", {{"why", why}});
-  return true;
+  ++failures_;
+  const char* const text =
+      mistaken ? "the old configuration stays in force; users, rules and certificates were read "
+                 "again from those of its files that have no mistake"
+               : "all other changes are in force";
+  log_.Log(LogLevel::kError, "config.refused", {{"why", why}, {"error", error_}, {"text", text}});
+  absl::StrAppend(&error_, "; ", text);
+  return false;
 }
 
 }  // namespace skein

@@ -1,26 +1,25 @@
 // A changed configuration takes effect in a running node.
 //
 // Purpose: reads the configuration again, on SIGHUP or when a file has changed, and takes over what
-// can change without a restart: certificates, authentication, access rules, connectors, the log
-// level. All or nothing: a mistake, or a change of anything else, leaves the old configuration in
-// force, with one log line. Thread: main.
+// can change without a restart (reload_plan.h), whatever else waits for one. A mistake leaves the
+// old keys in force, and the old contents of the file that has it. The other files of users, rules
+// and revocation lists are read all the same, so that a revocation acts. Thread: main.
 #pragma once
 
 #include <cstdint>
 #include <functional>
 #include <map>
+#include <optional>
 #include <string>
 #include <vector>
 
 #include "broker/base/log.h"
 #include "cmd/skeinmqd/connector_set.h"
 #include "cmd/skeinmqd/flags.h"
+#include "cmd/skeinmqd/reload_plan.h"
 #include "cmd/skeinmqd/security.h"
 
 namespace skein {
-
-// Keys that differ and need a restart.
-std::vector<std::string> NeedsRestart(const config::Config& running, const config::Config& next);
 
 // Every file that the configuration names, itself included.
 std::vector<std::string> FilesOf(const config::Config& config, const std::string& config_file);
@@ -30,17 +29,17 @@ class Reloader {
   // Before Security::Load(): what changes from then on is seen.
   Reloader(const config::Options& options, Logger* log);
 
-  // apply: takes over what Security cannot (access rules, connectors); called before the log says
-  // "reloaded".
-  bool Reload(std::string_view why, Security* security,
-              const std::function<void(std::vector<PreparedConnector>)>& apply);
+  // Takes over what Security cannot: access rules, queue rules and, if they are given, connectors.
+  using Apply = std::function<void(std::optional<std::vector<PreparedConnector>>)>;
+  // `apply` is called once, before the log says how it went. False: not all was taken, see error().
+  bool Reload(std::string_view why, Security* security, const Apply& apply);
 
   // To be called about once a second. True: files have changed and have been quiet since the last
   // call. Symbolic links are followed, so a ConfigMap or Secret that is swapped counts.
   bool FilesChanged();
 
   uint64_t failures() const { return failures_; }
-  // Why the last one was refused; empty: it was not.
+  // What the last one has left out, and why; empty: nothing.
   const std::string& error() const { return error_; }
   const config::Config& running() const { return running_; }
   const config::Origins& origins() const { return origins_; }
@@ -50,6 +49,8 @@ class Reloader {
   using Signatures = std::map<std::string, std::string>;
   // Of the files in force, and of those that a refused configuration named.
   Signatures Look() const;
+  // All of it, or nothing.
+  absl::Status Take(ReloadPlan plan, Security* security, const Apply& apply);
 
   const config::Sources sources_;
   config::Config running_;

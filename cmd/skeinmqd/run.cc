@@ -59,13 +59,10 @@ sigset_t BlockSignals() {
 }
 
 void TellReload(const skein::Reloader& reloader, bool by_operator, skein::AdminDoor* admin) {
-  absl::Status status;
-  if (!reloader.error().empty()) {
-    status = absl::FailedPreconditionError(reloader.error());
-  } else {
-    status = admin->LoadTls();
-    admin->board().Post(reloader.running(), reloader.origins());
-  }
+  absl::Status status = admin->LoadTls();
+  if (!reloader.error().empty()) status = absl::FailedPreconditionError(reloader.error());
+  admin->board().Post(reloader.running(), reloader.origins());
+  admin->node().NoteReload(reloader.error().empty());
   if (by_operator) admin->board().Answer(status);
 }
 
@@ -220,6 +217,8 @@ int Check(const Options& options) {
     std::cerr << "skeinmqd: error: " << Text(status) << "\n";
     return ExitCode::kExitUsage;
   }
+  for (const std::string& warning : security.warnings())
+    std::cerr << "skeinmqd: warning: " << warning << "\n";
   std::cout << "configuration ok\n";
   return ExitCode::kExitOk;
 }

@@ -66,6 +66,30 @@ std::vector<auth::Ban> BansOf(const config::Config& config) {
   return bans;
 }
 
+// Its users can connect with any client id.
+bool LeavesClientIdOpen(const config::Authenticator& authenticator) {
+  return !authenticator.client_id_must_match && authenticator.client_id_claim.empty();
+}
+
+// Rules that do not do what they seem to, given the rest of the configuration.
+std::vector<std::string> WarnOfRules(const config::Config& config, const auth::AccessRules* rules) {
+  std::vector<std::string> warnings;
+  if (rules == nullptr) return warnings;
+  const auth::AccessRules::Summary& summary = rules->summary();
+  if (!summary.trusts_client_id.empty() && !config.user_name_is_client_id &&
+      absl::c_any_of(config.authentication, LeavesClientIdOpen)) {
+    warnings.push_back(summary.trusts_client_id +
+                       ": %c allows by the client id, and a user can connect with another "
+                       "device's; use %u, or set security.user_name_is_client_id: true");
+  }
+  if (config.presence_events && rules->default_allow() && !summary.names_events) {
+    warnings.push_back(config.authorization_file +
+                       ": 'default: allow' does not reach $events; add a rule for the clients "
+                       "that read presence events");
+  }
+  return warnings;
+}
+
 constexpr size_t kMaxKeyFileBytes = 1u << 20;
 
 // Without the line break that editors put there.
@@ -228,48 +252,92 @@ void Security::Tick() {
     keys->Tick();
 }
 
-absl::Status Security::Load(const config::Config& config) {
+std::shared_ptr<const Security::Door> Security::KeepDoor(const config::Listener& listener,
+                                                         std::shared_ptr<const Door> previous) {
+  if (previous == nullptr || previous->tls == nullptr) return previous;
+  auto context = previous->tls->ReloadClientChecks(TlsOptionsOf(listener));
+  if (!context.ok()) return previous;
+  auto door = std::make_shared<Door>(*previous);
+  door->tls = *std::move(context);
+  return door;
+}
+
+Security::Loaded Security::Read(const config::Config& config) {
+  Loaded loaded;
   next_keys_.clear();
-  std::vector<std::shared_ptr<const Door>> doors;
   for (size_t i = 0; i < config.listeners.size(); ++i) {
+    const config::Listener& listener = config.listeners[i];
     const std::shared_ptr<const Door> previous = DoorOf(i);
-    absl::StatusOr<Door> door = MakeDoor(config.listeners[i], previous.get());
-    if (!door.ok()) return At("listener '" + config.listeners[i].name + "'", door.status());
-    doors.push_back(std::make_shared<const Door>(std::move(*door)));
+    absl::StatusOr<Door> door = MakeDoor(listener, previous.get());
+    if (!door.ok())
+      loaded.mistakes.push_back(At("listener '" + listener.name + "'", door.status()));
+    loaded.doors.push_back(door.ok() ? std::make_shared<const Door>(*std::move(door))
+                                     : KeepDoor(listener, previous));
   }
-  std::map<std::string, std::shared_ptr<auth::Authenticator>> known;
   for (const config::Authenticator& each : config.authentication) {
     auto made = MakeAuthenticator(each);
-    if (!made.ok()) return At("authentication '" + each.name + "'", made.status());
-    known[each.name] = std::move(*made);
+    if (made.ok()) {
+      loaded.authenticators[each.name] = *std::move(made);
+      continue;
+    }
+    loaded.mistakes.push_back(At("authentication '" + each.name + "'", made.status()));
+    if (authenticators_.contains(each.name))
+      loaded.authenticators[each.name] = authenticators_.at(each.name);
   }
-  auth::RulesPtr rules;
   if (!config.authorization_file.empty()) {
-    auto loaded = auth::LoadRules(config.authorization_file);
-    if (!loaded.ok()) return At("authorization", loaded.status());
-    rules = std::move(*loaded);
+    auto rules = auth::LoadRules(config.authorization_file);
+    if (!rules.ok()) loaded.mistakes.push_back(At("authorization", rules.status()));
+    loaded.rules = rules.value_or(rules_);
   } else if (!config.authentication.empty() && !config.allow_without_rules) {
-    rules = std::make_shared<const auth::AccessRules>(false);
+    loaded.rules = std::make_shared<const auth::AccessRules>(false);
   }
+  return loaded;
+}
+
+absl::Status Security::Load(const config::Config& config) {
+  Loaded loaded = Read(config);
+  if (!loaded.mistakes.empty()) return loaded.mistakes.front();
   if (const absl::Status status = bans_->Configure(BanOptionsOf(config), BansOf(config));
       !status.ok())
     return At("bans", status);
-  // Nothing can fail from here on.
+  warnings_ = WarnOfRules(config, loaded.rules.get());
+  for (size_t i = 0; i < loaded.doors.size(); ++i) {
+    if (loaded.doors[i]->tls == nullptr) continue;
+    for (const std::string& warning : loaded.doors[i]->tls->warnings())
+      warnings_.push_back("listener '" + config.listeners[i].name + "': " + warning);
+  }
+  for (const std::string& warning : warnings_) {
+    if (log_ != nullptr) log_->Log(LogLevel::kWarn, "config.warning", {{"text", warning}});
+  }
+  Install(config, std::move(loaded));
+  return absl::OkStatus();
+}
+
+std::vector<std::string> Security::Refresh(const config::Config& config) {
+  Loaded loaded = Read(config);
+  std::vector<std::string> mistakes;
+  for (const absl::Status& mistake : loaded.mistakes)
+    mistakes.emplace_back(mistake.message());
+  Install(config, std::move(loaded));
+  return mistakes;
+}
+
+void Security::Install(const config::Config& config, Loaded loaded) {
   keys_.swap(next_keys_);
   auth::ChainOptions chain;
   chain.bans = bans_;
-  chain.admit = AdmitProxied(config, doors);
+  chain.admit = AdmitProxied(config, loaded.doors);
   chain.user_name_is_client_id = config.user_name_is_client_id;
   chain.session_keeps_user = config.session_keeps_user;
   for (const config::Listener& listener : config.listeners) {
     for (const std::string& name : listener.authentication)
-      chain.listeners[listener.name].push_back(known[name]);
+      chain.listeners[listener.name].push_back(loaded.authenticators.at(name));
   }
-  rules_ = std::move(rules);
+  rules_ = std::move(loaded.rules);
   chain_.Replace(std::move(chain));
+  authenticators_ = std::move(loaded.authenticators);
   MutexLock lock(mutex_);
-  doors_ = std::move(doors);
-  return absl::OkStatus();
+  doors_ = std::move(loaded.doors);
 }
 
 auth::AdmitSource Security::AdmitProxied(const config::Config& config,

@@ -1,7 +1,7 @@
 // Who may come in and what they may do, built from the configuration.
 //
 // Purpose: certificates, WebSocket rules, load balancers, authenticators and access rules of a
-// node; loaded as a whole, replaced as a whole. Owner and thread: main makes and reloads it; shards
+// node; replaced at one moment. Owner and thread: main makes and reloads it; shards
 // use what it hands out. It outlives the broker. Errors: Load() says which file is wrong and why;
 // nothing has changed then.
 #pragma once
@@ -43,6 +43,11 @@ class Security final : public shard::Gatekeeper {
 
   // Reads all files that the configuration names and takes it over; or leaves everything as it is.
   absl::Status Load(const config::Config& config);
+  // Reads the files of the configuration that is in force again. An authenticator, a listener's
+  // certificates or the rules stay as they are if their own files have a mistake. Returns those.
+  std::vector<std::string> Refresh(const config::Config& config);
+  // Of the last Load(), which also logs them.
+  const std::vector<std::string>& warnings() const { return warnings_; }
 
   // No answer comes after this: to be called while the shards are still there.
   void Stop() {
@@ -90,8 +95,20 @@ class Security final : public shard::Gatekeeper {
     std::shared_ptr<auth::ConnectionRates> rates;  // kept over reloads
     auth::ConnectionRates::Options rate_options;
   };
-  struct Loaded;
+  using Authenticators = std::map<std::string, std::shared_ptr<auth::Authenticator>>;
+  // What the files say; for one with a mistake, what is in force.
+  struct Loaded {
+    std::vector<std::shared_ptr<const Door>> doors;
+    Authenticators authenticators;
+    auth::RulesPtr rules;
+    std::vector<absl::Status> mistakes;
+  };
 
+  Loaded Read(const config::Config& config);
+  void Install(const config::Config& config, Loaded loaded);
+  // The listener's revocation lists act also when its own certificates cannot be read.
+  static std::shared_ptr<const Door> KeepDoor(const config::Listener& listener,
+                                              std::shared_ptr<const Door> previous);
   absl::StatusOr<Door> MakeDoor(const config::Listener& listener, const Door* previous) const;
   absl::StatusOr<std::shared_ptr<auth::Authenticator>> MakeAuthenticator(
       const config::Authenticator& authenticator);
@@ -118,6 +135,8 @@ class Security final : public shard::Gatekeeper {
   const std::shared_ptr<auth::Bans> bans_;
   auth::Chain chain_{{}};
   auth::RulesPtr rules_;
+  Authenticators authenticators_;
+  std::vector<std::string> warnings_;
   mutable Mutex mutex_;
   std::vector<std::shared_ptr<const Door>> doors_ ABSL_GUARDED_BY(mutex_);
 };

@@ -1,4 +1,4 @@
-"""The lists of the reference pages that no program prints: flags, keys that reload, reason codes, and the index of the ADRs."""
+"""The lists of the reference pages that no program prints: flags, reason codes, and the index of the ADRs."""
 
 import pathlib
 import re
@@ -21,13 +21,6 @@ def test_the_table_of_flags_is_what_help_prints():
     flags = set(re.findall(r"^  (?:-\w,)?(--[\w-]+)", printed, re.M))
     assert "--config" in flags
     assert set(re.findall(r"`(--[\w-]+)", column(chapter(DOCS / "configuration.md", "Command line"), 1))) == flags
-
-
-def test_the_keys_that_reload_are_those_of_the_source():
-    table = re.search(r"kReloadable\[\] = \{(.*?)\}", (ROOT / "cmd/skeinmqd/reload.cc").read_text(), re.S)
-    assert table, "kReloadable has moved"
-    listed = re.findall(r"`([\w.]+)`", column(chapter(DOCS / "configuration.md", "Reload without a restart"), 2))
-    assert sorted(listed) == sorted(re.findall(r'"([\w.]+)"', table[1]))
 
 
 def test_each_refusal_that_a_page_names_is_explained():

@@ -182,6 +182,13 @@ groups:
         annotations:
           summary: The certificate of listener {{ $labels.listener }} ends in {{ $value | humanizeDuration }}
           runbook_url: docs/monitoring.md#skeinmqcertexpiry
+      - alert: SkeinMQReloadRefused
+        expr: skeinmq_config_last_reload_successful == 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has not applied all changes of its configuration"
+          runbook_url: docs/monitoring.md#skeinmqreloadrefused
       - alert: SkeinMQConnectorDown
         expr: sum by (namespace, job, connector) (skeinmq_connector_state{state=~"running|paused"}) == 0
         for: 5m

@@ -180,6 +180,9 @@ test("what is wrong is said in words", () => {
     "2 messages wait in outboxes for offline nodes.",
   ]);
   assert.deepEqual(troubles({ ...cluster, members: [member("a")] }, overview(1, node("a"))), []);
+  assert.deepEqual(troubles(null, overview(1, node("a"), node("b", { reload_refused: true }))), [
+    "b has not applied all changes of its configuration; config.refused in its log says why.",
+  ]);
   const dropping_clients = [{ client_id: "archive", limit: "max_total_queued_bytes", dropped_messages: 12 }];
   assert.deepEqual(troubles(null, overview(1, node("a"), node("b", { dropping_clients }))), [
     "archive has lost 12 messages at limits.max_total_queued_bytes.",

@@ -5,6 +5,14 @@
 namespace skein {
 namespace {
 
+TEST(MaskUrlTest, ThePathOfAnHttpUrlMayBeASecret) {
+  EXPECT_EQ(MaskUrlAndPath("https://host:1/services/secret"), "https://host:1/***");
+  EXPECT_EQ(MaskUrlAndPath("http://u:p@host/secret?k=v"), "http://***@host/***?***");
+  EXPECT_EQ(MaskUrlAndPath("https://host/hook/a@secret/secret"), "https://***");
+  for (const char* plain : {"https://host", "https://host/", "mqtts://host:8883", ""})
+    EXPECT_EQ(MaskUrlAndPath(plain), plain);
+}
+
 TEST(MaskUrlTest, ShowsNoSecret) {
   EXPECT_EQ(MaskUrl("https://host:1/path"), "https://host:1/path");
   EXPECT_EQ(MaskUrl("https://user:secret@host/path?key=secret"), "https://***@host/path?***");

@@ -22,6 +22,10 @@ using ::testing::HasSubstr;
 using ::testing::IsEmpty;
 using ::testing::UnorderedElementsAre;
 
+std::vector<std::string> NeedsRestart(const Config& running, const Config& next) {
+  return PlanReload(running, {}, next, {}).needs_restart;
+}
+
 TEST(NeedsRestartTest, WhatIsFixed) {
   const Config running = config::DefaultConfig();
   EXPECT_THAT(NeedsRestart(running, running), IsEmpty());
@@ -57,6 +61,40 @@ TEST(NeedsRestartTest, WhatIsNot) {
   next.listeners[0].cert_files = {"a.pem"};
   next.listeners[0].connection_rate = 5;
   EXPECT_THAT(NeedsRestart(running, next), IsEmpty());
+}
+
+TEST(PlanReloadTest, WhatWaitsForARestartHoldsUpNothingElse) {
+  const Config running = config::DefaultConfig();
+  Config next = running;
+  next.authorization_file = "acl.yaml";
+  next.bans.push_back({"a", "", "", "", ""});
+  next.listeners[0].crl_file = "crl.pem";
+  const Config reloadable = next;
+  next.shards = 7;
+  next.listeners[0].max_connections = 5;
+  next.listeners[0].address.port = 1884;
+  const ReloadPlan plan = PlanReload(running, {}, next, {{"shards", "file:1"}, {"bans", "file:2"}});
+  EXPECT_EQ(config::PrintYaml(plan.config), config::PrintYaml(reloadable));
+  EXPECT_EQ(plan.origins, (config::Origins{{"bans", "file:2"}}));
+  EXPECT_THAT(plan.needs_restart, ElementsAre("shards", "listeners[tcp://127.0.0.1:1883].url",
+                                              "listeners[tcp://127.0.0.1:1883].max_connections"));
+}
+
+// The new configuration is open, and for the loopback only.
+TEST(PlanReloadTest, AListenerThatWaitsToBeMovedKeepsItsProtection) {
+  Config running = config::DefaultConfig();
+  running.listeners[0].address.host = "0.0.0.0";
+  running.listeners[0].authentication = {"users"};
+  running.authentication.push_back({.name = "users", .file = "users.txt"});
+  running.authorization_file = "acl.yaml";
+  for (const char* name : {"tcp://127.0.0.1:1883", "another name"}) {
+    Config next = config::DefaultConfig();
+    next.listeners[0].name = name;
+    next.allow_without_rules = true;
+    const ReloadPlan plan = PlanReload(running, {}, next, {});
+    EXPECT_EQ(config::PrintYaml(plan.config), config::PrintYaml(running));
+    EXPECT_THAT(plan.needs_restart, Contains(HasSubstr("listeners")));
+  }
 }
 
 TEST(FilesOfTest, EveryFileThatIsNamed) {
@@ -121,7 +159,7 @@ class ReloadTest : public ::testing::Test {
   Lines log_;
 };
 
-TEST_F(ReloadTest, AllOrNothing) {
+TEST_F(ReloadTest, AMistakeLeavesTheKeysAsTheyAre) {
   const std::string acl = (folder_ / "acl.yaml").string();
   Write("acl.yaml", "rules: [{allow: all, topics: [a]}]\n");
   Write("skeinmq.yaml", "log: {level: info}\nauthorization: {file: " + acl + "}\n");
@@ -131,7 +169,7 @@ TEST_F(ReloadTest, AllOrNothing) {
   ASSERT_TRUE(security.Load(options.config).ok());
   const auth::RulesPtr before = security.rules();
   int applied = 0;
-  const auto apply = [&](const auto&) { ++applied; };
+  const auto apply = [&](const auto& connectors) { applied += connectors.has_value() ? 1 : 0; };
 
   EXPECT_FALSE(reloader.FilesChanged());
   EXPECT_TRUE(reloader.Reload("test", &security, apply));

@@ -30,6 +30,7 @@ export interface NodeOverview extends NodeFigures {
   routes: number;
   partitions: number;
   outbox_messages: number;
+  reload_refused?: boolean;
   dropping_clients?: { client_id: string; limit: string; dropped_messages: number }[];
   history?: NodeFigures[]; // of the last minutes, the oldest first; only if it was asked for
   websocket_listeners?: { name: string; url: string }[];

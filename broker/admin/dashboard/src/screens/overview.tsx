@@ -31,6 +31,8 @@ export function troubles(cluster: Cluster | null, overview: Overview): string[] 
   }
   const waiting = total(overview, "outbox_messages");
   if (waiting) found.push(`${plural(waiting, "message")} wait${waiting === 1 ? "s" : ""} in outboxes for offline nodes.`);
+  for (const node of overview.nodes.filter((each) => each.reload_refused))
+    found.push(`${node.node} has not applied all changes of its configuration; config.refused in its log says why.`);
   for (const client of overview.nodes.flatMap((node) => node.dropping_clients ?? []))
     found.push(`${client.client_id} has lost ${plural(client.dropped_messages, "message")} at limits.${client.limit}.`);
   return found;

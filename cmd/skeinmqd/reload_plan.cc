@@ -1,0 +1,113 @@
+#include "cmd/skeinmqd/reload_plan.h"
+
+#include <algorithm>
+
+#include "absl/strings/str_cat.h"
+#include "cmd/skeinmqd/keys.h"
+#include "cmd/skeinmqd/listener_url.h"
+
+namespace skein {
+namespace {
+
+using config::Config;
+using config::Field;
+using config::Listener;
+
+std::span<const Field> ListenerFields() {
+  return config::FindKey("listeners")->records->fields;
+}
+
+// By name, or else by URL if that tells it from others. Null: it is to go.
+const Listener* FindSuccessor(const Listener& listener, const Config& next) {
+  for (const Listener& each : next.listeners) {
+    if (each.name == listener.name) return &each;
+  }
+  for (const Listener& each : next.listeners) {
+    if (each.address == listener.address && each.address.port != 0) return &each;
+  }
+  return nullptr;
+}
+
+// The same clients reach both, and need credentials alike.
+bool ServesAlike(const Listener& a, const Listener& b) {
+  return a.scheme == b.scheme && a.address.host == b.address.host &&
+         a.allow_anonymous == b.allow_anonymous && a.proxy_from.empty() == b.proxy_from.empty();
+}
+
+// False: the listener stays as it is.
+bool PlanListener(const Config& next, Listener* listener, std::vector<std::string>* needs_restart) {
+  const Listener* const successor = FindSuccessor(*listener, next);
+  if (successor == nullptr) {
+    needs_restart->push_back(absl::StrCat("listeners[", listener->name, "] (removed)"));
+    return false;
+  }
+  const bool alike = ServesAlike(*listener, *successor);
+  for (const Field& field : ListenerFields()) {
+    if (alike && field.reloads) {
+      field.copy(successor, listener);
+    } else if (field.get(field, listener) != field.get(field, successor)) {
+      needs_restart->push_back(
+          absl::StrCat("listeners[", listener->name, "].", std::string(field.name)));
+    }
+  }
+  return alike;
+}
+
+// Listeners that stay as they are go on asking authenticators that the new configuration has lost.
+void KeepAuthenticators(const Config& running, Config* planned) {
+  for (const config::Authenticator& old : running.authentication) {
+    const auto names_it = [&](const Listener& listener) {
+      return std::count(listener.authentication.begin(), listener.authentication.end(), old.name) >
+             0;
+    };
+    const auto is_it = [&](const config::Authenticator& each) { return each.name == old.name; };
+    if (std::any_of(planned->listeners.begin(), planned->listeners.end(), names_it) &&
+        std::none_of(planned->authentication.begin(), planned->authentication.end(), is_it))
+      planned->authentication.push_back(old);
+  }
+}
+
+void PlanListeners(const Config& running, const Config& next, ReloadPlan* plan) {
+  bool all_follow = true;
+  for (Listener& listener : plan->config.listeners)
+    all_follow &= PlanListener(next, &listener, &plan->needs_restart);
+  for (const Listener& each : next.listeners) {
+    const auto precedes = [&](const Listener& old) { return FindSuccessor(old, next) == &each; };
+    if (std::none_of(running.listeners.begin(), running.listeners.end(), precedes))
+      plan->needs_restart.push_back(absl::StrCat("listeners[", each.name, "] (added)"));
+  }
+  if (all_follow) return;
+  KeepAuthenticators(running, &plan->config);
+  // Doing without rules may suit the new listeners only.
+  if (next.authorization_file.empty()) {
+    plan->config.authorization_file = running.authorization_file;
+    plan->config.allow_without_rules = running.allow_without_rules && next.allow_without_rules;
+  }
+}
+
+}  // namespace
+
+ReloadPlan PlanReload(const Config& running, const config::Origins& running_origins,
+                      const Config& next, const config::Origins& next_origins) {
+  ReloadPlan plan{running, running_origins, {}};
+  for (const config::Key& key : config::Keys()) {
+    const std::string name(key.name);
+    if (key.reloads && key.records != nullptr) {
+      key.records->copy(next, &plan.config);
+    } else if (key.reloads) {
+      key.copy(&next, &plan.config);
+    } else if (name == "listeners") {
+      continue;
+    } else if (config::GetKey(key, running) != config::GetKey(key, next)) {
+      plan.needs_restart.push_back(name);
+      continue;
+    }
+    plan.origins.erase(name);
+    if (next_origins.contains(name)) plan.origins[name] = next_origins.at(name);
+  }
+  PlanListeners(running, next, &plan);
+  if (plan.needs_restart.empty()) plan.origins = next_origins;
+  return plan;
+}
+
+}  // namespace skein
