@@ -50,7 +50,8 @@ std::vector<std::string> WarningsOfFiles(const config::Config& config) {
   const auto check = [&](const absl::Status& status) {
     if (!status.ok()) remarks.Warn("skeinmqd will not start", std::string(status.message()));
   };
-  check(config::LoadNodeRules(config, &remarks).status());
+  const config::NodeRules rules = config::LoadNodeRules(config, {}, &remarks);
+  std::for_each(rules.mistakes.begin(), rules.mistakes.end(), check);
   for (const config::Authenticator& each : config.authentication) {
     if (each.type == config::AuthenticatorType::kPasswordFile)
       check(auth::PasswordFile::Load({.file = each.file}, nullptr, nullptr, &remarks).status());

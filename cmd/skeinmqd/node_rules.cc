@@ -1,50 +1,54 @@
 #include "cmd/skeinmqd/node_rules.h"
 
 #include <algorithm>
-#include <map>
 #include <memory>
-#include <string>
 #include <utility>
+
+#include "broker/base/check.h"
 
 namespace skein::config {
 namespace {
 
-absl::StatusOr<auth::RulesPtr> RulesThatAllowEverything() {
+auth::RulesPtr RulesThatAllowEverything() {
   auto rules = std::make_shared<auth::AccessRules>(true);
   auth::Rule all;
   all.allow = true;
   all.source = "no rules on this listener";
-  if (const absl::Status added = rules->Add(all); !added.ok()) return added;
-  return auth::RulesPtr(std::move(rules));
+  const absl::Status added = rules->Add(all);
+  SKEIN_CHECK(added.ok());
+  return rules;
 }
 
 }  // namespace
 
-absl::StatusOr<auth::RulesPtr> LoadNodeRules(const Config& config, Remarks* remarks) {
+NodeRules LoadNodeRules(const Config& config, const RuleFiles& previous, Remarks* remarks) {
+  NodeRules loaded;
+  const auth::RulesPtr nothing = std::make_shared<auth::AccessRules>(false);
+  const auto rules_of = [&](const std::string& file) {
+    if (loaded.files.contains(file)) return loaded.files.at(file);
+    const absl::StatusOr<auth::RulesPtr> read = auth::LoadRules(file, remarks);
+    if (!read.ok()) loaded.mistakes.push_back(read.status());
+    return loaded.files[file] =
+               read.value_or(previous.contains(file) ? previous.at(file) : nothing);
+  };
   const bool open = config.authentication.empty() || config.allow_without_rules;
-  const bool by_listener =
-      std::any_of(config.listeners.begin(), config.listeners.end(),
-                  [](const Listener& listener) { return !listener.authorization_file.empty(); });
-  if (!by_listener && !config.authorization_file.empty())
-    return auth::LoadRules(config.authorization_file, remarks);
-  if (!by_listener && open) return auth::RulesPtr();
-
-  auto node = std::make_shared<auth::AccessRules>(false);
-  if (!by_listener) return auth::RulesPtr(std::move(node));
-  std::map<std::string, auth::RulesPtr> loaded;
-  for (const Listener& listener : config.listeners) {
-    const std::string& file = listener.authorization_file.empty() ? config.authorization_file
-                                                                  : listener.authorization_file;
-    if (file.empty() && !open) continue;
-    auth::RulesPtr& rules = loaded[file];
-    if (rules == nullptr) {
-      auto read = file.empty() ? RulesThatAllowEverything() : auth::LoadRules(file, remarks);
-      if (!read.ok()) return read.status();
-      rules = std::move(*read);
-    }
-    node->SetRulesOf(listener.name, rules);
+  if (!config.authorization_file.empty()) {
+    loaded.node = rules_of(config.authorization_file);
+  } else if (!open) {
+    loaded.node = nothing;
   }
-  return auth::RulesPtr(std::move(node));
+  if (std::all_of(config.listeners.begin(), config.listeners.end(),
+                  [](const Listener& listener) { return listener.authorization_file.empty(); }))
+    return loaded;
+
+  const auth::RulesPtr usual = loaded.node != nullptr ? loaded.node : RulesThatAllowEverything();
+  auto by_listener = std::make_shared<auth::AccessRules>(false);
+  for (const Listener& listener : config.listeners) {
+    const std::string& file = listener.authorization_file;
+    by_listener->SetRulesOf(listener.name, file.empty() ? usual : rules_of(file));
+  }
+  loaded.node = std::move(by_listener);
+  return loaded;
 }
 
 }  // namespace skein::config

@@ -1,13 +1,25 @@
 // The access rules of a node, from the files that its configuration names. Thread: any.
 #pragma once
 
+#include <map>
+#include <string>
+#include <vector>
+
 #include "broker/auth/rules_file.h"
 #include "cmd/skeinmqd/config.h"
 
 namespace skein::config {
 
-// A listener's clients are judged by its authorization_file, or else by authorization.file. Null:
-// every client may do everything.
-absl::StatusOr<auth::RulesPtr> LoadNodeRules(const Config& config, Remarks* remarks);
+using RuleFiles = std::map<std::string, auth::RulesPtr>;
+
+struct NodeRules {
+  auth::RulesPtr node;  // null: every client may do everything
+  RuleFiles files;
+  std::vector<absl::Status> mistakes;
+};
+
+// A listener's clients are judged by its authorization_file, or else by authorization.file. A file
+// with a mistake keeps its `previous` rules, or allows nothing; it holds up no other file.
+NodeRules LoadNodeRules(const Config& config, const RuleFiles& previous, Remarks* remarks);
 
 }  // namespace skein::config

@@ -64,9 +64,11 @@ def test_rules_by_listener(tmp_path, version):
         writable(backend, ("one", "other", "two"))
         assert ann.take().topic == "two"
         ann.disconnect()
+        login(two, "ann", will=wire.will("one")).disconnect()
+        (tmp_path / "one").write_text("a mistake\n")
         (tmp_path / "two").write_text("user ann\ntopic other\n")
-        wait_until(lambda: "config.reloaded" in (tmp_path / "log").read_text(), DEADLINE, "the change is seen")
-        wait_until(lambda: writable(login(two, "ann")) == ["other"], DEADLINE, "the new rules hold")
+        wait_until(lambda: writable(login(two, "ann")) == ["other"], DEADLINE, "the new rules hold, whatever is in another file")
+        assert writable(login(one, "ann")) == ["one"]
 
 
 def test_a_restored_will_is_judged_by_the_rules_of_the_listeners(tmp_path):
