@@ -29,7 +29,7 @@ std::vector<std::string> Split(std::string_view text, char separator) {
 // A filter's levels against a topic's, as the standard says (4.7.1, 4.7.2).
 bool Covers(const std::vector<std::string>& filter, const std::vector<std::string>& topic,
             const Principal& client, bool allow) {
-  if (allow && topic[0].starts_with('$') && (filter[0] == "+" || filter[0] == "#")) return false;
+  if (allow && topic[0].starts_with('$') && !filter[0].starts_with('$')) return false;
   size_t i = 0;
   for (; i < filter.size(); ++i) {
     if (filter[i] == "#") return true;

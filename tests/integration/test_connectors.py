@@ -112,7 +112,7 @@ def test_only_the_wrong_messages_of_a_batch_become_dead_letters(tmp_path, web):
         site.wait(dead_letters=0)
         api(site.running, "/api/v1/connectors/h/skip", "POST", status=409)
         api(site.running, "/api/v1/connectors/other", status=404)
-        assert api(site.running, "/api/v1/connectors/h")["target"] == web.url
+        assert api(site.running, "/api/v1/connectors/h")["target"] == web.url.replace("/hook", "/***")
 
 
 def test_if_all_is_refused_it_is_the_target(tmp_path, web):

@@ -131,7 +131,7 @@ TEST(StrangerTest, ThoseWhoSendMuchBeforeTheyLogInAreClosedWhenAllSendTooMuch) {
   node.Settle();
   EXPECT_TRUE(node.link(small).connected) << "others can still log in";
   t.Play("a> connect\na< connack");
-  node.Advance(20'000);
+  node.Advance(options.limits.connect_timeout_ms + 10'000);
   EXPECT_EQ(node.core().state().stranger_bytes, 0u);
 }
 
