@@ -81,7 +81,7 @@ def test_the_password_comes_from_a_file(users, tmp_path):
     (tmp_path / "word").write_text("secret\nsecond line\n")
     passwd(users, "ann", "--scram", "--password-file", tmp_path / "word")
     assert scram_proves(users.read_text().strip().partition(":")[2], "secret")
-    assert "has no first line" in passwd(users, "ann", "--password-file", tmp_path / "none", code=1)
+    assert "cannot be read: No such file" in passwd(users, "ann", "--password-file", tmp_path / "none", code=1)
 
 
 @pytest.mark.parametrize("user", ["", "a:b", "#ann", "tab\tname", "line\nname", "del\x7f", b"\xff".decode("utf-8", "surrogateescape"),
