@@ -82,15 +82,14 @@ class PlainFormatter final : public CLI::Formatter {
   std::string make_option_opts(const CLI::Option* option) const override {
     if (option->get_type_size() == 0 || !option->nonpositional()) return {};
     const std::string type = option->get_type_name();
+    if (const size_t choices = type.find(":{"); choices != type.npos)
+      return " " + type.substr(choices + 1);
     const std::string name = type.substr(0, type.find(':'));
     return name == "INT" || name == "UINT" ? " N" : " " + name;
   }
 
   std::string make_option_desc(const CLI::Option* option) const override {
     std::string text = option->get_description();
-    const std::string type = option->get_type_name();
-    if (const size_t open = type.find_first_of("[{"); open != type.npos && type[open] == '{')
-      text += "; one of " + type.substr(open + 1, type.find('}') - open - 1);
     if (option->get_required() && option->nonpositional()) text += "; required";
     if (!option->get_needs().empty()) text += "; needs " + NamesOf(option->get_needs());
     if (!option->get_excludes().empty()) text += "; not with " + NamesOf(option->get_excludes());

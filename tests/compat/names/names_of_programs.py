@@ -24,7 +24,7 @@ def command_line(program, command=()):
     """Flags with their choices, and the same of all subcommands."""
     text = run(program, *command, "--help")
     for entry in entries(text, "Options"):
-        choices = re.search(r":\{([\w.,-]+)\}", entry)
+        choices = re.search(r"[: ]\{([\w.,-]+)\}", entry)
         for flag in re.findall(r"(?<![^ ,])--?[a-z][\w-]*", re.split("Needs:|Excludes:", entry)[0]):
             yield f"{program.name} flag", " ".join((*command, flag))
             for choice in choices[1].split(",") if choices else ():

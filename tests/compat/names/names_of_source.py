@@ -26,7 +26,7 @@ def computed_events(root, text):
     if '"connector." +' in text:
         states = re.search(r"kStateNames = \{(.*?)\}", (root / "broker/connectors/control.h").read_text(), re.S)[1]
         return [f"connector.{state}" for state in re.findall(log_events.NAME, states) if state != "starting"]
-    return re.findall(r'\w\(\s*"([a-z_]+\.[a-z_.]+)",', text)
+    return re.findall(r'\w\((?:\s*[\w:]+,)?\s*"([a-z_]+\.[a-z_.]+)",', text)
 
 
 def logged(root):
