@@ -2,8 +2,6 @@
 
 #include <openssl/err.h>
 
-#include <cstring>
-
 #include "absl/strings/str_cat.h"
 #include "broker/base/read_file.h"
 
@@ -17,8 +15,7 @@ BioPtr AsBio(const std::string& text) {
 int GivePassword(char* buffer, int size, int, void* password) {
   const auto& text = *static_cast<const std::string*>(password);
   if (text.size() > static_cast<size_t>(size)) return -1;
-  std::memcpy(buffer, text.data(), text.size());
-  return static_cast<int>(text.size());
+  return static_cast<int>(text.copy(buffer, text.size()));
 }
 
 // Reading has stopped at the end of the text, not at a block that is damaged.
