@@ -30,12 +30,13 @@ TEST_F(TokenTest, TheFirstLineIsTheToken) {
   EXPECT_EQ(*Read(token), token);
   EXPECT_EQ(*Read(token + "\n"), token);
   EXPECT_EQ(*Read(token + "\r\nsecond line\n"), token);
+  EXPECT_EQ(*Read("\xEF\xBB\xBF\n " + token + " \r\n"), token);
   EXPECT_EQ(*Read(std::string(1024, 'x')), std::string(1024, 'x'));
 }
 
 TEST_F(TokenTest, WhatIsNoTokenIsRefused) {
   for (const std::string& content :
-       {std::string(), std::string("\n0123456789abcdef"), std::string("0123456789abcde"),
+       {std::string(), std::string("short\n0123456789abcdef"), std::string("0123456789abcde"),
         std::string("0123456789 abcdef"), std::string("0123456789\tabcdef"), std::string(1025, 'x'),
         std::string("0123456789abcde\xc3\xa9")}) {
     const auto token = Read(content);
