@@ -17,6 +17,8 @@
 //     granted, and every message is asked about (ActionBit kSubscribe) with its own topic
 //   else kDeny; with kOverlapping kCheckEach, if an allowing rule overlaps it
 // `$share/group/filter` is asked with the inner filter and the right kShare besides kSubscribe.
+// A message is asked about with its topic and the filter that it comes through, so that a literal
+// rule decides it as it decided the subscription: where that was kAllow, every message is allowed.
 #pragma once
 
 #include <cstdint>
@@ -52,15 +54,20 @@ enum class Grants : uint8_t {
 
 // One rule as it is read from a file. Empty lists mean "any".
 struct Rule {
+  // Of the filters. In an acl_file's `topic` line %u and %c are text; in its `pattern` line they
+  // may be part of a level, and the rule decides as mosquitto does, or more strictly.
+  enum class Syntax : uint8_t { kOurs, kAclTopic, kAclPattern };
+
   bool allow = false;
   uint8_t actions = kAllActions;
-  std::vector<std::string> users;       // exact names
+  std::vector<std::string> users;       // as client_ids; none matches an anonymous client
   std::vector<std::string> client_ids;  // exact; a trailing '*' matches any rest
   std::vector<std::string> addresses;   // "192.0.2.0/24", "2001:db8::/32", "192.0.2.7"
   bool anonymous_only = false;          // clients without a user name
   std::vector<std::string> filters;     // topic filters; "%u", "%c" as whole levels
   bool literal = false;                 // filters are compared as text: '+', '#' are no wildcards
   std::string source;                   // "acl.yaml:12", for the audit log
+  Syntax syntax = Syntax::kOurs;
 };
 
 class AccessRules {
@@ -73,15 +80,20 @@ class AccessRules {
   // whole level, a bad address); nothing is added then.
   absl::Status Add(const Rule& rule);
 
+  // Clients of that listener are judged by `rules` alone.
+  void SetRulesOf(const std::string& listener, std::shared_ptr<const AccessRules> rules);
+
   struct Verdict {
     bool allowed = false;
     std::string_view source;  // of the rule that decided; empty: the default
   };
-  // Publish, retain or will to a topic name; or (kSubscribe) to be given a message with it. One
-  // action. superuser is the caller's to look at.
-  Verdict Check(const Principal& client, Action action, std::string_view topic) const;
+  // Publish, retain or will to a topic name; or (kSubscribe, kShare) to be given a message with it,
+  // through a subscription to `filter`. One action. superuser is the caller's to look at.
+  Verdict Check(const Principal& client, Action action, std::string_view topic,
+                std::string_view filter = {}) const;
   // The same, but nullopt if no rule applies.
-  std::optional<Verdict> Find(const Principal& client, Action action, std::string_view topic) const;
+  std::optional<Verdict> Find(const Principal& client, Action action, std::string_view topic,
+                              std::string_view filter = {}) const;
 
   struct FilterVerdict {
     Access access = Access::kDeny;
@@ -96,14 +108,26 @@ class AccessRules {
 
   size_t size() const;
   bool default_allow() const { return default_allow_; }
+  // Those that judge this client are of a mosquitto acl_file.
+  bool IsAclFileFor(const Principal& client) const;
+
+  // What the rules have in them, whomever they name.
+  struct Summary {
+    bool literal_wildcards = false;  // what a message may do can depend on its subscription
+    bool names_events = false;       // a filter below $events
+    std::string trusts_client_id;    // source of the first rule that allows by %c alone
+  };
+  const Summary& summary() const { return summary_; }
 
  private:
   struct Impl;
-  // What the broker says about itself is for those whom a rule lets have it.
+  // What the broker says about itself and its clients is for those whom a rule lets have it.
   bool DefaultFor(std::string_view topic) const;
+  void Summarize(const Rule& rule);
 
   std::unique_ptr<Impl> impl_;
   std::string claim_;
+  Summary summary_;
   const bool default_allow_;
   const Grants grants_;
 };

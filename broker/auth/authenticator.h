@@ -59,6 +59,9 @@ inline uint64_t ProofOf(std::string_view stored) {
   return std::hash<std::string_view>()(stored) | 1;
 }
 
+// Decision::why if no authenticator of the listener knows the client; the log adds the name.
+inline constexpr char kUnknownUser[] = "unknown user";
+
 struct Decision {
   enum class Kind : uint8_t { kAllow, kDeny, kContinue, kPending, kIgnore };
   Kind kind = Kind::kDeny;
@@ -133,6 +136,10 @@ class Authenticator {
                           uint64_t /*proof*/) {
     return false;
   }
+
+  // Nobody can log in as this user any more. An authenticator without a list of its users cannot
+  // tell, unless the user is known to come from such a list (`listed`). Any thread.
+  virtual bool IsRemoved(std::string_view /*user_name*/, bool listed) { return listed; }
 };
 
 }  // namespace skein::auth

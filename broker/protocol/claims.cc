@@ -146,7 +146,8 @@ void Claims::OnReleased(const ClaimAnswer& answer) {
 // A connection that ends without a word says that its DISCONNECT has discarded the will.
 void Claims::OnDisconnectTooLate(const Ended& ended) {
   if (ended.release.will) return;
-  if (state_.client_log.Admits(state_.now)) {
+  if (state_.client_log.Admits(ClientLog::Kind::kClosed, {{}, {}, ended.release.client_id},
+                               state_.now)) {
     state_.ports.log->Log(LogLevel::kWarn, "will.not_withdrawn",
                           {{"client_id", ended.release.client_id}});
   }

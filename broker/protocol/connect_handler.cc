@@ -39,7 +39,8 @@ bool Denied(const Decision& decision) {
 // A banned client is told what it would be told if nobody knew its credentials.
 ReasonCode ToldTo(const mqtt::Connect& connect, ReasonCode reason) {
   if (reason != ReasonCode::kBanned) return reason;
-  const bool nameless = !connect.user_name.has_value() && !connect.password.has_value();
+  const bool nameless = connect.user_name.has_value() ? connect.user_name->empty()
+                                                      : connect.password.value_or("").empty();
   return nameless ? ReasonCode::kNotAuthorized : ReasonCode::kBadUserNameOrPassword;
 }
 
@@ -54,6 +55,10 @@ void ConnectHandler::OnFirstPacket(Connection& connection, const mqtt::Frame& fr
   mqtt::Connect connect;
   const auto error = mqtt::DecodeConnect(frame, &connect);
   connection.version = connect.version;
+  if (error.has_value() && bytes.starts_with("\x16\x03")) {  // a record of a TLS handshake
+    return lifecycle_.Close(connection, ReasonCode::kMalformedPacket,
+                            "TLS on a plain port; connect without TLS, or to a tls:// listener");
+  }
   if (error.has_value()) return RefuseMalformed(connection, connect, *error);
   if (connect.properties.Has(PropertyId::kMaximumPacketSize)) {
     connection.maximum_packet_size = connect.properties.maximum_packet_size;
@@ -158,7 +163,12 @@ void ConnectHandler::SendAuth(Connection& connection, ReasonCode reason, std::st
   }
   std::string bytes;
   mqtt::EncodeAuth(packet, &bytes);
-  sender_.SendBytes(connection, bytes);
+  if (bytes.size() <= connection.maximum_packet_size) return sender_.SendBytes(connection, bytes);
+  constexpr const char* kRule =
+      "[MQTT-3.1.2-24] AUTH does not fit the client's Maximum Packet Size";
+  if (connection.session != kNoSession)
+    return lifecycle_.Close(connection, ReasonCode::kPacketTooLarge, kRule);
+  lifecycle_.RefuseConnect(connection, ReasonCode::kPacketTooLarge, kRule);
 }
 
 void ConnectHandler::OnPacketWhileAuthenticating(Connection& connection, const mqtt::Frame& frame) {
@@ -248,7 +258,11 @@ void ConnectHandler::DecideConnect(Connection& connection, const mqtt::Connect& 
                                    const Decision& decision, std::string_view bytes) {
   if (Denied(decision)) {
     NoteDenied(connection, decision.reason);
-    return lifecycle_.RefuseConnect(connection, decision.reason, decision.why, connect.client_id,
+    std::string why = decision.why;
+    // A longer name may be a token.
+    if (why == auth::kUnknownUser && connect.user_name.value_or("").size() <= 64)
+      why.append(" '").append(connect.user_name.value_or("")).append("'");
+    return lifecycle_.RefuseConnect(connection, decision.reason, why.c_str(), connect.client_id,
                                     ToldTo(connect, decision.reason));
   }
   const std::string& id = decision.grant.client_id;
@@ -281,6 +295,7 @@ void ConnectHandler::DecideAgain(Connection& connection, const Decision& decisio
   session.principal = lifecycle_.MakePrincipal(connection, session.client_id(), decision.grant);
   connection.expires_at = decision.grant.expires_at;
   lifecycle_.ScheduleTimer(connection);
+  connection.allowed_publish.reset();
   access_.Judge(session);
   state.reauthenticating = false;
   state.exchange.reset();

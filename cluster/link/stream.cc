@@ -32,7 +32,7 @@ std::string AddressOf(std::string uri) {
 
 absl::StatusOr<std::string> ReadPem(const std::string& file) {
   if (file.empty()) return std::string();
-  absl::StatusOr<std::string> text = ReadFile(file);
+  absl::StatusOr<std::string> text = ReadText(file);
   if (text.ok() && text->empty()) return absl::InvalidArgumentError(file + ": is empty");
   return text;
 }

@@ -44,11 +44,15 @@ struct Field {
   bool (*valid)(std::string_view text) = nullptr;
   // Of keys that are a list of maps.
   const RecordList* records = nullptr;
+  // A reload applies a change; else it needs a restart. Of keys, and of the fields
+  // of a listener; other records go with their key.
+  bool reloads = false;
 
   // `record` is what the table is about, the Config or a record. When set() refuses, the record is
   // unchanged. get() gives what set() reads; null stands for a new record.
   Refusal (*set)(const Field& field, std::string_view text, void* record) = nullptr;
   std::string (*get)(const Field& field, const void* record) = nullptr;
+  void (*copy)(const void* from, void* to) = nullptr;  // lists have RecordList::copy
 
   bool required() const { return usual == "required"; }
   // For tables: the field with one thing changed.
@@ -60,6 +64,11 @@ struct Field {
   constexpr Field Of(std::span<const std::string_view> these) const {
     Field field = *this;
     field.words = these;
+    return field;
+  }
+  constexpr Field Reloads() const {
+    Field field = *this;
+    field.reloads = true;
     return field;
   }
   constexpr Field OrUnlimited() const {
@@ -76,7 +85,7 @@ std::string Allowed(const Field& field);
 const Field* FindField(std::span<const Field> fields, std::string_view name);
 const Field& NearestField(std::span<const Field> fields, std::string_view name);
 
-// Removes the first element of a list with commas, and returns it.
+// Removes the first element of a list with commas, and returns it without blanks around it.
 std::string_view TakeElement(std::string_view* list);
 std::vector<std::string> SplitList(std::string_view text);
 // A list of addresses and ranges of them.
@@ -174,12 +183,15 @@ constexpr Field Text(std::string_view name, std::string_view allowed, std::strin
   field.valid = valid;
   field.set = [](const Field& self, std::string_view text, void* record) -> Refusal {
     if (ReadValue(self, text, &In<kMember>(*static_cast<Record*>(record)))) return std::nullopt;
-    return Allowed(self);
+    return Allowed(self).append(DescribeUnits(self.unit));
   };
   field.get = [](const Field& self, const void* record) {
     const Record plain{};
     const Record& given = record == nullptr ? plain : *static_cast<const Record*>(record);
     return WriteValue(self, In<kMember>(given));
+  };
+  field.copy = [](const void* from, void* to) {
+    In<kMember>(*static_cast<Record*>(to)) = In<kMember>(*static_cast<const Record*>(from));
   };
   return field;
 }
@@ -211,6 +223,7 @@ struct RecordList {
   // There has to be one, and a URL may stand for a map: it is the first field.
   bool urls = false;
   void (*clear)(Config* config) = nullptr;
+  void (*copy)(const Config& from, Config* to) = nullptr;
   // Adds a record whose fields `fill` sets.
   void (*add)(Config* config, const std::function<void(void* record)>& fill) = nullptr;
   std::vector<const void*> (*all)(const Config& config) = nullptr;
@@ -225,6 +238,7 @@ constexpr RecordList ListOf(std::span<const Field> fields, std::string_view entr
   list.fields = fields;
   list.entry = entry;
   list.clear = [](Config* config) { (config->*kList).clear(); };
+  list.copy = [](const Config& from, Config* to) { to->*kList = from.*kList; };
   list.add = [](Config* config, const std::function<void(void*)>& fill) {
     fill(&(config->*kList).emplace_back());
   };

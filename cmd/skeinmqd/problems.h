@@ -14,6 +14,7 @@ inline std::string Shown(std::string_view key, std::string_view value) {
   for (const std::string_view secret : {"headers", ".password", ".signing_secret", ".properties"}) {
     if (key.ends_with(secret)) return "***";
   }
+  if (key.ends_with(".url") && !key.starts_with("listeners")) return MaskUrlAndPath(value);
   const bool url = key.ends_with("url") || value.find("://") != value.npos;
   return url && !key.starts_with("listeners") ? MaskUrl(value) : std::string(value);
 }
@@ -21,6 +22,7 @@ inline std::string Shown(std::string_view key, std::string_view value) {
 struct Problems {
   std::vector<std::string> errors;    // the broker does not start
   std::vector<std::string> warnings;  // it does, and logs them
+  std::vector<std::string> notes;     // for --check-config: see Remarks::Note()
 
   // "WHERE: key 'KEY': got 'TEXT'; allowed: ALLOWED".
   void Refuse(std::string_view where, std::string_view key, std::string_view text,

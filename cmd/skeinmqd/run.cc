@@ -59,13 +59,10 @@ sigset_t BlockSignals() {
 }
 
 void TellReload(const skein::Reloader& reloader, bool by_operator, skein::AdminDoor* admin) {
-  absl::Status status;
-  if (!reloader.error().empty()) {
-    status = absl::FailedPreconditionError(reloader.error());
-  } else {
-    status = admin->LoadTls();
-    admin->board().Post(reloader.running(), reloader.origins());
-  }
+  absl::Status status = admin->LoadTls();
+  if (!reloader.error().empty()) status = absl::FailedPreconditionError(reloader.error());
+  admin->board().Post(reloader.running(), reloader.origins());
+  admin->node().NoteReload(reloader.error().empty());
   if (by_operator) admin->board().Answer(status);
 }
 
@@ -213,6 +210,8 @@ skein::cluster::VersionKeeper::Options VersionOptions(const skein::config::Confi
 int Check(const Options& options) {
   skein::Security security(options.config, nullptr);
   absl::Status status = security.Load(options.config);
+  skein::config::Tell("warning", security.remarks().warnings, std::cerr);
+  skein::config::Tell("note", security.remarks().notes, std::cerr);
   status.Update(skein::CheckAdminFiles(options.config));
   status.Update(
       skein::PrepareConnectors(options.config, options.sources.file, options.origins).status());

@@ -5,7 +5,6 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "absl/strings/str_split.h"
 #include "absl/time/time.h"
 #include "broker/auth/certificate_authenticator.h"
 #include "broker/auth/http_backend.h"
@@ -66,13 +65,43 @@ std::vector<auth::Ban> BansOf(const config::Config& config) {
   return bans;
 }
 
+// Its users can connect with any client id.
+bool LeavesClientIdOpen(const config::Authenticator& authenticator) {
+  return !authenticator.client_id_must_match && authenticator.client_id_claim.empty();
+}
+
+// Rules that do not do what they seem to, given the rest of the configuration.
+void WarnOfRules(const config::Config& config, const std::string& file,
+                 const auth::AccessRules& rules, std::vector<std::string>* warnings) {
+  const auth::AccessRules::Summary& summary = rules.summary();
+  if (!summary.trusts_client_id.empty() && !config.user_name_is_client_id &&
+      absl::c_any_of(config.authentication, LeavesClientIdOpen)) {
+    warnings->push_back(summary.trusts_client_id +
+                        ": %c allows by the client id, and a user can connect with another "
+                        "device's; use %u, or set security.user_name_is_client_id: true");
+  }
+  if (config.presence_events && rules.default_allow() && !summary.names_events) {
+    warnings->push_back(file +
+                        ": 'default: allow' does not reach $events; add a rule for the clients "
+                        "that read presence events");
+  }
+}
+
 constexpr size_t kMaxKeyFileBytes = 1u << 20;
 
-// Without the line break that editors put there.
-std::string_view WithoutEnd(std::string_view text) {
-  if (text.ends_with('\n')) text.remove_suffix(1);
-  if (text.ends_with('\r')) text.remove_suffix(1);
-  return text;
+// Those who use them report a file that cannot be read.
+Remarks RemarksOnSecrets(const config::Config& config) {
+  Remarks remarks;
+  const auto read = [&](const std::string& file) { return ReadLine(file, &remarks); };
+  read(config.cluster_etcd_password_file).IgnoreError();
+  for (const config::Authenticator& each : config.authentication)
+    read(each.secret_file).IgnoreError();
+  const auto read_named = [&](const std::string& name) {
+    return read(config.secrets_dir + "/" + name);
+  };
+  for (connectors::Spec spec : config.connectors)
+    connectors::ResolveSecrets(read_named, &spec).IgnoreError();
+  return remarks;
 }
 
 }  // namespace
@@ -136,7 +165,7 @@ absl::StatusOr<std::shared_ptr<auth::Authenticator>> Security::MakeAuthenticator
   options.file = authenticator.file;
   options.unknown_user_denied = authenticator.unknown_user_denied;
   options.remember_seconds = static_cast<int>(authenticator.remember_seconds);
-  auto loaded = auth::PasswordFile::Load(options, &workers_, &passwords_);
+  auto loaded = auth::PasswordFile::Load(options, &workers_, &passwords_, &remarks_);
   if (!loaded.ok()) return loaded.status();
   return std::shared_ptr<auth::Authenticator>(std::move(*loaded));
 }
@@ -157,11 +186,12 @@ absl::StatusOr<std::shared_ptr<auth::KeySource>> Security::MakeKeys(
   const std::string& file = !given.jwks_file.empty()         ? given.jwks_file
                             : !given.public_key_file.empty() ? given.public_key_file
                                                              : given.secret_file;
-  absl::StatusOr<std::string> text = ReadFile(file, kMaxKeyFileBytes);
+  absl::StatusOr<std::string> text = given.secret_file.empty() ? ReadText(file, kMaxKeyFileBytes)
+                                                               : ReadFile(file, kMaxKeyFileBytes);
   if (!text.ok()) return text.status();
   auto keys = !given.jwks_file.empty()         ? auth::TokenKeys::FromJwks(*text)
               : !given.public_key_file.empty() ? auth::TokenKeys::FromPem(*text)
-                                               : auth::TokenKeys::FromSecret(WithoutEnd(*text));
+                                               : auth::TokenKeys::FromSecret(DecodeSecret(*text));
   if (!keys.ok()) return At(file, keys.status());
   return std::make_shared<auth::KeySource>(std::move(*keys));
 }
@@ -202,12 +232,15 @@ absl::StatusOr<std::shared_ptr<auth::Authenticator>> Security::MakeHttp(
   options.url = given.url;
   options.headers = given.headers;
   if (!given.headers_file.empty()) {
-    const absl::StatusOr<std::string> text = ReadFile(given.headers_file, kMaxKeyFileBytes);
+    const absl::StatusOr<std::string> text = ReadText(given.headers_file, kMaxKeyFileBytes);
     if (!text.ok()) return text.status();
-    for (const auto line : absl::StrSplit(*text, absl::ByAnyChar("\r\n"), absl::SkipEmpty())) {
+    std::string_view rest = *text;
+    for (size_t number = 1; !rest.empty(); ++number) {
+      const std::string_view line = WithoutBlanks(TakeLine(&rest));
+      if (line.empty() || line.starts_with('#')) continue;
       if (line.find(": ") == line.npos)
-        return absl::InvalidArgumentError(given.headers_file +
-                                          ": allowed: lines of the form Name: value");
+        return absl::InvalidArgumentError(absl::StrCat(given.headers_file, ":", number,
+                                                       ": allowed: lines of the form Name: value"));
       options.headers.emplace_back(line);
     }
   }
@@ -228,48 +261,91 @@ void Security::Tick() {
     keys->Tick();
 }
 
-absl::Status Security::Load(const config::Config& config) {
+std::shared_ptr<const Security::Door> Security::KeepDoor(const config::Listener& listener,
+                                                         std::shared_ptr<const Door> previous) {
+  if (previous == nullptr || previous->tls == nullptr) return previous;
+  auto context = previous->tls->ReloadClientChecks(TlsOptionsOf(listener));
+  if (!context.ok()) return previous;
+  auto door = std::make_shared<Door>(*previous);
+  door->tls = *std::move(context);
+  return door;
+}
+
+Security::Loaded Security::Read(const config::Config& config) {
+  Loaded loaded;
   next_keys_.clear();
-  std::vector<std::shared_ptr<const Door>> doors;
+  remarks_ = RemarksOnSecrets(config);
   for (size_t i = 0; i < config.listeners.size(); ++i) {
+    const config::Listener& listener = config.listeners[i];
     const std::shared_ptr<const Door> previous = DoorOf(i);
-    absl::StatusOr<Door> door = MakeDoor(config.listeners[i], previous.get());
-    if (!door.ok()) return At("listener '" + config.listeners[i].name + "'", door.status());
-    doors.push_back(std::make_shared<const Door>(std::move(*door)));
+    absl::StatusOr<Door> door = MakeDoor(listener, previous.get());
+    if (!door.ok())
+      loaded.mistakes.push_back(At("listener '" + listener.name + "'", door.status()));
+    loaded.doors.push_back(door.ok() ? std::make_shared<const Door>(*std::move(door))
+                                     : KeepDoor(listener, previous));
   }
-  std::map<std::string, std::shared_ptr<auth::Authenticator>> known;
   for (const config::Authenticator& each : config.authentication) {
     auto made = MakeAuthenticator(each);
-    if (!made.ok()) return At("authentication '" + each.name + "'", made.status());
-    known[each.name] = std::move(*made);
+    if (made.ok()) {
+      loaded.authenticators[each.name] = *std::move(made);
+      continue;
+    }
+    loaded.mistakes.push_back(At("authentication '" + each.name + "'", made.status()));
+    if (authenticators_.contains(each.name))
+      loaded.authenticators[each.name] = authenticators_.at(each.name);
   }
-  auth::RulesPtr rules;
-  if (!config.authorization_file.empty()) {
-    auto loaded = auth::LoadRules(config.authorization_file);
-    if (!loaded.ok()) return At("authorization", loaded.status());
-    rules = std::move(*loaded);
-  } else if (!config.authentication.empty() && !config.allow_without_rules) {
-    rules = std::make_shared<const auth::AccessRules>(false);
-  }
+  loaded.rules = config::LoadNodeRules(config, rule_files_, &remarks_);
+  for (const absl::Status& mistake : loaded.rules.mistakes)
+    loaded.mistakes.push_back(At("authorization", mistake));
+  return loaded;
+}
+
+absl::Status Security::Load(const config::Config& config) {
+  Loaded loaded = Read(config);
+  if (!loaded.mistakes.empty()) return loaded.mistakes.front();
   if (const absl::Status status = bans_->Configure(BanOptionsOf(config), BansOf(config));
       !status.ok())
     return At("bans", status);
-  // Nothing can fail from here on.
+  for (const auto& [file, rules] : loaded.rules.files)
+    WarnOfRules(config, file, *rules, &remarks_.warnings);
+  for (size_t i = 0; i < loaded.doors.size(); ++i) {
+    if (loaded.doors[i]->tls == nullptr) continue;
+    for (const std::string& warning : loaded.doors[i]->tls->warnings())
+      remarks_.warnings.push_back("listener '" + config.listeners[i].name + "': " + warning);
+  }
+  for (const std::string& warning : remarks_.warnings) {
+    if (log_ != nullptr) log_->Log(LogLevel::kWarn, "config.warning", {{"text", warning}});
+  }
+  Install(config, std::move(loaded));
+  return absl::OkStatus();
+}
+
+std::vector<std::string> Security::Refresh(const config::Config& config) {
+  Loaded loaded = Read(config);
+  std::vector<std::string> mistakes;
+  for (const absl::Status& mistake : loaded.mistakes)
+    mistakes.emplace_back(mistake.message());
+  Install(config, std::move(loaded));
+  return mistakes;
+}
+
+void Security::Install(const config::Config& config, Loaded loaded) {
   keys_.swap(next_keys_);
   auth::ChainOptions chain;
   chain.bans = bans_;
-  chain.admit = AdmitProxied(config, doors);
+  chain.admit = AdmitProxied(config, loaded.doors);
   chain.user_name_is_client_id = config.user_name_is_client_id;
   chain.session_keeps_user = config.session_keeps_user;
   for (const config::Listener& listener : config.listeners) {
     for (const std::string& name : listener.authentication)
-      chain.listeners[listener.name].push_back(known[name]);
+      chain.listeners[listener.name].push_back(loaded.authenticators.at(name));
   }
-  rules_ = std::move(rules);
+  rules_ = std::move(loaded.rules.node);
+  rule_files_ = std::move(loaded.rules.files);
   chain_.Replace(std::move(chain));
+  authenticators_ = std::move(loaded.authenticators);
   MutexLock lock(mutex_);
-  doors_ = std::move(doors);
-  return absl::OkStatus();
+  doors_ = std::move(loaded.doors);
 }
 
 auth::AdmitSource Security::AdmitProxied(const config::Config& config,

@@ -1,7 +1,7 @@
 // Who may come in and what they may do, built from the configuration.
 //
 // Purpose: certificates, WebSocket rules, load balancers, authenticators and access rules of a
-// node; loaded as a whole, replaced as a whole. Owner and thread: main makes and reloads it; shards
+// node; replaced at one moment. Owner and thread: main makes and reloads it; shards
 // use what it hands out. It outlives the broker. Errors: Load() says which file is wrong and why;
 // nothing has changed then.
 #pragma once
@@ -32,6 +32,7 @@
 #include "broker/net/websocket.h"
 #include "broker/node/listeners.h"
 #include "cmd/skeinmqd/config.h"
+#include "cmd/skeinmqd/node_rules.h"
 
 namespace skein {
 
@@ -43,6 +44,9 @@ class Security final : public shard::Gatekeeper {
 
   // Reads all files that the configuration names and takes it over; or leaves everything as it is.
   absl::Status Load(const config::Config& config);
+  // Reads the files of the configuration that is in force again. An authenticator, a listener's
+  // certificates or the rules stay as they are if their own files have a mistake. Returns those.
+  std::vector<std::string> Refresh(const config::Config& config);
 
   // No answer comes after this: to be called while the shards are still there.
   void Stop() {
@@ -58,6 +62,8 @@ class Security final : public shard::Gatekeeper {
   // Logins that were refused since security.worker_queue others waited. Any thread.
   uint64_t refused_logins() const { return workers_.refused(); }
   auth::Bans* bans() { return bans_.get(); }
+  // Of the last Load(), which has logged the warnings.
+  const Remarks& remarks() const { return remarks_; }
   // Null: no rules.
   auth::RulesPtr rules() const { return rules_; }
   // For the listener of that index. Empty: plain TCP.
@@ -90,8 +96,20 @@ class Security final : public shard::Gatekeeper {
     std::shared_ptr<auth::ConnectionRates> rates;  // kept over reloads
     auth::ConnectionRates::Options rate_options;
   };
-  struct Loaded;
+  using Authenticators = std::map<std::string, std::shared_ptr<auth::Authenticator>>;
+  // What the files say; for one with a mistake, what is in force.
+  struct Loaded {
+    std::vector<std::shared_ptr<const Door>> doors;
+    Authenticators authenticators;
+    config::NodeRules rules;
+    std::vector<absl::Status> mistakes;
+  };
 
+  Loaded Read(const config::Config& config);
+  void Install(const config::Config& config, Loaded loaded);
+  // The listener's revocation lists act also when its own certificates cannot be read.
+  static std::shared_ptr<const Door> KeepDoor(const config::Listener& listener,
+                                              std::shared_ptr<const Door> previous);
   absl::StatusOr<Door> MakeDoor(const config::Listener& listener, const Door* previous) const;
   absl::StatusOr<std::shared_ptr<auth::Authenticator>> MakeAuthenticator(
       const config::Authenticator& authenticator);
@@ -118,6 +136,9 @@ class Security final : public shard::Gatekeeper {
   const std::shared_ptr<auth::Bans> bans_;
   auth::Chain chain_{{}};
   auth::RulesPtr rules_;
+  Authenticators authenticators_;
+  config::RuleFiles rule_files_;
+  Remarks remarks_;
   mutable Mutex mutex_;
   std::vector<std::shared_ptr<const Door>> doors_ ABSL_GUARDED_BY(mutex_);
 };

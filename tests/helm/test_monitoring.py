@@ -66,6 +66,8 @@ CASES = {
     "ConnectorQueueFull": ({"skeinmq_connector_queue_bytes{%s}": "70x60", "skeinmq_connector_queue_limit_bytes{%s}": "100x60"},
                            {"skeinmq_connector_queue_bytes{%s}": "90x60", "skeinmq_connector_queue_limit_bytes{%s}": "100x60"}, 20),
     "ConnectorDeadLetters": ({"skeinmq_connector_dead_letters{%s}": "0x60"}, {"skeinmq_connector_dead_letters{%s}": "1x60"}, 20),
+    "ReloadRefused": ({"skeinmq_config_last_reload_successful{%s}": "1x9 0x2 1x60"},
+                      {"skeinmq_config_last_reload_successful{%s}": "1x9 0x60"}, 30),
     "CertExpiry": ({'skeinmq_tls_certificate_not_after_timestamp_seconds{%s,listener="mqtts"}': "2592000x200"},
                    {'skeinmq_tls_certificate_not_after_timestamp_seconds{%s,listener="mqtts"}': "864000x200"}, 120),
 }
@@ -76,14 +78,14 @@ def rules():
 
 
 def test_each_rule_has_a_case_and_the_names_are_those_of_the_issue():
-    assert {rule["alert"] for rule in rules()} == {f"SkeinMQ{name}" for name in CASES} and len(CASES) == 27
+    assert {rule["alert"] for rule in rules()} == {f"SkeinMQ{name}" for name in CASES} and len(CASES) == 28
     for rule in rules():
         assert rule["labels"]["severity"] in ("warning", "critical") and rule["annotations"]["summary"]
 
 
 def test_promtool_takes_the_rules():
     done = subprocess.run(["promtool", "check", "rules", RULES], capture_output=True, text=True, check=False)
-    assert done.returncode == 0 and "27 rules found" in done.stdout, done.stdout + done.stderr
+    assert done.returncode == 0 and "28 rules found" in done.stdout, done.stdout + done.stderr
 
 
 def test_each_fires_when_it_should_and_not_before(tmp_path):
