@@ -86,8 +86,7 @@ def test_a_queue_on_disk_goes_to_others_when_its_session_ends(cluster, name):
     for node in NAMES:
         cluster.wait_joined(node)
     other = join(cluster, "b")
-    other.subscribe(group, qos=2)
-    other.barrier()
+    other.subscribe(group, qos=2)  # the backlog begins to move to it: the end of the session takes the rest
     assert not join(cluster, "c", name).connack.session_present
     got = collect(other, 300)
     assert sorted(int(message.payload) for message in got) == list(range(300))

@@ -108,9 +108,15 @@ TEST_P(InsuredWillsTest, OneThatWasPublishedDoesNotComeAgain) {
     wait 10
     crash
     wait 5000
+    w> connect id=@w2 keep expiry=1000
+    w< connack present
+    w< publish state offline q1 #1
+    w< publish state online
+    w> puback 1
+    w> disconnect
+    w< closed
   )");
   ExpectRetained("online");
-  ExpectHeard({"offline"});
 }
 
 TEST_P(InsuredWillsTest, AnEmptyOneRemovesTheStatus) {
