@@ -228,6 +228,24 @@ TEST(RocksRetainedStoreTest, AColdReadWaitsForTheDiskElsewhere) {
   EXPECT_EQ(waits, 0u) << "the index knows";
 }
 
+TEST(RocksRetainedStoreTest, AReadGoesOnFromACachedFileToAColdOne) {
+  RetainedNode node{Limits()};
+  for (const char* const topic : {"a", "b"}) {
+    node.store().Put(Make(topic, "x"));
+    node.Commit({topic});
+    node.Flush();
+    ASSERT_TRUE(node.database()
+                    .db()
+                    ->CompactRange({}, node.database().family(Family::kRetained), nullptr, nullptr)
+                    .ok());
+  }
+  node.Reopen();
+  std::string cached;
+  ASSERT_TRUE(
+      node.database().db()->Get({}, node.database().family(Family::kRetained), "a", &cached).ok());
+  EXPECT_EQ(ReadMatching(&node.store(), "#", 0, 16).size(), 2u);
+}
+
 TEST(RocksRetainedStoreTest, AChangeDuringAColdReadIsSeen) {
   RetainedNode node{Limits()};
   node.store().Put(Make("a", "old"));
