@@ -1,5 +1,5 @@
 skein_library(storage_rocksdb
-  SOURCES apply.cc backup.cc body_uses.cc checkpointer.cc committer.cc crc32c.cc data_dir.cc database.cc
+  SOURCES apply.cc backup.cc body_uses.cc checkpointer.cc committer.cc crc32c.cc damage.cc data_dir.cc database.cc
     database_inspection.cc disk_space.cc fatal.cc frame_builder.cc inherited_outbox.cc inspect.cc interval_set.cc kept_note.cc keys.cc
     overlay_db.cc partition_copy.cc partition_states.cc patient_fs.cc payload_cache.cc payload_store.cc payload_uses.cc
     queue_page.cc replay.cc retained_reader.cc retained_store.cc

@@ -4,7 +4,6 @@
 #include <rocksdb/write_batch.h>
 
 #include "storage/rocksdb/database.h"
-#include "storage/rocksdb/fatal.h"
 #include "storage/rocksdb/keys.h"
 #include "storage/rocksdb/partition_states.h"
 #include "storage/rocksdb/payload_store.h"
@@ -14,12 +13,11 @@ namespace skein::storage {
 namespace {}  // namespace
 
 Checkpointer::Checkpointer(Database* database, PartitionStates* states, uint64_t bytes,
-                           StoreStats* stats, Logger* logger)
+                           StoreStats* stats)
     : database_(database),
       states_(states),
       bytes_(bytes),
       stats_(stats),
-      logger_(logger),
       applied_(database->partitions()),
       deleted_(database->partitions()) {}
 
@@ -33,7 +31,7 @@ void Checkpointer::Write(rocksdb::WriteBatch* batch) {
   rocksdb::WriteOptions options;
   options.disableWAL = true;
   const rocksdb::Status status = database_->db()->Write(options, batch);
-  if (!status.ok()) Fatal(logger_, "writing the state", status.ToString());
+  if (!status.ok()) database_->Fail("writing the state", status.ToString());
   batch->Clear();
 }
 
@@ -84,7 +82,7 @@ void Checkpointer::Flush(bool wait) {
   options.wait = wait;
   options.allow_write_stall = true;
   const rocksdb::Status status = database_->db()->Flush(options, database_->all_families());
-  if (!status.ok()) Fatal(logger_, "flushing the state", status.ToString());
+  if (!status.ok()) database_->Fail("flushing the state", status.ToString());
 }
 
 }  // namespace skein::storage

@@ -28,8 +28,7 @@ class Checkpointer {
  public:
   // A checkpoint is due when the frames since the last one, or the rows that changed, have `bytes`.
   // All outlive it.
-  Checkpointer(Database* database, PartitionStates* states, uint64_t bytes, StoreStats* stats,
-               Logger* logger);
+  Checkpointer(Database* database, PartitionStates* states, uint64_t bytes, StoreStats* stats);
 
   // A frame of so many bytes was applied.
   void Applied(session::PartitionId partition, uint64_t sequence, uint64_t bytes);
@@ -66,7 +65,6 @@ class Checkpointer {
   PartitionStates* const states_;
   const uint64_t bytes_;
   StoreStats* const stats_;
-  Logger* const logger_;
   // By partition: the last frame that was applied, the last one that was deleted.
   std::vector<uint64_t> applied_;
   std::vector<uint64_t> deleted_;

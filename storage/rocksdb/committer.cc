@@ -13,7 +13,6 @@
 #include "storage/rocksdb/backup.h"
 #include "storage/rocksdb/database.h"
 #include "storage/rocksdb/disk_space.h"
-#include "storage/rocksdb/fatal.h"
 #include "storage/rocksdb/kept_note.h"
 #include "storage/rocksdb/keys.h"
 #include "storage/rocksdb/partition_copy.h"
@@ -177,7 +176,7 @@ replication::PayloadHold Committer::StorePayload(const LargePayloadPtr& payload)
 // Its sender has reached the cluster version, perhaps before this node has heard of that.
 void Committer::Take(const LargePayloadPtr& payload) {
   const absl::Status status = parts_.database->RaiseFormat(kLargePayloadVersion);
-  if (!status.ok()) Fatal(parts_.logger, "raising the format", status.ToString());
+  if (!status.ok()) parts_.database->Fail("raising the format", status.ToString());
   StorePayload(payload);
 }
 
@@ -212,7 +211,7 @@ void Committer::Take(const replication::StatePart& part) {
   }
   if (part.staged) {
     const absl::Status status = parts_.database->RaiseFormat(kStagedSnapshotVersion);
-    if (!status.ok()) Fatal(parts_.logger, "raising the format", status.ToString());
+    if (!status.ok()) parts_.database->Fail("raising the format", status.ToString());
     staged_.Add(part, &log_batch_);
     if (!part.replaces()) return;
   } else {
@@ -230,7 +229,7 @@ void Committer::SetAside(session::PartitionId partition) {
   if (!set_aside_.empty() && set_aside_[partition] == written_[partition]) return;
   SKEIN_CHECK(parts_.backups != nullptr);
   const absl::StatusOr<std::string> path = parts_.backups->SetAside();
-  if (!path.ok()) Fatal(parts_.logger, "setting a newer copy aside", path.status().ToString());
+  if (!path.ok()) parts_.database->Fail("setting a newer copy aside", path.status().ToString());
   set_aside_ = written_;
   if (parts_.logger != nullptr)
     parts_.logger->Log(LogLevel::kError, "store.set_aside", {{"saved_to", *path}});
@@ -249,7 +248,7 @@ void Committer::InstallSome() {
 void Committer::LoadReplaced() {
   for (const session::PartitionId partition : replaced_) {
     const absl::Status status = parts_.states->Reload(partition);
-    if (!status.ok()) Fatal(parts_.logger, "reading a copy", status.ToString());
+    if (!status.ok()) parts_.database->Fail("reading a copy", status.ToString());
     parts_.checkpointer->Reset(partition, parts_.states->applied(partition).sequence);
     learned_.erase(partition);
   }
@@ -297,7 +296,7 @@ void Committer::WriteLog() {
   options.disableWAL = durability_ == Durability::kMemory;
   const Clock::time_point before = Clock::now();
   const rocksdb::Status status = parts_.database->db()->Write(options, &log_batch_);
-  if (!status.ok()) Fatal(parts_.logger, "writing the log", status.ToString());
+  if (!status.ok()) parts_.database->Fail("writing the log", status.ToString());
   if (options.sync) {
     StoreStats::Add(&parts_.stats->fsyncs, 1);
     parts_.stats->fsync.Observe(MicrosSince(before));
@@ -371,7 +370,7 @@ void Committer::WriteState() {
 void Committer::WriteStateBatch() {
   const rocksdb::Status status =
       SortBatch(state_batch_, parts_.database->all_families(), &sorted_batch_);
-  if (!status.ok()) Fatal(parts_.logger, "sorting a batch", status.ToString());
+  if (!status.ok()) parts_.database->Fail("sorting a batch", status.ToString());
   state_batch_.Clear();
   parts_.checkpointer->Write(&sorted_batch_);
 }

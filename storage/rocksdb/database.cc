@@ -12,6 +12,7 @@
 #include "rocksdb/listener.h"
 #include "rocksdb/table.h"
 #include "rocksdb/write_buffer_manager.h"
+#include "storage/rocksdb/damage.h"
 #include "storage/rocksdb/disk_space.h"
 #include "storage/rocksdb/fatal.h"
 #include "storage/rocksdb/keys.h"
@@ -245,11 +246,16 @@ uint64_t Database::memory() const {
 }
 
 void Database::CheckRead(const rocksdb::Status& status, std::string_view doing) const {
-  if (!status.ok()) Fatal(log_, doing, status.ToString());
+  if (!status.ok()) Fail(doing, status.ToString());
+}
+
+void Database::Fail(std::string_view doing, std::string_view why) const {
+  if (dir_ != nullptr && !ReadAdvice(why).empty()) MarkDamaged(dir_->path());
+  Fatal(log_, doing, why);
 }
 
 void Database::CheckRow(bool sound, std::string_view row) const {
-  if (!sound) Fatal(log_, absl::StrCat("reading ", std::string(row)), "DATA_LOSS: it is damaged");
+  if (!sound) Fail(absl::StrCat("reading ", std::string(row)), "DATA_LOSS: it is damaged");
 }
 
 absl::Status Database::RaiseFormat(uint32_t version) {

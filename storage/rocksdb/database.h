@@ -77,6 +77,8 @@ class Database {
   // End the process, with advice to the operator, unless reading succeeded and a row is sound.
   void CheckRead(const rocksdb::Status& status, std::string_view doing) const;
   void CheckRow(bool sound, std::string_view row) const;
+  // Fatal(); damage is noted for the next start, see damage.h.
+  [[noreturn]] void Fail(std::string_view doing, std::string_view why) const;
 
   DiskSpace* disk() const { return disk_.get(); }
   Logger* log() const { return log_; }  // null: there is none

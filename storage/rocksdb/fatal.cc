@@ -11,8 +11,8 @@ namespace skein::storage {
 std::string DamageAdvice(std::string_view saved_to) {
   const std::string advice =
       ". Copy the data directory first: it may hold the only copy of sessions. With a coordinator "
-      "do not repair: when no partition is offline, move the directory aside and start with a new "
-      "one. Otherwise move it aside and restore a backup";
+      "start the node again: it sets the store aside and learns from the other copies, if every "
+      "partition has one. Otherwise move it aside and restore a backup";
   if (saved_to.empty()) return advice + "; skeinmqd --repair cannot mend this damage";
   return advice + ", or run skeinmqd --repair, which moves what it drops to " +
          std::string(saved_to) + " in the data directory";

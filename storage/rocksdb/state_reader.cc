@@ -8,7 +8,6 @@
 
 #include <rocksdb/snapshot.h>
 
-#include "storage/rocksdb/fatal.h"
 #include "storage/rocksdb/partition_copy.h"
 #include "storage/rocksdb/partition_states.h"
 #include "storage/rocksdb/payload_store.h"
@@ -181,7 +180,7 @@ StateReader::Asked StateReader::TakeReady(size_t shard) {
 void StateReader::Serve(const session::QueueRead& request, ShardLink* link) {
   session::QueuePage page;
   const absl::Status status = parts_.states->ReadPage(request, &page);
-  if (!status.ok()) Fatal(parts_.logger, "reading a queue", status.ToString());
+  if (!status.ok()) parts_.database->Fail("reading a queue", status.ToString());
   StoreStats::Add(&parts_.stats->pages_read, 1);
   link->queue_pages.Put(std::move(page));
 }

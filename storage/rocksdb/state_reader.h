@@ -47,7 +47,6 @@ class StateReader {
     const SharedLogs* shared = nullptr;
     std::vector<std::unique_ptr<ShardLink>>* links = nullptr;
     StoreStats* stats = nullptr;
-    Logger* logger = nullptr;
   };
   explicit StateReader(const Parts& parts);
   ~StateReader();
