@@ -29,8 +29,9 @@ struct Readiness {
   bool lease = false;    // acknowledgements are possible: see docs/monitoring.md
   bool draining = false;
   std::string waiting = {};  // what an operator has to do before the node can start
+  std::string problem = {};  // any other reason why its cluster does not call it ready
 
-  bool ready() const { return serving && joined && lease && !draining; }
+  bool ready() const { return serving && joined && lease && !draining && problem.empty(); }
 };
 
 // Of one question that probes ask; `reasons` say why not.
@@ -48,6 +49,7 @@ struct ClusterMember {
   bool self = false;
   bool linked = false;  // this node reaches it
   size_t partitions = 0;
+  std::string reason = {};  // why it is offline; empty: it is not, or that is not known here
 };
 
 struct PlacedPartition {
@@ -81,13 +83,15 @@ struct ClusterStatus {
   std::string cluster;
   std::string coordinator;        // none, fixed, etcd or kubernetes
   std::optional<bool> lease;      // with a coordinator only
-  std::string state;              // starting, serving, draining, drained or leaving
+  std::string state;              // starting, serving, draining, drained, leaving, out of service
   size_t partitions = 0;          // of all
   size_t moving = 0;              // those that this node is giving away now
   std::string coordinator_error;  // empty: it answers
   Redundancy redundancy;
   std::vector<ClusterMember> members;
   ClusterVersionStatus cluster_version;
+  std::string not_ready = {};  // see Readiness::problem
+  std::string unfit = {};      // why the node would step aside if the cluster could do without it
 };
 
 // Seconds, of the last ten seconds; none: nothing was measured.

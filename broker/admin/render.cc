@@ -107,6 +107,7 @@ std::string RenderReadiness(const Readiness& readiness) {
     if (!good) json["reasons"].push_back(reason);
   };
   unless(readiness.waiting.empty(), readiness.waiting.c_str());
+  unless(readiness.problem.empty(), readiness.problem.c_str());
   unless(readiness.serving, "clients are not let in yet");
   unless(readiness.joined, "what the other nodes' clients subscribe to is not known yet");
   unless(readiness.lease, "the lease is lost, and not all nodes can be reached");
@@ -134,6 +135,8 @@ std::string RenderCluster(const ClusterStatus& status, bool ready) {
   json["lease"] = status.lease ? Json(*status.lease) : Json();
   json["state"] = status.state;
   json["ready"] = ready;
+  if (!status.not_ready.empty()) json["not_ready"] = status.not_ready;
+  if (!status.unfit.empty()) json["unfit"] = status.unfit;
   json["partitions"] = status.partitions;
   json["moving"] = status.moving;
   json["coordinator_error"] = OrNull(status.coordinator_error);
@@ -150,6 +153,7 @@ std::string RenderCluster(const ClusterStatus& status, bool ready) {
     each["number"] = member.number;
     each["address"] = member.address;
     each["state"] = member.state;
+    if (!member.reason.empty()) each["reason"] = member.reason;
     each["self"] = member.self;
     each["linked"] = member.linked;
     each["partitions"] = member.partitions;

@@ -105,8 +105,12 @@ Dispatcher::Outcome Dispatcher::PublishEverywhere(const mqtt::MessagePtr& messag
     if (kept) forwarder_.PlanRetained(kept->received_at());
   }
   uint64_t number = options.number;
-  const bool waits = gate != nullptr && (plan.leaves() || sliced || !plan.here.groups.empty());
+  const bool doubt = gate != nullptr && !options.anyhow && state_.cluster.InDoubt(state_.now);
+  const bool waits =
+      doubt || (gate != nullptr && (plan.leaves() || sliced || !plan.here.groups.empty()));
   if (waits && number == 0) number = tracker_.Open(message, options.dedup.id);
+  if (doubt) [[unlikely]]
+    forwarder_.doubtful().Add(number);
   forwarder_.Send(plan, message, options.dedup, number, gate);
   Publication publication{message, gate};
   publication.dedup = options.dedup;

@@ -308,6 +308,8 @@ void Forwarder::OnPeerDown(NodeNumber peer) {
       for (const std::string& group : part.groups)
         SendToGroup(message, dedup, number, group, {});
     }
+    if (!stored && (state_.cluster.InDoubt(state_.now) || !state_.cluster.counted()))
+      doubtful_.Add(number);
     tracker_.Answered(number, stored);
   }
 }

@@ -17,6 +17,7 @@
 #include "broker/dispatch/fanout.h"
 #include "broker/dispatch/hold_queue.h"
 #include "broker/dispatch/share_picker.h"
+#include "broker/forwarding/doubtful_acks.h"
 #include "broker/forwarding/hint_queue.h"
 #include "broker/forwarding/paused_groups.h"
 #include "broker/forwarding/retained_feed.h"
@@ -65,6 +66,7 @@ class Forwarder {
     begun_ = true;
     CheckUnrouted();
   }
+  bool begun() const { return begun_; }
   // node_only: not to other nodes. Holds until the next call.
   Plan& MakePlan(const mqtt::Message& message, bool node_only);
   // Why the publisher cannot be promised what the plan says; nothing: it can.
@@ -104,6 +106,8 @@ class Forwarder {
     return (!hold_.empty() || !hints_.empty() || !state_.cluster.routes_missing().empty()) &&
            RunWaiting();
   }
+
+  DoubtfulAcks& doubtful() { return doubtful_; }
 
  private:
   Part& PartFor(ShardAddress to);
@@ -148,6 +152,7 @@ class Forwarder {
   RetainedFeed& feed_;
   PausedGroups& paused_;
   Plan plan_;
+  DoubtfulAcks doubtful_{&state_, &tracker_};
   routing::RouteTable::Matches matches_;
   uint64_t seen_version_ = 0;  // ClusterMap::version() when what is held was looked at
   TimeMs look_at_ = 0;         // when that is due whatever the map says

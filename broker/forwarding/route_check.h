@@ -20,7 +20,8 @@ namespace skein::shard {
 class RouteCheck {
  public:
   // Between two repairs of a shard's routes; also when nothing has come of the first.
-  static constexpr TimeMs kPauseMs = 30'000;
+  // The peer's SUBACKs wait for a repair that is put off, so this is well below their 10 s.
+  static constexpr TimeMs kPauseMs = 4'000;
   static constexpr TimeMs kLagMs = 1'000;  // how old ShardStats::route_lag may be
 
   RouteCheck(ShardState* state, RouteReplica* replica)

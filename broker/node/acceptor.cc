@@ -57,7 +57,7 @@ void Acceptor::Pause(uint16_t listener, int error) {
 }
 
 Refusal Acceptor::Admit(uint16_t listener, const net::AcceptResult& accepted) {
-  if (retired_) return {"the node is drained", ShedReason::kDrained};
+  if (retired_) return {"the node is drained or out of service", ShedReason::kDrained};
   if (overloaded_)
     return {"the node is overloaded (limits.max_loop_lag_ms)", ShedReason::kOverloaded};
   if (state_.pressure != Pressure::kNone)

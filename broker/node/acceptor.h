@@ -40,8 +40,8 @@ class Acceptor {
 
   // The last turn took longer than Limits::max_loop_lag_ms: until the next one all are shed.
   void set_overloaded(bool overloaded) { overloaded_ = overloaded; }
-  // From now on all are shed.
-  void Retire() { retired_ = true; }
+  // All are shed, or not any more.
+  void Retire(bool retired = true) { retired_ = retired; }
 
  private:
   static constexpr int kAcceptsATurn = 64;

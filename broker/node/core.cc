@@ -69,7 +69,7 @@ Core::Core(const ShardOptions& options, const Ports& ports, TimeMs now)
       desk_(&state_, &dispatcher_, &tracker_, &lifecycle_, &sessions_),
       check_(&state_, &routes_),
       cluster_events_(&state_, &routes_, &check_, &feed_, &forwarder_, &offers_, &registry_,
-                      &copies_, &handover_) {}
+                      &copies_, &handover_, &lifecycle_) {}
 
 Core::~Core() {
   for (ConnectionSlot slot = 0; slot < state_.connections.slots(); ++slot) {

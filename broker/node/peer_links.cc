@@ -213,6 +213,15 @@ void PeerLinks::Send(ShardAddress to, std::vector<Mail>* mail) {
   if (mail->capacity() > kKeptMail) *mail = std::vector<Mail>();
 }
 
+void PeerLinks::Beat() {
+  for (Link& link : links_) {
+    if (link.writer == nullptr || link.writer->shut || link.flushing || link.waiting() > 0)
+      continue;
+    peers_->EncodeEnd(&link.out);
+    Write(link.writer);
+  }
+}
+
 void PeerLinks::Flush() {
   for (const NodeNumber node : flushing_) {
     Link& link = links_[node];

@@ -73,6 +73,8 @@ class PeerLinks {
   void Send(ShardAddress to, std::vector<Mail>* mail);
   // At the end of a turn: writes what was sent.
   void Flush();
+  // Once a second: an empty record on each idle connection, so that a dead one is noticed.
+  void Beat();
   // This shard has nothing more to say. True: its peers have said all, too, and the links are over.
   bool Finish();
   // What came from there cannot be right: the link to the node ends. why: for the log.

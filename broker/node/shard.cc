@@ -9,7 +9,7 @@
 namespace skein::shard {
 namespace {
 
-constexpr TimeMs kSweepEveryMs = 1'000;
+constexpr TimeMs kBeatMs = 1'000;
 constexpr size_t kSweepSteps = 1'000;
 
 }  // namespace
@@ -25,8 +25,7 @@ Shard::Shard(const ShardOptions& options, Ports ports, BrokerShared* shared,
       clients_(&core_, loop_.get(), &shared->listeners),
       acceptor_(&state_, loop_.get(), &shared->listeners, &clients_),
       relays_(&state_, loop_.get(), &shared->listeners, &peers_),
-      relayed_(&core_, &clients_, &acceptor_, &peers_),
-      next_sweep_(options.id == 0 ? 0 : kNever) {}
+      relayed_(&core_, &clients_, &acceptor_, &peers_) {}
 
 Ports Shard::Complete(Ports ports) {
   ports.stats = &stats_;
@@ -86,7 +85,8 @@ void Shard::AwaitShards(std::atomic<uint32_t>* arrived) {
 // and so would a will.
 void Shard::AwaitPeers() {
   const TimeMs deadline = shared_.clock.Now() + state_.options.join_timeout_ms;
-  while (!stopping() && !state_.cluster.Joined()) {
+  admitted_ |= state_.ports.placement == nullptr;
+  while (!stopping() && !(admitted_ && state_.cluster.Joined())) {
     const TimeMs left = deadline - shared_.clock.Now();
     if (left <= 0) return;
     Turn(static_cast<int>(std::min<TimeMs>(left, 100)));
@@ -110,7 +110,7 @@ void Shard::Run() {
     int timeout_ms = 0;
     if (!more_work_) {
       const TimeMs now = turn_ended_ / 1'000;
-      const TimeMs wake = std::min({core_.NextWake(), acceptor_.resume_at(), next_sweep_});
+      const TimeMs wake = std::min({core_.NextWake(), acceptor_.resume_at(), next_beat_});
       timeout_ms = static_cast<int>(std::clamp<TimeMs>(wake - now, 0, 1'000));
     }
     Turn(timeout_ms);
@@ -155,12 +155,16 @@ void Shard::Turn(int timeout_ms) {
   more_work_ = questions_.Run(&core_, state_);
   more_work_ |= RecheckCertificates();
   core_.Tick();
-  if (state_.now >= next_sweep_) {
-    state_.ports.retained->Sweep(state_.now, kSweepSteps);
-    next_sweep_ = state_.now + kSweepEveryMs;
-  }
+  if (state_.now >= next_beat_) Beat();
   CarryOut();
   EndTurn(began);
+}
+
+[[gnu::noinline]] void Shard::Beat() {
+  next_beat_ = state_.now + kBeatMs;
+  if (state_.options.id == 0) state_.ports.retained->Sweep(state_.now, kSweepSteps);
+  peers_.Beat();
+  core_.cluster_events().Beat();
 }
 
 void Shard::LookAtMemory() {
@@ -276,7 +280,7 @@ void Shard::OnPeerEvent(PeerEvent* event) {
   switch (event->kind) {
     case PeerEvent::Kind::kUp:
       peers_.OnUp(event->node, event->epoch, std::move(event->routes));
-      return core_.cluster_events().OnPeerUp(event->node, event->shard);
+      return core_.cluster_events().OnPeerUp(event->node, event->shard, event->yes);
     case PeerEvent::Kind::kConnection:
       return peers_.OnConnection(event->node, event->epoch, std::move(*event->connection));
     case PeerEvent::Kind::kRoutes:
@@ -287,17 +291,20 @@ void Shard::OnPeerEvent(PeerEvent* event) {
       relayed_.EndOf(event->node);
       return core_.cluster_events().OnPeerDown(event->node);
     case PeerEvent::Kind::kGone:
-      return core_.cluster_events().OnPeerGone(event->node, event->yes);
     case PeerEvent::Kind::kRows:
-      return core_.cluster_events().OnRows(event->rows);
     case PeerEvent::Kind::kMembers:
-      return state_.cluster.SetMembers(std::move(event->members), event->yes);
     case PeerEvent::Kind::kLease:
-      return state_.cluster.SetLease(event->yes, event->until);
+    case PeerEvent::Kind::kExcused:
+      return core_.cluster_events().OnDecision(*event);
+    case PeerEvent::Kind::kAdmit:
+      admitted_ = true;
+      acceptor_.Stop();
+      return acceptor_.Retire(false);
     case PeerEvent::Kind::kRetire:
       // As when the node stops, but it goes on running. Repeated, for a client may be between two
       // shards.
       acceptor_.Retire();
+      if (!admitted_) return acceptor_.Start();  // a client must not wait long for a node that does
       return SendClientsAway();
     case PeerEvent::Kind::kMail:
       if (!peers_.IsCurrent(event->node, event->epoch)) return;

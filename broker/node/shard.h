@@ -95,6 +95,7 @@ class Shard {
 
   void Turn(int timeout_ms);
   void LookAtMemory();
+  void Beat();
   // Notes how long the turn took, and the latencies of what it sent.
   void EndTurn(int64_t began);
 
@@ -141,9 +142,10 @@ class Shard {
 
   std::atomic<bool> stop_{false};
   bool recovered_ = false;  // peers are spoken to
+  bool admitted_ = false;   // see PeerEvent::Kind::kAdmit
   bool more_work_ = false;
-  int64_t turn_ended_ = 0;        // microseconds
-  TimeMs next_sweep_;             // of the retained messages; one shard does it
+  int64_t turn_ended_ = 0;  // microseconds
+  TimeMs next_beat_ = 0;
   uint32_t memory_round_ = 0;     // see MemoryWatch::round()
   size_t certificates_next_ = 0;  // of RecheckCertificates(): clients_, then relays_
   std::vector<ConnectionSlot> flushing_;

@@ -1,13 +1,51 @@
 #include "broker/partition/cluster_events.h"
 
+#include "absl/algorithm/container.h"
+
 namespace skein::shard {
 
-void ClusterEvents::OnPeerUp(NodeNumber peer, ShardId shards) {
+void ClusterEvents::OnPeerUp(NodeNumber peer, ShardId shards, bool same_process) {
+  if (same_process && !state_.cluster.IsEvicted(peer)) CloseTransientSubscribers();
   state_.cluster.PeerUp(peer, shards);
   check_.Forget(peer);
   routes_.TellAll(state_.cluster.PartnerAt(peer));
   feed_.Start(peer);
   copies_.OnLink(peer);
+  forwarder_.doubtful().Check();
+}
+
+// Nothing is kept for them while a link is down, and the peer acknowledges all the same.
+void ClusterEvents::CloseTransientSubscribers() {
+  const auto is_promised = [this](const auto& subscription) {
+    return state_.subscriptions.options(subscription.second).qos != Qos::kAtMostOnce;
+  };
+  for (ConnectionSlot slot = 0; slot < state_.connections.slots(); ++slot) {
+    Connection& connection = state_.connections[slot];
+    if (!connection.open() || connection.session == kNoSession) continue;
+    const session::Session& session = state_.sessions[connection.session];
+    if (session.recorded() || absl::c_none_of(session.subscriptions, is_promised)) continue;
+    lifecycle_.Close(connection, mqtt::ReasonCode::kUseAnotherServer,
+                     "a link between nodes was down, and messages for this client may be missing");
+  }
+}
+
+void ClusterEvents::Beat() {
+  forwarder_.doubtful().Check();
+  const ClusterMap& cluster = state_.cluster;
+  if (state_.ports.placement != nullptr && forwarder_.begun() && cluster.Settled() &&
+      !cluster.routes_missing().empty() && !cluster.keeps_unrouted())
+    state_.ports.placement->ReportRefusing();
+}
+
+void ClusterEvents::OnDecision(const PeerEvent& event) {
+  using Kind = PeerEvent::Kind;
+  if (event.kind == Kind::kGone) OnPeerGone(event.node, event.yes);
+  if (event.kind == Kind::kRows) OnRows(event.rows);
+  if (event.kind == Kind::kMembers) state_.cluster.SetMembers(event.members, event.yes);
+  if (event.kind == Kind::kLease)
+    state_.cluster.SetLease(event.yes, event.until, event.confirmed_until);
+  if (event.kind == Kind::kExcused) state_.cluster.SetExcused(event.members);
+  forwarder_.doubtful().Check();
 }
 
 void ClusterEvents::OnPeerDown(NodeNumber peer) {
@@ -21,11 +59,13 @@ void ClusterEvents::OnPeerDown(NodeNumber peer) {
   offers_.OnPeerDown(peer);
   registry_.OnPeerDown(peer);
   copies_.OnLink(peer);
+  forwarder_.doubtful().Check();
 }
 
 void ClusterEvents::OnPeerGone(NodeNumber peer, bool gone) {
   state_.cluster.SetRefused(peer, gone);
   copies_.CheckWithin(0);
+  forwarder_.doubtful().Check();
 }
 
 void ClusterEvents::OnRows(const std::vector<PlacedRow>& rows) {
@@ -33,6 +73,11 @@ void ClusterEvents::OnRows(const std::vector<PlacedRow>& rows) {
     if (placed.partition >= state_.cluster.partitions()) continue;
     copies_.OnRow(placed);
     if (copies_.deposed()) return;
+    if (placed.row.owner == kNoNode && placed.row.epoch > 0 &&
+        state_.cluster.IsOurPart(placed.partition)) {
+      state_.ports.placement->ReportOrphan(placed.partition,
+                                           copies_.table()[placed.partition].replica.end());
+    }
     state_.cluster.SetStarved(placed.partition, placed.starved);
     SetRow(placed.partition, {placed.since, placed.row.owner});
   }

@@ -15,6 +15,7 @@
 #include "broker/partition/copies.h"
 #include "broker/partition/handover.h"
 #include "broker/protocol/client_registry.h"
+#include "broker/protocol/lifecycle.h"
 #include "broker/shard/state.h"
 
 namespace skein::shard {
@@ -23,7 +24,7 @@ class ClusterEvents {
  public:
   ClusterEvents(ShardState* state, RouteReplica* routes, RouteCheck* check, RetainedFeed* feed,
                 Forwarder* forwarder, GroupOffers* offers, ClientRegistry* registry, Copies* copies,
-                Handover* handover)
+                Handover* handover, Lifecycle* lifecycle)
       : state_(*state),
         routes_(*routes),
         check_(*check),
@@ -32,9 +33,15 @@ class ClusterEvents {
         offers_(*offers),
         registry_(*registry),
         copies_(*copies),
-        handover_(*handover) {}
+        handover_(*handover),
+        lifecycle_(*lifecycle) {}
 
-  void OnPeerUp(NodeNumber peer, ShardId shards);
+  // same_process: the last link was to this process, too; it has served clients meanwhile.
+  void OnPeerUp(NodeNumber peer, ShardId shards, bool same_process = false);
+  // What the coordinator has decided: kGone, kRows, kMembers, kLease or kExcused.
+  void OnDecision(const PeerEvent& event);
+  // Once a second.
+  void Beat();
   void OnPeerDown(NodeNumber peer);
   void OnPeerGone(NodeNumber peer, bool gone);
   // Rows as the coordinator has them; older ones are ignored.
@@ -43,6 +50,7 @@ class ClusterEvents {
   void On(ShardAddress from, const RowChange& change);
 
  private:
+  void CloseTransientSubscribers();
   void SetRow(session::PartitionId partition, const PartitionRow& row);
   bool Believes(ShardAddress from, const RowChange& change) const;
 
@@ -55,6 +63,7 @@ class ClusterEvents {
   ClientRegistry& registry_;
   Copies& copies_;
   Handover& handover_;
+  Lifecycle& lifecycle_;
 };
 
 }  // namespace skein::shard

@@ -19,7 +19,7 @@
 
 namespace skein::shard {
 
-// A copy that does not answer for so long is dropped, and a learner is sent nothing more.
+// A copy that does not answer for so long is reported, and a learner is sent nothing more.
 inline constexpr TimeMs kCopySilenceMs = 2'000;
 
 // A node that has a copy or should have one, as the owner sees it on the present link.

@@ -45,19 +45,20 @@ bool RowProposer::IsStuck(LocalCopy* copy) const {
   return state_.now - copy->stuck_since >= kCopySilenceMs;
 }
 
-// A copy that is offline stays in the row until it misses a frame.
+// Only the copy of a node that is no member is dropped, and only once it misses a frame.
 RowProposer::MaybeChange RowProposer::DropFailed(LocalCopy* copy, bool stuck) {
   const replication::Copies& in_sync = copy->placed.row.in_sync;
   for (const Copy& each : in_sync) {
     const Follower* const follower = copy->FindFollower(each.node);
     if (follower != nullptr && follower->needs_snapshot) return copy->replica.Drop(each);
   }
-  if (in_sync.size() <= state_.options.min_copies) return std::nullopt;
-  const replication::Copies behind = copy->replica.Behind();
-  auto failed = absl::c_find_if(
-      behind, [this](const Copy& each) { return state_.cluster.IsGone(each.node); });
-  if (failed == behind.end() && stuck) failed = behind.begin();
-  return failed == behind.end() ? std::nullopt : copy->replica.Drop(*failed);
+  for (const Copy& each : copy->replica.Behind()) {
+    const bool out =
+        state_.cluster.IsGone(each.node) || (stuck && state_.cluster.IsEvicted(each.node));
+    if (out && in_sync.size() > state_.options.min_copies) return copy->replica.Drop(each);
+    if (stuck && !out) state_.ports.placement->ReportLag(each.node, state_.now - copy->stuck_since);
+  }
+  return std::nullopt;
 }
 
 RowProposer::MaybeChange RowProposer::DropSpare(LocalCopy* copy) {
@@ -77,7 +78,8 @@ RowProposer::MaybeChange RowProposer::DropSpare(LocalCopy* copy) {
 RowProposer::MaybeChange RowProposer::AddLearner(LocalCopy* copy) {
   for (const NodeNumber node : copy->placed.wanted) {
     const Copy learner{node, copy->replica.HeardOf(node)};
-    if (learner.store == 0 || copy->replica.Counts(node)) continue;
+    if (learner.store == 0 || copy->replica.Counts(node) || state_.cluster.IsEvicted(node))
+      continue;
     copy->proposal.adding = learner;
     copy->stuck_since = state_.now;
     return copy->replica.Add(learner);

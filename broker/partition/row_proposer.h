@@ -1,8 +1,8 @@
 // Asks the coordinator to change rows: who is in sync, and who owns.
 //
-// Purpose: an owner drops a copy that does not answer or is not needed, and adds a learner that has
-// the whole log; a copy in sync takes over from an owner that is gone. Thread: confined to the
-// shard. Limits: one change a partition is under way. Source of the rules: docs/adr/0015.
+// Purpose: an owner drops a copy whose node is no member or that is not needed, and adds a learner
+// that has the whole log; a copy in sync takes over from an owner that is gone. Thread: confined to
+// the shard. Limits: one change a partition is under way. Source of the rules: docs/adr/0015.
 #pragma once
 
 #include <optional>

@@ -43,12 +43,34 @@ void ClusterMap::ListOthers() {
     }
   }
   applied_changed_ = true;
+  FindUnlinked();
+}
+
+void ClusterMap::FindUnlinked() {
+  any_unlinked_ =
+      await_members_ && std::any_of(members_.begin(), members_.end(), [this](NodeNumber member) {
+        return !IsUp(member) && !IsEvicted(member) &&
+               std::find(excused_.begin(), excused_.end(), member) == excused_.end();
+      });
+}
+
+void ClusterMap::SetRefused(NodeNumber node, bool refused) {
+  if (refused) {
+    refused_.insert(node);
+  } else {
+    refused_.erase(node);
+  }
+  FindUnlinked();
+}
+
+void ClusterMap::SetExcused(std::vector<NodeNumber> excused) {
+  excused_ = std::move(excused);
+  FindUnlinked();
 }
 
 void ClusterMap::PeerUp(NodeNumber node, ShardId shards) {
   if (shards_of_.size() <= node) shards_of_.resize(node + size_t{1});
   shards_of_[node] = shards;
-  refused_.erase(node);
   const size_t end = ShardAddress(node, shards).index();
   if (table_.size() < end) table_.resize(end);
   PeerDown(node);
@@ -78,9 +100,11 @@ void ClusterMap::SetRoutesKnown(ShardAddress address, const PartitionSet& partit
 void ClusterMap::SetMembers(std::vector<NodeNumber> members, bool await) {
   members_ = std::move(members);
   await_members_ = await;
+  FindUnlinked();
 }
 
-void ClusterMap::SetLease(bool counted, TimeMs until) {
+void ClusterMap::SetLease(bool counted, TimeMs until, TimeMs confirmed_until) {
+  confirmed_until_ = confirmed_until;
   counted_until_ = counted ? until : 0;
   if (counted == counted_) return;
   // Who was not counted may have missed what others subscribed to.
@@ -108,9 +132,7 @@ bool ClusterMap::Joined() const {
     }
     return true;
   };
-  return std::all_of(members_.begin(), members_.end(), known) &&
-         std::none_of(partitions_.begin(), partitions_.end(),
-                      [](const Partition& each) { return each.row.node == kNoNode; });
+  return std::all_of(members_.begin(), members_.end(), known);
 }
 
 bool ClusterMap::Settled() const {

@@ -97,14 +97,9 @@ class ClusterMap {
   }
   bool IsSlow(NodeNumber node) const { return node < slow_.size() && slow_[node]; }
 
-  // Its process has ended, or the others do not count on it. A new link shows that this is over.
-  void SetRefused(NodeNumber node, bool refused) {
-    if (refused) {
-      refused_.insert(node);
-    } else {
-      refused_.erase(node);
-    }
-  }
+  // The cluster's state does not count it as a member, whether it is linked or not.
+  void SetRefused(NodeNumber node, bool refused);
+  bool IsEvicted(NodeNumber node) const { return refused_.contains(node); }
   // It is not there, and will not be back in a moment.
   bool IsGone(NodeNumber node) const {
     return !IsUp(node) && (refused_.contains(node) ||
@@ -115,10 +110,15 @@ class ClusterMap {
   // waits also for those that cannot be reached.
   void SetMembers(std::vector<NodeNumber> members, bool await);
   // Whether the others count on this node, and until when at least.
-  void SetLease(bool counted, TimeMs until);
+  void SetLease(bool counted, TimeMs until, TimeMs confirmed_until = kNever);
+  bool counted() const { return counted_; }
+  void SetExcused(std::vector<NodeNumber> excused);
+  // Nobody knows yet whether this node or an unlinked peer is out. The other one's transient
+  // subscribers miss what is published meanwhile, so its acknowledgement waits.
+  bool InDoubt(TimeMs now) const { return counted_ && (any_unlinked_ || now >= confirmed_until_); }
   const std::vector<NodeNumber>& members() const { return members_; }
   bool AllMembersUp() const;
-  // Every member is there with all of its routes, and every partition has an owner.
+  // Every member is there with all of its routes.
   bool Joined() const;
   // The others count on this node, and it knows the routes of all partitions whose owners are up.
   bool Settled() const;
@@ -233,6 +233,7 @@ class ClusterMap {
   void Refresh();
   void Refresh(session::PartitionId id);
   void ListOthers();
+  void FindUnlinked();
 
   const NodeNumber node_;
   const ShardId shard_;
@@ -248,10 +249,13 @@ class ClusterMap {
   std::vector<bool> slow_;          // by node
   std::vector<NodeNumber> members_;
   absl::flat_hash_set<NodeNumber> refused_;
+  std::vector<NodeNumber> excused_;
+  bool any_unlinked_ = false;  // a member that is neither evicted nor excused
   bool await_members_ = false;
   bool counted_ = true;
   bool keeps_unrouted_ = false;
   TimeMs counted_until_ = kNever;
+  TimeMs confirmed_until_ = kNever;    // see PeerEvent
   std::vector<Partition> partitions_;  // empty: there is no cluster
   PartitionSet unserved_;
   PartitionSet starved_;

@@ -51,7 +51,9 @@ struct PeerEvent {
     kRows,     // of the partition table have changed, or what is wanted of them
     kMembers,  // who belongs to the cluster and is alive
     kLease,    // whether the others count on us
-    kRetire,   // an operator has drained the node: clients are to go elsewhere
+    kRetire,   // the node is drained, out of service or waits to join: clients go elsewhere
+    kExcused,  // `members` are unlinked, and no acknowledgement waits for their eviction
+    kAdmit,    // the node may let clients in, once it knows the members' routes
   };
   Kind kind = Kind::kMail;
   NodeNumber node = 0;
@@ -63,8 +65,11 @@ struct PeerEvent {
   size_t bytes = 0;  // about, of the mail
   std::vector<PlacedRow> rows;
   std::vector<NodeNumber> members;
-  bool yes = false;  // kLease: it does; kMembers: wait for those that cannot be reached
-  TimeMs until = 0;  // kLease: at least
+  // kLease: it does; kMembers: wait for those that cannot be reached; kUp: the last link was to the
+  // same process.
+  bool yes = false;
+  TimeMs until = 0;            // kLease: at least
+  TimeMs confirmed_until = 0;  // kLease: every member waits for this node with its SUBACKs
 };
 
 // What a peer's bytes are. kUnknown: of a newer version; they are left out. kBad: no node that
@@ -106,6 +111,12 @@ class Placement {
   // epoch comes as kRows: if nobody knows, or it was refused, the present owner has taken the
   // partition once more, and the change can never be made.
   virtual void Ask(session::PartitionId partition, const replication::Change& change) = 0;
+  // Acknowledgements have waited so long for a copy on the node. Repeated while it lasts.
+  virtual void ReportLag(NodeNumber /*node*/, TimeMs /*ms*/) {}
+  // A shard refuses every publish for lack of routes. Repeated each second while it lasts.
+  virtual void ReportRefusing() {}
+  // The row of the partition names no owner; the log here ends with this frame.
+  virtual void ReportOrphan(session::PartitionId /*partition*/, uint64_t /*log_end*/) {}
 };
 
 }  // namespace skein::shard

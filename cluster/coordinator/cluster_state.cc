@@ -11,7 +11,6 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "broker/base/absl_view.h"
-#include "cluster/table/wanted.h"
 
 namespace skein::cluster {
 namespace {
@@ -65,8 +64,9 @@ std::optional<NodeEntry> ParseEntry(const json& object) {
   entry.since = object.value("since", TimeMs{0});
   entry.suspected = object.value("suspected", uint64_t{0});
   entry.zone = object.value("zone", std::string());
+  entry.why = object.value("why", std::string());
   entry.unknown = UnknownOf(
-      object, {"number", "address", "store", "life", "state", "since", "suspected", "zone"});
+      object, {"number", "address", "store", "life", "state", "since", "suspected", "zone", "why"});
   return entry;
 }
 
@@ -117,7 +117,43 @@ bool TakeOut(NodeNumber node, RowEntry* entry) {
   return true;
 }
 
+// Nobody owns it until AdoptOrphans().
+void Orphan(RowEntry* entry) {
+  *entry = {{entry->row.epoch + 1, shard::kNoNode, {}}, 0};
+}
+
+void GiveTo(NodeNumber owner, const ClusterState& state, RowEntry* entry) {
+  SetRow({entry->row.epoch + 1, owner, {{owner, state.Find(owner)->store}}}, entry);
+}
+
+// While the cluster forms nobody can serve: what it needs is owners.
+std::vector<std::vector<NodeNumber>> WantedOfJoining(ClusterState state, const CopyPolicy& policy,
+                                                     TimeMs now) {
+  for (auto& [name, node] : state.nodes) {
+    if (node.status == NodeStatus::kJoining) node.status = NodeStatus::kActive;
+  }
+  return WantedBy(state, policy, now);
+}
+
 }  // namespace
+
+void NodeEntry::SetStatus(NodeStatus next, TimeMs now) {
+  if (std::exchange(status, next) != next) since = now;
+  why.clear();
+}
+
+void NodeEntry::SetAway(TimeMs now, std::string evidence) {
+  SetStatus(NodeStatus::kAway, now);
+  suspected = 0;
+  why = std::move(evidence);
+}
+
+std::string ClusterState::NameOf(NodeNumber number) const {
+  for (const auto& [name, node] : nodes) {
+    if (node.number == number) return name;
+  }
+  return {};
+}
 
 const char* NameOf(NodeStatus status) {
   switch (status) {
@@ -159,6 +195,8 @@ std::string Format(const ClusterState& state) {
                    {"since", node.since}};
     if (!node.zone.empty()) nodes[name]["zone"] = node.zone;
     if (node.suspected != 0) nodes[name]["suspected"] = node.suspected;
+    if (!node.why.empty() && state.cluster_version > kFirstClusterVersion)
+      nodes[name]["why"] = node.why;
     nodes[name] = WithUnknown(nodes[name], node.unknown);
   }
   std::string rows;
@@ -213,7 +251,8 @@ absl::StatusOr<ClusterState> ParseState(std::string_view text) {
   }
 }
 
-absl::StatusOr<size_t> Register(const std::string& node, NodeEntry entry, ClusterState* state) {
+absl::StatusOr<size_t> Register(const std::string& node, NodeEntry entry, ClusterState* state,
+                                bool restored) {
   const auto known = state->nodes.find(node);
   if (known == state->nodes.end()) {
     entry.number = 0;
@@ -232,11 +271,17 @@ absl::StatusOr<size_t> Register(const std::string& node, NodeEntry entry, Cluste
   if (known->second.store != entry.store) {
     for (RowEntry& row : state->rows) {
       if (TakeOut(entry.number, &row)) continue;
-      ++lost;
-      SetRow({row.row.epoch + 1, entry.number, {{entry.number, entry.store}}}, &row);
+      if (restored && known->second.store == 0) {
+        SetRow({row.row.epoch + 1, entry.number, {{entry.number, entry.store}}}, &row);
+      } else {
+        Orphan(&row);
+        ++lost;
+      }
     }
   } else if (known->second.counted()) {
     entry.status = NodeStatus::kJoining;
+  } else {
+    entry.why = known->second.why;
   }
   known->second = std::move(entry);
   return lost;
@@ -246,11 +291,13 @@ void Change(session::PartitionId partition, NodeNumber by, const replication::Ch
             ClusterState* state) {
   RowEntry& entry = state->rows[partition];
   if (entry.row.epoch > change.from.epoch || entry.row.owner == shard::kNoNode) return;
-  // A node may have been removed, or have lost its disk, meanwhile.
+  if (!state->Find(by)->counted()) return;
+  // A node may have been evicted or removed, or have lost its disk, meanwhile.
   const bool possible = std::all_of(change.to.in_sync.begin(), change.to.in_sync.end(),
-                                    [state](const replication::Copy& copy) {
+                                    [&](const replication::Copy& copy) {
                                       const NodeEntry* const node = state->Find(copy.node);
-                                      return node != nullptr && node->store == copy.store;
+                                      return node != nullptr && node->store == copy.store &&
+                                             (node->counted() || change.from.Has(copy));
                                     });
   const bool owned =
       std::any_of(change.to.in_sync.begin(), change.to.in_sync.end(),
@@ -270,39 +317,59 @@ absl::Status Promote(session::PartitionId partition, NodeNumber node, ClusterSta
   return absl::OkStatus();
 }
 
-std::vector<std::vector<NodeNumber>> WantedBy(const ClusterState& state, const CopyPolicy& policy,
-                                              TimeMs now) {
+std::vector<Candidate> CandidatesOf(const ClusterState& state, const CopyPolicy& policy,
+                                    TimeMs now) {
   std::vector<Candidate> candidates;
   for (const auto& [name, node] : state.nodes) {
-    const bool given_up =
-        node.status == NodeStatus::kAway && now - node.since >= policy.replace_after_ms;
-    if (node.status == NodeStatus::kDraining || given_up) continue;
+    if (node.status == NodeStatus::kDraining || policy.HasGivenUp(node, now)) continue;
     candidates.push_back(
         {name, node.number, node.counted(), node.status == NodeStatus::kActive, node.zone});
   }
+  return candidates;
+}
+
+std::vector<std::vector<NodeNumber>> WantedBy(const ClusterState& state, const CopyPolicy& policy,
+                                              TimeMs now) {
+  const std::vector<Candidate> candidates = CandidatesOf(state, policy, now);
   std::vector<std::vector<NodeNumber>> wanted;
   for (uint32_t partition = 0; partition < state.rows.size(); ++partition)
     wanted.push_back(Wanted(partition, candidates, policy.copies, policy.min_copies));
   return wanted;
 }
 
-// While the cluster forms nobody can serve: what it needs is owners.
 void Claim(const CopyPolicy& policy, TimeMs now, ClusterState* state) {
-  const bool all_owned =
-      std::all_of(state->rows.begin(), state->rows.end(),
-                  [](const RowEntry& entry) { return entry.row.owner != shard::kNoNode; });
-  if (all_owned) return;
-  ClusterState forming = *state;
-  for (auto& [name, node] : forming.nodes) {
-    if (node.status == NodeStatus::kJoining) node.status = NodeStatus::kActive;
-  }
-  const auto wanted = WantedBy(forming, policy, now);
+  const auto unassigned = [](const RowEntry& entry) { return entry.row.epoch == 0; };
+  if (std::none_of(state->rows.begin(), state->rows.end(), unassigned)) return;
+  const auto wanted = WantedOfJoining(*state, policy, now);
   for (size_t partition = 0; partition < state->rows.size(); ++partition) {
     RowEntry& entry = state->rows[partition];
-    if (entry.row.owner != shard::kNoNode || wanted[partition].empty()) continue;
-    const NodeNumber owner = wanted[partition].front();
-    SetRow({entry.row.epoch + 1, owner, {{owner, state->Find(owner)->store}}}, &entry);
+    if (unassigned(entry) && !wanted[partition].empty())
+      GiveTo(wanted[partition].front(), *state, &entry);
   }
+}
+
+Adopted AdoptOrphans(const std::map<NodeNumber, LogEnds>& logs, const CopyPolicy& policy,
+                     TimeMs now, ClusterState* state) {
+  Adopted adopted;
+  const auto wanted = WantedOfJoining(*state, policy, now);
+  for (session::PartitionId partition = 0; partition < state->rows.size(); ++partition) {
+    RowEntry& entry = state->rows[partition];
+    const bool all_said = std::all_of(logs.begin(), logs.end(), [partition](const auto& node) {
+      return node.second.contains(partition);
+    });
+    if (entry.row.owner != shard::kNoNode || entry.row.epoch == 0 || !all_said) continue;
+    NodeNumber heir = wanted[partition].empty() ? shard::kNoNode : wanted[partition].front();
+    uint64_t longest = 0;
+    for (const auto& [node, ends] : logs) {
+      if (ends.at(partition) <= longest) continue;
+      longest = ends.at(partition);
+      heir = node;
+    }
+    if (heir == shard::kNoNode) continue;
+    ++(longest > 0 ? adopted.from_older_copies : adopted.empty);
+    GiveTo(heir, *state, &entry);
+  }
+  return adopted;
 }
 
 absl::StatusOr<size_t> Remove(const std::string& node, ClusterState* state) {
@@ -313,7 +380,7 @@ absl::StatusOr<size_t> Remove(const std::string& node, ClusterState* state) {
   for (RowEntry& entry : state->rows) {
     if (TakeOut(found->second.number, &entry)) continue;
     ++lost;
-    entry.row = {entry.row.epoch, shard::kNoNode, {}};
+    Orphan(&entry);
   }
   state->nodes.erase(found);
   return lost;
@@ -333,6 +400,14 @@ ClusterState FromBackup(ClusterState state, std::string id, TimeMs now) {
     if (entry.row.owner != shard::kNoNode) entry.row.in_sync = {{entry.row.owner, 0}};
   }
   return state;
+}
+
+bool HoldsLastCopy(NodeNumber node, const ClusterState& state) {
+  const NodeEntry& holder = *state.Find(node);
+  return std::any_of(state.rows.begin(), state.rows.end(), [&](const RowEntry& entry) {
+    return entry.row.Has({node, holder.store}) &&
+           state.LivingCopies(entry.row) == (holder.counted() ? 1 : 0);
+  });
 }
 
 size_t CopiesOf(const std::string& node, const ClusterState& state) {

@@ -18,6 +18,7 @@
 #include "broker/base/types.h"
 #include "broker/replication/row.h"
 #include "broker/topology/peers.h"
+#include "cluster/table/wanted.h"
 
 namespace skein::cluster {
 
@@ -26,7 +27,7 @@ enum class NodeStatus : uint8_t {
   kActive,    // it may own partitions
   kStopping,  // it will be back: its copies stay, others own
   kDraining,  // it is to have nothing any more
-  kAway,      // nobody hears of it
+  kAway,      // no member: it was evicted, has stepped aside, or has not joined yet
 };
 const char* NameOf(NodeStatus status);
 
@@ -41,6 +42,10 @@ struct NodeEntry {
   uint64_t suspected = 0;
   std::string zone = {};     // empty: not known
   std::string unknown = {};  // see ClusterState
+  std::string why = {};      // the evidence for kAway; stored from cluster version 2 on
+
+  void SetStatus(NodeStatus next, TimeMs now);
+  void SetAway(TimeMs now, std::string evidence);
   // The others wait for it, and may not take what it owns.
   bool counted() const { return status != NodeStatus::kAway; }
   bool operator==(const NodeEntry&) const = default;
@@ -68,6 +73,8 @@ struct ClusterState {
   bool operator==(const ClusterState&) const = default;
 
   const NodeEntry* Find(shard::NodeNumber number) const;
+  // Empty: there is no such node.
+  std::string NameOf(shard::NodeNumber number) const;
   // How many of its copies in sync are on nodes that are counted.
   size_t LivingCopies(const replication::Row& row) const;
 };
@@ -83,21 +90,40 @@ struct CopyPolicy {
   size_t copies = 2;
   size_t min_copies = 1;
   TimeMs replace_after_ms = 300'000;
+
+  // The node has been offline for so long that others are to have its copies.
+  bool HasGivenUp(const NodeEntry& node, TimeMs now) const {
+    return !node.counted() && now - node.since >= replace_after_ms;
+  }
 };
 
 // The node has started; `entry` but for its number, which stays or is the lowest that is free. With
 // the same data directory a node that was counted stays so: it has missed nothing. With
-// another one it has no copies any more. Returns how many partitions are lost with the
-// one before. ResourceExhausted: there are as many nodes as there can be.
-absl::StatusOr<size_t> Register(const std::string& node, NodeEntry entry, ClusterState* state);
+// another one it has no copies any more, and partitions of which it had the last in-sync copy are
+// orphaned, see AdoptOrphans(); returns how many. restored: the directory is the backup that an
+// awaited node was to bring. ResourceExhausted: there are as many nodes as there can be.
+absl::StatusOr<size_t> Register(const std::string& node, NodeEntry entry, ClusterState* state,
+                                bool restored = false);
 
 // A change that a shard of the node `by` has asked for. It is made if the row is what it was made
-// from, and takes nothing from an owner that is counted. Either way the row has a later epoch
-// afterwards, which is how the shard hears of it.
+// from, takes nothing from an owner that is counted, and adds no copy of a node that is not. Either
+// way the row has a later epoch afterwards, which is how the shard hears of it. A node that is not
+// counted changes nothing at all.
 void Change(session::PartitionId partition, shard::NodeNumber by, const replication::Change& change,
             ClusterState* state);
 
-// Partitions that nobody owns go to who should have them.
+// The last frame of a node's log, by partition; 0: it has none.
+using LogEnds = std::map<session::PartitionId, uint64_t>;
+struct Adopted {
+  size_t from_older_copies = 0;
+  size_t empty = 0;
+};
+// An orphaned partition has lost all of its in-sync stores. Once all these nodes have said what
+// they have of it, the one with the longest log owns it; if none has any, it starts empty.
+Adopted AdoptOrphans(const std::map<shard::NodeNumber, LogEnds>& logs, const CopyPolicy& policy,
+                     TimeMs now, ClusterState* state);
+
+// Partitions that nobody has ever owned go to who should have them.
 void Claim(const CopyPolicy& policy, TimeMs now, ClusterState* state);
 
 // The node owns an offline partition from now on, with whatever it has of it: what only the copies
@@ -114,7 +140,12 @@ NodeEntry Awaited(shard::NodeNumber number, TimeMs since);
 ClusterState FromBackup(ClusterState state, std::string id, TimeMs now);
 // How many partitions the node has a copy of.
 size_t CopiesOf(const std::string& node, const ClusterState& state);
+// Some partition would be offline without the node.
+bool HoldsLastCopy(shard::NodeNumber node, const ClusterState& state);
 
+// The nodes that may have copies.
+std::vector<Candidate> CandidatesOf(const ClusterState& state, const CopyPolicy& policy,
+                                    TimeMs now);
 // Who should have each partition, see shard::PlacedRow.
 std::vector<std::vector<shard::NodeNumber>> WantedBy(const ClusterState& state,
                                                      const CopyPolicy& policy, TimeMs now);

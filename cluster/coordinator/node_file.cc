@@ -51,6 +51,8 @@ absl::Status NodeFile::Load() {
   }
   life = object["life"].get<uint64_t>();
   state = object["state"].get<std::string>();
+  if (object.contains("evictions") && object["evictions"].is_number_unsigned())
+    evictions = object["evictions"].get<uint32_t>();
   restored = !own;
   if (restored) store = life = 0;
   return absl::OkStatus();
@@ -64,11 +66,10 @@ absl::Status NodeFile::Superseded(const std::string& node) const {
 
 absl::Status NodeFile::Save() const {
   if (absl::Status made = MakeFolders(data_dir, 0777); !made.ok()) return made;
-  const std::string text = nlohmann::json{
-      {"store", absl::StrCat(absl::Hex(store))},
-      {"life", life},
-      {"state", state}}.dump();
-  return WriteFile(PathIn(data_dir), 0600, text);
+  nlohmann::json object{
+      {"store", absl::StrCat(absl::Hex(store))}, {"life", life}, {"state", state}};
+  if (evictions > 0) object["evictions"] = evictions;
+  return WriteFile(PathIn(data_dir), 0600, object.dump());
 }
 
 }  // namespace skein::cluster

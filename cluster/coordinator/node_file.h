@@ -27,6 +27,8 @@ struct NodeFile {
   bool has_data = false;  // a store was there before this start
   // Of a directory of cluster state 1, whose file has nothing else: the cluster's id. See state1.h.
   std::string state1_id;
+  // How often in a row the node was evicted or stepped aside; written only for the next process.
+  uint32_t evictions = 0;
 
   // The directory may be missing. FailedPrecondition: the file is damaged.
   absl::Status Load();

@@ -28,9 +28,12 @@ SharedState::SharedState(std::unique_ptr<StateStore> store, std::string data_dir
 }
 
 absl::Status SharedState::Load() {
+  file_ = {file_.data_dir};
+  state_ = {.cluster_version = state_.cluster_version};
   if (absl::Status status = file_.Load(); !status.ok()) return status;
   if (file_.store == 0) file_.store = Random() | 1;
   ++file_.life;
+  evictions_ = std::exchange(file_.evictions, 0);
   if (file_.state.empty()) return absl::OkStatus();
   absl::StatusOr<ClusterState> known = ParseState(file_.state);
   if (known.ok()) state_ = *known;
@@ -38,7 +41,7 @@ absl::Status SharedState::Load() {
 }
 
 // Sessions of another cluster, or of a node that was alone, must not be taken for this one's.
-absl::Status SharedState::Check(const std::string& text) const {
+absl::Status SharedState::Check(const std::string& text, uint64_t known) const {
   const absl::StatusOr<ClusterState> stored = text.empty() ? ClusterState() : ParseState(text);
   if (!stored.ok()) return stored.status();
   if (!text.empty() && stored->rows.size() != partitions_) {
@@ -64,16 +67,17 @@ absl::Status SharedState::Check(const std::string& text) const {
                      "sent to it), save and remove the state at the coordinator and run "
                      "`skeinmqctl cluster recover`"));
   }
-  if (stored->version >= state_.version) return absl::OkStatus();
+  if (stored->version >= known) return absl::OkStatus();
   return absl::NotFoundError(absl::StrCat(
       "the coordinator has ", text.empty() ? "no" : "an older",
       " state of this cluster; if it is the right coordinator, run `skeinmqctl cluster recover`"));
 }
 
 absl::Status SharedState::Read() {
+  const uint64_t known = state_.version;
   absl::StatusOr<std::string> read = store_->Read();
   if (!read.ok() || *read == text()) return read.status();
-  if (absl::Status status = Check(*read); !status.ok()) return status;
+  if (absl::Status status = Check(*read, known); !status.ok()) return status;
   return Adopt(*std::move(read));
 }
 
@@ -89,7 +93,9 @@ absl::Status SharedState::Adopt(std::string text) {
   if (state->version <= state_.version) return absl::OkStatus();
   NodeFile next = file_;
   next.state = std::move(text);
-  if (absl::Status saved = next.Save(); !saved.ok()) {
+  if (saver_ != nullptr) {
+    saver_->Save(next);
+  } else if (absl::Status saved = next.Save(); !saved.ok()) {
     log_.Log(LogLevel::kError, "coordinator.not_saved", {{"error", std::string(saved.message())}});
     return saved;
   }
@@ -116,7 +122,8 @@ absl::Status SharedState::Commit(const Edit& edit) {
     std::this_thread::sleep_for(std::chrono::milliseconds(Random() % (4 * tries + 1)));
     if (absl::Status status = Read(); !status.ok()) return status;
   }
-  return absl::UnavailableError("other nodes are always faster");
+  return absl::UnavailableError(absl::StrCat(
+      "cannot update the cluster state: compare-and-swap conflicted ", kTries, " times"));
 }
 
 absl::Status SharedState::FormFromBackup(TimeMs now) {
@@ -138,8 +145,9 @@ absl::Status SharedState::FormFromBackup(TimeMs now) {
 }
 
 absl::Status SharedState::Restore() {
+  const uint64_t known = state_.version;
   const absl::StatusOr<std::string> read = store_->Read();
-  const absl::Status status = read.ok() ? Check(*read) : read.status();
+  const absl::Status status = read.ok() ? Check(*read, known) : read.status();
   return read.ok() && absl::IsNotFound(status) ? Write(*read, state_) : status;
 }
 

@@ -1,9 +1,10 @@
 // This node's view of the cluster's state, and the way to change it.
 //
 // Purpose: keeps the newest state that the store or a peer has shown, on the disk before anybody
-// sees it; changes it by compare-and-swap. Thread: confined, but for Cancel(); calls wait for the
-// store. Limits: kTries writes a change. Errors: those of StateStore; FailedPrecondition: the store
-// has another cluster; NotFound: it has lost the state, or has an older one.
+// sees it unless the disk is slow or full; changes it by compare-and-swap. Thread: confined, but
+// for Cancel(); calls wait for the store. Limits: kTries writes a change. Errors: those of
+// StateStore; FailedPrecondition: the store has another cluster; NotFound: it has lost the state,
+// or has an older one.
 #pragma once
 
 #include <functional>
@@ -13,6 +14,7 @@
 #include "broker/base/log.h"
 #include "cluster/coordinator/cluster_state.h"
 #include "cluster/coordinator/node_file.h"
+#include "cluster/coordinator/state_saver.h"
 #include "cluster/coordinator/state_store.h"
 
 namespace skein::cluster {
@@ -36,6 +38,17 @@ class SharedState {
   const NodeFile& file() const { return file_; }
   const ClusterState& state() const { return state_; }
   const std::string& text() const { return file_.state; }
+  // As the process before this one has written them.
+  uint32_t evictions() const { return evictions_; }
+
+  // From now on a state that cannot be saved in time is followed all the same. Needed by these:
+  void SaveBehind() { saver_ = std::make_unique<StateSaver>(&log_); }
+  DiskHealth disk() const { return saver_->Health(); }
+  void ProbeDisk() { saver_->Probe(file_); }
+  void SaveEvictions(uint32_t evictions) {
+    file_.evictions = evictions;
+    saver_->Save(file_);
+  }
 
   absl::Status Read();
   // A text that a peer has sent; one that is not newer is ignored.
@@ -52,7 +65,8 @@ class SharedState {
   void Cancel() { store_->Cancel(); }
 
  private:
-  absl::Status Check(const std::string& text) const;
+  // known: the version before the read; a peer may bring a newer one while that lasts.
+  absl::Status Check(const std::string& text, uint64_t known) const;
   absl::Status Write(const std::string& seen, ClusterState next);
 
   const std::unique_ptr<StateStore> store_;
@@ -60,6 +74,8 @@ class SharedState {
   Logger& log_;
   NodeFile file_;
   ClusterState state_;
+  uint32_t evictions_ = 0;
+  std::unique_ptr<StateSaver> saver_;  // null: saves are waited for
 };
 
 }  // namespace skein::cluster

@@ -9,6 +9,7 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "broker/net/clock.h"
 #include "broker/net/connect.h"
 #include "cluster/link/peer_net_impl.h"
 #include "cluster/wire/records.h"
@@ -97,7 +98,8 @@ std::vector<PeerLink> PeerNet::Impl::Links() {
   std::vector<PeerLink> links;
   for (const auto& [number, member] : known_) {
     const Peer& peer = peers_[number];
-    links.push_back({number, peer.up, peer.heard_at, peer.refused, peer.hears, peer.versions});
+    links.push_back({number, peer.up, peer.heard_at, peer.refused, peer.hears, peer.versions,
+                     peer.up_since, peer.confirmed_at, peer.report, peer.clock_ahead_ms});
   }
   return links;
 }
@@ -149,6 +151,9 @@ void PeerNet::Impl::Remove(NodeNumber node) {
   peer.heard_at = 0;
   peer.refused = false;
   peer.hears.clear();
+  peer.confirmed_at = 0;
+  peer.report = {};
+  peer.process = 0;
   peer.door = {};
   peer.bytes_in = peer.bytes_out = 0;
   peer.round_trip = LatencyHistogram();
@@ -247,6 +252,7 @@ void PeerNet::Impl::Run() {
     if (members.has_value()) TakeMembers(std::move(*members));
     const TimeMs now = options_.clock();
     EndFinished(now);
+    EndSilent(now);
     DialDue(now);
     Knock(now);
     for (auto& [stream, state] : streams_) {
@@ -296,6 +302,7 @@ v1::Hello PeerNet::Impl::OwnHello() const {
   hello.set_members(digest_);
   hello.set_release(options_.release);
   hello.set_route_stream(true);
+  hello.set_process(process_);
   *hello.mutable_versions() = ToWire(options_.versions());
   return hello;
 }
@@ -313,25 +320,37 @@ void PeerNet::Impl::WriteHello(Stream* stream, StreamState* state, const std::st
 void PeerNet::Impl::WritePing(Stream* stream, StreamState* state) {
   if (state->writing) return;
   const int64_t micros = SteadyMicros();
-  const bool due = !state->pinging && micros - state->pinged_at >= kPingMicros;
+  const TimeMs now = options_.clock();
+  const bool due = !state->pinging && now - state->ping_sent_at >= PeerLink::kPingMs;
   std::unique_lock lock(mutex_);
+  std::vector<NodeNumber> hears;
+  for (const auto& [node, member] : known_) {
+    if (peers_[node].up && now - peers_[node].heard_at < PeerLink::kHeardMs) hears.push_back(node);
+  }
   const bool news = version_ > state->version;
-  if (!due && state->pong == 0 && !news) return;
+  if (!due && state->pong == 0 && !news && hears == state->hears) return;
   v1::Ping& ping = *stream->out.mutable_ping();
   ping.Clear();
   ping.set_version(version_);
   if (news) ping.set_state(state_);
   state->version = std::max(state->version, version_);
-  const TimeMs lately = options_.clock() - PeerLink::kHeardMs;
-  for (NodeNumber node = 0; node < peers_.size(); ++node) {
-    if (peers_[node].up && peers_[node].heard_at > lately) ping.add_hears(node);
-  }
+  ping.mutable_hears()->Add(hears.begin(), hears.end());
+  state->hears = std::move(hears);
+  v1::Report& report = *ping.mutable_report();
+  report.set_clock(now);
+  report.set_wall(net::Clock::Wall());
+  report.set_lease_ms(report_.lease_ms);
+  report.set_ailing(report_.ailing);
+  report.set_ready(report_.ready);
+  report.set_aside(report_.aside);
+  report.mutable_logs()->insert(report_.logs.begin(), report_.logs.end());
   lock.unlock();
   *ping.mutable_versions() = ToWire(options_.versions());
   ping.set_pong(std::exchange(state->pong, 0));
   ping.set_ping(due ? ++state->ping : 0);
   if (due) {
     state->pinged_at = micros;
+    state->ping_sent_at = now;
     state->pinging = true;
   }
   state->writing = true;
@@ -409,6 +428,10 @@ absl::Status PeerNet::Start() {
 
 void PeerNet::SetState(uint64_t version, std::string text) {
   impl_->SetState(version, std::move(text));
+}
+
+void PeerNet::SetReport(NodeReport report) {
+  impl_->SetReport(std::move(report));
 }
 
 std::vector<PeerLink> PeerNet::Links() const {

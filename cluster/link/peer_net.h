@@ -15,6 +15,7 @@
 #pragma once
 
 #include <functional>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -37,17 +38,33 @@ struct Member {
   bool operator==(const Member&) const = default;
 };
 
+// What a node tells its peers of itself.
+struct NodeReport {
+  TimeMs lease_ms = 0;  // 0: it tells nothing, as 8d1647b
+  bool ailing = false;  // see DiskJudge
+  bool ready = false;
+  bool aside = false;                      // this process acknowledges nothing any more
+  std::map<uint32_t, uint64_t> logs = {};  // by orphaned partition: its last frame there
+  bool operator==(const NodeReport&) const = default;
+};
+
 // What this node knows of a peer by its link.
 struct PeerLink {
-  // Peers speak each second; one that has not for so long is not heard.
+  static constexpr TimeMs kPingMs = 250;
+  // A peer that has said nothing for so long is not heard.
   static constexpr TimeMs kHeardMs = 2'000;
 
   shard::NodeNumber node = 0;
   bool up = false;
-  TimeMs heard_at = 0;                   // it said something; 0: never
-  bool refused = false;                  // nobody listens at its address: the process has ended
-  std::vector<shard::NodeNumber> hears;  // by its own word, a second ago
-  NodeVersions versions = {};            // as it said last
+  TimeMs heard_at = 0;                        // it said something; 0: never
+  bool refused = false;                       // a connection to its port was refused
+  std::vector<shard::NodeNumber> hears = {};  // by its own word
+  NodeVersions versions = {};                 // as it said last
+  TimeMs up_since = 0;
+  TimeMs confirmed_at = 0;  // when the last ping that it has answered was sent
+  NodeReport report = {};
+  // The smaller of what its two clocks are ahead of ours: one that was set is no dispute.
+  std::optional<TimeMs> clock_ahead_ms = {};
 };
 
 // What the link to a peer has counted since the peer was heard of.
@@ -57,7 +74,7 @@ struct LinkFigures {
   std::string release;    // of the peer's program; empty: it has not said so
   uint64_t bytes_in = 0;  // of mail and routes
   uint64_t bytes_out = 0;
-  LatencyHistogram round_trip;  // microseconds, about one a second
+  LatencyHistogram round_trip;  // microseconds, one for each ping
 };
 
 struct PeerNetOptions {
@@ -75,6 +92,9 @@ struct PeerNetOptions {
   std::string listen;  // ADDR:PORT
   uint32_t partitions = 256;
   ShardId shards = 1;
+  // A link whose peer says nothing for so long ends; so does, 2 s later, one with a connection for
+  // mail that takes nothing.
+  TimeMs silence_ms = 6'000;
   // PEM; all or none. Peers then show a certificate of the authority with their node id among its
   // DNS names.
   std::string ca_file, cert_file, key_file;
@@ -104,6 +124,8 @@ class PeerNet final : public shard::Peers {
 
   // The newest state of the cluster: peers that have an older one get it. Any thread.
   void SetState(uint64_t version, std::string text);
+  // For the peers. Any thread.
+  void SetReport(NodeReport report);
   // All peers there are. Any thread.
   std::vector<PeerLink> Links() const;
   // Nothing that is still to come from the peer counts. Any thread.

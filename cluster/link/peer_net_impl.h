@@ -41,7 +41,6 @@ constexpr int kMisses = 2;
 constexpr TimeMs kMuteMs = 5'000;
 // Whoever has said what makes no sense is not listened to for so long.
 constexpr TimeMs kDistrustMs = 5'000;
-constexpr int64_t kPingMicros = 1'000'000;  // between measurements of the round trip
 // From the first connection of a link that the peer has finished to the last.
 constexpr TimeMs kFarewellMs = 2'000;
 
@@ -74,16 +73,19 @@ class PeerNet::Impl {
   void StopAnswering() { desk_.Stop(); }
   std::vector<LinkFigures> Figures();
   void SetState(uint64_t version, std::string text);
+  void SetReport(NodeReport report) {
+    const std::lock_guard lock(mutex_);
+    report_ = std::move(report);
+  }
   std::vector<PeerLink> Links();
   void Note(NodeNumber node, uint32_t epoch, End end, std::string why);
-  // The peer has said nothing for too long.
   void NoteSilent(NodeNumber node) {
     uint32_t epoch = 0;
     {
       const std::lock_guard lock(mutex_);
       epoch = peers_[node].epoch;
     }
-    Note(node, epoch, End::kBroken, "the node does not answer");
+    Note(node, epoch, End::kBroken, "the node is no member any more");
   }
   void CountBytes(NodeNumber node, uint64_t in, uint64_t out) {
     peers_[node].bytes_in.fetch_add(in, std::memory_order_relaxed);
@@ -105,10 +107,15 @@ class PeerNet::Impl {
     bool refused = false;
     std::vector<NodeNumber> hears;
     NodeVersions versions;
+    TimeMs up_since = 0;
+    TimeMs confirmed_at = 0;
+    NodeReport report;
+    std::optional<TimeMs> clock_ahead_ms;
     int misses = 0;         // questions in a row that it did not answer
     TimeMs mute_until = 0;  // after kMisses of them: until then nobody waits for it
     // The thread's.
     Member member;             // no name: there is none
+    uint64_t process = 0;      // with which it was linked last; 0: not known
     Stream* stream = nullptr;  // the one that has said hello
     Stream* dialing = nullptr;
     std::unique_ptr<StreamDialer> dialer;  // of peers with greater numbers
@@ -124,8 +131,9 @@ class PeerNet::Impl {
     TimeMs knock_at = 0;
   };
   struct StreamState {
-    int node = -1;        // who it is; -1: has not said so
-    uint32_t shards = 0;  // how many it has
+    int node = -1;         // who it is; -1: has not said so
+    uint32_t shards = 0;   // how many it has
+    uint64_t process = 0;  // see v1::Hello
     bool ours = false;
     // For mail; the link is up when there are as many as Connections() says.
     std::string key;
@@ -134,10 +142,12 @@ class PeerNet::Impl {
     bool awaits_routes = false;           // the peer has yet to open it
     bool writing = false;
     int64_t pinged_at = 0;  // steady clock, microseconds
-    uint64_t ping = 0;      // the last one
-    bool pinging = false;   // its answer is awaited
-    uint64_t pong = 0;      // to be sent; 0: none
-    uint64_t version = 0;   // of the cluster's state, as the peer has it or was sent it
+    TimeMs ping_sent_at = 0;
+    std::vector<NodeNumber> hears;  // as the peer was told
+    uint64_t ping = 0;              // the last one
+    bool pinging = false;           // its answer is awaited
+    uint64_t pong = 0;              // to be sent; 0: none
+    uint64_t version = 0;           // of the cluster's state, as the peer has it or was sent it
     TimeMs opened_at = 0;
   };
   struct Posted {
@@ -202,6 +212,8 @@ class PeerNet::Impl {
   void DialDue(TimeMs now);
   TimeMs NextDial() const;
   void EndFinished(TimeMs now);
+  void EndSilent(TimeMs now);
+  void TakeReport(const v1::Report& report, bool timely, Peer* peer);
   void DeliverToAll(const PeerEvent& event);
 
   const PeerNetOptions options_;
@@ -221,6 +233,7 @@ class PeerNet::Impl {
   std::optional<std::vector<Member>> new_members_;
   uint64_t version_ = 0;  // of the cluster's state
   std::string state_;
+  NodeReport report_;
   std::vector<Arrived> arrived_;
   std::vector<Ended> ended_;
   std::vector<RouteNews> route_news_;
@@ -230,6 +243,9 @@ class PeerNet::Impl {
   std::string self_;
   std::map<Stream*, StreamState> streams_;
   std::minstd_rand random_{std::random_device{}()};
+  const uint64_t process_ = uint64_t{std::random_device{}()} << 32 | std::random_device{}() | 1;
+  TimeMs turned_at_ = 0;
+  TimeMs resumed_at_ = 0;  // after the thread stood still
   std::thread thread_;
 };
 

@@ -1,10 +1,16 @@
 // What comes from peers, and what becomes of a link that ends.
+#include <netinet/in.h>
+#include <netinet/tcp.h>
+#include <sys/socket.h>
+
 #include <algorithm>
+#include <cstdlib>
 #include <utility>
 
 #include "absl/strings/match.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
+#include "broker/net/clock.h"
 #include "broker/net/connect.h"
 #include "broker/net/tls_transport.h"
 #include "cluster/link/peer_net_impl.h"
@@ -13,6 +19,11 @@ namespace skein::cluster {
 namespace {
 
 constexpr int kConnectMs = 1'000;
+// After a stall of its own the thread reads for so long before it calls a peer silent.
+constexpr TimeMs kStallMs = 1'500;
+constexpr TimeMs kMailGraceMs = 2'000;
+// An answer that took longer says nothing of the peer's clock.
+constexpr TimeMs kTimelyMs = 5'000;
 
 // Where the peer listens, without a look at names: who has called comes from another port.
 net::PeerAddress DoorOf(const PeerConnection& connection, const Member& member) {
@@ -74,6 +85,9 @@ bool PeerNet::Impl::Connect(Stream* stream, StreamState* state) {
 }
 
 void PeerNet::Impl::AddConnection(StreamState* state, net::Fd fd, ShardId number) {
+  // The shards write at least once a second, so the kernel notices a flow that a firewall forgot.
+  const auto patience_ms = static_cast<unsigned>(options_.silence_ms + kMailGraceMs);
+  ::setsockopt(fd.get(), IPPROTO_TCP, TCP_USER_TIMEOUT, &patience_ms, sizeof patience_ms);
   std::unique_ptr<net::Transport> transport;
   if (tls_ != nullptr) {
     const std::string& name = peers_[static_cast<size_t>(state->node)].member.node;
@@ -175,6 +189,34 @@ void PeerNet::Impl::EndFinished(TimeMs now) {
   }
 }
 
+void PeerNet::Impl::EndSilent(TimeMs now) {
+  if (now - std::exchange(turned_at_, now) > kStallMs) resumed_at_ = now;
+  if (now - resumed_at_ < kStallMs) return;
+  for (NodeNumber node = 0; node < peers_.size(); ++node) {
+    const Peer& peer = peers_[node];
+    if (!peer.up || now - peer.heard_at < options_.silence_ms) continue;
+    OnEnded({node, peer.epoch, End::kBroken,
+             absl::StrCat("the node has not answered for ", now - peer.heard_at, " ms")});
+  }
+}
+
+void PeerNet::Impl::TakeReport(const v1::Report& report, bool timely, Peer* peer) {
+  // The bounds keep a peer's nonsense out of the arithmetic of times.
+  constexpr TimeMs kLongestLeaseMs = 3'600'000;
+  const auto ahead = [](TimeMs theirs, TimeMs ours) {
+    return std::clamp<TimeMs>(theirs, 0, kNever / 4) - ours;
+  };
+  peer->report = {std::clamp<TimeMs>(report.lease_ms(), 0, kLongestLeaseMs), report.ailing(),
+                  report.ready(), report.aside()};
+  for (const auto& [partition, end] : report.logs()) {
+    if (partition < options_.partitions) peer->report.logs[partition] = end;
+  }
+  if (!timely || report.clock() == 0) return;
+  const TimeMs clock = ahead(report.clock(), options_.clock());
+  const TimeMs wall = ahead(report.wall(), net::Clock::Wall());
+  peer->clock_ahead_ms = std::abs(clock) < std::abs(wall) ? clock : wall;
+}
+
 void PeerNet::Impl::Distrust(NodeNumber node, const std::string& why) {
   Peer& peer = peers_[node];
   options_.log->Log(LogLevel::kError, "peer.distrusted",
@@ -187,17 +229,25 @@ void PeerNet::Impl::Distrust(NodeNumber node, const std::string& why) {
 
 void PeerNet::Impl::TakePing(v1::Ping& ping, StreamState* state) {
   Peer& peer = peers_[static_cast<size_t>(state->node)];
+  const bool answer = state->pinging && ping.pong() == state->ping;
+  const std::vector<NodeNumber> hears(ping.hears().begin(), ping.hears().end());
+  // Before the link shows the answer: that renews a lease, unless this state has ended it.
+  if (!ping.state().empty() && options_.on_state)
+    options_.on_state(std::move(*ping.mutable_state()));
+  const bool news = hears != peer.hears || (answer && peer.confirmed_at < peer.up_since);
   {
     const std::lock_guard lock(mutex_);
     peer.heard_at = options_.clock();
-    peer.hears.assign(ping.hears().begin(), ping.hears().end());
+    peer.hears = hears;
     peer.versions = FromWire(ping.versions());
+    const bool timely = answer && peer.heard_at - state->ping_sent_at < kTimelyMs;
+    if (timely) peer.confirmed_at = state->ping_sent_at;
+    TakeReport(ping.report(), timely, &peer);
   }
+  if (news && options_.on_links) options_.on_links();
   state->version = std::max(state->version, ping.version());
-  if (!ping.state().empty() && options_.on_state)
-    options_.on_state(std::move(*ping.mutable_state()));
   if (ping.ping() != 0) state->pong = ping.ping();
-  if (!state->pinging || ping.pong() != state->ping) return;
+  if (!answer) return;
   state->pinging = false;
   peers_[static_cast<size_t>(state->node)].round_trip.Observe(
       static_cast<uint64_t>(SteadyMicros() - state->pinged_at));
@@ -231,6 +281,7 @@ void PeerNet::Impl::OnHello(Stream* stream, StreamState* state, const v1::Hello&
   }
   state->node = node;
   state->shards = hello.shards();
+  state->process = hello.process();
   if (state->ours) {
     state->key = hello.key();
     if (!Connect(stream, state)) return;
@@ -277,10 +328,13 @@ void PeerNet::Impl::SetUp(StreamState* state) {
   event.node = node;
   event.shard = static_cast<ShardId>(state->shards);
   event.routes = state->routes;
+  event.yes = std::exchange(peer.process, state->process) == state->process && peer.process != 0;
+  state->ping_sent_at = state->pinging ? state->ping_sent_at : 0;  // the next one at once
   {
     std::lock_guard lock(mutex_);
     peer.up = true;
-    peer.heard_at = options_.clock();
+    peer.up_since = peer.heard_at = options_.clock();
+    peer.clock_ahead_ms.reset();
     peer.refused = false;
     peer.mute_until = 0;
     peer.misses = 0;
@@ -329,6 +383,7 @@ void PeerNet::Impl::DeliverToAll(const PeerEvent& event) {
     copy.shard = event.shard;
     copy.epoch = event.epoch;
     copy.routes = event.routes;
+    copy.yes = event.yes;
     options_.deliver(to, std::move(copy));
   }
 }

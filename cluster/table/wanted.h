@@ -19,6 +19,7 @@ struct Candidate {
   bool lives = false;
   bool serves = false;  // it can own partitions now
   std::string zone = {};
+  bool operator==(const Candidate&) const = default;
 };
 
 // The owner-to-be comes first. Nobody: none of them can own it. There are more than `copies`

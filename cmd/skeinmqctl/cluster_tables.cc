@@ -34,6 +34,12 @@ void PrintRisks(const Json& json, std::ostream& out) {
     const std::string value = TextOf(json, key);
     if (value != "0" && value != "-") out << "\n" << label << value << text << "\n";
   };
+  tell("not_ready", "NOT READY: ", ".");
+  tell("unfit", "UNFIT: this node stays only since the cluster cannot do without it: ", ".");
+  for (const Json& member : json["members"]) {
+    if (member.contains("reason"))
+      out << "\n" << TextOf(member, "node") << " is offline: " << TextOf(member, "reason") << ".\n";
+  }
   tell("offline", "OFFLINE: ",
        " partitions have no copy on a living node, and their durable clients are refused.\n"
        "Start the nodes that are offline" +

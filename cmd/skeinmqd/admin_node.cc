@@ -24,6 +24,8 @@ const char* NameOf(Clustering::Phase phase, bool serving) {
       return "drained";
     case Clustering::Phase::kLeaving:
       return "leaving";
+    case Clustering::Phase::kAside:
+      return "out of service";
     case Clustering::Phase::kMember:
       break;
   }
@@ -41,6 +43,7 @@ std::vector<admin::ClusterMember> MembersOf(const Standing& standing,
     member.number = number;
     member.address = node.member.address;
     member.state = node.state;
+    member.reason = node.reason;
     member.self = node.member.node == self;
     member.linked = member.self || std::find(linked.begin(), linked.end(), number) != linked.end();
     member.partitions =
@@ -172,8 +175,11 @@ admin::Readiness AdminNode::Ready() {
   readiness.joined = readiness.serving || (now.cluster == nullptr && now.broker->recovered());
   readiness.lease = true;
   if (now.cluster == nullptr) return readiness;
-  readiness.lease = now.cluster->MayPromise(now.cluster->View());
-  readiness.draining |= now.cluster->draining();
+  const Standing standing = now.cluster->View();
+  const Clustering::Phase phase = now.cluster->phase();
+  readiness.lease = standing.may_promise;
+  readiness.problem = standing.not_ready;
+  readiness.draining |= phase != Clustering::Phase::kMember && phase != Clustering::Phase::kAside;
   return readiness;
 }
 
@@ -201,7 +207,8 @@ admin::Health AdminNode::Started() {
   if (!now.waiting.empty()) return {{now.waiting}};
   if (now.broker == nullptr) return {{"the node opens its store, or joins its cluster"}};
   if (!now.broker->recovered()) return {{"sessions are read from the disk"}};
-  return {{"the other nodes' routes are not known yet"}};
+  const std::string waits = now.cluster == nullptr ? "" : now.cluster->View().not_ready;
+  return {{waits.empty() ? "the other nodes' routes are not known yet" : waits}};
 }
 
 admin::ClusterStatus AdminNode::Single(const Parts& now) const {
@@ -227,7 +234,11 @@ absl::StatusOr<admin::ClusterStatus> AdminNode::Cluster() {
   const bool coordinated = now.cluster->has_coordinator();
   status.coordinator = coordinated ? config_.coordinator() : "fixed";
   if (coordinated) status.lease = standing.counted;
-  status.state = NameOf(now.cluster->phase(), now.broker->serving());
+  const Clustering::Phase phase = now.cluster->phase();
+  const bool stops = now.stopping && phase == Clustering::Phase::kMember;
+  status.state = NameOf(stops ? Clustering::Phase::kDraining : phase, now.broker->serving());
+  status.not_ready = standing.not_ready;
+  status.unfit = standing.unfit;
   status.partitions = standing.table.size();
   status.moving = standing.moving;
   status.redundancy = standing.redundancy;

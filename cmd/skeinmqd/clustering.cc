@@ -19,6 +19,7 @@
 #include "cluster/table/rendezvous.h"
 #include "cmd/skeinmqd/flags.h"
 #include "cmd/skeinmqd/listener_url.h"
+#include "storage/rocksdb/damage.h"
 
 namespace skein {
 namespace {
@@ -152,11 +153,15 @@ absl::Status Clustering::JoinCoordinator(const sigset_t& signals, shard::BrokerO
   coordinator.policy = {config_.cluster_copies, config_.cluster_min_copies,
                         TimeMs{config_.cluster_replace_after} * 1'000};
   coordinator.lease_ms = TimeMs{config_.cluster_lease_seconds} * 1'000;
+  coordinator.evict_ms = net_options_.silence_ms = TimeMs{config_.cluster_evict_after} * 1'000;
   coordinator.cluster_version = ports_.versions->initial();
+  if (absl::Status status = storage::FinishSettingAside(config_.data_dir); !status.ok())
+    return status;
+  if (storage::IsMarkedDamaged(config_.data_dir))
+    coordinator.set_damaged_aside = [this] { return storage::SetDamagedAside(config_.data_dir); };
   coordinator.prepare_store = ports_.prepare_store;
   coordinator.on_waiting = [this](const std::string& text) { NoteWaiting(text); };
   coordinator.log = log_;
-  coordinator.clock = [clock = net::Clock()] { return clock.Now(); };
   coordinator.wall_clock = net::Clock::Wall;
   cluster::Member self{config_.node_id, coordinator.address};
   coordinator_ = std::make_unique<cluster::Coordinator>(std::move(coordinator));
@@ -181,8 +186,9 @@ absl::Status Clustering::JoinCoordinator(const sigset_t& signals, shard::BrokerO
   return absl::OkStatus();
 }
 
-void Clustering::Connect(shard::Broker* broker) {
+void Clustering::Connect(shard::Broker* broker, std::function<cluster::DiskHealth()> disk) {
   broker_ = broker;
+  disk_ = std::move(disk);
   net_options_.clock = [broker] { return broker->Now(); };
   net_options_.deliver = [this, broker](ShardId shard, shard::PeerEvent event) {
     // A new fixed list has its cluster version before its first client.
@@ -206,102 +212,67 @@ absl::Status Clustering::Start() {
   while (!broker_->recovered())
     std::this_thread::sleep_for(std::chrono::milliseconds(2));
   outbox_.Run(broker_);  // before clients can publish what would overtake it
-  coordinator_->Start(Events(), [broker = broker_] { return broker->serving(); });
+  coordinator_->Start(Events());
   return absl::OkStatus();
 }
 
-void Clustering::ToAllShards(const shard::PeerEvent& event) {
-  for (ShardId shard = 0; shard < broker_->shards(); ++shard) {
-    shard::PeerEvent copy;
-    copy.kind = event.kind;
-    copy.node = event.node;
-    copy.until = event.until;
-    copy.rows = event.rows;
-    copy.members = event.members;
-    copy.yes = event.yes;
-    broker_->OnPeer(shard, std::move(copy));
-  }
-}
-
 cluster::CoordinatorEvents Clustering::Events() {
-  using Kind = shard::PeerEvent::Kind;
   cluster::CoordinatorEvents events;
-  events.on_nodes = [this](std::vector<cluster::Member> nodes) {
-    net_->SetMembers(std::move(nodes));
+  events.observe = [this] {
+    std::vector<cluster::PeerLink> links = net_->Links();  // no time in them is after `now`
+    return cluster::Observation{broker_->Now(), net::Clock::Wall(), std::move(links),
+                                broker_->serving(), disk_()};
   };
-  events.on_members = [this](std::vector<shard::NodeNumber> members) {
-    shard::PeerEvent event;
-    event.kind = Kind::kMembers;
-    event.members = std::move(members);
-    event.yes = true;
-    ToAllShards(event);
-  };
-  events.on_rows = [this](const std::vector<shard::PlacedRow>& rows) {
-    shard::PeerEvent event;
-    event.kind = Kind::kRows;
-    event.rows = rows;
-    ToAllShards(event);
-  };
-  events.on_gone = [this](shard::NodeNumber node, bool gone) {
-    shard::PeerEvent event;
-    event.kind = Kind::kGone;
-    event.node = node;
-    event.yes = gone;
-    ToAllShards(event);
-  };
-  events.on_lease = [this](bool counted, TimeMs until) {
-    if (counted) was_counted_ = true;
-    shard::PeerEvent event;
-    event.kind = Kind::kLease;
-    event.yes = counted;
-    event.until = until;
-    ToAllShards(event);
-  };
+  events.carry_out = [this](cluster::MembershipEffects effects) { CarryOut(std::move(effects)); };
   events.on_state = [this](uint64_t version, const std::string& text) {
     net_->SetState(version, text);
-  };
-  events.links = [this] { return net_->Links(); };
-  events.end_link = [this](shard::NodeNumber node) { net_->End(node); };
-  events.on_replaced = [this](const char* why, bool anew) {
-    if (anew) {
-      log_->Log(LogLevel::kError, "cluster.removed", {{"node_id", config_.node_id}, {"text", why}});
-      return OnDeposed();
-    }
-    log_->Log(LogLevel::kError, "cluster.replaced",
-              {{"node_id", config_.node_id}, {"text", absl::StrCat(why, "; this one ends")}});
-    replaced_ = true;
-    kill(getpid(), SIGTERM);
   };
   return events;
 }
 
-// From now on nothing that it says can be relied on; the main thread sees to the rest.
-void Clustering::OnDeposed() {
-  if (!deposed_.exchange(true)) kill(getpid(), kDeposedSignal);
-}
-
-bool Clustering::MustBeginAnew() {
-  if (deposed_) coordinator_->Refresh();  // it may be another process that has deposed this one
-  return deposed_ && !replaced_;
+void Clustering::CarryOut(cluster::MembershipEffects effects) {
+  for (const shard::PeerEvent& event : effects.for_shards) {
+    for (ShardId shard = 0; shard < broker_->shards(); ++shard) {
+      shard::PeerEvent copy;
+      copy.kind = event.kind;
+      copy.node = event.node;
+      copy.until = event.until;
+      copy.confirmed_until = event.confirmed_until;
+      copy.rows = event.rows;
+      copy.members = event.members;
+      copy.yes = event.yes;
+      broker_->OnPeer(shard, std::move(copy));
+    }
+  }
+  net_->SetReport(std::move(effects.report));
+  if (effects.links) net_->SetMembers(*std::move(effects.links));
+  for (const shard::NodeNumber node : effects.end_links)
+    net_->End(node);
+  if (effects.fate == cluster::Fate::kLeft) left_ = true;
+  if (effects.fate == cluster::Fate::kReplaced) kill(getpid(), SIGTERM);
+  if (effects.fate == cluster::Fate::kRestart) {
+    must_begin_anew_ = true;
+    kill(getpid(), kDeposedSignal);
+  }
 }
 
 void Clustering::Drain(const sigset_t& signals) {
-  draining_ = true;
-  if (coordinator_ == nullptr || replaced_ || deposed_) return;
-  if (config_.cluster_drain_timeout_ms == 0 || coordinator_->owned() == 0) return;
-  coordinator_->Drain(/*for_good=*/false);
-  if (!coordinator_->has_heirs()) return;
-  log_->Log(LogLevel::kInfo, "cluster.draining", {{"partitions", coordinator_->owned()}});
+  if (coordinator_ == nullptr || config_.cluster_drain_timeout_ms == 0) return;
+  cluster::NodeView node = coordinator_->View().node;
+  const bool hands_over = !node.handed_over && node.counts.owned > 0 && node.has_heirs;
+  if (hands_over)
+    log_->Log(LogLevel::kInfo, "cluster.draining", {{"partitions", node.counts.owned}});
+  coordinator_->Intend(cluster::Intent::kStop);
   const TimeMs deadline = broker_->Now() + config_.cluster_drain_timeout_ms;
-  while (coordinator_->owned() > 0 && coordinator_->has_heirs() && broker_->Now() < deadline) {
+  while (!node.handed_over && broker_->Now() < deadline) {
     constexpr timespec kLook{0, 5'000'000};
     const int signal_number = sigtimedwait(&signals, nullptr, &kLook);
     if (signal_number > 0 && signal_number != SIGHUP) break;
+    node = coordinator_->View().node;
   }
-  // When all nodes stop, each keeps what it has.
-  const bool failed = coordinator_->owned() > 0 && coordinator_->has_heirs();
-  log_->Log(failed ? LogLevel::kError : LogLevel::kInfo, "cluster.drained",
-            {{"partitions_left", coordinator_->owned()}});
+  if (!hands_over) return;
+  log_->Log(node.handed_over ? LogLevel::kInfo : LogLevel::kError, "cluster.drained",
+            {{"partitions_left", node.counts.owned}});
 }
 
 void Clustering::Stop() {

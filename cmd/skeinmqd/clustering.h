@@ -1,8 +1,8 @@
 // The cluster's side of the process.
 //
 // Purpose: finds out who the other nodes are (a fixed list, or a coordinator), runs the links to
-// them, tells the shards what the coordinator decides, and hands the node's sessions over before it
-// stops. Owner and thread: the main thread; events of the coordinator are passed on from its own.
+// them, and carries out what cluster::MembershipCore decides.
+// Owner and thread: the main thread; events of the coordinator are passed on from its own.
 // Life: Join(), Connect(), Start(), Drain(), Stop(). Errors: a message that says what to do.
 #pragma once
 
@@ -33,12 +33,16 @@ struct NodeStanding {
   cluster::Member member;
   bool live = false;
   std::string state;
+  std::string reason = {};  // why it is offline, if that is known
 };
 struct Standing {
   std::vector<NodeStanding> nodes;
   std::vector<shard::PartitionRow> table;
   std::vector<std::vector<shard::NodeNumber>> places;  // who has a copy of each
   bool counted = true;                                 // by the others
+  bool may_promise = true;
+  std::string not_ready;  // see cluster::NodeView
+  std::string unfit;
   size_t moving = 0;  // partitions of this node that another one should own
   admin::Redundancy redundancy;
   size_t lost = 0;       // partitions whose sessions this process has given up
@@ -56,7 +60,8 @@ struct JoinPorts {
 
 class Clustering final : public cluster::VersionPeers {
  public:
-  // Wakes the main thread of a node that was deposed. Not SIGTERM, which has to end the process.
+  // Wakes the main thread of a node that has to begin anew. Not SIGTERM, which has to end the
+  // process.
   static constexpr int kDeposedSignal = SIGUSR2;
 
   static bool Wanted(const config::Config& config) {
@@ -74,11 +79,11 @@ class Clustering final : public cluster::VersionPeers {
   // Before the stores are opened. Cancelled: one of the signals came while it waited.
   absl::Status Join(const sigset_t& signals, shard::BrokerOptions* options);
   // For BrokerPorts.
-  void OnDeposed();
+  void OnDeposed() { coordinator_->OnDeposed(); }
   // Who answers what operators of other nodes ask. Before Connect().
   void AnswerWith(admin::Handler answer) { net_options_.answer = std::move(answer); }
   // Before and after the broker starts.
-  void Connect(shard::Broker* broker);
+  void Connect(shard::Broker* broker, std::function<cluster::DiskHealth()> disk);
   absl::Status Start();
   // Hands the sessions over, as long as the configuration allows or until another signal comes.
   void Drain(const sigset_t& signals);
@@ -88,18 +93,14 @@ class Clustering final : public cluster::VersionPeers {
   // --- for operators: clustering_admin.cc. Any thread, after Start(); Tick() the main thread's.
 
   // How the node stands: with its partitions, on the way out, or out.
-  enum class Phase : uint8_t { kMember, kDraining, kDrained, kLeaving };
+  enum class Phase : uint8_t { kMember, kDraining, kDrained, kLeaving, kAside };
   Phase phase() const;
-  // Drain() was called, or an operator wants it.
-  bool draining() const { return draining_; }
   bool has_coordinator() const { return coordinator_ != nullptr; }
   Standing View() const;
   std::vector<shard::NodeNumber> Linked() const { return net_->Linked(); }
   std::vector<cluster::LinkFigures> Links() const { return net_->Figures(); }
-  // Acknowledgements are possible: the others count on this node, or did and it still reaches all.
-  bool MayPromise(const Standing& standing) const;
-  // Another node has taken what this one served: the process has to begin anew.
-  bool MustBeginAnew();
+  // The node is out of the cluster: the process has to begin anew.
+  bool MustBeginAnew() const { return must_begin_anew_; }
 
   // As admin::Peers has it.
   admin::PeerAnswers Ask(const admin::Request& request, const std::string& node) const;
@@ -114,8 +115,7 @@ class Clustering final : public cluster::VersionPeers {
   std::vector<cluster::PeerVersions> Versions() const override;
   std::optional<uint32_t> Committed() const override;
   absl::Status Commit(uint32_t version) override;
-  // About once a second: what follows when the last partition is gone. True: the process has to
-  // end, for the node has left.
+  // About once a second. True: the process has to end, for the node has left.
   bool Tick();
 
  private:
@@ -125,7 +125,8 @@ class Clustering final : public cluster::VersionPeers {
   void NoteWaiting(const std::string& text);
   std::vector<cluster::PeerVersions> VersionsOf(const std::vector<cluster::Member>& members) const;
   cluster::CoordinatorEvents Events();
-  void ToAllShards(const shard::PeerEvent& event);
+  void CarryOut(cluster::MembershipEffects effects);
+  absl::Status Intend(cluster::Intent intent);
 
   const config::Config& config_;
   const JoinPorts ports_;
@@ -137,12 +138,9 @@ class Clustering final : public cluster::VersionPeers {
   std::unique_ptr<cluster::Coordinator> coordinator_;  // null: a fixed list
   std::unique_ptr<cluster::PeerNet> net_;
   shard::Broker* broker_ = nullptr;
-  std::atomic<bool> replaced_{false};
-  std::atomic<bool> deposed_{false};
-  std::atomic<bool> draining_{false};
-  std::atomic<bool> leaving_{false};
-  std::atomic<bool> drained_{false};  // and the clients were told to go
-  std::atomic<bool> was_counted_{false};
+  std::function<cluster::DiskHealth()> disk_;
+  std::atomic<bool> must_begin_anew_{false};
+  std::atomic<bool> left_{false};
   std::vector<shard::PartitionRow> fixed_table_;
 };
 

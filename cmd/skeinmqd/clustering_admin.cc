@@ -28,9 +28,12 @@ std::vector<cluster::Member> MembersIn(const cluster::ClusterState& state) {
 }  // namespace
 
 Clustering::Phase Clustering::phase() const {
-  if (leaving_) return Phase::kLeaving;
-  if (drained_) return Phase::kDrained;
-  return draining_ ? Phase::kDraining : Phase::kMember;
+  if (coordinator_ == nullptr) return Phase::kMember;
+  const cluster::NodeView node = coordinator_->View().node;
+  if (node.intent == cluster::Intent::kLeave) return Phase::kLeaving;
+  if (node.phase > cluster::NodePhase::kServing) return Phase::kAside;
+  if (node.drained) return Phase::kDrained;
+  return node.intent == cluster::Intent::kStay ? Phase::kMember : Phase::kDraining;
 }
 
 Standing Clustering::View() const {
@@ -54,11 +57,13 @@ Standing Clustering::View() const {
     const std::string address = node.store == 0 ? "" : node.address;  // it is awaited
     standing.nodes.push_back(
         {{name, address, node.number}, live, live ? cluster::NameOf(node.status) : "offline"});
+    if (const auto why = known.node.reasons.find(node.number); why != known.node.reasons.end())
+      standing.nodes.back().reason = why->second;
   }
   admin::Redundancy& redundancy = standing.redundancy;
   redundancy.copies = config_.cluster_copies;
   redundancy.min_copies = config_.cluster_min_copies;
-  redundancy.at_risk_since = known.at_risk_since;
+  redundancy.at_risk_since = known.node.counts.at_risk_since;
   for (const cluster::RowEntry& entry : known.state.rows) {
     standing.table.push_back({entry.since, entry.row.owner});
     std::vector<shard::NodeNumber>& places = standing.places.emplace_back();
@@ -71,20 +76,13 @@ Standing Clustering::View() const {
   }
   standing.lost = known.lost;
   standing.coordinator_error = known.store_error;
-  standing.counted = known.counted;
-  standing.moving = known.moving;
-  standing.silent_ms = known.store_silent_ms;
+  standing.counted = known.node.counted;
+  standing.may_promise = known.node.may_promise;
+  standing.not_ready = known.node.not_ready;
+  standing.unfit = known.node.unfit;
+  standing.moving = known.node.counts.moving;
+  standing.silent_ms = known.node.store_silent_ms;
   return standing;
-}
-
-bool Clustering::MayPromise(const Standing& standing) const {
-  if (coordinator_ == nullptr || standing.counted) return true;
-  if (!was_counted_) return false;
-  const std::vector<shard::NodeNumber> linked = Linked();
-  return std::all_of(standing.nodes.begin(), standing.nodes.end(), [&](const auto& node) {
-    return !node.live || node.member.number == net_options_.self ||
-           Contains(linked, node.member.number);
-  });
 }
 
 admin::PeerAnswers Clustering::Ask(const admin::Request& request, const std::string& node) const {
@@ -109,29 +107,30 @@ admin::PeerAnswers Clustering::Ask(const admin::Request& request, const std::str
   return answers;
 }
 
-absl::Status Clustering::StartDrain() {
+absl::Status Clustering::Intend(cluster::Intent intent) {
   if (coordinator_ == nullptr) return absl::FailedPreconditionError(kFixedList);
   if (absl::Status status = storage::CheckNoOutboxPages(config_.data_dir); !status.ok())
     return status;
-  const Standing standing = View();
-  const bool others =
-      std::any_of(standing.nodes.begin(), standing.nodes.end(), [this](const auto& node) {
-        return node.live && node.state == "active" && node.member.number != net_options_.self;
-      });
-  if (!others && coordinator_->owned() > 0)
+  const cluster::NodeView node = coordinator_->View().node;
+  if (node.phase > cluster::NodePhase::kServing)
+    return absl::FailedPreconditionError(absl::StrCat(
+        node.not_ready, ". Stop it, and run `cluster leave --dead-node` on another node"));
+  if (!node.has_heirs && node.counts.owned > 0)
     return absl::FailedPreconditionError("no other node is there to take this one's partitions");
-  if (!draining_.exchange(true)) {
+  if (node.intent == cluster::Intent::kStay) {
     log_->Log(LogLevel::kInfo, "cluster.draining",
-              {{"partitions", coordinator_->owned()}, {"why", "requested by an operator"}});
+              {{"partitions", node.counts.owned}, {"why", "requested by an operator"}});
   }
-  coordinator_->Drain(/*for_good=*/true);
+  coordinator_->Intend(intent);
   return absl::OkStatus();
 }
 
+absl::Status Clustering::StartDrain() {
+  return Intend(cluster::Intent::kDrain);
+}
+
 absl::Status Clustering::StartLeave() {
-  const absl::Status status = StartDrain();
-  if (status.ok()) leaving_ = true;
-  return status;
+  return Intend(cluster::Intent::kLeave);
 }
 
 absl::Status Clustering::Forget(const std::string& node) {
@@ -188,24 +187,7 @@ absl::Status Clustering::Commit(uint32_t version) {
 
 bool Clustering::Tick() {
   if (coordinator_ != nullptr) outbox_.Run(broker_);
-  if (coordinator_ == nullptr || !draining_ || coordinator_->owned() > 0) return false;
-  // Again each time: a client may have been between two shards.
-  shard::PeerEvent event;
-  event.kind = shard::PeerEvent::Kind::kRetire;
-  ToAllShards(event);
-  if (!drained_.exchange(true)) {
-    log_->Log(LogLevel::kInfo, "cluster.drained", {{"partitions_left", 0}});
-    return false;  // the clients have until the next time
-  }
-  if (!leaving_) return false;
-  const absl::Status left = coordinator_->Leave();
-  if (!left.ok()) {
-    log_->Log(LogLevel::kWarn, "cluster.cannot_leave",
-              {{"error", std::string(left.message())}, {"text", "it is tried again"}});
-    return false;
-  }
-  log_->Log(LogLevel::kInfo, "cluster.left", {{"node_id", config_.node_id}});
-  return true;
+  return left_;
 }
 
 }  // namespace skein

@@ -219,7 +219,8 @@ struct Config {
   const char* coordinator() const {
     return !cluster_etcd.empty() ? "etcd" : !cluster_kubernetes.empty() ? "kubernetes" : nullptr;
   }
-  uint32_t cluster_lease_seconds = 10;
+  uint32_t cluster_lease_seconds = 5;
+  uint32_t cluster_evict_after = 3;  // seconds
   uint32_t cluster_copies = 2;
   uint32_t cluster_min_copies = 1;
   uint32_t cluster_version = 0;          // 0: not set

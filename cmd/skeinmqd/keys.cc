@@ -135,8 +135,11 @@ constexpr Field kKeys[] = {
     Text<&Config::cluster_etcd_key_file>("cluster.etcd_key_file", kPath, "PEM: its key."),
     Number<&Config::cluster_lease_seconds>(
         "cluster.lease_seconds", Unit::kCount, {3, 600},
-        "How long SUBACK still waits for a node that was marked offline. It is not the failover "
-        "time, which is 3 s of silence."),
+        "How long after a node was last heard SUBACK waits for it, though it was evicted."),
+    Number<&Config::cluster_evict_after>(
+        "cluster.evict_after", Unit::kSeconds, {2, 600},
+        "With a coordinator: a node that is silent for so long is evicted. The times after which a "
+        "node with a broken link or a slow disk steps aside follow from it."),
     Number<&Config::cluster_copies>(
         "cluster.copies", Unit::kCount, {1, 5},
         "On how many nodes each durable session is kept, with a coordinator: "

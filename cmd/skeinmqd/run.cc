@@ -4,17 +4,14 @@
 // and the shards have threads of their own.
 #include "cmd/skeinmqd/run.h"
 
-#include <fcntl.h>
 #include <signal.h>
 #include <unistd.h>
 
 #include <algorithm>
 #include <cstdlib>
-#include <filesystem>
 #include <iostream>
 #include <memory>
 #include <optional>
-#include <system_error>
 #include <thread>
 
 #include "broker/base/read_file.h"
@@ -25,6 +22,7 @@
 #include "cmd/skeinmqd/admin_door.h"
 #include "cmd/skeinmqd/client_memory.h"
 #include "cmd/skeinmqd/clustering.h"
+#include "cmd/skeinmqd/execute_self.h"
 #include "cmd/skeinmqd/flags.h"
 #include "cmd/skeinmqd/listener_url.h"
 #include "cmd/skeinmqd/logging.h"
@@ -32,8 +30,11 @@
 #include "cmd/skeinmqd/reload.h"
 #include "cmd/skeinmqd/security.h"
 #include "cmd/skeinmqd/sys_publisher.h"
+#include "cmd/skeinmqd/watchdog.h"
 #include "storage/memory/retained_store.h"
 #include "storage/memory/session_store.h"
+#include "storage/rocksdb/damage.h"
+#include "storage/rocksdb/disk_space.h"
 #include "storage/rocksdb/inherited_outbox.h"
 #include "storage/rocksdb/store.h"
 
@@ -279,6 +280,7 @@ class Node {
   skein::shard::SysTopics sys_topics_;
   skein::BanBook bans_;
   std::unique_ptr<skein::shard::Broker> broker_;
+  std::unique_ptr<skein::Watchdog> watchdog_;
 };
 
 Node::Exit Node::Open() {
@@ -290,6 +292,7 @@ Node::Exit Node::Open() {
   prepared_ = *std::move(prepared);
   if (options_.repair) return std::nullopt;
   const absl::Status opened = admin_.Open();
+  watchdog_ = skein::Watchdog::Start([this] { return admin_.node().Alive().ok(); });
   if (opened.ok()) return std::nullopt;
   return Fail("admin.failed", opened,
               absl::IsInvalidArgument(opened) ? ExitCode::kExitUsage : ExitCode::kExitRuntime);
@@ -317,6 +320,8 @@ Node::Exit Node::Join() {
 Node::Exit Node::OpenStores(std::shared_ptr<rocksdb::FileSystem> file_system) {
   const absl::Status opened =
       stores_.Open(options_, broker_options_, &log_, std::move(file_system));
+  if (options_.config.coordinator() != nullptr && (absl::IsDataLoss(opened) || options_.repair))
+    skein::storage::MarkDamaged(options_.config.data_dir);
   if (!opened.ok()) return Fail("store.failed", opened, ExitCode::kExitRuntime);
   if (!options_.repair) {
     versions_.Tick();
@@ -349,7 +354,9 @@ skein::shard::BrokerPorts Node::Ports() {
 absl::Status Node::Start() {
   if (cluster_ != nullptr) {
     cluster_->AnswerWith([this](const auto& request) { return admin_.Answer(request); });
-    cluster_->Connect(broker_.get());
+    cluster_->Connect(broker_.get(), [disk = stores_.disk()] {
+      return skein::cluster::DiskHealth{disk->Busy(), disk->database()->disk()->full()};
+    });
   }
   absl::Status started = broker_->Start();
   if (!started.ok() || cluster_ == nullptr) return started;
@@ -392,21 +399,7 @@ void Node::BeginAnew() {
       LogLevel::kWarn, "broker.begins_anew",
       {{"text", "other nodes have gone on without this one: it starts again as a new process"}});
   std::this_thread::sleep_for(std::chrono::milliseconds(50));  // the line has to be written
-  std::string text = skein::ReadFile("/proc/self/cmdline").value_or("");
-  std::vector<char*> arguments;
-  for (size_t at = 0; at < text.size(); at = text.find('\0', at) + 1)
-    arguments.push_back(text.data() + at);
-  arguments.push_back(nullptr);
-  // Whoever is connected has to notice, and nobody may connect to a port that only the kernel
-  // serves.
-  std::error_code error;
-  for (const auto& each : std::filesystem::directory_iterator("/proc/self/fd", error)) {
-    const int fd = std::atoi(each.path().filename().c_str());
-    if (fd > STDERR_FILENO) fcntl(fd, F_SETFD, FD_CLOEXEC);
-  }
-  // By its name, which the process is known by; but the file may have been replaced.
-  execv(std::filesystem::read_symlink("/proc/self/exe", error).c_str(), arguments.data());
-  execv("/proc/self/exe", arguments.data());
+  skein::ExecuteSelf();
   _exit(ExitCode::kExitRuntime);  // whoever looks after it starts it again
 }
 
@@ -452,6 +445,7 @@ void Node::WaitAndStop() {
   admin_.node().Stopping();
   connectors_.Stop();
   if (cluster_ != nullptr) cluster_->Drain(signals_);
+  watchdog_.reset();
   admin_.Stop();
   if (cluster_ != nullptr) cluster_->StopAnswering();
   broker_->Stop();

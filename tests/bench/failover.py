@@ -15,7 +15,7 @@ from support.metrics import value
 
 NAMES = ("a", "b", "c")
 # The broker's own patience, and room for all that is queued.
-SETTINGS = {"cluster.lease_seconds": 10, "cluster.replace_after": "5m", "limits.max_queued_messages": 100_000_000,
+SETTINGS = {"cluster.lease_seconds": 5, "cluster.replace_after": "5m", "limits.max_queued_messages": 100_000_000,
             "limits.max_queued_bytes": "1GiB", "limits.max_total_queued_bytes": "16GiB", "limits.max_sessions": 10_000_000}
 PUBLISHERS = 30
 

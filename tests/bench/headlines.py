@@ -33,7 +33,7 @@ DURABLE = {
     "durable 999, 300 a second": ["--clients", "999", "--rate", "300"],
 }
 # The broker's defaults, which the tests' cluster shortens.
-DEFAULT_TIMERS = {"cluster.lease_seconds": 10, "cluster.replace_after": "5m"}
+DEFAULT_TIMERS = {"cluster.lease_seconds": 5, "cluster.replace_after": "5m"}
 DATA = os.environ.get("TMPDIR", "/var/tmp")
 
 

@@ -55,7 +55,7 @@ def test_a_lease_is_a_state_store(api):
 class LeaseCluster(EtcdCluster):
     def __init__(self, folder, api):
         self.api = api
-        super().__init__(folder, etcd=api, settings={"cluster.lease_seconds": 10, "cluster.replace_after": "1h"})
+        super().__init__(folder, etcd=api, settings={"cluster.lease_seconds": 5, "cluster.replace_after": "1h"})
 
     def coordinator(self):
         return ["--set", f"cluster.kubernetes={NAME}", "--set", f"cluster.kubernetes_account={self.api.account}"]

@@ -81,7 +81,7 @@ def running(kind, folder, settings):
         with Broker.start(shards=2, settings=settings, arguments=["--config", str(config)]) as node:
             yield Site([node], config)
         return
-    usual = {"cluster.lease_seconds": 10, "cluster.replace_after": "5m"}
+    usual = {"cluster.lease_seconds": 5, "cluster.replace_after": "5m"}
     cluster = EtcdCluster(folder, arguments=["--config", str(config)], settings={**usual, **settings})
     try:
         yield Site(list(cluster.nodes.values()), config)

@@ -60,8 +60,8 @@ TEST(ClusterStateTest, FromBackupsOnlyOwnersHaveAnythingAndNobodyIsDialled) {
   before.rows[3] = {{7, 1, {{0, 10}, {1, 11}}}, 5};
   ClusterState state = *ParseState(Format(FromBackup(before, "x/y", 0)));
   EXPECT_NE(state.nodes["c"].address, before.nodes["c"].address);
-  ASSERT_TRUE(Register("b", Entry(21), &state).ok());
-  ASSERT_TRUE(Register("a", Entry(20), &state).ok());
+  ASSERT_TRUE(Register("b", Entry(21), &state, /*restored=*/true).ok());
+  ASSERT_TRUE(Register("a", Entry(20), &state, /*restored=*/true).ok());
   EXPECT_THAT(state.rows[3].row.in_sync, ElementsAre(Copy{1, 21}));
   EXPECT_GT(state.rows[3].row.epoch, 7u);
 }
@@ -144,7 +144,11 @@ TEST(ClusterStateTest, AnEmptyDataDirectoryLosesItsPlaces) {
   EXPECT_EQ(*Register("a", Entry(99), &state), 1u);  // the last one was only there
   EXPECT_EQ(state.rows[0], (RowEntry{{5, 1, {{1, 11}}}, 5}));
   EXPECT_EQ(state.rows[1], (RowEntry{{5, 1, {{1, 11}}}, 2}));
-  EXPECT_EQ(state.rows[2], (RowEntry{{5, 0, {{0, 99}}}, 2}));
+  EXPECT_EQ(state.rows[2], (RowEntry{{5, shard::kNoNode, {}}, 0}));
+  Claim({}, 0, &state);
+  EXPECT_EQ(AdoptOrphans({{0, {{2, 0}}}, {1, {}}}, {}, 0, &state).empty, 0u);  // b has not said
+  EXPECT_EQ(AdoptOrphans({{0, {{2, 0}}}, {1, {{2, 8}}}, {2, {{2, 3}}}}, {}, 0, &state).empty, 0u);
+  EXPECT_EQ(state.rows[2], (RowEntry{{6, 1, {{1, 11}}}, 6}));
   EXPECT_EQ(*Register("a", Entry(99), &state), 0u);
   EXPECT_EQ(state.rows[0].row.epoch, 5u);
 }
@@ -185,6 +189,26 @@ TEST(ClusterStateTest, NothingIsTakenFromAnOwnerThatIsCounted) {
   EXPECT_EQ(state.rows[0], (RowEntry{{6, 1, {{0, 10}, {1, 11}}}, 6}));
 }
 
+TEST(ClusterStateTest, ANodeThatIsNoMemberChangesNoRowAndJoinsNone) {
+  ClusterState state = Three(2);
+  const Row own{4, 0, {{0, 10}, {1, 11}}};
+  const Row other{4, 1, {{1, 11}}};
+  state.rows = {{own, 2}, {other, 2}};
+  state.nodes["a"].status = NodeStatus::kAway;
+  Change(0, 0, {own, own.Without({1, 11})}, &state);
+  EXPECT_EQ(state.rows[0].row, own);
+  Change(1, 1, {other, other.With({0, 10})}, &state);
+  EXPECT_EQ(state.rows[1].row, other.TakenBy(1));
+}
+
+TEST(ClusterStateTest, TheEvidenceIsStoredFromClusterVersion2On) {
+  ClusterState state = Three(1);
+  state.nodes["a"].SetAway(5, "its disk is full");
+  EXPECT_EQ(Format(state).find("disk"), std::string::npos);
+  state.cluster_version = 2;
+  EXPECT_EQ(*ParseState(Format(state)), state);
+}
+
 TEST(ClusterStateTest, BelowMinCopiesANodeIsReplacedAtOnce) {
   ClusterState state = Three();
   state.nodes["b"].status = NodeStatus::kAway;
@@ -210,8 +234,8 @@ TEST(ClusterStateTest, WhoLeavesForGoodGivesItsPlacesToThoseWhoHaveCopies) {
   EXPECT_EQ(state.rows[0], (RowEntry{{5, 1, {{1, 11}}}, 5}));
   EXPECT_EQ(state.rows[1].row.owner, shard::kNoNode);
   EXPECT_EQ(state.rows[2].row.epoch, 4u);
-  Claim({}, 0, &state);
-  EXPECT_EQ(state.rows[1].row.epoch, 5u);  // never lower than before
+  EXPECT_EQ(AdoptOrphans({{1, {{1, 0}}}, {2, {{1, 0}}}}, {}, 0, &state).empty, 1u);
+  EXPECT_EQ(state.rows[1].row.epoch, 6u);  // never lower than before
   EXPECT_THAT(state.rows[1].row.owner, AnyOf(1, 2));
   EXPECT_TRUE(absl::IsNotFound(Remove("a", &state).status()));
   // Its number is free.

@@ -28,7 +28,27 @@ struct Heard {
   std::map<NodeNumber, TimeMs> gone;  // when
   bool counted = false;
   TimeMs until = 0;
-  std::string replaced;
+  std::optional<Fate> fate;
+
+  void Take(const MembershipEffects& effects, TimeMs now) {
+    using Kind = shard::PeerEvent::Kind;
+    if (effects.fate) fate = effects.fate;
+    for (const shard::PeerEvent& event : effects.for_shards) {
+      for (const shard::PlacedRow& row : event.rows)
+        rows[row.partition] = row;
+      if (event.kind == Kind::kMembers) {
+        members = event.members;
+        members_at = now;
+      } else if (event.kind == Kind::kLease) {
+        counted = event.yes;
+        until = event.until;
+      } else if (event.kind == Kind::kGone && event.yes) {
+        gone[event.node] = now;
+      } else if (event.kind == Kind::kGone) {
+        gone.erase(event.node);
+      }
+    }
+  }
 };
 
 class CoordinatorTest : public ::testing::Test {
@@ -54,7 +74,7 @@ class CoordinatorTest : public ::testing::Test {
     options.data_dir = folder_ / name;
     options.partitions = kPartitions;
     options.log = &log_;
-    options.clock = options.wall_clock = [this] { return now_.load(); };
+    options.wall_clock = [this] { return now_.load(); };
     const auto node = std::make_shared<Node>();
     node->coordinator = std::make_unique<Coordinator>(std::move(options));
     // Its patience is that of the test's clock.
@@ -81,36 +101,13 @@ class CoordinatorTest : public ::testing::Test {
       run();
     };
     CoordinatorEvents events;
-    events.on_nodes = [](const auto&) {};
-    events.on_members = [this, &node, locked](auto members) {
-      locked([&] {
-        node.heard.members = members;
-        node.heard.members_at = now_;
-      });
+    events.observe = [this, name, &node] {
+      std::vector<PeerLink> links = LinksOf(name);
+      const TimeMs now = now_;
+      return Observation{now, now, std::move(links), node.ready, {}};
     };
-    events.on_rows = [&node, locked](const auto& rows) {
-      locked([&] {
-        for (const shard::PlacedRow& row : rows)
-          node.heard.rows[row.partition] = row;
-      });
-    };
-    events.on_gone = [this, &node, locked](NodeNumber number, bool gone) {
-      locked([&] {
-        if (gone) {
-          node.heard.gone[number] = now_;
-        } else {
-          node.heard.gone.erase(number);
-        }
-      });
-    };
-    events.on_lease = [&node, locked](bool counted, TimeMs until) {
-      locked([&] {
-        node.heard.counted = counted;
-        node.heard.until = until;
-      });
-    };
-    events.on_replaced = [&node, locked](const char* why, bool /*anew*/) {
-      locked([&] { node.heard.replaced = why; });
+    events.carry_out = [this, &node, locked](const MembershipEffects& effects) {
+      locked([&] { node.heard.Take(effects, now_); });
     };
     // A state goes to everybody whom the node hears.
     events.on_state = [this, name](uint64_t, const std::string& text) {
@@ -118,9 +115,7 @@ class CoordinatorTest : public ::testing::Test {
         if (other != name && Hears(name, other)) peer->coordinator->OnState(text);
       }
     };
-    events.links = [this, name] { return LinksOf(name); };
-    events.end_link = [](NodeNumber) {};
-    node.coordinator->Start(std::move(events), [&node] { return node.ready.load(); });
+    node.coordinator->Start(std::move(events));
   }
 
   bool Hears(const std::string& a, const std::string& b) {
@@ -135,7 +130,7 @@ class CoordinatorTest : public ::testing::Test {
       PeerLink link;
       link.node = peer->number;
       link.up = Hears(name, other);
-      link.heard_at = link.up ? now_.load() : cut_at_.load();
+      link.confirmed_at = link.heard_at = link.up ? now_.load() : cut_at_.load();
       for (const auto& [third, node] : nodes) {
         if (link.up && third != other && Hears(other, third)) link.hears.push_back(node->number);
       }
@@ -205,7 +200,7 @@ TEST_F(CoordinatorTest, ANodeThatDiesIsCountedOutAndNotWaitedFor) {
   EXPECT_EQ(StatusOf("c"), NodeStatus::kAway);
   ASSERT_TRUE(Await([this] { return HeardBy("a").members.size() == 2; }));
   const Heard heard = HeardBy("a");
-  EXPECT_GE(heard.members_at - heard.gone.at(2), 5'000);  // it may be alive and not know
+  EXPECT_GE(heard.members_at - heard.gone.at(2), 4'000);  // it may be alive and not know
 }
 
 TEST_F(CoordinatorTest, WhileTheStoreIsAwayNothingEndsAndANodeStartsFromItsDisk) {
@@ -221,6 +216,14 @@ TEST_F(CoordinatorTest, WhileTheStoreIsAwayNothingEndsAndANodeStartsFromItsDisk)
   ASSERT_TRUE(again.ok()) << again.status();
   EXPECT_EQ(again->number, 2);
   EXPECT_EQ(again->rows.size(), kPartitions);
+}
+
+TEST_F(CoordinatorTest, WhileACallToTheStoreHangsTheLeaseIsRenewed) {
+  StartThree();
+  state_.SetFrozen(true);
+  const TimeMs frozen_at = now_;
+  EXPECT_TRUE(Await([&] { return HeardBy("a").until > frozen_at + 15'000; }));
+  state_.SetFrozen(false);
 }
 
 TEST_F(CoordinatorTest, AChangeWithoutAnAnswerIsMadeOnce) {
@@ -244,7 +247,7 @@ TEST_F(CoordinatorTest, TheNameOfANodeIsOneProcesss) {
   now_ += 120'000;
   EXPECT_TRUE(Await([&] {
     const std::lock_guard lock(mutex_);
-    return !first->heard.replaced.empty();
+    return first->heard.fate == Fate::kReplaced;
   }));
   first->coordinator->Stop();
 }
@@ -257,12 +260,8 @@ TEST_F(CoordinatorTest, AnotherClustersDirectoryIsRefused) {
   EXPECT_TRUE(absl::IsFailedPrecondition(refused.status())) << refused.status();
 }
 
-TEST_F(CoordinatorTest, ANodeLeavesWhenItHasNoCopiesAndIsForgottenWhenItIsDead) {
+TEST_F(CoordinatorTest, ANodeIsForgottenOnlyWhenItIsDead) {
   StartThree();
-  for (const char* name : {"a", "b", "c"}) {
-    if (CopiesOf(name, State()) == 0) continue;
-    EXPECT_TRUE(absl::IsFailedPrecondition(nodes_[name]->coordinator->Leave())) << name;
-  }
   EXPECT_TRUE(absl::IsFailedPrecondition(nodes_["a"]->coordinator->Forget("c")));
   EXPECT_TRUE(absl::IsNotFound(nodes_["a"]->coordinator->Forget("z")));
   Kill("c");

@@ -9,12 +9,14 @@
 namespace skein::cluster {
 namespace {
 
+constexpr TimeMs kEvictMs = 3'000;
+
 class FailureDetectorTest : public ::testing::Test {
  protected:
   FailureDetectorTest() {
     for (shard::NodeNumber node = 0; node < 3; ++node) {
       state_.nodes[std::to_string(node)] = {node, "h:1", 1, 1, NodeStatus::kActive};
-      detectors_.emplace_back(node);
+      detectors_.emplace_back(node, kEvictMs);
     }
   }
 
@@ -24,8 +26,9 @@ class FailureDetectorTest : public ::testing::Test {
   std::vector<PeerLink> LinksOf(int node) const {
     std::vector<PeerLink> links;
     for (shard::NodeNumber peer = 0; peer < 3; ++peer) {
-      links.push_back(
-          {peer, Hears(node, peer), Hears(node, peer) ? now_ : 0, closed_.contains(peer)});
+      const bool refused = closed_.contains(peer) && !Hears(node, peer);
+      links.push_back({peer, Hears(node, peer), Hears(node, peer) ? now_ : 1, refused});
+      links.back().confirmed_at = links.back().heard_at;
       for (shard::NodeNumber third = 0; third < 3; ++third) {
         if (Hears(peer, third)) links.back().hears.push_back(third);
       }
@@ -38,6 +41,9 @@ class FailureDetectorTest : public ::testing::Test {
       for (const int node : nodes) {
         detectors_[node].Observe(LinksOf(node), now_);
         detectors_[node].Judge(now_, &state_);
+        NodeEntry& own = state_.nodes[std::to_string(node)];
+        const std::string why = own.counted() ? detectors_[node].WhyYield(state_) : "";
+        if (!why.empty()) own.SetAway(now_, why);
         ++state_.version;
       }
     }
@@ -54,39 +60,62 @@ class FailureDetectorTest : public ::testing::Test {
   TimeMs now_ = 100'000;
 };
 
-TEST_F(FailureDetectorTest, ANodeThatOthersHearStays) {
+TEST_F(FailureDetectorTest, OfTwoUnlinkedMembersTheHigherNumberStepsAside) {
   cut_ = {{0, 2}};
-  EXPECT_EQ(Run({0, 1, 2}, 60'000), "012");
+  EXPECT_EQ(Run({0, 1, 2}, kEvictMs + 1'000), "012");
+  EXPECT_EQ(Run({0, 1, 2}, 60'000), "01");
+  EXPECT_TRUE(state_.nodes["2"].why.starts_with("it had no link for 4"));
+}
+
+TEST_F(FailureDetectorTest, TheLowerNumberStepsAsideForAPeerThatDoesNot) {
+  cut_ = {{0, 2}};
+  EXPECT_EQ(Run({0, 1}, 60'000), "12");
+}
+
+TEST_F(FailureDetectorTest, AMemberWithALastCopyDoesNotGoFirst) {
+  state_.rows.push_back({{1, 2, {{2, 1}}}, 1});
+  cut_ = {{0, 2}};
+  EXPECT_EQ(Run({0, 1, 2}, 60'000), "12");
 }
 
 TEST_F(FailureDetectorTest, ANodeThatIsCutOffIsCountedOutAndRemovesNobody) {
   cut_ = {{0, 1}, {0, 2}};
-  EXPECT_EQ(Run({0, 1, 2}, FailureDetector::kSilentMs), "012");
+  EXPECT_EQ(Run({0, 1, 2}, kEvictMs), "012");
   EXPECT_EQ(Run({0, 1, 2}, 100), "12");
   EXPECT_EQ(Run({0, 1, 2}, 60'000), "12");
   EXPECT_TRUE(detectors_[0].IsCutOff(state_));
 }
 
-TEST_F(FailureDetectorTest, AClosedPortIsNotWaitedFor) {
+TEST_F(FailureDetectorTest, AClosedPortEvictsAtOnceOnlyWithAMajority) {
+  cut_ = {{0, 2}, {1, 2}};
+  closed_ = {2};
+  EXPECT_EQ(Run({0, 1}, 100), "01");
+  cut_.insert({0, 1});
+  closed_.insert(1);
+  EXPECT_EQ(Run({0}, kEvictMs), "01");
+  EXPECT_EQ(Run({0}, 300), "0");
+}
+
+TEST_F(FailureDetectorTest, ANodeWhoseConnectionsAreRefusedEvictsNobody) {
   cut_ = {{0, 1}, {0, 2}};
   closed_ = {1, 2};
-  EXPECT_EQ(Run({0}, 100), "0");
+  EXPECT_EQ(Run({0, 1, 2}, 60'000), "12");
 }
 
 TEST_F(FailureDetectorTest, ANodeThatIsNotCountedDoesNotWaitForTheDeadForEver) {
   cut_ = {{0, 1}, {0, 2}};
   state_.nodes["0"].status = NodeStatus::kAway;
-  EXPECT_EQ(Run({0}, FailureDetector::kSilentMs + FailureDetector::kSuspectedMs), "12");
+  EXPECT_EQ(Run({0}, PeerLink::kHeardMs + kEvictMs), "12");
   EXPECT_EQ(Run({0}, 200), "");
-  EXPECT_TRUE(detectors_[0].LinkedWithAll(state_));
+  EXPECT_EQ(detectors_[0].FindUnlinked(state_), nullptr);
 }
 
 TEST_F(FailureDetectorTest, ASuspicionCountsOnlyWhileItCanBeAnswered) {
   cut_ = {{0, 1}, {0, 2}};
-  Run({0}, FailureDetector::kSilentMs + 200);
+  Run({0}, kEvictMs + 200);
   detectors_[0].OnStoreSilent();
   Run({}, 60'000);
-  EXPECT_EQ(Run({0}, 1'000), "012");
+  EXPECT_EQ(Run({0}, 2'000), "012");
 }
 
 }  // namespace

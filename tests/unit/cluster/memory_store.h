@@ -5,6 +5,7 @@
 // ago. Thread: any.
 #pragma once
 
+#include <condition_variable>
 #include <memory>
 #include <mutex>
 #include <string>
@@ -18,7 +19,8 @@ namespace skein::cluster {
 class MemoryState {
  public:
   absl::StatusOr<std::string> Read() {
-    const std::lock_guard lock(mutex_);
+    std::unique_lock lock(mutex_);
+    thawed_.wait(lock, [this] { return !frozen_; });
     ++reads_;
     if (away_) return absl::UnavailableError("away");
     return text_;
@@ -39,6 +41,12 @@ class MemoryState {
   void SetAway(bool away) {
     const std::lock_guard lock(mutex_);
     away_ = away;
+  }
+  // Reads do not return.
+  void SetFrozen(bool frozen) {
+    const std::lock_guard lock(mutex_);
+    frozen_ = frozen;
+    thawed_.notify_all();
   }
   // So many changes get no answer, and wait.
   void Mute(int changes) {
@@ -69,6 +77,8 @@ class MemoryState {
   std::mutex mutex_;
   std::string text_;
   bool away_ = false;
+  bool frozen_ = false;
+  std::condition_variable thawed_;
   int mute_ = 0;
   int reads_ = 0;
   std::vector<std::pair<std::string, std::string>> late_;

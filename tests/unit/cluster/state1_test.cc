@@ -25,7 +25,7 @@ TEST(State1Test, EachOwnerGetsItsPartitionsWhenItRegisters) {
   ClusterState state = old.state;
   EXPECT_EQ(state.cluster_version, kFirstClusterVersion);
   EXPECT_EQ(*ParseState(Format(state)), state);
-  ASSERT_TRUE(Register("b", {0, "h:2", 77}, &state).ok());
+  ASSERT_TRUE(Register("b", {0, "h:2", 77}, &state, /*restored=*/true).ok());
   EXPECT_EQ(state.rows[1].row.in_sync, (replication::Copies{{3, 77}}));
   EXPECT_EQ(state.rows[0].row.in_sync, (replication::Copies{{0, 0}}));
   EXPECT_EQ(state.rows[2].row.owner, shard::kNoNode);  // its node was removed

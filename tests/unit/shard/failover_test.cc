@@ -86,7 +86,7 @@ TEST_F(FailoverTest, NotEvenTheDiskIsMissed) {
   )");
 }
 
-TEST_F(FailoverTest, AnAcknowledgementWaitsForTheCopyUntilItIsDropped) {
+TEST_F(FailoverTest, AnAcknowledgementWaitsForTheCopyUntilItsNodeIsEvicted) {
   Play(R"(
     s> connect id=@s1 keep expiry=1000 at=2
     s< connack
@@ -99,9 +99,11 @@ TEST_F(FailoverTest, AnAcknowledgementWaitsForTheCopyUntilItIsDropped) {
     p> publish 1 t m q1
     wait 100
     wait 1500
-    wait 600
-    p< puback 1
+    wait 6000
   )");
+  EXPECT_TRUE(HasCopy(IdOf(1, "s"), 2));
+  node().Refuse(2);
+  Play("wait 100\np< puback 1");
   EXPECT_FALSE(HasCopy(IdOf(1, "s"), 2));
 }
 

@@ -79,6 +79,7 @@ Node::Node(const NodeOptions& options) : options_(options) {
     std::sort(placed.row.in_sync.begin(), placed.row.in_sync.end());
     placed_.push_back(std::move(placed));
   }
+  if (!options_.placed.empty()) placed_ = options_.placed;
   for (NodeNumber node = 0; node < options_.nodes; ++node)
     retained_.push_back(std::make_unique<storage::MemoryRetainedStore>(options.limits));
   for (NodeNumber node = 0; node < options_.nodes; ++node)
@@ -129,6 +130,7 @@ void Node::Make(ShardId index) {
   ports.bans = options_.bans;
   ports.cluster_version = [this] { return options_.cluster_version; };
   if (!options_.fixed) ports.placement = this;
+  if (options_.placement) ports.placement = options_.placement(options.node);
   if (!options.rows.empty()) ports.logs = stores_[index].get();
   ports.deposed = [this, node = options.node] { deposed_.push_back(node); };
   ports.routes = routes_[NodeOf(index)].get();

@@ -49,7 +49,10 @@ struct NodeOptions {
   // Between nodes, routes travel apart from mail; see Node::streamed(). Else they are mail.
   bool route_stream = false;
   OrderBug order_bug = OrderBug::kNone;
-  bool payloads = false;  // frames and snapshots name some, see JournalPayloads
+  // The coordinator of each node; empty: the harness plays one.
+  std::function<Placement*(NodeNumber)> placement;
+  std::vector<PlacedRow> placed;  // in place of what `nodes` and `copies` say
+  bool payloads = false;          // frames and snapshots name some, see JournalPayloads
 };
 
 // Answers as the script in user name and data says.
@@ -160,10 +163,12 @@ class Node : private Placement {
   void Refuse(NodeNumber node);
   // Two nodes lose sight of each other, and find each other again.
   void Part(NodeNumber a, NodeNumber b);
-  void Join(NodeNumber a, NodeNumber b);
+  // same_processes: as their last link had.
+  void Join(NodeNumber a, NodeNumber b, bool same_processes = false);
 
   // The disk of a node, with all of its shards.
   void MakeNodeDurable(NodeNumber node);
+  bool AwaitsDisk(NodeNumber node) const;
   // For what does not wait for the mail to be delivered (tests/sim):
   // Dies, and nobody notices yet; is started, and reads its disk, but has joined nobody.
   void Die(NodeNumber node);
@@ -180,6 +185,10 @@ class Node : private Placement {
   void Hear(NodeNumber node);
   void SetMembers(NodeNumber node, const std::vector<NodeNumber>& members);
   void SetLease(NodeNumber node, bool held);
+  // With NodeOptions::placement: a decision for all shards of a node; the row as the store has it.
+  void Tell(NodeNumber node, const PeerEvent& event);
+  void Beat(NodeNumber node);  // as the shards do once a second
+  void Place(const PlacedRow& placed) { placed_[placed.partition] = placed; }
   // Looks at each mail before it is delivered and may change it; false: it is lost.
   std::function<bool(ShardId from, ShardId to, Mail* mail)> on_mail;
   // As if `from` had sent it.

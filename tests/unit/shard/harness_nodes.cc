@@ -9,13 +9,16 @@
 
 namespace skein::shard {
 
-void Node::Join(NodeNumber a, NodeNumber b) {
+void Node::Join(NodeNumber a, NodeNumber b, bool same_processes) {
   if (sees_[a][b]) Lose(a, b);
   if (sees_[b][a]) Lose(b, a);
   sees_[a][b] = sees_[b][a] = true;
   for (ShardId i = 0; i < options_.shards; ++i) {
-    cores_[static_cast<size_t>(First(a) + i)]->cluster_events().OnPeerUp(b, options_.shards);
-    cores_[static_cast<size_t>(First(b) + i)]->cluster_events().OnPeerUp(a, options_.shards);
+    for (const auto& [at, peer] : {std::pair{a, b}, std::pair{b, a}}) {
+      Core& core = *cores_[static_cast<size_t>(First(at) + i)];
+      core.cluster_events().OnPeerUp(peer, options_.shards, same_processes);
+      if (!options_.placement) core.cluster_events().OnPeerGone(peer, false);
+    }
     Flush(static_cast<ShardId>(First(a) + i));  // some clients are sent away
     Flush(static_cast<ShardId>(First(b) + i));
   }
@@ -261,6 +264,12 @@ void Node::Load(NodeNumber node) {
   }
 }
 
+bool Node::AwaitsDisk(NodeNumber node) const {
+  const auto first = stores_.begin() + First(node);
+  return std::any_of(first, first + options_.shards,
+                     [](const auto& store) { return store->busy(); });
+}
+
 bool Node::Joined(NodeNumber node) {
   for (ShardId index = First(node); index < First(node) + options_.shards; ++index) {
     if (!Alive(index) || !cores_[index]->state().cluster.Joined()) return false;
@@ -280,6 +289,26 @@ void Node::SetMembers(NodeNumber node, const std::vector<NodeNumber>& members) {
     if (!Alive(index)) continue;
     cores_[index]->BeginTick(now_);
     cores_[index]->state().cluster.SetMembers(members, true);
+    cores_[index]->cluster_events().Beat();
+  }
+}
+
+void Node::Beat(NodeNumber node) {
+  for (ShardId index = First(node); index < First(node) + options_.shards; ++index) {
+    cores_[index]->BeginTick(now_);
+    cores_[index]->cluster_events().Beat();
+  }
+}
+
+void Node::Tell(NodeNumber node, const PeerEvent& event) {
+  for (ShardId index = First(node); index < First(node) + options_.shards; ++index) {
+    cores_[index]->BeginTick(now_);
+    if (event.kind == PeerEvent::Kind::kRetire) {
+      cores_[index]->CloseAll(mqtt::ReasonCode::kServerShuttingDown);
+    } else {
+      cores_[index]->cluster_events().OnDecision(event);
+    }
+    Flush(index);
   }
 }
 
@@ -337,6 +366,7 @@ bool Node::IsPlaced(session::PartitionId partition) const {
 Node::Routes Node::RoutesOfSessions() const {
   Routes routes;
   for (ShardId index = 0; index < shards(); ++index) {
+    if (!Alive(index)) continue;
     ShardState& state = cores_[index]->state();
     std::map<Routes::key_type, uint32_t> connected;
     state.sessions.ForEach([&](const session::Session& session) {
@@ -356,6 +386,7 @@ std::vector<std::string> Node::CompareRoutes() const {
   std::vector<std::string> wrong;
   const Routes right = RoutesOfSessions();
   for (NodeNumber at = 0; at < options_.nodes; ++at) {
+    if (!Lives(at)) continue;
     Routes known;
     routes_[at]->Read(0)->ForEach(
         [&](std::string_view filter, routing::Destination to, uint32_t weight) {

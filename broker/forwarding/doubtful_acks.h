@@ -1,0 +1,42 @@
+// Acknowledgements that wait while ClusterMap::InDoubt() lasts.
+//
+// Purpose: nothing is kept for a transient subscriber behind a link that is down. Its publisher is
+// answered once the peer is evicted, or is linked again and so has closed such subscribers; and is
+// refused if this node is the one that is out. Thread: confined to the shard. Limits: those of all
+// publications that wait for other shards. Source of the rules: docs/adr/0026.
+#pragma once
+
+#include <cstdint>
+#include <utility>
+#include <vector>
+
+#include "broker/dispatch/ack_tracker.h"
+#include "broker/shard/state.h"
+
+namespace skein::shard {
+
+class DoubtfulAcks {
+ public:
+  DoubtfulAcks(ShardState* state, AckTracker* tracker) : state_(*state), tracker_(*tracker) {}
+
+  // The publication has one more answer to wait for.
+  void Add(uint64_t number) {
+    tracker_.Await(number);
+    numbers_.push_back(number);
+  }
+  // After a change of links, members or lease, and once a second.
+  void Check() {
+    if (numbers_.empty()) return;
+    const bool refused = !state_.cluster.MayPromise(state_.now);
+    if (state_.cluster.InDoubt(state_.now) && !refused) return;
+    for (const uint64_t number : std::exchange(numbers_, {}))
+      tracker_.Answered(number, refused);
+  }
+
+ private:
+  ShardState& state_;
+  AckTracker& tracker_;
+  std::vector<uint64_t> numbers_;
+};
+
+}  // namespace skein::shard

@@ -1,0 +1,74 @@
+#include "cluster/coordinator/fitness.h"
+
+#include <cstdlib>
+#include <set>
+
+#include "absl/algorithm/container.h"
+#include "absl/strings/str_cat.h"
+
+namespace skein::cluster {
+namespace {
+
+// A slow write shows only once it is kSlowWriteMs old, so a row of them has gaps.
+constexpr TimeMs kRowGapMs = DiskJudge::kSlowWriteMs + 500;
+// An unfit or ailing disk is probed each second; it has recovered after so long without a finding.
+constexpr TimeMs kRecoveryMs = 3'000;
+
+}  // namespace
+
+void DiskJudge::Observe(const DiskHealth& health, TimeMs now) {
+  if (health.busy_ms >= kSlowWriteMs / 2) sluggish_at_ = now;
+  if (health.busy_ms >= kSlowWriteMs) {
+    if (now - slow_at_ > kRowGapMs) slow_since_ = now - health.busy_ms;
+    slow_at_ = now;
+  }
+  ailing_ = health.full || now - sluggish_at_ < kRecoveryMs;
+  if (health.full) {
+    problem_ = "its disk is full (storage.reserve_bytes), or refuses writes";
+  } else if (slow_at_ == now && now - slow_since_ >= patience_ms_) {
+    problem_ = absl::StrCat("its disk has been slow or hung for ", now - slow_since_,
+                            " ms; the write under way began ", health.busy_ms, " ms ago");
+  } else if (now - slow_at_ >= kRecoveryMs) {
+    problem_.clear();
+  }
+}
+
+std::string ClockProblem(const std::vector<PeerLink>& links, const ClusterState& state,
+                         bool serving) {
+  size_t agree = 1;
+  std::vector<const PeerLink*> disagree;
+  for (const PeerLink& link : links) {
+    if (!link.up || !link.clock_ahead_ms) continue;
+    if (std::abs(*link.clock_ahead_ms) <= kMaxClockSkewMs) {
+      ++agree;
+    } else {
+      disagree.push_back(&link);
+    }
+  }
+  if (disagree.size() < agree || (disagree.size() == agree && serving)) return {};
+  const TimeMs ahead = *disagree.front()->clock_ahead_ms;
+  return absl::StrCat("its clock is ", std::abs(ahead) / 1'000, " s ",
+                      ahead > 0 ? "behind" : "ahead of", " that of ",
+                      state.NameOf(disagree.front()->node), "; synchronize the clocks");
+}
+
+bool Dispensable(shard::NodeNumber node, const ClusterState& state,
+                 const std::vector<PeerLink>& links, const CopyPolicy& policy, TimeMs wall) {
+  std::set<shard::NodeNumber> healthy;
+  size_t nodes = 0;
+  for (const auto& [name, each] : state.nodes) {
+    if (each.number == node || !policy.HasGivenUp(each, wall)) ++nodes;
+    if (each.number != node && each.counted()) healthy.insert(each.number);
+  }
+  for (const PeerLink& link : links) {
+    if (link.up && link.report.ailing) healthy.erase(link.node);
+  }
+  const auto is_it = [node](const replication::Copy& copy) { return copy.node == node; };
+  const auto remains = [&](const replication::Copy& copy) { return healthy.contains(copy.node); };
+  return 2 * healthy.size() >= nodes && absl::c_all_of(state.rows, [&](const RowEntry& entry) {
+           return absl::c_none_of(entry.row.in_sync, is_it) ||
+                  absl::c_any_of(entry.row.in_sync, remains);
+         });
+}
+
+}  // namespace skein::cluster

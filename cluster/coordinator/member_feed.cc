@@ -1,0 +1,77 @@
+#include "cluster/coordinator/member_feed.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "absl/algorithm/container.h"
+
+namespace skein::cluster {
+namespace {
+
+using Kind = shard::PeerEvent::Kind;
+
+// The default of the release that does not report its own.
+constexpr TimeMs kUnreportedLeaseMs = 10'000;
+
+shard::PeerEvent Gone(shard::NodeNumber node, bool gone) {
+  shard::PeerEvent event;
+  event.kind = Kind::kGone;
+  event.node = node;
+  event.yes = gone;
+  return event;
+}
+
+shard::PeerEvent ListOf(Kind kind, std::vector<shard::NodeNumber> nodes) {
+  shard::PeerEvent event;
+  event.kind = kind;
+  event.members = std::move(nodes);
+  event.yes = true;
+  return event;
+}
+
+}  // namespace
+
+bool MemberFeed::MayStillAcknowledge(const NodeEntry& node, const PeerLink& link,
+                                     TimeMs now) const {
+  const auto life = lives_.find(node.number);
+  if (link.report.aside || link.refused || life == lives_.end() || life->second != node.life)
+    return false;
+  // A node holds its acknowledgements once a member has answered no ping for most of its lease.
+  if (link.report.lease_ms != 0) return now < link.heard_at + link.report.lease_ms;
+  return now < out_since_.at(node.number) +
+                   (link.heard_at == 0 ? lease_ms_ : std::max(lease_ms_, kUnreportedLeaseMs));
+}
+
+MemberFeed::News MemberFeed::Update(const ClusterState& state, const FailureDetector& detector,
+                                    bool store_silent, TimeMs now) {
+  News news;
+  std::vector<Member> nodes;
+  std::vector<shard::NodeNumber> members;
+  // No eviction can come, and a process that has ended has no clients.
+  const std::vector<shard::NodeNumber> excused =
+      store_silent ? detector.Ended(state) : std::vector<shard::NodeNumber>();
+  for (const auto& [name, node] : state.nodes) {
+    nodes.push_back({name, node.address, node.number});
+    const PeerLink& link = detector.LinkTo(node.number);
+    if (node.number == self_ || node.counted()) {
+      if (out_since_.erase(node.number) > 0) news.for_shards.push_back(Gone(node.number, false));
+      lives_[node.number] = node.life;
+      members.push_back(node.number);
+      continue;
+    }
+    const auto [out, evicted_now] = out_since_.emplace(node.number, now);
+    if (evicted_now) news.for_shards.push_back(Gone(node.number, true));
+    const bool same_life = lives_.contains(node.number) && lives_[node.number] == node.life;
+    if (same_life && link.up && link.up_since <= out->second &&
+        now - out->second >= 2 * kLastWordMs)
+      news.end_links.push_back(node.number);
+    if (MayStillAcknowledge(node, link, now) && absl::c_linear_search(members_, node.number))
+      members.push_back(node.number);
+  }
+  if (nodes != nodes_) news.links = nodes_ = std::move(nodes);
+  if (members != members_) news.for_shards.push_back(ListOf(Kind::kMembers, members_ = members));
+  if (excused != excused_) news.for_shards.push_back(ListOf(Kind::kExcused, excused_ = excused));
+  return news;
+}
+
+}  // namespace skein::cluster

@@ -1,0 +1,216 @@
+// One node's decisions about membership.
+//
+// Purpose: whether this node is a member, may acknowledge, is ready, steps aside, has drained or
+// has left; which peers it evicts; and which changes of rows it writes. Its runner (Coordinator, or
+// the simulator) calls Step() about ten times a second and carries the effects out; then, if
+// store_due(), reads the cluster's state if read_due(), and writes what Wish() makes of it by
+// compare-and-swap. Thread: confined; no I/O and no clock. Source of the rules: docs/adr/0026.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "broker/base/log.h"
+#include "cluster/coordinator/cluster_state.h"
+#include "cluster/coordinator/failure_detector.h"
+#include "cluster/coordinator/fitness.h"
+#include "cluster/coordinator/member_feed.h"
+#include "cluster/coordinator/row_feed.h"
+
+namespace skein::cluster {
+
+// A process goes through these in their order, and may skip some.
+enum class NodePhase : uint8_t {
+  kStarting,  // links to the members and waits to become one; lets no client in
+  kServing,
+  kAside,  // was evicted or has stepped aside: no clients, no links, until it can start anew
+  kEnded,  // see Fate
+};
+
+// What an operator wants of the node; each includes those before it.
+enum class Intent : uint8_t {
+  kStay,
+  kStop,   // other nodes own its partitions
+  kDrain,  // they have its copies, and its clients
+  kLeave,  // its name and number are free
+};
+
+enum class Fate : uint8_t {
+  kRestart,   // as a new process, which believes nothing that this one did
+  kReplaced,  // another process has its name
+  kLeft,
+};
+
+struct MembershipOptions {
+  std::string node;
+  NodeEntry self;  // as Register() takes it
+  CopyPolicy policy;
+  TimeMs lease_ms = 5'000;  // cluster.lease_seconds
+  TimeMs evict_ms = 3'000;  // cluster.evict_after
+  uint32_t evictions = 0;   // in a row, of the processes before this one
+  Logger* log = nullptr;
+};
+
+struct Observation {
+  TimeMs now = 0;   // by the clock of the links and the shards
+  TimeMs wall = 0;  // milliseconds since 1970
+  std::vector<PeerLink> links;
+  bool serving = false;  // the shards let clients in
+  DiskHealth disk;
+};
+
+struct MembershipEffects {
+  std::vector<shard::PeerEvent> for_shards;  // each for all of them, in order, before the rest
+  std::optional<std::vector<Member>> links;  // to whom there are to be links, and this node
+  std::vector<shard::NodeNumber> end_links;
+  NodeReport report;        // for the peers
+  bool probe_disk = false;  // make a synced write, so that DiskHealth says something
+  std::optional<Fate> fate;
+};
+
+// What probes and operators are shown.
+struct NodeView {
+  NodePhase phase = NodePhase::kStarting;
+  Intent intent = Intent::kStay;
+  bool counted = false;      // by the others, as far as this node knows
+  bool may_promise = false;  // it acknowledges publishes
+  bool drained = false;      // it owns nothing, and has sent its clients away
+  bool handed_over = false;  // for Intent::kStop: waiting is of no further use
+  bool has_heirs = false;    // other nodes could own partitions
+  std::string not_ready;     // why, beyond the above; empty: there is no further reason
+  std::string unfit;         // it is unfit, and stays since the cluster needs it
+  RowFeed::Counts counts;
+  TimeMs store_silent_ms = 0;  // since the store has answered; 0: it did when it was asked last
+  std::map<shard::NodeNumber, std::string> reasons;  // why nodes are offline, as far as known
+};
+
+class MembershipCore {
+ public:
+  static constexpr TimeMs kReadMs = 1'000;  // between reads: that is how others hear of a new node
+  static constexpr TimeMs kPauseMs = 500;   // before a store that did not answer is asked again
+
+  // state: the newest that the runner knows, with this node in it; outlives the core.
+  MembershipCore(MembershipOptions options, const ClusterState* state);
+
+  MembershipEffects Step(Observation observation);
+  NodeView View() const;
+  // For MembershipOptions of the next process, after Fate::kRestart.
+  uint32_t evictions() const { return evictions_; }
+  const FailureDetector& detector() const { return detector_; }
+
+  // --- from the shards, see shard::Placement
+  void Ask(session::PartitionId partition, const replication::Change& change);
+  void OnLag(shard::NodeNumber node, TimeMs ms) { detector_.OnLag(node, ms); }
+  void OnOrphan(session::PartitionId partition, uint64_t log_end) { logs_[partition] = log_end; }
+  void OnRefusing() { refusing_until_ = now_ + kReadMs + kPauseMs; }
+  // Another node has taken a partition that a shard still served.
+  void OnDeposed() { deposed_ = true; }
+  // From an operator. It cannot be taken back.
+  void Intend(Intent intent) { intent_ = std::max(intent_, intent); }
+
+  // --- the store
+  bool store_due() const { return phase_ != NodePhase::kEnded && now_ >= write_at_; }
+  // A write without an answer may have been carried out: the next attempt begins with a read.
+  bool read_due() const { return silent_since_ != 0 || now_ >= read_due_at_; }
+  // began: the time of the last Step() before the read.
+  void OnRead(TimeMs began);
+  // Edits a copy of the newest state. Again if the write conflicts.
+  void Wish(ClusterState* state);
+  // The last Wish() is in the store, or changed nothing.
+  void OnCommitted();
+  void OnStoreSilent(TimeMs now);
+
+ private:
+  const NodeEntry& own() const { return state_.nodes.at(options_.node); }
+  bool store_silent() const { return silent_since_ != 0; }
+
+  // --- steps
+  void FollowIdentity();
+  void FollowLease();
+  void StepStarting();
+  void StepServing();
+  void StepAside();
+  void StepDrain();
+  void EnterAside(std::string why);
+  void End(Fate fate);
+  void Tell(shard::PeerEvent::Kind kind);
+  void CheckInvariants() const;
+  MembershipEffects TakeEffects();
+
+  // --- judgements
+  bool IsDispensable(shard::NodeNumber node, const ClusterState& state) const;
+  // Why a node that is no member does not become one; empty: it may.
+  std::string WhyNotJoin(const ClusterState& state) const;
+  std::string WhyStepAside(const ClusterState& state) const;
+  std::string Unfitness() const;
+  bool MayPromise() const;
+  bool IsReady() const;
+
+  // --- wishes
+  void WishOwnStatus(ClusterState* state);
+  void WishEvictions(ClusterState* state);
+  void WishTimes(ClusterState* state) const;
+  void WishRows(ClusterState* state);
+  void WishHeirsOfOrphans(ClusterState* state);
+
+  const MembershipOptions options_;
+  const ClusterState& state_;
+  const shard::NodeNumber self_;
+  Logger& log_;
+  FailureDetector detector_;
+  DiskJudge disk_;
+  MemberFeed members_;
+  RowFeed rows_;
+  MembershipEffects effects_;
+
+  NodePhase phase_ = NodePhase::kStarting;
+  Intent intent_ = Intent::kStay;
+  TimeMs now_ = 0;
+  TimeMs wall_ = 0;
+  TimeMs started_at_ = 0;
+  TimeMs phase_since_ = 0;
+  bool serving_ = false;
+  bool deposed_ = false;
+  bool has_copies_ = false;  // it has stopped waiting for the copies that it can obtain
+  std::string waits_for_;    // kStarting: WhyNotJoin(); kAside: why it is
+  std::string unfit_;
+  uint32_t evictions_ = 0;
+  TimeMs refusing_until_ = 0;
+  TimeMs drained_at_ = kNever;
+  TimeMs retire_at_ = 0;
+  TimeMs remind_at_ = 0;  // of what a node that leaves waits for
+  TimeMs stop_asked_at_ = kNever;
+
+  // The right to acknowledge.
+  bool counted_ = false;
+  bool was_counted_ = false;  // while it served
+  TimeMs member_at_ = 0;      // last, or it could not become one for the store
+  TimeMs counted_until_ = 0;
+  TimeMs told_until_ = -1;
+  TimeMs told_confirmed_ = 0;
+
+  TimeMs read_at_ = 0;  // when the last read that was answered began
+  TimeMs read_due_at_ = 0;
+  TimeMs write_at_ = 0;
+  TimeMs silent_since_ = 0;  // the store; 0: it answers
+
+  std::vector<std::pair<session::PartitionId, replication::Change>> changes_;
+  std::map<session::PartitionId, uint64_t> logs_;  // here, of orphaned partitions
+  std::map<shard::NodeNumber, std::string> reasons_;
+  // The nodes that were away at the last commit, with their lives; none: there was no commit yet.
+  std::optional<std::set<std::pair<std::string, uint64_t>>> absent_;
+  // What the last Wish() has decided, to be logged when it is committed.
+  struct Wished {
+    std::map<std::string, NodeEntry> evicted;
+    size_t changes = 0;  // so many from the front
+    size_t from_older_copies = 0;
+    size_t empty = 0;
+  } wished_;
+};
+
+}  // namespace skein::cluster

@@ -1,0 +1,34 @@
+#include "cmd/skeinmqd/execute_self.h"
+
+#include <fcntl.h>
+#include <unistd.h>
+
+#include <filesystem>
+#include <string>
+#include <system_error>
+#include <vector>
+
+#include "absl/strings/numbers.h"
+#include "broker/base/read_file.h"
+
+namespace skein {
+
+void ExecuteSelf() {
+  std::string text = ReadFile("/proc/self/cmdline").value_or("");
+  std::vector<char*> arguments;
+  for (size_t at = 0; at < text.size(); at = text.find('\0', at) + 1)
+    arguments.push_back(text.data() + at);
+  arguments.push_back(nullptr);
+  // Clients and peers have to notice, and none may connect to a port that only the kernel serves.
+  std::error_code error;
+  for (const auto& each : std::filesystem::directory_iterator("/proc/self/fd", error)) {
+    int fd = 0;
+    if (absl::SimpleAtoi(each.path().filename().string(), &fd) && fd > STDERR_FILENO)
+      fcntl(fd, F_SETFD, FD_CLOEXEC);
+  }
+  // By its name, which the process is known by; but the file may have been replaced.
+  execv(std::filesystem::read_symlink("/proc/self/exe", error).c_str(), arguments.data());
+  execv("/proc/self/exe", arguments.data());
+}
+
+}  // namespace skein

@@ -1,0 +1,221 @@
+// Single rules of membership, for node "a" of three. Whole clusters are in
+// tests/sim/outage_test.cc.
+#include "cluster/coordinator/membership_core.h"
+
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "gmock/gmock.h"
+
+namespace skein::cluster {
+namespace {
+
+using ::testing::HasSubstr;
+
+class MembershipCoreTest : public ::testing::Test {
+ protected:
+  MembershipCoreTest() {
+    state_.version = 1;
+    for (shard::NodeNumber node = 0; node < 3; ++node) {
+      const auto next = static_cast<shard::NodeNumber>((node + 1) % 3);
+      state_.nodes[std::string(1, static_cast<char>('a' + node))] = {node, "h:1", 1, 1,
+                                                                     NodeStatus::kActive};
+      state_.rows.push_back({replication::Row{0, node, {{node, 1}}}.With({next, 1}), 1});
+      if (node != 0) links_.push_back({.node = node, .up = true, .report = {5'000, false, true}});
+    }
+  }
+
+  void Start(uint32_t evictions = 0) {
+    MembershipOptions options{"a", state_.nodes["a"]};
+    options.evictions = evictions;
+    options.log = &log_;
+    core_.emplace(options, &state_);
+    for (PeerLink& link : links_)
+      link.up_since = now_;
+  }
+  // Steps, with a store that answers and links that are heard.
+  void Pass(TimeMs ms) {
+    for (const TimeMs end = now_ + ms; now_ < end && !fate_; now_ += 100) {
+      for (PeerLink& link : links_)
+        link.heard_at = link.confirmed_at = now_;
+      const DiskHealth disk{hung_at_ == kNever ? 0 : now_ - hung_at_, full_};
+      fate_ = core_->Step({now_, now_ + wall_ahead_, links_, true, disk}).fate;
+      if (lagging_since_ != kNever) core_->OnLag(1, now_ - lagging_since_);
+      core_->OnRead(now_);
+      core_->Wish(&state_);
+      ++state_.version;
+      core_->OnCommitted();
+    }
+  }
+  bool IsMember(const char* name) { return state_.nodes[name].counted(); }
+  NodePhase phase() const { return core_->View().phase; }
+
+  NullLogger log_;
+  ClusterState state_;
+  std::vector<PeerLink> links_;
+  std::optional<MembershipCore> core_;
+  std::optional<Fate> fate_;
+  TimeMs now_ = 1'000'000;
+  TimeMs wall_ahead_ = 0;
+  TimeMs hung_at_ = kNever;
+  TimeMs lagging_since_ = kNever;
+  bool full_ = false;
+};
+
+TEST_F(MembershipCoreTest, ANodeWhoseDiskHangsStaysOutUntilTheDiskAnswers) {
+  Start();
+  Pass(1'000);
+  hung_at_ = now_;
+  Pass(3'900);
+  EXPECT_TRUE(IsMember("a"));
+  Pass(60'000);
+  EXPECT_FALSE(IsMember("a"));
+  EXPECT_THAT(core_->View().not_ready, HasSubstr("out of service: its disk has been slow or hung"));
+  EXPECT_EQ(fate_, std::nullopt);
+  hung_at_ = kNever;
+  Pass(4'000);
+  EXPECT_EQ(fate_, Fate::kRestart);
+  EXPECT_EQ(core_->evictions(), 1u);
+}
+
+TEST_F(MembershipCoreTest, AnUnfitNodeWithALastCopyStaysAndSaysSo) {
+  state_.rows[0].row = {1, 0, {{0, 1}}};
+  full_ = true;
+  Start();
+  Pass(30'000);
+  EXPECT_TRUE(IsMember("a"));
+  EXPECT_EQ(phase(), NodePhase::kServing);
+  EXPECT_THAT(core_->View().unfit, HasSubstr("its disk is full"));
+}
+
+TEST_F(MembershipCoreTest, UnfitNodesThatWouldBeAMajorityStay) {
+  state_.rows = {{{1, 0, {{0, 1}, {1, 1}, {2, 1}}}, 1}};
+  Start();
+  Pass(1'000);
+  links_[0].report.ailing = full_ = true;
+  Pass(30'000);
+  EXPECT_TRUE(IsMember("a"));
+  links_[0].report.ailing = false;
+  Pass(200);
+  EXPECT_FALSE(IsMember("a"));
+}
+
+TEST_F(MembershipCoreTest, AnUnfitNodeReturnsForAPartitionThatIsOffline) {
+  Start();
+  Pass(1'000);
+  full_ = true;
+  Pass(30'000);
+  EXPECT_EQ(phase(), NodePhase::kAside);
+  state_.nodes["b"].status = NodeStatus::kAway;
+  Pass(500);
+  EXPECT_EQ(fate_, Fate::kRestart);
+}
+
+TEST_F(MembershipCoreTest, ALinkedCopyThatStoresNothingIsEvicted) {
+  Start();
+  Pass(10'000);
+  lagging_since_ = now_;
+  Pass(5'900);
+  EXPECT_TRUE(IsMember("b"));
+  Pass(200);
+  EXPECT_THAT(state_.nodes["b"].why, HasSubstr("has not stored a copy's frame for 6000 ms"));
+}
+
+TEST_F(MembershipCoreTest, ANodeThatFlapsWaitsLongerEachTime) {
+  for (const auto& [evictions, ms] : {std::pair{1u, 0}, {2u, 4'000}, {3u, 8'000}, {30u, 64'000}}) {
+    state_.nodes["a"].status = NodeStatus::kAway;
+    state_.rows = {{{1, 1, {{1, 1}, {2, 1}}}, 1}};
+    Start(evictions);
+    Pass(ms);
+    EXPECT_FALSE(IsMember("a")) << evictions;
+    Pass(100);
+    EXPECT_TRUE(IsMember("a")) << evictions;
+  }
+}
+
+TEST_F(MembershipCoreTest, ANodeThatStartsWithADisputedClockRestartsWhenItIsSet) {
+  state_.rows = {{{1, 0, {{0, 1}}}, 1}};  // not even for a last copy
+  links_[0].clock_ahead_ms = links_[1].clock_ahead_ms = -7'200'000;
+  Start();
+  Pass(30'000);
+  EXPECT_FALSE(IsMember("a"));
+  EXPECT_THAT(core_->View().not_ready, HasSubstr("its clock is 7200 s ahead of that of b"));
+  wall_ahead_ = -7'200'000;
+  Pass(100);
+  EXPECT_EQ(fate_, Fate::kRestart);
+}
+
+TEST_F(MembershipCoreTest, ANodeWaitsForItsCopiesOnlyBesideAReadyPeer) {
+  state_.rows.assign(16, {{1, 1, {{1, 1}}}, 1});
+  Start();
+  Pass(30'000);
+  EXPECT_THAT(core_->View().not_ready, HasSubstr("waits for its copies"));
+  links_[0].report.ready = links_[1].report.ready = false;
+  Pass(100);
+  EXPECT_EQ(core_->View().not_ready, "");
+}
+
+TEST_F(MembershipCoreTest, AnOrphanWaitsForANodeThatIsOfflineUntilItIsGivenUp) {
+  state_.rows = {{{7, shard::kNoNode, {}}, 0}};
+  state_.nodes["c"].SetStatus(NodeStatus::kAway, now_);
+  links_[0].report.logs = {{0, 12}};
+  Start();
+  core_->OnOrphan(0, 11);
+  Pass(CopyPolicy().replace_after_ms);
+  EXPECT_EQ(state_.rows[0].row.owner, shard::kNoNode);
+  Pass(100);
+  EXPECT_EQ(state_.rows[0].row, (replication::Row{8, 1, {{1, 1}}}));
+}
+
+TEST_F(MembershipCoreTest, AnEvictedNodeThatStartsAloneOutwaitsTheDead) {
+  state_.nodes["a"].status = NodeStatus::kAway;
+  links_.clear();
+  Start();
+  Pass(10'000);
+  EXPECT_EQ(phase(), NodePhase::kServing);
+  EXPECT_FALSE(IsMember("b") || IsMember("c"));
+}
+
+TEST_F(MembershipCoreTest, ANodeThatRefusesEveryPublishIsNotReady) {
+  Start();
+  Pass(1'000);
+  core_->OnRefusing();
+  Pass(1'000);
+  EXPECT_THAT(core_->View().not_ready, HasSubstr("refuses every publish"));
+  Pass(1'000);
+  EXPECT_EQ(core_->View().not_ready, "");
+}
+
+TEST_F(MembershipCoreTest, ADrainedNodeThatIsEvictedDoesNotComeBackAsAMember) {
+  state_.rows = {{{1, 1, {{1, 1}, {2, 1}}}, 1}};
+  Start();
+  core_->Intend(Intent::kDrain);
+  Pass(1'000);
+  state_.nodes["a"].SetAway(now_, "it was silent");
+  Pass(30'000);
+  EXPECT_EQ(phase(), NodePhase::kAside);
+}
+
+TEST_F(MembershipCoreTest, AnAbsenceThatAWrongClockHasDatedIsDatedAnew) {
+  Start();
+  Pass(1'000);
+  state_.nodes["c"].SetAway(now_ - 900'000, "its clock is wrong");
+  Pass(100);
+  EXPECT_EQ(state_.nodes.at("c").since, now_ - 100);
+}
+
+TEST_F(MembershipCoreTest, ANodeLeavesOnlyWhenItHasNoCopies) {
+  Start();
+  core_->Intend(Intent::kLeave);
+  state_.rows = {{{1, 1, {{0, 1}, {1, 1}}}, 1}};
+  Pass(30'000);
+  EXPECT_TRUE(core_->View().drained);
+  EXPECT_EQ(fate_, std::nullopt);
+  state_.rows[0].row = {2, 1, {{1, 1}, {2, 1}}};
+  Pass(300);
+  EXPECT_EQ(fate_, Fate::kLeft);
+}
+
+}  // namespace
+}  // namespace skein::cluster
