@@ -94,6 +94,7 @@ void Books::Received(size_t session, const std::string& topic, const std::string
     last = std::max(last, publication.number);
   };
   // Sent again, it may overtake what is kept where it was sent first.
+  if (publication.repeated && refusing_) return;
   if (publication.repeated && book.hinted) return;
   // A fault may have cost a transient session the first copy.
   if (publication.repeated && !book.durable && book.connected < last_fault_) return;

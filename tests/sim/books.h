@@ -85,6 +85,8 @@ class Books {
   // A node has died with such messages. Others may take them over, and not its publishers.
   void NoteHintsOrphaned(int node) { ++orphaned_[node]; }
   int TimesOrphaned(int node) { return orphaned_[node]; }
+  // From now on a full disk refuses messages: a retry can come after later ones.
+  void SetRefusing() { refusing_ = true; }
   void NoteDeath() { last_death_ = Next(); }
   void SetLastFault(Event fault) { last_fault_ = fault; }
 
@@ -116,6 +118,7 @@ class Books {
   bool outbox_used_ = false;
   Event last_death_ = 0;  // of a node: the will of a transient client may not have left it
   Event last_fault_ = 0;
+  bool refusing_ = false;
   std::map<int, int> orphaned_;  // by node
   std::vector<Publication> publications_;
   std::map<std::string, size_t> by_payload_;

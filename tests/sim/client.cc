@@ -160,6 +160,10 @@ void Client::OnClosed() {
     will.closed = books_.Next();
     will_.reset();
   }
+  if (!durable_ && session_) {
+    for (SubscriptionEntry& each : books_.session(*session_).subscriptions)
+      each.ended = std::min(each.ended, books_.now());
+  }
   link_ = -1;
   accepted_ = leaving_ = sent_away_ = false;
   owed_.clear();
@@ -264,6 +268,7 @@ void Client::OnAnswer(const ServerPacket& packet) {
       each.ended = event;
     } else {
       each.acknowledged = event;
+      ++subacks_;
     }
     asked_.erase(asked);
     return;
@@ -272,6 +277,7 @@ void Client::OnAnswer(const ServerPacket& packet) {
                                   [&](auto& s) { return s.packet_id == packet.packet_id; });
   if (found == sending_.end()) return;
   const bool refused = packet.reason >= 0x80;
+  acknowledged_ += refused ? 0 : 1;
   if (const Publication& sent = books_.publication(found->publication); sent.retain && !refused)
     books_.JudgeRetainedDisks(found->publication, DisksThatRetain(&node_, sent));
   switch (packet.type) {

@@ -31,6 +31,9 @@ class Client {
   // Connections of before that this client has left open, and whether one still is.
   bool HasGhost() const;
   size_t unacknowledged() const { return sending_.size(); }
+  size_t acknowledged() const { return acknowledged_; }
+  size_t subacks() const { return subacks_; }
+  bool awaits_suback() const { return !asked_.empty(); }
   bool IsSubscribed(const std::string& filter) const;
 
   // Opens a connection to a shard; one that is open is abandoned, not closed.
@@ -79,6 +82,8 @@ class Client {
   std::optional<size_t> will_;
   int connections_ = 0;
   int numbers_ = 0;
+  size_t acknowledged_ = 0;
+  size_t subacks_ = 0;
   PacketId next_id_ = 0;
   std::deque<Sending> sending_;
   std::deque<std::string> owed_;   // acknowledgements, encoded

@@ -2,18 +2,23 @@
 //
 //   skein_sim [--seed N] [--runs N] [--seconds N] [--calm N] [--mutation N] [--presence] [--trace]
 //             [--route-stream] [--payloads]
+//   skein_sim --outage [--seed N] [--runs N] [--seconds N] [--flaw N] [--trace]
 //
 // --seed: of the first run, each later one has the next. --runs or --seconds say when to stop. Exit
 // code 1 when a promise was broken; the seed is printed, and the run can be repeated by it.
 #include <sys/personality.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <chrono>
 #include <cstdlib>
 #include <cstring>
 #include <iostream>
+#include <map>
 #include <string>
+#include <utility>
 
+#include "tests/sim/outage.h"
 #include "tests/sim/world.h"
 
 namespace {
@@ -27,6 +32,31 @@ void StartAgainWithoutRandomAddresses(char** argv) {
   execv("/proc/self/exe", argv);
 }
 
+// Prints the longest wait of a client for each fault and number of nodes.
+int RunOutages(skein::sim::OutageOptions options, const std::function<bool(uint64_t done)>& go_on) {
+  std::map<skein::sim::Fault, std::map<int, skein::TimeMs>> waits;
+  uint64_t done = 0, broken = 0;
+  for (; go_on(done) && broken < 20; ++done, ++options.seed) {
+    skein::sim::Outage outage(options);
+    const auto wrong = outage.Run();
+    skein::TimeMs& longest = waits[outage.fault()][outage.nodes()];
+    longest = std::max(longest, outage.longest_wait());
+    if (wrong.empty()) continue;
+    ++broken;
+    std::cout << "seed " << options.seed << ", " << NameOf(outage.fault()) << ", " << outage.nodes()
+              << " nodes: " << wrong.size() << " broken promises, the first: " << wrong.front()
+              << std::endl;
+  }
+  for (const auto& [fault, by_nodes] : waits) {
+    std::cout << NameOf(fault) << ":";
+    for (const auto& [nodes, ms] : by_nodes)
+      std::cout << "  " << nodes << " nodes " << ms << " ms";
+    std::cout << "\n";
+  }
+  std::cout << done << " runs, " << broken << " with a broken promise\n";
+  return broken == 0 ? 0 : 1;
+}
+
 }  // namespace
 
 int main(int argc, char** argv) {
@@ -34,18 +64,17 @@ int main(int argc, char** argv) {
   skein::sim::WorldOptions options;
   uint64_t runs = 1;
   int64_t seconds = 0;
+  bool outage = false;
+  auto flaw = skein::sim::Flaw::kNone;
+  const std::map<std::string, bool*> switches = {{"--trace", &options.trace},
+                                                 {"--presence", &options.presence},
+                                                 {"--payloads", &options.payloads},
+                                                 {"--route-stream", &options.route_stream},
+                                                 {"--outage", &outage}};
   for (int i = 1; i < argc; ++i) {
     const std::string option = argv[i];
-    if (option == "--trace" || option == "--presence") {
-      (option == "--trace" ? options.trace : options.presence) = true;
-      continue;
-    }
-    if (option == "--payloads") {
-      options.payloads = true;
-      continue;
-    }
-    if (option == "--route-stream") {
-      options.route_stream = true;
+    if (const auto found = switches.find(option); found != switches.end()) {
+      *found->second = true;
       continue;
     }
     if (i + 1 == argc) {
@@ -65,16 +94,21 @@ int main(int argc, char** argv) {
       options.steps = static_cast<int>(value);
     else if (option == "--mutation" && value <= skein::sim::kMutations)
       options.mutation = static_cast<skein::sim::Mutation>(value);
+    else if (option == "--flaw" && value <= skein::sim::kFlaws)
+      flaw = static_cast<skein::sim::Flaw>(value);
     else {
       std::cerr << "skein_sim: unknown: " << option << " " << argv[i] << "\n";
       return 2;
     }
   }
   const auto end = std::chrono::steady_clock::now() + std::chrono::seconds(seconds);
+  const auto go_on = [&](uint64_t done) {
+    return seconds > 0 ? std::chrono::steady_clock::now() < end : done < runs;
+  };
+  if (outage) return RunOutages({options.seed, {}, 0, flaw, options.trace}, go_on);
   size_t acknowledged = 0, received = 0, done = 0, broken = 0;
   int64_t faults = 0;
-  for (; seconds > 0 ? std::chrono::steady_clock::now() < end : done < runs;
-       ++done, ++options.seed) {
+  for (; go_on(done); ++done, ++options.seed) {
     skein::sim::World world(options);
     const auto wrong = world.Run();
     acknowledged += world.books().acknowledged();

@@ -1,0 +1,423 @@
+#include "tests/sim/machines.h"
+
+#include <algorithm>
+#include <iostream>
+#include <utility>
+
+#include "absl/algorithm/container.h"
+#include "broker/base/check.h"
+
+namespace skein::sim {
+
+using cluster::ClusterState;
+using cluster::NodeStatus;
+using shard::NodeNumber;
+
+namespace {
+
+constexpr TimeMs kDeadConnectionMs = 3'000;  // beyond the silence: a heartbeat, and the grace
+constexpr TimeMs kRestartMs = 300;
+constexpr int kRoundsATick = 5;
+constexpr int kReadsARound = 8;
+
+std::string NameOf(NodeNumber number) {
+  return "n" + std::to_string(number);
+}
+
+}  // namespace
+
+class Machines::Machine final : public shard::Placement, public Logger {
+ public:
+  // One end of a link.
+  struct End {
+    cluster::PeerLink link;
+    bool wanted = true;
+    uint64_t life = 1;  // of the peer, on the last link; 0: there was none
+    TimeMs dead_since = kNever;
+  };
+
+  Machine(NodeNumber own, const Machines* all) : number(own), all_(*all) {}
+
+  void Ask(session::PartitionId partition, const replication::Change& change) override {
+    core->Ask(partition, change);
+  }
+  void ReportLag(NodeNumber node, TimeMs ms) override {
+    lagging.push_back(node);
+    if (all_.options_.flaw != Flaw::kIgnoresDisk) core->OnLag(node, ms);
+  }
+  void ReportOrphan(session::PartitionId partition, uint64_t log_end) override {
+    core->OnOrphan(partition, all_.options_.flaw == Flaw::kEmptyInherits ? 0 : log_end);
+  }
+  void ReportRefusing() override { core->OnRefusing(); }
+  bool acts() const { return core.has_value() && !is.stalled; }
+
+  const NodeNumber number;
+  Condition is;
+  ClusterState known;
+  std::optional<cluster::MembershipCore> core;  // none: no process runs
+  cluster::NodeReport report;
+  std::vector<End> ends;  // by peer
+  std::vector<NodeNumber> lagging;
+  uint64_t life = 1;
+  uint32_t evictions = 0;
+  TimeMs start_at = kNever;
+  TimeMs resumed_at = 0;
+  TimeMs sync_began = kNever;
+  bool admitted = true;
+  bool serving = true;
+  bool retired = false;
+
+ protected:
+  void Write(LogLevel /*level*/, std::string_view event,
+             std::initializer_list<LogField> fields) override {
+    if (!all_.options_.trace) return;
+    std::cout << "      " << all_.now() << "  " << NameOf(number) << ": " << event;
+    for (const LogField& field : fields)
+      std::visit([&](const auto& value) { std::cout << " " << field.key << "=" << value; },
+                 field.value);
+    std::cout << "\n";
+  }
+
+ private:
+  const Machines& all_;
+};
+
+Machines::Machines(const Options& options, std::mt19937_64* random)
+    : options_(options),
+      evict_ms_(options.flaw == Flaw::kHasty ? 2'000 : cluster::MembershipOptions().evict_ms),
+      random_(*random) {
+  store_.id = "simulated";
+  store_.version = 1;
+  store_.cluster_version = options.cluster_version;
+  store_.rows.resize(shard::ShardOptions().partitions);
+  for (NodeNumber number = 0; number < options.nodes; ++number)
+    store_.nodes[NameOf(number)] = {number, "host:1", 1, 1, NodeStatus::kActive};
+  shard::NodeOptions nodes;
+  for (const std::vector<NodeNumber>& wanted : WantedBy(store_, options.policy, 0)) {
+    const auto partition = static_cast<session::PartitionId>(nodes.placed.size());
+    replication::Row row{1, wanted.front(), {}};
+    for (const NodeNumber number : wanted)
+      row.in_sync.push_back({number, 1});
+    absl::c_sort(row.in_sync);
+    store_.rows[partition] = {row, 1};
+    nodes.placed.push_back({partition, row, 1, wanted});
+  }
+  for (NodeNumber number = 0; number < options.nodes; ++number) {
+    Machine& machine = *machines_.emplace_back(std::make_unique<Machine>(number, this));
+    machine.is.to.resize(options.nodes);
+    machine.ends.resize(options.nodes);
+    machine.known = store_;
+    MakeCore(&machine);
+  }
+  nodes.nodes = options.nodes;
+  nodes.shards = options.shards;
+  nodes.min_copies = static_cast<uint32_t>(options.policy.min_copies);
+  nodes.digest_interval_ms = 10'000;
+  nodes.placement = [this](NodeNumber number) { return machines_[number].get(); };
+  node_ = std::make_unique<shard::Node>(nodes);
+  node_->disk_runs = node_->mail_runs = node_->table_runs = false;
+  for (const auto& machine : machines_) {
+    for (NodeNumber peer = 0; peer < options.nodes; ++peer)
+      machine->ends[peer].link = {.node = peer, .up = true, .heard_at = now(), .up_since = now()};
+  }
+}
+
+Machines::~Machines() = default;
+
+Machines::Condition& Machines::condition(NodeNumber number) {
+  return machines_[number]->is;
+}
+
+bool Machines::Runs(NodeNumber number) const {
+  return machines_[number]->core.has_value();
+}
+
+bool Machines::Serves(NodeNumber number) const {
+  return Runs(number) && machines_[number]->serving && !machines_[number]->retired;
+}
+
+bool Machines::IsReady(NodeNumber number) const {
+  const Machine& machine = *machines_[number];
+  return Serves(number) && machine.acts() &&
+         (machine.report.ready || options_.flaw == Flaw::kReadyWithoutCopies);
+}
+
+// --- processes ---
+
+void Machines::MakeCore(Machine* machine) {
+  cluster::MembershipOptions options;
+  options.node = NameOf(machine->number);
+  options.self = {machine->number, "host:1", node_ ? node_->DiskOf(machine->number) : 1,
+                  machine->life, NodeStatus::kAway};
+  options.policy = options_.policy;
+  options.evict_ms = evict_ms_;
+  options.evictions = std::exchange(machine->evictions, 0);
+  options.log = machine;
+  machine->core.emplace(std::move(options), &machine->known);
+}
+
+void Machines::Kill(NodeNumber number) {
+  Machine& machine = *machines_[number];
+  machine.start_at = kNever;
+  if (!machine.core) return;
+  ++deaths_;
+  machine.core.reset();
+  machine.sync_began = kNever;
+  node_->Die(number);
+}
+
+void Machines::Start(NodeNumber number) {
+  if (!Runs(number)) machines_[number]->start_at = now();
+}
+
+void Machines::Intend(NodeNumber number, cluster::Intent intent) {
+  if (Runs(number)) machines_[number]->core->Intend(intent);
+}
+
+// As Coordinator::Join().
+void Machines::Boot(Machine* machine) {
+  const std::string name = NameOf(machine->number);
+  const replication::StoreId disk = node_->DiskOf(machine->number);
+  const auto known = machine->known.nodes.find(name);
+  const bool knows = known != machine->known.nodes.end() && known->second.store == disk;
+  if (machine->is.sync_ms == kNever || !(knows || machine->is.reaches_store)) return;
+  machine->start_at = kNever;
+  ++machine->life;
+  if (machine->is.reaches_store) {
+    ClusterState next = store_;
+    SKEIN_CHECK(Register(name,
+                         {0, "host:1", disk, machine->life, NodeStatus::kAway,
+                          now() + machine->is.clock_ahead_ms},
+                         &next)
+                    .ok());
+    Write(std::move(next));
+    machine->known = store_;
+  }
+  machine->admitted = machine->serving = machine->retired = false;
+  machine->report = {};
+  for (NodeNumber peer = 0; peer < options_.nodes; ++peer)
+    machine->ends[peer] = {{peer}, false, 0};
+  MakeCore(machine);
+  Place(machine->known);
+  node_->Boot(machine->number);
+  Place(store_);
+}
+
+void Machines::Tick() {
+  node_->Sneak(kTickMs);
+  for (const auto& machine : machines_) {
+    if (machine->is.stalled) machine->resumed_at = now();
+    if (now() >= machine->start_at) Boot(machine.get());
+  }
+  for (const auto& at : machines_) {
+    for (const auto& peer : machines_) {
+      if (at != peer && at->acts()) RunLink(at.get(), peer.get());
+    }
+  }
+  const size_t first = random_() % machines_.size();
+  for (size_t i = 0; i < machines_.size(); ++i) {
+    Machine* const machine = machines_[(first + i) % machines_.size()].get();
+    if (machine->acts()) Step(machine);
+    if (machine->acts() && now() % 1'000 == 0) node_->Beat(machine->number);
+    if (machine->acts() && machine->core->store_due()) AskStore(machine);
+  }
+  for (int round = 0; round < kRoundsATick; ++round)
+    RunShards();
+}
+
+// --- links ---
+
+bool Machines::Passes(const Machine& a, const Machine& b) const {
+  return a.acts() && b.acts() && a.is.to[b.number] == Wire::kOpen &&
+         b.is.to[a.number] == Wire::kOpen;
+}
+
+void Machines::KillConnection(NodeNumber a, NodeNumber b) {
+  machines_[a]->ends[b].dead_since = machines_[b]->ends[a].dead_since = now();
+}
+
+bool Machines::MustEnd(const Machine& at, const Machine& peer) const {
+  const Machine::End& end = at.ends[peer.number];
+  if (!end.wanted || at.is.to[peer.number] == Wire::kRejects) return true;
+  const bool told = peer.is.to[at.number] == Wire::kOpen && (peer.core || !peer.is.dark);
+  if (told && !node_->Sees(peer.number, at.number)) return true;
+  if (now() - end.dead_since >= evict_ms_ + kDeadConnectionMs)
+    return options_.flaw != Flaw::kNoHeartbeat;
+  return now() - end.link.heard_at >= evict_ms_ && now() - at.resumed_at >= 1'500;
+}
+
+void Machines::RunLink(Machine* at, Machine* peer) {
+  Machine::End& end = at->ends[peer->number];
+  Machine::End& other = peer->ends[at->number];
+  if (end.link.up && MustEnd(*at, *peer)) {
+    end.link.up = false;
+    node_->Lose(at->number, peer->number);
+  }
+  if (!end.link.up) {
+    const Wire wire = at->is.to[peer->number];
+    const bool closed = !peer->core && !peer->is.dark && peer->is.to[at->number] == Wire::kOpen;
+    end.link.refused = end.life != 0 && (wire == Wire::kRejects || (wire == Wire::kOpen && closed));
+    if (other.link.up || !end.wanted || !other.wanted || !Passes(*at, *peer) || !OneIn(5)) return;
+    const bool same = end.life == peer->life && other.life == at->life;
+    node_->Join(at->number, peer->number, same && options_.flaw != Flaw::kKeepsSubscribers);
+    end = {{peer->number, true, now()}, true, peer->life};
+    other = {{at->number, true, now()}, true, at->life};
+    end.link.up_since = other.link.up_since = now();
+  } else if (other.link.up && Passes(*at, *peer)) {
+    Ping(at, *peer);
+  }
+}
+
+void Machines::Ping(Machine* at, const Machine& peer) {
+  cluster::PeerLink& link = at->ends[peer.number].link;
+  if (now() - link.confirmed_at >= cluster::PeerLink::kPingMs || link.confirmed_at < link.up_since)
+    link.heard_at = link.confirmed_at = now();
+  link.report = peer.report;
+  link.hears.clear();
+  for (const Machine::End& end : peer.ends) {
+    if (end.link.node != peer.number && end.link.up &&
+        now() - end.link.heard_at < cluster::PeerLink::kHeardMs)
+      link.hears.push_back(end.link.node);
+  }
+  if (options_.flaw != Flaw::kIgnoresClock)
+    link.clock_ahead_ms = peer.is.clock_ahead_ms - at->is.clock_ahead_ms;
+  if (peer.known.version > at->known.version) at->known = peer.known;
+}
+
+// --- shards and disks ---
+
+void Machines::RunDisk(Machine* machine) {
+  for (ShardId shard = 0; shard < options_.shards; ++shard)
+    node_->SetFull(machine->is.full,
+                   static_cast<ShardId>(machine->number * options_.shards + shard));
+  machine->sync_began = std::min(machine->sync_began, now());
+  if (now() - machine->sync_began < machine->is.sync_ms) return;
+  machine->sync_began = kNever;
+  node_->MakeNodeDurable(machine->number);
+  // Partitions are loaded a read after the other, and a round is long for a read.
+  for (int reads = 0; reads < kReadsARound && node_->AwaitsDisk(machine->number); ++reads)
+    node_->MakeNodeDurable(machine->number);
+}
+
+void Machines::RunShards() {
+  const ShardId shards = node_->shards();
+  for (const auto& machine : machines_) {
+    if (!machine->acts()) continue;
+    if (!OneIn(4)) RunDisk(machine.get());
+    for (ShardId shard = 0; shard < options_.shards; ++shard)
+      node_->Step(static_cast<ShardId>(machine->number * options_.shards + shard));
+    if (machine->admitted && !machine->serving && node_->Joined(machine->number)) {
+      node_->FinishBoot(machine->number);
+      machine->serving = true;
+    }
+  }
+  for (ShardId from = 0; from < shards; ++from) {
+    for (ShardId to = 0; to < shards; ++to) {
+      const Machine& a = *machines_[from / options_.shards];
+      const Machine& b = *machines_[to / options_.shards];
+      if (Passes(a, b) && a.ends[b.number].dead_since == kNever && !OneIn(4))
+        node_->DeliverMail(from, to);
+    }
+  }
+  for (const NodeNumber number : node_->TakeDeposed()) {
+    if (Runs(number)) machines_[number]->core->OnDeposed();
+  }
+}
+
+// --- the membership core and its store ---
+
+void Machines::Step(Machine* machine) {
+  cluster::Observation observation{now(), now(), {}, machine->serving, {}};
+  for (const Machine::End& end : machine->ends) {
+    if (end.link.node != machine->number && end.wanted) observation.links.push_back(end.link);
+  }
+  if (options_.flaw != Flaw::kIgnoresDisk)
+    observation.disk = {std::max<TimeMs>(now() - machine->sync_began, 0), machine->is.full};
+  cluster::MembershipEffects effects = machine->core->Step(std::move(observation));
+  for (const shard::PeerEvent& event : effects.for_shards) {
+    machine->admitted |= event.kind == shard::PeerEvent::Kind::kAdmit;
+    if (event.kind == shard::PeerEvent::Kind::kRetire) {
+      if (!machine->admitted) continue;
+      if (!std::exchange(machine->retired, true)) ++deaths_;
+    }
+    node_->Tell(machine->number, event);
+  }
+  machine->report = std::move(effects.report);
+  for (Machine::End& end : machine->ends) {
+    if (effects.links) {
+      end.wanted = absl::c_any_of(
+          *effects.links, [&](const auto& member) { return member.number == end.link.node; });
+    }
+    if (!absl::c_linear_search(effects.end_links, end.link.node)) continue;
+    end.link.up = false;
+    node_->Lose(machine->number, end.link.node);
+  }
+  const cluster::NodeView view = machine->core->View();
+  if (!effects.fate && !(view.intent == cluster::Intent::kStop && view.handed_over)) return;
+  machine->evictions = machine->core->evictions();
+  Kill(machine->number);
+  if (effects.fate == cluster::Fate::kRestart) machine->start_at = now() + kRestartMs;
+}
+
+// As Coordinator::AskStore().
+void Machines::AskStore(Machine* machine) {
+  if (!machine->is.reaches_store) return machine->core->OnStoreSilent(now());
+  if (machine->core->read_due()) {
+    if (machine->known.version != store_.version) machine->known = store_;
+    machine->core->OnRead(now());
+    Step(machine);
+    if (!machine->core) return;
+  }
+  for (;;) {
+    ClusterState next = machine->known;
+    machine->core->Wish(&next);
+    Tamper(*machine, &next);
+    if (next == machine->known) break;
+    if (machine->known.version == store_.version) {
+      Write(std::move(next));
+      if (OneIn(100)) return machine->core->OnStoreSilent(now());  // the answer is lost
+      machine->known = store_;
+      break;
+    }
+    machine->known = store_;
+  }
+  machine->lagging.clear();
+  machine->core->OnCommitted();
+  Step(machine);
+}
+
+void Machines::Tamper(const Machine& machine, ClusterState* next) const {
+  for (auto& [name, node] : next->nodes) {
+    const bool self = node.number == machine.number;
+    if (options_.flaw == Flaw::kRefusalIsVerdict && !self && node.counted() &&
+        machine.ends[node.number].link.refused)
+      node.SetAway(now(), "refused");
+    if (options_.flaw == Flaw::kStaysUnlinked && self && node.why.starts_with("it had no link"))
+      node = machine.known.nodes.at(name);
+  }
+  if (options_.flaw != Flaw::kDropsOnItsOwn) return;
+  for (cluster::RowEntry& entry : next->rows) {
+    for (const NodeNumber node : machine.lagging) {
+      const replication::Copy copy{node, node_->DiskOf(node)};
+      if (entry.row.owner == machine.number && entry.row.Has(copy))
+        entry.row = entry.row.Without(copy);
+    }
+  }
+}
+
+void Machines::Write(ClusterState next) {
+  for (const auto& [name, node] : next.nodes) {
+    const auto before = store_.nodes.find(name);
+    if (before != store_.nodes.end() && before->second.counted() && !node.counted()) ++evictions_;
+  }
+  ++next.version;
+  store_ = *cluster::ParseState(Format(next));
+  Place(store_);
+}
+
+void Machines::Place(const ClusterState& state) {
+  for (session::PartitionId partition = 0; partition < state.rows.size(); ++partition)
+    node_->Place({partition, state.rows[partition].row, state.rows[partition].since, {}});
+}
+
+}  // namespace skein::sim

@@ -1,0 +1,115 @@
+// The machines of a simulated cluster, the network between them, and their coordinator.
+//
+// Purpose: runs the real cluster::MembershipCore of each node beside its shards, and plays what is
+// I/O in the product: links with their pings and time-outs (cluster/link), the store with its
+// compare-and-swap (Coordinator), disks, and a supervisor. Time passes in even ticks, so that it
+// means something how long a client waits. Thread: confined to the run. Not simulated: a wrong
+// clock shows in pings only, and the shards keep the right one.
+#pragma once
+
+#include <memory>
+#include <optional>
+#include <random>
+#include <string>
+#include <vector>
+
+#include "cluster/coordinator/membership_core.h"
+#include "tests/unit/shard/harness.h"
+
+namespace skein::sim {
+
+// Each takes a rule of docs/adr/0026 away, to show that the judges find it.
+enum class Flaw : uint8_t {
+  kNone,
+  kDropsOnItsOwn,       // an owner drops a copy that does not answer, member or not
+  kRefusalIsVerdict,    // a refused connection evicts a peer
+  kStaysUnlinked,       // of two unlinked members none steps aside
+  kNoHeartbeat,         // a dead connection for mail is not noticed
+  kKeepsSubscribers,    // transient subscribers stay connected over a gap
+  kIgnoresDisk,         // neither the node nor its peers mind a hung disk
+  kIgnoresClock,        // clocks are not compared
+  kEmptyInherits,       // no older copy is looked for
+  kReadyWithoutCopies,  // a node that starts is ready once it serves
+  kHasty,               // nodes are evicted after 2 s
+};
+inline constexpr int kFlaws = static_cast<int>(Flaw::kHasty);
+
+enum class Wire : uint8_t { kOpen, kDrops, kRejects };
+
+class Machines {
+ public:
+  static constexpr TimeMs kTickMs = 100;
+
+  struct Options {
+    shard::NodeNumber nodes = 3;
+    ShardId shards = 1;
+    cluster::CopyPolicy policy;
+    uint32_t cluster_version = kNewestClusterVersion;
+    Flaw flaw = Flaw::kNone;
+    bool trace = false;
+  };
+  // What a test may do to a machine at any time.
+  struct Condition {
+    bool stalled = false;
+    bool dark = false;  // while no process runs, its port does not refuse either
+    bool reaches_store = true;
+    bool full = false;
+    TimeMs sync_ms = 0;  // kNever: the disk hangs
+    TimeMs clock_ahead_ms = 0;
+    std::vector<Wire> to = {};  // by peer: what becomes of packets to it
+  };
+
+  Machines(const Options& options, std::mt19937_64* random);
+  ~Machines();
+
+  void Tick();
+
+  shard::Node& node() { return *node_; }
+  const cluster::ClusterState& state() const { return store_; }
+  Condition& condition(shard::NodeNumber number);
+  // One connection of the present link takes nothing any more.
+  void KillConnection(shard::NodeNumber a, shard::NodeNumber b);
+  void Kill(shard::NodeNumber number);
+  void LoseDisk(shard::NodeNumber number) { node_->LoseDisk(number); }
+  // As soon as it can, if no process runs.
+  void Start(shard::NodeNumber number);
+  // The process ends by itself with Intent::kStop and kLeave.
+  void Intend(shard::NodeNumber number, cluster::Intent intent);
+
+  bool Runs(shard::NodeNumber number) const;
+  bool Serves(shard::NodeNumber number) const;
+  bool IsReady(shard::NodeNumber number) const;
+  // How often a member has stopped being one, and a process has ended or sent its clients away.
+  int evictions() const { return evictions_; }
+  int deaths() const { return deaths_; }
+
+ private:
+  class Machine;
+
+  void Boot(Machine* machine);
+  void MakeCore(Machine* machine);
+  void RunLink(Machine* at, Machine* peer);
+  bool MustEnd(const Machine& at, const Machine& peer) const;
+  void Ping(Machine* at, const Machine& peer);
+  bool Passes(const Machine& a, const Machine& b) const;
+  void RunShards();
+  void RunDisk(Machine* machine);
+  void Step(Machine* machine);
+  void AskStore(Machine* machine);
+  void Tamper(const Machine& machine, cluster::ClusterState* next) const;
+  void Write(cluster::ClusterState next);
+  void Place(const cluster::ClusterState& state);
+  bool OneIn(uint64_t n) { return random_() % n == 0; }
+  TimeMs now() const { return node_->now(); }
+
+  const Options options_;
+  const TimeMs evict_ms_;
+  std::mt19937_64& random_;
+  cluster::ClusterState store_;
+  std::vector<std::unique_ptr<Machine>> machines_;
+  std::unique_ptr<shard::Node> node_;
+  int evictions_ = 0;
+  int deaths_ = 0;
+};
+
+}  // namespace skein::sim

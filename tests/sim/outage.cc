@@ -1,0 +1,315 @@
+#include "tests/sim/outage.h"
+
+#include <algorithm>
+#include <array>
+#include <iostream>
+
+#include "absl/algorithm/container.h"
+
+namespace skein::sim {
+
+using shard::NodeNumber;
+
+namespace {
+
+constexpr int kDevices = 8;
+constexpr TimeMs kPatienceMs = 6'000;  // then a device tries another node
+constexpr TimeMs kHealMs = 120'000;
+
+constexpr std::array<const char*, kFaults> kNames = {
+    "killed",           "machine lost",       "stalled",
+    "isolated",         "isolated fully",     "isolated, then emptied",
+    "rejects all",      "rejects one",        "link cut",
+    "link cut one way", "connection dead",    "links flap",
+    "disk hangs",       "disk slow",          "disk full",
+    "disk emptied",     "clock wrong",        "stopped",
+    "leaves",           "cut from the store", "store down",
+    "short stalls",     "all stall",          "all disks slow",
+    "last copy lost"};
+
+NodeNumber NodesOf(const OutageOptions& options, Fault fault) {
+  if (options.nodes != 0) return options.nodes;
+  const std::array<NodeNumber, 4> counts = {3, 2, 3, 5};
+  const NodeNumber nodes = counts[options.seed / kFaults % counts.size()];
+  return fault == Fault::kLastCopyLost ? std::max<NodeNumber>(nodes, 3) : nodes;
+}
+
+}  // namespace
+
+const char* NameOf(Fault fault) {
+  return kNames[static_cast<size_t>(fault)];
+}
+
+Outage::Outage(const OutageOptions& options)
+    : options_(options),
+      random_(options.seed),
+      fault_(options.fault.value_or(static_cast<Fault>(options.seed % kFaults))),
+      nodes_(NodesOf(options, fault_)),
+      victim_(static_cast<NodeNumber>(Chance(nodes_))),
+      other_(static_cast<NodeNumber>((victim_ + 1 + Chance(nodes_ - 1u)) % nodes_)),
+      starting_(nodes_) {
+  if (nodes_ > 3 && Chance(3) == 0) policy_ = {3, 2};
+  const auto shards = static_cast<ShardId>(1 + Chance(2));
+  const uint32_t version = Chance(4) == 0 ? kFirstClusterVersion : kNewestClusterVersion;
+  machines_ = std::make_unique<Machines>(
+      Machines::Options{nodes_, shards, policy_, version, options.flaw, options.trace}, &random_);
+  for (int number = 0; number < kDevices; ++number) {
+    const std::string id = "c" + std::to_string(number) + "-" + std::to_string(Chance(1'000));
+    devices_.push_back({std::make_unique<Client>(&machines_->node(), &books_, id, number,
+                                                 /*durable=*/number % 8 < 5),
+                        now(), now(), now()});
+    devices_.back().client->trace = options.trace;
+  }
+}
+
+std::vector<std::string> Outage::Run() {
+  Pass(3'000 + static_cast<TimeMs>(Chance(1'000)));
+  if (options_.trace) {
+    std::cout << "      " << now() << "  " << NameOf(fault_) << ": n" << victim_ << ", n" << other_
+              << " of " << nodes_ << "\n";
+  }
+  Suffer();
+  Heal();
+  for (TimeMs waited = 0; waited < kHealMs && !IsWhole(); waited += 1'000)
+    Pass(1'000);
+  Pass(2'000);
+  publishing_ = false;
+  Pass(4'000);
+  if (books_.broken().empty()) Judge();
+  std::vector<std::string> broken = books_.broken();
+  if (fault_ == Fault::kLastCopyLost) {
+    std::erase_if(broken, [](const std::string& text) {
+      return !text.ends_with("its session is gone") && !text.starts_with("the cluster");
+    });
+  }
+  return broken;
+}
+
+void Outage::Pass(TimeMs ms) {
+  for (const TimeMs end = now() + ms; now() < end;) {
+    if (!books_.broken().empty() && fault_ != Fault::kLastCopyLost) return;
+    machines_->Tick();
+    if (std::exchange(deaths_, machines_->deaths()) != deaths_) books_.NoteDeath();
+    for (Device& device : devices_)
+      Drive(&device);
+    JudgeTick();
+  }
+}
+
+// --- clients ---
+
+void Outage::Drive(Device* device) {
+  Client& client = *device->client;
+  client.Turn(SIZE_MAX);
+  if (std::exchange(device->acknowledged, client.acknowledged()) != device->acknowledged)
+    device->acknowledged_at = now();
+  if (std::exchange(device->subscribed, client.subacks()) != device->subscribed)
+    device->subscribed_at = now();
+  if (!client.connected() && !client.connecting()) return Connect(device);
+  const TimeMs silent = now() - std::max(device->acknowledged_at, device->connected_at);
+  if (publishing_ && silent >= kPatienceMs) {
+    books_.SetLastFault(books_.Next());
+    return client.DropLink();
+  }
+  if (client.connected() && publishing_) Act(device);
+}
+
+// As behind a load balancer.
+void Outage::Connect(Device* device) {
+  shard::Node& node = machines_->node();
+  const auto at = static_cast<ShardId>(Chance(node.shards()));
+  if (!machines_->IsReady(static_cast<NodeNumber>(at / (node.shards() / nodes_)))) return;
+  // The harness would hand the connection to a node that lets no client in.
+  const NodeNumber owner = node.OwnerOf(shard::PartitionOf(device->client->id(), 256));
+  if (device->client->durable() && (owner == shard::kNoNode || !machines_->Serves(owner))) return;
+  books_.SetLastFault(books_.Next());
+  device->connected_at = now();
+  device->client->Connect(at, /*with_will=*/Chance(2) == 0);
+}
+
+void Outage::Act(Device* device) {
+  Client& client = *device->client;
+  if (!client.awaits_suback()) {
+    if (!client.IsSubscribed("t/+")) return client.Subscribe("t/+");
+    if (device == &devices_.front() && !client.IsSubscribed("w/+")) return client.Subscribe("w/+");
+    if (now() - device->subscribed_at >= 500) {
+      if (client.IsSubscribed(device->probe)) client.Unsubscribe(device->probe);
+      device->probe = "x/" + std::to_string(books_.Next());
+      client.Subscribe(device->probe);
+    }
+  }
+  if (client.unacknowledged() >= 2 || (Chance(5) != 0 && now() - device->acknowledged_at < 500))
+    return;
+  const Qos qos = Chance(2) == 0 ? Qos::kAtLeastOnce : Qos::kExactlyOnce;
+  client.Publish("t/" + std::to_string(Chance(2)), qos, false, false);
+}
+
+// --- judges ---
+
+void Outage::JudgeTick() {
+  shard::Node& node = machines_->node();
+  for (ShardId shard = 0; shard < node.shards(); ++shard) {
+    if (node.stats(shard).outbox_stored.value() > 0) books_.SetOutboxUsed();
+  }
+  for (NodeNumber number = 0; number < nodes_; ++number)
+    JudgeReadiness(number);
+  if (fault_ == Fault::kLastCopyLost) return;
+  for (const Device& device : devices_) {
+    const std::string& id = device.client->id();
+    const std::string wrong = node.CheckCopies(shard::PartitionOf(id, 256));
+    if (!wrong.empty()) books_.Broken("the partition of " + id + ": " + wrong);
+    if (!publishing_ || fault_ == Fault::kAllDisksSlow) continue;
+    const TimeMs waits = now() - std::min(device.acknowledged_at, device.subscribed_at);
+    longest_wait_ = std::max(longest_wait_, waits);
+    if (waits <= kServiceMs) continue;
+    books_.Broken(id + " has had no " +
+                  (device.acknowledged_at <= device.subscribed_at ? "PUBACK" : "SUBACK") + " for " +
+                  std::to_string(waits) + " ms at " + std::to_string(now()));
+  }
+}
+
+void Outage::JudgeReadiness(NodeNumber number) {
+  const std::string name = "n" + std::to_string(number);
+  if (machines_->Serves(number) && machines_->condition(number).clock_ahead_ms != 0)
+    books_.Broken(name + " serves with a wrong clock");
+  const auto entry = machines_->state().nodes.find(name);
+  const bool known = entry != machines_->state().nodes.end();
+  if (fault_ != Fault::kLeaves && (!known || policy_.HasGivenUp(entry->second, now() + 10'000)) &&
+      ++ticks_given_up_ > 30)
+    books_.Broken(name + " is given up long before cluster.replace_after");
+  if (!machines_->Runs(number)) starting_[number] = true;
+  if (!starting_[number] || !machines_->IsReady(number)) return;
+  starting_[number] = false;
+  if (fault_ != Fault::kKilled && fault_ != Fault::kDiskEmptied) return;
+  const cluster::ClusterState& state = machines_->state();
+  const auto wanted = WantedBy(state, policy_, now());
+  for (session::PartitionId partition = 0; partition < wanted.size(); ++partition) {
+    if (absl::c_linear_search(wanted[partition], number) &&
+        !machines_->node().HasCopy(partition, number))
+      return books_.Broken(name + " is ready without partition " + std::to_string(partition));
+  }
+}
+
+bool Outage::IsWhole() {
+  const cluster::ClusterState& state = machines_->state();
+  const auto wanted = WantedBy(state, policy_, now());
+  for (size_t partition = 0; partition < wanted.size(); ++partition) {
+    const replication::Row& row = state.rows[partition].row;
+    if (wanted[partition].empty() || row.owner != wanted[partition].front() ||
+        state.LivingCopies(row) != wanted[partition].size())
+      return false;
+  }
+  const size_t nodes = nodes_ - (fault_ == Fault::kLeaves ? 1u : 0u);
+  return state.nodes.size() == nodes && absl::c_all_of(state.nodes, [this](const auto& node) {
+           return machines_->IsReady(node.second.number);
+         });
+}
+
+void Outage::Judge() {
+  if (!IsWhole()) books_.Broken("the cluster is not whole again");
+  if (fault_ >= Fault::kCutFromStore && fault_ <= Fault::kAllDisksSlow &&
+      machines_->evictions() > 0)
+    books_.Broken("a node was evicted without a cause");
+  for (const Device& device : devices_) {
+    if (!device.client->connected() || device.client->unacknowledged() > 0)
+      books_.Broken(device.client->id() + " is not served in the end");
+  }
+  books_.Judge(/*last_fault=*/0);  // a transient subscriber misses nothing within a connection
+  for (const std::string& wrong : machines_->node().CompareRoutes())
+    books_.Broken(wrong);
+}
+
+// --- faults ---
+
+void Outage::Wires(Wire wire, bool all_peers, bool both_ways) {
+  for (NodeNumber peer = 0; peer < nodes_; ++peer) {
+    if (peer == victim_ || (!all_peers && peer != other_)) continue;
+    machines_->condition(victim_).to[peer] = wire;
+    if (both_ways) machines_->condition(peer).to[victim_] = wire;
+  }
+}
+
+void Outage::Repeat(int times, TimeMs bad_ms, TimeMs good_ms,
+                    const std::function<void(bool bad)>& set) {
+  for (int i = 0; i < times; ++i) {
+    set(true);
+    Pass(bad_ms);
+    set(false);
+    Pass(good_ms);
+  }
+}
+
+void Outage::SufferNetwork() {
+  const bool rejects = fault_ == Fault::kRejectsAll || fault_ == Fault::kRejectsOne;
+  if (fault_ == Fault::kConnectionDead) {
+    machines_->KillConnection(victim_, other_);
+  } else if (fault_ == Fault::kLinksFlap) {
+    const bool all = Chance(2) == 0;
+    const Wire wire = Chance(3) == 0 ? Wire::kRejects : Wire::kDrops;
+    return Repeat(5, 500 + static_cast<TimeMs>(Chance(5'000)),
+                  300 + static_cast<TimeMs>(Chance(3'000)),
+                  [&](bool bad) { Wires(bad ? wire : Wire::kOpen, all, true); });
+  } else {
+    Wires(rejects ? Wire::kRejects : Wire::kDrops, fault_ <= Fault::kRejectsAll,
+          !rejects && fault_ != Fault::kLinkCutOneWay);
+  }
+  machines_->condition(victim_).reaches_store =
+      fault_ != Fault::kIsolatedFully && (fault_ != Fault::kRejectsAll || Chance(2) == 0);
+  if (fault_ == Fault::kIsolatedThenEmptied) {
+    Pass(8'000);
+    machines_->Kill(victim_);
+    // With two nodes the isolated one may be the one that stays.
+    if (machines_->node().MayLoseDisk(victim_) || nodes_ > 2) machines_->LoseDisk(victim_);
+    return;
+  }
+  Pass(kFaultMs);
+}
+
+void Outage::Suffer() {
+  if (fault_ >= Fault::kIsolated && fault_ <= Fault::kLinksFlap) return SufferNetwork();
+  Machines::Condition& is = machines_->condition(victim_);
+  const auto all = [this](const std::function<void(Machines::Condition*)>& set) {
+    for (NodeNumber number = 0; number < nodes_; ++number)
+      set(&machines_->condition(number));
+  };
+  if (fault_ == Fault::kShortStalls)
+    return Repeat(8, 2'400, 400, [&](bool bad) { is.stalled = bad; });
+  if (fault_ == Fault::kAllStall)
+    return Repeat(4, 4'000, 2'500,
+                  [&](bool bad) { all([&](auto* each) { each->stalled = bad; }); });
+  if (fault_ == Fault::kLastCopyLost) {
+    machines_->Intend(other_, cluster::Intent::kStop);
+    Pass(6'000);
+  }
+  const bool emptied = fault_ == Fault::kDiskEmptied || fault_ == Fault::kLastCopyLost;
+  if (fault_ <= Fault::kMachineLost || fault_ == Fault::kClockWrong || emptied)
+    machines_->Kill(victim_);
+  if (emptied) machines_->LoseDisk(victim_);
+  is.dark = fault_ == Fault::kMachineLost;
+  is.stalled = fault_ == Fault::kStalled;
+  is.full = fault_ == Fault::kDiskFull;
+  if (is.full) books_.SetRefusing();
+  is.reaches_store = fault_ != Fault::kCutFromStore;
+  if (fault_ == Fault::kDiskHangs) is.sync_ms = kNever;
+  if (fault_ == Fault::kDiskSlow) is.sync_ms = 2'500;
+  if (fault_ == Fault::kClockWrong) is.clock_ahead_ms = Chance(2) == 0 ? 7'200'000 : -7'200'000;
+  if (fault_ == Fault::kStopped) machines_->Intend(victim_, cluster::Intent::kStop);
+  if (fault_ == Fault::kLeaves) machines_->Intend(victim_, cluster::Intent::kLeave);
+  if (fault_ == Fault::kStoreDown) all([](auto* each) { each->reaches_store = false; });
+  if (fault_ == Fault::kAllDisksSlow) all([](auto* each) { each->sync_ms = 2'500; });
+  if (fault_ == Fault::kClockWrong || emptied) {
+    Pass(static_cast<TimeMs>(Chance(2'000)));
+    machines_->Start(victim_);
+  }
+  Pass(fault_ == Fault::kKilled && Chance(2) == 0 ? static_cast<TimeMs>(Chance(4'000)) : kFaultMs);
+}
+
+void Outage::Heal() {
+  if (options_.trace) std::cout << "      " << now() << "  healed\n";
+  for (NodeNumber number = 0; number < nodes_; ++number) {
+    machines_->condition(number) = {.to = std::vector<Wire>(nodes_)};
+    if (fault_ != Fault::kLeaves) machines_->Start(number);
+  }
+}
+
+}  // namespace skein::sim

@@ -1,0 +1,120 @@
+// One fault that lasts, in a simulated cluster under steady load.
+//
+// Purpose: where World tries the log protocol with many short faults and decisions made at random,
+// this tries the membership rules. Beside the books it judges that every client is served while one
+// machine's fault lasts, that no node is evicted without a cause, and that the cluster is whole
+// again afterwards. The same seed gives the same run. Thread: confined to the run.
+#pragma once
+
+#include <memory>
+#include <optional>
+#include <random>
+#include <string>
+#include <vector>
+
+#include "tests/sim/books.h"
+#include "tests/sim/client.h"
+#include "tests/sim/machines.h"
+
+namespace skein::sim {
+
+enum class Fault : uint8_t {
+  kKilled,
+  kMachineLost,  // no port refuses
+  kStalled,
+  kIsolated,  // from its peers; it reaches the coordinator
+  kIsolatedFully,
+  kIsolatedThenEmptied,
+  kRejectsAll,
+  kRejectsOne,
+  kLinkCut,
+  kLinkCutOneWay,
+  kConnectionDead,
+  kLinksFlap,
+  kDiskHangs,
+  kDiskSlow,
+  kDiskFull,
+  kDiskEmptied,
+  kClockWrong,
+  kStopped,
+  kLeaves,
+  // No node may be evicted for these.
+  kCutFromStore,
+  kStoreDown,
+  kShortStalls,
+  kAllStall,
+  kAllDisksSlow,
+  // Two machines: one is stopped, then the disk of another is lost. No session may be.
+  kLastCopyLost,
+};
+inline constexpr int kFaults = static_cast<int>(Fault::kLastCopyLost) + 1;
+const char* NameOf(Fault fault);
+
+struct OutageOptions {
+  uint64_t seed = 1;
+  std::optional<Fault> fault = {};  // none: by the seed, as the number of nodes
+  shard::NodeNumber nodes = 0;
+  Flaw flaw = Flaw::kNone;
+  bool trace = false;
+};
+
+class Outage {
+ public:
+  static constexpr TimeMs kServiceMs = 10'000;  // the promise
+  static constexpr TimeMs kFaultMs = 25'000;
+
+  explicit Outage(const OutageOptions& options);
+
+  // What was broken; nothing: all promises were kept.
+  std::vector<std::string> Run();
+  Fault fault() const { return fault_; }
+  shard::NodeNumber nodes() const { return nodes_; }
+  const Books& books() const { return books_; }
+  // The longest time of a client without a PUBACK, or without a SUBACK.
+  TimeMs longest_wait() const { return longest_wait_; }
+
+ private:
+  struct Device {
+    std::unique_ptr<Client> client;
+    TimeMs connected_at = 0;
+    TimeMs acknowledged_at = 0;
+    TimeMs subscribed_at = 0;
+    size_t acknowledged = 0;
+    size_t subscribed = 0;
+    std::string probe = {};  // the filter whose SUBACK was awaited last
+  };
+
+  void Pass(TimeMs ms);
+  void Drive(Device* device);
+  void Connect(Device* device);
+  void Act(Device* device);
+  void JudgeTick();
+  void JudgeReadiness(shard::NodeNumber number);
+  void Suffer();
+  void SufferNetwork();
+  void Wires(Wire wire, bool all_peers, bool both_ways);
+  void Repeat(int times, TimeMs bad_ms, TimeMs good_ms, const std::function<void(bool bad)>& set);
+  void Heal();
+  bool IsWhole();
+  void Judge();
+  uint64_t Chance(uint64_t below) { return random_() % below; }
+  TimeMs now() { return machines_->node().now(); }
+
+  const OutageOptions options_;
+  std::mt19937_64 random_;
+  const Fault fault_;
+  const shard::NodeNumber nodes_;
+  const shard::NodeNumber victim_;
+  const shard::NodeNumber other_;
+  cluster::CopyPolicy policy_;
+  std::unique_ptr<Machines> machines_;
+  Books books_;
+  std::vector<Device> devices_;
+  std::vector<bool> starting_;  // by node: its process has not been ready yet
+  int deaths_ = 0;
+  int ticks_given_up_ = 0;
+  bool publishing_ = true;
+  TimeMs longest_wait_ = 0;
+};
+
+}  // namespace skein::sim
