@@ -215,9 +215,9 @@ run_sim() { # SECONDS
   step "release: build" - build release skein_sim
   say "first seed $seed"
   local options
-  for options in "" --presence --route-stream "--route-stream --presence" --payloads; do
+  for options in "" --presence --route-stream "--route-stream --presence" --payloads --outage; do
     # shellcheck disable=SC2086
-    step "sim${options:+ $options}" - "$root/build/release/tests/sim/skein_sim" --seconds "$((($1 + 3) / 4))" --seed "$seed" $options
+    step "sim${options:+ $options}" - "$root/build/release/tests/sim/skein_sim" --seconds "$((($1 + 5) / 6))" --seed "$seed" $options
   done
 }
 
@@ -290,7 +290,7 @@ case $mode in
     test_integration release
     test_dashboard
     # All of them take long: --cluster runs them.
-    test_cluster release -k "network or a_node_is_killed"
+    test_cluster release -k "network or a_node_is_killed or isolated_node or cut_link or disk_hangs"
     test_hostile release 1
     test_helm release
     # Several shards and the disk's threads for races. These wait more, which leaves time to compile the next.

@@ -29,13 +29,13 @@ def pytest_collection_modifyitems(items):
 class Lives:
     """The cluster of a file, and a new one after a violation."""
 
-    def __init__(self):
-        self.life = None
+    def __init__(self, settings=None, can_hang=False):
+        self.life, self.settings, self.can_hang = None, settings, can_hang
 
     def suffer(self, *chosen):
         """A round with these faults; there must be no violation."""
         if self.life is None:
-            self.life = Life(SEED)
+            self.life = Life(SEED, settings=self.settings, can_hang=self.can_hang)
         life = self.life
         violations = life.violations or life.round(*chosen)
         if violations:

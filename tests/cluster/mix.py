@@ -58,14 +58,14 @@ class Life:
     """A cluster and its world on an event loop of their own, for as many rounds as one likes. The thread that makes it is on the
     clients' host until close()."""
 
-    def __init__(self, seed, count=3, messages=200, patience=60.0, settings=None):
+    def __init__(self, seed, count=3, messages=200, patience=60.0, settings=None, can_hang=False):
         self.seed, self.violations = seed, []
         self.folder = pathlib.Path(tempfile.mkdtemp(prefix="skeinmq-cluster-", dir=os.environ.get("CLUSTER_FOLDER")))
         self.network, self.nodes, self.place, self.world = Network(), None, None, None
         self.loop = asyncio.new_event_loop()
         self.names = [f"n{number}" for number in range(count)]
         try:
-            self.nodes = Nodes(self.folder, self.network, self.names, members=3 if count <= 3 else 1, settings=settings)
+            self.nodes = Nodes(self.folder, self.network, self.names, members=3 if count <= 3 else 1, settings=settings, can_hang=can_hang)
             self.place = self.nodes.clients.entered()
             self.place.__enter__()
             self.world = ClusterWorld(self.nodes, random.Random(f"{seed}/world"), Options(messages=messages, patience=patience))

@@ -9,7 +9,7 @@ import time
 from crash.brokers import SETTINGS, power_cut_program
 from etcd import Etcd, EtcdCluster
 from mqtt_client import DEADLINE
-from support.broker import BrokerError, wait_until
+from support.broker import BrokerError, hang, wait_until
 
 PORT = 1883
 
@@ -61,8 +61,9 @@ class Members:
 class Nodes(EtcdCluster):
     """Nodes that can be hurt. `nodes` are those that should run."""
 
-    def __init__(self, folder, network, names, members=3, settings=None):
-        self.network, self.settings = network, settings or {}
+    def __init__(self, folder, network, names, members=3, settings=None, can_hang=False):
+        self.network, self.settings, self.can_hang = network, settings or {}, can_hang
+        self.balanced_to = []  # the nodes that clients are sent to, as by a load balancer; none: all
         self.hosts = {name: network.add(name) for name in names}
         self.clients = network.add("clients")
         etcds = [network.add(f"etcd{number}") for number in range(members)]
@@ -76,7 +77,13 @@ class Nodes(EtcdCluster):
         host = self.hosts[name]
         return {"host": host.address, "port": PORT, "launcher": host.launcher,
                 "binary": power_cut_program("SKEINMQD_POWER_CUT", "skeinmqd_power_cut"),
-                "environment": {"POWER_CUT_JOURNAL": str(self.folder / f"{name}.journal")}}
+                "environment": {"POWER_CUT_JOURNAL": str(self.folder / f"{name}.journal"),
+                                **(hang(self.hang_folder(name)) if self.can_hang else {})}}
+
+    def hang_folder(self, name):
+        folder = self.folder / f"{name}.hang"
+        folder.mkdir(exist_ok=True)
+        return folder
 
     def start(self, name, node_id=None, **settings):
         super().start(name, node_id, **{**SETTINGS, "log.level": "debug", "cluster.insecure": True, **self.settings, **settings})
@@ -118,6 +125,8 @@ class Nodes(EtcdCluster):
     # --- what is seen of them --------------------------------------------------------------------------------------------
 
     def addresses(self):
+        if ready := self.balanced_to:
+            return [(self.hosts[name].address, PORT) for name in ready]
         return [node.address for node in list(self.nodes.values())] or [(host.address, PORT) for host in self.hosts.values()]
 
     def alive(self):

@@ -3,7 +3,6 @@
 import concurrent.futures
 import contextlib
 import json
-import os
 import pathlib
 import re
 import socket
@@ -14,7 +13,7 @@ import pytest
 from admin_client import ask, cluster_of
 from mqtt_client import DEADLINE, Client
 from mqtt_wire import PUBACK, PUBLISH
-from support.broker import Broker, BrokerError, accepts, free_port, program, wait_until
+from support.broker import Broker, BrokerError, accepts, free_port, hang, program, wait_until
 
 TOKEN = "0123456789abcdef0123456789abcdef"
 
@@ -54,21 +53,6 @@ def test_a_node_alone(start_broker):
         assert status == 409 and "alone" in answer["error"], path
     assert ask(broker, "/api/v1/nothing")[0] == 404
     assert ask(broker, "/api/v1/cluster", "POST", "")[0] == 405
-
-
-def hang_library():
-    """What makes a preloaded program hang: $SKEIN_HANG_LIBRARY, or of the build that $SKEINMQD is from."""
-    path = os.environ.get("SKEIN_HANG_LIBRARY") or str(pathlib.Path(program()).parents[2] / "tests" / "support" / "libskein_hang.so")
-    if not os.access(path, os.R_OK):
-        raise BrokerError(f"{path} is not there: set SKEIN_HANG_LIBRARY")
-    return path
-
-
-def hang(folder):
-    """The environment of a broker whose disk, loops and clock obey the files in `folder`."""
-    # AddressSanitizer insists on being the first library.
-    asan = ":".join(filter(None, [os.environ.get("ASAN_OPTIONS"), "verify_asan_link_order=0"]))
-    return {"LD_PRELOAD": hang_library(), "SKEIN_HANG": str(folder), "ASAN_OPTIONS": asan}
 
 
 def test_a_node_that_hangs_is_not_alive(start_broker, tmp_path):

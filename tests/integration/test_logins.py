@@ -7,8 +7,7 @@ import pytest
 import mqtt_wire as wire
 from mqtt_client import DEADLINE
 from secure import HASH, Certificates, SecureBroker, trusting
-from support.broker import free_port, wait_until
-from test_admin import hang
+from support.broker import free_port, hang, wait_until
 from test_access_tokens import NO_RULES, SECRET, hs_token, knock
 
 NOT_AUTHORIZED = 0x87

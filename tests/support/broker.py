@@ -53,6 +53,21 @@ def program():
     return path
 
 
+def hang_library():
+    """What makes a preloaded program hang: $SKEIN_HANG_LIBRARY, or of the build that $SKEINMQD is from."""
+    path = os.environ.get("SKEIN_HANG_LIBRARY") or str(pathlib.Path(program()).parents[2] / "tests" / "support" / "libskein_hang.so")
+    if not os.access(path, os.R_OK):
+        raise BrokerError(f"{path} is not there: set SKEIN_HANG_LIBRARY")
+    return path
+
+
+def hang(folder):
+    """The environment of a broker whose disk, loops and clock obey the files in `folder`."""
+    # AddressSanitizer insists on being the first library.
+    asan = ":".join(filter(None, [os.environ.get("ASAN_OPTIONS"), "verify_asan_link_order=0"]))
+    return {"LD_PRELOAD": hang_library(), "SKEIN_HANG": str(folder), "ASAN_OPTIONS": asan}
+
+
 def server_program(name):
     """One of those that `tests/helm/setup.sh --servers` fetches; without it the test is skipped."""
     import pytest  # not all who start brokers are tests
@@ -187,8 +202,8 @@ class Broker:
 
     def admin_url(self):
         """Where operators ask it."""
-        found = wait_until(lambda: re.search(r"admin\.ready address=(\S+)", self.log()), START_SECONDS, "admin.ready")
-        return f"http://{found.group(1)}"
+        found = wait_until(lambda: re.findall(r"admin\.ready address=(\S+)", self.log()), START_SECONDS, "admin.ready")
+        return f"http://{found[-1]}"  # a node that has restarted itself has a new port
 
     def running(self):
         return self.process is None or self.process.poll() is None

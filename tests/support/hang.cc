@@ -6,11 +6,13 @@
 // While FOLDER/sync exists, whoever calls fsync() or fdatasync() does not come back; while
 // FOLDER/loop exists, the first thread that calls epoll_wait() does not, except the admin API's,
 // which is to report it. Each makes a file of the same name with ".held" when it holds somebody.
-// FOLDER/clock has the seconds by which the wall clock is ahead of the machine's.
+// FOLDER/clock has the seconds by which the wall clock is ahead of the machine's, FOLDER/delay the
+// milliseconds that each sync takes longer. While FOLDER/full exists, no disk has free space.
 #include <dlfcn.h>
 #include <fcntl.h>
 #include <pthread.h>
 #include <sys/epoll.h>
+#include <sys/statvfs.h>
 #include <unistd.h>
 
 #include <atomic>
@@ -46,11 +48,6 @@ bool IsAdmin() {
   return std::string_view(name) == "admin";
 }
 
-void HoldSync() {
-  static const std::string file = FileOf("sync");
-  if (!file.empty() && Exists(file)) HoldWhile(file);
-}
-
 // The number in the file; 0: there is none.
 int64_t ReadNumber(const std::string& file) {
   char text[32] = "";
@@ -59,6 +56,13 @@ int64_t ReadNumber(const std::string& file) {
   const ssize_t size = read(fd, text, sizeof text - 1);
   close(fd);
   return size <= 0 ? 0 : std::atoll(text);
+}
+
+void HoldSync() {
+  static const std::string file = FileOf("sync");
+  if (file.empty()) return;
+  if (Exists(file)) HoldWhile(file);
+  if (const int64_t ms = ReadNumber(FileOf("delay"))) usleep(static_cast<useconds_t>(ms * 1'000));
 }
 
 template <typename Function>
@@ -80,6 +84,13 @@ int fdatasync(int fd) {
   static const auto real = Real("fdatasync", &fdatasync);
   HoldSync();
   return real(fd);
+}
+
+int statvfs(const char* path, struct statvfs* figures) noexcept {
+  static const auto real = Real("statvfs", &statvfs);
+  const int result = real(path, figures);
+  if (Exists(FileOf("full"))) figures->f_bavail = 0;
+  return result;
 }
 
 int epoll_wait(int epoll, epoll_event* events, int size, int timeout_ms) {

@@ -1,0 +1,187 @@
+"""Faults that last until every client has been served again, on a cluster with default settings.
+
+Each is a context manager of the nodes that does its harm on entry and heals it on exit; lasting() makes a fault of it. How long
+clients waited is printed and not asserted: the simulator judges that (tests/sim/outage.h).
+"""
+
+import asyncio
+import contextlib
+import itertools
+import json
+import time
+import urllib.error
+import urllib.request
+
+from crash.world import Stuck
+from faults import fault
+from mqtt_client import Client
+
+DEFAULTS = {"cluster.lease_seconds": 5, "cluster.replace_after": "5m", "log.level": "info"}
+PATIENCE_SECONDS = 120
+_filters = itertools.count()
+
+
+def ask(nodes, name, path):
+    """The status and JSON of a node's admin API; (0, {}) if it does not answer."""
+    try:
+        with nodes.hosts[name].entered(), urllib.request.urlopen(nodes.nodes[name].admin_url() + path, timeout=1) as answer:
+            return answer.status, json.load(answer)
+    except urllib.error.HTTPError as error:
+        return error.code, json.load(error)
+    except (OSError, LookupError):
+        return 0, {}
+
+
+def ready(nodes):
+    return [name for name in list(nodes.nodes) if ask(nodes, name, "/readyz")[0] == 200]
+
+
+def subscribes(nodes):
+    """A new subscription is acknowledged by each node that says that it is ready."""
+    names = ready(nodes)
+    for name in names:
+        try:
+            with nodes.clients.entered(), contextlib.closing(Client(nodes.nodes[name].address, 5)) as client:
+                client.handshake("").subscribe(f"lasting/{next(_filters)}", qos=1)
+        except (AssertionError, OSError):
+            return False
+    return bool(names)
+
+
+class Waits:
+    """The longest time without an acknowledgement, of each publisher and of new subscriptions."""
+
+    def __init__(self, world):
+        self.world, self.longest = world, 0.0
+        self.since = dict.fromkeys([*world.publishers, "SUBACK"], time.monotonic())
+
+    def served(self, who):
+        now = time.monotonic()
+        self.longest, self.since[who] = max(self.longest, now - self.since[who]), now
+
+    async def watch_publishers(self):
+        marks = {writer: writer.sequence for writer in self.world.publishers}
+        while True:
+            await asyncio.sleep(0.1)
+            for writer, mark in marks.items():
+                if newest := max((message.sequence for message in self.world.latest(writer, mark)), default=0):
+                    marks[writer] = newest
+                    self.served(writer)
+
+    async def watch_subscriptions(self):
+        while True:
+            await asyncio.sleep(0.2)
+            if await self.world.outside(lambda: subscribes(self.world.broker)):
+                self.served("SUBACK")
+
+    async def balance(self):
+        while True:
+            self.world.broker.balanced_to = await self.world.outside(lambda: ready(self.world.broker))
+            await asyncio.sleep(0.5)
+
+    def waiting_since(self, moment):
+        return [getattr(who, "name", who) for who, since in self.since.items() if since < moment]
+
+
+def lasting(harm, text, at_least, offline):
+    """Everybody has to be served after the fault has lasted `at_least` seconds. `offline`: the nodes that may be no members then,
+    of which one has to be; none: no node is evicted at any time."""
+    async def body(world):
+        nodes, waits = world.broker, Waits(world)
+        before = await world.outside(nodes.state)
+        watches = [world.spawn(each()) for each in (waits.watch_publishers, waits.watch_subscriptions, waits.balance)]
+        manager = harm(nodes)
+        await world.outside(manager.__enter__)
+        try:
+            await asyncio.sleep(at_least)
+            moment = time.monotonic()
+            while waiting := waits.waiting_since(moment):
+                if time.monotonic() > moment + PATIENCE_SECONDS:
+                    raise Stuck(f"not served while the fault lasts: {waiting}")
+                await asyncio.sleep(0.1)
+            during = await world.outside(nodes.state)
+            world.status = await world.outside(lambda: {name: ask(nodes, name, "/api/v1/cluster")[1] for name in nodes.nodes})
+        finally:
+            for watch in watches:
+                watch.cancel()
+            nodes.balanced_to = []
+            await world.outside(lambda: manager.__exit__(None, None, None))
+        print(f"\n{text}: the longest wait was {waits.longest:.1f} s")
+        out = {name for name, node in during["nodes"].items() if node["state"] == "away"}
+        changed = {name for name, node in during["nodes"].items() if node["since"] != before["nodes"][name]["since"]}
+        assert (len(out) == 1 and out <= set(offline)) if offline else not changed, during["nodes"]
+    return fault(text, body)
+
+
+@contextlib.contextmanager
+def rules(host, *all_rules):
+    for rule in all_rules:
+        host.run("iptables", "-w", "-A", *rule)
+    yield
+    for rule in all_rules:
+        host.run("iptables", "-w", "-D", *rule)
+
+
+def cut(name, peers, one_way=False, reject=False, from_etcd=False):
+    def harm(nodes):
+        action = ("-p", "tcp", "-j", "REJECT", "--reject-with", "tcp-reset") if reject else ("-j", "DROP")
+        chains = [("OUTPUT", "-d")] if one_way or reject else [("OUTPUT", "-d"), ("INPUT", "-s")]
+        hosts = [nodes.hosts[peer] for peer in peers] + (nodes.etcd_hosts if from_etcd else [])
+        return rules(nodes.hosts[name], *((*chain, host.address, *action) for chain in chains for host in hosts))
+    return harm
+
+
+@contextlib.contextmanager
+def cut_all_from_etcd(nodes):
+    with contextlib.ExitStack() as stack:
+        for name in nodes.nodes:
+            stack.enter_context(cut(name, [], from_etcd=True)(nodes))
+        yield
+
+
+def forget_flow(name, peer):
+    """Drops the busiest TCP connection between two nodes by its ports, as a firewall does that has forgotten it."""
+    def harm(nodes):
+        words = nodes.hosts[name].run("ss", "-Htin", "state", "established", "dst", nodes.hosts[peer].address).split()
+        flows, ports = [], []
+        for word in words:
+            if word.startswith("10.") and ":" in word:
+                ports = [*ports[-1:], word.rpartition(":")[2]]
+            elif word.startswith("bytes_acked:"):
+                flows.append((int(word.partition(":")[2]), *ports))
+        _, here, there = max(flows)
+        return rules(nodes.hosts[name], ("OUTPUT", "-p", "tcp", "--sport", here, "--dport", there, "-j", "DROP"),
+                     ("INPUT", "-p", "tcp", "--sport", there, "--dport", here, "-j", "DROP"))
+    return harm
+
+
+def lose_packets(name, percent):
+    @contextlib.contextmanager
+    def harm(nodes):
+        with rules(nodes.hosts[name], *((chain, side, host.address, "-m", "statistic", "--mode", "random", "--probability", percent / 100,
+                                         "-j", "DROP") for chain, side in (("INPUT", "-s"), ("OUTPUT", "-d"))
+                                        for other, host in nodes.hosts.items() if other != name)):
+            yield
+    return harm
+
+
+def disks(names, file, content=""):
+    """See tests/support/hang.cc."""
+    @contextlib.contextmanager
+    def harm(nodes):
+        for name in names:
+            (nodes.hang_folder(name) / file).write_text(content)
+        yield
+        for name in names:
+            (nodes.hang_folder(name) / file).unlink()
+    return harm
+
+
+def start_with_clock(name, seconds):
+    @contextlib.contextmanager
+    def harm(nodes):
+        nodes.kill(name)
+        with disks([name], "clock", str(seconds))(nodes):
+            nodes.start(name)
+            yield
+    return harm
