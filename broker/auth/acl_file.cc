@@ -71,6 +71,7 @@ class AclFile {
     if (name.empty()) return "a user name is missing";
     user_ = name;
     std::string flaw = FlawOfText(name);
+    if (flaw.empty()) flaw = WarningOfText(name);
     if (name.find(" #") != name.npos) flaw = "includes the comment; give that a line of its own";
     if (name.ends_with('*')) flaw = "is one name, since an acl_file has no wildcards for users";
     if (!flaw.empty()) remarks_.Warn(where, absl::StrCat("the user ", Quoted(name), " ", flaw));
@@ -114,7 +115,9 @@ class AclFile {
       warn("has no effect; name the filter behind $share/GROUP/");
       return false;
     }
-    if (const std::string flaw = FlawOfFilter(filter); !flaw.empty()) warn(flaw);
+    std::string flaw = FlawOfFilter(filter);
+    if (flaw.empty()) flaw = WarningOfText(filter);
+    if (!flaw.empty()) warn(flaw);
     if (rule->syntax == Rule::Syntax::kAclTopic && HasPlaceholder(filter))
       warn("is taken as it is; %u and %c are replaced in lines that begin with 'pattern'");
     // mosquitto reserves all that begins so, not only what is below $SYS/.

@@ -29,6 +29,15 @@ bool IsForeignPlaceholder(const std::string& level) {
   return word == "username" || word == "clientid";
 }
 
+// "$USER", "%USER%", "$(USER)", "<%= user %>", "<nil>".
+bool IsForeignVariable(std::string_view level) {
+  if (level.find("$(") != level.npos || level.find("<%") != level.npos || level == "<nil>")
+    return true;
+  if (level.size() < 3 || !(level[0] == '$' || (level[0] == '%' && level.back() == '%')))
+    return false;
+  return level.find_first_not_of("ABCDEFGHIJKLMNOPQRSTUVWXYZ_%", 1) == level.npos;
+}
+
 }  // namespace
 
 std::string FlawOfText(std::string_view text) {
@@ -57,6 +66,22 @@ std::string FlawOfFilter(std::string_view filter) {
       return absl::StrCat("has ", Quoted(level), ", which is no wildcard; use + or #");
     if (IsForeignPlaceholder(level))
       return absl::StrCat("has the unknown placeholder ", Quoted(level), "; use %u or %c");
+  }
+  return {};
+}
+
+std::string WarningOfText(std::string_view text) {
+  if (text.starts_with('!')) return "is taken as it is: ! is no negation; write a denial above it";
+  if (text.starts_with('^') || text.ends_with(".*")) return "is not read as a regular expression";
+  if (text.starts_with('[') && text.ends_with(']'))
+    return "is one entry; write a list without quotes around it";
+  if (text.find("\xC2\xA0") != text.npos)
+    return "has a no-break space (U+00A0), which separates nothing";
+  for (const auto& level : absl::StrSplit(absl::string_view(text.data(), text.size()), '/')) {
+    // The first level of "$SYS/#" is no variable.
+    const bool root = level.data() == text.data() && level.size() < text.size();
+    if (!root && IsForeignVariable({level.data(), level.size()}))
+      return "is taken as it is: variables are not replaced in this file";
   }
   return {};
 }

@@ -18,6 +18,10 @@ std::string FlawOfText(std::string_view text);
 // The same, and wildcards and placeholders of other products.
 std::string FlawOfFilter(std::string_view filter);
 
+// Of a name or a filter that may be meant as it is, but looks like the syntax of another tool: a
+// negation, a regular expression, a variable. Only ever a warning.
+std::string WarningOfText(std::string_view text);
+
 // 'TEXT', fit for a terminal.
 std::string Quoted(std::string_view text);
 

@@ -76,6 +76,11 @@ class YamlRules {
     rule.allow ? remarks_.Warn(LineOf(node), what) : Refuse(node, what);
   }
 
+  void WarnOfSyntax(const YAML::Node& node, const std::string& text) {
+    if (const std::string warning = WarningOfText(text); !warning.empty())
+      remarks_.Warn(LineOf(node), Quoted(text) + " " + warning);
+  }
+
   std::string LineOf(const YAML::Node& node) const {
     return absl::StrCat(file_, ":", node.Mark().line + 1);
   }
@@ -230,6 +235,7 @@ class YamlRules {
         } else if (star != name.npos && key == "users") {
           remarks_.Note(LineOf(item), Quoted(name) + " matches all user names that begin so");
         }
+        if (flaw.empty()) WarnOfSyntax(item, name);
         names.push_back(std::move(name));
       }
     }
@@ -246,7 +252,7 @@ class YamlRules {
         const std::string flaw = rule.literal ? FlawOfLiteral(rule, filter) : FlawOfFilter(filter);
         if (!FindPlaceholder(filter).empty() && !rule.literal)
           Refuse(item, Quoted(text) + " " + flaw);
-        if (!flaw.empty()) Doubt(rule, item, Quoted(text) + " " + flaw);
+        flaw.empty() ? WarnOfSyntax(item, filter) : Doubt(rule, item, Quoted(text) + " " + flaw);
         filters.push_back(std::move(filter));
       }
     }

@@ -22,6 +22,8 @@ constexpr size_t kMaxYamlDepth = 64;
 constexpr size_t kMaxAliasedNodes = 10'000'000;
 // Empty ones. On some texts ("[a], b") the parser reports them without end.
 constexpr int kMaxYamlDocuments = 32;
+// Helm, Ansible and other writers of YAML fold a value at its first blank beyond this column.
+constexpr size_t kYamlFoldColumn = 80;
 
 struct YamlMistake {
   YAML::Mark mark;
@@ -49,6 +51,14 @@ size_t FindClosingQuote(std::string_view text) {
     }
   }
   return text.npos;
+}
+
+// Whether a program may have broken the line of the value that begins at `mark` with `first`. Not
+// if it begins late in the line: that is the last item of a list, with a comma missing behind it.
+bool IsFolded(const YAML::Mark& mark, std::string_view first) {
+  const auto column = static_cast<size_t>(mark.column);
+  return column <= kYamlFoldColumn / 2 && column + first.size() > kYamlFoldColumn &&
+         first.find(" #") == first.npos;
 }
 
 // Looks at the parser's events beside the text that they come from.
@@ -143,7 +153,7 @@ class YamlInspector final : public YAML::EventHandler {
     if (block) TakeLine(&source);
     const std::string_view first = WithoutBlanks(TakeLine(&source));
     if (block && first == WithoutBlanks(value)) return;
-    multiline.insert(mark.pos);
+    if (block || !IsFolded(mark, first)) multiline.insert(mark.pos);
     if (block) return;
     // The lines of a plain scalar are joined by one character each.
     for (size_t joined = first.size(); joined < value.size() && !source.empty();) {
@@ -158,8 +168,9 @@ class YamlInspector final : public YAML::EventHandler {
     const size_t end = FindClosingQuote(source);
     if (end == source.npos) return Refuse(mark, "the quote that begins here is not closed");
     std::string_view rest = source.substr(0, end + 1);
-    for (TakeLine(&rest); !rest.empty();) {
-      multiline.insert(mark.pos);
+    const bool folded = IsFolded(mark, TakeLine(&rest));
+    while (!rest.empty()) {
+      if (!folded) multiline.insert(mark.pos);
       if (LooksLikeYaml(WithoutBlanks(TakeLine(&rest)))) {
         return Refuse(mark,
                       "the quote that begins here is not closed before the next key or list item");

@@ -21,7 +21,7 @@ struct Mark;
 namespace skein {
 
 struct YamlDocument {
-  // Whether the scalar is written on more than one line.
+  // Whether the scalar is written on more than one line, other than by folding a long one.
   bool SpansLines(const YAML::Node& scalar) const;
 
   std::shared_ptr<const YAML::Node> root;  // a null node if the file has only comments

@@ -2,8 +2,11 @@
 
 #include <openssl/err.h>
 
+#include <utility>
+
 #include "absl/strings/str_cat.h"
 #include "broker/base/read_file.h"
+#include "broker/base/typed_text.h"
 
 namespace skein::net {
 namespace {
@@ -23,6 +26,23 @@ bool ReachedEnd() {
   return ERR_GET_REASON(ERR_peek_last_error()) == PEM_R_NO_START_LINE;
 }
 
+// Without indentation: OpenSSL skips a block that has any, and says nothing.
+absl::StatusOr<std::string> ReadPemBlocks(const std::string& file, std::string_view tool) {
+  absl::StatusOr<std::string> bytes = ReadFile(file);
+  if (!bytes.ok()) return bytes;
+  if (bytes->starts_with("\x30\x81") || bytes->starts_with("\x30\x82") ||
+      bytes->starts_with("\x30\x83")) {
+    return RefuseTlsFile(file, absl::StrCat("is binary (DER), not PEM; convert it with openssl ",
+                                            std::string(tool), " -inform der"));
+  }
+  absl::StatusOr<std::string> text = DecodeText(file, *std::move(bytes));
+  if (!text.ok()) return text;
+  std::string blocks;
+  for (std::string_view rest = *text; !rest.empty();)
+    blocks.append(WithoutBlanks(TakeLine(&rest))).push_back('\n');
+  return blocks;
+}
+
 }  // namespace
 
 std::string LastTlsError() {
@@ -38,7 +58,7 @@ absl::Status RefuseTlsFile(const std::string& file, std::string_view what) {
 
 absl::StatusOr<std::vector<X509Ptr>> ReadCertificates(const std::string& file,
                                                       std::string* digest) {
-  const absl::StatusOr<std::string> text = ReadText(file);
+  const absl::StatusOr<std::string> text = ReadPemBlocks(file, "x509");
   if (!text.ok()) return text.status();
   if (digest != nullptr) digest->append(*text);
   const BioPtr bio = AsBio(*text);
@@ -54,7 +74,7 @@ absl::StatusOr<std::vector<X509Ptr>> ReadCertificates(const std::string& file,
 
 absl::StatusOr<std::vector<CrlPtr>> ReadRevocationLists(const std::string& file,
                                                         std::string* digest) {
-  const absl::StatusOr<std::string> text = ReadText(file);
+  const absl::StatusOr<std::string> text = ReadPemBlocks(file, "crl");
   if (!text.ok()) return text.status();
   if (digest != nullptr) digest->append(*text);
   const BioPtr bio = AsBio(*text);

@@ -40,7 +40,7 @@ void Timers::OnConnectionTimer(Connection& connection) {
       state_.stats.connect_timeouts.Add();
       state_.stats.Hit(LimitHit::kConnectTimeout);
       return lifecycle_.Close(connection, ReasonCode::kKeepAliveTimeout,
-                              "no complete CONNECT within limits.connect_timeout");
+                              "no complete CONNECT within limits.connect_timeout_ms");
     case Connection::State::kConnecting:
     case Connection::State::kServing: {
       if (backlogs_.EndLate(connection)) return;

@@ -26,7 +26,8 @@ bool IsImported(const MosquittoPlugin& plugin) {
 
 // Plugins that store or count say nothing about clients.
 bool IsForeignGuard(const MosquittoPlugin& plugin) {
-  return !IsImported(plugin) && !IsPlugin(plugin, "persist_") && !IsPlugin(plugin, "sparkplug");
+  return !IsImported(plugin) && !IsPlugin(plugin, "mosquitto_persist_") &&
+         !IsPlugin(plugin, "mosquitto_sparkplug");
 }
 
 bool Names(const MosquittoSettings& settings, const MosquittoPlugin& plugin) {

@@ -97,7 +97,7 @@ class ListenerImport {
   std::string HostOf(const MosquittoListener& listener) {
     const std::string& host = listener.host;
     const MosquittoSetting* const interface = listener.settings.Find("bind_interface");
-    if (interface != nullptr && (host.empty() || host == "0.0.0.0" || host == "::")) {
+    if (interface != nullptr && host.find_first_not_of("0.:") == host.npos) {
       result_.Missing(*interface, "the listener is on 127.0.0.1 until you name an address of it");
       return "127.0.0.1";
     }

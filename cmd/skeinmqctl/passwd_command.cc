@@ -56,7 +56,7 @@ std::optional<std::string> AskPassword(std::ostream& err) {
     return good;
   };
   if (!read("Password: ", &password)) return std::nullopt;
-  if (!silence.terminal()) return password;
+  if (!silence.terminal()) return DecodeSecret(password);  // a pipe on Windows adds CR and a BOM
   if (!read("Again: ", &again)) return std::nullopt;
   if (again == password) return password;
   err << "skeinmqctl: the two differ\n";

@@ -7,6 +7,7 @@
 #include "cmd/commit.h"
 #include "cmd/skeinmqd/keys.h"
 #include "cmd/skeinmqd/loader.h"
+#include "cmd/skeinmqd/values.h"
 
 namespace skein::config {
 namespace {
@@ -96,6 +97,20 @@ Sources ToSources(const CommandLine& line, const char* const* environment, Probl
   return sources;
 }
 
+std::string DescribeExtraArgument(const CLI::App& app, const std::string& word) {
+  if (!word.starts_with('-'))
+    return "unexpected argument '" + word + "'; a configuration file goes behind --config";
+  const std::string typed = word.substr(0, word.find('='));
+  std::string nearest = "--help";
+  for (const CLI::Option* option : app.get_options()) {
+    const std::string name = option->get_name();
+    if (EditDistance(typed, name) < EditDistance(typed, nearest)) nearest = name;
+  }
+  const bool close = EditDistance(typed, nearest) <= 2;
+  return "unknown option '" + typed + "'; " +
+         (close ? "did you mean '" + nearest + "'?" : "see skeinmqd --help");
+}
+
 }  // namespace
 
 void Tell(const char* kind, const std::vector<std::string>& texts, std::ostream& err) {
@@ -115,6 +130,10 @@ std::optional<int> ParseCommandLine(int argc, const char* const* argv,
   Declare(app, &line);
   try {
     app.parse(argc, argv);
+  } catch (const CLI::ExtrasError& error) {
+    const std::vector<std::string> extra = app.remaining();
+    Tell("error", {extra.empty() ? error.what() : DescribeExtraArgument(app, extra.front())}, err);
+    return kExitUsage;
   } catch (const CLI::ParseError& error) {
     const bool help = error.get_exit_code() == static_cast<int>(CLI::ExitCodes::Success);
     app.exit(error, out, err);

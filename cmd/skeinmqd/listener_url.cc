@@ -4,6 +4,7 @@
 #include <arpa/inet.h>
 
 #include <algorithm>
+#include <map>
 
 #include "cmd/skeinmqd/record_lists.h"
 
@@ -203,6 +204,7 @@ constexpr Field kListenerFields[] = {
 
 // Reads `name=value` pairs joined by `&`.
 std::optional<std::string> SetQuery(std::string_view query, ListenerDraft* draft) {
+  std::map<const Field*, std::string_view> given;
   while (!query.empty()) {
     const std::string_view pair = query.substr(0, query.find('&'));
     query.remove_prefix(std::min(query.size(), pair.size() + 1));
@@ -213,6 +215,8 @@ std::optional<std::string> SetQuery(std::string_view query, ListenerDraft* draft
       return "after '?': FIELD=TEXT joined by '&', with the fields of a listener: name, "
              "allow_anonymous, cert_file, ...";
     }
+    if (given.emplace(field, pair).first->second != pair)
+      return "one value of " + std::string(field->name) + "; it is given twice";
     if (auto refused = field->set(*field, pair.substr(equals + 1), static_cast<Listener*>(draft))) {
       return std::string(field->name) + ": " + *refused;
     }

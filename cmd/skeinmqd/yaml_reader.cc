@@ -153,7 +153,7 @@ class Reader {
     const bool given_empty = text.empty() && (value.IsScalar() || value.size() > 0);
     if (given_empty &&
         IsOneOf(field.name, {"authentication", "client_ca_file", "crl_file", "issuer", "audience",
-                             "client_id_claim", "authorization_file"}))
+                             "client_id_claim", "authorization_file", "origins"}))
       problems_->warnings.push_back(key + " is empty, so it restricts nothing");
     if (text.find(", ") != text.npos &&
         IsOneOf(field.name, {"origins", "admin.tls.client_roles", "shared_subscriptions.groups"}))

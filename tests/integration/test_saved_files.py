@@ -4,8 +4,11 @@ import base64
 import hashlib
 import hmac
 import json
+import pathlib
 import re
+import ssl
 import subprocess
+import textwrap
 import urllib.request
 
 import pytest
@@ -13,6 +16,7 @@ from mqtt_client import DEADLINE
 from secure import HASH, Certificates, SecureBroker, trusting
 from support.broker import program
 from test_ctl_admin import ctl
+from test_passwd import passwd
 
 TOKEN, KEY = "0123456789abcdef0123", "a key of more than thirty-two bytes"
 
@@ -99,3 +103,75 @@ def test_check_config_names_the_lines(tmp_path):
     assert sorted(re.findall(r"skeinmqd: (\w+: \S+):", done.stderr)) == [
         "note: acl.yaml:2", "note: key:1", "note: users:1", "warning: key:1", "warning: users:3", "warning: users:4", "warning: users:5"]
     assert "plain text" not in done.stderr
+
+
+def check_config(folder, config, code=0):
+    """What --check-config writes to standard error."""
+    (folder / "b.yaml").write_text(config)
+    done = subprocess.run([program(), "--check-config", "-c", "b.yaml"], cwd=folder, capture_output=True, text=True, timeout=DEADLINE,
+                          check=False)
+    assert done.returncode == code, done.stderr
+    return done.stderr
+
+
+@pytest.mark.parametrize("quote", ["", "'", '"'])
+def test_a_long_name_that_helm_has_folded_is_one_name(tmp_path, quote):
+    head, tail = "CN=pump 17 of the north hall,OU=Field Devices and Gateways,O=Example Water Works", "Limited,L=Some Town,C=GB"
+    (tmp_path / "users").write_text(f"{head} {tail}:{HASH}\n")
+    (tmp_path / "acl.yaml").write_text(f"rules:\n- allow: all\n  users:\n  - {quote}{head}\n    {tail}{quote}\n")
+    config = f"authentication: [{{name: u, type: password_file, file: {tmp_path}/users}}]\nauthorization.file: {tmp_path}/acl.yaml\n"
+    with SecureBroker(tmp_path, {"main": "tcp://127.0.0.1:0?authentication=u"}, config) as broker:
+        broker.client("main").handshake("pump", user=f"{head} {tail}", password="secret").publish("level", qos=1)
+
+
+def test_the_syntax_of_other_tools_is_warned_of(tmp_path):
+    foreign = [f'users: ["{name}"]' for name in ("!bob", "dev-.*", "^dev", "[ann bob]", "$BANNED", "%BANNED%", "$(X)", "<%= u %>")]
+    foreign += ['topics: ["!door/#"]', "topics: [door/$USER/#]"]
+    plain = ["topics: [$SYS/#, homie/+/$state, a/%u/%c]", "users: [ann, 'CN=a b', 'auth0|17', dev-*]"]
+    (tmp_path / "acl.yaml").write_text("rules:\n" + "".join(f"- {{deny: all, {each}}}\n" for each in foreign + plain))
+    said = check_config(tmp_path, "authorization.file: acl.yaml\n")
+    assert re.findall(r"warning: acl.yaml:(\d+):", said) == [str(line + 2) for line in range(len(foreign))]
+    (tmp_path / "acl").write_text("topic #\ntopic deny\u00a0door/#\n", encoding="utf-8")
+    assert re.search("warning: acl:2: .* no-break space", check_config(tmp_path, "authorization.file: acl\n"))
+
+
+def test_a_listener_that_reads_as_closed(tmp_path):
+    twice = "listeners: ['tcp://127.0.0.1:1883?allow_anonymous=false&allow_anonymous=true']\n"
+    assert "allow_anonymous; it is given twice" in check_config(tmp_path, twice, code=2)
+    assert "restricts nothing" in check_config(tmp_path, "listeners: [{url: 'ws://127.0.0.1:8083', origins: ['']}]\n")
+
+
+def test_an_indented_revocation_list_counts(tmp_path):
+    pki = Certificates(tmp_path / "pki")
+    pki.issue("device")
+    crl, (cert, key) = pathlib.Path(pki.revoke()), pki.files("server")
+    before = crl.read_text()
+    url = f"tls://127.0.0.1:0?cert_file={cert}&key_file={key}&client_ca_file={pki.ca}&crl_file={tmp_path}/lists.pem"
+    (tmp_path / "lists.pem").write_text(before)
+    with SecureBroker(tmp_path, {"tls": url}, "reload.watch: false\n") as broker:
+        device = broker.client("tls", context=trusting(pki.ca, pki.files("device"))).handshake("device")
+        pki.revoke("device")
+        (tmp_path / "lists.pem").write_text(before + textwrap.indent(crl.read_text(), "  "))
+        ctl("reload", "--server", broker.running.admin_url())
+        device.expect_closed(0x87)
+
+
+def test_a_binary_certificate_is_named(tmp_path, tls):
+    cert, key = tls.files("server")
+    (tmp_path / "server.cer").write_bytes(ssl.PEM_cert_to_DER_cert(pathlib.Path(cert).read_text()))
+    config = f"listeners: [{{url: 'tls://127.0.0.1:8883', cert_file: server.cer, key_file: {key}}}]\n"
+    assert "server.cer: is binary (DER), not PEM; convert it with openssl x509" in check_config(tmp_path, config, code=2)
+
+
+def test_a_password_from_a_pipe_on_windows(tmp_path):
+    passwd(tmp_path / "users", "ann", password="\ufeffsecret\r")
+    config = f"authentication: [{{name: u, type: password_file, file: {tmp_path}/users}}]\n"
+    with SecureBroker(tmp_path, {"main": "tcp://127.0.0.1:0?authentication=u"}, config) as broker:
+        broker.client("main").handshake("ann", user="ann", password="secret").disconnect()
+
+
+@pytest.mark.parametrize(("lines", "closed"), [("listener 1884 ::0\nbind_interface lo", "tcp://127.0.0.1:1884"),
+                                               ("listener 1884\nplugin /lib/my_persist_auth.so", "allow_anonymous: false")])
+def test_import_opens_nothing_for_an_unusual_spelling(tmp_path, lines, closed):
+    (tmp_path / "mosquitto.conf").write_text(lines + "\nallow_anonymous true\n")
+    assert closed in ctl("import", str(tmp_path / "mosquitto.conf"))

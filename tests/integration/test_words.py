@@ -48,6 +48,14 @@ def test_a_mistyped_command_line(typed, said):
     assert said in ctl(*typed.split(), code=2)
 
 
+@pytest.mark.parametrize(("typed", "said"), [
+    ("--confg b.yaml", "unknown option '--confg'; did you mean '--config'?"),
+    ("b.yaml", "unexpected argument 'b.yaml'; a configuration file goes behind --config")])
+def test_a_mistyped_command_line_of_the_broker(typed, said):
+    done = subprocess.run([program(), *typed.split()], capture_output=True, text=True, timeout=DEADLINE, check=False)
+    assert done.returncode == 2 and said in done.stderr
+
+
 def test_the_flags_of_skeinmqd_have_meaning_and_default():
     text = subprocess.run([program(), "--help"], capture_output=True, text=True, check=True, timeout=DEADLINE).stdout
     assert re.search(r"--shards N +Event loop threads.*default: 0", text)
@@ -110,3 +118,10 @@ def test_publish_takes_what_a_client_may_publish(node):
 def test_a_good_backup_warns_of_nothing(node):
     ctl("backup", "--server", node.running.admin_url())
     assert "WARN rocksdb" not in node.running.log()
+
+
+def test_a_silent_connection_is_logged_with_the_key_that_ended_it(tmp_path):
+    with SecureBroker(tmp_path, {"main": "tcp://127.0.0.1:0"}, "limits.connect_timeout_ms: 50ms\nlog.level: debug\n") as broker:
+        broker.client("main").expect_gone()
+        broker.wait_log("no complete CONNECT within")
+        assert "within limits.connect_timeout_ms" in broker.running.log()
