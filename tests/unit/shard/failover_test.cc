@@ -102,7 +102,7 @@ TEST_F(FailoverTest, AnAcknowledgementWaitsForTheCopyUntilItsNodeIsEvicted) {
     wait 6000
   )");
   EXPECT_TRUE(HasCopy(IdOf(1, "s"), 2));
-  node().Refuse(2);
+  t_.node().Refuse(2);
   Play("wait 100\np< puback 1");
   EXPECT_FALSE(HasCopy(IdOf(1, "s"), 2));
 }
