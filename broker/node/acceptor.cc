@@ -62,13 +62,16 @@ Refusal Acceptor::Admit(uint16_t listener, const net::AcceptResult& accepted) {
     return {"the node is overloaded (limits.max_loop_lag_ms)", ShedReason::kOverloaded};
   if (state_.pressure != Pressure::kNone)
     return {"clients use too much memory (limits.max_client_memory)", ShedReason::kClientMemory};
-  if (!net::IsSpare(accepted.fd.get()))
+  if (!net::IsSpare(accepted.fd.get())) {
+    listeners_.open_handshakes().Displace(listener, state_.now);  // for the next one
     return {"the process may open too few files (ulimit -n)", ShedReason::kMaxConnections};
+  }
   return listeners_.Admit(listener, accepted.peer, state_.options, state_.now);
 }
 
 bool Acceptor::AdmitRelayed(uint16_t listener) {
-  if (listeners_.BeginHandshake(listener, state_.options.listeners[listener].max_handshakes))
+  if (listeners_.BeginHandshake(listener, state_.options.listeners[listener].max_handshakes,
+                                state_.now))
     return true;
   Shed(listener, {"the listener's max_handshakes", ShedReason::kMaxHandshakes});
   return false;

@@ -36,6 +36,12 @@ Connection& ClientIo::Open(int fd, std::unique_ptr<net::Transport> transport, ui
                            TimeMs accepted_at, std::unique_ptr<auth::Decision> login) {
   Connection& connection = core_.Accept(fd, listener, accepted_at, std::move(login));
   connection.handshaking = !connection.internal;
+  if (connection.handshaking && fd >= 0) {
+    const OpenHandshakes::Entry entry{listener, accepted_at, state_.options.id, connection.slot,
+                                      connection.generation};
+    open_handshakes_[connection.slot] = entry;
+    listeners_.open_handshakes().Add(entry);
+  }
   if (transport != nullptr) {
     if (transports_.size() <= connection.slot) transports_.resize(connection.slot + 1);
     transports_[connection.slot] = std::move(transport);
@@ -64,6 +70,7 @@ MovedConnection ClientIo::Detach(Outputs::Move* move) {
   moved.accepted_at = state_.now;
   moved.unread = std::move(move->unread);
   moved.login = std::move(move->login);
+  ForgetHandshake(connection);
   loop_.Remove(connection.fd);
   core_.Release(connection);
   return moved;
@@ -90,6 +97,23 @@ void ClientIo::OnGone(Connection& connection, EndReason why) {
 void ClientIo::EndHandshake(Connection& connection) {
   connection.handshaking = false;
   listeners_.EndHandshake(connection.listener);
+  ForgetHandshake(connection);
+}
+
+void ClientIo::ForgetHandshake(const Connection& connection) {
+  if (const auto known = open_handshakes_.extract(connection.slot))
+    listeners_.open_handshakes().Remove(known.mapped());
+}
+
+void ClientIo::CloseDisplaced() {
+  for (const auto& entry : listeners_.open_handshakes().TakeDisplaced(state_.options.id)) {
+    Connection* const connection = state_.connections.Find(entry.slot, entry.generation);
+    if (connection == nullptr || connection->state >= Connection::State::kConnecting) continue;
+    state_.stats.connect_timeouts.Add();
+    core_.Close(*connection, mqtt::ReasonCode::kServerBusy,
+                "not logged in after 10 s, and the listener is full (max_handshakes or "
+                "max_connections)");
+  }
 }
 
 void ClientIo::CloseIfRevoked(Connection& connection) {

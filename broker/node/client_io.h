@@ -12,6 +12,7 @@
 #include <cstdint>
 #include <memory>
 #include <string_view>
+#include <unordered_map>
 #include <vector>
 
 #include "broker/net/event_loop.h"
@@ -51,6 +52,8 @@ class ClientIo {
   void Close(Connection& connection);
   // The client is gone; the connection is closed at the end of the turn.
   void OnGone(Connection& connection, EndReason why = EndReason::kClosed);
+  // Unfinished connections that had to give way to new ones, on whichever shard those came.
+  void CloseDisplaced();
 
   // For walks in slices.
   size_t slots() const { return transports_.size(); }
@@ -70,6 +73,7 @@ class ClientIo {
   void ReadLater(Connection& connection);
   bool Write(Connection& connection, net::Transport* transport);
   void EndHandshake(Connection& connection);
+  void ForgetHandshake(const Connection& connection);
   void SettleLingering(Connection& connection, net::Transport* transport);
   void UpdateInterest(Connection& connection, const net::Transport* transport);
   void OnReadFailed(Connection& connection, const net::IoResult& result);
@@ -82,6 +86,7 @@ class ClientIo {
   const std::unique_ptr<char[]> read_buffer_;
   std::vector<std::unique_ptr<net::Transport>> transports_;  // by slot; plain TCP has none
   std::vector<SlotAndGeneration> read_again_;
+  std::unordered_map<ConnectionSlot, OpenHandshakes::Entry> open_handshakes_;  // this shard's
 };
 
 }  // namespace skein::shard

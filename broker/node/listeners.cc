@@ -27,7 +27,9 @@ Refusal Listeners::Admit(uint16_t listener, const net::PeerAddress& peer,
     refusal = {"limits.max_connections", ShedReason::kMaxConnections};
   if (entry.connections.fetch_add(1, kRelaxed) >= info.max_connections)
     refusal = {"the listener's max_connections", ShedReason::kListenerMaximum};
-  if (entry.handshakes.fetch_add(1, kRelaxed) >= info.max_handshakes)
+  const bool crowded = entry.handshakes.fetch_add(1, kRelaxed) >= info.max_handshakes;
+  const bool displaced = (crowded || refusal) && open_handshakes_.Displace(listener, now);
+  if (crowded && !displaced)
     refusal = {"the listener's max_handshakes", ShedReason::kMaxHandshakes};
   if (!refusal) return refusal;
   connections_.fetch_sub(1, kRelaxed);
@@ -41,9 +43,11 @@ void Listeners::CountClosed(uint16_t listener) {
   entries_[listener].connections.fetch_sub(1, kRelaxed);
 }
 
-bool Listeners::BeginHandshake(uint16_t listener, uint32_t max_handshakes) {
+bool Listeners::BeginHandshake(uint16_t listener, uint32_t max_handshakes, TimeMs now) {
   std::atomic<uint32_t>& handshakes = entries_[listener].handshakes;
-  if (handshakes.fetch_add(1, kRelaxed) < max_handshakes) return true;
+  if (handshakes.fetch_add(1, kRelaxed) < max_handshakes ||
+      open_handshakes_.Displace(listener, now))
+    return true;
   handshakes.fetch_sub(1, kRelaxed);
   return false;
 }

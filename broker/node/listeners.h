@@ -4,7 +4,7 @@
 // listener until CountClosed(), and among the handshakes until it has logged in; it may move to
 // another shard meanwhile. Owner: Broker. Thread: Add() and set_gatekeeper() before the shards run,
 // all else on any. Limits: Limits::max_connections, ListenerInfo::max_connections and
-// max_handshakes.
+// max_handshakes; the last is exceeded by those that are displaced, until their shards close them.
 #pragma once
 
 #include <atomic>
@@ -19,6 +19,7 @@
 #include "broker/base/types.h"
 #include "broker/net/listener.h"
 #include "broker/net/transport.h"
+#include "broker/node/open_handshakes.h"
 #include "broker/topology/options.h"
 
 namespace skein::shard {
@@ -64,16 +65,18 @@ class Listeners {
     return make ? make(fd) : nullptr;
   }
 
-  // Counts a new connection, and its handshake. Refused: nothing is counted.
+  // Counts a new connection, and its handshake. At a bound it displaces an old handshake; that lets
+  // it in at max_handshakes, and the next one at the others. Refused: nothing is counted.
   Refusal Admit(uint16_t listener, const net::PeerAddress& peer, const ShardOptions& options,
                 TimeMs now);
   void CountClosed(uint16_t listener);
   // Counts the handshake alone, of a client that is connected to another node. False: there are
   // too many.
-  bool BeginHandshake(uint16_t listener, uint32_t max_handshakes);
+  bool BeginHandshake(uint16_t listener, uint32_t max_handshakes, TimeMs now);
   void EndHandshake(uint16_t listener) {
     entries_[listener].handshakes.fetch_sub(1, std::memory_order_relaxed);
   }
+  OpenHandshakes& open_handshakes() { return open_handshakes_; }
   // Of all listeners.
   uint32_t connections() const { return connections_.load(std::memory_order_relaxed); }
 
@@ -95,6 +98,7 @@ class Listeners {
   };
 
   std::deque<Entry> entries_;
+  OpenHandshakes open_handshakes_;
   Gatekeeper* gatekeeper_ = nullptr;
   std::atomic<uint32_t> connections_{0};
 };

@@ -164,6 +164,7 @@ void Shard::Turn(int timeout_ms) {
   next_beat_ = state_.now + kBeatMs;
   if (state_.options.id == 0) state_.ports.retained->Sweep(state_.now, kSweepSteps);
   peers_.Beat();
+  clients_.CloseDisplaced();
   core_.cluster_events().Beat();
 }
 

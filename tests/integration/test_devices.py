@@ -1,9 +1,14 @@
 """Devices that mosquitto serves get in without a change."""
 
+import contextlib
+import re
+import select
 import shutil
 import socket
 import ssl
 import subprocess
+import time
+import urllib.request
 
 import mqtt_wire as wire
 import pytest
@@ -147,3 +152,31 @@ def test_cookies(tmp_path, size):
         page.settimeout(DEADLINE)
         page.sendall(request)
         assert page.makefile("rb").readline().split()[1] == b"101"
+
+
+def test_silent_connections_give_way_to_devices_after_ten_seconds(tmp_path):
+    listeners = {bound: f"tcp://127.0.0.1:0?{bound}=50" for bound in ("max_handshakes", "max_connections")}
+    with SecureBroker(tmp_path, listeners, "limits.connect_timeout_ms: 1h\n") as broker:
+        def gets_in(listener):
+            with contextlib.closing(broker.client(listener)) as device, contextlib.suppress(ConnectionError):
+                device.socket.sendall(wire.connect(5, listener))
+                return device.socket.recv(1) == b"\x20"
+            return False
+
+        def fill(listener):
+            clients = [broker.client(listener) for _ in range(50)]
+            wait_until(lambda: accepted(listener) == 50, DEADLINE, "all are accepted")
+            return clients
+
+        def accepted(listener):
+            with urllib.request.urlopen(broker.running.admin_url() + "/metrics", timeout=DEADLINE) as answer:
+                return int(re.search(rf'accepted_total{{listener="{listener}"}} (\d+)', answer.read().decode())[1])
+
+        began = time.monotonic()
+        silent = {listener: fill(listener) for listener in listeners}
+        for listener in listeners:
+            wait_until(lambda listener=listener: gets_in(listener), 10 + DEADLINE, "a device gets in")
+            assert time.monotonic() - began > 9.9, "a slow device has its ten seconds"
+        closed = select.select([each.socket for each in silent["max_handshakes"]], [], [], DEADLINE)[0]
+        assert len(closed) == 1, "one for one"
+        next(each for each in silent["max_handshakes"] if each.socket not in closed).handshake("slow")

@@ -38,12 +38,28 @@ TEST_F(ListenersTest, EachBoundHasItsReasonAndRefusedOnesDoNotCount) {
 }
 
 TEST_F(ListenersTest, RelayedClientsCountAmongHandshakesOnly) {
-  EXPECT_TRUE(listeners_.BeginHandshake(1, 1));
-  EXPECT_FALSE(listeners_.BeginHandshake(1, 1));
+  EXPECT_TRUE(listeners_.BeginHandshake(1, 1, 0));
+  EXPECT_FALSE(listeners_.BeginHandshake(1, 1, 0));
   EXPECT_EQ(Admit(1).reason, ShedReason::kMaxHandshakes);
   EXPECT_EQ(listeners_.connections(), 0u);
   listeners_.EndHandshake(1);
   EXPECT_FALSE(Admit(1));
+}
+
+TEST_F(ListenersTest, TheOldestHandshakeGivesWayAfterItsGrace) {
+  constexpr TimeMs kGrace = OpenHandshakes::kGraceMs;
+  OpenHandshakes& open = listeners_.open_handshakes();
+  EXPECT_FALSE(Admit(1));
+  open.Add({.listener = 0, .accepted_at = 1, .shard = 0, .slot = 1});
+  open.Add({.listener = 1, .accepted_at = 6, .shard = 0, .slot = 2});
+  open.Add({.listener = 1, .accepted_at = 5, .shard = 3, .slot = 7});
+  EXPECT_TRUE(listeners_.Admit(1, {}, options_, 4 + kGrace));
+  EXPECT_FALSE(listeners_.Admit(1, {}, options_, 5 + kGrace));
+  EXPECT_TRUE(listeners_.Admit(1, {}, options_, 5 + kGrace)) << "one for one";
+  EXPECT_TRUE(open.TakeDisplaced(0).empty());
+  const auto displaced = open.TakeDisplaced(3);
+  ASSERT_EQ(displaced.size(), 1u);
+  EXPECT_EQ(displaced[0].slot, 7u);
 }
 
 TEST_F(ListenersTest, TheGatekeeperIsAskedFirst) {
