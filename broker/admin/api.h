@@ -61,6 +61,7 @@ class Api {
   // The whole request at a time: Judge(), and what it says is to come.
   Response Handle(const Request& request);
 
+  Gate& gate() { return gate_; }
   const Router& router() const { return router_; }
 
  private:
@@ -86,7 +87,7 @@ class Api {
   Response Forget(const Request& request, const std::string& node);
 
   const ApiOptions options_;
-  const Gate gate_;
+  Gate gate_;
   ApiClients clients_;
   ApiConnectors connectors_;
   ApiCopies copies_;

@@ -1,5 +1,7 @@
 #include "broker/admin/gate.h"
 
+#include <utility>
+
 #include "absl/strings/str_cat.h"
 #include "broker/admin/token.h"
 
@@ -18,7 +20,27 @@ bool IsHere(std::string_view host) {
   return host == "localhost" || host == "::1" || (number && host.starts_with("127."));
 }
 
+bool KnowsNobody(const GateOptions& options) {
+  return options.tokens.empty() && options.certificates.empty();
+}
+
 }  // namespace
+
+Gate::Gate(GateOptions options, Logger* log)
+    : began_open_(KnowsNobody(options)),
+      log_(*log),
+      options_(std::make_shared<const GateOptions>(std::move(options))) {}
+
+void Gate::Replace(GateOptions options) {
+  auto next = std::make_shared<const GateOptions>(std::move(options));
+  MutexLock lock(mutex_);
+  options_.swap(next);
+}
+
+std::shared_ptr<const GateOptions> Gate::Options() const {
+  MutexLock lock(mutex_);
+  return options_;
+}
 
 // Browsers say where a page comes from, and which name they have looked up.
 absl::Status Gate::CheckOrigin(const Request& request) const {
@@ -30,26 +52,29 @@ absl::Status Gate::CheckOrigin(const Request& request) const {
 
 absl::StatusOr<Caller> Gate::Admit(const Request& request) const {
   if (absl::Status status = CheckOrigin(request); !status.ok()) return status;
-  if (options_.tokens.empty() && options_.certificates.empty()) {
+  const std::shared_ptr<const GateOptions> options = Options();
+  if (began_open_ && KnowsNobody(*options)) {
     const std::string_view host = HostOf(request.host);
-    if (request.host.empty() || IsHere(host) || host == options_.listen_host)
+    if (request.host.empty() || IsHere(host) || host == options->listen_host)
       return Caller{"local", Role::kAdmin};
     return absl::PermissionDeniedError("the Host of the request is not this machine");
   }
-  const auto known = options_.certificates.find(request.certificate);
-  if (known != options_.certificates.end() && !request.certificate.empty() &&
+  const auto known = options->certificates.find(request.certificate);
+  if (known != options->certificates.end() && !request.certificate.empty() &&
       request.authorization.empty())
     return Caller{absl::StrCat("certificate ", known->first), known->second};
-  if (!options_.tokens.empty()) return ByToken(request);
+  if (!options->tokens.empty() || options->certificates.empty())
+    return ByToken(options->tokens, request);
   if (request.certificate.empty())
     return absl::UnauthenticatedError("a client certificate is needed");
   return absl::PermissionDeniedError(
       absl::StrCat("'", request.certificate, "' is not among admin.tls.client_roles"));
 }
 
-absl::StatusOr<Caller> Gate::ByToken(const Request& request) const {
+absl::StatusOr<Caller> Gate::ByToken(const std::vector<GateToken>& tokens,
+                                     const Request& request) const {
   bool unreadable = false;
-  for (const GateToken& each : options_.tokens) {
+  for (const GateToken& each : tokens) {
     const absl::StatusOr<std::string> token = ReadToken(each.file);
     if (!token.ok()) {
       unreadable = true;

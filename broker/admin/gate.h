@@ -9,6 +9,7 @@
 #pragma once
 
 #include <map>
+#include <memory>
 #include <string>
 #include <vector>
 
@@ -16,6 +17,7 @@
 #include "broker/admin/http.h"
 #include "broker/admin/router.h"
 #include "broker/base/log.h"
+#include "broker/base/mutex.h"
 
 namespace skein::admin {
 
@@ -38,16 +40,24 @@ struct Caller {
 
 class Gate {
  public:
-  Gate(GateOptions options, Logger* log) : options_(std::move(options)), log_(*log) {}
+  Gate(GateOptions options, Logger* log);
+
+  // For the requests to come. A gate that began with tokens or certificates does not open when the
+  // last of them is taken away.
+  void Replace(GateOptions options);
 
   absl::StatusOr<Caller> Admit(const Request& request) const;
 
  private:
   absl::Status CheckOrigin(const Request& request) const;
-  absl::StatusOr<Caller> ByToken(const Request& request) const;
+  absl::StatusOr<Caller> ByToken(const std::vector<GateToken>& tokens,
+                                 const Request& request) const;
+  std::shared_ptr<const GateOptions> Options() const;
 
-  const GateOptions options_;
+  const bool began_open_;
   Logger& log_;
+  mutable Mutex mutex_;
+  std::shared_ptr<const GateOptions> options_ ABSL_GUARDED_BY(mutex_);
 };
 
 }  // namespace skein::admin

@@ -98,6 +98,10 @@ class Walk : public std::enable_shared_from_this<Walk> {
       if (const char* why = options_->bans->Find(id, user, request_.get().address))
         return Decision::Deny(ReasonCode::kBanned, why);
     }
+    if (options_->require_client_id && request_.get().client_id.empty() && !request_.get().again) {
+      return Decision::Deny(ReasonCode::kClientIdentifierNotValid,
+                            "the client id is empty (security.require_client_id)");
+    }
     if (options_->user_name_is_client_id && !user.empty() && user != id) {
       return Decision::Deny(ReasonCode::kClientIdentifierNotValid,
                             "the client id is not the user name");
@@ -119,13 +123,15 @@ class Walk : public std::enable_shared_from_this<Walk> {
     }
     const bool nameless =
         request.user_name.has_value() ? request.user_name->empty() : !request.password.has_value();
-    if (!nameless && (!list_.empty() || !request.listener_allows_anonymous)) {
+    const bool open = request.listener_allows_anonymous &&
+                      !options_->closed_to_anonymous.contains(request.listener);
+    if (!nameless && (!list_.empty() || !open)) {
       return Decision::Deny(ReasonCode::kBadUserNameOrPassword,
                             list_.empty()                   ? "the listener has no authentication"
                             : request.user_name.has_value() ? kUnknownUser
                                                             : "a password without a user name");
     }
-    if (!request.listener_allows_anonymous) {
+    if (!open) {
       return Decision::Deny(ReasonCode::kNotAuthorized,
                             "the listener does not allow anonymous clients");
     }

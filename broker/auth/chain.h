@@ -14,6 +14,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -44,9 +45,12 @@ using AdmitSource = std::function<const char*(std::string_view listener, std::st
 struct ChainOptions {
   // By listener name; a listener that is not here has none.
   std::map<std::string, std::vector<std::shared_ptr<Authenticator>>, std::less<>> listeners;
+  // Listeners that admit no anonymous client, whatever a request says of them.
+  std::set<std::string, std::less<>> closed_to_anonymous;
   std::shared_ptr<BanList> bans;        // null: nobody
   AdmitSource admit;                    // empty: everybody
   bool user_name_is_client_id = false;  // a proven user name must be the client id
+  bool require_client_id = false;       // the broker assigns none
   bool session_keeps_user = true;       // nobody is given the session of another user
 };
 

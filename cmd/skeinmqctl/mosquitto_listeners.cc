@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <map>
+#include <set>
 #include <utility>
 
 #include "cmd/skeinmqctl/mosquitto_access.h"
@@ -32,6 +33,19 @@ bool AreModernCiphers(std::string_view list) {
   }
   return true;
 }
+
+// "3, 4, 5"; 3 is MQTT 3.1.
+bool AcceptsAllVersions(const MosquittoSettings& settings) {
+  const MosquittoSetting* const accepted = settings.Find("accept_protocol_versions");
+  if (accepted == nullptr) return true;
+  std::set<std::string_view> versions;
+  for (std::string_view list = accepted->value; !list.empty();)
+    versions.insert(TakeUntil(", \t", &list));
+  return versions.contains("3") && versions.contains("4") && versions.contains("5");
+}
+
+// As a file of users it has none, and as a file of rules it allows nothing.
+constexpr const char* kEmptyFile = "/dev/null";
 
 constexpr std::string_view kLeaf = "/cert.pem";
 
@@ -70,6 +84,9 @@ class ListenerImport {
       return "there is no mount_point; access rules can keep clients apart";
     if (settings.IsTrue("proxy_protocol_v2_require_tls"))
       return "whether a client speaks TLS to the load balancer is not checked";
+    if (!AcceptsAllVersions(settings))
+      return "MQTT 3.1, 3.1.1 and 5 are always served; if that is fine, remove "
+             "accept_protocol_versions and import again";
     return nullptr;
   }
 
@@ -195,7 +212,8 @@ class ListenerImport {
 
   void SetAccess(const MosquittoListener& listener, YamlRecord* record) {
     const MosquittoSettings& settings = listener.settings;
-    const MosquittoAccess& access = access_.emplace_back(AccessOf(conf_, listener, &result_));
+    const MosquittoAccess& access = access_.emplace_back(UsableAccess(listener));
+    RequireClientId(listener);
     if (conf_.node.Find("clientid_prefixes") != nullptr)
       return SetText("allow_anonymous", "false", record);
     const MosquittoSetting* anonymous = settings.Find("listener_allow_anonymous");
@@ -213,16 +231,46 @@ class ListenerImport {
                       "allow_anonymous is not set, so no client can connect, as with mosquitto 2; "
                       "with 1.x every client could");
     }
-    const bool needs_name = who == "certificates" || who == "subjects" ||
-                            (!who.empty() && settings.IsTrue("use_username_as_clientid"));
-    allowed = allowed && !access.foreign_plugin && !needs_name;
+    const bool name_is_id = settings.IsTrue("use_username_as_clientid");
+    allowed = allowed && !access.foreign_plugin;
+    if (allowed && name_is_id && who.empty()) {
+      result_.Missing(*settings.Find("use_username_as_clientid"),
+                      "without a password_file no user name is believed, so no client can connect; "
+                      "add the users with skeinmqctl passwd");
+    }
+    allowed = allowed && !name_is_id && who != "certificates" && who != "subjects";
+    if (access.rules != nullptr && who.empty() && allowed) {
+      // A listener without authenticators would give them the rights of anonymous clients.
+      who = PasswordFile(kEmptyFile);
+      result_.Differs(*access.rules,
+                      "without a password_file no user name is believed, so a client that sends "
+                      "one is refused; add the users with skeinmqctl passwd and name that file "
+                      "instead of /dev/null, or remove the listener's 'authentication' to give all "
+                      "clients the rights of anonymous ones");
+    }
     SetText("allow_anonymous", allowed ? "true" : "false", record);
     if (!who.empty()) SetList("authentication", {who}, record);
-    if (access.rules != nullptr && who.empty() && allowed) {
+  }
+
+  // A plugin may have denied what the rules allow.
+  MosquittoAccess UsableAccess(const MosquittoListener& listener) {
+    MosquittoAccess access = AccessOf(conf_, listener, &result_);
+    if (access.foreign_plugin && access.rules != nullptr) {
       result_.Differs(*access.rules,
-                      "without a password_file no user name is believed: all clients have the "
-                      "rights of anonymous ones");
+                      "a plugin decided beside this file, so nothing is allowed; add the plugin's "
+                      "denials to the file, and name it as the listener's authorization_file");
+      access.rules = nullptr;
     }
+    return access;
+  }
+
+  void RequireClientId(const MosquittoListener& listener) {
+    const MosquittoSetting* const allow =
+        conf_.SecurityOf(listener).Find("allow_zero_length_clientid");
+    if (allow == nullptr || allow->is("true")) return;
+    result_.keys["security.require_client_id"] = "true";
+    if (conf_.per_listener && conf_.listeners.size() > 1)
+      result_.Differs(*allow, "security.require_client_id holds on all listeners");
   }
 
   std::string Certificates(const std::string& name, std::string_view from) {
@@ -268,8 +316,8 @@ class ListenerImport {
       } else if (access_[i].rules != nullptr) {
         SetText("authorization_file", file_of(access_[i]), &imported_.listeners[i]);
       } else if (access_[i].foreign_plugin && open) {
-        // Its clients must not share the freedom of the others: an empty file allows nothing.
-        SetText("authorization_file", "/dev/null", &imported_.listeners[i]);
+        // Its clients must not share the freedom of the others.
+        SetText("authorization_file", kEmptyFile, &imported_.listeners[i]);
       }
     }
   }

@@ -92,6 +92,10 @@ absl::Status AdminDoor::LoadTls() {
   return loaded.status();
 }
 
+void AdminDoor::SetOperators(const config::Config& config) {
+  api_.gate().Replace(GateOf(config));
+}
+
 absl::Status AdminDoor::Open() {
   if (!config_.admin_listen) return absl::OkStatus();
   if (absl::Status status = CheckAdminFiles(config_); !status.ok()) return status;

@@ -30,6 +30,8 @@ class AdminDoor {
   absl::Status Open();
   // Certificates, once more. An error: the old ones stay.
   absl::Status LoadTls();
+  // After a reload: its tokens and the roles of certificates.
+  void SetOperators(const config::Config& config);
   void Stop() { server_.Stop(); }
 
   // What another node asks for its operator.

@@ -255,6 +255,7 @@ struct Config {
   bool allow_without_rules = false;
   // A proven user name must be the client id.
   bool user_name_is_client_id = false;
+  bool require_client_id = false;
   // Nobody is given the session of another user.
   bool session_keeps_user = true;
   std::vector<Ban> bans;

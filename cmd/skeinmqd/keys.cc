@@ -165,8 +165,9 @@ constexpr Field kKeys[] = {
                                 "loopback it needs a token or client certificates."),
     Text<&Config::admin_token_file>(
         "admin.token_file", kPath,
-        "File whose first line is a token that may do everything. It is read at each request."),
-    Records("admin.tokens", kMaps, &kAdminTokens, "Tokens with less rights, see below."),
+        "File whose first line is a token that may do everything. It is read at each request.")
+        .Reloads(),
+    Records("admin.tokens", kMaps, &kAdminTokens, "Tokens with less rights, see below.").Reloads(),
     Word<&Config::metrics>("admin.metrics", kMetricsAccess,
                            "Access to /metrics: without a token, with one, or off."),
     Flag<&Config::admin_allow_plaintext>(
@@ -226,6 +227,10 @@ constexpr Field kKeys[] = {
     Records("queue_rules", kMaps, &kQueueRules,
             "Bounds of the queues of some users or clients, see below. The first rule that matches "
             "a session applies.")
+        .Reloads(),
+    Flag<&Config::require_client_id>(
+        "security.require_client_id",
+        "A client with an empty client id is not given one, but CONNACK 0x85.")
         .Reloads(),
     Flag<&Config::user_name_is_client_id>(
         "security.user_name_is_client_id",

@@ -106,7 +106,8 @@ constexpr Field kListenerFields[] = {
     Drafted<&ListenerDraft::anonymous>(
         Flag<&Listener::allow_anonymous>("allow_anonymous",
                                          "Whether a client without credentials is served. "
-                                         "Elsewhere than on loopback it must be said."))
+                                         "Elsewhere than on loopback it must be said. A reload "
+                                         "can turn it off, but not on."))
         .Usually("true on loopback without authentication, else false"),
     Number<&Listener::max_connections>("max_connections", Unit::kCount, kConnections,
                                        "Connections on this listener; more are closed at accept.")
@@ -119,9 +120,9 @@ constexpr Field kListenerFields[] = {
                                         "Access rules for the clients of this listener.")
         .Usually("authorization.file")
         .Reloads(),
-    Number<&Listener::max_handshakes>(
-        "max_handshakes", Unit::kCount, kConnections,
-        "Connections without an accepted CONNECT; more are closed at accept."),
+    Number<&Listener::max_handshakes>("max_handshakes", Unit::kCount, kConnections,
+                                      "Connections without an accepted CONNECT. One more displaces "
+                                      "the oldest if that has had 10 s, or is closed at accept."),
     Number<&Listener::publish_rate>(
         "publish_rate", Unit::kCount, kRates,
         "PUBLISH of one client a second; beyond, it is throttled. 0 is no limit."),

@@ -241,6 +241,18 @@ void CheckQueueRules(const Config& config, Problems* problems) {
   }
 }
 
+// A template with an unset variable writes them. So does --print-config, hence no error.
+void WarnOfEmptyPaths(const Config& config, const Origins& origins, Problems* problems) {
+  const auto check = [&](const std::string& key, const std::string& path) {
+    const auto origin = origins.find(key);
+    if (!path.empty() || origin == origins.end()) return;
+    problems->warnings.push_back("key '" + key + "' (" + origin->second +
+                                 ") is empty, so it restricts nothing; name a file, or remove it");
+  };
+  check("authorization.file", config.authorization_file);
+  check("admin.token_file", config.admin_token_file);
+}
+
 void CheckAdminFields(const Config& config, Problems* problems) {
   std::set<std::string> names;
   for (const AdminToken& token : config.admin_tokens) {
@@ -308,6 +320,7 @@ void Check(const Config& config, const Origins& origins, Problems* problems) {
   CheckQueueRules(config, problems);
   CheckAdmin(config, problems);
   CheckAuthorization(config, problems);
+  WarnOfEmptyPaths(config, origins, problems);
   // A value that was refused is not there.
   if (problems->errors.empty()) CheckBans(config, problems);
   if (problems->errors.empty()) {

@@ -77,6 +77,13 @@ absl::Status Reloader::Take(ReloadPlan plan, Security* security, const Apply& ap
   return absl::OkStatus();
 }
 
+void Reloader::TakeRevocations(const ReloadPlan& whole, Security* security) {
+  ReloadPlan plan = PlanRevocations(running_, origins_, whole);
+  if (!security->LoadBans(plan.config).ok()) plan.config.bans = running_.bans;
+  running_ = std::move(plan.config);
+  origins_ = std::move(plan.origins);
+}
+
 bool Reloader::Reload(std::string_view why, Security* security, const Apply& apply) {
   config::Problems problems;
   config::Origins origins;
@@ -85,11 +92,14 @@ bool Reloader::Reload(std::string_view why, Security* security, const Apply& app
   known_ = seen_ = Look();
   std::vector<std::string> errors = std::move(problems.errors);
   std::vector<std::string> needs_restart;
-  if (errors.empty()) {
-    ReloadPlan plan = PlanReload(running_, origins_, refused_, origins);
+  const bool readable = errors.empty();
+  if (readable) {
+    const ReloadPlan plan = PlanReload(running_, origins_, refused_, origins);
     needs_restart = plan.needs_restart;
-    const absl::Status taken = Take(std::move(plan), security, apply);
-    if (!taken.ok()) errors.emplace_back(taken.message());
+    if (const absl::Status taken = Take(plan, security, apply); !taken.ok()) {
+      errors.emplace_back(taken.message());
+      TakeRevocations(plan, security);
+    }
   }
   const bool mistaken = !errors.empty();
   if (mistaken) {
@@ -109,9 +119,13 @@ bool Reloader::Reload(std::string_view why, Security* security, const Apply& app
     return true;
   }
   ++failures_;
-  const char* const text =
-      mistaken ? "the old configuration stays in force; users, rules and certificates were read "
-                 "again from those of its files that have no mistake"
+  const std::string text =
+      mistaken ? absl::StrCat("the old configuration stays in force",
+                              readable ? ", except for new bans, admin tokens and "
+                                         "allow_anonymous: false"
+                                       : "",
+                              "; users, rules and certificates were read again from those of its "
+                              "files that have no mistake")
                : "all other changes are in force";
   log_.Log(LogLevel::kError, "config.refused", {{"why", why}, {"error", error_}, {"text", text}});
   absl::StrAppend(&error_, "; ", text);

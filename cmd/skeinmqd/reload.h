@@ -3,7 +3,8 @@
 // Purpose: reads the configuration again, on SIGHUP or when a file has changed, and takes over what
 // can change without a restart (reload_plan.h), whatever else waits for one. A mistake leaves the
 // old keys in force, and the old contents of the file that has it. The other files of users, rules
-// and revocation lists are read all the same, so that a revocation acts. Thread: main.
+// and revocation lists are read all the same, so that a revocation acts; see also
+// PlanRevocations(). Thread: main.
 #pragma once
 
 #include <cstdint>
@@ -51,6 +52,8 @@ class Reloader {
   Signatures Look() const;
   // All of it, or nothing.
   absl::Status Take(ReloadPlan plan, Security* security, const Apply& apply);
+  // After Take() has failed; Security::Refresh() has to follow.
+  void TakeRevocations(const ReloadPlan& whole, Security* security);
 
   const config::Sources sources_;
   config::Config running_;

@@ -1,6 +1,7 @@
 #include "cmd/skeinmqd/reload_plan.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "cmd/skeinmqd/keys.h"
@@ -28,10 +29,10 @@ const Listener* FindSuccessor(const Listener& listener, const Config& next) {
   return nullptr;
 }
 
-// The same clients reach both, and need credentials alike.
+// The same clients reach both, and `b` needs credentials if `a` does.
 bool ServesAlike(const Listener& a, const Listener& b) {
   return a.scheme == b.scheme && a.address.host == b.address.host &&
-         a.allow_anonymous == b.allow_anonymous && a.proxy_from.empty() == b.proxy_from.empty();
+         (a.allow_anonymous || !b.allow_anonymous) && a.proxy_from.empty() == b.proxy_from.empty();
 }
 
 // False: the listener stays as it is.
@@ -42,6 +43,7 @@ bool PlanListener(const Config& next, Listener* listener, std::vector<std::strin
     return false;
   }
   const bool alike = ServesAlike(*listener, *successor);
+  if (alike) listener->allow_anonymous = successor->allow_anonymous;
   for (const Field& field : ListenerFields()) {
     if (alike && field.reloads) {
       field.copy(successor, listener);
@@ -85,11 +87,23 @@ void PlanListeners(const Config& running, const Config& next, ReloadPlan* plan) 
   }
 }
 
+// More rights wait for a restart: they may be meant for the certificates of another authority.
+void LowerClientRoles(const Config& next, Config* planned) {
+  config::AdminRoles kept;
+  for (const auto& [name, role] : planned->admin_client_roles) {
+    for (const auto& [next_name, next_role] : next.admin_client_roles) {
+      if (name == next_name) kept.insert(kept.end(), {name, std::min(role, next_role)});
+    }
+  }
+  planned->admin_client_roles = std::move(kept);
+}
+
 }  // namespace
 
 ReloadPlan PlanReload(const Config& running, const config::Origins& running_origins,
                       const Config& next, const config::Origins& next_origins) {
   ReloadPlan plan{running, running_origins, {}};
+  LowerClientRoles(next, &plan.config);
   for (const config::Key& key : config::Keys()) {
     const std::string name(key.name);
     if (key.reloads && key.records != nullptr) {
@@ -98,7 +112,7 @@ ReloadPlan PlanReload(const Config& running, const config::Origins& running_orig
       key.copy(&next, &plan.config);
     } else if (name == "listeners") {
       continue;
-    } else if (config::GetKey(key, running) != config::GetKey(key, next)) {
+    } else if (config::GetKey(key, plan.config) != config::GetKey(key, next)) {
       plan.needs_restart.push_back(name);
       continue;
     }
@@ -107,6 +121,28 @@ ReloadPlan PlanReload(const Config& running, const config::Origins& running_orig
   }
   PlanListeners(running, next, &plan);
   if (plan.needs_restart.empty()) plan.origins = next_origins;
+  return plan;
+}
+
+ReloadPlan PlanRevocations(const Config& running, const config::Origins& running_origins,
+                           const ReloadPlan& whole) {
+  ReloadPlan plan{running, running_origins, {}};
+  const Config& next = whole.config;
+  for (const config::Ban& ban : next.bans) {
+    std::erase_if(plan.config.bans, [&](const config::Ban& old) {
+      return old.client_id == ban.client_id && old.user_name == ban.user_name &&
+             old.address == ban.address;
+    });
+    plan.config.bans.push_back(ban);
+  }
+  plan.config.admin_token_file = next.admin_token_file;
+  plan.config.admin_tokens = next.admin_tokens;
+  plan.config.admin_client_roles = next.admin_client_roles;
+  for (size_t i = 0; i < next.listeners.size(); ++i)
+    plan.config.listeners[i].allow_anonymous = next.listeners[i].allow_anonymous;
+  for (const char* key : {"bans", "admin.token_file", "admin.tokens"}) {
+    if (whole.origins.contains(key)) plan.origins[key] = whole.origins.at(key);
+  }
   return plan;
 }
 

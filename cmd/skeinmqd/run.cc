@@ -427,6 +427,7 @@ int Node::WaitForStop() {
     std::optional<std::vector<skein::PreparedConnector>> connectors;
     admin_.metrics().NoteReload(reloader_.Reload(why, &security_, [&](auto prepared) {
       broker_->SetQueueRules(reloader_.running().queue_rules);
+      admin_.SetOperators(reloader_.running());
       broker_->SetRules(security_.rules());
       connectors = std::move(prepared);
     }));

@@ -300,12 +300,14 @@ Security::Loaded Security::Read(const config::Config& config) {
   return loaded;
 }
 
+absl::Status Security::LoadBans(const config::Config& config) {
+  return bans_->Configure(BanOptionsOf(config), BansOf(config));
+}
+
 absl::Status Security::Load(const config::Config& config) {
   Loaded loaded = Read(config);
   if (!loaded.mistakes.empty()) return loaded.mistakes.front();
-  if (const absl::Status status = bans_->Configure(BanOptionsOf(config), BansOf(config));
-      !status.ok())
-    return At("bans", status);
+  if (const absl::Status status = LoadBans(config); !status.ok()) return At("bans", status);
   for (const auto& [file, rules] : loaded.rules.files)
     WarnOfRules(config, file, *rules, &remarks_.warnings);
   for (size_t i = 0; i < loaded.doors.size(); ++i) {
@@ -335,8 +337,10 @@ void Security::Install(const config::Config& config, Loaded loaded) {
   chain.bans = bans_;
   chain.admit = AdmitProxied(config, loaded.doors);
   chain.user_name_is_client_id = config.user_name_is_client_id;
+  chain.require_client_id = config.require_client_id;
   chain.session_keeps_user = config.session_keeps_user;
   for (const config::Listener& listener : config.listeners) {
+    if (!listener.allow_anonymous) chain.closed_to_anonymous.insert(listener.name);
     for (const std::string& name : listener.authentication)
       chain.listeners[listener.name].push_back(loaded.authenticators.at(name));
   }

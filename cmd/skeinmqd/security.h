@@ -44,6 +44,8 @@ class Security final : public shard::Gatekeeper {
 
   // Reads all files that the configuration names and takes it over; or leaves everything as it is.
   absl::Status Load(const config::Config& config);
+  // The part of Load() that needs no file.
+  absl::Status LoadBans(const config::Config& config);
   // Reads the files of the configuration that is in force again. An authenticator, a listener's
   // certificates or the rules stay as they are if their own files have a mistake. Returns those.
   std::vector<std::string> Refresh(const config::Config& config);

@@ -6,6 +6,7 @@
 #include <span>
 
 #include "absl/strings/str_replace.h"
+#include "absl/strings/str_split.h"
 #include "broker/auth/rule_text.h"
 #include "broker/auth/yaml_document.h"
 #include "cmd/skeinmqd/keys.h"
@@ -85,6 +86,7 @@ class Reader {
         ReadField(full, *field, entry.second, record);
       }
     }
+    if (list.urls) CompareWithUrl(name, map);
     using Use = RecordList::Use;
     const bool typed = list.use != nullptr && problems_->errors.size() == errors && map["type"];
     for (const Field& field : fields) {
@@ -98,6 +100,20 @@ class Reader {
       }
     }
     if (lines_ != nullptr && list.use != nullptr) (*lines_)[name] = map.Mark().line + 1;
+  }
+
+  // A field may stand behind the '?' of the URL or in the map; in both only with one value.
+  void CompareWithUrl(const std::string& name, const YAML::Node& map) {
+    const std::string url = texts_[name + ".url"];
+    if (url.find('?') == url.npos) return;
+    for (const absl::string_view pair : absl::StrSplit(url.substr(url.find('?') + 1), '&')) {
+      const std::pair<std::string, std::string> given =
+          absl::StrSplit(pair, absl::MaxSplits('=', 1));
+      const auto in_map = texts_.find(name + "." + given.first);
+      if (in_map == texts_.end() || in_map->second == given.second) continue;
+      problems_->errors.push_back(At(map[given.first]) + ": key '" + in_map->first +
+                                  "' is given twice, here and in the URL; remove one");
+    }
   }
 
   // A list of scalars counts as its elements joined by commas, where there can be many.
@@ -127,6 +143,8 @@ class Reader {
       return;
     } else if (const Refusal allowed = field.set(field, text, record)) {
       problems_->Refuse(At(value), name, text, *allowed);
+    } else if (name.starts_with("listeners[")) {
+      texts_[name] = text;
     }
   }
 
@@ -188,6 +206,7 @@ class Reader {
   Problems* const problems_;
   std::map<std::string, int>* const lines_;
   std::set<std::string> seen_;
+  std::map<std::string, std::string> texts_;  // of the fields of listeners, by their full names
 };
 
 }  // namespace

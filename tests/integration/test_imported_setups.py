@@ -118,3 +118,43 @@ def test_the_files_that_the_result_names_are_checked(tmp_path):
     assert "will not start: users: cannot be read" in node.said
     (tmp_path / "dynamic-security.json").write_text('{\n\t"clients": []\n}\n')
     assert "dynamic security plugin cannot be imported" in ctl("import", str(tmp_path / "dynamic-security.json"), code=1)
+
+
+def connack(port, client_id="c", **fields):
+    wait_until(lambda: accepts(("127.0.0.1", port)), DEADLINE, "it listens")
+    with contextlib.closing(Client(("127.0.0.1", port), 5)) as client:
+        client.send(wire.connect(5, client_id, **fields))
+        return client.expect(wire.CONNACK).reason
+
+
+OPEN = "listener PORT 127.0.0.1\nallow_anonymous true\n"
+
+
+def test_a_name_that_nobody_checks_does_not_get_the_rights_of_anonymous_clients(tmp_path):
+    with Imported(tmp_path, OPEN + "acl_file acl\n", acl="topic one\nuser guest\ntopic read one\n") as node:
+        assert connack(node.port, user="guest") == 0x86
+        assert writable(login(node.port)) == ["one"]
+        assert "a client that sends one is refused" in node.said and "will not start" not in node.said
+
+
+def test_an_acl_file_does_not_decide_without_the_plugin_beside_it(tmp_path):
+    conf = "listener PORT 127.0.0.1\npassword_file users\nacl_file acl\nplugin /lib/guard.so\n"
+    with Imported(tmp_path, conf, users=f"ann:{HASH}\n", acl="user ann\ntopic one\n") as node:
+        assert writable(login(node.port, "ann")) == []
+        assert "a plugin decided beside this file" in node.said
+
+
+def test_an_empty_client_id_stays_refused(tmp_path):
+    with Imported(tmp_path, OPEN + "allow_zero_length_clientid false\n") as node:
+        assert (connack(node.port, ""), connack(node.port, "pump"), node.said) == (0x85, 0, "")
+
+
+def test_a_client_without_the_name_that_is_its_id_stays_refused(tmp_path):
+    with Imported(tmp_path, OPEN + "use_username_as_clientid true\n") as node:
+        assert connack(node.port) == 0x87
+        assert "no client can connect" in node.said
+
+
+def test_a_listener_for_some_versions_is_not_opened_to_all(tmp_path):
+    (tmp_path / "m.conf").write_text("listener 1884 127.0.0.1\naccept_protocol_versions 4, 5\n")
+    assert "remove accept_protocol_versions" in ctl("import", str(tmp_path / "m.conf"), code=1)

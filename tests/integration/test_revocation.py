@@ -1,6 +1,9 @@
 """A user, a right or a certificate that is taken away is gone, whatever else is wrong or waits; and the traps of access rules."""
 
+import contextlib
+import http.client
 import json
+import signal
 import subprocess
 import urllib.request
 
@@ -8,7 +11,9 @@ import mqtt_wire as wire
 import pytest
 from mqtt_client import DEADLINE
 from secure import HASH, Certificates, SecureBroker, trusting
-from support.broker import free_port, program, wait_until
+from support.broker import accepts, free_port, program, wait_until
+from targets import Server
+from test_imported_setups import connack
 from test_passwd import passwd
 from test_store_tool import tool_program
 
@@ -160,6 +165,58 @@ def test_a_ban_acts_while_another_key_waits_for_a_restart(site):
     assert "needs a restart" in site.reload()
     assert site.connack("bob").reason >= 0x80
     assert "37MiB" not in site.api("config") and "bans[0].user_name" in site.api("config")
+
+
+def test_a_ban_acts_and_none_is_lifted_while_the_rules_have_a_mistake(site):
+    plain = site.broker.config.read_text()
+    site.configure("bans: [{user_name: pump}]")
+    site.reload()
+    bob = site.join("bob")
+    site.rules.write_text("rules: [{allow: everything}]\n")
+    site.broker.config.write_text(plain + "bans: [{user_name: bob}]\n")
+    assert "acl.yaml:1" in site.reload()
+    assert [site.connack(user).reason >= 0x80 for user in ("ann", "bob", "pump")] == [False, True, True]
+    bob.expect_closed(0x98)
+    site.rules.write_text(OPEN_RULES)
+    site.reload()
+    assert [site.connack(user).reason >= 0x80 for user in ("bob", "pump")] == [True, False]
+
+
+@pytest.mark.parametrize("rules", [OPEN_RULES, "rules: [{allow: everything}]\n"], ids=["alone", "beside a mistake"])
+def test_admin_tokens_and_anonymous_clients_are_revoked_by_a_reload(tmp_path, rules):
+    port, config = free_port(), tmp_path / "b.yaml"
+    token = {name: f"{name}-0123456789abcdef" for name in ("ann", "bob")}
+    for name, text in {**token, "acl.yaml": OPEN_RULES}.items():
+        (tmp_path / name).write_text(text)
+
+    def configure(anonymous, *names):
+        config.write_text(json.dumps({
+            "listeners": [{"url": f"tcp://127.0.0.1:{port}", "allow_anonymous": anonymous}], "reload.watch": False,
+            "authorization.file": str(tmp_path / "acl.yaml"),
+            "admin.tokens": [{"name": name, "role": "admin", "file": str(tmp_path / name)} for name in names]}))
+
+    def status(name):
+        headers = {"Authorization": f"Bearer {token[name]}"} if name else {}
+        with contextlib.closing(http.client.HTTPConnection("127.0.0.1", admin, timeout=DEADLINE)) as connection:
+            connection.request("GET", "/api/v1/config", headers=headers)
+            return connection.getresponse().status
+
+    configure(True, "ann", "bob")
+    admin, node = free_port(), Server(tmp_path)
+    node.port, node.address = port, ("127.0.0.1", port)
+    node.command = [program(), "--config", str(config), "--shards", "1", "--admin-listen", f"127.0.0.1:{admin}"]
+    with node:
+        wait_until(lambda: accepts(("127.0.0.1", admin)), DEADLINE, "the admin API listens")
+        assert (connack(port), status("bob")) == (0, 200)
+        (tmp_path / "acl.yaml").write_text(rules)
+        configure(False, "ann")
+        node.process.send_signal(signal.SIGHUP)
+        wait_until(lambda: status("bob") == 401, DEADLINE, "the token is refused")
+        assert (connack(port), connack(port, user="any"), status("ann")) == (NOT_AUTHORIZED, 0x86, 200)
+        configure(True)
+        node.process.send_signal(signal.SIGHUP)
+        wait_until(lambda: status("ann") == 401, DEADLINE, "the last token is refused")
+        assert (connack(port), status(None)) == (NOT_AUTHORIZED, 401), "only a restart opens either"
 
 
 def test_a_removed_user_holds_no_client_id(site):

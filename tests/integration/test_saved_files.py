@@ -141,6 +141,19 @@ def test_a_listener_that_reads_as_closed(tmp_path):
     assert "restricts nothing" in check_config(tmp_path, "listeners: [{url: 'ws://127.0.0.1:8083', origins: ['']}]\n")
 
 
+def test_a_field_in_the_url_and_in_the_map(tmp_path):
+    url = "url: 'tcp://127.0.0.1:1883?name=a&allow_anonymous=false'"
+    for fields in (f"{url}, allow_anonymous: true", f"allow_anonymous: true, {url}"):
+        assert "'listeners[0].allow_anonymous' is given twice" in check_config(tmp_path, f"listeners: [{{{fields}}}]\n", code=2)
+    check_config(tmp_path, f"listeners: [{{{url}, allow_anonymous: false, max_connections: 5}}]\n")
+
+
+@pytest.mark.parametrize("key", ["authorization.file", "admin.token_file"])
+def test_an_empty_path_that_reads_as_a_restriction(tmp_path, key):
+    assert f"warning: key '{key}' (file:1) is empty, so it restricts nothing" in check_config(tmp_path, f'{key}: ""\n')
+    assert "is empty" not in check_config(tmp_path, "shards: 1\n")
+
+
 def test_an_indented_revocation_list_counts(tmp_path):
     pki = Certificates(tmp_path / "pki")
     pki.issue("device")

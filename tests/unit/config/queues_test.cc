@@ -48,7 +48,9 @@ TEST(QueueKeysTest, RulesAreReadAsTheyArePrinted) {
   EXPECT_EQ(config.queue_rules, rules);
   EXPECT_EQ(LoadQueues(PrintYaml(config), &problems).queue_rules, rules);
   EXPECT_THAT(problems.errors, testing::IsEmpty());
-  EXPECT_THAT(problems.warnings, testing::IsEmpty());
+  // The printed configuration has them, empty.
+  EXPECT_THAT(problems.warnings, testing::ElementsAre(testing::HasSubstr("'authorization.file'"),
+                                                      testing::HasSubstr("'admin.token_file'")));
 }
 
 TEST(QueueKeysTest, RulesThatWouldMisleadAreNamed) {

@@ -38,7 +38,10 @@ TEST(NeedsRestartTest, WhatIsFixed) {
   EXPECT_THAT(NeedsRestart(running, next), ElementsAre(HasSubstr("listeners")));
   next = running;
   next.listeners[0].allow_anonymous = false;
-  EXPECT_THAT(NeedsRestart(running, next), ElementsAre(HasSubstr("listeners")));
+  EXPECT_THAT(NeedsRestart(running, next), IsEmpty());
+  const Config& closed = next;
+  const Config& opened = running;
+  EXPECT_THAT(NeedsRestart(closed, opened), ElementsAre(HasSubstr("allow_anonymous")));
   next = running;
   next.listeners.push_back(next.listeners[0]);
   EXPECT_THAT(NeedsRestart(running, next), ElementsAre(HasSubstr("listeners")));
