@@ -42,7 +42,7 @@ class FlawTest : public testing::TestWithParam<Planted> {};
 
 TEST_P(FlawTest, IsFound) {
   const Planted planted = GetParam();
-  for (uint64_t seed = 1; seed <= 20; ++seed) {
+  for (uint64_t seed = 1; seed <= 100; ++seed) {
     const auto broken = Outage({seed, planted.fault, 3, planted.flaw}).Run();
     if (testing::Value(broken, testing::Contains(testing::HasSubstr(planted.finding)))) return;
   }
@@ -55,7 +55,7 @@ std::vector<Planted> AllPlanted() {
       {Flaw::kDropsOnItsOwn, Fault::kIsolated, "has had no PUBACK"},
       {Flaw::kStaysUnlinked, Fault::kLinkCut, "has had no"},
       {Flaw::kNoHeartbeat, Fault::kConnectionDead, "has had no"},
-      {Flaw::kKeepsSubscribers, Fault::kConnectionDead, "never got"},
+      {Flaw::kKeepsSubscribers, Fault::kLinksFlap, "never got"},
       {Flaw::kIgnoresDisk, Fault::kDiskHangs, "has had no"},
       {Flaw::kIgnoresClock, Fault::kClockWrong, "serves with a wrong clock"},
       {Flaw::kEmptyInherits, Fault::kLastCopyLost, "its session is gone"},

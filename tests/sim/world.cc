@@ -25,6 +25,7 @@ shard::OrderBug OrderBugOf(Mutation mutation) {
 }
 
 WorldOptions WithWhatItsMutationNeeds(WorldOptions options) {
+  if (options.mutation == Mutation::kGhostRoutes) options.faults = false;
   if (OrderBugOf(options.mutation) == shard::OrderBug::kNone) return options;
   options.route_stream = true;
   options.faults = false;
@@ -45,7 +46,7 @@ shard::NodeOptions Options(const WorldOptions& world) {
   options.limits.hold_ms = 2'000;
   if (seed % 4 == 1) options.limits.max_catch_up_bytes = 4'000;  // tails are given up
   // Long enough for faults to come between; what a node has missed meanwhile is mended in the end.
-  options.digest_interval_ms = 10'000;
+  options.digest_interval_ms = world.mutation == Mutation::kGhostRoutes ? 0 : 10'000;
   return options;
 }
 

@@ -178,6 +178,7 @@ TEST_F(MembershipCoreTest, AnEvictedNodeThatStartsAloneOutwaitsTheDead) {
 }
 
 TEST_F(MembershipCoreTest, ANodeThatRefusesEveryPublishIsNotReady) {
+  links_[0].report.ready = links_[1].report.ready = false;  // so that it waits for no copies
   Start();
   Pass(1'000);
   core_->OnRefusing();

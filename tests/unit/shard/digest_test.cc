@@ -166,7 +166,7 @@ TEST_F(DigestTest, ARepairThatIsLostIsAskedForAgain) {
   Play("wait 10000");
   EXPECT_EQ(lost_, 2);
   LoseOne<RouteReady>(0, Partner(2, "s"));
-  Play("wait 10000\nwait 20000\nwait 10000\nwait 10000\nwait 10000\ns< suback 1 0x00");
+  Play("wait 4000\nwait 4000\ns< suback 1 0x00");
   EXPECT_EQ(lost_, 3);
   ExpectSameRoutes();
   ExpectDivergence(1, 0);
