@@ -8,20 +8,20 @@
 namespace skein::cluster {
 namespace {
 
-using Kind = shard::PeerEvent::Kind;
+using ShardEvent = shard::PeerEvent::Kind;
 
 // The default of the release that does not report its own.
 constexpr TimeMs kUnreportedLeaseMs = 10'000;
 
 shard::PeerEvent Gone(shard::NodeNumber node, bool gone) {
   shard::PeerEvent event;
-  event.kind = Kind::kGone;
+  event.kind = ShardEvent::kGone;
   event.node = node;
   event.yes = gone;
   return event;
 }
 
-shard::PeerEvent ListOf(Kind kind, std::vector<shard::NodeNumber> nodes) {
+shard::PeerEvent ListOf(ShardEvent kind, std::vector<shard::NodeNumber> nodes) {
   shard::PeerEvent event;
   event.kind = kind;
   event.members = std::move(nodes);
@@ -69,8 +69,10 @@ MemberFeed::News MemberFeed::Update(const ClusterState& state, const FailureDete
       members.push_back(node.number);
   }
   if (nodes != nodes_) news.links = nodes_ = std::move(nodes);
-  if (members != members_) news.for_shards.push_back(ListOf(Kind::kMembers, members_ = members));
-  if (excused != excused_) news.for_shards.push_back(ListOf(Kind::kExcused, excused_ = excused));
+  if (members != members_)
+    news.for_shards.push_back(ListOf(ShardEvent::kMembers, members_ = members));
+  if (excused != excused_)
+    news.for_shards.push_back(ListOf(ShardEvent::kExcused, excused_ = excused));
   return news;
 }
 

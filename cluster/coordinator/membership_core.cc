@@ -10,7 +10,7 @@
 namespace skein::cluster {
 namespace {
 
-using Kind = shard::PeerEvent::Kind;
+using ShardEvent = shard::PeerEvent::Kind;
 using shard::NodeNumber;
 
 constexpr TimeMs kForgetMs = 60'000;  // a node that has nothing, after it was replaced
@@ -69,7 +69,7 @@ MembershipEffects MembershipCore::Step(Observation observation) {
     effects_.links = std::move(news.links);
     effects_.end_links = std::move(news.end_links);
     if (!rows.empty()) {
-      Tell(Kind::kRows);
+      Tell(ShardEvent::kRows);
       effects_.for_shards.back().rows = std::move(rows);
     }
     StepDrain();
@@ -90,12 +90,12 @@ MembershipEffects MembershipCore::TakeEffects() {
   return std::exchange(effects_, {});
 }
 
-void MembershipCore::Tell(Kind kind) {
+void MembershipCore::Tell(ShardEvent kind) {
   effects_.for_shards.emplace_back().kind = kind;
 }
 
 void MembershipCore::End(Fate fate) {
-  if (fate != Fate::kLeft) Tell(Kind::kLease);
+  if (fate != Fate::kLeft) Tell(ShardEvent::kLease);
   counted_ = false;
   phase_ = NodePhase::kEnded;
   effects_.fate = fate;
@@ -144,7 +144,7 @@ void MembershipCore::FollowLease() {
   counted_ = counted;
   told_until_ = counted_until_;
   told_confirmed_ = confirmed_until;
-  Tell(Kind::kLease);
+  Tell(ShardEvent::kLease);
   effects_.for_shards.back().yes = counted;
   effects_.for_shards.back().until = counted_until_;
   effects_.for_shards.back().confirmed_until = confirmed_until;
@@ -163,13 +163,13 @@ void MembershipCore::StepStarting() {
     phase_ = NodePhase::kServing;
     phase_since_ = member_at_ = now_;
     was_counted_ = counted_;
-    return Tell(Kind::kAdmit);
+    return Tell(ShardEvent::kAdmit);
   }
   if (now_ - started_at_ >= options_.evict_ms && !why.empty()) {
     if (now_ >= remind_at_) {
       log_.Log(LogLevel::kWarn, "cluster.join_waits", {{"why", why}});
       remind_at_ = now_ + 6 * kRemindMs;
-      Tell(Kind::kRetire);
+      Tell(ShardEvent::kRetire);
     }
     // A member takes no partition from a node that it is linked with.
     if (!has_role && rows_.counts().takeable > 0 && detector_.HearsAnyMember(state_))
@@ -218,7 +218,7 @@ void MembershipCore::EnterAside(std::string why) {
 
 void MembershipCore::StepAside() {
   if (now_ >= retire_at_) {  // again and again: a client may have been between two shards
-    Tell(Kind::kRetire);
+    Tell(ShardEvent::kRetire);
     retire_at_ = now_ + kSecondMs;
   }
   const TimeMs waited = now_ - phase_since_;
@@ -239,7 +239,7 @@ void MembershipCore::StepDrain() {
   if (intent_ != Intent::kStay) stop_asked_at_ = std::min(stop_asked_at_, now_);
   if (intent_ < Intent::kDrain || rows_.counts().owned > 0) return;
   if (now_ >= retire_at_) {
-    Tell(Kind::kRetire);
+    Tell(ShardEvent::kRetire);
     retire_at_ = now_ + kSecondMs;
   }
   if (drained_at_ == kNever) {
