@@ -300,7 +300,9 @@ def test_a_frozen_node_does_not_hold_up_subscribers_for_long(fragile, name):
     os.kill(fragile.nodes["c"].pid, signal.SIGSTOP)
     try:
         client = fragile.join("a", client_of(fragile, name, "a"))
-        client.subscribe(f"{name}/x", qos=1)
+        client.subscribe(f"{name}/x", qos=0)
+        promised = fragile.join("a", client_of(fragile, f"{name}p", "a"))
+        promised.subscribe(f"{name}/y", qos=1)
         fragile.wait_log("a", "peer.down")
     finally:
         os.kill(fragile.nodes["c"].pid, signal.SIGCONT)
@@ -314,6 +316,7 @@ def test_a_frozen_node_does_not_hold_up_subscribers_for_long(fragile, name):
 
     wait_until(published, DEADLINE, "the route is back")
     assert client.take().payload == b"m"
+    assert promised.receive().reason == 0x9C, "it may have missed messages while the link was down"
 
 
 def test_who_does_not_belong_is_refused(tmp_path):

@@ -36,6 +36,8 @@ def expect_within_bounds(what, usages):
 
 
 def quota_used(nodes):
+    for node in nodes:  # the port of a node that starts is open before its metrics are there
+        wait_until(lambda node=node: "skeinmq_queue_quota_used_bytes" in metrics.names(metrics.fetch(node)), DEADLINE, "it has metrics")
     return [metrics.value(node, "skeinmq_queue_quota_used_bytes") for node in nodes]
 
 
