@@ -28,10 +28,10 @@ def devices(name, count):
     return [f"{name}-{index}" for index in range(count)]
 
 
-def expect_within_bounds(what, usages):
+def expect_within_bounds(what, usages, size=0):
     grown, written = [each.grown_mib() for each in usages], [each.written_mib() for each in usages]
     print(f"{what}: memory grew by {grown} MiB, written {written} MiB")
-    assert max(written) < MOST_WRITTEN_MIB
+    assert max(written) < max(MOST_WRITTEN_MIB, 5 * size / MIB)  # RocksDB's log, a flush and compactions each write the payload
     assert sanitized() or max(grown) < MOST_GROWN_MIB
 
 
@@ -54,7 +54,7 @@ def test_a_fleet_that_returns_at_once_gets_a_payload_that_each_node_has_once(sit
     # A request that is not answered at once is repeated by another shard.
     assert site.total("skeinmq_copy_bytes_total", kind="payload") - copied <= 4 * size * len(site.nodes)
     fetch(site.nodes, version, names, payload)
-    expect_within_bounds(f"{size} bytes for {count} devices, {len(site.nodes)} nodes, fetched", usages)
+    expect_within_bounds(f"{size} bytes for {count} devices, {len(site.nodes)} nodes, fetched", usages, size)
     assert not any(quota_used(site.nodes))
     assert "queue.dropped" not in site.log()
 
