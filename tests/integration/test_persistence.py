@@ -136,13 +136,10 @@ def test_shared_subscriptions_of_durable_sessions_stay(node, how):
     for name in ("one", "two"):
         publisher.publish(name, b"end", qos=1)
     node.again(how)
-    came = []
-    for name in ("one", "two"):
-        client = node.join(name)
-        while (got := client.take()).topic == "t":
-            came.append(int(got.payload))
-        assert got.payload == b"end"
-    assert sorted(came) == list(range(10))
+    one = node.join("one")  # it gets the backlog of the member that is still away, too
+    came = sorted((got.topic, got.payload) for got in (one.take() for _ in range(11)))
+    assert came == [("one", b"end"), *(("t", b"%d" % number) for number in range(10))]
+    assert node.join("two").take().payload == b"end"
 
 
 # --- queues ---------------------------------------------------------------------------------------------------------------
