@@ -313,7 +313,7 @@ absl::Status Promote(session::PartitionId partition, NodeNumber node, ClusterSta
   const NodeEntry* const owner = state->Find(node);
   if (owner == nullptr || !owner->counted() || state->LivingCopies(entry.row) > 0)
     return absl::FailedPreconditionError("a node has come or gone meanwhile; nothing was changed");
-  SetRow({entry.row.epoch + 1, node, {{node, owner->store}}}, &entry);
+  GiveTo(node, *state, &entry);
   return absl::OkStatus();
 }
 

@@ -31,11 +31,14 @@ shard::PeerEvent ListOf(ShardEvent kind, std::vector<shard::NodeNumber> nodes) {
 
 }  // namespace
 
+bool MemberFeed::WasMember(const NodeEntry& node) const {
+  const auto life = lives_.find(node.number);
+  return life != lives_.end() && life->second == node.life;
+}
+
 bool MemberFeed::MayStillAcknowledge(const NodeEntry& node, const PeerLink& link,
                                      TimeMs now) const {
-  const auto life = lives_.find(node.number);
-  if (link.report.aside || link.refused || life == lives_.end() || life->second != node.life)
-    return false;
+  if (link.report.aside || link.refused || !WasMember(node)) return false;
   // A node holds its acknowledgements once a member has answered no ping for most of its lease.
   if (link.report.lease_ms != 0) return now < link.heard_at + link.report.lease_ms;
   return now < out_since_.at(node.number) +
@@ -61,8 +64,7 @@ MemberFeed::News MemberFeed::Update(const ClusterState& state, const FailureDete
     }
     const auto [out, evicted_now] = out_since_.emplace(node.number, now);
     if (evicted_now) news.for_shards.push_back(Gone(node.number, true));
-    const bool same_life = lives_.contains(node.number) && lives_[node.number] == node.life;
-    if (same_life && link.up && link.up_since <= out->second &&
+    if (WasMember(node) && link.up && link.up_since <= out->second &&
         now - out->second >= 2 * kLastWordMs)
       news.end_links.push_back(node.number);
     if (MayStillAcknowledge(node, link, now) && absl::c_linear_search(members_, node.number))

@@ -33,6 +33,8 @@ class MemberFeed {
               TimeMs now);
 
  private:
+  // The node's present process was seen as a member.
+  bool WasMember(const NodeEntry& node) const;
   // An evicted node may not know it yet, and go on acknowledging while its lease lasts.
   bool MayStillAcknowledge(const NodeEntry& node, const PeerLink& link, TimeMs now) const;
 
