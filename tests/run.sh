@@ -127,9 +127,10 @@ run_ctest() { # PRESET RESULT-FILE ARGUMENTS...
     -j "$((jobs + 1))" --progress "${@:3}"
 }
 
+# $MARKS selects by pytest's marks.
 run_pytest() { # PRESET RESULT-FILE FOLDER ARGUMENTS...
-  local marks=
-  has_servers || marks="not servers"
+  local marks=${MARKS-not long}
+  has_servers || marks+=" and not servers"
   has_chromium || set -- "$@" --deselect tests/integration/test_listeners.py::test_mqttjs_in_a_browsers_page
   (cd "$root" &&
     SKEINMQD=$root/build/$1/cmd/skeinmqd/skeinmqd INTEGRATION_CLIENTS=$root/build/clients \
@@ -187,8 +188,7 @@ test_integration() { # PRESET PYTEST-ARGUMENTS...
   shift
   # A file after the other in each of the workers: these tests wait for clocks and for other programs more than they compute.
   step "$preset: integration" "$results/$preset-integration.xml" \
-    run_pytest "$preset" "$results/$preset-integration.xml" tests/integration -n "$((jobs + 3))" --dist loadfile \
-    --deselect tests/integration/test_certificate_renewal.py::test_certificates_of_one_minute_for_five_minutes "$@" # --all runs it once
+    run_pytest "$preset" "$results/$preset-integration.xml" tests/integration -n "$((jobs + 3))" --dist loadfile "$@"
 }
 
 # Its types, its parts without a browser, and the page in Chromium, also against a real node.
@@ -331,13 +331,13 @@ case $mode in
     # Several shards and the disk's threads for races. These wait more, which leaves time to compile the next.
     test_build tsan
     test_units tsan -LE tidy
-    test_integration tsan -m "not slow" \
+    MARKS="not slow and not long" test_integration tsan \
       -k "shards or persistence or cross or crash or access or keeps_its_queue or test_route_stream or any_publisher_reaches"
     # Hostile bytes and restarts for memory errors.
     test_build asan-ubsan
     test_units asan-ubsan -LE tidy
     test_conformance asan-ubsan
-    test_integration asan-ubsan -m "not slow" \
+    MARKS="not slow and not long" test_integration asan-ubsan \
       -k "bad or persistence or data_directory or process or crash or access or listeners or connectors or bridge"
     ;;
   all)
@@ -358,8 +358,8 @@ case $mode in
       tests/integration/test_large_payloads.py tests/integration/test_retained_delivery.py \
       tests/integration/test_cluster_absence.py \
       -k "backlog or burst or fleet or lost_with or test_retained_delivery or was_missed" -o timeout=1800
-    step "certificates of one minute" "$results/certificates.xml" \
-      run_pytest release "$results/certificates.xml" tests/integration/test_certificate_renewal.py -k five_minutes -o timeout=900
+    MARKS=long step "long integration tests" "$results/long.xml" \
+      run_pytest release "$results/long.xml" tests/integration -n "$jobs" -o timeout=1800
     test_conformance_at_edge
     test_dashboard
     test_cluster release

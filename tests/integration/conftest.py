@@ -31,6 +31,7 @@ _numbers = itertools.count(1)
 def pytest_configure(config):
     config.addinivalue_line("markers", "servers: needs what tests/helm/setup.sh --servers fetches")
     config.addinivalue_line("markers", "slow: made of numbers that a sanitizer's build should not be asked for")
+    config.addinivalue_line("markers", "long: takes minutes; tests/run.sh runs it with --all only, and on the release build")
     config.addinivalue_line("markers", "as_released: asks for something that a sanitizer's build does not have; left out there")
 
 

@@ -12,6 +12,7 @@ import subprocess
 import threading
 import time
 
+import pytest
 from etcd import Etcd, EtcdCluster, Load
 from mqtt_client import DEADLINE
 from secure import Certificates, SecureBroker, openssl
@@ -125,6 +126,7 @@ def test_the_authority_is_replaced_under_load(tmp_path):
         cluster.stop()
 
 
+@pytest.mark.long
 def test_certificates_of_one_minute_for_five_minutes(tmp_path):
     authority, over = Authority(tmp_path / "pki"), threading.Event()
     cluster = CertifiedCluster(tmp_path, authority, authority.secret(seconds=60))
