@@ -27,6 +27,7 @@ MAX_TEXT_COLUMNS = 140
 # The value types and ports that adapters implement.
 PORTS = (
     "broker/base",
+    "broker/catalog",
     "broker/mqtt",
     "broker/routing",
     "broker/session",
@@ -41,7 +42,7 @@ MAIL = ("broker/topology/mail.h", "broker/topology/peers.h", "broker/topology/pa
 
 # What below a shard everybody may know, and the rooms of a shard: each may include those before it.
 BELOW_SHARDS = ("broker/base", "broker/mqtt", "broker/routing", "broker/auth", "broker/session", "broker/replication", "broker/trace",
-                "broker/net")
+                "broker/net", "broker/catalog")
 ROOMS = ("retained", "topology", "shard", "dispatch", "forwarding", "protocol", "partition", "inspect", "node")
 
 # A connector is a client of the broker.
@@ -52,7 +53,8 @@ MAY_INCLUDE = {
     "broker/base": ("broker/base",),
     "broker/mqtt": ("broker/base", "broker/mqtt"),
     "broker/routing": ("broker/base", "broker/mqtt", "broker/routing"),
-    "broker/auth": ("broker/base", "broker/mqtt", "broker/auth"),
+    "broker/catalog": ("broker/base", "broker/catalog"),
+    "broker/auth": ("broker/base", "broker/catalog", "broker/mqtt", "broker/auth"),
     "broker/session": (
         "broker/base",
         "broker/mqtt",

@@ -1,0 +1,4 @@
+skein_library(catalog
+  SOURCES batch.cc catalog.cc table.cc
+  PUBLIC_DEPS skein::base absl::function_ref absl::status
+  DEPS absl::strings)

@@ -1,0 +1,86 @@
+// A change of the catalog, and what becomes of it.
+//
+// Purpose: the values that a writer gives and gets, and the function that decides about a batch at
+// the catalog's owner. Thread: values. Limits: kMaxBatchBytes and kMaxKeyBytes.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "broker/catalog/table.h"
+
+namespace skein::catalog {
+
+inline constexpr size_t kMaxBatchBytes = size_t{2} << 20;  // as Batch::bytes() counts
+inline constexpr size_t kMaxKeyBytes = 65'536;
+
+// For Change::expect.
+inline constexpr Revision kAbsent = 0;
+inline constexpr Revision kPresent = UINT64_MAX;
+
+struct Change {
+  Kind kind = kFirstCatalogKind;
+  std::string key;
+  std::optional<std::string> value = {};  // none: erase the entry, if there is one
+  // The entry's revision before the batch, kAbsent or kPresent; none: any of these.
+  std::optional<Revision> expect = {};
+};
+
+// All of its changes are committed under one revision, or none is. Of two changes of one entry the
+// later counts. A batch without changes commits nothing: its outcome says whether all nodes have
+// applied everything that was committed before.
+struct Batch {
+  std::vector<Change> changes;
+  // The revision of the whole catalog. For a decision that took a scan, which no validator may do.
+  std::optional<Revision> expect = {};
+  // It only takes rights away, so it is written on a nearly full disk, too. Erasing always is.
+  bool revokes = false;
+
+  size_t bytes() const;
+};
+
+struct Outcome {
+  // The values go over the wire.
+  enum class Result : uint8_t {
+    kApplied,      // committed, and no node decides by an older table any more: 200
+    kCommitted,    // committed, but `silent_nodes` may still decide by an older table: 202
+    kConflict,     // an `expect` does not hold; nothing has changed
+    kRejected,     // by a validator or a limit; nothing has changed
+    kUnavailable,  // the catalog has no owner, or is busy; nothing has changed: 503
+    kUnknown,      // the owner did not answer; the batch may be committed, also later: 503
+    kNotEnabled,   // the cluster version is too low; nothing has changed: 409
+  };
+  Result result = Result::kUnavailable;
+  // Unless committed(): the cause and the remedy; the validator's own status for kRejected.
+  absl::Status status = {};
+  Revision revision = 0;              // if committed(): the batch's
+  std::optional<size_t> change = {};  // the index of the one that conflicts or was rejected
+  std::vector<std::string> silent_nodes = {};
+
+  bool committed() const { return result == Result::kApplied || result == Result::kCommitted; }
+};
+
+// Judges one change of its kind, erasing included, between the tables before and after the whole
+// batch. Only the owner calls it, on a shard's thread: it may look entries up, but must not scan or
+// block. Limits on counts and bytes belong here; other nodes apply whatever was committed.
+using Validator =
+    std::function<absl::Status(const Change& change, const Table& before, const Table& after)>;
+using Validators = std::map<Kind, Validator>;
+
+// What a batch comes to.
+struct Plan {
+  std::optional<Outcome> refusal;  // none: the batch is good
+  std::vector<Write> writes;       // none: it changes nothing
+  Table after;
+};
+
+// A change of a kind without a validator is rejected. tag: of the next Position.
+Plan PlanBatch(const Batch& batch, const Table& before, const Validators& validators, uint64_t tag);
+
+}  // namespace skein::catalog
