@@ -103,6 +103,7 @@ struct Relay {
   uint64_t sent = 0;               // bytes that have gone to the owner
   bool ending = false;             // the owner has finished
   bool shut = false;               // and the client has been told
+  bool left = false;               // the client has closed, and the owner has yet to answer that
   bool read_armed = true;
   bool write_armed = false;
 };
@@ -154,6 +155,7 @@ class RelayTransport final : public net::Transport {
 
   uint64_t relay() const { return relay_; }
   uint64_t received() const { return received_; }
+  uint64_t window() const { return window_; }
   std::string_view unread() { return {in_.data(), in_.size()}; }
   ShardAddress edge() const { return edge_; }
 

@@ -69,7 +69,16 @@ Connection* RelayedClients::Find(ShardAddress from, uint64_t relay) {
 
 void RelayedClients::OnData(ShardAddress from, const RelayData& data) {
   Connection* const connection = Find(from, data.relay);
-  if (connection == nullptr) return;
+  if (connection == nullptr) {
+    const auto found = returned_.find({from, data.relay});
+    if (found == returned_.end()) return;
+    Returned& client = found->second;
+    client.received += data.bytes.size();
+    if (client.received > client.most_received)
+      return peers_.Refuse(from, "bytes of a client without credit");
+    client.unread += data.bytes;
+    return GiveBack(found->first, client);
+  }
   if (!TransportOf(*connection).Feed(data.bytes))
     return peers_.Refuse(from, "bytes of a client without credit");
   if (!connection->read_paused) clients_.Read(*connection);
@@ -86,11 +95,14 @@ void RelayedClients::OnCredit(ShardAddress from, const RelayCredit& credit) {
 
 void RelayedClients::OnEnd(ShardAddress from, const RelayEnd& end) {
   Connection* const connection = Find(from, end.relay);
+  if (end.gone) returned_.erase({from, end.relay});
   if (connection == nullptr) return;
   // One that follows its session takes itself for served, and may have sent DISCONNECT.
-  if (end.gone && connection->resumes && connection->session == kNoSession &&
-      !TransportOf(*connection).unread().empty())
-    return TransportOf(*connection).EndInput();
+  if (end.gone && connection->resumes && connection->session == kNoSession && connection->open()) {
+    TransportOf(*connection).EndInput();
+    if (!connection->read_paused) clients_.Read(*connection);
+    return state_.MarkDirty(*connection);
+  }
   if (end.gone) return clients_.OnGone(*connection);
   core_.Close(*connection, mqtt::ReasonCode::kServerShuttingDown, "the client's node stops");
   state_.MarkDirty(*connection);
@@ -98,6 +110,7 @@ void RelayedClients::OnEnd(ShardAddress from, const RelayEnd& end) {
 
 void RelayedClients::EndOf(NodeNumber node) {
   std::erase_if(held_, [node](const auto& held) { return held.first.node() == node; });
+  absl::erase_if(returned_, [node](const auto& each) { return each.first.first.node() == node; });
   std::vector<SlotAndGeneration> gone;
   for (const auto& [key, entry] : relayed_) {
     if (key.first.node() == node) gone.push_back(entry);
@@ -154,15 +167,23 @@ void RelayedClients::Return(Outputs::Move* move) {
   if (connection.state != Connection::State::kMoved) return;  // it has ended in this turn
   Settle(connection);
   RelayTransport& transport = TransportOf(connection);
-  RelayOpen open;
-  open.relay = transport.relay();
-  open.accepted_at = state_.now;
-  open.unread = std::move(move->unread.append(transport.unread()));
-  open.login = std::move(move->login);
-  open.returned_after = transport.received();
-  relayed_.erase({transport.edge(), open.relay});
-  state_.Post(transport.edge(), std::move(open));
+  const RelayKey key{transport.edge(), transport.relay()};
+  Returned& client =
+      returned_[key] = {std::move(move->unread.append(transport.unread())), std::move(*move->login),
+                        transport.received(), transport.received() + transport.window()};
+  GiveBack(key, client);
+  relayed_.erase(key);
   clients_.Close(connection);
+}
+
+void RelayedClients::GiveBack(const RelayKey& key, const Returned& client) {
+  RelayOpen open;
+  open.relay = key.second;
+  open.accepted_at = state_.now;
+  open.unread = client.unread;
+  open.login = std::make_unique<auth::Decision>(client.login);
+  open.returned_after = client.received;
+  state_.Post(key.first, std::move(open));
 }
 
 void RelayedClients::Close(Connection& connection) {

@@ -44,7 +44,7 @@ class RelayedClients {
   // After ClientIo::Settle(): sends on what was written.
   void Settle(const Connection& connection);
   void Close(Connection& connection);
-  // Gives a client back to its node, see Resumption.
+  // Gives a client back to its node, see Resumption; and again with any bytes that cross that.
   void Return(Outputs::Move* move);
 
   // Once a turn, when its mail is sent: there is new room, and connections that have waited for it
@@ -57,7 +57,17 @@ class RelayedClients {
     std::deque<SlotAndGeneration> waiting;  // for RelayRoom::turn
   };
 
+  // A client that was given back, until its node has taken it.
+  struct Returned {
+    std::string unread;
+    auth::Decision login;
+    uint64_t received = 0;
+    uint64_t most_received = 0;
+  };
+  using RelayKey = std::pair<ShardAddress, uint64_t>;
+
   bool ResumeSome();
+  void GiveBack(const RelayKey& key, const Returned& client);
   void OnOpen(ShardAddress from, RelayOpen* open);
   void OnData(ShardAddress from, const RelayData& data);
   void OnCredit(ShardAddress from, const RelayCredit& credit);
@@ -76,7 +86,8 @@ class RelayedClients {
   ClientIo& clients_;
   Acceptor& acceptor_;
   PeerLinks& peers_;
-  absl::flat_hash_map<std::pair<ShardAddress, uint64_t>, SlotAndGeneration> relayed_;
+  absl::flat_hash_map<RelayKey, SlotAndGeneration> relayed_;
+  absl::flat_hash_map<RelayKey, Returned> returned_;
   std::map<NodeNumber, Edge> edges_;
   std::vector<std::pair<ShardAddress, Mail>> held_;  // until Serve()
   bool serving_ = false;

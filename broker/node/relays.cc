@@ -92,7 +92,7 @@ Relay* Relays::Find(ShardAddress owner, uint64_t id) {
 
 void Relays::OnEvent(uint64_t id, uint32_t events) {
   Relay* const relay = Find(id);
-  if (relay == nullptr) return;
+  if (relay == nullptr || relay->left) return;
   if ((events & EPOLLOUT) != 0 && !Write(relay)) return;
   if ((events & (EPOLLIN | EPOLLHUP | EPOLLERR)) != 0) Read(relay);
 }
@@ -105,7 +105,7 @@ void Relays::Read(Relay* relay) {
                                   ? net::Read(relay->fd, buffer_.data(), wanted)
                                   : relay->transport->Read(buffer_.data(), wanted);
     if (got.status == net::IoStatus::kWouldBlock) break;
-    if (got.status != net::IoStatus::kOk) return Close(relay, true);
+    if (got.status != net::IoStatus::kOk) return OnClientEnd(relay);
     relay->credit -= got.bytes;
     relay->sent += got.bytes;
     state_.MailTo(relay->owner)
@@ -113,6 +113,16 @@ void Relays::Read(Relay* relay) {
     if (relay->transport == nullptr && got.bytes < wanted) break;
   }
   Watch(relay);
+}
+
+// The owner may be giving the client back: its last packets, DISCONNECT among them, then need the
+// connection to reach the session.
+void Relays::OnClientEnd(Relay* relay) {
+  if (!state_.options.keep_connections || relay->ending || !state_.cluster.IsUp(relay->owner))
+    return Close(relay, true);
+  state_.MailTo(relay->owner).emplace_back(RelayEnd{relay->id, true, true});
+  relay->left = true;
+  loop_.Remove(relay->fd);
 }
 
 bool Relays::Write(Relay* relay) {
@@ -164,7 +174,7 @@ void Relays::Watch(Relay* relay) {
 void Relays::Close(Relay* relay, bool tell) {
   if (tell && state_.cluster.IsUp(relay->owner))
     state_.MailTo(relay->owner).emplace_back(RelayEnd{relay->id, true, true});
-  loop_.Remove(relay->fd);
+  if (!relay->left) loop_.Remove(relay->fd);
   relay->transport.reset();
   net::Close(relay->fd);
   listeners_.CountClosed(relay->listener);
@@ -192,13 +202,19 @@ void Relays::OnMail(ShardAddress from, const Mail& mail) {
 
 std::unique_ptr<MovedConnection> Relays::OnReturn(ShardAddress from, RelayOpen* open) {
   Relay* const relay = Find(from, open->relay);
+  if (relay != nullptr && relay->sent > open->returned_after) {
+    relay->credit = 0;
+    if (!relay->left) Watch(relay);
+    return nullptr;
+  }
+  state_.MailTo(from).emplace_back(RelayEnd{open->relay, true, true});
   if (relay == nullptr) return nullptr;
   if (relay->sent != open->returned_after || relay->write_armed || relay->ending) {
     Close(relay, false);
     return nullptr;
   }
   open->login->grant.proof = relay->proof;
-  loop_.Remove(relay->fd);
+  if (!relay->left) loop_.Remove(relay->fd);
   auto client = std::make_unique<MovedConnection>(
       MovedConnection{relay->fd, std::move(relay->transport), relay->listener, state_.now,
                       std::move(open->unread), std::move(open->login)});
@@ -208,7 +224,7 @@ std::unique_ptr<MovedConnection> Relays::OnReturn(ShardAddress from, RelayOpen* 
 
 void Relays::OnData(ShardAddress from, const RelayData& data) {
   Relay* const relay = Find(from, data.relay);
-  if (relay == nullptr) return;
+  if (relay == nullptr || relay->left) return;
   if (data.bytes.size() > kRelayWindow - std::min<uint64_t>(kRelayWindow, relay->out.size()))
     return peers_.Refuse(from, "bytes for a client without credit");
   relay->out.Append(data.bytes);
@@ -217,7 +233,7 @@ void Relays::OnData(ShardAddress from, const RelayData& data) {
 
 void Relays::OnCredit(ShardAddress from, const RelayCredit& credit) {
   Relay* const relay = Find(from, credit.relay);
-  if (relay == nullptr) return;
+  if (relay == nullptr || relay->left) return;
   if (credit.bytes > relay->window - relay->credit)
     return peers_.Refuse(from, "credit beyond the window");
   relay->credit += credit.bytes;
@@ -228,7 +244,7 @@ void Relays::OnEnd(ShardAddress from, const RelayEnd& end) {
   Relay* const relay = Find(from, end.relay);
   if (relay == nullptr) return;
   relay->ending = true;
-  if (!Write(relay)) return;
+  if (!relay->left && !Write(relay)) return;
   // What the client has not taken by now it does not get.
   if (end.gone) Close(relay, false);
 }

@@ -30,8 +30,8 @@ class Relays {
   void OnEvent(uint64_t id, uint32_t events);
   // What the owner sends: mail of RelaySide::kEdge.
   void OnMail(ShardAddress from, const Mail& mail);
-  // Ends the relay of a client that its owner gives back. Null: its connection is closed, since
-  // bytes were under way.
+  // Ends the relay of a client that its owner gives back. Null: bytes were under way, with which
+  // the owner will give it back again; or its connection is closed.
   std::unique_ptr<MovedConnection> OnReturn(ShardAddress from, RelayOpen* open);
 
   // The owner's node is gone.
@@ -63,6 +63,7 @@ class Relays {
   Relay* Find(uint64_t id);
   Relay* Find(ShardAddress owner, uint64_t id);  // null if it is not that owner's
   void Read(Relay* relay);
+  void OnClientEnd(Relay* relay);
   // False: it is gone.
   bool Write(Relay* relay);
   void Watch(Relay* relay);

@@ -102,6 +102,8 @@ void Admission::BringToOwner(Arrival* arrival, TimeMs until) {
   const ClusterMap& cluster = state_.cluster;
   const PartitionId partition = arrival->partition;
   const auth::Grant& grant = arrival->login.grant;
+  // A node that has given its last partition away may be gone before its heir is known here.
+  if (!cluster.IsOwnerUp(partition) && arrival->connection.resumes) return Wait(arrival, kNever);
   if (!cluster.IsOwnerUp(partition))
     return Refuse(*arrival, ReasonCode::kServerUnavailable,
                   "the node that has the client's session cannot be reached");
@@ -161,7 +163,8 @@ void Admission::Wait(Arrival* arrival, TimeMs until) {
 
 bool Admission::IsOver(const Waiting& waiting, const Connection& connection) {
   const ClusterMap& cluster = state_.cluster;
-  if (state_.now >= waiting.until || !cluster.IsOwnerUp(waiting.partition)) return true;
+  if (state_.now >= waiting.until) return true;
+  if (!cluster.IsOwnerUp(waiting.partition)) return !connection.resumes;
   if (waiting.claim != 0) return connection.auth->claim.has_value();
   if (waiting.until == kNever) return !cluster.IsMoving(waiting.partition);
   // The roll call may have brought a holder since.

@@ -8,11 +8,13 @@ import subprocess
 import pytest
 
 import mqtt_wire as wire
+from admin_client import ask
 from etcd import LASTING, Load
-from mqtt_client import Client
+from link_proxy import LinkProxy
+from mqtt_client import DEADLINE, Client
 from mqtt_wire import PUBLISH
 from statefulset import Pods
-from support.broker import program
+from support.broker import program, wait_until
 
 USER = {"user": "ann", "password": "secret"}
 
@@ -74,6 +76,42 @@ def test_connections_follow_their_sessions_with_user_will_and_terms(pods, tmp_pa
             wills.append(publisher.expect(PUBLISH))
             publisher.acknowledge(wills[-1])
         assert sorted(will.topic for will in wills) == sorted(f"plant/gone/{number}" for number in range(30))
+
+
+@pytest.mark.parametrize("replicas", [2, 3], ids=["to the client's node", "to any node"])
+def test_packets_that_cross_the_move_reach_the_session(pods, replicas):
+    leaver = f"mq-{replicas - 1}"
+    pods.settle(replicas - 1)
+    with contextlib.ExitStack() as each:
+        proxy = LinkProxy(pods.ports[leaver])
+        each.callback(proxy.stop)
+        pods.api.replicas = replicas
+        pods.start(leaver, **{"cluster.advertise": f"127.0.0.1:{proxy.port}", "log.level": "debug"})
+        pods.settle(replicas)
+        watcher = each.enter_context(contextlib.closing(pods.join("mq-0")))
+        watcher.subscribe("said/+", "gone/+", qos=0)
+        devices = [each.enter_context(contextlib.closing(pods.join("mq-0", f"device{n}", lasting=True, will=wire.will(f"gone/{n}", b""))))
+                   for n in range(60)]
+        mail = [connection for connection in proxy.connections if connection.protocol == "mail"]
+        for connection in mail:
+            connection.stall()
+        for n, device in enumerate(devices):
+            device.send(wire.publish(5, f"said/{n}"))
+            if n % 2:  # the session ends with it, which shows that it was read
+                device.send(wire.disconnect(5, 0, [(wire.SESSION_EXPIRY, 0)]))
+                device.close()
+        pods.nodes[leaver].process.terminate()
+        pods.wait_log(leaver, "partition.moving")
+        for connection in mail:
+            connection.flowing.set()
+        assert sorted(watcher.expect(PUBLISH).topic for _ in devices) == sorted(f"said/{n}" for n in range(60))
+        pods.nodes[leaver].process.wait(4 * DEADLINE)
+        pods.end(leaver)
+        for n in range(1, 60, 2):
+            wait_until(lambda n=n: ask(pods.nodes["mq-0"], f"/api/v1/clients/device{n}")[0] != 200, DEADLINE, f"device{n} has left")
+        for device in devices[::2]:
+            device.barrier()
+        watcher.barrier()  # no will has come
 
 
 def test_a_client_with_a_message_in_flight_is_disconnected_and_nothing_is_lost(pods):
