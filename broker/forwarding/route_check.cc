@@ -4,6 +4,7 @@
 #include <xxhash.h>
 
 #include <algorithm>
+#include <utility>
 
 namespace skein::shard {
 
@@ -59,10 +60,24 @@ void RouteCheck::OnDigest(ShardAddress from, const RouteDigest& digest) {
     Diverged(from, "sequence");
   } else if (digest.transient != known.transient) {
     Diverged(from, "routes");
-  } else if (digest.rows == known.rows && digest.durable != known.durable) {
+  } else if (digest.rows == known.rows && ServesAll(from)) {
     // With other rows one of us has yet to hear of a new owner, and speaks of other partitions.
-    Diverged(from, "durable routes");
+    const auto [checked, first] = checked_rows_.try_emplace(from, digest.rows);
+    const bool new_rows = std::exchange(checked->second, digest.rows) != digest.rows || first;
+    if (digest.durable == known.durable) return;
+    // A new owner withdraws only the routes that it knows of. This node may have others from the
+    // owner before, whose last words it has missed.
+    new_rows ? Repair(from) : Diverged(from, "durable routes");
   }
+}
+
+// A shard knows the routes of a partition only when it has loaded its sessions.
+bool RouteCheck::ServesAll(ShardAddress shard) const {
+  const ClusterMap& cluster = state_.cluster;
+  for (PartitionId id = 0; id < cluster.partitions(); ++id) {
+    if (cluster.OwnerShard(id) == shard && !cluster.partition(id).serving()) return false;
+  }
+  return true;
 }
 
 void RouteCheck::OnSequence(ShardAddress from, uint64_t sequence) {
@@ -75,6 +90,10 @@ void RouteCheck::Diverged(ShardAddress shard, std::string_view what) {
   state_.stats.route_divergence.Add();
   state_.ports.log->Log(LogLevel::kWarn, "routes.diverged",
                         {{"node", shard.node()}, {"shard", shard.shard()}, {"what", what}});
+  Repair(shard);
+}
+
+void RouteCheck::Repair(ShardAddress shard) {
   replica_.BeginResync(shard);
   if (repairs_[shard] <= state_.now) Ask(shard);
   ask_at_ = std::min(ask_at_, repairs_[shard]);
@@ -86,7 +105,9 @@ void RouteCheck::Ask(ShardAddress shard) {
 }
 
 void RouteCheck::Forget(NodeNumber peer) {
-  absl::erase_if(repairs_, [peer](const auto& entry) { return entry.first.node() == peer; });
+  const auto is_of_peer = [peer](const auto& entry) { return entry.first.node() == peer; };
+  absl::erase_if(repairs_, is_of_peer);
+  absl::erase_if(checked_rows_, is_of_peer);
 }
 
 }  // namespace skein::shard

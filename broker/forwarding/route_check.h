@@ -46,7 +46,9 @@ class RouteCheck {
   void NoteLag();
   // Of a shard and its partitions, as far as this one knows.
   RouteDigest DigestOf(ShardAddress shard, uint64_t sequence) const;
+  bool ServesAll(ShardAddress shard) const;
   void Diverged(ShardAddress shard, std::string_view what);
+  void Repair(ShardAddress shard);
   void Ask(ShardAddress shard);
 
   ShardState& state_;
@@ -56,6 +58,8 @@ class RouteCheck {
   TimeMs ask_at_ = kNever;  // the first of repairs_
   // When a shard may be asked next; those that were asked lately.
   absl::flat_hash_map<ShardAddress, TimeMs> repairs_;
+  // RouteDigest::rows at the last comparison of its durable routes.
+  absl::flat_hash_map<ShardAddress, uint64_t> checked_rows_;
 };
 
 }  // namespace skein::shard
