@@ -325,7 +325,7 @@ case $mode in
     test_integration release
     test_dashboard
     # All of them take long: --cluster runs them.
-    test_cluster release -k "network or a_node_is_killed or isolated_node or cut_link or disk_hangs"
+    test_cluster release -k "network or a_node_is_killed or isolated_node or cut_link or disk_hangs or look_killed"
     test_hostile release 1
     test_helm release
     # Several shards and the disk's threads for races. These wait more, which leaves time to compile the next.

@@ -1,11 +1,14 @@
 #include "broker/net/socket.h"
 
 #include <limits.h>
+#include <netinet/in.h>
+#include <netinet/tcp.h>
 #include <sys/resource.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
 #include <algorithm>
+#include <array>
 #include <cerrno>
 #include <system_error>
 
@@ -56,6 +59,25 @@ void ShutdownWrite(int fd) {
 
 // Linux releases the descriptor even when close() reports EINTR: repeating it could close someone
 // else's.
+bool PeerHasClosed(int fd) {
+  // A read cannot tell: after a reset it returns the error once, and 0 from then on.
+  tcp_info info{};
+  socklen_t size = sizeof info;
+  return ::getsockopt(fd, IPPROTO_TCP, TCP_INFO, &info, &size) == 0 &&
+         info.tcpi_state == TCP_CLOSE_WAIT;
+}
+
+Segments CountSegments(int fd) {
+  // Words of the kernel's tcp_info (Linux 4.19), of which glibc declares only the beginning.
+  constexpr size_t kTotalRetrans = 25, kDataSegsOut = 39, kDsackDups = 54;
+  static_assert(offsetof(tcp_info, tcpi_total_retrans) == kTotalRetrans * sizeof(uint32_t));
+  std::array<uint32_t, kDsackDups + 1> info{};
+  socklen_t size = sizeof info;
+  if (::getsockopt(fd, IPPROTO_TCP, TCP_INFO, info.data(), &size) != 0 || size < sizeof info)
+    return {};
+  return {info[kDataSegsOut], info[kTotalRetrans] - info[kDsackDups]};
+}
+
 void Close(int fd) {
   const int result = ::close(fd);
   SKEIN_CHECK(result == 0 || errno != EBADF);

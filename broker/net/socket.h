@@ -62,6 +62,19 @@ IoResult Writev(int fd, const iovec* parts, int count);
 // that is gone already.
 void ShutdownWrite(int fd);
 
+// The peer has closed a connection on which this side sends nothing. False after a reset.
+bool PeerHasClosed(int fd);
+
+// Segments with data that TCP has sent on a connection, and those of them that did not arrive.
+struct Segments {
+  uint32_t sent = 0;
+  uint32_t lost = 0;
+};
+
+// Since the connection was opened; the counts wrap around. `lost` falls when a retransmission turns
+// out to have been needless. Zeros if the kernel does not count them.
+Segments CountSegments(int fd);
+
 void Close(int fd);
 
 // Lifts the process's soft limit of open descriptors to its hard limit. Returns the limit that

@@ -214,6 +214,14 @@ void PeerLinks::Send(ShardAddress to, std::vector<Mail>* mail) {
 }
 
 void PeerLinks::Beat() {
+  for (const auto& [id, connection] : connections_) {
+    const net::Segments total = net::CountSegments(connection->is.fd.get());
+    net::Segments& counted = connection->counted;
+    const auto lost =
+        static_cast<uint32_t>(std::max(static_cast<int32_t>(total.lost - counted.lost), 0));
+    peers_->CountSegments(connection->node, {total.sent - counted.sent, lost});
+    counted = {total.sent, counted.lost + lost};
+  }
   for (Link& link : links_) {
     if (link.writer == nullptr || link.writer->shut || link.flushing || link.waiting() > 0)
       continue;

@@ -73,7 +73,8 @@ class PeerLinks {
   void Send(ShardAddress to, std::vector<Mail>* mail);
   // At the end of a turn: writes what was sent.
   void Flush();
-  // Once a second: an empty record on each idle connection, so that a dead one is noticed.
+  // Once a second: an empty record on each idle connection, so that a dead one is noticed; and
+  // Peers hears how many segments the connections have lost.
   void Beat();
   // This shard has nothing more to say. True: its peers have said all, too, and the links are over.
   bool Finish();
@@ -93,6 +94,7 @@ class PeerLinks {
     std::string partial;  // of a record
     SharedMessages shared;
     RouteMerger merger;
+    net::Segments counted;  // as Peers was told
     bool read_armed = true;
     bool write_armed = false;
     bool over = false;  // the peer has finished, or it is broken

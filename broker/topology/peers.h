@@ -102,6 +102,8 @@ class Peers {
   virtual void Refuse(NodeNumber node, uint32_t epoch, std::string why) = 0;
   // For the figures of the link.
   virtual void CountBytes(NodeNumber node, uint64_t in, uint64_t out) = 0;
+  // What one of its connections has sent and lost since the last call.
+  virtual void CountSegments(NodeNumber node, net::Segments segments) {}
 };
 
 // The port to the coordinator. Any shard's thread.

@@ -5,6 +5,7 @@
 #include "absl/algorithm/container.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "cluster/coordinator/link_losses.h"
 
 namespace skein::cluster {
 namespace {
@@ -86,7 +87,7 @@ bool FailureDetector::IsCutOff(const ClusterState& state) const {
 std::vector<shard::NodeNumber> FailureDetector::Ended(const ClusterState& state) const {
   std::vector<shard::NodeNumber> ended;
   for (const PeerLink* const link : MemberLinks(state)) {
-    if (link->refused && HearsMajority(state)) ended.push_back(link->node);
+    if (link->ended && HearsMajority(state)) ended.push_back(link->node);
   }
   return ended;
 }
@@ -95,7 +96,7 @@ TimeMs FailureDetector::ConfirmedByAll(const ClusterState& state) const {
   const bool majority = HearsMajority(state);
   TimeMs confirmed = now_;
   for (const PeerLink* const link : MemberLinks(state)) {
-    if (!link->refused || !majority) confirmed = std::min(confirmed, link->confirmed_at);
+    if (!link->ended || !majority) confirmed = std::min(confirmed, link->confirmed_at);
   }
   return confirmed;
 }
@@ -176,7 +177,14 @@ TimeMs FailureDetector::YieldDelay(const ClusterState& state,
         unlinked, [&heard](const NodeEntry* node) { return AnyHears(heard, node->number); });
     return split && side > unlinked.size() ? kLowerNumberMs : kWorstPlacedMs;
   }
-  if (unlinked.size() == 1) return is_lower(unlinked.front()) ? kHigherNumberMs : kLowerNumberMs;
+  if (unlinked.size() == 1) {
+    // The end whose other links lose packets is the likely cause.
+    const LinkLosses losses(self_, links_, state);
+    const bool ours = losses.Without(unlinked.front()->number) >= LossMeter::kDoubt;
+    const bool theirs = losses.Without(self_) >= LossMeter::kDoubt;
+    if (ours != theirs) return ours ? kWorstPlacedMs : kLowerNumberMs;
+    return is_lower(unlinked.front()) ? kHigherNumberMs : kLowerNumberMs;
+  }
   // Two halves: the one with the lowest number stays.
   shard::NodeNumber lowest = self_;
   for (const PeerLink* const link : heard)

@@ -50,7 +50,7 @@ class FailureDetector {
   bool HearsAnyMember(const ClusterState& state) const { return !HeardMembers(state).empty(); }
   // There are some, and a link to none.
   bool IsCutOff(const ClusterState& state) const;
-  // Those whose ports are closed, if this node hears a majority: else its own firewall may refuse.
+  // Those whose processes have ended, if this node hears a majority.
   std::vector<shard::NodeNumber> Ended(const ClusterState& state) const;
   // Each but these has answered a ping that was sent then or later.
   TimeMs ConfirmedByAll(const ClusterState& state) const;

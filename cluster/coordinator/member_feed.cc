@@ -38,7 +38,7 @@ bool MemberFeed::WasMember(const NodeEntry& node) const {
 
 bool MemberFeed::MayStillAcknowledge(const NodeEntry& node, const PeerLink& link,
                                      TimeMs now) const {
-  if (link.report.aside || link.refused || !WasMember(node)) return false;
+  if (link.report.aside || link.ended || !WasMember(node)) return false;
   // A node holds its acknowledgements once a member has answered no ping for most of its lease.
   if (link.report.lease_ms != 0) return now < link.heard_at + link.report.lease_ms;
   return now < out_since_.at(node.number) +

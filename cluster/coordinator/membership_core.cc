@@ -6,6 +6,7 @@
 #include "absl/algorithm/container.h"
 #include "absl/strings/str_cat.h"
 #include "broker/base/check.h"
+#include "cluster/coordinator/link_losses.h"
 
 namespace skein::cluster {
 namespace {
@@ -19,15 +20,15 @@ constexpr TimeMs kRemindMs = 5'000;
 constexpr const char* kRevertedStore = "its data directory is older than a copy of it";
 // Nodes that start together have so long to link before they take each other's partitions.
 constexpr TimeMs kStartTogetherMs = 2'000;
-// From the second eviction in a row a node returns only when its links have lasted: first for so
-// long, then twice as long each time. A node that has served for kSettledMs begins to count anew.
-constexpr TimeMs kFirstProbationMs = 4'000;
+// After an eviction a node returns only when its links have lasted: first for so long, then twice
+// as long each time. A node that has served for kSettledMs begins to count anew.
+constexpr TimeMs kFirstProbationMs = 2'000;
 constexpr TimeMs kLongestProbationMs = 64'000;
 constexpr TimeMs kSettledMs = 300'000;
 
 TimeMs ProbationAfter(uint32_t evictions) {
-  if (evictions < 2) return 0;
-  return std::min(kFirstProbationMs << std::min(evictions - 2, 10u), kLongestProbationMs);
+  if (evictions == 0) return 0;
+  return std::min(kFirstProbationMs << std::min(evictions - 1, 10u), kLongestProbationMs);
 }
 
 }  // namespace
@@ -282,6 +283,11 @@ std::string MembershipCore::Unfitness() const {
   return ClockProblem(detector_.links(), state_, phase_ == NodePhase::kServing);
 }
 
+std::string MembershipCore::WhyLossy(NodeNumber node, const ClusterState& state) const {
+  const LinkLosses losses(self_, detector_.links(), state);
+  return losses.FindCulprit() == node && IsDispensable(node, state) ? losses.Describe(node) : "";
+}
+
 std::string MembershipCore::WhyNotJoin(const ClusterState& state) const {
   const bool starting = phase_ == NodePhase::kStarting;
   if (reverted_) return kRevertedStore;
@@ -291,16 +297,19 @@ std::string MembershipCore::WhyNotJoin(const ClusterState& state) const {
   if (const NodeEntry* const peer = detector_.FindUnlinked(state))
     return absl::StrCat("it has no link to ", state.NameOf(peer->number));
   const bool needed = state.nodes.at(options_.node).counted() || rows_.counts().needed > 0;
+  const std::string loss = LinkLosses(self_, detector_.links(), state).Describe(self_);
+  if (!needed && !loss.empty()) return loss;
   const TimeMs probation = needed ? 0 : ProbationAfter(options_.evictions);
   if (detector_.FindUnlinked(state, probation) == nullptr) return {};
   return absl::StrCat("it was out of service ", options_.evictions,
-                      " times in a row, and returns when its links have lasted ",
-                      probation / kSecondMs, " s");
+                      options_.evictions == 1 ? " time" : " times in a row",
+                      ", and returns when its links have lasted ", probation / kSecondMs, " s");
 }
 
 std::string MembershipCore::WhyStepAside(const ClusterState& state) const {
   if (reverted_) return kRevertedStore;
   if (std::string why = detector_.WhyYield(state); !why.empty()) return why;
+  if (std::string why = WhyLossy(self_, state); !why.empty()) return why;
   std::string problem = Unfitness();
   // With a wrong clock a node that starts would end sessions early.
   const bool harmful = phase_ == NodePhase::kStarting && disk_.problem().empty();
@@ -434,7 +443,9 @@ void MembershipCore::WishEvictions(ClusterState* state) {
   detector_.Judge(wall_, state);
   if (!state->nodes.at(options_.node).counted() || disk_.ailing()) return;
   for (auto& [name, node] : state->nodes) {
-    std::string why = node.counted() ? detector_.WhyLags(node.number) : "";
+    if (!node.counted() || node.number == self_) continue;
+    std::string why = detector_.WhyLags(node.number);
+    if (why.empty()) why = WhyLossy(node.number, *state);
     if (!why.empty() && IsDispensable(node.number, *state)) node.SetAway(wall_, std::move(why));
   }
 }

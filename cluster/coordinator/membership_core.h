@@ -152,6 +152,8 @@ class MembershipCore {
   // Why a node that is no member does not become one; empty: it may.
   std::string WhyNotJoin(const ClusterState& state) const;
   std::string WhyStepAside(const ClusterState& state) const;
+  // The evidence that a member has to go for its lossy links; empty: it stays.
+  std::string WhyLossy(shard::NodeNumber node, const ClusterState& state) const;
   std::string Unfitness() const;
   bool MayPromise() const;
   bool IsReady() const;

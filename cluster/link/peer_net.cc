@@ -83,7 +83,8 @@ std::vector<PeerLink> PeerNet::Impl::Links() {
   for (const auto& [number, member] : known_) {
     const Peer& peer = peers_[number];
     links.push_back({number, peer.up, peer.heard_at, peer.refused, peer.hears, peer.versions,
-                     peer.up_since, peer.confirmed_at, peer.report, peer.clock_ahead_ms});
+                     peer.up_since, peer.confirmed_at, peer.report, peer.clock_ahead_ms, peer.ended,
+                     peer.loss.evidence(), peer.losses});
   }
   return links;
 }
@@ -132,7 +133,11 @@ void PeerNet::Impl::Remove(NodeNumber node) {
   known_.erase(node);
   peer.release.clear();
   peer.heard_at = 0;
-  peer.refused = false;
+  peer.refused = peer.ended = false;
+  peer.witness.Reset();
+  peer.segments = peer.metered = {};
+  peer.loss = {};
+  peer.losses.clear();
   peer.hears.clear();
   peer.confirmed_at = 0;
   peer.report = {};
@@ -177,7 +182,8 @@ std::vector<LinkFigures> PeerNet::Impl::Figures() {
   std::vector<LinkFigures> all;
   for (const auto& [number, member] : known_) {
     const Peer& peer = peers_[number];
-    all.push_back({member, peer.up, peer.release, peer.bytes_in, peer.bytes_out, peer.round_trip});
+    all.push_back({member, peer.up, peer.release, peer.bytes_in, peer.bytes_out, peer.segments.sent,
+                   peer.segments.lost, peer.round_trip});
   }
   return all;
 }
@@ -236,6 +242,7 @@ void PeerNet::Impl::Run() {
     const TimeMs now = options_.clock();
     EndFinished(now);
     EndSilent(now);
+    MeterLoss(now);
     DialDue(now);
     Knock(now);
     for (auto& [stream, state] : streams_) {
@@ -287,6 +294,7 @@ v1::Hello PeerNet::Impl::OwnHello() const {
   hello.set_members(digest_);
   hello.set_release(options_.release);
   hello.set_route_stream(true);
+  hello.set_witness(true);
   hello.set_process(process_);
   hello.set_cluster_id(options_.cluster_id);
   hello.set_address(options_.advertise);
@@ -331,6 +339,10 @@ void PeerNet::Impl::WritePing(Stream* stream, StreamState* state) {
   report.set_ready(report_.ready);
   report.set_aside(report_.aside);
   report.mutable_logs()->insert(report_.logs.begin(), report_.logs.end());
+  for (const auto& [node, member] : known_) {
+    if (const int evidence = peers_[node].loss.evidence(); evidence > 0)
+      (*report.mutable_losses())[node] = static_cast<uint32_t>(evidence);
+  }
   lock.unlock();
   *ping.mutable_versions() = ToWire(options_.versions());
   ping.set_pong(std::exchange(state->pong, 0));
@@ -356,10 +368,12 @@ void PeerNet::Impl::Knock(TimeMs now) {
       peer.dial_at = 0;
       peer.pause = kFirstPauseMs;
     }
+    const bool ended = refused && (!peer.witness.valid() || net::PeerHasClosed(peer.witness.get()));
     {
       const std::lock_guard lock(mutex_);
-      if (peer.refused == refused) continue;
+      if (peer.refused == refused && peer.ended == ended) continue;
       peer.refused = refused;
+      peer.ended = ended;
     }
     options_.on_links();
   }
@@ -464,6 +478,10 @@ void PeerNet::OnEnded(NodeNumber node, uint32_t epoch, bool orderly, std::string
 
 void PeerNet::Refuse(NodeNumber node, uint32_t epoch, std::string why) {
   impl_->Note(node, epoch, Impl::End::kDistrusted, std::move(why));
+}
+
+void PeerNet::CountSegments(NodeNumber node, net::Segments segments) {
+  impl_->CountSegments(node, segments);
 }
 
 void PeerNet::CountBytes(NodeNumber node, uint64_t in, uint64_t out) {

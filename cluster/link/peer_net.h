@@ -29,6 +29,7 @@
 #include "broker/base/log.h"
 #include "broker/topology/peers.h"
 #include "cluster/link/credentials.h"
+#include "cluster/link/loss_meter.h"
 
 namespace skein::cluster {
 
@@ -66,6 +67,10 @@ struct PeerLink {
   NodeReport report = {};
   // The smaller of what its two clocks are ahead of ours: one that was set is no dispute.
   std::optional<TimeMs> clock_ahead_ms = {};
+  // Its port is closed, and the peer itself has closed the link. A firewall can only refuse.
+  bool ended = false;
+  int loss = 0;  // LossMeter::evidence() of what is sent to the peer
+  std::map<shard::NodeNumber, int> losses = {};  // the same of its links, by its own word
 };
 
 // What the link to a peer has counted since the peer was heard of.
@@ -75,6 +80,8 @@ struct LinkFigures {
   std::string release;    // of the peer's program; empty: it has not said so
   uint64_t bytes_in = 0;  // of mail and routes
   uint64_t bytes_out = 0;
+  uint64_t segments_sent = 0;  // of mail
+  uint64_t segments_lost = 0;
   LatencyHistogram round_trip;  // microseconds, one for each ping
 };
 
@@ -165,6 +172,7 @@ class PeerNet final : public shard::Peers {
   void OnEnded(shard::NodeNumber node, uint32_t epoch, bool orderly, std::string why) override;
   void Refuse(shard::NodeNumber node, uint32_t epoch, std::string why) override;
   void CountBytes(shard::NodeNumber node, uint64_t in, uint64_t out) override;
+  void CountSegments(shard::NodeNumber node, net::Segments segments) override;
 
  private:
   class Impl;

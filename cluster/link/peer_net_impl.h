@@ -93,12 +93,21 @@ class PeerNet::Impl {
     peers_[node].bytes_in.fetch_add(in, std::memory_order_relaxed);
     peers_[node].bytes_out.fetch_add(out, std::memory_order_relaxed);
   }
+  void CountSegments(NodeNumber node, net::Segments segments) {
+    const std::lock_guard lock(mutex_);
+    peers_[node].segments.sent += segments.sent;
+    peers_[node].segments.lost += segments.lost;
+  }
   uint32_t partitions() const { return options_.partitions; }
   int64_t ClockAheadMicros(NodeNumber node) const {
     return peers_[node].ahead_micros.load(std::memory_order_relaxed);
   }
 
  private:
+  struct SegmentTotals {
+    uint64_t sent = 0;
+    uint64_t lost = 0;
+  };
   struct Peer {
     std::atomic<uint64_t> bytes_in{0}, bytes_out{0};
     std::atomic<int64_t> ahead_micros{kNotTimed};  // see EncodeRecord()
@@ -117,6 +126,10 @@ class PeerNet::Impl {
     TimeMs confirmed_at = 0;
     NodeReport report;
     std::optional<TimeMs> clock_ahead_ms;
+    bool ended = false;
+    SegmentTotals segments, metered;
+    LossMeter loss;  // outlasts links and processes: the network is the same
+    std::map<NodeNumber, int> losses;
     int misses = 0;         // questions in a row that it did not answer
     TimeMs mute_until = 0;  // after kMisses of them: until then nobody waits for it
     // The thread's.
@@ -136,6 +149,7 @@ class PeerNet::Impl {
     // Where it listened when it was linked last, and when that is tried again.
     net::PeerAddress door;
     TimeMs knock_at = 0;
+    net::Fd witness;  // of the last link, see v1::Hello; empty: it had none
   };
   struct StreamState {
     int node = -1;         // who it is; -1: has not said so
@@ -147,6 +161,8 @@ class PeerNet::Impl {
     std::vector<PeerConnection> connections;
     std::shared_ptr<RouteQueues> routes;  // null: the peer has no route stream
     bool awaits_routes = false;           // the peer has yet to open it
+    bool has_witness = false;             // both ends want one
+    net::Fd witness;
     bool writing = false;
     bool timed = false;  // both ends take timed publishes
     ClockOffset offset;
@@ -207,7 +223,8 @@ class PeerNet::Impl {
   }
   // All that the link consists of is there.
   bool IsComplete(const StreamState& state) const {
-    return state.connections.size() == Connections(state) && !state.awaits_routes;
+    return state.connections.size() == Connections(state) && !state.awaits_routes &&
+           state.witness.valid() == state.has_witness;
   }
   void OpenRoutes(const Stream& stream, StreamState* state);
   // To a peer that we have dialed. False: it cannot be done.
@@ -233,6 +250,7 @@ class PeerNet::Impl {
   TimeMs NextDial() const;
   void EndFinished(TimeMs now);
   void EndSilent(TimeMs now);
+  void MeterLoss(TimeMs now);
   void TakeReport(const v1::Report& report, bool timely, Peer* peer);
   void DeliverToAll(const PeerEvent& event);
 
@@ -246,6 +264,7 @@ class PeerNet::Impl {
   std::condition_variable wake_;
   std::deque<Posted> posted_;
   bool work_ = false;
+  TimeMs meter_at_ = 0;
   bool stopping_ = false;
   bool closed_ = false;  // no peer opens a stream any more; until then each has to be ended
   std::optional<std::vector<Member>> new_members_;

@@ -33,6 +33,14 @@ net::PeerAddress DoorOf(const PeerConnection& connection, const Member& member) 
   return other.known() ? net::PeerAddress(other.bytes(), static_cast<uint16_t>(port)) : other;
 }
 
+// So that a firewall does not forget a connection without data.
+void KeepAlive(int fd) {
+  const int on = 1;
+  const int idle_seconds = 30;
+  ::setsockopt(fd, SOL_SOCKET, SO_KEEPALIVE, &on, sizeof on);
+  ::setsockopt(fd, IPPROTO_TCP, TCP_KEEPIDLE, &idle_seconds, sizeof idle_seconds);
+}
+
 std::string NewKey() {
   std::random_device device;
   std::string key(Greeting::kKeyBytes, '\0');
@@ -84,7 +92,8 @@ void PeerNet::Impl::OnFrame(Stream* stream, StreamState* state) {
 
 bool PeerNet::Impl::Connect(Stream* stream, StreamState* state) {
   absl::StatusOr<std::vector<net::Fd>> opened =
-      net::Connect(net::ParseAddress(stream->address), Connections(*state), kConnectMs);
+      net::Connect(net::ParseAddress(stream->address),
+                   Connections(*state) + (state->has_witness ? 1 : 0), kConnectMs);
   std::string why;
   if (!opened.ok()) why = std::string(opened.status().message());
   Greeting greeting;
@@ -109,6 +118,11 @@ bool PeerNet::Impl::Connect(Stream* stream, StreamState* state) {
 }
 
 void PeerNet::Impl::AddConnection(StreamState* state, net::Fd fd, ShardId number) {
+  if (number == Connections(*state)) {
+    KeepAlive(fd.get());
+    state->witness = std::move(fd);
+    return;
+  }
   // The shards write at least once a second, so the kernel notices a flow that a firewall forgot.
   const auto patience_ms = static_cast<unsigned>(options_.silence_ms + kMailGraceMs);
   ::setsockopt(fd.get(), IPPROTO_TCP, TCP_USER_TIMEOUT, &patience_ms, sizeof patience_ms);
@@ -134,7 +148,8 @@ void PeerNet::Impl::OnArrived(Arrived arrived) {
   const bool wanted = number < Connections(state) &&
                       std::none_of(state.connections.begin(), state.connections.end(),
                                    [&](const auto& each) { return each.number == number; });
-  if (!wanted) return;
+  const bool witness = number == Connections(state) && state.has_witness && !state.witness.valid();
+  if (peers_[static_cast<size_t>(state.node)].up || (!wanted && !witness)) return;
   AddConnection(&state, std::move(arrived.fd), number);
   if (IsComplete(state)) SetUp(&state);
 }
@@ -224,6 +239,19 @@ void PeerNet::Impl::EndSilent(TimeMs now) {
   }
 }
 
+// What is lost to a silent peer is not counted: that link is cut, not lossy.
+void PeerNet::Impl::MeterLoss(TimeMs now) {
+  if (now < meter_at_) return;
+  meter_at_ = now + 1'000;
+  const std::lock_guard lock(mutex_);
+  for (const auto& [node, member] : known_) {
+    Peer& peer = peers_[node];
+    const SegmentTotals before = std::exchange(peer.metered, peer.segments);
+    if (now - peer.heard_at < PeerLink::kHeardMs)
+      peer.loss.Add(peer.segments.sent - before.sent, peer.segments.lost - before.lost);
+  }
+}
+
 void PeerNet::Impl::TakeReport(const v1::Report& report, bool timely, Peer* peer) {
   // The bounds keep a peer's nonsense out of the arithmetic of times.
   constexpr TimeMs kLongestLeaseMs = 3'600'000;
@@ -234,6 +262,12 @@ void PeerNet::Impl::TakeReport(const v1::Report& report, bool timely, Peer* peer
                   report.ready(), report.aside()};
   for (const auto& [partition, end] : report.logs()) {
     if (partition < options_.partitions) peer->report.logs[partition] = end;
+  }
+  peer->losses.clear();
+  for (const auto& [node, evidence] : report.losses()) {
+    if (node < shard::kMaxNodes)
+      peer->losses[static_cast<NodeNumber>(node)] =
+          static_cast<int>(std::min<uint32_t>(evidence, LossMeter::kProof));
   }
   if (!timely || report.clock() == 0) return;
   const TimeMs clock = ahead(report.clock(), options_.clock());
@@ -309,6 +343,7 @@ void PeerNet::Impl::OnHello(Stream* stream, StreamState* state, const v1::Hello&
   state->node = node;
   state->shards = hello.shards();
   state->process = hello.process();
+  state->has_witness = hello.witness();
   state->timed = hello.timed_publishes() && options_.clock_micros != nullptr;
   peer.ahead_micros = kNotTimed;
   if (state->ours) {
@@ -358,6 +393,8 @@ void PeerNet::Impl::SetUp(StreamState* state) {
   Peer& peer = peers_[node];
   RenewAsker(&peer);
   peer.finished = 0;
+  peer.witness = std::move(state->witness);
+  state->has_witness = false;
   peer.finish_by = kNever;
   PeerEvent event;
   event.kind = PeerEvent::Kind::kUp;
@@ -371,7 +408,7 @@ void PeerNet::Impl::SetUp(StreamState* state) {
     peer.up = true;
     peer.up_since = peer.heard_at = options_.clock();
     peer.clock_ahead_ms.reset();
-    peer.refused = false;
+    peer.refused = peer.ended = false;
     peer.mute_until = 0;
     peer.misses = 0;
     event.epoch = ++peer.epoch;

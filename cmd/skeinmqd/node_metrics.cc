@@ -198,6 +198,14 @@ void NodeMetrics::AddLinks(const Parts& parts, Sheet* sheet) const {
          family.Set({{"peer", link.member.node}, {"direction", "in"}}, Value(link.bytes_in));
          family.Set({{"peer", link.member.node}, {"direction", "out"}}, Value(link.bytes_out));
        });
+  each(sheet->Counter("skeinmq_peer_segments_total", "TCP segments with mail sent to the peer."),
+       [](auto& family, const auto& link) {
+         family.Set({{"peer", link.member.node}}, Value(link.segments_sent));
+       });
+  each(sheet->Counter("skeinmq_peer_lost_segments_total", "Those of them that were lost."),
+       [](auto& family, const auto& link) {
+         family.Set({{"peer", link.member.node}}, Value(link.segments_lost));
+       });
   each(sheet->Histogram("skeinmq_peer_round_trip_seconds",
                         "From a question on the link to its answer, once a second."),
        [](auto& family, const auto& link) {

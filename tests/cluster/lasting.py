@@ -19,7 +19,7 @@ import urllib.request
 from crash.world import Stuck
 from faults import fault
 from mqtt_client import Client
-from support.broker import program
+from support.broker import program, wait_until
 
 DEFAULTS = {"cluster.lease_seconds": 5, "cluster.replace_after": "5m", "log.level": "info"}
 PATIENCE_SECONDS = 120
@@ -133,9 +133,20 @@ def rules(host, *all_rules):
         host.run("iptables", "-w", "-D", *rule)
 
 
+RESET = ("-p", "tcp", "-j", "REJECT", "--reject-with", "tcp-reset")
+
+
+def rejects_incoming(name, peers):
+    """To its peers it looks killed, and it notices only silence. It does not reach etcd either."""
+    def harm(nodes):
+        hosts = [nodes.hosts[peer] for peer in peers] + nodes.etcd_hosts
+        return rules(nodes.hosts[name], *(("INPUT", "-s", host.address, *RESET) for host in hosts))
+    return harm
+
+
 def cut(name, peers, one_way=False, reject=False, from_etcd=False):
     def harm(nodes):
-        action = ("-p", "tcp", "-j", "REJECT", "--reject-with", "tcp-reset") if reject else ("-j", "DROP")
+        action = RESET if reject else ("-j", "DROP")
         chains = [("OUTPUT", "-d")] if one_way or reject else [("OUTPUT", "-d"), ("INPUT", "-s")]
         hosts = [nodes.hosts[peer] for peer in peers] + (nodes.etcd_hosts if from_etcd else [])
         return rules(nodes.hosts[name], *((*chain, host.address, *action) for chain in chains for host in hosts))
@@ -166,12 +177,18 @@ def forget_flow(name, peer):
     return harm
 
 
-def lose_packets(name, percent):
+def lose_packets(name, percent, peers=None, on_the_wire=True):
+    """Of both directions. A sender learns at once of a packet that its own firewall drops, and of none that is lost on the wire."""
+    drop = ("-m", "statistic", "--mode", "random", "--probability", percent / 100, "-j", "DROP")
+
     @contextlib.contextmanager
     def harm(nodes):
-        with rules(nodes.hosts[name], *((chain, side, host.address, "-m", "statistic", "--mode", "random", "--probability", percent / 100,
-                                         "-j", "DROP") for chain, side in (("INPUT", "-s"), ("OUTPUT", "-d"))
-                                        for other, host in nodes.hosts.items() if other != name)):
+        here = nodes.hosts[name]
+        with contextlib.ExitStack() as stack:
+            for there in (nodes.hosts[other] for other in peers or nodes.hosts if other != name):
+                stack.enter_context(rules(here, ("INPUT", "-s", there.address, *drop)))
+                stack.enter_context(rules(there, ("INPUT", "-s", here.address, *drop)) if on_the_wire else
+                                    rules(here, ("OUTPUT", "-d", there.address, *drop)))
             yield
     return harm
 
@@ -271,6 +288,44 @@ def failing_syncs(name, error):
         node.expected_exit = -signal.SIGABRT
         node.discard()
         nodes.start(name)
+    return harm
+
+
+def rolling_over_slow_links(rate, down_seconds):
+    """Each node restarts as soon as the one before is ready, while 120 MB wait for offline sessions. These get all of it afterwards."""
+    sessions, messages, payload = 12, 1000, b"x" * 10_000
+
+    @contextlib.contextmanager
+    def client(nodes, client_id):
+        with nodes.clients.entered():
+            made = Client(nodes.nodes["n0"].address, 4)
+        with contextlib.closing(made):
+            yield made.handshake(client_id, clean=not client_id)
+
+    @contextlib.contextmanager
+    def harm(nodes):
+        with client(nodes, "") as publisher:
+            for session in range(sessions):
+                with client(nodes, f"backlog{session}") as reader:
+                    reader.subscribe(f"backlog/{session}", qos=1)
+                    reader.disconnect()
+                for number in range(messages):
+                    publisher.publish(f"backlog/{session}", b"%d " % number + payload, qos=1)
+        for host in nodes.hosts.values():
+            host.run("tc", "qdisc", "add", "dev", "eth0", "root", "tbf", "rate", rate, "burst", "64kb", "latency", "100ms")
+        for name in list(nodes.nodes):
+            nodes.drain(name)
+            time.sleep(down_seconds)
+            nodes.start(name)
+            wait_until(lambda name=name: time.sleep(0.1) or name in ready(nodes), PATIENCE_SECONDS, f"{name} is ready")
+        yield
+        for host in nodes.hosts.values():
+            host.run("tc", "qdisc", "del", "dev", "eth0", "root")
+        nodes.wait_whole()
+        for session in range(sessions):
+            with client(nodes, f"backlog{session}") as reader:
+                for number in range(messages):
+                    reader.take(payload=b"%d " % number + payload)
     return harm
 
 

@@ -23,12 +23,16 @@ from lasting import (
     killed,
     lasting,
     lose_packets,
+    rejects_incoming,
+    rolling_over_slow_links,
     saturated,
     stalled,
     start_with_clock,
     then_replaced,
     together,
 )
+from mqtt_client import Client
+from mqtt_wire import PUBACK, publish
 
 NAMES = ["n0", "n1", "n2"]
 VICTIM = os.environ.get("CLUSTER_VICTIM") or random.Random(SEED).choice(NAMES)
@@ -73,6 +77,20 @@ def test_a_node_whose_disk_hangs_steps_aside(lives):
     assert not world.status[VICTIM]["ready"]
 
 
+def test_a_subscription_holds_on_a_node_whose_firewall_makes_it_look_killed():
+    def subscribe_then_publish(nodes):
+        with nodes.clients.entered():
+            publisher, subscriber = Client(nodes.nodes[VICTIM].address, 5), Client(nodes.nodes[PEERS[0]].address, 5)
+        with contextlib.closing(publisher.handshake()), contextlib.closing(subscriber.handshake()), rejects_incoming(VICTIM, PEERS)(nodes):
+            stores.wait_evicted(nodes, VICTIM)
+            subscriber.subscribe("firewall", qos=1)
+            with contextlib.suppress(OSError):
+                publisher.send(publish(5, "firewall", qos=1, packet_id=1))
+            answer = publisher.receive()
+            assert answer is None or answer.kind != PUBACK or answer.reason >= 0x80, "acknowledged, and the subscriber cannot get it"
+    suffer_alone(stores.steps(f"the firewall of {VICTIM} rejects what comes in", subscribe_then_publish))
+
+
 @pytest.mark.parametrize(("text", "harm", "offline"), [
     ("cut off from everything", cut(VICTIM, PEERS, from_etcd=True), [VICTIM]),
     ("its firewall rejects its peers", cut(VICTIM, PEERS, reject=True), [VICTIM]),
@@ -81,7 +99,10 @@ def test_a_node_whose_disk_hangs_steps_aside(lives):
     ("one connection is dead", forget_flow(*PAIR), []),
     ("it is cut off, then replaced", then_replaced(cut(VICTIM, PEERS), VICTIM), [VICTIM]),
     ("its links flap", flapping(cut(VICTIM, PEERS), 4, 2), None),
-    ("30 % of its packets are lost", lose_packets(VICTIM, 30), None),
+    ("its firewall rejects what comes in", rejects_incoming(VICTIM, PEERS), [VICTIM]),
+    ("30 % of its packets are lost", lose_packets(VICTIM, 30), [VICTIM]),
+    ("its firewall drops 30 % of its packets", lose_packets(VICTIM, 30, on_the_wire=False), [VICTIM]),
+    ("one link loses 30 % of its packets", lose_packets(VICTIM, 30, PAIR), PAIR),
     ("it is killed again and again", flapping(killed(VICTIM), 0.3, 1.5), None),
     ("it runs 50 ms in 500", flapping(stalled(VICTIM), 0.45, 0.05), None),
     ("it stands 2.4 s and runs 0.3 s", flapping(stalled(VICTIM), 2.4, 0.3), None),
@@ -125,6 +146,11 @@ def test_three_copies(text, harm, offline):
 ], ids=lambda fault: fault.__doc__)
 def test_stores_and_restarts(fault):
     suffer_alone(fault)
+
+
+@pytest.mark.parametrize(("rate", "down_seconds"), [("100mbit", 0), ("10mbit", 12)])
+def test_a_rolling_restart_over_slow_links(rate, down_seconds):
+    suffer_alone(lasting(rolling_over_slow_links(rate, down_seconds), f"a rolling restart at {rate}", 0, None))
 
 
 def test_all_stop_in_turn_and_the_last_starts_late():

@@ -10,6 +10,7 @@
 #include <utility>
 #include <vector>
 
+#include "tests/sim/lossy_flow.h"
 #include "tests/sim/machines.h"
 
 namespace skein::sim {
@@ -22,6 +23,8 @@ class Machines::Machine final : public shard::Placement, public Logger {
     bool wanted = true;
     uint64_t life = 1;  // of the peer, on the last link; 0: there was none
     TimeMs dead_since = kNever;
+    LossyFlow mail = {};  // to the peer
+    LossyFlow pings = {};
   };
 
   Machine(shard::NodeNumber own, const Machines* all) : number(own), all_(*all) {}
@@ -45,7 +48,8 @@ class Machines::Machine final : public shard::Placement, public Logger {
   cluster::ClusterState known;
   std::optional<cluster::MembershipCore> core;  // none: no process runs
   cluster::NodeReport report;
-  std::vector<End> ends;  // by peer
+  std::vector<End> ends;                   // by peer
+  std::vector<cluster::LossMeter> losses;  // by peer
   std::vector<shard::NodeNumber> lagging;
   uint64_t life = 1;
   std::pair<uint64_t, cluster::ClusterState> photographed;  // life and known

@@ -16,7 +16,9 @@ using shard::NodeNumber;
 
 namespace {
 
-constexpr TimeMs kDeadConnectionMs = 3'000;  // beyond the silence: a heartbeat, and the grace
+constexpr TimeMs kDeadConnectionMs = 3'000;     // beyond the silence: a heartbeat, and the grace
+constexpr TimeMs kStalledConnectionMs = 2'000;  // beyond the silence
+constexpr int kSegmentsATick = 8;
 constexpr TimeMs kRestartMs = 300;
 constexpr int kRoundsATick = 5;
 constexpr int kReadsARound = 8;
@@ -117,6 +119,7 @@ void Machines::MakeCore(Machine* machine) {
   options.evictions = std::exchange(machine->evictions, 0);
   options.log = machine;
   machine->core.emplace(std::move(options), &machine->known);
+  machine->losses.assign(nodes(), {});
 }
 
 void Machines::Kill(NodeNumber number) {
@@ -234,7 +237,7 @@ bool Machines::CarriesMail(NodeNumber from, NodeNumber to) const {
   const Machine& a = *machines_[from];
   const Machine& b = *machines_[to];
   return !a.is.stalled && b.acts() && a.is.to[to] == Wire::kOpen && b.is.to[from] == Wire::kOpen &&
-         a.ends[to].dead_since == kNever;
+         a.ends[to].dead_since == kNever && !a.ends[to].mail.stalled();
 }
 
 void Machines::ResetLink(NodeNumber at, NodeNumber peer) {
@@ -254,6 +257,7 @@ bool Machines::MustEnd(const Machine& at, const Machine& peer) const {
   if (told && !node_->Sees(peer.number, at.number)) return true;
   if (now() - end.dead_since >= evict_ms_ + kDeadConnectionMs)
     return options_.flaw != Flaw::kNoHeartbeat;
+  if (now() - end.mail.stalled_since() >= evict_ms_ + kStalledConnectionMs) return true;
   return now() - end.link.heard_at >= evict_ms_ && now() - at.resumed_at >= 1'500;
 }
 
@@ -265,15 +269,39 @@ void Machines::RunLink(Machine* at, Machine* peer) {
     const Wire wire = at->is.to[peer->number];
     const bool closed = !peer->core && !peer->is.dark && peer->is.to[at->number] == Wire::kOpen;
     end.link.refused = end.life != 0 && (wire == Wire::kRejects || (wire == Wire::kOpen && closed));
-    if (other.link.up || !end.wanted || !other.wanted || !Passes(*at, *peer) || !OneIn(5)) return;
+    end.link.ended = end.link.refused && ((closed && end.life == peer->life) ||
+                                          options_.flaw == Flaw::kRefusalEndsLease);
+    const int loss = at->is.loss_percent[peer->number];  // a link needs several handshakes
+    if (other.link.up || !end.wanted || !other.wanted || !Passes(*at, *peer) ||
+        !OneIn(5 + static_cast<uint64_t>(loss)))
+      return;
     const bool same = end.life == peer->life && other.life == at->life;
     node_->Join(at->number, peer->number, same && options_.flaw != Flaw::kKeepsSubscribers);
     end = {{peer->number, true, now()}, true, peer->life};
     other = {{at->number, true, now()}, true, at->life};
     end.link.up_since = other.link.up_since = now();
   } else if (other.link.up && Passes(*at, *peer)) {
-    Ping(at, *peer);
+    LosePackets(at, *peer);
+    if (!other.pings.stalled()) Ping(at, *peer);
   }
+  end.link.loss = at->losses[peer->number].evidence();
+}
+
+// As PeerNet::Impl::MeterLoss(). Only members have more to send than a heartbeat.
+void Machines::LosePackets(Machine* at, const Machine& peer) {
+  Machine::End& end = at->ends[peer.number];
+  const int loss = at->is.loss_percent[peer.number];
+  const bool beats = ticks_ % (1'000 / kTickMs) == 0;
+  const bool busy = at->serving && peer.serving;
+  if (busy || beats || end.mail.stalled())
+    end.mail.Send(busy ? kSegmentsATick : 1, loss, now(), &random_);
+  if (ticks_ % 2 == 0) end.pings.Send(1, loss, now(), &random_);
+  if (!beats) return;
+  const uint64_t sent = std::exchange(end.mail.sent, 0);
+  const uint64_t lost = std::exchange(end.mail.lost, 0);
+  if (now() - end.link.heard_at < cluster::PeerLink::kHeardMs &&
+      options_.flaw != Flaw::kIgnoresLoss)
+    at->losses[peer.number].Add(sent, lost);
 }
 
 void Machines::Ping(Machine* at, const Machine& peer) {
@@ -282,6 +310,10 @@ void Machines::Ping(Machine* at, const Machine& peer) {
     link.heard_at = link.confirmed_at = now();
   link.report = peer.report;
   link.hears.clear();
+  link.losses.clear();
+  for (NodeNumber node = 0; node < nodes(); ++node) {
+    if (peer.losses[node].evidence() > 0) link.losses[node] = peer.losses[node].evidence();
+  }
   for (const Machine::End& end : peer.ends) {
     if (end.link.node != peer.number && end.link.up &&
         now() - end.link.heard_at < cluster::PeerLink::kHeardMs)

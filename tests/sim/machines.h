@@ -32,6 +32,8 @@ enum class Flaw : uint8_t {
   kEmptyInherits,       // no older copy is looked for
   kReadyWithoutCopies,  // a node that starts is ready once it serves
   kTrustsItsStore,      // a damaged or reverted store goes on as an in-sync copy
+  kIgnoresLoss,         // lost packets are not counted
+  kRefusalEndsLease,    // SUBACK does not wait for a peer whose port refuses
   kHasty,               // nodes are evicted after 2 s
 };
 inline constexpr int kFlaws = static_cast<int>(Flaw::kHasty);
@@ -64,6 +66,7 @@ class Machines {
     TimeMs sync_ms = 0;  // kNever: the disk hangs
     TimeMs clock_ahead_ms = 0;
     std::vector<Wire> to = {};  // by peer: what becomes of packets to it
+    std::vector<int> loss_percent = std::vector<int>(shard::kMaxNodes);  // the same, if open
   };
 
   Machines(const Options& options, std::mt19937_64* random);
@@ -121,6 +124,7 @@ class Machines {
   void RunLink(Machine* at, Machine* peer);
   bool MustEnd(const Machine& at, const Machine& peer) const;
   void Ping(Machine* at, const Machine& peer);
+  void LosePackets(Machine* at, const Machine& peer);
   bool Passes(const Machine& a, const Machine& b) const;
   void RunShards();
   void Step(Machine* machine);

@@ -2,7 +2,7 @@
 //
 //   skein_sim [--seed N] [--runs N] [--seconds N] [--calm N] [--mutation N] [--presence] [--trace]
 //             [--route-stream] [--payloads]
-//   skein_sim --outage [--seed N] [--runs N] [--seconds N] [--flaw N] [--trace]
+//   skein_sim --outage [--seed N] [--runs N] [--seconds N] [--fault N] [--flaw N] [--trace]
 //
 // --seed: of the first run, each later one has the next. --runs or --seconds say when to stop. Exit
 // code 1 when a promise was broken; the seed is printed, and the run can be repeated by it.
@@ -69,6 +69,29 @@ int RunOutages(skein::sim::OutageOptions options, const std::function<bool(uint6
   return broken == 0 ? 0 : 1;
 }
 
+int RunWorlds(skein::sim::WorldOptions options, const std::function<bool(uint64_t done)>& go_on) {
+  size_t acknowledged = 0, received = 0, done = 0, broken = 0;
+  int64_t faults = 0;
+  for (; go_on(done); ++done, ++options.seed) {
+    NameSeedOnAbort(options.seed);
+    skein::sim::World world(options);
+    const auto wrong = world.Run();
+    acknowledged += world.books().acknowledged();
+    received += world.books().received();
+    faults += world.faults();
+    if (wrong.empty()) continue;
+    ++broken;
+    std::cout << "seed " << options.seed << ", " << world.nodes() << " nodes: broken promises\n";
+    for (const std::string& text : wrong)
+      std::cout << "  " << text << std::endl;
+    if (broken >= 10) break;
+  }
+  std::cout << done << " runs, " << faults << " faults, " << acknowledged
+            << " publishes acknowledged, " << received << " messages received, " << broken
+            << " runs with a broken promise\n";
+  return broken == 0 ? 0 : 1;
+}
+
 }  // namespace
 
 int main(int argc, char** argv) {
@@ -78,6 +101,7 @@ int main(int argc, char** argv) {
   int64_t seconds = 0;
   bool outage = false;
   auto flaw = skein::sim::Flaw::kNone;
+  std::optional<skein::sim::Fault> fault;
   const std::map<std::string, bool*> switches = {{"--trace", &options.trace},
                                                  {"--presence", &options.presence},
                                                  {"--payloads", &options.payloads},
@@ -106,6 +130,8 @@ int main(int argc, char** argv) {
       options.steps = static_cast<int>(value);
     else if (option == "--mutation" && value <= skein::sim::kMutations)
       options.mutation = static_cast<skein::sim::Mutation>(value);
+    else if (option == "--fault" && value < skein::sim::kFaults)
+      fault = static_cast<skein::sim::Fault>(value);
     else if (option == "--flaw" && value <= skein::sim::kFlaws)
       flaw = static_cast<skein::sim::Flaw>(value);
     else {
@@ -117,25 +143,6 @@ int main(int argc, char** argv) {
   const auto go_on = [&](uint64_t done) {
     return seconds > 0 ? std::chrono::steady_clock::now() < end : done < runs;
   };
-  if (outage) return RunOutages({options.seed, {}, 0, flaw, options.trace}, go_on);
-  size_t acknowledged = 0, received = 0, done = 0, broken = 0;
-  int64_t faults = 0;
-  for (; go_on(done); ++done, ++options.seed) {
-    NameSeedOnAbort(options.seed);
-    skein::sim::World world(options);
-    const auto wrong = world.Run();
-    acknowledged += world.books().acknowledged();
-    received += world.books().received();
-    faults += world.faults();
-    if (wrong.empty()) continue;
-    ++broken;
-    std::cout << "seed " << options.seed << ", " << world.nodes() << " nodes: broken promises\n";
-    for (const std::string& text : wrong)
-      std::cout << "  " << text << std::endl;
-    if (broken >= 10) break;
-  }
-  std::cout << done << " runs, " << faults << " faults, " << acknowledged
-            << " publishes acknowledged, " << received << " messages received, " << broken
-            << " runs with a broken promise\n";
-  return broken == 0 ? 0 : 1;
+  if (outage) return RunOutages({options.seed, fault, 0, flaw, options.trace}, go_on);
+  return RunWorlds(options, go_on);
 }

@@ -22,11 +22,14 @@ constexpr std::array<const char*, kFaults> kNames = {"killed",
                                                      "isolated",
                                                      "isolated fully",
                                                      "isolated, then emptied",
+                                                     "rejects incoming",
                                                      "rejects all",
                                                      "rejects one",
                                                      "link cut",
                                                      "link cut one way",
                                                      "connection dead",
+                                                     "loses packets",
+                                                     "link loses packets",
                                                      "links flap",
                                                      "disk hangs",
                                                      "disk slow",
@@ -40,6 +43,7 @@ constexpr std::array<const char*, kFaults> kNames = {"killed",
                                                      "leaves",
                                                      "cut from the store",
                                                      "store down",
+                                                     "loses few packets",
                                                      "short stalls",
                                                      "all stall",
                                                      "all disks slow",
@@ -58,7 +62,8 @@ bool Reverts(Fault fault) {
 NodeNumber NodesOf(const OutageOptions& options, Fault fault) {
   if (options.nodes != 0) return options.nodes;
   const std::array<NodeNumber, 4> counts = {3, 2, 3, 5};
-  const NodeNumber nodes = counts[options.seed / kFaults % counts.size()];
+  const NodeNumber nodes =
+      counts[(options.fault ? options.seed : options.seed / kFaults) % counts.size()];
   return IsOfSeveral(fault) ? std::max<NodeNumber>(nodes, 3) : nodes;
 }
 
@@ -81,7 +86,7 @@ Outage::Outage(const OutageOptions& options)
   node.nodes = nodes_;
   node.shards = static_cast<ShardId>(1 + Chance(2));
   node.cluster_version = Chance(4) == 0 ? kFirstClusterVersion : kNewestClusterVersion;
-  node.digest_interval_ms = 10'000;
+  node.digest_interval_ms = Chance(2) == 0 ? 10'000 : 200;  // also while partitions move
   machines_ = std::make_unique<Machines>(
       Machines::Options{node, policy_, options.flaw, options.trace}, &random_);
   machines_->on_death = [this](NodeNumber /*number*/) { books_.NoteDeath(); };
@@ -164,7 +169,9 @@ void Outage::Act(Device* device) {
     if (!client.IsSubscribed("t/+")) return client.Subscribe("t/+");
     if (device == &devices_.front() && !client.IsSubscribed("w/+")) return client.Subscribe("w/+");
     if (now() - device->subscribed_at >= 500) {
-      if (client.IsSubscribed(device->probe)) client.Unsubscribe(device->probe);
+      if (!device->keeps_probe && client.IsSubscribed(device->probe))
+        client.Unsubscribe(device->probe);
+      device->keeps_probe = Chance(3) == 0;
       device->probe = "x/" + std::to_string(books_.Next());
       client.Subscribe(device->probe);
     }
@@ -174,6 +181,10 @@ void Outage::Act(Device* device) {
   if (client.unacknowledged() >= 2 || (Chance(5) != 0 && now() - device->acknowledged_at < 500))
     return;
   const Qos qos = Chance(2) == 0 ? Qos::kAtLeastOnce : Qos::kExactlyOnce;
+  // A subscription that was acknowledged a moment ago holds on every node.
+  const Device& other = devices_[Chance(devices_.size())];
+  if (other.keeps_probe && !other.client->awaits_suback())
+    return client.Publish(other.probe, qos, false, false);
   client.Publish("t/" + std::to_string(Chance(2)), qos, false, false);
 }
 
@@ -183,6 +194,8 @@ void Outage::JudgeTick() {
   shard::Node& node = machines_->node();
   for (ShardId shard = 0; shard < node.shards(); ++shard) {
     if (node.stats(shard).outbox_stored.value() > 0) books_.SetOutboxUsed();
+    if (node.stats(shard).route_divergence.value() > 0)
+      books_.Broken("shard " + std::to_string(shard) + " reports that routes have diverged");
   }
   for (NodeNumber number = 0; number < nodes_; ++number)
     JudgeReadiness(number);
@@ -254,6 +267,14 @@ void Outage::Wires(Wire wire, bool all_peers, bool both_ways) {
   }
 }
 
+void Outage::LosePackets(int percent, bool all_peers) {
+  for (NodeNumber peer = 0; peer < nodes_; ++peer) {
+    if (peer == victim_ || (!all_peers && peer != other_)) continue;
+    machines_->condition(victim_).loss_percent[peer] = percent;
+    machines_->condition(peer).loss_percent[victim_] = percent;
+  }
+}
+
 void Outage::Repeat(int times, TimeMs bad_ms, TimeMs good_ms,
                     const std::function<void(bool bad)>& set) {
   for (int i = 0; i < times; ++i) {
@@ -268,6 +289,11 @@ void Outage::SufferNetwork() {
   const bool rejects = fault_ == Fault::kRejectsAll || fault_ == Fault::kRejectsOne;
   if (fault_ == Fault::kConnectionDead) {
     machines_->KillConnection(victim_, other_);
+  } else if (fault_ == Fault::kRejectsIncoming) {
+    for (NodeNumber peer = 0; peer < nodes_; ++peer)
+      machines_->condition(peer).to[victim_] = peer == victim_ ? Wire::kOpen : Wire::kRejects;
+  } else if (fault_ == Fault::kLosesPackets || fault_ == Fault::kLinkLosesPackets) {
+    LosePackets(30, fault_ == Fault::kLosesPackets);
   } else if (fault_ == Fault::kLinksFlap) {
     const bool all = Chance(2) == 0;
     const Wire wire = Chance(3) == 0 ? Wire::kRejects : Wire::kDrops;
@@ -278,8 +304,9 @@ void Outage::SufferNetwork() {
     Wires(rejects ? Wire::kRejects : Wire::kDrops, fault_ <= Fault::kRejectsAll,
           !rejects && fault_ != Fault::kLinkCutOneWay);
   }
+  const bool firewall = fault_ == Fault::kRejectsAll || fault_ == Fault::kRejectsIncoming;
   machines_->condition(victim_).reaches_store =
-      fault_ != Fault::kIsolatedFully && (fault_ != Fault::kRejectsAll || Chance(2) == 0);
+      fault_ != Fault::kIsolatedFully && (!firewall || Chance(2) == 0);
   if (fault_ == Fault::kIsolatedThenEmptied) {
     Pass(8'000);
     machines_->Kill(victim_);
@@ -368,6 +395,7 @@ void Outage::Suffer() {
   if (fault_ == Fault::kClockWrong) is.clock_ahead_ms = Chance(2) == 0 ? 7'200'000 : -7'200'000;
   if (fault_ == Fault::kStopped) machines_->Intend(victim_, cluster::Intent::kStop);
   if (fault_ == Fault::kLeaves) machines_->Intend(victim_, cluster::Intent::kLeave);
+  if (fault_ == Fault::kLosesFewPackets) LosePackets(10, /*all_peers=*/true);
   if (fault_ == Fault::kStoreDown) all([](auto* each) { each->reaches_store = false; });
   if (fault_ == Fault::kAllDisksSlow) all([](auto* each) { each->sync_ms = 2'500; });
   if (fault_ == Fault::kClockWrong || emptied) {

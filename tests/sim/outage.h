@@ -25,11 +25,14 @@ enum class Fault : uint8_t {
   kIsolated,  // from its peers; it reaches the coordinator
   kIsolatedFully,
   kIsolatedThenEmptied,
+  kRejectsIncoming,  // it does not notice
   kRejectsAll,
   kRejectsOne,
   kLinkCut,
   kLinkCutOneWay,
   kConnectionDead,
+  kLosesPackets,  // 30 %
+  kLinkLosesPackets,
   kLinksFlap,
   kDiskHangs,
   kDiskSlow,
@@ -44,6 +47,7 @@ enum class Fault : uint8_t {
   // No node may be evicted for these.
   kCutFromStore,
   kStoreDown,
+  kLosesFewPackets,  // 10 %
   kShortStalls,
   kAllStall,
   kAllDisksSlow,
@@ -87,7 +91,8 @@ class Outage {
     TimeMs subscribed_at = 0;
     size_t acknowledged = 0;
     size_t subscribed = 0;
-    std::string probe = {};  // the filter whose SUBACK was awaited last
+    std::string probe = {};    // the filter whose SUBACK was awaited last
+    bool keeps_probe = false;  // it stays subscribed, and others publish to it
   };
 
   void Pass(TimeMs ms);
@@ -101,6 +106,7 @@ class Outage {
   void SufferStore();
   void SufferAbsence();
   void Wires(Wire wire, bool all_peers, bool both_ways);
+  void LosePackets(int percent, bool all_peers);
   void Repeat(int times, TimeMs bad_ms, TimeMs good_ms, const std::function<void(bool bad)>& set);
   void Heal();
   bool IsWhole() { return machines_->IsWhole(nodes_ - (fault_ == Fault::kLeaves ? 1u : 0u)); }

@@ -24,8 +24,9 @@ INSTANTIATE_TEST_SUITE_P(Faults, OutageTest, testing::Range(0, kFaults, test::kS
 
 // A link that was up for a moment and then silent counted as stable, so neither end stepped aside.
 TEST(OutageSeedTest, OfALinkThatFlapsOneEndStepsAside) {
-  for (const uint64_t seed : {401, 641}) {
-    EXPECT_EQ(Outage({seed}).Run(), std::vector<std::string>{}) << "seed " << seed;
+  for (const uint64_t seed : {401, 641, 102641}) {
+    EXPECT_EQ(Outage({seed, Fault::kLinksFlap, 2}).Run(), std::vector<std::string>{})
+        << "seed " << seed;
     if (test::kSanitized) break;
   }
 }
@@ -60,6 +61,8 @@ std::vector<Planted> AllPlanted() {
       {Flaw::kReadyWithoutCopies, Fault::kDiskEmptied, "is ready without partition"},
       {Flaw::kTrustsItsStore, Fault::kDiskDamaged, "its session is gone"},
       {Flaw::kTrustsItsStore, Fault::kRevertedStartsFirst, " got "},
+      {Flaw::kIgnoresLoss, Fault::kLosesPackets, "has had no"},
+      {Flaw::kRefusalEndsLease, Fault::kRejectsIncoming, "never got"},
       {Flaw::kHasty, Fault::kShortStalls, "evicted without a cause"}};
   if (test::kSanitized) all.resize(1);  // they try the judges, which takes no sanitizer
   return all;

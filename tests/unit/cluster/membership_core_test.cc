@@ -146,7 +146,8 @@ TEST_F(MembershipCoreTest, ALinkedCopyThatStoresNothingIsEvicted) {
 }
 
 TEST_F(MembershipCoreTest, ANodeThatFlapsWaitsLongerEachTime) {
-  for (const auto& [evictions, ms] : {std::pair{1u, 0}, {2u, 4'000}, {3u, 8'000}, {30u, 64'000}}) {
+  for (const auto& [evictions, ms] :
+       {std::pair{0u, 0}, {1u, 2'000}, {2u, 4'000}, {3u, 8'000}, {30u, 64'000}}) {
     state_.nodes["a"].status = NodeStatus::kAway;
     state_.rows = {{{1, 1, {{1, 1}, {2, 1}}}, 1}};
     Start(evictions);
