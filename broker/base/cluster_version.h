@@ -28,6 +28,8 @@ inline constexpr uint32_t kStagedSnapshotVersion = 2;
 inline constexpr uint32_t kRefusedIdsVersion = 2;
 // From this one on a connection can follow its session to another node.
 inline constexpr uint32_t kResumptionVersion = 2;
+// From this one on a message can carry the client id and the user name of its publisher.
+inline constexpr uint32_t kOriginVersion = 2;
 
 // Something that waits for a version, in words for operators.
 struct VersionedFeature {
@@ -44,6 +46,7 @@ inline constexpr std::array kVersionedFeatures = {
     VersionedFeature{kUnroutedHintsVersion, "publishing on a node that starts during an outage"},
     VersionedFeature{kStagedSnapshotVersion, "old copies kept until their snapshot is whole"},
     VersionedFeature{kRefusedIdsVersion, "refused QoS 2 messages recognized after a crash"},
+    VersionedFeature{kOriginVersion, "client ids and user names of publishers for connectors"},
     VersionedFeature{kResumptionVersion, "connections kept while their sessions move"},
 };
 

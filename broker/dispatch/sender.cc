@@ -104,8 +104,10 @@ Sender::SendResult Sender::SendImage(Connection& connection, const Publish& publ
   // QoS 0 has no place in the queue, and is never repeated.
   const uint64_t sequence = sent != nullptr ? sent->delivery.sequence : --unqueued_;
   std::string properties;
-  mqtt::AppendUserProperty(session::kReceiptProperty,
-                           absl::StrCat(message.received_at(), " ", sequence), &properties);
+  std::string receipt = absl::StrCat(message.received_at(), " ", sequence);
+  if (message.has_origin()) receipt += session::kOriginMark;
+  mqtt::AppendUserProperty(session::kReceiptProperty, receipt, &properties);
+  mqtt::AppendOrigin(message.origin(), &properties);
   mqtt::Message::Init init = message.ToInit();
   init.properties = properties.append(message.properties());
   mqtt::PublishShape shape{connection.version, publish.dup, publish.qos, publish.retain,

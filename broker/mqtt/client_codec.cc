@@ -66,6 +66,20 @@ void AppendUserProperty(std::string_view key, std::string_view value, std::strin
   wire::AddBinary(block, value);
 }
 
+void AppendOrigin(const Origin& origin, std::string* block) {
+  if (!origin.known()) return;
+  AppendUserProperty("client_id", origin.client_id, block);
+  AppendUserProperty("user_name", origin.user_name, block);
+}
+
+Origin TakeOrigin(std::string_view* block) {
+  Origin origin;
+  std::string_view key;
+  const bool whole = NextUserProperty(block, &key, &origin.client_id) &&
+                     NextUserProperty(block, &key, &origin.user_name);
+  return whole ? origin : Origin();
+}
+
 Properties PropertiesOf(const Message& message) {
   Properties properties;
   if (ReadBlock(message.properties(), PropertyPlace::kWill, &properties)) return {};

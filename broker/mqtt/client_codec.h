@@ -25,6 +25,10 @@ inline constexpr std::string_view kDisconnectPacket{"\xE0\x00", 2};
 
 // To a property block.
 void AppendUserProperty(std::string_view key, std::string_view value, std::string* block);
+// As two user properties; nothing if it is not known.
+void AppendOrigin(const Origin& origin, std::string* block);
+// Removes those two from the beginning of the block; views into it.
+Origin TakeOrigin(std::string_view* block);
 // What a message has; views into it.
 Properties PropertiesOf(const Message& message);
 

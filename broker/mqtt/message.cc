@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <new>
+#include <string>
 
 #include "broker/base/check.h"
 #include "broker/base/large_payload.h"
@@ -12,10 +13,10 @@ namespace skein::mqtt {
 
 namespace {
 
-// Where a message has the pointer to its large payload: behind topic and properties, aligned.
-size_t PointerOffset(size_t topic_and_properties) {
+// Where a message has the pointer to its large payload: behind its head, aligned.
+size_t PointerOffset(size_t head_size) {
   constexpr size_t kAlign = alignof(LargePayloadPtr);
-  return (topic_and_properties + kAlign - 1) / kAlign * kAlign;
+  return (head_size + kAlign - 1) / kAlign * kAlign;
 }
 
 [[gnu::noinline]] void ReleasePayload(const Message& message) {
@@ -25,10 +26,10 @@ size_t PointerOffset(size_t topic_and_properties) {
 }  // namespace
 
 [[gnu::always_inline]] inline Message* Message::MakeHead(const Init& init, size_t room) {
-  SKEIN_CHECK(init.topic.size() <= UINT16_MAX && init.properties.size() <= kMaxVarint);
+  SKEIN_CHECK(init.topic.size() <= UINT16_MAX && init.properties.size() <= INT32_MAX);
   auto* message = new (::operator new(sizeof(Message) + room)) Message();
   message->topic_size_ = static_cast<uint16_t>(init.topic.size());
-  message->properties_size_ = static_cast<uint32_t>(init.properties.size());
+  message->head_size_ = static_cast<uint32_t>(init.topic.size() + init.properties.size());
   message->expiry_seconds_ = init.expiry_seconds;
   message->received_at_ = init.received_at;
   message->publisher_ = init.publisher;
@@ -67,8 +68,30 @@ MessagePtr Message::Make(const Init& init, LargePayloadPtr payload) {
   return MessagePtr::Adopt(message);
 }
 
+MessagePtr Message::Make(const Init& init, const Origin& origin, LargePayloadPtr payload) {
+  if (!origin.known()) return payload ? Make(init, std::move(payload)) : Make(init);
+  SKEIN_CHECK(std::max(origin.client_id.size(), origin.user_name.size()) <= UINT16_MAX);
+  const OriginLengths lengths = {static_cast<uint16_t>(origin.client_id.size()),
+                                 static_cast<uint16_t>(origin.user_name.size())};
+  std::string behind_topic(init.properties);
+  behind_topic.append(origin.client_id).append(origin.user_name);
+  behind_topic.append(reinterpret_cast<const char*>(lengths.data()), sizeof lengths);
+  Init longer = init;
+  longer.properties = behind_topic;
+  MessagePtr made = payload ? Make(longer, std::move(payload)) : Make(longer);
+  const_cast<Message&>(*made).bits_ |= kOriginBit;  // it is not shared yet
+  return made;
+}
+
+Origin Message::origin() const {
+  if (!has_origin()) return {};
+  const OriginLengths lengths = origin_lengths();
+  const char* const at = data() + head_size_ - origin_size();
+  return {{at, lengths[0]}, {at + lengths[0], lengths[1]}};
+}
+
 const LargePayloadPtr& Message::large_payload() const {
-  const char* const at = data() + PointerOffset(size_t{topic_size_} + properties_size_);
+  const char* const at = data() + PointerOffset(head_size_);
   return *std::launder(reinterpret_cast<const LargePayloadPtr*>(at));
 }
 
@@ -101,7 +124,11 @@ Message::Init Message::ToInit() const {
 MessagePtr Message::ReceivedAt(TimeMs time) const {
   Init init = ToInit();
   init.received_at = time;
-  return has_large_payload() ? Make(init, large_payload()) : Make(init);
+  return Make(init, origin(), has_large_payload() ? large_payload() : nullptr);
+}
+
+MessagePtr Message::From(const Origin& origin) const {
+  return Make(ToInit(), origin, has_large_payload() ? large_payload() : nullptr);
 }
 
 uint32_t Message::expiry_left(TimeMs now) const {

@@ -9,8 +9,10 @@
 // longer).
 #pragma once
 
+#include <array>
 #include <atomic>
 #include <cstdint>
+#include <cstring>
 #include <memory>
 #include <string_view>
 #include <utility>
@@ -25,6 +27,13 @@ class LargePayload;
 namespace skein::mqtt {
 
 class MessagePtr;
+
+// The client that has published a message. Only connectors get it; it is in no PUBLISH to a client.
+struct Origin {
+  std::string_view client_id;  // empty: not known
+  std::string_view user_name;  // empty: the client is anonymous
+  bool known() const { return !client_id.empty(); }
+};
 
 class Message {
  public:
@@ -62,17 +71,28 @@ class Message {
   static MessagePtr Make(const Init& init);
   // With this payload instead of init.payload; it has kLargePayloadBytes or more.
   static MessagePtr Make(const Init& init, std::shared_ptr<const LargePayload> payload);
-  // For a copy that differs; views into this one.
+  // With an origin, if that is known. `payload` as above; null: init.payload.
+  static MessagePtr Make(const Init& init, const Origin& origin,
+                         std::shared_ptr<const LargePayload> payload = nullptr);
+  // For a copy that differs; views into this one. It has no origin.
   Init ToInit() const;
   // A copy that was received at another time.
   MessagePtr ReceivedAt(TimeMs time) const;
+  // A copy with that origin.
+  MessagePtr From(const Origin& origin) const;
 
   std::string_view topic() const { return {data(), topic_size_}; }
-  std::string_view properties() const { return {data() + topic_size_, properties_size_}; }
+  bool has_properties_or_origin() const { return head_size_ != topic_size_; }
+  std::string_view properties() const {
+    if (!has_properties_or_origin()) return {data(), 0};
+    return {data() + topic_size_, head_size_ - topic_size_ - (has_origin() ? origin_size() : 0)};
+  }
+  bool has_origin() const { return (bits_ & kOriginBit) != 0; }
+  Origin origin() const;
   [[gnu::always_inline]] std::string_view payload() const {
     if (has_large_payload()) [[unlikely]]
       return {large_bytes(), payload_size_};
-    return {data() + topic_size_ + properties_size_, payload_size_};
+    return {data() + head_size_, payload_size_};
   }
   bool has_large_payload() const { return payload_size_ >= kLargePayloadBytes; }
   // Needs has_large_payload().
@@ -100,7 +120,7 @@ class Message {
   uint32_t expiry_left(TimeMs now) const;
 
   // Bytes this message counts for in a queue's byte limit.
-  size_t cost() const { return kOverhead + topic_size_ + properties_size_ + payload_size_; }
+  size_t cost() const { return kOverhead + head_size_ + payload_size_; }
 
  private:
   friend class MessagePtr;
@@ -109,6 +129,17 @@ class Message {
   static Message* MakeHead(const Init& init, size_t room);
   static MessagePtr MakeLarge(const Init& init);
   [[gnu::pure]] const char* large_bytes() const;
+  // An origin ends the head: client id, user name, and their lengths.
+  using OriginLengths = std::array<uint16_t, 2>;
+  OriginLengths origin_lengths() const {
+    OriginLengths lengths;
+    std::memcpy(lengths.data(), data() + head_size_ - sizeof lengths, sizeof lengths);
+    return lengths;
+  }
+  size_t origin_size() const {
+    const OriginLengths lengths = origin_lengths();
+    return sizeof lengths + lengths[0] + lengths[1];
+  }
   static void Free(const Message* message);
   const char* data() const { return reinterpret_cast<const char*>(this + 1); }
 
@@ -117,16 +148,17 @@ class Message {
   static constexpr int kFraction = 4;  // microseconds, so that a millisecond has fewer than 255
   static constexpr uint8_t kRetainBit = 0x80;
   static constexpr uint8_t kFromBrokerBit = 0x40;
+  static constexpr uint8_t kOriginBit = 0x20;
 
   mutable std::atomic<uint32_t> references_{1};
-  uint32_t properties_size_ = 0;
+  uint32_t head_size_ = 0;  // topic, properties and origin
   uint32_t payload_size_ = 0;
   uint32_t expiry_seconds_ = kNoExpiry;
   TimeMs received_at_ = 0;
   uint64_t publisher_ = 0;
   uint32_t client_hash_ = 0;
   uint16_t topic_size_ = 0;
-  uint8_t bits_ = 0;              // QoS, RETAIN and from_broker
+  uint8_t bits_ = 0;              // QoS, RETAIN, from_broker and has_origin
   uint8_t fraction_ = kNotTimed;  // of a millisecond
 };
 

@@ -85,6 +85,7 @@ absl::Status Broker::Start() {
         std::make_unique<Shard>(OptionsOf(id), std::move(ports), &shared_, std::move(loops[id])));
   }
   SetQueueRules(options_.queue_rules);
+  SetOriginFilters(options_.origin_filters);
   if (ports_.rules != nullptr) SetRules(ports_.rules);
   for (auto& shard : shared_.shards)
     threads_.emplace_back([runner = shard.get()] { runner->Run(); });
@@ -102,6 +103,11 @@ void Broker::SetRules(const std::shared_ptr<const auth::AccessRules>& rules) {
 void Broker::SetQueueRules(const QueueRules& rules) {
   for (auto& shard : shared_.shards)
     shard->inbox().SetQueueRules(rules);
+}
+
+void Broker::SetOriginFilters(const std::vector<std::string>& filters) {
+  for (auto& shard : shared_.shards)
+    shard->inbox().SetOriginFilters(filters);
 }
 
 void Broker::Stop() {

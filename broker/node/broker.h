@@ -41,6 +41,7 @@ struct BrokerOptions {
   bool keep_connections = false;    // see ShardOptions
   Limits limits;
   QueueRules queue_rules;
+  std::vector<std::string> origin_filters;  // see broker/shard/origins.h
   ShareStrategies shares;
   std::vector<TopicLimit> topic_limits;
   std::vector<BrokerListener> listeners;
@@ -85,6 +86,8 @@ class Broker {
 
   // Other rules for queues; they hold when the next SetRules() has returned. The same thread.
   void SetQueueRules(const QueueRules& rules);
+  // The same for BrokerOptions::origin_filters.
+  void SetOriginFilters(const std::vector<std::string>& filters);
 
   // Any thread.
   TimeMs Now() const { return shared_.clock.Now(); }

@@ -52,6 +52,7 @@
 #include "broker/protocol/subscribe_handler.h"
 #include "broker/protocol/timers.h"
 #include "broker/protocol/wills.h"
+#include "broker/shard/origins.h"
 #include "broker/shard/state.h"
 
 namespace skein::shard {
@@ -92,7 +93,7 @@ class Core {
       const bool paused = micros - state_.now_micros > ShardState::kTimedPauseMicros;
       if (--state_.turns_to_timed == 0 || paused) [[unlikely]] {
         state_.turns_to_timed = ShardState::kTimedTurns;
-        state_.timing_due = true;
+        state_.message_extras |= ShardState::kTimingDue;
       }
     }
     const TimeMs now = micros / 1'000;
@@ -158,6 +159,9 @@ class Core {
 
   // The rules for queues changed.
   void SetQueueRules(const QueueRules& rules);
+  void SetOriginFilters(std::vector<std::string> filters) {
+    AskForOrigins(std::move(filters), &state_);
+  }
 
   // Ends one connection, with DISCONNECT if it speaks MQTT 5.
   void Close(Connection& connection, mqtt::ReasonCode reason, const char* why) {

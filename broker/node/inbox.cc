@@ -32,6 +32,10 @@ void Inbox::SetQueueRules(QueueRules rules) {
   Put([&](Contents* contents) { contents->queue_rules = std::move(rules); });
 }
 
+void Inbox::SetOriginFilters(std::vector<std::string> filters) {
+  Put([&](Contents* contents) { contents->origin_filters = std::move(filters); });
+}
+
 Inbox::Contents Inbox::Take(bool peer_events) {
   MutexLock lock(mutex_);
   Contents taken = std::exchange(contents_, {});

@@ -39,7 +39,8 @@ class Inbox {
     std::vector<OwnMessage> own_messages;
     // Others than before; null: everything is allowed.
     std::optional<std::shared_ptr<const auth::AccessRules>> rules;
-    std::optional<QueueRules> queue_rules;  // others than before
+    std::optional<QueueRules> queue_rules;                   // others than before
+    std::optional<std::vector<std::string>> origin_filters;  // others than before
     std::vector<AuthAnswer> auth_answers;
     std::vector<net::Fd> connectors;  // their new connections
   };
@@ -54,6 +55,7 @@ class Inbox {
   void SetRules(std::shared_ptr<const auth::AccessRules> rules);
   // They hold when the access rules do that are set next.
   void SetQueueRules(QueueRules rules);
+  void SetOriginFilters(std::vector<std::string> filters);
   // Until the running shard goes by what SetRules() gave it last.
   void AwaitRules() { rules_waiting_.wait(true); }
   // Bytes that peers brought and the shard has not handled yet.

@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "broker/mqtt/codec.h"
+#include "broker/shard/origins.h"
 #include "broker/shard/tracing.h"
 
 namespace skein::shard {
@@ -162,7 +163,8 @@ mqtt::MessagePtr Lifecycle::AllowedWill(const Connection& connection, const mqtt
   if (!connect.will.has_value()) return {};
   const auth::PrincipalPtr client = MakePrincipal(connection, grant.client_id, grant);
   const auto fate = access_.JudgeWill(client.get(), connect.will->topic, connect.will->retain);
-  return fate == Access::WillFate::kKept ? WillOf(connect, state_.now) : mqtt::MessagePtr();
+  if (fate != Access::WillFate::kKept) return {};
+  return WithOrigin(state_, WillOf(connect, state_.now), grant.client_id, grant.user_name);
 }
 
 bool Lifecycle::IsOfRemovedUser(const Session& session) const {
@@ -209,8 +211,8 @@ void Lifecycle::Attach(Connection& connection, Session* session, const mqtt::Con
     will = {kept->message, kept->delay_seconds, kept->trusted};
   if (connect.will.has_value() &&
       access_.MayPublishWill(*session, connect.will->topic, connect.will->retain)) {
-    will = {WillOf(connect, state_.now), connect.will->properties.will_delay_interval,
-            grant.rules != nullptr};
+    will = {WithOrigin(state_, WillOf(connect, state_.now), grant.client_id, grant.user_name),
+            connect.will->properties.will_delay_interval, grant.rules != nullptr};
     session->will = std::make_unique<session::Will>(
         session::Will{will->message, will->delay_seconds, will->trusted});
   }

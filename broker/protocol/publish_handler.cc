@@ -8,6 +8,7 @@
 #include "broker/auth/topic_rules.h"
 #include "broker/forwarding/room_check.h"
 #include "broker/mqtt/utf8.h"
+#include "broker/shard/origins.h"
 #include "broker/shard/tracing.h"
 
 namespace skein::shard {
@@ -281,14 +282,23 @@ inline mqtt::MessagePtr PublishHandler::MakeMessage(const Connection& connection
   init.retain = publish_.retain;
   init.from_broker = connection.internal;
   init.received_at = state_.now;
-  if (state_.timing_due) [[unlikely]] {
-    state_.timing_due = false;
-    state_.timing = publish_.qos != Qos::kAtMostOnce;  // its acknowledgement
-    init.fraction = mqtt::Message::FractionOf(state_.now_micros);
-  }
   init.publisher = session.token();
   init.client_hash = session.client_hash();
+  if (state_.message_extras != 0) [[unlikely]]
+    return MakeWithExtras(session, &init);
   return mqtt::Message::Make(init);
+}
+
+[[gnu::noinline]] mqtt::MessagePtr PublishHandler::MakeWithExtras(const Session& session,
+                                                                  mqtt::Message::Init* init) {
+  if ((state_.message_extras & ShardState::kTimingDue) != 0) {
+    state_.message_extras ^= ShardState::kTimingDue;
+    state_.timing = publish_.qos != Qos::kAtMostOnce;  // its acknowledgement
+    init->fraction = mqtt::Message::FractionOf(state_.now_micros);
+  }
+  if (state_.message_extras == 0) return mqtt::Message::Make(*init);
+  return mqtt::Message::Make(
+      *init, OriginFor(state_, init->topic, session.client_id(), session.user_name()));
 }
 
 void PublishHandler::Deliver(Connection& connection, Session& session) {

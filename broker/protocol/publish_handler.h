@@ -65,6 +65,7 @@ class PublishHandler {
   bool IsBehindRefusal(Connection& connection, session::Session& session);
   void RefuseForNow(Connection& connection, session::Session& session);
   mqtt::MessagePtr MakeMessage(const Connection& connection, const session::Session& session);
+  mqtt::MessagePtr MakeWithExtras(const session::Session& session, mqtt::Message::Init* init);
   DedupId DedupIdOf(session::Session& session);
   void Deliver(Connection& connection, session::Session& session);
   bool MustDelay(const session::Session& session) const;

@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "broker/session/connect_rules.h"
+#include "broker/shard/origins.h"
 
 namespace skein::shard {
 namespace {
@@ -34,7 +35,8 @@ mqtt::MessagePtr Wills::TakeAllowed(session::Session* session) {
   const bool allowed =
       !IsBeyondBound(given.topic()) && !dispatcher_.CostsTooMuch(given.topic()) &&
       (will->trusted || access_.MayPublishWill(*session, given.topic(), given.retain()));
-  return allowed ? will->message : mqtt::MessagePtr();
+  if (!allowed) return {};
+  return WithOrigin(state_, will->message, session->client_id(), session->user_name());
 }
 
 void Wills::Publish(session::Session* session) {
@@ -100,7 +102,7 @@ mqtt::MessagePtr Wills::MessageOf(const Due& due, TimeMs at) {
   init.received_at = at;
   init.publisher = due.publisher;
   init.client_hash = due.client_hash;
-  return mqtt::Message::Make(init);
+  return mqtt::Message::Make(init, given.origin());
 }
 
 void Wills::RetainLate(const Due& due) {

@@ -18,6 +18,9 @@ inline constexpr TimeMs kConnectorExpiryMs = 24 * 3'600'000;
 // The first user property of each PUBLISH to a connector that has subscribed with an identifier:
 // "{time of receipt} {sequence in the queue}". It is the same in each repetition.
 inline constexpr std::string_view kReceiptProperty = "r";
+// At the end of a receipt: the next two user properties are the message's origin. A client cannot
+// forge it, since its own properties follow the receipt.
+inline constexpr std::string_view kOriginMark = " origin";
 
 inline bool IsConnectorId(std::string_view client_id) {
   return client_id.starts_with(kConnectorIdPrefix);

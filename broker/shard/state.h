@@ -306,7 +306,10 @@ struct ShardState {
   static constexpr uint32_t kTimedTurns = 16;
   static constexpr int64_t kTimedPauseMicros = 10'000;
   uint32_t turns_to_timed = kTimedTurns;
-  bool timing_due = false;
+  // What the next message may need besides; in one byte, so that a plain PUBLISH tests once.
+  static constexpr uint8_t kTimingDue = 1;
+  static constexpr uint8_t kOriginsWanted = 2;  // origin_filters is not empty
+  uint8_t message_extras = 0;
   bool timing = false;
   // Timed ones that were acknowledged (by QoS) or sent (by QoS, and kSentOf) in this turn.
   static constexpr uint8_t kSentOf = 3;
@@ -322,6 +325,7 @@ struct ShardState {
   std::vector<SlotAndGeneration> closing;
   bool draining = false;
   DrainPace drain_pace{PartOf(options.drain_rate)};
+  std::vector<std::string> origin_filters;  // see broker/shard/origins.h
 };
 
 }  // namespace skein::shard

@@ -30,6 +30,10 @@ inline bool IsName(std::string_view text) {
   return text.size() <= UINT16_MAX && mqtt::IsUtf8(text);
 }
 
+inline bool IsOrigin(const mqtt::Origin& origin) {
+  return IsName(origin.client_id) && IsName(origin.user_name);
+}
+
 inline bool IsTopic(std::string_view text) {
   if (text.empty() || text.size() > routing::kMaxTopicBytes) return false;
   const mqtt::TextScan scan = mqtt::ScanText(text);

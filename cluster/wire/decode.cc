@@ -27,8 +27,9 @@ mqtt::MessagePtr MessageOf(const v1::Retained& retained, bool retain) {
   if (retained.has_expiry_seconds()) init.expiry_seconds = retained.expiry_seconds();
   init.retain = retain;
   init.received_at = retained.time();
-  if (!IsContent(init) || !IsRetainedTime(retained.time())) return {};
-  return mqtt::Message::Make(init);
+  const mqtt::Origin origin{retained.client_id(), retained.user_name()};
+  if (!IsContent(init) || !IsRetainedTime(retained.time()) || !IsOrigin(origin)) return {};
+  return mqtt::Message::Make(init, origin);
 }
 
 bool DecodeRetained(const v1::Retained& retained, Mail* mail) {

@@ -118,6 +118,8 @@ struct Encoder {
   static void Put(const mqtt::Message& will, v1::Will* out) {
     Put(will, out->mutable_message());
     out->set_retain(will.retain());
+    out->mutable_message()->set_client_id(std::string(will.origin().client_id));
+    out->mutable_message()->set_user_name(std::string(will.origin().user_name));
   }
   static void Put(const auth::Decision& login, v1::Login* out) {
     out->set_client_id(login.grant.client_id);

@@ -37,6 +37,8 @@ constexpr uint16_t kHasGroups = 1 << 12;
 constexpr uint16_t kShared = 1 << 13;  // it may be for other shards, too
 constexpr uint16_t kAgain = 1 << 14;   // it is one that was shared
 constexpr uint16_t kRetained = 1 << 15;
+// In the length of its properties: client id and user name follow them (cluster version 2).
+constexpr uint32_t kOriginFollows = uint32_t{1} << 31;
 
 // A smaller message costs less than to look for it.
 constexpr size_t kWorthSharing = 1'024;
@@ -59,10 +61,11 @@ uint16_t Flag(bool set, uint16_t bit) {
 }
 
 uint16_t FlagsOf(const mqtt::Message& message) {
-  return static_cast<uint16_t>(
-      static_cast<uint16_t>(message.qos()) | Flag(message.retain(), kRetain) |
-      Flag(message.from_broker(), kFromBroker) |
-      Flag(!message.properties().empty(), kHasProperties) | Flag(message.has_expiry(), kHasExpiry));
+  return static_cast<uint16_t>(static_cast<uint16_t>(message.qos()) |
+                               Flag(message.retain(), kRetain) |
+                               Flag(message.from_broker(), kFromBroker) |
+                               Flag(message.has_properties_or_origin(), kHasProperties) |
+                               Flag(message.has_expiry(), kHasExpiry));
 }
 
 uint16_t FlagsOf(const ForwardedPublish& publish) {
@@ -82,9 +85,14 @@ uint16_t FlagsOf(const ForwardedPublish& publish) {
   writer->Put(message.publisher());
   writer->Put(message.client_hash());
   if (message.has_expiry()) writer->Put(message.expiry_seconds());
-  if (!message.properties().empty()) {
-    writer->Put(static_cast<uint32_t>(message.properties().size()));
+  if (message.has_properties_or_origin()) {
+    writer->Put(static_cast<uint32_t>(message.properties().size()) |
+                (message.has_origin() ? kOriginFollows : 0));
     writer->PutBytes(message.properties());
+    if (message.has_origin()) {
+      writer->PutText(message.origin().client_id);
+      writer->PutText(message.origin().user_name);
+    }
   }
   writer->PutText(message.topic());
 }
@@ -246,6 +254,16 @@ bool TakeGroups(Reader* reader, ForwardedPublish* publish) {
   return reader->ok();
 }
 
+// The rest of DecodeMessage(), from the origin on.
+[[gnu::noinline]] mqtt::MessagePtr DecodeWithOrigin(Reader* reader, mqtt::Message::Init* init,
+                                                    std::optional<uint32_t> payload_bytes) {
+  const mqtt::Origin origin{reader->TakeText(), reader->TakeText()};
+  init->topic = reader->TakeText();
+  init->payload = payload_bytes ? reader->TakeBytes(*payload_bytes) : reader->rest();
+  if (!reader->ok() || !IsContent(*init) || !IsOrigin(origin)) return {};
+  return mqtt::Message::Make(*init, origin);
+}
+
 // payload_bytes: none, if it is the rest of the record. received_micros: of one that is timed.
 // Null: it makes no sense.
 [[gnu::always_inline]] inline mqtt::MessagePtr DecodeMessage(
@@ -264,7 +282,11 @@ bool TakeGroups(Reader* reader, ForwardedPublish* publish) {
   init.publisher = reader->Take<uint64_t>();
   init.client_hash = reader->Take<uint32_t>();
   if ((flags & kHasExpiry) != 0) init.expiry_seconds = reader->Take<uint32_t>();
-  if ((flags & kHasProperties) != 0) init.properties = reader->TakeBytes(reader->Take<uint32_t>());
+  if ((flags & kHasProperties) != 0) {
+    const auto length = reader->Take<uint32_t>();
+    init.properties = reader->TakeBytes(length & ~kOriginFollows);
+    if ((length & kOriginFollows) != 0) return DecodeWithOrigin(reader, &init, payload_bytes);
+  }
   init.topic = reader->TakeText();
   init.payload = payload_bytes ? reader->TakeBytes(*payload_bytes) : reader->rest();
   if (!reader->ok() || !IsContent(init)) return {};

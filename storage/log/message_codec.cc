@@ -24,13 +24,23 @@ mqtt::Message::Init InitOf(const v1::Message& message) {
   return init;
 }
 
+// A record that was damaged so that a name is too long has no origin.
+mqtt::Origin OriginOf(const v1::Message& message) {
+  if (std::max(message.client_id().size(), message.user_name().size()) > UINT16_MAX) return {};
+  return {message.client_id(), message.user_name()};
+}
+
 }  // namespace
 
 void EncodeHead(const mqtt::Message& message, v1::Message* out) {
   out->Clear();
   out->set_topic(message.topic().data(), message.topic().size());
-  if (!message.properties().empty()) {
+  if (message.has_properties_or_origin()) {
     out->set_properties(message.properties().data(), message.properties().size());
+    if (const mqtt::Origin origin = message.origin(); origin.known()) {
+      out->set_client_id(origin.client_id.data(), origin.client_id.size());
+      out->set_user_name(origin.user_name.data(), origin.user_name.size());
+    }
   }
   out->set_qos(static_cast<uint32_t>(message.qos()));
   out->set_retain(message.retain());
@@ -45,11 +55,12 @@ void EncodeMessage(const mqtt::Message& message, v1::Message* out) {
 }
 
 mqtt::MessagePtr DecodeMessage(const v1::Message& message) {
-  return mqtt::Message::Make(InitOf(message));
+  if (message.client_id().empty()) return mqtt::Message::Make(InitOf(message));
+  return mqtt::Message::Make(InitOf(message), OriginOf(message));
 }
 
 mqtt::MessagePtr DecodeHead(const v1::Message& head, LargePayloadPtr payload) {
-  return mqtt::Message::Make(InitOf(head), std::move(payload));
+  return mqtt::Message::Make(InitOf(head), OriginOf(head), std::move(payload));
 }
 
 void EncodePayloadId(const PayloadId& id, v1::PayloadId* out) {

@@ -42,7 +42,7 @@ LargePayloadPtr PayloadCache::Share(LargePayloadPtr payload) {
 
 mqtt::MessagePtr PayloadCache::Share(mqtt::MessagePtr message) {
   if (!message->has_large_payload()) return message;
-  return mqtt::Message::Make(message->ToInit(), Share(message->large_payload()));
+  return mqtt::Message::Make(message->ToInit(), message->origin(), Share(message->large_payload()));
 }
 
 void PayloadCache::Age() {

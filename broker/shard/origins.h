@@ -1,0 +1,44 @@
+// Which messages carry the client id and the user name of their publisher.
+//
+// Purpose: a message gets its mqtt::Origin on the publisher's shard, from the session, if its topic
+// matches a filter of a connector that asks for it (docs/adr/0036). Thread: confined to the shard.
+// Limits: the `from` lists of the connectors, which are searched one by one.
+#pragma once
+
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "absl/algorithm/container.h"
+#include "broker/routing/topic.h"
+#include "broker/session/connector_ids.h"
+#include "broker/shard/state.h"
+
+namespace skein::shard {
+
+inline void AskForOrigins(std::vector<std::string> filters, ShardState* state) {
+  state->message_extras &= static_cast<uint8_t>(~ShardState::kOriginsWanted);
+  if (!filters.empty()) state->message_extras |= ShardState::kOriginsWanted;
+  state->origin_filters = std::move(filters);
+}
+
+// Of a message that this client publishes; not known() if no connector asks for it.
+inline mqtt::Origin OriginFor(const ShardState& state, std::string_view topic,
+                              std::string_view client_id, std::string_view user_name) {
+  const bool wanted = absl::c_any_of(state.origin_filters, [topic](const std::string& filter) {
+    return routing::TopicMatchesFilter(topic, filter);
+  });
+  if (!wanted || state.ClusterVersion() < kOriginVersion) return {};
+  return {session::PartitionKey(client_id), user_name};  // a connector's sessions have one name
+}
+
+// The will of that client, with its origin if a connector asks for it.
+inline mqtt::MessagePtr WithOrigin(const ShardState& state, mqtt::MessagePtr will,
+                                   std::string_view client_id, std::string_view user_name) {
+  if (will->has_origin() || will->from_broker()) return will;
+  const mqtt::Origin origin = OriginFor(state, will->topic(), client_id, user_name);
+  return origin.known() ? will->From(origin) : will;
+}
+
+}  // namespace skein::shard
