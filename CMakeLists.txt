@@ -40,6 +40,7 @@ find_path(ARGON2_INCLUDE argon2.h REQUIRED)
 find_library(ARGON2_LIBRARY argon2 REQUIRED)
 find_path(RDKAFKA_INCLUDE librdkafka/rdkafka.h REQUIRED)
 find_library(RDKAFKA_LIBRARY rdkafka REQUIRED)
+find_package(PostgreSQL 14 REQUIRED) # libpq with pipeline mode
 find_package(ZLIB REQUIRED)
 find_path(XXHASH_INCLUDE xxhash.h REQUIRED)
 find_package(yaml-cpp CONFIG REQUIRED)

@@ -21,8 +21,9 @@ set -euo pipefail
 # Tools run on this machine; libraries are of the machine that is compiled for.
 tools="cmake ninja-build ccache git protobuf-compiler protobuf-compiler-grpc libcli11-dev nlohmann-json3-dev"
 libraries="libabsl-dev libargon2-dev libcurl4-openssl-dev libgrpc++-dev libprotobuf-dev librocksdb-dev libspdlog-dev libssl-dev
-  librdkafka-dev libxxhash-dev libyaml-cpp-dev prometheus-cpp-dev zlib1g-dev"
+  libpq-dev librdkafka-dev libxxhash-dev libyaml-cpp-dev prometheus-cpp-dev zlib1g-dev"
 test_libraries="libgtest-dev libgmock-dev libbenchmark-dev"
+databases="influxdb pgbouncer postgresql" # the tests start their own; each has a service of that name
 
 # Such as debian-12 or ubuntu-24.04.
 # shellcheck disable=SC1091
@@ -30,7 +31,7 @@ system=$([[ ! -r /etc/os-release ]] || (. /etc/os-release && echo "${ID-}-${VERS
 
 # Their names have the version of the library.
 run_libraries() {
-  echo libargon2-1 libprometheus-cpp-core1.0 librdkafka1 zlib1g
+  echo libargon2-1 libpq5 libprometheus-cpp-core1.0 librdkafka1 zlib1g
   case $system in
     debian-12) echo libabsl20220623 libcurl4 libfmt9 libgrpc++1.51 libprotobuf32 librocksdb7.8 libspdlog1.10 libssl3 libyaml-cpp0.7 ;;
     debian-13)
@@ -82,7 +83,7 @@ packages_of() {
       echo git mold $test_libraries \
         python3 python3-jsonschema python3-pytest python3-pytest-timeout python3-pytest-xdist python3-paho-mqtt python3-venv python3-yaml \
         zsh mosquitto mosquitto-clients libpaho-mqtt-dev openssl haproxy etcd-server etcd-client iproute2 iptables \
-        prometheus dpkg-dev file systemd python3-confluent-kafka
+        prometheus dpkg-dev file systemd python3-confluent-kafka python3-psycopg2 $databases
       test_tools
       ;;
     etcd) echo etcd-server etcd-client ;;
@@ -126,6 +127,15 @@ as_root() {
   if [[ $(id -u) -eq 0 ]]; then "$@"; else sudo "$@"; fi
 }
 
+# Those that were installed just now do not start at the next boot either.
+disable_databases() { # PACKAGES
+  local name
+  for name in $databases; do
+    [[ " $1" == *" $name "* ]] || continue
+    if command -v systemctl >/dev/null; then as_root systemctl -q disable "$name"; else as_root update-rc.d "$name" disable; fi
+  done
+}
+
 install() {
   local absent
   absent=$(missing "$@")
@@ -145,6 +155,7 @@ install() {
   # shellcheck disable=SC2086
   as_root env DEBIAN_FRONTEND=noninteractive \
     apt-get install -y -q --no-install-recommends $absent
+  disable_databases "$absent"
 }
 
 case ${1-} in

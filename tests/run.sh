@@ -306,6 +306,7 @@ case $mode in
       --bench "$root/build/release/cmd/skeinmq-bench/skeinmq-bench" --skeinmqd "$root/build/release/cmd/skeinmqd/skeinmqd"
     step "Kafka" - "$root/tests/integration/kafka/setup.sh"
     SKEINMQD=$root/build/release/cmd/skeinmqd/skeinmqd step "bench: connectors" - "$python" "$root/tests/bench/connector_rates.py"
+    SKEINMQD=$root/build/release/cmd/skeinmqd/skeinmqd step "bench: database" - "$python" "$root/tests/bench/database.py"
     step "bench: TLS" - "$python" "$root/tests/bench/tls.py" --skeinmqd "$root/build/release/cmd/skeinmqd/skeinmqd"
     ;;
   full)

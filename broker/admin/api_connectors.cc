@@ -5,9 +5,11 @@
 
 #include "broker/admin/answers.h"
 #include "broker/admin/gather.h"
+#include "broker/admin/publish_body.h"
 #include "broker/base/base64.h"
 #include "broker/connectors/local_sessions.h"
 #include "broker/connectors/template.h"
+#include "broker/mqtt/utf8.h"
 
 namespace skein::admin {
 namespace {
@@ -31,7 +33,31 @@ Json ConnectorJson(const connectors::Status& status, const std::string& node) {
   json["dead_letters"] = status.dead_letters;
   for (size_t i = 0; i < status.tally.size(); ++i)
     json[std::string(connectors::kOutcomeNames[i])] = status.tally[i];
+  json["rows"] = status.type == connectors::Type::kPostgres ? Json(status.tally.rows) : Json();
+  json["warning"] = OrNull(std::string(connectors::WarningOf(status)));
   return json;
+}
+
+Json TrialJson(const connectors::Trial& trial) {
+  // By connectors::Verdict.
+  constexpr const char* kResults[] = {"sent", "dead", "dead", "retrying", "failing"};
+  Json json;
+  json["result"] = kResults[static_cast<size_t>(trial.result.verdict)];
+  json["error"] = OrNull(trial.result.why);
+  json["rows"] = trial.rows ? Json(*trial.rows) : Json();
+  json["body"] = trial.body ? Json(*trial.body) : Json();
+  json["warnings"] = trial.warnings;
+  return json;
+}
+
+// Removes the field from the body; empty: it is not there.
+absl::StatusOr<std::string> TakePublisherField(const char* field, Json* body) {
+  const Json value = body->value(field, Json(""));
+  body->erase(field);
+  if (value.is_string() && value.get<std::string>().size() <= UINT16_MAX &&
+      mqtt::IsUtf8(value.get<std::string>()))
+    return value.get<std::string>();
+  return absl::InvalidArgumentError(std::string(field) + ": a text of at most 65535 bytes");
 }
 
 Json LetterJson(const connectors::DeadLetter& letter, TimeMs refused_at) {
@@ -40,6 +66,7 @@ Json LetterJson(const connectors::DeadLetter& letter, TimeMs refused_at) {
   json["id"] = connectors::IdOf(letter.delivery);
   json["direction"] = letter.delivery.inbound ? "in" : "out";
   json["topic"] = message.topic();
+  json["client_id"] = OrNull(std::string(message.origin().client_id));
   json["reason"] = letter.reason;
   json["refused_at"] = TimeOf(refused_at);
   json["payload_bytes"] = message.payload().size();
@@ -58,6 +85,8 @@ void ApiConnectors::AddTo(Router* router) {
   router->Add("GET", "/api/v1/connectors/{name}", Role::kRead, {}, this, &ApiConnectors::Show);
   router->Add("GET", "/api/v1/connectors/{name}/dead", Role::kRead, {"limit"}, this,
               &ApiConnectors::Dead);
+  router->Add("POST", "/api/v1/connectors/{name}/try", Role::kOperate, {}, this,
+              &ApiConnectors::Try);
   const auto add = [&](const char* method, const std::string& path, Role role, Order order) {
     router->Add({method,
                  "/api/v1/connectors/{name}/" + path,
@@ -117,6 +146,22 @@ Response ApiConnectors::Dead(const Request& request, const std::string& name) {
       json["messages"].push_back(LetterJson(*letter, each.message->received_at()));
   }
   return Ok(json);
+}
+
+Response ApiConnectors::Try(const Request& request, const std::string& name) {
+  if (control_ == nullptr) return NoConnector(name);
+  absl::StatusOr<Json> body = BodyOf(request);
+  if (!body.ok()) return Fail(body.status());
+  const absl::StatusOr<std::string> client_id = TakePublisherField("client_id", &*body);
+  if (!client_id.ok()) return Fail(client_id.status());
+  const absl::StatusOr<std::string> user_name = TakePublisherField("user_name", &*body);
+  if (!user_name.ok()) return Fail(user_name.status());
+  if (client_id->empty() && !user_name->empty()) return Fail(400, "user_name: it needs client_id");
+  const absl::StatusOr<PublishBody> message = ReadPublish(*body, /*any_topic=*/true);
+  if (!message.ok()) return Fail(message.status());
+  const absl::StatusOr<connectors::Trial> trial = control_->Try(
+      name, mqtt::Message::Make(message->init(), mqtt::Origin{*client_id, *user_name}));
+  return trial.ok() ? Ok(TrialJson(*trial)) : Fail(trial.status());
 }
 
 Response ApiConnectors::Carry(const Request& request, const std::string& name, Order order) {

@@ -25,6 +25,7 @@ class ApiConnectors {
   Response List(const Request& request);
   Response Show(const Request& request, const std::string& name);
   Response Dead(const Request& request, const std::string& name);
+  Response Try(const Request& request, const std::string& name);
   Response Carry(const Request& request, const std::string& name, connectors::Order order);
 
   connectors::Control* const control_;

@@ -140,7 +140,7 @@ mqtt::Message::Init PublishBody::init() const {
   return init;
 }
 
-absl::StatusOr<PublishBody> ReadPublish(const Json& body) {
+absl::StatusOr<PublishBody> ReadPublish(const Json& body, bool any_topic) {
   for (const auto& [name, value] : body.items()) {
     if (std::find(kFields.begin(), kFields.end(), name) == kFields.end())
       return Wrong(name, "there is no such field");
@@ -149,7 +149,7 @@ absl::StatusOr<PublishBody> ReadPublish(const Json& body) {
   if (auto status = ReadText(body, "topic", &publish.topic); !status.ok()) return status;
   if (publish.topic.empty() || routing::HasWildcard(publish.topic))
     return Wrong("topic", "a topic, without wildcards, is needed");
-  if (!auth::ClientMayPublishTo(publish.topic))
+  if (!any_topic && !auth::ClientMayPublishTo(publish.topic))
     return absl::PermissionDeniedError("topic: it is the broker's own");
   if (auto status = ReadPayload(body, &publish.payload); !status.ok()) return status;
   if (auto status = ReadNumbers(body, &publish); !status.ok()) return status;

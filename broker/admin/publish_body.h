@@ -25,6 +25,7 @@ struct PublishBody {
   mqtt::Message::Init init() const;
 };
 
-absl::StatusOr<PublishBody> ReadPublish(const Json& body);
+// any_topic: the broker's own, too; for a message that is not published.
+absl::StatusOr<PublishBody> ReadPublish(const Json& body, bool any_topic = false);
 
 }  // namespace skein::admin

@@ -2,6 +2,7 @@
 skein_library(connectors_core
   SOURCES
     bridge.cc bridge_routes.cc client.cc dead_letters.cc flow.cc intake.cc local_sessions.cc sink.cc spec.cc template.cc topic_pattern.cc
+    line_protocol.cc message_json.cc statement.cc
   PUBLIC_DEPS skein::base skein::mqtt absl::flat_hash_map absl::statusor nlohmann_json::nlohmann_json
   DEPS skein::routing absl::strings absl::time)
 
@@ -10,5 +11,6 @@ skein_library(connectors COLD
   SOURCES
     io/connector.cc io/http_target.cc io/kafka_client.cc io/kafka_files.cc io/kafka_source.cc io/kafka_target.cc io/stream.cc io/tcp_link.cc
     io/threaded_channel.cc io/workers.cc
+    io/postgres_connection.cc io/postgres_target.cc io/postgres_url.cc
   PUBLIC_DEPS skein::connectors_core skein::net skein::net_http
-  DEPS absl::strings absl::time OpenSSL::Crypto Threads::Threads "${RDKAFKA_LIBRARY}")
+  DEPS absl::strings absl::time OpenSSL::Crypto PostgreSQL::PostgreSQL Threads::Threads "${RDKAFKA_LIBRARY}")

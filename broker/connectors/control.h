@@ -5,6 +5,7 @@
 #pragma once
 
 #include <array>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -40,6 +41,22 @@ struct Status {
   TimeMs oldest_ms = 0;  // the age of the oldest message that is not through
 };
 
+// What a connector that is running has to tell all the same; empty: nothing.
+inline std::string_view WarningOf(const Status& status) {
+  // A statement may leave out many messages on purpose, but hardly so many, or all.
+  const uint64_t unusual = status.tally.rows == 0 ? 1 : 10'000;
+  if (status.type != Type::kPostgres || status.tally.sent_without_rows < unusual) return {};
+  return "the statement writes no rows; check it with `skeinmqctl connectors try`";
+}
+
+// What has become of a message that was tried.
+struct Trial {
+  Result result;
+  std::optional<uint64_t> rows = {};     // of a database
+  std::optional<std::string> body = {};  // that a webhook would send
+  std::vector<std::string> warnings = {};
+};
+
 enum class Order : uint8_t { kPause, kResume, kSkip, kReplay, kDrop };
 
 class Control {
@@ -50,6 +67,8 @@ class Control {
   virtual std::vector<Status> List() const = 0;
   // Returns how many dead letters it is about.
   virtual absl::StatusOr<uint64_t> Carry(const std::string& name, Order order) = 0;
+  // On this node, wherever the connector runs. The target keeps nothing of it.
+  virtual absl::StatusOr<Trial> Try(const std::string& name, mqtt::MessagePtr message) = 0;
 };
 
 }  // namespace skein::connectors

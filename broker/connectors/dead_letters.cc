@@ -6,6 +6,7 @@
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "broker/mqtt/utf8.h"
+#include "broker/session/connector_ids.h"
 
 namespace skein::connectors {
 
@@ -21,7 +22,10 @@ std::optional<DeadLetter> DeadLetter::Open(const mqtt::Message& letter) {
   if (!(in >> init.received_at >> delivery.sequence >> delivery.inbound >> init.retain >>
         init.expiry_seconds))
     return std::nullopt;
-  delivery.message = mqtt::Message::Make(init);
+  in >> delivery.id_salt;  // older letters have none
+  const mqtt::Origin origin =
+      receipt.ends_with(session::kOriginMark) ? mqtt::TakeOrigin(&init.properties) : mqtt::Origin();
+  delivery.message = mqtt::Message::Make(init, origin);
   delivery.replayed = true;
   return opened;
 }
@@ -35,11 +39,12 @@ void DeadLetters::Add(const Delivery& delivery, std::string_view reason,
   std::string properties;
   mqtt::AppendUserProperty("topic", message.topic(), &properties);
   mqtt::AppendUserProperty("reason", text, &properties);
-  mqtt::AppendUserProperty(
-      "receipt",
+  std::string receipt =
       absl::StrCat(message.received_at(), " ", delivery.sequence, " ", delivery.inbound, " ",
-                   message.retain(), " ", message.expiry_seconds()),
-      &properties);
+                   message.retain(), " ", message.expiry_seconds(), " ", delivery.id_salt);
+  if (message.has_origin()) receipt += session::kOriginMark;
+  mqtt::AppendUserProperty("receipt", receipt, &properties);
+  mqtt::AppendOrigin(message.origin(), &properties);
   tally_.Add(Outcome::kDead);
   Keep({topic_, properties.append(message.properties()), message.payload(), Qos::kAtLeastOnce},
        std::move(kept));

@@ -18,6 +18,7 @@ struct Delivery {
   bool inbound = false;      // it is for this broker
   bool replayed = false;     // it has been a dead letter
   bool singled_out = false;  // the target has refused it, and taken others that were sent with it
+  uint64_t id_salt = 0;      // sets its id apart from those of other connectors, see IdOf()
 };
 
 // In the order of how much an operator has to care.
@@ -33,6 +34,7 @@ struct Result {
   Verdict verdict = Verdict::kDone;
   std::string why = {};  // for operators; no secrets
   TimeMs retry_after_ms = 0;
+  uint64_t rows = 0;  // that a database has written for the whole batch; in one of its results
 
   bool ok() const { return verdict == Verdict::kDone; }
 };
@@ -52,6 +54,14 @@ inline constexpr std::array<std::string_view, 7> kOutcomeNames = {
 struct Tally : std::array<uint64_t, kOutcomeNames.size()> {
   uint64_t Of(Outcome outcome) const { return (*this)[static_cast<size_t>(outcome)]; }
   void Add(Outcome outcome, uint64_t n = 1) { (*this)[static_cast<size_t>(outcome)] += n; }
+  // For each message that is sent.
+  void AddRows(uint64_t written) {
+    rows += written;
+    sent_without_rows = written > 0 ? 0 : sent_without_rows + 1;
+  }
+
+  uint64_t rows = 0;
+  uint64_t sent_without_rows = 0;  // since the last row
 };
 
 // Of messages that a connector holds in memory for one direction. Beyond it the source is not read.

@@ -1,5 +1,8 @@
 #include "broker/connectors/local_sessions.h"
 
+#define XXH_INLINE_ALL
+#include <xxhash.h>
+
 #include <algorithm>
 #include <charconv>
 #include <utility>
@@ -14,6 +17,8 @@ namespace {
 
 // Any will do, see session::kReceiptProperty.
 constexpr uint32_t kWithReceipts = 1;
+// Followed by the time at which the connector first ran.
+constexpr std::string_view kIdsNote = "ids/";
 
 void ConnectLocally(const std::string& client_id, uint16_t window, TimeMs now, Client* client) {
   mqtt::Connect packet{.version = mqtt::ProtocolVersion::k5,
@@ -59,6 +64,7 @@ void LocalSessions::Open(Worker* worker, const ConnectorFacts& facts, TimeMs now
   for (const std::string& filter : facts.dead.filters) {
     if (filter.starts_with(note_prefix_)) notes_.insert(filter.substr(note_prefix_.size()));
   }
+  if (spec_.type != Type::kMqtt && spec_.type != Type::kKafkaConsumer) ChooseIdSalt(now);
   ConnectLocally(QueueIdOf(spec_.name), spec_.window, now, &queue_);
   std::vector<mqtt::SubscribeEntry> wanted = worker->Subscriptions();
   wanted.push_back({letters_.replay_topic(), Qos::kAtLeastOnce});
@@ -68,6 +74,21 @@ void LocalSessions::Open(Worker* worker, const ConnectorFacts& facts, TimeMs now
     if (absl::c_none_of(wanted, [&](const auto& entry) { return entry.filter == filter; }))
       queue_.Unsubscribe(filter);
   }
+}
+
+// Of the name and the millisecond of the first start, so that it differs between installations.
+// Nothing is sent before the note is durable. Of two notes only the later one can have been used.
+void LocalSessions::ChooseIdSalt(TimeMs now) {
+  TimeMs since = 0;
+  for (const std::string& note : notes_) {
+    TimeMs noted = 0;
+    if (note.starts_with(kIdsNote))
+      std::from_chars(note.data() + kIdsNote.size(), note.data() + note.size(), noted);
+    since = std::max(since, noted);
+  }
+  salted_since_ = since > 0 ? since : now;
+  SetNote(std::string(kIdsNote) + std::to_string(salted_since_), true);
+  id_salt_ = XXH64(spec_.name.data(), spec_.name.size(), static_cast<uint64_t>(salted_since_)) | 1;
 }
 
 void LocalSessions::Leave(bool removed) {
@@ -81,14 +102,17 @@ Delivery LocalSessions::Read(const mqtt::Publish& packet) {
   mqtt::Message::Init init = InitOf(packet, 0, &scratch_);
   Delivery delivery{{}, packet.packet_id, packet.dup};
   std::string_view properties = init.properties;
+  mqtt::Origin origin;
   if (std::string_view key, receipt;
       mqtt::NextUserProperty(&properties, &key, &receipt) && key == session::kReceiptProperty) {
+    if (receipt.ends_with(session::kOriginMark)) origin = mqtt::TakeOrigin(&properties);
     init.properties = properties;
     std::from_chars(receipt.begin(), receipt.end(), init.received_at);
     receipt.remove_prefix(receipt.find(' ') + 1);
     std::from_chars(receipt.begin(), receipt.end(), delivery.sequence);
   }
-  delivery.message = mqtt::Message::Make(init);
+  if (init.received_at >= salted_since_) delivery.id_salt = id_salt_;
+  delivery.message = mqtt::Message::Make(init, wants_origin_ ? origin : mqtt::Origin());
   return delivery;
 }
 

@@ -76,6 +76,7 @@ class LocalSessions {
  private:
   Delivery Read(const mqtt::Publish& packet);
   void OnQueued(Delivery delivery);
+  void ChooseIdSalt(TimeMs now);
 
   const Spec& spec_;
   const Limits& limits_;
@@ -88,6 +89,9 @@ class LocalSessions {
   std::set<std::string> notes_;
   std::string scratch_;
   TimeMs receives_from_ = 0;
+  const bool wants_origin_ = WantsOrigin(spec_);
+  uint64_t id_salt_ = 0;
+  TimeMs salted_since_ = kNever;  // older messages keep the ids that they may have been sent with
 };
 
 // Why no broker would take it; null: it is a topic name.

@@ -85,6 +85,7 @@ void Sink::OnResults(Lane* lane, std::vector<Result> results, TimeMs now) {
     if (result.ok()) {
       refusals_.Reset();
       local_.tally().Add(Outcome::kSent);
+      local_.tally().AddRows(result.rows);
       Finish(batch[i]);
     } else if (result.verdict == Verdict::kInvalid ||
                (alone && result.verdict == Verdict::kRefused)) {

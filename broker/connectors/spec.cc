@@ -1,5 +1,10 @@
 #include "broker/connectors/spec.h"
 
+#include "absl/algorithm/container.h"
+#include "broker/connectors/statement.h"
+#include "broker/connectors/template.h"
+#include "broker/routing/topic.h"
+
 namespace skein::connectors {
 namespace {
 
@@ -24,6 +29,33 @@ std::pair<std::string, std::string> SplitLine(std::string_view line) {
   const size_t colon = line.find(": ");
   if (colon == line.npos) return {};
   return {std::string(line.substr(0, colon)), std::string(line.substr(colon + 2))};
+}
+
+bool WantsOrigin(const Spec& spec) {
+  const auto names_it = [](const std::string& text) {
+    const absl::StatusOr<Template> parsed = Template::Parse(text);
+    return parsed.ok() && parsed->names_origin();
+  };
+  if (spec.type == Type::kKafkaConsumer) return false;
+  return spec.publisher || Mentions(spec.sql, "client_id") || Mentions(spec.sql, "username") ||
+         names_it(spec.topic) || names_it(spec.key) || names_it(spec.payload) ||
+         (spec.type == Type::kKafka && absl::c_any_of(spec.headers, names_it));
+}
+
+std::vector<std::string> OriginFilters(const std::vector<Spec>& specs) {
+  std::vector<std::string> filters;
+  for (const Spec& spec : specs) {
+    if (!WantsOrigin(spec)) continue;
+    for (const std::string& from : spec.from)
+      filters.emplace_back(routing::ParseFilter(from).topic_filter);
+  }
+  return filters;
+}
+
+bool Subscribes(const Spec& spec, std::string_view topic) {
+  return absl::c_any_of(spec.from, [topic](const std::string& from) {
+    return routing::TopicMatchesFilter(topic, routing::ParseFilter(from).topic_filter);
+  });
 }
 
 absl::Status ResolveSecrets(const ReadSecret& read, Spec* spec) {

@@ -18,9 +18,12 @@
 
 namespace skein::connectors {
 
-enum class Type : uint8_t { kMqtt, kHttp, kKafka, kKafkaConsumer };
-inline constexpr std::array<std::string_view, 4> kTypeNames = {"mqtt", "http", "kafka",
-                                                               "kafka_consumer"};
+enum class Type : uint8_t { kMqtt, kHttp, kKafka, kKafkaConsumer, kPostgres };
+inline constexpr std::array<std::string_view, 5> kTypeNames = {"mqtt", "http", "kafka",
+                                                               "kafka_consumer", "postgres"};
+
+// The body of a webhook's request.
+enum class Format : uint8_t { kJson, kRaw, kLines };
 
 // Whose retained messages a `both` pattern copies when it is new.
 enum class RetainedFrom : uint8_t { kRemote, kLocal, kNone };
@@ -58,7 +61,7 @@ struct Spec {
 
   Lines headers;
   Lines signing_secret;
-  bool raw = false;
+  Format format = Format::kJson;
   uint32_t batch = 100;
   uint32_t concurrency = 8;
   uint32_t timeout_ms = 10'000;
@@ -72,8 +75,20 @@ struct Spec {
   Qos qos = Qos::kAtLeastOnce;
   bool retain = false;
 
+  std::string sql;
+  std::string table;
+  bool publisher = false;
+
   bool operator==(const Spec&) const = default;
 };
+
+// Whether the connector asks for the client id and the user name of publishers: by `publisher`, or
+// by naming them in a template or in its statement.
+bool WantsOrigin(const Spec& spec);
+// The topic filters of all that do.
+std::vector<std::string> OriginFilters(const std::vector<Spec>& specs);
+// Whether one of `from` matches.
+bool Subscribes(const Spec& spec, std::string_view topic);
 
 // Replaces each ${secret:NAME} by what `read` gives for NAME. An error names no secret's value.
 using ReadSecret = std::function<absl::StatusOr<std::string>(const std::string& name)>;

@@ -14,6 +14,7 @@
 
 #include "absl/status/statusor.h"
 #include "broker/connectors/delivery.h"
+#include "broker/connectors/line_protocol.h"
 
 namespace skein::connectors {
 
@@ -21,7 +22,8 @@ inline constexpr int kMaxJsonDepth = 32;
 // Of a payload that values are looked up in: parsed, it takes up to thirty times as much.
 inline constexpr size_t kMaxJsonBytes = 1u << 20;
 
-// 32 hexadecimal digits, the same in each repetition of a message.
+// 32 hexadecimal digits, the same in each repetition of a message. Of one connector they rise with
+// the time of receipt, and then with the place in the queue.
 std::string IdOf(const Delivery& delivery);
 // The first one of that name.
 std::optional<std::string_view> UserProperty(const mqtt::Message& message, std::string_view name);
@@ -49,12 +51,17 @@ class Template {
   // INVALID_ARGUMENT names the column.
   static absl::StatusOr<Template> Parse(std::string_view text);
 
-  // NOT_FOUND names the value that the message lacks.
+  // NOT_FOUND names the value that the message lacks, INVALID_ARGUMENT one that does not fit its
+  // encoding.
   absl::StatusOr<std::string> Render(Values* values) const;
   bool constant() const { return slots_.empty(); }
+  bool names_origin() const;
+  // For `format: lines`: no message can change what the lines of this template consist of. They are
+  // JSON if it begins with '{', else line protocol. INVALID_ARGUMENT names value and remedy.
+  absl::Status CheckForLines() const;
 
  private:
-  enum class Encoding : uint8_t { kNone, kJson, kBase64, kHex };
+  enum class Encoding : uint8_t { kNone, kJson, kBase64, kHex, kTag, kQuoted, kNumber, kBool };
   struct Slot {
     std::string before;
     std::string text;  // "payload.a[0]"
@@ -67,7 +74,11 @@ class Template {
 
   static bool ParseSlot(std::string_view text, Slot* slot);
   static std::optional<std::string> TextOf(const Slot& slot, const Delivery& delivery);
-  static std::optional<std::string> Fill(const Slot& slot, Values* values);
+  static absl::StatusOr<std::string> Fill(const Slot& slot, Values* values);
+  static absl::StatusOr<std::string> Encode(const Slot& slot, std::string text);
+  // What is wrong with the slot at that place of a line; null: nothing.
+  static const char* ObjectionInLine(const Slot& slot, const LinePlace& place);
+  static const char* ObjectionInJson(const Slot& slot, bool in_quotes);
 
   std::vector<Slot> slots_;
   std::string rest_;

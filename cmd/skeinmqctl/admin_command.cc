@@ -250,20 +250,23 @@ int RemoveBan(AskedNode& node, const BanOptions& ban) {
 int ListConnectors(AskedNode& node) {
   return node.Show({"GET", "/api/v1/connectors", {}, {}}, [&](const Json& answer) {
     if (!answer.contains("connectors")) return false;
+    std::vector<Column> columns = {{"NAME", "name"},
+                                   {"TYPE", "type"},
+                                   {"NODE", "node"},
+                                   {"STATE", "state"},
+                                   {"SENT", "sent"},
+                                   {"RECEIVED", "received"},
+                                   {"QUEUED", "queued_messages"},
+                                   {"DEAD", "dead_letters"},
+                                   {"ERROR", "last_error"}};
     Json rows = answer["connectors"];
+    bool any_database = false;
     for (Json& row : rows) {
-      if (TextOf(row, "state") == "running") row.erase("last_error");
+      if (TextOf(row, "state") == "running") row["last_error"] = row.value("warning", Json());
+      any_database |= TextOf(row, "type") == "postgres";
     }
-    PrintTable({{"NAME", "name"},
-                {"TYPE", "type"},
-                {"NODE", "node"},
-                {"STATE", "state"},
-                {"SENT", "sent"},
-                {"RECEIVED", "received"},
-                {"QUEUED", "queued_messages"},
-                {"DEAD", "dead_letters"},
-                {"ERROR", "last_error"}},
-               rows, node.out);
+    if (any_database) columns.insert(columns.begin() + 5, {"ROWS", "rows"});
+    PrintTable(columns, rows, node.out);
     TellSilent(answer, node.err);
     return true;
   });

@@ -60,6 +60,12 @@ int RemoveBan(AskedNode& node, const BanOptions& ban);
 int ListConnectors(AskedNode& node);
 int ShowConnector(AskedNode& node, const std::string& name);
 int ShowDeadLetters(AskedNode& node, const std::string& name, size_t limit);
+struct TrialOptions {
+  PublishOptions message;
+  std::string client_id, user_name;
+};
+// kExitProblem: the target would not take the message.
+int TryConnector(AskedNode& node, const std::string& name, const TrialOptions& trial);
 struct ConnectorOrder {
   const char* command;
   const char* help;

@@ -113,6 +113,26 @@ void AddClients(CLI::App* app, NodeCommands* commands) {
   events->add_flag("--follow", line->follow, "Then show new ones as they come");
 }
 
+void AddMessageOptions(CLI::App* command, PublishOptions* options) {
+  auto* const message = command->add_option("--message", options->message, "The payload");
+  message->type_name("TEXT");
+  command->add_option("--file", options->file, "The payload is in this file; -: standard input")
+      ->type_name("FILE")
+      ->excludes(message);
+  command->add_option("--qos", options->qos, "0, 1 or 2 (default: 1)")
+      ->type_name("N")
+      ->check(CLI::Range(0, 2));
+  command->add_flag("--retain", options->retain, "Retain it");
+  command->add_option("--content-type", options->content_type, "Its Content Type")
+      ->type_name("TEXT");
+  command->add_option("--expiry", options->expiry_seconds, "Its Message Expiry Interval")
+      ->type_name("SECONDS");
+  command
+      ->add_option("--user-property", options->user_properties, "Add a User Property; repeatable")
+      ->type_name("NAME=VALUE")
+      ->allow_extra_args(false);
+}
+
 void AddMessages(CLI::App* app, NodeCommands* commands) {
   const auto line = std::make_shared<AdminLine>();
   CLI::App* const retained = app->add_subcommand("retained", "Retained messages");
@@ -138,25 +158,7 @@ void AddMessages(CLI::App* app, NodeCommands* commands) {
       commands->Add(app, "publish", "Publish a message",
                     [line](AskedNode& node) { return Publish(node, line->publish); });
   publish->add_option("TOPIC", line->publish.topic, "Its topic")->required();
-  auto* const message = publish->add_option("--message", line->publish.message, "The payload");
-  message->type_name("TEXT");
-  publish
-      ->add_option("--file", line->publish.file, "The payload is in this file; -: standard input")
-      ->type_name("FILE")
-      ->excludes(message);
-  publish->add_option("--qos", line->publish.qos, "0, 1 or 2 (default: 1)")
-      ->type_name("N")
-      ->check(CLI::Range(0, 2));
-  publish->add_flag("--retain", line->publish.retain, "Retain it");
-  publish->add_option("--content-type", line->publish.content_type, "Its Content Type")
-      ->type_name("TEXT");
-  publish->add_option("--expiry", line->publish.expiry_seconds, "Its Message Expiry Interval")
-      ->type_name("SECONDS");
-  publish
-      ->add_option("--user-property", line->publish.user_properties,
-                   "Add a User Property; repeatable")
-      ->type_name("NAME=VALUE")
-      ->allow_extra_args(false);
+  AddMessageOptions(publish, &line->publish);
 }
 
 void AddBans(CLI::App* app, NodeCommands* commands) {
@@ -195,7 +197,8 @@ void AddConnectors(CLI::App* app, NodeCommands* commands) {
       {"replay", "Send its dead letters again", "POST", "/dead/replay", "replaying $0"},
       {"drop", "Delete its dead letters", "DELETE", "/dead", "dropping $0"}};
   const auto line = std::make_shared<AdminLine>();
-  CLI::App* const connectors = app->add_subcommand("connectors", "Bridges, webhooks and Kafka");
+  CLI::App* const connectors =
+      app->add_subcommand("connectors", "Bridges, webhooks, Kafka and databases");
   connectors->require_subcommand(1);
   commands->Add(connectors, "list", "Show all connectors", &ListConnectors);
   const auto add = [&](const char* name, const char* help, const auto& run) {
@@ -210,6 +213,16 @@ void AddConnectors(CLI::App* app, NodeCommands* commands) {
       ->add_option("--limit", line->peeked, "Show at most N rows (default: 20)")
       ->type_name("N")
       ->check(CLI::Range(1, 1'000));
+  const auto trial = std::make_shared<TrialOptions>();
+  CLI::App* const try_it =
+      add("try", "Run its SQL on one message and roll back, or show the body of a webhook",
+          [line, trial](AskedNode& node) { return TryConnector(node, line->subject, *trial); });
+  try_it->add_option("--topic", trial->message.topic, "Of the message")
+      ->type_name("TOPIC")
+      ->required();
+  AddMessageOptions(try_it, &trial->message);
+  try_it->add_option("--client", trial->client_id, "Client id of its publisher")->type_name("ID");
+  try_it->add_option("--user", trial->user_name, "User name of its publisher")->type_name("NAME");
   for (const ConnectorOrder& order : kOrders)
     add(order.command, order.help,
         [line, order](AskedNode& node) { return OrderConnector(node, line->subject, order); });

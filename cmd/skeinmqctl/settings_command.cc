@@ -5,6 +5,7 @@
 #include <nlohmann/json.hpp>
 
 #include "absl/strings/escaping.h"
+#include "absl/strings/str_split.h"
 #include "broker/base/json_text.h"
 #include "cmd/skeinmqctl/admin_command.h"
 #include "cmd/skeinmqctl/table.h"
@@ -47,13 +48,9 @@ std::optional<std::string> PayloadOf(AskedNode& node, const PublishOptions& publ
   return std::string(std::istreambuf_iterator<char>(in), std::istreambuf_iterator<char>());
 }
 
-}  // namespace
-
-int Publish(AskedNode& node, const PublishOptions& publish) {
-  const std::optional<std::string> payload = PayloadOf(node, publish);
-  if (!payload) return node.code;
+Json MessageBody(const PublishOptions& publish, const std::string& payload) {
   Json body = {{"topic", publish.topic},
-               {"payload_base64", absl::Base64Escape(*payload)},
+               {"payload_base64", absl::Base64Escape(payload)},
                {"qos", publish.qos},
                {"retain", publish.retain}};
   if (!publish.content_type.empty()) body["content_type"] = publish.content_type;
@@ -63,7 +60,45 @@ int Publish(AskedNode& node, const PublishOptions& publish) {
     body["user_properties"].push_back(
         {property.substr(0, equals), equals == property.npos ? "" : property.substr(equals + 1)});
   }
-  const std::string text = JsonText(body);
+  return body;
+}
+
+}  // namespace
+
+int TryConnector(AskedNode& node, const std::string& name, const TrialOptions& trial) {
+  const std::optional<std::string> payload = PayloadOf(node, trial.message);
+  if (!payload) return node.code;
+  Json body = MessageBody(trial.message, *payload);
+  body["client_id"] = trial.client_id;
+  body["user_name"] = trial.user_name;
+  const std::optional<HttpAnswer> answer =
+      node.Ask({"POST", "/api/v1/connectors/" + EscapeSegment(name) + "/try", {}, JsonText(body)});
+  if (!answer) return node.code;
+  const Json json = Json::parse(answer->body, nullptr, false);
+  if (!json.is_object() || !json.contains("warnings")) return node.NotUnderstood();
+  const std::string result = TextOf(json, "result");
+  if (node.json) {
+    node.out << answer->body;
+  } else if (result != "sent") {
+    node.out << (result == "dead" ? "it would be a dead letter"
+                                  : "the connector would be " + result)
+             << ": " << TextOf(json, "error") << "\n";
+  } else if (const Json shown = json.value("body", Json()); shown.is_string()) {
+    for (const absl::string_view line :
+         absl::StrSplit(shown.get<std::string>(), '\n', absl::SkipEmpty()))
+      node.out << TextOf({{"line", std::string(line)}}, "line") << "\n";
+  } else {
+    node.out << "rows: " << TextOf(json, "rows") << " (rolled back)\n";
+  }
+  for (const Json& warning : json["warnings"])
+    node.err << "skeinmqctl: warning: " << TextOf({{"text", warning}}, "text") << "\n";
+  return result == "sent" ? kExitOk : kExitProblem;
+}
+
+int Publish(AskedNode& node, const PublishOptions& publish) {
+  const std::optional<std::string> payload = PayloadOf(node, publish);
+  if (!payload) return node.code;
+  const std::string text = JsonText(MessageBody(publish, *payload));
   return node.Show({"POST", "/api/v1/publish", {}, text}, [&](const Json& answer) {
     node.out << (answer.value("no_subscriber", false) ? "published; no subscription matches\n"
                                                       : "published\n");

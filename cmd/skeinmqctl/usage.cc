@@ -52,6 +52,7 @@ constexpr std::string_view kExamples[] = {
     "connectors list",
     "connectors show head-office",
     "connectors dead head-office --limit 5",
+    "connectors try readings --topic plant/7/telemetry --message 21.5",
     "connectors pause head-office",
     "connectors resume head-office",
     "connectors skip head-office",

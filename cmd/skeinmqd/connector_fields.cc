@@ -12,7 +12,7 @@ using connectors::Spec;
 
 constexpr std::string_view kBridgeVersions[] = {"3.1.1", "5"};
 constexpr std::string_view kRetainedFrom[] = {"remote", "local", "none"};
-constexpr std::string_view kBodyFormats[] = {"json", "raw"};
+constexpr std::string_view kBodyFormats[] = {"json", "raw", "lines"};
 
 bool IsGiven(std::string_view text) {
   return !text.empty();
@@ -35,24 +35,28 @@ constexpr Field kConnectorFields[] = {
                       IsNodeId)
         .Usually("required"),
     Word<&Spec::type>("type", connectors::kTypeNames,
-                      "A bridge, a webhook, to Kafka, or from Kafka.")
+                      "A bridge, a webhook, to Kafka, from Kafka, or to PostgreSQL.")
         .Usually("required"),
     Text<&Spec::url>(
-        "url", "mqtt://, mqtts://, http:// or https://...",
-        "mqtt: the remote broker, or a list of the nodes of one cluster. http: where to POST.",
+        "url", "mqtt://, mqtts://, http://, https:// or postgresql://...",
+        "mqtt: the remote broker, or a list of the nodes of one cluster. http: where to POST. "
+        "postgres: the database.",
         IsGiven)
-        .Usually("required for mqtt and http"),
-    Text<&Spec::from>("from", "a list", "http, kafka: topic filters. kafka_consumer: Kafka topics.",
+        .Usually("required but for Kafka"),
+    Text<&Spec::from>("from", "a list",
+                      "http, kafka, postgres: topic filters. kafka_consumer: Kafka topics.",
                       IsGiven)
         .Usually("required but for mqtt"),
-    Number<&Spec::qos>("qos", Unit::kCount, {0, 1},
-                       "http, kafka: of the subscriptions; with 0 nothing is queued on disk. "
-                       "kafka_consumer: of what it publishes."),
+    Number<&Spec::qos>(
+        "qos", Unit::kCount, {0, 1},
+        "http, kafka, postgres: of the subscriptions; with 0 nothing is queued on disk. "
+        "kafka_consumer: of what it publishes."),
     Number<&Spec::window>("window", Unit::kCount, {1, 60'000},
                           "Messages under way, and so the most that a failure repeats."),
     Number<&Spec::max_refusals>(
         "max_refusals", Unit::kCount, {0, UINT32_MAX},
-        "When the target refuses more messages in a row, they wait and do not become dead letters.")
+        "When the target refuses more messages in a row, they wait and do not become dead letters. "
+        "With postgres or `format: lines` the default is unlimited.")
         .OrUnlimited(),
     Text<&Spec::ca_file>("ca_file", "a path", "Authorities that the target is checked by.")
         .Usually("the system's"),
@@ -67,8 +71,9 @@ constexpr Field kConnectorFields[] = {
     Text<&Spec::client_id>("client_id", "a text",
                            "mqtt: at the remote broker, which keeps a session under it.", IsGiven)
         .Usually("required for mqtt"),
-    Text<&Spec::username>("username", "a text", "mqtt: at the remote broker."),
-    Text<&Spec::password>("password", "a text", "mqtt: best as `${secret:NAME}`."),
+    Text<&Spec::username>("username", "a text",
+                          "mqtt: at the remote broker. postgres: if `url` has none."),
+    Text<&Spec::password>("password", "a text", "mqtt, postgres: best as `${secret:NAME}`."),
     Word<&Spec::v5>("version", kBridgeVersions, "mqtt: of the protocol."),
     Flag<&Spec::try_private>(
         "try_private",
@@ -90,14 +95,17 @@ constexpr Field kConnectorFields[] = {
                          IsPair),
     Text<&Spec::signing_secret>("signing_secret", "a text, or a list while it is changed",
                                 "http: requests are signed with each."),
-    Word<&Spec::raw>("format", kBodyFormats,
-                     "http: a JSON array of messages, or one payload as it is."),
+    Word<&Spec::format>(
+        "format", kBodyFormats,
+        "http: a JSON array of messages, one payload as it is, or payloads joined by line breaks."),
     Number<&Spec::batch>("batch", Unit::kCount, {1, 10'000},
-                         "http: messages in one request, at most."),
+                         "http, postgres: messages in one request or statement, at most. With "
+                         "postgres the default is 500."),
     Number<&Spec::concurrency>("concurrency", Unit::kCount, {1, 64},
-                               "http: requests at a time; never two with the same topic."),
+                               "http, postgres: requests or statements at a time; never two with "
+                               "the same topic. With postgres the default is 2."),
     Number<&Spec::timeout_ms>("timeout", Unit::kMilliseconds, {10, 60'000},
-                              "http: then the request is repeated."),
+                              "http, postgres: then the request or statement is repeated."),
     Text<&Spec::brokers>("brokers", "a list of HOST:PORT",
                          "kafka, kafka_consumer: bootstrap servers.", IsGiven)
         .Usually("required for Kafka"),
@@ -113,6 +121,14 @@ constexpr Field kConnectorFields[] = {
     Text<&Spec::key>("key", "a template", "kafka: the record's key; empty: none."),
     Text<&Spec::payload>("payload", "a template", "http, kafka, kafka_consumer: what is sent."),
     Flag<&Spec::retain>("retain", "kafka_consumer: it publishes retained messages."),
+    Text<&Spec::sql>("sql", "one SQL statement",
+                     "postgres: it is run for each batch, and reads `messages`.", IsGiven)
+        .Usually("postgres needs this or `table`"),
+    Text<&Spec::table>("table", "NAME or SCHEMA.NAME",
+                       "postgres: whole messages are inserted into it.", IsGiven),
+    Flag<&Spec::publisher>("publisher",
+                           "http, kafka, postgres: messages carry the client id and the user name "
+                           "of their publisher."),
 };
 
 // By connectors::Type.
@@ -125,9 +141,11 @@ constexpr FieldNames kFieldsOfType[] = {
      "max_refusals username password version try_private keep_alive retained_from alpn "
      "clean_session outgoing_retain"},
     {"url from",
-     "max_refusals qos headers signing_secret format batch concurrency timeout payload"},
-    {"brokers from topic", "max_refusals qos headers properties key payload"},
+     "max_refusals qos headers signing_secret format batch concurrency timeout payload publisher"},
+    {"brokers from topic", "max_refusals qos headers properties key payload publisher"},
     {"brokers from topic group", "qos properties payload retain"},
+    {"url from",
+     "max_refusals qos username password batch concurrency timeout sql table publisher"},
 };
 constexpr const char* kFieldsOfAll = "name type window ca_file cert_file key_file";
 
@@ -142,11 +160,22 @@ RecordList::Use UseOf(const Field& field, const void* record) {
                                                       : RecordList::Use::kNone;
 }
 
+// Databases take telemetry of many devices, of which one must not stop the others.
+std::string_view DefaultOfType(const Field& field, const void* record) {
+  const Spec& spec = *static_cast<const Spec*>(record);
+  const bool postgres = spec.type == connectors::Type::kPostgres;
+  if (field.name == "max_refusals" && (postgres || spec.format == connectors::Format::kLines))
+    return "unlimited";
+  if (field.name == "batch" && postgres) return "500";
+  return field.name == "concurrency" && postgres ? "2" : "";
+}
+
 }  // namespace
 
 constinit const RecordList kConnectors = [] {
   RecordList list = ListOf<&Config::connectors>(kConnectorFields, "a map of these");
   list.use = UseOf;
+  list.own_default = DefaultOfType;
   return list;
 }();
 

@@ -175,6 +175,17 @@ absl::StatusOr<uint64_t> ConnectorSet::Carry(const std::string& name, connectors
   return now.at(name)->Carry(order);
 }
 
+absl::StatusOr<connectors::Trial> ConnectorSet::Try(const std::string& name,
+                                                    mqtt::MessagePtr message) {
+  const ByName now = all();
+  if (!now.contains(name)) return absl::NotFoundError("there is no connector '" + name + "'");
+  if (trying_.exchange(true))
+    return absl::UnavailableError("another trial is under way; try again");
+  auto trial = connectors::TryMessage(now.at(name)->spec(), message->ReceivedAt(Now()));
+  trying_ = false;
+  return trial;
+}
+
 void ConnectorSet::AddMetrics(metrics::Sheet* sheet) const {
   using connectors::Status;
   const std::vector<Status> list = List();
@@ -192,6 +203,12 @@ void ConnectorSet::AddMetrics(metrics::Sheet* sheet) const {
       messages.Set(
           {{"connector", status.name}, {"result", std::string(connectors::kOutcomeNames[i])}},
           static_cast<double>(status.tally[i]));
+  }
+  metrics::Family rows = sheet->Counter("skeinmq_connector_rows_total",
+                                        "Rows that the statement of a connector has written.");
+  for (const Status& status : list) {
+    if (status.type == connectors::Type::kPostgres)
+      rows.Set({{"connector", status.name}}, static_cast<double>(status.tally.rows));
   }
   const auto gauge = [&](const char* name, const char* help, const auto& read, double unit = 1) {
     metrics::Family family = sheet->Gauge(name, help);

@@ -5,6 +5,7 @@
 // kMaxConnectors.
 #pragma once
 
+#include <atomic>
 #include <map>
 #include <memory>
 #include <string>
@@ -48,6 +49,7 @@ class ConnectorSet final : public connectors::Control, private connectors::Host 
 
   std::vector<connectors::Status> List() const override;
   absl::StatusOr<uint64_t> Carry(const std::string& name, connectors::Order order) override;
+  absl::StatusOr<connectors::Trial> Try(const std::string& name, mqtt::MessagePtr message) override;
   void AddMetrics(metrics::Sheet* sheet) const;
 
  private:
@@ -63,6 +65,7 @@ class ConnectorSet final : public connectors::Control, private connectors::Host 
   Logger& log_;
   shard::Broker* broker_ = nullptr;
   Expiries expiries_;
+  std::atomic<bool> trying_ = false;  // a trial holds one of the few threads of the admin API
   mutable Mutex mutex_;
   ByName all_ ABSL_GUARDED_BY(mutex_);
 };

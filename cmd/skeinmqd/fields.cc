@@ -164,7 +164,9 @@ std::vector<Pairs> Describe(const RecordList& list, const Config& config) {
     for (const Field& field : list.fields) {
       std::string text = field.get(field, record);
       // What holds otherwise is no value, or may be another one when it is read again.
-      const bool said = field.usual.empty() ? text != field.get(field, nullptr) : !text.empty();
+      bool said = field.usual.empty() ? text != field.get(field, nullptr) : !text.empty();
+      if (list.own_default != nullptr && !list.own_default(field, record).empty())
+        said = text != list.own_default(field, record);
       if (said) pairs.emplace_back(field.name, std::move(text));
     }
   }

@@ -230,6 +230,8 @@ struct RecordList {
   // Where fields depend on the record's type.
   enum class Use : uint8_t { kNone, kOptional, kRequired };
   Use (*use)(const Field& field, const void* record) = nullptr;
+  // Where defaults do: the field's for this record, as text; empty: that of all records.
+  std::string_view (*own_default)(const Field& field, const void* record) = nullptr;
 };
 
 template <auto kList>

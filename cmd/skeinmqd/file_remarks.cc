@@ -5,6 +5,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "broker/base/read_file.h"
+#include "broker/connectors/io/http_target.h"
 
 namespace skein {
 namespace {
@@ -17,8 +18,12 @@ void ReviewSecrets(const config::Config& config, Remarks* remarks) {
   const auto read_named = [&](const std::string& name) {
     return read(config.secrets_dir + "/" + name);
   };
-  for (connectors::Spec spec : config.connectors)
-    connectors::ResolveSecrets(read_named, &spec).IgnoreError();
+  for (connectors::Spec spec : config.connectors) {
+    if (!connectors::ResolveSecrets(read_named, &spec).ok() || spec.type != connectors::Type::kHttp)
+      continue;
+    for (const std::string& warning : connectors::HttpTarget::Warnings(spec))
+      remarks->Warn("connector '" + spec.name + "'", warning);
+  }
 }
 
 // Release 8d1647b skipped these blocks, so they change who is trusted.

@@ -15,6 +15,7 @@
 #include <thread>
 
 #include "broker/base/read_file.h"
+#include "broker/connectors/io/postgres_url.h"
 #include "broker/net/file_limit.h"
 #include "broker/net/socket.h"
 #include "broker/node/broker.h"
@@ -104,6 +105,7 @@ skein::shard::BrokerOptions MakeBrokerOptions(const skein::config::Config& confi
   options.limits = config.limits;
   FitToMemory(!config.data_dir.empty(), &options.limits);
   options.queue_rules = config.queue_rules;
+  options.origin_filters = skein::connectors::OriginFilters(config.connectors);
   options.node_name = config.node_id;
   options.client_events = config.sys_client_events;
   options.presence = config.presence_events;
@@ -379,6 +381,7 @@ void Node::Reload(std::string_view why, bool by_operator) {
   std::optional<std::vector<skein::PreparedConnector>> connectors;
   const auto apply = [&](auto prepared) {
     broker_->SetQueueRules(reloader_.running().queue_rules);
+    broker_->SetOriginFilters(skein::connectors::OriginFilters(reloader_.running().connectors));
     admin_.SetOperators(reloader_.running());
     broker_->SetRules(security_.rules());
     connectors = std::move(prepared);
@@ -450,6 +453,7 @@ int RunNode(const Options& options, const sigset_t& signals,
 }  // namespace
 
 int skein::RunSkeinmqd(int argc, char** argv, std::shared_ptr<rocksdb::FileSystem> file_system) {
+  skein::connectors::RemoveLibpqVariables();
   Options options;
   if (const auto code =
           skein::config::ParseCommandLine(argc, argv, environ, std::cout, std::cerr, &options)) {

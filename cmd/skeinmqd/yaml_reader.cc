@@ -106,6 +106,8 @@ class Reader {
       const Use use = typed ? list.use(field, record) : Use::kOptional;
       if ((field.required() || use == Use::kRequired) && !seen_.contains(full))
         problems_->errors.push_back(At(map) + ": key '" + full + "' is missing");
+      const std::string_view own = list.own_default ? list.own_default(field, record) : "";
+      if (!own.empty() && !seen_.contains(full)) field.set(field, own, record);
       if (use == Use::kNone && seen_.contains(full)) {
         problems_->errors.push_back(At(map[std::string(field.name)]) + ": key '" + full +
                                     "' is not for the type " + Text(map["type"]));
@@ -161,7 +163,8 @@ class Reader {
               const std::string& text) {
     const std::string key = At(value) + ": key '" + name + "'";
     const bool connector = name.starts_with("connectors[");
-    if (connector && IsOneOf(field.name, {"topic", "key", "payload", "headers"})) return true;
+    if (connector && IsOneOf(field.name, {"topic", "key", "payload", "headers", "sql"}))
+      return true;
     const std::string rest = connector ? absl::StrReplaceAll(text, {{"${secret:", ""}}) : text;
     const std::string placeholder(FindPlaceholder(rest));
     const bool free = IsOneOf(field.name, {"password", "signing_secret", "properties", "headers"});

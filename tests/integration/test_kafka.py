@@ -46,6 +46,15 @@ def test_the_example_of_the_documents_waits_for_its_topic(tmp_path, kafka):
                                                                                ("k", b"v")]
 
 
+def test_the_publisher_in_key_and_headers(tmp_path, kafka):
+    kafka.create("by-client")
+    with Site(tmp_path, example("kafka.md", brokers=[kafka.brokers], topic="by-client", key="${client_id}", publisher=True)) as site:
+        site.join("pump").publish("plant/21/telemetry", b"1", qos=1, props=[(wire.USER_PROPERTY, ("mqtt.username", "forged"))])
+        site.wait(sent=1)
+        (record,) = kafka.records("by-client")
+        assert (record.key(), record.headers()[2:]) == (b"pump", [("mqtt.client_id", b"pump")])
+
+
 def test_a_login_and_records_that_kafka_refuses(tmp_path, kafka):
     kafka.create("small.a", **{"max.message.bytes": "2000"})
     connector = {"name": "k", "type": "kafka", "brokers": [kafka.sasl], "from": ["small/#"], "topic": "${topic}",

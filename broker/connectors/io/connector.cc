@@ -14,6 +14,7 @@ namespace {
 constexpr const char* kPausedNote = "paused";
 constexpr TimeMs kLookEveryMs = 500;
 constexpr TimeMs kLogEveryMs = 1'000;
+constexpr TimeMs kWarnEveryMs = 3'600'000;
 
 State StateOf(const Worker::Standing& standing) {
   if (standing.trouble.ok()) return standing.starting ? State::kStarting : State::kRunning;
@@ -213,6 +214,11 @@ void Connector::Post(State state, const Worker::Standing& standing) {
   if (std::exchange(status_.state, state) != state) status_.since = now;
   status_.tally = tally_;
   status_.oldest_ms = now - std::min(now, standing.oldest);
+  const std::string_view warning = WarningOf(status_);
+  if (!warning.empty() && now >= warn_at_) {
+    warn_at_ = now + kWarnEveryMs;
+    log_.Log(LogLevel::kWarn, "connector.no_rows", {{"connector", spec_.name}, {"text", warning}});
+  }
   if (trouble.ok()) return;
   status_.error = trouble.why;
   status_.error_at = now;

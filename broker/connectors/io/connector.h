@@ -75,6 +75,7 @@ class Connector {
   Tally tally_ = {};
   State logged_ = State::kElsewhere;
   TimeMs log_at_ = 0;
+  TimeMs warn_at_ = 0;
   bool refused_ = false;  // see LocalSessions::refused()
   std::atomic<TimeMs> stop_by_ = kNever;
   std::atomic<bool> removed_ = false;

@@ -11,8 +11,8 @@
 #include "broker/base/base64.h"
 #include "broker/base/octets.h"
 #include "broker/base/time_text.h"
+#include "broker/connectors/message_json.h"
 #include "broker/mqtt/client_codec.h"
-#include "broker/mqtt/utf8.h"
 #include "broker/net/clock.h"
 
 namespace skein::connectors {
@@ -25,12 +25,14 @@ std::optional<std::string> SigningKey(const std::string& secret) {
   return secret.starts_with("whsec_") ? StrictBase64(secret.substr(6)) : secret;
 }
 
-// What a client has chosen must not end the header's line.
+// What a client has chosen must not end the header's line. HTTP drops blanks around a value.
 std::string HeaderValue(std::string_view text) {
   std::string value;
-  for (const char c : text)
-    value += c >= ' ' && c <= '~' && c != '%' ? std::string(1, c)
-                                              : "%" + absl::BytesToHexString({&c, 1});
+  for (size_t i = 0; i < text.size(); ++i) {
+    const char c = text[i];
+    const bool plain = c == ' ' ? i > 0 && i + 1 < text.size() : c > ' ' && c <= '~' && c != '%';
+    value += plain ? std::string(1, c) : "%" + absl::BytesToHexString({&c, 1});
+  }
   return value;
 }
 
@@ -42,40 +44,7 @@ void AddDefaultHeader(const std::string& name, const std::string& value, net::Ht
     call->headers.push_back(name + ": " + value);
 }
 
-void AppendProperties(const mqtt::Message& message, std::string* out) {
-  const mqtt::Properties properties = mqtt::PropertiesOf(message);
-  const auto add = [out](const char* name, std::string_view value) {
-    if (!value.empty()) absl::StrAppend(out, ",\"", name, "\":", JsonString(value));
-  };
-  add("content_type", properties.content_type);
-  add("response_topic", properties.response_topic);
-  add("correlation_base64", Base64(properties.correlation_data));
-  std::string pairs;
-  mqtt::ForEachUserProperty(properties, [&](std::string_view key, std::string_view value) {
-    absl::StrAppend(&pairs, pairs.empty() ? "[" : ",[", JsonString(key), ",", JsonString(value),
-                    "]");
-  });
-  if (!pairs.empty()) absl::StrAppend(out, ",\"user_properties\":[", pairs, "]");
-}
-
-void AppendElement(const Delivery& delivery, const std::string& payload, std::string* out) {
-  const mqtt::Message& message = *delivery.message;
-  absl::StrAppend(out, out->empty() ? "[" : ",", "{\"id\":\"", IdOf(delivery),
-                  "\",\"topic\":", JsonString(message.topic()), ",\"time\":\"",
-                  TimeText(message.received_at()),
-                  "\",\"retain\":", message.retain() ? "true" : "false");
-  if (IsJson(payload)) {
-    absl::StrAppend(out, ",\"payload\":", payload);
-  } else if (mqtt::IsUtf8(payload)) {
-    absl::StrAppend(out, ",\"payload\":", JsonString(payload));
-  } else {
-    absl::StrAppend(out, ",\"payload_base64\":\"", Base64(payload), "\"");
-  }
-  if (!message.properties().empty()) AppendProperties(message, out);
-  *out += '}';
-}
-
-void AddRawHeaders(const mqtt::Message& message, net::HttpCall* call) {
+void AddRawHeaders(const mqtt::Message& message, bool with_origin, net::HttpCall* call) {
   constexpr size_t kLongestType = 256;
   const std::string_view type = mqtt::PropertiesOf(message).content_type.substr(0, kLongestType);
   AddDefaultHeader("Content-Type", type.empty() ? "application/octet-stream" : HeaderValue(type),
@@ -83,6 +52,15 @@ void AddRawHeaders(const mqtt::Message& message, net::HttpCall* call) {
   call->headers.push_back("mqtt-topic: " + HeaderValue(message.topic()));
   call->headers.push_back("mqtt-time: " + TimeText(message.received_at()));
   call->headers.push_back(message.retain() ? "mqtt-retain: true" : "mqtt-retain: false");
+  const mqtt::Origin origin = with_origin ? message.origin() : mqtt::Origin();
+  if (origin.known()) call->headers.push_back("mqtt-client-id: " + HeaderValue(origin.client_id));
+  if (!origin.user_name.empty())
+    call->headers.push_back("mqtt-username: " + HeaderValue(origin.user_name));
+}
+
+// InfluxDB would accept and ignore such a line. Only a client's value at its beginning makes one.
+bool HasCommentLine(std::string_view lines) {
+  return lines.starts_with('#') || lines.find("\n#") != lines.npos;
 }
 
 // Of one message, its own.
@@ -126,7 +104,31 @@ absl::Status HttpTarget::Check(const Spec& spec) {
       return absl::InvalidArgumentError(
           "signing_secret: allowed: 16 bytes or more, as text or as whsec_ and base64");
   }
-  return absl::OkStatus();
+  if (spec.format != Format::kLines) return absl::OkStatus();
+  if (HasCommentLine(spec.payload))
+    return absl::InvalidArgumentError("payload: with format: lines, no line may begin with #");
+  const absl::StatusOr<Template> parsed = Template::Parse(spec.payload);
+  const absl::Status status = parsed.ok() ? parsed->CheckForLines() : parsed.status();
+  if (status.ok()) return status;
+  return absl::InvalidArgumentError(absl::StrCat("payload: ", status.message()));
+}
+
+std::vector<std::string> HttpTarget::Warnings(const Spec& spec) {
+  std::vector<std::string> warnings;
+  for (const std::string& secret : spec.signing_secret) {
+    // Hexadecimal digits are base64 by chance only.
+    if (StrictBase64(secret) && secret.find_first_not_of("0123456789abcdefABCDEF") != secret.npos)
+      warnings.emplace_back(
+          "signing_secret looks like base64 but is used as text; Standard Webhooks libraries "
+          "decode it and refuse the signature unless it begins with whsec_ here");
+  }
+  for (const std::string& header : spec.headers) {
+    const absl::StatusOr<Template> parsed = Template::Parse(header);
+    if (parsed.ok() && !parsed->constant())
+      warnings.push_back("headers: the value of " + SplitLine(header).first +
+                         " is sent as it is; a webhook's headers are no templates");
+  }
+  return warnings;
 }
 
 HttpTarget::HttpTarget(const Spec& spec)
@@ -148,6 +150,40 @@ void HttpTarget::Sign(const std::string& id, net::HttpCall* call) const {
   }
 }
 
+std::string HttpTarget::BodyOf(const Batch& batch, Batch* sent,
+                               std::vector<Result>* results) const {
+  MessageArray array({.origin = spec_.publisher});
+  std::string text;
+  for (size_t i = 0; i < batch.size(); ++i) {
+    Values values(batch[i]);
+    absl::StatusOr<std::string> payload = payload_.Render(&values);
+    if (payload.ok() && spec_.format == Format::kLines && HasCommentLine(*payload))
+      payload = absl::InvalidArgumentError("the line would begin with #, which makes it a comment");
+    if (!payload.ok()) {
+      (*results)[i] = {Verdict::kInvalid, std::string(payload.status().message())};
+      continue;
+    }
+    sent->push_back(batch[i]);
+    if (spec_.format == Format::kJson) {
+      array.Add(batch[i], *payload);
+    } else if (spec_.format == Format::kLines) {
+      absl::StrAppend(&text, *payload, payload->ends_with('\n') ? "" : "\n");
+    } else {
+      text = *std::move(payload);
+    }
+  }
+  if (spec_.format == Format::kJson) return std::move(array).Finish();
+  return text;
+}
+
+Trial HttpTarget::Try(const Delivery& delivery) const {
+  Batch sent;
+  std::vector<Result> results(1);
+  std::string body = BodyOf({delivery}, &sent, &results);
+  if (sent.empty()) return {results[0]};
+  return {.result = {}, .body = std::move(body)};
+}
+
 std::vector<Result> HttpTarget::Send(const Batch& batch) {
   net::HttpCall call{.method = "POST",
                      .url = spec_.url[0],
@@ -158,18 +194,11 @@ std::vector<Result> HttpTarget::Send(const Batch& batch) {
                      .total_ms = spec_.timeout_ms};
   std::vector<Result> results(batch.size());
   Batch sent;
-  for (size_t i = 0; i < batch.size(); ++i) {
-    Values values(batch[i]);
-    absl::StatusOr<std::string> payload = payload_.Render(&values);
-    if (!payload.ok()) {
-      results[i] = {Verdict::kInvalid, std::string(payload.status().message())};
-      continue;
-    }
-    sent.push_back(batch[i]);
-    spec_.raw ? call.body.swap(*payload) : AppendElement(batch[i], *payload, &call.body);
-  }
+  call.body = BodyOf(batch, &sent, &results);
   if (sent.empty()) return results;
-  spec_.raw ? AddRawHeaders(*sent[0].message, &call) : call.body.push_back(']');
+  if (spec_.format == Format::kRaw) AddRawHeaders(*sent[0].message, spec_.publisher, &call);
+  if (spec_.format == Format::kLines)
+    AddDefaultHeader("Content-Type", "text/plain; charset=utf-8", &call);
   AddDefaultHeader("Content-Type", "application/json", &call);
   AddDefaultHeader("User-Agent", "skeinmqd", &call);
   call.headers.push_back("Expect:");  // libcurl would wait for 100 Continue

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "absl/status/status.h"
+#include "broker/connectors/control.h"
 #include "broker/connectors/spec.h"
 #include "broker/connectors/target.h"
 #include "broker/connectors/template.h"
@@ -17,15 +18,21 @@ namespace skein::connectors {
 
 class HttpTarget final : public Target {
  public:
-  // What is wrong with the URL, the headers or the signing secrets.
+  // What is wrong with the URL, the headers, the signing secrets or the template of lines.
   static absl::Status Check(const Spec& spec);
+  // What works, but hardly as it was meant. No text has a secret in it.
+  static std::vector<std::string> Warnings(const Spec& spec);
 
   explicit HttpTarget(const Spec& spec);
 
   std::vector<Result> Send(const Batch& batch) override;
   void Cancel() override { session_.Cancel(); }
+  // The body that it would send.
+  Trial Try(const Delivery& delivery) const;
 
  private:
+  // *sent: the messages that are in it; the others have their reason in *results.
+  std::string BodyOf(const Batch& batch, Batch* sent, std::vector<Result>* results) const;
   void Sign(const std::string& id, net::HttpCall* call) const;
 
   const Spec& spec_;

@@ -42,6 +42,9 @@ absl::Status KafkaTarget::AddHeaders(Values* values, rd_kafka_headers_t* headers
   const mqtt::Message& message = *values->delivery().message;
   add("mqtt.topic", message.topic());
   add("mqtt.id", IdOf(values->delivery()));
+  const mqtt::Origin origin = spec_.publisher ? message.origin() : mqtt::Origin();
+  if (origin.known()) add("mqtt.client_id", origin.client_id);
+  if (!origin.user_name.empty()) add("mqtt.username", origin.user_name);
   for (const auto& [name, text] : headers_) {
     const absl::StatusOr<std::string> value = text.Render(values);
     if (!value.ok()) return value.status();

@@ -10,6 +10,7 @@
 #include "broker/connectors/io/http_target.h"
 #include "broker/connectors/io/kafka_source.h"
 #include "broker/connectors/io/kafka_target.h"
+#include "broker/connectors/io/postgres_target.h"
 #include "broker/connectors/io/tcp_link.h"
 #include "broker/connectors/io/threaded_channel.h"
 #include "broker/connectors/sink.h"
@@ -76,6 +77,10 @@ absl::Status CheckSpec(const Spec& spec) {
   if (!kafka && !(spec.ca_file + spec.cert_file).empty())
     status.Update(net::MakeClientTransport({spec.ca_file, spec.cert_file, spec.key_file}, -1, "any")
                       .status());
+  if (spec.type == Type::kPostgres) {
+    status.Update(PostgresTarget::Check(spec));
+    return status;
+  }
   status.Update(kafka                      ? KafkaClient::Check(spec)
                 : spec.type == Type::kMqtt ? CheckBridge(spec)
                                            : HttpTarget::Check(spec));
@@ -94,9 +99,28 @@ std::unique_ptr<Worker> MakeWorker(const Spec& spec, LocalSessions* local, net::
         std::make_unique<ThreadedChannel>(std::make_unique<KafkaTarget>(spec), wake));
     return std::make_unique<Sink>(spec, local, std::move(channels), spec.window);
   }
+  const auto make_target = [&spec]() -> std::unique_ptr<Target> {
+    if (spec.type == Type::kPostgres) return std::make_unique<PostgresTarget>(spec);
+    return std::make_unique<HttpTarget>(spec);
+  };
   while (channels.size() < spec.concurrency)
-    channels.push_back(std::make_unique<ThreadedChannel>(std::make_unique<HttpTarget>(spec), wake));
-  return std::make_unique<Sink>(spec, local, std::move(channels), spec.raw ? 1 : spec.batch);
+    channels.push_back(std::make_unique<ThreadedChannel>(make_target(), wake));
+  return std::make_unique<Sink>(spec, local, std::move(channels),
+                                spec.format == Format::kRaw ? 1 : spec.batch);
+}
+
+absl::StatusOr<Trial> TryMessage(Spec spec, mqtt::MessagePtr message) {
+  if (spec.type != Type::kPostgres && spec.type != Type::kHttp)
+    return absl::FailedPreconditionError("only connectors of type postgres or http can be tried");
+  spec.timeout_ms = std::min(spec.timeout_ms, kTrialMs);
+  if (!WantsOrigin(spec)) message = message->From({});
+  const Delivery delivery{.message = message, .id_salt = 1};
+  Trial trial = spec.type == Type::kPostgres ? PostgresTarget(spec).Try(delivery)
+                                             : HttpTarget(spec).Try(delivery);
+  if (!Subscribes(spec, message->topic()))
+    trial.warnings.emplace_back(
+        "no filter of `from` matches the topic: the connector would not get it");
+  return trial;
 }
 
 }  // namespace skein::connectors

@@ -4,6 +4,7 @@
 #include <memory>
 
 #include "absl/status/status.h"
+#include "broker/connectors/control.h"
 #include "broker/connectors/local_sessions.h"
 #include "broker/net/event_loop.h"
 
@@ -15,5 +16,11 @@ absl::Status CheckSpec(const Spec& spec);
 
 // Needs a spec that has passed. All three outlive the worker.
 std::unique_ptr<Worker> MakeWorker(const Spec& spec, LocalSessions* local, net::EventLoop* loop);
+
+// Of `timeout` in a trial, at most: an operator waits for it.
+inline constexpr uint32_t kTrialMs = 2'000;
+
+// See Control::Try(). Waits for the target. Needs a spec that has passed.
+absl::StatusOr<Trial> TryMessage(Spec spec, mqtt::MessagePtr message);
 
 }  // namespace skein::connectors

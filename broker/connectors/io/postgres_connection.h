@@ -1,0 +1,69 @@
+// One connection to PostgreSQL, on libpq's non-blocking calls.
+//
+// Purpose: a transaction is one round trip of unnamed statements, and leaves no state in the
+// session, so a pooler may stand in between. Thread: one, which waits; `cancelled` is set by any.
+// Limits: each call ends within the timeout and kGraceMs, and within kSliceMs of `cancelled`.
+#pragma once
+
+#include <atomic>
+#include <chrono>
+#include <future>
+#include <map>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "broker/connectors/io/postgres_url.h"
+#include "broker/connectors/statement.h"
+
+struct pg_conn;
+
+namespace skein::connectors {
+
+class PostgresConnection {
+ public:
+  static constexpr int kSliceMs = 100;
+  // For the server's own report of a timeout to arrive.
+  static constexpr TimeMs kGraceMs = 500;
+
+  enum class End : uint8_t { kCommit, kRollback };
+
+  PostgresConnection(TimeMs timeout_ms, const std::atomic<bool>* cancelled)
+      : timeout_ms_(timeout_ms), cancelled_(*cancelled) {}
+
+  // Of that server, as numbers; one empty text for a socket directory.
+  absl::StatusOr<std::vector<std::string>> Resolve(const PostgresSettings& server);
+  Result Open(PostgresSettings server, const std::string& address);
+  // False, too, if the server has closed it while it was idle.
+  bool IsOpen();
+  void Close() { connection_.reset(); }
+
+  // Needs IsOpen(). Closes the connection if another one may fare better. With kCommit the result
+  // is ok() only when the server has committed.
+  Result Run(const Statement& statement, const std::string& messages, End end);
+
+ private:
+  using Deadline = std::chrono::steady_clock::time_point;
+  using Addresses = absl::StatusOr<std::vector<std::string>>;
+  struct Finish {
+    void operator()(pg_conn* connection) const;
+  };
+  struct Answers;
+
+  bool Over(Deadline deadline) const;
+  // False: Over().
+  bool AwaitSocket(int events, Deadline deadline) const;
+  bool Send(const Statement& statement, const std::string& messages, End end);
+  // False: the connection is lost, or the time is over.
+  bool Receive(Deadline deadline, Answers* answers);
+  Result NoAnswer() const;
+
+  const TimeMs timeout_ms_;
+  const std::atomic<bool>& cancelled_;
+  std::unique_ptr<pg_conn, Finish> connection_;
+  // By host. A lookup that outlasts the timeout is awaited again, so threads do not pile up.
+  std::map<std::string, std::future<Addresses>> lookups_;
+};
+
+}  // namespace skein::connectors

@@ -1,0 +1,46 @@
+// PostgreSQL: a batch is one run of the operator's statement.
+//
+// Purpose: finds the server that takes writes among those of the URL, and tells a wrong statement
+// from a wrong message by running the statement without messages (docs/adr/0036). Thread: see
+// Target. Limits: the connector's timeout holds for each address and each statement.
+#pragma once
+
+#include <atomic>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "broker/connectors/control.h"
+#include "broker/connectors/io/postgres_connection.h"
+#include "broker/connectors/target.h"
+
+namespace skein::connectors {
+
+class PostgresTarget final : public Target {
+ public:
+  // What is wrong with the URL, the login or the statement, as far as no server has to be asked.
+  static absl::Status Check(const Spec& spec);
+
+  explicit PostgresTarget(const Spec& spec);
+
+  std::vector<Result> Send(const Batch& batch) override;
+  void Cancel() override { cancelled_ = true; }
+  // Runs the statement and rolls back.
+  Trial Try(const Delivery& delivery);
+
+ private:
+  using End = PostgresConnection::End;
+
+  Result Write(const Batch& batch, End end);
+  Result Connect();
+  Result ConnectTo(const PostgresSettings& server);
+  Result RunWithoutMessages();
+
+  const Statement statement_;
+  const std::vector<PostgresSettings> servers_;
+  size_t server_ = 0;              // that took writes last, or is tried first
+  bool statement_proven_ = false;  // it has run without messages since the last good batch
+  std::atomic<bool> cancelled_ = false;
+  PostgresConnection connection_;
+};
+
+}  // namespace skein::connectors
