@@ -1,0 +1,105 @@
+// What the admin port reads of a request: head, path, query, headers, and the body of a publish.
+//
+// The input is the request. Its head is found at the same place however it arrives, what is taken
+// is within its limits, and no answer has a header that the request has written.
+#include <algorithm>
+#include <cstdint>
+#include <nlohmann/json.hpp>
+#include <string>
+#include <string_view>
+
+#include "broker/admin/answers.h"
+#include "broker/admin/gzip.h"
+#include "broker/admin/http_text.h"
+#include "broker/admin/publish_body.h"
+#include "broker/admin/router.h"
+#include "broker/admin/static_files.h"
+#include "broker/admin/token.h"
+#include "broker/base/address_range.h"
+#include "broker/base/check.h"
+#include "broker/mqtt/codec.h"
+#include "broker/mqtt/utf8.h"
+#include "broker/net/http_head.h"
+
+namespace skein::admin {
+namespace {
+
+constexpr std::string_view kToken = "0123456789abcdef";
+constexpr StaticFile kFiles[] = {{"", "text/html", "\"1\"", "page", "packed"},
+                                 {"a.js", "text/javascript", "\"2\"", "script", "packed"}};
+
+void CheckAnswer(const Response& response) {
+  const std::string head = FormatHead(response);
+  SKEIN_CHECK(net::HttpHeadSize(head) == head.size());
+  // The status line, six headers at most that FormatHead() adds, and the blank line.
+  SKEIN_CHECK(static_cast<size_t>(std::count(head.begin(), head.end(), '\n')) <=
+              response.headers.size() + 8);
+  if (response.status >= 400) SKEIN_CHECK(Json::accept(BytesOf(response)));
+}
+
+template <typename T>
+void CheckRefusal(const absl::StatusOr<T>& read) {
+  if (!read.ok()) CheckAnswer(Fail(read.status()));
+}
+
+void CheckPath(const Request& request) {
+  Router router;
+  for (const char* path : {"/api/v1/clients/{id}", "/api/v1/clients/{id}/queue", "/metrics"})
+    router.Add({"GET", path, Role::kRead, {}, nullptr});
+  const Router::Found found = router.Find(request.method, request.path);
+  for (const std::string& value : found.values) {
+    SKEIN_CHECK(!value.empty() && value.size() < request.path.size());
+    CheckAnswer(Fail(404, value));
+  }
+  if (const auto file = StaticFiles(kFiles).Answer(request)) CheckAnswer(*file);
+}
+
+void CheckQueryAndHeaders(const Request& request) {
+  const absl::StatusOr<size_t> limit = LimitOf(request);
+  SKEIN_CHECK(!limit.ok() || (*limit >= 1 && *limit <= kMostRows));
+  CheckRefusal(limit);
+  CheckRefusal(FlagOf(request, "connected"));
+  CheckRefusal(PlaceOf(request));
+  CheckRefusal(AfterOf(request));
+  (void)TakesGzip(request.accept_encoding);
+  SKEIN_CHECK(!ShowsToken(request.authorization, kToken) ||
+              request.authorization.find(kToken) != std::string::npos);
+  (void)ForwardedFor({}, request.forwarded_for, ParseRanges({"::/1", "10.0.0.0/8"}).value());
+}
+
+void CheckBody(const Request& request) {
+  const absl::StatusOr<Json> body = BodyOf(request);
+  CheckRefusal(body);
+  if (!body.ok()) return;
+  const absl::StatusOr<PublishBody> publish = ReadPublish(*body);
+  CheckRefusal(publish);
+  if (!publish.ok()) return;
+  const mqtt::TextScan topic = mqtt::ScanText(publish->topic);
+  SKEIN_CHECK(topic.valid && !topic.wildcard && mqtt::AreForwardable(publish->properties));
+}
+
+void Fuzz(std::string_view input) {
+  const size_t size = net::HttpHeadSize(input);
+  size_t in_pieces = 0;
+  for (size_t seen = 0; in_pieces == 0 && seen < input.size(); seen += 3)
+    in_pieces = net::HttpHeadSize(input.substr(0, seen + 3), seen);
+  SKEIN_CHECK(in_pieces == size);
+  if (size == 0 || size > kMaxHeadBytes) return;
+  RequestHead head = ReadRequestHead(input.substr(0, size));
+  if (head.refusal) return CheckAnswer(*head.refusal);
+  SKEIN_CHECK(head.request.path.size() <= kMaxPathBytes);
+  SKEIN_CHECK(head.body_bytes <=
+              (head.request.path == "/api/v1/publish" ? kMaxPublishBodyBytes : kMaxBodyBytes));
+  head.request.body = input.substr(size);  // whatever Content-Length says, which mutations spoil
+  CheckPath(head.request);
+  CheckQueryAndHeaders(head.request);
+  CheckBody(head.request);
+}
+
+}  // namespace
+}  // namespace skein::admin
+
+extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
+  skein::admin::Fuzz({reinterpret_cast<const char*>(data), size});
+  return 0;
+}
