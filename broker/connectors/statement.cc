@@ -83,7 +83,11 @@ bool IsTableName(std::string_view name) {
 }  // namespace
 
 bool Mentions(std::string_view sql, std::string_view name) {
-  return absl::AsciiStrToLower(AsAbsl(sql)).find(name) != std::string::npos;
+  const std::string lower = absl::AsciiStrToLower(AsAbsl(sql));
+  for (size_t at = lower.find(name); at != lower.npos; at = lower.find(name, at + 1)) {
+    if (at == 0 || (lower[at - 1] != '\'' && !IsNameCharacter(lower[at - 1]))) return true;
+  }
+  return false;
 }
 
 std::string PrintableError(std::string_view text) {
@@ -161,11 +165,13 @@ std::string Statement::PlaceOf(size_t position) const {
 }
 
 Result Statement::Judge(const SqlError& error) const {
+  Verdict verdict = VerdictOfSqlState(error.state);
   // Row-level security refuses a row with the SQLSTATE of missing rights.
-  const bool by_policy = error.function == "ExecWithCheckOptions";
-  return {by_policy ? Verdict::kRefused : VerdictOfSqlState(error.state),
-          absl::StrCat(PrintableError(error.state), ": ", PrintableError(error.message),
-                       PlaceOf(error.position))};
+  if (error.function == "ExecWithCheckOptions") verdict = Verdict::kRefused;
+  // A statement with $2 fails with that of a broken connection.
+  if (error.function == "exec_bind_message") verdict = Verdict::kBadTarget;
+  return {verdict, absl::StrCat(PrintableError(error.state), ": ", PrintableError(error.message),
+                                PlaceOf(error.position))};
 }
 
 }  // namespace skein::connectors

@@ -50,7 +50,7 @@ class Statement {
 
 Verdict VerdictOfSqlState(std::string_view state);
 
-// Whether the name stands in the statement, in any case.
+// Whether the name stands in the statement, in any case; not as in payload->>'name'.
 bool Mentions(std::string_view sql, std::string_view name);
 
 // A server's words, which may quote a payload: one short line of ASCII.

@@ -7,6 +7,7 @@ import subprocess
 
 import pytest
 from bare_systems import BUNDLES, UNPACKED, BareSystems, inside, needs_chroot, site_in
+from databases import Postgres, Schema
 from mqtt_client import DEADLINE, Client
 from secure import Certificates, SecureBroker
 from support.broker import free_port
@@ -79,6 +80,18 @@ def test_the_systems_authorities_are_trusted(kind, systems, servers, tmp_path):
         device.handshake("device", user="ann", password=b"secret").publish("t", b"1", qos=1)
         for name in ("bridge", "hook"):
             site.wait(name, state="running", sent=1)
+
+
+@pytest.mark.parametrize("kind", ["image", "suse"])
+def test_postgresql_is_reached_with_the_systems_authorities(kind, systems, tmp_path):
+    certificates = Certificates(tmp_path / "tls")
+    with Postgres(tls=certificates.issue("named", "DNS:server.test")) as server:
+        db = Schema(server)
+        db.ask("CREATE TABLE topics (topic text)")
+        connector = db.connector("INSERT INTO topics SELECT topic FROM messages", url=db.login["url"].replace("127.0.0.1", "server.test"))
+        with site_in(systems.make(tmp_path / "root", kind, certificates.ca), connector) as site:
+            site.guest().publish("t/a", b"1", qos=1)
+            site.wait(state="running", rows=1)
 
 
 def test_another_authority_is_not_trusted(systems, servers, tmp_path):

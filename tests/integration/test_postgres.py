@@ -181,7 +181,7 @@ def test_try_tells_a_wrong_statement_from_a_wrong_message(tmp_path, db):
     statements = {
         "good": INSERT, "select": "SELECT * FROM messages", "constant": "INSERT INTO numbers SELECT id, 'x' FROM messages",
         "column": "-- größe\nWITH m AS (TABLE messages)\nINSERT INTO numbers SELECT id, /* ä */ paylaod FROM m",
-        "two": f"{INSERT}; {INSERT}",
+        "two": f"{INSERT}; {INSERT}", "parameter": "INSERT INTO numbers SELECT id, $2 FROM messages",
         "recursive": "with recursive c(v) AS (SELECT 1 UNION SELECT v + 1 FROM c WHERE v < 3) "
                      "INSERT INTO numbers SELECT gen_random_uuid(), v FROM c, messages WHERE client_id = 'pump' AND username = 'ann'"}
     kafka = {"name": "k", "type": "kafka", "brokers": ["127.0.0.1:1"], "from": ["k"], "topic": "t"}
@@ -191,7 +191,7 @@ def test_try_tells_a_wrong_statement_from_a_wrong_message(tmp_path, db):
         assert "dead letter: 22P02" in site.control("connectors", "try", "good", "--topic", "t/a", "--message", "x", code=1)
         assert "stores nothing" in trial(site, "1", "select")["warnings"][0]
         assert trial(site, "1", "column")["error"] == '42703: column "paylaod" does not exist (sql, line 3, column 40)'
-        assert [trial(site, "1", name)["result"] for name in ("constant", "two")] == ["failing"] * 2
+        assert [trial(site, "1", name)["result"] for name in ("constant", "two", "parameter")] == ["failing"] * 3
         assert "rows: 3" in site.control("connectors", "try", "recursive", "--topic", "t/a", "--client", "pump", "--user", "ann")
         for name, body, status in (("k", {"topic": "k"}, 409), ("none", {"topic": "k"}, 404), ("good", {"topic": "t/#"}, 400),
                                    ("good", {"topic": "t", "client_id": 1}, 400)):

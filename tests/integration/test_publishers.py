@@ -2,14 +2,17 @@
 
 import base64
 import contextlib
+import json
 import re
 import subprocess
+import tarfile
 import urllib.parse
 
 import mqtt_wire as wire
 import pytest
 from admin_document import api
 from connectors import Site, wait_for, write_config
+from deployment import FIXTURES
 from mqtt_client import DEADLINE, Client
 from persistence import LASTING
 from secure import HASH
@@ -112,6 +115,18 @@ def test_only_messages_that_a_connector_asks_about_carry_them(tmp_path, web):
         site.reconfigure(hook(web))
         device = site.join("d" * 100)
         assert cost("t/a") == usual
+
+
+def test_the_stored_form_opens(tmp_path, web):
+    """See tests/compat/README.md."""
+    with tarfile.open(FIXTURES / "publishers.tar.xz") as archive:
+        archive.extractall(tmp_path)
+    with Site(tmp_path, hook(web, publisher=True)) as site:
+        site.wait(sent=1, dead_letters=1)
+        site.control("connectors", "replay", "h")
+        site.wait(sent=2)
+        assert {each["payload"]: each for each in web.taken()} == json.loads((tmp_path / "facts.json").read_text())["sent"]
+        assert publishers(web) == [("pump", None)] * 2
 
 
 def test_they_wait_for_the_cluster_version(tmp_path, web):

@@ -45,6 +45,47 @@ TEST(TemplateTest, WhatIsMissingIsAnErrorOrItsDefault) {
             "0");
 }
 
+TEST(TemplateTest, EncodingsOfLineProtocol) {
+  EXPECT_EQ(Rendered("${payload|tag} ${payload|quoted}", R"(a b,c=\d")"),
+            R"(a\ b\,c\=\d" "a b,c=\\d\"")");
+  EXPECT_EQ(Rendered("${payload|number} ${time_ns}", " -0.5E+3\r\n"), "-0.5E+3 1500000009");
+  EXPECT_EQ(Rendered("${payload[0]|bool} ${payload[1]:-none|tag}", R"([true, ""])"), "true none");
+  for (const char* text : {"", "1i", "01", "1.", ".5", "1e", "+1", "1 2", "NaN", "true"})
+    EXPECT_EQ(Rendered("${payload|number}", text), "! ${payload} is not a number") << text;
+  for (const char* text : {"a\n", "a\t", "\xff", "a\\", "a\\,", "a\\\\b", ""})
+    EXPECT_TRUE(Rendered("${payload|tag}", text).starts_with("! ")) << text;
+}
+
+TEST(TemplateTest, InLinesAnEncodingHasToFitItsPlace) {
+  for (const char* text : {"${topic[1]|tag},a=${topic|tag} "
+                           "${topic|tag}=${payload|quoted},b=${payload|number}i ${time_ns}",
+                           R"(m\ n,a=${topic|tag} s="x,y z",t=${payload|quoted})",
+                           "m v=1\nn,a=${topic|tag} s=\"${id}\"",
+                           R"({"a\"":${payload|json},"b":"${payload|base64}"})"})
+    EXPECT_TRUE(Template::Parse(text)->CheckForLines().ok()) << text;
+  for (const char* text :
+       {"m v=${payload}", "m v=${payload|json}", "m v=${payload|tag}", "m,a=${topic|quoted} v=1",
+        R"(m s="${payload|quoted}")", R"(m s="${payload|tag}")", R"(m s="a=${payload|quoted}")",
+        R"(m,a=\${topic|tag} v=1)", "m v=1 ${payload|tag}", "  m,a=${topic|quoted} v=1",
+        R"({"a":"${payload|json}"})", R"({"a":${payload}})", R"({"a":${payload|quoted}})"})
+    EXPECT_FALSE(Template::Parse(text)->CheckForLines().ok()) << text;
+}
+
+TEST(TemplateTest, IdsOfOneConnectorRiseAndThoseOfTwoDiffer) {
+  const auto id = [](TimeMs time, uint64_t sequence, uint64_t salt) {
+    return IdOf({.message = mqtt::Message::Make({.received_at = time}),
+                 .sequence = sequence,
+                 .id_salt = salt});
+  };
+  constexpr TimeMs kNow = 1'798'190'043'201;
+  for (const uint64_t salt : {uint64_t{1}, UINT64_MAX}) {
+    EXPECT_LT(id(kNow, 9, salt), id(kNow, uint64_t{1} << 60, salt));
+    EXPECT_LT(id(kNow, 9, salt), id(kNow + 1, 1, salt));
+    EXPECT_NE(id(kNow, 9, salt), id(kNow, 9, salt ^ 2));
+    EXPECT_EQ(id(kNow, 9, salt).size(), 32u);
+  }
+}
+
 TEST(TemplateTest, AMistakeNamesItsColumn) {
   for (const char* text : {"ab${topic", "ab${}", "ab${topik}", "ab${topic[0]}", "ab${user}",
                            "ab${id.x}", "ab${id|rot13}"})
