@@ -17,11 +17,14 @@ skein_library(shard_core
     protocol/packet_handler.cc protocol/packet_reader.cc protocol/promises.cc protocol/publish_handler.cc protocol/rate_limiter.cc
     protocol/queue_keeper.cc protocol/retained_replay.cc protocol/session_manager.cc protocol/subscribe_handler.cc
     protocol/group_backlogs.cc protocol/insured_wills.cc protocol/timers.cc protocol/wills.cc
+    partition/catalog_feed.cc partition/catalog_keeper.cc partition/catalog_owner.cc partition/catalog_peers.cc
+    partition/catalog_proposals.cc partition/catalog_requests.cc partition/stored_table.cc protocol/client_entries.cc
     partition/cluster_events.cc partition/copies.cc partition/copy_table.cc partition/handover.cc partition/log_receiver.cc
     partition/log_sender.cc partition/partition_loader.cc partition/payload_exchange.cc partition/row_proposer.cc
     inspect/census.cc inspect/client_scan.cc inspect/explain.cc inspect/operator_desk.cc inspect/question_queue.cc inspect/route_scan.cc
     node/core.cc
   PUBLIC_DEPS skein::auth skein::base skein::mqtt skein::replication skein::routing skein::session skein::trace absl::flat_hash_map
+    skein::catalog
     absl::flat_hash_set absl::node_hash_map
   DEPS absl::hash absl::strings absl::time nlohmann_json::nlohmann_json)
 

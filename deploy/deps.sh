@@ -82,7 +82,7 @@ packages_of() {
     test)
       echo git mold $test_libraries \
         python3 python3-jsonschema python3-pytest python3-pytest-timeout python3-pytest-xdist python3-paho-mqtt python3-venv python3-yaml \
-        zsh mosquitto mosquitto-clients libpaho-mqtt-dev openssl haproxy etcd-server etcd-client iproute2 iptables \
+        zsh mosquitto mosquitto-clients libpaho-mqtt-dev openssl haproxy etcd-server etcd-client faketime iproute2 iptables \
         prometheus dpkg-dev file systemd python3-confluent-kafka python3-psycopg2 $databases
       test_tools
       ;;

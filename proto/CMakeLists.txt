@@ -17,6 +17,23 @@ endforeach()
 set_target_properties(skein_storage_proto PROPERTIES UNITY_BUILD OFF)
 add_library(skein::storage_proto ALIAS skein_storage_proto)
 
+# The values of the broker's own entries, and the catalog's mail.
+add_library(skein_entries_proto STATIC)
+target_link_libraries(skein_entries_proto PUBLIC protobuf::libprotobuf)
+target_include_directories(skein_entries_proto SYSTEM PUBLIC "${CMAKE_CURRENT_BINARY_DIR}")
+foreach(file IN ITEMS skein/entries/v1/entries skein/entries/v1/catalog_mail)
+  set(outputs "${CMAKE_CURRENT_BINARY_DIR}/${file}.pb.cc" "${CMAKE_CURRENT_BINARY_DIR}/${file}.pb.h")
+  add_custom_command(
+    OUTPUT ${outputs}
+    COMMAND protobuf::protoc "--proto_path=${CMAKE_CURRENT_SOURCE_DIR}" "--cpp_out=${CMAKE_CURRENT_BINARY_DIR}"
+            "${CMAKE_CURRENT_SOURCE_DIR}/${file}.proto"
+    DEPENDS ${file}.proto skein/entries/v1/entries.proto
+    VERBATIM)
+  target_sources(skein_entries_proto PRIVATE ${outputs})
+endforeach()
+set_target_properties(skein_entries_proto PROPERTIES UNITY_BUILD OFF)
+add_library(skein::entries_proto ALIAS skein_entries_proto)
+
 # Messages and services: the links between nodes, and etcd's.
 add_library(skein_cluster_proto STATIC)
 target_link_libraries(skein_cluster_proto PUBLIC protobuf::libprotobuf gRPC::grpc++)

@@ -86,11 +86,26 @@ absl::Status Bans::Add(Ban ban) {
   if (const absl::Status status = Check(ban); !status.ok()) return status;
   const Key key = KeyOf(ban.kind, ban.who);
   MutexLock lock(mutex_);
+  if (const absl::Status status = CheckRoom(key); !status.ok()) return status;
+  Put(key, std::move(ban));
+  return absl::OkStatus();
+}
+
+absl::Status Bans::CanAdd(const Ban& ban) {
+  if (const absl::Status status = Check(ban); !status.ok()) return status;
+  MutexLock lock(mutex_);
+  return CheckRoom(KeyOf(ban.kind, ban.who));
+}
+
+absl::Status Bans::CheckRoom(const Key& key) {
   DropPast(wall_clock_());
   if (table_.size() >= options_.max_bans && !table_.contains(key))
     return absl::ResourceExhaustedError("too many bans");
-  Put(key, std::move(ban));
   return absl::OkStatus();
+}
+
+std::string Bans::NameOf(BanKind kind, std::string_view who) {
+  return static_cast<char>(kind) + KeyOf(kind, who).second;
 }
 
 bool Bans::Remove(BanKind kind, std::string_view who) {

@@ -65,10 +65,14 @@ class Bans final : public BanList {
 
   // Replaces a ban of the same kind for the same one. Errors as above.
   absl::Status Add(Ban ban);
+  // What Add() would say.
+  absl::Status CanAdd(const Ban& ban);
   // False: there was none.
   bool Remove(BanKind kind, std::string_view who);
   // The one for this very name or address, however it is written.
   std::optional<Ban> Get(BanKind kind, std::string_view who) const;
+  // The same bytes for a name or address however it is written.
+  static std::string NameOf(BanKind kind, std::string_view who);
   // Sorted by kind and name.
   std::vector<Ban> List() const;
 
@@ -89,6 +93,7 @@ class Bans final : public BanList {
   static Key KeyOf(BanKind kind, std::string_view who);
   static Key KeyOf(const AddressRange& range);
   static absl::Status Check(const Ban& ban);
+  absl::Status CheckRoom(const Key& key) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   bool Holds(const Key& key, std::string_view user_name, TimeMs now) const
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   // The only ways in and out of the table.

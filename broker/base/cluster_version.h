@@ -30,6 +30,8 @@ inline constexpr uint32_t kRefusedIdsVersion = 2;
 inline constexpr uint32_t kResumptionVersion = 2;
 // From this one on a message can carry the client id and the user name of its publisher.
 inline constexpr uint32_t kOriginVersion = 2;
+// From this one on the broker's own state is stored as entries, and there is a catalog.
+inline constexpr uint32_t kEntriesVersion = 2;
 
 // Something that waits for a version, in words for operators.
 struct VersionedFeature {
@@ -47,6 +49,7 @@ inline constexpr std::array kVersionedFeatures = {
     VersionedFeature{kStagedSnapshotVersion, "old copies kept until their snapshot is whole"},
     VersionedFeature{kRefusedIdsVersion, "refused QoS 2 messages recognized after a crash"},
     VersionedFeature{kOriginVersion, "client ids and user names of publishers for connectors"},
+    VersionedFeature{kEntriesVersion, "the catalog of bans, users and roles"},
     VersionedFeature{kResumptionVersion, "connections kept while their sessions move"},
 };
 

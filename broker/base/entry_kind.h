@@ -5,7 +5,10 @@
 // and a new one waits for the cluster version. Thread: constants.
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
+#include <string>
+#include <string_view>
 
 namespace skein {
 
@@ -13,22 +16,63 @@ enum class EntryKind : uint8_t {
   // Of the clients of one partition. Loaded with its sessions.
   kOnline = 1,           // a client whose "connected" event was published
   kPresenceNumbers = 2,  // how far presence events may be numbered
-  kInsuredWill = 3,      // the will of a transient client that is connected
-  kPendingWill = 4,      // a will or presence event that is due, until its subscribers have it
+  kWill = 3,             // a will or a presence event, until its subscribers have it
 
-  // Of the whole cluster: the catalog (broker/catalog).
-  kCatalogHead = 16,  // its revision
+  // The catalog (broker/catalog).
+  kProposal = 15,     // on one node: a change that waits for the catalog to have an owner
+  kCatalogHead = 16,  // names the table; absent while the table is being replaced
   kBan = 17,
   kUser = 18,
   kRole = 19,
+  kReceipt = 20,  // of a proposal that was committed
 };
 
-// Raise kLastCatalogKind with each new kind of the catalog.
+inline constexpr EntryKind kLastClientKind = EntryKind::kWill;
 inline constexpr EntryKind kFirstCatalogKind = EntryKind::kBan;
-inline constexpr EntryKind kLastCatalogKind = EntryKind::kRole;
+inline constexpr EntryKind kLastCatalogKind = EntryKind::kReceipt;
 
 constexpr bool IsCatalogKind(EntryKind kind) {
   return kind >= kFirstCatalogKind && kind <= kLastCatalogKind;
+}
+
+// As `store export` calls it; empty: there is no such kind.
+constexpr std::string_view NameOf(EntryKind kind) {
+  switch (kind) {
+    case EntryKind::kOnline:
+      return "online";
+    case EntryKind::kPresenceNumbers:
+      return "presence_numbers";
+    case EntryKind::kWill:
+      return "will";
+    case EntryKind::kProposal:
+      return "proposal";
+    case EntryKind::kCatalogHead:
+      return "catalog";
+    case EntryKind::kBan:
+      return "ban";
+    case EntryKind::kUser:
+      return "user";
+    case EntryKind::kRole:
+      return "role";
+    case EntryKind::kReceipt:
+      return "receipt";
+  }
+  return {};
+}
+
+// Keys that are numbers: 8 bytes, big endian, so that they sort as the numbers do.
+inline std::string EntryKeyOf(uint64_t number) {
+  std::string key(sizeof number, '\0');
+  for (size_t i = key.size(); i > 0; --i, number >>= 8)
+    key[i - 1] = static_cast<char>(number);
+  return key;
+}
+
+constexpr uint64_t NumberOfEntryKey(std::string_view key) {
+  uint64_t number = 0;
+  for (const char byte : key)
+    number = number << 8 | static_cast<uint8_t>(byte);
+  return number;
 }
 
 }  // namespace skein

@@ -1,5 +1,6 @@
 #include "broker/catalog/batch.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -33,8 +34,8 @@ size_t Batch::bytes() const {
   return sum;
 }
 
-Plan PlanBatch(const Batch& batch, const Table& before, const Validators& validators,
-               uint64_t tag) {
+Plan PlanBatch(const Batch& batch, const Table& before, const Validators& validators, uint64_t tag,
+               uint64_t epoch) {
   using Result = Outcome::Result;
   if (batch.expect && *batch.expect != before.revision()) {
     return RefusedPlan(Result::kConflict,
@@ -56,7 +57,10 @@ Plan PlanBatch(const Batch& batch, const Table& before, const Validators& valida
     plan.writes.push_back(
         {change.kind, change.key, change.value, revision, entry ? entry->created : revision});
   }
-  plan.after = plan.writes.empty() ? before : before.With(plan.writes, {revision, tag});
+  plan.after =
+      plan.writes.empty()
+          ? before
+          : before.With(plan.writes, {revision, tag, std::max(epoch, before.position().epoch)});
   for (size_t i = 0; i < batch.changes.size(); ++i) {
     const Change& change = batch.changes[i];
     if (absl::Status status = validators.at(change.kind)(change, before, plan.after); !status.ok())

@@ -30,6 +30,8 @@ struct Change {
   std::optional<std::string> value = {};  // none: erase the entry, if there is one
   // The entry's revision before the batch, kAbsent or kPresent; none: any of these.
   std::optional<Revision> expect = {};
+  // In a provisional batch, not 0: of all changes with this number one is made, once.
+  uint64_t once = 0;
 };
 
 // All of its changes are committed under one revision, or none is. Of two changes of one entry the
@@ -41,6 +43,10 @@ struct Batch {
   std::optional<Revision> expect = {};
   // It only takes rights away, so it is written on a nearly full disk, too. Erasing always is.
   bool revokes = false;
+  // For bans, which must work during an outage. The changes are in force on the reachable nodes at
+  // once, and each is committed when the catalog has an owner; erasing only if the entry is still
+  // the one that was seen. The outcome waits for no other node. No `expect` may be set.
+  bool provisional = false;
 
   size_t bytes() const;
 };
@@ -62,6 +68,7 @@ struct Outcome {
   Revision revision = 0;              // if committed(): the batch's
   std::optional<size_t> change = {};  // the index of the one that conflicts or was rejected
   std::vector<std::string> silent_nodes = {};
+  bool provisional = false;  // with kUnavailable: see Batch::provisional; it is on this node's disk
 
   bool committed() const { return result == Result::kApplied || result == Result::kCommitted; }
 };
@@ -80,7 +87,8 @@ struct Plan {
   Table after;
 };
 
-// A change of a kind without a validator is rejected. tag: of the next Position.
-Plan PlanBatch(const Batch& batch, const Table& before, const Validators& validators, uint64_t tag);
+// A change of a kind without a validator is rejected. tag, epoch: of the next Position.
+Plan PlanBatch(const Batch& batch, const Table& before, const Validators& validators, uint64_t tag,
+               uint64_t epoch = 0);
 
 }  // namespace skein::catalog

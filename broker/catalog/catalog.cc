@@ -16,6 +16,16 @@ Outcome NotRunningOutcome() {
 
 }  // namespace
 
+Catalog::Catalog() : name_([](uint32_t number) { return absl::StrCat("#", number); }) {
+  AddKind(Kind::kReceipt,
+          [](const Change&, const Table&, const Table&) { return absl::OkStatus(); });
+}
+
+void Catalog::Wake() {
+  asked_.store(true, std::memory_order_relaxed);
+  wake_();
+}
+
 Table Catalog::table() const {
   const MutexLock lock(mutex_);
   return table_;
@@ -38,7 +48,7 @@ void Catalog::Await(Revision at_least, std::function<void(bool)> done) {
     current = IsCurrentAt(at_least);
     if (!current && clock_ && waiters_.size() < kMaxWaiters) {
       waiters_.push_back({at_least, clock_() + kAwaitMs, std::move(done)});
-      if (waiters_.size() == 1) wake_();
+      if (waiters_.size() == 1) Wake();
       return;
     }
   }
@@ -54,6 +64,7 @@ TimeMs Catalog::AnswerWaiters() {
     const TimeMs now = clock_ ? clock_() : kNever;
     const bool open = IsCurrentAt(0);
     const Revision reached = table_.revision();
+    if (!open && now < waiters_.front().until) return waiters_.front().until;
     std::erase_if(waiters_, [&](Waiter& waiter) {
       const bool current = open && reached >= waiter.at_least;
       if (!current && now < waiter.until) return false;
@@ -78,7 +89,7 @@ void Catalog::Submit(Batch batch, std::function<void(Outcome)> done) {
     const MutexLock lock(mutex_);
     if (clock_ && submissions_.size() < kMaxSubmissions) {
       submissions_.push_back({std::move(batch), std::move(done)});
-      return wake_();
+      return Wake();
     }
     if (clock_) refusal.status = absl::UnavailableError("too many concurrent changes; retry");
   }
@@ -108,6 +119,7 @@ void Catalog::Detach() {
 
 std::vector<Catalog::Submission> Catalog::TakeSubmissions() {
   const MutexLock lock(mutex_);
+  asked_.store(false, std::memory_order_relaxed);
   return std::exchange(submissions_, {});
 }
 

@@ -11,6 +11,7 @@
 #include <cstddef>
 #include <functional>
 #include <span>
+#include <string>
 #include <utility>
 #include <vector>
 
@@ -38,7 +39,11 @@ class Catalog {
   // How long Await() waits.
   static constexpr TimeMs kAwaitMs = 2'000;
 
+  Catalog();
+
   // --- before the shards start ---
+  // For Outcome::silent_nodes; called on a shard's thread.
+  void NameNodes(std::function<std::string(uint32_t number)> name) { name_ = std::move(name); }
   void AddKind(Kind kind, Validator validator) { validators_[kind] = std::move(validator); }
   // Called on a shard's thread after table() has changed, and before the change is confirmed to its
   // writer or the gate opens on it. It must not block or scan a large kind.
@@ -48,6 +53,7 @@ class Catalog {
 
   // --- any thread ---
   // Takes a lock for the time of a few reference counts. Empty until the disk has been read.
+  // Provisional changes show in it, with the revision 0.
   Table table() const;
   Revision revision() const { return revision_.load(std::memory_order_acquire); }
 
@@ -74,11 +80,13 @@ class Catalog {
     Batch batch;
     std::function<void(Outcome)> done;
   };
-  // Both are called on any thread until Detach(). wake: there is something for TakeSubmissions()
-  // or AnswerWaiters().
+  // Both are called on any thread until Detach(). wake: asked() has become true.
   void Attach(std::function<TimeMs()> clock, std::function<void()> wake);
   // Closes the gate, and answers everything that waits or comes later.
   void Detach();
+  // There is something for TakeSubmissions(), which resets it, or for AnswerWaiters().
+  const std::atomic<bool>& asked() const { return asked_; }
+  std::string NameOfNode(uint32_t number) const { return name_(number); }
   const Validators& validators() const { return validators_; }
   void Publish(const Table& table, std::span<const Write> writes) { Set(table, false, writes); }
   void Replace(const Table& table) { Set(table, true, {}); }
@@ -99,8 +107,12 @@ class Catalog {
   void Set(const Table& table, bool replaced, std::span<const Write> writes);
   bool IsCurrentAt(Revision at_least) const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
 
+  void Wake() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+
+  std::function<std::string(uint32_t)> name_;
   Validators validators_;
   std::vector<std::function<void(const Update&)>> watchers_;
+  std::atomic<bool> asked_{false};
   std::atomic<Revision> revision_{0};
   std::atomic<Revision> newest_{0};
   std::atomic<TimeMs> current_until_{0};

@@ -138,6 +138,44 @@ bool ScanPage(const TablePage& page, std::string_view from,
                      [&](const auto& child) { return ScanPage(*child, from, visit); });
 }
 
+struct TableSlice {
+  std::vector<Entry> entries;
+  std::optional<std::string_view> next;  // the first key behind them
+};
+
+TableSlice SliceOf(const Table& table, const Table::Cursor& from, size_t max_bytes) {
+  TableSlice slice;
+  size_t bytes = 0;
+  table.Scan(from.kind, {}, from.key, [&](const Entry& entry) {
+    if (bytes >= max_bytes) {
+      slice.next = entry.key;
+      return false;
+    }
+    bytes += sizeof entry + entry.key.size() + entry.value.size();
+    slice.entries.push_back(entry);
+    return true;
+  });
+  return slice;
+}
+
+// Of the keys below `end`.
+void DiffEntries(Kind kind, std::span<const Entry> old, std::span<const Entry> wanted,
+                 std::optional<std::string_view> end, std::vector<Write>* writes) {
+  while (!old.empty() || !wanted.empty()) {
+    const bool erased = wanted.empty() || (!old.empty() && old[0].key < wanted[0].key);
+    const Entry& entry = erased ? old[0] : wanted[0];
+    if (end && entry.key >= *end) return;
+    if (erased) {
+      writes->push_back({kind, std::string(entry.key), std::nullopt});
+    } else if (old.empty() || old[0] != entry) {
+      writes->push_back(
+          {kind, std::string(entry.key), std::string(entry.value), entry.revision, entry.created});
+    }
+    if (!old.empty() && old[0].key == entry.key) old = old.subspan(1);
+    if (!erased) wanted = wanted.subspan(1);
+  }
+}
+
 }  // namespace
 
 size_t Table::IndexOf(Kind kind) {
@@ -190,6 +228,21 @@ Table Table::With(std::span<const Write> writes, Position position) const {
     next.roots_[i] = RewriteTree(roots_[i].get(), sorted);
   }
   return next;
+}
+
+bool Table::Diff(const Table& base, size_t max_bytes, Cursor* cursor,
+                 std::vector<Write>* writes) const {
+  for (;;) {
+    const TableSlice old = SliceOf(base, *cursor, max_bytes);
+    const TableSlice wanted = SliceOf(*this, *cursor, max_bytes);
+    const auto end =
+        old.next && wanted.next ? std::min(old.next, wanted.next) : std::max(old.next, wanted.next);
+    DiffEntries(cursor->kind, old.entries, wanted.entries, end, writes);
+    cursor->key = end.value_or("");
+    if (end) return true;
+    if (cursor->kind == kLastCatalogKind) return false;
+    cursor->kind = static_cast<Kind>(static_cast<uint8_t>(cursor->kind) + 1);
+  }
 }
 
 }  // namespace skein::catalog

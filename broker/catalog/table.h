@@ -14,6 +14,7 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "absl/functional/function_ref.h"
 #include "broker/base/entry_kind.h"
@@ -29,7 +30,12 @@ using Revision = uint64_t;
 struct Position {
   Revision revision = 0;
   uint64_t tag = 0;
+  uint64_t epoch = 0;  // of the owner that committed it; it never falls within one history
+
   bool operator==(const Position&) const = default;
+  bool IsNewerThan(const Position& other) const {
+    return epoch != other.epoch ? epoch > other.epoch : revision > other.revision;
+  }
 };
 
 // The views are valid while the table that gave them, or a copy of it, lives.
@@ -38,6 +44,7 @@ struct Entry {
   std::string_view value;
   Revision revision = 0;  // of the last change
   Revision created = 0;   // of the first change since the key was last absent
+  bool operator==(const Entry&) const = default;
 };
 
 // What a committed batch does to one entry.
@@ -70,6 +77,14 @@ class Table {
 
   // Of two writes to one entry the later counts. Takes time in proportion to the writes.
   [[nodiscard]] Table With(std::span<const Write> writes, Position position) const;
+
+  struct Cursor {
+    Kind kind = kFirstCatalogKind;
+    std::string key = {};
+  };
+  // Appends the writes that make this table out of `base`, from *cursor on, for about `max_bytes`
+  // of the entries of each. Moves the cursor; false: that was all.
+  bool Diff(const Table& base, size_t max_bytes, Cursor* cursor, std::vector<Write>* writes) const;
 
  private:
   static constexpr size_t kKinds =

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "broker/catalog/catalog.h"
+
 namespace skein::shard {
 
 ShardOptions Broker::OptionsOf(ShardId id) const {
@@ -17,6 +19,7 @@ ShardOptions Broker::OptionsOf(ShardId id) const {
   shard.store = options_.store;
   shard.damaged = options_.damaged;
   shard.min_copies = options_.min_copies;
+  shard.lease_ms = options_.lease_ms;
   shard.join_timeout_ms = options_.join_timeout_ms;
   shard.digest_interval_ms = options_.digest_interval_ms;
   shard.drain_rate = options_.drain_rate;
@@ -70,6 +73,7 @@ absl::Status Broker::Start() {
     ports.sys = ports_.sys;
     ports.authenticator = ports_.authenticator;
     ports.bans = ports_.bans;
+    ports.catalog = ports_.catalog;
     ports.placement = ports_.placement;
     if (!options_.rows.empty()) ports.logs = stores_.back()->logs();
     ports.deposed = ports_.deposed;
@@ -83,6 +87,9 @@ absl::Status Broker::Start() {
     ports.random = ports_.random;
     shared_.shards.push_back(
         std::make_unique<Shard>(OptionsOf(id), std::move(ports), &shared_, std::move(loops[id])));
+  }
+  if (ports_.catalog != nullptr) {
+    ports_.catalog->Attach([this] { return Now(); }, [this] { shared_.shards.front()->Wake(); });
   }
   SetQueueRules(options_.queue_rules);
   SetOriginFilters(options_.origin_filters);
@@ -116,6 +123,7 @@ void Broker::Stop() {
   for (std::thread& thread : threads_)
     thread.join();
   threads_.clear();
+  if (ports_.catalog != nullptr) ports_.catalog->Detach();
 }
 
 std::optional<CensusFigures> Broker::TakeCensus(TimeMs patience) const {

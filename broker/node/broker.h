@@ -35,6 +35,7 @@ struct BrokerOptions {
   bool damaged = false;
   uint32_t min_copies = 1;
   std::vector<NodeNumber> members;  // of the cluster
+  TimeMs lease_ms = 0;              // see ShardOptions
   TimeMs join_timeout_ms = 0;       // how long to wait for the other nodes
   TimeMs digest_interval_ms = 0;    // see ShardOptions
   uint32_t drain_rate = 0;          // see ShardOptions
@@ -58,6 +59,7 @@ struct BrokerPorts {
   SysTopics* sys = nullptr;  // null: nothing below $SYS
   auth::Authenticator* authenticator = nullptr;
   const auth::BanList* bans = nullptr;                // null: nobody is banned
+  catalog::Catalog* catalog = nullptr;                // null: there is none
   Placement* placement = nullptr;                     // null: no partition moves
   std::function<void()> deposed;                      // see Ports; any shard
   std::function<void(const mqtt::Message&)> on_kept;  // see Ports; any shard

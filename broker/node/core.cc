@@ -37,8 +37,9 @@ Core::Core(const ShardOptions& options, const Ports& ports, TimeMs now)
       promises_(&state_, &sender_, &deliverer_, &tracker_),
       offers_(&state_, &holders_, &picker_, &taker_, &dispatcher_),
       ended_(&state_, &dispatcher_, &stored_, &holders_, &offers_, &groups_alarm_),
-      wills_(&state_, &access_, &dispatcher_, &tracker_, &feed_),
-      presence_(&state_, &wills_),
+      entries_(&state_),
+      wills_(&state_, &access_, &dispatcher_, &tracker_, &feed_, &entries_),
+      presence_(&state_, &wills_, &entries_),
       routes_(&state_, &holders_),
       group_backlogs_(&state_, &holders_, &stored_, &deliverer_, &paused_, &routes_, &ended_,
                       &groups_alarm_),
@@ -63,14 +64,16 @@ Core::Core(const ShardOptions& options, const Ports& ports, TimeMs now)
               &packet_handler_, &rates_),
       timers_(&state_, &lifecycle_, &sessions_, &backlogs_, &reader_),
       copies_(&state_),
-      loader_(&state_, &hints_, &window_, &ended_, &wills_, &presence_, &sessions_, &lifecycle_),
+      loader_(&state_, &hints_, &window_, &ended_, &wills_, &presence_, &sessions_, &lifecycle_,
+              &entries_),
       resumption_(&state_, &lifecycle_, &sessions_),
       handover_(&state_, &fanout_, &lifecycle_, &sessions_, &routes_, &window_, &hints_, &ended_,
                 &wills_, &presence_, &registry_, &copies_, &loader_, &resumption_),
       desk_(&state_, &dispatcher_, &tracker_, &lifecycle_, &sessions_),
       check_(&state_, &routes_),
+      catalog_(&state_),
       cluster_events_(&state_, &routes_, &check_, &feed_, &forwarder_, &offers_, &registry_,
-                      &copies_, &handover_, &lifecycle_) {}
+                      &copies_, &handover_, &lifecycle_, &catalog_) {}
 
 Core::~Core() {
   for (ConnectionSlot slot = 0; slot < state_.connections.slots(); ++slot) {
@@ -84,6 +87,7 @@ Core::~Core() {
 }
 
 void Core::Recover() {
+  catalog_.Load();
   // They come one by one, when all that their logs have is complete.
   if (copies_.used()) return copies_.Open();
   for (session::PartitionId partition = state_.options.id; partition < state_.options.partitions;
@@ -100,6 +104,7 @@ void Core::FinishRecovery() {
   sessions_.BeginRestored();
   handover_.Begin();
   registry_.Begin();
+  catalog_.Begin();
 }
 
 Connection& Core::Accept(int fd, uint16_t listener, TimeMs accepted_at,
@@ -203,6 +208,7 @@ void Core::OnMail(ShardAddress from, Mail&& mail) {
           [&](const PayloadSent& sent) { copies_.On(from, sent); },
           [&](ClientClaim& claim) { registry_.On(from, std::move(claim)); },
           [&](ClientRelease& release) { registry_.On(from, std::move(release)); },
+          [&](const CatalogMail& said) { catalog_.On(from.node(), said); },
           [&](const RollCall& call) { registry_.On(from, call); },
           [&](const ClaimAnswer& answer) { admission_.OnAnswer(from, answer); },
           [&](const std::unique_ptr<MovedConnection>& moved) { not_here(moved); },
@@ -347,6 +353,8 @@ void Core::OnDurable() {
     claims_.Run();
     more_work_ |= registry_.Run();
   }
+  if (catalog_.due()) [[unlikely]]
+    more_work_ |= catalog_.Run();
   promises_.ReleaseWaiting();
   if (!state_.closing.empty() || promises_.any_refused()) EndClosing();
   if (!replay_.idle()) more_work_ |= replay_.Run();  // those that waited for their SUBACK

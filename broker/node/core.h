@@ -33,6 +33,7 @@
 #include "broker/forwarding/route_check.h"
 #include "broker/forwarding/route_replica.h"
 #include "broker/inspect/operator_desk.h"
+#include "broker/partition/catalog_keeper.h"
 #include "broker/partition/cluster_events.h"
 #include "broker/partition/copies.h"
 #include "broker/partition/handover.h"
@@ -69,7 +70,7 @@ class Core {
   void FinishRecovery();
   // All is loaded, and the other shards know the routes of it.
   bool Settled() {
-    return !copies_.opening() && !copies_.any_whole() && loader_.idle() &&
+    return !copies_.opening() && !copies_.any_whole() && loader_.idle() && catalog_.loaded() &&
            state_.cluster.RoutesApplied(state_.route_sequence);
   }
 
@@ -78,6 +79,7 @@ class Core {
   const EndedSessions& ended_sessions() const { return ended_; }
   const Copies& copies() const { return copies_; }
   OperatorDesk& desk() { return desk_; }
+  CatalogKeeper& catalog_keeper() { return catalog_; }
   HintQueue& hints() { return hints_; }
   // Between turns. It takes time in proportion to what is under way: the simulator calls it.
   void CheckInvariants() const {
@@ -177,7 +179,7 @@ class Core {
   TimeMs NextWake() const {
     return std::min({state_.wheel.NextWake(state_.now), reader_.next_ready(), check_.next_at(),
                      feed_.next_at(), copies_.next_at(), admission_.next_at(), keeper_.next_at(),
-                     groups_alarm_.at()});
+                     groups_alarm_.at(), catalog_.next_at()});
   }
   ShardState& state() { return state_; }
   const Claims& claims() const { return claims_; }
@@ -221,6 +223,7 @@ class Core {
   Promises promises_;
   GroupOffers offers_;
   EndedSessions ended_;
+  ClientEntries entries_;
   Wills wills_;
   Presence presence_;
   RouteReplica routes_;
@@ -247,6 +250,7 @@ class Core {
   Handover handover_;
   OperatorDesk desk_;
   RouteCheck check_;
+  CatalogKeeper catalog_;
   ClusterEvents cluster_events_;
   std::vector<session::QueuePage> pages_;
   uint64_t room_signal_ = 0;  // see NodeQueues::signal()

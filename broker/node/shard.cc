@@ -137,6 +137,7 @@ void Shard::Stop() {
   const TimeMs farewell = shared_.clock.Now() + kStopGraceMs;
   while (!peers_.Finish() && shared_.clock.Now() < farewell)
     Turn(50);
+  core_.catalog_keeper().Stop();
 }
 
 // --- one turn ------------------------------------------------------------------------------------

@@ -11,6 +11,7 @@ void ClusterEvents::OnPeerUp(NodeNumber peer, ShardId shards, bool same_process)
   routes_.TellAll(state_.cluster.PartnerAt(peer));
   feed_.Start(peer);
   copies_.OnLink(peer);
+  catalog_.OnLink(peer);
   forwarder_.doubtful().Check();
 }
 
@@ -30,6 +31,7 @@ void ClusterEvents::CloseTransientSubscribers() {
 }
 
 void ClusterEvents::Beat() {
+  catalog_.Check();
   forwarder_.doubtful().Check();
   const ClusterMap& cluster = state_.cluster;
   if (state_.ports.placement != nullptr && forwarder_.begun() && cluster.Settled() &&
@@ -39,6 +41,7 @@ void ClusterEvents::Beat() {
 
 void ClusterEvents::OnDecision(const PeerEvent& event) {
   using Kind = PeerEvent::Kind;
+  catalog_.Check();
   if (event.kind == Kind::kGone) OnPeerGone(event.node, event.yes);
   if (event.kind == Kind::kRows) OnRows(event.rows);
   if (event.kind == Kind::kMembers) state_.cluster.SetMembers(event.members, event.yes);
@@ -59,6 +62,7 @@ void ClusterEvents::OnPeerDown(NodeNumber peer) {
   offers_.OnPeerDown(peer);
   registry_.OnPeerDown(peer);
   copies_.OnLink(peer);
+  catalog_.OnLink(peer);
   forwarder_.doubtful().Check();
 }
 
@@ -86,6 +90,7 @@ void ClusterEvents::OnRows(const std::vector<PlacedRow>& rows) {
 void ClusterEvents::SetRow(session::PartitionId partition, const PartitionRow& row) {
   const bool mine_before = state_.cluster.IsMine(partition);
   const bool changed = state_.cluster.SetRow(partition, row);
+  if (partition == kCatalogPartition) catalog_.Check();
   if (state_.cluster.IsOurPart(partition)) handover_.OnRow(partition, mine_before && changed);
 }
 

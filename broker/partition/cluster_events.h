@@ -12,6 +12,7 @@
 #include "broker/forwarding/retained_feed.h"
 #include "broker/forwarding/route_check.h"
 #include "broker/forwarding/route_replica.h"
+#include "broker/partition/catalog_keeper.h"
 #include "broker/partition/copies.h"
 #include "broker/partition/handover.h"
 #include "broker/protocol/client_registry.h"
@@ -24,7 +25,7 @@ class ClusterEvents {
  public:
   ClusterEvents(ShardState* state, RouteReplica* routes, RouteCheck* check, RetainedFeed* feed,
                 Forwarder* forwarder, GroupOffers* offers, ClientRegistry* registry, Copies* copies,
-                Handover* handover, Lifecycle* lifecycle)
+                Handover* handover, Lifecycle* lifecycle, CatalogKeeper* catalog)
       : state_(*state),
         routes_(*routes),
         check_(*check),
@@ -34,7 +35,8 @@ class ClusterEvents {
         registry_(*registry),
         copies_(*copies),
         handover_(*handover),
-        lifecycle_(*lifecycle) {}
+        lifecycle_(*lifecycle),
+        catalog_(*catalog) {}
 
   // same_process: the last link was to this process, too; it has served clients meanwhile.
   void OnPeerUp(NodeNumber peer, ShardId shards, bool same_process = false);
@@ -64,6 +66,7 @@ class ClusterEvents {
   Copies& copies_;
   Handover& handover_;
   Lifecycle& lifecycle_;
+  CatalogKeeper& catalog_;
 };
 
 }  // namespace skein::shard

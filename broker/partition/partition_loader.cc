@@ -1,6 +1,9 @@
 #include "broker/partition/partition_loader.h"
 
 #include <algorithm>
+#include <optional>
+
+#include "broker/base/check.h"
 
 namespace skein::shard {
 
@@ -13,7 +16,7 @@ void PartitionLoader::Load(PartitionId partition) {
 
 void PartitionLoader::Ask() {
   // Nothing was appended to it before: all that it has was there.
-  state_.ports.store->ReadSessions({to_load_.front(), next_, kSlice, 0});
+  state_.ports.store->ReadSessions({to_load_.front(), next_, kSlice, 0, next_entry_});
 }
 
 bool PartitionLoader::OnStore() {
@@ -21,8 +24,10 @@ bool PartitionLoader::OnStore() {
   state_.ports.store->TakeSessions(&pages_);
   for (session::SessionPage& page : pages_) {
     // The store reads the next one while this one is worked on.
-    next_ = page.end ? 0 : page.next;
-    if (page.end) {
+    const bool last = page.end && !page.entries.next;
+    next_ = last ? 0 : page.next;
+    next_entry_ = page.entries.next.value_or(session::EntryName());
+    if (last) {
       loaded_.push_back(page.partition);
       to_load_.pop_front();
     }
@@ -30,6 +35,9 @@ bool PartitionLoader::OnStore() {
     state_.last_session_number = std::max(state_.last_session_number, page.highest);
     for (const session::SessionImage& image : page.sessions)
       Sort(image);
+    for (const session::StoredEntry& stored : page.entries.entries)
+      Sort(page.partition, stored);
+    if (last) entries_.EndLoading();
   }
   const bool came = !pages_.empty();
   pages_.clear();
@@ -42,7 +50,10 @@ void PartitionLoader::Sort(const session::SessionImage& image) {
     hints_.Restore(image);
   } else if (DedupWindow::IsWindow(image)) {
     window_.Restore(image);
-  } else if (wills_.Restore(image) || presence_.Restore(image) || ended_.Restore(image)) {
+  } else if (const std::optional<session::ClientEntry> entry = LegacyEntryOf(image)) {
+    entries_.FoundSession(*entry);
+    Restore(*entry);
+  } else if (ended_.Restore(image)) {
     return;
   } else if (const session::Session* const known = state_.sessions.Find(image.client_id);
              known == nullptr || lifecycle_.IsAtEdge(*known)) {
@@ -51,6 +62,23 @@ void PartitionLoader::Sort(const session::SessionImage& image) {
     sessions_.Restore(image);
   } else {  // it came twice
     state_.Append(image.key, session::Ended{});
+  }
+}
+
+void PartitionLoader::Sort(PartitionId partition, const session::StoredEntry& stored) {
+  if (!state_.cluster.MayWrite(partition)) return;
+  const std::optional<session::ClientEntry> entry = DecodeClientEntry(partition, stored);
+  SKEIN_CHECK(entry.has_value()) << "an entry of partition " << partition << " cannot be read";
+  entries_.FoundEntry();
+  Restore(*entry);
+}
+
+void PartitionLoader::Restore(const session::ClientEntry& entry) {
+  state_.last_session_number = std::max(state_.last_session_number, entry.key.number);
+  if (entry.kind == EntryKind::kWill) {
+    wills_.Restore(entry);
+  } else {
+    presence_.Restore(entry);
   }
 }
 

@@ -26,7 +26,8 @@ class PartitionLoader {
   static constexpr uint32_t kSlice = 1'024;
 
   PartitionLoader(ShardState* state, HintQueue* hints, DedupWindow* window, EndedSessions* ended,
-                  Wills* wills, Presence* presence, SessionManager* sessions, Lifecycle* lifecycle)
+                  Wills* wills, Presence* presence, SessionManager* sessions, Lifecycle* lifecycle,
+                  ClientEntries* entries)
       : state_(*state),
         hints_(*hints),
         window_(*window),
@@ -34,7 +35,8 @@ class PartitionLoader {
         wills_(*wills),
         presence_(*presence),
         sessions_(*sessions),
-        lifecycle_(*lifecycle) {}
+        lifecycle_(*lifecycle),
+        entries_(*entries) {}
 
   void Load(session::PartitionId partition);
   // True: something came.
@@ -46,6 +48,8 @@ class PartitionLoader {
  private:
   void Ask();
   void Sort(const session::SessionImage& image);
+  void Sort(session::PartitionId partition, const session::StoredEntry& stored);
+  void Restore(const session::ClientEntry& entry);
 
   ShardState& state_;
   HintQueue& hints_;
@@ -55,8 +59,10 @@ class PartitionLoader {
   Presence& presence_;
   SessionManager& sessions_;
   Lifecycle& lifecycle_;
+  ClientEntries& entries_;
   std::deque<session::PartitionId> to_load_;  // a page of the first is on its way
   uint64_t next_ = 0;                         // where that begins
+  session::EntryName next_entry_;             // and its entries, which follow the last session
   std::vector<session::PartitionId> loaded_;
   std::vector<session::SessionPage> pages_;
 };

@@ -216,7 +216,10 @@ void ClientRegistry::End(PartitionId partition, Place place, bool late) {
   };
   if (!entry.will) return done();
   late |= state_.now - entry.ended_at >= kClaimPatienceMs;
-  if (entry.will->retain()) insured_.MarkDue({partition, entry.insured}, entry.ended_at);
+  if (entry.will->retain()) {
+    insured_.MarkDue({partition, entry.id, place->first, {}, 0, entry.will}, entry.edge.node(),
+                     entry.insured, entry.ended_at);
+  }
   wills_.Publish({{partition, std::exchange(entry.insured, 0)},
                   std::exchange(entry.will, {}),
                   entry.id,

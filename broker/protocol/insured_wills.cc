@@ -1,8 +1,6 @@
 #include "broker/protocol/insured_wills.h"
 
 #include <algorithm>
-#include <charconv>
-#include <string_view>
 #include <utility>
 
 namespace skein::shard {
@@ -10,9 +8,6 @@ namespace {
 
 using session::PartitionId;
 
-// No client id has U+0000 in it [MQTT-1.5.4-2]. The claim follows, then '@' and the edge unless
-// that is the owner, then '/' and the client id.
-constexpr std::string_view kInsured("\0will/", 6);
 // An owner of an earlier version would publish the will of a client that is still connected.
 constexpr uint32_t kOtherEdgesVersion = 2;
 
@@ -25,38 +20,53 @@ uint64_t InsuredWills::Insure(const ClientClaim& claim, NodeNumber edge) {
   const bool wanted = (claim.will->retain() || state_.ports.logs != nullptr) &&
                       (own || state_.ClusterVersion() >= kOtherEdgesVersion);
   if (!wanted) return 0;
-  const std::string name = std::string(kInsured) + std::to_string(claim.id) +
-                           (own ? "" : "@" + std::to_string(edge)) + "/" + claim.client_id;
-  return Add(claim.partition, {name, claim.will});
+  return Add({EntryOf(claim, edge, ++state_.last_session_number)});
+}
+
+session::ClientEntry InsuredWills::EntryOf(const ClientClaim& claim, NodeNumber edge,
+                                           uint64_t number) const {
+  session::ClientEntry entry{
+      EntryKind::kWill, {claim.partition, number}, claim.client_id, claim.id};
+  entry.will = claim.will;
+  if (edge != state_.options.node) entry.edge = edge;
+  return entry;
 }
 
 void InsuredWills::Insure(const session::Session& session) {
   if (session.recorded() || session.will == nullptr || !session.will->message->retain()) return;
-  sessions_[session.token()] =
-      Add(session.key.partition, {session.client_id(), session.will->message, session.will->trusted,
-                                  std::string(session.user_name())});
+  sessions_[session.token()] = Add({{.kind = EntryKind::kWill,
+                                     .key = {session.key.partition, ++state_.last_session_number},
+                                     .client_id = session.client_id(),
+                                     .user_name = std::string(session.user_name()),
+                                     .will = session.will->message},
+                                    session.will->trusted});
 }
 
-uint64_t InsuredWills::Add(PartitionId partition, Record record) {
-  const session::SessionKey key{partition, ++state_.last_session_number};
-  if (HasRoom(partition)) {
-    Write(key, record);
+uint64_t InsuredWills::Add(Record record) {
+  const session::SessionKey key = record.entry.key;
+  if (HasRoom(key.partition)) {
+    Write(record);
   } else {
     deferred_[key] = std::move(record);
   }
   return key.number;
 }
 
-void InsuredWills::Write(const session::SessionKey& key, const Record& record) {
-  state_.Append(key, session::Connected{record.name, 0, 5,
-                                        session::WillRecord{record.will, 0, record.trusted},
-                                        record.user_name});
+void InsuredWills::Write(const Record& record) {
+  const session::ClientEntry& entry = record.entry;
+  if (entry.claim != 0) {
+    entries_.Put(entry);
+    return;
+  }
+  state_.Append(entry.key, session::Connected{entry.client_id, 0, 5,
+                                              session::WillRecord{entry.will, 0, record.trusted},
+                                              entry.user_name});
 }
 
 void InsuredWills::WriteDeferred() {
   for (auto next = deferred_.begin(); next != deferred_.end() && !state_.ports.store->full();) {
     if (HasRoom(next->first.partition)) {
-      Write(next->first, next->second);
+      Write(next->second);
       next = deferred_.erase(next);
     } else {
       next = deferred_.lower_bound({next->first.partition + 1, 0});
@@ -66,39 +76,38 @@ void InsuredWills::WriteDeferred() {
 
 bool InsuredWills::End(const session::Session& session) {
   const auto insured = sessions_.extract(session.token());
-  return !insured.empty() && End({session.key.partition, insured.mapped()}) != 0;
+  if (insured.empty()) return false;
+  const session::SessionKey key{session.key.partition, insured.mapped()};
+  return deferred_.erase(key) == 0 && state_.Append(key, session::Ended{}) != 0;
 }
 
 session::Lsn InsuredWills::End(const session::SessionKey& key) {
   if (key.number == 0 || deferred_.erase(key) > 0) return 0;
-  return state_.Append(key, session::Ended{});
+  return entries_.Erase(EntryKind::kWill, key);
 }
 
-void InsuredWills::MarkDue(const session::SessionKey& key, TimeMs since) {
-  if (key.number != 0 && !deferred_.contains(key))
-    state_.Append(key, session::Disconnected{since, 0, since});
+void InsuredWills::MarkDue(const ClientClaim& claim, NodeNumber edge, uint64_t number,
+                           TimeMs since) {
+  session::ClientEntry entry = EntryOf(claim, edge, number);
+  entry.due = since;
+  if (number != 0 && !deferred_.contains(entry.key)) entries_.Put(entry);
 }
 
 // --- what was found ---
 
-bool InsuredWills::Restore(const session::SessionImage& image) {
-  const std::string& name = image.client_id;
-  if (!name.starts_with(kInsured) || !image.will.has_value()) return false;
-  Found found{name.substr(name.find('/', kInsured.size()) + 1), image.key, 0, image.will->message};
-  const char* const end = name.data() + name.size();
-  const char* const rest = std::from_chars(name.data() + kInsured.size(), end, found.claim).ptr;
-  if (*rest == '@') std::from_chars(rest + 1, end, found.edge);
+void InsuredWills::Restore(const session::ClientEntry& entry) {
+  Found found{entry.client_id, entry.key, entry.claim, entry.will};
+  found.edge = static_cast<NodeNumber>(entry.edge.value_or(kNoNode));
   found.found_at = state_.now;
-  EstimateEnd(image, &found);
-  found_[image.key.partition].emplace(found.client_id, found);
-  return true;
+  EstimateEnd(entry.due, &found);
+  found_[entry.key.partition].emplace(found.client_id, found);
 }
 
 // The will has to replace all that its connection has retained, and nothing that came later.
-void InsuredWills::EstimateEnd(const session::SessionImage& image, Found* found) const {
+void InsuredWills::EstimateEnd(TimeMs due, Found* found) const {
   found->at_start = peer_down_at_ == 0;
-  if (image.disconnected_at != kNever) {
-    found->ended_by = image.disconnected_at;
+  if (due != kNever) {
+    found->ended_by = due;
   } else if (!found->at_start) {
     found->ended_by = peer_down_at_;
   } else {

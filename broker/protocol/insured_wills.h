@@ -16,6 +16,7 @@
 #include <vector>
 
 #include "absl/container/flat_hash_map.h"
+#include "broker/protocol/client_entries.h"
 #include "broker/shard/state.h"
 
 namespace skein::shard {
@@ -43,7 +44,8 @@ class InsuredWills {
     bool retained = false;    // ahead of its delivery
   };
 
-  explicit InsuredWills(ShardState* state) : state_(*state), started_at_(state->now) {}
+  InsuredWills(ShardState* state, ClientEntries* entries)
+      : state_(*state), entries_(*entries), started_at_(state->now) {}
 
   // --- connections that exist ---
   // Returns the number of the record's key; 0: such a will is not recorded.
@@ -58,14 +60,13 @@ class InsuredWills {
   bool End(const session::Session& session);
   // Of any kept will. Returns the last record; 0: there is no such key.
   session::Lsn End(const session::SessionKey& key);
-  // If the will is found again, its connection is known to have ended then.
-  void MarkDue(const session::SessionKey& key, TimeMs since);
+  // If the will is found again, its connection is known to have ended then. number: of Insure().
+  void MarkDue(const ClientClaim& claim, NodeNumber edge, uint64_t number, TimeMs since);
   bool any_deferred() const { return !deferred_.empty(); }
   void WriteDeferred();
 
   // --- what was found ---
-  // True: the image is such a record.
-  bool Restore(const session::SessionImage& image);
+  void Restore(const session::ClientEntry& entry);
   void OnPeerDown() { peer_down_at_ = state_.now; }
   void Forget(session::PartitionId partition);
   std::vector<session::PartitionId> PartitionsWithFound() const;
@@ -90,19 +91,18 @@ class InsuredWills {
 
  private:
   struct Record {
-    std::string name;
-    mqtt::MessagePtr will;
+    session::ClientEntry entry;  // without a claim: it is written as the client's session
     bool trusted = true;
-    std::string user_name = {};
   };
   using Part = std::multimap<std::string, Found>;  // by client id
 
   bool HasRoom(session::PartitionId partition) const {
     return !state_.ports.store->full() && !state_.cluster.starved().Has(partition);
   }
-  uint64_t Add(session::PartitionId partition, Record record);
-  void Write(const session::SessionKey& key, const Record& record);
-  void EstimateEnd(const session::SessionImage& image, Found* found) const;
+  session::ClientEntry EntryOf(const ClientClaim& claim, NodeNumber edge, uint64_t number) const;
+  uint64_t Add(Record record);
+  void Write(const Record& record);
+  void EstimateEnd(TimeMs due, Found* found) const;
   // Calls `take` for the wills of the partition, or of one client id, and removes those for which
   // it returns true.
   template <class Take>
@@ -112,6 +112,7 @@ class InsuredWills {
                         std::optional<TimeMs> connected_at, bool served);
 
   ShardState& state_;
+  ClientEntries& entries_;
   const TimeMs started_at_;
   TimeMs peer_down_at_ = 0;
   absl::flat_hash_map<uint64_t, uint64_t> sessions_;  // the number of its key, by Session::token()

@@ -1,7 +1,6 @@
 #include "broker/protocol/presence.h"
 
 #include <algorithm>
-#include <charconv>
 #include <nlohmann/json.hpp>
 
 #include "broker/base/json_text.h"
@@ -14,9 +13,6 @@ namespace {
 
 using session::PartitionId;
 
-// No client id has U+0000 in it [MQTT-1.5.4-2]; the claim and the client id follow.
-constexpr std::string_view kOnlineName("\0online/", 8);
-constexpr std::string_view kReservedName("\0numbers/", 9);
 constexpr uint64_t kReservedAtOnce = 1 << 20;
 // Events count from 2026 on: so they stay below 2^53, which JavaScript can read, until 2094.
 constexpr uint64_t kFirstEventNumber = FirstSessionNumber(1'767'225'600'000);
@@ -29,7 +25,8 @@ ClientOrigin OriginOf(const ShardState& state, const Connection& connection) {
           state.options.node_name};
 }
 
-Presence::Presence(ShardState* state, Wills* wills) : state_(*state), wills_(*wills) {
+Presence::Presence(ShardState* state, Wills* wills, ClientEntries* entries)
+    : state_(*state), wills_(*wills), entries_(*entries) {
   // By the clock, too: a node without a disk has nothing else.
   if (state_.options.presence)
     state_.last_session_number = std::max(kFirstEventNumber, FirstSessionNumber(state_.now));
@@ -55,12 +52,13 @@ void Presence::Connected(const Who& who, std::string_view user_name, const Clien
     return;
   }
   if (deferred_.contains(who.partition)) deferred_[who.partition].erase(who.client_id);
-  if (before != nullptr) state_.Append({who.partition, before->number}, session::Ended{});
+  if (before != nullptr) entries_.Erase(EntryKind::kOnline, {who.partition, before->number});
   const Online online{++state_.last_session_number, who.claim, std::string(user_name)};
-  const std::string name =
-      std::string(kOnlineName) + std::to_string(who.claim) + "/" + who.client_id;
-  state_.Append({who.partition, online.number},
-                session::Connected{name, UINT32_MAX, 5, {}, online.user_name});
+  entries_.Put({EntryKind::kOnline,
+                {who.partition, online.number},
+                who.client_id,
+                who.claim,
+                online.user_name});
   online_[who.partition][who.client_id] = online;
   Report(who, "connected", user_name,
          {{"address", origin.address},
@@ -124,7 +122,7 @@ void Presence::ReportOffline(const Who& who, std::string_view why) {
   const Online* const online = Find(who.partition, who.client_id);
   if (online == nullptr || online->claim != who.claim) return;
   const session::Session* const session = state_.sessions.Find(who.client_id);
-  state_.Append({who.partition, online->number}, session::Ended{});
+  entries_.Erase(EntryKind::kOnline, {who.partition, online->number});
   Report(
       who, "disconnected", online->user_name,
       {{"reason", why}, {"session", session != nullptr && session->durable() ? "kept" : "ended"}});
@@ -142,11 +140,13 @@ void Presence::Ended(const session::Session& session, std::string_view why) {
 session::SessionKey Presence::NextKey(PartitionId partition) {
   uint64_t& last = state_.last_session_number;
   if (Reserved& reserved = reserved_[partition]; last >= reserved.up_to) {
-    if (reserved.number != 0) state_.Append({partition, reserved.number}, session::Ended{});
+    if (reserved.number != 0)
+      entries_.Erase(EntryKind::kPresenceNumbers, {partition, reserved.number});
     reserved.number = ++last;
     reserved.up_to = last + kReservedAtOnce;
-    const std::string name = std::string(kReservedName) + std::to_string(reserved.up_to);
-    state_.Append({partition, reserved.number}, session::Connected{name, UINT32_MAX, 5, {}});
+    entries_.Put({.kind = EntryKind::kPresenceNumbers,
+                  .key = {partition, reserved.number},
+                  .up_to = reserved.up_to});
   }
   return {partition, ++last};
 }
@@ -173,20 +173,14 @@ void Presence::Report(const Who& who, std::string_view event, std::string_view u
                                           .received_at = state_.now}));
 }
 
-bool Presence::Restore(const session::SessionImage& image) {
-  const std::string& name = image.client_id;
-  if (name.starts_with(kReservedName)) {
-    Reserved& reserved = reserved_[image.key.partition] = {image.key.number};
-    std::from_chars(name.data() + kReservedName.size(), name.data() + name.size(), reserved.up_to);
-    state_.last_session_number = std::max(state_.last_session_number, reserved.up_to);
-    return true;
+void Presence::Restore(const session::ClientEntry& entry) {
+  if (entry.kind == EntryKind::kPresenceNumbers) {
+    reserved_[entry.key.partition] = {entry.key.number, entry.up_to};
+    state_.last_session_number = std::max(state_.last_session_number, entry.up_to);
+  } else if (state_.options.presence) {  // else the next owner that reports settles it
+    online_[entry.key.partition][entry.client_id] = {entry.key.number, entry.claim, entry.user_name,
+                                                     /*doubtful=*/true};
   }
-  if (!name.starts_with(kOnlineName)) return false;
-  if (!state_.options.presence) return true;  // the next owner that reports settles it
-  Online online{image.key.number, 0, image.user_name, /*doubtful=*/true};
-  std::from_chars(name.data() + kOnlineName.size(), name.data() + name.size(), online.claim);
-  online_[image.key.partition][name.substr(name.find('/', kOnlineName.size()) + 1)] = online;
-  return true;
 }
 
 void Presence::Doubt(PartitionId partition) {

@@ -32,7 +32,7 @@ class Presence {
     ClaimId claim = 0;  // 0: the owner serves the connection
   };
 
-  Presence(ShardState* state, Wills* wills);
+  Presence(ShardState* state, Wills* wills, ClientEntries* entries);
 
   // Saying the same of a claim again changes nothing.
   void Connected(const Who& who, std::string_view user_name, const ClientOrigin& origin,
@@ -43,8 +43,8 @@ class Presence {
   // A session that has outlived its connection ends.
   void Ended(const session::Session& session, std::string_view why);
 
-  // True: what the store holds is an entry of ours, and no session. It is in doubt.
-  bool Restore(const session::SessionImage& image);
+  // An entry of the kind kOnline, which is in doubt then, or kPresenceNumbers.
+  void Restore(const session::ClientEntry& entry);
   // A roll call follows: all connections of the partition are in doubt.
   void Doubt(session::PartitionId partition);
   // All nodes have named their clients: those still in doubt are lost.
@@ -102,6 +102,7 @@ class Presence {
 
   ShardState& state_;
   Wills& wills_;
+  ClientEntries& entries_;
   std::map<session::PartitionId, std::map<std::string, Online>> online_;
   std::map<session::PartitionId, Reserved> reserved_;
   std::map<session::PartitionId, std::map<std::string, Deferred>> deferred_;

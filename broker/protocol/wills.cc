@@ -135,9 +135,11 @@ Gate Wills::Send(const Due& due) {
 }
 
 void Wills::Keep(Due* due, std::string_view client_id) {
-  state_.Append(due->key,
-                session::Connected{client_id, 0, 5, session::WillRecord{due->message, 0, true}});
-  due->kept_at = state_.Append(due->key, session::Disconnected{due->since, 0, due->since});
+  due->kept_at = entries_.Put({.kind = EntryKind::kWill,
+                               .key = due->key,
+                               .client_id = std::string(client_id),
+                               .will = due->message,
+                               .due = due->since});
 }
 
 void Wills::EndBehind(const Gate& gate, const Due& due) {
@@ -161,15 +163,10 @@ void Wills::SendDurable() {
     Publish(std::move(waiting_.front()));
 }
 
-bool Wills::Restore(const session::SessionImage& image) {
-  if (!image.will.has_value() || image.expiry_seconds != 0) return false;
-  if (!insured_.Restore(image)) {
-    if (image.disconnected_at == kNever || image.will_due == kNever) return false;
-    const mqtt::MessagePtr& will = image.will->message;
-    Park({image.key, will, DedupIdOf(image.client_id, *will, image.key.number), image.will_due});
-  }
-  state_.last_session_number = std::max(state_.last_session_number, image.key.number);
-  return true;
+void Wills::Restore(const session::ClientEntry& entry) {
+  if (entry.claim != 0) return insured_.Restore(entry);
+  Park({entry.key, entry.will, DedupIdOf(entry.client_id, *entry.will, entry.key.number),
+        entry.due});
 }
 
 void Wills::RunWaiting() {
@@ -188,6 +185,7 @@ void Wills::RunWaiting() {
 void Wills::Forget(session::PartitionId partition) {
   parked_.erase(partition);
   insured_.Forget(partition);
+  entries_.Forget(partition);
   std::erase_if(waiting_, [partition](const Due& due) { return due.key.partition == partition; });
 }
 

@@ -2,7 +2,7 @@
 //
 // Purpose: publishes a session's will and sees to it that it goes out once: a crash after it has
 // gone to some and before all have it sends it again, under the same deduplication id. So a will
-// that others still have to answer for is kept in the store as a session that is over, until they
+// that others still have to answer for is kept in the store as an entry, until they
 // have. Where partitions have copies, it leaves only when all of them know that it is due: an owner
 // that was replaced publishes none, and the next owner finds those that were under way. Thread:
 // confined to the shard. Limits: one a session.
@@ -39,13 +39,14 @@ class Wills {
   };
 
   Wills(ShardState* state, Access* access, Dispatcher* dispatcher, AckTracker* tracker,
-        RetainedFeed* feed)
+        RetainedFeed* feed, ClientEntries* entries)
       : state_(*state),
         access_(*access),
         dispatcher_(*dispatcher),
         tracker_(*tracker),
         feed_(*feed),
-        insured_(state) {}
+        entries_(*entries),
+        insured_(state, entries) {}
 
   // The session's will is due, if it has one; it has none afterwards.
   void Publish(session::Session* session);
@@ -79,8 +80,8 @@ class Wills {
   // True, and counted: the topic of a will is beyond a bound.
   bool IsBeyondBound(std::string_view topic);
 
-  // What the store holds may be such a will. True: it is, and no session.
-  bool Restore(const session::SessionImage& image);
+  // An entry of the kind kWill.
+  void Restore(const session::ClientEntry& entry);
   // The other shards and nodes are there: what was on its way goes again.
   void Begin() { begun_ = true; }
   // Sends those that had to wait for their partition, or until all subscribers were known.
@@ -122,6 +123,7 @@ class Wills {
   Dispatcher& dispatcher_;
   AckTracker& tracker_;
   RetainedFeed& feed_;
+  ClientEntries& entries_;
   InsuredWills insured_;
   bool begun_ = false;
   bool waits_ = false;       // a will is parked, or its record is deferred

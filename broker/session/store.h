@@ -21,6 +21,7 @@
 #include <variant>
 #include <vector>
 
+#include "broker/base/entry_kind.h"
 #include "broker/base/types.h"
 #include "broker/mqtt/message.h"
 #include "broker/routing/subscription_table.h"
@@ -38,6 +39,10 @@ using Lsn = uint64_t;
 
 // A slice of the durable sessions: hash(client id) % partition count.
 using PartitionId = uint32_t;
+
+// In the place of a partition: entries that belong to this node alone. They are in no log that
+// another node gets.
+inline constexpr PartitionId kNodeEntries = 0xFFFF;
 
 // Names a durable session in the store: its partition, and a number that is unique there and never
 // used again.
@@ -126,9 +131,25 @@ struct InboundReleased {
   PacketId packet_id = 0;
 };
 
-using RecordBody =
-    std::variant<Connected, Disconnected, WillDone, Ended, Subscribed, Unsubscribed, Enqueued, Sent,
-                 Released, Completed, DroppedOldest, InboundTaken, InboundReleased>;
+// State of the broker itself, by kind and key within the partition; it belongs to no session, so
+// SessionKey::number is 0. Entries that are appended one after the other reach a copy together or
+// not at all. From cluster version 2 on.
+struct PutEntry {
+  EntryKind kind = EntryKind::kOnline;
+  std::string_view key;
+  std::string_view value;
+  mqtt::MessagePtr message = {};  // of a will
+  uint64_t revision = 0;          // these two: see catalog::Entry
+  uint64_t created = 0;
+};
+struct EraseEntry {
+  EntryKind kind = EntryKind::kOnline;
+  std::string_view key;
+};
+
+using RecordBody = std::variant<Connected, Disconnected, WillDone, Ended, Subscribed, Unsubscribed,
+                                Enqueued, Sent, Released, Completed, DroppedOldest, InboundTaken,
+                                InboundReleased, PutEntry, EraseEntry>;
 
 // --- the state that follows ----------------------------------------------------------------------
 // A retained replay that is not over.
@@ -193,12 +214,45 @@ struct QueuePage {
   bool end = false;   // nothing was stored from `next` on
 };
 
+struct EntryName {
+  EntryKind kind = EntryKind::kOnline;
+  std::string key = {};
+  auto operator<=>(const EntryName&) const = default;
+};
+
+// What the last PutEntry of that name has said.
+struct StoredEntry {
+  EntryName name;
+  std::string value;
+  mqtt::MessagePtr message;
+  uint64_t revision = 0;
+  uint64_t created = 0;
+};
+
+// Asks for the entries of a partition, or of kNodeEntries, in the order of their names.
+struct EntryRead {
+  static constexpr size_t kPageBytes = 256 * 1'024;  // about; at least one entry is given
+
+  PartitionId partition = 0;
+  EntryName from = {};
+  EntryKind last = kLastCatalogKind;
+  Lsn after = 0;  // the page shows all of this shard's records up to here
+};
+
+struct EntryPage {
+  PartitionId partition = 0;
+  std::vector<StoredEntry> entries;
+  std::optional<EntryName> next;  // where the next page begins; none: this is the last one
+};
+
 // Asks for the sessions of a partition from a number on (SessionKey::number), in ascending order.
 struct SessionRead {
   PartitionId partition = 0;
   uint64_t from = 0;
   uint32_t max_sessions = 0;
   Lsn after = 0;  // the page shows all of this shard's records up to here
+  // The page with the last session also has the entries of the partition's clients, from here on.
+  std::optional<EntryName> entries_from = {};
 };
 
 struct SessionPage {
@@ -207,6 +261,7 @@ struct SessionPage {
   uint64_t next = 0;     // where the next page begins
   bool end = false;      // there was no session from `next` on
   uint64_t highest = 0;  // no session of the partition has had a higher number
+  EntryPage entries;
 };
 
 class SessionStore {
@@ -248,6 +303,10 @@ class SessionStore {
 
   // Appends the pages that have come since.
   virtual void TakeSessions(std::vector<SessionPage>* pages) = 0;
+
+  // The same for entries.
+  virtual void ReadEntries(const EntryRead& request) = 0;
+  virtual void TakeEntries(std::vector<EntryPage>* pages) = 0;
 
   // Its other side, for who keeps partitions on several nodes; null: it has none.
   virtual replication::Logs* logs() { return nullptr; }

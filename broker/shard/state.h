@@ -43,6 +43,10 @@
 #include "broker/topology/peers.h"
 #include "broker/trace/tracer.h"
 
+namespace skein::catalog {
+class Catalog;
+}
+
 namespace skein::shard {
 
 // The other end of a connection, as its transport knows it.
@@ -62,14 +66,14 @@ struct Ports {
   SysTopics* sys = nullptr;  // null: the broker says nothing about itself
   auth::Authenticator* authenticator = nullptr;
   const auth::BanList* bans = nullptr;             // null: nobody is banned
+  catalog::Catalog* catalog = nullptr;             // of the node; null: it has none
   Placement* placement = nullptr;                  // null: no partition moves
   replication::Logs* logs = nullptr;               // null: partitions stay, in one copy
   std::function<void()> deposed;                   // see Copies; the process has to begin anew
   NodeRoutes* routes = nullptr;                    // of the node; null: there are no others
   NodeQueues* queues = nullptr;                    // of the node; null: this shard's are all
   std::atomic<uint64_t>* event_numbers = nullptr;  // of the node's EventLogs; null: one shard's own
-  // Hears what the broker keeps for itself among the retained messages, when another node brings
-  // it.
+  // Hears of the bans that other nodes keep as retained messages, below cluster version 2.
   std::function<void(const mqtt::Message&)> on_kept;
   trace::Sink* traces = nullptr;  // null: nothing can be traced
   Logger* log = nullptr;

@@ -100,6 +100,7 @@ class ClusterMap {
   // The cluster's state does not count it as a member, whether it is linked or not.
   void SetRefused(NodeNumber node, bool refused);
   bool IsEvicted(NodeNumber node) const { return refused_.contains(node); }
+  const absl::flat_hash_set<NodeNumber>& evicted() const { return refused_; }
   // It is not there, and will not be back in a moment.
   bool IsGone(NodeNumber node) const {
     return !IsUp(node) && (refused_.contains(node) ||
@@ -112,6 +113,7 @@ class ClusterMap {
   // Whether the others count on this node, and until when at least.
   void SetLease(bool counted, TimeMs until, TimeMs confirmed_until = kNever);
   bool counted() const { return counted_; }
+  TimeMs confirmed_until() const { return counted_ ? confirmed_until_ : 0; }
   void SetExcused(std::vector<NodeNumber> excused);
   // Nobody knows yet whether this node or an unlinked peer is out. The other one's transient
   // subscribers miss what is published meanwhile, so its acknowledgement waits.

@@ -327,11 +327,16 @@ struct RelayEnd {
   bool gone = false;
 };
 
+// Between the first shards of two nodes: a catalog::Message. From cluster version 2 on.
+struct CatalogMail {
+  std::string bytes;
+};
+
 using Mail = std::variant<std::unique_ptr<MovedConnection>, RouteChange, RouteApplied, RouteReset,
                           RouteReady, RouteDigest, RouteAsk, ForwardedPublish, PublishDone,
                           RetainedChange, RetainedDigestMail, RelayOpen, RelayData, RelayCredit,
                           RelayEnd, RowChange, CopiedFrame, CopiedState, CopyAnswer, ClientClaim,
                           ClientRelease, ClaimAnswer, RollCall, RoutesKnown, RouteMarker,
-                          GroupOffer, GroupAnswer, PayloadWanted, PayloadSent>;
+                          GroupOffer, GroupAnswer, PayloadWanted, PayloadSent, CatalogMail>;
 
 }  // namespace skein::shard

@@ -66,6 +66,7 @@ struct ShardOptions {
   replication::StoreId store = 0;  // names the data directory
   bool damaged = false;            // a copy that is not in sync is replaced, not caught up
   uint32_t min_copies = 1;         // no row is made smaller
+  TimeMs lease_ms = 0;             // cluster.lease_seconds; 0: there is no coordinator
   TimeMs join_timeout_ms = 0;      // how long the runner waits for the other nodes before it serves
   // How often the places of a cluster compare what they know of each other; 0: when a link comes
   // up.

@@ -172,6 +172,9 @@ bool DecodeKnown(v1::Letter* letter, shard::NodeNumber from, uint32_t partitions
       *mail = shard::RollCall{call.partition(), call.first(), call.next()};
       return true;
     }
+    case v1::Letter::kCatalog:
+      *mail = shard::CatalogMail{std::move(*letter->mutable_catalog())};
+      return true;
     case v1::Letter::kRowChange:
       return DecodeRow(letter->row_change(), from, mail);
     default:

@@ -44,6 +44,7 @@ struct Encoder {
   void operator()(shard::CopyAnswer&) const { NoLetter(); }
   void operator()(shard::PayloadWanted&) const { NoLetter(); }
   void operator()(shard::PayloadSent&) const { NoLetter(); }
+  void operator()(shard::CatalogMail& mail) const { letter.set_catalog(std::move(mail.bytes)); }
   void operator()(shard::RetainedChange& change) const {
     v1::Retained& out = *letter.mutable_retained();
     Put(*change.message, &out);

@@ -6,7 +6,8 @@ skein_library(skeinmqctl_run COLD
     mosquitto_access.cc mosquitto_bridges.cc top_command.cc trace_command.cc trace_flags.cc trace_tables.cc usage.cc verify_command.cc
   DEPS
     CLI11::CLI11 nlohmann_json::nlohmann_json absl::status absl::statusor absl::strings skein::admin skein::auth
-    absl::time skein::commit skein::config skein::connectors skein::net_http skein::storage_rocksdb yaml-cpp)
+    absl::time skein::commit skein::config skein::connectors skein::entries_proto skein::net_http skein::session skein::storage_rocksdb
+    yaml-cpp)
 
 add_executable(skeinmqctl main.cc)
 target_link_libraries(skeinmqctl PRIVATE skein_flags skein::skeinmqctl_run)

@@ -281,6 +281,8 @@ int RestoreBackup(const RestoreOptions& options, std::ostream& out, std::ostream
   if (status.ok() || !has("db")) fs::remove(mark, error);
   if (!status.ok()) return Fail(absl::StrCat("not restored: ", status.message()), err);
   out << options.node << " is restored from " << options.from << "\n";
+  err << "note: if every node is restored, users, roles and bans are as of the backup: repeat the "
+         "revocations that were made since\n";
   return kExitOk;
 }
 

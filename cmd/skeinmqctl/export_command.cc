@@ -18,6 +18,14 @@ class Export {
          ++partition) {
       view_.ForEachSession(partition,
                            [this](const session::SessionImage& image) { Session(image); });
+      view_.ForEachEntry(partition, [&](const session::StoredEntry& stored) {
+        if (const auto entry = DecodeClientEntry(partition, stored)) Entry(*entry);
+      });
+    }
+    if (options_.sessions && options_.retained) {
+      view_.ForEachEntry(session::kNodeEntries, [this](const session::StoredEntry& entry) {
+        out_ << CatalogEntryJson(entry);
+      });
     }
     if (!status_.ok() || !options_.retained) return status_;
     return view_.ForEachRetained(
@@ -27,8 +35,13 @@ class Export {
   uint64_t sessions() const { return sessions_; }
 
  private:
+  void Entry(const session::ClientEntry& entry) {
+    if (!options_.client_id) out_ << ClientEntryJson(entry);
+  }
+
   void Session(const session::SessionImage& image) {
     if (!status_.ok()) return;
+    if (const auto entry = LegacyEntryOf(image)) return Entry(*entry);
     if (options_.client_id && *options_.client_id != image.client_id) return;
     ++sessions_;
     out_ << SessionJson(image, /*pretty=*/false);

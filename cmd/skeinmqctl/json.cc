@@ -1,10 +1,12 @@
 #include "cmd/skeinmqctl/json.h"
 
+#include <array>
 #include <nlohmann/json.hpp>
 
 #include "broker/admin/subscription_json.h"
 #include "broker/base/base64.h"
 #include "broker/base/json_text.h"
+#include "skein/entries/v1/entries.pb.h"
 
 namespace skein::ctl {
 namespace {
@@ -30,6 +32,12 @@ OrderedJson MessageJson(const mqtt::Message& message) {
   return json;
 }
 
+// The broker's own queues have names that no client can have, see docs/formats.md.
+const char* TypeOfQueue(std::string_view client_id) {
+  if (!client_id.starts_with('\0')) return "session";
+  return client_id.substr(1).starts_with("outbox/") ? "outbox" : "dedup_window";
+}
+
 }  // namespace
 
 std::string JsonLine(const OrderedJson& json, bool pretty) {
@@ -38,7 +46,7 @@ std::string JsonLine(const OrderedJson& json, bool pretty) {
 
 std::string SessionJson(const session::SessionImage& image, bool pretty) {
   OrderedJson json;
-  json["type"] = "session";
+  json["type"] = TypeOfQueue(image.client_id);
   json["client_id"] = image.client_id;
   json["partition"] = image.key.partition;
   json["number"] = image.key.number;
@@ -78,6 +86,43 @@ std::string QueuedJson(const std::string& client_id, const session::StoredDelive
   json["delivery_retain"] = delivery.retain;
   json["subscription_identifiers"] = delivery.subscription_ids;
   json["message"] = delivery.message ? MessageJson(*delivery.message) : OrderedJson();
+  return JsonLine(json);
+}
+
+std::string ClientEntryJson(const session::ClientEntry& entry) {
+  OrderedJson json;
+  json["type"] = NameOf(entry.kind);
+  json["partition"] = entry.key.partition;
+  json["number"] = entry.key.number;
+  if (entry.kind == EntryKind::kPresenceNumbers) {
+    json["up_to"] = entry.up_to;
+    return JsonLine(json);
+  }
+  json["client_id"] = entry.client_id;
+  if (entry.will) {
+    json["due_ms"] = TimeJson(entry.due);
+    json["message"] = MessageJson(*entry.will);
+  } else {
+    json["user_name"] = entry.user_name;
+  }
+  return JsonLine(json);
+}
+
+std::string CatalogEntryJson(const session::StoredEntry& entry) {
+  OrderedJson json;
+  json["type"] = NameOf(entry.name.kind);
+  json["revision"] = entry.revision;
+  entries::v1::Ban ban;
+  if (entry.name.kind == EntryKind::kBan && ban.ParseFromString(entry.value)) {
+    constexpr std::array kFields = {"client_id", "user_name", "address"};
+    json[kFields[ban.kind() % kFields.size()]] = ban.who();
+    json["until_ms"] = TimeJson(ban.has_until_ms() ? ban.until_ms() : kNever);
+    json["note"] = ban.note();
+  } else if (entry.name.kind == EntryKind::kUser || entry.name.kind == EntryKind::kRole) {
+    json["name"] = entry.name.key;  // the value has password hashes: `users export` gives those
+  } else if (entry.name.kind != EntryKind::kCatalogHead) {
+    json["id"] = Base64(entry.name.key);
+  }
   return JsonLine(json);
 }
 

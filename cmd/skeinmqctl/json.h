@@ -8,6 +8,7 @@
 #include <string>
 
 #include "broker/mqtt/message.h"
+#include "broker/session/client_entry.h"
 #include "broker/session/store.h"
 
 namespace skein::ctl {
@@ -17,6 +18,9 @@ std::string JsonLine(const nlohmann::ordered_json& json, bool pretty = false);
 std::string SessionJson(const session::SessionImage& image, bool pretty);
 // A message of that client's queue.
 std::string QueuedJson(const std::string& client_id, const session::StoredDelivery& delivery);
+// Of presence or a will; and of the node's catalog.
+std::string ClientEntryJson(const session::ClientEntry& entry);
+std::string CatalogEntryJson(const session::StoredEntry& entry);
 std::string RetainedJson(const mqtt::Message& message);
 
 }  // namespace skein::ctl

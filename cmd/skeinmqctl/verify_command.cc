@@ -19,6 +19,7 @@ void PrintJson(const storage::VerifyReport& report, std::ostream& out) {
   json["large_payloads"] = report.large_payloads;
   json["large_payload_bytes"] = report.large_payload_bytes;
   json["retained"] = report.retained;
+  json["entries"] = report.entries;
   json["notes"] = report.notes;
   json["problem_count"] = report.problem_count;
   json["problems"] = report.problems;
@@ -36,6 +37,8 @@ void PrintText(const storage::VerifyReport& report, std::ostream& out) {
     out << "checked " << report.large_payloads << " large payloads of "
         << report.large_payload_bytes << " bytes\n";
   }
+  if (report.entries > 0)
+    out << "checked " << report.entries << " entries of the catalog, of presence and of wills\n";
   out << "checked " << report.frames << " frames, " << report.sessions << " sessions, "
       << report.subscriptions << " subscriptions, " << report.queue_entries << " queue entries, "
       << report.bodies << " shared bodies, " << report.retained << " retained messages: ";

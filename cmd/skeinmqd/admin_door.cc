@@ -71,7 +71,7 @@ AdminDoor::AdminDoor(const config::Config& config, connectors::Control* connecto
       node_(config),
       clients_(&node_),
       messages_(&node_),
-      settings_(config, &board_, &messages_, log),
+      settings_(config, &board_, log),
       traces_(&node_),
       metrics_(config),
       api_({GateOf(config), &node_, &clients_, &messages_, &settings_, &traces_, &node_, log,

@@ -39,6 +39,7 @@ class AdminDoor {
   admin::Response Answer(const admin::Request& request) { return api_.Handle(request); }
 
   AdminNode& node() { return node_; }
+  AdminMessages& messages() { return messages_; }
   AdminSettings& settings() { return settings_; }
   AdminTraces& traces() { return traces_; }
   ConfigBoard& board() { return board_; }

@@ -5,8 +5,6 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "absl/time/clock.h"
-#include "absl/time/time.h"
 #include "cmd/skeinmqd/admin_node.h"
 #include "cmd/skeinmqd/cluster_peers.h"
 
@@ -34,21 +32,6 @@ std::vector<auth::Ban> AdminSettings::Bans() {
   return now.bans == nullptr ? std::vector<auth::Ban>() : now.bans->List();
 }
 
-absl::Status AdminSettings::Keep(auth::BanKind kind, const std::string& who,
-                                 const std::string& payload, TimeMs until) {
-  const std::string topic = BanBook::TopicOf(kind, who);
-  mqtt::Message::Init init;
-  init.topic = topic;
-  init.payload = payload;
-  init.qos = Qos::kAtLeastOnce;
-  init.retain = true;
-  init.from_broker = true;
-  const TimeMs left = until == kNever ? 0 : (until - absl::ToUnixMillis(absl::Now())) / 1'000 + 1;
-  if (left > 0 && left < mqtt::Message::kNoExpiry)
-    init.expiry_seconds = static_cast<uint32_t>(left);
-  return messages_.Keep(init);
-}
-
 absl::Status AdminSettings::AddBan(const auth::Ban& ban) {
   const Parts now = parts();
   if (now.bans == nullptr) return Starting();
@@ -57,15 +40,7 @@ absl::Status AdminSettings::AddBan(const auth::Ban& ban) {
     return absl::FailedPreconditionError(
         absl::StrCat("'", ban.who, "' is banned by the configuration"));
   }
-  // First here: it says whether the address is one, and whether there is room.
-  if (absl::Status status = now.bans->Add(ban); !status.ok()) return status;
-  const absl::Status kept = Keep(ban.kind, ban.who, BanBook::PayloadOf(ban), ban.until);
-  if (kept.ok()) {
-    now.book->NoteChange();
-  } else {
-    now.bans->Remove(ban.kind, ban.who);
-  }
-  return kept;
+  return now.book->Set(ban);
 }
 
 absl::Status AdminSettings::RemoveBan(auth::BanKind kind, const std::string& who) {
@@ -77,9 +52,7 @@ absl::Status AdminSettings::RemoveBan(auth::BanKind kind, const std::string& who
     return absl::FailedPreconditionError(
         absl::StrCat("the ban of '", who, "' is in the configuration; take it out there"));
   }
-  if (known->shared) {
-    if (absl::Status status = Keep(kind, known->who, "", kNever); !status.ok()) return status;
-  }
+  if (known->shared) return now.book->Lift(*known);
   now.bans->Remove(kind, who);
   return absl::OkStatus();
 }

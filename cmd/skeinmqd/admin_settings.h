@@ -12,7 +12,6 @@
 #include "absl/base/thread_annotations.h"
 #include "broker/admin/settings.h"
 #include "broker/base/mutex.h"
-#include "cmd/skeinmqd/admin_messages.h"
 #include "cmd/skeinmqd/ban_book.h"
 #include "cmd/skeinmqd/config_board.h"
 
@@ -28,9 +27,8 @@ class AdminSettings final : public admin::Settings {
     MakeBackup backup;  // empty: there is no store
   };
 
-  AdminSettings(const config::Config& config, ConfigBoard* board, AdminMessages* messages,
-                Logger* log)
-      : config_(config), board_(*board), messages_(*messages), log_(*log) {}
+  AdminSettings(const config::Config& config, ConfigBoard* board, Logger* log)
+      : config_(config), board_(*board), log_(*log) {}
 
   void Attach(Parts parts);
 
@@ -48,12 +46,9 @@ class AdminSettings final : public admin::Settings {
 
  private:
   Parts parts();
-  absl::Status Keep(auth::BanKind kind, const std::string& who, const std::string& payload,
-                    TimeMs until);
 
   const config::Config& config_;
   ConfigBoard& board_;
-  AdminMessages& messages_;
   Logger& log_;
   Mutex mutex_;
   Parts parts_ ABSL_GUARDED_BY(mutex_);

@@ -1,5 +1,8 @@
 #include "cmd/skeinmqd/ban_book.h"
 
+#define XXH_INLINE_ALL
+#include <xxhash.h>
+
 #include <algorithm>
 #include <array>
 #include <nlohmann/json.hpp>
@@ -14,6 +17,7 @@
 #include "absl/strings/escaping.h"
 #include "broker/base/absl_view.h"
 #include "broker/base/json_text.h"
+#include "broker/net/clock.h"
 #include "broker/node/broker.h"
 
 namespace skein {
@@ -106,6 +110,43 @@ Topics BansOfEverybody(const std::vector<mqtt::MessagePtr>& bans) {
   return left_out;
 }
 
+auth::Ban BanOf(const Name& name, const mqtt::Message& message) {
+  const Json json = Json::parse(message.payload(), nullptr, false);
+  auth::Ban ban;
+  ban.kind = name.kind;
+  ban.who = name.who;
+  ban.shared = true;
+  if (json.is_object() && json.contains("until") && json["until"].is_number_integer())
+    ban.until = json["until"].get<TimeMs>();
+  if (json.is_object() && json.contains("note") && json["note"].is_string())
+    ban.note = json["note"].get<std::string>();
+  return ban;
+}
+
+std::vector<mqtt::MessagePtr> ReadBans(shard::RetainedStore* retained, TimeMs now) {
+  constexpr size_t kAtOnce = 256;
+  const auto woken = std::make_shared<std::counting_semaphore<>>(0);
+  const auto reader = retained->Open(std::string(kBans) + "#", [woken] { woken->release(); });
+  std::vector<mqtt::MessagePtr> all;
+  for (;;) {
+    std::vector<mqtt::MessagePtr> messages;
+    const auto result = reader->Read(now, kAtOnce, &messages);
+    all.insert(all.end(), messages.begin(), messages.end());
+    if (result == shard::RetainedReader::Result::kDone) return all;
+    if (result == shard::RetainedReader::Result::kPending) woken->acquire();
+  }
+}
+
+// The messages, which the retained store has by now, go to the disk.
+void WriteRetained(shard::Broker* broker, std::vector<mqtt::MessagePtr> messages) {
+  broker->Ask(0, std::make_shared<shard::Question>([all = std::move(messages)](shard::Core* core) {
+                shard::ShardState& state = core->state();
+                for (const mqtt::MessagePtr& message : all)
+                  state.last_lsn = state.ports.store->AppendRetained(message);
+                return shard::Question::Left::kNothing;
+              }));
+}
+
 }  // namespace
 
 std::string BanBook::TopicOf(auth::BanKind kind, const std::string& who) {
@@ -113,19 +154,16 @@ std::string BanBook::TopicOf(auth::BanKind kind, const std::string& who) {
          absl::WebSafeBase64Escape(who);
 }
 
-std::string BanBook::PayloadOf(const auth::Ban& ban) {
-  const Json json = {{"until", ban.until == kNever ? Json() : Json(ban.until)}, {"note", ban.note}};
-  return JsonText(json);
-}
-
 void BanBook::Apply(const mqtt::Message& message) {
   const std::optional<Name> name = NameOf(message.topic());
   if (!name) return;
   changed_ = true;
+  any_retained_ = any_retained_ || !message.payload().empty();
   const std::optional<auth::Ban> known = bans_.Get(name->kind, name->who);
   if (known && known->configured) return;
   if (message.payload().empty()) {
-    bans_.Remove(name->kind, name->who);
+    // At version 2 the message only says that another node has moved the ban to the catalog.
+    if (!HasCatalog() && !Outlives(message)) bans_.Remove(name->kind, name->who);
     return;
   }
   if (!message.from_broker()) {
@@ -133,16 +171,7 @@ void BanBook::Apply(const mqtt::Message& message) {
              {{"banned", name->who}, {"why", "no node has set it; set it again if it is wanted"}});
     return;
   }
-  const Json json = Json::parse(message.payload(), nullptr, false);
-  auth::Ban ban;
-  ban.kind = name->kind;
-  ban.who = name->who;
-  ban.shared = true;
-  if (json.is_object() && json.contains("until") && json["until"].is_number_integer())
-    ban.until = json["until"].get<TimeMs>();
-  if (json.is_object() && json.contains("note") && json["note"].is_string())
-    ban.note = json["note"].get<std::string>();
-  if (const absl::Status status = bans_.Add(std::move(ban)); !status.ok()) {
+  if (const absl::Status status = bans_.Add(BanOf(*name, message)); !status.ok()) {
     log_.Log(LogLevel::kError, "ban.not_kept",
              {{"banned", name->who}, {"who", name->who}, {"error", std::string(status.message())}});
   }
@@ -178,34 +207,19 @@ mqtt::MessagePtr BanBook::Import(const mqtt::Message& message, bool everybody) {
   return mqtt::Message::Make(init);
 }
 
-void BanBook::SaveImported(shard::Broker* broker) {
-  if (imported_.empty()) return;
-  broker->Ask(0, std::make_shared<shard::Question>(
-                     [imported = std::exchange(imported_, {})](shard::Core* core) {
-                       shard::ShardState& state = core->state();
-                       for (const mqtt::MessagePtr& message : imported)
-                         state.last_lsn = state.ports.store->AppendRetained(message);
-                       return shard::Question::Left::kNothing;
-                     }));
+void BanBook::Attach(Ports ports) {
+  ports_ = std::move(ports);
+  if (!imported_.empty()) WriteRetained(ports_.broker, std::exchange(imported_, {}));
 }
 
 void BanBook::Load(shard::RetainedStore* retained, TimeMs now) {
-  constexpr size_t kAtOnce = 256;
-  std::binary_semaphore woken(0);
   std::vector<mqtt::MessagePtr> unmarked;
-  const auto reader = retained->Open(std::string(kBans) + "#", [&woken] { woken.release(); });
-  for (;;) {
-    std::vector<mqtt::MessagePtr> messages;
-    const auto result = reader->Read(now, kAtOnce, &messages);
-    for (const mqtt::MessagePtr& message : messages) {
-      if (message->from_broker()) {
-        Apply(*message);
-      } else {
-        unmarked.push_back(message);
-      }
+  for (const mqtt::MessagePtr& message : ReadBans(retained, now)) {
+    if (message->from_broker()) {
+      Apply(*message);
+    } else {
+      unmarked.push_back(message);
     }
-    if (result == shard::RetainedReader::Result::kDone) break;
-    if (result == shard::RetainedReader::Result::kPending) woken.acquire();
   }
   const Topics of_everybody = BansOfEverybody(unmarked);
   for (const mqtt::MessagePtr& old : unmarked) {
@@ -215,6 +229,110 @@ void BanBook::Load(shard::RetainedStore* retained, TimeMs now) {
     retained->Merge(message, now);
     Apply(*message);
   }
+}
+
+absl::Status BanBook::Set(const auth::Ban& ban) {
+  if (HasCatalog()) {
+    const absl::Status moved = MoveToCatalog();
+    return moved.ok() ? ports_.catalog->Set(ban, net::Clock::Wall()) : moved;
+  }
+  absl::Status status = bans_.CanAdd(ban);
+  if (status.ok()) status = Retain(ban, /*lifted=*/false);
+  if (!status.ok()) return status;
+  if (!ports_.all_linked()) {
+    const MutexLock lock(mutex_);
+    unshared_[TopicOf(ban.kind, ban.who)] = ban;
+  }
+  status = bans_.Add(ban);
+  changed_ = true;
+  return status;
+}
+
+absl::Status BanBook::Lift(const auth::Ban& ban) {
+  if (HasCatalog()) {
+    const absl::Status moved = MoveToCatalog();
+    return moved.ok() ? ports_.catalog->Lift(ban) : moved;
+  }
+  const absl::Status status = Retain(ban, /*lifted=*/true);
+  if (!status.ok()) return status;
+  bans_.Remove(ban.kind, ban.who);
+  const MutexLock lock(mutex_);
+  unshared_.erase(TopicOf(ban.kind, ban.who));
+  return status;
+}
+
+absl::Status BanBook::Retain(const auth::Ban& ban, bool lifted) {
+  const std::string topic = TopicOf(ban.kind, ban.who);
+  const Json json = {{"until", ban.until == kNever ? Json() : Json(ban.until)}, {"note", ban.note}};
+  const std::string payload = lifted ? "" : JsonText(json);
+  mqtt::Message::Init init;
+  init.topic = topic;
+  init.payload = payload;
+  init.qos = Qos::kAtLeastOnce;
+  init.retain = true;
+  init.from_broker = true;
+  const TimeMs left =
+      lifted || ban.until == kNever ? 0 : (ban.until - net::Clock::Wall()) / 1'000 + 1;
+  if (left > 0 && left < mqtt::Message::kNoExpiry)
+    init.expiry_seconds = static_cast<uint32_t>(left);
+  const absl::Status status = ports_.retain(init);
+  any_retained_ = true;
+  return status;
+}
+
+// A lifting from the future, for a ban that its node cannot have seen, is older than the ban.
+bool BanBook::Outlives(const mqtt::Message& lifting) {
+  constexpr TimeMs kSkewMs = 60'000;
+  const MutexLock lock(mutex_);
+  auto unshared = unshared_.extract(std::string(lifting.topic()));
+  if (unshared.empty() || lifting.received_at() < net::Clock::Wall() + kSkewMs) return false;
+  again_.push_back(std::move(unshared.mapped()));
+  return true;
+}
+
+bool BanBook::Tick() {
+  std::vector<auth::Ban> again;
+  {
+    const MutexLock lock(mutex_);
+    again.swap(again_);
+  }
+  absl::Status status;
+  for (const auth::Ban& ban : again)
+    status.Update(Set(ban));
+  if (HasCatalog() && ports_.broker->serving()) status.Update(MoveToCatalog());
+  if (!status.ok())
+    log_.Log(LogLevel::kError, "ban.not_saved", {{"error", std::string(status.message())}});
+  const bool changed = changed_.exchange(false);
+  return ports_.catalog->TakeChanged() || changed;
+}
+
+absl::Status BanBook::MoveToCatalog() {
+  const MutexLock lock(moving_);
+  if (!any_retained_.exchange(false)) return absl::OkStatus();
+  shard::RetainedStore* const retained = ports_.broker->retained();
+  std::vector<std::pair<uint64_t, auth::Ban>> bans;
+  std::vector<mqtt::MessagePtr> removals;
+  for (const mqtt::MessagePtr& message : ReadBans(retained, ports_.broker->Now())) {
+    const std::string_view topic = message->topic();
+    const TimeMs written_at = message->received_at();  // the same on every node
+    if (const std::optional<Name> name = NameOf(topic); name && message->from_broker()) {
+      bans.emplace_back(
+          XXH3_64bits_withSeed(topic.data(), topic.size(), static_cast<uint64_t>(written_at)) | 1,
+          BanOf(*name, *message));
+    }
+    removals.push_back(mqtt::Message::Make(
+        {.topic = topic, .retain = true, .from_broker = true, .received_at = written_at + 1}));
+  }
+  if (removals.empty()) return absl::OkStatus();
+  if (absl::Status status = ports_.catalog->Import(bans); !status.ok()) {
+    any_retained_ = true;
+    return status;
+  }
+  for (const mqtt::MessagePtr& removal : removals)
+    retained->Merge(removal, ports_.broker->Now());
+  WriteRetained(ports_.broker, std::move(removals));
+  log_.Log(LogLevel::kInfo, "ban.moved_to_catalog", {{"bans", bans.size()}});
+  return absl::OkStatus();
 }
 
 }  // namespace skein

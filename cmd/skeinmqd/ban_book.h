@@ -1,18 +1,22 @@
-// Bans that operators set while the cluster runs.
+// Operators' bans below cluster version 2, and their way into the catalog.
 //
-// Purpose: keeps them among the retained messages, under a topic of the broker's own: so each node
-// has them, they outlive restarts, the later word wins, and a node that was away is told. Bans of
-// the configuration and for flapping stay each node's own. Owner: cmd/. Thread: Load() before the
-// broker starts; Apply() on any shard; the rest on any. Limits: auth::Bans's; what is more is
-// logged and not kept on this node. Errors: a note that is not understood is logged.
+// Purpose: releases without a catalog keep bans among the retained messages, under a topic of the
+// broker's own, where the later word wins. All that knows of that is here; auth::CatalogBans takes
+// over at version 2. Owner: cmd/. Thread: Load() before the broker starts; Apply() on any shard;
+// the rest on any other. Limits: auth::Bans's; what is more is logged and not kept on this node.
 #pragma once
 
 #include <atomic>
+#include <functional>
+#include <map>
 #include <string>
 #include <vector>
 
 #include "broker/auth/bans.h"
+#include "broker/auth/catalog_bans.h"
+#include "broker/base/cluster_version.h"
 #include "broker/base/log.h"
+#include "broker/base/mutex.h"
 #include "broker/mqtt/message.h"
 #include "broker/retained/retained_store.h"
 
@@ -23,33 +27,55 @@ class Broker;
 
 class BanBook {
  public:
-  BanBook(auth::Bans* bans, Logger* log) : bans_(*bans), log_(*log) {}
+  BanBook(
+      auth::Bans* bans, Logger* log,
+      std::function<uint32_t()> cluster_version = [] { return kFirstClusterVersion; })
+      : bans_(*bans), log_(*log), cluster_version_(std::move(cluster_version)) {}
 
   // Those that the store has. Release 43dda70 did not note that a node had made a ban, and let
   // clients write them too: each of those is imported and logged, unless it would ban everybody,
   // alone or together with others.
   void Load(shard::RetainedStore* retained, TimeMs now);
-  // Has the broker, which runs by now, write them; until then a start imports them again.
-  void SaveImported(shard::Broker* broker);
+  struct Ports {  // all outlive it
+    shard::Broker* broker = nullptr;
+    auth::CatalogBans* catalog = nullptr;
+    std::function<bool()> all_linked;  // this node is, with all members
+    std::function<absl::Status(const mqtt::Message::Init&)> retain;
+  };
+  // The broker runs by now. It writes what was imported; until then a start imports that again.
+  void Attach(Ports ports);
   // One that came, or that was taken back. Only what a node has made is a ban, whatever its topic.
   void Apply(const mqtt::Message& message);
 
-  // What is retained for a ban.
-  static std::string TopicOf(auth::BanKind kind, const std::string& who);
-  static std::string PayloadOf(const auth::Ban& ban);
+  // In the form that the cluster version allows.
+  absl::Status Set(const auth::Ban& ban);
+  absl::Status Lift(const auth::Ban& ban);
+  // Once a second. True: bans have changed, and clients that are connected have to be looked at.
+  bool Tick();
 
-  // True once after a change: clients that are connected have to be looked at.
-  bool TakeChanged() { return changed_.exchange(false); }
-  void NoteChange() { changed_ = true; }
+  static std::string TopicOf(auth::BanKind kind, const std::string& who);
 
  private:
+  bool HasCatalog() const { return cluster_version_() >= kEntriesVersion; }
   // What takes the place of a ban of 43dda70 in the store; null: it is no ban.
   mqtt::MessagePtr Import(const mqtt::Message& message, bool everybody);
+  absl::Status Retain(const auth::Ban& ban, bool lifted);
+  // False: the lifting counts.
+  bool Outlives(const mqtt::Message& lifting);
+  absl::Status MoveToCatalog();
 
   auth::Bans& bans_;
   Logger& log_;
+  const std::function<uint32_t()> cluster_version_;
+  Ports ports_;
   std::atomic<bool> changed_{false};
+  std::atomic<bool> any_retained_{false};  // there may be some to move
   std::vector<mqtt::MessagePtr> imported_;
+  Mutex moving_;
+  Mutex mutex_;
+  // By topic: those that this process has set while a member was offline; and has to set again.
+  std::map<std::string, auth::Ban> unshared_ ABSL_GUARDED_BY(mutex_);
+  std::vector<auth::Ban> again_ ABSL_GUARDED_BY(mutex_);
 };
 
 }  // namespace skein

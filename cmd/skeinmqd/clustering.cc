@@ -207,6 +207,7 @@ absl::Status Clustering::JoinCoordinator(const sigset_t& signals, shard::BrokerO
   options->node = joined->number;
   options->store = joined->store;
   options->damaged = joined->damaged;
+  options->lease_ms = TimeMs{config_.cluster_lease_seconds} * 1'000;
   options->min_copies = config_.cluster_min_copies;
   options->members = joined->members;
   for (const cluster::RowEntry& entry : joined->rows) {

@@ -107,6 +107,9 @@ class Clustering final : public cluster::VersionPeers {
   bool has_coordinator() const { return coordinator_ != nullptr; }
   Standing View() const;
   std::vector<shard::NodeNumber> Linked() const { return net_->Linked(); }
+  bool AllLinked() const { return Linked().size() + 1 >= View().nodes.size(); }
+  // Of a node that is no longer known: its number.
+  std::string NameOf(uint32_t number) const;
   std::vector<cluster::LinkFigures> Links() const { return net_->Figures(); }
   // The node is out of the cluster: the process has to begin anew.
   bool MustBeginAnew() const { return must_begin_anew_; }

@@ -38,6 +38,13 @@ Clustering::Phase Clustering::phase() const {
   return node.intent == cluster::Intent::kStay ? Phase::kMember : Phase::kDraining;
 }
 
+std::string Clustering::NameOf(uint32_t number) const {
+  for (const NodeStanding& node : View().nodes) {
+    if (node.member.number == number) return node.member.node;
+  }
+  return "#" + std::to_string(number);
+}
+
 Standing Clustering::View() const {
   Standing standing;
   if (coordinator_ == nullptr) {

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "broker/metrics/broker_metrics.h"
+#include "broker/metrics/catalog_metrics.h"
 #include "broker/metrics/process.h"
 #include "cmd/commit.h"
 #include "cmd/skeinmqd/flags.h"
@@ -84,6 +85,7 @@ void NodeMetrics::AddBroker(const Parts& parts, Sheet* sheet) const {
   figures.retained_bytes = retained.bytes;
   figures.now = parts.broker->Now();
   metrics::AddBroker(figures, sheet);
+  metrics::AddCatalog(*parts.catalog, sheet);
   const shard::MemoryWatch& memory = parts.broker->memory();
   sheet->Gauge("skeinmq_client_memory_bytes", "Memory that clients use.", Value(memory.used()));
   sheet->Gauge("skeinmq_client_memory_limit_bytes",

@@ -37,6 +37,7 @@ class NodeMetrics final : public prometheus::Collectable {
     const Security* security = nullptr;
     const config::ProcessLogger* log = nullptr;
     const ConnectorSet* connectors = nullptr;
+    const catalog::Catalog* catalog = nullptr;
   };
 
   explicit NodeMetrics(const config::Config& config) : config_(config) {}

@@ -173,7 +173,8 @@ class Node {
         connectors_(log),
         admin_(options.config, &connectors_, log),
         versions_(VersionOptions(options.config, &stores_, log)),
-        bans_(security_.bans(), log) {}
+        catalog_bans_(&catalog_, security_.bans(), log),
+        bans_(security_.bans(), log, [this] { return versions_.current(); }) {}
 
   // Each of these: a value is what the process ends with, before it has served anybody.
   using Exit = std::optional<int>;
@@ -207,6 +208,7 @@ class Node {
   skein::config::ProcessLogger& log_;
   skein::Reloader reloader_;
   std::unique_ptr<skein::cluster::UserSecrets> user_secrets_;  // null: no user has a Secret
+  skein::catalog::Catalog catalog_;
   skein::Security security_;
   std::vector<skein::PreparedConnector> prepared_;  // until the broker runs
   skein::ConnectorSet connectors_;
@@ -217,6 +219,7 @@ class Node {
   Stores stores_;
   std::unique_ptr<skein::ClientMemory> client_memory_;
   skein::shard::SysTopics sys_topics_;
+  skein::auth::CatalogBans catalog_bans_;
   skein::BanBook bans_;
   std::unique_ptr<skein::shard::Broker> broker_;
   std::unique_ptr<skein::Watchdog> watchdog_;
@@ -286,6 +289,10 @@ skein::shard::BrokerPorts Node::Ports() {
   bans_.Load(ports.retained, skein::net::Clock().Now());
   ports.on_kept = [this](const skein::mqtt::Message& message) { bans_.Apply(message); };
   ports.bans = security_.bans();
+  ports.catalog = &catalog_;
+  catalog_.NameNodes([this](uint32_t number) {
+    return cluster_ == nullptr ? options_.config.node_id : cluster_->NameOf(number);
+  });
   if (cluster_ != nullptr) ports.deposed = [this] { cluster_->OnDeposed(); };
   ports.cluster_version = [this] { return versions_.current(); };
   ports.gatekeeper = &security_;
@@ -322,14 +329,16 @@ Node::Exit Node::Serve() {
   broker_ = std::make_unique<skein::shard::Broker>(broker_options_, Ports());
   if (const absl::Status started = Start(); !started.ok())
     return Fail("broker.failed", started, ExitCode::kExitRuntime);
-  bans_.SaveImported(broker_.get());
+  bans_.Attach({broker_.get(), &catalog_bans_,
+                [this] { return cluster_ == nullptr || cluster_->AllLinked(); },
+                [this](const auto& message) { return admin_.messages().Keep(message); }});
   connectors_.SetBroker(broker_.get());
   connectors_.Apply(std::move(prepared_));
   ShowExpiries();
   admin_.settings().Attach({security_.bans(), &bans_, stores_.backup()});
   admin_.node().Attach(broker_.get(), cluster_.get(), stores_.disk(), &versions_);
   admin_.metrics().Attach(
-      {broker_.get(), cluster_.get(), stores_.disk(), &security_, &log_, &connectors_});
+      {broker_.get(), cluster_.get(), stores_.disk(), &security_, &log_, &connectors_, &catalog_});
   TellListeners();
   return std::nullopt;
 }
@@ -369,7 +378,7 @@ int Node::WaitForStop() {
     const bool changed = options_.config.reload_watch && reloader_.FilesChanged();
     const bool by_operator = admin_.board().TakeAsked();
     if (!asked && !changed && !by_operator) {
-      if (bans_.TakeChanged()) broker_->SetRules(security_.rules());
+      if (bans_.Tick()) broker_->SetRules(security_.rules());
       continue;
     }
     const char* const why = by_operator ? "an operator" : asked ? "SIGHUP" : "files changed";

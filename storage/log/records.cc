@@ -73,6 +73,19 @@ struct Encode {
   void operator()(const session::InboundReleased& body) const {
     out->mutable_inbound_released()->set_packet_id(body.packet_id);
   }
+  void operator()(const session::PutEntry& body) const {
+    v1::PutEntry* entry = out->mutable_put_entry();
+    entry->set_kind(static_cast<uint32_t>(body.kind));
+    entry->set_key(body.key.data(), body.key.size());
+    entry->set_value(body.value.data(), body.value.size());
+    if (body.message) EncodeMessage(*body.message, entry->mutable_message());
+    entry->set_revision(body.revision);
+    entry->set_created(body.created);
+  }
+  void operator()(const session::EraseEntry& body) const {
+    out->mutable_erase_entry()->set_kind(static_cast<uint32_t>(body.kind));
+    out->mutable_erase_entry()->set_key(body.key.data(), body.key.size());
+  }
 };
 
 }  // namespace

@@ -95,6 +95,8 @@ struct Apply {
     });
     return true;
   }
+  bool operator()(const session::PutEntry&) const { return true; }  // these two are of no session
+  bool operator()(const session::EraseEntry&) const { return true; }
 
   StoredDelivery* Find(uint64_t sequence) const {
     const auto found = session.queue.find(sequence);
@@ -128,6 +130,16 @@ SessionImage Describe(const MemorySession& session) {
 
 session::Lsn MemorySessionStore::Append(const session::SessionKey& key,
                                         const session::RecordBody& body) {
+  if (const auto* const put = std::get_if<session::PutEntry>(&body)) {
+    const session::EntryName name{put->kind, std::string(put->key)};
+    entries_[{key.partition, name}] = {name, std::string(put->value), put->message, put->revision,
+                                       put->created};
+    return ++last_;
+  }
+  if (const auto* const erase = std::get_if<session::EraseEntry>(&body)) {
+    entries_.erase({key.partition, {erase->kind, std::string(erase->key)}});
+    return ++last_;
+  }
   auto found = sessions_.find(key);
   if (found == sessions_.end()) {
     uint64_t& highest = highest_[key.partition];
@@ -158,6 +170,11 @@ void MemorySessionStore::ReadSessions(const session::SessionRead& request) {
   if (wake_) wake_();
 }
 
+void MemorySessionStore::ReadEntries(const session::EntryRead& request) {
+  entry_reads_.push_back(request);
+  if (wake_) wake_();
+}
+
 // A disk shows a record once it is durable; so does its twin.
 void MemorySessionStore::TakePages(std::vector<session::QueuePage>* pages) {
   for (; !queue_reads_.empty() && queue_reads_.front().after <= durable_; queue_reads_.pop_front())
@@ -168,6 +185,29 @@ void MemorySessionStore::TakeSessions(std::vector<session::SessionPage>* pages) 
   for (; !session_reads_.empty() && session_reads_.front().after <= durable_;
        session_reads_.pop_front())
     pages->push_back(Read(session_reads_.front()));
+}
+
+void MemorySessionStore::TakeEntries(std::vector<session::EntryPage>* pages) {
+  for (; !entry_reads_.empty() && entry_reads_.front().after <= durable_; entry_reads_.pop_front())
+    pages->push_back(Read(entry_reads_.front()));
+}
+
+session::EntryPage MemorySessionStore::Read(const session::EntryRead& request) const {
+  session::EntryPage page{request.partition, {}, {}};
+  size_t bytes = 0;
+  for (auto at = entries_.lower_bound({request.partition, request.from});
+       at != entries_.end() && at->first.first == request.partition; ++at) {
+    const session::StoredEntry& entry = at->second;
+    if (entry.name.kind > request.last) break;
+    if (bytes >= session::EntryRead::kPageBytes) {
+      page.next = entry.name;
+      break;
+    }
+    bytes +=
+        entry.name.key.size() + entry.value.size() + (entry.message ? entry.message->cost() : 0);
+    page.entries.push_back(entry);
+  }
+  return page;
 }
 
 session::QueuePage MemorySessionStore::Read(const session::QueueRead& request) const {
@@ -210,6 +250,9 @@ session::SessionPage MemorySessionStore::Read(const session::SessionRead& reques
     page.sessions.push_back(Describe(at->second));
     page.next = at->first.number + 1;
   }
+  if (page.end && request.entries_from)
+    page.entries =
+        Read(session::EntryRead{request.partition, *request.entries_from, kLastClientKind});
   return page;
 }
 

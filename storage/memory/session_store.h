@@ -51,6 +51,8 @@ class MemorySessionStore final : public session::SessionStore {
   void TakePages(std::vector<session::QueuePage>* pages) override;
   void ReadSessions(const session::SessionRead& request) override;
   void TakeSessions(std::vector<session::SessionPage>* pages) override;
+  void ReadEntries(const session::EntryRead& request) override;
+  void TakeEntries(std::vector<session::EntryPage>* pages) override;
 
   session::Lsn committed() const { return committed_; }
   void MakeDurable(session::Lsn lsn);
@@ -61,6 +63,7 @@ class MemorySessionStore final : public session::SessionStore {
  private:
   session::QueuePage Read(const session::QueueRead& request) const;
   session::SessionPage Read(const session::SessionRead& request) const;
+  session::EntryPage Read(const session::EntryRead& request) const;
 
   const Durability durability_;
   const std::function<void()> wake_;
@@ -68,6 +71,8 @@ class MemorySessionStore final : public session::SessionStore {
   std::map<session::PartitionId, uint64_t> highest_;  // number of a session
   std::deque<session::QueueRead> queue_reads_;
   std::deque<session::SessionRead> session_reads_;
+  std::map<std::pair<session::PartitionId, session::EntryName>, session::StoredEntry> entries_;
+  std::deque<session::EntryRead> entry_reads_;
   session::Lsn last_ = 0;
   session::Lsn committed_ = 0;
   session::Lsn durable_ = 0;

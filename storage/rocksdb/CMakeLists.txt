@@ -1,6 +1,7 @@
 skein_library(storage_rocksdb
   SOURCES apply.cc backup.cc body_uses.cc checkpointer.cc committer.cc crc32c.cc damage.cc data_dir.cc database.cc
-    database_inspection.cc disk_space.cc fatal.cc frame_builder.cc inherited_outbox.cc inspect.cc interval_set.cc kept_note.cc keys.cc
+    database_inspection.cc disk_space.cc entries.cc fatal.cc frame_builder.cc inherited_outbox.cc inspect.cc interval_set.cc
+    kept_note.cc keys.cc
     overlay_db.cc partition_copy.cc partition_states.cc patient_fs.cc payload_cache.cc payload_store.cc payload_uses.cc
     queue_page.cc replay.cc retained_reader.cc retained_store.cc
     retained_value.cc rocks_log.cc session_page.cc session_row.cc session_row_codec.cc session_rows.cc session_store.cc

@@ -8,6 +8,7 @@
 #include "skein/storage/v1/record.pb.h"
 #include "storage/rocksdb/body_uses.h"
 #include "storage/rocksdb/database.h"
+#include "storage/rocksdb/entries.h"
 #include "storage/rocksdb/keys.h"
 #include "storage/rocksdb/partition_states.h"
 #include "storage/rocksdb/payload_uses.h"
@@ -72,6 +73,7 @@ void PartitionStates::KeepBodies(session::PartitionId partition, Position at,
 
 void PartitionStates::ApplyRecord(session::PartitionId partition, Position at,
                                   const v1::Record& record, rocksdb::WriteBatch* batch) {
+  if (record.session() == 0 && ApplyEntryRecord(database_, partition, record, batch)) return;
   CachedRow* cached = rows_->Load({partition, record.session()});
   if (cached->life == RowLife::kAbsent && record.has_connected()) rows_->Create(cached);
   if (cached->life != RowLife::kLive) return;
@@ -130,6 +132,8 @@ void PartitionStates::ApplyToSession(CachedRow* cached, Position at, const v1::R
     case v1::Record::kInboundReleased:
       row.ReleaseInbound(static_cast<PacketId>(record.inbound_released().packet_id()));
       break;
+    case v1::Record::kPutEntry:  // these two are of no session
+    case v1::Record::kEraseEntry:
     case v1::Record::RECORD_NOT_SET:  // of a later version that may be skipped
       break;
   }

@@ -13,6 +13,7 @@
 #include "storage/rocksdb/backup.h"
 #include "storage/rocksdb/database.h"
 #include "storage/rocksdb/disk_space.h"
+#include "storage/rocksdb/entries.h"
 #include "storage/rocksdb/kept_note.h"
 #include "storage/rocksdb/keys.h"
 #include "storage/rocksdb/partition_copy.h"
@@ -147,6 +148,9 @@ void Committer::Build() {
           parts_.retained->Collect(change->message->topic(), &log_batch_);
       } else if (const auto* other = std::get_if<std::unique_ptr<LogChange>>(&staged.body)) {
         std::visit([this](const auto& each) { Take(each); }, **other);
+      } else if (staged.key.partition == session::kNodeEntries) [[unlikely]] {
+        ApplyEntryRecord(parts_.database, kNoPartition, *std::get<EncodedRecord>(staged.body),
+                         &log_batch_);
       } else {
         builder_.Add(staged, StorePayloadOf(staged));
       }

@@ -37,11 +37,13 @@ FrameBuilder::FrameBuilder(uint32_t partitions)
 FrameBuilder::~FrameBuilder() = default;
 
 void FrameBuilder::Add(const StagedRecord& staged, replication::PayloadHold payload) {
-  Entry& entry = EntryFor(staged.key.partition);
+  // Entries never begin a frame for its length: a batch of them must not be cut in two.
+  Entry& entry = EntryFor(staged.key.partition, staged.key.number == 0 ? SIZE_MAX : kMaxFrameBytes);
   v1::Record* record = entry.frame->add_records();
   EncodeStaged(staged, record);
   entry.bytes += kRecordOverhead;
   const auto* const enqueued = std::get_if<StagedEnqueued>(&staged.body);
+  if (staged.key.number == 0) entry.bytes += record->ByteSizeLong();
   if (enqueued == nullptr) return;
   if (payload == nullptr) return SetContent(enqueued->message, &entry, record);
   NamePayload(*enqueued->message, std::move(payload), &entry, record);
@@ -61,9 +63,9 @@ void FrameBuilder::NamePayload(const mqtt::Message& message, replication::Payloa
   entry->payloads.push_back(std::move(payload));
 }
 
-FrameBuilder::Entry& FrameBuilder::EntryFor(session::PartitionId number) {
+FrameBuilder::Entry& FrameBuilder::EntryFor(session::PartitionId number, size_t max_bytes) {
   Partition& partition = partitions_[number];
-  if (partition.entry != SIZE_MAX && entries_[partition.entry].bytes < kMaxFrameBytes)
+  if (partition.entry != SIZE_MAX && entries_[partition.entry].bytes < max_bytes)
     return entries_[partition.entry];
   partition = {};
   partition.entry = entries_.size();

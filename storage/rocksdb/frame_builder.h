@@ -71,7 +71,7 @@ class FrameBuilder {
     size_t next_recent = 0;
   };
 
-  Entry& EntryFor(session::PartitionId partition);
+  Entry& EntryFor(session::PartitionId partition, size_t max_bytes);
   void SetContent(const mqtt::MessagePtr& message, Entry* entry, v1::Record* record);
   static void NamePayload(const mqtt::Message& message, replication::PayloadHold payload,
                           Entry* entry, v1::Record* record);

@@ -9,6 +9,7 @@
 #include "skein/storage/v1/record.pb.h"
 #include "storage/log/frame.h"
 #include "storage/rocksdb/database.h"
+#include "storage/rocksdb/entries.h"
 #include "storage/rocksdb/keys.h"
 #include "storage/rocksdb/partition_states.h"
 #include "storage/rocksdb/retained_value.h"
@@ -112,6 +113,17 @@ void StoreView::ForEachSession(session::PartitionId partition, const SessionVisi
       visit(image);
     request.from = page.next;
   } while (!page.end);
+}
+
+void StoreView::ForEachEntry(session::PartitionId partition,
+                             const std::function<void(const session::StoredEntry&)>& visit) {
+  const EntryKind last = partition == session::kNodeEntries ? kLastCatalogKind : kLastClientKind;
+  for (std::optional<session::EntryName> next(std::in_place); next;) {
+    session::EntryPage page = ReadEntryPage(database_.get(), nullptr, {partition, *next, last});
+    for (const session::StoredEntry& entry : page.entries)
+      visit(entry);
+    next = std::move(page.next);
+  }
 }
 
 absl::Status StoreView::ForEachQueued(

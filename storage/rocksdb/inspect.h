@@ -55,6 +55,10 @@ class StoreView {
   using SessionVisit = std::function<void(const session::SessionImage&)>;
   void ForEachSession(session::PartitionId partition, const SessionVisit& visit);
 
+  // Of a partition those of its clients; of session::kNodeEntries the node's catalog.
+  void ForEachEntry(session::PartitionId partition,
+                    const std::function<void(const session::StoredEntry&)>& visit);
+
   // The whole queue, in ascending order. A delivery without message was released (PUBREC came).
   absl::Status ForEachQueued(const session::SessionKey& key,
                              const std::function<void(const session::StoredDelivery&)>& visit);

@@ -52,12 +52,13 @@ enum class StateKind : uint8_t {
   kGarbage = 'E',       // + session number: what is left to sweep of a session, ended or not
   kSubscription = 'F',  // + session number + filter
   kPayloadUse = 'L',    // + session number + sequence: that message's large payload
+  kEntry = 'N',         // + EntryKind + key: state of the broker itself; also in kNoPartition
   kPayload = 'P',       // + digest, in kNoPartition: where its bytes are
   kSession = 'S',       // + session number
 };
 
 // In place of a partition, for what belongs to the node.
-inline constexpr session::PartitionId kNoPartition = 0xFFFF;
+inline constexpr session::PartitionId kNoPartition = session::kNodeEntries;
 
 // Family "log".
 Key LogKey(session::PartitionId partition, uint64_t sequence);

@@ -10,6 +10,7 @@
 
 #include "skein/storage/v1/record.pb.h"
 #include "storage/rocksdb/database.h"
+#include "storage/rocksdb/entries.h"
 #include "storage/rocksdb/keys.h"
 #include "storage/rocksdb/parse_proto.h"
 #include "storage/rocksdb/payload_uses.h"
@@ -125,6 +126,10 @@ session::SessionPage ReadSessionPage(Database* database, const rocksdb::Snapshot
     page.next = sessions.number() + 1;
   }
   page.end = !sessions.valid();
+  if (page.end && request.entries_from) {
+    page.entries = ReadEntryPage(database, snapshot,
+                                 {request.partition, *request.entries_from, kLastClientKind});
+  }
   page.highest = HighestNumber(database, snapshot, request.partition);
   return page;
 }

@@ -14,7 +14,13 @@ namespace skein::storage {
 
 session::Lsn RocksSessionStore::Append(const session::SessionKey& key,
                                        const session::RecordBody& body) {
-  SKEIN_CHECK(key.partition < parts_.partitions && key.number != 0);
+  if (key.number == 0) [[unlikely]] {
+    SKEIN_CHECK(std::holds_alternative<session::PutEntry>(body) ||
+                std::holds_alternative<session::EraseEntry>(body));
+    SKEIN_CHECK(key.partition < parts_.partitions || key.partition == session::kNodeEntries);
+  } else {
+    SKEIN_CHECK(key.partition < parts_.partitions);
+  }
   const session::Lsn lsn = open_.next();
   open_.records.push_back({key, Stage(body)});
   return lsn;
@@ -68,6 +74,15 @@ void RocksSessionStore::ReadSessions(const session::SessionRead& request) {
 
 void RocksSessionStore::TakeSessions(std::vector<session::SessionPage>* pages) {
   parts_.link->session_pages.Take(pages);
+}
+
+void RocksSessionStore::ReadEntries(const session::EntryRead& request) {
+  parts_.reader->Ask(parts_.shard, request);
+  parts_.committer->Wake();
+}
+
+void RocksSessionStore::TakeEntries(std::vector<session::EntryPage>* pages) {
+  parts_.link->entry_pages.Take(pages);
 }
 
 // --- logs that other nodes have, too ---

@@ -49,6 +49,8 @@ class RocksSessionStore final : public session::SessionStore,
   void TakePages(std::vector<session::QueuePage>* pages) override;
   void ReadSessions(const session::SessionRead& request) override;
   void TakeSessions(std::vector<session::SessionPage>* pages) override;
+  void ReadEntries(const session::EntryRead& request) override;
+  void TakeEntries(std::vector<session::EntryPage>* pages) override;
   replication::Logs* logs() override { return this; }
 
   replication::FoundLog Find(session::PartitionId partition) override;

@@ -71,6 +71,7 @@ class ShardLink {
 
   PageBox<session::QueuePage> queue_pages;
   PageBox<session::SessionPage> session_pages;
+  PageBox<session::EntryPage> entry_pages;
   PageBox<replication::Written> written;
   PageBox<replication::StatePart> state_parts;
   PageBox<replication::PayloadRead> payloads;

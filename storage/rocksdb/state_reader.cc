@@ -8,6 +8,7 @@
 
 #include <rocksdb/snapshot.h>
 
+#include "storage/rocksdb/entries.h"
 #include "storage/rocksdb/partition_copy.h"
 #include "storage/rocksdb/partition_states.h"
 #include "storage/rocksdb/payload_store.h"
@@ -63,6 +64,12 @@ void StateReader::Ask(ShardId shard, const session::SessionRead& request) {
   waiting_.fetch_add(1);
 }
 
+void StateReader::Ask(ShardId shard, const session::EntryRead& request) {
+  MutexLock lock(mutex_);
+  asked_[shard].entries.push_back({request, nullptr});
+  waiting_.fetch_add(1);
+}
+
 void StateReader::Ask(ShardId shard, const replication::StateRead& request) {
   MutexLock lock(mutex_);
   Asked& asked = asked_[shard];
@@ -87,7 +94,8 @@ void Give(const Snapshot& snapshot, session::Lsn applied, const SharedLogs& logs
           Requests* requests) {
   for (auto& asked : *requests) {
     if (asked.snapshot == nullptr && asked.noted && asked.request.after <= applied &&
-        !logs.installing(asked.request.partition))
+        (asked.request.partition == session::kNodeEntries ||
+         !logs.installing(asked.request.partition)))
       asked.snapshot = snapshot;
   }
 }
@@ -108,6 +116,7 @@ bool StateReader::NoteWanted() {
   bool any = false;
   for (Asked& asked : asked_) {
     any |= Note(&asked.sessions);
+    any |= Note(&asked.entries);
     any |= Note(&asked.states);
   }
   return any;
@@ -120,6 +129,7 @@ void StateReader::Applied(const Snapshot& snapshot) {
     for (size_t shard = 0; shard < asked_.size(); ++shard) {
       const session::Lsn applied = (*parts_.links)[shard]->applied();
       Give(snapshot, applied, *parts_.shared, &asked_[shard].sessions);
+      Give(snapshot, applied, *parts_.shared, &asked_[shard].entries);
       Give(snapshot, applied, *parts_.shared, &asked_[shard].states);
     }
   }
@@ -138,7 +148,7 @@ bool StateReader::ServeSome() {
   for (size_t shard = 0; shard < parts_.links->size() && !stop_.load(); ++shard) {
     Asked ready = TakeReady(shard);
     if (ready.queues.empty() && ready.sessions.empty() && ready.states.empty() &&
-        ready.payloads.empty())
+        ready.payloads.empty() && ready.entries.empty())
       continue;
     any = true;
     ShardLink* const link = (*parts_.links)[shard].get();
@@ -150,6 +160,9 @@ bool StateReader::ServeSome() {
       Serve(request, link);
     for (const auto& asked : ready.sessions)
       Serve(asked, link);
+    for (const auto& asked : ready.entries)
+      link->entry_pages.Put(
+          ReadEntryPage(parts_.database, asked.snapshot->snapshot(), asked.request));
     for (const auto& asked : ready.states)
       Serve(asked, shard);
     link->Wake();
@@ -171,9 +184,11 @@ StateReader::Asked StateReader::TakeReady(size_t shard) {
   }
   ready.payloads.swap(asked.payloads);
   TakeFirst(&asked.sessions, &ready.sessions);
+  TakeFirst(&asked.entries, &ready.entries);
   TakeFirst(&asked.states, &ready.states);
   if (!ready.states.empty()) asked.copied = ready.states.back().snapshot;
-  waiting_.fetch_sub(ready.queues.size() + ready.sessions.size() + ready.states.size());
+  waiting_.fetch_sub(ready.queues.size() + ready.sessions.size() + ready.entries.size() +
+                     ready.states.size());
   return ready;
 }
 

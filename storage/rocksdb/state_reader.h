@@ -58,6 +58,7 @@ class StateReader {
   void Ask(ShardId shard, const replication::PayloadRead& request);
   // The committer has to be woken for it.
   void Ask(ShardId shard, const session::SessionRead& request);
+  void Ask(ShardId shard, const session::EntryRead& request);
 
   // The committer has to be woken for it. Later parts show the moment of the first one.
   void Ask(ShardId shard, const replication::StateRead& request);
@@ -82,6 +83,7 @@ class StateReader {
     // starts links with its copies only when it has read its partitions.
     std::deque<session::QueueRead> old_queues;
     std::deque<AtOnce<session::SessionRead>> sessions;
+    std::deque<AtOnce<session::EntryRead>> entries;
     std::deque<AtOnce<replication::StateRead>> states;
     std::vector<replication::PayloadRead> payloads;
     Snapshot copied;  // of the state that is read part by part

@@ -8,6 +8,8 @@
 #include "broker/routing/retained_scan.h"
 #include "storage/rocksdb/data_dir.h"
 #include "storage/rocksdb/database.h"
+#include "storage/rocksdb/entries.h"
+#include "storage/rocksdb/prefix_scan.h"
 #include "storage/rocksdb/retained_value.h"
 #include "storage/rocksdb/verify_partition.h"
 #include "storage/rocksdb/wal_check.h"
@@ -40,6 +42,31 @@ void VerifyRetained(Database* database, VerifyReport* report) {
     report->Problem("reading retained messages: " + each->status().ToString());
 }
 
+// The node's own table. Its head comes first, and is absent while it is being replaced.
+void VerifyCatalog(Database* database, VerifyReport* report) {
+  std::optional<uint64_t> revision;
+  bool any = false;
+  PrefixScan each(database, Family::kState, StateKey(kNoPartition, StateKind::kEntry).view());
+  for (; each.valid(); each.Next()) {
+    ++report->entries;
+    const std::optional<session::StoredEntry> entry = DecodeEntry(each.key(), each.value());
+    if (!entry) {
+      report->Problem("an entry of the catalog is damaged");
+    } else if (entry->name.kind == EntryKind::kCatalogHead) {
+      revision = entry->revision;
+    } else if (IsCatalogKind(entry->name.kind)) {
+      any = true;
+      if (entry->created > entry->revision || entry->revision > revision.value_or(UINT64_MAX)) {
+        report->Problem(
+            absl::StrCat("an entry of the catalog has the impossible revision ", entry->revision));
+      }
+    }
+  }
+  if (!each.status().ok()) report->Problem("reading the catalog: " + each.status().ToString());
+  if (any && !revision)
+    report->notes.emplace_back("the catalog was being replaced; the next start repeats that");
+}
+
 VerifyReport VerifyOnce(const std::string& data_dir) {
   VerifyReport report;
   if (const absl::StatusOr<Format> format = ReadFormat(data_dir); !format.ok()) {
@@ -58,6 +85,7 @@ VerifyReport VerifyOnce(const std::string& data_dir) {
     PartitionVerifier(database->get(), partition, &payloads, &report).Run();
   payloads.Run();
   VerifyRetained(database->get(), &report);
+  VerifyCatalog(database->get(), &report);
   return report;
 }
 

@@ -24,6 +24,7 @@ struct VerifyReport {
   uint64_t large_payloads = 0;
   uint64_t large_payload_bytes = 0;
   uint64_t retained = 0;
+  uint64_t entries = 0;  // of the broker itself, in partitions and in the node's catalog
   // What is not wrong, but may be worth knowing.
   std::vector<std::string> notes;
   // Empty: the store is sound. At most kMaxProblems texts.

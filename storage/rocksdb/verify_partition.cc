@@ -13,6 +13,7 @@
 #include "skein/storage/v1/state.pb.h"
 #include "storage/log/frame.h"
 #include "storage/log/message_codec.h"
+#include "storage/rocksdb/entries.h"
 #include "storage/rocksdb/keys.h"
 #include "storage/rocksdb/parse_proto.h"
 #include "storage/rocksdb/payload_uses.h"
@@ -112,6 +113,11 @@ void PartitionVerifier::CheckFrame(std::string_view key, std::string_view value)
 void PartitionVerifier::CheckState(std::string_view key, std::string_view value) {
   const char kind = key.size() > 2 ? key[2] : '\0';
   if (kind == static_cast<char>(StateKind::kApplied) && key.size() == 3) return;
+  if (kind == static_cast<char>(StateKind::kEntry)) {
+    ++report_.entries;
+    if (!DecodeEntry(key, value)) Problem("an entry is damaged");
+    return;
+  }
   const std::optional<NumberedKey> parsed = ParseStateKey(key);
   if (!parsed) return Problem("a key of the state is damaged");
   switch (static_cast<StateKind>(kind)) {

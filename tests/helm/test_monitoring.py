@@ -65,6 +65,9 @@ CASES = {
                     {"process_open_fds{%s}": "900x60", "process_max_fds{%s}": "1000x60", "skeinmq_build_info{%s}": "1x60"}, 30),
     "ClientMemory": ({"skeinmq_client_memory_bytes{%s}": "900x20 1100x1 900x60", "skeinmq_client_memory_limit_bytes{%s}": "1000x60"},
                      {"skeinmq_client_memory_bytes{%s}": "1100x60", "skeinmq_client_memory_limit_bytes{%s}": "1000x60"}, 30),
+    "CatalogGateClosed": ({"skeinmq_catalog_gate_open{%s}": "0x60", 'skeinmq_catalog_entries{%s,kind="user"}': "0x60"},
+                          {"skeinmq_catalog_gate_open{%s}": "1x9 0x60", 'skeinmq_catalog_entries{%s,kind="user"}': "5x60"}, 15),
+    "CatalogBehind": ({"skeinmq_catalog_lag_revisions{%s}": "0x12 3x1 0x60"}, {"skeinmq_catalog_lag_revisions{%s}": "0x9 3x60"}, 15),
     "ConnectorDown": ({'skeinmq_connector_state{%s,connector="c",state="running"}': "1x9 0x2 1x60"},
                       {'skeinmq_connector_state{%s,connector="c",state="running"}': "1x9 0x60"}, 20),
     "ConnectorBehind": ({"skeinmq_connector_oldest_seconds{%s}": "5x60"}, {"skeinmq_connector_oldest_seconds{%s}": "0+60x60"}, 20),
@@ -83,14 +86,14 @@ def rules():
 
 
 def test_each_rule_has_a_case_and_the_names_are_those_of_the_issue():
-    assert {rule["alert"] for rule in rules()} == {f"SkeinMQ{name}" for name in CASES} and len(CASES) == 30
+    assert {rule["alert"] for rule in rules()} == {f"SkeinMQ{name}" for name in CASES} and len(CASES) == 32
     for rule in rules():
         assert rule["labels"]["severity"] in ("warning", "critical") and rule["annotations"]["summary"]
 
 
 def test_promtool_takes_the_rules():
     done = subprocess.run(["promtool", "check", "rules", RULES], capture_output=True, text=True, check=False)
-    assert done.returncode == 0 and "30 rules found" in done.stdout, done.stdout + done.stderr
+    assert done.returncode == 0 and "32 rules found" in done.stdout, done.stdout + done.stderr
 
 
 def test_each_fires_when_it_should_and_not_before(tmp_path):

@@ -1,11 +1,12 @@
 skein_library(sim_world COLD
   SOURCES books.cc client.cc machines.cc mutations.cc outage.cc presence_judge.cc requests.cc world.cc
+    catalog_cluster.cc catalog_run.cc
   PUBLIC_DEPS skein::cluster_coordinator skein::connectors_core skein_shard_harness skein_test_support)
 
 add_executable(skein_sim main.cc)
 target_link_libraries(skein_sim PRIVATE skein_sim_world skein_test_flags)
 
 skein_test(sim_test
-  SOURCES bridge_test.cc outage_test.cc sim_test.cc
+  SOURCES bridge_test.cc catalog_test.cc outage_test.cc sim_test.cc
   DEPS skein_sim_world)
 set_tests_properties(sim_test PROPERTIES COST 100) # ctest begins with those that take longest

@@ -3,6 +3,7 @@
 //   skein_sim [--seed N] [--runs N] [--seconds N] [--calm N] [--mutation N] [--presence] [--trace]
 //             [--route-stream] [--payloads]
 //   skein_sim --outage [--seed N] [--runs N] [--seconds N] [--fault N] [--flaw N] [--trace]
+//   skein_sim --catalog [--seed N] [--runs N] [--seconds N] [--trace]
 //
 // --seed: of the first run, each later one has the next. --runs or --seconds say when to stop. Exit
 // code 1 when a promise was broken; the seed is printed, and the run can be repeated by it.
@@ -19,6 +20,7 @@
 #include <string>
 #include <utility>
 
+#include "tests/sim/catalog_run.h"
 #include "tests/sim/outage.h"
 #include "tests/sim/world.h"
 
@@ -92,6 +94,21 @@ int RunWorlds(skein::sim::WorldOptions options, const std::function<bool(uint64_
   return broken == 0 ? 0 : 1;
 }
 
+int RunCatalogs(uint64_t seed, bool trace, const std::function<bool(uint64_t done)>& go_on) {
+  uint64_t done = 0, broken = 0, confirmed = 0;
+  for (; go_on(done) && broken < 20; ++done, ++seed) {
+    NameSeedOnAbort(seed);
+    skein::sim::CatalogRun run(seed, skein::sim::CatalogBug::kNone, trace);
+    const auto wrong = run.Run();
+    confirmed += run.confirmed();
+    broken += wrong.empty() ? 0 : 1;
+    if (!wrong.empty()) std::cout << "seed " << seed << ": " << wrong.front() << std::endl;
+  }
+  std::cout << done << " runs, " << confirmed << " changes confirmed, " << broken
+            << " runs with a broken promise\n";
+  return broken == 0 ? 0 : 1;
+}
+
 }  // namespace
 
 int main(int argc, char** argv) {
@@ -99,14 +116,13 @@ int main(int argc, char** argv) {
   skein::sim::WorldOptions options;
   uint64_t runs = 1;
   int64_t seconds = 0;
-  bool outage = false;
+  bool outage = false, catalog = false;
   auto flaw = skein::sim::Flaw::kNone;
   std::optional<skein::sim::Fault> fault;
-  const std::map<std::string, bool*> switches = {{"--trace", &options.trace},
-                                                 {"--presence", &options.presence},
-                                                 {"--payloads", &options.payloads},
-                                                 {"--route-stream", &options.route_stream},
-                                                 {"--outage", &outage}};
+  const std::map<std::string, bool*> switches = {
+      {"--trace", &options.trace},       {"--presence", &options.presence},
+      {"--payloads", &options.payloads}, {"--route-stream", &options.route_stream},
+      {"--catalog", &catalog},           {"--outage", &outage}};
   for (int i = 1; i < argc; ++i) {
     const std::string option = argv[i];
     if (const auto found = switches.find(option); found != switches.end()) {
@@ -143,6 +159,7 @@ int main(int argc, char** argv) {
   const auto go_on = [&](uint64_t done) {
     return seconds > 0 ? std::chrono::steady_clock::now() < end : done < runs;
   };
+  if (catalog) return RunCatalogs(options.seed, options.trace, go_on);
   if (outage) return RunOutages({options.seed, fault, 0, flaw, options.trace}, go_on);
   return RunWorlds(options, go_on);
 }

@@ -1,4 +1,5 @@
 // What each mutation does to the mail between shards, or to the records on a disk.
+#include "broker/session/client_entry.h"
 #include "tests/sim/world.h"
 
 namespace skein::sim {
@@ -77,11 +78,9 @@ void World::MutateRecords() {
         taken != nullptr && mutation == Mutation::kTakenIsDelivered)
       taken->once = 0;
     // The record that keeps a will while it is under way, see Wills::Keep().
-    if (auto* const kept = std::get_if<session::Connected>(body);
-        kept != nullptr && mutation == Mutation::kWillDoneEarly && kept->expiry_seconds == 0 &&
-        !kept->client_id.starts_with('\0'))
-      kept->will.reset();
-    return true;
+    const auto* const kept = std::get_if<session::PutEntry>(body);
+    if (kept == nullptr || mutation != Mutation::kWillDoneEarly || !kept->message) return true;
+    return session::DecodeClientEntry(0, {{kept->kind}, std::string(kept->value)})->claim != 0;
   };
   for (ShardId shard = 0; shard < node_->shards(); ++shard)
     node_->store(shard).on_record = on_record;

@@ -208,6 +208,20 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} has not applied all changes of its configuration"
           runbook_url: docs/monitoring.md#skeinmqreloadrefused
+      - alert: SkeinMQCatalogGateClosed
+        expr: skeinmq_catalog_gate_open == 0 and on (namespace, job) sum by (namespace, job) (skeinmq_catalog_entries{kind="user"}) > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} cannot decide logins of built-in users"
+          runbook_url: docs/monitoring.md#skeinmqcataloggateclosed
+      - alert: SkeinMQCatalogBehind
+        expr: min_over_time(skeinmq_catalog_lag_revisions[2m]) > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} lacks changes of bans, users or roles"
+          runbook_url: docs/monitoring.md#skeinmqcatalogbehind
       - alert: SkeinMQConnectorDown
         expr: sum by (namespace, job, connector) (skeinmq_connector_state{state=~"running|paused"}) == 0
         for: 5m

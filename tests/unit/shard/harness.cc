@@ -149,6 +149,7 @@ void Node::Make(ShardId index, bool damaged) {
     cores_[index]->BeginTick(now_);
     cores_[index]->OnAuthDecision(slot, generation, decision);
   };
+  if (options_.complete) options_.complete(&options, &ports);
   cores_[index] = std::make_unique<Core>(options, ports, now_);
   cores_[index]->SetQueueRules(queue_rules_);
 }

@@ -52,8 +52,9 @@ struct NodeOptions {
   OrderBug order_bug = OrderBug::kNone;
   // The coordinator of each node; empty: the harness plays one.
   std::function<Placement*(NodeNumber)> placement;
-  std::vector<PlacedRow> placed;  // in place of what `nodes` and `copies` say
-  bool payloads = false;          // frames and snapshots name some, see JournalPayloads
+  std::vector<PlacedRow> placed;                        // in place of what `nodes` and `copies` say
+  std::function<void(ShardOptions*, Ports*)> complete;  // each shard's, before it is made
+  bool payloads = false;  // frames and snapshots name some, see JournalPayloads
 };
 
 // Answers as the script in user name and data says.

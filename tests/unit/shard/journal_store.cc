@@ -68,6 +68,12 @@ Lsn JournalStore::Append(const session::SessionKey& key, const session::RecordBo
   }
   if (auto* subscribed = std::get_if<session::Subscribed>(&record->body)) keep(&subscribed->filter);
   if (auto* gone = std::get_if<session::Unsubscribed>(&record->body)) keep(&gone->filter);
+  if (auto* erase = std::get_if<session::EraseEntry>(&record->body)) keep(&erase->key);
+  if (auto* put = std::get_if<session::PutEntry>(&record->body)) {
+    keep(&put->key);
+    record->value = put->value;
+    put->value = record->value;
+  }
   if (auto* enqueued = std::get_if<session::Enqueued>(&record->body)) {
     record->ids.assign(enqueued->subscription_ids.begin(), enqueued->subscription_ids.end());
     enqueued->subscription_ids = record->ids;
@@ -118,6 +124,7 @@ void JournalStore::Write(PartitionId partition, Records records, replication::Wr
   names.frames.push_back(frame);
   if (payloads_ != nullptr) payloads_->Made(NameOf(name));
   OnDisk([partition, frame](Disk* disk) { (*disk)[partition].frames.push_back(frame); });
+  if (partition == session::kNodeEntries) return;
   written->frames.push_back(
       {partition, sequence, chain, before, std::make_shared<const std::string>(NameOf(name))});
 }
@@ -150,6 +157,7 @@ void JournalStore::Crash() {
   states_.clear();
   queue_reads_.clear();
   session_reads_.clear();
+  entry_reads_.clear();
   state_reads_.clear();
   for (const auto& [partition, log] : disk_)
     ends_[partition] = {log.end(), log.ChainAt(log.end())};
@@ -208,6 +216,16 @@ void JournalStore::TakeSessions(std::vector<session::SessionPage>* pages) {
     request.after = 0;
     state.ReadSessions(request);
     state.TakeSessions(pages);
+  }
+}
+
+void JournalStore::TakeEntries(std::vector<session::EntryPage>* pages) {
+  for (; !entry_reads_.empty() && ShowsAll(entry_reads_.front().after); entry_reads_.pop_front()) {
+    session::EntryRead request = entry_reads_.front();
+    State& state = Apply(request.partition);
+    request.after = 0;
+    state.ReadEntries(request);
+    state.TakeEntries(pages);
   }
 }
 

@@ -40,6 +40,8 @@ class JournalStore final : public session::SessionStore, public replication::Log
     session_reads_.push_back(request);
   }
   void TakeSessions(std::vector<session::SessionPage>* pages) override;
+  void ReadEntries(const session::EntryRead& request) override { entry_reads_.push_back(request); }
+  void TakeEntries(std::vector<session::EntryPage>* pages) override;
   void Commit() override;
   session::Lsn durable() const override { return durable_; }
   replication::Logs* logs() override { return this; }
@@ -66,8 +68,8 @@ class JournalStore final : public session::SessionStore, public replication::Log
     const auto due = [this](const auto& reads) {
       return !reads.empty() && ShowsAll(reads.front().after);
     };
-    return due(queue_reads_) || due(session_reads_) || due(state_reads_) || !written_.empty() ||
-           durable_ < last_ || (payloads_ != nullptr && payloads_->busy());
+    return due(queue_reads_) || due(session_reads_) || due(entry_reads_) || due(state_reads_) ||
+           !written_.empty() || durable_ < last_ || (payloads_ != nullptr && payloads_->busy());
   }
   // 0: the disk does not have that frame.
   uint64_t ChainOnDisk(session::PartitionId partition, uint64_t sequence) {
@@ -100,6 +102,7 @@ class JournalStore final : public session::SessionStore, public replication::Log
     session::SessionKey key;
     session::RecordBody body;
     std::string text;  // what the views in `body` look at
+    std::string value;
     std::vector<uint32_t> ids;
   };
   using Records = std::vector<std::unique_ptr<Record>>;
@@ -158,6 +161,7 @@ class JournalStore final : public session::SessionStore, public replication::Log
   std::map<session::PartitionId, std::pair<uint64_t, std::unique_ptr<State>>> states_;
   std::deque<session::QueueRead> queue_reads_;
   std::deque<session::SessionRead> session_reads_;
+  std::deque<session::EntryRead> entry_reads_;
   std::deque<replication::StateRead> state_reads_;
   bool full_ = false;
   bool lies_ = false;

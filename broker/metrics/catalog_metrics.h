@@ -1,0 +1,13 @@
+// The catalog's figures.
+//
+// Purpose: revision, lag, gate and size, as docs/metrics.md names them. Thread: any.
+#pragma once
+
+#include "broker/catalog/catalog.h"
+#include "broker/metrics/sheet.h"
+
+namespace skein::metrics {
+
+void AddCatalog(const catalog::Catalog& catalog, Sheet* sheet);
+
+}  // namespace skein::metrics

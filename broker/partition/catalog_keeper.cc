@@ -1,0 +1,289 @@
+#include "broker/partition/catalog_keeper.h"
+
+#include <algorithm>
+#include <optional>
+#include <set>
+#include <utility>
+#include <vector>
+
+#include "broker/catalog/catalog.h"
+#include "broker/partition/catalog_feed.h"
+#include "broker/partition/catalog_owner.h"
+#include "broker/partition/catalog_proposals.h"
+#include "broker/partition/catalog_requests.h"
+#include "broker/partition/stored_table.h"
+
+namespace skein::shard {
+namespace {
+
+constexpr std::atomic<bool> kNeverAsked{false};
+// While something is open that may end without an event.
+constexpr TimeMs kCatalogPollMs = 50;
+
+}  // namespace
+
+class CatalogKeeper::Parts {
+ public:
+  explicit Parts(ShardState* state)
+      : state_(*state),
+        catalog_(*state->ports.catalog),
+        disk_(state, session::kNodeEntries),
+        peers_(state),
+        feed_(state, &history_, &peers_),
+        owner_(state, &history_, &peers_, &feed_),
+        requests_(state, &peers_),
+        proposals_(state, &history_, &peers_, &requests_) {}
+  Parts(const Parts&) = delete;
+  Parts& operator=(const Parts&) = delete;
+  ~Parts() = default;
+
+  void Load() { disk_.Load({}); }
+  bool loaded() const { return loaded_; }
+  void Begin() { begun_ = true; }
+  void Abandon() {
+    requests_.Abandon();
+    proposals_.Abandon();
+  }
+
+  void OnLink(NodeNumber peer) {
+    peers_.OnLink(peer);
+    feed_.OnLink(peer);
+    requests_.OnLink(peer);
+    linked_.insert(peer);
+  }
+  void On(NodeNumber from, catalog::Message message);
+  bool Run();
+  bool busy() const { return disk_.busy() || owner_.busy() || proposals_.busy(); }
+  TimeMs next_at() const { return next_at_; }
+
+ private:
+  bool enabled() const { return loaded_ && state_.ClusterVersion() >= kEntriesVersion; }
+  bool current() const { return caught_up_ && state_.now < lease_until_; }
+  void TakePages();
+  void TakeSubmissions();
+  void FollowLease();
+  bool Step();
+  void Publish();
+  bool Save();
+  void TellLinked();
+
+  ShardState& state_;
+  catalog::Catalog& catalog_;
+  catalog::History history_;
+  StoredTable disk_;
+  CatalogPeers peers_;
+  CatalogFeed feed_;
+  CatalogOwner owner_;
+  CatalogRequests requests_;
+  CatalogProposals proposals_;
+  bool loaded_ = false;
+  bool begun_ = false;
+  // The gate is open while both hold. caught_up_ ends with the lease.
+  bool caught_up_ = false;
+  TimeMs lease_until_ = 0;
+  std::optional<catalog::Position> published_;
+  std::vector<catalog::Write> overlay_;  // that was published
+  std::set<NodeNumber> linked_;          // anew; they have not been told the proposals
+  TimeMs next_at_ = kNever;
+};
+
+// A node asks only nodes that have reported, and those are enabled().
+void CatalogKeeper::Parts::On(NodeNumber from, catalog::Message message) {
+  if (const auto* const report = std::get_if<catalog::Report>(&message))
+    return peers_.On(from, *report);
+  if (!enabled()) return;
+  if (const auto* const fetch = std::get_if<catalog::Fetch>(&message)) {
+    feed_.On(from, *fetch, current());
+  } else if (auto* const part = std::get_if<catalog::Part>(&message)) {
+    caught_up_ |= feed_.On(from, std::move(*part));
+  } else if (auto* const request = std::get_if<catalog::Request>(&message)) {
+    owner_.On(from, std::move(*request));
+  } else if (auto* const reply = std::get_if<catalog::Reply>(&message)) {
+    requests_.On(from, std::move(*reply));
+  } else {
+    proposals_.On(std::get<std::vector<catalog::Proposal>>(message));
+  }
+}
+
+bool CatalogKeeper::Parts::Run() {
+  const session::Lsn last = state_.last_lsn;
+  TakePages();
+  TakeSubmissions();
+  bool more = false;
+  if (enabled()) {
+    more = Step();
+  } else if (loaded_) {
+    Publish();
+  }
+  next_at_ = catalog_.AnswerWaiters();
+  if (enabled() && (!requests_.idle() || !proposals_.idle() || owner_.unsettled()))
+    next_at_ = std::min(next_at_, state_.now + kCatalogPollMs);
+  return more || state_.last_lsn != last;
+}
+
+void CatalogKeeper::Parts::TakePages() {
+  std::vector<session::EntryPage> pages;
+  state_.ports.store->TakeEntries(&pages);
+  for (session::EntryPage& page : pages) {
+    if (page.partition == session::kNodeEntries) {
+      disk_.OnPage(std::move(page));
+    } else {
+      owner_.OnPage(std::move(page));
+    }
+  }
+  if (loaded_ || !disk_.loaded()) return;
+  loaded_ = true;
+  history_.Replace(disk_.table());
+  proposals_.Restore(disk_.TakeProposals());
+  if (history_.position().revision > 0)
+    state_.ports.log->Log(LogLevel::kInfo, "catalog.loaded",
+                          {{"revision", history_.position().revision}});
+}
+
+void CatalogKeeper::Parts::TakeSubmissions() {
+  using Result = catalog::Outcome::Result;
+  for (auto& [batch, done] : catalog_.TakeSubmissions()) {
+    if (state_.ClusterVersion() < kEntriesVersion) {
+      done({Result::kNotEnabled,
+            absl::FailedPreconditionError("this needs cluster version 2: upgrade and start all "
+                                          "nodes, then run `skeinmqctl cluster finalize`")});
+    } else if (!loaded_) {
+      done(
+          {Result::kUnavailable, absl::UnavailableError("the node is reading its catalog; retry")});
+    } else if (batch.provisional) {
+      proposals_.Submit(batch, std::move(done));
+    } else {
+      requests_.Submit(std::move(batch), std::move(done));
+    }
+  }
+}
+
+// Without a coordinator no change is confirmed without this node, so its lease does not end.
+void CatalogKeeper::Parts::FollowLease() {
+  if (state_.now >= lease_until_) {
+    caught_up_ = false;
+    feed_.Doubt();
+  }
+  const TimeMs until = state_.cluster.confirmed_until();
+  const bool unheard = state_.options.lease_ms != 0 && until == kNever;
+  lease_until_ = !begun_ || unheard ? 0 : until;
+}
+
+// Each part sees what the ones before it have done: the table is published before the gate opens
+// on it, and before a writer or a peer is told that this node has it.
+bool CatalogKeeper::Parts::Step() {
+  peers_.Observe();
+  FollowLease();
+  const bool leased = state_.now < lease_until_;
+  const bool led = owner_.leads();
+  bool more = owner_.Run({leased, caught_up_});
+  if (owner_.leads()) {
+    caught_up_ = leased;
+  } else {
+    // It has stepped down for a newer table, which a restore has made it miss.
+    if (led && state_.cluster.IsMine(kCatalogPartition)) caught_up_ = false;
+    feed_.Follow(leased && !caught_up_);
+  }
+  Publish();
+  more |= Save();
+  catalog_.SetCurrentUntil(caught_up_ ? lease_until_ : 0);
+  const catalog::Report* const newest = peers_.ReportOf(peers_.NewestBeyond(history_.position()));
+  catalog_.SetNewestRevision((newest != nullptr ? newest->position : history_.position()).revision);
+  const catalog::Report own{history_.position(), disk_.saved(), owner_.leads(), current(),
+                            state_.options.lease_ms};
+  peers_.Announce(own);
+  TellLinked();
+  proposals_.Run(own.current);
+  requests_.Run(own);
+  return more || proposals_.changed();
+}
+
+void CatalogKeeper::Parts::Publish() {
+  const bool proposals_changed = proposals_.Prune();
+  if (published_ == history_.position() && !proposals_changed) return;
+  const auto steps = published_ ? history_.Since(*published_) : std::nullopt;
+  published_ = history_.position();
+  std::vector<catalog::Write> proposed = std::exchange(overlay_, proposals_.Overlay());
+  const catalog::Table table = history_.table().With(overlay_, *published_);
+  if (!steps) return catalog_.Replace(table);
+  std::vector<catalog::Write> writes;
+  for (const catalog::Step* const step : *steps)
+    writes.insert(writes.end(), step->writes.begin(), step->writes.end());
+  // What a proposal has or had in force is named with what the table says of it now.
+  proposed.insert(proposed.end(), overlay_.begin(), overlay_.end());
+  for (const catalog::Write& each : proposed) {
+    catalog::Write& write = writes.emplace_back(catalog::Write{each.kind, each.key, std::nullopt});
+    if (const std::optional<catalog::Entry> entry = table.Find(each.kind, each.key))
+      write = {each.kind, each.key, std::string(entry->value), entry->revision, entry->created};
+  }
+  catalog_.Publish(table, writes);
+}
+
+bool CatalogKeeper::Parts::Save() {
+  if (disk_.idle() && disk_.table().position() != history_.position()) {
+    if (const auto steps = history_.Since(disk_.table().position())) {
+      for (const catalog::Step* const step : *steps)
+        disk_.Append(*step, history_.table());
+    } else {
+      disk_.Rewrite(history_.table());
+    }
+  }
+  return disk_.Run();
+}
+
+void CatalogKeeper::Parts::TellLinked() {
+  std::erase_if(linked_, [this](NodeNumber peer) {
+    if (peers_.ReportOf(peer) == nullptr) return false;
+    proposals_.Tell(peer);
+    return true;
+  });
+}
+
+CatalogKeeper::CatalogKeeper(ShardState* state) : state_(*state), asked_(&kNeverAsked) {
+  if (state_.options.id != 0 || state_.ports.catalog == nullptr) return;
+  parts_ = std::make_unique<Parts>(state);
+  asked_ = &state_.ports.catalog->asked();
+}
+
+CatalogKeeper::~CatalogKeeper() = default;
+
+void CatalogKeeper::Load() {
+  if (parts_ != nullptr) parts_->Load();
+  Check();
+}
+
+bool CatalogKeeper::loaded() const {
+  return parts_ == nullptr || parts_->loaded();
+}
+
+void CatalogKeeper::Begin() {
+  if (parts_ != nullptr) parts_->Begin();
+  Check();
+}
+
+void CatalogKeeper::Stop() {
+  if (parts_ != nullptr) parts_->Abandon();
+}
+
+void CatalogKeeper::OnLink(NodeNumber peer) {
+  if (parts_ != nullptr) parts_->OnLink(peer);
+  Check();
+}
+
+void CatalogKeeper::On(NodeNumber from, const CatalogMail& mail) {
+  if (parts_ == nullptr) return;
+  std::optional<catalog::Message> message = catalog::DecodeMail(mail.bytes);
+  if (!message)
+    return state_.ports.log->Log(LogLevel::kError, "catalog.bad_mail", {{"node", from}});
+  parts_->On(from, *std::move(message));
+  Check();
+}
+
+bool CatalogKeeper::Run() {
+  const bool more = parts_->Run();
+  next_at_ = parts_->next_at();
+  run_at_ = more || parts_->busy() ? 0 : next_at_;
+  return more;
+}
+
+}  // namespace skein::shard

@@ -1,0 +1,53 @@
+// The work behind a node's catalog::Catalog.
+//
+// Purpose: keeps the node's table in memory and on its disk, publishes it, and opens and closes the
+// gate; its parts follow the owner (CatalogFeed), are the owner (CatalogOwner), and see submitted
+// batches through (CatalogRequests, CatalogProposals). Below cluster version 2 it sends and writes
+// nothing. Thread: confined to the shard; on all but the first one it does nothing. Source of the
+// rules: docs/adr/0030.
+#pragma once
+
+#include <atomic>
+#include <memory>
+
+#include "broker/shard/state.h"
+
+namespace skein::shard {
+
+class CatalogKeeper {
+ public:
+  explicit CatalogKeeper(ShardState* state);
+  ~CatalogKeeper();
+
+  // Begins to read this node's table. No client may come before loaded().
+  void Load();
+  bool loaded() const;
+  // The node has joined its cluster, as far as it can.
+  void Begin();
+  // After the shard's last turn: answers the batches that are still open.
+  void Stop();
+
+  // The link to the node has ended or is new.
+  void OnLink(NodeNumber peer);
+  void On(NodeNumber from, const CatalogMail& mail);
+  // Something has changed in the cluster, or a second has passed.
+  void Check() {
+    if (parts_ != nullptr) run_at_ = next_at_ = 0;
+  }
+
+  bool due() const { return state_.now >= run_at_ || asked_->load(std::memory_order_relaxed); }
+  // When ShardState::durable is up to date. True: there is more to do that needs no event.
+  bool Run();
+  TimeMs next_at() const { return next_at_; }
+
+ private:
+  class Parts;
+
+  ShardState& state_;
+  std::unique_ptr<Parts> parts_;    // null: this shard keeps no catalog
+  const std::atomic<bool>* asked_;  // see catalog::Catalog
+  TimeMs run_at_ = kNever;          // 0 also while the store is to wake the shard
+  TimeMs next_at_ = kNever;
+};
+
+}  // namespace skein::shard

@@ -1,0 +1,82 @@
+#include "broker/partition/catalog_peers.h"
+
+#include <algorithm>
+
+#include "absl/algorithm/container.h"
+
+namespace skein::shard {
+
+void CatalogPeers::Send(NodeNumber to, const catalog::Message& message) {
+  state_.Post({to, 0}, CatalogMail{EncodeMail(message)});
+}
+
+void CatalogPeers::Announce(const catalog::Report& own) {
+  for (auto& [node, peer] : peers_) {
+    if (!state_.cluster.IsUp(node) || peer.told == own) continue;
+    peer.told = own;
+    Send(node, own);
+  }
+}
+
+void CatalogPeers::OnLink(NodeNumber peer) {
+  peers_[peer] = {.lease_ms = peers_[peer].lease_ms};
+}
+
+void CatalogPeers::On(NodeNumber from, const catalog::Report& report) {
+  peers_[from].report = report;
+  peers_[from].lease_ms = report.lease_ms;
+}
+
+// A node that was evicted before this process began may have been so a moment before.
+void CatalogPeers::Observe() {
+  const ClusterMap& cluster = state_.cluster;
+  for (const NodeNumber node : cluster.members())
+    peers_.try_emplace(node);
+  for (const NodeNumber node : cluster.evicted())
+    peers_.try_emplace(node);
+  peers_.erase(state_.options.node);
+  for (auto& [node, peer] : peers_) {
+    const bool there = cluster.IsUp(node) || absl::c_linear_search(cluster.members(), node);
+    peer.gone_at = there ? kNever : std::min(peer.gone_at, state_.now);
+  }
+}
+
+const catalog::Report* CatalogPeers::ReportOf(NodeNumber node) const {
+  const auto found = peers_.find(node);
+  return found == peers_.end() || !found->second.report ? nullptr : &*found->second.report;
+}
+
+bool CatalogPeers::AllLinkedHaveReported() const {
+  return absl::c_all_of(peers_, [this](const auto& each) {
+    return each.second.report || !state_.cluster.IsUp(each.first);
+  });
+}
+
+NodeNumber CatalogPeers::NewestBeyond(catalog::Position position) const {
+  NodeNumber newest = kNoNode;
+  for (const auto& [node, peer] : peers_) {
+    if (!peer.report || !peer.report->position.IsNewerThan(position)) continue;
+    position = peer.report->position;
+    newest = node;
+  }
+  return newest;
+}
+
+NodeNumber CatalogPeers::CurrentAt(const catalog::Position& position) const {
+  for (const auto& [node, peer] : peers_) {
+    if (peer.report && peer.report->current && peer.report->position == position) return node;
+  }
+  return kNoNode;
+}
+
+std::vector<NodeNumber> CatalogPeers::Behind(const catalog::Position& position) const {
+  std::vector<NodeNumber> behind;
+  for (const auto& [node, peer] : peers_) {
+    if (peer.report && !position.IsNewerThan(peer.report->saved)) continue;
+    const TimeMs lease_ms = std::max(state_.options.lease_ms, peer.lease_ms);
+    if (peer.gone_at == kNever || state_.now < peer.gone_at + lease_ms) behind.push_back(node);
+  }
+  return behind;
+}
+
+}  // namespace skein::shard

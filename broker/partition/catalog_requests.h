@@ -1,0 +1,65 @@
+// The batches that were submitted on this node.
+//
+// Purpose: sends each to the owner, and once it is committed waits until no node can decide by an
+// older table. Thread: confined to the first shard. Limits: kMaxOpen batches, each for about 6 s.
+#pragma once
+
+#include <functional>
+#include <map>
+#include <optional>
+
+#include "broker/partition/catalog_peers.h"
+
+namespace skein::shard {
+
+class CatalogRequests {
+ public:
+  static constexpr size_t kMaxOpen = 128;
+  // From the submission on: until there is an owner and all nodes have the change; until the
+  // owner's reply. A provisional batch waits a third of these.
+  static constexpr TimeMs kPatienceMs = 3'000;
+  static constexpr TimeMs kReplyMs = 6'000;
+  static constexpr TimeMs kRetryMs = 50;
+
+  using Done = std::function<void(catalog::Outcome)>;
+
+  CatalogRequests(ShardState* state, CatalogPeers* peers) : state_(*state), peers_(*peers) {}
+  CatalogRequests(const CatalogRequests&) = delete;
+  CatalogRequests& operator=(const CatalogRequests&) = delete;
+
+  // `done` is called at once, by Run() or by Abandon().
+  void Submit(catalog::Batch batch, Done done);
+  void OnLink(NodeNumber peer);
+  void On(NodeNumber from, catalog::Reply reply);
+  // own: what this node reports.
+  void Run(const catalog::Report& own);
+  // The shard stops.
+  void Abandon();
+  bool idle() const { return open_.empty(); }
+
+ private:
+  enum class Phase : uint8_t { kUnsent, kSent, kCommitted, kEnded };
+  struct Open {
+    catalog::Batch batch;
+    Done done;
+    TimeMs submitted_at = 0;
+    catalog::Outcome outcome;  // if it ended now
+    Phase phase = Phase::kUnsent;
+    TimeMs retry_at = 0;              // kUnsent
+    NodeNumber owner = kNoNode;       // kSent
+    catalog::Position position = {};  // kCommitted
+  };
+
+  bool IsOver(const Open& open, TimeMs ms) const {
+    return state_.now - open.submitted_at >= (open.batch.provisional ? ms / 3 : ms);
+  }
+  void Send(uint64_t id, Open* open, const catalog::Report& own);
+  void Confirm(Open* open, const catalog::Report& own);
+
+  ShardState& state_;
+  CatalogPeers& peers_;
+  std::map<uint64_t, Open> open_;
+  uint64_t last_id_ = 0;
+};
+
+}  // namespace skein::shard
