@@ -38,6 +38,8 @@ find_package(OpenSSL REQUIRED)
 find_package(CURL REQUIRED)
 find_path(ARGON2_INCLUDE argon2.h REQUIRED)
 find_library(ARGON2_LIBRARY argon2 REQUIRED)
+find_path(CRYPT_INCLUDE crypt.h REQUIRED)
+find_library(CRYPT_LIBRARY crypt REQUIRED)
 find_path(RDKAFKA_INCLUDE librdkafka/rdkafka.h REQUIRED)
 find_library(RDKAFKA_LIBRARY rdkafka REQUIRED)
 find_package(PostgreSQL 14 REQUIRED) # libpq with pipeline mode

@@ -56,3 +56,17 @@ target_compile_options(skein_cluster_proto PRIVATE ${SKEIN_COLD_FLAGS})
 set_source_files_properties("${CMAKE_CURRENT_BINARY_DIR}/skein/cluster/v1/routes.pb.cc"
   "${CMAKE_CURRENT_BINARY_DIR}/skein/cluster/v1/peer.pb.cc" PROPERTIES COMPILE_OPTIONS "$<${as_released}:-O2>")
 add_library(skein::cluster_proto ALIAS skein_cluster_proto)
+
+# Built-in users and roles.
+set(base "${CMAKE_CURRENT_BINARY_DIR}/skein/catalog/v1/users")
+add_custom_command(
+  OUTPUT ${base}.pb.cc ${base}.pb.h
+  COMMAND protobuf::protoc "--proto_path=${CMAKE_CURRENT_SOURCE_DIR}" "--cpp_out=${CMAKE_CURRENT_BINARY_DIR}"
+          "${CMAKE_CURRENT_SOURCE_DIR}/skein/catalog/v1/users.proto"
+  DEPENDS skein/catalog/v1/users.proto
+  VERBATIM)
+add_library(skein_users_proto STATIC ${base}.pb.cc ${base}.pb.h)
+target_link_libraries(skein_users_proto PUBLIC protobuf::libprotobuf)
+target_include_directories(skein_users_proto SYSTEM PUBLIC "${CMAKE_CURRENT_BINARY_DIR}")
+set_target_properties(skein_users_proto PROPERTIES UNITY_BUILD OFF)
+add_library(skein::users_proto ALIAS skein_users_proto)

@@ -36,7 +36,8 @@ Api::Api(ApiOptions options)
       copies_(options_.node, options_.peers),
       messages_(options_.messages),
       settings_(options_.settings, options_.node, options_.peers),
-      traces_(options_.traces, options_.node, options_.peers) {
+      traces_(options_.traces, options_.node, options_.peers),
+      users_(options_.users, options_.on_disk, options_.log) {
   AddRoutes();
   clients_.AddTo(&router_);
   connectors_.AddTo(&router_);
@@ -44,6 +45,7 @@ Api::Api(ApiOptions options)
   messages_.AddTo(&router_);
   settings_.AddTo(&router_);
   traces_.AddTo(&router_);
+  users_.AddTo(&router_);
 }
 
 void Api::AddRoutes() {
@@ -110,9 +112,10 @@ void Api::Log(const Request& request, const std::string& who, const Response& re
 std::optional<Response> Api::Refuse(const Request& head, const Router::Found& found,
                                     std::string* who) const {
   // Who may not ask is not told either what there is.
-  const Role role = found.route == nullptr ? Role::kRead : found.route->role;
-  if (role != Role::kOpen && !head.from_node) {
-    if (Response refusal = Admit(head, role, who); refusal.status != 200) return refusal;
+  static const Route unknown;
+  const Route& route = found.route == nullptr ? unknown : *found.route;
+  if (route.role != Role::kOpen && !head.from_node) {
+    if (Response refusal = Admit(head, route, who); refusal.status != 200) return refusal;
   }
   if (found.route == nullptr) {
     if (found.allow.empty()) return Fail(404, "there is nothing here");
@@ -128,14 +131,16 @@ std::optional<Response> Api::Refuse(const Request& head, const Router::Found& fo
   return std::nullopt;
 }
 
-Response Api::Admit(const Request& request, Role role, std::string* who) const {
+Response Api::Admit(const Request& request, const Route& route, std::string* who) const {
   const absl::StatusOr<Caller> caller = gate_.Admit(request);
   if (absl::IsUnauthenticated(caller.status()))
     return Fail(401, std::string(caller.status().message()));
   if (!caller.ok()) return Fail(caller.status());
   *who = caller->who;
-  if (caller->role >= role) return {};
-  return Fail(403, absl::StrCat("the role ", std::string(NameOf(role)), " is needed; '",
+  if (caller->MayAsk(route)) return {};
+  if (caller->role == Role::kOpen)
+    return Fail(403, absl::StrCat("'", caller->who, "' may only manage users and roles"));
+  return Fail(403, absl::StrCat("the role ", std::string(NameOf(route.role)), " is needed; '",
                                 caller->who, "' has ", std::string(NameOf(caller->role))));
 }
 

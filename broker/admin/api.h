@@ -18,6 +18,7 @@
 #include "broker/admin/api_messages.h"
 #include "broker/admin/api_settings.h"
 #include "broker/admin/api_traces.h"
+#include "broker/admin/api_users.h"
 #include "broker/admin/gate.h"
 #include "broker/admin/http.h"
 #include "broker/admin/node.h"
@@ -45,6 +46,8 @@ struct ApiOptions {
   MetricsAccess metrics_access = MetricsAccess::kOpen;
   std::function<std::string()> metrics = {};  // the text of a scrape, on the API's thread
   connectors::Control* connectors = nullptr;
+  users::Directory* users = nullptr;  // null: there are no built-in users
+  bool on_disk = false;               // the node has a data directory
 };
 
 class Api {
@@ -69,8 +72,8 @@ class Api {
   std::optional<Response> Refuse(const Request& head, const Router::Found& found,
                                  std::string* who) const;
   void Log(const Request& request, const std::string& who, const Response& response) const;
-  // Whether the caller may ask for what needs this role. Status 200: yes, and *who is known.
-  Response Admit(const Request& request, Role role, std::string* who) const;
+  // Whether the caller may ask for this route. Status 200: yes, and *who is known.
+  Response Admit(const Request& request, const Route& route, std::string* who) const;
 
   void AddRoutes();
   Response Live(const Request& request);
@@ -94,6 +97,7 @@ class Api {
   ApiMessages messages_;
   ApiSettings settings_;
   ApiTraces traces_;
+  ApiUsers users_;
   Router router_;
 };
 

@@ -81,7 +81,7 @@ absl::StatusOr<Caller> Gate::ByToken(const std::vector<GateToken>& tokens,
       log_.Log(LogLevel::kError, "admin.no_token",
                {{"token", each.name}, {"error", std::string(token.status().message())}});
     } else if (ShowsToken(request.authorization, *token)) {
-      return Caller{each.name, each.role};
+      return Caller{each.name, each.role, each.users};
     }
   }
   if (unreadable) return absl::UnavailableError("the node cannot read the file of a token");

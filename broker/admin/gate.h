@@ -25,6 +25,7 @@ struct GateToken {
   std::string name;  // for the log
   Role role = Role::kRead;
   std::string file;
+  bool users = false;  // it may manage built-in users and roles
 };
 
 struct GateOptions {
@@ -36,6 +37,9 @@ struct GateOptions {
 struct Caller {
   std::string who;
   Role role = Role::kOpen;
+  bool users = false;  // as GateToken
+
+  bool MayAsk(const Route& route) const { return role >= route.role || (users && route.for_users); }
 };
 
 class Gate {

@@ -25,6 +25,7 @@ struct Request {
   std::string authorization;
   std::string accept_encoding;
   std::string if_none_match;
+  std::string if_match;
   std::string forwarded_for;
   std::string peer;  // where it comes from
   std::string

@@ -18,6 +18,7 @@ using net::EqualsIgnoringCase;
 // RFC 9110 15: what is answered here.
 constexpr std::pair<int, std::string_view> kReasons[] = {
     {200, "OK"},
+    {201, "Created"},
     {202, "Accepted"},
     {304, "Not Modified"},
     {308, "Permanent Redirect"},
@@ -28,6 +29,7 @@ constexpr std::pair<int, std::string_view> kReasons[] = {
     {405, "Method Not Allowed"},
     {409, "Conflict"},
     {411, "Length Required"},
+    {412, "Precondition Failed"},
     {413, "Content Too Large"},
     {414, "URI Too Long"},
     {415, "Unsupported Media Type"},
@@ -69,6 +71,12 @@ std::optional<Response> ReadLength(std::string_view value, size_t most, size_t* 
   return std::nullopt;
 }
 
+size_t LargestBodyFor(std::string_view path) {
+  if (path == "/api/v1/publish") return kMaxPublishBodyBytes;
+  const bool of_users = path.starts_with("/api/v1/user") || path.starts_with("/api/v1/roles/");
+  return of_users ? kMaxUserBodyBytes : kMaxBodyBytes;
+}
+
 // Where a header belongs that may come once; null: elsewhere.
 std::string* FieldOf(std::string_view name, Request* request) {
   const std::pair<std::string_view, std::string*> fields[] = {
@@ -76,6 +84,7 @@ std::string* FieldOf(std::string_view name, Request* request) {
       {"Origin", &request->origin},
       {"Authorization", &request->authorization},
       {"Accept-Encoding", &request->accept_encoding},
+      {"If-Match", &request->if_match},
       {"If-None-Match", &request->if_none_match},
   };
   for (const auto& [known, field] : fields) {
@@ -94,8 +103,7 @@ std::optional<Response> ReadHeader(std::string_view name, std::string_view value
     head->request.forwarded_for.append(",").append(value);
   } else if (is("Content-Length")) {
     if (head->body_bytes > 0) return Refusal(400, "a header is given twice");
-    const bool publish = head->request.path == "/api/v1/publish";
-    return ReadLength(value, publish ? kMaxPublishBodyBytes : kMaxBodyBytes, &head->body_bytes);
+    return ReadLength(value, LargestBodyFor(head->request.path), &head->body_bytes);
   } else if (is("Transfer-Encoding")) {
     return Refusal(411, "a body needs a Content-Length");
   } else if (is("Content-Encoding") && !EqualsIgnoringCase(value, "identity")) {

@@ -29,7 +29,8 @@ struct Route {
   Role role = Role::kRead;
   std::vector<std::string> parameters;  // of the query; others are refused
   std::function<Response(const Request&, const Values&)> handle;
-  bool at_once = false;  // waits for nothing and needs no body: answered on the listener's thread
+  bool at_once = false;    // waits for nothing and needs no body: answered on the listener's thread
+  bool for_users = false;  // a token with `users: true` may ask, whatever its role
 };
 
 class Router {

@@ -312,6 +312,7 @@ struct AccessRules::Impl {
   absl::flat_hash_map<std::string, Order> by_client;
   Order others;
   absl::flat_hash_map<std::string, std::shared_ptr<const AccessRules>> by_listener;
+  std::shared_ptr<const AccessRules> rest;  // null: there is none
 
   // Null: its listener has no rules of its own.
   const AccessRules* RulesOf(const Principal& client) const {
@@ -337,12 +338,13 @@ struct AccessRules::Impl {
       for (auto& list : lists) {
         if (next->empty() || (!list.empty() && list.front() < next->front())) next = &list;
       }
-      if (next->empty()) return;
+      if (next->empty()) break;
       const Compiled& compiled = rules[next->front()];
       *next = next->subspan(1);
       if ((compiled.rule.actions & action) == 0 || !Names(compiled, client)) continue;
       if (visit(compiled)) return;
     }
+    if (rest != nullptr) rest->impl_->Each(client, action, visit);
   }
 };
 
@@ -389,6 +391,12 @@ absl::Status AccessRules::Add(const Rule& rule) {
   return absl::OkStatus();
 }
 
+void AccessRules::Append(std::shared_ptr<const AccessRules> rest) {
+  summary_.literal_wildcards |= rest->summary().literal_wildcards;
+  summary_.denies_receive |= rest->summary().denies_receive;
+  impl_->rest = std::move(rest);
+}
+
 void AccessRules::SetRulesOf(const std::string& listener,
                              std::shared_ptr<const AccessRules> rules) {
   summary_.literal_wildcards |= rules->summary().literal_wildcards;
@@ -401,6 +409,7 @@ bool AccessRules::IsAclFileFor(const Principal& client) const {
 }
 
 void AccessRules::Summarize(const Rule& rule) {
+  summary_.denies_receive |= !rule.allow && (rule.actions & kReceive) != 0;
   for (const std::string& filter : rule.filters) {
     summary_.literal_wildcards |= rule.literal && HasWildcard(filter);
     summary_.names_events |= IsEventTopic(filter);

@@ -42,6 +42,9 @@ enum Action : uint8_t {
   kSubscribe = 8,  // also: to be given a message with this topic
   kShare = 16,     // a shared subscription; asked besides kSubscribe
   kAllActions = 31,
+  // To be given a message, whatever the subscription; asked besides kSubscribe. Only roles and
+  // built-in users have such rules, and where none applies it is allowed.
+  kReceive = 32,
 };
 
 enum class Access : uint8_t { kAllow, kDeny, kCheckEach };
@@ -80,6 +83,9 @@ class AccessRules {
   // whole level, a bad address); nothing is added then.
   absl::Status Add(const Rule& rule);
 
+  // `rest` is asked after these rules, as if it had been added. It is shared, not copied.
+  void Append(std::shared_ptr<const AccessRules> rest);
+
   // Clients of that listener are judged by `rules` alone.
   void SetRulesOf(const std::string& listener, std::shared_ptr<const AccessRules> rules);
 
@@ -114,6 +120,7 @@ class AccessRules {
   // What the rules have in them, whomever they name.
   struct Summary {
     bool literal_wildcards = false;  // what a message may do can depend on its subscription
+    bool denies_receive = false;     // some rule denies kReceive
     bool names_events = false;       // a filter below $events
     std::string trusts_client_id;    // source of the first rule that allows by %c alone
   };

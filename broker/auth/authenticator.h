@@ -15,6 +15,7 @@
 #include <string_view>
 
 #include "broker/auth/access_rules.h"
+#include "broker/auth/account.h"
 #include "broker/base/certificate.h"
 #include "broker/base/types.h"
 #include "broker/mqtt/constants.h"
@@ -53,6 +54,9 @@ struct Grant {
   // Names what let the client in, see StillHolds(): a stored credential, else (set by the Chain) an
   // authenticator or a listener that is open to anonymous clients. 0: nothing is watched.
   uint64_t proof = 0;
+  Account account = {};  // of a built-in user, see StandingOf()
+  // The user is tied to its client id, so another user's session with that id ends.
+  bool owns_client_id = false;
 };
 
 // Of a stored credential's text: another password, another proof. Always odd.
@@ -153,6 +157,20 @@ class Authenticator {
   // Nobody can log in as this user any more. An authenticator without a list of its users cannot
   // tell, unless the user is known to come from such a list (`listed`). Any thread.
   virtual bool IsRemoved(std::string_view /*user_name*/, bool listed) { return listed; }
+
+  // --- built-in users; any thread
+
+  // Nothing: there is no such user.
+  virtual std::optional<Rights> RightsOf(std::string_view /*user_name*/) { return std::nullopt; }
+
+  virtual Standing StandingOf(std::string_view /*user_name*/, std::string_view /*client_id*/,
+                              const Account& /*account*/) {
+    return {};
+  }
+
+  // A login with an account that another node has granted. It gets its rights here, as soon as this
+  // node knows as much as that one did; kPending calls `done` later.
+  virtual Decision Confirm(Decision login, const Done& /*done*/) { return login; }
 };
 
 }  // namespace skein::auth

@@ -115,7 +115,8 @@ class Walk : public std::enable_shared_from_this<Walk> {
       if (const char* why = options_->bans->NoteConnect(id, user))
         return Decision::Deny(ReasonCode::kBanned, why);
     }
-    decision.grant.any_session = !options_->session_keeps_user;
+    if (!options_->session_keeps_user) decision.grant.owns_client_id = false;
+    decision.grant.any_session = !options_->session_keeps_user || decision.grant.owns_client_id;
     if (decision.grant.proof == 0) decision.grant.proof = ProofIn(*options_, *list_[next_ - 1]);
     return decision;
   }
@@ -206,6 +207,23 @@ bool Chain::IsRemoved(std::string_view user_name, bool listed) {
     }
   }
   return asked;
+}
+
+std::optional<Rights> Chain::RightsOf(std::string_view user_name) {
+  const std::shared_ptr<Authenticator> accounts = Options()->accounts;
+  return accounts == nullptr ? std::nullopt : accounts->RightsOf(user_name);
+}
+
+Standing Chain::StandingOf(std::string_view user_name, std::string_view client_id,
+                           const Account& account) {
+  const std::shared_ptr<Authenticator> accounts = Options()->accounts;
+  return accounts == nullptr ? Standing() : accounts->StandingOf(user_name, client_id, account);
+}
+
+Decision Chain::Confirm(Decision login, const Done& done) {
+  const std::shared_ptr<Authenticator> accounts = Options()->accounts;
+  if (accounts != nullptr) return accounts->Confirm(std::move(login), done);
+  return Decision::Deny(ReasonCode::kServerUnavailable, "this node has no built-in users");
 }
 
 Decision Chain::Begin(const ConnectRequest& request, const Done& done,

@@ -49,11 +49,12 @@ struct ChainOptions {
   std::map<const Authenticator*, uint64_t> proofs;
   // Listeners that admit no anonymous client, whatever a request says of them.
   std::set<std::string, std::less<>> closed_to_anonymous;
-  std::shared_ptr<BanList> bans;        // null: nobody
-  AdmitSource admit;                    // empty: everybody
-  bool user_name_is_client_id = false;  // a proven user name must be the client id
-  bool require_client_id = false;       // the broker assigns none
-  bool session_keeps_user = true;       // nobody is given the session of another user
+  std::shared_ptr<Authenticator> accounts;  // knows the built-in users; null: there are none
+  std::shared_ptr<BanList> bans;            // null: nobody
+  AdmitSource admit;                        // empty: everybody
+  bool user_name_is_client_id = false;      // a proven user name must be the client id
+  bool require_client_id = false;           // the broker assigns none
+  bool session_keeps_user = true;           // nobody is given the session of another user
 };
 
 class Chain final : public Authenticator {
@@ -68,6 +69,11 @@ class Chain final : public Authenticator {
   bool StillHolds(std::string_view listener, std::string_view user_name, uint64_t proof) override;
   // For all authenticators of all listeners. Without any, nothing is known about users.
   bool IsRemoved(std::string_view user_name, bool listed) override;
+  // By ChainOptions::accounts.
+  std::optional<Rights> RightsOf(std::string_view user_name) override;
+  Standing StandingOf(std::string_view user_name, std::string_view client_id,
+                      const Account& account) override;
+  Decision Confirm(Decision login, const Done& done) override;
 
  private:
   std::shared_ptr<const ChainOptions> Options();

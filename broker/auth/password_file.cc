@@ -1,10 +1,8 @@
 #include "broker/auth/password_file.h"
 
-#include <openssl/crypto.h>
-
 #include <openssl/sha.h>
+
 #include <array>
-#include <chrono>
 #include <filesystem>
 #include <utility>
 
@@ -15,11 +13,6 @@
 
 namespace skein::auth {
 namespace {
-
-TimeMs SteadyNow() {
-  const auto now = std::chrono::steady_clock::now().time_since_epoch();
-  return std::chrono::duration_cast<std::chrono::milliseconds>(now).count();
-}
 
 // A folder with a file for each user, as the lines of a password file. The passwords lie there in
 // the clear: a slow hash would protect nothing.
@@ -61,7 +54,6 @@ absl::StatusOr<std::shared_ptr<PasswordFile>> PasswordFile::Parse(
     const PasswordFileOptions& options, std::string_view text, WorkerPool* pool,
     PasswordMemory* memory, Remarks* remarks) {
   std::shared_ptr<PasswordFile> made(new PasswordFile(options, pool, memory));
-  made->self_ = made;
   std::array<size_t, PasswordHash::kKinds> counts{};
   size_t most = 0;
   const auto take = [&](std::string_view user, std::string_view rest) -> const char* {
@@ -93,19 +85,6 @@ std::string_view PasswordFile::Keep(std::string_view text) {
   return {copy, text.copy(copy, text.size())};
 }
 
-std::optional<bool> PasswordFile::Remembered(const std::string& key) {
-  const TimeMs now = SteadyNow();
-  if (memory_->good.Find(key, now).has_value()) return true;
-  if (memory_->bad.Find(key, now).has_value()) return false;
-  return std::nullopt;
-}
-
-void PasswordFile::Remember(const std::string& key, bool good) {
-  if (options_.remember_seconds <= 0) return;
-  AnswerCache& cache = good ? memory_->good : memory_->bad;
-  cache.Keep(key, Decision::Ignore(), SteadyNow() + TimeMs{options_.remember_seconds} * 1'000);
-}
-
 Decision PasswordFile::Verdict(bool good, std::string_view user, uint64_t proof) {
   if (!good) {
     return Decision::Deny(mqtt::ReasonCode::kBadUserNameOrPassword,
@@ -129,40 +108,17 @@ bool PasswordFile::IsRemoved(std::string_view user_name, bool) {
 Decision PasswordFile::Begin(const ConnectRequest& request, const Done& done,
                              std::unique_ptr<Exchange>*) {
   if (!request.method.empty() || request.user_name.value_or("").empty()) return Decision::Ignore();
-  const std::string name(*request.user_name);
-  const std::string_view given = request.password.value_or("");
-  const auto found = users_.find(name);
+  const auto found = users_.find(*request.user_name);
   const bool known = found != users_.end();
-  // No password is not the empty password, of which a file may have a hash.
-  const bool may = known && request.password.has_value();
-  const Decision otherwise =
-      options_.unknown_user_denied || known ? Verdict(false, name, 0) : Decision::Ignore();
-  const std::string_view stored = known ? found->second : decoy_;
-  std::optional<PasswordHash> hash = PasswordHash::Parse(stored);
-  if (!hash.has_value()) return otherwise;  // the file has no users
-  const uint64_t proof = ProofOf(stored);
-  const Decision allowed = Verdict(true, name, proof);
-  if (hash->quick()) return hash->Verify(given) && may ? allowed : otherwise;
-  const std::string key = memory_->good.KeyOf(
-      {name, given, std::to_string(proof), request.password.has_value() ? "given" : ""});
-  if (const std::optional<bool> good = Remembered(key)) return *good ? allowed : otherwise;
-  WorkerPool::Job job;
-  job.run = [self = self_.lock(), hash = *std::move(hash), may, key, allowed, otherwise, done,
-             password = std::string(given)]() mutable {
-    // It may have come several times at once.
-    std::optional<bool> good = self->Remembered(key);
-    if (!good.has_value()) {
-      good = hash.Verify(password) && may;
-      self->Remember(key, *good);
-    }
-    OPENSSL_cleanse(password.data(), password.size());
-    done(*good ? allowed : otherwise);
+  const std::string_view text = known ? found->second : decoy_;
+  std::vector<StoredPassword> stored;  // none: the file has no users
+  if (std::optional<PasswordHash> hash = PasswordHash::Parse(text))
+    stored.push_back({*std::move(hash), ProofOf(text), !known});
+  const auto decide = [name = std::string(*request.user_name),
+                       denies = known || options_.unknown_user_denied](uint64_t proof) {
+    return proof != 0 || denies ? Verdict(proof != 0, name, proof) : Decision::Ignore();
   };
-  job.refuse = [done] {
-    done(Decision::Deny(mqtt::ReasonCode::kServerBusy, "password file: too many logins at once"));
-  };
-  pool_->Post(std::move(job), {SourceOf(request.address), memory_->good.Knows(key)});
-  return Decision::Pending();
+  return check_.Run(request, std::move(stored), decide, done);
 }
 
 }  // namespace skein::auth

@@ -1,11 +1,16 @@
 // Passwords as they are kept: hashed.
 //
-// Purpose: verifies a password against a stored hash, and makes new ones. Formats: argon2id in its
-// usual text form (the only one that is made), and those of mosquitto_passwd:
-// `$6$salt$hash` (one round of SHA-512) and `$7$iterations$salt$hash` (PBKDF2-HMAC-SHA-512).
-// Thread: any; Verify() of argon2id and PBKDF2 takes milliseconds: not on a shard. Limits: kMax...
-// below, so that a file cannot keep a thread busy for much longer than a second. Comparison takes
-// the same time wherever they differ.
+// Purpose: verifies a password against a stored hash, and makes new ones. As text, with salt and
+// hash in base64:
+//   $argon2id$v=19$...                     made for chosen passwords
+//   $6$salt$hash                           SHA-512 of password and salt; made for generated ones
+//   $7$iterations$salt$hash                mosquitto's PBKDF2-HMAC-SHA-512
+//   $pbkdf2$DIGEST$iterations$salt$hash    the others are only verified: they come from imports
+//   $salted$DIGEST$prefix$salt$hash        or suffix: where the salt stands
+//   $2a$, $2b$, $2y$                       bcrypt
+// Thread: any; Verify() takes milliseconds unless quick(): not on a shard. Limits: kMax... below,
+// so that a hash cannot keep a thread busy for much longer than a second. Comparison takes the same
+// time wherever they differ.
 #pragma once
 
 #include <cstddef>
@@ -13,6 +18,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 
 namespace skein::auth {
 
@@ -23,29 +29,66 @@ class PasswordHash {
   static constexpr uint64_t kMaxWorkKib = 1u << 18;
   static constexpr uint32_t kMaxLanes = 16;
   static constexpr uint32_t kMaxIterations = 500'000;  // PBKDF2
+  static constexpr uint32_t kMaxBcryptCost = 14;
   // What new hashes cost: argon2id, 19 MiB, two passes, one lane (the OWASP's advice).
   static constexpr uint32_t kMemoryKib = 19 * 1024;
   static constexpr uint32_t kPasses = 2;
 
+  // The numbers of both are stored.
+  enum class Kind : uint8_t { kSha512, kPbkdf2, kArgon2id, kBcrypt, kSalted };
+  static constexpr size_t kKinds = 5;
+  enum class Digest : uint8_t { kSha512, kMd5, kSha1, kSha224, kSha256, kSha384 };
+  static constexpr size_t kDigests = 6;
+
+  struct Parts {
+    Kind kind = Kind::kSha512;
+    Digest digest = Digest::kSha512;  // kPbkdf2, kSalted
+    uint32_t iterations = 0;          // kPbkdf2
+    bool salt_first = false;          // kSalted
+    std::string salt = {};
+    std::string hash = {};  // kArgon2id, kBcrypt: the whole text
+  };
+
   // Nothing: not one of the formats, or beyond the limits.
   static std::optional<PasswordHash> Parse(std::string_view text);
+  static std::optional<PasswordHash> FromParts(Parts parts);
 
   // A new hash with a random salt. Nothing: no memory or no random numbers.
   static std::optional<std::string> Make(std::string_view password);
 
   bool Verify(std::string_view password) const;
 
-  enum class Kind : uint8_t { kSha512, kPbkdf2, kArgon2id };
-  static constexpr size_t kKinds = 3;
-  Kind kind() const { return kind_; }
+  // What Parse() takes.
+  std::string ToText() const;
+  const Parts& parts() const { return parts_; }
+  Kind kind() const { return parts_.kind; }
   // Cheap enough for a shard.
-  bool quick() const { return kind_ == Kind::kSha512; }
+  bool quick() const { return kind() == Kind::kSha512 || kind() == Kind::kSalted; }
 
  private:
-  Kind kind_ = Kind::kSha512;
-  uint32_t iterations_ = 0;
-  std::string salt_;
-  std::string hash_;  // argon2id: the whole text
+  explicit PasswordHash(Parts parts) : parts_(std::move(parts)) {}
+
+  Parts parts_;
 };
+
+// For a text that Parse() refuses.
+inline constexpr char kNoKnownHash[] =
+    "not a hash of a known form ($argon2id$, $6$ and $7$ of mosquitto, $2b$, $pbkdf2$, $salted$), "
+    "or one that takes more than a second to check";
+
+// "sha512", "pbkdf2", "argon2id", "bcrypt", "salted".
+std::string_view NameOf(PasswordHash::Kind kind);
+// "md5", "sha1", "sha224", "sha256", "sha384", "sha512".
+std::optional<PasswordHash::Digest> ParseDigest(std::string_view name);
+
+// 130 random bits as 26 letters and digits. Nobody can try them all, so a quick hash is enough.
+struct GeneratedPassword {
+  std::string password;
+  PasswordHash hash;
+};
+// Nothing: no random numbers.
+std::optional<GeneratedPassword> GeneratePassword();
+// The quick hash of a password that is random already.
+std::optional<PasswordHash> QuickHash(std::string_view password);
 
 }  // namespace skein::auth

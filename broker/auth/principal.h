@@ -7,6 +7,7 @@
 #include <memory>
 #include <string>
 
+#include "broker/auth/account.h"
 #include "broker/base/types.h"
 
 namespace skein::auth {
@@ -22,7 +23,8 @@ struct Principal {
   TimeMs expires_at = kNever;  // the connection ends then (a token that runs out)
   // Rules that came with the credentials (JWT claim, HTTP answer): asked before the node's own.
   std::shared_ptr<const AccessRules> own_rules;
-  uint64_t proof = 0;  // see Grant
+  uint64_t proof = 0;    // see Grant
+  Account account = {};  // of a built-in user
 };
 
 using PrincipalPtr = std::shared_ptr<const Principal>;

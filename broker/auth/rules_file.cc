@@ -18,8 +18,6 @@
 namespace skein::auth {
 namespace {
 
-constexpr std::string_view kActionWords[] = {"publish", "retain", "will", "subscribe", "share"};
-
 std::vector<std::string> SplitAtCommas(const std::string& text) {
   std::vector<std::string> parts = absl::StrSplit(text, ',', absl::SkipWhitespace());
   for (std::string& part : parts)
@@ -66,6 +64,20 @@ class YamlRules {
     return RulesPtr(std::move(made));
   }
 
+  absl::StatusOr<std::vector<Rule>> ReadList() {
+    const YAML::Node& root = *document_.root;
+    list_.emplace();
+    AccessRules trial(false);
+    if (root.IsSequence()) {
+      ReadRules(root, &trial);
+    } else if (const absl::StatusOr<RulesPtr> read = Read();
+               read.ok() && (*read)->default_allow()) {
+      Refuse(root["default"], "a role has no default; end it with the rule {allow: all}");
+    }
+    if (!status_.ok()) return status_;
+    return *std::move(list_);
+  }
+
  private:
   void Refuse(const YAML::Node& node, const std::string& what) {
     status_.Update(absl::InvalidArgumentError(PlaceOf(file_, node.Mark()) + ": " + what));
@@ -106,6 +118,7 @@ class YamlRules {
       if (!status_.ok()) return;
       if (const absl::Status added = rules->Add(rule); !added.ok())
         return Refuse(node, std::string(added.message()));
+      if (list_.has_value()) list_->push_back(rule);
       if (AllowsEverybody(rule)) open_actions |= rule.actions;
       const auto ordinary = [](const std::string& filter) {
         return filter != "#" && !filter.starts_with('$');
@@ -186,12 +199,13 @@ class YamlRules {
     for (const YAML::Node& item : ItemsOf(rule, key)) {
       for (const std::string& word : SplitAtCommas(absl::AsciiStrToLower(item.Scalar()))) {
         const auto* const found = std::find(std::begin(kActionWords), std::end(kActionWords), word);
-        if (found != std::end(kActionWords)) {
+        if (found != std::end(kActionWords) && (word != "receive" || list_.has_value())) {
           actions |= static_cast<uint8_t>(1u << (found - kActionWords));
         } else if (word == "all") {
-          actions = kAllActions;
+          actions |= kAllActions;
         } else {
-          Refuse(item, "key '" + key + "': allowed: publish, retain, will, subscribe, share, all");
+          Refuse(item, "key '" + key + "': allowed: publish, retain, will, subscribe, share, " +
+                           (list_.has_value() ? "receive, all" : "all"));
         }
       }
     }
@@ -271,6 +285,7 @@ class YamlRules {
   const YamlDocument& document_;
   Remarks& remarks_;
   absl::Status status_;
+  std::optional<std::vector<Rule>> list_;  // for ReadList()
 };
 
 }  // namespace
@@ -282,6 +297,18 @@ absl::StatusOr<RulesPtr> ParseRules(const std::string& file, const std::string& 
   Remarks unheard;
   try {
     return YamlRules(file, *document, remarks == nullptr ? &unheard : remarks).Read();
+  } catch (const YAML::Exception& error) {
+    return absl::InvalidArgumentError(PlaceOf(file, error.mark) + ": " + error.msg);
+  }
+}
+
+absl::StatusOr<std::vector<Rule>> ParseRuleList(const std::string& file, const std::string& yaml,
+                                                Remarks* remarks) {
+  const absl::StatusOr<YamlDocument> document = ParseYaml(file, yaml);
+  if (!document.ok()) return document.status();
+  Remarks unheard;
+  try {
+    return YamlRules(file, *document, remarks == nullptr ? &unheard : remarks).ReadList();
   } catch (const YAML::Exception& error) {
     return absl::InvalidArgumentError(PlaceOf(file, error.mark) + ": " + error.msg);
   }

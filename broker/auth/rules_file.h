@@ -19,6 +19,7 @@
 #include <memory>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "absl/status/statusor.h"
 #include "broker/auth/access_rules.h"
@@ -35,6 +36,15 @@ absl::StatusOr<RulesPtr> LoadRules(const std::string& file, Remarks* remarks = n
 // in a grant.
 absl::StatusOr<RulesPtr> ParseRules(const std::string& file, const std::string& yaml,
                                     Remarks* remarks = nullptr);
+
+// The rules of a role or a built-in user: the same YAML, or only its list. They may name the action
+// `receive`; `default: allow` is refused, since the next role has to be asked.
+absl::StatusOr<std::vector<Rule>> ParseRuleList(const std::string& file, const std::string& yaml,
+                                                Remarks* remarks = nullptr);
+
+// "publish", "retain", "will", "subscribe", "share", "receive", by the number of the Action's bit.
+inline constexpr std::string_view kActionWords[] = {"publish",   "retain", "will",
+                                                    "subscribe", "share",  "receive"};
 
 // `topic`, `user` and `pattern` as in mosquitto.conf(5): lines before the first `user` are for
 // anonymous clients, those after it for that user, patterns for everybody. A client's `topic` lines

@@ -107,6 +107,11 @@ void Broker::SetRules(const std::shared_ptr<const auth::AccessRules>& rules) {
     shard->inbox().AwaitRules();
 }
 
+void Broker::RecheckUsers() {
+  for (auto& shard : shared_.shards)
+    shard->inbox().NoteUsersChanged();
+}
+
 void Broker::SetQueueRules(const QueueRules& rules) {
   for (auto& shard : shared_.shards)
     shard->inbox().SetQueueRules(rules);

@@ -86,6 +86,9 @@ class Broker {
   // Other access rules; they hold on every shard on return. The thread that starts and stops.
   void SetRules(const std::shared_ptr<const auth::AccessRules>& rules);
 
+  // Built-in users or roles have changed. Any thread, after Start(); it does not wait.
+  void RecheckUsers();
+
   // Other rules for queues; they hold when the next SetRules() has returned. The same thread.
   void SetQueueRules(const QueueRules& rules);
   // The same for BrokerOptions::origin_filters.

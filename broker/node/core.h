@@ -159,6 +159,9 @@ class Core {
     access_.SetRules(std::move(rules));
   }
 
+  // Built-in users or roles changed.
+  void RecheckUsers() { access_.RecheckUsers(); }
+
   // The rules for queues changed.
   void SetQueueRules(const QueueRules& rules);
   void SetOriginFilters(std::vector<std::string> filters) {

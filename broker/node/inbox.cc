@@ -28,6 +28,10 @@ void Inbox::SetRules(std::shared_ptr<const auth::AccessRules> rules) {
   });
 }
 
+void Inbox::NoteUsersChanged() {
+  Put([](Contents* contents) { contents->users_changed = true; });
+}
+
 void Inbox::SetQueueRules(QueueRules rules) {
   Put([&](Contents* contents) { contents->queue_rules = std::move(rules); });
 }

@@ -41,6 +41,7 @@ class Inbox {
     std::optional<std::shared_ptr<const auth::AccessRules>> rules;
     std::optional<QueueRules> queue_rules;                   // others than before
     std::optional<std::vector<std::string>> origin_filters;  // others than before
+    bool users_changed = false;
     std::vector<AuthAnswer> auth_answers;
     std::vector<net::Fd> connectors;  // their new connections
   };
@@ -53,6 +54,7 @@ class Inbox {
   void AddConnector(net::Fd fd);
   void SetOwnMessages(std::vector<OwnMessage> messages);
   void SetRules(std::shared_ptr<const auth::AccessRules> rules);
+  void NoteUsersChanged();
   // They hold when the access rules do that are set next.
   void SetQueueRules(QueueRules rules);
   void SetOriginFilters(std::vector<std::string> filters);

@@ -268,6 +268,7 @@ void Shard::TakeInbox() {
   for (const OwnMessage& message : contents.own_messages)
     core_.PublishOwn(message);
   if (contents.queue_rules.has_value()) core_.SetQueueRules(*contents.queue_rules);
+  if (contents.users_changed) core_.RecheckUsers();
   if (contents.rules.has_value()) {
     core_.SetRules(std::move(*contents.rules));
     certificates_next_ = 0;

@@ -67,6 +67,8 @@ void ConnectHandler::OnFirstPacket(Connection& connection, const mqtt::Frame& fr
   if (connection.auth != nullptr) {  // another shard or node has authenticated it
     connection.auth->method = connect.properties.authentication_method;
     const std::unique_ptr<Decision> login = std::move(connection.auth->login);
+    if (login->grant.account)
+      return Confirm(connection, connect, std::move(*login), bytes.substr(0, frame.size), bytes);
     return admission_.Admit(connection, connect, std::move(*login), bytes);
   }
   if (admission_.MoveToShard(connection, connect.client_id, bytes)) return;
@@ -142,6 +144,17 @@ void ConnectHandler::Ask(Connection& connection, const mqtt::Connect& connect,
     SendAuth(connection, ReasonCode::kContinueAuthentication, connection.auth->method,
              decision.data);
   }
+}
+
+void ConnectHandler::Confirm(Connection& connection, const mqtt::Connect& connect, Decision login,
+                             std::string_view packet, std::string_view bytes) {
+  const Decision decision =
+      state_.ports.authenticator->Confirm(std::move(login), Callback(connection));
+  if (decision.kind != Decision::Kind::kPending)
+    return DecideConnect(connection, connect, decision, bytes);
+  connection.state = Connection::State::kAuthenticating;
+  connection.auth->packet = std::string(packet);
+  connection.auth->pending = true;
 }
 
 auth::Authenticator::Done ConnectHandler::Callback(const Connection& connection) const {

@@ -43,6 +43,9 @@ class ConnectHandler {
   void RefuseMalformed(Connection& connection, const mqtt::Connect& connect,
                        const mqtt::Error& error);
   auth::ConnectRequest MakeRequest(const Connection& connection, const Peer& peer) const;
+  // The login of a built-in user that another node has checked gets its rights on this one.
+  void Confirm(Connection& connection, const mqtt::Connect& connect, auth::Decision login,
+               std::string_view packet, std::string_view bytes);
   void Ask(Connection& connection, const mqtt::Connect& connect, std::string_view packet,
            std::string_view bytes);
   void SendAuth(Connection& connection, mqtt::ReasonCode reason, std::string_view method,

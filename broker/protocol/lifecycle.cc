@@ -114,6 +114,7 @@ auth::PrincipalPtr Lifecycle::MakePrincipal(const Connection& connection,
   client.expires_at = grant.expires_at;
   client.own_rules = grant.rules;
   client.proof = grant.proof;
+  client.account = grant.account;
   return std::make_shared<const auth::Principal>(std::move(client));
 }
 
@@ -169,6 +170,7 @@ mqtt::MessagePtr Lifecycle::AllowedWill(const Connection& connection, const mqtt
 
 bool Lifecycle::IsOfRemovedUser(const Session& session) const {
   const auth::Principal* const client = session.principal.get();
+  if (client != nullptr && client->account) return access_.IsOfDeletedUser(session);
   return client != nullptr && !client->user_name.empty() &&
          state_.ports.authenticator->IsRemoved(client->user_name,
                                                auth::IsOfStoredCredential(client->proof));
@@ -212,14 +214,16 @@ void Lifecycle::Attach(Connection& connection, Session* session, const mqtt::Con
   if (connect.will.has_value() &&
       access_.MayPublishWill(*session, connect.will->topic, connect.will->retain)) {
     will = {WithOrigin(state_, WillOf(connect, state_.now), grant.client_id, grant.user_name),
-            connect.will->properties.will_delay_interval, grant.rules != nullptr};
+            connect.will->properties.will_delay_interval,
+            grant.rules != nullptr || (grant.account && grant.superuser)};
     session->will = std::make_unique<session::Will>(
         session::Will{will->message, will->delay_seconds, will->trusted});
   }
-  state_.Record(*session,
-                session::Connected{grant.client_id, terms.expiry_seconds, session->version,
-                                   std::move(will), std::string(session->user_name())},
-                gate);
+  state_.Record(
+      *session,
+      session::Connected{grant.client_id, terms.expiry_seconds, session->version, std::move(will),
+                         std::string(session->user_name()), grant.account.id},
+      gate);
   if (connection.claim == 0) wills_.Insure(*session);
 
   connection.session = session->slot();
@@ -247,20 +251,27 @@ bool Lifecycle::Establish(Connection& connection, const mqtt::Connect& connect,
     RefuseConnect(connection, ReasonCode::kNotAuthorized, found->why, client_id);
     return false;
   }
+  if (const auto found = access_.CheckAccount(connection, grant)) {
+    RefuseConnect(connection, found->reason, found->why, client_id);
+    return false;
+  }
   const Session* const known = state_.sessions.Find(client_id);
-  const bool foreign = known != nullptr && known->expires_at > state_.now &&
-                       !MayTakeOver(grant.user_name, grant.any_session, known->user_name());
-  if (foreign && !IsOfRemovedUser(*known)) {
+  const bool foreign =
+      known != nullptr && known->expires_at > state_.now &&
+      !MayTakeOver(grant.user_name, grant.any_session && !grant.owns_client_id, known->user_name());
+  if (foreign && !grant.owns_client_id && !IsOfRemovedUser(*known)) {
     RefuseConnect(connection, ReasonCode::kClientIdentifierNotValid, kAnotherUsersSession,
                   client_id);
     return false;
   }
   Gate gate;
-  Session* session = Resume(client_id, connect.clean_start || foreign, &gate);
+  const bool orphan = foreign || (known != nullptr && access_.IsOfDeletedUser(*known));
+  Session* session = Resume(client_id, connect.clean_start || orphan, &gate);
   const bool present = session != nullptr;
   if (!present) session = Create(connection, client_id, terms);
   if (session == nullptr) return false;
   Attach(connection, session, connect, terms, grant, &gate);
+  access_.RenewRights(*session);
   if (present || session->principal != nullptr) access_.Judge(*session);
   mqtt::Connack packet =
       session::MakeConnack(connect, terms, state_.limits, present,
@@ -316,24 +327,6 @@ void Lifecycle::Detach(Connection& connection, EndReason why, bool want_will) {
   claims_.End(
       session.key.partition, connection.claim, wills_.TakeAllowed(&session),
       connection.held == nullptr ? std::vector<uint64_t>() : connection.held->Publications(), why);
-}
-
-mqtt::MessagePtr WillOf(const mqtt::Connect& connect, TimeMs now) {
-  if (!connect.will.has_value()) return {};
-  const mqtt::Will& will = *connect.will;
-  std::string scratch;
-  mqtt::Message::Init init;
-  init.topic = will.topic;
-  init.properties = mqtt::ForwardableProperties(will.properties, &scratch);
-  init.payload = will.payload;
-  init.qos = will.qos;
-  init.retain = will.retain;
-  init.received_at = now;
-  if (will.properties.Has(PropertyId::kMessageExpiryInterval)) {
-    init.expiry_seconds =
-        std::min(will.properties.message_expiry_interval, mqtt::Message::kNoExpiry - 1);
-  }
-  return mqtt::Message::Make(init);
 }
 
 void Lifecycle::RefuseConnect(Connection& connection, ReasonCode reason, const char* rule,

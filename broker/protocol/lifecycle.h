@@ -136,9 +136,6 @@ class Lifecycle {
 
 session::PartitionId PartitionOf(std::string_view client_id, uint32_t partitions);
 
-// Null: the CONNECT has none.
-mqtt::MessagePtr WillOf(const mqtt::Connect& connect, TimeMs now);
-
 // A session belongs to its user; that of an anonymous client to anybody.
 inline bool MayTakeOver(std::string_view user_name, bool any_session, std::string_view holder) {
   return any_session || holder.empty() || holder == user_name;

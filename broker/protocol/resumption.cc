@@ -44,6 +44,7 @@ std::unique_ptr<auth::Decision> ResumingLogin(const Connection& connection,
     login->grant.superuser = client->superuser;
     login->grant.rules = client->own_rules;
     login->grant.proof = client->proof;
+    login->grant.account = client->account;
   }
   if (connection.anonymous) login->grant.proof = auth::kAnonymousProof;
   login->resume_hops = Resumption::kHops;

@@ -138,8 +138,8 @@ Session& SessionManager::Restore(const session::SessionImage& image) {
     session::Inbound::IsRefusal(taken) ? inbound.RestoreRefusal(taken) : inbound.Restore(taken);
   }
   if (!image.user_name.empty()) {
-    session.principal = std::make_shared<const auth::Principal>(
-        auth::Principal{image.client_id, image.user_name, {}, {}, false, kNever, nullptr});
+    session.principal = std::make_shared<const auth::Principal>(auth::Principal{
+        image.client_id, image.user_name, {}, {}, false, kNever, nullptr, 0, {image.account}});
   }
   if (image.will.has_value()) {
     session.will = std::make_unique<session::Will>();

@@ -8,6 +8,7 @@
 #include <optional>
 #include <utility>
 
+#include "broker/mqtt/codec.h"
 #include "broker/session/connect_rules.h"
 #include "broker/shard/origins.h"
 
@@ -22,6 +23,24 @@ uint64_t DedupIdOf(std::string_view client_id, const mqtt::Message& given, uint6
 
 }  // namespace
 
+mqtt::MessagePtr WillOf(const mqtt::Connect& connect, TimeMs now) {
+  if (!connect.will.has_value()) return {};
+  const mqtt::Will& will = *connect.will;
+  std::string scratch;
+  mqtt::Message::Init init;
+  init.topic = will.topic;
+  init.properties = mqtt::ForwardableProperties(will.properties, &scratch);
+  init.payload = will.payload;
+  init.qos = will.qos;
+  init.retain = will.retain;
+  init.received_at = now;
+  if (will.properties.Has(mqtt::PropertyId::kMessageExpiryInterval)) {
+    init.expiry_seconds =
+        std::min(will.properties.message_expiry_interval, mqtt::Message::kNoExpiry - 1);
+  }
+  return mqtt::Message::Make(init);
+}
+
 bool Wills::IsBeyondBound(std::string_view topic) {
   const std::optional<LimitHit> hit = session::JudgeWillTopic(topic, state_.limits);
   if (hit) state_.stats.Hit(*hit);
@@ -32,9 +51,8 @@ mqtt::MessagePtr Wills::TakeAllowed(session::Session* session) {
   const std::unique_ptr<session::Will> will = std::move(session->will);
   if (will == nullptr) return {};
   const mqtt::Message& given = *will->message;
-  const bool allowed =
-      !IsBeyondBound(given.topic()) && !dispatcher_.CostsTooMuch(given.topic()) &&
-      (will->trusted || access_.MayPublishWill(*session, given.topic(), given.retain()));
+  const bool allowed = !IsBeyondBound(given.topic()) && !dispatcher_.CostsTooMuch(given.topic()) &&
+                       access_.MayPublishDueWill(*session, *will);
   if (!allowed) return {};
   return WithOrigin(state_, will->message, session->client_id(), session->user_name());
 }

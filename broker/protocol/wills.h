@@ -18,11 +18,15 @@
 
 #include "absl/algorithm/container.h"
 #include "broker/forwarding/dispatcher.h"
+#include "broker/mqtt/packets.h"
 #include "broker/protocol/insured_wills.h"
 #include "broker/shard/access.h"
 #include "broker/shard/state.h"
 
 namespace skein::shard {
+
+// Null: the CONNECT has none.
+mqtt::MessagePtr WillOf(const mqtt::Connect& connect, TimeMs now);
 
 class Wills {
  public:

@@ -67,6 +67,7 @@ struct Connected {
   uint8_t version = 4;
   std::optional<WillRecord> will;
   std::string user_name = {};  // see SessionImage
+  uint64_t account = 0;        // the same
 };
 // The connection ended. The will, if still wanted, is due at will_due (kNever: not wanted).
 struct Disconnected {
@@ -165,6 +166,7 @@ struct SessionImage {
   // Whose session it is, and whose rights count for its will; empty: an anonymous client's, which
   // is anybody's.
   std::string user_name;
+  uint64_t account = 0;  // auth::Account::id of a built-in user; 0: it is none
   uint32_t expiry_seconds = 0;
   uint8_t version = 4;
   TimeMs disconnected_at = kNever;  // kNever: it was connected when the records end

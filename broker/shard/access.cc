@@ -71,6 +71,11 @@ AccessRules::Verdict RuleForSubscriber(const ShardState& state, const Session& s
 AccessRules::Verdict RuleForReceiver(const ShardState& state, const Session& session,
                                      const Principal& client, std::string_view topic,
                                      std::string_view group) {
+  if (client.own_rules != nullptr && client.own_rules->summary().denies_receive &&
+      !client.superuser) {
+    const auto receive = client.own_rules->Find(client, auth::kReceive, topic);
+    if (receive.has_value() && !receive->allowed) return *receive;
+  }
   if (group.empty()) return RuleForSubscriber(state, session, client, topic);
   const std::string_view filter = Split(group).inner;
   const AccessRules::Verdict subscribe = RuleFor(state, client, auth::kSubscribe, topic, filter);
@@ -127,21 +132,63 @@ static const char* WhyOutdated(uint64_t proof) {
 void Access::SetRules(std::shared_ptr<const AccessRules> rules) {
   state_.rules = std::move(rules);
   ++state_.access_epoch;
-  recheck_next_ = 0;
-  rechecking_ = true;
+  pass_wanted_ = true;
 }
 
 bool Access::Recheck() {
-  if (!rechecking_) return false;
+  if (recheck_next_ == 0) {
+    if (!pass_wanted_) return false;
+    pass_wanted_ = false;
+  }
   const size_t end = std::min<size_t>(state_.sessions.slots(), recheck_next_ + kRecheckSlice);
   for (; recheck_next_ < end; ++recheck_next_) {
     if (Session* session = state_.sessions.At(recheck_next_)) {
-      Judge(*session);
+      if (RenewRights(*session) || session->access_epoch != state_.access_epoch) Judge(*session);
       CheckClient(*session);
     }
   }
-  rechecking_ = end < state_.sessions.slots();
-  return rechecking_;
+  if (end == state_.sessions.slots()) recheck_next_ = 0;
+  return recheck_next_ != 0 || pass_wanted_;
+}
+
+auth::Standing Access::StandingOf(const Session& session) const {
+  const Principal* const client = session.principal.get();
+  if (client == nullptr || !client->account) return {};
+  return state_.ports.authenticator->StandingOf(client->user_name, client->client_id,
+                                                client->account);
+}
+
+bool Access::RenewRights(Session& session) {
+  if (session.rules_unknown) return false;  // its client brings them
+  const auth::Standing standing = StandingOf(session);
+  Connection* const connection =
+      session.connected() ? &state_.connections[session.connection] : nullptr;
+  if (standing.revoked() && connection != nullptr) {
+    unwelcome_.push_back({{connection->slot, connection->generation},
+                          mqtt::ReasonCode::kNotAuthorized,
+                          standing.why});
+  }
+  if (standing.state != auth::Standing::State::kChanged) return false;
+  auto client = std::make_shared<Principal>(*session.principal);
+  const bool differ =
+      client->superuser != standing.rights.superuser || client->own_rules != standing.rights.rules;
+  client->superuser = standing.rights.superuser;
+  client->own_rules = standing.rights.rules;
+  client->account = standing.account;
+  session.principal = std::move(client);
+  if (differ && connection != nullptr) connection->allowed_publish.reset();
+  return differ;
+}
+
+std::optional<Access::Unwelcome> Access::CheckAccount(const Connection& connection,
+                                                      const auth::Grant& grant) const {
+  if (!grant.account) return std::nullopt;
+  const auth::Standing standing =
+      state_.ports.authenticator->StandingOf(grant.user_name, grant.client_id, grant.account);
+  const SlotAndGeneration who{connection.slot, connection.generation};
+  if (standing.revoked()) return Unwelcome{who, mqtt::ReasonCode::kNotAuthorized, standing.why};
+  if (standing.sure) return std::nullopt;
+  return Unwelcome{who, mqtt::ReasonCode::kServerUnavailable, auth::kUsersUnsure};
 }
 
 void Access::CheckClient(const Session& session) {
@@ -231,7 +278,8 @@ auth::Access Access::CheckFilter(const Principal& client, std::string_view filte
     worst = verdict.access;
     *source = verdict.source;
   }
-  return worst;
+  const bool by_topic = client.own_rules != nullptr && client.own_rules->summary().denies_receive;
+  return worst == auth::Access::kAllow && by_topic ? auth::Access::kCheckEach : worst;
 }
 
 bool Access::CheckPublish(const Principal& client, uint8_t actions, std::string_view topic,
@@ -294,6 +342,23 @@ bool Access::MayPublishWill(const Session& session, std::string_view topic, bool
   const Connection* const connection =
       session.connected() ? &state_.connections[session.connection] : nullptr;
   return CheckPublish(Of(session), WillActions(retain), topic, connection);
+}
+
+bool Access::MayPublishDueWill(Session& session, const session::Will& will) {
+  const mqtt::Message& message = *will.message;
+  const auth::Standing standing = StandingOf(session);
+  if (standing.revoked()) {
+    state_.stats.access_refused.Add();
+    Audit(ClientLog::Kind::kDenied, "access.refused", Of(session), nullptr, "will", message.topic(),
+          standing.why);
+    return false;
+  }
+  // The rights of a built-in user can change while its will waits; those of a token cannot.
+  const bool current =
+      session.principal != nullptr && session.principal->account && !session.rules_unknown;
+  if (will.trusted && !current) return true;
+  if (standing.state == auth::Standing::State::kChanged && RenewRights(session)) Judge(session);
+  return MayPublishWill(session, message.topic(), message.retain());
 }
 
 bool Access::MaySubscribe(Session& session, std::string_view filter) {

@@ -56,6 +56,8 @@ class Access {
 
   // Other rules from now on; null: everything is allowed.
   void SetRules(std::shared_ptr<const auth::AccessRules> rules);
+  // Built-in users or their roles have changed: connected clients get their new rights, or go.
+  void RecheckUsers() { pass_wanted_ = true; }
   // Looks at the subscriptions of some sessions again. True if there are more.
   bool Recheck();
   // Bans and users may have changed with the rules: connected clients are asked about as well.
@@ -66,6 +68,9 @@ class Access {
   };
   std::vector<Unwelcome> TakeUnwelcome() { return std::exchange(unwelcome_, {}); }
 
+  // Gives the session of a built-in user its current rights; true: they are others, and Judge()
+  // has to follow. A client whose credentials were revoked is noted as unwelcome.
+  bool RenewRights(session::Session& session);
   // The session changed hands or rules: may it still have what it subscribed to?
   void Judge(session::Session& session);
 
@@ -81,6 +86,8 @@ class Access {
                        const Connection& connection);
   // When the session gets it, and once more when it is published. False: the log has it.
   bool MayPublishWill(const session::Session& session, std::string_view topic, bool retain);
+  // The will that has come due. That of a revoked built-in user is dropped, trusted or not.
+  bool MayPublishDueWill(session::Session& session, const session::Will& will);
   // SUBSCRIBE, `filter` as in the packet. False: SUBACK 0x87.
   bool MaySubscribe(session::Session& session, std::string_view filter);
 
@@ -103,8 +110,16 @@ class Access {
   // Nothing: neither a reload nor a ban has overtaken this login.
   std::optional<Unwelcome> CheckLogin(const Connection& connection, std::string_view client_id,
                                       std::string_view user_name, uint64_t proof) const;
+  // The same for a change of its built-in user, if it has one.
+  std::optional<Unwelcome> CheckAccount(const Connection& connection,
+                                        const auth::Grant& grant) const;
+  // The session's built-in user was deleted, though another one may have its name now.
+  bool IsOfDeletedUser(const session::Session& session) const {
+    return StandingOf(session).state == auth::Standing::State::kDeleted;
+  }
 
  private:
+  auth::Standing StandingOf(const session::Session& session) const;
   // A log line about a refusal, unless there were too many this second.
   void Audit(ClientLog::Kind kind, std::string_view event, const auth::Principal& client,
              const Connection* connection, std::string_view action, std::string_view topic,
@@ -118,8 +133,10 @@ class Access {
   const auth::Principal& Of(const session::Session& session) const;
 
   ShardState& state_;
-  SessionSlot recheck_next_ = 0;
-  bool rechecking_ = false;
+  // A pass over all sessions is finished before the next begins, or constant changes would keep the
+  // last slots from ever being looked at.
+  SessionSlot recheck_next_ = 0;  // 0: no pass is under way
+  bool pass_wanted_ = false;
   std::vector<Unwelcome> unwelcome_;  // found by Recheck()
   mutable auth::Principal unknown_;   // scratch of Of()
 };

@@ -95,6 +95,8 @@ std::unique_ptr<auth::Decision> LoginOf(const v1::Login& in) {
       auth::Decision::Allow({in.user_name(), in.client_id(), in.superuser(), in.any_session(),
                              in.expires_at(), *rules, in.proof()},
                             in.data()));
+  login->grant.account = {in.account(), in.account_revision(), in.account_password()};
+  login->grant.owns_client_id = in.owns_client_id();
   login->resume_hops = static_cast<uint8_t>(in.resume_hops());
   login->resume_will = in.resume_will();
   return login;

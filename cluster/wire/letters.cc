@@ -129,7 +129,12 @@ struct Encoder {
     out->set_any_session(login.grant.any_session);
     out->set_expires_at(login.grant.expires_at);
     out->set_proof(login.grant.proof);
-    if (login.grant.rules != nullptr) out->set_rules(login.grant.rules->claim());
+    const auth::Account& account = login.grant.account;
+    out->set_owns_client_id(login.grant.owns_client_id);
+    out->set_account(account.id);
+    out->set_account_revision(account.revision);
+    out->set_account_password(account.password);
+    if (login.grant.rules != nullptr && !account) out->set_rules(login.grant.rules->claim());
     out->set_data(login.data);
     out->set_resume_hops(login.resume_hops);
     out->set_resume_will(login.resume_will);

@@ -150,6 +150,22 @@ int ShowQueue(AskedNode& node, const std::string& client_id, size_t limit) {
   });
 }
 
+int ListUsers(AskedNode& node, const ListOptions& list) {
+  return ShowList(node, "/api/v1/users", "users", list,
+                  {{"USER", "name"},
+                   {"ROLES", "roles"},
+                   {"CLIENT", "client_id"},
+                   {"PASSWORDS", "passwords"},
+                   {"DISABLED", "disabled"},
+                   {"SUPERUSER", "superuser"},
+                   {"NOTE", "note"}});
+}
+
+int ListRoles(AskedNode& node, const ListOptions& list) {
+  return ShowList(node, "/api/v1/roles", "roles", list,
+                  {{"ROLE", "name"}, {"USERS", "users"}, {"NOTE", "note"}});
+}
+
 int ListSubscriptions(AskedNode& node, const ListOptions& list) {
   return ShowList(node, "/api/v1/subscriptions", "subscriptions", list, kSubscriptionColumns);
 }

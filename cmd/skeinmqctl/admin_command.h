@@ -30,6 +30,9 @@ int DeleteClient(AskedNode& node, const std::string& client_id);
 int ShowQueue(AskedNode& node, const std::string& client_id, size_t limit);
 int ListSubscriptions(AskedNode& node, const ListOptions& list);
 
+int ListUsers(AskedNode& node, const ListOptions& list);
+int ListRoles(AskedNode& node, const ListOptions& list);
+
 int ListRetained(AskedNode& node, const ListOptions& list);
 // The payload as it is, as far as the node gives it.
 int GetRetained(AskedNode& node, const std::string& topic);

@@ -53,8 +53,14 @@ struct PasswdOptions {
   bool check = false;            // only read the file as a node would; no user
   bool scram = false;            // credentials for SCRAM-SHA-256 instead of argon2id hashes
   uint32_t iterations = 65'536;  // with scram
+  bool generate = false;         // random passwords with a quick hash, which are printed
+  bool dry_run = false;          // of an import
 };
 int ChangePassword(const PasswdOptions& options, std::ostream& out, std::ostream& err);
+// The same for all users of a list, in one step: they are imported, or get generated passwords.
+struct UserList;
+int ChangePasswords(const PasswdOptions& options, UserList list, std::ostream& out,
+                    std::ostream& err);
 
 // mosquitto.conf as our configuration, on `out` or in a file. What differs and what has no
 // counterpart is told on `err`, a line each.

@@ -10,6 +10,7 @@
 #include "cmd/skeinmqctl/completion.h"
 #include "cmd/skeinmqctl/node_commands.h"
 #include "cmd/skeinmqctl/usage.h"
+#include "cmd/skeinmqctl/user_lists.h"
 
 namespace skein::ctl {
 namespace {
@@ -24,6 +25,7 @@ struct CommandLine {
   VerifyOptions verify;
   ExportOptions copy;
   PasswdOptions passwd;
+  UserList passwd_list;
   ImportOptions import;
   RestoreOptions restore;
   bool only_retained = false;
@@ -67,6 +69,28 @@ CLI::App* DeclareRestore(CLI::App* app, RestoreOptions* options) {
   command->add_option("--node", options->node, "The node.id")->type_name("ID")->required();
   command->add_flag("--if-empty", options->if_empty, "A directory that has data is no error");
   return command;
+}
+
+// Many users at once, beside the options for one.
+void DeclareBulkPasswd(CLI::App* passwd, CommandLine* line) {
+  auto* const generate = passwd->add_flag(
+      "--generate", line->passwd.generate,
+      "Make and print random passwords with a quick hash: for USER, --count or --names");
+  auto* const import =
+      passwd->add_option("--import", line->passwd_list.file, "Add or change the users of this list")
+          ->type_name("LIST")
+          ->excludes(generate)
+          ->excludes("USER");
+  for (const char* const single : {"--password-file", "--delete", "--scram", "--check"}) {
+    generate->excludes(single);
+    import->excludes(single);
+  }
+  for (CLI::Option* const each : AddGenerateFlags(passwd, &line->passwd_list))
+    each->needs(generate)->excludes("USER");
+  for (CLI::Option* const each : AddImportFlags(passwd, &line->passwd_list))
+    each->needs(import);
+  passwd->add_flag("--dry-run", line->passwd.dry_run, "Check the list, and write nothing")
+      ->needs(import);
 }
 
 Commands Declare(CLI::App* app, CommandLine* line) {
@@ -130,6 +154,7 @@ Commands Declare(CLI::App* app, CommandLine* line) {
       ->excludes(user)
       ->excludes(from)
       ->excludes(remove);
+  DeclareBulkPasswd(commands.passwd, line);
   commands.import = DeclareImport(app, &line->import);
   return commands;
 }
@@ -168,6 +193,8 @@ int Run(int argc, const char* const* argv, std::ostream& out, std::ostream& err)
   if (restore->parsed()) return RestoreBackup(line.restore, out, err);
   if (commands.inspect->parsed()) return InspectStore(line.inspect, out, err);
   if (commands.verify->parsed()) return VerifyStore(line.verify, out, err);
+  if (line.passwd.user.empty() && (line.passwd.generate || !line.passwd_list.file.empty()))
+    return ChangePasswords(line.passwd, line.passwd_list, out, err);
   if (commands.passwd->parsed()) return ChangePassword(line.passwd, out, err);
   if (commands.import->parsed()) return ImportConfiguration(line.import, out, err);
   if (commands.copy->parsed()) {

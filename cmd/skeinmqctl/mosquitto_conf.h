@@ -56,8 +56,9 @@ struct MosquittoPlugin {
 };
 
 inline constexpr std::string_view kNoDynamicSecurity =
-    "the users and roles of the dynamic security plugin cannot be imported; add the users with "
-    "skeinmqctl passwd, and write the roles as access rules";
+    "the users and roles of the dynamic security plugin are imported into a running node: give its "
+    "listeners an authenticator of type builtin, and run `skeinmqctl users import` on the JSON "
+    "file";
 
 struct MosquittoConf {
   // Where its allow_anonymous, password_file and acl_file are.

@@ -8,6 +8,7 @@ NodeCommands::NodeCommands(CLI::App* app) {
   AddServerOptions(app);
   AddClusterCommands(app, this);
   AddAdminCommands(app, this);
+  AddUserCommands(app, this);
   AddTraceCommands(app, this);
 }
 

@@ -43,6 +43,8 @@ class NodeCommands {
 void AddAdminCommands(CLI::App* app, NodeCommands* commands);
 // `skeinmqctl cluster`.
 void AddClusterCommands(CLI::App* app, NodeCommands* commands);
+// `skeinmqctl users` and `skeinmqctl roles`.
+void AddUserCommands(CLI::App* app, NodeCommands* commands);
 // `skeinmqctl trace` and `skeinmqctl explain`.
 void AddTraceCommands(CLI::App* app, NodeCommands* commands);
 

@@ -1,11 +1,10 @@
 // `skeinmqctl passwd`. The file is replaced as a whole, so that a broker never reads half of it,
 // and under a lock, so that no run undoes another. The password is asked for before that.
-#include <termios.h>
-#include <unistd.h>
-
 #include <algorithm>
 #include <filesystem>
 #include <iostream>
+#include <map>
+#include <set>
 #include <utility>
 
 #include "absl/strings/ascii.h"
@@ -13,6 +12,7 @@
 #include "absl/strings/strip.h"
 #include "broker/auth/password_file.h"
 #include "broker/auth/password_hash.h"
+#include "broker/auth/rule_text.h"
 #include "broker/auth/scram_conversation.h"
 #include "broker/auth/scram_file.h"
 #include "broker/auth/user_lines.h"
@@ -20,48 +20,11 @@
 #include "broker/base/write_file.h"
 #include "cmd/skeinmqctl/ask.h"
 #include "cmd/skeinmqctl/commands.h"
+#include "cmd/skeinmqctl/password_prompt.h"
+#include "cmd/skeinmqctl/user_lists.h"
 
 namespace skein::ctl {
 namespace {
-
-// No echo while it lives, if standard input is a terminal.
-class Silence {
- public:
-  Silence() {
-    terminal_ = tcgetattr(STDIN_FILENO, &before_) == 0;
-    if (!terminal_) return;
-    termios now = before_;
-    now.c_lflag &= ~static_cast<tcflag_t>(ECHO);
-    tcsetattr(STDIN_FILENO, TCSAFLUSH, &now);
-  }
-  ~Silence() {
-    if (terminal_) tcsetattr(STDIN_FILENO, TCSAFLUSH, &before_);
-  }
-  bool terminal() const { return terminal_; }
-
- private:
-  termios before_{};
-  bool terminal_ = false;
-};
-
-std::optional<std::string> AskPassword(std::ostream& err) {
-  const Silence silence;
-  std::string password;
-  std::string again;
-  const auto read = [&](const char* prompt, std::string* line) {
-    if (silence.terminal()) err << prompt << std::flush;
-    const bool good = std::getline(std::cin, *line).good() || !line->empty();
-    if (silence.terminal()) err << "\n";
-    if (!good) err << "skeinmqctl: no password was given\n";
-    return good;
-  };
-  if (!read("Password: ", &password)) return std::nullopt;
-  if (!silence.terminal()) return DecodeSecret(password);  // a pipe on Windows adds CR and a BOM
-  if (!read("Again: ", &again)) return std::nullopt;
-  if (again == password) return password;
-  err << "skeinmqctl: the two differ\n";
-  return std::nullopt;
-}
 
 std::optional<std::string> GetPassword(const PasswdOptions& options, std::ostream& err) {
   if (options.password_file.empty()) return AskPassword(err);
@@ -75,23 +38,28 @@ std::optional<std::string> GetPassword(const PasswdOptions& options, std::ostrea
   return std::nullopt;
 }
 
-// The user's first line becomes `line`, and all others go: a file may have a user twice. Comments
-// and order stay. True if the user was there.
-bool SetUser(const std::string& user, const std::string& line, std::string* text) {
+// By user; an empty line removes the user.
+using UserLines = std::map<std::string, std::string, std::less<>>;
+
+// A user's first line becomes the new one, and all others go: a file may have a user twice.
+// Comments and order stay. Returns the users that were there.
+std::set<std::string_view> SetUsers(const UserLines& lines, std::string* text) {
   std::string changed;
-  changed.reserve(text->size() + line.size() + 2);
-  bool known = false;
-  const auto add = [&changed](absl::string_view each) { absl::StrAppend(&changed, each, "\n"); };
-  for (absl::string_view rest = *text; !rest.empty();) {
-    const absl::string_view each = rest.substr(0, rest.find('\n'));
+  changed.reserve(text->size());
+  std::set<std::string_view> known;
+  for (std::string_view rest = *text; !rest.empty();) {
+    const std::string_view each = rest.substr(0, rest.find('\n'));
     rest.remove_prefix(std::min(rest.size(), each.size() + 1));
-    if (auth::UserOfLine({each.data(), each.size()}) != user) {
-      add(each);
-    } else if (!std::exchange(known, true) && !line.empty()) {
-      add(line);
+    const auto found = lines.find(auth::UserOfLine(each));
+    if (found == lines.end()) {
+      changed.append(each).append("\n");
+    } else if (known.insert(found->first).second && !found->second.empty()) {
+      changed.append(found->second).append("\n");
     }
   }
-  if (!known && !line.empty()) add(line);
+  for (const auto& [user, line] : lines) {
+    if (!line.empty() && !known.contains(user)) changed.append(line).append("\n");
+  }
   *text = std::move(changed);
   return known;
 }
@@ -155,21 +123,28 @@ std::optional<std::string> MakeLine(const PasswdOptions& options, std::ostream& 
   return options.user + ":" + *hash;
 }
 
+absl::StatusOr<std::string> ReadUserFile(const std::string& file) {
+  std::error_code error;
+  const bool is_new = !std::filesystem::exists(file, error) && !error;
+  return is_new ? std::string() : ReadText(file, auth::kLargestUserFile);
+}
+
+// Whether a node would take it.
+absl::Status CheckUserFile(const PasswdOptions& options, const std::string& text) {
+  if (text.size() <= auth::kLargestUserFile) return CountUsers(options, &text).status();
+  return absl::OutOfRangeError(
+      absl::StrCat(options.file, ": would be larger than ", auth::kLargestUserFile >> 20, " MiB"));
+}
+
 // line: empty to remove the user. Says what was done on out.
 absl::Status EditUsers(const PasswdOptions& options, const std::string& line, std::ostream& out) {
-  std::error_code error;
-  const bool is_new = !std::filesystem::exists(options.file, error) && !error;
-  absl::StatusOr<std::string> text =
-      is_new ? std::string() : ReadText(options.file, auth::kLargestUserFile);
+  absl::StatusOr<std::string> text = ReadUserFile(options.file);
   if (!text.ok()) return text.status();
-  const bool known = SetUser(options.user, line, &*text);
+  const UserLines lines = {{options.user, line}};
+  const bool known = !SetUsers(lines, &*text).empty();
   if (options.remove && !known)
     return absl::NotFoundError("no user '" + options.user + "' in " + options.file);
-  absl::Status readable = CountUsers(options, &*text).status();
-  if (text->size() > auth::kLargestUserFile) {
-    readable = absl::OutOfRangeError(absl::StrCat(options.file, ": would be larger than ",
-                                                  auth::kLargestUserFile >> 20, " MiB"));
-  }
+  const absl::Status readable = CheckUserFile(options, *text);
   // To remove a user is allowed in a damaged file: it may be the damage.
   if (!options.remove && !readable.ok())
     return absl::InvalidArgumentError(absl::StrCat("nothing changed: ", readable.message()));
@@ -188,7 +163,77 @@ absl::Status EditUsers(const PasswdOptions& options, const std::string& line, st
   return absl::OkStatus();
 }
 
+// A file has a name and a hash, and nothing that could restrict a user further.
+std::optional<UserLines> LinesOf(users::Import* import, std::ostream& err) {
+  UserLines lines;
+  Progress progress(import->users().size(), err);
+  for (const users::ImportedUser& each : import->users()) {
+    const std::optional<users::User> user = users::DecodeUser(each.name, each.value);
+    if (!ValidUser(each.name)) {
+      import->Refuse(each.line, "in a password file no name has ':' or begins with '#'");
+    } else if (!user || user->disabled || !user->client_id.empty() || !user->roles.empty() ||
+               !user->rules.empty() ||
+               user->passwords.size() + (each.password.empty() ? 0 : 1) != 1) {
+      import->Refuse(each.line,
+                     "a password file has one password a user, and no roles, rules, client ids or "
+                     "disabled users; use `skeinmqctl users import`");
+    }
+  }
+  if (!TellErrors(*import, err)) return std::nullopt;
+  for (const users::ImportedUser& each : import->users()) {
+    const std::optional<users::User> user = import->Complete(each);
+    if (!user) return Fail("a password cannot be hashed", err), std::nullopt;
+    lines.emplace_hint(lines.end(), each.name, each.name + ":" + user->passwords.front().ToText());
+    progress.Reach(lines.size());
+  }
+  return lines;
+}
+
+// With --generate for one user.
+int GenerateOne(const PasswdOptions& options, std::ostream& out, std::ostream& err) {
+  const std::optional<auth::GeneratedPassword> made = auth::GeneratePassword();
+  if (!made.has_value()) return Fail("there are no random numbers", err);
+  const std::string line = options.user + ":" + made->hash.ToText();
+  const absl::Status edited =
+      WithFileLocked(options.file, [&] { return EditUsers(options, line, err); });
+  if (!edited.ok()) return Fail(std::string(edited.message()), err);
+  out << made->password << "\n";
+  return kExitOk;
+}
+
 }  // namespace
+
+int ChangePasswords(const PasswdOptions& options, UserList list, std::ostream& out,
+                    std::ostream& err) {
+  if (list.file.empty() && list.count == 0)
+    return Fail("--generate needs a USER, --count or --names", err, kExitUsage);
+  if (options.generate) list.settings.passwords = users::ImportSettings::Passwords::kGenerated;
+  std::optional<users::Import> import = ReadUserList(list, err);
+  const std::optional<UserLines> lines = import ? LinesOf(&*import, err) : std::nullopt;
+  if (!lines.has_value()) return kExitProblem;
+  const absl::Status edited = WithFileLocked(options.file, [&]() -> absl::Status {
+    absl::StatusOr<std::string> text = ReadUserFile(options.file);
+    if (!text.ok()) return text.status();
+    const std::set<std::string_view> known = SetUsers(*lines, &*text);
+    if (options.generate && !known.empty()) {
+      return absl::AlreadyExistsError(absl::StrCat("nothing changed: ", known.size(),
+                                                   " of these users are in the file, such as ",
+                                                   auth::Quoted(*known.begin())));
+    }
+    if (const absl::Status readable = CheckUserFile(options, *text); !readable.ok())
+      return absl::InvalidArgumentError(absl::StrCat("nothing changed: ", readable.message()));
+    if (options.generate && !WriteSecrets(*import, list.output, out, err))
+      return absl::CancelledError("nothing changed");
+    if (!options.dry_run) {
+      if (absl::Status written = EditFile(options.file, 0600, *text); !written.ok()) return written;
+    }
+    (options.generate ? err : out)
+        << (options.dry_run ? "dry run: " : "") << lines->size() - known.size() << " users added, "
+        << known.size() << " changed\n";
+    return absl::OkStatus();
+  });
+  return edited.ok() ? kExitOk : Fail(std::string(edited.message()), err);
+}
 
 int ChangePassword(const PasswdOptions& options, std::ostream& out, std::ostream& err) {
   if (options.check) return Check(options, out, err);
@@ -197,6 +242,7 @@ int ChangePassword(const PasswdOptions& options, std::ostream& out, std::ostream
            "characters, does not begin with '#' or a blank, and does not end with one\n";
     return kExitUsage;
   }
+  if (options.generate) return GenerateOne(options, out, err);
   std::optional<std::string> line = "";
   if (!options.remove) line = MakeLine(options, err);
   if (!line.has_value()) return kExitProblem;

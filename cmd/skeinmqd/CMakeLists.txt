@@ -28,7 +28,8 @@ skein_library(skeinmqd_run COLD
     nlohmann_json::nlohmann_json
     absl::time skein::admin skein::admin_dashboard skein::auth skein::cluster_coordinator skein::cluster_link skein::cluster_table
     skein::cluster_version
-    skein::config skein::connectors skein::metrics skein::net skein::shard skein::storage_memory skein::storage_rocksdb)
+    skein::config skein::connectors skein::metrics skein::net skein::shard skein::storage_memory skein::storage_rocksdb
+    skein::users)
 
 add_executable(skeinmqd main.cc)
 target_link_libraries(skeinmqd PRIVATE skein_flags skein::skeinmqd_run)

@@ -27,8 +27,11 @@ admin::GateOptions GateOf(const config::Config& config) {
   admin::GateOptions gate;
   if (!config.admin_token_file.empty())
     gate.tokens.push_back({"admin.token_file", admin::Role::kAdmin, config.admin_token_file});
-  for (const config::AdminToken& token : config.admin_tokens)
-    gate.tokens.push_back({token.name, role(token.role), token.file});
+  for (const config::AdminToken& token : config.admin_tokens) {
+    const bool only_users = token.users && !token.role_given;
+    gate.tokens.push_back(
+        {token.name, only_users ? admin::Role::kOpen : role(token.role), token.file, token.users});
+  }
   for (const auto& [name, its] : config.admin_client_roles)
     gate.certificates[name] = role(its);
   if (config.admin_listen) gate.listen_host = config.admin_listen->host;
@@ -65,7 +68,8 @@ absl::Status CheckAdminFiles(const config::Config& config) {
   return TlsOf(config).status();
 }
 
-AdminDoor::AdminDoor(const config::Config& config, connectors::Control* connectors, Logger* log)
+AdminDoor::AdminDoor(const config::Config& config, connectors::Control* connectors,
+                     users::Directory* users, Logger* log)
     : config_(config),
       log_(log),
       node_(config),
@@ -76,7 +80,7 @@ AdminDoor::AdminDoor(const config::Config& config, connectors::Control* connecto
       metrics_(config),
       api_({GateOf(config), &node_, &clients_, &messages_, &settings_, &traces_, &node_, log,
             static_cast<admin::MetricsAccess>(config.metrics), [this] { return metrics_.Text(); },
-            connectors}),
+            connectors, users, !config.data_dir.empty()}),
       dashboard_(admin::DashboardFiles()),
       server_([this](const admin::Request& head) -> admin::Verdict {
         if (std::optional<admin::Response> file = dashboard_.Answer(head)) return {std::move(file)};

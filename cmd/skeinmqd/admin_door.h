@@ -24,7 +24,8 @@ absl::Status CheckAdminFiles(const config::Config& config);
 
 class AdminDoor {
  public:
-  AdminDoor(const config::Config& config, connectors::Control* connectors, Logger* log);
+  AdminDoor(const config::Config& config, connectors::Control* connectors, users::Directory* users,
+            Logger* log);
 
   // Nothing, if there is no address to listen on.
   absl::Status Open();

@@ -95,7 +95,14 @@ struct Listener {
   bool operator==(const Listener&) const = default;
 };
 
-enum class AuthenticatorType : uint8_t { kPasswordFile, kCertificate, kScramFile, kJwt, kHttp };
+enum class AuthenticatorType : uint8_t {
+  kPasswordFile,
+  kCertificate,
+  kScramFile,
+  kJwt,
+  kHttp,
+  kBuiltin
+};
 enum class CertificateName : uint8_t { kCommonName, kDns, kUri, kEmail, kSubject };
 
 // One of the authenticators that listeners name.
@@ -104,7 +111,8 @@ struct Authenticator {
   AuthenticatorType type = AuthenticatorType::kPasswordFile;
   // password_file
   std::string file;
-  bool unknown_user_denied = false;
+  bool unknown_user_denied = false;  // builtin: true, unless it is given
+  bool unknown_user_given = false;
   uint32_t remember_seconds = 300;
   // jwt: exactly one of the first four
   std::string jwks_file;
@@ -138,6 +146,12 @@ struct Authenticator {
   // certificate
   CertificateName from = CertificateName::kCommonName;
   bool client_id_must_match = false;
+  bool registered = false;
+  // builtin
+  bool key_is_client_id = false;
+  bool serves_when_unsure = false;  // also with `registered`
+
+  bool uses_builtin_users() const { return type == AuthenticatorType::kBuiltin || registered; }
 
   bool operator==(const Authenticator&) const = default;
 };
@@ -169,6 +183,8 @@ struct AdminToken {
   std::string name;  // for the log
   AdminRole role = AdminRole::kRead;
   std::string file;
+  bool users = false;
+  bool role_given = false;  // else it may only do what `users` allows
 
   bool operator==(const AdminToken&) const = default;
 };
@@ -280,6 +296,8 @@ struct Config {
   shard::ShareStrategy share_strategy = shard::ShareStrategy::kRoundRobin;
   std::map<std::string, shard::ShareStrategy> share_groups;
   Limits limits;
+  uint64_t max_users = 2'000'000;
+  uint64_t max_user_bytes = uint64_t{512} << 20;
 };
 
 }  // namespace skein::config

@@ -416,6 +416,14 @@ constexpr Field kKeys[] = {
         "Bytes in the queue of one connector, and as many of its dead letters; no other limit of "
         "queues holds for them. Beyond: what queue_drop says.")
         .OrUnlimited(),
+    Number<&Config::max_users>(
+        "limits.max_users", Unit::kCount, {1, 100'000'000},
+        "Built-in users of the cluster, and as many roles. Beyond: adding one gets status 409. The "
+        "same on all nodes."),
+    Number<&Config::max_user_bytes>("limits.max_user_bytes", Unit::kBytes, {kKiB, kTiB},
+                                    "Memory that built-in users and roles take on each node. "
+                                    "Beyond: adding one gets status 409; "
+                                    "deleting and disabling still work."),
     Number<&Limits::max_client_memory>(
         "limits.max_client_memory", Unit::kBytes, {0, 1024 * kTiB},
         "Memory that clients use on the node, whatever for; 0: half of the memory that the process "

@@ -177,6 +177,44 @@ void CheckAuthenticator(const Authenticator& each, Problems* problems) {
   }
 }
 
+void CheckBuiltinUsers(const Config& config, const Authenticator& each, Problems* problems) {
+  const std::string at = "authentication '" + each.name + "': ";
+  if (each.registered && each.type != AuthenticatorType::kCertificate)
+    problems->errors.push_back(at + "registered is for the type certificate");
+  if (each.key_is_client_id && each.type != AuthenticatorType::kBuiltin)
+    problems->errors.push_back(at + "key is for the type builtin");
+  if (!each.uses_builtin_users()) return;
+  if (config.data_dir.empty())
+    problems->errors.push_back(at + "built-in users are kept on disk; set data_dir");
+  if (each.type != AuthenticatorType::kBuiltin) return;
+  for (const Listener& listener : config.listeners) {
+    const std::vector<std::string>& chain = listener.authentication;
+    const auto own = std::find(chain.begin(), chain.end(), each.name);
+    for (const Authenticator& other : config.authentication) {
+      const auto place = std::find(chain.begin(), chain.end(), other.name);
+      if (own == chain.end() || place == chain.end() || other.type == AuthenticatorType::kBuiltin ||
+          other.type == AuthenticatorType::kCertificate)
+        continue;
+      // SCRAM is no login by password, so the built-in users are not asked about it.
+      const bool hidden =
+          place > own && each.unknown_user_denied && other.type != AuthenticatorType::kScramFile;
+      problems->warnings.push_back(
+          "listener '" + listener.name + "': " +
+          (hidden ? "'" + other.name + "' is not asked about named users, since '" + each.name +
+                        "' denies those that it does not know; put it first"
+                  : "a user that is deleted from '" + each.name + "' can still log in by '" +
+                        other.name + "' if that knows the name; remove it there, too"));
+    }
+  }
+}
+
+void CompleteAuthenticators(Config* config) {
+  for (Authenticator& each : config->authentication) {
+    if (each.type == AuthenticatorType::kBuiltin && !each.unknown_user_given)
+      each.unknown_user_denied = true;
+  }
+}
+
 // What only shows when everything is read.
 void CheckListeners(const Config& config, Problems* problems) {
   std::set<std::string> addresses;
@@ -200,6 +238,7 @@ void CheckListeners(const Config& config, Problems* problems) {
     if (!used.contains(each.name))
       problems->warnings.push_back("authentication '" + each.name + "': no listener names it");
     CheckAuthenticator(each, problems);
+    CheckBuiltinUsers(config, each, problems);
   }
 }
 
@@ -272,6 +311,10 @@ void CheckAdminFields(const Config& config, Problems* problems) {
 }
 
 void CheckAdmin(const Config& config, Problems* problems) {
+  for (const AdminToken& token : config.admin_tokens) {
+    if (problems->errors.empty() && !token.role_given && !token.users)
+      problems->errors.push_back("admin.tokens '" + token.name + "': key 'role' is missing");
+  }
   CheckAdminFields(config, problems);
   if (!config.admin_listen || IsLoopback(config.admin_listen->host)) return;
   if (config.admin_token_file.empty() && config.admin_tokens.empty() &&
@@ -290,7 +333,11 @@ void CheckAuthorization(const Config& config, Problems* problems) {
   const bool own_rules =
       std::none_of(config.listeners.begin(), config.listeners.end(),
                    [](const Listener& listener) { return listener.authorization_file.empty(); });
-  if (config.authentication.empty() || !config.authorization_file.empty() || own_rules ||
+  // Built-in users bring their rules.
+  const bool all_bring_rules =
+      std::all_of(config.authentication.begin(), config.authentication.end(),
+                  [](const Authenticator& each) { return each.uses_builtin_users(); });
+  if (all_bring_rules || !config.authorization_file.empty() || own_rules ||
       config.allow_without_rules)
     return;
   problems->warnings.push_back(
@@ -315,6 +362,7 @@ Config Load(const Sources& sources, Problems* problems, Origins* origins) {
   if (!sources.listen.empty()) (*origins)["listeners"] = "flag";
   CompleteQuota(*origins, &config.limits);
   TellApart(&config);
+  CompleteAuthenticators(&config);
   Check(config, *origins, problems);
   return config;
 }

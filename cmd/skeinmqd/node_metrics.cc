@@ -220,6 +220,22 @@ void NodeMetrics::AddLinks(const Parts& parts, Sheet* sheet) const {
                    }))));
 }
 
+void NodeMetrics::AddUsers(const Parts& parts, Sheet* sheet) {
+  users::Directory* const users = parts.security == nullptr ? nullptr : parts.security->users();
+  const users::Census::ByHash counts =
+      users == nullptr ? users::Census::ByHash{} : users->census().UsersByHash();
+  metrics::Family by_hash =
+      sheet->Gauge("skeinmq_users", "Built-in users, by the kind of their newest password's hash.");
+  for (size_t i = 0; i < counts.size(); ++i) {
+    const std::string_view kind =
+        i + 1 == counts.size() ? "none" : auth::NameOf(static_cast<auth::PasswordHash::Kind>(i));
+    by_hash.Set({{"hash", std::string(kind)}}, static_cast<double>(counts[i]));
+  }
+  sheet->Gauge("skeinmq_user_bytes",
+               "Memory of built-in users and roles, see limits.max_user_bytes.",
+               users == nullptr ? 0 : Value(users::BytesOf(users->catalog().table())));
+}
+
 void NodeMetrics::AddNode(const Parts& parts, Sheet* sheet) const {
   sheet->Gauge("skeinmq_build_info", "1, with the version, the commit and the name of the node.")
       .Set({{"version", config::Version()}, {"commit", Commit()}, {"node", config_.node_id}}, 1);
@@ -266,6 +282,7 @@ std::vector<prometheus::MetricFamily> NodeMetrics::Collect() const {
   }
   Sheet sheet;
   AddNode(parts, &sheet);
+  AddUsers(parts, &sheet);
   const metrics::ProcessFigures process = metrics::ReadProcess();
   metrics::AddProcess(process, &sheet);
   sheet.Gauge("skeinmq_start_time_seconds", "When the node started, seconds since 1970.",

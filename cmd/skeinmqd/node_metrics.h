@@ -55,6 +55,7 @@ class NodeMetrics final : public prometheus::Collectable {
   void AddStore(const storage::Store* store, metrics::Sheet* sheet) const;
   void AddCluster(const Parts& parts, metrics::Sheet* sheet) const;
   void AddLinks(const Parts& parts, metrics::Sheet* sheet) const;
+  static void AddUsers(const Parts& parts, metrics::Sheet* sheet);
   void AddNode(const Parts& parts, metrics::Sheet* sheet) const;
   std::vector<std::string> PeersOf(const Parts& parts, size_t* self) const;
 

@@ -11,7 +11,10 @@
 namespace skein::config {
 namespace {
 
-constexpr std::string_view kTypes[] = {"password_file", "certificate", "scram_file", "jwt", "http"};
+constexpr std::string_view kTypes[] = {"password_file", "certificate", "scram_file",
+                                       "jwt",           "http",        "builtin"};
+constexpr std::string_view kUserKeys[] = {"user_name", "client_id"};
+constexpr std::string_view kWhenUnsure[] = {"refuse", "serve"};
 constexpr std::string_view kTokenPlaces[] = {"password", "user_name"};
 constexpr std::string_view kNames[] = {"cn", "dns", "uri", "email", "subject"};
 constexpr std::string_view kUnknownUser[] = {"ignore", "deny"};
@@ -70,6 +73,26 @@ constexpr Field UntilField(Field field) {
   return field;
 }
 
+// A field whose default depends on others: it notes that it was given.
+template <typename Record, auto kValue, bool Record::*kGiven>
+constexpr Field NotingField(Field field) {
+  field.set = [](const Field& self, std::string_view text, void* record) -> Refusal {
+    const Refusal refusal = Text<kValue>("", "", "").set(self, text, record);
+    if (!refusal) static_cast<Record*>(record)->*kGiven = true;
+    return refusal;
+  };
+  return field;
+}
+
+constexpr Field TokenRoleField(Field field) {
+  field.get = [](const Field& self, const void* record) {
+    const auto* const token = static_cast<const AdminToken*>(record);
+    if (token == nullptr || !token->role_given) return std::string();
+    return std::string(self.words[static_cast<size_t>(token->role)]);
+  };
+  return NotingField<AdminToken, &AdminToken::role, &AdminToken::role_given>(field);
+}
+
 bool IsTopicFilter(std::string_view text) {
   return !text.starts_with("$share/") &&
          routing::ValidateTopicFilter(text, UINT16_MAX) == routing::FilterError::kOk;
@@ -81,7 +104,8 @@ constexpr Field kAuthenticatorFields[] = {
         .Usually("required"),
     Word<&Authenticator::type>(
         "type", kTypes,
-        "How clients are authenticated. scram_file: MQTT 5 enhanced authentication, SCRAM-SHA-256.")
+        "How clients are authenticated. scram_file: MQTT 5 enhanced authentication, SCRAM-SHA-256. "
+        "builtin: the users of `skeinmqctl users`; it needs data_dir.")
         .Usually("required"),
     Text<&Authenticator::file>("file", "a path",
                                "Lines of `user:hash`, made by `skeinmqctl passwd` (`--scram` for "
@@ -89,16 +113,29 @@ constexpr Field kAuthenticatorFields[] = {
                                "with a file for each user, which has the password.",
                                IsSaid)
         .Usually("required for password_file and scram_file"),
-    Word<&Authenticator::unknown_user_denied>("unknown_user", kUnknownUser,
-                                              "password_file: a user that is not in the file is "
-                                              "left to the next authenticator, or denied."),
-    Number<&Authenticator::remember_seconds>("remember", Unit::kSeconds, {0, 86'400},
-                                             "password_file: for how long the same login, good or "
-                                             "bad, is not hashed again; 0: always hashed."),
+    NotingField<Authenticator, &Authenticator::unknown_user_denied,
+                &Authenticator::unknown_user_given>(
+        Word<&Authenticator::unknown_user_denied>("unknown_user", kUnknownUser,
+                                                  "password_file, builtin: an unknown user is "
+                                                  "left to the next authenticator, or denied."))
+        .Usually("ignore; deny for builtin"),
+    Word<&Authenticator::key_is_client_id>("key", kUserKeys,
+                                           "builtin: which field of CONNECT names the user."),
+    Word<&Authenticator::serves_when_unsure>(
+        "when_unsure", kWhenUnsure,
+        "builtin, registered: what a node does that may have missed a revocation. refuse: CONNACK "
+        "0x88. serve: it goes by the users that it has, and may let a revoked one in."),
+    Number<&Authenticator::remember_seconds>(
+        "remember", Unit::kSeconds, {0, 86'400},
+        "password_file, builtin: for how long the same login, good or "
+        "bad, is not hashed again; 0: always hashed."),
     Word<&Authenticator::from>("from", kNames, "certificate: which name in it is the user name."),
     Flag<&Authenticator::client_id_must_match>(
         "client_id_must_match",
         "certificate: the client id must be that name; a client without one gets it."),
+    Flag<&Authenticator::registered>(
+        "registered",
+        "certificate: that name must be an enabled built-in user, and gets its rules."),
     Text<&Authenticator::jwks_file>("jwks_file", "a path", "jwt: the keys, a JWK Set.")
         .Usually("one of four for jwt"),
     Text<&Authenticator::jwks_url>("jwks_url", "http://... or https://...",
@@ -218,9 +255,12 @@ constexpr Field kQueueRuleFields[] = {
 constexpr Field kAdminTokenFields[] = {
     Text<&AdminToken::name>("name", kNodeIdAllowed, "The operator's name in the log.", IsNodeId)
         .Usually("required"),
-    Word<&AdminToken::role>("role", kAdminRoles,
-                            "What it allows: reading; also changes that can be undone; everything.")
-        .Usually("required"),
+    TokenRoleField(Word<&AdminToken::role>(
+                       "role", kAdminRoles,
+                       "What it allows: reading; also changes that can be undone; everything."))
+        .Usually("required without users"),
+    Flag<&AdminToken::users>(
+        "users", "It may read and change built-in users and roles; without a role, nothing else."),
     Text<&AdminToken::file>(
         "file", "a path", "File whose first line is the token. It is read at each request.", IsSaid)
         .Usually("required"),

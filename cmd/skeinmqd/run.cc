@@ -144,7 +144,8 @@ skein::cluster::VersionKeeper::Options VersionOptions(const skein::config::Confi
 
 // --check-config: the configuration was read without a mistake; now the files that it names.
 int Check(const Options& options) {
-  skein::Security security(options.config, nullptr);
+  skein::catalog::Catalog catalog;
+  skein::Security security(options.config, &catalog, nullptr);
   absl::Status status = security.Load(options.config);
   skein::config::Tell("warning", security.remarks().warnings, std::cerr);
   skein::config::Tell("note", security.remarks().notes, std::cerr);
@@ -169,9 +170,9 @@ class Node {
         signals_(signals),
         log_(*log),
         reloader_(options, log),
-        security_(options.config, log),
+        security_(options.config, &catalog_, log),
         connectors_(log),
-        admin_(options.config, &connectors_, log),
+        admin_(options.config, &connectors_, security_.users(), log),
         versions_(VersionOptions(options.config, &stores_, log)),
         catalog_bans_(&catalog_, security_.bans(), log),
         bans_(security_.bans(), log, [this] { return versions_.current(); }) {}
@@ -320,8 +321,8 @@ absl::Status Node::Start() {
 
 Node::Exit Node::Serve() {
   const uint64_t client_memory = broker_options_.limits.max_client_memory;
-  client_memory_ =
-      std::make_unique<skein::ClientMemory>(client_memory, [this] { return stores_.memory(); });
+  client_memory_ = std::make_unique<skein::ClientMemory>(
+      client_memory, [this] { return stores_.memory() + skein::users::BytesOf(catalog_.table()); });
   log_.Log(LogLevel::kInfo, "memory.limits",
            {{"process", skein::MemoryLimit()}, {"clients", client_memory}});
   log_.Log(LogLevel::kInfo, "cpu.limits",
@@ -332,6 +333,8 @@ Node::Exit Node::Serve() {
   bans_.Attach({broker_.get(), &catalog_bans_,
                 [this] { return cluster_ == nullptr || cluster_->AllLinked(); },
                 [this](const auto& message) { return admin_.messages().Keep(message); }});
+  security_.users()->OnChange([this] { broker_->RecheckUsers(); });
+  broker_->RecheckUsers();
   connectors_.SetBroker(broker_.get());
   connectors_.Apply(std::move(prepared_));
   ShowExpiries();

@@ -14,6 +14,7 @@
 #include "broker/base/read_file.h"
 #include "broker/net/pem_files.h"
 #include "broker/net/tls_transport.h"
+#include "broker/users/authenticators.h"
 #include "cmd/skeinmqd/file_remarks.h"
 
 namespace skein {
@@ -69,7 +70,8 @@ std::vector<auth::Ban> BansOf(const config::Config& config) {
 
 // Its users can connect with any client id.
 bool LeavesClientIdOpen(const config::Authenticator& authenticator) {
-  return !authenticator.client_id_must_match && authenticator.client_id_claim.empty();
+  return !authenticator.client_id_must_match && !authenticator.key_is_client_id &&
+         authenticator.client_id_claim.empty();
 }
 
 // Rules that do not do what they seem to, given the rest of the configuration.
@@ -93,12 +95,14 @@ constexpr size_t kMaxKeyFileBytes = 1u << 20;
 
 }  // namespace
 
-Security::Security(const config::Config& config, Logger* log)
+Security::Security(const config::Config& config, catalog::Catalog* catalog, Logger* log)
     : workers_(config.worker_threads, config.worker_queue),
       scram_secret_(auth::ScramFile::NewSecret()),
       clock_watch_(clocks_, log),
       log_(log),
-      bans_(std::make_shared<auth::Bans>(clocks_.wall)) {}
+      bans_(std::make_shared<auth::Bans>(clocks_.wall)),
+      users_(std::make_shared<users::Directory>(
+          catalog, users::UserLimits{config.max_users, config.max_user_bytes})) {}
 
 Security::~Security() = default;
 
@@ -134,11 +138,21 @@ absl::StatusOr<Security::Door> Security::MakeDoor(const config::Listener& listen
 
 absl::StatusOr<std::shared_ptr<auth::Authenticator>> Security::MakeAuthenticator(
     const config::Authenticator& authenticator) {
+  const users::LoginOptions login{authenticator.key_is_client_id, authenticator.unknown_user_denied,
+                                  authenticator.serves_when_unsure};
+  if (authenticator.type == config::AuthenticatorType::kBuiltin) {
+    return users::MakePasswordLogin(
+        users_.get(), login,
+        {&workers_, &passwords_, static_cast<int>(authenticator.remember_seconds),
+         "built-in users: too many logins at once"});
+  }
   if (authenticator.type == config::AuthenticatorType::kCertificate) {
     auth::CertificateOptions options;
     options.from = static_cast<auth::CertificateOptions::From>(authenticator.from);
     options.client_id_must_match = authenticator.client_id_must_match;
-    return std::make_shared<auth::CertificateAuthenticator>(options);
+    std::shared_ptr<auth::Authenticator> made =
+        std::make_shared<auth::CertificateAuthenticator>(options);
+    return authenticator.registered ? users::MakeRegisteredLogin(users_.get(), login, made) : made;
   }
   if (authenticator.type == config::AuthenticatorType::kScramFile) {
     if (scram_secret_.empty()) return absl::InternalError("no random numbers");
@@ -255,6 +269,7 @@ absl::StatusOr<std::shared_ptr<auth::Authenticator>> Security::MakeHttp(
 
 void Security::Tick() {
   clock_watch_.Tick();
+  users_->census().Settle();
   for (const auto& [name, keys] : keys_)
     keys->Tick();
 }
@@ -347,6 +362,10 @@ void Security::Install(const config::Config& config, Loaded loaded) {
   }
   auth::ChainOptions chain;
   chain.bans = bans_;
+  chain.accounts = users_;
+  users_->set_serves_when_unsure(absl::c_any_of(config.authentication, [](const auto& each) {
+    return each.uses_builtin_users() && each.serves_when_unsure;
+  }));
   chain.admit = AdmitProxied(config, loaded.doors);
   chain.user_name_is_client_id = config.user_name_is_client_id;
   chain.require_client_id = config.require_client_id;

@@ -31,6 +31,7 @@
 #include "broker/net/tls_context.h"
 #include "broker/net/websocket.h"
 #include "broker/node/listeners.h"
+#include "broker/users/directory.h"
 #include "cmd/skeinmqd/config.h"
 #include "cmd/skeinmqd/expiries.h"
 #include "cmd/skeinmqd/node_rules.h"
@@ -40,7 +41,7 @@ namespace skein {
 class Security final : public shard::Gatekeeper {
  public:
   // log: hears of back ends that fail; may be null.
-  Security(const config::Config& config, Logger* log);
+  Security(const config::Config& config, catalog::Catalog* catalog, Logger* log);
   ~Security() override;
 
   // Reads all files that the configuration names and takes it over; or leaves everything as it is.
@@ -64,6 +65,7 @@ class Security final : public shard::Gatekeeper {
   auth::Authenticator* authenticator() { return &chain_; }
   // Logins that were refused since security.worker_queue others waited. Any thread.
   uint64_t refused_logins() const { return workers_.refused(); }
+  users::Directory* users() const { return users_.get(); }
   auth::Bans* bans() { return bans_.get(); }
   // Of the last Load(), which has logged the warnings.
   const Remarks& remarks() const { return remarks_; }
@@ -138,6 +140,7 @@ class Security final : public shard::Gatekeeper {
   std::map<std::string, TlsExpiry> tls_, next_tls_;  // the same
   Expiries expiries_;
   const std::shared_ptr<auth::Bans> bans_;
+  const std::shared_ptr<users::Directory> users_;
   auth::Chain chain_{{}};
   auth::RulesPtr rules_;
   Authenticators authenticators_;

@@ -111,6 +111,8 @@ auth:
   users: []
   # -- true: their Secrets are mounted instead of read from the API, and a changed list replaces the pods. Always so without `rbac.create` or `serviceAccount.create`.
   mountUsers: false
+  # -- Users and roles that `skeinmqctl users` and the API manage at run time (docs/users.md), asked last. Needs persistence.
+  builtin: false
   # -- More entries of the key `authentication` (docs/configuration.md), asked after the users. Their `headers` go to a Secret.
   authenticators: []
   # -- Names of Secrets for their files (`secret_file`, `headers_file`, ...), mounted at /etc/skeinmq/secrets/NAME.
@@ -191,6 +193,8 @@ admin:
   token: ""
   # -- A Secret of yours with key `token` instead.
   existingSecret: ""
+  # -- A Secret of yours with key `token`: one that may manage built-in users and roles, and nothing else.
+  usersSecret: ""
   # -- The Service of the dashboard and the API; fields as in a listener's `service`.
   service: {}
   ingress:

@@ -18,6 +18,7 @@ struct Encode {
     connected->set_expiry_seconds(body.expiry_seconds);
     connected->set_version(body.version);
     connected->set_user_name(body.user_name);
+    connected->set_account(body.account);
     if (!body.will.has_value()) return;
     EncodeMessage(*body.will->message, connected->mutable_will()->mutable_message());
     connected->mutable_will()->set_delay_seconds(body.will->delay_seconds);

@@ -18,6 +18,7 @@ struct Apply {
     SessionImage& image = session.image;
     image.client_id = record.client_id;
     image.user_name = record.user_name;
+    image.account = record.account;
     image.expiry_seconds = record.expiry_seconds;
     image.version = record.version;
     image.will = record.will;

@@ -21,6 +21,7 @@ namespace {
 void ApplyConnected(const v1::Connected& connected, SessionRow* row) {
   row->client_id = connected.client_id();
   row->user_name = connected.user_name();
+  row->account = connected.account();
   row->expiry_seconds = connected.expiry_seconds();
   row->version = static_cast<uint8_t>(connected.version());
   row->disconnected_at = kNever;

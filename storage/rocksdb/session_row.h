@@ -74,6 +74,7 @@ struct QueueOutline {
 struct SessionRow {
   std::string client_id;
   std::string user_name;
+  uint64_t account = 0;
   uint32_t expiry_seconds = 0;
   uint8_t version = 4;
   TimeMs disconnected_at = kNever;

@@ -35,6 +35,7 @@ void EncodeRow(const SessionRow& row, std::string* value) {
   out.Clear();
   out.set_client_id(row.client_id);
   if (!row.user_name.empty()) out.set_user_name(row.user_name);
+  out.set_account(row.account);
   out.set_expiry_seconds(row.expiry_seconds);
   out.set_version(row.version);
   if (row.disconnected_at != kNever) out.set_disconnected_at_ms(row.disconnected_at);
@@ -74,6 +75,7 @@ bool DecodeRow(std::string_view value, SessionRow* row) {
   if (!ParseProto(value, &in)) return false;
   row->client_id.assign(in.client_id());
   row->user_name.assign(in.user_name());
+  row->account = in.account();
   row->expiry_seconds = in.expiry_seconds();
   row->version = static_cast<uint8_t>(in.version());
   row->disconnected_at = in.has_disconnected_at_ms() ? in.disconnected_at_ms() : kNever;
@@ -112,6 +114,7 @@ bool DecodeGarbage(std::string_view value, SessionRow* row) {
 void RowToImage(const SessionRow& row, session::SessionImage* image) {
   image->client_id.assign(row.client_id);
   image->user_name.assign(row.user_name);
+  image->account = row.account;
   image->expiry_seconds = row.expiry_seconds;
   image->version = row.version;
   image->disconnected_at = row.disconnected_at;

@@ -206,6 +206,10 @@ def test_node_by_node_forth_and_back_then_finalized(tmp_path, coordinator, final
         release.roll(rollback, older=True)
         release.roll(upgrade, older=False)
         assert release.cluster_versions() == {before}, "it does not rise by itself"
+        add_user = ["skeinmqctl", "users", "add", "pump", "--token-file=/etc/skeinmq/admin/token"]
+        if before == 1:
+            refused = release.service.world.pods[LAST_POD].execute(add_user)
+            assert refused.returncode == 3 and "finalize" in refused.stderr, refused
 
         if finalize == "value":
             release.roll(by_value, older=False)
@@ -213,6 +217,7 @@ def test_node_by_node_forth_and_back_then_finalized(tmp_path, coordinator, final
             release.paste(by_command)
         newest = release.service.status()["newest_cluster_version"]
         wait_until(lambda: release.cluster_versions() == {newest}, DEADLINE, "all nodes are at the newest cluster version")
+        wait_until(lambda: release.service.world.pods[LAST_POD].execute(add_user).returncode == 0, DEADLINE, "a user is added")
         if newest > before:
             go_back_in_vain(release)
         release.finish(f"{coordinator}: forth, back, forth, cluster version {before} to {newest} by the {finalize}")

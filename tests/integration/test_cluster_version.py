@@ -3,7 +3,7 @@
 import json
 
 import pytest
-from admin_client import control
+from admin_client import ask, control
 from admin_document import api
 from deployment import PREFIX, Deployment, unpack
 from mqtt_client import DEADLINE
@@ -43,8 +43,10 @@ def test_an_existing_one_rises_by_the_command_and_stays_there(kind, tmp_path):
         shown = control("status", "--server", site.nodes["a"].admin_url())
         assert "wait for cluster version 2: data directory format 2" in shown and "`skeinmqctl cluster finalize` raises it" in shown
         wait_until(lambda: "cluster finalize" in site.nodes["a"].log(), DEADLINE, "the log says what waits")
+        assert "finalize" in api(site.nodes["a"], "/api/v1/users", "POST", {"name": "pump"}, status=409)["error"]
         assert api(site.nodes["a"], "/api/v1/cluster/finalize", "POST") == {"cluster_version": 2, "raised": True}
         wait_version(site, 2)
+        wait_until(lambda: ask(site.nodes["a"], "/api/v1/users", "POST", '{"name": "pump"}')[0] < 300, DEADLINE, "a user is added")
         site.kill()
         wait_version(site.start(settings={"cluster.version": 1}).wait_whole(), 2)
 

@@ -117,7 +117,7 @@ def test_the_files_that_the_result_names_are_checked(tmp_path):
     assert "will not start: acl:1: unknown access 'Deny'" in node.said
     assert "will not start: users: cannot be read" in node.said
     (tmp_path / "dynamic-security.json").write_text('{\n\t"clients": []\n}\n')
-    assert "dynamic security plugin cannot be imported" in ctl("import", str(tmp_path / "dynamic-security.json"), code=1)
+    assert "skeinmqctl users import" in ctl("import", str(tmp_path / "dynamic-security.json"), code=1)
 
 
 def connack(port, client_id="c", **fields):

@@ -55,6 +55,7 @@ MAY_INCLUDE = {
     "broker/routing": ("broker/base", "broker/mqtt", "broker/routing"),
     "broker/catalog": ("broker/base", "broker/catalog"),
     "broker/auth": ("broker/base", "broker/catalog", "broker/mqtt", "broker/auth"),
+    "broker/users": ("broker/base", "broker/catalog", "broker/mqtt", "broker/auth", "broker/users"),
     "broker/session": (
         "broker/base",
         "broker/mqtt",

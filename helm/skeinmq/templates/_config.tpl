@@ -80,6 +80,10 @@ etcd_password_file: /etc/skeinmq/etcd-password/password
 {{- if .headers }}{{ $_ := set $made "headers_file" (print "/etc/skeinmq/headers/" .name) }}{{ end -}}
 {{- $all = append $all $made -}}
 {{- end -}}
+{{- if .Values.auth.builtin -}}
+{{- if not .Values.persistence.enabled }}{{ fail "auth.builtin: built-in users are kept on the volumes; it needs persistence.enabled" }}{{ end -}}
+{{- $all = append $all (dict "name" "builtin" "type" "builtin") -}}
+{{- end -}}
 {{- $all | toJson -}}
 {{- end -}}
 
@@ -142,6 +146,10 @@ max_retained_bytes: {{ mulf $mebibytes 0.125 | int64 | max 1 | min 1048576 }}MiB
 {{- $_ := set $made "limits" (include "skeinmq.diskLimits" . | fromYaml) -}}
 {{- end -}}
 {{- $_ := set $made "admin" (dict "listen" (printf "0.0.0.0:%v" .Values.admin.port) "token_file" "/etc/skeinmq/admin/token") -}}
+{{- if .Values.admin.usersSecret -}}
+{{- if dig "admin" "tokens" "" .Values.config }}{{ fail "admin.usersSecret: config.admin.tokens would replace it; add the token there, with users: true" }}{{ end -}}
+{{- $_ := set $made.admin "tokens" (list (dict "name" "users" "users" true "file" "/etc/skeinmq/users-token/token")) -}}
+{{- end -}}
 {{- if .Values.networkPolicy.enabled }}{{ $_ := set $made.admin "allow_plaintext" true }}{{ end -}}
 {{- with .Values.trustedProxies }}{{ $_ := set $made.admin "forwarded_from" . }}{{ end -}}
 {{- if .Values.cluster.enabled }}{{ $_ := set $made "cluster" (include "skeinmq.clusterConfig" . | fromYaml) }}{{ end -}}

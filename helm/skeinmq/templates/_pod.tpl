@@ -70,6 +70,9 @@
 {{/* Sources of a volume, by the folder below /etc/skeinmq that they are mounted at, as YAML. Of an authority no private key is. */}}
 {{- define "skeinmq.secretMounts" -}}
 admin: [{secret: {name: {{ include "skeinmq.adminSecret" . | quote }}}}]
+{{- with .Values.admin.usersSecret }}
+users-token: [{secret: {name: {{ quote . }}}}]
+{{- end }}
 {{- if .Values.auth.enabled }}
 auth: [{secret: {name: {{ include "skeinmq.authSecret" . | quote }}}}]
 {{- end }}

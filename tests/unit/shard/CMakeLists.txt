@@ -37,6 +37,7 @@ skein_test(shard_test
     queue_refusal_test.cc
     queue_scene.cc
     rate_test.cc
+    recheck_test.cc
     relay_test.cc
     retained_order_test.cc
     retained_pace_test.cc

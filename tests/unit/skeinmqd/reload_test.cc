@@ -168,7 +168,8 @@ TEST_F(ReloadTest, AMistakeLeavesTheKeysAsTheyAre) {
   Write("skeinmq.yaml", "log: {level: info}\nauthorization: {file: " + acl + "}\n");
   const config::Options options = Load();
   Reloader reloader(options, &log_);
-  Security security(options.config, &log_);
+  catalog::Catalog catalog;
+  Security security(options.config, &catalog, &log_);
   ASSERT_TRUE(security.Load(options.config).ok());
   const auth::RulesPtr before = security.rules();
   int applied = 0;

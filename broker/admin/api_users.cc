@@ -1,0 +1,339 @@
+#include "broker/admin/api_users.h"
+
+#include <algorithm>
+#include <nlohmann/json.hpp>
+#include <optional>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "broker/admin/answers.h"
+#include "broker/admin/user_batch.h"
+#include "broker/auth/rule_text.h"
+#include "broker/users/directory.h"
+#include "broker/users/user_json.h"
+
+namespace skein::admin {
+namespace {
+
+using WritePlan = UserWriter::Plan;
+
+// A damaged entry is shown, so that it can be deleted; it lets nobody in.
+users::User UserOfEntry(const catalog::Entry& entry) {
+  if (std::optional<users::User> user = users::DecodeUser(entry.key, entry.value))
+    return *std::move(user);
+  return {.name = std::string(entry.key), .disabled = true, .note = "the entry is damaged"};
+}
+
+users::Role RoleOfEntry(const catalog::Entry& entry) {
+  return users::DecodeRole(entry.key, entry.value)
+      .value_or(users::Role{std::string(entry.key), {}, "the entry is damaged"});
+}
+
+Json ShownRole(const users::Role& role, users::Census* census) {
+  Json json = users::RoleJson(role);
+  json["users"] = census->UseOf(role.name).users;
+  return json;
+}
+
+// One page of a kind as {`list`: [...], "next": ...}. row() returns null for an entry to leave out.
+Response PageOfEntries(const Request& request, const catalog::Table& table, catalog::Kind kind,
+                       size_t usual_rows, const std::function<Json(const catalog::Entry&)>& row) {
+  const absl::StatusOr<size_t> limit = LimitOf(request, usual_rows);
+  if (!limit.ok()) return Fail(limit.status());
+  const absl::StatusOr<std::string> from = PlaceOf(request);
+  if (!from.ok()) return Fail(from.status());
+  Json rows = Json::array();
+  Json next;
+  size_t bytes = 0;
+  const std::string prefix = ParameterOf(request, "prefix").value_or("");
+  table.Scan(kind, prefix, *from, [&](const catalog::Entry& entry) {
+    Json shown = row(entry);
+    if (shown.is_null()) return true;
+    if (rows.size() == *limit || bytes > ApiUsers::kExportPageBytes) {
+      next = CursorOf(entry.key);
+      return false;
+    }
+    shown["revision"] = entry.revision;
+    rows.push_back(std::move(shown));
+    bytes += entry.value.size();
+    return true;
+  });
+  Json json;
+  json[kind == EntryKind::kUser ? "users" : "roles"] = std::move(rows);
+  json["next"] = std::move(next);
+  json["total"] = table.count(kind);
+  return Ok(json);
+}
+
+struct NewPassword {
+  auth::PasswordHash hash;
+  std::string generated;  // empty: it was chosen
+};
+
+// "password" of the body with a slow hash, or a generated one with a quick hash.
+absl::StatusOr<NewPassword> NewPasswordOf(const Json& body) {
+  const auto chosen = body.find("password");
+  if (chosen == body.end()) {
+    std::optional<auth::GeneratedPassword> made = auth::GeneratePassword();
+    if (!made.has_value()) return absl::UnavailableError("there are no random numbers");
+    return NewPassword{std::move(made->hash), std::move(made->password)};
+  }
+  if (!chosen->is_string() || chosen->get_ref<const std::string&>().empty() ||
+      chosen->get_ref<const std::string&>().size() > UINT16_MAX)
+    return absl::InvalidArgumentError("password: 1 to 65535 bytes; leave it out to get one");
+  std::optional<auth::PasswordHash> hash =
+      auth::PasswordHash::Parse(auth::PasswordHash::Make(chosen->get<std::string>()).value_or(""));
+  if (!hash.has_value()) return absl::UnavailableError("the password cannot be hashed");
+  return NewPassword{*std::move(hash), {}};
+}
+
+// For the audit line: what decides the user's rights.
+std::string DescribeUser(const users::User& user) {
+  return absl::StrCat("roles=[", absl::StrJoin(user.roles, ","), "] rules=", user.rules.size(),
+                      " passwords=", user.passwords.size(),
+                      user.client_id.empty() ? "" : " client_id=", user.client_id,
+                      user.superuser ? " superuser" : "", user.disabled ? " disabled" : "");
+}
+
+void PlanUserWrite(const char* action, const users::User& user, catalog::Revision expect,
+                   WritePlan* plan, Json* answer) {
+  plan->batch.changes.push_back({EntryKind::kUser, user.name, users::Encode(user), expect});
+  // Any change of a user may take rights away, and takes little room.
+  plan->batch.revokes = expect != catalog::kAbsent;
+  plan->notes.push_back({action, user.name, DescribeUser(user)});
+  *answer = users::UserJson(user);
+}
+
+absl::Status CheckRotation(const Json& body) {
+  if (absl::Status known = users::CheckFields(body, {"password", "keep_old", "finish"});
+      !known.ok())
+    return known;
+  for (const char* const flag : {"keep_old", "finish"}) {
+    if (body.contains(flag) && !body[flag].is_boolean())
+      return absl::InvalidArgumentError(absl::StrCat(flag, ": allowed: true or false"));
+  }
+  if (body.value("finish", false) && (body.contains("password") || body.value("keep_old", false)))
+    return absl::InvalidArgumentError("finish: goes with neither password nor keep_old");
+  return absl::OkStatus();
+}
+
+}  // namespace
+
+ApiUsers::ApiUsers(users::Directory* directory, bool on_disk, Logger* log)
+    : directory_(directory),
+      log_(log),
+      writer_(directory == nullptr ? nullptr : &directory->catalog(), on_disk, log) {}
+
+void ApiUsers::AddTo(Router* router) {
+  Router own;
+  own.Add("GET", "/api/v1/users", Role::kRead, {"prefix", "role", "limit", "cursor"}, this,
+          &ApiUsers::ListUsers);
+  own.Add("POST", "/api/v1/users", Role::kAdmin, {}, this, &ApiUsers::AddUser);
+  own.Add("GET", "/api/v1/users/{name}", Role::kRead, {}, this, &ApiUsers::ShowUser);
+  own.Add("PATCH", "/api/v1/users/{name}", Role::kAdmin, {}, this, &ApiUsers::ChangeUser);
+  own.Add("DELETE", "/api/v1/users/{name}", Role::kAdmin, {}, this, &ApiUsers::DeleteUser);
+  own.Add("POST", "/api/v1/users/{name}/rotate", Role::kAdmin, {}, this, &ApiUsers::Rotate);
+  own.Add("GET", "/api/v1/roles", Role::kRead, {"prefix", "limit", "cursor"}, this,
+          &ApiUsers::ListRoles);
+  own.Add("GET", "/api/v1/roles/{name}", Role::kRead, {}, this, &ApiUsers::ShowRole);
+  own.Add("PUT", "/api/v1/roles/{name}", Role::kAdmin, {}, this, &ApiUsers::SetRole);
+  own.Add("DELETE", "/api/v1/roles/{name}", Role::kAdmin, {}, this, &ApiUsers::DeleteRole);
+  own.Add("POST", "/api/v1/user-changes", Role::kAdmin, {}, this, &ApiUsers::ChangeMany);
+  constexpr char kExport[] = "/api/v1/user-export";
+  own.Add("GET", kExport, Role::kAdmin, {"cursor"}, this, &ApiUsers::Export);
+  for (Route route : own.routes()) {
+    route.for_users = route.path != kExport;  // that has the hashes
+    if (directory_ == nullptr)
+      route.handle = [](auto&&...) { return Fail(409, "this node has no built-in users"); };
+    router->Add(std::move(route));
+  }
+}
+
+Response ApiUsers::ListUsers(const Request& request) {
+  const std::optional<std::string> role = ParameterOf(request, "role");
+  return PageOfEntries(request, directory_->catalog().table(), EntryKind::kUser, kDefaultRows,
+                       [&](const catalog::Entry& entry) {
+                         if (role && entry.value.find(*role) == entry.value.npos) return Json();
+                         const users::User user = UserOfEntry(entry);
+                         const bool wanted = !role || std::ranges::count(user.roles, *role) > 0;
+                         return wanted ? users::UserJson(user) : Json();
+                       });
+}
+
+Response ApiUsers::ShowUser(const Request& /*request*/, const std::string& name) {
+  const catalog::Table table = directory_->catalog().table();
+  const std::optional<catalog::Entry> entry = table.Find(EntryKind::kUser, name);
+  if (!entry.has_value()) return Fail(NoSuchEntry(EntryKind::kUser, name));
+  return OkWithRevision(users::UserJson(UserOfEntry(*entry)), entry->revision);
+}
+
+Response ApiUsers::AddUser(const Request& request) {
+  const absl::StatusOr<Json> body = BodyOf(request);
+  if (!body.ok()) return Fail(body.status());
+  users::User user;
+  if (const absl::Status read = users::ReadUser(*body, {"name", "password"}, &user); !read.ok())
+    return Fail(read);
+  std::string generated;
+  if (!body->contains("password_hashes")) {
+    absl::StatusOr<NewPassword> password = NewPasswordOf(*body);
+    if (!password.ok()) return Fail(password.status());
+    user.passwords = {password->hash};
+    generated = password->generated;
+  } else if (body->contains("password")) {
+    return Fail(400, "password: either this or password_hashes");
+  }
+  return writer_.Write(request, [&](const catalog::Table& table, WritePlan* plan, Json* answer) {
+    if (table.Find(EntryKind::kUser, user.name).has_value())
+      return absl::AlreadyExistsError("the user " + auth::Quoted(user.name) + " exists already");
+    PlanUserWrite("user.add", user, catalog::kAbsent, plan, answer);
+    if (!generated.empty()) (*answer)["password"] = generated;
+    plan->status = 201;
+    return absl::OkStatus();
+  });
+}
+
+Response ApiUsers::ChangeUser(const Request& request, const std::string& name) {
+  const absl::StatusOr<Json> body = BodyOf(request);
+  if (!body.ok()) return Fail(body.status());
+  return writer_.Write(request, [&](const catalog::Table& table, WritePlan* plan, Json* answer) {
+    const auto entry = EntryToChange(request, table, EntryKind::kUser, name);
+    if (!entry.ok()) return entry.status();
+    users::User user = UserOfEntry(*entry);
+    const absl::Status read = users::ReadUser(*body, {}, &user);
+    if (read.ok()) PlanUserWrite("user.change", user, entry->revision, plan, answer);
+    return read;
+  });
+}
+
+Response ApiUsers::Rotate(const Request& request, const std::string& name) {
+  const absl::StatusOr<Json> body = BodyOf(request);
+  if (!body.ok()) return Fail(body.status());
+  if (const absl::Status checked = CheckRotation(*body); !checked.ok()) return Fail(checked);
+  const bool finish = body->value("finish", false);
+  const bool keep_old = body->value("keep_old", false);
+  const absl::StatusOr<NewPassword> password = NewPasswordOf(*body);
+  if (!password.ok()) return Fail(password.status());
+  return writer_.Write(request, [&](const catalog::Table& table, WritePlan* plan, Json* answer) {
+    const auto entry = EntryToChange(request, table, EntryKind::kUser, name);
+    if (!entry.ok()) return entry.status();
+    users::User user = UserOfEntry(*entry);
+    std::vector<auth::PasswordHash>& hashes = user.passwords;
+    // Dropping either one could lock the device out.
+    if (keep_old && hashes.size() == users::kMaxPasswords) {
+      return absl::FailedPreconditionError(
+          "the user has two passwords already; finish that rotation first");
+    }
+    if (!finish) hashes.insert(hashes.begin(), password->hash);
+    if (!keep_old && !hashes.empty()) hashes.erase(hashes.begin() + 1, hashes.end());
+    PlanUserWrite(finish ? "user.finish_rotation" : "user.rotate", user, entry->revision, plan,
+                  answer);
+    if (!finish && !password->generated.empty()) (*answer)["password"] = password->generated;
+    return absl::OkStatus();
+  });
+}
+
+Response ApiUsers::DeleteUser(const Request& request, const std::string& name) {
+  return writer_.Write(request, [&](const catalog::Table& table, WritePlan* plan, Json* answer) {
+    const auto entry = EntryToChange(request, table, EntryKind::kUser, name);
+    if (!entry.ok()) return entry.status();
+    plan->batch.changes.push_back({EntryKind::kUser, name, std::nullopt, entry->revision});
+    plan->notes.push_back({"user.delete", name});
+    (*answer)["deleted"] = true;
+    return absl::OkStatus();
+  });
+}
+
+Response ApiUsers::ListRoles(const Request& request) {
+  return PageOfEntries(request, directory_->catalog().table(), EntryKind::kRole, kMostRows,
+                       [&](const catalog::Entry& entry) {
+                         return ShownRole(RoleOfEntry(entry), &directory_->census());
+                       });
+}
+
+Response ApiUsers::ShowRole(const Request& /*request*/, const std::string& name) {
+  const catalog::Table table = directory_->catalog().table();
+  const std::optional<catalog::Entry> entry = table.Find(EntryKind::kRole, name);
+  if (!entry.has_value()) return Fail(NoSuchEntry(EntryKind::kRole, name));
+  return OkWithRevision(ShownRole(RoleOfEntry(*entry), &directory_->census()), entry->revision);
+}
+
+Response ApiUsers::SetRole(const Request& request, const std::string& name) {
+  const absl::StatusOr<Json> body = BodyOf(request);
+  if (!body.ok()) return Fail(body.status());
+  users::Role role{name};
+  if (const absl::Status read = users::ReadRole(*body, {}, &role); !read.ok()) return Fail(read);
+  return writer_.Write(request, [&](const catalog::Table& table, WritePlan* plan, Json* answer) {
+    const auto entry = EntryToChange(request, table, EntryKind::kRole, name);
+    if (!entry.ok() && !request.if_match.empty())
+      return absl::AbortedError(entry.status().message());
+    plan->batch.changes.push_back({EntryKind::kRole, name, users::Encode(role),
+                                   entry.ok() ? entry->revision : catalog::kAbsent});
+    plan->batch.revokes = entry.ok();
+    plan->notes.push_back({"role.set", name, absl::StrCat("rules=", role.rules.size())});
+    *answer = ShownRole(role, &directory_->census());
+    return absl::OkStatus();
+  });
+}
+
+Response ApiUsers::DeleteRole(const Request& request, const std::string& name) {
+  return writer_.Write(request, [&](const catalog::Table& table, WritePlan* plan, Json* answer) {
+    const auto entry = EntryToChange(request, table, EntryKind::kRole, name);
+    if (!entry.ok()) return entry.status();
+    const users::Census::RoleUse use = directory_->census().UseOf(name);
+    if (use.users > 0) {
+      return absl::FailedPreconditionError(
+          absl::StrCat("the role ", auth::Quoted(name), " is in use (users: ", use.users,
+                       "); `skeinmqctl users list --role` shows them"));
+    }
+    plan->batch.changes.push_back({EntryKind::kRole, name, std::nullopt, entry->revision});
+    plan->batch.expect = use.revision;  // nobody has been given it since
+    plan->notes.push_back({"role.delete", name});
+    (*answer)["deleted"] = true;
+    return absl::OkStatus();
+  });
+}
+
+Response ApiUsers::ChangeMany(const Request& request) {
+  const absl::StatusOr<Json> body = BodyOf(request);
+  if (!body.ok()) return Fail(body.status());
+  const absl::StatusOr<UserBatch> batch = UserBatch::Read(*body);
+  if (!batch.ok()) return Fail(batch.status());
+  return writer_.Write(request, [&](const catalog::Table& table, WritePlan* plan, Json* answer) {
+    return batch->Plan(table, plan, answer);
+  });
+}
+
+// Roles come first, so that an import can follow the order. A place is 'r' or 'u', and a name.
+Response ApiUsers::Export(const Request& request) {
+  const absl::StatusOr<std::string> place = PlaceOf(request);
+  if (!place.ok()) return Fail(place.status());
+  // An export from an old table would bring revoked users back.
+  if (!directory_->catalog().IsCurrent()) return Fail(503, auth::kUsersUnsure);
+  const catalog::Table table = directory_->catalog().table();
+  Json json = {{"roles", Json::array()}, {"users", Json::array()}, {"next", nullptr}};
+  size_t bytes = 0;
+  const auto add = [&](catalog::Kind kind, const char* list) {
+    const std::string from = place->starts_with(list[0]) ? place->substr(1) : "";
+    table.Scan(kind, {}, from, [&](const catalog::Entry& entry) {
+      if (bytes >= kExportPageBytes) {
+        json["next"] = CursorOf(list[0] + std::string(entry.key));
+        return false;
+      }
+      bytes += entry.key.size() + entry.value.size() + 100;  // and the names of the fields
+      json[list].push_back(kind == EntryKind::kRole ? users::RoleJson(RoleOfEntry(entry))
+                                                    : users::ExportJson(UserOfEntry(entry)));
+      return true;
+    });
+  };
+  if (!place->starts_with('u')) add(EntryKind::kRole, "roles");
+  if (json["next"].is_null()) add(EntryKind::kUser, "users");
+  json["revision"] = table.revision();
+  log_->Log(LogLevel::kInfo, "users.exported",
+            {{"operator", request.who},
+             {"peer", request.peer},
+             {"users", uint64_t{json["users"].size()}}});
+  return Ok(json);
+}
+
+}  // namespace skein::admin

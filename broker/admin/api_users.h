@@ -1,0 +1,50 @@
+// The admin API about built-in users and their roles.
+//
+// Purpose: reads them from this node's catalog, and changes them for the whole cluster. No answer
+// but the export has a hash, and a generated password is in one answer only. Owner: Api. Thread:
+// any of the API's. Limits: kMostRows a page, and those of UserWriter and user_batch.h. Errors: a
+// status with {"error": ...}.
+#pragma once
+
+#include <string>
+
+#include "broker/admin/http.h"
+#include "broker/admin/router.h"
+#include "broker/admin/user_writer.h"
+#include "broker/base/log.h"
+
+namespace skein::users {
+class Directory;
+}  // namespace skein::users
+
+namespace skein::admin {
+
+class ApiUsers {
+ public:
+  static constexpr size_t kExportPageBytes = 1 << 20;
+
+  // directory: null: there are no built-in users, and all routes say so.
+  ApiUsers(users::Directory* directory, bool on_disk, Logger* log);
+
+  void AddTo(Router* router);
+
+ private:
+  Response ListUsers(const Request& request);
+  Response ShowUser(const Request& request, const std::string& name);
+  Response AddUser(const Request& request);
+  Response ChangeUser(const Request& request, const std::string& name);
+  Response Rotate(const Request& request, const std::string& name);
+  Response DeleteUser(const Request& request, const std::string& name);
+  Response ListRoles(const Request& request);
+  Response ShowRole(const Request& request, const std::string& name);
+  Response SetRole(const Request& request, const std::string& name);
+  Response DeleteRole(const Request& request, const std::string& name);
+  Response ChangeMany(const Request& request);
+  Response Export(const Request& request);
+
+  users::Directory* const directory_;
+  Logger* const log_;
+  UserWriter writer_;
+};
+
+}  // namespace skein::admin

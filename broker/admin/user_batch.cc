@@ -1,0 +1,134 @@
+#include "broker/admin/user_batch.h"
+
+#include <algorithm>
+#include <array>
+#include <map>
+#include <nlohmann/json.hpp>
+#include <optional>
+#include <set>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "broker/auth/rule_text.h"
+#include "broker/users/user_json.h"
+
+namespace skein::admin {
+
+absl::Status UserBatch::ReadItem(const Json& json, Item* item) {
+  if (item->verb == Verb::kDisable || item->verb == Verb::kDelete) {
+    if (!json.is_string()) return absl::InvalidArgumentError("the name of a user is expected");
+    item->name = json.get<std::string>();
+    return absl::OkStatus();
+  }
+  if (item->verb == Verb::kPutRole) {
+    users::Role role;
+    absl::Status read = users::ReadRole(json, {"name"}, &role);
+    *item = {item->verb, role.name, users::Encode(role)};
+    return read;
+  }
+  users::User user;
+  if (absl::Status read = users::ReadUser(json, {"name"}, &user); !read.ok()) return read;
+  if (!json.contains("password_hashes")) {
+    std::optional<auth::GeneratedPassword> made = auth::GeneratePassword();
+    if (!made.has_value()) return absl::UnavailableError("there are no random numbers");
+    user.passwords = {made->hash};
+    item->generated = made->password;
+  }
+  item->value = users::Encode(user);
+  item->name = std::move(user.name);
+  return absl::OkStatus();
+}
+
+absl::StatusOr<UserBatch> UserBatch::Read(const Json& body) {
+  constexpr std::array<const char*, 4> kLists = {"roles", "users", "disable", "delete"};  // by Verb
+  constexpr std::array<const char*, 3> kWays = {"fail", "keep", "replace"};  // by Existing
+  absl::Status known =
+      users::CheckFields(body, {"roles", "users", "disable", "delete", "existing"});
+  if (!known.ok()) return known;
+  UserBatch batch;
+  if (const auto way = body.find("existing"); way != body.end()) {
+    const auto* const found = std::find(kWays.begin(), kWays.end(), *way);
+    if (found == kWays.end()) return absl::InvalidArgumentError("existing: fail, keep or replace");
+    batch.existing_ = static_cast<Existing>(found - kWays.begin());
+  }
+  std::set<std::pair<bool, std::string>> seen;
+  for (size_t verb = 0; verb < kLists.size(); ++verb) {
+    const auto list = body.find(kLists[verb]);
+    if (list == body.end()) continue;
+    if (!list->is_array() || batch.items_.size() + list->size() > kMaxChanges) {
+      return absl::InvalidArgumentError(absl::StrCat(
+          kLists[verb], ": allowed: a list; all lists together have at most ", kMaxChanges));
+    }
+    for (size_t i = 0; i < list->size(); ++i) {
+      Item& item = batch.items_.emplace_back(Item{static_cast<Verb>(verb), {}});
+      absl::Status read = ReadItem((*list)[i], &item);
+      if (read.ok() && !seen.emplace(item.verb == Verb::kPutRole, item.name).second)
+        read = absl::InvalidArgumentError(auth::Quoted(item.name) + " is given twice");
+      if (!read.ok())
+        return absl::Status(read.code(), absl::StrCat(kLists[verb], "[", i, "]: ", read.message()));
+    }
+  }
+  return batch;
+}
+
+void UserBatch::PlanRevocation(const Item& item, const catalog::Entry& entry,
+                               UserWriter::Plan* plan) {
+  std::optional<std::string> value;
+  if (item.verb == Verb::kDisable) {
+    users::User user = users::DecodeUser(entry.key, entry.value).value_or(users::User{item.name});
+    user.disabled = true;
+    value = users::Encode(user);
+  }
+  plan->notes.push_back({value ? "user.disable" : "user.delete", item.name});
+  plan->batch.changes.push_back({EntryKind::kUser, item.name, std::move(value), entry.revision});
+}
+
+absl::Status UserBatch::Plan(const catalog::Table& table, UserWriter::Plan* plan,
+                             Json* answer) const {
+  std::map<std::string_view, uint64_t> counts = {{"added", 0},    {"replaced", 0}, {"kept", 0},
+                                                 {"disabled", 0}, {"deleted", 0},  {"missing", 0}};
+  Json passwords = Json::array();
+  std::vector<const Item*> added;
+  plan->batch.revokes = true;
+  for (const Item& item : items_) {
+    const bool role = item.verb == Verb::kPutRole;
+    const catalog::Kind kind = role ? EntryKind::kRole : EntryKind::kUser;
+    const std::optional<catalog::Entry> entry = table.Find(kind, item.name);
+    if (item.verb == Verb::kDisable || item.verb == Verb::kDelete) {
+      ++counts[!entry ? "missing" : item.verb == Verb::kDelete ? "deleted" : "disabled"];
+      // The owner confirms that it is missing: this node's table may be behind.
+      entry ? PlanRevocation(item, *entry, plan)
+            : plan->batch.changes.push_back({kind, item.name, std::nullopt, catalog::kAbsent});
+      continue;
+    }
+    if (entry.has_value() && existing_ == Existing::kFail) {
+      return absl::AlreadyExistsError(absl::StrCat(role ? "the role " : "the user ",
+                                                   auth::Quoted(item.name),
+                                                   " exists already; nothing has changed"));
+    }
+    const bool keep = entry.has_value() && existing_ == Existing::kKeep;
+    if (!role) ++counts[keep ? "kept" : entry ? "replaced" : "added"];
+    if (keep) continue;
+    plan->batch.revokes = false;
+    plan->batch.changes.push_back(
+        {kind, item.name, item.value, entry ? entry->revision : catalog::kAbsent});
+    if (!item.generated.empty())
+      passwords.push_back({{"name", item.name}, {"password", item.generated}});
+    if (role || entry.has_value()) {
+      plan->notes.push_back({role ? "role.set" : "user.replace", item.name});
+    } else {
+      added.push_back(&item);
+    }
+  }
+  // An import of a million users must not push everything else out of the log.
+  if (!added.empty()) {
+    plan->notes.push_back({"user.add_many", added.front()->name,
+                           absl::StrCat("count=", added.size(), " last=", added.back()->name)});
+  }
+  for (const auto& [name, count] : counts)
+    (*answer)[std::string(name)] = count;
+  (*answer)["passwords"] = std::move(passwords);
+  return absl::OkStatus();
+}
+
+}  // namespace skein::admin

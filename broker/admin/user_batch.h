@@ -1,0 +1,47 @@
+// The body of POST /api/v1/user-changes: many changes of users and roles, all or none.
+//
+// Purpose: reads it, and turns it into one batch of the catalog. It takes hashes, or generates
+// passwords; a chosen password would cost a slow hash each. Thread: pure. Limits: kMaxChanges, so
+// that the shard which commits them is not held up. Errors: INVALID_ARGUMENT with "users[3]:
+// cause".
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "broker/admin/answers.h"
+#include "broker/admin/user_writer.h"
+
+namespace skein::admin {
+
+class UserBatch {
+ public:
+  static constexpr size_t kMaxChanges = 2'000;
+
+  static absl::StatusOr<UserBatch> Read(const Json& body);
+
+  // As UserWriter::Planner.
+  absl::Status Plan(const catalog::Table& table, UserWriter::Plan* plan, Json* answer) const;
+
+ private:
+  // What becomes of a user or role that exists.
+  enum class Existing : uint8_t { kFail, kKeep, kReplace };
+  enum class Verb : uint8_t { kPutRole, kPutUser, kDisable, kDelete };
+  struct Item {
+    Verb verb;
+    std::string name;
+    std::string value = {};
+    std::string generated = {};  // its password
+  };
+
+  static absl::Status ReadItem(const Json& json, Item* item);
+  static void PlanRevocation(const Item& item, const catalog::Entry& entry, UserWriter::Plan* plan);
+
+  Existing existing_ = Existing::kFail;
+  std::vector<Item> items_;
+};
+
+}  // namespace skein::admin

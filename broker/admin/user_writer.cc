@@ -1,0 +1,124 @@
+#include "broker/admin/user_writer.h"
+
+#include <future>
+#include <nlohmann/json.hpp>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "broker/auth/account.h"
+#include "broker/auth/rule_text.h"
+
+namespace skein::admin {
+namespace {
+
+using CommitResult = catalog::Outcome::Result;
+
+std::string NameOfEntry(catalog::Kind kind, const std::string& name) {
+  return (kind == EntryKind::kRole ? "role " : "user ") + auth::Quoted(name);
+}
+
+Response RefuseChange(const absl::Status& status) {
+  const std::string why(status.message());
+  if (absl::IsAborted(status)) return Fail(412, why);
+  if (absl::IsAlreadyExists(status) || absl::IsResourceExhausted(status)) return Fail(409, why);
+  return Fail(status);
+}
+
+const char* WordFor(CommitResult result) {
+  if (result == CommitResult::kApplied) return "applied";
+  return result == CommitResult::kCommitted ? "committed" : "unknown";
+}
+
+}  // namespace
+
+absl::Status NoSuchEntry(catalog::Kind kind, const std::string& name) {
+  return absl::NotFoundError("there is no " + NameOfEntry(kind, name));
+}
+
+absl::StatusOr<catalog::Entry> EntryToChange(const Request& request, const catalog::Table& table,
+                                             catalog::Kind kind, const std::string& name) {
+  const std::optional<catalog::Entry> entry = table.Find(kind, name);
+  if (!entry.has_value()) return NoSuchEntry(kind, name);
+  const std::string revision = absl::StrCat(entry->revision);
+  const std::string& wanted = request.if_match;
+  if (wanted.empty() || wanted == "*" || wanted == revision || wanted == '"' + revision + '"')
+    return *entry;
+  return absl::AbortedError(absl::StrCat("If-Match: the ", NameOfEntry(kind, name),
+                                         " has revision ", revision, " now; read it again"));
+}
+
+Response OkWithRevision(Json json, catalog::Revision revision, int status) {
+  json["revision"] = revision;
+  Response response = Ok(json, status);
+  response.headers.emplace_back("ETag", absl::StrCat("\"", revision, "\""));
+  return response;
+}
+
+Response UserWriter::Write(const Request& request, const Planner& planner) {
+  if (!on_disk_) return Fail(409, "built-in users need a data directory; set data_dir");
+  Response response = ++writers_ <= kWriters
+                          ? WriteAlone(request, planner)
+                          : Fail(503,
+                                 "too many changes of users at once; nothing has changed; try "
+                                 "again, or send many in one POST /api/v1/user-changes");
+  --writers_;
+  return response;
+}
+
+bool UserWriter::CatchUp(catalog::Revision at_least) {
+  const auto promise = std::make_shared<std::promise<bool>>();
+  std::future<bool> current = promise->get_future();
+  catalog_->Await(at_least, [promise](bool reached) { promise->set_value(reached); });
+  return current.get();
+}
+
+Response UserWriter::WriteAlone(const Request& request, const Planner& planner) {
+  catalog::Revision needed = 0;
+  for (int attempt = 0; attempt < kAttempts; ++attempt) {
+    const bool current = CatchUp(needed);
+    const catalog::Table table = catalog_->table();
+    Plan plan;
+    Json answer = Json::object();
+    const absl::Status planned = planner(table, &plan, &answer);
+    // What an old table says about a name must not pass for the truth.
+    if (!planned.ok() && !current && !absl::IsInvalidArgument(planned))
+      return Fail(503, absl::StrCat(auth::kUsersUnsure, "; nothing has changed; try again"));
+    if (!planned.ok()) return RefuseChange(planned);
+    const catalog::Outcome outcome = catalog_->SubmitAndWait(plan.batch);
+    if (outcome.result != CommitResult::kConflict) return Answer(request, plan, outcome, &answer);
+    if (!current) break;
+    needed = table.revision() + 1;
+  }
+  return Fail(503, "other changes came between; nothing has changed; try again");
+}
+
+Response UserWriter::Answer(const Request& request, const Plan& plan,
+                            const catalog::Outcome& outcome, Json* answer) {
+  if (outcome.committed() || outcome.result == CommitResult::kUnknown) {
+    for (const Note& note : plan.notes) {
+      log_->Log(LogLevel::kInfo, "users.changed",
+                {{"operator", request.who},
+                 {"peer", request.peer},
+                 {"action", note.action},
+                 {"name", note.name},
+                 {"detail", note.detail},
+                 {"revision", outcome.revision},
+                 {"outcome", WordFor(outcome.result)}});
+    }
+  }
+  if (outcome.committed()) {
+    (*answer)["silent_nodes"] = outcome.silent_nodes;
+    return OkWithRevision(std::move(*answer), outcome.revision,
+                          outcome.result == CommitResult::kApplied ? plan.status : 202);
+  }
+  std::string why(outcome.status.message());
+  if (outcome.result == CommitResult::kNotEnabled) return Fail(409, why);
+  if (outcome.result != CommitResult::kRejected) return Fail(503, why);
+  if (outcome.change.has_value() && *outcome.change < plan.batch.changes.size()) {
+    const catalog::Change& change = plan.batch.changes[*outcome.change];
+    why = absl::StrCat(NameOfEntry(change.kind, change.key), ": ", why);
+  }
+  return RefuseChange({outcome.status.code(), why});
+}
+
+}  // namespace skein::admin

@@ -1,0 +1,71 @@
+// Commits the admin API's changes of users and roles, and answers for them.
+//
+// Purpose: what all those routes share: reading the table before a change, the retry when another
+// writer came between, the status for each outcome, and the audit line. Owner: ApiUsers. Thread:
+// the API's; it blocks until the catalog answers. Limits: kWriters requests at a time, so that half
+// of the API's threads stay free; others get 503. Errors: a Response.
+#pragma once
+
+#include <atomic>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "broker/admin/answers.h"
+#include "broker/admin/http.h"
+#include "broker/base/log.h"
+#include "broker/catalog/catalog.h"
+
+namespace skein::admin {
+
+class UserWriter {
+ public:
+  static constexpr int kWriters = 4;
+  static constexpr int kAttempts = 8;
+
+  // One audit line.
+  struct Note {
+    const char* action = "";  // "user.add"
+    std::string name;
+    std::string detail = {};  // no secrets
+  };
+  struct Plan {
+    catalog::Batch batch;
+    std::vector<Note> notes;
+    int status = 200;  // when all nodes have it
+  };
+  // Decides about one table: fills *plan, and *answer with what is told beside the revision. It may
+  // be called again, with a newer table. ALREADY_EXISTS and RESOURCE_EXHAUSTED are 409, ABORTED
+  // 412.
+  using Planner = std::function<absl::Status(const catalog::Table&, Plan* plan, Json* answer)>;
+
+  // on_disk: the node has a data directory.
+  UserWriter(catalog::Catalog* catalog, bool on_disk, Logger* log)
+      : catalog_(catalog), on_disk_(on_disk), log_(log) {}
+
+  Response Write(const Request& request, const Planner& planner);
+
+ private:
+  Response WriteAlone(const Request& request, const Planner& planner);
+  bool CatchUp(catalog::Revision at_least);
+  Response Answer(const Request& request, const Plan& plan, const catalog::Outcome& outcome,
+                  Json* answer);
+
+  catalog::Catalog* const catalog_;
+  const bool on_disk_;
+  Logger* const log_;
+  std::atomic<int> writers_{0};
+};
+
+// The entry that a request wants to change. NOT_FOUND: there is none; ABORTED: If-Match differs.
+absl::StatusOr<catalog::Entry> EntryToChange(const Request& request, const catalog::Table& table,
+                                             catalog::Kind kind, const std::string& name);
+// With "revision", which is its ETag, too.
+Response OkWithRevision(Json json, catalog::Revision revision, int status = 200);
+// "there is no user 'NAME'".
+absl::Status NoSuchEntry(catalog::Kind kind, const std::string& name);
+
+}  // namespace skein::admin

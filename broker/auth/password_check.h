@@ -1,0 +1,60 @@
+// Checks the password of a login against stored hashes.
+//
+// Purpose: a quick hash is computed at once, a slow one by a worker. The last slow logins, good and
+// bad, are remembered (keyed, never the password itself), so that neither a fleet that comes back
+// nor a device with an old password keeps the workers busy; a client that was let in before goes
+// first. Thread: any. Limits: the pool's queue; beyond it the answer is CONNACK 0x89.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <optional>
+#include <vector>
+
+#include "broker/auth/answer_cache.h"
+#include "broker/auth/authenticator.h"
+#include "broker/auth/password_hash.h"
+#include "broker/auth/worker_pool.h"
+
+namespace skein::auth {
+
+// What is known of logins: of all authenticators, and over reloads, for a changed password is
+// another key.
+struct PasswordMemory {
+  AnswerCache good{100'000};
+  AnswerCache bad{10'000};
+};
+
+struct StoredPassword {
+  PasswordHash hash;
+  uint64_t digest = 0;  // of the hash; never 0
+  // Another user's, checked so that an unknown name takes as long as a known one. It never matches.
+  bool decoy = false;
+};
+
+class PasswordCheck {
+ public:
+  // digest: of the hash that the password matches; 0: none. Called once, on any thread.
+  using Decide = std::function<Decision(uint64_t digest)>;
+
+  // pool and memory outlive all logins. remember_seconds 0: every login is hashed. busy: the reason
+  // for the log when the pool is full; static storage.
+  PasswordCheck(WorkerPool* pool, PasswordMemory* memory, int remember_seconds, const char* busy)
+      : pool_(pool), memory_(memory), remember_seconds_(remember_seconds), busy_(busy) {}
+
+  // What `decide` says, or kPending: then `done` gets that. A request without a password matches
+  // no hash, not even that of the empty password.
+  Decision Run(const ConnectRequest& request, std::vector<StoredPassword> stored, Decide decide,
+               const Done& done) const;
+
+ private:
+  std::optional<uint64_t> Remembered(const std::string& key) const;
+  void Remember(const std::string& key, uint64_t digest) const;
+
+  WorkerPool* pool_;
+  PasswordMemory* memory_;
+  int remember_seconds_;
+  const char* busy_;
+};
+
+}  // namespace skein::auth

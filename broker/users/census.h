@@ -1,0 +1,59 @@
+// How many users have each role and each kind of hash.
+//
+// Purpose: answers without a scan. The counts are those of the table that was last loaded or
+// replaced, plus what each change since has added; only the former takes a scan, once. Owner:
+// Directory. Thread: OnUpdate() on the catalog's shard; the rest as noted.
+#pragma once
+
+#include <array>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "absl/base/thread_annotations.h"
+#include "absl/container/flat_hash_map.h"
+#include "broker/auth/password_hash.h"
+#include "broker/base/mutex.h"
+#include "broker/catalog/catalog.h"
+
+namespace skein::users {
+
+class Census {
+ public:
+  // By auth::PasswordHash::Kind of the newest password; the last: users without one.
+  using ByHash = std::array<int64_t, auth::PasswordHash::kKinds + 1>;
+
+  void OnUpdate(const catalog::Update& update);
+
+  // These may scan the table, so no shard calls them.
+  void Settle();
+  ByHash UsersByHash();
+  struct RoleUse {
+    int64_t users = 0;
+    catalog::Revision revision = 0;  // of the table that was counted
+  };
+  RoleUse UseOf(const std::string& role);
+
+  // Any thread. Some user's hash, of each kind as often as users have it. The same `lot` gets the
+  // same kind. Nothing: no user has been counted.
+  std::optional<auth::PasswordHash> Draw(uint32_t lot) const;
+
+ private:
+  struct Counts {
+    void Count(const catalog::Entry& entry, int64_t step);
+    void Add(const Counts& other);
+
+    ByHash by_hash{};
+    absl::flat_hash_map<std::string, int64_t> by_role;
+    std::array<std::optional<auth::PasswordHash>, auth::PasswordHash::kKinds> samples;
+  };
+
+  Mutex scanning_;  // one scan at a time
+  mutable Mutex mutex_;
+  std::optional<catalog::Table> uncounted_ ABSL_GUARDED_BY(mutex_);  // not yet in counts_
+  Counts counts_ ABSL_GUARDED_BY(mutex_);
+  catalog::Revision revision_ ABSL_GUARDED_BY(mutex_) = 0;
+};
+
+}  // namespace skein::users

@@ -1,0 +1,95 @@
+// The built-in users of the cluster, as one node judges clients by them.
+//
+// Purpose: reads users and roles from the node's catalog, compiles their rules, and tells shards
+// what has become of a login (auth::Account). It decides no login itself: authenticators.h does.
+// Owner: cmd/; made before the shards start, and outlives them. Thread: any. Limits: the rules of
+// the last kCompiledLists lists of roles are kept. Errors: a user or role that cannot be decoded
+// counts as disabled, or as a role that denies everything. docs/adr/0033 has the reasons.
+#pragma once
+
+#include <array>
+#include <atomic>
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "absl/base/thread_annotations.h"
+#include "broker/auth/authenticator.h"
+#include "broker/auth/rules_file.h"
+#include "broker/base/mutex.h"
+#include "broker/base/recent_map.h"
+#include "broker/catalog/catalog.h"
+#include "broker/users/census.h"
+#include "broker/users/user.h"
+#include "broker/users/validators.h"
+
+namespace skein::users {
+
+// Names a stored hash, the same on all nodes. Never 0.
+uint64_t DigestOf(const auth::PasswordHash& hash);
+
+class Directory final : public auth::Authenticator {
+ public:
+  static constexpr size_t kCompiledLists = 10'000;
+
+  Directory(catalog::Catalog* catalog, UserLimits limits);
+
+  // `recheck` is called on a shard's thread after a change that may concern connected clients; a
+  // new user is none. It must not block. Empty: nobody is told any more.
+  void OnChange(std::function<void()> recheck);
+  // Some authenticator has `when_unsure: serve`: logins that it granted count while the gate is
+  // shut.
+  void set_serves_when_unsure(bool serves) { serves_when_unsure_ = serves; }
+
+  catalog::Catalog& catalog() { return catalog_; }
+  Census& census() { return census_; }
+
+  // A user as the table has it now.
+  struct Found {
+    User user;
+    auth::Account account;  // without a password
+    catalog::Table table;
+  };
+  std::optional<Found> Find(std::string_view name) const;
+  // What a login of that user gets.
+  auth::Grant GrantFor(const Found& found);
+  // To be checked in place of a hash that `name` does not have, so that this takes as long.
+  std::optional<auth::PasswordHash> DecoyFor(std::string_view name) const;
+
+  auth::Decision Begin(const auth::ConnectRequest& request, const Done& done,
+                       std::unique_ptr<auth::Exchange>* exchange) override;
+  bool IsRemoved(std::string_view user_name, bool listed) override;
+  std::optional<auth::Rights> RightsOf(std::string_view user_name) override;
+  auth::Standing StandingOf(std::string_view user_name, std::string_view client_id,
+                            const auth::Account& account) override;
+  auth::Decision Confirm(auth::Decision login, const Done& done) override;
+
+ private:
+  static constexpr size_t kBuckets = 1 << 14;
+
+  static size_t BucketOf(std::string_view name);
+  void OnUpdate(const catalog::Update& update);
+  auth::Rights RightsOf(const Found& found);
+  auth::RulesPtr RulesOfRoles(const Found& found);
+  auth::Standing ReadStanding(std::string_view name, std::string_view client_id,
+                              const auth::Account& account);
+  auth::Decision Renew(auth::Decision login);
+
+  catalog::Catalog& catalog_;
+  Census census_;
+  std::atomic<bool> serves_when_unsure_{false};
+  // Counts the updates that concern connected clients. A walk over a million sessions after each
+  // of them reads only the users whose bucket has changed since Account::checked.
+  std::atomic<uint64_t> updates_{1};
+  std::atomic<uint64_t> all_changed_at_{1};
+  std::array<std::atomic<uint64_t>, kBuckets> changed_at_{};
+  Mutex mutex_;
+  std::function<void()> recheck_ ABSL_GUARDED_BY(mutex_);
+  // By the names and revisions of the roles.
+  RecentMap<std::string, auth::RulesPtr> compiled_ ABSL_GUARDED_BY(mutex_){kCompiledLists};
+};
+
+}  // namespace skein::users

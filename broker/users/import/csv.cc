@@ -1,0 +1,69 @@
+#include "broker/users/import/csv.h"
+
+#include <algorithm>
+
+#include "broker/base/typed_text.h"
+
+namespace skein::users {
+
+void CsvReader::SkipBlanks() {
+  while (!rest_.empty() && rest_[0] != separator_ && (rest_[0] == ' ' || rest_[0] == '\t'))
+    rest_.remove_prefix(1);
+}
+
+void CsvReader::ReadQuoted(Row* row) {
+  std::string& cell = row->cells.back();
+  do {
+    rest_.remove_prefix(1);
+    const size_t quote = rest_.find('"');
+    const std::string_view part = rest_.substr(0, quote);
+    line_ += static_cast<size_t>(std::count(part.begin(), part.end(), '\n'));
+    cell.append(part);
+    rest_.remove_prefix(std::min(rest_.size(), part.size() + 1));
+    if (quote == rest_.npos) row->flaw = "a quote is not closed";
+    if (rest_.starts_with('"')) cell += '"';
+  } while (rest_.starts_with('"'));
+  if (cell.size() >= 3 && cell.starts_with("=\"") && cell.ends_with('"'))
+    cell = cell.substr(2, cell.size() - 3);
+}
+
+void CsvReader::ReadCell(Row* row) {
+  row->cells.emplace_back();
+  SkipBlanks();
+  if (rest_.starts_with("=\"")) rest_.remove_prefix(1);
+  const bool quoted = rest_.starts_with('"');
+  if (quoted) ReadQuoted(row);
+  const char ends[] = {separator_, '\n'};
+  const std::string_view raw = rest_.substr(0, rest_.find_first_of({ends, 2}));
+  const std::string_view plain = WithoutBlanks(raw);
+  rest_.remove_prefix(raw.size());
+  row->trimmed.push_back(!quoted && plain.size() != raw.size());
+  if (!quoted) row->cells.back() = plain;
+  if (quoted && !plain.empty()) row->flaw = "text follows a closing quote; write a quote as \"\"";
+}
+
+std::optional<CsvReader::Row> CsvReader::Next() {
+  while (!rest_.empty()) {
+    Row row;
+    row.line = line_;
+    for (bool more = true; more;) {
+      ReadCell(&row);
+      more = rest_.starts_with(separator_);
+      rest_.remove_prefix(rest_.empty() ? 0 : 1);
+    }
+    ++line_;
+    const auto filled = [](const std::string& cell) { return !cell.empty(); };
+    if (row.flaw != nullptr || std::any_of(row.cells.begin(), row.cells.end(), filled)) return row;
+  }
+  return std::nullopt;
+}
+
+std::string CsvCell(std::string_view text) {
+  if (text.find_first_of(",;\"\t\n") == text.npos) return std::string(text);
+  std::string quoted = "\"";
+  for (const char c : text)
+    quoted.append(c == '"' ? 2 : 1, c);
+  return quoted + '"';
+}
+
+}  // namespace skein::users

@@ -1,0 +1,43 @@
+// CSV as RFC 4180 has it, and as spreadsheets and people write it.
+//
+// Purpose: rows with their line numbers. Blanks around a cell without quotes are not part of it,
+// ="007" is 007, and rows of empty cells are skipped. Thread: pure. The text has been through
+// DecodeText(). Errors: Row::flaw.
+#pragma once
+
+#include <cstddef>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace skein::users {
+
+class CsvReader {
+ public:
+  struct Row {
+    size_t line = 0;  // where it begins
+    std::vector<std::string> cells;
+    std::vector<bool> trimmed;   // by cell: it had blanks at its end
+    const char* flaw = nullptr;  // null: none
+  };
+
+  CsvReader(std::string_view text, char separator) : rest_(text), separator_(separator) {}
+
+  // Nothing: the text has ended.
+  std::optional<Row> Next();
+
+ private:
+  void SkipBlanks();
+  void ReadCell(Row* row);
+  void ReadQuoted(Row* row);
+
+  std::string_view rest_;
+  char separator_;
+  size_t line_ = 1;
+};
+
+// In quotes where it needs them.
+std::string CsvCell(std::string_view text);
+
+}  // namespace skein::users

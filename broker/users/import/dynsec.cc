@@ -1,0 +1,285 @@
+// mosquitto's dynamic-security.json, see read.h.
+//
+// The plugin asks a client's roles by priority, then the roles of its groups, then its defaults;
+// that becomes the order of a user's roles, with the defaults as the last one.
+#include <algorithm>
+#include <map>
+#include <nlohmann/json.hpp>
+#include <string>
+#include <tuple>
+#include <utility>
+#include <vector>
+
+#include "absl/strings/ascii.h"
+#include "absl/strings/str_cat.h"
+#include "broker/auth/rule_text.h"
+#include "broker/auth/strict_json.h"
+#include "broker/users/import/foreign_rules.h"
+#include "broker/users/import/read.h"
+#include "broker/users/import/row_lines.h"
+
+namespace skein::users {
+namespace {
+
+using PluginJson = nlohmann::json;
+using auth::TextMember;
+
+constexpr char kDefaultsRole[] = "mosquitto-defaults";
+
+const PluginJson& MemberOf(const PluginJson& object, const char* key) {
+  static const PluginJson none;
+  const auto found = object.find(key);
+  return found == object.end() ? none : *found;
+}
+
+// The plugin takes nothing else for true.
+bool IsTrue(const PluginJson& object, const char* key) {
+  return MemberOf(object, key).is_boolean() && MemberOf(object, key).get<bool>();
+}
+
+double PriorityOf(const PluginJson& object, double usual) {
+  const PluginJson& priority = MemberOf(object, "priority");
+  return priority.is_number() ? priority.get<double>() : usual;
+}
+
+// A role or a group that something has. They are asked by priority, then by name.
+struct RankedName {
+  double priority;
+  std::string name;
+  bool operator<(const RankedName& other) const {
+    return std::tie(other.priority, name) < std::tie(priority, other.name);
+  }
+};
+
+std::vector<std::string> RoleNamesOf(const PluginJson& holder) {
+  std::vector<RankedName> ranked;
+  for (const PluginJson& role : MemberOf(holder, "roles"))
+    ranked.push_back({PriorityOf(role, -1), TextMember(role, "rolename")});
+  std::sort(ranked.begin(), ranked.end());
+  std::vector<std::string> names;
+  for (RankedName& each : ranked)
+    names.push_back(std::move(each.name));
+  return names;
+}
+
+std::string NoteOf(const PluginJson& object) {
+  const std::string name = TextMember(object, "textname");
+  const std::string description = TextMember(object, "textdescription");
+  const std::string note = name + (name.empty() || description.empty() ? "" : ": ") + description;
+  return note.size() <= kMaxNoteBytes ? note : std::string();
+}
+
+auth::Rule RuleOf(bool allow, uint8_t actions, std::vector<std::string> filters = {}) {
+  auth::Rule rule;
+  rule.allow = allow;
+  rule.actions = actions;
+  rule.filters = std::move(filters);
+  return rule;
+}
+
+// Translates the ACLs of one role.
+class PluginRole {
+ public:
+  PluginRole(const PluginJson& json, size_t line, Placeholders placeholders, Import* import)
+      : json_(json),
+        line_(line),
+        placeholders_(placeholders),
+        import_(*import),
+        role_{TextMember(json, "rolename"), {}, NoteOf(json)},
+        wildcards_(MemberOf(json, "allowwildcardsubs") != false) {}
+
+  Role Read() {
+    std::vector<const PluginJson*> acls;
+    for (const PluginJson& acl : MemberOf(json_, "acls"))
+      acls.push_back(&acl);
+    // A role's literal subscriptions are asked before its patterns, whatever their priority.
+    std::stable_sort(acls.begin(), acls.end(), [](const PluginJson* a, const PluginJson* b) {
+      return std::pair(TypeOf(*a) == "subscribeliteral", PriorityOf(*a, 0)) >
+             std::pair(TypeOf(*b) == "subscribeliteral", PriorityOf(*b, 0));
+    });
+    for (const PluginJson* const acl : acls)
+      ReadAcl(*acl);
+    if (!wildcards_) {
+      role_.rules.push_back(RuleOf(false, auth::kSubscribe));
+      Note("allowwildcardsubs is false, so subscriptions that it does not name are denied");
+    }
+    return std::move(role_);
+  }
+
+ private:
+  static std::string TypeOf(const PluginJson& acl) {
+    return absl::AsciiStrToLower(TextMember(acl, "acltype"));
+  }
+
+  void Note(const std::string& what) {
+    import_.Note(line_, absl::StrCat("role ", auth::Quoted(role_.name), ": ", what));
+  }
+
+  void Add(bool allow, uint8_t actions, const std::string& topic, bool literal = false) {
+    FittedFilter fitted = FitFilter(topic, allow, literal, placeholders_);
+    if (!fitted.note.empty()) Note(fitted.note);
+    if (fitted.filter.empty()) return;
+    role_.rules.push_back(RuleOf(allow, actions, {fitted.filter}));
+    role_.rules.back().literal = literal && fitted.note.empty();
+  }
+
+  void ReadAcl(const PluginJson& acl) {
+    const std::string type = TypeOf(acl);
+    const std::string topic = TextMember(acl, "topic");
+    const bool allow = IsTrue(acl, "allow");
+    if (topic.starts_with("$CONTROL")) {
+      if (allow && type == "publishclientsend")
+        Note("there is no $CONTROL topic here; users are managed by the admin API");
+    } else if (type == "publishclientsend") {
+      Add(allow, kAnyPublish, topic);
+    } else if (type == "publishclientreceive") {
+      Add(allow, auth::kReceive, topic);
+    } else if (type == "subscribeliteral" || type == "subscribepattern") {
+      ReadSubscribe(allow, topic, type == "subscribeliteral");
+    } else if (type != "unsubscribeliteral" && type != "unsubscribepattern") {
+      import_.Refuse(line_, absl::StrCat("role ", auth::Quoted(role_.name), ": unknown acltype ",
+                                         auth::Quoted(TextMember(acl, "acltype"))));
+    } else if (!allow) {
+      Note("the denial to unsubscribe from " + auth::Quoted(topic) +
+           " is left out; a client may always unsubscribe");
+    }
+  }
+
+  // The plugin matches "$share/group/filter" as a whole; here the filter inside is judged.
+  void ReadSubscribe(bool allow, const std::string& topic, bool literal) {
+    if (allow && !wildcards_ && topic.find_first_of("+#") != topic.npos) return;
+    if (topic.starts_with("$share/")) return ReadShared(allow, topic, literal);
+    const bool all = !literal && (topic == "#" || topic == "+/#");
+    if (all && allow) return role_.rules.push_back(RuleOf(true, kAnySubscribe, {"#", "$SYS/#"}));
+    if (all) return role_.rules.push_back(RuleOf(false, kAnySubscribe, {"#"}));
+    Add(allow, auth::kSubscribe, topic, literal);
+    if (allow) return;
+    if (!literal && topic.starts_with("+/")) role_.rules.push_back(RuleOf(false, auth::kShare));
+    Note("the denial to subscribe to " + auth::Quoted(topic) +
+         " also withholds those messages from wider and from shared subscriptions");
+  }
+
+  void ReadShared(bool allow, const std::string& topic, bool literal) {
+    const std::string shown = auth::Quoted(topic);
+    if (!allow) {
+      role_.rules.push_back(RuleOf(false, auth::kShare));
+      return Note("the denial of " + shown + " denies all shared subscriptions");
+    }
+    if (literal || (topic != "$share/#" && !topic.starts_with("$share/+/")))
+      return Note("a rule cannot name a shared group, so the grant of " + shown + " is left out");
+    Add(true, auth::kShare, topic == "$share/#" ? "#" : topic.substr(topic.find("+/") + 2));
+    Note("the grant of " + shown + " holds only for filters that the user may subscribe to");
+  }
+
+  const PluginJson& json_;
+  const size_t line_;
+  const Placeholders placeholders_;
+  Import& import_;
+  Role role_;
+  const bool wildcards_;
+};
+
+Role DefaultsOf(const PluginJson& root) {
+  const PluginJson& access = MemberOf(root, "defaultACLAccess");
+  Role role{kDefaultsRole, {}, "defaultACLAccess of mosquitto's dynamic security"};
+  if (IsTrue(access, "publishClientSend")) role.rules.push_back(RuleOf(true, kAnyPublish, {"#"}));
+  if (IsTrue(access, "subscribe"))
+    role.rules.push_back(RuleOf(true, kAnySubscribe, {"#", "$SYS/#"}));
+  if (!IsTrue(access, "publishClientReceive")) role.rules.push_back(RuleOf(false, auth::kReceive));
+  return role;
+}
+
+class PluginUsers {
+ public:
+  PluginUsers(const PluginJson& root, Import* import) : import_(*import) {
+    for (const PluginJson& group : MemberOf(root, "groups")) {
+      const std::string name = TextMember(group, "groupname");
+      roles_of_group_[name] = RoleNamesOf(group);
+      for (const PluginJson& member : MemberOf(group, "clients"))
+        groups_of_user_[TextMember(member, "username")].push_back({PriorityOf(member, -1), name});
+    }
+  }
+
+  void Read(const PluginJson& client, size_t line) {
+    User user{TextMember(client, "username")};
+    user.client_id = TextMember(client, "clientid");
+    user.disabled = IsTrue(client, "disabled");
+    user.note = NoteOf(client);
+    std::string hash = TextMember(client, "encoded_password");
+    if (hash.empty() && client.contains("password")) {
+      const PluginJson& iterations = MemberOf(client, "iterations");
+      hash = absl::StrCat("$7$", iterations.is_number_unsigned() ? iterations.get<uint64_t>() : 0,
+                          "$", TextMember(client, "salt"), "$", TextMember(client, "password"));
+    }
+    if (std::optional<auth::PasswordHash> parsed = auth::PasswordHash::Parse(hash)) {
+      user.passwords.push_back(*std::move(parsed));
+    } else if (!hash.empty()) {
+      return import_.Refuse(
+          line, absl::StrCat("user ", auth::Quoted(user.name), ": ", auth::kNoKnownHash));
+    }
+    SetRoles(client, &user);
+    import_.AddUser(line, std::move(user));
+  }
+
+ private:
+  void SetRoles(const PluginJson& client, User* user) {
+    std::vector<std::string> names = RoleNamesOf(client);
+    std::vector<RankedName>& groups = groups_of_user_[user->name];
+    std::sort(groups.begin(), groups.end());
+    for (const RankedName& group : groups) {
+      const std::vector<std::string>& more = roles_of_group_[group.name];
+      names.insert(names.end(), more.begin(), more.end());
+    }
+    names.emplace_back(kDefaultsRole);
+    std::vector<std::string>& roles = user->roles;
+    for (const std::string& name : names) {
+      if (import_.roles().contains(name) && std::ranges::count(roles, name) == 0)
+        roles.push_back(name);
+    }
+    // Own rules are asked first, so the first roles can become those.
+    while (!roles.empty() && roles.size() + import_.settings().roles.size() > kMaxRolesOfUser) {
+      const std::vector<auth::Rule>& rules = import_.roles().at(roles.front()).rules;
+      user->rules.insert(user->rules.end(), rules.begin(), rules.end());
+      roles.erase(roles.begin());
+    }
+  }
+
+  Import& import_;
+  std::map<std::string, std::vector<std::string>> roles_of_group_;
+  std::map<std::string, std::vector<RankedName>> groups_of_user_;
+};
+
+}  // namespace
+
+void ReadDynsec(std::string_view text, Import* import) {
+  const PluginJson root = PluginJson::parse(text, nullptr, false);
+  if (root.is_discarded()) return import->Refuse(0, auth::FlawOfJson(text));
+  const PluginJson& clients = MemberOf(root, "clients");
+  if (!clients.is_array())
+    return import->Refuse(0, "it has no list 'clients', as dynamic-security.json has");
+  // Version 2.1 began to replace %u and %c, and to write these fields.
+  const auto is_new = [](const PluginJson& client) { return client.contains("encoded_password"); };
+  const bool replaces =
+      root.contains("changeIndex") || std::any_of(clients.begin(), clients.end(), is_new);
+  const Placeholders placeholders = replaces ? Placeholders{"%u", "%c"} : Placeholders{};
+  const RowLines role_lines(text, "roles");
+  size_t index = 0;
+  for (const PluginJson& role : MemberOf(root, "roles")) {
+    const size_t line = role_lines[index++];
+    import->AddRole(line, PluginRole(role, line, placeholders, import).Read());
+  }
+  import->AddRole(0, DefaultsOf(root));
+  PluginUsers reader(root, import);
+  const RowLines client_lines(text, "clients");
+  for (size_t i = 0; i < clients.size(); ++i)
+    reader.Read(clients[i], client_lines[i]);
+  if (const std::string group = TextMember(root, "anonymousGroup"); !group.empty()) {
+    import->Note(0, "the anonymous group " + auth::Quoted(group) +
+                        " is left out; give anonymous clients their rules in authorization.file");
+  }
+  import->Note(0,
+               "topics that begin with $ are granted only by a rule that names them, and denied by "
+               "any wildcard that denies; a grant to subscribe to # includes $SYS/#");
+}
+
+}  // namespace skein::users

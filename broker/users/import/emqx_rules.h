@@ -1,0 +1,45 @@
+// The rules of EMQX's built-in authorization database.
+//
+// Purpose: reads the answers of GET /api/v5/authorization/sources/built_in_database/rules/users,
+// /clients and /all, and gives each imported user its part. EMQX asks the rules of the client id,
+// then those of the user name, then those for all; the last become a role. Thread: pure. Errors: in
+// the Import; a denial that no imported user would get is one.
+#pragma once
+
+#include <map>
+#include <nlohmann/json_fwd.hpp>
+#include <string>
+#include <vector>
+
+#include "broker/users/import/import.h"
+
+namespace skein::users {
+
+class EmqxRules {
+ public:
+  // Reads ImportSettings::emqx_rules.
+  explicit EmqxRules(Import* import);
+
+  void GiveTo(User* user);
+  // After the last user: rules that nobody got.
+  void ReportUnused();
+
+ private:
+  struct Own {
+    std::string place;
+    std::vector<auth::Rule> rules;
+    bool used = false;
+  };
+
+  void ReadFile(const SourceFile& file);
+  std::vector<auth::Rule> ReadRules(const std::string& place, const nlohmann::json& holder);
+  void ReadRule(const std::string& place, const nlohmann::json& json,
+                std::vector<auth::Rule>* rules);
+
+  Import& import_;
+  std::map<std::string, Own> by_user_;
+  std::map<std::string, Own> by_client_;
+  std::vector<auth::Rule> for_all_;
+};
+
+}  // namespace skein::users

@@ -1,0 +1,87 @@
+#include "broker/users/import/import.h"
+
+#include <algorithm>
+#include <tuple>
+
+#include "absl/strings/str_cat.h"
+#include "broker/auth/rule_text.h"
+
+namespace skein::users {
+
+std::string Import::PlaceOf(size_t line) const {
+  return line == 0 ? file_ : absl::StrCat(file_, ":", line);
+}
+
+void Import::RefuseAt(const std::string& place, const std::string& why) {
+  if (++error_count_ <= kMostErrors) errors_.push_back(absl::StrCat(place, ": ", why));
+}
+
+void Import::NoteAt(const std::string& place, const std::string& what) {
+  notes_.push_back(absl::StrCat(place, ": ", what));
+}
+
+void Import::AddUser(size_t line, User user, std::string password) {
+  for (const std::string& role : settings_.roles) {
+    if (std::ranges::count(user.roles, role) == 0) user.roles.push_back(role);
+  }
+  if (settings_.tie_client_id && user.client_id.empty()) user.client_id = user.name;
+  if (const absl::Status checked = Check(user); !checked.ok())
+    return Refuse(line, std::string(checked.message()));
+  if (settings_.passwords == ImportSettings::Passwords::kGenerated) {
+    if (!password.empty() || !user.passwords.empty())
+      return Refuse(line, "the user has a password already; import this file instead");
+    std::optional<auth::GeneratedPassword> made = auth::GeneratePassword();
+    if (!made.has_value()) return Refuse(line, "there are no random numbers");
+    password = std::move(made->password);
+  }
+  for (const std::string& role : user.roles)
+    named_roles_.try_emplace(role, line);
+  std::string value = Encode(user);
+  users_.push_back({std::move(user.name), std::move(value), std::move(password), line});
+}
+
+void Import::AddRole(size_t line, Role role) {
+  const std::string name = role.name;
+  if (const absl::Status checked = Check(role); !checked.ok())
+    return Refuse(line, absl::StrCat("role ", auth::Quoted(name), ": ", checked.message()));
+  if (!roles_.try_emplace(name, std::move(role)).second)
+    Refuse(line, absl::StrCat("the role ", auth::Quoted(name), " is given twice"));
+}
+
+void Import::Finish() {
+  std::sort(users_.begin(), users_.end(), [](const ImportedUser& a, const ImportedUser& b) {
+    return std::tie(a.name, a.line) < std::tie(b.name, b.line);
+  });
+  for (size_t i = 1; i < users_.size(); ++i) {
+    if (users_[i].name != users_[i - 1].name) continue;
+    Refuse(users_[i].line, absl::StrCat("the user ", auth::Quoted(users_[i].name), " is on line ",
+                                        users_[i - 1].line, " already; remove one of the two"));
+  }
+  if (users_.empty() && roles_.empty() && error_count_ == 0) Refuse(0, "it has no users");
+}
+
+bool Import::TakesSlowHash(const ImportedUser& user) const {
+  const bool random =
+      settings_.passwords == ImportSettings::Passwords::kGenerated ||
+      (settings_.device_secrets && user.password.size() >= ImportSettings::kShortestDeviceSecret);
+  return !user.password.empty() && !random;
+}
+
+std::optional<User> Import::Complete(const ImportedUser& user) const {
+  std::optional<User> whole = DecodeUser(user.name, user.value);
+  if (!whole.has_value() || user.password.empty()) return whole;
+  std::optional<auth::PasswordHash> hash =
+      TakesSlowHash(user)
+          ? auth::PasswordHash::Parse(auth::PasswordHash::Make(user.password).value_or(""))
+          : auth::QuickHash(user.password);
+  if (!hash.has_value()) return std::nullopt;
+  whole->passwords = {*std::move(hash)};
+  return whole;
+}
+
+const ImportedUser* Import::Find(const std::string& name) const {
+  const auto found = std::ranges::lower_bound(users_, name, {}, &ImportedUser::name);
+  return found != users_.end() && found->name == name ? &*found : nullptr;
+}
+
+}  // namespace skein::users

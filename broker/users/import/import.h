@@ -1,0 +1,101 @@
+// Users and roles on their way from a file into the catalog.
+//
+// Purpose: what every reader of a format fills, so that a file is judged whole before anything is
+// written. A reader never widens rights: what it cannot translate narrows them, and is listed.
+// Thread: a value. Limits: a user takes about 250 bytes; kMostErrors errors are kept, all are
+// counted. Errors: "FILE:LINE: cause", in errors().
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "broker/users/user.h"
+
+namespace skein::users {
+
+enum class ImportFormat : uint8_t { kPasswd, kDynsec, kEmqx, kCsv, kJsonl };
+
+struct SourceFile {
+  std::string name;
+  std::string text;  // as DecodeText() gives it
+};
+
+struct ImportSettings {
+  // Where the users of a table get their passwords.
+  enum class Passwords : uint8_t { kInFile, kGenerated, kNone };
+  // A password in the clear that is shorter gets a slow hash, whatever `device_secrets` says.
+  static constexpr size_t kShortestDeviceSecret = 16;
+
+  std::optional<ImportFormat> format;  // none: as the text looks
+  Passwords passwords = Passwords::kInFile;
+  bool device_secrets = false;     // passwords in the clear are random: a quick hash is enough
+  std::vector<std::string> roles;  // for all users, after their own
+  bool tie_client_id = false;      // a user without a client id is tied to its name
+  // EMQX's password_hash_algorithm, which its rows do not name.
+  std::string hash;
+  std::string salt_position;
+  std::string mac;
+  uint32_t iterations = 0;
+  std::vector<SourceFile> emqx_rules;
+};
+
+struct ImportedUser {
+  std::string name;
+  std::string value;     // Encode()
+  std::string password;  // in the clear, not hashed yet; empty: `value` is complete
+  size_t line = 0;
+};
+
+class Import {
+ public:
+  static constexpr size_t kMostErrors = 50;
+
+  Import(std::string file, ImportSettings settings)
+      : file_(std::move(file)), settings_(std::move(settings)) {}
+
+  // --- for readers; line 0: of the whole file
+  const ImportSettings& settings() const { return settings_; }
+  void AddUser(size_t line, User user, std::string password = {});
+  void AddRole(size_t line, Role role);
+  void Refuse(size_t line, const std::string& why) { RefuseAt(PlaceOf(line), why); }
+  void RefuseAt(const std::string& place, const std::string& why);
+  // Something is imported with fewer rights, or not at all.
+  void Note(size_t line, const std::string& what) { NoteAt(PlaceOf(line), what); }
+  void NoteAt(const std::string& place, const std::string& what);
+  // Sorts the users by name, which is the order that the catalog takes fastest.
+  void Finish();
+
+  // --- the result
+  // The user with its hash; a password in the clear takes its time now. Nothing: it cannot be
+  // hashed.
+  std::optional<User> Complete(const ImportedUser& user) const;
+  bool TakesSlowHash(const ImportedUser& user) const;
+  const ImportedUser* Find(const std::string& name) const;
+
+  const std::vector<ImportedUser>& users() const { return users_; }
+  const std::map<std::string, Role>& roles() const { return roles_; }
+  // The roles that users name, and the first line that does.
+  const std::map<std::string, size_t>& named_roles() const { return named_roles_; }
+  const std::vector<std::string>& errors() const { return errors_; }
+  size_t error_count() const { return error_count_; }
+  const std::vector<std::string>& notes() const { return notes_; }
+
+ private:
+  std::string PlaceOf(size_t line) const;
+
+  std::string file_;
+  ImportSettings settings_;
+  std::vector<ImportedUser> users_;
+  std::map<std::string, Role> roles_;
+  std::map<std::string, size_t> named_roles_;
+  std::vector<std::string> errors_;
+  size_t error_count_ = 0;
+  std::vector<std::string> notes_;
+};
+
+}  // namespace skein::users

@@ -1,0 +1,110 @@
+#include "broker/users/import/read.h"
+
+#include <nlohmann/json.hpp>
+#include <string>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "broker/auth/rule_text.h"
+#include "broker/auth/user_lines.h"
+#include "broker/base/typed_text.h"
+#include "broker/users/user_json.h"
+
+namespace skein::users {
+namespace {
+
+// Calls take(number, line) for each line that is neither empty nor a comment.
+template <typename Take>
+void ForEachFilledLine(std::string_view text, Take take) {
+  for (size_t number = 1; !text.empty(); ++number) {
+    const std::string_view line = WithoutBlanks(TakeLine(&text));
+    if (!line.empty() && !line.starts_with('#')) take(number, line);
+  }
+}
+
+// As a password file is read, but a line that a node would skip is an error.
+void ReadPasswordLines(std::string_view text, Import* import) {
+  ForEachFilledLine(text, [&](size_t number, std::string_view line) {
+    User user{std::string(auth::UserOfLine(line))};
+    if (user.name.empty()) return import->Refuse(number, "not of the form user:hash");
+    const std::string_view rest = line.substr(line.find(':') + 1);
+    std::optional<auth::PasswordHash> hash =
+        auth::PasswordHash::Parse(WithoutBlanks(rest.substr(0, rest.find(':'))));
+    if (!hash.has_value()) {
+      return import->Refuse(
+          number, absl::StrCat(auth::kNoKnownHash,
+                               "; `mosquitto_passwd -U` hashes passwords that are in the clear"));
+    }
+    user.passwords.push_back(*std::move(hash));
+    import->AddUser(number, std::move(user));
+  });
+}
+
+void ReadUserLine(size_t number, const Json& json, Import* import) {
+  User user;
+  if (const absl::Status read = ReadUser(json, {"name", "password", "type"}, &user); !read.ok())
+    return import->Refuse(number, std::string(read.message()));
+  const auto password = json.find("password");
+  if (password == json.end()) {
+    if (!json.contains("password_hashes") &&
+        import->settings().passwords == ImportSettings::Passwords::kInFile) {
+      return import->Refuse(number,
+                            "the user has neither password nor password_hashes; [] means none");
+    }
+    return import->AddUser(number, std::move(user));
+  }
+  if (!password->is_string() || password->get<std::string>().empty() || !user.passwords.empty())
+    return import->Refuse(number, "password: allowed: a text, and then no password_hashes");
+  import->AddUser(number, std::move(user), password->get<std::string>());
+}
+
+void ReadJsonLines(std::string_view text, Import* import) {
+  ForEachFilledLine(text, [&](size_t number, std::string_view line) {
+    const Json json = Json::parse(line, nullptr, false);
+    if (!json.is_object())
+      return import->Refuse(number, "not a JSON object; JSON Lines has a whole one on each line");
+    const auto type = json.find("type");
+    if (type == json.end() || *type == "user") return ReadUserLine(number, json, import);
+    if (*type != "role") return import->Refuse(number, "type: allowed: user or role");
+    Role role;
+    const absl::Status read = ReadRole(json, {"name", "type"}, &role);
+    read.ok() ? import->AddRole(number, std::move(role))
+              : import->Refuse(number, std::string(read.message()));
+  });
+}
+
+ImportFormat FormatOf(std::string_view text, const ImportSettings& settings) {
+  if (settings.format.has_value()) return *settings.format;
+  if (!settings.hash.empty() || !settings.emqx_rules.empty()) return ImportFormat::kEmqx;
+  std::string_view first;
+  while ((first.empty() || first.starts_with('#')) && !text.empty())
+    first = WithoutBlanks(TakeLine(&text));
+  if (first.starts_with('{')) {
+    const Json json = Json::parse(first, nullptr, false);
+    return json.is_object() && !json.contains("clients") ? ImportFormat::kJsonl
+                                                         : ImportFormat::kDynsec;
+  }
+  return first.find(":$") != first.npos ? ImportFormat::kPasswd : ImportFormat::kCsv;
+}
+
+}  // namespace
+
+Import ReadUsers(const SourceFile& file, const ImportSettings& settings) {
+  Import import(file.name, settings);
+  const ImportFormat format = FormatOf(file.text, settings);
+  if (format != ImportFormat::kEmqx && (!settings.hash.empty() || !settings.emqx_rules.empty())) {
+    import.Refuse(0, "--hash and --rules are for --format emqx");
+  } else if (format == ImportFormat::kPasswd) {
+    ReadPasswordLines(file.text, &import);
+  } else if (format == ImportFormat::kDynsec) {
+    ReadDynsec(file.text, &import);
+  } else if (format == ImportFormat::kJsonl) {
+    ReadJsonLines(file.text, &import);
+  } else {
+    ReadTable(file.text, &import);
+  }
+  import.Finish();
+  return import;
+}
+
+}  // namespace skein::users

@@ -1,0 +1,20 @@
+// Reads a file of users: of this broker, of mosquitto or of EMQX.
+//
+// Purpose: the entry to this folder, and the readers of the formats. docs/users.md describes each.
+// Thread: pure, but for generated passwords. Errors: in Import::errors().
+#pragma once
+
+#include <string_view>
+
+#include "broker/users/import/import.h"
+
+namespace skein::users {
+
+Import ReadUsers(const SourceFile& file, const ImportSettings& settings);
+
+// mosquitto's dynamic-security.json.
+void ReadDynsec(std::string_view text, Import* import);
+// CSV with a header, or a JSON list of objects with the same names. Also that of EMQX.
+void ReadTable(std::string_view text, Import* import);
+
+}  // namespace skein::users

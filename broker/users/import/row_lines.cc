@@ -1,0 +1,27 @@
+#include "broker/users/import/row_lines.h"
+
+namespace skein::users {
+
+RowLines::RowLines(std::string_view text, std::string_view key) {
+  const int depth_of_rows = key.empty() ? 1 : 2;
+  std::string_view last_text;  // of the top object: before a list, that is its key
+  size_t line = 1;
+  int depth = 0;
+  for (size_t at = 0; at < text.size(); ++at) {
+    const char c = text[at];
+    if (c == '"') {
+      const size_t begin = ++at;
+      while (at < text.size() && text[at] != '"')
+        at += text[at] == '\\' ? 2 : 1;
+      if (depth == 1 && !key.empty()) last_text = text.substr(begin, at - begin);
+    } else if (c == '{' || c == '[') {
+      if (depth++ == depth_of_rows && last_text == key) lines_.push_back(line);
+    } else if (c == '}' || c == ']') {
+      --depth;
+    } else if (c == '\n') {
+      ++line;
+    }
+  }
+}
+
+}  // namespace skein::users

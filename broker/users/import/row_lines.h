@@ -1,0 +1,25 @@
+// On which lines of a JSON document its rows begin, for error messages.
+//
+// Thread: pure. The text is valid JSON.
+#pragma once
+
+#include <cstddef>
+#include <string_view>
+#include <vector>
+
+namespace skein::users {
+
+class RowLines {
+ public:
+  // Of the objects in the list that the top object has under `key`; with an empty key, in the top
+  // list.
+  RowLines(std::string_view text, std::string_view key);
+
+  // 0: unknown.
+  size_t operator[](size_t index) const { return index < lines_.size() ? lines_[index] : 0; }
+
+ private:
+  std::vector<size_t> lines_;
+};
+
+}  // namespace skein::users

@@ -1,0 +1,60 @@
+// Built-in users and roles, and their bytes in the catalog.
+//
+// Purpose: the values, what makes one valid, and their encoding (proto/skein/catalog/v1). Thread:
+// pure. Limits: the constants below. Errors: INVALID_ARGUMENT with "field: cause".
+#pragma once
+
+#include <cstddef>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "broker/auth/access_rules.h"
+#include "broker/auth/password_hash.h"
+
+namespace skein::users {
+
+inline constexpr size_t kMaxNameBytes = 512;  // percent-encoded it still fits a path of the API
+inline constexpr size_t kMaxNoteBytes = 1'024;
+inline constexpr size_t kMaxPasswords = 2;
+inline constexpr size_t kMaxRolesOfUser = 16;
+inline constexpr size_t kMaxRules = 1'000;  // of a role, and of a user
+inline constexpr size_t kMaxUserBytes = 64 << 10;
+inline constexpr size_t kMaxRoleBytes = 256 << 10;
+
+struct User {
+  std::string name;
+  // The newest first; two during a rotation. None: the user logs in by certificate only.
+  std::vector<auth::PasswordHash> passwords = {};
+  std::string client_id = {};  // the only one that the user may have; empty: any
+  // Its own rules are asked first, then the roles in order; the rest is denied. With neither, the
+  // node's rules decide.
+  std::vector<auth::Rule> rules = {};
+  std::vector<std::string> roles = {};
+  bool superuser = false;
+  bool disabled = false;
+  std::string note = {};
+};
+
+struct Role {
+  std::string name;
+  std::vector<auth::Rule> rules = {};
+  std::string note = {};
+};
+
+// Of a user name, a role's name or a client id. Empty: it is good.
+std::string FlawOfName(std::string_view name);
+
+absl::Status Check(const User& user);
+absl::Status Check(const Role& role);
+
+// The name is the entry's key, and not in its value.
+std::string Encode(const User& user);
+std::string Encode(const Role& role);
+// Nothing: the bytes are damaged.
+std::optional<User> DecodeUser(std::string_view name, std::string_view value);
+std::optional<Role> DecodeRole(std::string_view name, std::string_view value);
+
+}  // namespace skein::users

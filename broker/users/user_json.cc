@@ -1,0 +1,242 @@
+#include "broker/users/user_json.h"
+
+#include <algorithm>
+#include <iterator>
+#include <nlohmann/json.hpp>
+#include <string>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_replace.h"
+#include "broker/auth/rule_text.h"
+#include "broker/auth/rules_file.h"
+
+namespace skein::users {
+namespace {
+
+// Reads the fields that an object has, and keeps the first mistake.
+class FieldReader {
+ public:
+  explicit FieldReader(const Json& json) : json_(json) {}
+
+  void Read(const char* field, std::string* value) {
+    const Json* const given = Find(field);
+    if (given == nullptr) return;
+    if (!given->is_string() && !given->is_null()) return Refuse(field, "allowed: a text");
+    *value = given->is_null() ? "" : given->get<std::string>();
+  }
+
+  void Read(const char* field, bool* value) {
+    const Json* const given = Find(field);
+    if (given == nullptr) return;
+    if (!given->is_boolean()) return Refuse(field, "allowed: true or false");
+    *value = given->get<bool>();
+  }
+
+  // One text stands for a list of one.
+  void Read(const char* field, std::vector<std::string>* value) {
+    const Json* const given = Find(field);
+    if (given == nullptr) return;
+    value->clear();
+    const auto is_text = [](const Json& item) { return item.is_string(); };
+    if (given->is_object() || !std::all_of(given->begin(), given->end(), is_text))
+      return Refuse(field, "allowed: a list of texts");
+    for (const Json& item : *given)
+      value->push_back(item.get<std::string>());
+  }
+
+  // An empty list would mean "any", which nobody means who writes one.
+  void ReadCondition(const char* field, std::vector<std::string>* value) {
+    Read(field, value);
+    if (Find(field) != nullptr && value->empty()) Refuse(field, "is empty; leave it out for any");
+  }
+
+  void ReadRules(std::vector<auth::Rule>* rules);
+
+  void Refuse(const char* field, const std::string& what) {
+    status_.Update(absl::InvalidArgumentError(absl::StrCat(field, ": ", what)));
+  }
+  const absl::Status& status() const { return status_; }
+
+ private:
+  const Json* Find(const char* field) const {
+    const auto found = json_.find(field);
+    return found == json_.end() ? nullptr : &*found;
+  }
+
+  const Json& json_;
+  absl::Status status_;
+};
+
+absl::Status ReadJsonRule(const Json& json, auth::Rule* rule) {
+  const absl::Status known =
+      CheckFields(json, {"allow", "deny", "topics", "literal", "users", "clients", "from"});
+  if (!known.ok()) return known;
+  rule->allow = json.contains("allow");
+  if (rule->allow == json.contains("deny"))
+    return absl::InvalidArgumentError("a rule has either 'allow' or 'deny'");
+  FieldReader fields(json);
+  const char* const verb = rule->allow ? "allow" : "deny";
+  std::vector<std::string> words;
+  fields.Read(verb, &words);
+  rule->actions = 0;
+  for (const std::string& word : words) {
+    const auto* const found = std::ranges::find(auth::kActionWords, word);
+    if (word == "all") {
+      rule->actions |= auth::kAllActions;
+    } else if (found != std::end(auth::kActionWords)) {
+      rule->actions |= static_cast<uint8_t>(1u << (found - auth::kActionWords));
+    } else {
+      fields.Refuse(verb, "allowed: publish, retain, will, subscribe, share, receive, all");
+    }
+  }
+  fields.ReadCondition("topics", &rule->filters);
+  for (std::string& filter : rule->filters)
+    absl::StrReplaceAll({{"${username}", "%u"}, {"${clientid}", "%c"}}, &filter);
+  fields.ReadCondition("users", &rule->users);
+  fields.ReadCondition("clients", &rule->client_ids);
+  fields.ReadCondition("from", &rule->addresses);
+  fields.Read("literal", &rule->literal);
+  return fields.status();
+}
+
+void FieldReader::ReadRules(std::vector<auth::Rule>* rules) {
+  const Json* const given = Find("rules");
+  if (given == nullptr) return;
+  rules->clear();
+  if (given->is_string()) {
+    auto parsed = auth::ParseRuleList("rules", given->get<std::string>());
+    if (parsed.ok()) *rules = *std::move(parsed);
+    return status_.Update(parsed.status());
+  }
+  if (!given->is_array()) return Refuse("rules", "allowed: a list of rules, or YAML as a text");
+  for (const Json& item : *given) {
+    const absl::Status read = ReadJsonRule(item, &rules->emplace_back());
+    if (read.ok()) continue;
+    return status_.Update(
+        absl::InvalidArgumentError(absl::StrCat("rule ", rules->size(), ": ", read.message())));
+  }
+}
+
+Json ActionsJson(uint8_t actions) {
+  Json words = Json::array();
+  if ((actions & auth::kAllActions) == auth::kAllActions) {
+    words.push_back("all");
+    actions &= auth::kReceive;
+  }
+  for (size_t bit = 0; bit < std::size(auth::kActionWords); ++bit) {
+    if ((actions & (1u << bit)) != 0) words.push_back(auth::kActionWords[bit]);
+  }
+  return words;
+}
+
+}  // namespace
+
+absl::Status CheckFields(const Json& json, const std::vector<std::string_view>& known) {
+  if (!json.is_object()) return absl::InvalidArgumentError("a JSON object is expected");
+  for (auto field = json.begin(); field != json.end(); ++field) {
+    if (std::ranges::find(known, field.key()) != known.end()) continue;
+    std::string names;
+    for (const std::string_view name : known)
+      names.append(names.empty() ? "" : ", ").append(name);
+    return absl::InvalidArgumentError(
+        absl::StrCat("unknown field ", auth::Quoted(field.key()), "; allowed: ", names));
+  }
+  return absl::OkStatus();
+}
+
+Json RulesJson(const std::vector<auth::Rule>& rules) {
+  Json list = Json::array();
+  for (const auth::Rule& rule : rules) {
+    Json json;
+    json[rule.allow ? "allow" : "deny"] = ActionsJson(rule.actions);
+    if (!rule.filters.empty()) json["topics"] = rule.filters;
+    if (rule.literal) json["literal"] = true;
+    if (!rule.users.empty()) json["users"] = rule.users;
+    if (!rule.client_ids.empty()) json["clients"] = rule.client_ids;
+    if (!rule.addresses.empty()) json["from"] = rule.addresses;
+    list.push_back(std::move(json));
+  }
+  return list;
+}
+
+Json UserJson(const User& user) {
+  Json json;
+  json["name"] = user.name;
+  json["client_id"] = user.client_id.empty() ? Json() : Json(user.client_id);
+  json["roles"] = user.roles;
+  json["rules"] = RulesJson(user.rules);
+  json["superuser"] = user.superuser;
+  json["disabled"] = user.disabled;
+  json["note"] = user.note;
+  json["passwords"] = Json::array();
+  for (const auth::PasswordHash& hash : user.passwords)
+    json["passwords"].push_back(auth::NameOf(hash.kind()));
+  return json;
+}
+
+Json ExportJson(const User& user) {
+  Json json;
+  json["name"] = user.name;
+  Json& hashes = json["password_hashes"] = Json::array();
+  for (const auth::PasswordHash& hash : user.passwords)
+    hashes.push_back(hash.ToText());
+  if (!user.client_id.empty()) json["client_id"] = user.client_id;
+  if (!user.roles.empty()) json["roles"] = user.roles;
+  if (!user.rules.empty()) json["rules"] = RulesJson(user.rules);
+  if (user.superuser) json["superuser"] = true;
+  if (user.disabled) json["disabled"] = true;
+  if (!user.note.empty()) json["note"] = user.note;
+  return json;
+}
+
+Json RoleJson(const Role& role) {
+  Json json;
+  json["name"] = role.name;
+  json["rules"] = RulesJson(role.rules);
+  json["note"] = role.note;
+  return json;
+}
+
+absl::Status ReadUser(const Json& json, std::initializer_list<std::string_view> others,
+                      User* user) {
+  std::vector<std::string_view> known = {"client_id", "roles", "rules",          "superuser",
+                                         "disabled",  "note",  "password_hashes"};
+  known.insert(known.begin(), others);
+  if (absl::Status status = CheckFields(json, known); !status.ok()) return status;
+  FieldReader fields(json);
+  fields.Read("name", &user->name);
+  fields.Read("client_id", &user->client_id);
+  fields.Read("roles", &user->roles);
+  fields.ReadRules(&user->rules);
+  fields.Read("superuser", &user->superuser);
+  fields.Read("disabled", &user->disabled);
+  fields.Read("note", &user->note);
+  std::vector<std::string> hashes;
+  fields.Read("password_hashes", &hashes);
+  if (json.contains("password_hashes")) user->passwords.clear();
+  for (const std::string& text : hashes) {
+    std::optional<auth::PasswordHash> hash = auth::PasswordHash::Parse(text);
+    if (hash.has_value()) {
+      user->passwords.push_back(*std::move(hash));
+    } else {
+      fields.Refuse("password_hashes", auth::kNoKnownHash);
+    }
+  }
+  return fields.status().ok() ? Check(*user) : fields.status();
+}
+
+absl::Status ReadRole(const Json& json, std::initializer_list<std::string_view> others,
+                      Role* role) {
+  std::vector<std::string_view> known = {"rules", "note"};
+  known.insert(known.begin(), others);
+  if (absl::Status status = CheckFields(json, known); !status.ok()) return status;
+  FieldReader fields(json);
+  if (!json.contains("rules")) fields.Refuse("rules", "is missing; [] allows nothing");
+  fields.Read("name", &role->name);
+  fields.ReadRules(&role->rules);
+  fields.Read("note", &role->note);
+  return fields.status().ok() ? Check(*role) : fields.status();
+}
+
+}  // namespace skein::users

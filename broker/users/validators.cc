@@ -1,0 +1,57 @@
+#include "broker/users/validators.h"
+
+#include <optional>
+
+#include "absl/strings/str_cat.h"
+#include "broker/auth/rule_text.h"
+#include "broker/users/user.h"
+
+namespace skein::users {
+namespace {
+
+absl::Status CheckUserRoom(const catalog::Change& change, const std::optional<catalog::Entry>& old,
+                           const catalog::Table& after, const UserLimits& limits) {
+  if (old.has_value() && change.value->size() <= old->value.size()) return absl::OkStatus();
+  if (!old.has_value() && after.count(change.kind) > limits.max_users) {
+    return absl::ResourceExhaustedError(absl::StrCat("limits.max_users (", limits.max_users,
+                                                     ") is reached; raise it on all nodes"));
+  }
+  if (BytesOf(after) <= limits.max_bytes) return absl::OkStatus();
+  return absl::ResourceExhaustedError(absl::StrCat("limits.max_user_bytes (", limits.max_bytes,
+                                                   ") is reached; raise it on all nodes"));
+}
+
+}  // namespace
+
+uint64_t BytesOf(const catalog::Table& table) {
+  return table.bytes(EntryKind::kUser) + table.bytes(EntryKind::kRole);
+}
+
+catalog::Validator UserValidator(UserLimits limits) {
+  return [limits](const catalog::Change& change, const catalog::Table& before,
+                  const catalog::Table& after) {
+    if (!change.value.has_value()) return absl::OkStatus();
+    const std::optional<User> user = DecodeUser(change.key, *change.value);
+    if (!user.has_value()) return absl::InvalidArgumentError("the user cannot be decoded");
+    for (const std::string& role : user->roles) {
+      if (after.Find(EntryKind::kRole, role).has_value()) continue;
+      return absl::InvalidArgumentError(absl::StrCat("roles: there is no role ", auth::Quoted(role),
+                                                     "; create it with `skeinmqctl roles set`"));
+    }
+    const std::optional<catalog::Entry> old = before.Find(change.kind, change.key);
+    if (old.has_value() && user->disabled) return absl::OkStatus();
+    return CheckUserRoom(change, old, after, limits);
+  };
+}
+
+catalog::Validator RoleValidator(UserLimits limits) {
+  return [limits](const catalog::Change& change, const catalog::Table& before,
+                  const catalog::Table& after) {
+    if (!change.value.has_value()) return absl::OkStatus();
+    if (!DecodeRole(change.key, *change.value).has_value())
+      return absl::InvalidArgumentError("the role cannot be decoded");
+    return CheckUserRoom(change, before.Find(change.kind, change.key), after, limits);
+  };
+}
+
+}  // namespace skein::users

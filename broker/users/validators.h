@@ -1,0 +1,25 @@
+// What the catalog's owner checks before it commits a user or a role.
+//
+// Purpose: the checks that need the table: a user's roles exist, and the limits hold. The writer
+// has checked the value itself (user.h). A change that takes no more room, or disables a user,
+// passes at any limit. Thread: pure. Errors: INVALID_ARGUMENT; RESOURCE_EXHAUSTED at a limit.
+#pragma once
+
+#include <cstdint>
+
+#include "broker/catalog/batch.h"
+
+namespace skein::users {
+
+struct UserLimits {
+  uint64_t max_users = UINT64_MAX;  // and as many roles
+  uint64_t max_bytes = UINT64_MAX;  // of users and roles, as they are held in memory
+};
+
+// Of users and roles.
+uint64_t BytesOf(const catalog::Table& table);
+
+catalog::Validator UserValidator(UserLimits limits);
+catalog::Validator RoleValidator(UserLimits limits);
+
+}  // namespace skein::users

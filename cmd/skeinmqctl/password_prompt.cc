@@ -1,0 +1,54 @@
+#include "cmd/skeinmqctl/password_prompt.h"
+
+#include <termios.h>
+#include <unistd.h>
+
+#include <iostream>
+
+#include "broker/base/typed_text.h"
+
+namespace skein::ctl {
+namespace {
+
+// No echo while it lives, if standard input is a terminal.
+class Silence {
+ public:
+  Silence() {
+    terminal_ = tcgetattr(STDIN_FILENO, &before_) == 0;
+    if (!terminal_) return;
+    termios now = before_;
+    now.c_lflag &= ~static_cast<tcflag_t>(ECHO);
+    tcsetattr(STDIN_FILENO, TCSAFLUSH, &now);
+  }
+  ~Silence() {
+    if (terminal_) tcsetattr(STDIN_FILENO, TCSAFLUSH, &before_);
+  }
+  bool terminal() const { return terminal_; }
+
+ private:
+  termios before_{};
+  bool terminal_ = false;
+};
+
+}  // namespace
+
+std::optional<std::string> AskPassword(std::ostream& err) {
+  const Silence silence;
+  std::string password;
+  std::string again;
+  const auto read = [&](const char* prompt, std::string* line) {
+    if (silence.terminal()) err << prompt << std::flush;
+    const bool good = std::getline(std::cin, *line).good() || !line->empty();
+    if (silence.terminal()) err << "\n";
+    if (!good) err << "skeinmqctl: no password was given\n";
+    return good;
+  };
+  if (!read("Password: ", &password)) return std::nullopt;
+  if (!silence.terminal()) return DecodeSecret(password);  // a pipe on Windows adds CR and a BOM
+  if (!read("Again: ", &again)) return std::nullopt;
+  if (again == password) return password;
+  err << "skeinmqctl: the two differ\n";
+  return std::nullopt;
+}
+
+}  // namespace skein::ctl

@@ -1,0 +1,312 @@
+#include "cmd/skeinmqctl/users_bulk.h"
+
+#include <algorithm>
+#include <array>
+#include <chrono>
+#include <ctime>
+#include <map>
+#include <nlohmann/json.hpp>
+#include <ostream>
+#include <thread>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "broker/admin/user_batch.h"
+#include "broker/auth/rule_text.h"
+#include "broker/base/json_text.h"
+#include "broker/base/write_file.h"
+#include "broker/users/user_json.h"
+#include "cmd/skeinmqctl/json.h"
+#include "cmd/skeinmqctl/password_prompt.h"
+#include "cmd/skeinmqctl/users_command.h"
+
+namespace skein::ctl {
+namespace {
+
+using BulkJson = nlohmann::ordered_json;
+
+// Calls visit(row) for each row of a list that has pages. False: the node's `code` is set.
+bool ForEachRow(AskedNode& node, const char* list, const std::string& prefix,
+                const std::function<void(const BulkJson&)>& visit) {
+  for (BulkJson next = ""; next.is_string();) {
+    const auto page =
+        node.AskJson({"GET",
+                      absl::StrCat("/api/v1/", list),
+                      {{"prefix", prefix}, {"limit", "1000"}, {"cursor", next.get<std::string>()}},
+                      {}});
+    if (!page) return false;
+    if (!page->contains(list) || !page->contains("next")) return node.NotUnderstood(), false;
+    for (const BulkJson& row : (*page)[list]) {
+      if (row.is_object() && row.contains("name") && row["name"].is_string()) visit(row);
+    }
+    next = (*page)["next"];
+  }
+  return true;
+}
+
+// The roles that users name are in the file or in the cluster. False: the node's `code` is set.
+bool CheckNamedRoles(AskedNode& node, bool overwrite, users::Import* import) {
+  std::map<std::string, size_t> missing = import->named_roles();
+  std::erase_if(missing, [&](const auto& each) { return import->roles().contains(each.first); });
+  const bool listed = ForEachRow(node, "roles", "", [&](const BulkJson& role) {
+    const std::string name = role["name"];
+    missing.erase(name);
+    const auto own = import->roles().find(name);
+    if (own == import->roles().end() || overwrite ||
+        role.value("rules", BulkJson()) == users::RulesJson(own->second.rules))
+      return;
+    import->Refuse(0, "the cluster has a role " + auth::Quoted(name) +
+                          " with other rules; --overwrite replaces it, and the users that exist");
+  });
+  if (!listed) return false;
+  for (const auto& [role, line] : missing) {
+    import->Refuse(
+        line, "there is no role " + auth::Quoted(role) + "; create it with `skeinmqctl roles set`");
+  }
+  if (TellErrors(*import, node.err)) return true;
+  node.code = kExitProblem;
+  return false;
+}
+
+// The users of the list that the cluster has. Nothing: the node's `code` is set.
+std::optional<std::vector<std::string>> ExistingOf(AskedNode& node, const users::Import& import) {
+  std::vector<std::string> names;
+  if (import.users().empty()) return names;
+  const std::string& first = import.users().front().name;
+  const std::string prefix(first.begin(),
+                           std::ranges::mismatch(first, import.users().back().name).in1);
+  const bool listed = ForEachRow(node, "users", prefix, [&](const BulkJson& user) {
+    if (import.Find(user["name"]) != nullptr) names.push_back(user["name"]);
+  });
+  return listed ? std::optional(std::move(names)) : std::nullopt;
+}
+
+bool TryPassword(AskedNode& node, const users::Import& import, const std::string& name) {
+  const users::ImportedUser* const found = import.Find(name);
+  if (found == nullptr)
+    return node.Fail("--try: the file has no user " + auth::Quoted(name)), false;
+  const std::optional<std::string> password = AskPassword(node.err);
+  const std::optional<users::User> user = import.Complete(*found);
+  const auto matches = [&](const auth::PasswordHash& hash) { return hash.Verify(*password); };
+  if (password && user && std::ranges::any_of(user->passwords, matches)) {
+    node.err << "skeinmqctl: the password of " << auth::Quoted(name) << " matches\n";
+    return true;
+  }
+  node.Fail("--try: the password of " + auth::Quoted(name) +
+            " does not match; check --hash and --salt-position; nothing was written");
+  return false;
+}
+
+// An imported hash stays as slow as it was. One of each kind is timed.
+void TellLoginCost(const users::Import& import, std::ostream& err) {
+  std::array<std::optional<double>, auth::PasswordHash::kKinds> seconds_of_kind;
+  const size_t step = import.users().size() / 10'000 + 1;
+  double seconds = 0;
+  for (size_t i = 0; i < import.users().size(); i += step) {
+    const std::optional<users::User> user = users::DecodeUser({}, import.users()[i].value);
+    if (!user || user->passwords.empty() || user->passwords.front().quick()) continue;
+    std::optional<double>& each = seconds_of_kind[static_cast<size_t>(user->passwords[0].kind())];
+    if (!each.has_value()) {
+      user->passwords.front().Verify("warms the library up");
+      const std::clock_t before = std::clock();
+      user->passwords.front().Verify("a wrong password");
+      each = static_cast<double>(std::clock() - before) / CLOCKS_PER_SEC;
+    }
+    seconds += *each * static_cast<double>(step);
+  }
+  if (seconds < 1) return;
+  err << "skeinmqctl: note: the hashes are slow: when all users reconnect, that takes about "
+      << static_cast<uint64_t>(seconds) << " s of CPU, shared by the security.worker_threads of "
+      << "all nodes; `users rotate` gives a user a quick one\n";
+}
+
+// Sends rows in batches that the node takes, and repeats one while the node cannot.
+class BatchSender {
+ public:
+  static constexpr size_t kBatchBytes = 400 << 10;  // and one row more: below the API's 1 MiB
+  static constexpr std::chrono::seconds kPatience{60};
+
+  BatchSender(AskedNode& node, bool overwrite) : node_(node), overwrite_(overwrite) {}
+
+  // list: "roles" or "users". False: the node's `code` is set.
+  bool Add(const char* list, const BulkJson& row) {
+    if (list != list_ && !Flush()) return false;
+    list_ = list;
+    rows_.append(count_++ == 0 ? "" : ",").append(JsonText(row));
+    return (count_ < admin::UserBatch::kMaxChanges && rows_.size() < kBatchBytes) || Flush();
+  }
+
+  bool Flush() {
+    if (std::exchange(count_, 0) == 0) return true;
+    const std::optional<HttpAnswer> answer =
+        Send(absl::StrCat(R"({"existing":")", overwrite_ ? "replace" : "keep", R"(",")", list_,
+                          R"(":[)", std::exchange(rows_, {}), "]}"));
+    if (!answer) return false;
+    last_ = BulkJson::parse(answer->body, nullptr, false);
+    if (!last_.is_object()) return node_.NotUnderstood(), false;
+    for (auto& [name, sum] : sums_)
+      sum += last_.value(name, uint64_t{0});
+    return true;
+  }
+
+  const std::map<std::string, uint64_t>& sums() const { return sums_; }
+  const BulkJson& last_answer() const { return last_; }
+  bool repeated() const { return repeated_; }
+
+ private:
+  // Repeating does no harm, since what exists is kept or replaced by the same.
+  std::optional<HttpAnswer> Send(const std::string& body) {
+    const HttpRequest request{"POST", "/api/v1/user-changes", {}, body};
+    for (const auto until = std::chrono::steady_clock::now() + kPatience;
+         std::chrono::steady_clock::now() < until;
+         std::this_thread::sleep_for(std::chrono::milliseconds(250))) {
+      absl::StatusOr<HttpAnswer> answer = HttpClient(node_.server).Ask(request);
+      if (answer.ok() && answer->status / 100 == 2) return *std::move(answer);
+      if (answer.ok() && answer->status != 503) return node_.Refuse(*answer), std::nullopt;
+      if (!std::exchange(repeated_, true))
+        node_.err << "skeinmqctl: the node does not take changes now; trying again\n";
+    }
+    return node_.Ask(request);
+  }
+
+  AskedNode& node_;
+  const bool overwrite_;
+  std::string list_;
+  std::string rows_;
+  size_t count_ = 0;
+  bool repeated_ = false;
+  BulkJson last_ = BulkJson::object();
+  std::map<std::string, uint64_t> sums_ = {{"added", 0}, {"kept", 0}, {"replaced", 0}};
+};
+
+// False: the node's `code` is set.
+bool SendAll(AskedNode& node, const users::Import& import, BatchSender* sender) {
+  for (const auto& [name, role] : import.roles()) {
+    if (!sender->Add("roles", users::RoleJson(role))) return false;
+  }
+  Progress progress(import.users().size(), node.err);
+  size_t done = 0;
+  for (const users::ImportedUser& each : import.users()) {
+    const std::optional<users::User> user = import.Complete(each);
+    if (!user) return node.Fail("a password cannot be hashed"), false;
+    if (!sender->Add("users", users::ExportJson(*user))) return false;
+    progress.Reach(++done);
+  }
+  return sender->Flush();
+}
+
+int TellDryRun(AskedNode& node, const users::Import& import) {
+  const auto existing = ExistingOf(node, import);
+  if (!existing) return node.code;
+  if (node.json) {
+    node.out << JsonLine({{"users", import.users().size()},
+                          {"existing", existing->size()},
+                          {"roles", import.roles().size()}});
+  } else {
+    node.out << "dry run: " << import.users().size() << " users (" << existing->size()
+             << " of them exist) and " << import.roles().size() << " roles; nothing was written\n";
+  }
+  return kExitOk;
+}
+
+}  // namespace
+
+int ImportUsers(AskedNode& node, const BulkOptions& options) {
+  if (options.list.file == "-" && !options.try_user.empty())
+    return node.Fail("--try reads the password from standard input; name a file", kExitUsage);
+  std::optional<users::Import> import = ReadUserList(options.list, node.err);
+  if (!import) return kExitProblem;
+  if (!options.try_user.empty() && !TryPassword(node, *import, options.try_user)) return node.code;
+  TellLoginCost(*import, node.err);
+  const auto first = node.AskJson({"GET", "/api/v1/users", {{"limit", "1"}}, {}});
+  if (!first || !CheckNamedRoles(node, options.overwrite, &*import)) return node.code;
+  const uint64_t total = first->value("total", uint64_t{0});
+  if (total > 0 && !options.merge && !options.overwrite) {
+    const std::string why = absl::StrCat(
+        "the cluster has users already (", total,
+        "), and an import brings back those of the file "
+        "that were deleted; if that is meant, add --merge (existing users stay) or --overwrite");
+    if (!options.dry_run) return node.Fail(why, kExitRefused);
+    node.err << "skeinmqctl: note: " << why << "\n";
+  }
+  if (options.dry_run) return TellDryRun(node, *import);
+  BatchSender sender(node, options.overwrite);
+  const bool sent = SendAll(node, *import, &sender);
+  const auto& sums = sender.sums();
+  if (!sent) {
+    node.err << "skeinmqctl: the import broke off after "
+             << sums.at("added") + sums.at("kept") + sums.at("replaced")
+             << " users; the same command with --merge goes on\n";
+    return node.code;
+  }
+  if (node.json) {
+    node.out << JsonLine(sums);
+  } else {
+    node.out << sums.at("added") << " users added, " << sums.at("replaced") << " replaced, "
+             << sums.at("kept") << " kept as they were; " << import->roles().size() << " roles\n";
+  }
+  return AwaitAllNodes(node, sender.last_answer());
+}
+
+int GenerateUsers(AskedNode& node, BulkOptions options) {
+  UserList& list = options.list;
+  if (list.file.empty() && list.count == 0) return node.Fail("give --count or --names", kExitUsage);
+  list.settings.passwords = users::ImportSettings::Passwords::kGenerated;
+  std::optional<users::Import> import = ReadUserList(list, node.err);
+  if (!import) return kExitProblem;
+  if (!CheckNamedRoles(node, false, &*import)) return node.code;
+  const auto existing = ExistingOf(node, *import);
+  if (!existing) return node.code;
+  if (!existing->empty()) {
+    return node.Fail(
+        absl::StrCat(existing->size(), " of these users exist, such as ",
+                     auth::Quoted(existing->front()), "; choose other names; no user was added"),
+        kExitRefused);
+  }
+  // Fails now, and not after the passwords are out, if changes are not possible.
+  if (!node.Ask({"POST", "/api/v1/user-changes", {}, "{}"})) return node.code;
+  if (!WriteSecrets(*import, list.output, node.out, node.err)) return kExitProblem;
+  BatchSender sender(node, false);
+  if (!SendAll(node, *import, &sender)) {
+    node.err
+        << "skeinmqctl: not all users were added; `users import FILE --device-secrets --merge` "
+           "with the passwords' file and the same roles adds the rest\n";
+    return node.code;
+  }
+  if (sender.sums().at("kept") > 0 && !sender.repeated()) {
+    return node.Fail(absl::StrCat(sender.sums().at("kept"),
+                                  " of these users were added by another "
+                                  "request meanwhile, and have other passwords"));
+  }
+  node.err << import->users().size() << " users added; their passwords are shown only once\n";
+  return AwaitAllNodes(node, sender.last_answer());
+}
+
+int ExportUsers(AskedNode& node, const std::string& output) {
+  const auto fill = [&](const ByteSink& sink) {
+    for (BulkJson next = ""; next.is_string();) {
+      auto page =
+          node.AskJson({"GET", "/api/v1/user-export", {{"cursor", next.get<std::string>()}}, {}});
+      if (!page) return absl::CancelledError();
+      std::string lines;
+      for (const BulkJson& role : (*page)["roles"]) {
+        BulkJson line = {{"type", "role"}};
+        if (role.is_object()) line.update(role);
+        lines += JsonLine(line);
+      }
+      for (const BulkJson& user : (*page)["users"])
+        lines += JsonLine(user);
+      if (!sink(lines)) return absl::UnavailableError("the export cannot be written");
+      next = (*page)["next"];
+    }
+    return absl::OkStatus();
+  };
+  const absl::Status status =
+      output.empty()
+          ? fill([&](std::string_view text) { return !(node.out << text << std::flush).fail(); })
+          : WriteFile(output, 0600, fill);
+  if (status.ok() || node.code != kExitOk) return node.code;
+  return node.Fail(std::string(status.message()));
+}
+
+}  // namespace skein::ctl

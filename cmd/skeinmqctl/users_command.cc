@@ -1,0 +1,195 @@
+#include "cmd/skeinmqctl/users_command.h"
+
+#include <chrono>
+#include <nlohmann/json.hpp>
+#include <ostream>
+#include <thread>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "broker/auth/rule_text.h"
+#include "broker/auth/rules_file.h"
+#include "broker/base/json_text.h"
+#include "broker/base/read_file.h"
+#include "broker/users/import/foreign_rules.h"
+#include "broker/users/user_json.h"
+#include "cmd/skeinmqctl/json.h"
+#include "cmd/skeinmqctl/password_prompt.h"
+#include "cmd/skeinmqctl/table.h"
+
+namespace skein::ctl {
+namespace {
+
+using UserBody = nlohmann::ordered_json;
+
+constexpr std::chrono::seconds kSilencePatience(60);
+
+std::string UserPath(const std::string& name) {
+  return "/api/v1/users/" + EscapeSegment(name);
+}
+
+std::string RolePath(const std::string& name) {
+  return "/api/v1/roles/" + EscapeSegment(name);
+}
+
+// Adds "rules" if any are given. False: the node's `code` is set.
+bool AddRules(AskedNode& node, const RuleOptions& options, UserBody* body) {
+  absl::StatusOr<std::vector<auth::Rule>> rules = std::vector<auth::Rule>();
+  if (!options.file.empty()) {
+    const auto text = ReadFile(options.file == "-" ? "/dev/stdin" : options.file);
+    Remarks remarks;
+    rules = text.ok() ? auth::ParseRuleList(options.file, *text, &remarks) : text.status();
+    if (rules.ok() && rules->empty())
+      rules = absl::InvalidArgumentError(options.file + ": it has no rules; --no-rules means that");
+    if (!rules.ok()) return node.Fail(std::string(rules.status().message())), false;
+    for (const std::string& warning : remarks.warnings)
+      node.err << "skeinmqctl: warning: " << warning << "\n";
+  }
+  for (const auto& [actions, filters] : {std::pair(users::kAnyPublish, &options.publish),
+                                         std::pair(users::kAnySubscribe, &options.subscribe)}) {
+    if (filters->empty()) continue;
+    auth::Rule& rule = rules->emplace_back();
+    rule.allow = true;
+    rule.actions = actions;
+    rule.filters = *filters;
+  }
+  if (!rules->empty() || options.none) (*body)["rules"] = users::RulesJson(*rules);
+  return true;
+}
+
+// The fields that the options give. Nothing: the node's `code` is set.
+std::optional<UserBody> BodyOfUser(AskedNode& node, const UserOptions& user) {
+  UserBody body = UserBody::object();
+  if (!user.roles.empty() || user.no_roles) body["roles"] = user.roles;
+  if (user.client_id) body["client_id"] = *user.client_id;
+  if (user.note) body["note"] = *user.note;
+  if (user.superuser) body["superuser"] = *user.superuser;
+  if (user.disabled) body["disabled"] = *user.disabled;
+  if (user.no_password) body["password_hashes"] = UserBody::array();
+  if (user.keep_old) body["keep_old"] = true;
+  if (user.finish) body["finish"] = true;
+  if (!AddRules(node, user.rules, &body)) return std::nullopt;
+  if (!user.password_stdin) return body;
+  const std::optional<std::string> password = AskPassword(node.err);
+  node.code = password.has_value() ? kExitOk : kExitProblem;
+  if (password.has_value() && UserBody::parse(JsonText(UserBody(*password))) != *password)
+    node.Fail("the password is not UTF-8");
+  if (node.code != kExitOk) return std::nullopt;
+  body["password"] = *password;
+  return body;
+}
+
+// A generated password is all that goes to `out`, so that a script can take it.
+int SendChange(AskedNode& node, const char* method, const std::string& path, const UserBody& body,
+               const std::string& done) {
+  const auto answer = node.AskJson({method, path, {}, body.is_null() ? "" : JsonText(body)});
+  if (!answer) return node.code;
+  const bool secret = answer->contains("password") && (*answer)["password"].is_string();
+  if (node.json) node.out << JsonLine(*answer);
+  if (!node.json && secret) node.out << (*answer)["password"].get<std::string>() << std::endl;
+  // Taking its last role away can give a user more rights.
+  if (answer->contains("roles") && (*answer)["roles"].empty() && !body.contains("disabled") &&
+      answer->value("rules", UserBody()).empty() && !path.ends_with("/rotate"))
+    node.err << "skeinmqctl: note: the user has no role and no rule, so the node's rules decide\n";
+  const int code = AwaitAllNodes(node, *answer);
+  if (code == kExitOk && !node.json)
+    (secret ? node.err : node.out)
+        << done << (secret ? "; the password is shown only once\n" : "\n");
+  return code;
+}
+
+bool PrintWithRules(const nlohmann::json& object, std::ostream& out) {
+  if (!object.contains("rules")) return false;
+  nlohmann::json fields = object;
+  for (const char* const list : {"roles", "passwords"}) {
+    if (fields.contains(list)) fields[list] = JsonText(object[list]);
+  }
+  PrintFields(fields, out);
+  // JSON is YAML, so these lines can go back in with --file.
+  if (!object["rules"].empty()) out << "\nrules:\n";
+  for (const nlohmann::json& rule : object["rules"])
+    out << "  - " << rule.dump(-1, ' ', /*ensure_ascii=*/true) << "\n";
+  return true;
+}
+
+}  // namespace
+
+int AwaitAllNodes(AskedNode& node, const nlohmann::ordered_json& answer) {
+  UserBody silent = answer.value("silent_nodes", UserBody::array());
+  if (silent.empty()) return kExitOk;
+  node.err << "skeinmqctl: the change is stored; waiting for the nodes " << JsonText(silent)
+           << "\n";
+  for (const auto until = std::chrono::steady_clock::now() + kSilencePatience;
+       std::chrono::steady_clock::now() < until;
+       std::this_thread::sleep_for(std::chrono::milliseconds(200))) {
+    const auto again = HttpClient(node.server).Ask({"POST", "/api/v1/user-changes", {}, "{}"});
+    if (again.ok() && again->status == 200) return kExitOk;
+    if (!again.ok() || again->status != 202) continue;
+    const UserBody json = UserBody::parse(again->body, nullptr, false);
+    if (json.contains("silent_nodes")) silent = json["silent_nodes"];
+  }
+  return node.Fail(absl::StrCat("the change is stored, but the nodes ", JsonText(silent),
+                                " have not confirmed it and may still go by the old users; see "
+                                "`skeinmqctl cluster status`"));
+}
+
+int AddUser(AskedNode& node, const UserOptions& user) {
+  std::optional<UserBody> body = BodyOfUser(node, user);
+  if (!body) return node.code;
+  // JSON would replace what is not UTF-8.
+  if (const std::string flaw = users::FlawOfName(user.name); !flaw.empty())
+    return node.Fail("the name " + auth::Quoted(user.name) + " " + flaw, kExitUsage);
+  (*body)["name"] = user.name;
+  return SendChange(node, "POST", "/api/v1/users", *body,
+                    "user " + auth::Quoted(user.name) + " added");
+}
+
+int ChangeUser(AskedNode& node, const UserOptions& user) {
+  const std::optional<UserBody> body = BodyOfUser(node, user);
+  if (!body) return node.code;
+  if (body->empty()) return node.Fail("nothing is to be changed; see --help", kExitUsage);
+  const char* const done = !user.disabled ? " changed" : *user.disabled ? " disabled" : " enabled";
+  return SendChange(node, "PATCH", UserPath(user.name), *body,
+                    "user " + auth::Quoted(user.name) + done);
+}
+
+int RotatePassword(AskedNode& node, const UserOptions& user) {
+  const std::optional<UserBody> body = BodyOfUser(node, user);
+  if (!body) return node.code;
+  const char* const done = user.finish     ? " has only its newest password now"
+                           : user.keep_old ? " has a new password, and the old one until --finish"
+                                           : " has a new password";
+  return SendChange(node, "POST", UserPath(user.name) + "/rotate", *body,
+                    "user " + auth::Quoted(user.name) + done);
+}
+
+int ShowUser(AskedNode& node, const std::string& name) {
+  return node.Show({"GET", UserPath(name), {}, {}},
+                   [&](const nlohmann::json& user) { return PrintWithRules(user, node.out); });
+}
+
+int DeleteUser(AskedNode& node, const std::string& name) {
+  return SendChange(node, "DELETE", UserPath(name), nullptr,
+                    "user " + auth::Quoted(name) + " deleted");
+}
+
+int SetRole(AskedNode& node, const UserOptions& role) {
+  const std::optional<UserBody> body = BodyOfUser(node, role);
+  if (!body) return node.code;
+  if (!body->contains("rules"))
+    return node.Fail("give the rules: --file, --publish, --subscribe or --no-rules", kExitUsage);
+  return SendChange(node, "PUT", RolePath(role.name), *body,
+                    "role " + auth::Quoted(role.name) + " set");
+}
+
+int ShowRole(AskedNode& node, const std::string& name) {
+  return node.Show({"GET", RolePath(name), {}, {}},
+                   [&](const nlohmann::json& role) { return PrintWithRules(role, node.out); });
+}
+
+int DeleteRole(AskedNode& node, const std::string& name) {
+  return SendChange(node, "DELETE", RolePath(name), nullptr,
+                    "role " + auth::Quoted(name) + " deleted");
+}
+
+}  // namespace skein::ctl

@@ -1,0 +1,53 @@
+// `skeinmqctl users` and `skeinmqctl roles`: one built-in user or role at a time.
+//
+// Purpose: one function a command, over the admin API. A change returns when all nodes go by it.
+// Thread: called once, at start. Errors: one line on `err`; kExitRefused when the node says no.
+#pragma once
+
+#include <nlohmann/json_fwd.hpp>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "cmd/skeinmqctl/ask.h"
+
+namespace skein::ctl {
+
+// Rules from a file, followed by those of --publish and --subscribe.
+struct RuleOptions {
+  std::string file;  // "-": standard input
+  std::vector<std::string> publish;
+  std::vector<std::string> subscribe;
+  bool none = false;
+};
+
+struct UserOptions {
+  std::string name;
+  std::vector<std::string> roles;
+  bool no_roles = false;
+  RuleOptions rules;
+  std::optional<std::string> client_id;
+  std::optional<std::string> note;
+  std::optional<bool> superuser;
+  std::optional<bool> disabled;
+  bool password_stdin = false;
+  bool no_password = false;
+  bool keep_old = false;
+  bool finish = false;
+};
+
+int AddUser(AskedNode& node, const UserOptions& user);
+int ChangeUser(AskedNode& node, const UserOptions& user);
+int RotatePassword(AskedNode& node, const UserOptions& user);
+int ShowUser(AskedNode& node, const std::string& name);
+int DeleteUser(AskedNode& node, const std::string& name);
+
+// role: its name, rules and note.
+int SetRole(AskedNode& node, const UserOptions& role);
+int ShowRole(AskedNode& node, const std::string& name);
+int DeleteRole(AskedNode& node, const std::string& name);
+
+// After a change whose answer names silent nodes: waits until all go by it. The exit code.
+int AwaitAllNodes(AskedNode& node, const nlohmann::ordered_json& answer);
+
+}  // namespace skein::ctl

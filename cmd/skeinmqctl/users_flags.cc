@@ -1,0 +1,183 @@
+// The commands `users` and `roles`, see node_commands.h.
+#include <CLI/CLI.hpp>
+#include <memory>
+
+#include "cmd/skeinmqctl/admin_command.h"
+#include "cmd/skeinmqctl/node_commands.h"
+#include "cmd/skeinmqctl/users_bulk.h"
+#include "cmd/skeinmqctl/users_command.h"
+
+namespace skein::ctl {
+namespace {
+
+// Each use of the option takes one value, so that a name may follow it.
+CLI::Option* AddRepeated(CLI::App* command, const char* flag, std::vector<std::string>* values,
+                         const char* type, const char* help) {
+  return command->add_option(flag, *values, help)->type_name(type)->allow_extra_args(false);
+}
+
+void AddRuleFlags(CLI::App* command, RuleOptions* rules) {
+  auto* const file =
+      command->add_option("--file", rules->file, "Rules as in acl.yaml; -: standard input")
+          ->type_name("FILE");
+  auto* const publish =
+      AddRepeated(command, "--publish", &rules->publish, "FILTER",
+                  "Allow to publish there, also retained and as a will; %u is the user name");
+  auto* const subscribe = AddRepeated(command, "--subscribe", &rules->subscribe, "FILTER",
+                                      "Allow to subscribe there, also in a shared group");
+  command->add_flag("--no-rules", rules->none, "Remove all rules")
+      ->excludes(file)
+      ->excludes(publish)
+      ->excludes(subscribe);
+}
+
+CLI::Option* AddUserFlags(CLI::App* command, UserOptions* user) {
+  AddRuleFlags(command, &user->rules);
+  command->add_option("--client-id", user->client_id, "The only client id that it may use; '': any")
+      ->type_name("ID");
+  command->add_option("--note", user->note, "For people");
+  command->add_flag_function(
+      "--superuser,!--no-superuser", [user](int64_t count) { user->superuser = count > 0; },
+      "No rule is asked about it");
+  return AddRepeated(command, "--role", &user->roles, "ROLE",
+                     "Its roles, asked in this order after its own rules");
+}
+
+void AddListFlags(CLI::App* command, ListOptions* list, bool by_role) {
+  const auto query = [&](const char* flag, const char* name, const char* help) {
+    command->add_option_function<std::string>(
+        flag, [list, name](const std::string& text) { list->query.emplace_back(name, text); },
+        help);
+  };
+  query("--prefix", "prefix", "Only names that begin with it");
+  if (by_role) query("--role", "role", "Only users with this role");
+  auto* const limit =
+      command->add_option("--limit", list->rows, "Show at most N rows (default: 100)")
+          ->check(CLI::Range(1, 10'000'000));
+  command->add_flag("--all", list->all, "Show all rows")->excludes(limit);
+}
+
+void AddSingleUserCommands(CLI::App* users, NodeCommands* commands) {
+  const auto user = std::make_shared<UserOptions>();
+  const auto add = [&](const char* name, const char* help, const NodeCommands::Command& command) {
+    CLI::App* const sub = commands->Add(users, name, help, command);
+    sub->add_option("USER", user->name, "The user name")->required();
+    return sub;
+  };
+  const auto add_stdin = [&](CLI::App* to) {
+    return to->add_flag("--password-stdin", user->password_stdin,
+                        "Take the password from standard input; it gets the slow hash argon2id");
+  };
+  CLI::App* const create = add("add", "Add a user, and print its generated password",
+                               [user](AskedNode& node) { return AddUser(node, *user); });
+  AddUserFlags(create, user.get());
+  create->add_flag("--no-password", user->no_password, "It logs in by its certificate")
+      ->excludes(add_stdin(create));
+  add("show", "Show a user and its own rules",
+      [user](AskedNode& node) { return ShowUser(node, user->name); });
+  CLI::App* const set = add("set", "Replace what is given of a user; connected clients follow",
+                            [user](AskedNode& node) { return ChangeUser(node, *user); });
+  set->add_flag("--no-roles", user->no_roles, "Remove all roles")
+      ->excludes(AddUserFlags(set, user.get()));
+  CLI::App* const rotate = add("rotate", "Give a user a new password, and print it",
+                               [user](AskedNode& node) { return RotatePassword(node, *user); });
+  auto* const keep =
+      rotate->add_flag("--keep-old", user->keep_old, "The old password holds, too, until --finish");
+  rotate->add_flag("--finish", user->finish, "Revoke the old password")
+      ->excludes(keep)
+      ->excludes(add_stdin(rotate));
+  for (const bool disabled : {true, false}) {
+    add(disabled ? "disable" : "enable",
+        disabled ? "Disconnect a user and refuse it; its sessions stay" : "Let a user in again",
+        [user, disabled](AskedNode& node) {
+          user->disabled = disabled;
+          return ChangeUser(node, *user);
+        });
+  }
+  add("delete", "Disconnect a user and remove it; no client gets its sessions",
+      [user](AskedNode& node) { return DeleteUser(node, user->name); });
+}
+
+void AddBulkUserCommands(CLI::App* users, NodeCommands* commands) {
+  const auto bulk = std::make_shared<BulkOptions>();
+  users::ImportSettings* const settings = &bulk->list.settings;
+  const auto add_for_all = [&](CLI::App* to) {
+    AddRepeated(to, "--role", &settings->roles, "ROLE", "Give each user this role, too");
+    to->add_flag("--tie-client-id", settings->tie_client_id,
+                 "A user may only use its name as client id");
+  };
+  CLI::App* const generate =
+      commands->Add(users, "generate", "Add many users, and print their passwords as CSV",
+                    [bulk](AskedNode& node) { return GenerateUsers(node, *bulk); });
+  AddGenerateFlags(generate, &bulk->list);
+  add_for_all(generate);
+  CLI::App* const import =
+      commands->Add(users, "import", "Add the users and roles of a file, with their passwords",
+                    [bulk](AskedNode& node) { return ImportUsers(node, *bulk); });
+  import->add_option("FILE", bulk->list.file, "The file; -: standard input")
+      ->required()
+      ->check([](const std::string& file) { return file.empty() ? "the name is empty" : "";
+});
+AddImportFlags(import, &bulk->list);
+AddRepeated(import, "--rules", &bulk->list.emqx_rule_files, "FILE",
+            "EMQX: an answer of its API with rules of users, of clients or of all");
+add_for_all(import);
+  import->add_flag_callback(
+      "--no-password", [settings] { settings->passwords = users::ImportSettings::Passwords::kNone;
+  }  // namespace
+,
+      "Rows may have no password: those users log in by certificate");
+import->add_flag("--dry-run", bulk->dry_run, "Check everything, and write nothing");
+import
+    ->add_option("--try", bulk->try_user,
+                 "First check this user's password, which is read from standard input")
+    ->type_name("USER");
+auto* const merge =
+    import->add_flag("--merge", bulk->merge, "The cluster may have users; they stay as they are");
+import->add_flag("--overwrite", bulk->overwrite, "The file's users and roles replace others")
+    ->excludes(merge);
+commands
+    ->Add(users, "export", "Print all users and roles as JSON Lines, with the hashes",
+          [bulk](AskedNode& node) { return ExportUsers(node, bulk->list.output); })
+    ->add_option("--output", bulk->list.output, "Write this file, for its owner only")
+    ->type_name("FILE");
+}  // namespace skein::ctl
+
+void AddRoleCommands(CLI::App* app, NodeCommands* commands) {
+  CLI::App* const roles = app->add_subcommand("roles", "Access rules that built-in users share");
+  roles->require_subcommand(1);
+  const auto list = std::make_shared<ListOptions>();
+  AddListFlags(commands->Add(roles, "list", "Show roles, and how many users have each",
+                             [list](AskedNode& node) { return ListRoles(node, *list); }),
+               list.get(), false);
+  const auto role = std::make_shared<UserOptions>();
+  const auto add = [&](const char* name, const char* help, const NodeCommands::Command& command) {
+    CLI::App* const sub = commands->Add(roles, name, help, command);
+    sub->add_option("ROLE", role->name, "Its name")->required();
+    return sub;
+  };
+  CLI::App* const set = add("set", "Add or replace a role; connected clients follow",
+                            [role](AskedNode& node) { return SetRole(node, *role); });
+  AddRuleFlags(set, &role->rules);
+  set->add_option("--note", role->note, "For people");
+  add("show", "Show a role's rules",
+      [role](AskedNode& node) { return ShowRole(node, role->name); });
+  add("delete", "Remove a role that no user has",
+      [role](AskedNode& node) { return DeleteRole(node, role->name); });
+}
+
+}  // namespace
+
+void AddUserCommands(CLI::App* app, NodeCommands* commands) {
+  CLI::App* const users = app->add_subcommand("users", "The built-in users of the cluster");
+  users->require_subcommand(1);
+  const auto list = std::make_shared<ListOptions>();
+  AddListFlags(commands->Add(users, "list", "Show users, by name",
+                             [list](AskedNode& node) { return ListUsers(node, *list); }),
+               list.get(), true);
+  AddSingleUserCommands(users, commands);
+  AddBulkUserCommands(users, commands);
+  AddRoleCommands(app, commands);
+}
+
+}  // namespace skein::ctl

@@ -1,0 +1,37 @@
+"""docs/users.md from `helm install` to 1,000 devices, pasted into a shell as test_readme.py does it."""
+
+import contextlib
+import csv
+
+import mqtt_wire as wire
+import pytest
+from chart import ROOT
+from mqtt_client import DEADLINE, Client
+from network import why_not
+from release import Cluster
+from support.terminal import blocks, chapter
+from test_readme import Place
+
+pytestmark = pytest.mark.skipif(why_not() is not None, reason=str(why_not()))
+
+
+def test_five_commands_give_a_thousand_devices_their_own_topics(tmp_path):
+    commands = blocks(chapter(ROOT / "docs" / "users.md", "1,000 devices in five commands"))[0][0]
+    assert len(commands.replace("\\\n", "").strip().splitlines()) == 5
+    place = Place(tmp_path, "helm3")
+    try:
+        with place.world.clients.entered():
+            place.images.write_text("registry.example/iot/skeinmq:0.1.0\n")
+            place.terminal.paste(commands.replace("devices.csv", str(tmp_path / "devices.csv")), 6 * DEADLINE)
+            with open(tmp_path / "devices.csv", newline="", encoding="utf-8") as file:
+                devices = list(csv.DictReader(file))
+            assert len({device["password"] for device in devices}) == 1000
+            nodes = list(Cluster(place.world).nodes.values())
+            for number, device in enumerate(devices):
+                with contextlib.closing(Client(nodes[number % 3].address, 5)) as client:
+                    client.handshake(device["name"], user=device["name"], password=device["password"])
+                    client.publish(f"devices/{device['name']}/t", b"x", qos=1)
+                    client.publish(f"devices/{devices[number - 1]['name']}/t", b"x", qos=1, ok=(0x87,))
+                    client.send(wire.disconnect(5))
+    finally:
+        place.stop()

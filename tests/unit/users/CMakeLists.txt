@@ -1,0 +1,3 @@
+skein_test(users_test
+  SOURCES directory_test.cc import_test.cc
+  DEPS skein::user_import skein::user_json nlohmann_json::nlohmann_json)
