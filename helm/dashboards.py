@@ -23,6 +23,20 @@ def total(metric, by="", select="", rate=False):
     return f"sum{f' by ({by}) ' if by else ''}({f'rate({inner}[$__rate_interval])' if rate else inner})"
 
 
+def or_zero(expression):
+    """A cluster without connectors has none of their metrics."""
+    return f"{expression} or on () vector(0)"
+
+
+# Of all nodes, whichever are chosen: a connector runs on one of them. One that no node runs counts, too.
+CONNECTORS_DOWN = or_zero(f'count(sum by (namespace, job, connector) (skeinmq_connector_state{{{WHERE},state=~"running|paused"}}) == 0)')
+DEAD_LETTERS = or_zero(f"sum(skeinmq_connector_dead_letters{{{WHERE}}})")
+
+
+def of_connectors(metric):
+    return [(or_zero(f"max by (connector) ({metric}{{{WHERE}}})"), "{{connector}}")]
+
+
 def quantiles(metric, by=""):
     """p50 and p99 of a histogram."""
     group = f"le, {by}" if by else "le"
@@ -33,6 +47,12 @@ def quantiles(metric, by=""):
 
 def stat(title, expression, unit="short"):
     return {"type": "stat", "title": title, "unit": unit, "targets": [(expression, "")]}
+
+
+def alarm(title, expression):
+    """A number that is red unless it is 0."""
+    steps = [{"color": "green", "value": None}, {"color": "red", "value": 1}]
+    return {**stat(title, expression), "defaults": {"thresholds": {"mode": "absolute", "steps": steps}}}
 
 
 def graph(title, targets, unit="short"):
@@ -46,7 +66,9 @@ BOARDS = {
          stat("Messages in", total("skeinmq_messages_total", select='direction="in"', rate=True), "mps"),
          stat("Messages out", total("skeinmq_messages_total", select='direction="out"', rate=True), "mps"),
          stat("Messages that wait", total("skeinmq_queued_messages")),
-         stat("Partitions out of reach", f"max(skeinmq_partitions_unavailable{{{WHERE}}})")],
+         stat("Partitions out of reach", f"max(skeinmq_partitions_unavailable{{{WHERE}}})"),
+         alarm("Connectors that do not deliver", CONNECTORS_DOWN),
+         alarm("Dead letters", DEAD_LETTERS)],
         [graph("Messages", [(total("skeinmq_messages_total", "direction, qos", rate=True), "{{direction}} QoS {{qos}}")], "mps"),
          graph("Bytes", [(total("skeinmq_bytes_total", "direction", rate=True), "{{direction}}")], "Bps")],
         [graph("From PUBLISH to its acknowledgement", quantiles("skeinmq_publish_ack_seconds", "qos"), "s"),
@@ -112,6 +134,19 @@ BOARDS = {
         [graph("Messages that wait", [(total("skeinmq_queued_messages", "instance"), "{{instance}}")]),
          graph("Oldest message that waits", [(f"skeinmq_queue_oldest_age_seconds{{{NODE}}}", "{{instance}}")], "s")],
     ]),
+    "connectors": ("SkeinMQ: connectors", [
+        [alarm("Connectors that do not deliver", CONNECTORS_DOWN),
+         alarm("Dead letters", DEAD_LETTERS),
+         stat("Messages that wait for targets", or_zero(f"sum(skeinmq_connector_queue_messages{{{WHERE}}})"))],
+        [graph("State", [(or_zero(f'max by (connector, state) (skeinmq_connector_state{{{WHERE},state!="elsewhere"}} == 1)'),
+                          "{{connector}} {{state}}")]),
+         graph("Messages by result", [(or_zero(total("skeinmq_connector_messages_total", "connector, result", rate=True)),
+                                       "{{connector}} {{result}}")], "mps")],
+        [graph("Queued messages", of_connectors("skeinmq_connector_queue_messages")),
+         graph("Oldest queued message", of_connectors("skeinmq_connector_oldest_seconds"), "s")],
+        [graph("Queued bytes", of_connectors("skeinmq_connector_queue_bytes"), "bytes"),
+         graph("Dead letters of each connector", of_connectors("skeinmq_connector_dead_letters"))],
+    ]),
 }
 
 
@@ -125,7 +160,7 @@ def panel_of(panel, number, x, y, width, height):
     source = {"type": "prometheus", "uid": "${datasource}"}
     made = {"id": number, "type": panel["type"], "title": panel["title"], "datasource": source,
             "gridPos": {"x": x, "y": y, "w": width, "h": height},
-            "fieldConfig": {"defaults": {"unit": panel["unit"]}, "overrides": []},
+            "fieldConfig": {"defaults": {"unit": panel["unit"], **panel.get("defaults", {})}, "overrides": []},
             "targets": [{"refId": chr(65 + at), "datasource": source, "expr": expression, **({"legendFormat": legend} if legend else {})}
                         for at, (expression, legend) in enumerate(panel["targets"])]}
     if panel["type"] == "timeseries":

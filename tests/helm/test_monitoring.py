@@ -173,6 +173,16 @@ def test_dashboards_count_an_offline_member_once(tmp_path):
     promtool_test(tmp_path, series, [(f"sum({query})", 1, 3) for query in queries])
 
 
+def test_the_overview_counts_connectors_that_do_not_deliver_and_dead_letters(tmp_path):
+    panels = json.loads((CHART / "dashboards" / "overview.json").read_text())["panels"]
+    down, dead = (panel["targets"][0]["expr"].replace("$namespace", "iot").replace("$job", "mq")
+                  for panel in panels if panel["title"] in ("Connectors that do not deliver", "Dead letters"))
+    series = {f'skeinmq_connector_state{{{WHO},connector="{name}",state="{state}"}}': f"{int(state == its)}x5"
+              for name, its in (("crm", "failing"), ("lake", "running")) for state in ("running", "failing", "paused")}
+    series[f'skeinmq_connector_dead_letters{{{WHO},connector="lake"}}'] = "3x5"
+    promtool_test(tmp_path, series, [(f"sum({down})", 1, 1), (f"sum({dead})", 1, 3)])
+
+
 def test_the_alert_for_dropped_messages_names_the_client_and_the_limit(tmp_path):
     labels = {"namespace": "iot", "job": "mq", "client_id": "archive", "limit": "max_total_queued_bytes", "severity": "warning"}
     annotations = {"summary": "Acknowledged messages for archive are dropped at limits.max_total_queued_bytes",
@@ -218,7 +228,7 @@ def test_dashboards_are_up_to_date():
     assert subprocess.run([ROOT / "helm" / "dashboards.py", "--check"], check=False).returncode == 0
 
 
-@pytest.mark.parametrize("name", ["overview", "cluster", "storage", "clients"])
+@pytest.mark.parametrize("name", ["overview", "cluster", "storage", "clients", "connectors"])
 def test_a_dashboard(name):
     board = json.loads((CHART / "dashboards" / f"{name}.json").read_text())
     assert board["uid"] == f"skeinmq-{name}" and len(board["panels"]) >= 6
