@@ -7,6 +7,7 @@ skein_library(shard_core
     topology/cluster_map.cc
     topology/node_queues.cc topology/node_routes.cc topology/route_order.cc
     shard/access.cc shard/client_log.cc shard/queue_budgets.cc shard/state.cc shard/tables.cc shard/tracing.cc
+    shard/connector_tracing.cc shard/departed_clients.cc
     dispatch/ack_tracker.cc dispatch/dedup_window.cc dispatch/deliverer.cc dispatch/fanout.cc dispatch/sender.cc
     dispatch/drop_report.cc dispatch/queue_trimmer.cc dispatch/share_picker.cc dispatch/stored_queues.cc
     dispatch/group_holders.cc dispatch/offer_taker.cc
@@ -19,6 +20,7 @@ skein_library(shard_core
     protocol/group_backlogs.cc protocol/insured_wills.cc protocol/timers.cc protocol/wills.cc
     partition/catalog_feed.cc partition/catalog_keeper.cc partition/catalog_owner.cc partition/catalog_peers.cc
     partition/catalog_proposals.cc partition/catalog_requests.cc partition/stored_table.cc protocol/client_entries.cc
+    protocol/client_history.cc
     partition/cluster_events.cc partition/copies.cc partition/copy_table.cc partition/handover.cc partition/log_receiver.cc
     partition/log_sender.cc partition/partition_loader.cc partition/payload_exchange.cc partition/row_proposer.cc
     inspect/census.cc inspect/client_scan.cc inspect/explain.cc inspect/operator_desk.cc inspect/question_queue.cc inspect/route_scan.cc

@@ -36,6 +36,7 @@ Api::Api(ApiOptions options)
       copies_(options_.node, options_.peers),
       messages_(options_.messages),
       settings_(options_.settings, options_.node, options_.peers),
+      topics_(options_.traces, options_.node, options_.peers),
       traces_(options_.traces, options_.node, options_.peers),
       users_(options_.users, options_.on_disk, options_.log) {
   AddRoutes();
@@ -44,6 +45,7 @@ Api::Api(ApiOptions options)
   copies_.AddTo(&router_);
   messages_.AddTo(&router_);
   settings_.AddTo(&router_);
+  topics_.AddTo(&router_);
   traces_.AddTo(&router_);
   users_.AddTo(&router_);
 }
@@ -56,6 +58,13 @@ void Api::AddRoutes() {
               options_.metrics_access == MetricsAccess::kOpen ? Role::kOpen : Role::kRead, {}, this,
               &Api::Metrics);
   router_.Add("GET", "/api/v1/overview", Role::kRead, {"history"}, this, &Api::Overview);
+  router_.Add("GET", "/api/v1/history", Role::kRead, {}, this, &Api::History);
+  router_.Add({.method = "GET",
+               .path = "/api/v1/whoami",
+               .role = Role::kRead,
+               .parameters = {},
+               .handle = [this](const Request& request, const Values&) { return WhoAmI(request); },
+               .for_users = true});
   router_.Add("GET", "/api/v1/cluster", Role::kRead, {}, this, &Api::Cluster);
   router_.Add("GET", "/api/v1/partitions", Role::kRead, {}, this, &Api::Partitions);
   router_.Add("GET", "/api/v1/routes", Role::kRead, {"prefix", "node", "limit"}, this,
@@ -184,6 +193,26 @@ Response Api::Overview(const Request& request) {
   json["nodes"] = RowsOf(&parts, "nodes");
   json["silent_nodes"] = parts.silent;
   return Ok(json);
+}
+
+Response Api::History(const Request& request) {
+  Response mine = Ok(HistoryJson(options_.node->name(), options_.node->Minutes()));
+  if (request.from_node) return mine;
+  Parts parts = Gather(request, options_.peers, options_.node->name(), mine);
+  return Ok({{"nodes", RowsOf(&parts, "nodes")}, {"silent_nodes", parts.silent}});
+}
+
+// The dashboard shows a button only if its request is in this list.
+Response Api::WhoAmI(const Request& request) {
+  const absl::StatusOr<Caller> caller = gate_.Admit(request);
+  if (!caller.ok()) return Fail(caller.status());
+  Json allowed = Json::array();
+  for (const Route& route : router_.routes()) {
+    if (caller->MayAsk(route)) allowed.push_back(route.method + " " + route.path);
+  }
+  return Ok({{"name", caller->who},
+             {"role", caller->role == Role::kOpen ? "users" : NameOf(caller->role)},
+             {"allowed", allowed}});
 }
 
 Response Api::Cluster(const Request& /*request*/) {

@@ -17,6 +17,7 @@
 #include "broker/admin/api_copies.h"
 #include "broker/admin/api_messages.h"
 #include "broker/admin/api_settings.h"
+#include "broker/admin/api_topics.h"
 #include "broker/admin/api_traces.h"
 #include "broker/admin/api_users.h"
 #include "broker/admin/gate.h"
@@ -81,6 +82,8 @@ class Api {
   Response Started(const Request& request);
   Response Metrics(const Request& request);
   Response Overview(const Request& request);
+  Response History(const Request& request);
+  Response WhoAmI(const Request& request);
   Response Cluster(const Request& request);
   Response Partitions(const Request& request);
   Response Routes(const Request& request);
@@ -96,6 +99,7 @@ class Api {
   ApiCopies copies_;
   ApiMessages messages_;
   ApiSettings settings_;
+  ApiTopics topics_;
   ApiTraces traces_;
   ApiUsers users_;
   Router router_;

@@ -9,6 +9,7 @@
 #include "absl/strings/str_cat.h"
 #include "broker/admin/answers.h"
 #include "broker/admin/gather.h"
+#include "broker/admin/last_seen_json.h"
 #include "broker/admin/render.h"
 #include "broker/admin/subscription_json.h"
 #include "broker/base/base64.h"
@@ -44,6 +45,7 @@ Json ClientJson(const shard::ClientRow& row, const ClusterStatus& cluster) {
   json["queued_bytes"] = row.queued_bytes;
   json["inflight"] = row.inflight;
   json["dropped_messages"] = row.dropped_messages;
+  json["last_seen"] = row.last_seen ? LastSeenJson(*row.last_seen, row.user_name, cluster) : Json();
   return json;
 }
 
@@ -150,8 +152,8 @@ void ApiClients::AddTo(Router* router) {
               &ApiClients::EndSession);
   router->Add("GET", "/api/v1/subscriptions", Role::kRead,
               {"filter", "client_id", "limit", "cursor"}, this, &ApiClients::Subscriptions);
-  router->Add("GET", "/api/v1/events", Role::kRead, {"after", "kind", "limit"}, this,
-              &ApiClients::Events);
+  router->Add("GET", "/api/v1/events", Role::kRead,
+              {"after", "kind", "client_id", "username", "limit"}, this, &ApiClients::Events);
 }
 
 Response ApiClients::MyList(const Request& request) {
@@ -188,12 +190,35 @@ Response ApiClients::Find(const Request& request, const std::string& client_id) 
   const auto cluster = node_.Cluster();
   if (!cluster.ok()) return Fail(cluster.status());
   const auto detail = clients_.Find(client_id);
-  if (!detail.ok()) return FirstOf(request, peers_, Fail(detail.status()));
+  if (absl::IsNotFound(detail.status()))
+    return FindElsewhere(request, client_id, Fail(detail.status()), *cluster);
+  if (!detail.ok()) return Fail(detail.status());
   Json json = ClientJson(detail->row, *cluster);
   json["subscription_list"] = Json::array();
   for (const shard::SubscriptionRow& row : detail->subscriptions.rows)
     json["subscription_list"].push_back(SubscriptionRow(row.filter, row.options));
   return Ok(json);
+}
+
+// Without a session on any node the error says when the client was last seen: each node remembers
+// the clients that left it, and the one that left last counts.
+Response ApiClients::FindElsewhere(const Request& request, const std::string& client_id,
+                                   const Response& mine, const ClusterStatus& cluster) {
+  std::vector<Response> misses;
+  Response found = FirstOf(request, peers_, mine, &misses);
+  if (found.status != 404 && found.status != 503) return found;
+  Json newest;
+  if (const auto departed = clients_.FindDeparted(client_id); departed.ok())
+    newest = LastSeenJson(departed->last_seen, departed->user_name, cluster);
+  for (const Response& miss : misses) {
+    const Json json = Json::parse(miss.body, nullptr, false);
+    if (json.contains("last_seen") &&
+        StringOf(json["last_seen"], "disconnected_at") > StringOf(newest, "disconnected_at"))
+      newest = json["last_seen"];
+  }
+  if (newest.is_null()) return found;
+  return Ok({{"error", ErrorOf(found) + "; " + LastSeenText(newest)}, {"last_seen", newest}},
+            found.status);
 }
 
 Response ApiClients::Queue(const Request& request, const std::string& client_id) {
@@ -258,6 +283,8 @@ Response ApiClients::MyEvents(const Request& request) {
                   "kind: client.connected, client.disconnected, client.refused or queue.dropped");
     query.kind = static_cast<shard::EventKind>(found - kEventNames.begin());
   }
+  query.client_id = ParameterOf(request, "client_id");
+  query.user_name = ParameterOf(request, "username");
   const auto events = clients_.EventsOf(query);
   if (!events.ok()) return Fail(events.status());
   Json json;
@@ -269,6 +296,7 @@ Response ApiClients::MyEvents(const Request& request) {
     each["node"] = node_.name();
     each["kind"] = kEventNames[static_cast<size_t>(event.kind)];
     each["client_id"] = OrNull(event.client_id);
+    each["username"] = OrNull(event.user_name);
     each["listener"] = OrNull(event.listener);
     each["address"] = OrNull(event.address);
     each["reason"] = OrNull(event.reason);
@@ -282,6 +310,7 @@ Response ApiClients::Events(const Request& request) {
   const Response mine = MyEvents(request);
   if (request.from_node || (mine.status != 200 && mine.status < 500)) return mine;
   Parts parts = Gather(request, peers_, node_.name(), mine);
+  AddRefusals(&parts);
   // A silent node goes on where it was.
   std::map<std::string, uint64_t> last = *AfterOf(request);
   const bool newest = last.empty();

@@ -25,6 +25,8 @@ class ApiClients {
   Response List(const Request& request);
   Response MyList(const Request& request);
   Response Find(const Request& request, const std::string& client_id);
+  Response FindElsewhere(const Request& request, const std::string& client_id, const Response& mine,
+                         const ClusterStatus& cluster);
   Response Queue(const Request& request, const std::string& client_id);
   Response Subscriptions(const Request& request);
   Response MySubscriptions(const Request& request);

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <nlohmann/json.hpp>
+#include <tuple>
 #include <utility>
 #include <vector>
 
@@ -38,11 +39,14 @@ absl::StatusOr<shard::ExplainQuery> ExplainQueryOf(const Request& request) {
   shard::ExplainQuery query;
   query.topic = ParameterOf(request, "topic").value_or("");
   query.publisher = ParameterOf(request, "client_id").value_or("");
+  query.user_name = ParameterOf(request, "username").value_or("");
   query.as_publisher = !request.from_node;
   if (std::string wrong = CheckTopic(query.topic); !wrong.empty())
     return absl::InvalidArgumentError(wrong);
   if (query.publisher.size() > ApiTraces::kMostTopic)
     return absl::InvalidArgumentError("client_id: is too long");
+  if (query.user_name.size() > ApiTraces::kMostTopic)
+    return absl::InvalidArgumentError("username: is too long");
   const auto qos = NumberParameter(request, "qos", 1, 2);
   if (!qos.ok()) return qos.status();
   query.qos = static_cast<Qos>(*qos);
@@ -73,19 +77,25 @@ Json RowOf(const shard::ExplainRow& row, const ClusterStatus& cluster) {
   json["would"] = shard::kWouldNames[static_cast<size_t>(row.would)];
   json["why"] = row.why;
   json["rule"] = OrNull(row.rule);
+  json["connector"] = row.connector_state.empty() ? Json()
+                                                  : Json{{"state", row.connector_state},
+                                                         {"dead_letters", row.dead_letters}};
   return json;
 }
 
-// Of whoever has its session; else as this node sees it.
+// Of the node that knows most about the client, see shard::ExplainPublisher::rank().
 Json PublisherOf(Parts* parts) {
-  Json first;
+  const auto rank = [](Json& publisher) {
+    return std::tuple(publisher["known"] == true, publisher["username"].is_string(),
+                      publisher["allowed"].is_boolean());
+  };
+  Json best;
   for (Part& part : parts->parts) {
     Json& publisher = (*part.json)["publisher"];
-    if (!publisher.is_object()) continue;
-    if (publisher.value("known", false)) return std::move(publisher);
-    if (first.is_null()) first = std::move(publisher);
+    if (publisher.is_object() && (best.is_null() || rank(publisher) > rank(best)))
+      best = std::move(publisher);
   }
-  return first;
+  return best;
 }
 
 bool Less(const Json& a, const Json& b) {
@@ -127,13 +137,6 @@ Json ToPeers(const trace::Spec& spec, TimeMs now) {
   return json;
 }
 
-// Who did not do it, though it answered.
-void AddRefusals(Parts* parts) {
-  for (const Part& part : parts->parts) {
-    if (part.status >= 400 && part.status != 404) parts->silent.push_back(part.node);
-  }
-}
-
 Response FailOf(const absl::Status& status) {
   if (!absl::IsResourceExhausted(status)) return Fail(status);
   return Fail(429, std::string(status.message()));
@@ -143,7 +146,7 @@ Response FailOf(const absl::Status& status) {
 
 void ApiTraces::AddTo(Router* router) {
   router->Add("GET", "/api/v1/explain", Role::kRead,
-              {"topic", "client_id", "qos", "retain", "payload_bytes", "limit"}, this,
+              {"topic", "client_id", "username", "qos", "retain", "payload_bytes", "limit"}, this,
               &ApiTraces::Explain);
   router->Add("POST", "/api/v1/traces", Role::kOperate, {}, this, &ApiTraces::Start);
   router->Add("GET", "/api/v1/traces", Role::kOperate, {}, this, &ApiTraces::List);
@@ -157,13 +160,16 @@ Response ApiTraces::ExplainHere(const shard::ExplainQuery& query, const ClusterS
   Json json;
   json["topic"] = query.topic;
   json["publisher"] = nullptr;
-  if (!query.publisher.empty()) {
+  if (!query.publisher.empty() || !query.user_name.empty()) {
     const shard::ExplainPublisher& publisher = told->publisher;
-    json["publisher"] = {
-        {"client_id", query.publisher}, {"node", publisher.known ? Json(cluster.node) : Json()},
-        {"known", publisher.known},     {"connected", publisher.connected},
-        {"allowed", publisher.allowed}, {"rule", OrNull(publisher.rule)},
-        {"why", OrNull(publisher.why)}};
+    json["publisher"] = {{"client_id", publisher.client_id},
+                         {"username", OrNull(publisher.user_name)},
+                         {"node", publisher.known ? Json(cluster.node) : Json()},
+                         {"known", publisher.known},
+                         {"connected", publisher.connected},
+                         {"allowed", publisher.undecided ? Json() : Json(publisher.allowed)},
+                         {"rule", OrNull(publisher.rule)},
+                         {"why", OrNull(publisher.why)}};
   }
   json["retained"] = told->retained;
   json["receivers"] = Json::array();
@@ -180,10 +186,14 @@ Response ApiTraces::Explain(const Request& request) {
   if (!cluster.ok()) return Fail(cluster.status());
   const Response mine = ExplainHere(*query, *cluster);
   if (request.from_node || mine.status != 200) return mine;
-  Parts parts = Gather(request, peers_, cluster->node, mine);
+  // Any node can judge a user, and older releases do not know the parameter.
+  Request told = request;
+  told.query.erase("username");
+  Parts parts = Gather(told, peers_, cluster->node, mine);
   Json json;
   json["topic"] = query->topic;
-  json["publisher"] = PublisherOf(&parts);
+  json["publisher"] =
+      query->user_name.empty() ? PublisherOf(&parts) : (*parts.parts[0].json)["publisher"];
   json["retained"] = (*parts.parts[0].json)["retained"];
   bool truncated = false;
   for (const Part& part : parts.parts)
@@ -192,10 +202,11 @@ Response ApiTraces::Explain(const Request& request) {
   std::sort(rows.begin(), rows.end(), Less);
   truncated |= rows.size() > query->limit;
   rows.resize(std::min(rows.size(), query->limit));
-  if (json["publisher"].is_object() && !json["publisher"].value("allowed", true)) {
+  if (json["publisher"].is_object() && json["publisher"]["allowed"] == false) {
     for (Json& row : rows) {
       row["would"] = "drop";
       row["why"] = "the publisher may not publish it";
+      row["rule"] = json["publisher"]["rule"];
     }
   }
   json["receivers"] = std::move(rows);

@@ -22,6 +22,12 @@ struct ClientDetail {
   shard::SubscriptionList subscriptions;  // the first of them
 };
 
+// A client that has no session any more.
+struct DepartedClient {
+  std::string user_name;
+  session::LastSeen last_seen;
+};
+
 struct ClientQueue {
   std::vector<session::StoredDelivery> messages;  // the first of them
   uint64_t total = 0;                             // in flight or waiting
@@ -30,6 +36,8 @@ struct ClientQueue {
 struct EventQuery {
   std::optional<uint64_t> after;  // this event; none: the newest are wanted
   std::optional<shard::EventKind> kind;
+  std::optional<std::string> client_id;
+  std::optional<std::string> user_name;
   size_t limit = 100;
 };
 
@@ -44,6 +52,8 @@ class Clients {
 
   virtual absl::StatusOr<shard::ClientList> List(const shard::ClientQuery& query) = 0;
   virtual absl::StatusOr<ClientDetail> Find(const std::string& client_id) = 0;
+  // NotFound: this node does not remember it.
+  virtual absl::StatusOr<DepartedClient> FindDeparted(const std::string& client_id) = 0;
   virtual absl::StatusOr<ClientQueue> Queue(const std::string& client_id, size_t limit) = 0;
   virtual absl::StatusOr<shard::SubscriptionList> Subscriptions(
       const shard::SubscriptionQuery& query) = 0;

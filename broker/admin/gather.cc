@@ -30,6 +30,12 @@ Parts Gather(const Request& request, Peers* peers, const std::string& self, cons
   return parts;
 }
 
+void AddRefusals(Parts* parts) {
+  for (const Part& part : parts->parts) {
+    if (part.status >= 400 && part.status != 404) parts->silent.push_back(part.node);
+  }
+}
+
 std::vector<Json> RowsOf(Parts* parts, const char* list) {
   std::vector<Json> rows;
   for (Part& part : parts->parts) {
@@ -41,11 +47,13 @@ std::vector<Json> RowsOf(Parts* parts, const char* list) {
   return rows;
 }
 
-Response FirstOf(const Request& request, Peers* peers, const Response& mine) {
+Response FirstOf(const Request& request, Peers* peers, const Response& mine,
+                 std::vector<Response>* misses) {
   if (mine.status != 404 || request.from_node || peers == nullptr) return mine;
   const PeerAnswers others = peers->Ask(request);
   std::vector<std::string> silent = others.silent;
   for (const PeerAnswer& each : others.answers) {
+    if (each.response.status == 404 && misses != nullptr) misses->push_back(each.response);
     if (each.response.status >= 500) silent.push_back(each.node);
     if (each.response.status != 404 && each.response.status < 500) return each.response;
   }

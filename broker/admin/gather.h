@@ -28,11 +28,17 @@ struct Parts {
 // self, mine: this node's name and its part. With from_node nobody else is asked.
 Parts Gather(const Request& request, Peers* peers, const std::string& self, const Response& mine);
 
+// A node that has refused its part, such as one of an older release that does not know a
+// parameter, counts as silent. 404 is no refusal.
+void AddRefusals(Parts* parts);
+
 // The rows of all parts that have a list of that name, in no order.
 std::vector<Json> RowsOf(Parts* parts, const char* list);
 
 // For what one node knows: the first answer that is not a 404, this node's before others. 503 if
 // nobody knows it and somebody is silent.
-Response FirstOf(const Request& request, Peers* peers, const Response& mine);
+// misses: if not null, it gets the answers 404 of the other nodes.
+Response FirstOf(const Request& request, Peers* peers, const Response& mine,
+                 std::vector<Response>* misses = nullptr);
 
 }  // namespace skein::admin

@@ -116,6 +116,8 @@ struct NodeFigures {
   uint64_t bytes_in = 0;
   uint64_t bytes_out = 0;
   uint64_t dropped = 0;
+  uint64_t cpu_ms = 0;        // of all threads
+  uint64_t memory_bytes = 0;  // resident
   Latency publish_ack, publish_deliver;
 };
 
@@ -130,6 +132,15 @@ struct NodeOverview : NodeFigures {
     std::string url;
   };
   std::vector<Door> websocket_listeners;
+  struct Listener {
+    std::string name;
+    std::string url;
+    uint64_t connections = 0;
+  };
+  std::vector<Listener> listeners;
+  // Of the disk of data_dir; both 0: there is none.
+  uint64_t disk_free_bytes = 0;
+  uint64_t disk_size_bytes = 0;
 };
 
 class Node {
@@ -139,6 +150,8 @@ class Node {
   // Its node.id.
   virtual const std::string& name() const = 0;
   virtual absl::StatusOr<NodeOverview> Overview() = 0;
+  // One sample a minute of the last day, the oldest first.
+  virtual std::vector<NodeFigures> Minutes() = 0;
 
   virtual Readiness Ready() = 0;
   // Whether the process does its work at all: its event loops turn, its disk answers. Says nothing

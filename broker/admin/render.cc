@@ -31,6 +31,8 @@ void AddFigures(const NodeFigures& figures, Json* row) {
   (*row)["bytes_in_total"] = figures.bytes_in;
   (*row)["bytes_out_total"] = figures.bytes_out;
   (*row)["dropped_total"] = figures.dropped;
+  (*row)["cpu_seconds_total"] = static_cast<double>(figures.cpu_ms) / 1'000;
+  (*row)["memory_bytes"] = figures.memory_bytes;
   (*row)["latency"] = {{"publish_ack", LatencyJson(figures.publish_ack)},
                        {"publish_deliver", LatencyJson(figures.publish_deliver)}};
 }
@@ -77,6 +79,14 @@ Json OverviewJson(const NodeOverview& overview, const ClusterStatus& cluster, bo
   row["websocket_listeners"] = Json::array();
   for (const NodeOverview::Door& door : overview.websocket_listeners)
     row["websocket_listeners"].push_back({{"name", door.name}, {"url", door.url}});
+  row["listeners"] = Json::array();
+  for (const NodeOverview::Listener& each : overview.listeners) {
+    row["listeners"].push_back(
+        {{"name", each.name}, {"url", each.url}, {"connections", each.connections}});
+  }
+  const bool has_disk = overview.disk_size_bytes > 0;
+  row["disk_free_bytes"] = has_disk ? Json(overview.disk_free_bytes) : Json();
+  row["disk_size_bytes"] = has_disk ? Json(overview.disk_size_bytes) : Json();
   if (history) {
     row["history"] = Json::array();
     for (const NodeFigures& figures : overview.history)
@@ -85,6 +95,13 @@ Json OverviewJson(const NodeOverview& overview, const ClusterStatus& cluster, bo
   Json json;
   json["nodes"] = Json::array({row});
   return json;
+}
+
+Json HistoryJson(const std::string& node, const std::vector<NodeFigures>& minutes) {
+  Json row = {{"node", node}, {"history", Json::array()}};
+  for (const NodeFigures& figures : minutes)
+    AddFigures(figures, &row["history"].emplace_back());
+  return {{"nodes", Json::array({row})}};
 }
 
 std::string RenderError(const std::string& text) {

@@ -19,6 +19,7 @@ std::optional<shard::NodeNumber> NumberOfNode(const std::string& name,
 
 // {"nodes": [one row]}
 Json OverviewJson(const NodeOverview& overview, const ClusterStatus& cluster, bool history);
+Json HistoryJson(const std::string& node, const std::vector<NodeFigures>& minutes);
 
 std::string RenderError(const std::string& text);
 std::string RenderHealth(const Health& health);

@@ -32,6 +32,9 @@ bool Matches(std::string_view pattern, std::string_view path, Values* values) {
       if (wanted != given) return false;
     } else if (given.empty()) {
       return false;
+    } else if (given == "%00." || given == "%00..") {
+      // Browsers remove the segments "." and "..", however they are encoded. No name has U+0000.
+      values->emplace_back(given.substr(3));
     } else {
       values->push_back(DecodePercent(given));
     }

@@ -13,6 +13,7 @@
 #include "absl/status/statusor.h"
 #include "broker/inspect/explain.h"
 #include "broker/trace/book.h"
+#include "broker/trace/topic_watch.h"
 
 namespace skein::admin {
 
@@ -32,6 +33,11 @@ class Traces {
                                                   size_t most) = 0;
   virtual std::vector<trace::Spec> All() = 0;
   virtual std::string NewTraceId() = 0;
+
+  // What was published on this node after `after`. The first call for a filter begins to watch it,
+  // see trace::TopicWatches.
+  virtual absl::StatusOr<trace::TopicChanges> WatchTopics(const std::string& filter,
+                                                          uint64_t after) = 0;
 };
 
 }  // namespace skein::admin

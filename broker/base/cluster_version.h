@@ -32,6 +32,8 @@ inline constexpr uint32_t kResumptionVersion = 2;
 inline constexpr uint32_t kOriginVersion = 2;
 // From this one on the broker's own state is stored as entries, and there is a catalog.
 inline constexpr uint32_t kEntriesVersion = 2;
+// From this one on the records of a session say where its client was connected and why it left.
+inline constexpr uint32_t kLastSeenVersion = 2;
 
 // Something that waits for a version, in words for operators.
 struct VersionedFeature {
@@ -51,6 +53,7 @@ inline constexpr std::array kVersionedFeatures = {
     VersionedFeature{kOriginVersion, "client ids and user names of publishers for connectors"},
     VersionedFeature{kEntriesVersion, "the catalog of bans, users and roles"},
     VersionedFeature{kResumptionVersion, "connections kept while their sessions move"},
+    VersionedFeature{kLastSeenVersion, "last seen that outlives a restart or failover"},
 };
 
 // What a node tells its peers.

@@ -112,6 +112,9 @@ struct Limits {
   // Memory that clients use on a node, whatever for; bytes, 0 = half of what the process may have.
   // Beyond: shard/memory_watch.h.
   uint64_t max_client_memory = 0;
+  // Memory a node for when and where clients without a session were last seen; at most a sixteenth
+  // of max_client_memory. Beyond: the client that left first is forgotten.
+  uint64_t max_last_seen_bytes = 32u << 20;
 
   // A durable session's messages that are kept in memory for a connected client, and that are read
   // at once from the store; what is beyond stays in the store.

@@ -42,7 +42,8 @@ void DropReport::Lost(Session& session, LimitHit limit, uint64_t messages) {
                          {"queued_messages", session.waiting_messages()},
                          {"queued_bytes", session.held_bytes()}});
   state_.events.Add(state_.now, EventKind::kDropped, session.client_id(), {}, {},
-                    absl::StrCat("limits.", AsAbsl(name), ": ", notes.dropped, " dropped so far"));
+                    absl::StrCat("limits.", AsAbsl(name), ": ", notes.dropped, " dropped so far"),
+                    session.user_name());
 }
 
 void DropReport::Refusing(Session& session) {

@@ -116,7 +116,8 @@ Sender::SendResult Sender::SendImage(Connection& connection, const Publish& publ
   std::string packet;
   mqtt::EncodePublish(*mqtt::Message::Make(init), shape, &packet);
   connection.out.Append(state_.chunks, packet);
-  CountPublish(connection, publish);
+  // Not counted as a message out: the connector counts it when its target has it.
+  TracePublish(connection, publish);
   state_.MarkDirty(connection);
   return SendResult::kSent;
 }

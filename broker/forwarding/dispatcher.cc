@@ -5,6 +5,7 @@
 #include <utility>
 #include <vector>
 
+#include "broker/shard/connector_tracing.h"
 #include "broker/shard/tracing.h"
 
 namespace skein::shard {
@@ -246,6 +247,9 @@ mqtt::MessagePtr Dispatcher::RetainHere(const mqtt::MessagePtr& message, Gate* g
 }
 
 void Dispatcher::TraceMatched(const mqtt::Message& message, const Forwarder::Plan* plan) {
+  state_.tracer.Published(state_.now, message);
+  if (!state_.tracer.follows()) return;
+  if (auth::IsDeadLetterTopic(message.topic())) TraceDeadLetter(state_, message);
   std::vector<ShardAddress> others;
   if (plan != nullptr) {
     for (const Forwarder::Part& part : plan->parts)

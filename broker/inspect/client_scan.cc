@@ -40,10 +40,12 @@ ClientRow RowOf(const Session& session, const ShardState& state) {
   if (session.outbound_if_any() != nullptr) row.inflight = session.outbound_if_any()->in_flight();
   if (session.notes_if_any() != nullptr) row.dropped_messages = session.notes_if_any()->dropped;
   const Connection* const connection = ConnectionOf(session, state);
+  if (connection == nullptr && !session.last_seen.empty())
+    row.last_seen = session.last_seen.Unpack();
   if (connection == nullptr) return row;
   row.connected = true;
   row.node = state.EdgeOf(*connection);
-  row.listener = state.options.listeners[connection->listener].name;
+  row.listener = state.ListenerName(*connection);
   row.keep_alive = connection->keep_alive;
   row.connected_at = connection->connected_at;
   row.address = state.ports.peer(*connection).name;
@@ -71,6 +73,7 @@ bool ClientScan::Step(const ShardState& state) {
 bool ClientScan::Wanted(const Session& session, const ShardState& state) const {
   if (query_.connected && *query_.connected != session.connected()) return false;
   if (!session.client_id().starts_with(query_.prefix)) return false;
+  if (session.of_connector() && query_.prefix.empty() && !query_.longest_queue_first) return false;
   if (!query_.after.empty() && session.client_id() <= query_.after) return false;
   if (query_.longest_queue_first && QueuedOf(session) == 0) return false;
   if (query_.user_name && *query_.user_name != session.user_name()) return false;
@@ -78,7 +81,7 @@ bool ClientScan::Wanted(const Session& session, const ShardState& state) const {
   const Connection* const connection = ConnectionOf(session, state);
   if (connection == nullptr) return false;
   if (query_.node && *query_.node != state.EdgeOf(*connection)) return false;
-  return !query_.listener || *query_.listener == state.options.listeners[connection->listener].name;
+  return !query_.listener || *query_.listener == state.ListenerName(*connection);
 }
 
 void ClientScan::Add(const Session& session) {

@@ -18,6 +18,7 @@
 
 #include "broker/base/types.h"
 #include "broker/routing/subscription_table.h"
+#include "broker/session/last_seen.h"
 #include "broker/shard/tables.h"
 #include "broker/topology/partition_row.h"
 
@@ -26,7 +27,8 @@ namespace skein::shard {
 struct ShardState;
 
 struct ClientQuery {
-  std::string prefix;  // of the client id
+  std::string
+      prefix;  // of the client id; the sessions of connectors need one, or the order by queue
   std::optional<std::string> user_name;
   std::optional<std::string> listener;
   std::optional<bool> connected;
@@ -53,7 +55,8 @@ struct ClientRow {
   uint64_t queued_messages = 0;
   uint64_t queued_bytes = 0;
   uint64_t inflight = 0;
-  uint64_t dropped_messages = 0;  // see QueueNotes
+  uint64_t dropped_messages = 0;               // see QueueNotes
+  std::optional<session::LastSeen> last_seen;  // of an offline client
 };
 
 struct ClientList {

@@ -1,10 +1,12 @@
 #include "broker/inspect/explain.h"
 
 #include <algorithm>
+#include <optional>
 
 #include "broker/dispatch/delivery_policy.h"
 #include "broker/dispatch/queue_fullness.h"
 #include "broker/routing/topic.h"
+#include "broker/shard/connector_tracing.h"
 #include "broker/shard/state.h"
 #include "broker/shard/tracing.h"
 
@@ -13,6 +15,27 @@ namespace {
 
 using session::Outbound;
 using session::Session;
+
+// Gives the client what a login of its built-in user would get now. Returns why that login would be
+// refused; empty: it would not.
+std::string TakeRightsOfUser(const ShardState& state, auth::Principal* client,
+                             std::string* remark) {
+  if (client->user_name.empty()) return {};
+  const std::optional<auth::Rights> rights = state.ports.authenticator->RightsOf(client->user_name);
+  if (!rights) {
+    if (client->account.id != 0) return "the user has been deleted";
+    if (state.ports.authenticator->IsRemoved(client->user_name, /*listed=*/false))
+      *remark = "no authenticator knows this user: judged by the name alone";
+    return {};
+  }
+  client->superuser = rights->superuser;
+  client->own_rules = rights->rules;
+  if (client->client_id.empty()) client->client_id = rights->client_id;
+  if (rights->disabled) return "the user is disabled";
+  if (!rights->client_id.empty() && rights->client_id != client->client_id)
+    return "the user may log in only with the client id " + rights->client_id;
+  return {};
+}
 
 }  // namespace
 
@@ -27,7 +50,7 @@ bool Explain::Step(const ShardState& state) {
     init.retain = query_.retain;
     init.received_at = state.now;
     message_ = mqtt::Message::Make(init);
-    if (!query_.publisher.empty()) Publisher(state);
+    if (!query_.publisher.empty() || !query_.user_name.empty()) Publisher(state);
     Receivers(state);
     if (Speaks(state)) OutOfReach(state);
   }
@@ -42,20 +65,43 @@ bool Explain::Speaks(const ShardState& state) const {
 
 void Explain::Publisher(const ShardState& state) {
   const Session* const session = state.sessions.Find(query_.publisher);
+  const DepartedClients::Entry* const departed = state.departed.Find(query_.publisher);
   ExplainPublisher& publisher = result_.publisher;
+  publisher.known = session != nullptr;
+  publisher.connected = publisher.known && session->connected();
   auth::Principal client;
   client.client_id = query_.publisher;
   if (session != nullptr) {
-    publisher.known = true;
-    publisher.connected = session->connected();
     client = PrincipalOf(state, *session);
+  } else if (departed != nullptr) {
+    client.user_name = departed->user_name;
+    client.listener = departed->last_seen.Unpack().listener;
+    if (query_.user_name.empty())
+      publisher.why = "the client has no session: judged as it was last seen";
+  }
+  // The session has the rights that its login was granted, unless they come from a built-in user.
+  bool granted = session != nullptr && !session->rules_unknown && client.account.id == 0;
+  if (!query_.user_name.empty() && client.user_name != query_.user_name) {
+    client = {client.client_id, query_.user_name, client.address, client.listener};
+    granted = false;
+  }
+  const std::string refusal = granted ? "" : TakeRightsOfUser(state, &client, &publisher.why);
+  if (client.client_id.empty()) client.client_id = client.user_name;
+  publisher.client_id = client.client_id;
+  publisher.user_name = client.user_name;
+  if (!refusal.empty()) {
+    publisher.why = refusal;
+    return;
   }
   const auto verdict = RuleForPublish(state, client, query_.topic, query_.retain);
   publisher.allowed = verdict.allowed;
   if (state.rules != nullptr || !verdict.source.empty()) publisher.rule = RuleText(verdict);
-  if (!verdict.allowed) publisher.why = "the client may not publish it";
-  if (session == nullptr)
-    publisher.why = "the client has no session: judged by its client id alone";
+  if (session == nullptr && departed == nullptr && client.user_name.empty()) {
+    publisher.why = "the client has no session: judged as an anonymous client";
+    publisher.undecided = !verdict.allowed && auth::ClientMayPublishTo(query_.topic);
+  } else if (!verdict.allowed && publisher.why.empty()) {
+    publisher.why = "the client may not publish it";
+  }
 }
 
 void Explain::Receivers(const ShardState& state) {
@@ -106,6 +152,28 @@ void Explain::Add(const ShardState& state, const routing::Subscriber& subscriber
     row.strategy = kShareStrategyNames[static_cast<size_t>(strategy)];
   }
   Judge(state, subscriber, &row);
+  if (session.of_connector()) JudgeConnector(state, session, &row);
+}
+
+void Explain::JudgeConnector(const ShardState& state, const Session& queue, ExplainRow* row) {
+  const auto held_by = [](const Session& session) {
+    const Outbound* const outbound = session.outbound_if_any();
+    return session.waiting_messages() + (outbound == nullptr ? 0 : outbound->in_flight());
+  };
+  const ConnectorReport* const report = state.connectors.Find(queue.client_id(), state.now);
+  row->connector_state = report != nullptr ? report->state : "offline";
+  if (const Session* const dead = state.sessions.Find(queue.client_id() + "/dead"))
+    row->dead_letters = held_by(*dead);
+  const std::string trouble = ConnectorTrouble(state, queue);
+  if (row->would == Would::kDrop) {
+    if (!trouble.empty()) row->why += "; " + trouble;
+  } else if (!trouble.empty()) {
+    row->would = Would::kQueue;
+    row->why = trouble + "; messages waiting: " + std::to_string(held_by(queue));
+  } else if (row->would == Would::kDeliver) {
+    row->why = "the connector passes it on to its target";
+  }
+  if (row->dead_letters > 0) row->why += "; dead letters: " + std::to_string(row->dead_letters);
 }
 
 void Explain::Judge(const ShardState& state, const routing::Subscriber& subscriber,

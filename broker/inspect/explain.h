@@ -21,6 +21,7 @@
 #include "broker/mqtt/message.h"
 #include "broker/retained/retained_store.h"
 #include "broker/routing/subscription_table.h"
+#include "broker/session/session.h"
 #include "broker/topology/mail.h"
 
 namespace skein::shard {
@@ -30,6 +31,7 @@ struct ShardState;
 struct ExplainQuery {
   std::string topic;
   std::string publisher;  // a client id; empty: not asked about
+  std::string user_name;  // that the publisher logs in with; empty: that of its session
   Qos qos = Qos::kAtLeastOnce;
   bool retain = false;
   uint32_t payload_bytes = 0;
@@ -53,9 +55,11 @@ struct ExplainRow {
   bool durable = false;
   Would would = Would::kDeliver;
   std::string why;
-  std::string rule;            // that lets it receive, or does not; empty: there are no rules
-  NodeNumber edge = kNoNode;   // where the client is connected
-  NodeNumber owner = kNoNode;  // of its client id
+  std::string rule;                  // that lets it receive, or does not; empty: there are no rules
+  NodeNumber edge = kNoNode;         // where the client is connected
+  NodeNumber owner = kNoNode;        // of its client id
+  std::string connector_state = {};  // empty: the receiver is no connector
+  uint64_t dead_letters = 0;         // of that connector
   bool operator==(const ExplainRow&) const = default;
 };
 
@@ -65,6 +69,12 @@ struct ExplainPublisher {
   bool allowed = false;
   std::string rule;
   std::string why;
+  std::string client_id = {};
+  std::string user_name = {};  // that it was judged with; empty: none
+  bool undecided = false;      // denied as an anonymous client, and its user is not known
+
+  // Of the answers of several shards, the one with the highest rank counts.
+  int rank() const { return known ? 3 : !user_name.empty() ? 2 : undecided ? 0 : 1; }
 };
 
 struct Explanation {
@@ -92,6 +102,7 @@ class Explain {
   void Add(const ShardState& state, const routing::Subscriber& subscriber,
            const routing::SharedGroup* group);
   void Judge(const ShardState& state, const routing::Subscriber& subscriber, ExplainRow* row);
+  void JudgeConnector(const ShardState& state, const session::Session& queue, ExplainRow* row);
   void Away(const ShardState& state, std::string_view filter, uint32_t partition);
   // The publisher's, without its own messages.
   bool IsOwn(const ShardState& state, const routing::Subscriber& subscriber) const;

@@ -137,6 +137,7 @@ class Broker {
 
   // Connections of all listeners, clients or not yet. Any thread.
   uint32_t connections() const { return shared_.listeners.connections(); }
+  uint32_t connections(size_t listener) const { return shared_.listeners.connections(listener); }
   RetainedStore* retained() const { return ports_.retained; }
   const MemoryWatch& memory() const { return shared_.memory; }
   // Of the newest event, see EventLog.

@@ -6,6 +6,7 @@
 
 #include "broker/net/socket.h"
 #include "broker/node/event_tag.h"
+#include "broker/node/relay.h"
 
 namespace skein::shard {
 namespace {
@@ -139,6 +140,8 @@ Peer ClientIo::PeerOf(const Connection& connection) const {
   const net::PeerAddress address = ClientAddress(connection.fd, transport);
   Peer peer{address.ToString(), address.AddressText(), nullptr};
   if (transport != nullptr) peer.certificate = transport->certificate();
+  if (connection.edge && transport != nullptr)
+    peer.edge_listener = static_cast<const RelayTransport*>(transport)->listener();
   return peer;
 }
 

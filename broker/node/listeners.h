@@ -79,6 +79,9 @@ class Listeners {
   OpenHandshakes& open_handshakes() { return open_handshakes_; }
   // Of all listeners.
   uint32_t connections() const { return connections_.load(std::memory_order_relaxed); }
+  uint32_t connections(size_t listener) const {
+    return entries_[listener].connections.load(std::memory_order_relaxed);
+  }
 
   // By the listener's rules of now. client: null for plain TCP.
   bool Revokes(uint16_t listener, const net::Transport* client) const {

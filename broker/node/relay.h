@@ -117,6 +117,7 @@ class RelayTransport final : public net::Transport {
         relay_(open->relay),
         edge_(edge),
         peer_(open->peer),
+        listener_(std::move(open->listener)),
         certificate_(std::move(open->certificate)),
         window_(std::max<uint64_t>(kRelayLoginWindow, open->unread.size())),
         received_(open->unread.size()) {
@@ -158,6 +159,7 @@ class RelayTransport final : public net::Transport {
   uint64_t window() const { return window_; }
   std::string_view unread() { return {in_.data(), in_.size()}; }
   ShardAddress edge() const { return edge_; }
+  const std::string& listener() const { return listener_; }  // its name at the edge
 
   net::IoResult Read(char* buffer, size_t size) override {
     const size_t bytes = std::min(size, in_.size());
@@ -208,6 +210,7 @@ class RelayTransport final : public net::Transport {
   const uint64_t relay_;
   const ShardAddress edge_;
   const net::PeerAddress peer_;
+  const std::string listener_;
   const std::unique_ptr<CertificateIdentity> certificate_;
   uint64_t window_;  // what may be under way from the client
   uint64_t received_;

@@ -117,7 +117,9 @@ void RelayedClients::EndOf(NodeNumber node) {
   }
   for (const SlotAndGeneration& entry : gone) {
     Connection* const connection = state_.connections.Find(entry.slot, entry.generation);
-    if (connection != nullptr) clients_.OnGone(*connection);
+    if (connection == nullptr) continue;
+    connection->edge_lost = true;
+    clients_.OnGone(*connection);
   }
 }
 

@@ -1,6 +1,7 @@
 #include "broker/partition/cluster_events.h"
 
 #include "absl/algorithm/container.h"
+#include "broker/partition/catalog_peers.h"
 
 namespace skein::shard {
 

@@ -53,7 +53,8 @@ std::string Admission::NewClientId() {
 }
 
 void Admission::Refuse(const Arrival& arrival, ReasonCode reason, const char* why) {
-  lifecycle_.RefuseConnect(arrival.connection, reason, why, arrival.login.grant.client_id);
+  lifecycle_.RefuseConnect(arrival.connection, reason, why, arrival.login.grant.client_id,
+                           arrival.login.grant.user_name);
 }
 
 // --- transient clients ---

@@ -35,7 +35,7 @@ void ClientEvents::TellConnected(const Connection& connection) {
   json["client_id"] = session.client_id();
   json["username"] = UserOf(session);
   json["address"] = state_.ports.peer(connection).name;
-  json["listener"] = state_.options.listeners[connection.listener].name;
+  json["listener"] = state_.ListenerName(connection);
   json["protocol_version"] = kVersionLabels[static_cast<size_t>(connection.version) -
                                             static_cast<size_t>(mqtt::ProtocolVersion::k31)];
   json["keep_alive_seconds"] = connection.keep_alive;
@@ -49,7 +49,7 @@ void ClientEvents::TellDisconnected(const Connection& connection, EndReason why)
   Json json;
   json["client_id"] = session.client_id();
   json["username"] = UserOf(session);
-  json["listener"] = state_.options.listeners[connection.listener].name;
+  json["listener"] = state_.ListenerName(connection);
   json["reason"] = kEndReasonNames[static_cast<size_t>(why)];
   json["disconnected_at"] = state_.now;
   Tell(session.client_id(), "disconnected", JsonText(json));

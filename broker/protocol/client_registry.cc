@@ -305,6 +305,7 @@ void ClientRegistry::Handle(ShardAddress from, const RollCall& call) {
     entry.released = true;
     presence_.Lost({call.partition, place->first, entry.id});
     const bool edge_knows = entry.id >= call.first && entry.id < call.next;
+    if (!edge_knows) NoteNodeLost(place->first, entry);
     if (entry.state == State::kEnding) continue;
     if (edge_knows || entry.state == State::kExpired) {
       EndInsurance(call.partition, &entry);
@@ -314,6 +315,18 @@ void ClientRegistry::Handle(ShardAddress from, const RollCall& call) {
     }
   }
   GrantAll(call.partition);
+}
+
+void ClientRegistry::NoteNodeLost(const std::string& client_id, const Entry& entry) {
+  if (entry.state != State::kGranted) return;
+  session::LastSeen seen{
+      .connected_at = entry.connected_at, .at = entry.connected_at, .node = entry.edge.node()};
+  if (entry.origin != nullptr) {
+    seen.address = entry.origin->address;
+    seen.listener = entry.origin->listener;
+  }
+  seen.MarkNodeLost(std::min(entry.ended_at, state_.now));
+  state_.departed.Add({client_id, entry.user_name, session::PackedLastSeen(seen)});
 }
 
 void ClientRegistry::OnPeerDown(NodeNumber peer) {
@@ -359,6 +372,7 @@ bool ClientRegistry::ExpireNext(NodeNumber node, Lost* lost) {
     const Place place = next++;
     if (place->second.edge.node() != node || place->second.ended()) continue;
     presence_.Lost({id, place->first, place->second.id});
+    NoteNodeLost(place->first, place->second);
     if (place->second.will) {
       End(id, place, /*late=*/false);
     } else {

@@ -141,6 +141,8 @@ class ClientRegistry {
   void LookAtFound();
   // Returns the record that says so; 0: there is none.
   session::Lsn EndInsurance(session::PartitionId partition, Entry* entry);
+  // The edge cannot tell any more when its client was last seen.
+  void NoteNodeLost(const std::string& client_id, const Entry& entry);
   bool RunWaiting();
   void OnPublished(const Published& published);
   // True: there was a partition left.

@@ -84,13 +84,14 @@ bool ConnectHandler::RefuseEarly(Connection& connection, const mqtt::Connect& co
   if (long_id || long_name) {
     state_.stats.Hit(long_id ? LimitHit::kMaxClientIdBytes : LimitHit::kMaxUserNameBytes);
     const session::ConnectGrant grant = session::JudgeConnect(connect, state_.limits);
-    lifecycle_.RefuseConnect(connection, grant.reason, grant.rule, connect.client_id);
+    lifecycle_.RefuseConnect(connection, grant.reason, grant.rule, connect.client_id,
+                             connect.user_name.value_or(""));
     return true;
   }
   if (state_.pressure == Pressure::kNone || connection.internal) return false;
   state_.stats.Hit(LimitHit::kMaxClientMemory);
   lifecycle_.RefuseConnect(connection, ReasonCode::kQuotaExceeded, "limits.max_client_memory",
-                           connect.client_id);
+                           connect.client_id, connect.user_name.value_or(""));
   return true;
 }
 
@@ -272,22 +273,24 @@ void ConnectHandler::DecideConnect(Connection& connection, const mqtt::Connect& 
   if (Denied(decision)) {
     NoteDenied(connection, decision.reason);
     std::string why = decision.why;
-    // A longer name may be a token.
-    if (why == auth::kUnknownUser && connect.user_name.value_or("").size() <= 64)
-      why.append(" '").append(connect.user_name.value_or("")).append("'");
+    const std::string_view user_name = connect.user_name.value_or("");
+    if (why == auth::kUnknownUser && user_name.size() <= ClientHistory::kMaxClaimedUserBytes)
+      why.append(" '").append(user_name).append("'");
     return lifecycle_.RefuseConnect(connection, decision.reason, why.c_str(), connect.client_id,
-                                    ToldTo(connect, decision.reason));
+                                    user_name, ToldTo(connect, decision.reason));
   }
   const std::string& id = decision.grant.client_id;
   if (id.size() > state_.limits.max_client_id_bytes || !mqtt::IsUtf8(id)) {
     return lifecycle_.RefuseConnect(
         connection, ReasonCode::kClientIdentifierNotValid,
-        "the credentials' client id is no text, or longer than limits.max_client_id_bytes");
+        "the credentials' client id is no text, or longer than limits.max_client_id_bytes",
+        connect.client_id, decision.grant.user_name);
   }
   if (!id.empty() && !connect.client_id.empty() && id != connect.client_id) {
     NoteDenied(connection, ReasonCode::kClientIdentifierNotValid);
     return lifecycle_.RefuseConnect(connection, ReasonCode::kClientIdentifierNotValid,
-                                    "the credentials are for another client id", connect.client_id);
+                                    "the credentials are for another client id", connect.client_id,
+                                    decision.grant.user_name);
   }
   admission_.Admit(connection, connect, decision, bytes);
 }

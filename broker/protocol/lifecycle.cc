@@ -9,7 +9,6 @@
 
 #include "broker/mqtt/codec.h"
 #include "broker/shard/origins.h"
-#include "broker/shard/tracing.h"
 
 namespace skein::shard {
 
@@ -45,12 +44,6 @@ EndReason EndReasonOf(ReasonCode code, std::string_view rule) {
     default:
       return EndReason::kProtocolError;
   }
-}
-
-// The client has been judged by who it is.
-bool IsLoginRefusal(ReasonCode code) {
-  return code == ReasonCode::kNotAuthorized || code == ReasonCode::kBadUserNameOrPassword ||
-         code == ReasonCode::kBanned || code == ReasonCode::kClientIdentifierNotValid;
 }
 
 size_t VersionIndex(mqtt::ProtocolVersion version) {
@@ -140,12 +133,13 @@ bool Lifecycle::Allows(Connection& connection, const mqtt::Connect& connect,
                        const session::ConnectGrant& terms, const auth::Grant& grant) {
   if (mqtt::IsError(terms.reason)) {
     if (connect.will.has_value()) wills_.IsBeyondBound(connect.will->topic);
-    RefuseConnect(connection, terms.reason, terms.rule, connect.client_id);
+    RefuseConnect(connection, terms.reason, terms.rule, connect.client_id, grant.user_name);
     return false;
   }
   if (session::IsConnectorId(grant.client_id) != connection.internal) {
     RefuseConnect(connection, ReasonCode::kClientIdentifierNotValid,
-                  "client ids below $connector/ are the broker's own", grant.client_id);
+                  "client ids below $connector/ are the broker's own", grant.client_id,
+                  grant.user_name);
     return false;
   }
   if (!connect.will.has_value()) return true;
@@ -155,7 +149,7 @@ bool Lifecycle::Allows(Connection& connection, const mqtt::Connect& connect,
     return true;
   access_.NoteRefusedWill(*client, will.topic, will.retain, connection);
   RefuseConnect(connection, ReasonCode::kNotAuthorized, "the access rules forbid the will",
-                grant.client_id);
+                grant.client_id, grant.user_name);
   return false;
 }
 
@@ -176,13 +170,15 @@ bool Lifecycle::IsOfRemovedUser(const Session& session) const {
                                                auth::IsOfStoredCredential(client->proof));
 }
 
-Session* Lifecycle::Create(Connection& connection, const std::string& client_id,
+Session* Lifecycle::Create(Connection& connection, const auth::Grant& grant,
                            const session::ConnectGrant& terms) {
+  const std::string& client_id = grant.client_id;
   const bool no_disk = terms.expiry_seconds > 0 && state_.ports.store->full();
   if (no_disk || state_.sessions.size() >= state_.PartOf(state_.limits.max_sessions)) {
     state_.stats.Hit(no_disk ? LimitHit::kReserveBytes : LimitHit::kMaxSessions);
     RefuseConnect(connection, ReasonCode::kQuotaExceeded,
-                  no_disk ? "the disk is nearly full" : "limits.max_sessions reached", client_id);
+                  no_disk ? "the disk is nearly full" : "limits.max_sessions reached", client_id,
+                  grant.user_name);
     return nullptr;
   }
   const session::PartitionId partition = PartitionOf(client_id, state_.options.partitions);
@@ -219,11 +215,11 @@ void Lifecycle::Attach(Connection& connection, Session* session, const mqtt::Con
     session->will = std::make_unique<session::Will>(
         session::Will{will->message, will->delay_seconds, will->trusted});
   }
-  state_.Record(
-      *session,
-      session::Connected{grant.client_id, terms.expiry_seconds, session->version, std::move(will),
-                         std::string(session->user_name()), grant.account.id},
-      gate);
+  state_.Record(*session,
+                session::Connected{grant.client_id, terms.expiry_seconds, session->version,
+                                   std::move(will), std::string(session->user_name()),
+                                   grant.account.id, history_.Arrive(connection, session)},
+                gate);
   if (connection.claim == 0) wills_.Insure(*session);
 
   connection.session = session->slot();
@@ -248,11 +244,11 @@ bool Lifecycle::Establish(Connection& connection, const mqtt::Connect& connect,
   const std::string& client_id = grant.client_id;
   // It may have waited for its claim or its partition.
   if (const auto found = access_.CheckLogin(connection, client_id, grant.user_name, grant.proof)) {
-    RefuseConnect(connection, ReasonCode::kNotAuthorized, found->why, client_id);
+    RefuseConnect(connection, ReasonCode::kNotAuthorized, found->why, client_id, grant.user_name);
     return false;
   }
   if (const auto found = access_.CheckAccount(connection, grant)) {
-    RefuseConnect(connection, found->reason, found->why, client_id);
+    RefuseConnect(connection, found->reason, found->why, client_id, grant.user_name);
     return false;
   }
   const Session* const known = state_.sessions.Find(client_id);
@@ -261,14 +257,14 @@ bool Lifecycle::Establish(Connection& connection, const mqtt::Connect& connect,
       !MayTakeOver(grant.user_name, grant.any_session && !grant.owns_client_id, known->user_name());
   if (foreign && !grant.owns_client_id && !IsOfRemovedUser(*known)) {
     RefuseConnect(connection, ReasonCode::kClientIdentifierNotValid, kAnotherUsersSession,
-                  client_id);
+                  client_id, grant.user_name);
     return false;
   }
   Gate gate;
   const bool orphan = foreign || (known != nullptr && access_.IsOfDeletedUser(*known));
   Session* session = Resume(client_id, connect.clean_start || orphan, &gate);
   const bool present = session != nullptr;
-  if (!present) session = Create(connection, client_id, terms);
+  if (!present) session = Create(connection, grant, terms);
   if (session == nullptr) return false;
   Attach(connection, session, connect, terms, grant, &gate);
   access_.RenewRights(*session);
@@ -292,7 +288,7 @@ bool Lifecycle::Establish(Connection& connection, const mqtt::Connect& connect,
     return true;
   }
   connection.connected_at = state_.now;
-  Note(EventKind::kConnected, connection, session->client_id(), present ? "session present" : "");
+  history_.Note(EventKind::kConnected, connection, *session, present ? "session present" : "");
   state_.ports.log->Log(
       LogLevel::kDebug, "client.connected",
       {{"client_id", session->client_id()}, {"session_present", present ? 1 : 0}});
@@ -312,8 +308,10 @@ void Lifecycle::NoteBegin(const Connection& connection) {
   events_.Connected(connection);
 }
 
-void Lifecycle::Detach(Connection& connection, EndReason why, bool want_will) {
+void Lifecycle::Detach(Connection& connection, EndReason why, bool want_will,
+                       std::string_view detail) {
   if (connection.session == kNoSession) return;
+  history_.Depart(connection, why, detail);
   state_.stats.disconnects.Add(why);
   state_.stats.listeners[connection.listener].connected[VersionIndex(connection.version)].Add(-1);
   events_.Disconnected(connection, why);
@@ -330,12 +328,13 @@ void Lifecycle::Detach(Connection& connection, EndReason why, bool want_will) {
 }
 
 void Lifecycle::RefuseConnect(Connection& connection, ReasonCode reason, const char* rule,
-                              std::string_view client_id, ReasonCode told) {
+                              std::string_view client_id, std::string_view user_name,
+                              ReasonCode told) {
   if (connection.resumes) {  // its client expects no CONNACK
     connection.state = Connection::State::kServing;
     return Close(connection, ReasonCode::kUseAnotherServer, rule);
   }
-  LogRefusal(connection, reason, rule, client_id);
+  history_.NoteRefusal(connection, reason, rule, client_id, user_name);
   mqtt::Connack packet;
   packet.reason = told;
   // Whoever speaks another version may not know properties.
@@ -354,43 +353,6 @@ void Lifecycle::RefuseConnect(Connection& connection, ReasonCode reason, const c
   Linger(connection);
 }
 
-void Lifecycle::Note(EventKind kind, const Connection& connection, std::string_view client_id,
-                     std::string_view reason) {
-  state_.events.Add(state_.now, kind, client_id, state_.options.listeners[connection.listener].name,
-                    state_.ports.peer(connection).name, reason);
-  if (state_.tracer.on()) [[unlikely]] {
-    const trace::Step step = kind == EventKind::kConnected      ? trace::Step::kConnected
-                             : kind == EventKind::kDisconnected ? trace::Step::kDisconnected
-                                                                : trace::Step::kRefused;
-    TraceClient(state_, step, client_id, &connection, reason);
-  }
-}
-
-void Lifecycle::LogRefusal(const Connection& connection, ReasonCode reason, const char* rule,
-                           std::string_view client_id) {
-  const bool in = connection.session != kNoSession;
-  if (in) client_id = state_.sessions[connection.session].client_id();
-  Note(in ? EventKind::kDisconnected : EventKind::kRefused, connection, client_id,
-       rule[0] == '\0' ? std::string(mqtt::ReasonCodeName(reason))
-                       : std::string(mqtt::ReasonCodeName(reason)) + ": " + rule);
-  state_.stats.refusals[static_cast<uint8_t>(reason)].Add();
-  const LogLevel level = state_.draining ? LogLevel::kDebug : LogLevel::kInfo;
-  if (!state_.ports.log->Enabled(level)) return;
-  using Kind = ClientLog::Kind;
-  const Kind kind = in ? Kind::kClosed : IsLoginRefusal(reason) ? Kind::kLogin : Kind::kStranger;
-  const Peer peer = state_.ports.peer(connection);
-  const ClientLog::Source source{peer.address,
-                                 in ? state_.sessions[connection.session].user_name() : "",
-                                 kind == Kind::kStranger ? "" : client_id};
-  if (!state_.client_log.Admits(kind, source, state_.now)) return;
-  state_.ports.log->Log(level, in ? "client.closed" : "client.refused",
-                        {{"client_id", client_id},
-                         {"peer", peer.name},
-                         {"listener", state_.options.listeners[connection.listener].name},
-                         {"reason", mqtt::ReasonCodeName(reason)},
-                         {"rule", rule}});
-}
-
 void Lifecycle::Linger(Connection& connection) {
   connection.state = Connection::State::kLingering;
   connection.partial = {};
@@ -405,7 +367,7 @@ void Lifecycle::Linger(Connection& connection) {
 
 void Lifecycle::Close(Connection& connection, ReasonCode reason, const char* rule) {
   if (!connection.open()) return;
-  LogRefusal(connection, reason, rule);
+  history_.NoteRefusal(connection, reason, rule);
   if (connection.v5() && connection.state == Connection::State::kServing) {
     mqtt::Disconnect packet;
     packet.reason = reason;
@@ -420,7 +382,7 @@ void Lifecycle::Close(Connection& connection, ReasonCode reason, const char* rul
     if (bytes.size() <= connection.maximum_packet_size) sender_.SendBytes(connection, bytes);
   }
   const SessionSlot slot = connection.session;
-  Detach(connection, EndReasonOf(reason, rule), true);
+  Detach(connection, EndReasonOf(reason, rule), true, rule);
   Linger(connection);
   if (slot != kNoSession) sessions_.GoOffline(state_.sessions[slot], true);
 }
@@ -436,11 +398,12 @@ void Lifecycle::OnDisconnect(Connection& connection, const mqtt::Disconnect& pac
     session.expiry_seconds = std::min(wanted, state_.limits.max_session_expiry);
   }
   const bool want_will = packet.reason != ReasonCode::kSuccess;
-  Note(EventKind::kDisconnected, connection, session.client_id(),
-       want_will ? "DISCONNECT with a will" : "DISCONNECT");
+  history_.Note(EventKind::kDisconnected, connection, session,
+                want_will ? "DISCONNECT with a will" : "DISCONNECT");
   state_.ports.log->Log(LogLevel::kDebug, "client.disconnected",
                         {{"client_id", session.client_id()}});
-  Detach(connection, EndReason::kClient, want_will);
+  Detach(connection, EndReason::kClient, want_will,
+         want_will ? mqtt::ReasonCodeName(packet.reason) : "");
   Linger(connection);
   const bool recorded = session.recorded() || wills_.insured().IsInsured(session);
   sessions_.GoOffline(session, want_will);
@@ -457,8 +420,8 @@ void Lifecycle::OnTransportClosed(Connection& connection, EndReason why) {
   connection.state = Connection::State::kDead;
   connection.session = kNoSession;
   if (slot == kNoSession) return;
-  Note(EventKind::kDisconnected, connection, state_.sessions[slot].client_id(),
-       "the network connection ended");
+  history_.Note(EventKind::kDisconnected, connection, state_.sessions[slot],
+                "the network connection ended");
   state_.ports.log->Log(LogLevel::kDebug, "client.lost",
                         {{"client_id", state_.sessions[slot].client_id()}});
   sessions_.GoOffline(state_.sessions[slot], true);

@@ -14,6 +14,7 @@
 #include "broker/mqtt/packets.h"
 #include "broker/protocol/claims.h"
 #include "broker/protocol/client_events.h"
+#include "broker/protocol/client_history.h"
 #include "broker/protocol/presence.h"
 #include "broker/protocol/promises.h"
 #include "broker/protocol/session_manager.h"
@@ -43,7 +44,8 @@ class Lifecycle {
         routes_(*routes),
         claims_(*claims),
         presence_(*presence),
-        events_(state, dispatcher) {}
+        events_(state, dispatcher),
+        history_(state) {}
 
   // Who a client is: the grant of an authenticator, and what the connection tells. Null for an
   // anonymous one without anything special.
@@ -61,15 +63,15 @@ class Lifecycle {
   void ScheduleTimer(Connection& connection);
   TimeMs CredentialsDue(const Connection& connection) const;
 
-  // Refuses a CONNECT with a CONNACK, then closes. client_id: if it is known. The client is told
-  // the reason, or another one (`told`); the rule is for the log, for a stranger could learn from
-  // it who exists, who is banned, and which server is down.
+  // Refuses a CONNECT with a CONNACK, then closes. client_id, user_name: if they are known. The
+  // client is told the reason, or another one (`told`); the rule is for the log, for a stranger
+  // could learn from it who exists, who is banned, and which server is down.
   void RefuseConnect(Connection& connection, mqtt::ReasonCode reason, const char* rule,
-                     std::string_view client_id = {}) {
-    RefuseConnect(connection, reason, rule, client_id, reason);
+                     std::string_view client_id = {}, std::string_view user_name = {}) {
+    RefuseConnect(connection, reason, rule, client_id, user_name, reason);
   }
   void RefuseConnect(Connection& connection, mqtt::ReasonCode reason, const char* rule,
-                     std::string_view client_id, mqtt::ReasonCode told);
+                     std::string_view client_id, std::string_view user_name, mqtt::ReasonCode told);
 
   // Ends a connection by the server: DISCONNECT with the reason where the version has it, then the
   // will, then close. The client is told the rule where that is a statement of the standard.
@@ -104,12 +106,12 @@ class Lifecycle {
   session::Lsn EndOwned(const std::string& client_id);
   // Another connection has its client id.
   void TakeOver(Connection& connection);
-  // The connection has left its session.
-  void Detach(Connection& connection, EndReason why, bool want_will);
+  // The connection has left its session. detail: of `why`, for operators.
+  void Detach(Connection& connection, EndReason why, bool want_will, std::string_view detail = {});
 
  private:
   // Null: the client has been refused.
-  session::Session* Create(Connection& connection, const std::string& client_id,
+  session::Session* Create(Connection& connection, const auth::Grant& grant,
                            const session::ConnectGrant& terms);
   // Both have their terms from now on.
   void Attach(Connection& connection, session::Session* session, const mqtt::Connect& connect,
@@ -117,10 +119,6 @@ class Lifecycle {
   session::Session* Resume(const std::string& client_id, bool clean_start, Gate* gate);
   void Linger(Connection& connection);
   void NoteBegin(const Connection& connection);
-  void Note(EventKind kind, const Connection& connection, std::string_view client_id,
-            std::string_view reason);
-  void LogRefusal(const Connection& connection, mqtt::ReasonCode reason, const char* rule,
-                  std::string_view client_id = {});
 
   ShardState& state_;
   Access& access_;
@@ -132,6 +130,7 @@ class Lifecycle {
   Claims& claims_;
   Presence& presence_;
   ClientEvents events_;
+  ClientHistory history_;
 };
 
 session::PartitionId PartitionOf(std::string_view client_id, uint32_t partitions);

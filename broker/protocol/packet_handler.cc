@@ -74,6 +74,8 @@ void PacketHandler::TraceAck(Session& session, const mqtt::Ack& ack) {
                     : ack.type == PacketType::kPubrec ? "PUBREC "
                                                       : "PUBCOMP ";
   why += mqtt::ReasonCodeName(ack.reason);
+  if (state_.connectors.TakeDeadLetterMark(session.token(), sent->delivery.sequence)) return;
+  if (session.of_connector()) why = "the connector has finished with it";
   trace::Detail detail;
   detail.client = session.client_id();
   detail.why = why;

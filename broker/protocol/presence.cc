@@ -21,7 +21,7 @@ constexpr uint64_t kFirstEventNumber = FirstSessionNumber(1'767'225'600'000);
 
 ClientOrigin OriginOf(const ShardState& state, const Connection& connection) {
   if (!state.options.presence) return {};
-  return {state.ports.peer(connection).name, state.options.listeners[connection.listener].name,
+  return {state.ports.peer(connection).name, std::string(state.ListenerName(connection)),
           state.options.node_name};
 }
 

@@ -52,6 +52,7 @@ void PublishHandler::OnPublish(Connection& connection, const mqtt::Frame& frame)
 // A step before there is a message.
 void PublishHandler::Trace(const Connection& connection, const Session& session, trace::Step step,
                            std::string_view why) {
+  if (!state_.tracer.follows()) return;
   trace::Detail detail;
   detail.client = session.client_id();
   detail.qos = publish_.qos;
@@ -63,7 +64,7 @@ void PublishHandler::Trace(const Connection& connection, const Session& session,
   std::string text(why);
   if (step == trace::Step::kReceived) {
     text = absl::StrCat(publish_.payload.size(), " bytes on listener ",
-                        state_.options.listeners[connection.listener].name);
+                        std::string(state_.ListenerName(connection)));
   } else if (text.empty()) {
     verdict = RuleForPublish(state_, PrincipalOf(state_, session), publish_.topic, publish_.retain);
     detail.rule = RuleText(verdict);
@@ -200,7 +201,7 @@ void PublishHandler::RefusePublish(Connection& connection, ReasonCode reason, co
           state_.now)) {
     state_.ports.log->Log(LogLevel::kInfo, "publish.refused",
                           {{"client_id", session.client_id()},
-                           {"listener", state_.options.listeners[connection.listener].name},
+                           {"listener", state_.ListenerName(connection)},
                            {"topic", publish_.topic},
                            {"reason", mqtt::ReasonCodeName(reason)},
                            {"rule", rule}});

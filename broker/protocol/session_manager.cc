@@ -11,6 +11,22 @@ namespace skein::shard {
 
 using session::Session;
 
+namespace {
+
+// Records from before cluster version 2 have only the time of the disconnect.
+session::LastSeen LastSeenOf(const session::SessionImage& image, TimeMs now) {
+  session::LastSeen seen = image.last_seen ? *image.last_seen : session::LastSeen();
+  if (image.disconnected_at == kNever) {
+    seen.MarkNodeLost(now);
+  } else if (!image.last_seen) {
+    seen.at = seen.disconnected_at = image.disconnected_at;
+    seen.reason = session::kReasonUnknown;
+  }
+  return seen;
+}
+
+}  // namespace
+
 void SessionManager::GoOffline(Session& session, bool want_will, TimeMs will_waits_until) {
   session.connection = Session::kOffline;
   if (!want_will) session.will.reset();
@@ -24,9 +40,10 @@ void SessionManager::GoOffline(Session& session, bool want_will, TimeMs will_wai
         will_waits_until,
         session::WillDeadline(state_.now, session.will->delay_seconds, session.expiry_seconds));
   }
-  state_.Record(session,
-                session::Disconnected{state_.now, session.expiry_seconds, session.will_due},
-                nullptr);
+  session::Disconnected record{state_.now, session.expiry_seconds, session.will_due};
+  if (!session.last_seen.empty() && state_.ClusterVersion() >= kLastSeenVersion)
+    record.last_seen = std::make_shared<const session::LastSeen>(session.last_seen.Unpack());
+  state_.Record(session, record, nullptr);
   if (session.will_due <= state_.now) wills_.Publish(&session);
   StartTimer(session);
   routes_.OnPresence(session);
@@ -57,6 +74,10 @@ void SessionManager::StartTimer(Session& session) {
 
 void SessionManager::End(Session& session, std::string_view why) {
   if (session.durable()) presence_.Ended(session, why);
+  if (!session.last_seen.empty() && !session.of_connector()) {
+    state_.departed.Add(
+        {session.client_id(), std::string(session.user_name()), std::move(session.last_seen)});
+  }
   wills_.Publish(&session);
   DropSubscriptions(session);
   const bool outlived = ended_.TakeOver(&session);
@@ -105,6 +126,7 @@ Session& SessionManager::Restore(const session::SessionImage& image) {
   session.rules_unknown = true;
   session.key = image.key;
   session.connected_at = std::min(image.disconnected_at, state_.now);
+  session.last_seen = session::PackedLastSeen(LastSeenOf(image, state_.now));
   state_.last_session_number = std::max(state_.last_session_number, image.key.number);
   for (const auto& [filter, options] : image.subscriptions) {
     const routing::SubscriptionHandle handle =

@@ -206,6 +206,7 @@ class Session {
   TimeMs expires_at = kNever;  // while offline
   TimeMs will_due = kNever;    // while offline, or kNever
   std::unique_ptr<Will> will;
+  PackedLastSeen last_seen;  // empty while it is connected
   uint8_t version = 4;
   // Its messages are asked about one by one (broker/shard/access.h).
   bool check_each = false;

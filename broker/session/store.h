@@ -13,6 +13,7 @@
 
 #include <compare>
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <span>
 #include <string>
@@ -26,6 +27,7 @@
 #include "broker/mqtt/message.h"
 #include "broker/routing/subscription_table.h"
 #include "broker/session/delivery.h"
+#include "broker/session/last_seen.h"
 #include "broker/session/queue_budget.h"
 
 namespace skein::replication {
@@ -66,14 +68,16 @@ struct Connected {
   uint32_t expiry_seconds = 0;
   uint8_t version = 4;
   std::optional<WillRecord> will;
-  std::string user_name = {};  // see SessionImage
-  uint64_t account = 0;        // the same
+  std::string user_name = {};                      // see SessionImage
+  uint64_t account = 0;                            // the same
+  std::shared_ptr<const LastSeen> last_seen = {};  // from cluster version 2 on
 };
 // The connection ended. The will, if still wanted, is due at will_due (kNever: not wanted).
 struct Disconnected {
   TimeMs at = 0;
   uint32_t expiry_seconds = 0;
   TimeMs will_due = kNever;
+  std::shared_ptr<const LastSeen> last_seen = {};  // from cluster version 2 on
 };
 struct WillDone {};
 // The session is over, with all that belongs to it.
@@ -170,6 +174,8 @@ struct SessionImage {
   uint32_t expiry_seconds = 0;
   uint8_t version = 4;
   TimeMs disconnected_at = kNever;  // kNever: it was connected when the records end
+  std::shared_ptr<const LastSeen>
+      last_seen;  // of the last Connected or Disconnected, if it had one
   std::optional<WillRecord> will;
   TimeMs will_due = kNever;
   std::vector<std::pair<std::string, routing::SubscriptionOptions>> subscriptions;

@@ -124,6 +124,7 @@ struct Connection {
   bool bridge = false;     // see mqtt::Connect
   bool internal = false;   // of a connector
   bool anonymous = false;  // let in by allow_anonymous; its session may have no Principal
+  bool edge_lost = false;  // it ends because the link to `edge` has
   bool resumes = false;    // the client has had its CONNACK, see Resumption
   // A PUBLISH was refused and the client may not know yet. It would repeat that one after a
   // reconnect, so those that come meanwhile are refused, too. Those under way already are not.

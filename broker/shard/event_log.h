@@ -25,6 +25,7 @@ struct ClientEvent {
   std::string listener;
   std::string address;
   std::string reason;
+  std::string user_name = {};  // of a refused client: the one that it claimed
 };
 
 class EventLog {
@@ -36,7 +37,7 @@ class EventLog {
   explicit EventLog(std::atomic<uint64_t>* numbers) : numbers_(numbers) {}
 
   void Add(TimeMs time, EventKind kind, std::string_view client_id, std::string_view listener,
-           std::string_view address, std::string_view reason) {
+           std::string_view address, std::string_view reason, std::string_view user_name = {}) {
     if (events_.size() >= kEvents) events_.pop_front();
     ClientEvent& event = events_.emplace_back();
     event.number = numbers_ == nullptr ? ++own_ : numbers_->fetch_add(1) + 1;
@@ -46,6 +47,7 @@ class EventLog {
     event.listener = listener.substr(0, kTextBytes);
     event.address = address;
     event.reason = reason.substr(0, kTextBytes);
+    event.user_name = user_name.substr(0, kTextBytes);
   }
 
   const std::deque<ClientEvent>& events() const { return events_; }

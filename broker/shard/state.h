@@ -30,6 +30,8 @@
 #include "broker/routing/subscription_table.h"
 #include "broker/session/store.h"
 #include "broker/shard/client_log.h"
+#include "broker/shard/connector_states.h"
+#include "broker/shard/departed_clients.h"
 #include "broker/shard/drain_pace.h"
 #include "broker/shard/event_log.h"
 #include "broker/shard/memory_watch.h"
@@ -55,6 +57,8 @@ struct Peer {
   std::string address;  // "192.0.2.7"
   // What a verified client certificate says; null: there is none. Lives as long as the connection.
   const auth::ClientCertificate* certificate = nullptr;
+  // Of a relayed client: the listener that it connected to at its edge. Lives as long, too.
+  std::string_view edge_listener = {};
 };
 
 // A verdict of an authenticator that answered later.
@@ -129,6 +133,12 @@ constexpr uint64_t FirstSessionNumber(TimeMs start) {
   return static_cast<uint64_t>(start / 1'000) << 22;
 }
 
+// The table of departed clients never brings a node near limits.max_client_memory.
+constexpr uint64_t LastSeenBytes(const Limits& limits) {
+  if (limits.max_client_memory == 0) return limits.max_last_seen_bytes;
+  return std::min(limits.max_last_seen_bytes, limits.max_client_memory / 16);
+}
+
 struct ShardState {
   ShardState(const ShardOptions& o, const Ports& p, TimeMs start)
       : options(o),
@@ -138,6 +148,7 @@ struct ShardState {
         cluster(options),
         events(p.event_numbers),
         client_log(p.log),
+        departed(PartOf(LastSeenBytes(o.limits))),
         budgets(o, p.queues, p.wake),
         waiting_bytes(o.limits.max_waiting_bytes),
         sessions(cluster.self().index()),
@@ -167,6 +178,14 @@ struct ShardState {
 
   NodeNumber EdgeOf(const Connection& connection) const {
     return connection.edge ? connection.edge.node() : options.node;
+  }
+
+  // The listener that the client connected to, for operators. Connection::listener is this node's
+  // counterpart of it, which may have another name.
+  std::string_view ListenerName(const Connection& connection) const {
+    const std::string_view at_edge = connection.edge ? ports.peer(connection).edge_listener : "";
+    return at_edge.empty() ? std::string_view(options.listeners[connection.listener].name)
+                           : at_edge;
   }
 
   // The user has been removed, or has another password than at the login. proof: see auth::Grant.
@@ -273,6 +292,8 @@ struct ShardState {
   ClusterMap cluster;
   EventLog events;
   ClientLog client_log;
+  DepartedClients departed;
+  ConnectorStates connectors;
 
   QueueBudgets budgets;    // outlives the sessions
   QueueRules queue_rules;  // the same; changed by SessionManager::SetQueueRules()

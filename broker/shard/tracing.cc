@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
+#include "broker/shard/connector_tracing.h"
 
 namespace skein::shard {
 
@@ -13,7 +14,8 @@ void Trace(ShardState& state, Step step, const session::Session& session,
            const mqtt::Message& message, std::string_view why) {
   Detail detail;
   detail.client = session.client_id();
-  detail.why = why;
+  const std::string trouble = step == Step::kQueued ? ConnectorTrouble(state, session) : "";
+  detail.why = trouble.empty() ? why : trouble;
   detail.qos = message.qos();
   state.tracer.Message(state.now, step, message, detail);
 }
@@ -36,7 +38,11 @@ void TraceSent(ShardState& state, const Connection& connection, const mqtt::Mess
                const Detail& detail) {
   if (connection.session == kNoSession) return;
   Detail sent = detail;
-  sent.client = state.sessions[connection.session].client_id();
+  const session::Session& session = state.sessions[connection.session];
+  sent.client = session.client_id();
+  if (!ConnectorTrouble(state, session).empty())
+    return Trace(state, Step::kQueued, session, message, {});
+  if (session.of_connector()) sent.why = "to the connector; its target does not have it yet";
   const Step step = detail.dup ? Step::kRedelivered : Step::kSent;
   if (detail.dup) sent.why = "sent before on a connection that ended without an acknowledgement";
   state.tracer.Message(state.now, step, message, sent);
@@ -49,7 +55,7 @@ void TraceClient(ShardState& state, Step step, std::string_view client_id,
   std::string text(why);
   if (connection != nullptr) {
     const std::string at = absl::StrCat(state.ports.peer(*connection).name, " on listener ",
-                                        state.options.listeners[connection->listener].name);
+                                        std::string(state.ListenerName(*connection)));
     text = text.empty() ? at : absl::StrCat(text, "; ", at);
     if (state.cluster.clustered() && connection->session != kNoSession) {
       text += "; edge and owner";

@@ -40,6 +40,7 @@ enum class Step : uint8_t {
   kSent,
   kRedelivered,
   kAcknowledged,  // by its receiver
+  kDeadLetter,    // a connector has given up on it
   kAnswered,      // to its publisher
 };
 inline constexpr size_t kSteps = static_cast<size_t>(Step::kAnswered) + 1;
@@ -48,7 +49,7 @@ inline constexpr std::array<std::string_view, kSteps> kStepNames = {
     "connected", "refused",   "disconnected", "subscribed",   "unsubscribed", "received",
     "allowed",   "denied",    "repeated",     "retained",     "matched",      "no_route",
     "held",      "forwarded", "taken",        "outbox",       "picked",       "queued",
-    "dropped",   "sent",      "redelivered",  "acknowledged", "answered"};
+    "dropped",   "sent",      "redelivered",  "acknowledged", "dead_letter",  "answered"};
 static_assert(!kStepNames.back().empty());
 
 inline std::string_view NameOf(Step step) {

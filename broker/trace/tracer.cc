@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "broker/routing/topic.h"
+#include "broker/trace/topic_watch.h"
 
 namespace skein::trace {
 namespace {
@@ -40,6 +41,8 @@ void Tracer::Set(std::shared_ptr<const Targets> targets) {
   if (sink_ == nullptr || targets == nullptr) return;
   for (const Target& target : *targets)
     ends_at_ = std::max(ends_at_, target.ends_at);
+  follows_ = std::any_of(targets->begin(), targets->end(),
+                         [](const Target& target) { return target.watch == nullptr; });
   if (!targets->empty()) targets_ = std::move(targets);
 }
 
@@ -53,7 +56,7 @@ void Tracer::Message(TimeMs now, Step step, const mqtt::Message& message, const 
   if (!Runs(now)) return;
   uint64_t number = 0;
   for (const Target& target : *targets_) {
-    if (now >= target.ends_at) continue;
+    if (now >= target.ends_at || target.watch != nullptr) continue;
     const bool wanted =
         target.client_id.empty()
             ? routing::TopicMatchesFilter(message.topic(), target.filter)
@@ -67,7 +70,7 @@ void Tracer::Message(TimeMs now, Step step, const mqtt::Message& message, const 
 void Tracer::Topic(TimeMs now, Step step, std::string_view topic, const Detail& detail) {
   if (!Runs(now)) return;
   for (const Target& target : *targets_) {
-    if (now >= target.ends_at) continue;
+    if (now >= target.ends_at || target.watch != nullptr) continue;
     if (target.client_id.empty() ? routing::TopicMatchesFilter(topic, target.filter)
                                  : target.client_id == detail.client)
       Write(target, now, step, topic, detail, detail.message);
@@ -77,11 +80,20 @@ void Tracer::Topic(TimeMs now, Step step, std::string_view topic, const Detail& 
 void Tracer::Client(TimeMs now, Step step, std::string_view filter, const Detail& detail) {
   if (!Runs(now)) return;
   for (const Target& target : *targets_) {
-    if (now >= target.ends_at) continue;
+    if (now >= target.ends_at || target.watch != nullptr) continue;
     const bool wanted = target.client_id.empty()
                             ? !filter.empty() && Overlaps(target.filter, filter)
                             : target.client_id == detail.client;
     if (wanted) Write(target, now, step, filter, detail, 0);
+  }
+}
+
+void Tracer::Published(TimeMs now, const mqtt::Message& message) {
+  if (!Runs(now)) return;
+  for (const Target& target : *targets_) {
+    if (target.watch != nullptr && now < target.ends_at &&
+        routing::TopicMatchesFilter(message.topic(), target.filter))
+      target.watch->Add(message, now);
   }
 }
 

@@ -23,6 +23,8 @@
 
 namespace skein::trace {
 
+class TopicWatch;
+
 // What one trace follows: a client or a topic filter; the other is empty.
 struct Target {
   uint64_t number = 0;  // the sink's
@@ -30,6 +32,8 @@ struct Target {
   uint32_t client_hash = 0;  // as Session::client_hash()
   std::string filter;
   TimeMs ends_at = 0;
+  // Not null: the target is no trace, and is given only the messages that are published.
+  std::shared_ptr<TopicWatch> watch = {};
 };
 using Targets = std::vector<Target>;
 
@@ -58,6 +62,8 @@ class Tracer {
   Tracer(Sink* sink, ShardStats* stats) : sink_(sink), stats_(*stats) {}
 
   bool on() const { return kObserved && targets_ != nullptr; }
+  // Some target is a trace. If none is, only Published() has an effect.
+  bool follows() const { return on() && follows_; }
   // From now on; null or empty: nothing is traced.
   void Set(std::shared_ptr<const Targets> targets);
 
@@ -66,6 +72,8 @@ class Tracer {
   void Message(TimeMs now, Step step, const mqtt::Message& message, const Detail& detail);
   void Topic(TimeMs now, Step step, std::string_view topic, const Detail& detail);
   void Client(TimeMs now, Step step, std::string_view filter, const Detail& detail);
+  // Needs on(). The message has been accepted for delivery; once a message in the cluster.
+  void Published(TimeMs now, const mqtt::Message& message);
 
  private:
   // Forgets the targets when all of them have ended. False: nothing is traced.
@@ -77,6 +85,7 @@ class Tracer {
   ShardStats& stats_;
   std::shared_ptr<const Targets> targets_;
   TimeMs ends_at_ = 0;
+  bool follows_ = false;
 };
 
 // Names a message, the same on all nodes: by its publisher (Session::token()), topic and payload;

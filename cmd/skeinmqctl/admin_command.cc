@@ -27,7 +27,9 @@ const std::vector<Column> kClientColumns = {{"CLIENT", "client_id"},
                                             {"ADDRESS", "address"},
                                             {"SUBSCRIPTIONS", "subscriptions"},
                                             {"QUEUED", "queued_messages"},
-                                            {"INFLIGHT", "inflight"}};
+                                            {"INFLIGHT", "inflight"},
+                                            {"LAST-SEEN", "last_seen.at"},
+                                            {"LEFT", "last_seen.reason"}};
 const std::vector<Column> kSubscriptionColumns = {
     {"CLIENT", "client_id"}, {"NODE", "node"}, {"QOS", "qos"}, {"FILTER", "filter"}};
 const std::vector<Column> kRetainedColumns = {
@@ -35,7 +37,7 @@ const std::vector<Column> kRetainedColumns = {
 // What explains most comes first: terminals are narrow.
 const std::vector<Column> kEventColumns = {
     {"TIME", "time"}, {"EVENT", "kind"},        {"CLIENT", "client_id"}, {"REASON", "reason"},
-    {"NODE", "node"}, {"LISTENER", "listener"}, {"ADDRESS", "address"}};
+    {"NODE", "node"}, {"LISTENER", "listener"}, {"ADDRESS", "address"},  {"USER", "username"}};
 const std::vector<Column> kBanColumns = {
     {"CLIENT", "client_id"}, {"USER", "user_name"}, {"ADDRESS", "address"}, {"UNTIL", "until"},
     {"SOURCE", "source"},    {"NODE", "node"},      {"NOTE", "note"}};
@@ -45,6 +47,17 @@ void TellSilent(const Json& json, std::ostream& err) {
   for (const Json& node : json["silent_nodes"])
     err << "skeinmqctl: node " << (node.is_string() ? node.get<std::string>() : node.dump())
         << " does not answer: its part is missing here\n";
+}
+
+// Columns and fields know no objects: the members of "last_seen" become "last_seen.at" and so on.
+Json WithFlatLastSeen(Json row) {
+  if (!row.is_object() || !row.contains("last_seen")) return row;
+  const Json seen = row["last_seen"];
+  row.erase("last_seen");
+  if (!seen.is_object()) return row;
+  for (const auto& [name, value] : seen.items())
+    row["last_seen." + name] = value;
+  return row;
 }
 
 // Page after page, as many rows as are wanted, as one answer.
@@ -84,7 +97,10 @@ int ShowList(AskedNode& node, const char* path, const char* list, const ListOpti
     node.out << JsonLine(*json);
     return kExitOk;
   }
-  PrintTable(columns, Json((*json)[list]), node.out);
+  Json rows((*json)[list]);
+  for (Json& row : rows)
+    row = WithFlatLastSeen(std::move(row));
+  PrintTable(columns, rows, node.out);
   TellSilent(*json, node.err);
   if (json->contains("next") && (*json)["next"].is_string())
     node.err << "skeinmqctl: there are more (--limit, --all)\n";
@@ -115,7 +131,7 @@ int ListClients(AskedNode& node, const ListOptions& list) {
 
 int ShowClient(AskedNode& node, const std::string& client_id) {
   return node.Show({"GET", PathOf(client_id), {}, {}}, [&](const Json& client) {
-    PrintFields(client, node.out);
+    PrintFields(WithFlatLastSeen(client), node.out);
     if (client.contains("subscription_list") && !client["subscription_list"].empty()) {
       node.out << "\n";
       PrintTable({{"QOS", "qos"}, {"SHARE", "share"}, {"FILTER", "filter"}},

@@ -107,6 +107,8 @@ void AddClients(CLI::App* app, NodeCommands* commands) {
   line->AddQuery(events, "--kind", "kind", "KIND", "Only events of this kind")
       ->check(CLI::IsMember(
           {"client.connected", "client.disconnected", "client.refused", "queue.dropped"}));
+  line->AddQuery(events, "--client", "client_id", "ID", "Only this client's");
+  line->AddQuery(events, "--user,--username", "username", "NAME", "Only this user's");
   events->add_option("--limit", line->list.rows, "The newest so many (default: 100)")
       ->type_name("N")
       ->check(CLI::Range(1, 1'000));

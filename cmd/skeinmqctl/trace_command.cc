@@ -70,6 +70,7 @@ int Follow(AskedNode& node, const std::string& path) {
 int ExplainTopic(AskedNode& node, const ExplainOptions& options) {
   HttpRequest request{"GET", "/api/v1/explain", {{"topic", options.topic}}, {}};
   if (!options.client_id.empty()) request.query.emplace_back("client_id", options.client_id);
+  if (!options.user_name.empty()) request.query.emplace_back("username", options.user_name);
   request.query.emplace_back("qos", std::to_string(options.qos));
   if (options.retain) request.query.emplace_back("retain", "true");
   if (options.payload_bytes > 0)

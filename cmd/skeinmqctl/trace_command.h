@@ -16,6 +16,7 @@ namespace skein::ctl {
 struct ExplainOptions {
   std::string topic;
   std::string client_id;  // of the publisher; empty: not asked about
+  std::string user_name;  // of the publisher; empty: that of its session
   uint32_t qos = 1;
   bool retain = false;
   uint32_t payload_bytes = 0;

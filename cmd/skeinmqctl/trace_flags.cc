@@ -16,6 +16,8 @@ void AddTraceCommands(CLI::App* app, NodeCommands* commands) {
   who->add_option("TOPIC", explain->topic, "The topic it would be published to")->required();
   who->add_option("--client", explain->client_id, "The client id of the publisher")
       ->type_name("ID");
+  who->add_option("--user,--username", explain->user_name, "The user that the publisher logs in as")
+      ->type_name("NAME");
   who->add_option("--qos", explain->qos, "Of the message (default: 1)")->check(CLI::Range(0, 2));
   who->add_flag("--retain", explain->retain, "It would have RETAIN set");
   who->add_option("--payload-bytes", explain->payload_bytes, "How large it would be (default: 0)");

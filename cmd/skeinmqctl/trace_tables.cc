@@ -18,6 +18,7 @@ bool Has(const Json& json, const char* key) {
 
 std::string ConnectionState(const Json& row) {
   if (!Has(row, "client_id")) return "unreachable";
+  if (row.value("connector", Json()).is_object()) return TextOf(row["connector"], "state");
   return row.value("connected", false) ? "connected" : "offline";
 }
 
@@ -40,12 +41,16 @@ std::string WhyOf(const Json& row) {
 void PrintPublisher(const Json& publisher, std::ostream& out) {
   if (!publisher.is_object()) return;
   out << "publisher  " << TextOf(publisher, "client_id");
+  if (Has(publisher, "username")) out << " as user " << TextOf(publisher, "username");
   if (publisher.value("known", false)) {
     out << (publisher.value("connected", false) ? " (connected" : " (offline")
         << ", its session on node " << TextOf(publisher, "node") << ")";
   }
   const std::string why = WhyOf(publisher);
-  out << (publisher.value("allowed", false) ? ": allowed" : ": DENIED")
+  const Json allowed = publisher.value("allowed", Json(false));
+  out << (allowed.is_null() ? ": depends on its user (--user)"
+          : allowed == true ? ": allowed"
+                            : ": DENIED")
       << (why.empty() ? "" : "; " + why) << "\n";
 }
 

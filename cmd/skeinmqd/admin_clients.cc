@@ -39,6 +39,19 @@ struct DetailScan {
   std::optional<admin::ClientDetail> detail;
 };
 
+struct DepartedScan {
+  explicit DepartedScan(std::string id) : client_id(std::move(id)) {}
+
+  bool Step(const shard::ShardState& state) {
+    if (const auto* const entry = state.departed.Find(client_id))
+      client = {entry->user_name, entry->last_seen.Unpack()};
+    return true;
+  }
+
+  const std::string client_id;
+  std::optional<admin::DepartedClient> client;
+};
+
 struct QueueLook {
   struct Query {
     std::string client_id;
@@ -90,11 +103,17 @@ struct EventScan {
 
   bool Step(const shard::ShardState& state) {
     for (const shard::ClientEvent& event : state.events.events()) {
-      const bool wanted = (!query.kind || event.kind == *query.kind) &&
-                          (!query.after || event.number > *query.after);
+      const bool wanted =
+          (!query.kind || event.kind == *query.kind) && Names(query.client_id, event.client_id) &&
+          Names(query.user_name, event.user_name) && (!query.after || event.number > *query.after);
       if (wanted) events.push_back(event);
     }
     return true;
+  }
+
+  // The log has only the beginning of a long name.
+  static bool Names(const std::optional<std::string>& wanted, const std::string& logged) {
+    return !wanted || wanted->compare(0, shard::EventLog::kTextBytes, logged) == 0;
   }
 
   const admin::EventQuery query;
@@ -119,6 +138,15 @@ absl::StatusOr<admin::ClientDetail> AdminClients::Find(const std::string& client
   if (!scans.ok()) return scans.status();
   for (const auto& scan : *scans) {
     if (scan->detail) return *scan->detail;
+  }
+  return Unknown(client_id);
+}
+
+absl::StatusOr<admin::DepartedClient> AdminClients::FindDeparted(const std::string& client_id) {
+  const auto scans = ScanShards<DepartedScan>(node_.broker(), client_id);
+  if (!scans.ok()) return scans.status();
+  for (const auto& scan : *scans) {
+    if (scan->client) return *scan->client;
   }
   return Unknown(client_id);
 }

@@ -19,6 +19,7 @@ class AdminClients final : public admin::Clients {
 
   absl::StatusOr<shard::ClientList> List(const shard::ClientQuery& query) override;
   absl::StatusOr<admin::ClientDetail> Find(const std::string& client_id) override;
+  absl::StatusOr<admin::DepartedClient> FindDeparted(const std::string& client_id) override;
   absl::StatusOr<admin::ClientQueue> Queue(const std::string& client_id, size_t limit) override;
   absl::StatusOr<shard::SubscriptionList> Subscriptions(
       const shard::SubscriptionQuery& query) override;

@@ -72,7 +72,7 @@ AdminDoor::AdminDoor(const config::Config& config, connectors::Control* connecto
                      users::Directory* users, Logger* log)
     : config_(config),
       log_(log),
-      node_(config),
+      node_(config, connectors),
       clients_(&node_),
       messages_(&node_),
       settings_(config, &board_, log),

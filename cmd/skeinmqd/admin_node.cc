@@ -1,6 +1,8 @@
 #include "cmd/skeinmqd/admin_node.h"
 
 #include <algorithm>
+#include <ctime>
+#include <filesystem>
 #include <memory>
 #include <utility>
 
@@ -9,6 +11,7 @@
 #include "absl/time/time.h"
 #include "broker/inspect/client_scan.h"
 #include "broker/inspect/route_scan.h"
+#include "broker/metrics/process.h"
 #include "cmd/skeinmqd/admin_shards.h"
 #include "cmd/skeinmqd/flags.h"
 #include "cmd/skeinmqd/listener_url.h"
@@ -68,6 +71,18 @@ std::vector<admin::NodeOverview::Door> DoorsOf(const config::Config& config,
   return doors;
 }
 
+std::vector<admin::NodeOverview::Listener> ListenersOf(const config::Config& config,
+                                                       const shard::Broker& broker) {
+  const std::vector<net::Endpoint> endpoints = broker.endpoints();
+  std::vector<admin::NodeOverview::Listener> listeners;
+  for (size_t i = 0; i < endpoints.size(); ++i) {
+    config::Listener listener = config.listeners[i];
+    listener.address.port = endpoints[i].port;
+    listeners.push_back({listener.name, config::FormatUrl(listener), broker.connections(i)});
+  }
+  return listeners;
+}
+
 }  // namespace
 
 void AdminNode::Attach(shard::Broker* broker, Clustering* cluster, const storage::Store* store,
@@ -122,6 +137,12 @@ NodeHistory::Sample AdminNode::Measure(const shard::Broker& broker,
   figures.retained_messages = broker.retained()->stats().messages;
   figures.messages_in = totals.packets_in.publishes();
   figures.messages_out = totals.packets_out.publishes();
+  if (connectors_ != nullptr) {
+    for (const connectors::Status& connector : connectors_->List())
+      figures.messages_out += connector.tally.Of(connectors::Outcome::kSent);
+  }
+  figures.cpu_ms = static_cast<uint64_t>(std::clock()) / (CLOCKS_PER_SEC / 1'000);
+  figures.memory_bytes = metrics::ReadMemory().resident_bytes;
   figures.bytes_in = totals.bytes_in.value();
   figures.bytes_out = totals.bytes_out.value();
   for (const Counter& dropped : totals.messages_dropped)
@@ -163,6 +184,12 @@ absl::StatusOr<admin::NodeOverview> AdminNode::Overview() {
   overview.outbox_messages = static_cast<uint64_t>(totals.outbox_messages.value());
   overview.history = history_.All();
   overview.websocket_listeners = DoorsOf(config_, broker.endpoints());
+  overview.listeners = ListenersOf(config_, broker);
+  if (std::error_code error; !config_.data_dir.empty()) {
+    const std::filesystem::space_info disk = std::filesystem::space(config_.data_dir, error);
+    overview.disk_free_bytes = error ? 0 : disk.available;
+    overview.disk_size_bytes = error ? 0 : disk.capacity;
+  }
   return overview;
 }
 

@@ -15,6 +15,7 @@
 #include "broker/admin/node.h"
 #include "broker/admin/peers.h"
 #include "broker/base/mutex.h"
+#include "broker/connectors/control.h"
 #include "broker/node/broker.h"
 #include "cmd/skeinmqd/clustering.h"
 #include "cmd/skeinmqd/config.h"
@@ -36,7 +37,8 @@ class AdminNode final : public admin::Node, public admin::Peers {
   // What main waits for the shards.
   static constexpr TimeMs kTickMs = 200;
 
-  explicit AdminNode(const config::Config& config) : config_(config) {}
+  AdminNode(const config::Config& config, const connectors::Control* connectors)
+      : config_(config), connectors_(connectors) {}
 
   // Unavailable while there is none, or while it does not serve clients.
   absl::StatusOr<shard::Broker*> broker();
@@ -56,6 +58,7 @@ class AdminNode final : public admin::Node, public admin::Peers {
   const std::string& name() const override { return config_.node_id; }
   admin::Readiness Ready() override;
   absl::StatusOr<admin::NodeOverview> Overview() override;
+  std::vector<admin::NodeFigures> Minutes() override { return history_.Minutes(); }
   admin::Health Alive() override;
   admin::Health Started() override;
   absl::StatusOr<admin::ClusterStatus> Cluster() override;
@@ -89,6 +92,7 @@ class AdminNode final : public admin::Node, public admin::Peers {
   absl::StatusOr<Clustering*> Changeable();
 
   const config::Config& config_;
+  const connectors::Control* const connectors_;  // null: there are none
   const std::chrono::steady_clock::time_point began_ = std::chrono::steady_clock::now();
   NodeHistory history_;
   std::atomic<bool> reload_refused_{false};

@@ -20,7 +20,9 @@ struct Order {
 };
 
 void Merge(shard::Explanation part, shard::Explanation* whole) {
-  if (part.publisher.known || !whole->publisher.known) whole->publisher = std::move(part.publisher);
+  const bool first = whole->publisher.client_id.empty();
+  if (first || part.publisher.rank() > whole->publisher.rank())
+    whole->publisher = std::move(part.publisher);
   whole->retained |= part.retained;
   whole->truncated |= part.truncated;
   for (shard::ExplainRow& row : part.rows)
@@ -45,7 +47,10 @@ absl::StatusOr<shard::Explanation> AdminTraces::Explain(const shard::ExplainQuer
 
 absl::Status AdminTraces::TellShards(shard::Broker* broker) {
   MutexLock lock(telling_);
-  const TargetsPtr targets = book_.Running(broker->Now());
+  trace::Targets all;
+  if (const TargetsPtr traces = book_.Running(broker->Now())) all = *traces;
+  watches_.AddTargets(broker->Now(), &all);
+  const auto targets = std::make_shared<const trace::Targets>(std::move(all));
   return AskShards<Order, shard::Core*>(broker, targets,
                                         [](Order* order, shard::Core* core) {
                                           core->state().tracer.Set(order->targets);
@@ -78,6 +83,24 @@ std::optional<trace::Reading> AdminTraces::ReadTrace(const std::string& id, uint
 
 std::vector<trace::Spec> AdminTraces::All() {
   return book_.All();
+}
+
+absl::StatusOr<trace::TopicChanges> AdminTraces::WatchTopics(const std::string& filter,
+                                                             uint64_t after) {
+  const absl::StatusOr<shard::Broker*> broker = node_.broker();
+  if (!broker.ok()) return broker.status();
+  const trace::TopicWatches::Lease lease = watches_.Renew(filter, (*broker)->Now());
+  if (lease.watch == nullptr) {
+    return absl::ResourceExhaustedError(absl::StrCat(
+        trace::TopicWatches::kMaxWatches, " other filters are being watched; a watch ends ",
+        trace::TopicWatches::kLeaseMs / 1'000, " s after its last request"));
+  }
+  if (lease.changed || shards_behind_) {
+    const absl::Status told = TellShards(*broker);
+    shards_behind_ = !told.ok();
+    if (!told.ok()) return told;
+  }
+  return lease.watch->Read(after);
 }
 
 std::string AdminTraces::NewTraceId() {

@@ -5,6 +5,7 @@
 // Errors: as admin::Traces has them.
 #pragma once
 
+#include <atomic>
 #include <optional>
 #include <string>
 #include <vector>
@@ -12,6 +13,7 @@
 #include "broker/admin/traces.h"
 #include "broker/base/mutex.h"
 #include "broker/node/broker.h"
+#include "broker/trace/topic_watches.h"
 #include "cmd/skeinmqd/admin_node.h"
 
 namespace skein {
@@ -30,14 +32,18 @@ class AdminTraces final : public admin::Traces {
                                           size_t most) override;
   std::vector<trace::Spec> All() override;
   std::string NewTraceId() override;
+  absl::StatusOr<trace::TopicChanges> WatchTopics(const std::string& filter,
+                                                  uint64_t after) override;
 
  private:
-  // The shards follow what the book says.
+  // The shards follow the traces of the book, and the watches.
   absl::Status TellShards(shard::Broker* broker);
 
   AdminNode& node_;
   trace::Book book_;
-  Mutex telling_;  // one change after the other
+  trace::TopicWatches watches_;
+  std::atomic<bool> shards_behind_{false};  // some shard has not heard of the last watch
+  Mutex telling_;                           // one change after the other
 };
 
 }  // namespace skein

@@ -12,6 +12,8 @@
 #include "broker/base/read_file.h"
 #include "broker/connectors/io/kafka_files.h"
 #include "broker/connectors/io/workers.h"
+#include "broker/node/core.h"
+#include "broker/shard/connector_tracing.h"
 #include "cmd/skeinmqd/admin_shards.h"
 
 namespace skein {
@@ -34,6 +36,15 @@ connectors::SessionFacts FactsOf(const shard::ShardState& state, const std::stri
   for (const auto& [filter, handle] : session->subscriptions)
     facts.filters.emplace_back(state.subscriptions.text(filter));
   return facts;
+}
+
+shard::ConnectorReport ReportOf(const connectors::Status& status) {
+  using connectors::State;
+  const bool stuck = status.state == State::kRetrying || status.state == State::kFailing;
+  // One that has just come to this node has not said so yet.
+  const State state = status.state == State::kElsewhere ? State::kStarting : status.state;
+  return {std::string(connectors::kStateNames[static_cast<size_t>(state)]),
+          state != State::kRunning, stuck ? status.error : ""};
 }
 
 }  // namespace
@@ -137,15 +148,26 @@ session::PartitionId ConnectorSet::PartitionOf(const std::string& connector) con
   return shard::PartitionOf(connectors::QueueIdOf(connector), broker_->partitions());
 }
 
+connectors::Status ConnectorSet::StatusOf(const std::string& connector) const {
+  MutexLock lock(mutex_);
+  const auto found = all_.find(connector);
+  return found == all_.end() ? connectors::Status() : found->second->status();
+}
+
+// The shard also learns how the connector is doing, for explain and traces.
 std::optional<connectors::ConnectorFacts> ConnectorSet::Look(const std::string& connector) {
   if (!broker_->serving()) return std::nullopt;
   const session::PartitionId partition = PartitionOf(connector);
+  const shard::ConnectorReport report = ReportOf(StatusOf(connector));
   const auto facts = std::make_shared<std::optional<connectors::ConnectorFacts>>();
-  const auto question = std::make_shared<shard::Question>([=](const shard::ShardState& state) {
-    if (state.cluster.IsServedHere(partition) && !state.draining)
+  const auto question = std::make_shared<shard::Question>([=](shard::Core* core) {
+    shard::ShardState& state = core->state();
+    if (state.cluster.IsServedHere(partition) && !state.draining) {
+      shard::ReportConnector(state, connectors::QueueIdOf(connector), report);
       *facts = {FactsOf(state, connectors::QueueIdOf(connector)),
                 FactsOf(state, connectors::DeadIdOf(connector))};
-    return true;
+    }
+    return shard::Question::Left::kNothing;
   });
   const bool answered =
       broker_->Ask(partition % broker_->shards(), question) && question->Await(kShardsMs);

@@ -60,6 +60,7 @@ class ConnectorSet final : public connectors::Control, private connectors::Host 
   std::optional<connectors::ConnectorFacts> Look(const std::string& connector) override;
   absl::StatusOr<net::Fd> Attach(const std::string& connector) override;
   session::PartitionId PartitionOf(const std::string& connector) const;
+  connectors::Status StatusOf(const std::string& connector) const;
   ByName all() const;
 
   Logger& log_;

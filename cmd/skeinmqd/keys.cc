@@ -428,6 +428,9 @@ constexpr Field kKeys[] = {
         "limits.max_client_memory", Unit::kBytes, {0, 1024 * kTiB},
         "Memory that clients use on the node, whatever for; 0: half of the memory that the process "
         "may have. Beyond: no new clients, then no slow readers, then no publishes (0x97)."),
+    Number<&Limits::max_last_seen_bytes>(
+        "limits.max_last_seen_bytes", Unit::kBytes, {0, kTiB},
+        "Memory for when clients without a session were last seen. Beyond: the oldest entry goes."),
     Number<&Limits::hold_ms>(
         "limits.hold_ms", Unit::kMilliseconds, {0, 3'600'000},
         "How long a publish of QoS 1 or 2 waits in memory for durable sessions whose node cannot "

@@ -27,6 +27,13 @@ admin::Latency LatencyBetween(const LatencyHistogram& before, const LatencyHisto
 void NodeHistory::Add(Sample sample) {
   MutexLock lock(mutex_);
   sample.figures = WithLatencies(sample);
+  if (minutes_.empty() || sample.figures.time / 60'000 != minutes_.back().time / 60'000) {
+    admin::NodeFigures& minute = minutes_.emplace_back(sample.figures);
+    minute.publish_ack = LatencyBetween(last_minute_.ack, sample.ack);
+    minute.publish_deliver = LatencyBetween(last_minute_.deliver, sample.deliver);
+    last_minute_ = sample;
+    if (minutes_.size() > kMinutes) minutes_.pop_front();
+  }
   samples_.push_back(std::move(sample));
   if (samples_.size() > kSamples) samples_.pop_front();
 }
@@ -42,6 +49,11 @@ std::vector<admin::NodeFigures> NodeHistory::All() const {
   for (const Sample& sample : samples_)
     all.push_back(sample.figures);
   return all;
+}
+
+std::vector<admin::NodeFigures> NodeHistory::Minutes() const {
+  MutexLock lock(mutex_);
+  return {minutes_.begin(), minutes_.end()};
 }
 
 admin::NodeFigures NodeHistory::WithLatencies(const Sample& sample) const {

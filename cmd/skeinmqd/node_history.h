@@ -1,8 +1,8 @@
-// The figures of the node's last minutes.
+// The figures of the node's last minutes, and of its last day.
 //
 // Purpose: a dashboard opens with curves, and latencies are those of the last seconds, not of all
-// since the start. Owner: AdminNode. Thread: any. Limits: kSamples, one a second; then the oldest
-// goes.
+// since the start. Owner: AdminNode. Thread: any. Limits: kSamples, one a second, and kMinutes, one
+// a minute; then the oldest goes.
 #pragma once
 
 #include <cstddef>
@@ -19,6 +19,7 @@ namespace skein {
 class NodeHistory {
  public:
   static constexpr size_t kSamples = 180;
+  static constexpr size_t kMinutes = 24 * 60;
   static constexpr size_t kLatencySamples = 10;  // what a latency is measured over
 
   struct Sample {
@@ -33,6 +34,8 @@ class NodeHistory {
   admin::NodeFigures FiguresOf(const Sample& sample) const;
   // The oldest first.
   std::vector<admin::NodeFigures> All() const;
+  // The same by minute; latencies are those of the whole minute.
+  std::vector<admin::NodeFigures> Minutes() const;
 
  private:
   admin::NodeFigures WithLatencies(const Sample& sample) const
@@ -40,6 +43,8 @@ class NodeHistory {
 
   mutable Mutex mutex_;
   std::deque<Sample> samples_ ABSL_GUARDED_BY(mutex_);
+  std::deque<admin::NodeFigures> minutes_ ABSL_GUARDED_BY(mutex_);
+  Sample last_minute_ ABSL_GUARDED_BY(mutex_);
 };
 
 }  // namespace skein

@@ -4,6 +4,7 @@
 #include <variant>
 
 #include "skein/storage/v1/record.pb.h"
+#include "storage/log/last_seen_codec.h"
 #include "storage/log/message_codec.h"
 
 namespace skein::storage {
@@ -17,6 +18,7 @@ struct Encode {
     connected->set_client_id(body.client_id.data(), body.client_id.size());
     connected->set_expiry_seconds(body.expiry_seconds);
     connected->set_version(body.version);
+    if (body.last_seen) EncodeLastSeen(*body.last_seen, connected->mutable_last_seen());
     connected->set_user_name(body.user_name);
     connected->set_account(body.account);
     if (!body.will.has_value()) return;
@@ -30,6 +32,7 @@ struct Encode {
     disconnected->set_at_ms(body.at);
     disconnected->set_expiry_seconds(body.expiry_seconds);
     if (body.will_due != kNever) disconnected->set_will_due_ms(body.will_due);
+    if (body.last_seen) EncodeLastSeen(*body.last_seen, disconnected->mutable_last_seen());
   }
   void operator()(const session::WillDone&) const { out->mutable_will_done(); }
   void operator()(const session::Ended&) const { out->mutable_ended(); }

@@ -24,11 +24,13 @@ struct Apply {
     image.will = record.will;
     image.will_due = kNever;
     image.disconnected_at = kNever;
+    image.last_seen = record.last_seen;
     return true;
   }
   bool operator()(const session::Disconnected& record) const {
     SessionImage& image = session.image;
     image.disconnected_at = record.at;
+    image.last_seen = record.last_seen;
     image.expiry_seconds = record.expiry_seconds;
     image.will_due = record.will_due;
     if (record.will_due == kNever) image.will.reset();

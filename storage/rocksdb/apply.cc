@@ -25,6 +25,7 @@ void ApplyConnected(const v1::Connected& connected, SessionRow* row) {
   row->expiry_seconds = connected.expiry_seconds();
   row->version = static_cast<uint8_t>(connected.version());
   row->disconnected_at = kNever;
+  connected.last_seen().SerializeToString(&row->last_seen);
   row->will_due = kNever;
   row->will.clear();
   if (connected.has_will()) connected.will().SerializeToString(&row->will);
@@ -32,6 +33,7 @@ void ApplyConnected(const v1::Connected& connected, SessionRow* row) {
 
 void ApplyDisconnected(const v1::Disconnected& disconnected, SessionRow* row) {
   row->disconnected_at = disconnected.at_ms();
+  disconnected.last_seen().SerializeToString(&row->last_seen);
   row->expiry_seconds = disconnected.expiry_seconds();
   row->will_due = disconnected.has_will_due_ms() ? disconnected.will_due_ms() : kNever;
   if (row->will_due == kNever) row->will.clear();

@@ -175,7 +175,7 @@ void SessionRow::DoomUnshared() {
 }
 
 size_t SessionRow::MemoryBytes() const {
-  return sizeof(SessionRow) + client_id.size() + user_name.size() + will.size() +
+  return sizeof(SessionRow) + client_id.size() + user_name.size() + will.size() + last_seen.size() +
          inbound.size() * sizeof(session::InboundTaken) + queue.sent.size() * sizeof(SentMessage) +
          (queue.gone.intervals().size() + garbage.intervals().size()) * sizeof(Interval);
 }

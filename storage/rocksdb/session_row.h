@@ -78,7 +78,8 @@ struct SessionRow {
   uint32_t expiry_seconds = 0;
   uint8_t version = 4;
   TimeMs disconnected_at = kNever;
-  std::string will;  // serialized v1.Will; empty: none
+  std::string last_seen;  // serialized v1.LastSeen; empty: none
+  std::string will;       // serialized v1.Will; empty: none
   TimeMs will_due = kNever;
   std::vector<session::InboundTaken> inbound;  // ascending
 

@@ -2,6 +2,7 @@
 #include <climits>
 
 #include "skein/storage/v1/state.pb.h"
+#include "storage/log/last_seen_codec.h"
 #include "storage/log/message_codec.h"
 #include "storage/rocksdb/parse_proto.h"
 #include "storage/rocksdb/session_row.h"
@@ -39,6 +40,7 @@ void EncodeRow(const SessionRow& row, std::string* value) {
   out.set_expiry_seconds(row.expiry_seconds);
   out.set_version(row.version);
   if (row.disconnected_at != kNever) out.set_disconnected_at_ms(row.disconnected_at);
+  if (!row.last_seen.empty()) ParseProto(row.last_seen, out.mutable_last_seen());
   if (!row.will.empty()) ParseProto(row.will, out.mutable_will());
   if (row.will_due != kNever) out.set_will_due_ms(row.will_due);
   for (const session::InboundTaken& taken : row.inbound) {
@@ -79,6 +81,7 @@ bool DecodeRow(std::string_view value, SessionRow* row) {
   row->expiry_seconds = in.expiry_seconds();
   row->version = static_cast<uint8_t>(in.version());
   row->disconnected_at = in.has_disconnected_at_ms() ? in.disconnected_at_ms() : kNever;
+  in.last_seen().SerializeToString(&row->last_seen);
   row->will.clear();
   if (in.has_will()) in.will().SerializeToString(&row->will);
   row->will_due = in.has_will_due_ms() ? in.will_due_ms() : kNever;
@@ -118,6 +121,9 @@ void RowToImage(const SessionRow& row, session::SessionImage* image) {
   image->expiry_seconds = row.expiry_seconds;
   image->version = row.version;
   image->disconnected_at = row.disconnected_at;
+  image->last_seen.reset();
+  if (v1::LastSeen seen; !row.last_seen.empty() && ParseProto(row.last_seen, &seen))
+    image->last_seen = std::make_shared<const session::LastSeen>(DecodeLastSeen(seen));
   image->will.reset();
   if (v1::Will will; !row.will.empty() && ParseProto(row.will, &will)) {
     image->will =

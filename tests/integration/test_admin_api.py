@@ -378,6 +378,43 @@ def test_a_temporary_backup_gives_its_files_and_no_others(node):
     api(node, "/api/v1/backup/brief", node="c", file="FORMAT", status=404)
 
 
+def test_topics_are_watched_on_all_nodes(cluster, node, name):
+    first = api(node, "/api/v1/topics", filter=f"{name}/#")
+    assert first["topics"] == []
+    for number in range(7):
+        cluster.join("a").publish(f"{name}/busy", str(number), qos=1)
+    cluster.join("c").publish(f"{name}/busy", "x" * 2000, qos=1, retain=True)
+    cluster.join("c").publish(f"other-{name}", "not watched", qos=1)
+    answer = api(node, "/api/v1/topics", filter=f"{name}/#", after=first["last"])
+    rows = {row["node"]: row for row in answer["topics"]}
+    assert {at: (row["topic"], row["count"]) for at, row in rows.items()} == {"a": (f"{name}/busy", 7), "c": (f"{name}/busy", 1)}
+    assert [base64.b64decode(message["payload_base64"]) for message in rows["a"]["messages"]] == [b"2", b"3", b"4", b"5", b"6"]
+    (large,) = rows["c"]["messages"]
+    assert large["retain"] and large["payload_bytes"] == 2000 and len(base64.b64decode(large["payload_base64"])) == 1024
+    assert api(node, "/api/v1/topics", filter=f"{name}/#", after=answer["last"])["topics"] == []
+    assert api(node, "/api/v1/traces")["traces"] == [], "a watch is no trace"
+    api(node, "/api/v1/retained", "DELETE", filter=f"{name}/#")
+    for wrong in ("a/#/b", "$share/g/a", ""):
+        api(node, "/api/v1/topics", filter=wrong, status=400)
+
+
+def test_a_client_is_shown_where_it_connected_and_where_it_left_last(cluster, node, name):
+    for client_id in cluster.ids(name, 12):
+        cluster.join("c", client_id, lasting=True)
+    rows = api(node, "/api/v1/clients", prefix=name)["clients"]
+    assert {row["listener"] for row in rows} == {f"tcp://127.0.0.1:{cluster.nodes['c'].port}"}, "not the listener of its owner"
+    for edge in ("a", "c", "b", "a"):
+        cluster.join(edge, f"{name}-roams").drop()
+        wait_until(lambda edge=edge: api(node, f"/api/v1/clients/{name}-roams", status=404)["last_seen"]["node"] == edge, DEADLINE, edge)
+
+
+def test_the_caller_and_the_last_day(node):
+    caller = api(node, "/api/v1/whoami")
+    assert caller["role"] == "admin" and "DELETE /api/v1/clients/{client_id}/session" in caller["allowed"]
+    wait_until(lambda: {each["node"] for each in api(node, "/api/v1/history")["nodes"] if each["history"]} == set(NAMES),
+               DEADLINE, "each node has a sample")
+
+
 def test_copies(node):
     """With a fixed list there is nothing to recover from: test_cluster_recovery.py has the rest."""
     api(node, "/api/v1/copies")

@@ -24,6 +24,7 @@ class FakeNode final : public Node {
   Health Alive() override { return alive; }
   Health Started() override { return started; }
   absl::StatusOr<NodeOverview> Overview() override { return overview; }
+  std::vector<NodeFigures> Minutes() override { return {}; }
   absl::StatusOr<ClusterStatus> Cluster() override {
     if (!answer.ok()) return answer;
     return cluster;
@@ -64,6 +65,7 @@ class FakeClients final : public Clients {
     return list;
   }
   absl::StatusOr<ClientDetail> Find(const std::string&) override { return answer; }
+  absl::StatusOr<DepartedClient> FindDeparted(const std::string&) override { return departed; }
   absl::StatusOr<ClientQueue> Queue(const std::string&, size_t) override { return answer; }
   absl::StatusOr<shard::SubscriptionList> Subscriptions(const shard::SubscriptionQuery&) override {
     return shard::SubscriptionList();
@@ -79,6 +81,7 @@ class FakeClients final : public Clients {
   absl::Status EndSession(const std::string&) override { return answer; }
 
   shard::ClientList list;
+  absl::StatusOr<DepartedClient> departed = absl::NotFoundError("there is none");
   absl::Status answer = absl::NotFoundError("there is none");
   std::optional<shard::ClientQuery> asked;
   std::optional<EventQuery> events_asked;
@@ -146,6 +149,9 @@ class FakeTraces final : public Traces {
   }
   std::vector<trace::Spec> All() override { return book.All(); }
   std::string NewTraceId() override { return "new"; }
+  absl::StatusOr<trace::TopicChanges> WatchTopics(const std::string&, uint64_t) override {
+    return trace::TopicChanges();
+  }
 
   absl::Status answer;
   shard::ExplainQuery asked;

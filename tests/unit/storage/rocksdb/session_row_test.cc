@@ -137,6 +137,30 @@ TEST(SessionRowTest, SurvivesItsFormOnDisk) {
   EXPECT_FALSE(DecodeRow(value.substr(0, value.size() - 1), &again));
 }
 
+// These bytes were written at cluster version 2, and stay readable.
+TEST(SessionRowTest, ReadsTheLastSeenOfVersion2) {
+  const std::string_view value =
+      "\x0a\x01"
+      "c"
+      "\xf2\x01\x17\x08\x01\x10\x02\x18\x03\x20\x04\x2a\x03"
+      "a:1"
+      "\x32\x01"
+      "l"
+      "\x3a\x02"
+      "rr"
+      "\x42\x01"
+      "d";
+  SessionRow row;
+  ASSERT_TRUE(DecodeRow(value, &row));
+  session::SessionImage image;
+  RowToImage(row, &image);
+  ASSERT_NE(image.last_seen, nullptr);
+  EXPECT_EQ(*image.last_seen, (session::LastSeen{1, 2, 3, 4, "a:1", "l", "rr", "d"}));
+  std::string again;
+  EncodeRow(row, &again);
+  EXPECT_EQ(again, value);
+}
+
 // The same records on a map of messages.
 class RowModel {
  public:

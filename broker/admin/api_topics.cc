@@ -1,0 +1,73 @@
+#include "broker/admin/api_topics.h"
+
+#include <nlohmann/json.hpp>
+#include <utility>
+
+#include "broker/admin/answers.h"
+#include "broker/admin/gather.h"
+#include "broker/base/base64.h"
+#include "broker/routing/topic.h"
+
+namespace skein::admin {
+namespace {
+
+Json WatchedTopicJson(const trace::WatchedTopic& topic, const std::string& node) {
+  Json messages = Json::array();
+  for (const trace::WatchedMessage& message : topic.messages) {
+    messages.push_back({{"time", TimeOf(message.time)},
+                        {"qos", static_cast<int>(message.qos)},
+                        {"retain", message.retain},
+                        {"payload_bytes", message.payload_bytes},
+                        {"payload_base64", Base64(message.payload)}});
+  }
+  return {{"topic", topic.topic},
+          {"node", node},
+          {"count", topic.count},
+          {"messages", std::move(messages)}};
+}
+
+}  // namespace
+
+void ApiTopics::AddTo(Router* router) {
+  router->Add("GET", "/api/v1/topics", Role::kOperate, {"filter", "after"}, this,
+              &ApiTopics::Watch);
+}
+
+Response ApiTopics::WatchHere(const std::string& filter, uint64_t after) {
+  const absl::StatusOr<trace::TopicChanges> changes = traces_->WatchTopics(filter, after);
+  if (absl::IsResourceExhausted(changes.status()))
+    return Fail(429, std::string(changes.status().message()));
+  if (!changes.ok()) return Fail(changes.status());
+  Json topics = Json::array();
+  for (const trace::WatchedTopic& topic : changes->topics)
+    topics.push_back(WatchedTopicJson(topic, node_->name()));
+  return Ok(
+      {{"topics", std::move(topics)}, {"last", changes->last}, {"evicted", changes->evicted}});
+}
+
+Response ApiTopics::Watch(const Request& request) {
+  const std::string filter = ParameterOf(request, "filter").value_or("#");
+  if (filter.starts_with("$share/") ||
+      routing::ValidateTopicFilter(filter, UINT32_MAX) != routing::FilterError::kOk)
+    return Fail(400, "filter: a topic filter without $share/ is needed, such as plant/+/temp");
+  auto after = AfterOf(request);
+  if (!after.ok()) return Fail(after.status());
+  Response mine = WatchHere(filter, (*after)[node_->name()]);
+  if (request.from_node || mine.status != 200) return mine;
+  Parts parts = Gather(request, peers_, node_->name(), mine);
+  uint64_t evicted = 0;
+  for (const Part& part : parts.parts) {
+    if (part.status != 200) {
+      parts.silent.push_back(part.node);
+      continue;
+    }
+    (*after)[part.node] = part.json->value("last", uint64_t{0});
+    evicted += part.json->value("evicted", uint64_t{0});
+  }
+  return Ok({{"topics", RowsOf(&parts, "topics")},
+             {"last", AfterText(*after)},
+             {"evicted", evicted},
+             {"silent_nodes", parts.silent}});
+}
+
+}  // namespace skein::admin

@@ -1,0 +1,70 @@
+// The topics that are being published to on one node, with their newest messages.
+//
+// Purpose: the data of the live topic tree. Its size depends on the number of topics and not on the
+// message rate, so a reader that asks once a second misses no topic. Owner: TopicWatches and the
+// shards' tracers. Thread: any; one lock. Limits: kMessagesATopic, kPayloadBytes of each, and
+// kMaxBytes in all; beyond that the topic that has been quiet longest is evicted, and counted.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <list>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "absl/base/thread_annotations.h"
+#include "absl/container/flat_hash_map.h"
+#include "broker/base/mutex.h"
+#include "broker/base/types.h"
+#include "broker/mqtt/message.h"
+
+namespace skein::trace {
+
+struct WatchedMessage {
+  uint64_t number = 0;  // ascends over all topics of the watch
+  TimeMs time = 0;
+  Qos qos = Qos::kAtMostOnce;
+  bool retain = false;
+  size_t payload_bytes = 0;
+  std::string payload;  // its beginning
+};
+
+struct WatchedTopic {
+  std::string topic;
+  uint64_t count = 0;                    // of all its messages since it entered the watch
+  std::vector<WatchedMessage> messages;  // oldest first; never empty
+};
+
+struct TopicChanges {
+  std::vector<WatchedTopic> topics;
+  uint64_t last = 0;     // `after` of the next reading
+  uint64_t evicted = 0;  // since the watch began
+};
+
+class TopicWatch {
+ public:
+  static constexpr size_t kMessagesATopic = 5;
+  static constexpr size_t kPayloadBytes = 1'024;
+  // One reading has all of it, and has to fit into an answer to another node.
+  static constexpr size_t kMaxBytes = 4u << 20;
+
+  // Numbers begin above those of any earlier watch, so a reader's `after` stays valid.
+  explicit TopicWatch(TimeMs now) : last_(static_cast<uint64_t>(now) << 16) {}
+
+  void Add(const mqtt::Message& message, TimeMs now);
+  // The topics that have messages with a number above `after`, with only those messages.
+  TopicChanges Read(uint64_t after) const;
+
+ private:
+  using Topics = std::list<WatchedTopic>;
+
+  mutable Mutex mutex_;
+  Topics topics_ ABSL_GUARDED_BY(mutex_);  // by their newest message, oldest first
+  absl::flat_hash_map<std::string_view, Topics::iterator> index_ ABSL_GUARDED_BY(mutex_);
+  size_t bytes_ ABSL_GUARDED_BY(mutex_) = 0;
+  uint64_t last_ ABSL_GUARDED_BY(mutex_);
+  uint64_t evicted_ ABSL_GUARDED_BY(mutex_) = 0;
+};
+
+}  // namespace skein::trace
