@@ -10,6 +10,8 @@ import { PATIENCE, startBrowser, Visit } from "./browser.mjs";
 
 const { default: mqtt } = createRequire(join(process.env.DASHBOARD_MODULES, "package.json"))("mqtt");
 const TOKEN = "0123456789abcdef0123456789abcdef";
+const READ_TOKEN = "read-0123456789abcdef0123456789abcdef";
+const USERS_TOKEN = "users-0123456789abcdef0123456789abcdef";
 
 let browser;
 let broker;
@@ -30,11 +32,16 @@ class Broker {
     const token = join(this.folder, "token");
     const config = join(this.folder, "broker.yaml");
     writeFileSync(token, `${TOKEN}\n`);
-    // The last listener lets nobody in: it names no authenticator and refuses anonymous clients.
+    writeFileSync(`${token}-read`, READ_TOKEN);
+    writeFileSync(`${token}-users`, USERS_TOKEN);
+    const tokens = `[{name: desk, role: read, file: ${token}-read}, {name: provisioning, users: true, file: ${token}-users}]`;
+    // The listener "closed" lets nobody in: it names no authenticator and refuses anonymous clients.
     writeFileSync(config, [
-      "node: {id: mq-0}", `data_dir: ${this.folder}/data`, `admin: {listen: "127.0.0.1:0", token_file: ${token}}`, "listeners:",
+      "node: {id: mq-0}", `data_dir: ${this.folder}/data`, `admin: {listen: "127.0.0.1:0", token_file: ${token}, tokens: ${tokens}}`,
+      "authentication: [{name: fleet, type: builtin}]", "authorization: {allow_without_rules: true}", "listeners:",
       '  - {url: "tcp://127.0.0.1:0", name: devices}', '  - {url: "ws://127.0.0.1:0", name: web}',
-      '  - {url: "tcp://127.0.0.1:0", name: closed, allow_anonymous: false}', "",
+      '  - {url: "tcp://127.0.0.1:0", name: closed, allow_anonymous: false}',
+      '  - {url: "tcp://127.0.0.1:0", name: fleet, authentication: [fleet]}', "",
     ].join("\n"));
     const log = openSync(this.logFile(), "a");
     const options = { stdio: ["ignore", log, log] };
@@ -53,8 +60,8 @@ class Broker {
     this.url = `http://${found[1]}`;
     this.urls = await until(() => {
       const urls = [...this.log().matchAll(/listener\.ready url=(\S+)/g)].map((each) => each[1]);
-      return urls.length === 3 && urls;
-    }, "three listeners");
+      return urls.length === 4 && urls;
+    }, "four listeners");
     await until(async () => (await fetch(`${this.url}/readyz`)).ok, "readyz");
     return this;
   }
@@ -85,11 +92,11 @@ after(async () => {
   await broker?.stop();
 });
 
-async function signedIn(hash) {
+async function signedIn(hash, token = TOKEN) {
   const visit = await Visit.open(browser, broker.url, { hash });
   visit.expect(/401/);
   await visit.title("Sign in");
-  await visit.page.getByLabel("Token").fill(TOKEN);
+  await visit.page.getByLabel("Token").fill(token);
   await visit.page.getByLabel("Token").press("Enter");
   return visit;
 }
@@ -219,10 +226,126 @@ test("every other screen shows what the node answers", async () => {
   await page.getByRole("button", { name: /^jobs\/weld/ }).first().click();
   await visit.text("job 0");
   await visit.go("#/partitions", "Partitions");
-  await page.getByRole("row", { name: "mq-0 256 0–255" }).waitFor();
+  await page.getByRole("row", { name: "mq-0 256 256 0–255" }).waitFor();
   await visit.go("#/config?source=set", "Configuration");
   await page.getByRole("row", { name: /^node\.id "?mq-0/ }).waitFor();
   await visit.close();
+});
+
+test("an offline device says when it was last seen and why; it is banned, and let in again", async () => {
+  const visit = await signedIn("#/bans");
+  const { page } = visit;
+  visit.expect(/404|400/);
+  await visit.text("Nobody is banned.");
+  // A browser would take this client id for a step up in the path.
+  await connected(broker.client(0, ".."));
+  await visit.go("#/clients/..", "..");
+  await visit.text("Session ends");
+  await visit.submit("Ban", { Note: "floods" });
+  const seen = page.getByRole("region", { name: "Last seen" });
+  await seen.getByText(/^banned/).waitFor();
+  assert.match(await seen.innerText(), /\ds ago[\s\S]*127\.0\.0\.1:\d+[\s\S]*mq-0[\s\S]*devices/);
+  await assert.rejects(connected(broker.client(0, "..")));
+  await page.getByRole("row", { name: /refused .*banned/i }).waitFor();
+  await visit.go("#/bans", "Bans");
+  await page.getByRole("row", { name: /^\.\. Client id .* operator floods/ }).waitFor();
+  await page.getByRole("button", { name: "Add a ban" }).click();
+  await page.getByLabel("Ban by").selectOption("Address or range");
+  await page.getByRole("textbox", { name: "Address or range" }).fill("no address");
+  await page.getByRole("button", { name: "Ban", exact: true }).click();
+  await page.getByRole("dialog").getByRole("alert").waitFor();
+  assert.deepEqual(await visit.findings(), []);
+  await page.getByRole("button", { name: "Cancel" }).click();
+  await visit.submit("Lift");
+  await visit.text("Nobody is banned.");
+  const again = broker.client(0, "..");
+  await connected(again);
+  await again.endAsync();
+  await visit.close();
+});
+
+test("live topics come without a WebSocket, and a trace follows one", async () => {
+  const visit = await signedIn("#/live?filter=hall/%23");
+  const { page } = visit;
+  await visit.text("Watching hall/#: no message yet.");
+  const publisher = broker.client(0, "gauge");
+  await connected(publisher);
+  for (const value of [1, 2, 3]) await publisher.publishAsync("hall/3/<b>", `{"bar": ${value}}`, { qos: 1 });
+  await page.getByRole("button", { name: "<b>" }).click();
+  await visit.text("The last 3 of 3 messages");
+  assert.match(await page.getByLabel("Payload", { exact: true }).innerText(), /"bar": 3/);
+  await page.getByRole("button", { name: /"bar": 1/ }).click();
+  await page.locator("pre", { hasText: '"bar": 1' }).waitFor();
+  await visit.submit("Publish", { Payload: "by hand" });
+  await page.getByRole("button", { name: /^by hand/ }).waitFor();
+  assert.deepEqual(await visit.findings(), []);
+  await page.getByRole("link", { name: "Trace it" }).click();
+  await page.getByRole("button", { name: "Start" }).click();
+  await visit.text("No step so far.");
+  await publisher.publishAsync("hall/3/<b>", "traced", { qos: 1 });
+  await page.getByRole("row", { name: /received \w{6} gauge hall\/3\/<b> 6 bytes on listener devices/ }).waitFor();
+  await page.getByRole("row", { name: /no route .* no subscription on any node matches/ }).waitFor();
+  await visit.submit("Delete");
+  await visit.text("Nothing is being traced.");
+  visit.expect(/404/);
+  await publisher.endAsync();
+  await visit.close();
+});
+
+test("a role and a user are added; the device logs in, is given a new password, is disabled and deleted", async () => {
+  const visit = await signedIn("#/roles");
+  const { page } = visit;
+  visit.expect(/40[049]/);
+  await visit.submit("Add a role", { "Role name": "sensor", Rules: "rules:\n  - {allow: fly, topics: [a]}" }, "Save");
+  await page.getByRole("dialog").getByRole("alert").getByText(/rules:2:13: key .allow./i).waitFor();
+  await page.getByRole("dialog").getByLabel("Rules").fill('rules:\n  - {allow: publish, topics: ["devices/%u/#"]}');
+  await page.getByRole("button", { name: "Save" }).click();
+  await visit.text("The role sensor is saved.");
+  // What is shown can be saved again.
+  const before = (await (await broker.ask("roles/sensor")).json()).rules;
+  await visit.submit("Edit", { Note: "of hall 3" }, "Save");
+  await visit.text("of hall 3");
+  assert.deepEqual((await (await broker.ask("roles/sensor")).json()).rules, before);
+  await visit.go("#/users", "Users");
+  await visit.submit("Add a user", { "User name": "pump-17", "Roles, in order": "sensor" }, "Add");
+  const logIn = async () => {
+    const client = broker.client(3, "pump-17", { username: "pump-17", password: await page.locator(".secret").innerText() });
+    await connected(client);
+    await page.getByRole("button", { name: "Hide" }).click();
+    return { ended: new Promise((resolve) => client.once("close", resolve)) };
+  };
+  const first = await logIn();
+  await visit.go("#/explain?topic=devices/pump-17/t&username=pump-17");
+  await visit.text("pump-17 as user pump-17 may publish here. Rule: role sensor, rule 1.");
+  await visit.go("#/explain?topic=devices/other/t&username=pump-17");
+  await visit.text("may not publish here.");
+  await visit.go("#/users/pump-17", "pump-17");
+  await visit.submit("Edit", { Note: "by the compressor" }, "Save");
+  await visit.text("by the compressor");
+  await visit.submit("Rotate password", {}, "Rotate");
+  await visit.submit("Finish rotation");
+  await first.ended;
+  const second = await logIn();
+  await visit.submit("Disable");
+  await second.ended;
+  await visit.go("#/explain?topic=devices/pump-17/t&username=pump-17");
+  await visit.text("the user is disabled");
+  await visit.go("#/users/pump-17", "pump-17");
+  await visit.submit("Delete");
+  await visit.text("0 built-in users.");
+  await visit.close();
+});
+
+test("the node says what a token may do: one reads, one manages users only", async () => {
+  const reader = await signedIn("#/bans", READ_TOKEN);
+  await reader.text("Nobody is banned.");
+  assert.deepEqual(await reader.buttons(), []);
+  await reader.close();
+  const provisioning = await signedIn("", USERS_TOKEN);
+  await provisioning.text("built-in users.");
+  assert.deepEqual(await provisioning.page.getByRole("navigation").getByRole("link").allInnerTexts(), ["Users", "Roles"]);
+  assert.deepEqual(await provisioning.buttons(), ["Add a user"]);
+  await provisioning.close();
 });
 
 test("a connector in trouble, and its dead letters", async () => {
@@ -235,6 +358,9 @@ test("a connector in trouble, and its dead letters", async () => {
   await connected(publisher);
   await publisher.publishAsync("crm/alarm", "level 3", { qos: 1 });
   await publisher.endAsync();
+  await visit.go("#/overview", "Overview");
+  await visit.text(/Connector crm is retrying .* with 1 message waiting/);
+  await visit.go("#/connectors", "Connectors");
   await page.getByRole("row", { name: /^crm http retrying/ }).getByRole("link").click();
   const order = async (name) => {
     await page.getByRole("button", { name, exact: true }).click();

@@ -10,6 +10,7 @@ const axe = readFileSync(require.resolve("axe-core/axe.min.js"), "utf8");
 
 export const PATIENCE = 30_000; // milliseconds; machines that test are busy
 export const WIDE = { width: 1440, height: 900 };
+export const LAPTOP = { width: 1366, height: 657 }; // what a browser leaves of 1366 by 768
 export const PHONE = { width: 360, height: 780 };
 
 export async function startBrowser() {
@@ -88,6 +89,28 @@ export class Visit {
   // How many pixels the page is wider than the window.
   overflow() {
     return this.page.evaluate(() => document.documentElement.scrollWidth - document.documentElement.clientWidth);
+  }
+
+  // What is cut off: tables and menus that would have to be scrolled, and names up to a UUID's length that break.
+  cutOff() {
+    return this.page.evaluate(() => [
+      ...[document.documentElement, ...document.querySelectorAll(".scroll, .panel")].filter((each) => each.scrollWidth > each.clientWidth),
+      ...[...document.querySelectorAll(".menu")].filter((each) => each.scrollHeight > each.clientHeight),
+      ...[...document.querySelectorAll("tbody th a")].filter((each) => each.textContent.length <= 36 && each.getClientRects().length > 1),
+    ].map((each) => each.getAttribute("aria-label") ?? each.textContent.slice(0, 40)));
+  }
+
+  // The names of all buttons of the screen that is shown.
+  buttons() {
+    return this.page.locator("main .button").filter({ visible: true }).allInnerTexts();
+  }
+
+  // Presses a button, and the one of the dialog that it opens. fields: values by label, entered before that.
+  async submit(button, fields = {}, action = button) {
+    await this.page.getByRole("button", { name: button, exact: true }).click();
+    const dialog = this.page.getByRole("dialog");
+    for (const [label, value] of Object.entries(fields)) await dialog.getByLabel(label).fill(value);
+    await dialog.getByRole("button", { name: action, exact: true }).click();
   }
 
   async close() {

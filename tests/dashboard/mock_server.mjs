@@ -13,6 +13,10 @@ const POLICY =
   "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self' data:; " +
   "connect-src 'self' ws: wss:; frame-ancestors 'none'; base-uri 'none'; form-action 'none'";
 const NODES = ["mq-0", "mq-1", "mq-2"];
+const ROLES = ["read", "operate", "admin"];
+const PATHS = JSON.parse(readFileSync(new URL("../../docs/openapi.json", import.meta.url), "utf8")).paths;
+// As long as what fleets use.
+export const UUID = "7d444840-9dc0-11d1-b245-5ffdce74fad2";
 const START = Date.now();
 
 const base64 = (text) => Buffer.from(text).toString("base64");
@@ -24,12 +28,17 @@ function makeClients() {
     const connected = i % 7 !== 3;
     const queued = i % 7 === 3 ? (i * 37) % 900 : i === 8 ? 4213 : 0;
     clients.push({
-      client_id: i === 0 ? "pump/7 <main>" : `sensor-${String(i).padStart(4, "0")}`,
+      client_id: i === 0 ? "pump/7 <main>" : i === 10 ? UUID : `sensor-${String(i).padStart(4, "0")}`,
       node: connected ? NODES[i % 3] : null, owner: NODES[(i * 5) % 3], connected,
       listener: i % 4 ? "devices" : "field", protocol_version: i % 3 ? "5.0" : "3.1.1", username: i % 2 ? "plant" : "edge",
       address: connected ? `10.4.${i % 200}.17:${40000 + i}` : null, connected_at: connected ? ago(120 + i * 61) : null,
       durable: i % 5 !== 0, session_expiry_seconds: i % 5 ? 86400 : 0, keep_alive_seconds: 60,
       subscriptions: 1 + (i % 4), queued_messages: queued, queued_bytes: queued * 210, inflight: i % 3,
+      last_seen: connected ? null : {
+        at: ago(90_090), connected_at: ago(99_000), disconnected_at: ago(90_000), node: NODES[i % 3], listener: "tls://0.0.0.0:8883",
+        address: "[2001:db8:85a3:8d3:1319:8a2e:370:7348]:51234", username: "edge", reason: "keep_alive",
+        detail: "[MQTT-3.1.2-22] silent for 1.5 times the keep alive",
+      },
     });
   }
   return clients;
@@ -51,7 +60,10 @@ export class Mock {
   constructor(page) {
     this.page = page;
     this.token = ""; // what a request has to show; empty: nothing
-    this.role = "admin"; // read: changes are answered 403
+    this.role = "admin"; // what /whoami says
+    this.demoted = false; // since then: changes are answered 403
+    this.lost = []; // nodes whose copies are behind
+    this.connectors = [];
     this.silent = [];
     this.asked = []; // paths, in order
     this.clients = makeClients();
@@ -62,11 +74,12 @@ export class Mock {
       const reason = ["", "keep_alive", "bad_credentials"][i % 3];
       this.event(kind, `sensor-${String(i).padStart(4, "0")}`, reason, 240 - i * 9);
     }
+    this.event("client.refused", UUID, "Bad User Name or Password: password file: wrong user name or password", 20);
   }
 
   event(kind, client_id, reason, seconds = 0) {
     const id = this.events.length + 1;
-    const where = { node: NODES[id % 3], listener: "devices", address: "10.4.2.9:40111" };
+    const where = { node: NODES[id % 3], listener: "tls://0.0.0.0:8883", address: "192.168.214.109:40111", username: "plant-linz" };
     this.events.push({ id, time: ago(seconds), kind, client_id, reason, ...where });
   }
 
@@ -106,7 +119,7 @@ export class Mock {
     if (this.token && request.headers.authorization !== `Bearer ${this.token}`) {
       return [401, { error: request.headers.authorization ? "the token is not right" : "a bearer token is needed" }];
     }
-    if (request.method !== "GET" && this.role === "read") return [403, { error: "it needs the role operate" }];
+    if (request.method !== "GET" && this.demoted) return [403, { error: "it needs the role operate" }];
     const path = url.pathname.replace("/api/v1/", "").split("/").map(decodeURIComponent);
     const handler = this[`on_${path[0].replace("-", "_")}`];
     return handler ? handler.call(this, path, url.searchParams, request.method) : [404, { error: "there is nothing here" }];
@@ -122,6 +135,7 @@ export class Mock {
       queued_messages: Math.round(420 * wave) + i,
       messages_in_total: Math.round(t * 2100 + 300 * (wave - 1) * 40), messages_out_total: Math.round(t * 6300 + 900 * (wave - 1) * 40),
       bytes_in_total: Math.round(t * 2100 * 190), bytes_out_total: Math.round(t * 6300 * 190), dropped_total: 0,
+      cpu_seconds_total: t * 0.4 + wave, memory_bytes: 6e8 * wave,
       latency: {
         publish_ack: { p50: 0.0011 * wave, p99: 0.0043 * wave * wave },
         publish_deliver: { p50: 0.0004 * wave, p99: 0.0019 * wave * wave },
@@ -132,8 +146,9 @@ export class Mock {
   on_overview(path, query) {
     const now = Date.now();
     const nodes = NODES.map((node, i) => ({
-      node, version: "0.1.0", state: "serving", linked: 2, routes: 27_000, partitions: [86, 85, 85][i], outbox_messages: 0,
-      ...this.figures(i, now),
+      node, version: "0.1.0 (5aac30c)", state: "serving", linked: 2, routes: 27_000, partitions: [86, 85, 85][i], outbox_messages: 0,
+      ...this.figures(i, now), disk_free_bytes: 7e10, disk_size_bytes: 1e11,
+      listeners: [{ name: "devices", url: "tls://0.0.0.0:8883", connections: 37 }],
       ...(query.get("history") ? { history: Array.from({ length: 180 }, (_, k) => this.figures(i, now - (180 - k) * 1000)) } : {}),
       ...(i === 0 ? { websocket_listeners: [{ name: "web", url: this.websocket ?? "ws://0.0.0.0:8083/mqtt" }] } : {}),
     }));
@@ -152,9 +167,87 @@ export class Mock {
     }];
   }
 
-  on_partitions() {
-    const rowOf = (_, partition) => ({ partition, epoch: 3, node: NODES[(partition * 7 + (partition >> 3)) % 3] });
-    return [200, { partitions: Array.from({ length: 256 }, rowOf) }];
+  on_history() {
+    const now = Date.now();
+    const dayOf = (i) => Array.from({ length: 1400 }, (_, k) => this.figures(i, now - (1400 - k) * 60_000));
+    return [200, { nodes: NODES.map((node, i) => ({ node, history: dayOf(i) })), silent_nodes: [] }];
+  }
+
+  on_whoami() {
+    const allowed = Object.entries(PATHS).flatMap(([path, methods]) => Object.entries(methods)
+      .filter(([, operation]) => ROLES.indexOf(operation["x-role"]) <= ROLES.indexOf(this.role))
+      .map(([method]) => `${method.toUpperCase()} ${path}`));
+    return [200, { name: "desk", role: this.role, allowed }];
+  }
+
+  on_copies() {
+    const rowOf = (_, partition) => {
+      const first = (partition * 7 + (partition >> 3)) % 3;
+      const copies = [first, (first + 1) % 3].map((i) => ({ node: NODES[i], in_sync: !this.lost.includes(NODES[i]), sequence: 9 }));
+      const inSync = copies.filter((copy) => copy.in_sync);
+      return { partition, state: ["offline", "at_risk", "ok"][inSync.length], owner: inSync[0]?.node ?? null, copies };
+    };
+    return [200, { partitions: Array.from({ length: 256 }, rowOf), silent_nodes: this.silent }];
+  }
+
+  on_connectors([, name, part]) {
+    if (part) return [200, { messages: [], total: 0 }];
+    return [200, name ? this.connectors.find((each) => each.name === name) : { connectors: this.connectors, silent_nodes: [] }];
+  }
+
+  failConnector() {
+    this.connectors = [{
+      name: "crm", type: "http", target: "https://crm.example/***", node: "mq-1", state: "failing", since: ago(600), last_error_at: ago(1),
+      last_error: "HTTP 401", queued_messages: 400, queued_bytes: 80_000, oldest_seconds: 600, dead_letters: 3, sent: 1_200_000,
+      received: 0, retried: 12, dropped: 0, expired: 0,
+    }];
+  }
+
+  on_subscriptions() {
+    const rowOf = ({ client_id, owner }) => ({ client_id, node: owner, filter: `devices/${client_id}/commands/#`, qos: 1, share: null });
+    return [200, { subscriptions: this.clients.slice(0, 20).map(rowOf), next: null, silent_nodes: [] }];
+  }
+
+  on_bans() {
+    const ban = { client_id: null, user_name: null, address: null, until: ago(-90_000), source: "operator", node: null };
+    const bans = [
+      { ...ban, client_id: UUID, note: "publishes 400 messages a second since its update" },
+      { ...ban, address: "192.0.2.0/24", until: null, source: "configuration", note: "" },
+    ];
+    return [200, { bans, silent_nodes: [] }];
+  }
+
+  on_topics(path, query) {
+    const count = Number(query.get("after") || 0) + 1;
+    const rowOf = (topic, payload) => ({
+      topic, node: "mq-0", count,
+      messages: [{ time: ago(0), qos: 1, retain: false, payload_bytes: payload.length, payload_base64: base64(payload) }],
+    });
+    const topics = [rowOf("plant/pressure", JSON.stringify({ bar: count, note: "x".repeat(200) })), rowOf(`devices/${UUID}/state`, "on")];
+    return [200, { topics, last: String(count), evicted: 0, silent_nodes: [] }];
+  }
+
+  on_traces([, id], query) {
+    const trace = { id: "t1", client_id: null, topic: "devices/#", seconds_left: 540 };
+    if (!id) return [200, { traces: [trace] }];
+    const events = [["received", "21 bytes on listener tls://0.0.0.0:8883"], ["dead_letter", "HTTP 422"]].map(([step, why], index) => ({
+      id: index + 1, time: ago(5), node: "mq-0", step, client_id: UUID, topic: `devices/${UUID}/state`, message: "bc595a0011223345", why,
+      rule: null, nodes: [],
+    }));
+    return [200, { ...trace, events: query.get("after") ? [] : events, last: "2", lost: 0, silent_nodes: [] }];
+  }
+
+  on_users([, name]) {
+    const user = {
+      name: UUID, client_id: UUID, roles: ["sensor"], rules: [{ deny: ["retain"], topics: ["#"] }], superuser: false, disabled: false,
+      note: "hall 3, by the compressor", passwords: ["sha512"], revision: 7,
+    };
+    return [200, name ? user : { users: [user], next: null, total: 1 }];
+  }
+
+  on_roles() {
+    const role = { rules: [{ allow: ["publish"], topics: ["devices/%u/#"] }], note: "", revision: 3 };
+    return [200, { roles: [{ ...role, name: "sensor", users: 1 }, { ...role, name: "spare", users: 0 }] }];
   }
 
   on_clients(path, query, method) {
@@ -213,7 +306,8 @@ export class Mock {
   on_events(path, query) {
     const after = Number(query.get("after") || 0);
     const kind = query.get("kind");
-    const events = this.events.filter((event) => event.id > after && (!kind || event.kind === kind)).slice(-100);
+    const events = this.events.filter((event) => event.id > after && (!kind || event.kind === kind) &&
+      (!query.get("client_id") || event.client_id === query.get("client_id"))).slice(-100);
     return [200, { events, last: String(this.events.length), silent_nodes: this.silent }];
   }
 
@@ -232,6 +326,7 @@ export class Mock {
     const receivers = [
       ["sensor-0002", "mq-2", "plant/#", 1, true, "deliver", "connected", "rules.yaml:4"],
       ["sensor-0003", "mq-0", "plant/+/alarm", 1, false, "queue", "durable, offline", ""],
+      [UUID, "mq-1", "plant/+/line/+/machine/+/alarm", 1, true, "deliver", "connected; one member of the group is picked", "acl:2"],
       ["sensor-0005", "mq-1", "#", 0, true, "drop", "may not read it", "rules.yaml:9"],
     ].map(([client_id, node, filter, qos, connected, would, why, rule]) =>
       ({ client_id, node, filter, qos, share: null, connected, would, why, rule }));

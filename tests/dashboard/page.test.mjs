@@ -1,14 +1,17 @@
 // The page against a cluster that does not exist (mock_server.mjs): every screen, and what it does when something is refused.
 import assert from "node:assert/strict";
 import { after, before, beforeEach, test } from "node:test";
-import { PHONE, startBrowser, Visit } from "./browser.mjs";
-import { Mock } from "./mock_server.mjs";
+import { LAPTOP, PHONE, startBrowser, Visit } from "./browser.mjs";
+import { Mock, UUID } from "./mock_server.mjs";
 
 const SCREENS = [
   ["#/overview", "Overview", "All 3 nodes serve"], ["#/clients", "Clients", "sensor-0001"],
   ["#/clients/sensor-0003", "sensor-0003", "plant/+/alarm"], ["#/slow", "Slow consumers", "sensor-0008"],
   ["#/events", "Events", "bad_credentials"],
   ["#/retained", "Retained messages", "6 messages"], ["#/retained?view=tree", "Retained messages", "firmware"],
+  ["#/subscriptions", "Subscriptions", "commands"], ["#/live", "Live topics", "pressure"], ["#/bans", "Bans", "192.0.2.0/24"],
+  ["#/trace", "Trace", "devices/#"], ["#/trace/t1", "Trace of topic", "HTTP 422"],
+  ["#/users", "Users", "sensor"], [`#/users/${UUID}`, UUID, "sha512"], ["#/roles", "Roles", "spare"],
   ["#/topics", "Try topics", "Connect"], ["#/explain?topic=plant/1&client=guest", "Explain a topic", "may not publish"],
   ["#/partitions", "Partitions", "mq-2"], ["#/config", "Configuration", "storage.durability"],
 ];
@@ -54,6 +57,72 @@ test("every screen is sound, in light and dark, wide and on a phone", async () =
   await visit.close();
 });
 
+test("at 1366 pixels nothing is cut off", async () => {
+  mock.token = TOKEN;
+  const visit = await open("", { viewport: LAPTOP });
+  visit.expect(/401/);
+  await visit.page.getByLabel("Token").fill(TOKEN);
+  await visit.page.getByLabel("Token").press("Enter");
+  const look = async (hash, title, content) => {
+    await visit.go(hash, title);
+    await visit.text(content);
+    if (process.env.DASHBOARD_PICTURES) {
+      await visit.page.screenshot({ path: `${process.env.DASHBOARD_PICTURES}/${hash.replace(/\W+/g, "-").slice(1)}.png`, fullPage: true });
+    }
+    assert.deepEqual(await visit.cutOff(), [], hash);
+  };
+  for (const screen of SCREENS) await look(...screen);
+  mock.failConnector();
+  mock.lost = ["mq-2"];
+  await look("#/connectors", "Connectors", "HTTP 401");
+  await look("#/partitions?lost", "Partitions", "at risk,");
+  await visit.close();
+});
+
+test("a role is shown only the buttons and screens that it may use", async () => {
+  mock.failConnector();
+  const screens = [
+    // Address, what shows that it is loaded, and the buttons of read, and those that operate and admin have in addition.
+    ["#/clients/sensor-0001", "Session ends", [], ["Trace", "Ban", "Disconnect"], ["Delete session"]],
+    ["#/connectors/crm", "Runs on", [], ["Pause", "Skip", "Replay"], ["Drop"]],
+    ["#/bans", "192.0.2.0/24", [], ["Add a ban", "Lift"], []],
+    ["#/live", "firmware", ["Show"], ["Pause", "Publish"], []],
+    ["#/users", "hall 3", [], [], ["Add a user"]],
+    [`#/users/${UUID}`, "sha512", [], [], ["Edit", "Rotate password", "Disable", "Delete"]],
+    ["#/roles", "spare", [], [], ["Add a role", "Edit", "Edit", "Delete"]],
+  ];
+  for (const [rank, role] of ["read", "operate", "admin"].entries()) {
+    mock.role = role;
+    const visit = await open("#/retained");
+    await visit.page.getByRole("button", { name: "plant/2/name" }).click();
+    await visit.text("Expires");
+    assert.deepEqual(await visit.buttons(), rank > 0 ? ["Delete"] : [], role);
+    for (const [hash, content, ...buttons] of screens) {
+      await visit.go(hash);
+      await visit.text(content);
+      assert.deepEqual((await visit.buttons()).sort(), buttons.slice(0, rank + 1).flat().sort(), `${role} at ${hash}`);
+    }
+    assert.equal(await visit.page.getByRole("navigation").getByRole("link", { name: "Trace" }).count(), rank > 0 ? 1 : 0);
+    await visit.go("#/trace", rank > 0 ? "Trace" : "Not allowed");
+    assert.equal(mock.asked.includes("GET /api/v1/topics"), rank > 0);
+    await visit.close();
+  }
+});
+
+test("a failing connector and missing copies are not green", async () => {
+  const visit = await open("");
+  await visit.text("All 3 nodes serve");
+  mock.failConnector();
+  await visit.text("Connector crm is failing (HTTP 401), with 400 messages waiting and has 3 dead letters.");
+  assert.equal(await visit.page.locator(".notice-good").count(), 0);
+  await visit.go("#/partitions", "Partitions");
+  await visit.text("Each partition has 2 copies in sync.");
+  mock.lost = ["mq-1", "mq-2"];
+  await visit.text(/^\d+ partitions offline: no running node has a copy in sync\. \d+ partitions at risk/);
+  await visit.page.getByRole("row", { name: /^at risk \d+ mq-0 mq-1 / }).waitFor();
+  await visit.close();
+});
+
 test("figures move by themselves", async () => {
   const visit = await open("");
   const tile = visit.page.locator(".tile", { hasText: "Connections" });
@@ -70,6 +139,9 @@ test("the curves of the last minutes are there when the page opens", async () =>
   await line.waitFor({ state: "attached" });
   const [from, to] = await line.evaluate((path) => [path.getBBox().x, path.getBBox().x + path.getBBox().width]);
   assert.ok(from < 10 && to > 590, `drawn from ${from} to ${to} of 600`);
+  await visit.page.getByRole("button", { name: "24 h" }).click();
+  await visit.text("24 h ago");
+  await visit.page.waitForFunction(() => document.querySelector(".chart .line")?.getAttribute("d").split("L").length > 1000);
   await visit.close();
 });
 
@@ -86,7 +158,7 @@ test("charts fill the last row, and a table that goes on is in shadow at the edg
     assert.ok(Math.abs(empty) < 2, `${empty} pixels are empty at ${width}`);
   }
   const edge = async (left) => {
-    const table = visit.page.getByRole("region", { name: "Nodes" });
+    const table = visit.page.getByRole("region", { name: "Nodes", exact: true });
     await table.evaluate((element, to) => element.scrollTo(to, 0), left);
     const box = await table.boundingBox();
     const clip = { x: box.x + box.width - 12, y: box.y + box.height - 8, width: 8, height: 4 };
@@ -143,8 +215,8 @@ test("a client of a strange name is shown, disconnected, and gone from the list"
   await visit.close();
 });
 
-test("what a role does not allow is said", async () => {
-  mock.role = "read";
+test("what a token does not allow any more is said", async () => {
+  mock.demoted = true;
   const visit = await open("#/clients/sensor-0001");
   visit.expect(/403/);
   await visit.page.getByRole("button", { name: "Delete session" }).click();
@@ -227,7 +299,7 @@ test("explain and configuration", async () => {
   const { page } = visit;
   await page.getByLabel("Topic", { exact: true }).fill("plant/3/alarm");
   await page.getByLabel("Topic", { exact: true }).press("Enter");
-  await visit.text("1 client would be sent it, 1 would find it in their queue, 1 would not get it.");
+  await visit.text("2 clients would be sent it, 1 would find it in their queue, 1 would not get it.");
   await page.getByRole("row", { name: /sensor-0005 drop may not read it/ }).waitFor();
   await visit.go("#/config", "Configuration");
   await page.getByLabel("Show").selectOption("What is set");

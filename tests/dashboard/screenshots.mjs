@@ -43,8 +43,8 @@ async function openPage(browser, admin) {
   await visit.text("All 3 nodes serve");
   // What most systems have instead of the browser's own is as good to read as this one.
   await visit.page.evaluate(() => document.documentElement.style.setProperty("--sans", "Inter, system-ui, sans-serif"));
-  const height = await visit.page.evaluate(() => Math.ceil(document.querySelector("main").lastElementChild.getBoundingClientRect().bottom));
-  await visit.page.setViewportSize({ width: 1440, height: height + 28 });
+  const nodes = await visit.page.getByRole("region", { name: "Nodes", exact: true }).boundingBox();
+  await visit.page.setViewportSize({ width: 1440, height: Math.ceil(nodes.y + nodes.height) + 14 });
   return visit;
 }
 

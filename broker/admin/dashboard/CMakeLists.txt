@@ -22,26 +22,37 @@ if(SKEINMQ_DASHBOARD)
     src/theme_early.ts
     src/lib/api.ts
     src/lib/broker.ts
+    src/lib/caller.ts
     src/lib/format.ts
     src/lib/history.ts
+    src/lib/live.ts
     src/lib/payload.ts
     src/lib/poll.ts
     src/lib/rates.ts
     src/lib/route.ts
+    src/lib/rules.ts
     src/lib/scale.ts
     src/lib/theme.ts
     src/lib/tree.ts
     src/lib/types.ts
+    src/screens/bans.tsx
     src/screens/client.tsx
     src/screens/clients.tsx
     src/screens/config.tsx
     src/screens/connectors.tsx
     src/screens/events.tsx
     src/screens/explain.tsx
+    src/screens/live.tsx
+    src/screens/nodes.tsx
     src/screens/overview.tsx
     src/screens/partitions.tsx
     src/screens/retained.tsx
+    src/screens/roles.tsx
+    src/screens/subscriptions.tsx
     src/screens/topics.tsx
+    src/screens/trace.tsx
+    src/screens/user.tsx
+    src/screens/users.tsx
     src/style/charts.css
     src/style/layout.css
     src/style/main.css
@@ -50,11 +61,14 @@ if(SKEINMQ_DASHBOARD)
     src/ui/chart.tsx
     src/ui/cluster_map.tsx
     src/ui/confirm.tsx
+    src/ui/form_dialog.tsx
     src/ui/icons.tsx
     src/ui/parts.tsx
     src/ui/payload.tsx
     src/ui/sign_in.tsx
-    src/ui/toast.tsx)
+    src/ui/table.tsx
+    src/ui/toast.tsx
+    src/ui/topic_tree.tsx)
   set(dashboard_files "${CMAKE_CURRENT_BINARY_DIR}/dashboard_files.cc")
   add_custom_command(
     OUTPUT "${dashboard_files}"

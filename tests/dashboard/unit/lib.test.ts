@@ -1,13 +1,15 @@
 // The parts of the page that need no browser: rates, figures as text, payloads, trees, addresses, axes.
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { pathOf } from "../../../broker/admin/dashboard/src/lib/api";
+import { pathOf, segment } from "../../../broker/admin/dashboard/src/lib/api";
 import { reachable } from "../../../broker/admin/dashboard/src/lib/broker";
 import { bytes, count, duration, expiry, latency, moment, plural, rate, short } from "../../../broker/admin/dashboard/src/lib/format";
-import { NO_HISTORY, remember, SAMPLES } from "../../../broker/admin/dashboard/src/lib/history";
+import { NO_HISTORY, remember, SAMPLES, samplesOfDay } from "../../../broker/admin/dashboard/src/lib/history";
+import { addRows, MAX_MESSAGES, MAX_TOPICS } from "../../../broker/admin/dashboard/src/lib/live";
 import { asHex, asJson, asText, bestView, decodeBase64, preview } from "../../../broker/admin/dashboard/src/lib/payload";
 import { rateOf, ratesOfAll, ratesOfNode, worstLatency } from "../../../broker/admin/dashboard/src/lib/rates";
 import { hashOf, parseRoute } from "../../../broker/admin/dashboard/src/lib/route";
+import { rulesText } from "../../../broker/admin/dashboard/src/lib/rules";
 import { ceiling, nearest, positionOf, runs } from "../../../broker/admin/dashboard/src/lib/scale";
 import { treeOf } from "../../../broker/admin/dashboard/src/lib/tree";
 import type { NodeOverview, Overview } from "../../../broker/admin/dashboard/src/lib/types";
@@ -195,4 +197,28 @@ test("a listener's address as the browser reaches it", () => {
   assert.equal(reachable("wss://[::]:8084/mqtt", page), "wss://broker.example:8084/mqtt");
   assert.equal(reachable("ws://mq.example:8083/", page), "ws://mq.example:8083/");
   assert.equal(reachable("nonsense", page), "nonsense");
+});
+
+test("a live topic counts on over nodes and their restarts, within bounds", () => {
+  const message = { time: "2027-01-01T00:00:00.000Z", qos: 0, retain: false, payload_bytes: 0, payload_base64: "" };
+  const row = (topic: string, at: string, many: number) => ({ topic, node: at, count: many, messages: [message] });
+  let topics = addRows(new Map(), [row("t", "a", 10), row("t", "b", 5)]);
+  topics = addRows(topics, [row("t", "a", 12), row("t", "b", 1)]);
+  assert.equal(topics.get("t")?.count, 18);
+  topics = addRows(topics, Array.from({ length: 100 }, (_, i) => row("t", "a", 13 + i)));
+  assert.equal(topics.get("t")?.messages.length, MAX_MESSAGES);
+  topics = addRows(topics, Array.from({ length: MAX_TOPICS }, (_, i) => row(`other/${i}`, "a", 1)));
+  assert.deepEqual([topics.size, topics.has("t")], [MAX_TOPICS, false]);
+});
+
+test("the minutes of all nodes add up, though each counts at a moment of its own", () => {
+  const history = (offset: number) => [0, 1].map((i) => node("", { time: 60_000 * i + offset, messages_in_total: 600 * i }));
+  const samples = samplesOfDay([{ node: "a", history: history(100) }, { node: "b", history: history(900) }]);
+  assert.deepEqual(samples.map((sample) => [sample.time, sample.messagesIn]), [[0, null], [60_000, 20]]);
+});
+
+test("rules are shown as YAML in which a client's text stays text", () => {
+  const rules = [{ allow: ["publish", "retain"], topics: ["#", 'a": {b'], literal: true }];
+  assert.equal(rulesText(rules), 'rules:\n  - {allow: [publish, retain], topics: ["#", "a\\": {b"], literal: true}\n');
+  assert.deepEqual([".", "..", "...", "a/b"].map(segment), ["%00.", "%00..", "...", "a%2Fb"]);
 });

@@ -2,30 +2,56 @@
 import { render } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
 import { ask, onUnauthorized, setToken, token } from "./lib/api";
+import { allows, CallerContext } from "./lib/caller";
 import { NO_HISTORY, remember, type History } from "./lib/history";
 import { usePoll } from "./lib/poll";
 import { hashOf, useRoute, type Route } from "./lib/route";
 import { GAP_MS } from "./lib/scale";
 import { chooseTheme, followSystem, storedTheme, type Theme } from "./lib/theme";
-import type { Overview } from "./lib/types";
+import type { Caller, Overview } from "./lib/types";
+import { BansScreen } from "./screens/bans";
 import { ClientScreen } from "./screens/client";
 import { ClientsScreen, SlowScreen } from "./screens/clients";
 import { ConfigScreen } from "./screens/config";
 import { ConnectorScreen, ConnectorsScreen } from "./screens/connectors";
 import { EventsScreen } from "./screens/events";
 import { ExplainScreen } from "./screens/explain";
+import { LiveScreen } from "./screens/live";
 import { OverviewScreen } from "./screens/overview";
 import { PartitionsScreen } from "./screens/partitions";
 import { RetainedScreen } from "./screens/retained";
+import { RolesScreen } from "./screens/roles";
+import { SubscriptionsScreen } from "./screens/subscriptions";
 import { TopicsScreen } from "./screens/topics";
+import { TraceScreen, TracesScreen } from "./screens/trace";
+import { UserScreen } from "./screens/user";
+import { UsersScreen } from "./screens/users";
 import { Icon } from "./ui/icons";
+import { Empty, Loading, Problem, Title } from "./ui/parts";
 import { SignIn } from "./ui/sign_in";
 import { Toasts } from "./ui/toast";
 
-const SCREENS: [string, string][] = [
-  ["overview", "Overview"], ["clients", "Clients"], ["slow", "Slow consumers"], ["events", "Events"], ["retained", "Retained"],
-  ["topics", "Try topics"], ["explain", "Explain"], ["connectors", "Connectors"], ["partitions", "Partitions"], ["config", "Configuration"],
+// Address, name, and the request without which the screen is not offered.
+const SCREENS: [string, string, string][] = [
+  ["overview", "Overview", "GET overview"],
+  ["clients", "Clients", "GET clients"],
+  ["subscriptions", "Subscriptions", "GET subscriptions"],
+  ["slow", "Slow consumers", "GET clients"],
+  ["events", "Events", "GET events"],
+  ["live", "Live topics", "GET retained"],
+  ["retained", "Retained", "GET retained"],
+  ["topics", "Try topics", "GET overview"],
+  ["explain", "Explain", "GET explain"],
+  ["trace", "Trace", "GET traces"],
+  ["users", "Users", "GET users"],
+  ["roles", "Roles", "GET roles"],
+  ["bans", "Bans", "GET bans"],
+  ["connectors", "Connectors", "GET connectors"],
+  ["partitions", "Partitions", "GET copies"],
+  ["config", "Configuration", "GET config"],
 ];
+
+const screensOf = (caller: Caller | null) => SCREENS.filter(([, , needs]) => allows(caller, needs));
 
 function Brand() {
   return (
@@ -61,7 +87,7 @@ function ThemeSwitch() {
   );
 }
 
-function Navigation({ route, signOut }: { route: Route; signOut: (() => void) | null }) {
+function Navigation({ route, caller, signOut }: { route: Route; caller: Caller | null; signOut: (() => void) | null }) {
   const [open, setOpen] = useState(false);
   useEffect(() => setOpen(false), [route.screen, route.id]);
   return (
@@ -75,7 +101,7 @@ function Navigation({ route, signOut }: { route: Route; signOut: (() => void) | 
       <div id="menu" class="menu">
         <nav aria-label="Screens">
           <ul>
-            {SCREENS.map(([screen, name]) => (
+            {screensOf(caller).map(([screen, name]) => (
               <li key={screen}>
                 <a href={hashOf(screen)} aria-current={route.screen === screen ? "page" : undefined}><Icon name={screen} />{name}</a>
               </li>
@@ -84,7 +110,12 @@ function Navigation({ route, signOut }: { route: Route; signOut: (() => void) | 
         </nav>
         <div class="side-foot">
           <ThemeSwitch />
-          {signOut && <button type="button" class="button button-small" onClick={signOut}>Sign out</button>}
+          {signOut && (
+            <div class="caller">
+              <span class="clip" title={caller?.name}>{caller && `Role ${caller.role}`}</span>
+              <button type="button" class="button button-small" onClick={signOut}>Sign out</button>
+            </div>
+          )}
         </div>
       </div>
     </div>
@@ -96,6 +127,18 @@ function Screen({ route, history, error }: { route: Route; history: History; err
   switch (route.screen) {
     case "clients":
       return route.id ? <ClientScreen key={route.id} id={route.id} /> : <ClientsScreen route={route} nodes={nodes} />;
+    case "subscriptions":
+      return <SubscriptionsScreen route={route} />;
+    case "live":
+      return <LiveScreen route={route} />;
+    case "trace":
+      return route.id ? <TraceScreen key={route.id} id={route.id} /> : <TracesScreen route={route} />;
+    case "users":
+      return route.id ? <UserScreen key={route.id} name={route.id} /> : <UsersScreen route={route} />;
+    case "roles":
+      return <RolesScreen />;
+    case "bans":
+      return <BansScreen route={route} />;
     case "slow":
       return <SlowScreen />;
     case "events":
@@ -117,6 +160,15 @@ function Screen({ route, history, error }: { route: Route; history: History; err
   }
 }
 
+function Forbidden({ caller }: { caller: Caller }) {
+  return (
+    <>
+      <Title>Not allowed</Title>
+      <Empty>The token {caller.name} has the role {caller.role}, which does not allow this screen.</Empty>
+    </>
+  );
+}
+
 // Says when the figures are old; quiet while all is well.
 function Stale({ error }: { error: unknown }) {
   return (
@@ -126,10 +178,12 @@ function Stale({ error }: { error: unknown }) {
   );
 }
 
-function Board({ route, signOut }: { route: Route; signOut: (() => void) | null }) {
+// The overview is asked for all the time, whatever the screen.
+function useHistory(allowed: boolean): { history: History; error: unknown } {
   const [history, setHistory] = useState<History>(NO_HISTORY);
   const answered = useRef(-Infinity);
-  const { data, error } = usePoll("overview", async (signal) => {
+  const { data, error } = usePoll(`overview ${allowed}`, async (signal) => {
+    if (!allowed) return null;
     // When the page opens, or comes back from the background, the nodes know what it has missed.
     const missed = performance.now() - answered.current > GAP_MS;
     const overview = await ask<Overview>("overview", { signal, parameters: { history: missed || null } });
@@ -139,6 +193,15 @@ function Board({ route, signOut }: { route: Route; signOut: (() => void) | null 
   useEffect(() => {
     if (data) setHistory((old) => remember(old, data));
   }, [data]);
+  return { history, error };
+}
+
+function Board({ route: asked, signOut }: { route: Route; signOut: (() => void) | null }) {
+  const { data: caller, error: noCaller } = usePoll("whoami", (signal) => ask<Caller>("whoami", { signal }), 5_000);
+  const { history, error } = useHistory(allows(caller, "GET overview"));
+  // A token that manages only users begins with those.
+  const route = asked.screen === "overview" ? { ...asked, screen: screensOf(caller)[0]?.[0] ?? "overview" } : asked;
+  const needs = SCREENS.find(([screen]) => screen === route.screen)?.[2] ?? "GET overview";
   const main = useRef<HTMLElement>(null);
   const place = `${route.screen} ${route.id ?? ""}`;
   const first = useRef(true);
@@ -151,10 +214,13 @@ function Board({ route, signOut }: { route: Route; signOut: (() => void) | null 
   }, [place]);
   return (
     <div class="layout">
-      <Navigation route={route} signOut={signOut} />
+      <Navigation route={route} caller={caller} signOut={signOut} />
       <main id="main" ref={main} tabIndex={-1}>
         <Stale error={history.overview ? error : null} />
-        <Screen route={route} history={history} error={error} />
+        <CallerContext.Provider value={caller}>
+          {!caller && (noCaller ? <Problem error={noCaller} /> : <Loading />)}
+          {caller && (allows(caller, needs) ? <Screen route={route} history={history} error={error} /> : <Forbidden caller={caller} />)}
+        </CallerContext.Provider>
       </main>
     </div>
   );

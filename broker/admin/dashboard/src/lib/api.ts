@@ -6,6 +6,7 @@ export class ApiError extends Error {
   constructor(
     readonly status: number, // 0: no answer at all
     message: string,
+    readonly body: Record<string, unknown> = {},
   ) {
     super(message);
   }
@@ -41,24 +42,31 @@ export function pathOf(path: string, parameters: Parameters = {}): string {
   return `/api/v1/${path}${text ? `?${text}` : ""}`;
 }
 
-async function errorOf(response: Response): Promise<string> {
+// A name as one segment of a path. Browsers remove "." and "..", however they are encoded, so the API takes them after %00.
+export function segment(name: string): string {
+  return name === "." || name === ".." ? `%00${name}` : encodeURIComponent(name);
+}
+
+async function errorOf(response: Response): Promise<ApiError> {
   try {
-    const body = (await response.json()) as { error?: unknown };
-    if (typeof body.error === "string") return body.error;
+    const body = (await response.json()) as Record<string, unknown>;
+    if (typeof body.error === "string") return new ApiError(response.status, body.error, body);
   } catch {
     // No JSON: the status has to do.
   }
-  return `the node answers ${response.status}`;
+  return new ApiError(response.status, `the node answers ${response.status}`);
 }
 
 export async function ask<T>(
   path: string,
-  options: { method?: string; parameters?: Parameters; body?: unknown; signal?: AbortSignal } = {},
+  // revision: the change is refused if the object has another one by now.
+  options: { method?: string; parameters?: Parameters; body?: unknown; signal?: AbortSignal; revision?: number } = {},
 ): Promise<T> {
   const headers: Record<string, string> = {};
   const shown = token();
   if (shown) headers.Authorization = `Bearer ${shown}`;
   if (options.body !== undefined) headers["Content-Type"] = "application/json";
+  if (options.revision !== undefined) headers["If-Match"] = `"${options.revision}"`;
   const timeout = AbortSignal.timeout(PATIENCE_MS);
   const stop = new AbortController();
   const abort = () => stop.abort();
@@ -82,16 +90,22 @@ export async function ask<T>(
     const text = await response.text();
     return (text ? JSON.parse(text) : {}) as T;
   }
-  const why = await errorOf(response);
+  const error = await errorOf(response);
   if (options.signal?.aborted) throw new ApiError(0, "given up");
-  if (response.status === 401) unauthorized(shown ? why : "");
-  throw new ApiError(response.status, why);
+  if (response.status === 401) unauthorized(shown ? error.message : "");
+  throw error;
+}
+
+// What was done, and the nodes that have not confirmed it yet.
+export function doneText(text: string, answer: { silent_nodes?: string[] }): string {
+  return answer.silent_nodes?.length ? `${text} Not confirmed yet by ${answer.silent_nodes.join(", ")}.` : text;
 }
 
 // For people: why something did not work.
 export function explainError(error: unknown): string {
-  if (!(error instanceof ApiError)) return String(error);
+  if (!(error instanceof ApiError)) return error instanceof Error ? error.message : String(error);
   if (error.status === 403) return `Your token does not allow this: ${error.message}.`;
+  if (error.status === 412) return "Somebody else has changed it meanwhile. Close this, look at it, and try again.";
   if (error.status === 404) return `Not found: ${error.message}.`;
   const text = error.message;
   return `${text.charAt(0).toUpperCase()}${text.slice(1)}.`;

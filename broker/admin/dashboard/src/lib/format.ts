@@ -80,6 +80,16 @@ export function moment(text: string | null | undefined, now = new Date()): strin
   return `${time.getFullYear()}-${two(time.getMonth() + 1)}-${two(time.getDate())} ${clock}`;
 }
 
+// "3m 20s ago"
+export function ago(text: string | null | undefined, now = new Date()): string {
+  return text ? `${duration((now.getTime() - new Date(text).getTime()) / 1000)} ago` : NOTHING;
+}
+
+// 1 is 100 %; of CPU time, one core.
+export function percent(part: number | null | undefined): string {
+  return part === null || part === undefined ? NOTHING : `${Math.round(part * 100)} %`;
+}
+
 export function plural(many: number, one: string, more = `${one}s`): string {
   return `${count(many)} ${many === 1 ? one : more}`;
 }

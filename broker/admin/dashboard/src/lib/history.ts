@@ -1,7 +1,7 @@
 // The last minutes of the cluster: what the nodes remember, then a sample for each answer of /overview. Pure.
 import { COUNTERS, ratesOfAll, retained, total, worstLatency, type Rates } from "./rates";
 import { WINDOW_MS } from "./scale";
-import type { NodeFigures, NodeOverview, Overview, Percentiles } from "./types";
+import type { Moment, NodeFigures, NodeOverview, Overview, Percentiles } from "./types";
 
 export const SAMPLES = 200; // the oldest goes when there are more: three minutes and some
 
@@ -12,6 +12,7 @@ export interface Sample extends Rates {
   subscriptions: number;
   retained: number;
   queued: number;
+  memory: number;
   ack: Percentiles;
   deliver: Percentiles;
 }
@@ -33,7 +34,8 @@ function before(node: NodeOverview, ago: number): NodeOverview | null {
   if (!from || !to) return null;
   // Nodes count at moments of their own: counters are taken to grow evenly in between.
   const part = (time - from.time) / (to.time - from.time);
-  const counters = Object.values(COUNTERS).map((name) => [name, from[name] + part * (to[name] - from[name])]);
+  const counters = Object.values(COUNTERS).map((name) =>
+    [name, (from[name] ?? 0) + part * ((to[name] ?? 0) - (from[name] ?? 0))]);
   return { ...node, ...to, ...Object.fromEntries(counters), time };
 }
 
@@ -53,9 +55,27 @@ export function remember(history: History, overview: Overview): History {
   return [...past(overview), overview].reduce(add, NO_HISTORY);
 }
 
+// A sample for each minute of an answer of /history.
+export function samplesOfDay(nodes: { node: string; history: NodeFigures[] }[]): Sample[] {
+  const minutes = new Map<number, Moment>();
+  for (const { node, history } of nodes) {
+    for (const figures of history) {
+      const time = figures.time - (figures.time % 60_000);
+      const minute = minutes.get(time) ?? { time, nodes: [] };
+      minute.nodes.push({ ...figures, node });
+      minutes.set(time, minute);
+    }
+  }
+  const sorted = [...minutes.values()].sort((a, b) => a.time - b.time);
+  return sorted.map((minute, index) => sampleOf(sorted[index - 1] ?? null, minute));
+}
+
 function add(history: History, overview: Overview): History {
-  const before = history.overview;
-  const sample: Sample = {
+  return { overview, before: history.overview, samples: [...history.samples, sampleOf(history.overview, overview)].slice(-SAMPLES) };
+}
+
+function sampleOf(before: Moment | null, overview: Moment): Sample {
+  return {
     time: overview.time,
     ...ratesOfAll(before, overview),
     connections: total(overview, "connections"),
@@ -63,8 +83,8 @@ function add(history: History, overview: Overview): History {
     subscriptions: total(overview, "subscriptions"),
     retained: retained(overview),
     queued: total(overview, "queued_messages"),
+    memory: total(overview, "memory_bytes"),
     ack: worstLatency(overview.nodes, "publish_ack"),
     deliver: worstLatency(overview.nodes, "publish_deliver"),
   };
-  return { overview, before, samples: [...history.samples, sample].slice(-SAMPLES) };
 }

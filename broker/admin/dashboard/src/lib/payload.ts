@@ -61,3 +61,9 @@ export function preview(data: Uint8Array, cut = false): string {
   const line = (asText(data, cut) ?? "").replace(/\s+/g, " ");
   return line.length > 120 ? `${line.slice(0, 120)}…` : line;
 }
+
+// The same of a payload as the API has it.
+export function previewOf(message: { payload_base64: string; payload_bytes: number }): string {
+  const data = decodeBase64(message.payload_base64);
+  return preview(data, message.payload_bytes > data.length);
+}

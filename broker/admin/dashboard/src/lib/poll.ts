@@ -61,6 +61,12 @@ export function usePoll<T>(key: string, ask: (signal: AbortSignal) => Promise<T>
   return { data: mine ? state.data : null, error: mine ? state.error : null, refresh };
 }
 
+// The cursors of a list's pages, up to the one that is shown. Other filters begin at the first page.
+export function useCursors(filters: string): [string[], (cursors: string[]) => void] {
+  const [state, setState] = useState({ filters, cursors: [] as string[] });
+  return [state.filters === filters ? state.cursors : [], (cursors) => setState({ filters, cursors })];
+}
+
 // The value as it was when nobody has changed it for a while.
 export function useSettled<T>(value: T, milliseconds = 250): T {
   const [settled, setSettled] = useState(value);

@@ -1,5 +1,5 @@
 // What happens in a second, told from two answers of /overview. Pure.
-import type { NodeOverview, Overview, Percentiles } from "./types";
+import type { Moment, NodeFigures, Percentiles } from "./types";
 
 export interface Rates {
   messagesIn: number | null; // a second; null: not known
@@ -7,6 +7,7 @@ export interface Rates {
   bytesIn: number | null;
   bytesOut: number | null;
   dropped: number | null;
+  cpu: number | null; // cores
 }
 
 export const COUNTERS = {
@@ -15,12 +16,13 @@ export const COUNTERS = {
   bytesIn: "bytes_in_total",
   bytesOut: "bytes_out_total",
   dropped: "dropped_total",
+  cpu: "cpu_seconds_total",
 } as const;
 
 type Name = keyof Rates;
 const NAMES = Object.keys(COUNTERS) as Name[];
 
-const UNKNOWN: Rates = { messagesIn: null, messagesOut: null, bytesIn: null, bytesOut: null, dropped: null };
+const UNKNOWN: Rates = { messagesIn: null, messagesOut: null, bytesIn: null, bytesOut: null, dropped: null, cpu: null };
 
 // A counter that went down belongs to a node that was restarted: nothing is known about the time between.
 export function rateOf(before: number | undefined, after: number | undefined, milliseconds: number): number | null {
@@ -28,7 +30,7 @@ export function rateOf(before: number | undefined, after: number | undefined, mi
   return ((after - before) * 1000) / milliseconds;
 }
 
-export function ratesOfNode(before: Overview | null, after: Overview, node: string): Rates {
+export function ratesOfNode(before: Moment | null, after: Moment, node: string): Rates {
   const old = before?.nodes.find((each) => each.node === node);
   const now = after.nodes.find((each) => each.node === node);
   if (!before || !old || !now || now.uptime_seconds < old.uptime_seconds) return UNKNOWN;
@@ -38,7 +40,7 @@ export function ratesOfNode(before: Overview | null, after: Overview, node: stri
 }
 
 // Of all nodes that are known in both answers; null when there is none.
-export function ratesOfAll(before: Overview | null, after: Overview): Rates {
+export function ratesOfAll(before: Moment | null, after: Moment): Rates {
   const sums = { ...UNKNOWN };
   for (const { node } of after.nodes) {
     const rates = ratesOfNode(before, after, node);
@@ -50,19 +52,19 @@ export function ratesOfAll(before: Overview | null, after: Overview): Rates {
   return sums;
 }
 
-type Sum = "connections" | "sessions" | "subscriptions" | "queued_messages" | "outbox_messages";
+type Sum = "connections" | "sessions" | "subscriptions" | "queued_messages" | "memory_bytes";
 
-export function total(overview: Overview, field: Sum): number {
+export function total(overview: Moment, field: Sum): number {
   return overview.nodes.reduce((sum, node) => sum + (node[field] ?? 0), 0);
 }
 
 // Every node has all retained messages.
-export function retained(overview: Overview): number {
+export function retained(overview: Moment): number {
   return Math.max(0, ...overview.nodes.map((node) => node.retained_messages ?? 0));
 }
 
 // Percentiles of several nodes cannot be merged, so it is the worst node's.
-export function worstLatency(nodes: NodeOverview[], kind: "publish_ack" | "publish_deliver"): Percentiles {
+export function worstLatency(nodes: NodeFigures[], kind: "publish_ack" | "publish_deliver"): Percentiles {
   const worst = (field: keyof Percentiles) => {
     const known = nodes.map((node) => node.latency?.[kind]?.[field]).filter((value) => typeof value === "number");
     return known.length ? Math.max(...known) : null;

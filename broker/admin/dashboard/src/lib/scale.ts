@@ -13,21 +13,31 @@ export function ceiling(values: (number | null)[], base: 1000 | 1024 = 1000): nu
 export const WINDOW_MS = 180_000; // what a chart shows
 export const GAP_MS = 10_000; // nobody knows what was in between
 
+// The time that a chart shows, and the distance of samples that leaves a gap in a line.
+export interface Span {
+  name: string;
+  ms: number;
+  gapMs: number;
+}
+
+export const LIVE_SPAN: Span = { name: "3 min", ms: WINDOW_MS, gapMs: GAP_MS };
+export const SPANS: Span[] = [LIVE_SPAN, { name: "1 h", ms: 3_600_000, gapMs: 150_000 }, { name: "24 h", ms: 86_400_000, gapMs: 150_000 }];
+
 // From 0, the left edge, to 1, the newest sample; less than 0: too old.
-export function positionOf(times: number[], index: number): number {
-  return 1 - ((times[times.length - 1] ?? 0) - (times[index] ?? 0)) / WINDOW_MS;
+export function positionOf(times: number[], index: number, span = LIVE_SPAN): number {
+  return 1 - ((times[times.length - 1] ?? 0) - (times[index] ?? 0)) / span.ms;
 }
 
 // Indices of values that are joined by a line.
-export function runs(values: (number | null)[], times: number[]): number[][] {
+export function runs(values: (number | null)[], times: number[], span = LIVE_SPAN): number[][] {
   const found: number[][] = [];
   let before: number | null = null;
   values.forEach((value, index) => {
-    if (value === null || positionOf(times, index) < 0) {
+    if (value === null || positionOf(times, index, span) < 0) {
       before = null;
       return;
     }
-    if (before !== null && (times[index] ?? 0) - before <= GAP_MS) found[found.length - 1]?.push(index);
+    if (before !== null && (times[index] ?? 0) - before <= span.gapMs) found[found.length - 1]?.push(index);
     else found.push([index]);
     before = times[index] ?? 0;
   });
@@ -35,11 +45,11 @@ export function runs(values: (number | null)[], times: number[]): number[][] {
 }
 
 // The sample that is closest to a position, unless none is near it.
-export function nearest(times: number[], position: number): number | null {
+export function nearest(times: number[], position: number, span = LIVE_SPAN): number | null {
   let best: number | null = null;
-  let distance = GAP_MS / WINDOW_MS;
+  let distance = span.gapMs / span.ms;
   times.forEach((_, index) => {
-    const away = Math.abs(positionOf(times, index) - position);
+    const away = Math.abs(positionOf(times, index, span) - position);
     if (away < distance) [best, distance] = [index, away];
   });
   return best;

@@ -19,6 +19,8 @@ export interface NodeFigures {
   bytes_in_total: number;
   bytes_out_total: number;
   dropped_total: number;
+  cpu_seconds_total?: number;
+  memory_bytes?: number;
   latency?: { publish_ack?: Percentiles | null; publish_deliver?: Percentiles | null } | null;
 }
 
@@ -34,6 +36,15 @@ export interface NodeOverview extends NodeFigures {
   dropping_clients?: { client_id: string; limit: string; dropped_messages: number }[];
   history?: NodeFigures[]; // of the last minutes, the oldest first; only if it was asked for
   websocket_listeners?: { name: string; url: string }[];
+  listeners?: { name: string; url: string; connections: number }[];
+  disk_free_bytes?: number | null;
+  disk_size_bytes?: number | null;
+}
+
+// The figures of all nodes at one time.
+export interface Moment {
+  time: number;
+  nodes: (NodeFigures & { node: string })[];
 }
 
 export interface Overview {
@@ -76,9 +87,21 @@ export interface Cluster {
 
 export interface PartitionRow {
   partition: number;
-  epoch: number;
+  state: "ok" | "at_risk" | "offline";
+  owner: string | null;
+  copies: { node: string; in_sync: boolean; sequence: number | null }[];
+}
+
+export interface LastSeen {
+  at: string | null;
+  connected_at: string | null;
+  disconnected_at: string | null;
   node: string | null;
-  copies: (string | null)[];
+  listener: string | null;
+  address: string | null;
+  username: string | null;
+  reason: string;
+  detail: string | null;
 }
 
 export interface Client {
@@ -99,6 +122,7 @@ export interface Client {
   queued_bytes: number;
   inflight: number;
   dropped_messages?: number;
+  last_seen?: LastSeen | null;
 }
 
 export interface Subscription {
@@ -147,6 +171,7 @@ export interface BrokerEvent {
   node: string;
   kind: string;
   client_id?: string | null;
+  username?: string | null;
   listener?: string | null;
   address?: string | null;
   reason?: string | null;
@@ -159,7 +184,7 @@ export interface ConfigValue {
 }
 
 export interface Receiver {
-  client_id: string;
+  client_id: string | null; // null: the sessions of a node that cannot be reached
   edge?: string | null;
   owner?: string | null;
   node: string | null;
@@ -170,11 +195,12 @@ export interface Receiver {
   would: string;
   why: string | null;
   rule?: string | null;
+  connector?: { state: Connector["state"]; dead_letters: number } | null;
 }
 
 export interface Explanation {
   topic: string;
-  publisher?: { client_id?: string; allowed?: boolean; rule?: string | null; why?: string | null } | null;
+  publisher?: { client_id?: string; username?: string | null; allowed?: boolean | null; rule?: string | null; why?: string | null } | null;
   retained: boolean;
   receivers: Receiver[];
   silent_nodes?: string[];
@@ -198,6 +224,10 @@ export interface Connector {
   retried: number;
   dropped: number;
   expired: number;
+  rows?: number | null; // of a database
+  warning?: string | null;
+  last_notice?: string | null;
+  last_notice_at?: string | null;
 }
 
 export interface DeadLetter {
@@ -207,4 +237,83 @@ export interface DeadLetter {
   refused_at: string | null;
   payload_bytes: number;
   payload_base64: string;
+}
+
+export interface Caller {
+  name: string;
+  role: string;
+  allowed: string[]; // such as "DELETE /api/v1/bans"
+}
+
+export interface Ban {
+  client_id: string | null;
+  user_name: string | null;
+  address: string | null;
+  until: string | null;
+  note: string;
+  source: "operator" | "configuration" | "flapping";
+  node: string | null; // null: all nodes
+}
+
+export interface LiveMessage {
+  time: string;
+  qos: number;
+  retain: boolean;
+  payload_bytes: number;
+  payload_base64: string;
+}
+
+export interface TopicRow {
+  topic: string;
+  node: string;
+  count: number;
+  messages: LiveMessage[]; // the oldest first
+}
+
+export interface TraceSpec {
+  id: string;
+  client_id: string | null;
+  topic: string | null;
+  seconds_left: number;
+}
+
+export interface TraceEvent {
+  id: number;
+  time: string;
+  node: string;
+  step: string;
+  client_id: string | null;
+  topic: string | null;
+  message: string | null;
+  why: string | null;
+  rule: string | null;
+  nodes: (string | null)[];
+}
+
+export type Rule = Record<string, unknown>;
+
+export interface User {
+  name: string;
+  client_id: string | null;
+  roles: string[];
+  rules: Rule[];
+  superuser: boolean;
+  disabled: boolean;
+  note: string;
+  passwords: string[]; // their kinds of hash, the newest first
+  revision: number;
+}
+
+export interface Role {
+  name: string;
+  rules: Rule[];
+  note: string;
+  users: number;
+  revision: number;
+}
+
+// Of a change of users or roles.
+export interface Changed {
+  silent_nodes?: string[];
+  password?: string; // if the node has generated one
 }

@@ -1,32 +1,61 @@
 // One session: what it is, what it subscribes to, what waits for it, and how to end it.
+import type { ComponentChildren } from "preact";
 import { useState } from "preact/hooks";
-import { ApiError, ask } from "../lib/api";
-import { bytes, count, duration, expiry, moment, plural } from "../lib/format";
+import { ApiError, ask, segment } from "../lib/api";
+import { useAllowed } from "../lib/caller";
+import { ago, bytes, count, duration, expiry, moment, plural } from "../lib/format";
 import { decodeBase64 } from "../lib/payload";
 import { usePoll } from "../lib/poll";
 import { hashOf } from "../lib/route";
-import type { ClientDetail, QueuedMessage, Subscription } from "../lib/types";
+import type { BrokerEvent, ClientDetail, LastSeen, QueuedMessage, Subscription } from "../lib/types";
 import { ConfirmButton } from "../ui/confirm";
 import { Empty, Facts, Loading, Pill, Problem, Scroll, Title } from "../ui/parts";
 import { Payload } from "../ui/payload";
+import { Below } from "../ui/table";
+import { BanButton } from "./bans";
+import { EventTable } from "./events";
 
 const PEEK = 20;
 
+function LastSeenPanel({ seen }: { seen: LastSeen }) {
+  // Of a connection that ended with its node only the beginning, and the time when its end was noticed, are known.
+  const exact = <>{moment(seen.at)}<Below>{ago(seen.at)}</Below></>;
+  return (
+    <section class="panel" aria-label="Last seen">
+      <Facts
+        rows={[
+          ["Last seen", seen.reason === "node_lost" ? `before ${moment(seen.disconnected_at)}` : exact],
+          ["Why it left", <>{seen.reason}<Below>{seen.detail}</Below></>],
+          ["Last address", <span key="address" class="mono">{seen.address ?? "–"}</span>],
+          ["Last node", seen.node ?? "–"],
+          ["Last listener", seen.listener ?? "–"],
+          ["Last user", seen.username ?? "–"],
+          ["Had connected", moment(seen.connected_at)],
+          ["Offline since", moment(seen.disconnected_at)],
+        ]}
+      />
+    </section>
+  );
+}
+
 function FactsOf({ client }: { client: ClientDetail }) {
+  const connection: [string, ComponentChildren][] = [
+    ["Connected to", client.node ?? "–"],
+    ["Since", moment(client.connected_at)],
+    ["Address", <span key="address" class="mono">{client.address ?? "–"}</span>],
+    ["Listener", client.listener ?? "–"],
+    ["Keep alive", client.keep_alive_seconds ? duration(client.keep_alive_seconds) : "none"],
+  ];
   return (
     <Facts
       rows={[
         ["State", <Pill key="state">{client.connected ? "connected" : "offline"}</Pill>],
-        ["Connected to", client.node ?? "–"],
-        [client.durable ? "Session kept by" : "Client id owned by", client.owner ?? "–"],
-        ["Since", moment(client.connected_at)],
-        ["Address", <span key="address" class="mono">{client.address ?? "–"}</span>],
+        ...(client.connected ? connection : []),
         ["User", client.username ?? "–"],
-        ["Listener", client.listener ?? "–"],
         ["MQTT", client.protocol_version ?? "–"],
         ["Session", client.durable ? "durable" : "transient"],
+        [client.durable ? "Session kept by" : "Client id owned by", client.owner ?? "–"],
         ["Session ends", expiry(client.session_expiry_seconds)],
-        ["Keep alive", client.keep_alive_seconds ? duration(client.keep_alive_seconds) : "none"],
         ["Queued", `${count(client.queued_messages)} (${bytes(client.queued_bytes)})`],
         ["In flight", count(client.inflight)],
         ["Dropped", count(client.dropped_messages)],
@@ -90,7 +119,7 @@ function Waiting({ message, open, turn }: { message: QueuedMessage; open: boolea
 
 function Queue({ id }: { id: string }) {
   const { data, error } = usePoll(`queue ${id}`, (signal) =>
-    ask<{ messages: QueuedMessage[]; total: number }>(`clients/${encodeURIComponent(id)}/queue`, { parameters: { limit: PEEK }, signal }),
+    ask<{ messages: QueuedMessage[]; total: number }>(`clients/${segment(id)}/queue`, { parameters: { limit: PEEK }, signal }),
   );
   const [open, setOpen] = useState<number | null>(null);
   if (error && !data) return <Problem error={error} />;
@@ -114,12 +143,12 @@ function Queue({ id }: { id: string }) {
 
 function Actions({ client, changed }: { client: ClientDetail; changed: () => void }) {
   const id = client.client_id;
-  const path = `clients/${encodeURIComponent(id)}`;
+  const path = `clients/${segment(id)}`;
   return (
-    <div class="row">
+    <>
       {client.connected && (
         <ConfirmButton
-          label="Disconnect" question={`Disconnect ${id}?`}
+          needs="DELETE clients/{client_id}/connection" label="Disconnect" question={`Disconnect ${id}?`}
           text="The connection ends with an administrative action (0x98). A durable session stays, and most clients connect again."
           act={async () => {
             await ask(`${path}/connection`, { method: "DELETE" });
@@ -129,7 +158,7 @@ function Actions({ client, changed }: { client: ClientDetail; changed: () => voi
         />
       )}
       <ConfirmButton
-        label="Delete session" question={`Delete the session of ${id}?`}
+        needs="DELETE clients/{client_id}/session" label="Delete session" question={`Delete the session of ${id}?`}
         text={`Its subscriptions and ${plural(client.queued_messages, "queued message")} are lost. This cannot be undone.`}
         act={async () => {
           await ask(`${path}/session`, { method: "DELETE" });
@@ -139,28 +168,50 @@ function Actions({ client, changed }: { client: ClientDetail; changed: () => voi
           location.hash = hashOf("clients");
         }}
       />
-    </div>
+    </>
   );
 }
 
+function RecentEvents({ id }: { id: string }) {
+  const { data, error } = usePoll(`events of ${id}`, (signal) =>
+    ask<{ events: BrokerEvent[] }>("events", { parameters: { client_id: id, limit: PEEK }, signal }), 2_000);
+  if (!data) return error ? <Problem error={error} /> : <Loading />;
+  if (data.events.length === 0) return <Empty>None of the latest events is about this client.</Empty>;
+  return <EventTable events={[...data.events].reverse()} ofOneClient />;
+}
+
 export function ClientScreen({ id }: { id: string }) {
-  const { data, error, refresh } = usePoll(`client ${id}`, (signal) => ask<ClientDetail>(`clients/${encodeURIComponent(id)}`, { signal }));
+  const { data, error, refresh } = usePoll(`client ${id}`, (signal) => ask<ClientDetail>(`clients/${segment(id)}`, { signal }));
   const gone = error instanceof ApiError && error.status === 404;
+  const client = gone ? null : data;
+  // Without a session the error has it.
+  const seen = (error instanceof ApiError ? (error.body.last_seen as LastSeen | undefined) : null) ?? client?.last_seen;
+  const mayTrace = useAllowed("POST traces");
+  const actions = (
+    <div class="row">
+      {mayTrace && <a class="button" href={hashOf("trace", null, { client: id })}>Trace</a>}
+      <BanButton label="Ban" clientId={id} />
+      {client && <Actions client={client} changed={refresh} />}
+    </div>
+  );
   return (
     <>
       <a class="back" href={hashOf("clients")}>All clients</a>
-      <Title aside={data && !gone && <Actions client={data} changed={refresh} />}><span class="mono break">{id}</span></Title>
+      <Title aside={actions}><span class="mono break">{id}</span></Title>
       {gone ? <Empty>There is no session of this client any more.</Empty> : <Problem error={error} />}
       {!data && !error && <Loading />}
-      {data && !gone && (
+      {seen && <LastSeenPanel seen={seen} />}
+      {client && (
         <>
-          <div class="panel"><FactsOf client={data} /></div>
+          <div class="panel"><FactsOf client={client} /></div>
           <h2>Subscriptions</h2>
-          <Subscriptions rows={data.subscription_list ?? []} />
+          <Subscriptions rows={client.subscription_list ?? []} />
           <h2>Queue</h2>
           <Queue id={id} />
         </>
       )}
+      <h2>Events</h2>
+      <RecentEvents id={id} />
     </>
   );
 }

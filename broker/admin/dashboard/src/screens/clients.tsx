@@ -1,46 +1,36 @@
 // Sessions and connections of the whole cluster: filters, pages, and the way to one of them.
-import { useEffect, useState } from "preact/hooks";
 import { ask } from "../lib/api";
 import { bytes, count, moment } from "../lib/format";
-import { usePoll, useSettled } from "../lib/poll";
+import { useCursors, usePoll, useSettled } from "../lib/poll";
 import { hashOf, replaceQuery, type Route } from "../lib/route";
 import type { Client, ClientList } from "../lib/types";
-import { Choice, Empty, Field, Loading, Pill, Problem, Scroll, Silent, Title } from "../ui/parts";
+import { Choice, Empty, Field, Loading, Pill, Problem, Silent, Title } from "../ui/parts";
+import { Below, ClientLink, Pages, Table, type Column } from "../ui/table";
 
 const PAGE = 50;
 
-export function ClientTable({ clients, label }: { clients: Client[]; label: string }) {
-  return (
-    <Scroll label={label}>
-      <table class="clients">
-        <thead>
-          <tr>
-            <th scope="col">Client id</th><th scope="col">State</th><th scope="col">Node</th><th scope="col" class="wide">User</th>
-            <th scope="col" class="wide">Address</th><th scope="col" class="wide">Listener</th><th scope="col" class="wide">MQTT</th>
-            <th scope="col" class="number wide">Subscriptions</th><th scope="col" class="number">Queued</th>
-            <th scope="col" class="number wide">In flight</th><th scope="col" class="wide">Since</th>
-          </tr>
-        </thead>
-        <tbody>
-          {clients.map((client) => (
-            <tr key={client.client_id}>
-              <th scope="row"><a class="mono" href={hashOf("clients", client.client_id)}>{client.client_id}</a></th>
-              <td><Pill>{client.connected ? "connected" : "offline"}</Pill></td>
-              <td class="nowrap">{client.node ?? client.owner ?? "–"}</td>
-              <td class="wide">{client.username ?? "–"}</td>
-              <td class="wide mono">{client.address ?? "–"}</td>
-              <td class="wide">{client.listener ?? "–"}</td>
-              <td class="wide">{client.protocol_version ?? "–"}</td>
-              <td class="number wide">{count(client.subscriptions)}</td>
-              <td class="number" title={bytes(client.queued_bytes)}>{count(client.queued_messages)}</td>
-              <td class="number wide">{count(client.inflight)}</td>
-              <td class="wide">{moment(client.connected_at)}</td>
-            </tr>
-          ))}
-        </tbody>
-      </table>
-    </Scroll>
-  );
+// An offline client's row has what was last known of it.
+const COLUMNS: Column<Client>[] = [
+  { title: "Client id", head: true, cell: (row) => <ClientLink id={row.client_id} /> },
+  { title: "State", cell: (row) => <><Pill>{row.connected ? "connected" : "offline"}</Pill><Below>{row.last_seen?.reason}</Below></> },
+  { title: "Since", wide: true, cell: (row) => moment(row.connected_at ?? row.last_seen?.disconnected_at) },
+  { title: "User", wide: true, class: "name", cell: (row) => row.username },
+  {
+    title: "Address", wide: true, class: "address",
+    cell: (row) => (
+      <>
+        <span class="mono">{row.address ?? row.last_seen?.address ?? "–"}</span>
+        <Below>{row.listener ?? row.last_seen?.listener}</Below>
+      </>
+    ),
+  },
+  { title: "Node", class: "name", cell: (row) => row.node ?? row.last_seen?.node },
+  { title: "Subs", number: true, wide: true, cell: (row) => count(row.subscriptions) },
+  { title: "Queued", number: true, cell: (row) => <span title={bytes(row.queued_bytes)}>{count(row.queued_messages)}</span> },
+];
+
+function ClientTable({ clients, label }: { clients: Client[]; label: string }) {
+  return <Table label={label} columns={COLUMNS} rows={clients} keyOf={(row) => row.client_id} />;
 }
 
 function Filters({ route, nodes }: { route: Route; nodes: string[] }) {
@@ -63,21 +53,9 @@ function Filters({ route, nodes }: { route: Route; nodes: string[] }) {
   );
 }
 
-function Pages({ first, next, turn, back }: { first: boolean; next: string | null; turn: () => void; back: () => void }) {
-  if (first && !next) return null;
-  return (
-    <nav class="row row-end" aria-label="Pages">
-      <button type="button" class="button" disabled={first} onClick={back}>Previous</button>
-      <button type="button" class="button" disabled={!next} onClick={turn}>Next</button>
-    </nav>
-  );
-}
-
 export function ClientsScreen({ route, nodes }: { route: Route; nodes: string[] }) {
   const filters = useSettled(JSON.stringify(route.query));
-  // The way back through the pages: the cursor of each page so far.
-  const [cursors, setCursors] = useState<string[]>([]);
-  useEffect(() => setCursors([]), [filters]);
+  const [cursors, setCursors] = useCursors(filters);
   const cursor = cursors[cursors.length - 1] ?? "";
   const { prefix, username, listener, connected, node } = JSON.parse(filters) as Record<string, string>;
   const { data, error } = usePoll(`clients ${filters} ${cursor}`, (signal) =>
@@ -90,14 +68,11 @@ export function ClientsScreen({ route, nodes }: { route: Route; nodes: string[] 
       <Problem error={error} />
       <Silent nodes={data?.silent_nodes} />
       {!data && !error && <Loading />}
-      {data && data.clients.length === 0 && <Empty>No client matches.</Empty>}
-      {data && data.clients.length > 0 && <ClientTable clients={data.clients} label="Clients" />}
-      {data && (
-        <Pages
-          first={cursors.length === 0} next={data.next}
-          turn={() => setCursors([...cursors, data.next ?? ""])} back={() => setCursors(cursors.slice(0, -1))}
-        />
+      {data && data.clients.length === 0 && (
+        <Empty>No client matches.{prefix && <> <a href={hashOf("clients", prefix)}>When was {prefix} last seen?</a></>}</Empty>
       )}
+      {data && data.clients.length > 0 && <ClientTable clients={data.clients} label="Clients" />}
+      {data && <Pages cursors={cursors} next={data.next} turn={setCursors} />}
     </>
   );
 }

@@ -9,6 +9,7 @@ import type { Connector, DeadLetter } from "../lib/types";
 import { ConfirmButton } from "../ui/confirm";
 import { Empty, Facts, Loading, Pill, Problem, Scroll, Silent, Title, type Tone } from "../ui/parts";
 import { Payload } from "../ui/payload";
+import { NameLink } from "../ui/table";
 
 const TONES: Record<Connector["state"], Tone> = {
   offline: "bad", starting: "plain", running: "good", retrying: "warn", failing: "bad", paused: "plain",
@@ -21,7 +22,7 @@ const oldestOf = (row: Connector) => (row.oldest_seconds ? duration(row.oldest_s
 function Row({ row }: { row: Connector }) {
   return (
     <tr>
-      <th scope="row" class="mono"><a href={hashOf("connectors", row.name)}>{row.name}</a></th>
+      <th scope="row"><NameLink href={hashOf("connectors", row.name)} name={row.name} /></th>
       <td>{row.type}</td>
       <td><Pill tone={TONES[row.state]}>{row.state}</Pill></td>
       <td class="number">{count(row.sent)}</td>
@@ -29,7 +30,7 @@ function Row({ row }: { row: Connector }) {
       <td class="number">{count(row.queued_messages)}</td>
       <td class="number">{oldestOf(row)}</td>
       <td class="number">{count(row.dead_letters)}</td>
-      <td class="wide">{isStuck(row) ? row.last_error : "–"}</td>
+      <td class="wide words">{(isStuck(row) ? row.last_error : row.warning) ?? "–"}</td>
     </tr>
   );
 }
@@ -67,7 +68,8 @@ function Actions({ row, changed }: { row: Connector; changed: () => void }) {
   const letters = plural(row.dead_letters, "dead letter");
   const button = (label: string, what: string, text: string, path: string, method: "POST" | "DELETE" = "POST") => (
     <ConfirmButton
-      key={label} label={label} question={`${label} ${what}?`} text={text} danger={method === "DELETE"} done={changed}
+      key={label} needs={`${method} connectors/{name}/${path}`}
+      label={label} question={`${label} ${what}?`} text={text} danger={method === "DELETE"} done={changed}
       act={async () => {
         await ask(`${pathOf(row.name)}/${path}`, { method });
         return `${label} ${what}: done.`;
@@ -79,6 +81,7 @@ function Actions({ row, changed }: { row: Connector; changed: () => void }) {
       {row.state === "paused"
         ? button("Resume", row.name, "It sends what has been queued meanwhile.", "resume")
         : button("Pause", row.name, "Its queue grows until it is resumed, also after a restart.", "pause")}
+      {row.type === "mqtt" && button("Copy", "the retained messages again", "The bridge fetches and sends them anew.", "copy")}
       {isStuck(row) && button("Skip", "what is being retried", "These messages become dead letters.", "skip")}
       {row.dead_letters > 0 && button("Replay", letters, "They go to the end of the queue, behind newer messages.", "dead/replay")}
       {row.dead_letters > 0 && button("Drop", letters, "They are lost. This cannot be undone.", "dead", "DELETE")}
@@ -123,6 +126,7 @@ export function ConnectorScreen({ name }: { name: string }) {
       {!data && !error && <Loading />}
       {data && (
         <>
+          {data.warning && <div class="notice notice-warn" role="status">{data.warning}</div>}
           <div class="panel">
             <Facts
               rows={[
@@ -133,10 +137,12 @@ export function ConnectorScreen({ name }: { name: string }) {
                 ["Queued", `${count(data.queued_messages)} (${bytes(data.queued_bytes)})`],
                 ["Oldest", oldestOf(data)],
                 ["Sent", count(data.sent)],
+                ...(typeof data.rows === "number" ? [["Rows", count(data.rows)] as [string, string]] : []),
                 ["Received", count(data.received)],
                 ["Retried", count(data.retried)],
                 ["Dropped or expired", count(data.dropped + data.expired)],
                 ["Last error", data.last_error ? `${data.last_error} (${moment(data.last_error_at)})` : "–"],
+                ["Last notice", data.last_notice ? `${data.last_notice} (${moment(data.last_notice_at)})` : "–"],
               ]}
             />
           </div>

@@ -2,10 +2,11 @@
 import { useEffect, useRef, useState } from "preact/hooks";
 import { ask } from "../lib/api";
 import { moment } from "../lib/format";
-import { usePoll } from "../lib/poll";
-import { hashOf, replaceQuery, type Route } from "../lib/route";
+import { usePoll, useSettled } from "../lib/poll";
+import { replaceQuery, type Route } from "../lib/route";
 import type { BrokerEvent } from "../lib/types";
-import { Choice, Empty, Loading, Pill, Problem, Scroll, Silent, Title, type Tone } from "../ui/parts";
+import { Choice, Empty, Field, Loading, Pill, Problem, Silent, Title, type Tone } from "../ui/parts";
+import { Below, ClientLink, Table, type Column } from "../ui/table";
 
 const MOST = 500; // the oldest go
 
@@ -31,36 +32,51 @@ export function merge(old: BrokerEvent[], fresh: BrokerEvent[]): BrokerEvent[] {
   return [...added, ...old].sort((a, b) => b.time.localeCompare(a.time) || b.id - a.id).slice(0, MOST);
 }
 
-function Row({ event }: { event: BrokerEvent }) {
+function KindOf({ event }: { event: BrokerEvent }) {
   const kind = event.kind.replace(/^(client|queue)\./, "");
   return (
-    <tr>
-      <td class="mono nowrap">{moment(event.time)}</td>
-      <td>
-        <Pill tone={TONES[kind] ?? "plain"}>{kind}</Pill>
-        {event.reason && <span class="narrow small quiet">{event.reason}</span>}
-      </td>
-      <th scope="row">{event.client_id ? <a class="mono" href={hashOf("clients", event.client_id)}>{event.client_id}</a> : "–"}</th>
-      <td class="wide">{event.reason || "–"}</td>
-      <td class="wide mono">{event.address || "–"}</td>
-      <td class="wide">{event.listener || "–"}</td>
-      <td class="wide nowrap">{event.node}</td>
-    </tr>
+    <>
+      <Pill tone={TONES[kind] ?? "plain"}>{kind}</Pill>
+      {event.reason && <span class="narrow small quiet">{event.reason}</span>}
+    </>
   );
 }
 
+const COLUMNS: Column<BrokerEvent>[] = [
+  { title: "Time", cell: (event) => moment(event.time) },
+  { title: "What", cell: (event) => <KindOf event={event} /> },
+  { title: "Client id", head: true, cell: (event) => <ClientLink id={event.client_id} /> },
+  { title: "User", wide: true, class: "name", cell: (event) => event.username },
+  { title: "Why", wide: true, class: "words", cell: (event) => event.reason || "–" },
+  {
+    title: "Address", wide: true, class: "address",
+    cell: (event) => (
+      <>
+        <span class="mono">{event.address || "–"}</span>
+        <Below>{event.node}{event.listener && `, ${event.listener}`}</Below>
+      </>
+    ),
+  },
+];
+
+export function EventTable({ events, ofOneClient }: { events: BrokerEvent[]; ofOneClient?: boolean }) {
+  return <Table label="Events" columns={COLUMNS.filter((column) => !(ofOneClient && column.head))} rows={events} keyOf={keyOf} />;
+}
+
 export function EventsScreen({ route }: { route: Route }) {
-  const kind = route.query.kind ?? "";
+  const filters = useSettled(JSON.stringify(route.query));
+  const { kind, client, username } = JSON.parse(filters) as Record<string, string>;
+  const set = (name: string) => (value: string) => replaceQuery(route, { ...route.query, [name]: value });
   const [paused, setPaused] = useState(false);
   const [events, setEvents] = useState<BrokerEvent[]>([]);
   const after = useRef("");
   useEffect(() => {
     after.current = "";
     setEvents([]);
-  }, [kind]);
-  const { data, error } = usePoll<Answer | null>(`events ${kind} ${paused}`, async (signal) => {
+  }, [filters]);
+  const { data, error } = usePoll<Answer | null>(`events ${filters} ${paused}`, async (signal) => {
     if (paused) return null;
-    const answer = await ask<Answer>("events", { parameters: { after: after.current, kind }, signal });
+    const answer = await ask<Answer>("events", { parameters: { after: after.current, kind, client_id: client, username }, signal });
     if (signal.aborted) return null;
     after.current = String(answer.last ?? "");
     setEvents((old) => merge(old, answer.events));
@@ -72,24 +88,16 @@ export function EventsScreen({ route }: { route: Route }) {
         Events
       </Title>
       <form class="filters" onSubmit={(event) => event.preventDefault()}>
-        <Choice id="kind" label="Kind" value={kind} options={KINDS} onInput={(value) => replaceQuery(route, { kind: value })} />
+        <Field id="client" label="Client id" value={route.query.client ?? ""} onInput={set("client")} mono />
+        <Field id="username" label="User" value={route.query.username ?? ""} onInput={set("username")} />
+        <Choice id="kind" label="Kind" value={route.query.kind ?? ""} options={KINDS} onInput={set("kind")} />
       </form>
       <Problem error={error} />
       <Silent nodes={data?.silent_nodes} />
       {events.length === 0 && !error && (data ? <Empty>Nothing has happened yet.</Empty> : <Loading />)}
       {events.length > 0 && (
         <div role="log" aria-label="Events" aria-live={paused ? "off" : "polite"} aria-relevant="additions">
-          <Scroll label="Events">
-            <table>
-              <thead>
-                <tr>
-                  <th scope="col">Time</th><th scope="col">What</th><th scope="col">Client id</th><th scope="col" class="wide">Why</th>
-                  <th scope="col" class="wide">Address</th><th scope="col" class="wide">Listener</th><th scope="col" class="wide">Node</th>
-                </tr>
-              </thead>
-              <tbody>{events.map((event) => <Row key={keyOf(event)} event={event} />)}</tbody>
-            </table>
-          </Scroll>
+          <EventTable events={events} />
         </div>
       )}
     </>

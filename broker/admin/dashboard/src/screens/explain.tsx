@@ -4,67 +4,60 @@ import { ask } from "../lib/api";
 import { plural } from "../lib/format";
 import { usePoll } from "../lib/poll";
 import { hashOf, type Route } from "../lib/route";
-import type { Explanation } from "../lib/types";
-import { Empty, Field, Loading, Pill, Problem, Scroll, Silent, Title } from "../ui/parts";
+import type { Explanation, Receiver } from "../lib/types";
+import { Empty, Field, Loading, Pill, Problem, Silent, Title } from "../ui/parts";
+import { Below, ClientLink, Table, type Column } from "../ui/table";
 
-function Receivers({ answer }: { answer: Explanation }) {
-  if (answer.receivers.length === 0) return <Empty>No client would get it.</Empty>;
-  return (
-    <Scroll label="Receivers">
-      <table>
-        <thead>
-          <tr>
-            <th scope="col">Client id</th><th scope="col">Would</th><th scope="col">Why</th><th scope="col">Filter</th>
-            <th scope="col" class="number">QoS</th><th scope="col" class="wide">Shared group</th><th scope="col" class="wide">Rule</th>
-            <th scope="col">Node</th>
-          </tr>
-        </thead>
-        <tbody>
-          {answer.receivers.map((each) => (
-            <tr key={`${each.client_id} ${each.share ?? ""} ${each.filter}`}>
-              <th scope="row"><a class="mono" href={hashOf("clients", each.client_id)}>{each.client_id}</a></th>
-              <td><Pill>{each.would}</Pill></td>
-              <td>{each.why || "–"}</td>
-              <td class="mono">{each.filter}</td>
-              <td class="number">{each.qos}</td>
-              <td class="wide">{each.share || "–"}</td>
-              <td class="wide">{each.rule || "–"}</td>
-              <td class="nowrap">
-                {each.edge ?? each.node ?? "–"}{each.edge && each.owner !== each.edge ? ` (owner ${each.owner})` : ""}
-              </td>
-            </tr>
-          ))}
-        </tbody>
-      </table>
-    </Scroll>
-  );
+const COLUMNS: Column<Receiver>[] = [
+  { title: "Client id", head: true, cell: (row) => (row.client_id ? <ClientLink id={row.client_id} /> : "(any)") },
+  { title: "Would", cell: (row) => <Pill>{row.would}</Pill> },
+  { title: "Why", class: "words", cell: (row) => <>{row.why || "–"}<Below>{row.rule && `Rule: ${row.rule}`}</Below></> },
+  {
+    title: "Filter", class: "words",
+    cell: (row) => <><span class="mono">{row.filter}</span><Below>{row.share && `group ${row.share}`}</Below></>,
+  },
+  { title: "QoS", number: true, cell: (row) => row.qos },
+  {
+    title: "Node", class: "nowrap",
+    cell: (row) => <>{row.edge ?? row.node ?? "–"}<Below>{row.edge && row.owner !== row.edge && `owner ${row.owner}`}</Below></>,
+  },
+];
+
+function publisherText({ publisher }: Explanation): string {
+  if (!publisher) return "";
+  const who = `${publisher.client_id}${publisher.username ? ` as user ${publisher.username}` : ""}`;
+  if (publisher.allowed === null) return `Whether ${who} may publish here depends on its user, which is not known: enter it. `;
+  const reasons = [publisher.rule && `Rule: ${publisher.rule}. `, publisher.why && `(${publisher.why}) `].filter(Boolean).join("");
+  return `${who} ${publisher.allowed ? "may" : "may not"} publish here. ${reasons}`;
 }
 
-function Verdict({ answer, client }: { answer: Explanation; client: string }) {
-  const refused = answer.publisher?.allowed === false;
-  const rule = answer.publisher?.rule || answer.publisher?.why;
+function Verdict({ answer }: { answer: Explanation }) {
   const counts = ["deliver", "queue", "drop"].map((would) => answer.receivers.filter((each) => each.would === would).length);
+  const stuck = answer.receivers.filter(({ connector }) => connector && (connector.state !== "running" || connector.dead_letters > 0));
+  const doubtful = answer.publisher?.allowed === null || stuck.length > 0 || (counts[2] ?? 0) > 0;
   return (
-    <div class={refused ? "notice notice-bad" : "notice notice-good"} role="status">
-      {client && (refused ? `${client} may not publish here. ` : `${client} may publish here. `)}
-      {rule ? `Rule: ${rule}. ` : ""}
+    <div class={`notice notice-${answer.publisher?.allowed === false ? "bad" : doubtful ? "warn" : "good"}`} role="status">
+      {publisherText(answer)}
       {`${plural(counts[0] ?? 0, "client")} would be sent it, ${counts[1]} would find it in their queue, ${counts[2]} would not get it. `}
       {answer.retained ? "The topic has a retained message." : "The topic has no retained message."}
     </div>
   );
 }
 
-function Result({ topic, client }: { topic: string; client: string }) {
+function Result({ query: { topic, client, username } }: { query: Route["query"] }) {
   const { data, error } = usePoll(
-    `explain ${topic} ${client}`, (signal) => ask<Explanation>("explain", { parameters: { topic, client_id: client }, signal }), 2_000);
+    "explain", (signal) => ask<Explanation>("explain", { parameters: { topic, client_id: client, username }, signal }), 2_000);
   if (error) return <Problem error={error} />;
   if (!data) return <Loading />;
+  const keyOf = (row: Receiver) => `${row.client_id} ${row.node} ${row.share} ${row.filter}`;
   return (
     <>
       <Silent nodes={data.silent_nodes} />
-      <Verdict answer={data} client={client} />
+      <Verdict answer={data} />
       <h2>Receivers</h2>
-      <Receivers answer={data} />
+      {data.receivers.length === 0
+        ? <Empty>No client would get it.</Empty>
+        : <Table label="Receivers" columns={COLUMNS} rows={data.receivers} keyOf={keyOf} />}
     </>
   );
 }
@@ -72,6 +65,7 @@ function Result({ topic, client }: { topic: string; client: string }) {
 export function ExplainScreen({ route }: { route: Route }) {
   const [topic, setTopic] = useState(route.query.topic ?? "");
   const [client, setClient] = useState(route.query.client ?? "");
+  const [username, setUsername] = useState(route.query.username ?? "");
   return (
     <>
       <Title>Explain a topic</Title>
@@ -80,14 +74,15 @@ export function ExplainScreen({ route }: { route: Route }) {
         class="filters"
         onSubmit={(event) => {
           event.preventDefault();
-          location.hash = hashOf("explain", null, { topic, client });
+          location.hash = hashOf("explain", null, { topic, client, username });
         }}
       >
         <Field id="topic" label="Topic" value={topic} onInput={setTopic} mono required placeholder="plant/3/temperature" />
         <Field id="client" label="Published by (client id, optional)" value={client} onInput={setClient} mono />
+        <Field id="username" label="As user (optional)" value={username} onInput={setUsername} />
         <button type="submit" class="button button-full">Explain</button>
       </form>
-      {route.query.topic && <Result topic={route.query.topic} client={route.query.client ?? ""} />}
+      {route.query.topic && <Result query={route.query} />}
     </>
   );
 }

@@ -1,13 +1,16 @@
 // How the cluster is, at a glance: what is wrong first, then figures, lines, the map and the nodes.
+import { useState } from "preact/hooks";
 import { ask } from "../lib/api";
-import { bytes, count, duration, latency, plural, rate, short } from "../lib/format";
-import { type History, type Sample } from "../lib/history";
+import { bytes, latency, percent, plural, rate, short } from "../lib/format";
+import { samplesOfDay, type History, type Sample } from "../lib/history";
 import { usePoll } from "../lib/poll";
-import { ratesOfNode, total } from "../lib/rates";
-import type { Cluster, NodeOverview, Overview } from "../lib/types";
+import { hashOf } from "../lib/route";
+import { LIVE_SPAN, SPANS, type Span } from "../lib/scale";
+import type { Cluster, Connector, NodeFigures, Overview } from "../lib/types";
 import { Chart, Spark } from "../ui/chart";
 import { ClusterMap } from "../ui/cluster_map";
-import { Loading, Pill, Problem, Scroll, Title } from "../ui/parts";
+import { Loading, Problem, Segments, Title } from "../ui/parts";
+import { NodeTables } from "./nodes";
 
 // What an operator should look at, in words; empty when all is well.
 export function troubles(cluster: Cluster | null, overview: Overview): string[] {
@@ -29,7 +32,7 @@ export function troubles(cluster: Cluster | null, overview: Overview): string[] 
     const features = cluster.waiting_for_finalize.join(", ");
     found.push(`The upgrade is not finalized. Waiting for cluster version ${cluster.newest_cluster_version}: ${features}. ${how}`);
   }
-  const waiting = total(overview, "outbox_messages");
+  const waiting = overview.nodes.reduce((sum, node) => sum + node.outbox_messages, 0);
   if (waiting) found.push(`${plural(waiting, "message")} wait${waiting === 1 ? "s" : ""} in outboxes for offline nodes.`);
   for (const node of overview.nodes.filter((each) => each.reload_refused))
     found.push(`${node.node} has not applied all changes of its configuration; config.refused in its log says why.`);
@@ -38,14 +41,28 @@ export function troubles(cluster: Cluster | null, overview: Overview): string[] 
   return found;
 }
 
-function Health({ cluster, overview }: { cluster: Cluster | null; overview: Overview }) {
+// Empty: the connector delivers, and has no dead letters.
+export function connectorTrouble(row: Connector): string {
+  const found: string[] = [];
+  if (row.state !== "running") {
+    const error = (row.state === "retrying" || row.state === "failing") && row.last_error ? ` (${row.last_error})` : "";
+    found.push(`is ${row.state}${error}, with ${plural(row.queued_messages, "message")} waiting`);
+  }
+  if (row.dead_letters > 0) found.push(`has ${plural(row.dead_letters, "dead letter")}`);
+  if (row.warning) found.push(`warns: ${row.warning}`);
+  return found.join(" and ");
+}
+
+function Health({ cluster, overview, connectors }: { cluster: Cluster; overview: Overview; connectors: Connector[] }) {
   const found = troubles(cluster, overview);
-  if (!cluster) return null;
+  const stuck = connectors.filter(connectorTrouble);
   const nodes = cluster.members.length;
   const good = nodes === 1 ? "The node serves clients, nothing is wrong." : `All ${nodes} nodes serve clients and are linked.`;
+  if (found.length === 0 && stuck.length === 0) return <div class="notice notice-good" role="status">{good}</div>;
   return (
-    <div class={found.length ? "notice notice-warn" : "notice notice-good"} role="status">
-      {found.length ? found.join(" ") : good}
+    <div class="notice notice-warn" role="status">
+      {found.length > 0 && <p>{found.join(" ")}</p>}
+      {stuck.map((row) => <p key={row.name}>Connector <a href={hashOf("connectors", row.name)}>{row.name}</a> {connectorTrouble(row)}.</p>)}
     </div>
   );
 }
@@ -82,7 +99,7 @@ function Tiles({ samples }: { samples: Sample[] }) {
   );
 }
 
-function Charts({ samples }: { samples: Sample[] }) {
+function Charts({ samples, span }: { samples: Sample[]; span: Span }) {
   const times = samples.map((sample) => sample.time);
   const perSecond = (value: number | null | undefined) => `${rate(value)}/s`;
   const bytesPerSecond = (value: number | null | undefined) => `${bytes(value)}/s`;
@@ -90,95 +107,70 @@ function Charts({ samples }: { samples: Sample[] }) {
   return (
     <>
       <Chart
-        title="Messages" format={perSecond} times={times}
+        title="Messages" format={perSecond} times={times} span={span}
         series={[{ name: "in", tone: 1, values: of((s) => s.messagesIn) }, { name: "out", tone: 2, values: of((s) => s.messagesOut) }]}
       />
       <Chart
-        title="Bytes" base={1024} format={bytesPerSecond} times={times}
+        title="Bytes" base={1024} format={bytesPerSecond} times={times} span={span}
         series={[{ name: "in", tone: 1, values: of((s) => s.bytesIn) }, { name: "out", tone: 2, values: of((s) => s.bytesOut) }]}
       />
       <Chart
-        title="Ack latency" format={latency} times={times}
+        title="Ack latency" format={latency} times={times} span={span}
         series={[{ name: "p50", tone: 1, values: of((s) => s.ack.p50) }, { name: "p99", tone: 3, values: of((s) => s.ack.p99) }]}
       />
       <Chart
-        title="Delivery latency" format={latency} times={times}
+        title="Delivery latency" format={latency} times={times} span={span}
         series={[{ name: "p50", tone: 1, values: of((s) => s.deliver.p50) }, { name: "p99", tone: 3, values: of((s) => s.deliver.p99) }]}
       />
     </>
   );
 }
 
-function NodeRow({ node, history }: { node: NodeOverview; history: History }) {
-  const rates = history.overview ? ratesOfNode(history.before, history.overview, node.node) : null;
+function Resources({ samples, span }: { samples: Sample[]; span: Span }) {
+  const times = samples.map((sample) => sample.time);
+  const line = (name: string, field: "cpu" | "memory") => [{ name, tone: 1 as const, values: samples.map((sample) => sample[field]) }];
   return (
-    <tr>
-      <th scope="row" class="nowrap">{node.node}</th>
-      <td><Pill tone={node.state === "offline" ? "bad" : undefined}>{node.state}</Pill></td>
-      <td class="number">{count(node.connections)}</td>
-      <td class="number">{count(node.sessions)}</td>
-      <td class="number">{rate(rates?.messagesIn)}</td>
-      <td class="number">{rate(rates?.messagesOut)}</td>
-      <td class="number">{count(node.queued_messages)}</td>
-      <td class="number">{latency(node.latency?.publish_ack?.p50)} / {latency(node.latency?.publish_ack?.p99)}</td>
-      <td class="number">{latency(node.latency?.publish_deliver?.p50)} / {latency(node.latency?.publish_deliver?.p99)}</td>
-      <td class="number">{count(node.partitions)}</td>
-      <td class="number">{count(node.outbox_messages)}</td>
-      <td class="number">{duration(node.uptime_seconds)}</td>
-      <td>{node.version}</td>
-    </tr>
-  );
-}
-
-function Nodes({ history }: { history: History }) {
-  const overview = history.overview;
-  if (!overview) return null;
-  return (
-    <Scroll label="Nodes">
-      <table>
-        <thead>
-          <tr>
-            <th scope="col">Node</th><th scope="col">State</th><th scope="col" class="number">Connections</th>
-            <th scope="col" class="number">Sessions</th><th scope="col" class="number">In/s</th><th scope="col" class="number">Out/s</th>
-            <th scope="col" class="number">Queued</th><th scope="col" class="number">Ack p50 / p99</th>
-            <th scope="col" class="number">Deliver p50 / p99</th><th scope="col" class="number">Partitions</th>
-            <th scope="col" class="number">Outbox</th><th scope="col" class="number">Up</th><th scope="col">Version</th>
-          </tr>
-        </thead>
-        <tbody>
-          {overview.nodes.map((node) => <NodeRow key={node.node} node={node} history={history} />)}
-          {overview.silent_nodes.map((name) => (
-            <tr key={name}>
-              <th scope="row" class="nowrap">{name}</th>
-              <td><Pill>silent</Pill></td>
-              <td colSpan={11} class="quiet">no answer</td>
-            </tr>
-          ))}
-        </tbody>
-      </table>
-    </Scroll>
+    <div class="resources">
+      <Chart title="CPU, of one core" format={percent} times={times} span={span} series={line("all nodes", "cpu")} />
+      <Chart title="Memory" base={1024} format={bytes} times={times} span={span} series={line("all nodes", "memory")} />
+    </div>
   );
 }
 
 export function OverviewScreen({ history, error }: { history: History; error: unknown }) {
   const { data: cluster } = usePoll("cluster", (signal) => ask<Cluster>("cluster", { signal }));
+  const { data: connectors, error: noConnectors } = usePoll("connectors", (signal) =>
+    ask<{ connectors: Connector[] }>("connectors", { signal }));
+  const [span, setSpan] = useState(LIVE_SPAN);
+  const live = span === LIVE_SPAN;
+  const { data: day, error: noDay } = usePoll(`day ${live}`, async (signal) =>
+    live ? [] : samplesOfDay((await ask<{ nodes: { node: string; history: NodeFigures[] }[] }>("history", { signal })).nodes), 30_000);
   const { overview, samples } = history;
-  const name = cluster?.coordinator === "none" ? "Single node" : `Cluster ${cluster?.cluster}`;
+  const drawn = live ? samples : day ?? [];
+  const choose = (name: string) => setSpan(SPANS.find((each) => each.name === name) ?? LIVE_SPAN);
+  const aside = (
+    <div class="row">
+      {cluster && <span class="quiet">{cluster.coordinator === "none" ? "Single node" : `Cluster ${cluster.cluster}`}</span>}
+      <Segments label="Time that the charts show" names={SPANS.map((each) => each.name)} chosen={span.name} choose={choose} />
+    </div>
+  );
   return (
     <>
-      <Title aside={cluster && <span class="quiet">{name}</span>}>Overview</Title>
-      <Problem error={error} />
+      <Title aside={aside}>Overview</Title>
+      <Problem error={error ?? noDay ?? noConnectors} />
       {!overview && !error && <Loading />}
       {overview && (
         <>
-          <Health cluster={cluster} overview={overview} />
+          {cluster && (connectors || noConnectors) && (
+            <Health cluster={cluster} overview={overview} connectors={connectors?.connectors ?? []} />
+          )}
           <Tiles samples={samples} />
           <div class="overview">
-            <Charts samples={samples} />
+            <Charts samples={drawn} span={span} />
             {cluster && <ClusterMap cluster={cluster} overview={overview} />}
           </div>
-          <h2>Nodes</h2>
-          <Nodes history={history} />
+          <Resources samples={drawn} span={span} />
+          <NodeTables overview={overview} before={history.before} />
         </>
       )}
     </>

@@ -1,8 +1,10 @@
-// Which node owns which partition.
+// Which node owns which partition, where its copies are, and which partitions lack some.
 import { ask } from "../lib/api";
+import { plural } from "../lib/format";
 import { usePoll } from "../lib/poll";
-import type { PartitionRow } from "../lib/types";
-import { Loading, Problem, Scroll, Title } from "../ui/parts";
+import type { Cluster, PartitionRow } from "../lib/types";
+import { Loading, Pill, Problem, Silent, Title } from "../ui/parts";
+import { Table, type Column } from "../ui/table";
 
 const TONES = 8; // colours of the style sheet; then they come again
 
@@ -11,7 +13,7 @@ export interface Led {
   partitions: number[];
 }
 
-export function ledBy(rows: PartitionRow[]): Led[] {
+export function ledBy(rows: { partition: number; node: string | null }[]): Led[] {
   const found = new Map<string | null, number[]>();
   for (const row of rows) found.set(row.node, [...(found.get(row.node) ?? []), row.partition]);
   return [...found]
@@ -34,48 +36,99 @@ export function ranges(numbers: number[]): string {
   return parts.join(", ");
 }
 
-export function PartitionsScreen() {
-  const { data, error } = usePoll("partitions", (signal) => ask<{ partitions: PartitionRow[] }>("partitions", { signal }), 2_000);
-  const led = data ? ledBy(data.partitions) : [];
-  const shares = led.map((each) => `${each.node ?? "no node"} owns ${each.partitions.length}`).join(", ");
-  const tones = new Map(led.map(({ node }, index) => [node, node === null ? "none" : String((index % TONES) + 1)]));
+// Partitions that lack copies, by what they have.
+export interface Shortage {
+  state: PartitionRow["state"];
+  inSync: string[];
+  behind: string[]; // they have an older copy
+  partitions: number[];
+}
+
+export function shortages(rows: PartitionRow[]): Shortage[] {
+  const found = new Map<string, Shortage>();
+  for (const { state, copies, partition } of rows.filter((row) => row.state !== "ok")) {
+    const nodes = (inSync: boolean) => copies.filter((copy) => copy.in_sync === inSync).map((copy) => copy.node);
+    const kind = { state, inSync: nodes(true), behind: nodes(false) };
+    const key = JSON.stringify(kind);
+    found.set(key, { ...kind, partitions: [...(found.get(key)?.partitions ?? []), partition] });
+  }
+  return [...found.values()].sort((a, b) => b.state.localeCompare(a.state)); // offline first
+}
+
+function Copies({ rows, cluster }: { rows: PartitionRow[]; cluster: Cluster }) {
+  const lacking = shortages(rows);
+  if (lacking.length === 0) {
+    const text = cluster.copies === 1 ? "has one copy: its sessions are offline while its node is" : `has ${cluster.copies} copies in sync`;
+    return <div class="notice notice-good" role="status">Each partition {text}.</div>;
+  }
+  const many = (state: string) => rows.filter((row) => row.state === state).length;
+  const down = cluster.members.filter((member) => member.state === "offline").map((member) => member.node);
+  const names = (nodes: string[]) => nodes.map((node) => (down.includes(node) ? `${node} (offline)` : node)).join(", ") || "–";
+  const columns: Column<Shortage>[] = [
+    { title: "State", cell: (row) => <Pill tone={row.state === "offline" ? "bad" : "warn"}>{row.state.replace("_", " ")}</Pill> },
+    { title: "Count", number: true, cell: (row) => row.partitions.length },
+    { title: "In sync on", class: "words", cell: (row) => names(row.inSync) },
+    { title: "Older copy on", class: "words", cell: (row) => names(row.behind) },
+    { title: "Partitions", class: "ranges", cell: (row) => ranges(row.partitions) },
+  ];
   return (
     <>
-      <Title>Partitions</Title>
-      <p class="quiet">Durable sessions are divided by their client id. Each partition is owned by one node.</p>
+      <div class={many("offline") ? "notice notice-bad" : "notice notice-warn"} role="status">
+        {many("offline") > 0 && `${plural(many("offline"), "partition")} offline: no running node has a copy in sync. `}
+        {many("at_risk") > 0 && `${plural(many("at_risk"), "partition")} at risk, with fewer than ${cluster.copies} copies.`}
+      </div>
+      <Table label="Partitions that lack copies" columns={columns} rows={lacking} keyOf={(row) => String(row.partitions[0])} />
+    </>
+  );
+}
+
+function Owners({ rows }: { rows: PartitionRow[] }) {
+  const led = ledBy(rows.map(({ partition, owner }) => ({ partition, node: owner })));
+  const shares = led.map((each) => `${each.node ?? "no node"} owns ${each.partitions.length}`).join(", ");
+  const tones = new Map(led.map(({ node }, index) => [node, node === null ? "none" : String((index % TONES) + 1)]));
+  const inSync = (row: PartitionRow) => row.copies.filter((copy) => copy.in_sync).map((copy) => copy.node);
+  const columns: Column<Led>[] = [
+    {
+      title: "Node", head: true, class: "nowrap",
+      cell: ({ node }) => <><span class={`swatch cell-${tones.get(node)}`} aria-hidden="true" />{node ?? "no node"}</>,
+    },
+    { title: "Owns", number: true, cell: (each) => each.partitions.length },
+    { title: "Copies in sync", number: true, cell: ({ node }) => rows.filter((row) => inSync(row).includes(node ?? "")).length },
+    { title: "Partitions that it owns", class: "ranges", cell: (each) => ranges(each.partitions) },
+  ];
+  return (
+    <>
+      <div class="panel">
+        <div class="cells" role="img" aria-label={shares}>
+          {rows.map((row) => (
+            <span
+              key={row.partition} class={`cell cell-${tones.get(row.owner)} cell-${row.state}`}
+              title={`Partition ${row.partition}: owner ${row.owner ?? "none"}, in sync on ${inSync(row).join(", ") || "no node"}`}
+            />
+          ))}
+        </div>
+        <p class="cells-legend quiet small">Colour: the owner. Half filled: at risk. Empty: offline.</p>
+      </div>
+      <Table label="Partitions by node" columns={columns} rows={led} keyOf={(each) => each.node ?? ""} />
+    </>
+  );
+}
+
+export function PartitionsScreen() {
+  const { data, error } = usePoll("copies", (signal) => Promise.all([
+    ask<{ partitions: PartitionRow[]; silent_nodes: string[] }>("copies", { signal }), ask<Cluster>("cluster", { signal }),
+  ]), 2_000);
+  return (
+    <>
+      <Title>Partitions and copies</Title>
+      <p class="quiet">Durable sessions are divided by their client id. One node owns a partition; others may have copies of it.</p>
       <Problem error={error} />
       {!data && !error && <Loading />}
       {data && (
         <>
-          <div class="panel">
-            <div class="cells" role="img" aria-label={shares}>
-              {data.partitions.map((row) => (
-                <span
-                  key={row.partition} class={`cell cell-${tones.get(row.node)}`}
-                  title={`Partition ${row.partition}: ${row.node ?? "no node"}, epoch ${row.epoch}`}
-                />
-              ))}
-            </div>
-          </div>
-          <Scroll label="Partitions by node">
-            <table>
-              <thead>
-                <tr><th scope="col">Node</th><th scope="col" class="number">Leads</th><th scope="col">Partitions</th></tr>
-              </thead>
-              <tbody>
-                {led.map((each) => (
-                  <tr key={each.node}>
-                    <th scope="row" class="nowrap">
-                      <span class={`swatch cell-${tones.get(each.node)}`} aria-hidden="true" />
-                      {each.node ?? "no node"}
-                    </th>
-                    <td class="number">{each.partitions.length}</td>
-                    <td class="ranges">{ranges(each.partitions)}</td>
-                  </tr>
-                ))}
-              </tbody>
-            </table>
-          </Scroll>
+          <Silent nodes={data[0].silent_nodes} />
+          <Copies rows={data[0].partitions} cluster={data[1]} />
+          <Owners rows={data[0].partitions} />
         </>
       )}
     </>

@@ -2,14 +2,14 @@
 import { useMemo, useState } from "preact/hooks";
 import { ask } from "../lib/api";
 import { bytes, expiry, moment, plural } from "../lib/format";
-import { decodeBase64, preview } from "../lib/payload";
+import { decodeBase64, previewOf } from "../lib/payload";
 import { usePoll, useSettled } from "../lib/poll";
 import { replaceQuery, type Route } from "../lib/route";
-import { treeOf, type Branch } from "../lib/tree";
 import type { RetainedMessage } from "../lib/types";
 import { ConfirmButton } from "../ui/confirm";
 import { Empty, Facts, Field, Loading, Problem, Scroll, Title } from "../ui/parts";
 import { Payload } from "../ui/payload";
+import { TopicTree } from "../ui/topic_tree";
 
 const PAGE = 500;
 
@@ -21,11 +21,6 @@ interface Answer {
 interface Picking {
   picked: string | null;
   pick: (topic: string) => void;
-}
-
-function shown(message: RetainedMessage): string {
-  const data = decodeBase64(message.payload_base64);
-  return preview(data, message.payload_bytes > data.length);
 }
 
 function List({ messages, picked, pick }: { messages: RetainedMessage[] } & Picking) {
@@ -46,7 +41,7 @@ function List({ messages, picked, pick }: { messages: RetainedMessage[] } & Pick
                   {message.topic}
                 </button>
               </th>
-              <td class="wide mono clip">{shown(message)}</td>
+              <td class="wide mono clip">{previewOf(message)}</td>
               <td class="number nowrap">{bytes(message.payload_bytes)}</td>
               <td class="number">{message.qos}</td>
               <td class="wide nowrap">{moment(message.stored_at)}</td>
@@ -58,36 +53,7 @@ function List({ messages, picked, pick }: { messages: RetainedMessage[] } & Pick
   );
 }
 
-function BranchOf({ branch, depth, picked, pick }: { branch: Branch<RetainedMessage>; depth: number } & Picking) {
-  const leaf = branch.leaf && (
-    <button type="button" class="link mono" aria-pressed={picked === branch.topic} onClick={() => pick(branch.topic)}>
-      {branch.level || "(empty)"}
-    </button>
-  );
-  if (branch.branches.length === 0) {
-    return <li><span class="leaf">{leaf} {branch.leaf && <span class="quiet mono clip">{shown(branch.leaf)}</span>}</span></li>;
-  }
-  return (
-    <li>
-      <details open={depth < 2}>
-        <summary><span class="mono">{branch.level || "(empty)"}</span> <span class="quiet">{branch.count}</span></summary>
-        <ul>
-          {leaf && <li><span class="leaf">{leaf} <span class="quiet">(the topic itself)</span></span></li>}
-          {branch.branches.map((each) => <BranchOf key={each.level} branch={each} depth={depth + 1} picked={picked} pick={pick} />)}
-        </ul>
-      </details>
-    </li>
-  );
-}
-
-function Tree({ messages, picked, pick }: { messages: RetainedMessage[] } & Picking) {
-  const root = useMemo(() => treeOf(messages), [messages]);
-  return (
-    <div class="panel tree">
-      <ul>{root.branches.map((branch) => <BranchOf key={branch.level} branch={branch} depth={0} picked={picked} pick={pick} />)}</ul>
-    </div>
-  );
-}
+const describe = (message: RetainedMessage) => <span class="quiet mono clip">{previewOf(message)}</span>;
 
 function Detail({ message, changed }: { message: RetainedMessage; changed: () => void }) {
   const data = useMemo(() => decodeBase64(message.payload_base64), [message.payload_base64]);
@@ -103,7 +69,7 @@ function Detail({ message, changed }: { message: RetainedMessage; changed: () =>
       />
       <Payload key={message.topic} data={data} size={message.payload_bytes} />
       <ConfirmButton
-        label="Delete" question={`Delete the retained message of ${message.topic}?`}
+        needs="DELETE retained" label="Delete" question={`Delete the retained message of ${message.topic}?`}
         text="It is deleted on all nodes. New subscribers will not get it."
         act={async () => {
           await ask("retained", { method: "DELETE", parameters: { filter: message.topic } });
@@ -143,7 +109,7 @@ export function RetainedScreen({ route }: { route: Route }) {
         <div class={message ? "split" : ""}>
           <div>
             {tree
-              ? <Tree messages={data.messages} picked={picked} pick={setPicked} />
+              ? <TopicTree items={data.messages} picked={picked} pick={setPicked} describe={describe} />
               : <List messages={data.messages} picked={picked} pick={setPicked} />}
             <p class="quiet">
               {data.next ? `The first ${data.messages.length}; a narrower filter shows others.` : plural(data.messages.length, "message")}

@@ -2,6 +2,7 @@
 import { useEffect, useRef, useState } from "preact/hooks";
 import { reachable, TryClient, type ConnectFields, type Incoming } from "../lib/broker";
 import { moment, plural } from "../lib/format";
+import { hashOf } from "../lib/route";
 import type { Overview } from "../lib/types";
 import { Choice, Empty, Field, Pill, Title } from "../ui/parts";
 import { Payload } from "../ui/payload";
@@ -44,7 +45,8 @@ function ConnectForm({ overview, connect }: { overview: Overview | null; connect
       <button type="submit" class="button button-full" disabled={busy}>{busy ? "Connecting…" : "Connect"}</button>
       {known.length === 0 && (
         <p class="quiet">
-          No node has a WebSocket listener (<code>ws://</code> or <code>wss://</code> in <code>listeners</code>) that is known here.
+          No node has a WebSocket listener (<code>ws://</code> or <code>wss://</code> in <code>listeners</code>) that is known here.{" "}
+          <a href={hashOf("live")}>Live topics</a> needs none.
         </p>
       )}
     </form>

@@ -1,6 +1,7 @@
 // Lines over time, as SVG: a large one with axis and a value under the pointer, and a small one for tiles.
 import { useState } from "preact/hooks";
-import { ceiling, nearest, positionOf, runs, WINDOW_MS } from "../lib/scale";
+import { duration } from "../lib/format";
+import { ceiling, nearest, positionOf, runs, LIVE_SPAN, type Span } from "../lib/scale";
 
 export interface Series {
   name: string;
@@ -20,10 +21,10 @@ interface Area {
 }
 
 // The pieces between gaps, newest at the right edge.
-function pieces(values: (number | null)[], times: number[], { width, height, from, top }: Area) {
-  return runs(values, times).map((run) =>
+function pieces(values: (number | null)[], times: number[], { width, height, from, top }: Area, span = LIVE_SPAN) {
+  return runs(values, times, span).map((run) =>
     run.map((index): [number, number] => [
-      positionOf(times, index) * width,
+      positionOf(times, index, span) * width,
       from + (height - from) * (1 - (values[index] ?? 0) / top),
     ]),
   );
@@ -39,20 +40,21 @@ interface ChartProps {
   format: (value: number | null | undefined) => string;
   times: number[];
   base?: 1000 | 1024; // of the unit's prefixes
+  span: Span;
 }
 
-export function Chart({ title, series, format, times, base }: ChartProps) {
+export function Chart({ title, series, format, times, base, span }: ChartProps) {
   const [under, setUnder] = useState<number | null>(null);
-  const top = ceiling(series.flatMap((each) => each.values), base);
+  const top = ceiling(series.flatMap((each) => each.values.filter((_, at) => positionOf(times, at, span) >= 0)), base);
   const last = times.length - 1;
   const index = under === null ? last : Math.min(under, last);
   const move = (event: PointerEvent) => {
     const box = (event.currentTarget as Element).getBoundingClientRect();
-    setUnder(nearest(times, (event.clientX - box.left) / box.width));
+    setUnder(nearest(times, (event.clientX - box.left) / box.width, span));
   };
   const ago = Math.round(((times[last] ?? 0) - (times[index] ?? 0)) / 1000);
   const now = series.map((each) => `${each.name} ${format(each.values[last])}`).join(", ");
-  const cursor = positionOf(times, index) * WIDTH;
+  const cursor = positionOf(times, index, span) * WIDTH;
   return (
     <figure class="chart panel">
       <figcaption>
@@ -75,7 +77,7 @@ export function Chart({ title, series, format, times, base }: ChartProps) {
             <line key={part} class="grid" x1="0" x2={WIDTH} y1={TOP + (HEIGHT - TOP) * part} y2={TOP + (HEIGHT - TOP) * part} />
           ))}
           {series.map((each) =>
-            pieces(each.values, times, { width: WIDTH, height: HEIGHT, from: TOP, top }).map((points, piece) => (
+            pieces(each.values, times, { width: WIDTH, height: HEIGHT, from: TOP, top }, span).map((points, piece) => (
               <g key={`${each.name}${piece}`} class={`tone-${each.tone}`}>
                 {each.tone === 1 && points.length > 1 && (
                   <path class="area" d={`${path(points)}L${points[points.length - 1]?.[0]} ${HEIGHT}L${points[0]?.[0]} ${HEIGHT}Z`} />
@@ -90,8 +92,8 @@ export function Chart({ title, series, format, times, base }: ChartProps) {
         <span class="axis axis-bottom" aria-hidden="true">0</span>
       </div>
       <div class="chart-foot" aria-hidden="true">
-        <span>{WINDOW_MS / 60_000} min ago</span>
-        <span>{under === null ? "now" : `${ago} s ago`}</span>
+        <span>{span.name} ago</span>
+        <span>{under === null ? "now" : `${duration(ago)} ago`}</span>
       </div>
     </figure>
   );

@@ -1,9 +1,11 @@
 // A button that asks before it acts. The dialog is the browser's: it keeps the focus and gives it back.
 import { useRef, useState } from "preact/hooks";
 import { explainError } from "../lib/api";
+import { useAllowed } from "../lib/caller";
 import { complain, tell } from "./toast";
 
 interface Props {
+  needs: string; // the request that it makes, see allows(); a token that may not make it is shown no button
   label: string;
   question: string;
   text: string;
@@ -13,9 +15,10 @@ interface Props {
   small?: boolean;
 }
 
-export function ConfirmButton({ label, question, text, act, done, danger = true, small }: Props) {
+export function ConfirmButton({ needs, label, question, text, act, done, danger = true, small }: Props) {
   const dialog = useRef<HTMLDialogElement>(null);
   const [busy, setBusy] = useState(false);
+  if (!useAllowed(needs)) return null;
   const run = async () => {
     setBusy(true);
     try {

@@ -17,6 +17,7 @@ const TONES: Record<string, Tone> = {
   active: "good", serving: "good", connected: "good", deliver: "good",
   joining: "warn", starting: "warn", draining: "warn", leaving: "warn", drained: "warn", queue: "warn",
   silent: "bad", drop: "bad", refused: "bad",
+  running: "good", retrying: "warn", failing: "bad", enabled: "good", disabled: "bad",
 };
 
 // A state says itself in words; the colour only helps.
@@ -99,6 +100,37 @@ export function Choice({ label, value, onInput, id, options }: ChoiceProps) {
       <select id={id} value={value} onChange={(event) => onInput(event.currentTarget.value)}>
         {options.map(([key, text]) => <option key={key} value={key}>{text}</option>)}
       </select>
+    </div>
+  );
+}
+
+export function Check({ label, checked, onInput }: { label: string; checked: boolean; onInput: (checked: boolean) => void }) {
+  return (
+    <label class="check">
+      <input type="checkbox" checked={checked} onChange={(event) => onInput(event.currentTarget.checked)} /> {label}
+    </label>
+  );
+}
+
+export function TextArea({ label, value, onInput, id, placeholder, rows = 4 }: FieldProps & { rows?: number }) {
+  return (
+    <div class="field">
+      <label for={id}>{label}</label>
+      <textarea
+        id={id} class="mono" rows={rows} value={value} placeholder={placeholder} spellcheck={false}
+        onInput={(event) => onInput(event.currentTarget.value)}
+      />
+    </div>
+  );
+}
+
+// One of a few views.
+export function Segments({ label, names, chosen, choose }: {
+  label: string; names: string[]; chosen: string; choose: (name: string) => void;
+}) {
+  return (
+    <div class="segments" role="group" aria-label={label}>
+      {names.map((name) => <button key={name} type="button" aria-pressed={name === chosen} onClick={() => choose(name)}>{name}</button>)}
     </div>
   );
 }

@@ -1,0 +1,44 @@
+// The state of the live topic tree: what /topics has reported so far. Pure.
+import type { LiveMessage, RetainedMessage, TopicRow } from "./types";
+
+export const MAX_TOPICS = 20_000; // beyond: the topic that has been quiet longest goes
+export const MAX_MESSAGES = 50; // of a topic
+
+export interface LiveTopic {
+  topic: string;
+  messages: LiveMessage[]; // the newest first; never empty
+  count: number; // published since the watch began
+  countByNode: Record<string, number>; // as each node last reported it
+}
+
+export type LiveTopics = ReadonlyMap<string, LiveTopic>; // in the order of their last change
+
+export function addRows(old: LiveTopics, rows: TopicRow[]): LiveTopics {
+  if (rows.length === 0) return old;
+  const topics = new Map(old);
+  for (const row of rows) {
+    const known = topics.get(row.topic);
+    const before = known?.countByNode[row.node] ?? 0;
+    // A node counts from 1 again after it has restarted, or has evicted the topic.
+    const gained = row.count > before ? row.count - before : row.count;
+    const all = [...row.messages].reverse().concat(known?.messages ?? []);
+    const messages = all.sort((a, b) => b.time.localeCompare(a.time)).slice(0, MAX_MESSAGES);
+    topics.delete(row.topic);
+    topics.set(row.topic, {
+      topic: row.topic, messages, count: (known?.count ?? 0) + gained, countByNode: { ...known?.countByNode, [row.node]: row.count },
+    });
+  }
+  for (const topic of topics.keys()) {
+    if (topics.size <= MAX_TOPICS) break;
+    topics.delete(topic);
+  }
+  return topics;
+}
+
+// Retained messages fill in the topics that nothing has been published to yet.
+export function withRetained(topics: LiveTopics, retained: RetainedMessage[]): LiveTopic[] {
+  const quiet = retained.filter((message) => !topics.has(message.topic)).map((message) => ({
+    topic: message.topic, count: 0, countByNode: {}, messages: [{ ...message, time: message.stored_at ?? "", retain: true }],
+  }));
+  return [...quiet, ...topics.values()];
+}

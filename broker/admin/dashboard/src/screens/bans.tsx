@@ -1,0 +1,98 @@
+// Client ids, users and addresses that may not connect: the list, a new ban, and lifting one.
+import { useState } from "preact/hooks";
+import { ask } from "../lib/api";
+import { useAllowed } from "../lib/caller";
+import { count, moment } from "../lib/format";
+import { usePoll } from "../lib/poll";
+import { replaceQuery, type Route } from "../lib/route";
+import type { Ban } from "../lib/types";
+import { ConfirmButton } from "../ui/confirm";
+import { FormButton, FormDialog } from "../ui/form_dialog";
+import { Choice, Empty, Field, Loading, Problem, Silent, Title } from "../ui/parts";
+import { Below, Table, type Column } from "../ui/table";
+
+const SHOWN = 200;
+
+const KINDS = { client_id: "Client id", user_name: "User", address: "Address or range" };
+type Kind = keyof typeof KINDS;
+const DURATIONS: [string, string][] = [
+  ["600", "10 minutes"], ["3600", "1 hour"], ["86400", "1 day"], ["604800", "1 week"], ["", "Until it is lifted"],
+];
+
+const kindOf = (ban: Ban): Kind => (ban.client_id !== null ? "client_id" : ban.user_name !== null ? "user_name" : "address");
+const nameOf = (ban: Ban) => ban[kindOf(ban)] ?? "";
+
+function BanForm({ clientId, close, done }: { clientId: string; close: () => void; done?: () => void }) {
+  const [kind, setKind] = useState<Kind>("client_id");
+  const [name, setName] = useState(clientId);
+  const [seconds, setSeconds] = useState("3600");
+  const [note, setNote] = useState("");
+  const submit = async () => {
+    await ask("bans", { method: "POST", body: { [kind]: name, note, ...(seconds ? { seconds: Number(seconds) } : {}) } });
+    done?.();
+    return `${name} is banned.`;
+  };
+  return (
+    <FormDialog title="Ban a client" action="Ban" submit={submit} close={close}>
+      <p class="quiet">Clients that match are disconnected on all nodes, and refused until the ban ends.</p>
+      <Choice id="ban-kind" label="Ban by" value={kind} onInput={(value) => setKind(value as Kind)} options={Object.entries(KINDS)} />
+      <Field
+        id="ban-name" label={KINDS[kind]} value={name} onInput={setName} placeholder={kind === "address" ? "192.0.2.0/24" : ""}
+        mono required
+      />
+      <Choice id="ban-seconds" label="Duration" value={seconds} onInput={setSeconds} options={DURATIONS} />
+      <Field id="ban-note" label="Note" value={note} onInput={setNote} />
+    </FormDialog>
+  );
+}
+
+export function BanButton({ label, clientId = "", done }: { label: string; clientId?: string; done?: () => void }) {
+  const form = (close: () => void) => <BanForm clientId={clientId} close={close} done={done} />;
+  return <FormButton needs="POST bans" label={label} primary={!clientId} form={form} />;
+}
+
+function Lift({ ban, done }: { ban: Ban; done: () => void }) {
+  if (ban.source === "configuration") return <span class="quiet small">in the file</span>;
+  return (
+    <ConfirmButton
+      needs="DELETE bans" label="Lift" question={`Lift the ban of ${nameOf(ban)}?`} text="It can connect again at once."
+      danger={false} small
+      act={async () => {
+        await ask("bans", { method: "DELETE", parameters: { [kindOf(ban)]: nameOf(ban) } });
+        return `${nameOf(ban)} is no longer banned.`;
+      }}
+      done={done}
+    />
+  );
+}
+
+const COLUMNS: Column<Ban>[] = [
+  { title: "Banned", head: true, class: "mono", cell: nameOf },
+  { title: "Kind", class: "nowrap", cell: (ban) => KINDS[kindOf(ban)] },
+  { title: "Until", cell: (ban) => (ban.until ? moment(ban.until) : "it is lifted") },
+  { title: "Source", wide: true, cell: (ban) => <>{ban.source}<Below>{ban.node && `only on ${ban.node}`}</Below></> },
+  { title: "Note", wide: true, class: "words", cell: (ban) => ban.note || "–" },
+];
+
+export function BansScreen({ route }: { route: Route }) {
+  const { data, error, refresh } = usePoll("bans", (signal) => ask<{ bans: Ban[]; silent_nodes: string[] }>("bans", { signal }), 2_000);
+  const text = route.query.text ?? "";
+  const bans = data?.bans.filter((ban) => nameOf(ban).includes(text) || ban.note.includes(text));
+  const lift: Column<Ban> = { title: "Action", cell: (ban) => <Lift ban={ban} done={refresh} /> };
+  const columns = useAllowed("DELETE bans") ? [...COLUMNS, lift] : COLUMNS;
+  const keyOf = (ban: Ban) => `${kindOf(ban)} ${ban.source} ${ban.node} ${nameOf(ban)}`;
+  return (
+    <>
+      <Title aside={<BanButton label="Add a ban" done={refresh} />}>Bans</Title>
+      <form class="filters" role="search" aria-label="Bans" onSubmit={(event) => event.preventDefault()}>
+        <Field id="text" label="Name or note contains" value={text} onInput={(value) => replaceQuery(route, { text: value })} />
+      </form>
+      <Problem error={error} />
+      <Silent nodes={data?.silent_nodes} />
+      {!data && !error && <Loading />}
+      {bans?.length === 0 && <Empty>{text ? "No ban matches." : "Nobody is banned."}</Empty>}
+      {bans && bans.length > 0 && <Table label="Bans" columns={columns} rows={bans.slice(0, SHOWN)} keyOf={keyOf} />}
+      {bans && bans.length > SHOWN && <p class="quiet">The first {SHOWN} of {count(bans.length)}; the search finds the others.</p>}
+    </>
+  );
+}

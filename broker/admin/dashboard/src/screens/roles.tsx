@@ -1,0 +1,69 @@
+// Roles of built-in users: their rules, and adding, changing and deleting one.
+import { useState } from "preact/hooks";
+import { ask, doneText, segment } from "../lib/api";
+import { plural } from "../lib/format";
+import { usePoll } from "../lib/poll";
+import { hashOf } from "../lib/route";
+import { EXAMPLE_RULES, rulesOfText, rulesText } from "../lib/rules";
+import type { Changed, Role } from "../lib/types";
+import { ConfirmButton } from "../ui/confirm";
+import { FormButton, FormDialog } from "../ui/form_dialog";
+import { Empty, Field, Loading, Problem, TextArea, Title } from "../ui/parts";
+
+// role: to be changed; none: a new one, whose name must not be among `taken`, for PUT would replace that role.
+function RoleForm({ role, taken = [], close, done }: { role?: Role; taken?: string[]; close: () => void; done: () => void }) {
+  const [opened] = useState(role); // the revision that the operator saw
+  const [name, setName] = useState(role?.name ?? "");
+  const [rules, setRules] = useState(role ? rulesText(role.rules) : EXAMPLE_RULES);
+  const [note, setNote] = useState(role?.note ?? "");
+  const submit = async () => {
+    if (taken.includes(name)) throw new Error(`There is a role ${name} already. Edit it, or choose another name.`);
+    const body = { rules: rulesOfText(rules), note };
+    const answer = await ask<Changed>(`roles/${segment(name)}`, { method: "PUT", body, revision: opened?.revision });
+    done();
+    return doneText(`The role ${name} is saved.`, answer);
+  };
+  return (
+    <FormDialog title={opened ? `Edit the role ${name}` : "Add a role"} action="Save" submit={submit} close={close}>
+      {!opened && <Field id="name" label="Role name" value={name} onInput={setName} mono required />}
+      <TextArea id="rules" label="Rules" value={rules} onInput={setRules} rows={8} />
+      <p class="quiet small">The first rule that matches decides; the rest is denied. %u is the user name, %c the client id.</p>
+      <Field id="note" label="Note" value={note} onInput={setNote} />
+    </FormDialog>
+  );
+}
+
+function RolePanel({ role, done }: { role: Role; done: () => void }) {
+  return (
+    <section class="panel role" aria-label={`Role ${role.name}`}>
+      <div class="row">
+        <h2 class="mono break">{role.name}</h2>
+        <a href={hashOf("users", null, { role: role.name })}>{plural(role.users, "user")}</a>
+        <span class="quiet break role-note">{role.note}</span>
+        <FormButton needs="PUT roles/{name}" label="Edit" small form={(close) => <RoleForm role={role} close={close} done={done} />} />
+        {role.users === 0 && (
+          <ConfirmButton
+            needs="DELETE roles/{name}" label="Delete" question={`Delete the role ${role.name}?`} text="No user has it." small done={done}
+            act={async () => doneText(`The role ${role.name} is deleted.`, await ask(`roles/${segment(role.name)}`, { method: "DELETE" }))}
+          />
+        )}
+      </div>
+      <pre class="rules">{rulesText(role.rules) || "No rules: it allows nothing."}</pre>
+    </section>
+  );
+}
+
+export function RolesScreen() {
+  const { data, error, refresh } = usePoll("roles", (signal) => ask<{ roles: Role[] }>("roles", { signal }), 2_000);
+  const form = (close: () => void) => <RoleForm taken={data?.roles.map((role) => role.name)} close={close} done={refresh} />;
+  return (
+    <>
+      <Title aside={data && <FormButton needs="PUT roles/{name}" label="Add a role" primary form={form} />}>Roles</Title>
+      <p class="quiet">A role is a list of access rules that built-in users share. A change also acts on clients that are connected.</p>
+      <Problem error={error} />
+      {!data && !error && <Loading />}
+      {data?.roles.length === 0 && <Empty>There are no roles.</Empty>}
+      {data?.roles.map((role) => <RolePanel key={role.name} role={role} done={refresh} />)}
+    </>
+  );
+}

@@ -1,0 +1,147 @@
+// Follows a client or a topic through all nodes: starting a trace, the traces that are on, and the steps of one.
+import { useRef, useState } from "preact/hooks";
+import { ask, segment } from "../lib/api";
+import { duration, moment, plural } from "../lib/format";
+import { usePoll } from "../lib/poll";
+import { hashOf, type Route } from "../lib/route";
+import type { TraceEvent, TraceSpec } from "../lib/types";
+import { ConfirmButton } from "../ui/confirm";
+import { Choice, Empty, Field, Loading, Pill, Problem, Silent, Title, type Tone } from "../ui/parts";
+import { Below, ClientLink, NameLink, Table, type Column } from "../ui/table";
+
+const KEPT = 10_000; // steps; the oldest go
+const SHOWN = 300; // the newest of those that match
+
+const KINDS: [string, string][] = [["topic", "A topic"], ["client_id", "A client"]];
+const DURATIONS: [string, string][] = [["60", "1 minute"], ["600", "10 minutes"], ["3600", "1 hour"]];
+const TONES: Record<string, Tone> = {
+  denied: "bad", refused: "bad", dropped: "bad", dead_letter: "bad", no_route: "warn", queued: "warn", held: "warn", outbox: "warn",
+  connected: "good", acknowledged: "good",
+};
+
+const subjectOf = (trace: TraceSpec) => (trace.client_id ? `client ${trace.client_id}` : `topic ${trace.topic}`);
+const keyOf = (event: TraceEvent) => `${event.node} ${event.id}`;
+const stateOf = (trace: TraceSpec) => (trace.seconds_left > 0 ? `ends in ${duration(trace.seconds_left)}` : "has ended");
+
+function StartForm({ query }: { query: Route["query"] }) {
+  const [kind, setKind] = useState(query.client ? "client_id" : "topic");
+  const [name, setName] = useState(query.client ?? query.topic ?? "");
+  const [seconds, setSeconds] = useState("600");
+  const [error, setError] = useState<unknown>(null);
+  const start = async (event: Event) => {
+    event.preventDefault();
+    try {
+      const { id } = await ask<{ id: string }>("traces", { method: "POST", body: { [kind]: name, seconds: Number(seconds) } });
+      location.hash = hashOf("trace", id);
+    } catch (refused) {
+      setError(refused);
+    }
+  };
+  return (
+    <>
+      <form class="filters" onSubmit={start}>
+        <Choice id="kind" label="Follow" value={kind} onInput={setKind} options={KINDS} />
+        <Field id="name" label={kind === "topic" ? "Topic filter" : "Client id"} value={name} onInput={setName} mono required />
+        <Choice id="seconds" label="Duration" value={seconds} onInput={setSeconds} options={DURATIONS} />
+        <button type="submit" class="button button-full">Start</button>
+      </form>
+      <Problem error={error} />
+    </>
+  );
+}
+
+const TRACES: Column<TraceSpec>[] = [
+  { title: "Follows", head: true, cell: (trace) => <NameLink href={hashOf("trace", trace.id)} name={subjectOf(trace)} /> },
+  { title: "State", cell: stateOf },
+];
+
+export function TracesScreen({ route }: { route: Route }) {
+  const { data, error } = usePoll("traces", (signal) => ask<{ traces: TraceSpec[] }>("traces", { signal }), 2_000);
+  return (
+    <>
+      <Title>Trace</Title>
+      <p class="quiet">Each step of real messages, on all nodes: who published, which rule decided, who got it. No payloads.</p>
+      <StartForm query={route.query} />
+      <h2>Traces</h2>
+      <Problem error={error} />
+      {!data && !error && <Loading />}
+      {data?.traces.length === 0 && <Empty>Nothing is being traced.</Empty>}
+      {data && data.traces.length > 0 && <Table label="Traces" columns={TRACES} rows={data.traces} keyOf={(trace) => trace.id} />}
+    </>
+  );
+}
+
+interface Reading extends TraceSpec {
+  events: TraceEvent[];
+  last: string;
+  lost: number;
+  silent_nodes: string[];
+}
+
+// All steps so far, and how many the nodes had to drop before they were read.
+function useTrace(id: string) {
+  const read = useRef({ after: "", events: [] as TraceEvent[], lost: 0 });
+  return usePoll(`trace ${id}`, async (signal) => {
+    const answer = await ask<Reading>(`traces/${segment(id)}`, { parameters: { after: read.current.after }, signal });
+    const { events, lost } = read.current;
+    read.current = { after: answer.last, events: [...events, ...answer.events].slice(-KEPT), lost: lost + answer.lost };
+    return { ...answer, ...read.current };
+  });
+}
+
+function stepColumns(select: (message: string) => void): Column<TraceEvent>[] {
+  const others = (event: TraceEvent) => (event.nodes.length > 0 ? ` (node ${event.nodes.join(", ")})` : "");
+  return [
+    { title: "Time", cell: (event) => <>{moment(event.time)}{event.time.slice(19, 23)}<Below>{event.node}</Below></> },
+    { title: "Step", cell: (event) => <Pill tone={TONES[event.step] ?? "plain"}>{event.step.replace("_", " ")}</Pill> },
+    {
+      title: "Message", wide: true, class: "nowrap",
+      cell: ({ message }) =>
+        message && <button type="button" class="link mono" onClick={() => select(message)}>{message.slice(0, 6)}</button>,
+    },
+    { title: "Client id", head: true, cell: (event) => <ClientLink id={event.client_id} /> },
+    { title: "Topic", class: "mono words", cell: (event) => event.topic },
+    { title: "Why", class: "words", cell: (event) => <>{event.why}{others(event)}<Below>{event.rule && `Rule: ${event.rule}`}</Below></> },
+  ];
+}
+
+export function TraceScreen({ id }: { id: string }) {
+  const { data, error } = useTrace(id);
+  const [text, setText] = useState("");
+  const matches = (event: TraceEvent) =>
+    [event.step.replace("_", " "), event.message, event.client_id, event.topic, event.why].some((each) => each?.includes(text));
+  const events = data?.events.filter(matches) ?? [];
+  const remove = (
+    <ConfirmButton
+      needs="DELETE traces/{id}" label="Delete" question="Delete this trace?" text="It ends on all nodes, and its steps are gone."
+      act={async () => {
+        await ask(`traces/${segment(id)}`, { method: "DELETE" });
+        location.hash = hashOf("trace");
+        return "The trace is deleted.";
+      }}
+    />
+  );
+  return (
+    <>
+      <a class="back" href={hashOf("trace")}>All traces</a>
+      <Title aside={data && remove}><span class="break">Trace{data && ` of ${subjectOf(data)}`}</span></Title>
+      <Problem error={error} />
+      {!data && !error && <Loading />}
+      {data && (
+        <>
+          <Silent nodes={data.silent_nodes} />
+          {data.lost > 0 && <div class="notice notice-warn" role="status">{plural(data.lost, "step")} came too fast and are missing.</div>}
+          <form class="filters" role="search" aria-label="Steps" onSubmit={(event) => event.preventDefault()}>
+            <Field id="text" label="Only steps that contain" value={text} onInput={setText} mono />
+          </form>
+          <p class="quiet">
+            It {stateOf(data)}. {plural(events.length, "step")}{events.length > SHOWN && `; the last ${SHOWN} are shown`}.
+          </p>
+          {events.length === 0
+            ? <Empty>No step so far.</Empty>
+            : <Table label="Steps" columns={stepColumns(setText)} rows={events.slice(-SHOWN)} keyOf={keyOf} />}
+        </>
+      )}
+    </>
+  );
+}

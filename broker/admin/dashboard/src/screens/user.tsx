@@ -1,0 +1,192 @@
+// One built-in user: its rights, and changing, rotating, disabling and deleting it.
+import { useState } from "preact/hooks";
+import { ask, doneText, segment } from "../lib/api";
+import { useAllowed } from "../lib/caller";
+import { plural } from "../lib/format";
+import { usePoll } from "../lib/poll";
+import { hashOf } from "../lib/route";
+import { EXAMPLE_RULES, rulesOfText, rulesText } from "../lib/rules";
+import type { Changed, Role, User } from "../lib/types";
+import { ConfirmButton } from "../ui/confirm";
+import { FormButton, FormDialog } from "../ui/form_dialog";
+import { Check, Facts, Field, Loading, Pill, Problem, TextArea, Title } from "../ui/parts";
+
+export interface Secret {
+  name: string;
+  password: string;
+}
+
+interface Changing {
+  done: () => void;
+  generated: (secret: Secret) => void;
+}
+
+const pathOf = (name: string) => `users/${segment(name)}`;
+
+export function rightsOf(user: User): string {
+  if (user.superuser) return "superuser";
+  const own = user.rules.length > 0 ? [plural(user.rules.length, "own rule")] : [];
+  return [...own, ...user.roles].join(", ") || "by authorization.file";
+}
+
+// The node keeps only a hash, and the page keeps the password only while this is shown.
+export function NewPassword({ secret, hide }: { secret: Secret | null; hide: () => void }) {
+  if (!secret) return null;
+  return (
+    <div class="notice notice-warn row row-apart" role="status">
+      <span>
+        The password of {secret.name} is <code class="secret">{secret.password}</code>. Copy it now: it cannot be shown again.
+      </span>
+      <button type="button" class="button button-small" onClick={hide}>Hide</button>
+    </div>
+  );
+}
+
+function PasswordField({ value, onInput }: { value: string; onInput: (value: string) => void }) {
+  return (
+    <Field
+      id="password" label="Password (empty: generate one)" type="password" autocomplete="new-password" value={value} onInput={onInput}
+    />
+  );
+}
+
+// user: to be changed; none: a new one.
+export function UserForm({ user, close, done, generated }: { user?: User; close: () => void } & Changing) {
+  const [opened] = useState(user); // the revision that the operator saw
+  const [name, setName] = useState(user?.name ?? "");
+  const [password, setPassword] = useState("");
+  const [roles, setRoles] = useState(user?.roles.join(", ") ?? "");
+  const [clientId, setClientId] = useState(user?.client_id ?? "");
+  const [rules, setRules] = useState(rulesText(user?.rules ?? []));
+  const [superuser, setSuperuser] = useState(user?.superuser ?? false);
+  const [note, setNote] = useState(user?.note ?? "");
+  const { data: known } = usePoll("roles", (signal) => ask<{ roles: Role[] }>("roles", { signal }), 0);
+  const submit = async () => {
+    // The name of a role may have a comma: what was not edited is not split again.
+    const names = roles === opened?.roles.join(", ") ? opened.roles : roles.split(",").map((each) => each.trim()).filter(Boolean);
+    const fields = { roles: names, client_id: clientId || null, rules: rulesOfText(rules), superuser, note };
+    const answer = opened
+      ? await ask<Changed>(pathOf(name), { method: "PATCH", body: fields, revision: opened.revision })
+      : await ask<Changed>("users", { method: "POST", body: { name, ...fields, ...(password ? { password } : {}) } });
+    if (answer.password) generated({ name, password: answer.password });
+    done();
+    return doneText(`${name} is ${opened ? "changed" : "added"}.`, answer);
+  };
+  return (
+    <FormDialog title={opened ? `Edit ${name}` : "Add a user"} action={opened ? "Save" : "Add"} submit={submit} close={close}>
+      {!opened && (
+        <div class="row">
+          <Field id="name" label="User name" value={name} onInput={setName} mono required />
+          <PasswordField value={password} onInput={setPassword} />
+        </div>
+      )}
+      <div class="row">
+        <Field
+          id="roles" label="Roles, in order, with commas" value={roles} onInput={setRoles}
+          placeholder={known?.roles.map((role) => role.name).join(", ")}
+        />
+        <Field id="client-id" label="Only this client id (optional)" value={clientId} onInput={setClientId} mono />
+      </div>
+      <TextArea id="rules" label="Own rules, asked first (optional)" value={rules} onInput={setRules} placeholder={EXAMPLE_RULES} />
+      <Field id="note" label="Note" value={note} onInput={setNote} />
+      <Check label="Superuser: no rule is asked" checked={superuser} onInput={setSuperuser} />
+    </FormDialog>
+  );
+}
+
+function RotateForm({ name, close, done, generated }: { name: string; close: () => void } & Changing) {
+  const [password, setPassword] = useState("");
+  const [keepOld, setKeepOld] = useState(true);
+  const submit = async () => {
+    const body = { keep_old: keepOld, ...(password ? { password } : {}) };
+    const answer = await ask<Changed>(`${pathOf(name)}/rotate`, { method: "POST", body });
+    if (answer.password) generated({ name, password: answer.password });
+    done();
+    return doneText(`${name} has a new password.`, answer);
+  };
+  return (
+    <FormDialog title={`New password for ${name}`} action="Rotate" submit={submit} close={close}>
+      <PasswordField value={password} onInput={setPassword} />
+      <Check label="Keep the old password until the rotation is finished" checked={keepOld} onInput={setKeepOld} />
+      {!keepOld && <p class="quiet">Clients that have logged in with the old password are disconnected.</p>}
+    </FormDialog>
+  );
+}
+
+function Actions({ user, ...changing }: { user: User } & Changing) {
+  const { name, disabled } = user;
+  const change = (text: string, method: string, path: string, body?: unknown) => async () =>
+    doneText(text, await ask<Changed>(pathOf(name) + path, { method, body }));
+  return (
+    <div class="row">
+      <FormButton needs="PATCH users/{name}" label="Edit" form={(close) => <UserForm user={user} close={close} {...changing} />} />
+      <FormButton
+        needs="POST users/{name}/rotate" label="Rotate password" form={(close) => <RotateForm name={name} close={close} {...changing} />}
+      />
+      {user.passwords.length > 1 && (
+        <ConfirmButton
+          needs="POST users/{name}/rotate" label="Finish rotation" question={`Revoke the old password of ${name}?`}
+          text="Clients that have logged in with it are disconnected." done={changing.done}
+          act={change(`The old password of ${name} is revoked.`, "POST", "/rotate", { finish: true })}
+        />
+      )}
+      <ConfirmButton
+        needs="PATCH users/{name}" label={disabled ? "Enable" : "Disable"} question={`${disabled ? "Enable" : "Disable"} ${name}?`}
+        text={disabled ? "Its clients can log in again." : "Its clients are disconnected on all nodes, and cannot log in."}
+        danger={!disabled} done={changing.done}
+        act={change(`${name} is ${disabled ? "enabled" : "disabled"}.`, "PATCH", "", { disabled: !disabled })}
+      />
+      <ConfirmButton
+        needs="DELETE users/{name}" label="Delete" question={`Delete ${name}?`}
+        text="Its clients are disconnected on all nodes. This cannot be undone." act={change(`${name} is deleted.`, "DELETE", "")}
+        done={() => {
+          location.hash = hashOf("users");
+        }}
+      />
+    </div>
+  );
+}
+
+function Related({ name }: { name: string }) {
+  if (!useAllowed("GET clients")) return null;
+  return (
+    <p class="row">
+      <a href={hashOf("clients", null, { username: name })}>Its clients</a>
+      <a href={hashOf("events", null, { username: name })}>Its logins</a>
+      <a href={hashOf("explain", null, { username: name })}>May it publish to a topic?</a>
+    </p>
+  );
+}
+
+export function UserScreen({ name }: { name: string }) {
+  const { data: user, error, refresh } = usePoll(`user ${name}`, (signal) => ask<User>(pathOf(name), { signal }), 2_000);
+  const [secret, setSecret] = useState<Secret | null>(null);
+  const roleLinks = user?.roles.map((role, index) => <>{index > 0 && ", "}<a href={hashOf("roles")}>{role}</a></>);
+  return (
+    <>
+      <a class="back" href={hashOf("users")}>All users</a>
+      <Title aside={user && <Actions user={user} done={refresh} generated={setSecret} />}><span class="mono break">{name}</span></Title>
+      <NewPassword secret={secret} hide={() => setSecret(null)} />
+      <Problem error={error} />
+      {!user && !error && <Loading />}
+      {user && (
+        <>
+          <div class="panel">
+            <Facts
+              rows={[
+                ["State", <Pill key="state">{user.disabled ? "disabled" : "enabled"}</Pill>],
+                ["Roles", user.roles.length > 0 ? roleLinks : "–"],
+                ["Superuser", user.superuser ? "yes" : "no"],
+                ["Client id", user.client_id ?? "any"],
+                ["Password hashes", user.passwords.join(", ") || "none: it logs in by certificate"],
+                ["Note", user.note || "–"],
+              ]}
+            />
+          </div>
+          {user.rules.length > 0 && <><h2>Own rules</h2><pre class="panel rules">{rulesText(user.rules)}</pre></>}
+          <Related name={name} />
+        </>
+      )}
+    </>
+  );
+}

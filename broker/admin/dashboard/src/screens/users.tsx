@@ -1,0 +1,53 @@
+// Built-in users: the list, and adding one.
+import { useState } from "preact/hooks";
+import { ask } from "../lib/api";
+import { plural } from "../lib/format";
+import { useCursors, usePoll, useSettled } from "../lib/poll";
+import { hashOf, replaceQuery, type Route } from "../lib/route";
+import type { User } from "../lib/types";
+import { FormButton } from "../ui/form_dialog";
+import { Empty, Field, Loading, Pill, Problem, Title } from "../ui/parts";
+import { NameLink, Pages, Table, type Column } from "../ui/table";
+import { NewPassword, rightsOf, UserForm, type Secret } from "./user";
+
+const PAGE = 50;
+
+const COLUMNS: Column<User>[] = [
+  { title: "User", head: true, cell: (user) => <NameLink href={hashOf("users", user.name)} name={user.name} /> },
+  { title: "State", cell: (user) => <Pill>{user.disabled ? "disabled" : "enabled"}</Pill> },
+  { title: "Rights", class: "words", cell: rightsOf },
+  { title: "Client id", wide: true, class: "mono words", cell: (user) => user.client_id ?? "any" },
+  { title: "Note", wide: true, class: "words", cell: (user) => user.note || "–" },
+];
+
+export function UsersScreen({ route }: { route: Route }) {
+  const filters = useSettled(JSON.stringify(route.query));
+  const { prefix, role } = JSON.parse(filters) as Record<string, string>;
+  const [cursors, setCursors] = useCursors(filters);
+  const cursor = cursors[cursors.length - 1];
+  const { data, error, refresh } = usePoll(`users ${filters} ${cursor}`, (signal) =>
+    ask<{ users: User[]; next: string | null; total: number }>("users", { parameters: { prefix, role, limit: PAGE, cursor }, signal }),
+  5_000);
+  const [secret, setSecret] = useState<Secret | null>(null);
+  const set = (name: string) => (value: string) => replaceQuery(route, { ...route.query, [name]: value });
+  const form = (close: () => void) => <UserForm close={close} done={refresh} generated={setSecret} />;
+  return (
+    <>
+      <Title aside={<FormButton needs="POST users" label="Add a user" primary form={form} />}>Users</Title>
+      <p class="quiet">
+        {data && `${plural(data.total, "built-in user")}. `}
+        They log in at listeners that have an authenticator of type <code>builtin</code>.
+      </p>
+      <NewPassword secret={secret} hide={() => setSecret(null)} />
+      <form class="filters" role="search" aria-label="Users" onSubmit={(event) => event.preventDefault()}>
+        <Field id="prefix" label="Name begins with" value={route.query.prefix ?? ""} onInput={set("prefix")} mono />
+        <Field id="role" label="Has the role" value={route.query.role ?? ""} onInput={set("role")} />
+      </form>
+      <Problem error={error} />
+      {!data && !error && <Loading />}
+      {data?.users.length === 0 && <Empty>No user matches. <code>skeinmqctl users import</code> adds many at once.</Empty>}
+      {data && data.users.length > 0 && <Table label="Users" columns={COLUMNS} rows={data.users} keyOf={(user) => user.name} />}
+      {data && <Pages cursors={cursors} next={data.next} turn={setCursors} />}
+    </>
+  );
+}

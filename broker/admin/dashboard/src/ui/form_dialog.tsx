@@ -1,0 +1,65 @@
+// A button that opens a form in a dialog. If the node refuses, the dialog stays open and says why.
+import type { ComponentChildren } from "preact";
+import { useEffect, useRef, useState } from "preact/hooks";
+import { useAllowed } from "../lib/caller";
+import { Problem } from "./parts";
+import { tell } from "./toast";
+
+interface FormProps {
+  title: string;
+  action: string; // on the button that submits
+  submit: () => Promise<string>; // returns what was done, in words
+  close: () => void;
+  children: ComponentChildren;
+}
+
+export function FormDialog({ title, action, submit, close, children }: FormProps) {
+  const dialog = useRef<HTMLDialogElement>(null);
+  const [busy, setBusy] = useState(false);
+  const [error, setError] = useState<unknown>(null);
+  useEffect(() => dialog.current?.showModal(), []);
+  const run = async (event: Event) => {
+    event.preventDefault();
+    setBusy(true);
+    try {
+      tell(await submit());
+      dialog.current?.close();
+    } catch (refused) {
+      setError(refused);
+    }
+    setBusy(false);
+  };
+  return (
+    <dialog ref={dialog} class="form-dialog" aria-label={title} onClose={close}>
+      <form onSubmit={run}>
+        <h2>{title}</h2>
+        {children}
+        <Problem error={error} />
+        <div class="row row-end">
+          <button type="button" class="button" onClick={() => dialog.current?.close()}>Cancel</button>
+          <button type="submit" class="button button-full" disabled={busy}>{action}</button>
+        </div>
+      </form>
+    </dialog>
+  );
+}
+
+interface OpenerProps {
+  needs: string; // the request that the form makes, see allows()
+  label: string;
+  primary?: boolean;
+  small?: boolean;
+  form: (close: () => void) => ComponentChildren; // exists only while it is open, so it begins with fresh values
+}
+
+export function FormButton({ needs, label, primary, small, form }: OpenerProps) {
+  const [open, setOpen] = useState(false);
+  if (!useAllowed(needs)) return null;
+  const kind = ["button", primary && "button-full", small && "button-small"].filter(Boolean).join(" ");
+  return (
+    <>
+      <button type="button" class={kind} onClick={() => setOpen(true)}>{label}</button>
+      {open && form(() => setOpen(false))}
+    </>
+  );
+}

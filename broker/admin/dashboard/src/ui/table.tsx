@@ -1,0 +1,65 @@
+// A table from a list of columns, its pages, and the cells that several screens have.
+import type { ComponentChildren } from "preact";
+import { hashOf } from "../lib/route";
+import { Scroll } from "./parts";
+
+export interface Column<T> {
+  title: string;
+  cell: (row: T) => ComponentChildren;
+  head?: boolean; // it names the row
+  number?: boolean;
+  wide?: boolean; // left out on a phone
+  class?: string; // of its cells
+}
+
+export function Table<T>({ label, columns, rows, keyOf }: { label: string; columns: Column<T>[]; rows: T[]; keyOf: (row: T) => string }) {
+  const classOf = (column: Column<T>, more?: string) => [column.number && "number", column.wide && "wide", more].filter(Boolean).join(" ");
+  return (
+    <Scroll label={label}>
+      <table>
+        <thead>
+          <tr>{columns.map((column) => <th key={column.title} scope="col" class={classOf(column)}>{column.title}</th>)}</tr>
+        </thead>
+        <tbody>
+          {rows.map((row) => (
+            <tr key={keyOf(row)}>
+              {columns.map((column) => column.head
+                ? <th key={column.title} scope="row" class={classOf(column, column.class)}>{column.cell(row)}</th>
+                : <td key={column.title} class={classOf(column, column.class)}>{column.cell(row) ?? "–"}</td>)}
+            </tr>
+          ))}
+        </tbody>
+      </table>
+    </Scroll>
+  );
+}
+
+// cursors: see useCursors(). next: of the page that is shown.
+export function Pages({ cursors, next, turn }: { cursors: string[]; next: string | null; turn: (cursors: string[]) => void }) {
+  if (cursors.length === 0 && !next) return null;
+  return (
+    <nav class="row row-end" aria-label="Pages">
+      <button type="button" class="button" disabled={cursors.length === 0} onClick={() => turn(cursors.slice(0, -1))}>Previous</button>
+      <button type="button" class="button" disabled={!next} onClick={() => turn([...cursors, next ?? ""])}>Next</button>
+    </nav>
+  );
+}
+
+const UNBROKEN = 36; // a UUID
+
+// A name stays on one line unless it is longer than that.
+export function NameLink({ href, name }: { href: string; name: string }) {
+  return <a class={name.length <= UNBROKEN ? "mono nowrap" : "mono long-name"} href={href}>{name}</a>;
+}
+
+// The session of a connector leads to the connector.
+export function ClientLink({ id }: { id: string | null | undefined }) {
+  if (!id) return <>–</>;
+  const connector = id.match(/^\$connector\/([^/]+)/)?.[1];
+  return <NameLink href={connector ? hashOf("connectors", connector) : hashOf("clients", id)} name={id} />;
+}
+
+// A second, quiet line of a cell.
+export function Below({ children }: { children: ComponentChildren }) {
+  return children ? <span class="below">{children}</span> : null;
+}
