@@ -132,9 +132,9 @@ TEST_F(CountsTest, OneTurnOfManyIsTimedAndTheFirstAfterAPause) {
   Core& core = t_.node().core();
   ShardState& state = core.state();
   const auto due_after = [&](int64_t passed) {
-    state.timing_due = false;
+    state.message_extras = 0;
     core.BeginTurn(state.now_micros + passed);
-    return state.timing_due;
+    return (state.message_extras & ShardState::kTimingDue) != 0;
   };
   for (int round = 0; round < 2; ++round) {
     EXPECT_TRUE(due_after(ShardState::kTimedPauseMicros + 1));
