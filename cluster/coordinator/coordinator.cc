@@ -304,15 +304,19 @@ bool Coordinator::NoteStore(const absl::Status& status) {
 void Coordinator::AskStore() {
   if (core_->read_due()) {
     const TimeMs began = stepped_at_;
-    if (!NoteStore(shared_.Read())) return;
+    const absl::Status read = shared_.Read();
+    if (!(read.ok() && write_failure_) && !NoteStore(read)) return;
     core_->OnRead(began);
     Step();  // the read may have brought news
     if (!core_->store_due()) return;
   }
   const absl::Status status = shared_.Commit([this](ClusterState* state) {
     core_->Wish(state);
+    if (write_failure_ && write_failure_->version == state->version) ++state->version;  // a probe
     return absl::OkStatus();
   });
+  if (status.ok()) write_failure_.reset();
+  if (!status.ok() && !write_failure_) write_failure_ = {stepped_at_, state_.version};
   if (NoteStore(status)) core_->OnCommitted();
   if (state_.version != told_version_) Step();
 }
@@ -419,6 +423,10 @@ absl::StatusOr<bool> Coordinator::RestoreState(bool lose_newer) {
 
 void Coordinator::Publish() {
   Standing standing{state_, core_->View(), store_error_, lost_};
+  if (write_failure_) {
+    standing.node.store_silent_ms =
+        std::max({standing.node.store_silent_ms, stepped_at_ - write_failure_->since, TimeMs{1}});
+  }
   standing.store_refuses = store_code_ == absl::StatusCode::kPermissionDenied ||
                            store_code_ == absl::StatusCode::kUnauthenticated;
   standing.state_missing = store_code_ == absl::StatusCode::kNotFound;

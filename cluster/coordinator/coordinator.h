@@ -126,6 +126,12 @@ class Coordinator final : public shard::Placement {
     std::optional<absl::Status> answer;
   };
 
+  // A store that can be read may refuse writes. Only a write, by any node, shows that it is well.
+  struct WriteFailure {
+    TimeMs since;
+    uint64_t version;  // of the state at that time
+  };
+
   void Run();
   void Poke();
   // Has the thread run it before its next step.
@@ -173,6 +179,7 @@ class Coordinator final : public shard::Placement {
   uint64_t told_version_ = 0;
   std::string store_error_;
   absl::StatusCode store_code_ = absl::StatusCode::kOk;
+  std::optional<WriteFailure> write_failure_;
   size_t lost_ = 0;
   bool life_begun_ = false;
 };

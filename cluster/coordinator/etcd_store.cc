@@ -39,10 +39,15 @@ Endpoint Connect(const std::string& address, bool tls, const PemTexts& pem) {
   return {api::KV::NewStub(channel), api::Auth::NewStub(channel)};
 }
 
+// An etcd that is over its quota, overloaded or has a corruption alarm is in an outage: its
+// operator ends that, and a node has no reason to give up (IsFinal()).
 absl::Status ToStatus(const grpc::Status& status) {
   if (status.ok()) return absl::OkStatus();
-  return absl::Status(static_cast<absl::StatusCode>(status.error_code()),
-                      absl::StrCat("etcd: ", status.error_message()));
+  const bool outage = status.error_code() == grpc::StatusCode::RESOURCE_EXHAUSTED ||
+                      status.error_code() == grpc::StatusCode::DATA_LOSS;
+  return absl::Status(
+      outage ? absl::StatusCode::kUnavailable : static_cast<absl::StatusCode>(status.error_code()),
+      absl::StrCat("etcd: ", status.error_message()));
 }
 
 // Another endpoint may do better.
@@ -52,10 +57,13 @@ bool IsTransient(const grpc::Status& status) {
          absl::StrContains(status.error_message(), "no leader");
 }
 
+// With JSON Web Tokens each change of etcd's users or roles makes the revision of all tokens old.
 bool IsLoggedOut(const grpc::Status& status) {
   return status.error_code() == grpc::StatusCode::UNAUTHENTICATED ||
          absl::StrContains(status.error_message(), "invalid auth token") ||
-         absl::StrContains(status.error_message(), "user name is empty");
+         absl::StrContains(status.error_message(), "user name is empty") ||
+         absl::StrContains(status.error_message(), "revision of auth store is old") ||
+         absl::StrContains(status.error_message(), "revision in header is old");
 }
 
 // The first key after all that begin with the prefix, which ends with '/'.
