@@ -5,7 +5,7 @@
 // thread, unless Stop() comes first. Limits: kMaxInFlight requests under way, kMaxWaiting behind
 // them, where sources take turns and the one with the most loses what is too much (turn_queue.h);
 // an answer's size and time as the request says, waiting included. Redirects are not followed,
-// proxies of the environment not used, certificates always verified.
+// certificates always verified.
 #pragma once
 
 #include <cstdint>
@@ -29,6 +29,7 @@ struct FetchRequest {
   int64_t timeout_ms = 5'000;
   size_t max_bytes = 64 * 1024;  // of the answer
   Turn turn;
+  bool use_proxy = false;  // that of the environment
 };
 
 struct FetchAnswer {

@@ -1,5 +1,6 @@
 #include "broker/auth/key_source.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "broker/base/mask_url.h"
@@ -33,31 +34,42 @@ std::shared_ptr<const TokenKeys> KeySource::Keys(uint64_t* version) {
 void KeySource::Tick() {
   if (fetcher_ == nullptr) return;
   const TimeMs now = clock_();
+  std::shared_ptr<Waiting> begun;
   {
     MutexLock lock(mutex_);
     // Without any keys it is urgent.
     const TimeMs wait = keys_ == nullptr ? url_.min_refresh_ms : url_.refresh_ms;
-    if (under_way_ || now - tried_at_ < wait) return;
+    if (!waiting_.expired() || now - tried_at_ < wait) return;
+    begun = BeginFetch(now);
   }
-  Fetch(now);
+  Fetch(std::move(begun));
 }
 
-void KeySource::KeyMissing() {
-  if (fetcher_ == nullptr) return;
-  const TimeMs now = clock_();
-  {
+void KeySource::KeyMissing(Refreshed done) {
+  std::shared_ptr<Waiting> begun;
+  if (fetcher_ != nullptr) {
+    const TimeMs now = clock_();
     MutexLock lock(mutex_);
-    if (under_way_ || now - tried_at_ < url_.min_refresh_ms) return;
+    if (waiting_.expired() && burst_whole_at_ - now <= (kBurst - 1) * url_.min_refresh_ms) {
+      burst_whole_at_ = std::max(burst_whole_at_, now) + url_.min_refresh_ms;
+      begun = BeginFetch(now);
+    }
+    const std::shared_ptr<Waiting> waiting = waiting_.lock();
+    if (done && waiting != nullptr && waiting->size() < kMaxWaiting)
+      waiting->push_back(std::exchange(done, nullptr));
   }
-  Fetch(now);
+  if (begun != nullptr) Fetch(std::move(begun));
+  if (done) done(/*current=*/fetcher_ == nullptr);
 }
 
-void KeySource::Fetch(TimeMs now) {
-  {
-    MutexLock lock(mutex_);
-    if (std::exchange(under_way_, true)) return;
-    tried_at_ = now;
-  }
+std::shared_ptr<KeySource::Waiting> KeySource::BeginFetch(TimeMs now) {
+  auto waiting = std::make_shared<Waiting>();
+  waiting_ = waiting;
+  tried_at_ = now;
+  return waiting;
+}
+
+void KeySource::Fetch(std::shared_ptr<Waiting> waiting) {
   FetchRequest request;
   request.url = url_.url;
   request.tls = url_.tls;
@@ -65,12 +77,17 @@ void KeySource::Fetch(TimeMs now) {
   request.timeout_ms = url_.timeout_ms;
   request.max_bytes = kMaxSetBytes;
   request.turn.first = true;
-  fetcher_->Send(std::move(request), [weak = weak_from_this()](const FetchAnswer& answer) {
-    if (const auto self = weak.lock()) self->OnAnswer(answer);
-  });
+  request.use_proxy = true;
+  fetcher_->Send(std::move(request),
+                 [weak = weak_from_this(), logins = std::move(waiting)](const FetchAnswer& answer) {
+                   const auto self = weak.lock();
+                   const bool current = self != nullptr && self->OnAnswer(answer);
+                   for (const Refreshed& done : *logins)  // OnAnswer() has closed the list
+                     done(current);
+                 });
 }
 
-void KeySource::OnAnswer(const FetchAnswer& answer) {
+bool KeySource::OnAnswer(const FetchAnswer& answer) {
   std::string error = answer.error;
   std::shared_ptr<const TokenKeys> keys;
   bool withdrawn = false;  // the server has answered with a set, and no key is left in it
@@ -88,11 +105,12 @@ void KeySource::OnAnswer(const FetchAnswer& answer) {
   if (keys == nullptr && log_ != nullptr)
     log_->Log(LogLevel::kWarn, "keys.failed", {{"url", MaskUrl(url_.url)}, {"error", error}});
   MutexLock lock(mutex_);
-  under_way_ = false;
-  if (keys == nullptr && !withdrawn) return;
+  waiting_.reset();
+  if (keys == nullptr && !withdrawn) return false;
   keys_ = std::move(keys);
   fetched_at_ = clock_();
   ++version_;
+  return true;
 }
 
 }  // namespace skein::auth

@@ -1,15 +1,16 @@
 // Where token keys come from, and how they stay fresh.
 //
 // Purpose: the keys of a file, read once (a reload reads them again), or of a URL, fetched again
-// and again: every `refresh_ms`, and sooner when a token names a key that is not there, but not
-// within `min_refresh_ms` of the last try. What was fetched last stays in use when the server does
-// not answer, for `max_age_ms`; then there are no keys. Owner: the token authenticator and cmd/,
-// which calls Tick(). Thread: any. Limits: 1 MiB a key set.
+// and again: every `refresh_ms`, and at once when a token names a key that is not there: kBurst
+// times in a row, then once in `min_refresh_ms`. What was fetched last stays in use when the server
+// does not answer, for `max_age_ms`; then there are no keys. Owner: the token authenticator and
+// cmd/, which calls Tick(). Thread: any. Limits: 1 MiB a key set; kMaxWaiting logins wait for one.
 #pragma once
 
 #include <functional>
 #include <memory>
 #include <string>
+#include <vector>
 
 #include "absl/base/thread_annotations.h"
 #include "broker/auth/fetcher.h"
@@ -31,6 +32,11 @@ struct KeyUrl {
 
 class KeySource : public std::enable_shared_from_this<KeySource> {
  public:
+  static constexpr int kBurst = 3;
+  static constexpr size_t kMaxWaiting = 1'000;
+  // current: Keys() are what the source has now; false: that could not be found out.
+  using Refreshed = std::function<void(bool current)>;
+
   // Keys that do not change.
   explicit KeySource(std::shared_ptr<const TokenKeys> keys);
   // Keys of a URL; log, if not null, hears of failures. clock: a steady one, milliseconds, any
@@ -43,12 +49,17 @@ class KeySource : public std::enable_shared_from_this<KeySource> {
   std::shared_ptr<const TokenKeys> Keys(uint64_t* version);
   // About once a second: fetches when it is time.
   void Tick();
-  // A token named a key that is not here.
-  void KeyMissing();
+  // A token named a key that is not here. `done` may be null; it is called once, on any thread,
+  // unless the fetcher is stopped first.
+  void KeyMissing(Refreshed done = nullptr);
 
  private:
-  void Fetch(TimeMs now);
-  void OnAnswer(const FetchAnswer& answer);
+  using Waiting = std::vector<Refreshed>;
+
+  std::shared_ptr<Waiting> BeginFetch(TimeMs now) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  void Fetch(std::shared_ptr<Waiting> waiting);
+  // True: the server has answered with a key set.
+  bool OnAnswer(const FetchAnswer& answer);
 
   const KeyUrl url_;
   const std::shared_ptr<Fetcher> fetcher_;
@@ -59,7 +70,10 @@ class KeySource : public std::enable_shared_from_this<KeySource> {
   uint64_t version_ ABSL_GUARDED_BY(mutex_) = 1;
   TimeMs fetched_at_ ABSL_GUARDED_BY(mutex_) = 0;
   TimeMs tried_at_ ABSL_GUARDED_BY(mutex_) = -kNever / 2;
-  bool under_way_ ABSL_GUARDED_BY(mutex_) = false;
+  // Each fetch for a missing key moves it on by `min_refresh_ms`.
+  TimeMs burst_whole_at_ ABSL_GUARDED_BY(mutex_) = -kNever / 2;
+  // Of the fetch under way, which owns them: they may own this object.
+  std::weak_ptr<Waiting> waiting_ ABSL_GUARDED_BY(mutex_);
 };
 
 }  // namespace skein::auth

@@ -20,11 +20,15 @@ Decision Deny(const char* why) {
 
 }  // namespace
 
-struct TokenAuthenticator::Core {
+struct TokenAuthenticator::Core : std::enable_shared_from_this<Core> {
   Core(TokenAuthenticatorOptions o, std::shared_ptr<KeySource> k, Clocks c)
       : options(std::move(o)), keys(std::move(k)), clocks(std::move(c)) {}
 
-  Decision Decide(const std::string& token, const std::string& key, const TokenKeys& set);
+  // key: in `remembered`.
+  void Decide(const std::string& token, const std::string& key, const TokenKeys& set,
+              const Done& done);
+  Decision DecideWithNewKeys(const std::string& token, bool current);
+  Decision DecisionOf(const TokenVerdict& verdict) const;
 
   const TokenAuthenticatorOptions options;
   const std::shared_ptr<KeySource> keys;
@@ -57,15 +61,40 @@ Decision DecideByClaims(const std::string& text, const TokenAuthenticatorOptions
   return Decision::Allow(std::move(grant));
 }
 
-Decision TokenAuthenticator::Core::Decide(const std::string& token, const std::string& key,
-                                          const TokenKeys& set) {
-  const TokenVerdict verdict = VerifyToken(token, set, options.token, clocks.wall() / 1'000);
-  if (verdict.unknown_key) keys->KeyMissing();
+Decision TokenAuthenticator::Core::DecisionOf(const TokenVerdict& verdict) const {
   if (verdict.why != nullptr) return Deny(verdict.why);
-  Decision decision = DecideByClaims(verdict.claims, options, verdict.expires_at);
+  // A token that the leeway lets in must not end its connection at once.
+  const int64_t leeway = verdict.expires_at > 0 ? options.token.leeway_seconds : 0;
+  return DecideByClaims(verdict.claims, options, verdict.expires_at + leeway);
+}
+
+void TokenAuthenticator::Core::Decide(const std::string& token, const std::string& key,
+                                      const TokenKeys& set, const Done& done) {
+  const TokenVerdict verdict = VerifyToken(token, set, options.token, clocks.wall() / 1'000);
+  if (verdict.unknown_key) {
+    // A provider may sign with a key as soon as it has published it.
+    return keys->KeyMissing(
+        [core = shared_from_this(), done, copy = std::string(token)](bool current) mutable {
+          Decision later = core->DecideWithNewKeys(copy, current);
+          OPENSSL_cleanse(copy.data(), copy.size());
+          done(std::move(later));
+        });
+  }
+  Decision decision = DecisionOf(verdict);
   if (decision.kind == Decision::Kind::kAllow)
     remembered.Keep(key, decision, clocks.steady() + kRememberMs);
-  return decision;
+  done(std::move(decision));
+}
+
+Decision TokenAuthenticator::Core::DecideWithNewKeys(const std::string& token, bool current) {
+  uint64_t version = 0;
+  const std::shared_ptr<const TokenKeys> set = keys->Keys(&version);
+  if (set != nullptr) {
+    const TokenVerdict verdict = VerifyToken(token, *set, options.token, clocks.wall() / 1'000);
+    if (current || !verdict.unknown_key) return DecisionOf(verdict);
+  }
+  return Decision::Deny(ReasonCode::kServerUnavailable,
+                        "jwt: unknown key, and the keys cannot be fetched now");
 }
 
 TokenAuthenticator::TokenAuthenticator(TokenAuthenticatorOptions options,
@@ -94,9 +123,8 @@ Decision TokenAuthenticator::Begin(const ConnectRequest& request, const Done& do
   WorkerPool::Job job;
   job.run = [core = core_, keys = std::move(keys), key, done,
              token = std::string(*given)]() mutable {
-    Decision decision = core->Decide(token, key, *keys);
+    core->Decide(token, key, *keys, done);
     OPENSSL_cleanse(token.data(), token.size());
-    done(std::move(decision));
   };
   job.refuse = [done] {
     done(Decision::Deny(ReasonCode::kServerBusy, "jwt: too many logins at once"));

@@ -4,6 +4,7 @@
 // until when. Whoever shows none is passed on. Thread: Begin() on any shard; signatures are checked
 // by the worker pool, and tokens that were good are remembered for a while. Limits: kRemembered
 // tokens. Errors: a token that is not good denies (0x86); no keys, or no room, denies (0x88, 0x89).
+// A token with an unknown key waits for a fetch of the keys, and gets 0x88 if there can be none.
 #pragma once
 
 #include <memory>

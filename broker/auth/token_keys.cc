@@ -41,22 +41,24 @@ using X509Ptr = std::unique_ptr<X509, Deleter<X509, X509_free>>;
 constexpr size_t kMinHmacSecretBytes = 32;
 constexpr int kMinRsaBits = 2'048;
 
-enum class KeyKind : uint8_t { kSecret, kRsa, kP256, kP384, kP521 };
+enum class KeyKind : uint8_t { kSecret, kRsa, kP256, kP384, kP521, kEd25519 };
 
 struct AlgorithmRow {
   std::string_view name;
-  const EVP_MD* (*digest)();
+  const EVP_MD* (*digest)();  // null: the algorithm has its own
   bool pss;
 };
 constexpr AlgorithmRow kAlgorithms[] = {
     {"HS256", EVP_sha256, false}, {"HS384", EVP_sha384, false}, {"HS512", EVP_sha512, false},
     {"RS256", EVP_sha256, false}, {"RS384", EVP_sha384, false}, {"RS512", EVP_sha512, false},
     {"PS256", EVP_sha256, true},  {"PS384", EVP_sha384, true},  {"PS512", EVP_sha512, true},
-    {"ES256", EVP_sha256, false}, {"ES384", EVP_sha384, false}, {"ES512", EVP_sha512, false}};
+    {"ES256", EVP_sha256, false}, {"ES384", EVP_sha384, false}, {"ES512", EVP_sha512, false},
+    {"EdDSA", nullptr, false}};
 
 KeyKind KindOf(TokenAlgorithm algorithm) {
   if (algorithm <= TokenAlgorithm::kHs512) return KeyKind::kSecret;
   if (algorithm <= TokenAlgorithm::kPs512) return KeyKind::kRsa;
+  if (algorithm == TokenAlgorithm::kEdDsa) return KeyKind::kEd25519;
   if (algorithm == TokenAlgorithm::kEs256) return KeyKind::kP256;
   return algorithm == TokenAlgorithm::kEs384 ? KeyKind::kP384 : KeyKind::kP521;
 }
@@ -110,7 +112,13 @@ KeyPtr EcKey(const json& jwk, const Curve& curve) {
   return FromParams("EC", builder.get());
 }
 
+KeyPtr Ed25519Key(const json& jwk) {
+  const std::string x = Field(jwk, "x");
+  return KeyPtr(EVP_PKEY_new_raw_public_key(EVP_PKEY_ED25519, nullptr, Octets(x), x.size()));
+}
+
 std::optional<KeyKind> KindOf(EVP_PKEY* key) {
+  if (EVP_PKEY_is_a(key, "ED25519") == 1) return KeyKind::kEd25519;
   if (EVP_PKEY_is_a(key, "RSA") == 1)
     return EVP_PKEY_get_bits(key) >= kMinRsaBits ? std::optional(KeyKind::kRsa) : std::nullopt;
   std::array<char, 64> group{};
@@ -149,9 +157,10 @@ bool VerifyPublic(EVP_PKEY* key, const AlgorithmRow& row, std::string_view text,
                   std::string_view signature) {
   const DigestPtr ctx(EVP_MD_CTX_new());
   EVP_PKEY_CTX* parameters = nullptr;  // owned by ctx
+  const EVP_MD* const digest = row.digest == nullptr ? nullptr : row.digest();
   ERR_clear_error();
   bool good =
-      EVP_DigestVerifyInit(ctx.get(), &parameters, row.digest(), nullptr, key) == 1 &&
+      EVP_DigestVerifyInit(ctx.get(), &parameters, digest, nullptr, key) == 1 &&
       (!row.pss || (EVP_PKEY_CTX_set_rsa_padding(parameters, RSA_PKCS1_PSS_PADDING) == 1 &&
                     EVP_PKEY_CTX_set_rsa_pss_saltlen(parameters, RSA_PSS_SALTLEN_DIGEST) == 1));
   good = good && EVP_DigestVerify(ctx.get(), Octets(signature), signature.size(), Octets(text),
@@ -201,6 +210,8 @@ bool TokenKeys::Impl::Add(const json& jwk) {
     if (made.secret.size() < kMinHmacSecretBytes) return false;
   } else if (type == "RSA") {
     made.key = RsaKey(jwk);
+  } else if (type == "OKP" && TextMember(jwk, "crv") == "Ed25519") {
+    made.key = Ed25519Key(jwk);
   } else if (type == "EC") {
     for (const Curve& curve : kCurves) {
       if (TextMember(jwk, "crv") == curve.jwk) made.key = EcKey(jwk, curve);
@@ -246,8 +257,8 @@ absl::StatusOr<std::shared_ptr<const TokenKeys>> TokenKeys::FromJwks(std::string
     made->impl_->Add(jwk);
   if (made->size() == 0) {
     return absl::NotFoundError(
-        "no key that can check signatures (RSA from 2048 bits, EC P-256, P-384 or P-521, oct from "
-        "32 bytes)");
+        "no key that can check signatures (RSA from 2048 bits, EC P-256, P-384 or P-521, Ed25519, "
+        "oct from 32 bytes)");
   }
   return std::shared_ptr<const TokenKeys>(std::move(made));
 }
@@ -265,7 +276,7 @@ absl::StatusOr<std::shared_ptr<const TokenKeys>> TokenKeys::FromPem(std::string_
   const std::optional<KeyKind> kind = key == nullptr ? std::nullopt : KindOf(key.get());
   if (!kind.has_value()) {
     return absl::InvalidArgumentError(
-        "no public key in PEM (RSA from 2048 bits, EC P-256, P-384 or P-521)");
+        "no public key in PEM (RSA from 2048 bits, EC P-256, P-384 or P-521, Ed25519)");
   }
   std::shared_ptr<TokenKeys> made(new TokenKeys());
   made->impl_->keys.push_back({"", *kind, std::nullopt, std::move(key), ""});

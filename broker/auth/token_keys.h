@@ -28,6 +28,7 @@ enum class TokenAlgorithm : uint8_t {
   kEs256,
   kEs384,
   kEs512,
+  kEdDsa,  // Ed25519 (RFC 8037)
 };
 
 // "RS256". "none" is none.

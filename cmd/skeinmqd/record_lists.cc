@@ -149,9 +149,9 @@ constexpr Field kAuthenticatorFields[] = {
         "jwt: the secret, without the line breaks around it; 32 bytes at least.")
         .Usually("one of four for jwt"),
     Text<&Authenticator::algorithms>(
-        "algorithms", "of HS256, HS384, HS512, RS256, ..., PS256, ..., ES256, ES384, ES512",
+        "algorithms", "of HS256, HS384, HS512, RS256, ..., PS256, ..., ES256, ES384, ES512, EdDSA",
         "jwt: algorithms of signatures that are accepted.", AreAlgorithms)
-        .Usually("HS256, HS384, HS512 with secret_file, else RS, PS and ES"),
+        .Usually("HS256, HS384, HS512 with secret_file, else RS, PS, ES and EdDSA"),
     Text<&Authenticator::issuer>("issuer", "a text", "jwt: what the claim `iss` must be.")
         .Usually("any"),
     Text<&Authenticator::audience>("audience", "a text",

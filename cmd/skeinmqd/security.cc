@@ -223,7 +223,7 @@ absl::StatusOr<std::shared_ptr<auth::Authenticator>> Security::MakeTokens(
   if (given.algorithms.empty() && !given.secret_file.empty())
     offer(TokenAlgorithm::kHs256, TokenAlgorithm::kHs512);
   if (given.algorithms.empty() && given.secret_file.empty())
-    offer(TokenAlgorithm::kRs256, TokenAlgorithm::kEs512);
+    offer(TokenAlgorithm::kRs256, TokenAlgorithm::kEdDsa);
   options.token.issuer = given.issuer;
   options.token.audience = given.audience;
   options.token.leeway_seconds = given.leeway_seconds;

@@ -39,7 +39,7 @@ void Scram(std::string_view text) {
 void Token(std::string_view text) {
   static const auto kKeys = *TokenKeys::FromSecret("a secret that the fuzzer does not know.");
   TokenOptions options;
-  for (int i = 0; i <= static_cast<int>(TokenAlgorithm::kEs512); ++i)
+  for (int i = 0; i <= static_cast<int>(TokenAlgorithm::kEdDsa); ++i)
     options.algorithms.push_back(static_cast<TokenAlgorithm>(i));
   const TokenVerdict verdict = VerifyToken(text, *kKeys, options, 1'000);
   SKEIN_CHECK(verdict.why != nullptr && verdict.claims.empty());

@@ -96,10 +96,10 @@ def start(tmp_path):
     """start(authenticator fields, more) -> a broker whose listener "main" asks that authenticator."""
     started = []
 
-    def make(fields, more=NO_RULES, listeners=None):
+    def make(fields, more=NO_RULES, listeners=None, environment=None):
         text = ", ".join(f"{name}: {json.dumps(value)}" for name, value in fields.items())
         started.append(SecureBroker(tmp_path, {"main": "tcp://127.0.0.1:0?authentication=it", **(listeners or {})},
-                                    f"authentication: [{{name: it, {text}}}]\n{more}"))
+                                    f"authentication: [{{name: it, {text}}}]\n{more}", environment=environment))
         return started[-1]
 
     yield make
@@ -186,6 +186,46 @@ def test_keys_from_a_url_are_fetched_again_and_survive_an_outage(start, serve, t
     state["keys"] = []
     broker.running.process.send_signal(signal.SIGHUP)  # a reload fetches them at once
     wait_until(lambda: knock(broker, password=second.token()) != 0, 60, "the last one is withdrawn, too")
+
+
+def test_a_token_of_a_key_that_was_just_published_waits_for_the_keys(start, serve, tmp_path):
+    keys = [EcKey(tmp_path, name) for name in ("old", "new", "foreign")]
+    published = [keys[0].jwk()]
+    server = serve(lambda _: (200, {"keys": published}))
+    broker = start({"type": "jwt", "jwks_url": server.url})
+    wait_until(lambda: server.asked, 60, "the keys are fetched")
+    wait_until(lambda: knock(broker, password=keys[0].token()) == 0, 60, "the keys are in use")
+    published.append(keys[1].jwk())
+    assert knock(broker, password=keys[1].token()) == 0
+    foreign = keys[2].token()
+    reasons = [knock(broker, password=foreign) for _ in range(20)]
+    assert reasons[0] == 0x86 and set(reasons) == {0x86, 0x88}, "0x86 only where a fetch has shown that the key is unknown"
+    assert len(server.asked) == 2 + reasons.count(0x86) < 12
+
+
+def test_a_token_within_the_leeway_keeps_its_connection(start, tmp_path):
+    (tmp_path / "secret").write_bytes(SECRET)
+    broker = start({"type": "jwt", "secret_file": f"{tmp_path}/secret", "leeway": "1h"})
+    late, ending = (broker.client("main").handshake(name, user="x", password=hs_token(exp=int(time.time()) - seconds))
+                    for name, seconds in (("late", 5), ("ending", 3597)))
+    ending.expect(wire.DISCONNECT, reason=0x87)
+    late.barrier()
+
+
+def test_keys_of_ed25519_come_through_a_proxy(start, serve, tmp_path):
+    def openssl(*words):
+        return subprocess.run(["openssl", *words], cwd=tmp_path, check=True, capture_output=True).stdout
+
+    openssl("genpkey", "-algorithm", "ed25519", "-out", "ed.pem")
+    public = openssl("pkey", "-in", "ed.pem", "-pubout", "-outform", "DER")[-32:]
+    proxy = serve(lambda _: (200, {"keys": [{"kty": "OKP", "crv": "Ed25519", "alg": "EdDSA", "x": encode(public)}]}))
+    broker = start({"type": "jwt", "jwks_url": f"http://127.0.0.1:{free_port()}/keys"},
+                   environment={"http_proxy": proxy.url.removesuffix("/auth"), "no_proxy": "", "NO_PROXY": ""})
+    signed, forged = (encode({"alg": "EdDSA"}) + "." + encode({"sub": user, "exp": int(time.time()) + 600}) for user in ("ann", "root"))
+    (tmp_path / "signed").write_text(signed)
+    signature = encode(openssl("pkeyutl", "-sign", "-rawin", "-inkey", "ed.pem", "-in", "signed"))
+    wait_until(lambda: knock(broker, password=f"{signed}.{signature}") == 0, 60, "the keys are in use")
+    assert knock(broker, password=f"{forged}.{signature}") == 0x86
 
 
 def test_a_web_server_decides(start, serve, tmp_path):
