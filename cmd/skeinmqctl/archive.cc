@@ -1,5 +1,8 @@
 #include "cmd/skeinmqctl/archive.h"
 
+#include <openssl/evp.h>
+
+#include <algorithm>
 #include <cerrno>
 #include <cstdlib>
 #include <cstring>
@@ -9,6 +12,8 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
+#include "broker/base/base64.h"
+#include "broker/base/deleter.h"
 #include "broker/net/http_session.h"
 #include "cmd/skeinmqctl/ask.h"
 
@@ -20,19 +25,52 @@ absl::Status FileFailure(const std::string& file) {
           absl::StrCat(file, ": ", std::strerror(errno))};
 }
 
+absl::Status ReadWhole(const Archive::Source& source, uint64_t bytes, const Archive::Sink& sink) {
+  for (uint64_t read = 0; read < bytes;) {
+    const std::optional<std::string> piece = source(read);
+    if (!piece || !sink(*piece)) return absl::AbortedError("the copy was cut short");
+    read += piece->size();
+  }
+  return absl::OkStatus();
+}
+
+absl::StatusOr<std::string> ContentMd5(const Archive::Source& source, uint64_t bytes) {
+  const std::unique_ptr<EVP_MD_CTX, Deleter<EVP_MD_CTX, EVP_MD_CTX_free>> md5(EVP_MD_CTX_new());
+  if (EVP_DigestInit_ex(md5.get(), EVP_md5(), nullptr) != 1) return std::string();  // FIPS mode
+  const absl::Status status = ReadWhole(source, bytes, [&](std::string_view piece) {
+    return EVP_DigestUpdate(md5.get(), piece.data(), piece.size()) == 1;
+  });
+  if (!status.ok()) return status;
+  unsigned char digest[EVP_MAX_MD_SIZE];
+  unsigned int size = 0;
+  EVP_DigestFinal_ex(md5.get(), digest, &size);
+  return Base64({reinterpret_cast<const char*>(digest), size});
+}
+
+// The text of an element of S3's <Error>; empty if there is none.
+std::string ErrorElement(const std::string& body, const std::string& name) {
+  constexpr size_t kLongest = 300;
+  const size_t end = body.find("</" + name + ">");
+  if (end == body.npos) return {};
+  const size_t begin = body.rfind('>', end) + 1;
+  return body.substr(begin, std::min(end - begin, kLongest));
+}
+
+absl::StatusCode CodeOfS3(int status, const std::string& code) {
+  if (status == 404) return absl::StatusCode::kNotFound;
+  if (status == 403) return absl::StatusCode::kPermissionDenied;
+  const bool passing = status >= 500 || status == 408 || status == 409 || status == 429 ||
+                       code == "RequestTimeout" || code == "BadDigest" || code == "IncompleteBody";
+  return passing ? absl::StatusCode::kUnavailable : absl::StatusCode::kFailedPrecondition;
+}
+
 class FolderArchive final : public Archive {
  public:
   explicit FolderArchive(const std::string& folder) : folder_(folder + "/") {}
 
   absl::Status Put(const std::string& file, uint64_t bytes, const Source& source) override {
-    return WriteBackupFile(folder_ + file, [&](const Sink& sink) {
-      for (uint64_t written = 0; written < bytes;) {
-        const std::optional<std::string> piece = source();
-        if (!piece || !sink(*piece)) return absl::AbortedError("the copy was cut short");
-        written += piece->size();
-      }
-      return absl::OkStatus();
-    });
+    return WriteBackupFile(folder_ + file,
+                           [&](const Sink& sink) { return ReadWhole(source, bytes, sink); });
   }
 
   absl::Status Get(const std::string& file, const Sink& sink) override {
@@ -45,6 +83,8 @@ class FolderArchive final : public Archive {
     return in.eof() ? absl::OkStatus() : FileFailure(folder_ + file);
   }
 
+  absl::Duration patience() const override { return absl::Seconds(3); }
+
  private:
   const std::string folder_;
 };
@@ -55,9 +95,17 @@ class S3Archive final : public Archive {
   explicit S3Archive(net::HttpCall call) : call_(std::move(call)) {}
 
   absl::Status Put(const std::string& file, uint64_t bytes, const Source& source) override {
+    // A bucket with Object Lock takes no file without a checksum, which goes ahead of the content.
+    const absl::StatusOr<std::string> md5 = ContentMd5(source, bytes);
+    if (!md5.ok()) return md5.status();
     net::HttpCall call = call_;
     call.method = "PUT";
-    call.source = source;
+    if (!md5->empty()) call.headers.push_back("Content-MD5: " + *md5);
+    call.source = [&source, bytes, sent = uint64_t{0}]() mutable {
+      std::optional<std::string> piece = sent < bytes ? source(sent) : std::string();
+      if (piece) sent += piece->size();
+      return piece;
+    };
     call.source_bytes = bytes;
     return Perform(file, std::move(call));
   }
@@ -68,6 +116,9 @@ class S3Archive final : public Archive {
     return Perform(file, std::move(call));
   }
 
+  // S3 answers SlowDown while it splits a busy prefix.
+  absl::Duration patience() const override { return absl::Seconds(60); }
+
  private:
   absl::Status Perform(const std::string& file, net::HttpCall call) {
     call.url += "/" + file;
@@ -75,10 +126,11 @@ class S3Archive final : public Archive {
     if (!reply.ok())
       return absl::UnavailableError(absl::StrCat(call.url, ": ", reply.status().message()));
     if (reply->status == 200) return absl::OkStatus();
-    const std::string code = reply->body.substr(0, reply->body.find("</Code>"));
-    return {reply->status == 404 ? absl::StatusCode::kNotFound : absl::StatusCode::kUnavailable,
-            absl::StrCat(call.url, ": status ", reply->status, " ",
-                         code.substr(code.rfind('>') + 1, 100))};
+    const std::string code = ErrorElement(reply->body, "Code");
+    const std::string message = ErrorElement(reply->body, "Message");
+    return {CodeOfS3(reply->status, code),
+            absl::StrCat(call.url, ": status ", reply->status, " ", code,
+                         message.empty() ? "" : ": ", message)};
   }
 
   const net::HttpCall call_;
@@ -109,7 +161,6 @@ absl::StatusOr<std::unique_ptr<Archive>> OpenArchive(const std::string& place) {
   if (call.s3_key_id.empty() || call.s3_secret.empty())
     return absl::InvalidArgumentError("S3 needs AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY");
   call.ca_file = Variable("AWS_CA_BUNDLE");
-  // A file is sent while it is fetched. Its checksum is in the manifest.
   call.headers = {"x-amz-content-sha256: UNSIGNED-PAYLOAD"};
   if (const std::string token = Variable("AWS_SESSION_TOKEN"); !token.empty())
     call.headers.push_back("x-amz-security-token: " + token);

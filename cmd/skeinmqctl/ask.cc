@@ -4,10 +4,12 @@
 #include <nlohmann/json.hpp>
 #include <ostream>
 
+#include "cmd/skeinmqctl/terminal_text.h"
+
 namespace skein::ctl {
 
 int Fail(const std::string& why, std::ostream& err, ExitCode code) {
-  err << "skeinmqctl: " << why << "\n";
+  err << "skeinmqctl: " << EscapeControlsInLines(why) << "\n";
   return code;
 }
 
@@ -31,11 +33,12 @@ int AskedNode::NotUnderstood() {
 }
 
 std::optional<HttpAnswer> AskedNode::Ask(const HttpRequest& request) {
-  const absl::StatusOr<HttpAnswer> answer = HttpClient(server).Ask(request);
+  absl::StatusOr<HttpAnswer> answer = HttpClient(server).Ask(request);
   if (!answer.ok()) {
     Fail(std::string(answer.status().message()));
     return std::nullopt;
   }
+  if (json) answer->body = EscapeControlsInJson(answer->body);  // it may be printed as it is
   if (answer->status >= 200 && answer->status <= 299) return *answer;
   Refuse(*answer);
   return std::nullopt;

@@ -3,6 +3,7 @@
 #define XXH_INLINE_ALL
 #include <xxhash.h>
 
+#include <algorithm>
 #include <filesystem>
 #include <map>
 #include <nlohmann/json.hpp>
@@ -41,10 +42,16 @@ class Checksum {
   XXH64_state_t state_;
 };
 
-absl::Status Retry(const std::function<absl::Status()>& attempt) {
+constexpr absl::Duration kPatienceWithNodes = absl::Seconds(3);
+
+// patience: the sum of the pauses.
+absl::Status Retry(absl::Duration patience, const std::function<absl::Status()>& attempt) {
   absl::Status status = attempt();
-  for (int seconds = 1; seconds < 3 && absl::IsUnavailable(status); ++seconds) {
-    absl::SleepFor(absl::Seconds(seconds));
+  for (absl::Duration pause = absl::Milliseconds(250);
+       patience > absl::ZeroDuration() && absl::IsUnavailable(status);
+       pause = std::min(2 * pause, absl::Seconds(8))) {
+    absl::SleepFor(std::min(pause, patience));
+    patience -= pause;
     status = attempt();
   }
   return status;
@@ -61,21 +68,24 @@ class BackupCopier {
   // Returns the bytes of each node.
   absl::StatusOr<std::map<std::string, uint64_t>> Run() {
     absl::StatusOr<std::vector<Json>> nodes;
-    if (!Retry([&] { return (nodes = Make()).status(); }).ok()) return nodes.status();
+    if (!Retry(kPatienceWithNodes, [&] { return (nodes = Make()).status(); }).ok())
+      return nodes.status();
     std::map<std::string, uint64_t> sizes;
     Manifest manifest;
     for (const Json& made : *nodes) {
       const std::string node = made.at("node");
       for (const auto& file : made.at("files").get<std::map<std::string, uint64_t>>()) {
-        const absl::Status status =
-            Retry([&] { return Copy(node, file.first, file.second, &manifest[node]); });
+        const absl::Status status = Retry(archive_.patience(), [&] {
+          return Copy(node, file.first, file.second, &manifest[node]);
+        });
         if (!status.ok()) return status;
         sizes[node] += file.second;
       }
     }
-    std::string text = Json{{"format", 1}, {"xxh64", manifest}}.dump(1) + "\n";
-    const absl::Status status =
-        archive_.Put(kManifest, text.size(), [&] { return std::exchange(text, {}); });
+    const std::string text = Json{{"format", 1}, {"xxh64", manifest}}.dump(1) + "\n";
+    const absl::Status status = Retry(archive_.patience(), [&] {
+      return archive_.Put(kManifest, text.size(), [&](uint64_t at) { return text.substr(at); });
+    });
     if (!status.ok()) return status;
     return sizes;
   }
@@ -127,15 +137,13 @@ class BackupCopier {
       return absl::InvalidArgumentError(
           absl::StrCat("no name of a backup's file: ", node, "/", file));
     Checksum sum;
-    uint64_t at = 0;
     absl::Status status;
-    const auto source = [&]() -> std::optional<std::string> {
-      if (at >= bytes) return "";
+    const auto source = [&](uint64_t at) -> std::optional<std::string> {
+      if (at == 0) sum = Checksum();
       absl::StatusOr<std::string> piece = Fetch(node, file, at);
       status =
           piece.ok() && piece->empty() ? absl::DataLossError(file + " ends early") : piece.status();
       if (!status.ok()) return std::nullopt;
-      at += piece->size();
       sum.Add(*piece);
       return *std::move(piece);
     };
@@ -152,8 +160,11 @@ class BackupCopier {
 
 absl::StatusOr<Manifest> ReadManifest(Archive* archive) {
   std::string text;
-  const absl::Status status = archive->Get(
-      kManifest, [&](std::string_view piece) { return text.append(piece).size() < (64u << 20); });
+  const absl::Status status = Retry(archive->patience(), [&] {
+    text.clear();
+    return archive->Get(
+        kManifest, [&](std::string_view piece) { return text.append(piece).size() < (64u << 20); });
+  });
   if (!status.ok()) return status;
   try {
     const Json json = Json::parse(text);
@@ -223,7 +234,7 @@ absl::Status RestoreNode(const RestoreOptions& options) {
   // Backwards, FORMAT comes last: without it a folder is no data directory.
   for (auto file = share->second.rbegin(); file != share->second.rend(); ++file) {
     if (!config::IsBackupFile(file->first)) return absl::DataLossError("manifest.json is damaged");
-    const absl::Status status = Retry([&] {
+    const absl::Status status = Retry((*archive)->patience(), [&] {
       return RestoreFile(archive->get(), share->first + "/" + file->first, file->second,
                          options.data_dir + "/" + file->first);
     });
@@ -246,8 +257,13 @@ int MakeBackup(AskedNode& node, BackupOptions options) {
   const std::string place = options.to + (options.to.ends_with('/') ? "" : "/") + options.name;
   const auto archive = OpenArchive(place);
   if (!archive.ok()) return node.Fail(std::string(archive.status().message()), kExitUsage);
-  if (ReadManifest(archive->get()).ok())
+  const absl::Status found = ReadManifest(archive->get()).status();
+  if (found.ok() || absl::IsDataLoss(found))
     return node.Fail(place + " is there already; take another name");
+  // Without the right to list a bucket, S3 answers 403 for a file that is not there.
+  if (!absl::IsNotFound(found) && !absl::IsPermissionDenied(found))
+    return node.Fail(absl::StrCat("no backup: cannot find out whether ", place,
+                                  " is there already: ", found.message()));
   try {
     const auto sizes = BackupCopier(node.server, archive->get()).Run();
     if (!sizes.ok()) return node.Fail(absl::StrCat("no backup: ", sizes.status().message()));

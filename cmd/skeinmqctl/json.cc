@@ -6,6 +6,7 @@
 #include "broker/admin/subscription_json.h"
 #include "broker/base/base64.h"
 #include "broker/base/json_text.h"
+#include "cmd/skeinmqctl/terminal_text.h"
 #include "skein/entries/v1/entries.pb.h"
 
 namespace skein::ctl {
@@ -41,7 +42,7 @@ const char* TypeOfQueue(std::string_view client_id) {
 }  // namespace
 
 std::string JsonLine(const OrderedJson& json, bool pretty) {
-  return JsonText(json, pretty ? 2 : -1) + "\n";
+  return EscapeControlsInJson(JsonText(json, pretty ? 2 : -1)) + "\n";
 }
 
 std::string SessionJson(const session::SessionImage& image, bool pretty) {

@@ -4,24 +4,9 @@
 #include <nlohmann/json.hpp>
 #include <ostream>
 
+#include "cmd/skeinmqctl/terminal_text.h"
+
 namespace skein::ctl {
-namespace {
-
-std::string Harmless(const std::string& text) {
-  constexpr char kDigits[] = "0123456789abcdef";
-  std::string shown;
-  for (const char c : text) {
-    const auto byte = static_cast<unsigned char>(c);
-    if (byte >= 0x20 && byte != 0x7F) {
-      shown += c;
-    } else {
-      shown += {'\\', 'x', kDigits[byte >> 4], kDigits[byte & 15]};
-    }
-  }
-  return shown;
-}
-
-}  // namespace
 
 void PrintRows(const std::vector<TextRow>& rows, std::ostream& out) {
   std::vector<size_t> widths;
@@ -42,9 +27,9 @@ void PrintRows(const std::vector<TextRow>& rows, std::ostream& out) {
 std::string TextOf(const nlohmann::json& row, const std::string& key) {
   const auto found = row.find(key);
   if (found == row.end() || found->is_null()) return "-";
-  if (found->is_string()) return Harmless(found->get<std::string>());
+  if (found->is_string()) return EscapeControls(found->get<std::string>());
   if (found->is_boolean()) return found->get<bool>() ? "yes" : "no";
-  return found->dump();
+  return EscapeControlsInJson(found->dump());
 }
 
 void PrintTable(const std::vector<Column>& columns, const nlohmann::json& rows, std::ostream& out) {

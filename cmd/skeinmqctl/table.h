@@ -1,7 +1,7 @@
 // Rows of JSON as columns for people.
 //
-// Purpose: one way to print every list. Thread: pure. What a terminal would act on is shown as
-// \xNN, for client ids and topics are other people's.
+// Purpose: one way to print every list. Thread: pure. What a terminal would act on is escaped
+// (terminal_text.h), for client ids and topics are other people's.
 #pragma once
 
 #include <iosfwd>

@@ -8,6 +8,7 @@
 #include <thread>
 
 #include "broker/base/json_text.h"
+#include "cmd/skeinmqctl/terminal_text.h"
 #include "cmd/skeinmqctl/trace_tables.h"
 
 namespace skein::ctl {
@@ -34,7 +35,7 @@ void PrintEvents(const Json& answer, bool json, std::ostream& out, std::ostream&
     err << lost << " events are missing here: they came too fast\n";
   for (const Json& event : answer.value("events", Json::array())) {
     if (json) {
-      out << JsonText(event) << "\n";
+      out << EscapeControlsInJson(JsonText(event)) << "\n";
     } else {
       PrintEvent(event, out);
     }

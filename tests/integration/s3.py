@@ -1,5 +1,6 @@
 """Buckets for backups: a small server that checks signatures as Amazon documents them, and SeaweedFS where it is installed."""
 
+import base64
 import hashlib
 import hmac
 import http.server
@@ -27,10 +28,11 @@ def is_signed(method, path, headers):
 
 
 class SmallS3:
-    """Its second PUT fails, as now and then one does."""
+    """Its second PUT fails, as now and then one does. `refuse(method, path, headers)` may give a status and a body."""
 
     def __init__(self, host="127.0.0.1"):
-        objects, puts = {}, []
+        objects, puts, outer = {}, [], self
+        self.objects, self.refuse = objects, lambda method, path, headers: None
 
         class Handler(http.server.BaseHTTPRequestHandler):
             protocol_version = "HTTP/1.1"
@@ -44,6 +46,10 @@ class SmallS3:
             def judge(self, body):
                 if not is_signed(self.command, self.path, self.headers):
                     return 403, b"<Error><Code>SignatureDoesNotMatch</Code></Error>"
+                if refusal := outer.refuse(self.command, self.path, self.headers):
+                    return refusal
+                if self.headers["Content-MD5"] not in (None, base64.b64encode(hashlib.md5(body).digest()).decode()):
+                    return 400, b"<Error><Code>BadDigest</Code></Error>"
                 if self.command == "GET":
                     return (200, objects[self.path]) if self.path in objects else (404, b"<Error><Code>NoSuchKey</Code></Error>")
                 puts.append(self.path)

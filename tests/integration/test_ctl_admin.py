@@ -35,6 +35,21 @@ def node(tmp_path_factory):
         yield running
 
 
+def test_controls_of_clients_do_not_reach_the_terminal(node, name):
+    text = f"{name}\u009b2J\u202e\u2066\u00e4"
+    client = Client(node.address, 5).handshake(text)
+    client.publish(text, b"x", qos=1, retain=True)
+    client.subscribe(text, no_local=True, retain_handling=2)
+    for words in (("clients", "list"), ("clients", "show", text), ("subscriptions",), ("retained", "list"), ("events",), ("explain", text)):
+        for form in ((), ("--json",)):
+            assert f"{name}\\u009b2J\\u202e\\u2066\u00e4" in (shown := ctl(*words, *form, *node.server)), shown
+            assert not set(shown) & set("\u009b\u202e\u2066"), shown
+    assert json.loads(ctl("clients", "show", text, "--json", *node.server))["client_id"] == text
+    assert "\u009b" not in ctl("retained", "get", text + "/none", *node.server, code=3)
+    client.publish(text, b"", qos=1, retain=True)
+    client.disconnect()
+
+
 def test_clients(node, name):
     client = Client(node.address, 5).handshake(f"{name}-1")
     client.subscribe(f"{name}/a", qos=1)
