@@ -27,6 +27,8 @@ Json ConnectorJson(const connectors::Status& status, const std::string& node) {
   json["since"] = TimeOf(status.since);
   json["last_error"] = OrNull(status.error);
   json["last_error_at"] = TimeOf(status.error_at);
+  json["last_notice"] = OrNull(status.notice);
+  json["last_notice_at"] = TimeOf(status.notice_at);
   json["queued_messages"] = status.queued_messages;
   json["queued_bytes"] = status.queued_bytes;
   json["oldest_seconds"] = status.oldest_ms / 1'000;
@@ -99,6 +101,7 @@ void ApiConnectors::AddTo(Router* router) {
   add("POST", "pause", Role::kOperate, Order::kPause);
   add("POST", "resume", Role::kOperate, Order::kResume);
   add("POST", "skip", Role::kOperate, Order::kSkip);
+  add("POST", "copy", Role::kOperate, Order::kCopy);
   add("POST", "dead/replay", Role::kOperate, Order::kReplay);
   add("DELETE", "dead", Role::kAdmin, Order::kDrop);
 }

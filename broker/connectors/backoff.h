@@ -13,9 +13,9 @@ class Backoff {
   static constexpr TimeMs kLongestMs = 10'000;
 
   // The clock is the jitter: brokers that lose the same target do not all come back at once.
-  void Fail(TimeMs now, TimeMs at_least_ms = 0) {
+  void Fail(TimeMs now) {
     pause_ = std::clamp(pause_ * 2, kFirstMs, kLongestMs);
-    until_ = now + std::max(at_least_ms, pause_ - now * 7'919 % (pause_ / 2));
+    until_ = now + pause_ - now * 7'919 % (pause_ / 2);
   }
   void Reset() { *this = {}; }
   bool Over(TimeMs now) const { return now >= until_; }

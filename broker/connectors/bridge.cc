@@ -2,11 +2,16 @@
 
 #include <algorithm>
 #include <utility>
+#include <vector>
+
+#include "absl/strings/str_cat.h"
 
 namespace skein::connectors {
 namespace {
 
 constexpr std::string_view kRemoteNote = "remote/";
+// The remote broker has accepted this bridge before.
+constexpr const char* kConnectedNote = "connected";
 // A connection that has lasted so long is no failed attempt.
 constexpr TimeMs kSteadyMs = 1'000;
 
@@ -31,10 +36,19 @@ Bridge::Bridge(const Spec& spec, LocalSessions* local, std::unique_ptr<Link> lin
               [this](const mqtt::Ack& ack) { RouteAck(ack, &in_, &out_); }, kMaxHeldBytes),
       out_(spec, /*inbound=*/false, &remote_, local, &routes_),
       in_(spec, /*inbound=*/true, &remote_, local, &routes_),
-      as_bridge_(spec.v5 || spec.try_private) {}
+      subscriptions_(&remote_, spec.timeout_ms, &notices_),
+      retained_(spec, local, &remote_, &routes_, &subscriptions_, &notices_),
+      answer_deadline_(&remote_, spec.timeout_ms),
+      pubcomp_deadline_(&remote_, spec.timeout_ms),
+      pubrel_deadline_(&remote_, spec.timeout_ms),
+      as_bridge_(spec.try_private) {}
 
 void Bridge::OnDelivery(Delivery delivery) {
-  if (!delivery.inbound) return out_.OnPublish(std::move(delivery));
+  retained_.Start();
+  if (!delivery.inbound) {
+    retained_.OnOutgoing(delivery);
+    return out_.OnPublish(std::move(delivery));
+  }
   // A dead letter that the remote broker is done with.
   const auto done = [this, id = delivery.packet_id] {
     local_.queue().Acknowledge(mqtt::PacketType::kPuback, id);
@@ -50,8 +64,10 @@ void Bridge::OnAck(const mqtt::Ack& ack) {
 
 void Bridge::OnRemotePublish(const mqtt::Publish& packet) {
   if (phase_ == Phase::kConnecting) Subscribe();  // it has come together with CONNACK
-  in_.OnPublish({mqtt::Message::Make(InitOf(packet, now_, &scratch_)), packet.packet_id, packet.dup,
-                 packet.packet_id, /*inbound=*/true});
+  mqtt::MessagePtr message = mqtt::Message::Make(InitOf(packet, now_, &scratch_));
+  retained_.OnIncoming(*message, now_);
+  in_.OnPublish(
+      {std::move(message), packet.packet_id, packet.dup, packet.packet_id, /*inbound=*/true});
 }
 
 void Bridge::Connect() {
@@ -70,6 +86,7 @@ void Bridge::Connect() {
   remote_.Connect(packet, now_);
   link_->Open();
   phase_ = Phase::kConnecting;
+  decided_before_ = out_.decided();
 }
 
 std::set<std::string> Bridge::RemoteNotes() const {
@@ -85,36 +102,86 @@ std::set<std::string> Bridge::StaleNotes() const {
   return stale;
 }
 
+void Bridge::NoteRemoteSession() {
+  const Client::Terms& terms = remote_.terms();
+  const bool had_session = local_.notes().contains(kConnectedNote) || !RemoteNotes().empty();
+  local_.SetNote(kConnectedNote, true);
+  if (!spec_.clean_session && terms.session_expiry < told_expiry_) {
+    told_expiry_ = terms.session_expiry;
+    notices_.push_back({Notice::Kind::kSessionShortened,
+                        absl::StrCat("the remote broker keeps the session for ", told_expiry_,
+                                     " s only; a longer outage loses incoming messages")});
+  }
+  if (terms.session_present) return;
+  routes_.ForgetRetained();  // it may have lost those, too
+  if (!RemoteNotes().empty()) in_.ReleaseAll();
+  if (!had_session) return;
+  // Without a session each reconnect looks like a loss, and a copy might overload it again.
+  if (!spec_.clean_session || !out_.overloaded()) retained_.OnRemoteMayLack();
+  if (spec_.clean_session) return;
+  notices_.push_back({Notice::Kind::kSessionLost,
+                      "the remote broker has lost the bridge's session, with the messages that "
+                      "waited there; turn on its persistence, or set `clean_session: true`"});
+}
+
 // Also when the session is present: it may be a new one, whose first CONNACK was lost.
 void Bridge::Subscribe() {
   phase_ = Phase::kSubscribing;
-  if (!remote_.terms().session_present && !RemoteNotes().empty()) in_.ReleaseAll();
-  routes_.OnSubscribing(remote_.terms().session_present);
-  for (const mqtt::SubscribeEntry& entry : routes_.Subscriptions(/*inbound=*/true)) {
-    local_.SetNote(NoteOf(entry), true);
-    remote_.Subscribe(entry);
-  }
+  NoteRemoteSession();
+  out_.OnDestinationConnected();
+  routes_.ExpectRetained(/*postponed=*/false);
   for (const std::string& note : StaleNotes()) {
+    unsubscribing_ = true;
     if (remote_.terms().session_present) remote_.Unsubscribe(note.substr(kRemoteNote.size()));
   }
+  std::vector<mqtt::SubscribeEntry> postponed;
+  for (mqtt::SubscribeEntry entry : routes_.Subscriptions(/*inbound=*/true)) {
+    if (local_.notes().contains(NoteOf(entry)) && routes_.FetchesAfterBacklog(entry.filter)) {
+      entry.retain_handling = 2;
+      postponed.push_back(entry);
+    }
+    local_.SetNote(NoteOf(entry), true);
+    subscriptions_.Subscribe(entry, now_);
+  }
+  retained_.OnSubscribed(std::move(postponed), now_);
   local_.Fence();
 }
 
 void Bridge::Advance() {
   if (phase_ == Phase::kConnecting && remote_.connected()) Subscribe();
-  if (phase_ == Phase::kSubscribing && remote_.settled() && local_.settled()) {
-    for (const std::string& note : StaleNotes())
-      local_.SetNote(note, false);
+  if (phase_ == Phase::kConnecting) return;
+  subscriptions_.Run(now_);
+  if (phase_ == Phase::kSubscribing && subscriptions_.settled() && local_.settled()) {
     phase_ = Phase::kFlowing;
     flowing_since_ = now_;
   }
-  if (phase_ != Phase::kFlowing || out_.stuck()) return;
+  if (phase_ != Phase::kFlowing) return;
+  if (remote_.settled() && std::exchange(unsubscribing_, false)) {
+    for (const std::string& note : StaleNotes())
+      local_.SetNote(note, false);
+  }
+  retained_.Run(out_, in_, now_);
+  if (out_.stuck()) return;
   trouble_ = {};
   if (now_ - flowing_since_ >= kSteadyMs) backoff_.Reset();
 }
 
+void Bridge::CheckDeadlines() {
+  const char* missing = nullptr;
+  if (pubrel_deadline_.Passed(in_.AwaitedPubrel(), now_)) missing = "PUBREC";
+  if (pubcomp_deadline_.Passed(out_.AwaitedPubcomp(), now_)) missing = "PUBREL";
+  if (answer_deadline_.Passed(out_.AwaitedAnswer(), now_)) {
+    missing = "PUBLISH";
+    out_.OnUnanswered();
+  }
+  if (missing == nullptr) return;
+  remote_.Fail({Verdict::kLater, absl::StrCat("the remote broker answers PINGREQ, but not ",
+                                              missing, " within `timeout`")});
+}
+
 bool Bridge::Run(TimeMs now, bool sending) {
   now_ = now;
+  retained_.Start();
   if (phase_ == Phase::kClosed) {
     if (!sending || in_.busy() || !backoff_.Over(now)) return false;
     Connect();
@@ -122,6 +189,7 @@ bool Bridge::Run(TimeMs now, bool sending) {
   const bool room = std::max(in_.bytes(), remote_.output().size()) < kMaxHeldBytes;
   const bool unread = link_->Read(&remote_, now, room);
   remote_.Tick(now);
+  if (phase_ == Phase::kFlowing && remote_.connected()) CheckDeadlines();
   if (!remote_.failure().ok()) {
     OnFailure();
     return false;
@@ -137,7 +205,25 @@ bool Bridge::Run(TimeMs now, bool sending) {
 
 void Bridge::OnFailure() {
   trouble_ = remote_.failure();
-  if (remote_.refusal() == mqtt::ReasonCode::kUnsupportedProtocolVersion) {
+  if (phase_ == Phase::kConnecting) AdaptConnect();
+  const bool flowed = phase_ == Phase::kFlowing;
+  Close();
+  if (flowed && out_.overloaded() && out_.decided() != decided_before_) {
+    notices_.push_back({Notice::Kind::kRateLowered,
+                        absl::StrCat("the remote broker is overloaded, so the bridge sends ",
+                                     out_.rate(), " messages a second for a while; if it has a ",
+                                     "rate limit, set `max_rate`")});
+  }
+  if (flowed && !out_.overloaded() && out_.MayHaveLostRetained()) retained_.OnRemoteMayLack();
+  if (out_.decided() != decided_before_) backoff_.Reset();  // this attempt has not failed
+  backoff_.Fail(now_);
+}
+
+// Some brokers refuse a CONNECT that says it is a bridge's.
+void Bridge::AdaptConnect() {
+  using mqtt::ReasonCode;
+  const ReasonCode reason = remote_.refusal();
+  if (reason == ReasonCode::kUnsupportedProtocolVersion) {
     if (spec_.v5) {
       trouble_.why += "; try version: 3.1.1";
     } else if (routes_.NeedsNoLocal()) {
@@ -146,26 +232,37 @@ void Bridge::OnFailure() {
       as_bridge_ = false;
     }
   }
-  const uint64_t dead = local_.tally().Of(Outcome::kDead);
-  Close();
-  if (local_.tally().Of(Outcome::kDead) != dead) backoff_.Reset();  // the cause is out of the way
-  backoff_.Fail(now_);
+  // These reasons do not name the user property, so attempts with and without it alternate.
+  if (spec_.v5 && spec_.try_private && reason >= ReasonCode::kUnspecifiedError &&
+      reason <= ReasonCode::kImplementationSpecificError)
+    as_bridge_ = !as_bridge_;
 }
 
 void Bridge::Close() {
   remote_.Disconnect();
   link_->Write(&remote_);
   link_->Close();
-  phase_ = Phase::kClosed;
-  out_.OnDestinationLost(remote_.refusal());
+  const bool was_connected = std::exchange(phase_, Phase::kClosed) != Phase::kConnecting;
+  out_.OnDestinationLost(was_connected ? remote_.refusal() : mqtt::ReasonCode::kSuccess);
   in_.OnSourceLost();
+  subscriptions_.OnConnectionLost();
+  for (AnswerDeadline* deadline : {&answer_deadline_, &pubcomp_deadline_, &pubrel_deadline_})
+    deadline->Reset();
 }
 
 bool Bridge::Skip() {
-  if (trouble_.ok()) return false;
+  if (trouble_.ok() && out_.refusal().ok() && !answer_deadline_.Late(now_)) return false;
   if (phase_ != Phase::kClosed) Close();
   backoff_.Reset();
   return out_.Skip();
+}
+
+// By a new connection, which subscribes anew.
+bool Bridge::CopyRetained() {
+  if (!retained_.CopyAll()) return false;
+  if (phase_ != Phase::kClosed) Close();
+  backoff_.Reset();
+  return true;
 }
 
 bool Bridge::busy() const {
@@ -173,8 +270,16 @@ bool Bridge::busy() const {
                         (out_.busy() || out_.in_handshakes() || in_.in_handshakes()));
 }
 
-Worker::Standing Bridge::Look(TimeMs /*now*/) const {
-  return {trouble_, phase_ != Phase::kFlowing, busy(), std::min(out_.oldest(), in_.oldest())};
+Result Bridge::Trouble(TimeMs now) const {
+  if (phase_ == Phase::kFlowing && !out_.refusal().ok()) return out_.refusal();
+  if (!trouble_.ok()) return trouble_;
+  if (answer_deadline_.Late(now) || pubcomp_deadline_.Late(now))
+    return {Verdict::kLater, "the remote broker does not answer"};
+  return subscriptions_.trouble();
+}
+
+Worker::Standing Bridge::Look(TimeMs now) const {
+  return {Trouble(now), phase_ != Phase::kFlowing, busy(), std::min(out_.oldest(), in_.oldest())};
 }
 
 }  // namespace skein::connectors

@@ -30,6 +30,11 @@ bool Overlap(std::string_view one, std::string_view other) {
   }
 }
 
+mqtt::SubscribeEntry EntryOf(const TopicPattern::Side& side, Qos qos, int retain_handling) {
+  return {side.filter, qos, /*no_local=*/!side.filter.starts_with("$share/"),
+          /*retain_as_published=*/true, static_cast<uint8_t>(retain_handling)};
+}
+
 }  // namespace
 
 BridgeRoutes::BridgeRoutes(const Spec& spec)
@@ -48,9 +53,7 @@ std::vector<mqtt::SubscribeEntry> BridgeRoutes::Subscriptions(bool inbound) cons
     const bool retained =
         pattern.both() ? spec_.retained_from == here : spec_.retained_from != RetainedFrom::kNone;
     const int retain_handling = inbound && FetchesAgain(pattern) ? 0 : retained ? 1 : 2;
-    if (side.sends)
-      entries.push_back({side.filter, pattern.qos, !side.filter.starts_with("$share/"), true,
-                         static_cast<uint8_t>(retain_handling)});
+    if (side.sends) entries.push_back(EntryOf(side, pattern.qos, retain_handling));
   }
   return entries;
 }
@@ -59,6 +62,26 @@ std::vector<mqtt::SubscribeEntry> BridgeRoutes::Subscriptions(bool inbound) cons
 // replace a newer local one.
 bool BridgeRoutes::FetchesAgain(const TopicPattern& pattern) const {
   return pattern.remote.sends && !pattern.both() && spec_.retained_from != RetainedFrom::kNone;
+}
+
+// With MQTT 3.1.1 a SUBSCRIBE always brings them at once.
+bool BridgeRoutes::FetchesAfterBacklog(const TopicPattern& pattern) const {
+  return spec_.v5 && pattern.both() && spec_.retained_from == RetainedFrom::kRemote;
+}
+
+bool BridgeRoutes::FetchesAfterBacklog(std::string_view filter) const {
+  return absl::c_any_of(patterns_, [&](const TopicPattern& pattern) {
+    return pattern.remote.filter == filter && FetchesAfterBacklog(pattern);
+  });
+}
+
+std::vector<mqtt::SubscribeEntry> BridgeRoutes::LocalCopies(bool both) const {
+  std::vector<mqtt::SubscribeEntry> entries;
+  for (const TopicPattern& pattern : patterns_) {
+    if (pattern.local.sends && pattern.both() == both)
+      entries.push_back(EntryOf(pattern.local, pattern.qos, /*retain_handling=*/0));
+  }
+  return entries;
 }
 
 bool BridgeRoutes::NeedsNoLocal() const {
@@ -95,22 +118,27 @@ absl::StatusOr<mqtt::MessagePtr> BridgeRoutes::Map(const Delivery& delivery) {
   return mqtt::Message::Make(init);
 }
 
-void BridgeRoutes::OnPassed(const mqtt::Message& as_remote_has_it) {
+void BridgeRoutes::OnPassed(const mqtt::Message& as_remote_has_it, bool inbound) {
   if (!as_remote_has_it.retain()) return;
-  const auto fetched = [&](const TopicPattern& pattern) {
-    return FetchesAgain(pattern) && pattern.Map(as_remote_has_it.topic(), /*inbound=*/true);
-  };
-  if (spec_.v5 && absl::c_none_of(patterns_, fetched)) return;
+  bool again = !spec_.v5;
+  bool postponed = false;
+  for (const TopicPattern& pattern : patterns_) {
+    if (!spec_.v5 || !pattern.Map(as_remote_has_it.topic(), /*inbound=*/true)) continue;
+    again |= FetchesAgain(pattern);
+    postponed |= FetchesAfterBacklog(pattern);
+  }
+  if (!again && !postponed) return;
   const uint64_t topic = HashOf(as_remote_has_it.topic());
   retained_.erase(topic);
-  if (!as_remote_has_it.payload().empty() && retained_.size() < kMaxRetained)
-    retained_[topic] = {HashOf(as_remote_has_it.payload())};
+  // What has gone out over a `both` pattern is known by its kVia.
+  if ((again || inbound) && !as_remote_has_it.payload().empty() && retained_.size() < kMaxRetained)
+    retained_[topic] = {HashOf(as_remote_has_it.payload()), !again};
 }
 
-void BridgeRoutes::OnSubscribing(bool session_present) {
-  if (!session_present) retained_.clear();  // it may have lost those, too
-  for (auto& [topic, retained] : retained_)
-    retained.expected = true;
+void BridgeRoutes::ExpectRetained(bool postponed) {
+  for (auto& [topic, retained] : retained_) {
+    if (retained.postponed == postponed) retained.expected = true;
+  }
 }
 
 bool BridgeRoutes::IsRepeated(const mqtt::Message& message) {

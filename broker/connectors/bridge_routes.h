@@ -34,18 +34,26 @@ class BridgeRoutes {
   // Null: it does not pass. An error: it has no valid topic on the other side.
   absl::StatusOr<mqtt::MessagePtr> Map(const Delivery& delivery);
 
-  // At each SUBSCRIBE the retained messages come again: those of `in` patterns, and with MQTT 3.1.1
-  // all. So the last one of up to kMaxRetained topics is remembered, and does not pass when it
-  // comes once more.
-  void OnPassed(const mqtt::Message& as_remote_has_it);
-  void OnSubscribing(bool session_present);
+  // The local subscriptions of `both` patterns, or of the others, asking for retained messages.
+  std::vector<mqtt::SubscribeEntry> LocalCopies(bool both) const;
+  // The retained messages of that remote filter are to be fetched after the backlog has gone out.
+  bool FetchesAfterBacklog(std::string_view filter) const;
+
+  // At each connect the remote broker's retained messages come again. So the last one of up to
+  // kMaxRetained topics is remembered, and does not pass when it comes once more.
+  void OnPassed(const mqtt::Message& as_remote_has_it, bool inbound);
+  // They are about to come: those of the patterns that fetch after the backlog, or the others.
+  void ExpectRetained(bool postponed);
+  void ForgetRetained() { retained_.clear(); }
 
  private:
   struct Retained {
     uint64_t payload = 0;
+    bool postponed = false;
     bool expected = false;
   };
   bool FetchesAgain(const TopicPattern& pattern) const;
+  bool FetchesAfterBacklog(const TopicPattern& pattern) const;
   bool IsRepeated(const mqtt::Message& message);
 
   const Spec& spec_;

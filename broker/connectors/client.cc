@@ -57,6 +57,7 @@ void Client::Connect(const mqtt::Connect& packet, TimeMs now) {
   unsent_.clear();
   keep_alive_ms_ = packet.keep_alive * TimeMs{1'000};
   heard_at_ = pinged_at_ = now;
+  pings_ = pongs_ = 0;
   mqtt::EncodeConnect(packet, &output_);
 }
 
@@ -79,7 +80,12 @@ void Client::Tick(TimeMs now) {
     return Fail({Verdict::kLater, "no answer within the keep alive"});
   if (now - pinged_at_ < keep_alive_ms_ / 2) return;
   pinged_at_ = now;
+  Ping();
+}
+
+uint64_t Client::Ping() {
   output_ += mqtt::kPingreqPacket;
+  return ++pings_;
 }
 
 // --- what comes ---
@@ -121,6 +127,7 @@ std::optional<mqtt::Error> Client::Handle(const mqtt::Frame& frame) {
       Fail(FailureOf("disconnected", refusal_));
       return std::nullopt;
     case PacketType::kPingresp:
+      pongs_ = std::min(pongs_ + 1, pings_);
       return std::nullopt;
     default:
       return mqtt::ProtocolError("a packet that no server sends here");
@@ -146,6 +153,8 @@ std::optional<mqtt::Error> Client::HandleConnack(const mqtt::Frame& frame) {
   terms_.retain_available = said.retain_available != 0;
   if (said.Has(PropertyId::kMaximumPacketSize))
     terms_.maximum_packet_size = std::min(said.maximum_packet_size, mqtt::kMaxPacketBytes);
+  if (said.Has(PropertyId::kSessionExpiryInterval))
+    terms_.session_expiry = said.session_expiry_interval;
   if (said.server_keep_alive != 0) keep_alive_ms_ = said.server_keep_alive * TimeMs{1'000};
   return std::nullopt;
 }
@@ -171,8 +180,13 @@ std::optional<mqtt::Error> Client::HandleReasons(const mqtt::Frame& frame) {
   std::vector<ReasonCode> reasons;
   if (const auto error = mqtt::DecodeReasons(frame, version_, &id, &reasons)) return error;
   const auto asked = asked_.extract(id);
-  if (asked && frame.type == PacketType::kSuback && !reasons.empty() && mqtt::IsError(reasons[0]))
-    Fail(FailureOf("the subscription to " + asked.mapped() + " is refused", reasons[0]));
+  if (!asked || frame.type != PacketType::kSuback) return std::nullopt;
+  if (reasons.empty()) return mqtt::ProtocolError("[MQTT-3.8.4-6] SUBACK without a reason code");
+  if (const auto& [filter, done] = asked.mapped(); done) {
+    done(reasons[0]);
+  } else if (mqtt::IsError(reasons[0])) {
+    Fail(FailureOf("the subscription to " + filter + " is refused", reasons[0]));
+  }
   return std::nullopt;
 }
 
@@ -186,17 +200,18 @@ PacketId Client::NextId() {
   return last_id_;
 }
 
-void Client::Subscribe(const mqtt::SubscribeEntry& entry, uint32_t identifier) {
+PacketId Client::Subscribe(const mqtt::SubscribeEntry& entry, uint32_t identifier, OnAnswer done) {
   mqtt::Subscribe packet{NextId(), {}, {entry}};
   packet.properties.subscription_identifier = identifier;
   if (identifier != 0) packet.properties.Mark(PropertyId::kSubscriptionIdentifier);
-  asked_[packet.packet_id] = entry.filter;
+  asked_[packet.packet_id] = {std::string(entry.filter), std::move(done)};
   mqtt::EncodeSubscribe(packet, version_, &output_);
+  return packet.packet_id;
 }
 
 void Client::Unsubscribe(std::string_view filter) {
   const mqtt::Unsubscribe packet{NextId(), {}, {filter}};
-  asked_[packet.packet_id] = filter;
+  asked_[packet.packet_id] = {std::string(filter), nullptr};
   mqtt::EncodeUnsubscribe(packet, version_, &output_);
 }
 

@@ -31,6 +31,7 @@ class Client {
     uint32_t maximum_packet_size = mqtt::kMaxPacketBytes;
     Qos maximum_qos = Qos::kExactlyOnce;
     bool retain_available = true;
+    uint32_t session_expiry = UINT32_MAX;  // seconds, if it is not what was asked for
   };
   using OnPublish = std::function<void(const mqtt::Publish&)>;
   using OnAck = std::function<void(const mqtt::Ack&)>;
@@ -48,14 +49,22 @@ class Client {
   // The first reason stays.
   void Fail(Result why);
 
-  // A refusal ends the connection.
-  void Subscribe(const mqtt::SubscribeEntry& entry, uint32_t identifier = 0);
+  // Without `done` a refusal ends the connection.
+  PacketId Subscribe(const mqtt::SubscribeEntry& entry, uint32_t identifier = 0,
+                     OnAnswer done = nullptr);
+  // The answer to that SUBSCRIBE is no longer awaited.
+  void Forget(PacketId id) { asked_.erase(id); }
   void Unsubscribe(std::string_view filter);
   // With the caller's packet id. Not on a connection that Publish() is used on.
   void Forward(const mqtt::Message& message, const mqtt::PublishShape& shape);
   // QoS 0 or 1, in order, within the server's Receive Maximum.
   void Publish(mqtt::MessagePtr message, OnAnswer done);
   void Acknowledge(mqtt::PacketType type, PacketId id);
+  // Sends PINGREQ, and returns its number on this connection, from 1.
+  uint64_t Ping();
+  uint64_t next_ping() const { return pings_ + 1; }
+  // Then the server has read all that was sent before that PINGREQ.
+  bool Answered(uint64_t ping) const { return pongs_ >= ping; }
 
   bool connected() const { return state_ == State::kConnected; }
   // All that was subscribed and unsubscribed is answered.
@@ -71,6 +80,10 @@ class Client {
 
  private:
   enum class State : uint8_t { kClosed, kConnecting, kConnected };
+  struct Asked {
+    std::string filter;
+    OnAnswer done;
+  };
   struct Unsent {
     mqtt::MessagePtr message;
     OnAnswer done;
@@ -97,9 +110,11 @@ class Client {
   TimeMs keep_alive_ms_ = 0;
   TimeMs heard_at_ = 0;
   TimeMs pinged_at_ = 0;
+  uint64_t pings_ = 0;
+  uint64_t pongs_ = 0;
   size_t unwritten_ = 0;  // at the last Tick()
   PacketId last_id_ = 0;
-  std::map<PacketId, std::string> asked_;  // the filters
+  std::map<PacketId, Asked> asked_;
   std::map<PacketId, OnAnswer> published_;
   std::deque<Unsent> unsent_;
 };

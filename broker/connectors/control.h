@@ -11,6 +11,7 @@
 
 #include "absl/status/statusor.h"
 #include "broker/connectors/delivery.h"
+#include "broker/connectors/notice.h"
 #include "broker/connectors/spec.h"
 
 namespace skein::connectors {
@@ -38,7 +39,10 @@ struct Status {
   uint64_t queued_messages = 0;
   uint64_t queued_bytes = 0;
   uint64_t dead_letters = 0;
-  TimeMs oldest_ms = 0;  // the age of the oldest message that is not through
+  TimeMs oldest_ms = 0;     // the age of the oldest message that is not through
+  std::string notice = {};  // the last one
+  TimeMs notice_at = 0;
+  std::array<uint64_t, kNoticeNames.size()> notices = {};  // by kind, counted as the tally is
 };
 
 // What a connector that is running has to tell all the same; empty: nothing.
@@ -57,7 +61,7 @@ struct Trial {
   std::vector<std::string> warnings = {};
 };
 
-enum class Order : uint8_t { kPause, kResume, kSkip, kReplay, kDrop };
+enum class Order : uint8_t { kPause, kResume, kSkip, kReplay, kDrop, kCopy };
 
 class Control {
  public:

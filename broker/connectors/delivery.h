@@ -34,7 +34,8 @@ struct Result {
   Verdict verdict = Verdict::kDone;
   std::string why = {};  // for operators; no secrets
   TimeMs retry_after_ms = 0;
-  uint64_t rows = 0;  // that a database has written for the whole batch; in one of its results
+  uint64_t rows = 0;       // that a database has written for the whole batch; in one of its results
+  bool ambiguous = false;  // kLater, but a message may be the cause: HTTP 500
 
   bool ok() const { return verdict == Verdict::kDone; }
 };

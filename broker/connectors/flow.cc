@@ -15,6 +15,10 @@ bool BlamesTheMessage(ReasonCode reason) {
          reason == ReasonCode::kPayloadFormatInvalid;
 }
 
+bool BlamesTheRate(ReasonCode reason) {
+  return reason == ReasonCode::kQuotaExceeded || reason == ReasonCode::kMessageRateTooHigh;
+}
+
 }  // namespace
 
 void Flow::OnPublish(Delivery delivery) {
@@ -56,6 +60,7 @@ void Flow::OnPubrel(PacketId id) {
   Release& release = releases_[id];
   if (release != Release::kAwaited) return;
   release = Release::kDue;
+  ++received_pubrels_;
   pubrels_.push_back(id);
 }
 
@@ -72,16 +77,31 @@ void Flow::SendReleases() {
 }
 
 bool Flow::Send(TimeMs now, bool publishing) {
+  now_ = now;
   SendReleases();
+  if (publishing && !held_.empty()) RetryHeld(now);
   const uint64_t first = sent_;
-  while (publishing && sent_ < answered_ + entries_.size()) {
+  while (publishing && sent_ < (held_.empty() ? answered_ + entries_.size() : try_before_)) {
     const size_t window = probing_ ? 1 : std::min(window_, destination_.terms().receive_maximum);
-    if (unanswered_.size() + releases_.size() >= window) return false;
+    if (unanswered_.size() + releases_.size() >= window || !pacer_.MaySend(now)) return false;
     if (destination_.output().size() >= Client::kFullOutput) return sent_ != first;
     if (const uint64_t ordinal = sent_++; At(ordinal).state == State::kWaiting)
       SendEntry(ordinal, now);
   }
   return false;
+}
+
+// Newer messages follow a fresh refusal only. Else the first one after the destination's rules were
+// corrected would make dead letters of all that are held.
+void Flow::RetryHeld(TimeMs now) {
+  const uint64_t end = answered_ + entries_.size();
+  const TimeMs pause = end > try_before_ ? kRetryHeldMs : kRetryHeldIdleMs;
+  if (sent_ < try_before_ || !unanswered_.empty() || now - retried_held_at_ < pause) return;
+  retried_held_at_ = now;
+  try_before_ = end;
+  probing_ = true;
+  local_.tally().Add(Outcome::kRetried);
+  SendEntry(held_.extract(held_.begin()).value(), now);
 }
 
 void Flow::SendEntry(uint64_t ordinal, TimeMs now) {
@@ -111,6 +131,8 @@ void Flow::SendEntry(uint64_t ordinal, TimeMs now) {
   }
   destination_.Forward(message, shape);
   ++forwarded_;
+  pacer_.OnSent();
+  if (qos == Qos::kAtMostOnce && shape.retain) retained_qos0_ping_ = destination_.next_ping();
   if (qos == Qos::kAtMostOnce) return Pass(ordinal);
   entry.state = State::kSent;
   entry.delivery.dup = true;
@@ -125,6 +147,7 @@ void Flow::OnAnswer(const mqtt::Ack& ack) {
     releases_.erase(release);
     pubrels_.erase(std::find(pubrels_.begin(), pubrels_.end(), id));
     --awaited_pubcomps_;
+    ++pubcomps_;
     return source_.Acknowledge(PacketType::kPubcomp, id);
   }
   const auto sent = unanswered_.extract(id);
@@ -134,23 +157,76 @@ void Flow::OnAnswer(const mqtt::Ack& ack) {
   if (ack.type == PacketType::kPubrec && source_.connected())
     releases_.try_emplace(id, Release::kAwaited);
   probing_ = false;
+  ++decided_;
   refusals_.Reset();
+  refused_topics_.OnTaken(At(sent.mapped()).delivery.message->topic());
+  ResolveHeld(sent.mapped());
   Pass(sent.mapped());
 }
 
 void Flow::OnRefused(uint64_t ordinal, ReasonCode reason) {
-  Result result{Verdict::kLater,
-                "PUBLISH is refused: " + std::string(mqtt::ReasonCodeName(reason))};
+  const std::string why = "PUBLISH is refused: " + std::string(mqtt::ReasonCodeName(reason));
   // What this broker may take later it refuses by the end of the connection.
-  if (inbound_ || reason == ReasonCode::kNotAuthorized || BlamesTheMessage(reason))
-    result = refusals_.Judge(At(ordinal).delivery, {Verdict::kRefused, result.why});
-  if (result.verdict == Verdict::kRefused) return Bury(ordinal, result.why);
-  destination_.Fail(std::move(result));
+  if (!inbound_ && reason != ReasonCode::kNotAuthorized && !BlamesTheMessage(reason)) {
+    if (BlamesTheRate(reason)) OnOverload();
+    return destination_.Fail({Verdict::kLater, why});
+  }
+  Entry& entry = At(ordinal);
+  Result result = refusals_.Judge(entry.delivery, {Verdict::kRefused, why});
+  if (result.verdict != Verdict::kRefused && !holds_refused_)
+    return destination_.Fail(std::move(result));
+  ++decided_;
+  refused_topics_.OnRefused(entry.delivery.message->topic());
+  if (result.verdict == Verdict::kRefused) return Bury(ordinal, why);
+  if (held_.empty()) try_before_ = answered_ + entries_.size();
+  if (refusal_.ok()) retried_held_at_ = now_;
+  probing_ = false;
+  entry.state = State::kHeld;
+  held_.insert(ordinal);
+  held_for_ = why;
+  refusal_ = std::move(result);
+  if (refused_topics_.CrowdOutOthers(sent_ - answered_)) BuryHeld(held_for_);
+}
+
+void Flow::OnOverload() {
+  overloaded_ = true;
+  pacer_.OnOverload(now_);
+}
+
+void Flow::ResolveHeld(uint64_t taken) {
+  if (const auto later = held_.upper_bound(taken); later != held_.end() && unanswered_.empty()) {
+    sent_ = std::min(sent_, *later);
+    for (auto each = later; each != held_.end(); ++each)
+      At(*each).state = State::kWaiting;
+    held_.erase(later, held_.end());
+  }
+  BuryHeld(held_for_);
+}
+
+void Flow::BuryHeld(std::string_view why) {
+  if (refusal_.ok()) return;
+  refusal_ = {};
+  for (const uint64_t ordinal : std::exchange(held_, {}))
+    Bury(ordinal, why);
+}
+
+uint64_t Flow::AwaitedAnswer() const {
+  if (unanswered_.empty()) return 0;
+  uint64_t ordinal = answered_;
+  while (entries_[ordinal - answered_].state != State::kSent)
+    ++ordinal;
+  return ordinal + 1;
+}
+
+// While an entry is unanswered here, the source may not have got its PUBREC yet.
+uint64_t Flow::AwaitedPubrel() const {
+  return answered_ == sent_ && releases_.size() > pubrels_.size() ? received_pubrels_ + 1 : 0;
 }
 
 void Flow::Pass(uint64_t ordinal) {
   const Entry& entry = At(ordinal);
-  routes_.OnPassed(inbound_ ? *entry.delivery.message : **entry.mapped);
+  routes_.OnPassed(inbound_ ? *entry.delivery.message : **entry.mapped, inbound_);
+  pacer_.OnTaken(now_);
   local_.tally().Add(inbound_ ? Outcome::kReceived : Outcome::kSent);
   Finish(ordinal);
 }
@@ -176,6 +252,7 @@ void Flow::Finish(uint64_t ordinal) {
       source_.Acknowledge(once ? PacketType::kPubrec : PacketType::kPuback, delivery.packet_id);
   }
   sent_ = std::max(sent_, answered_);
+  if (entries_.empty()) refusal_ = {};  // the last held message may have expired
 }
 
 void Flow::ReleaseAll() {
@@ -184,7 +261,13 @@ void Flow::ReleaseAll() {
   clean_.set();
 }
 
+void Flow::OnDestinationConnected() {
+  overloaded_ = false;
+  retained_qos0_ping_ = 0;
+}
+
 void Flow::OnDestinationLost(ReasonCode reason) {
+  if (BlamesTheRate(reason)) OnOverload();
   if (std::exchange(forwarded_, 0) == 1 && !unanswered_.empty() && BlamesTheMessage(reason))
     OnRefused(unanswered_.begin()->second, reason);
   for (; sent_ > answered_; --sent_) {
@@ -215,8 +298,14 @@ void Flow::OnSourceLost() {
 }
 
 bool Flow::Skip() {
+  if (!held_.empty()) {
+    refusals_.Reset();
+    BuryHeld(kSkipped);
+    return true;
+  }
   if (entries_.empty() || entries_.front().state != State::kWaiting) return false;
   refusals_.Reset();
+  refusal_ = {};
   Bury(answered_, kSkipped);
   return true;
 }

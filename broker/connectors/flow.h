@@ -2,22 +2,31 @@
 //
 // Purpose: PUBLISH and PUBREL go one way, PUBACK, PUBREC and PUBCOMP come back, so the two brokers
 // do the handshake with each other and QoS 2 is exactly once as long as both keep their session.
-// All that is held here the source sends again on its next connection. Thread: pure. Limits: the
-// destination's Receive Maximum; one message at a time after a failure, until one gets through.
+// All that is held here the source sends again on its next connection. After max_refusals a refused
+// message is held while later ones are tried: if one gets through, the held ones are dead letters.
+// Thread: pure. Limits: the destination's Receive Maximum and the Pacer; one message at a time
+// after a failure, until one is answered.
 #pragma once
 
 #include <bitset>
 #include <deque>
+#include <set>
 #include <string>
 
 #include "absl/container/flat_hash_map.h"
 #include "broker/connectors/bridge_routes.h"
 #include "broker/connectors/local_sessions.h"
+#include "broker/connectors/pacer.h"
+#include "broker/connectors/refused_topics.h"
 
 namespace skein::connectors {
 
 class Flow {
  public:
+  // The first held message is tried again this often: before newer messages, and without any.
+  static constexpr TimeMs kRetryHeldMs = 1'000;
+  static constexpr TimeMs kRetryHeldIdleMs = 10'000;
+
   Flow(const Spec& spec, bool inbound, Client* remote, LocalSessions* local, BridgeRoutes* routes)
       : inbound_(inbound),
         passes_retain_(inbound || spec.outgoing_retain),
@@ -26,7 +35,10 @@ class Flow {
         local_(*local),
         routes_(*routes),
         window_(spec.window),
-        refusals_(inbound ? UINT32_MAX : spec.max_refusals) {}
+        refusals_(inbound ? UINT32_MAX : spec.max_refusals),
+        holds_refused_(spec.max_refusals > 0),
+        refused_topics_(routes->Subscriptions(inbound), spec.window),
+        pacer_(inbound ? Pacer::kUnlimited : spec.max_rate) {}
 
   // From the source.
   void OnPublish(Delivery delivery);
@@ -47,7 +59,26 @@ class Flow {
   // While the destination is not connected.
   bool Skip();
 
-  bool busy() const { return answered_ < sent_ || awaited_pubcomps_ > 0; }
+  // The destination leaves messages unanswered, as brokers do beyond their rate limit.
+  void OnUnanswered() { OnOverload(); }
+
+  // Each names the oldest packet that is awaited, for an AnswerDeadline.
+  uint64_t AwaitedAnswer() const;
+  uint64_t AwaitedPubcomp() const { return awaited_pubcomps_ > 0 ? pubcomps_ + 1 : 0; }
+  uint64_t AwaitedPubrel() const;
+
+  bool busy() const {
+    return awaited_pubcomps_ > 0 || (held_.empty() ? answered_ < sent_ : !unanswered_.empty());
+  }
+  // Why messages are held; ok: none is.
+  const Result& refusal() const { return refusal_; }
+  // Counts the messages that the destination has taken, or has refused for their own sake.
+  uint64_t decided() const { return decided_; }
+  uint32_t rate() const { return pacer_.rate(); }
+  // Of the destination's last connection.
+  bool overloaded() const { return overloaded_; }
+  bool MayHaveLostRetained() const { return !destination_.Answered(retained_qos0_ping_); }
+  void OnDestinationConnected();
   bool in_handshakes() const { return !releases_.empty(); }
   // Messages wait, and none has got through since the destination was lost.
   bool stuck() const { return probing_ && !entries_.empty(); }
@@ -57,7 +88,7 @@ class Flow {
   }
 
  private:
-  enum class State : uint8_t { kWaiting, kSent, kBurying, kDone };
+  enum class State : uint8_t { kWaiting, kSent, kHeld, kBurying, kDone };
   struct Entry {
     Delivery delivery;
     absl::StatusOr<mqtt::MessagePtr> mapped;
@@ -73,6 +104,11 @@ class Flow {
   void SendReleases();
   void SendEntry(uint64_t ordinal, TimeMs now);
   void OnRefused(uint64_t ordinal, mqtt::ReasonCode reason);
+  void OnOverload();
+  void RetryHeld(TimeMs now);
+  // The destination has taken the message with that ordinal.
+  void ResolveHeld(uint64_t taken);
+  void BuryHeld(std::string_view why);
   void Pass(uint64_t ordinal);
   void Bury(uint64_t ordinal, std::string_view why);
   // The source is answered in the order in which it has published [MQTT-4.6.0-2].
@@ -86,6 +122,10 @@ class Flow {
   BridgeRoutes& routes_;
   const uint16_t window_;
   Refusals refusals_;
+  const bool holds_refused_;
+  RefusedTopics refused_topics_;
+  Pacer pacer_;
+  TimeMs now_ = 0;  // of the last Send()
   std::deque<Entry> entries_;
   size_t bytes_ = 0;
   uint64_t answered_ = 0;                               // the ordinal of the first entry
@@ -99,7 +139,20 @@ class Flow {
   std::bitset<65'536> open_;   // ids of the entries
   std::bitset<65'536> clean_;  // ids under which the destination has no older QoS 2 message
   bool probing_ = false;
-  uint64_t forwarded_ = 0;  // on this connection of the destination
+  uint64_t decided_ = 0;
+  uint64_t pubcomps_ = 0;
+  uint64_t received_pubrels_ = 0;
+
+  std::set<uint64_t> held_;  // ordinals
+  Result refusal_;
+  std::string held_for_;     // the destination's reason
+  uint64_t try_before_ = 0;  // while some are held, later entries wait for RetryHeld()
+  TimeMs retried_held_at_ = 0;
+
+  // Of this connection of the destination.
+  uint64_t forwarded_ = 0;
+  bool overloaded_ = false;
+  uint64_t retained_qos0_ping_ = 0;  // the PINGREQ behind the last retained QoS 0 message
 };
 
 }  // namespace skein::connectors

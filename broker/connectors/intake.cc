@@ -17,7 +17,9 @@ absl::StatusOr<mqtt::MessagePtr> Intake::Render(const Delivery& record) const {
   if (!topic.ok()) return topic.status();
   if (const char* const objection = ObjectionToTopic(*topic))
     return absl::InvalidArgumentError(objection);
-  const absl::StatusOr<std::string> payload = payload_.Render(&values);
+  absl::StatusOr<std::string> payload = payload_.Render(&values);
+  if ((spec_.retain || !payload.ok()) && UserProperty(*record.message, kTombstoneProperty))
+    payload = std::string();
   if (!payload.ok()) return payload.status();
   return mqtt::Message::Make(
       {*topic, record.message->properties(), *payload, spec_.qos, spec_.retain});

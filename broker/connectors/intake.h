@@ -5,6 +5,7 @@
 #pragma once
 
 #include <memory>
+#include <string_view>
 #include <vector>
 
 #include "broker/connectors/local_sessions.h"
@@ -12,6 +13,9 @@
 #include "broker/connectors/worker.h"
 
 namespace skein::connectors {
+
+// The user property of a record whose value is null.
+inline constexpr std::string_view kTombstoneProperty = "kafka.tombstone";
 
 // The port through which it reads. Thread: the connector's; no call waits.
 class Source {

@@ -98,6 +98,10 @@ void LocalSessions::Leave(bool removed) {
     queue_.Unsubscribe(entry.filter);
 }
 
+void LocalSessions::SubscribeAgain(const mqtt::SubscribeEntry& entry) {
+  queue_.Subscribe(entry, kWithReceipts);
+}
+
 Delivery LocalSessions::Read(const mqtt::Publish& packet) {
   mqtt::Message::Init init = InitOf(packet, 0, &scratch_);
   Delivery delivery{{}, packet.packet_id, packet.dup};

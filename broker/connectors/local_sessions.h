@@ -44,6 +44,9 @@ class LocalSessions {
   // any more.
   void Leave(bool removed);
 
+  // One of the worker's subscriptions, for the sake of its retained messages.
+  void SubscribeAgain(const mqtt::SubscribeEntry& entry);
+
   Client& queue() { return queue_; }
   Client& dead() { return dead_; }
   DeadLetters& dead_letters() { return letters_; }

@@ -58,6 +58,7 @@ struct Spec {
   uint16_t keep_alive = 30;  // seconds
   RetainedFrom retained_from = RetainedFrom::kRemote;
   std::string alpn;
+  uint32_t max_rate = UINT32_MAX;  // messages a second
 
   Lines headers;
   Lines signing_secret;

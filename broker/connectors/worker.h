@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "broker/connectors/delivery.h"
+#include "broker/connectors/notice.h"
 #include "broker/mqtt/packets.h"
 
 namespace skein::connectors {
@@ -26,6 +27,9 @@ class Worker {
   virtual bool Run(TimeMs now, bool sending) = 0;
   // Makes a dead letter of a message that holds up the others. False: there is none.
   virtual bool Skip() = 0;
+  // Copies the retained messages again. False: this connector copies none.
+  virtual bool CopyRetained() { return false; }
+  virtual Notices TakeNotices() { return {}; }
 
   struct Standing {
     Result trouble;          // why messages do not move

@@ -1,5 +1,7 @@
 #include "cmd/skeinmqctl/admin_command.h"
 
+#include <unistd.h>
+
 #include <chrono>
 #include <nlohmann/json.hpp>
 #include <ostream>
@@ -9,6 +11,7 @@
 #include "absl/strings/str_replace.h"
 #include "cmd/skeinmqctl/json.h"
 #include "cmd/skeinmqctl/table.h"
+#include "cmd/skeinmqctl/terminal_text.h"
 
 namespace skein::ctl {
 namespace {
@@ -203,7 +206,7 @@ int GetRetained(AskedNode& node, const std::string& topic) {
   }
   std::string payload;
   absl::Base64Unescape(message.value("payload_base64", ""), &payload);
-  node.out << payload;
+  node.out << (isatty(STDOUT_FILENO) == 1 ? EscapeControlsInLines(payload) : payload);
   if (message.value("payload_bytes", size_t{0}) > payload.size())
     node.err << "skeinmqctl: these are the first " << payload.size() << " bytes of it\n";
   return kExitOk;
@@ -299,6 +302,11 @@ int ListConnectors(AskedNode& node) {
     }
     if (any_database) columns.insert(columns.begin() + 5, {"ROWS", "rows"});
     PrintTable(columns, rows, node.out);
+    for (const Json& row : rows) {
+      if (TextOf(row, "last_notice") == "-") continue;
+      node.out << "notice of " << TextOf(row, "name") << " at " << TextOf(row, "last_notice_at")
+               << ": " << TextOf(row, "last_notice") << "\n";
+    }
     TellSilent(answer, node.err);
     return true;
   });

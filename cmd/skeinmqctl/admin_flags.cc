@@ -196,6 +196,7 @@ void AddConnectors(CLI::App* app, NodeCommands* commands) {
       {"resume", "Go on after a pause", "POST", "/resume", "resumed"},
       {"skip", "Turn the message that it is stuck on into a dead letter", "POST", "/skip",
        "skipping; see its dead letters"},
+      {"copy", "Copy a bridge's retained messages again", "POST", "/copy", "copying"},
       {"replay", "Send its dead letters again", "POST", "/dead/replay", "replaying $0"},
       {"drop", "Delete its dead letters", "DELETE", "/dead", "dropping $0"}};
   const auto line = std::make_shared<AdminLine>();

@@ -76,6 +76,7 @@ constexpr std::string_view kExamples[] = {
     "connectors pause head-office",
     "connectors resume head-office",
     "connectors skip head-office",
+    "connectors copy head-office",
     "connectors replay head-office",
     "connectors drop head-office",
     "config --changed",

@@ -55,7 +55,7 @@ constexpr Field kConnectorFields[] = {
                           "Messages under way, and so the most that a failure repeats."),
     Number<&Spec::max_refusals>(
         "max_refusals", Unit::kCount, {0, UINT32_MAX},
-        "When the target refuses more messages in a row, they wait and do not become dead letters. "
+        "When the target refuses more messages in a row, they wait until it takes another one. "
         "With postgres or `format: lines` the default is unlimited.")
         .OrUnlimited(),
     Text<&Spec::ca_file>("ca_file", "a path", "Authorities that the target is checked by.")
@@ -77,7 +77,8 @@ constexpr Field kConnectorFields[] = {
     Word<&Spec::v5>("version", kBridgeVersions, "mqtt: of the protocol."),
     Flag<&Spec::try_private>(
         "try_private",
-        "mqtt, 3.1.1: tell the remote broker that this is a bridge, as mosquitto does."),
+        "mqtt: tell the remote broker that this is a bridge: with 3.1.1 as mosquitto does, with 5 "
+        "by a user property."),
     Flag<&Spec::clean_session>("clean_session",
                                "mqtt: for a remote broker that keeps no sessions. What it receives "
                                "while the bridge is away does not come in."),
@@ -90,6 +91,9 @@ constexpr Field kConnectorFields[] = {
         "mqtt: whose retained messages a new `both` pattern copies; none: no pattern copies any."),
     Text<&Spec::alpn>("alpn", "up to 255 characters",
                       "mqtt: the protocol to ask for in the TLS handshake.", IsProtocolName),
+    Number<&Spec::max_rate>("max_rate", Unit::kCount, {1, UINT32_MAX},
+                            "mqtt: messages that go out in one second, at most.")
+        .OrUnlimited(),
     Text<&Spec::headers>("headers", "a map of names and values",
                          "http: of each request. kafka: of each record; values are templates.",
                          IsPair),
@@ -104,8 +108,10 @@ constexpr Field kConnectorFields[] = {
     Number<&Spec::concurrency>("concurrency", Unit::kCount, {1, 64},
                                "http, postgres: requests or statements at a time; never two with "
                                "the same topic. With postgres the default is 2."),
-    Number<&Spec::timeout_ms>("timeout", Unit::kMilliseconds, {10, 60'000},
-                              "http, postgres: then the request or statement is repeated."),
+    Number<&Spec::timeout_ms>(
+        "timeout", Unit::kMilliseconds, {10, 60'000},
+        "http, postgres: then the request or statement is repeated. mqtt: for "
+        "an acknowledgement."),
     Text<&Spec::brokers>("brokers", "a list of HOST:PORT",
                          "kafka, kafka_consumer: bootstrap servers.", IsGiven)
         .Usually("required for Kafka"),
@@ -139,7 +145,7 @@ struct FieldNames {
 constexpr FieldNames kFieldsOfType[] = {
     {"url topics client_id",
      "max_refusals username password version try_private keep_alive retained_from alpn "
-     "clean_session outgoing_retain"},
+     "clean_session outgoing_retain max_rate timeout"},
     {"url from",
      "max_refusals qos headers signing_secret format batch concurrency timeout payload publisher"},
     {"brokers from topic", "max_refusals qos headers properties key payload publisher"},

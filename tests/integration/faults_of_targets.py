@@ -1,6 +1,7 @@
 """What happens to a target while 1,000 numbered messages a second flow. A fault is a context.
 
-Each lasts while $FAULT_SECONDS (1) thousand messages are published. The tests run in a network of their own, where packets can be dropped.
+A fault that only a time-out reveals lasts until the connector has run into it (`outlasting`), and each for $FAULT_SECONDS (1) thousand
+messages more. The tests run in a network of their own, where packets can be dropped.
 """
 
 import contextlib
@@ -9,6 +10,7 @@ import signal
 
 import pytest
 from connectors import judge
+from mqtt_client import DEADLINE
 from network import Network, run, why_not
 
 MESSAGES = int(float(os.environ.get("FAULT_SECONDS", 1)) * 1000)
@@ -25,6 +27,21 @@ def own_network():
             yield
     finally:
         network.remove()
+
+
+@pytest.fixture(params=["short", pytest.param("default", marks=pytest.mark.long)])
+def timeouts(request):
+    """timeouts(fields) gives the fields, which shorten a connector's time-outs, or none of them."""
+    return lambda fields: fields if request.param == "short" else {}
+
+
+@contextlib.contextmanager
+def outlasting(fault, site, **errors):
+    """By connector: a part of the error that its time-out makes."""
+    with fault:
+        for name, error in errors.items():
+            site.wait(name, seconds=2 * DEADLINE, state="retrying", last_error=lambda why, error=error: error in why)
+        yield
 
 
 @contextlib.contextmanager

@@ -78,7 +78,7 @@ class HaProxy(Server):
 
 
 class WebServer(http.server.ThreadingHTTPServer):
-    """Keeps all requests. `answer(request)` gives the status."""
+    """Keeps all requests. `answer(request)` gives the status, and may set `request.answer_headers`."""
     request_queue_size = 128
 
     class Handler(http.server.BaseHTTPRequestHandler):
@@ -88,11 +88,12 @@ class WebServer(http.server.ThreadingHTTPServer):
             body = self.rfile.read(size := int(self.headers["Content-Length"]))
             if len(body) < size:
                 return
-            request = types.SimpleNamespace(headers=self.headers, body=body)
+            request = types.SimpleNamespace(headers=self.headers, body=body, answer_headers={})
             request.status = self.server.answer(request)
             self.server.requests.append(request)
             self.send_response(request.status)
-            self.send_header("Content-Length", "0")
+            for header in {"Content-Length": "0", **request.answer_headers}.items():
+                self.send_header(*header)
             self.end_headers()
 
         def log_message(self, *_):
@@ -153,6 +154,11 @@ class Kafka(Server):
     def create(self, topic, **config):
         admin = confluent_kafka.admin.AdminClient(self.client)
         admin.create_topics([confluent_kafka.admin.NewTopic(topic, 3, 1, config=config)], operation_timeout=DEADLINE)[topic].result()
+
+    def grow(self, topic, partitions):
+        admin = confluent_kafka.admin.AdminClient(self.client)
+        admin.create_partitions([confluent_kafka.admin.NewPartitions(topic, partitions)], operation_timeout=DEADLINE)[topic].result()
+        wait_until(lambda: len(admin.list_topics(topic).topics[topic].partitions) == partitions, DEADLINE, "they are known")
 
     def alter(self, topic, **config):
         admin = confluent_kafka.admin.AdminClient(self.client)

@@ -5,8 +5,9 @@ import json
 import pathlib
 import subprocess
 
+import mqtt_wire as wire
 import pytest
-from bare_systems import BUNDLES, UNPACKED, BareSystems, inside, needs_chroot, site_in
+from bare_systems import BUNDLES, UNPACKED, BareSystems, inside, needs_chroot, put, site_in
 from databases import Postgres, Schema
 from mqtt_client import DEADLINE, Client
 from secure import Certificates, SecureBroker
@@ -100,3 +101,19 @@ def test_another_authority_is_not_trusted(systems, servers, tmp_path):
         site.guest().publish("t", b"1", qos=1)
         for name in ("bridge", "hook"):
             site.wait(name, sent=0, last_error=lambda why: "certificate" in (why or ""))
+
+
+def test_the_ca_file_of_an_authenticator_replaces_the_systems_authorities(systems, servers, tmp_path):
+    """libcurl also looks into /etc/ssl/certs, where Debian has each authority under its hash."""
+    authority, _, https = servers
+    root = systems.make(tmp_path / "root", "image", authority)
+    hashed = subprocess.run(["openssl", "x509", "-noout", "-hash", "-in", authority], capture_output=True, text=True, check=True).stdout
+    put(root / f"etc/ssl/certs/{hashed.strip()}.0", pathlib.Path(authority).read_text())
+    put(root / "private.pem", pathlib.Path(Certificates(tmp_path / "private", "private authority").ca).read_text())
+    site = site_in(root, authentication=[{"name": "web", "type": "http", "url": https, "ca_file": "/private.pem"}],
+                   authorization={"allow_without_rules": True})
+    port = free_port()
+    site.arguments["arguments"] += ["--listen", f"tcp://127.0.0.1:{port}?authentication=web"]
+    with site, contextlib.closing(Client(("127.0.0.1", port), 5)) as device:
+        device.send(wire.connect(5, "device", user="ann", password=b"secret"))
+        device.expect_refused(0x88)

@@ -5,8 +5,9 @@ import signal
 import pytest
 from connectors import Site, wait_for, write_config
 from etcd import EtcdCluster
-from mqtt_client import Client, sentinel_at
+from mqtt_client import DEADLINE, Client, sentinel_at
 from retained_load import messages, publish_many
+from support.broker import wait_until
 from targets import Mosquitto
 from test_bridge import both_versions, bridge, guest
 
@@ -104,3 +105,71 @@ def test_a_bridge_of_a_cluster(tmp_path, remote):
         assert retained_after_all(node, remote) == STATES
     finally:
         cluster.stop()
+
+
+def wait_retained(broker, wanted):
+    sentinel_at.cache_clear()
+
+    def now():
+        return {topic: message.payload for topic, message in guest(broker).retained("state/#", skip_live=True).items()}
+    wait_until(lambda: now() == wanted, DEADLINE, f"{wanted} is retained")
+
+
+def restart_empty(remote):
+    remote.end()
+    (remote.folder / "mosquitto.db").unlink(missing_ok=True)
+    remote.start()
+    sentinel_at.cache_clear()
+
+
+@both_versions
+@pytest.mark.parametrize("direction", ["out", "both"])
+def test_a_remote_broker_that_has_lost_all_gets_the_retained_messages_again(tmp_path, remote, version, direction):
+    with Site(tmp_path, bridge(remote, f"state/# {direction} 1", version=version)) as site:
+        guest(site).publish("state/1", b"on", qos=1, retain=True)
+        site.wait(sent=1, queued_messages=0)
+        restart_empty(remote)
+        wait_retained(remote, {"state/1": b"on"})
+        site.wait(last_notice=lambda text: "lost the bridge's session" in (text or ""))
+
+
+def test_a_both_pattern_ends_with_the_newer_value_of_each_side(tmp_path, remote):
+    with Site(tmp_path, bridge(remote, "state/# both 1")) as site:
+        site.wait(state="running")
+        for topic in ("state/here", "state/there"):
+            guest(remote).publish(topic, b"old", qos=1, retain=True)
+        site.wait(received=2)
+        site.end("stop")
+        guest(remote).keep("state/there", b"new")
+        site.start().control("connectors", "pause", "b")
+        guest(site).publish("state/here", b"new", qos=1, retain=True)
+        site.again("stop").control("connectors", "resume", "b")
+        for broker in (site, remote):
+            wait_retained(broker, {"state/here": b"new", "state/there": b"new"})
+
+
+def test_a_retained_qos_0_message_that_a_restart_loses_is_copied(tmp_path, remote):
+    with Site(tmp_path, bridge(remote, "state/# out 1")) as site:
+        site.wait(state="running")
+        guest(site).keep("state/1", b"old")
+        site.wait(sent=1)
+        site.control("connectors", "pause", "b")
+        guest(site).keep("state/1", b"new")
+        site.again("stop").control("connectors", "resume", "b")
+        wait_retained(remote, {"state/1": b"new"})
+
+
+def test_a_copy_that_may_be_short_is_reported_and_can_be_repeated(tmp_path):
+    limits = "allow_anonymous true\nmax_queued_messages {}\n".format
+    with Mosquitto(tmp_path / "remote", limits(1000)) as remote:
+        publish_many(guest(remote), [f"state/{number}" for number in range(1_200)])
+        with Site(tmp_path, bridge(remote, "state/# in 1", window=100)) as site:
+            assert site.wait(last_notice=lambda text: "max_queued_messages" in (text or ""))["received"] < 1_200
+            remote.end(signal.SIGTERM)
+            remote.configure(limits(0))
+            remote.start()
+            site.wait(state="running", received=1_200)
+            guest(site).publish("state/7", b"", qos=1, retain=True)
+            assert site.control("connectors", "copy", "b") == "copying\n"
+            site.wait(received=2_400, last_notice=lambda text: text.startswith("1200 retained messages"))
+            assert len(guest(site).retained("state/#")) == 1_200

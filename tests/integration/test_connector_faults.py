@@ -8,12 +8,13 @@ import pytest
 from admin_document import api
 from connectors import Collector, Numbers, Site, wait_for, write_config
 from etcd import EtcdCluster
-from faults_of_targets import WINDOW, between, cut_off, killed, own_network, stopped, suffer  # noqa: F401
+from faults_of_targets import WINDOW, between, cut_off, killed, outlasting, own_network, stopped, suffer, timeouts  # noqa: F401
 from secure import Certificates
 from support.broker import free_port
 from targets import HaProxy, Mosquitto, WebServer
 
 pytestmark = [pytest.mark.usefixtures("own_network"), pytest.mark.slow]
+KEEP_ALIVE = "no answer within the keep alive"
 ROOMY = {"limits.max_queued_messages": 1_000_000, "limits.max_queued_bytes": "1GiB"}
 
 
@@ -35,7 +36,7 @@ class Cluster(EtcdCluster):
 
 
 def bridge(url, qos, **fields):
-    return {"name": "b", "type": "mqtt", "url": url, "client_id": "bridge", "window": WINDOW, "keep_alive": 5,
+    return {"name": "b", "type": "mqtt", "url": url, "client_id": "bridge", "window": WINDOW,
             "topics": [f"out/# out {qos}", f"in/# in {qos}"], **fields}
 
 
@@ -47,7 +48,7 @@ def both_ways(here, there, duplicates, remote_window=200):
 
 
 @pytest.mark.parametrize("version, qos", [("5", 2), ("3.1.1", 1)])
-def test_mosquitto(tmp_path, version, qos):
+def test_mosquitto(tmp_path, version, qos, timeouts):  # noqa: F811
     # With its default of 20, mosquitto itself repeats QoS 2 messages after a restart: see docs/bridge.md.
     settings = "max_inflight_messages 60000\nallow_anonymous {}\n".format
 
@@ -57,26 +58,29 @@ def test_mosquitto(tmp_path, version, qos):
         remote.start()
 
     with Mosquitto(tmp_path / "remote", settings("true")) as remote, \
-            Site(tmp_path, bridge(remote.url, qos, version=version), **ROOMY) as site:
+            Site(tmp_path, bridge(remote.url, qos, version=version, **timeouts({"keep_alive": 2})), **ROOMY) as site:
         site.wait(state="running")
         with both_ways(lambda: [site.address], lambda: [remote.address], 0 if qos == 2 else WINDOW, remote_window=10) as streams:
-            suffer({"ended": killed(remote, signal.SIGTERM), "stopped": stopped([remote]), "cut off": cut_off(remote.port),
+            suffer({"ended": killed(remote, signal.SIGTERM), "stopped": outlasting(stopped([remote]), site, b=KEEP_ALIVE),
+                    "cut off": outlasting(cut_off(remote.port), site, b=KEEP_ALIVE),
                     "refusing": between(lambda: restart("false"), lambda: restart("true"))}, *streams)
 
 
-def test_a_second_cluster(tmp_path):
+def test_a_second_cluster(tmp_path, timeouts):  # noqa: F811
     with contextlib.closing(Cluster(tmp_path / "remote")) as remote, \
-            Site(tmp_path, bridge([f"mqtt://127.0.0.1:{port}" for port in remote.doors.values()], 2), **ROOMY) as site:
+            Site(tmp_path, bridge([f"mqtt://127.0.0.1:{port}" for port in remote.doors.values()], 2, **timeouts({"keep_alive": 2})),
+                 **ROOMY) as site:
         site.wait(state="running")
         owner = api(remote.nodes["a"], "/api/v1/clients/bridge")["owner"]
         with both_ways(lambda: [site.address], remote.addresses, 0) as streams:
             suffer({"refusing": between(lambda: api(remote.nodes["a"], "/api/v1/bans", "POST", {"client_id": "bridge"}, status=201),
                                         lambda: api(remote.nodes["a"], "/api/v1/bans", "DELETE", client_id="bridge")),
-                    "cut off": cut_off(*remote.doors.values()), "stopped": stopped(remote.nodes.values()),
+                    "cut off": outlasting(cut_off(*remote.doors.values()), site, b=KEEP_ALIVE),
+                    "stopped": outlasting(stopped(remote.nodes.values()), site, b=KEEP_ALIVE),
                     "killed": between(lambda: remote.kill(owner), lambda: remote.start(owner))}, *streams)
 
 
-def test_a_web_server_behind_haproxy(tmp_path):
+def test_a_web_server_behind_haproxy(tmp_path, timeouts):  # noqa: F811
     certificates = Certificates(tmp_path / "tls")
     (pem := tmp_path / "both.pem").write_text("".join(pathlib.Path(file).read_text() for file in certificates.files("server")))
 
@@ -85,8 +89,10 @@ def test_a_web_server_behind_haproxy(tmp_path):
 
     with WebServer() as web, HaProxy(tmp_path / "proxy", web.server_port, pem) as proxy, \
             Site(tmp_path, {"name": "h", "type": "http", "url": proxy.url, "from": ["out/#"], "ca_file": certificates.ca,
-                            "window": WINDOW}) as site, Numbers(lambda: [site.address], "out") as numbers:
-        suffer({"killed": killed(proxy), "stopped": stopped([proxy]), "cut off": cut_off(proxy.port), "503": answering(503),
+                            "window": WINDOW, **timeouts({"timeout": "2s"})}) as site, \
+            Numbers(lambda: [site.address], "out") as numbers:
+        suffer({"killed": killed(proxy), "stopped": outlasting(stopped([proxy]), site, h="Timeout"),
+                "cut off": outlasting(cut_off(proxy.port), site, h="Timeout"), "503": answering(503), "500": answering(500),
                 "401": answering(401)}, (numbers, lambda: [each["payload"] for each in web.taken()], WINDOW))
 
 

@@ -40,7 +40,8 @@ def test_controls_of_clients_do_not_reach_the_terminal(node, name):
     client = Client(node.address, 5).handshake(text)
     client.publish(text, b"x", qos=1, retain=True)
     client.subscribe(text, no_local=True, retain_handling=2)
-    for words in (("clients", "list"), ("clients", "show", text), ("subscriptions",), ("retained", "list"), ("events",), ("explain", text)):
+    for words in (("clients", "list"), ("clients", "show", text), ("subscriptions",), ("retained", "list", "#"), ("events",),
+                  ("explain", text)):
         for form in ((), ("--json",)):
             assert f"{name}\\u009b2J\\u202e\\u2066\u00e4" in (shown := ctl(*words, *form, *node.server)), shown
             assert not set(shown) & set("\u009b\u202e\u2066"), shown

@@ -1,16 +1,19 @@
 """To and from a real Kafka broker, which kafka/setup.sh fetches."""
 
+import contextlib
 import threading
 import time
 
 import mqtt_wire as wire
 import pytest
 from bare_systems import BareSystems, needs_chroot, site_in
-from connectors import TOPICS, Collector, Numbers, Site, example
-from faults_of_targets import WINDOW, between, cut_off, killed, own_network, stopped, suffer  # noqa: F401
+from connectors import TOPICS, Collector, Numbers, Site, example, wait_for, write_config
+from faults_of_targets import WINDOW, between, cut_off, killed, outlasting, own_network, stopped, suffer, timeouts  # noqa: F401
 from mqtt_client import DEADLINE
+from retained_load import publish_many
 from secure import Certificates
 from targets import Kafka, has_scram_for_kafka_4
+from test_connector_faults import Cluster
 
 
 @pytest.fixture(scope="module")
@@ -128,6 +131,86 @@ def test_the_example_that_consumes(tmp_path, kafka):
         device.take(topic="devices/all/setpoint", payload=b"no key")  # and nothing again: it was committed
 
 
+def consumer(kafka, group, topics, name="in", **fields):
+    return {"name": name, "type": "kafka_consumer", "brokers": [kafka.brokers], "from": topics, "group": group, "topic": "k/${key}",
+            "retain": True, **fields}
+
+
+def put(kafka, topic, key, value=b"1", **more):
+    producer = kafka.producer()
+    producer.produce(topic, value, key, **more)
+    assert producer.flush(DEADLINE) == 0
+
+
+@pytest.mark.parametrize("strategy", ["range", "cooperative-sticky"])
+def test_a_consumer_follows_a_changed_from(tmp_path, kafka, strategy):
+    old, new, properties = f"old-{strategy}", f"new-{strategy}", {"partition.assignment.strategy": strategy}
+    for topic in (old, new):
+        kafka.create(topic)
+        put(kafka, topic, topic[:3])
+    with Site(tmp_path, consumer(kafka, strategy, [old], properties=properties)) as site:
+        site.wait(received=1)
+        site.reconfigure()
+        put(kafka, old, "too-late")
+        site.reconfigure(consumer(kafka, strategy, [new], properties=properties))
+        site.wait(state="running", received=1)
+        assert sorted(site.guest().retained("k/#")) == ["k/new", "k/old"]
+
+
+def test_a_missing_topic_of_a_consumer_shows_while_the_others_are_read(tmp_path, kafka):
+    kafka.create("there")
+    put(kafka, "there", "a")
+    with Site(tmp_path, consumer(kafka, "late", ["there", "late"], properties={"topic.metadata.refresh.interval.ms": 500})) as site:
+        site.wait(state="failing", received=1, last_error=lambda why: "late" in why)
+        kafka.create("late")
+        site.wait(state="running")
+
+
+def test_partitions_that_were_added_during_a_restart_are_read(tmp_path, kafka):
+    kafka.create("grown")
+    with Site(tmp_path, consumer(kafka, "grown", ["grown"])) as site:
+        site.wait(state="running")
+        site.end("stop")
+        kafka.grow("grown", 5)
+        for partition in range(5):
+            put(kafka, "grown", str(partition), partition=partition)
+        site.start().wait(state="running", received=5)
+
+
+@pytest.mark.long
+def test_a_consumer_that_does_not_lead_its_group_follows_a_changed_from(tmp_path, kafka):
+    for topic in ("led", "before", "after"):
+        kafka.create(topic)
+    put(kafka, "after", "after")
+    with Site(tmp_path, leader := consumer(kafka, "two", ["led"], name="leader")) as site:
+        site.wait(state="running")
+        site.reconfigure(leader, consumer(kafka, "two", ["before"]))
+        site.wait("in", state="running")
+        site.reconfigure(leader, consumer(kafka, "two", ["after"]))
+        site.wait("in", state="running", received=1)
+
+
+def test_a_missing_topic_of_one_device_holds_up_no_other(tmp_path, kafka):
+    kafka.create("chosen")
+    with Site(tmp_path, {"name": "k", "type": "kafka", "brokers": [kafka.brokers], "from": ["t/#"], "topic": "${topic[2]}"}) as site:
+        publish_many(site.guest(), [f"t/typo/{number}" for number in range(25)], retain=False)
+        site.wait(dead_letters=25)
+        publish_many(site.guest(), ["t/chosen"] * 10, retain=False)
+        site.wait(state="running", sent=10, queued_messages=0)
+
+
+def test_a_removal_is_a_tombstone_and_a_tombstone_a_removal(tmp_path, kafka):
+    kafka.create("states")
+    producer = {"name": "out", "type": "kafka", "brokers": [kafka.brokers], "from": ["state/#"], "topic": "states", "key": "${topic[2]}",
+                "payload": '{"v": ${payload.t}}'}
+    with Site(tmp_path, producer, consumer(kafka, "states", ["states"], payload="${payload.v}")) as site:
+        for topic, payload in (("state/gone", b'{"t": 1}'), ("state/kept", b'{"t": 2}'), ("state/gone", b"")):
+            site.guest().publish(topic, payload, qos=1, retain=True)
+        site.wait("in", received=3, dead_letters=0)
+        assert [record.value() for record in kafka.records("states") if record.key() == b"gone"] == [b'{"v": 1}', None]
+        assert {topic: message.payload for topic, message in site.guest().retained("k/#").items()} == {"k/kept": b"2"}
+
+
 def test_a_frozen_kafka_does_not_keep_the_node_from_stopping(tmp_path, kafka):
     kafka.create("frozen")
     common = {"brokers": [kafka.brokers]}
@@ -162,17 +245,53 @@ class Records(threading.Thread):
 
 
 @pytest.mark.slow
-def test_faults_under_load(tmp_path, kafka, request):
-    for topic in ("out", "in"):
+def test_faults_under_load(tmp_path, kafka, request, timeouts):  # noqa: F811
+    out, back = (f"{way}-{request.node.callspec.id}" for way in ("out", "in"))
+    for topic in (out, back):
         kafka.create(topic)
-    common = {"brokers": [kafka.brokers], "window": WINDOW, "properties": {"reconnect.backoff.max.ms": 500}}
-    with Site(tmp_path, {**common, "name": "out", "type": "kafka", "from": ["out/#"], "topic": "out", "max_refusals": 0},
-              {**common, "name": "in", "type": "kafka_consumer", "from": ["in"], "topic": "in/${key}", "group": "g"},
+    common = {"brokers": [kafka.brokers], "window": WINDOW,
+              "properties": {"reconnect.backoff.max.ms": 500, **timeouts({"socket.timeout.ms": 3000})}}
+    with Site(tmp_path, {**common, "name": "out", "type": "kafka", "from": ["out/#"], "topic": out, "max_refusals": 0},
+              {**common, "name": "back", "type": "kafka_consumer", "from": [back], "topic": "in/${key}", "group": back},
               limits={"max_queued_messages": 1_000_000, "max_queued_bytes": "1GiB"}) as site, \
             Collector(lambda: [site.address], "in") as near, Numbers(lambda: [site.address], "out") as going:
-        coming = Records(kafka, "in")
+        coming = Records(kafka, back)
         request.addfinalizer(coming.over.set)
-        suffer({"stopped": stopped([kafka]), "cut off": cut_off(kafka.port),
-                "refusing": between(lambda: kafka.alter("out", **{"max.message.bytes": "70"}), lambda: kafka.alter("out")),
+        errors = {"out": "timed out", "back": ""}
+        suffer({"stopped": outlasting(stopped([kafka]), site, **errors), "cut off": outlasting(cut_off(kafka.port), site, **errors),
+                "refusing": between(lambda: kafka.alter(out, **{"max.message.bytes": "70"}), lambda: kafka.alter(out)),
                 "killed": killed(kafka), "this node killed": between(lambda: site.again("kill"), lambda: None)},
-               (going, lambda: [int(record.value()) for record in kafka.records("out")], WINDOW), (coming, lambda: near.got, WINDOW))
+               (going, lambda: [int(record.value()) for record in kafka.records(out)], WINDOW), (coming, lambda: near.got, WINDOW))
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("ends", ["kill", pytest.param("kill drain kill", marks=pytest.mark.long)])
+def test_connectors_move_to_another_node_under_load(tmp_path, kafka, request, ends):
+    @contextlib.contextmanager
+    def its_node(connector, end):
+        cluster.wait_balanced()
+        name = wait_for(next(iter(cluster.nodes.values())), connector, state="running")["node"]
+        getattr(cluster, end)(name)
+        wait_for(next(iter(cluster.nodes.values())), connector, state="running", node=lambda node: node != name)
+        yield
+        cluster.start(name)
+
+    out, back = (f"moving-{way}-{len(ends)}" for way in ("out", "in"))
+    for topic in (out, back):
+        kafka.create(topic)
+    common = {"brokers": [kafka.brokers], "window": WINDOW}
+    config = write_config(tmp_path, [{**common, "name": "out", "type": "kafka", "from": ["out/#"], "topic": out},
+                                     {**common, "name": "in", "type": "kafka_consumer", "from": [back], "topic": "in/${key}",
+                                      "group": back}])
+    with contextlib.closing(Cluster(tmp_path, arguments=["--config", config])) as cluster:
+        for name in ("out", "in"):
+            wait_for(cluster.nodes["a"], name, state="running")
+        with Collector(cluster.addresses, "in") as near, Numbers(cluster.addresses, "out") as going:
+            coming = Records(kafka, back)
+            request.addfinalizer(coming.over.set)
+            faults = {f"{number}: {end} the node of {name}": its_node(name, end)
+                      for number, end in enumerate(ends.split()) for name in ("out", "in")}
+            # Each moves there and back.
+            suffer(faults, (going, lambda: [int(record.value()) for record in kafka.records(out)], 2 * WINDOW),
+                   (coming, lambda: near.got, 2 * WINDOW))
+        assert len({dict(record.headers())["mqtt.id"] for record in kafka.records(out)}) == going.count, "a repetition has its old id"

@@ -15,6 +15,7 @@ constexpr const char* kPausedNote = "paused";
 constexpr TimeMs kLookEveryMs = 500;
 constexpr TimeMs kLogEveryMs = 1'000;
 constexpr TimeMs kWarnEveryMs = 3'600'000;
+constexpr TimeMs kLogNoticeEveryMs = 10'000;  // of one kind
 
 State StateOf(const Worker::Standing& standing) {
   if (standing.trouble.ok()) return standing.starting ? State::kStarting : State::kRunning;
@@ -104,6 +105,8 @@ Result Connector::Serve(const ConnectorFacts& facts) {
     const TimeMs stop_by = stop_by_;
     const bool more = life.Turn(now, stop_by != kNever);
     refused_ = life.local.refused();
+    for (const Notice& notice : life.worker->TakeNotices())
+      Post(notice);
     if (!life.local.failure().ok()) return life.local.failure();
     if (leaving && (life.local.settled() || now >= stop_by + kStopMs)) return {};
     if (stop_by != kNever && !leaving &&
@@ -168,6 +171,11 @@ absl::StatusOr<uint64_t> Connector::Execute(Order order, Life* life) {
     if (life->worker->Skip()) return tally_.Of(Outcome::kDead) - before;
     return absl::FailedPreconditionError("no message waits to be retried now");
   }
+  if (order == Order::kCopy) {
+    if (life->worker->CopyRetained()) return 0;
+    return absl::FailedPreconditionError(
+        "only a bridge copies retained messages, and none with `retained_from: none`");
+  }
   DeadLetters& letters = life->local.dead_letters();
   if (letters.busy())
     return absl::FailedPreconditionError("dead letters are being replayed or dropped");
@@ -191,6 +199,20 @@ void Connector::Post(const ConnectorFacts& facts) {
   status_.queued_messages = facts.queue.messages;
   status_.queued_bytes = facts.queue.bytes;
   status_.dead_letters = facts.dead.messages;
+}
+
+void Connector::Post(const Notice& notice) {
+  const TimeMs now = host_.Now();
+  const auto kind = static_cast<size_t>(notice.kind);
+  if (now >= log_notice_at_[kind]) {
+    log_notice_at_[kind] = now + kLogNoticeEveryMs;
+    log_.Log(LogLevel::kWarn, "connector.notice",
+             {{"connector", spec_.name}, {"kind", kNoticeNames[kind]}, {"text", notice.text}});
+  }
+  MutexLock lock(mutex_);
+  ++status_.notices[kind];
+  status_.notice = notice.text;
+  status_.notice_at = now;
 }
 
 void Connector::Post(State state, const Worker::Standing& standing) {

@@ -67,6 +67,7 @@ class Connector {
   absl::StatusOr<uint64_t> Execute(Order order, Life* life);
   void Post(State state, const Worker::Standing& standing);
   void Post(const ConnectorFacts& facts);
+  void Post(const Notice& notice);
 
   const Spec spec_;
   Host& host_;
@@ -76,6 +77,7 @@ class Connector {
   State logged_ = State::kElsewhere;
   TimeMs log_at_ = 0;
   TimeMs warn_at_ = 0;
+  std::array<TimeMs, kNoticeNames.size()> log_notice_at_ = {};
   bool refused_ = false;  // see LocalSessions::refused()
   std::atomic<TimeMs> stop_by_ = kNever;
   std::atomic<bool> removed_ = false;

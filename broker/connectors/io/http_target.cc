@@ -86,7 +86,8 @@ Result ResultOf(const absl::StatusOr<net::HttpReply>& reply) {
   }
   const bool later = status == 408 || status == 425 || status == 429 || status >= 500;
   return {later ? Verdict::kLater : Verdict::kBadTarget, why,
-          std::min(reply->retry_after_ms, kLongestRetryAfterMs)};
+          std::min(reply->retry_after_ms, kLongestRetryAfterMs), /*rows=*/0,
+          /*ambiguous=*/status == 500};
 }
 
 }  // namespace

@@ -131,11 +131,33 @@ absl::Status KafkaClient::Open(const Spec& spec, OnReport on_report) {
       client.set_trouble(KafkaTrouble(static_cast<rd_kafka_resp_err_t>(code), advice + why));
   });
   if (on_report != nullptr) rd_kafka_conf_set_dr_msg_cb(conf.get(), on_report);
+  if (on_assigned_) rd_kafka_conf_set_rebalance_cb(conf.get(), OnRebalance);
   handle_ = rd_kafka_new(spec.type == Type::kKafka ? RD_KAFKA_PRODUCER : RD_KAFKA_CONSUMER,
                          conf.get(), error, sizeof error);
   if (handle_ == nullptr) return absl::InvalidArgumentError(std::string("properties: ") + error);
   (void)conf.release();  // the handle has it
   return absl::OkStatus();
+}
+
+void KafkaClient::OnRebalance(rd_kafka_t* handle, rd_kafka_resp_err_t event,
+                              rd_kafka_topic_partition_list_t* partitions, void* self) {
+  const char* const protocol = rd_kafka_rebalance_protocol(handle);
+  const bool incremental = protocol != nullptr && std::string_view(protocol) == "COOPERATIVE";
+  const bool assigned = event == RD_KAFKA_RESP_ERR__ASSIGN_PARTITIONS;
+  auto& client = *static_cast<KafkaClient*>(self);
+  using List = std::unique_ptr<rd_kafka_topic_partition_list_t,
+                               decltype(&rd_kafka_topic_partition_list_destroy)>;
+  const List none(rd_kafka_topic_partition_list_new(0), rd_kafka_topic_partition_list_destroy);
+  if (assigned) client.reads_assignment_ = client.on_assigned_(partitions->cnt);
+  if (!client.reads_assignment_) partitions = none.get();
+  if (!incremental) {
+    rd_kafka_assign(handle, assigned ? partitions : nullptr);
+  } else if (rd_kafka_error_t* const error =
+                 assigned ? rd_kafka_incremental_assign(handle, partitions)
+                          : rd_kafka_incremental_unassign(handle, partitions)) {
+    client.set_trouble({Verdict::kLater, rd_kafka_error_string(error)});
+    rd_kafka_error_destroy(error);
+  }
 }
 
 // librdkafka waits for a commit or the resolver, also for minutes. It calls back only when polled.

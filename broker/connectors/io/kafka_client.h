@@ -6,7 +6,9 @@
 #pragma once
 
 #include <librdkafka/rdkafka.h>
+#include <functional>
 #include <memory>
+#include <utility>
 
 #include "absl/status/status.h"
 #include "broker/base/mutex.h"
@@ -31,6 +33,11 @@ class KafkaClient {
 
   // on_report: of a producer, for each record.
   absl::Status Open(const Spec& spec, OnReport on_report);
+  // Of a consumer, before Open(): called while it is polled, when the group has given it its
+  // partitions. False: it reads none of them.
+  void set_on_assigned(std::function<bool(int partitions)> on_assigned) {
+    on_assigned_ = std::move(on_assigned);
+  }
   // Gives up what is under way.
   void Close();
   // Null: it is not open.
@@ -45,7 +52,12 @@ class KafkaClient {
   void set_trouble(Result trouble);
 
  private:
+  static void OnRebalance(rd_kafka_t* handle, rd_kafka_resp_err_t event,
+                          rd_kafka_topic_partition_list_t* partitions, void* self);
+
   rd_kafka_t* handle_ = nullptr;
+  std::function<bool(int)> on_assigned_;
+  bool reads_assignment_ = false;
   mutable Mutex mutex_;
   Result trouble_ ABSL_GUARDED_BY(mutex_);
 };

@@ -1,5 +1,6 @@
 #include "broker/connectors/io/kafka_source.h"
 
+#include <algorithm>
 #include <string>
 #include <utility>
 
@@ -9,6 +10,8 @@
 
 namespace skein::connectors {
 namespace {
+
+constexpr const char* kCommitUnanswered = "Kafka does not answer a commit";
 
 // What is no text in MQTT is written in hexadecimal digits; what is too long is left out.
 void AddProperty(std::string_view name, const void* bytes, size_t size, std::string* block) {
@@ -23,6 +26,7 @@ Delivery DeliveryOf(const rd_kafka_message_t& record, TimeMs now) {
   mqtt::AppendUserProperty("kafka.partition", std::to_string(record.partition), &properties);
   mqtt::AppendUserProperty("kafka.offset", std::to_string(record.offset), &properties);
   AddProperty("kafka.key", record.key, record.key_len, &properties);
+  if (record.payload == nullptr) mqtt::AppendUserProperty(kTombstoneProperty, "true", &properties);
   if (rd_kafka_headers_t* headers = nullptr; !rd_kafka_message_headers(&record, &headers)) {
     const char* name = nullptr;
     const void* value = nullptr;
@@ -44,7 +48,13 @@ Delivery DeliveryOf(const rd_kafka_message_t& record, TimeMs now) {
 
 }  // namespace
 
+KafkaSource::KafkaSource(const Spec& spec, std::function<void()> wake)
+    : spec_(spec), wake_(std::move(wake)) {
+  client_.set_on_assigned([this](int partitions) { return OnAssigned(partitions); });
+}
+
 bool KafkaSource::Open() {
+  Enter(Member::kReplacing);
   if (const absl::Status opened = client_.Open(spec_, nullptr); !opened.ok()) {
     client_.set_trouble({Verdict::kBadTarget, std::string(opened.message())});
     return false;
@@ -54,6 +64,10 @@ bool KafkaSource::Open() {
   for (rd_kafka_queue_t* queue : {records_, answers_})
     rd_kafka_queue_cb_event_enable(
         queue, [](rd_kafka_t*, void* self) { static_cast<KafkaSource*>(self)->wake_(); }, this);
+  return Subscribe();
+}
+
+bool KafkaSource::Subscribe() {
   rd_kafka_topic_partition_list_t* const topics = rd_kafka_topic_partition_list_new(1);
   for (const std::string& topic : spec_.from)
     rd_kafka_topic_partition_list_add(topics, topic.c_str(), RD_KAFKA_PARTITION_UA);
@@ -64,6 +78,40 @@ bool KafkaSource::Open() {
   return !error;
 }
 
+void KafkaSource::Enter(Member state) {
+  member_ = state;
+  member_since_ = now_;
+  renew_at_ = now_ + (state == Member::kJoining ? kJoinMs : kRenewMs);
+}
+
+bool KafkaSource::OnAssigned(int partitions) {
+  if (member_ == Member::kReplacing) Enter(Member::kReplaced);
+  if (member_ < Member::kJoining) return false;
+  if (member_ == Member::kAssigned) unreadable_.clear();  // another member may have got them
+  Enter(Member::kAssigned);
+  if (partitions == 0) {  // other members have them all, so no record will say that it works
+    answered_ = true;
+    client_.set_trouble({});
+  }
+  return true;
+}
+
+void KafkaSource::FollowGroup() {
+  const TimeMs waited = now_ - member_since_;
+  if (member_ == Member::kReplaced && waited >= kLeaveMs) {
+    rd_kafka_unsubscribe(client_.get());
+    Enter(Member::kLeaving);
+  } else if (member_ == Member::kLeaving && waited >= kLeaveMs) {
+    Subscribe();
+    Enter(Member::kJoining);
+  }
+  if (!client_.trouble().ok()) return;
+  if (member_ != Member::kAssigned && waited >= kJoinMs)
+    client_.set_trouble({Verdict::kLater, "Kafka has not let the consumer join its group"});
+  if (committing_ && now_ - committed_at_ >= kCommitMs)
+    client_.set_trouble({Verdict::kLater, kCommitUnanswered});
+}
+
 void KafkaSource::Close() {
   if (client_.get() == nullptr) return;
   for (rd_kafka_queue_t* queue : {records_, answers_}) {
@@ -72,9 +120,11 @@ void KafkaSource::Close() {
   }
   client_.Close();
   committing_ = answered_ = false;
+  unreadable_.clear();
 }
 
 void KafkaSource::Commit() {
+  committed_at_ = kNever;  // the next Poll() knows the time
   if (client_.get() != nullptr)
     committing_ = !rd_kafka_commit_queue(client_.get(), nullptr, answers_, nullptr, nullptr);
 }
@@ -84,6 +134,7 @@ void KafkaSource::TakeAnswers() {
   rd_kafka_poll(client_.get(), 0);
   while (rd_kafka_event_t* const answer = rd_kafka_queue_poll(answers_, 0)) {
     const rd_kafka_resp_err_t error = rd_kafka_event_error(answer);
+    if (client_.trouble().why == kCommitUnanswered) client_.set_trouble({});
     if (error && error != RD_KAFKA_RESP_ERR__NO_OFFSET)
       client_.set_trouble(KafkaTrouble(error, std::string("commit: ") + rd_kafka_err2str(error)));
     committing_ = false;
@@ -92,17 +143,39 @@ void KafkaSource::TakeAnswers() {
 }
 
 std::vector<Delivery> KafkaSource::Poll(size_t most, TimeMs now) {
-  if (client_.get() != nullptr) TakeAnswers();
+  now_ = now;
+  committed_at_ = std::min(committed_at_, now);
+  if (client_.get() != nullptr) {
+    TakeAnswers();
+    FollowGroup();
+  }
   if (client_.trouble().ok()) renew_at_ = now + kRenewMs;
   // A paused connector leaves the group to others.
   if (now >= renew_at_ || (most == 0 && !committing_)) Close();
   if (client_.get() == nullptr) {
     if (most == 0 || !backoff_.Over(now)) return {};
     backoff_.Fail(now);
-    renew_at_ = now + kRenewMs;
     if (!Open()) return {};
   }
   return committing_ ? std::vector<Delivery>() : Read(most, now);
+}
+
+Worker::Standing KafkaSource::Look() const {
+  Result trouble = client_.trouble();
+  if (trouble.ok() && !unreadable_.empty()) trouble = unreadable_.begin()->second;
+  return {std::move(trouble), !answered_, committing_};
+}
+
+void KafkaSource::NoteTopic(const rd_kafka_message_t& record) {
+  if (record.rkt == nullptr || (!record.err && unreadable_.empty())) return;
+  const std::string topic = rd_kafka_topic_name(record.rkt);
+  if (!record.err || record.err == RD_KAFKA_RESP_ERR__PARTITION_EOF) {
+    unreadable_.erase(topic);
+  } else if (!topic.starts_with('^') &&
+             (record.err == RD_KAFKA_RESP_ERR_UNKNOWN_TOPIC_OR_PART ||
+              record.err == RD_KAFKA_RESP_ERR_TOPIC_AUTHORIZATION_FAILED)) {
+    unreadable_[topic] = {Verdict::kBadTarget, rd_kafka_message_errstr(&record)};
+  }
 }
 
 std::vector<Delivery> KafkaSource::Read(size_t most, TimeMs now) {
@@ -110,6 +183,7 @@ std::vector<Delivery> KafkaSource::Read(size_t most, TimeMs now) {
   for (size_t bytes = 0; records.size() < most && bytes < kMaxHeldBytes;) {
     rd_kafka_message_t* const record = rd_kafka_consumer_poll(client_.get(), 0);
     if (record == nullptr) break;
+    NoteTopic(*record);
     if (!record->err) bytes += records.emplace_back(DeliveryOf(*record, now)).message->cost();
     if (!record->err || record->err == RD_KAFKA_RESP_ERR__PARTITION_EOF) {
       answered_ = true;

@@ -65,7 +65,8 @@ absl::Status KafkaTarget::Produce(const Delivery& delivery, rd_kafka_resp_err_t*
   Values values(delivery);
   absl::StatusOr<std::string> topic = topic_.Render(&values);
   absl::StatusOr<std::string> key = key_.Render(&values);
-  absl::StatusOr<std::string> payload = payload_.Render(&values);
+  const bool tombstone = delivery.message->retain() && delivery.message->payload().empty();
+  absl::StatusOr<std::string> payload = tombstone ? std::string() : payload_.Render(&values);
   for (const auto* each : {&topic, &key, &payload}) {
     if (!each->ok()) return each->status();
   }
@@ -80,7 +81,7 @@ absl::Status KafkaTarget::Produce(const Delivery& delivery, rd_kafka_resp_err_t*
   const rd_kafka_resp_err_t error = rd_kafka_producev(
       client_.get(), RD_KAFKA_V_TOPIC(topic->c_str()), RD_KAFKA_V_MSGFLAGS(RD_KAFKA_MSG_F_COPY),
       RD_KAFKA_V_KEY((key->empty() ? nullptr : key->data()), key->size()),
-      RD_KAFKA_V_VALUE(payload->data(), payload->size()),
+      RD_KAFKA_V_VALUE((tombstone ? nullptr : payload->data()), payload->size()),
       RD_KAFKA_V_TIMESTAMP(delivery.message->received_at()), RD_KAFKA_V_HEADERS(headers.get()),
       RD_KAFKA_V_OPAQUE(report), RD_KAFKA_V_END);
   if (error == RD_KAFKA_RESP_ERR_MSG_SIZE_TOO_LARGE)
@@ -103,7 +104,11 @@ Result KafkaTarget::Judge(rd_kafka_resp_err_t report) const {
     case RD_KAFKA_RESP_ERR_TOPIC_AUTHORIZATION_FAILED:
       if (topic_.constant())
         return {Verdict::kBadTarget, "topic " + spec_.topic + ": " + rd_kafka_err2str(report)};
-      [[fallthrough]];  // the message has chosen it
+      // The message has chosen the topic, and the answer is about that topic alone. Missing rights
+      // may be those of the connector.
+      if (report != RD_KAFKA_RESP_ERR_TOPIC_AUTHORIZATION_FAILED && spec_.max_refusals > 0)
+        return {Verdict::kInvalid, rd_kafka_err2str(report)};
+      [[fallthrough]];
     case RD_KAFKA_RESP_ERR_MSG_SIZE_TOO_LARGE:
     case RD_KAFKA_RESP_ERR_RECORD_LIST_TOO_LARGE:
     case RD_KAFKA_RESP_ERR_INVALID_RECORD:

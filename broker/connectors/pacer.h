@@ -1,0 +1,45 @@
+// How fast a bridge sends.
+//
+// Purpose: keeps `max_rate`, and finds a limit that the remote broker has and does not name. After
+// an overload the limit is the most that the remote broker took in a second since the one before.
+// It stays for a while, longer after each overload, and then doubles every second. Thread: pure.
+#pragma once
+
+#include <cstdint>
+
+#include "broker/base/types.h"
+
+namespace skein::connectors {
+
+class Pacer {
+ public:
+  static constexpr uint32_t kUnlimited = UINT32_MAX;
+  static constexpr uint32_t kLowestRate = 10;
+  static constexpr TimeMs kFirstHoldMs = 5'000;
+  static constexpr TimeMs kLongestHoldMs = 60'000;
+
+  // A rate is the most messages in any one second; on average 90 % of it are sent.
+  explicit Pacer(uint32_t max_rate) : max_rate_(max_rate), rate_(max_rate) {}
+
+  bool MaySend(TimeMs now);
+  void OnSent() { credit_ -= 1; }
+  void OnTaken(TimeMs now);
+  // Does nothing if no message was taken since the last overload: then the rate is not the cause.
+  void OnOverload(TimeMs now);
+
+  uint32_t rate() const { return rate_; }
+
+ private:
+  const uint32_t max_rate_;
+  uint32_t rate_;
+  double credit_ = 0;  // messages
+  TimeMs credited_at_ = 0;
+  TimeMs raise_at_ = 0;
+  TimeMs hold_ms_ = 0;
+  TimeMs overloaded_at_ = 0;
+  TimeMs second_began_ = 0;
+  uint32_t taken_ = 0;       // in that second
+  uint32_t most_taken_ = 0;  // in one second, since the last overload
+};
+
+}  // namespace skein::connectors

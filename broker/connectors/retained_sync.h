@@ -1,0 +1,82 @@
+// Brings the retained messages of a bridge's two brokers back in step after each connect.
+//
+// Purpose: a broker sends its retained messages when it is subscribed to again. The remote broker's
+// are fetched at each connect; the local ones are copied when the remote broker may lack them. A
+// `both` pattern does it in three steps, so that an old value never replaces a newer one: the
+// backlog goes out, the remote values come in, and then the local ones go out. Thread: pure. Life
+// cycle: the bridge's; what has to outlive it is in notes of LocalSessions.
+#pragma once
+
+#include <cstdint>
+#include <vector>
+
+#include "broker/connectors/bridge_routes.h"
+#include "broker/connectors/flow.h"
+#include "broker/connectors/local_sessions.h"
+#include "broker/connectors/notice.h"
+#include "broker/connectors/remote_subscriptions.h"
+
+namespace skein::connectors {
+
+class RetainedSync {
+ public:
+  // MQTT marks the end of neither a backlog nor a replay: a pause of this length stands for it.
+  static constexpr TimeMs kQuietMs = 200;
+  static constexpr TimeMs kLongestFetchMs = 30'000;
+  // mosquitto's default max_queued_messages: it drops the rest of a replay, and does not say so.
+  static constexpr uint64_t kMayBeShortFrom = 1'000;
+
+  RetainedSync(const Spec& spec, LocalSessions* local, Client* remote, BridgeRoutes* routes,
+               RemoteSubscriptions* subscriptions, Notices* notices)
+      : enabled_(spec.retained_from != RetainedFrom::kNone),
+        copies_(enabled_ && spec.outgoing_retain),
+        local_(*local),
+        remote_(*remote),
+        routes_(*routes),
+        subscriptions_(*subscriptions),
+        notices_(*notices) {}
+
+  // Before the bridge first handles a message.
+  void Start();
+  void OnOutgoing(const Delivery& delivery);
+  void OnIncoming(const mqtt::Message& message, TimeMs now);
+  // The local retained messages are copied on this connection if it is being set up, else on the
+  // next one.
+  void OnRemoteMayLack();
+  // For an operator: the next connection copies both ways, and holds nothing back. False:
+  // `retained_from` is none.
+  bool CopyAll();
+
+  // postponed: the `both` patterns that were subscribed to without their retained messages.
+  void OnSubscribed(std::vector<mqtt::SubscribeEntry> postponed, TimeMs now);
+  // While messages flow.
+  void Run(const Flow& out, const Flow& in, TimeMs now);
+
+ private:
+  enum class Step : uint8_t { kInStep, kSendingBacklog, kFetching };
+
+  void BeginFetching(TimeMs now);
+  bool FetchIsOver(const Flow& in, TimeMs now);
+  void Finish();
+  void CopyLocal(bool both);
+
+  const bool enabled_;
+  const bool copies_;  // outwards
+  LocalSessions& local_;
+  Client& remote_;
+  BridgeRoutes& routes_;
+  RemoteSubscriptions& subscriptions_;
+  Notices& notices_;
+  Step step_ = Step::kInStep;
+  bool started_ = false;
+  bool copied_one_way_ = false;  // since the remote broker last may have lacked some
+  bool told_short_ = false;
+  std::vector<mqtt::SubscribeEntry> postponed_;
+  TimeMs step_began_ = 0;
+  TimeMs active_at_ = 0;  // when the step last had something to wait for
+  uint64_t ping_ = 0;     // sent after that
+  uint64_t fetched_ = 0;
+  TimeMs fetched_at_ = 0;  // the last of them
+};
+
+}  // namespace skein::connectors
