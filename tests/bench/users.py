@@ -148,7 +148,7 @@ def publish_cost(folder, messages):
         for user, roles in (("file", []), ("role", ["sensor"])):
             ask(node, "/api/v1/users", "POST", json.dumps({"name": user, "roles": roles, "password_hashes": [quick_hash(1)]}))
         for user in ["file", "role"] * 10:
-            with contextlib.closing(log_in(node.devices, user, PASSWORD, "p")) as client:
+            with contextlib.closing(log_in(node.devices, user, PASSWORD, user)) as client:
                 burst = b"".join(wire.publish(5, f"devices/{user}/{number % 2}", b"x") for number in range(1000))
                 before = cpu_of([node])
                 client.send(burst * (messages // 10_000))

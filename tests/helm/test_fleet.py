@@ -2,6 +2,8 @@
 
 import contextlib
 import csv
+import os
+import signal
 
 import mqtt_wire as wire
 import pytest
@@ -9,6 +11,7 @@ from chart import ROOT
 from mqtt_client import DEADLINE, Client
 from network import why_not
 from release import Cluster
+from rollout import RollingControllers
 from support.terminal import blocks, chapter
 from test_readme import Place
 
@@ -19,6 +22,7 @@ def test_five_commands_give_a_thousand_devices_their_own_topics(tmp_path):
     commands = blocks(chapter(ROOT / "docs" / "users.md", "1,000 devices in five commands"))[0][0]
     assert len(commands.replace("\\\n", "").strip().splitlines()) == 5
     place = Place(tmp_path, "helm3")
+    place.api.controllers = RollingControllers(place.world, place.pulled)  # these serve `kubectl exec`
     try:
         with place.world.clients.entered():
             place.images.write_text("registry.example/iot/skeinmq:0.1.0\n")
@@ -34,4 +38,7 @@ def test_five_commands_give_a_thousand_devices_their_own_topics(tmp_path):
                     client.publish(f"devices/{devices[number - 1]['name']}/t", b"x", qos=1, ok=(0x87,))
                     client.send(wire.disconnect(5))
     finally:
+        place.api.controllers.stop()
+        os.killpg(place.terminal.shell.pid, signal.SIGKILL)  # the port-forward still runs
+        place.terminal.shell.wait()
         place.stop()

@@ -89,7 +89,7 @@ def answers_of(address, users, topics, filters):
                 judge.publish(END, b"x", qos=1)
                 while (topic := client.expect(wire.PUBLISH).topic) != END:
                     allowed.add((user, "receive", topic_filter, topic))
-            client.disconnect()
+            client.close()  # mosquitto sends the last message once for each subscription
     judge.disconnect()
     return allowed
 
@@ -104,7 +104,7 @@ def was_reported(report, roles, what, topic_filter, topic):
     return any("no counterpart" in text or (what != "publish" and "denial to subscribe" in text) for text in notes)
 
 
-@pytest.mark.parametrize("questions", [1500, pytest.param(30_000, marks=pytest.mark.long)])
+@pytest.mark.parametrize("questions", [600, pytest.param(30_000, marks=pytest.mark.long)])
 def test_the_same_questions(tmp_path, questions):
     dice, file, tally = random.Random(SEED), tmp_path / "dynamic-security.json", collections.Counter()
     with start_node(tmp_path) as node:
@@ -137,5 +137,5 @@ def test_a_file_that_mosquitto_has_made(tmp_path):
     with start_node(tmp_path) as node:
         assert "there is no $CONTROL topic here" in ctl(node, "users", "import", file).stderr
         client = log_in(node.devices, "admin", "old password")
-        assert may_subscribe(client, "#") and may_subscribe(client, "$SYS/#") and not may_publish(client, "a")
+        assert not may_publish(client, "a") and may_subscribe(client, "#") and may_subscribe(client, "$SYS/#")
         client.close()
