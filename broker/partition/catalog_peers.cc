@@ -72,7 +72,8 @@ NodeNumber CatalogPeers::CurrentAt(const catalog::Position& position) const {
 std::vector<NodeNumber> CatalogPeers::Behind(const catalog::Position& position) const {
   std::vector<NodeNumber> behind;
   for (const auto& [node, peer] : peers_) {
-    if (peer.report && !position.IsNewerThan(peer.report->saved)) continue;
+    if (peer.report && (peer.report->saved == position || peer.report->saved.IsNewerThan(position)))
+      continue;
     const TimeMs lease_ms = std::max(state_.options.lease_ms, peer.lease_ms);
     if (peer.gone_at == kNever || state_.now < peer.gone_at + lease_ms) behind.push_back(node);
   }

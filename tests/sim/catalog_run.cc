@@ -102,6 +102,11 @@ void CatalogRun::Suffer(Fault fault) {
   }
   if (fault >= Fault::kEmptyDisk) return SufferDisk(fault, victim);
   if (fault >= Fault::kIsolate) return SufferNetwork(fault, victim);
+  // In the middle of a write: no disk has it yet.
+  Write(victim);
+  for (uint64_t steps = 2 + Chance(3); steps > 0; --steps)
+    cluster_.node().Step(victim);
+  Judge(victim);
   for (NodeNumber number = 0; number < cluster_.nodes(); ++number) {
     if (number == victim || fault == Fault::kKillAll) cluster_.Kill(number);
   }

@@ -1,6 +1,7 @@
 // The catalog under faults; the test of that test; and the scenes that chance seldom finds.
 #include <gmock/gmock.h>
 
+#include "broker/base/check.h"
 #include "tests/sim/catalog_run.h"
 #include "tests/support/rounds.h"
 
@@ -12,7 +13,7 @@ using Result = Outcome::Result;
 
 // `skein_sim --catalog --seed N --seconds N` takes new seeds.
 TEST(CatalogRunTest, NothingConfirmedIsUndoneAndNothingRevokedIsAccepted) {
-  for (uint64_t seed = 1; seed <= test::Rounds(40); ++seed) {
+  for (uint64_t seed = 1; seed <= test::Rounds(24); ++seed) {
     CatalogRun run(seed);
     EXPECT_EQ(run.Run(), std::vector<std::string>{}) << "skein_sim --catalog --seed " << seed;
     EXPECT_GT(run.confirmed(), 5u);

@@ -3,7 +3,7 @@
 //   skein_sim [--seed N] [--runs N] [--seconds N] [--calm N] [--mutation N] [--presence] [--trace]
 //             [--route-stream] [--payloads]
 //   skein_sim --outage [--seed N] [--runs N] [--seconds N] [--fault N] [--flaw N] [--trace]
-//   skein_sim --catalog [--seed N] [--runs N] [--seconds N] [--trace]
+//   skein_sim --catalog [--seed N] [--runs N] [--seconds N] [--flaw N] [--trace]
 //
 // --seed: of the first run, each later one has the next. --runs or --seconds say when to stop. Exit
 // code 1 when a promise was broken; the seed is printed, and the run can be repeated by it.
@@ -94,11 +94,12 @@ int RunWorlds(skein::sim::WorldOptions options, const std::function<bool(uint64_
   return broken == 0 ? 0 : 1;
 }
 
-int RunCatalogs(uint64_t seed, bool trace, const std::function<bool(uint64_t done)>& go_on) {
+int RunCatalogs(uint64_t seed, skein::sim::CatalogBug bug, bool trace,
+                const std::function<bool(uint64_t done)>& go_on) {
   uint64_t done = 0, broken = 0, confirmed = 0;
   for (; go_on(done) && broken < 20; ++done, ++seed) {
     NameSeedOnAbort(seed);
-    skein::sim::CatalogRun run(seed, skein::sim::CatalogBug::kNone, trace);
+    skein::sim::CatalogRun run(seed, bug, trace);
     const auto wrong = run.Run();
     confirmed += run.confirmed();
     broken += wrong.empty() ? 0 : 1;
@@ -159,7 +160,9 @@ int main(int argc, char** argv) {
   const auto go_on = [&](uint64_t done) {
     return seconds > 0 ? std::chrono::steady_clock::now() < end : done < runs;
   };
-  if (catalog) return RunCatalogs(options.seed, options.trace, go_on);
+  if (catalog)
+    return RunCatalogs(options.seed, static_cast<skein::sim::CatalogBug>(flaw), options.trace,
+                       go_on);
   if (outage) return RunOutages({options.seed, fault, 0, flaw, options.trace}, go_on);
   return RunWorlds(options, go_on);
 }
