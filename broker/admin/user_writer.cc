@@ -81,8 +81,13 @@ Response UserWriter::WriteAlone(const Request& request, const Planner& planner) 
     Json answer = Json::object();
     const absl::Status planned = planner(table, &plan, &answer);
     // What an old table says about a name must not pass for the truth.
-    if (!planned.ok() && !current && !absl::IsInvalidArgument(planned))
+    if (!planned.ok() && !current && !absl::IsInvalidArgument(planned)) {
+      // Below the catalog's cluster version the gate never opens, and trying again does not help.
+      const catalog::Outcome probe = catalog_->SubmitAndWait({});
+      if (probe.result == CommitResult::kNotEnabled)
+        return Fail(409, std::string(probe.status.message()));
       return Fail(503, absl::StrCat(auth::kUsersUnsure, "; nothing has changed; try again"));
+    }
     if (!planned.ok()) return RefuseChange(planned);
     const catalog::Outcome outcome = catalog_->SubmitAndWait(plan.batch);
     if (outcome.result != CommitResult::kConflict) return Answer(request, plan, outcome, &answer);

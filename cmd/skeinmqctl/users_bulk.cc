@@ -186,11 +186,17 @@ bool SendAll(AskedNode& node, const users::Import& import, BatchSender* sender) 
   }
   Progress progress(import.users().size(), node.err);
   size_t done = 0;
+  size_t without_rules = 0;
   for (const users::ImportedUser& each : import.users()) {
     const std::optional<users::User> user = import.Complete(each);
     if (!user) return node.Fail("a password cannot be hashed"), false;
     if (!sender->Add("users", users::ExportJson(*user))) return false;
+    if (user->roles.empty() && user->rules.empty()) ++without_rules;
     progress.Reach(++done);
+  }
+  if (without_rules > 0) {
+    node.err << "skeinmqctl: note: " << without_rules
+             << " users have no role and no rule, so the node's rules decide; see --role\n";
   }
   return sender->Flush();
 }

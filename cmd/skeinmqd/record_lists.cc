@@ -84,6 +84,17 @@ constexpr Field NotingField(Field field) {
   return field;
 }
 
+constexpr Field UnknownUserField(Field field) {
+  field.get = [](const Field& self, const void* record) {
+    const auto* const each = static_cast<const Authenticator*>(record);
+    if (each == nullptr || (!each->unknown_user_given && !each->unknown_user_denied))
+      return std::string();
+    return std::string(self.words[each->unknown_user_denied ? 1 : 0]);
+  };
+  return NotingField<Authenticator, &Authenticator::unknown_user_denied,
+                     &Authenticator::unknown_user_given>(field);
+}
+
 constexpr Field TokenRoleField(Field field) {
   field.get = [](const Field& self, const void* record) {
     const auto* const token = static_cast<const AdminToken*>(record);
@@ -113,8 +124,7 @@ constexpr Field kAuthenticatorFields[] = {
                                "with a file for each user, which has the password.",
                                IsSaid)
         .Usually("required for password_file and scram_file"),
-    NotingField<Authenticator, &Authenticator::unknown_user_denied,
-                &Authenticator::unknown_user_given>(
+    UnknownUserField(
         Word<&Authenticator::unknown_user_denied>("unknown_user", kUnknownUser,
                                                   "password_file, builtin: an unknown user is "
                                                   "left to the next authenticator, or denied."))

@@ -126,7 +126,8 @@ TEST(Keys, PrintedYamlReadsBackToTheSame) {
   config.log_level = LogLevel::kTrace;
   config.log_format = LogFormat::kJson;
   config.admin_listen = Address{"::1", 8080};
-  config.admin_tokens = {{"ops", AdminRole::kOperate, "/etc/ops token"}};
+  config.admin_tokens = {{"ops", AdminRole::kOperate, "/etc/ops token", false, true},
+                         {"provisioning", AdminRole::kRead, "/p", true, false}};
   config.admin_client_roles = {{"Jane Doe", AdminRole::kAdmin}, {"g", AdminRole::kRead}};
   config.backup_directory = "/b";
   config.limits.max_packet_size = 12345;

@@ -37,7 +37,8 @@ admin:
 )");
   const Config config = Load(sources_, &problems_);
   EXPECT_THAT(problems_.errors, IsEmpty());
-  EXPECT_THAT(config.admin_tokens, ElementsAre(AdminToken{"grafana", AdminRole::kRead, "/g"}));
+  EXPECT_THAT(config.admin_tokens,
+              ElementsAre(AdminToken{"grafana", AdminRole::kRead, "/g", false, true}));
   EXPECT_EQ(config.admin_client_roles,
             (AdminRoles{{"jane", AdminRole::kAdmin}, {"a=b", AdminRole::kOperate}}));
   for (const char* wrong : {"jane", "=read", "jane=boss", "jane=read,jane=admin"}) {
