@@ -224,15 +224,18 @@ def test_a_frozen_kafka_does_not_keep_the_node_from_stopping(tmp_path, kafka):
 
 
 class Records(threading.Thread):
-    """As connectors.Numbers, into Kafka."""
+    """As connectors.Numbers, into Kafka. With `got` it stays near its reader, who takes a large backlog one partition after the other."""
 
-    def __init__(self, kafka, topic):
+    def __init__(self, kafka, topic, got=None):
         super().__init__(daemon=True)
+        self.got = got
         self.producer, self.topic, self.count, self.over = kafka.producer(), topic, 0, threading.Event()
         self.start()
 
     def run(self):
         while not self.over.wait(0.02):
+            if self.got is not None and self.count > len(self.got) + 2_000:
+                continue
             for self.count in range(self.count + 1, self.count + 21):
                 self.producer.produce(self.topic, b"%d" % self.count, key=b"%d" % (self.count % TOPICS))
             self.producer.poll(0)
@@ -287,7 +290,7 @@ def test_connectors_move_to_another_node_under_load(tmp_path, kafka, request, en
         for name in ("out", "in"):
             wait_for(cluster.nodes["a"], name, state="running")
         with Collector(cluster.addresses, "in") as near, Numbers(cluster.addresses, "out") as going:
-            coming = Records(kafka, back)
+            coming = Records(kafka, back, near.got)
             request.addfinalizer(coming.over.set)
             faults = {f"{number}: {end} the node of {name}": its_node(name, end)
                       for number, end in enumerate(ends.split()) for name in ("out", "in")}
