@@ -15,6 +15,12 @@ bool BlamesTheMessage(ReasonCode reason) {
          reason == ReasonCode::kPayloadFormatInvalid;
 }
 
+mqtt::MessagePtr WithoutRetain(const mqtt::Message& message) {
+  mqtt::Message::Init init = message.ToInit();
+  init.retain = false;
+  return mqtt::Message::Make(init);
+}
+
 bool BlamesTheRate(ReasonCode reason) {
   return reason == ReasonCode::kQuotaExceeded || reason == ReasonCode::kMessageRateTooHigh;
 }
@@ -233,6 +239,7 @@ void Flow::Pass(uint64_t ordinal) {
 
 void Flow::Bury(uint64_t ordinal, std::string_view why) {
   At(ordinal).state = State::kBurying;
+  At(ordinal).mapped = mqtt::MessagePtr();  // the destination does not get it
   local_.dead_letters().Add(At(ordinal).delivery, why, [this, ordinal] { Finish(ordinal); });
 }
 
@@ -270,8 +277,16 @@ void Flow::OnDestinationLost(ReasonCode reason) {
   if (BlamesTheRate(reason)) OnOverload();
   if (std::exchange(forwarded_, 0) == 1 && !unanswered_.empty() && BlamesTheMessage(reason))
     OnRefused(unanswered_.begin()->second, reason);
+  std::set<std::string> retained_later;  // topics
   for (; sent_ > answered_; --sent_) {
     Entry& entry = At(sent_ - 1);
+    // A destination that has discarded one message may have taken a newer one of its topic.
+    if (entry.mapped.ok() && *entry.mapped && (*entry.mapped)->retain()) {
+      const std::string topic((*entry.mapped)->topic());
+      if (entry.state == State::kDone) retained_later.insert(topic);
+      if (entry.state == State::kSent && retained_later.contains(topic))
+        entry.mapped = WithoutRetain(**entry.mapped);
+    }
     // Its PUBREC waits behind one that goes again, and would keep that out of the window.
     releases_.erase(entry.delivery.packet_id);
     if (entry.state != State::kSent) continue;

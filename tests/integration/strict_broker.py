@@ -61,7 +61,7 @@ class Connection(socketserver.StreamRequestHandler):
         elif kind == wire.SUBSCRIBE:
             return self.subscribe(body)
         elif kind == wire.PUBLISH:
-            return self.publish(flags >> 1 & 3, body)
+            return self.publish(flags >> 1 & 3, flags & 1, body)
         return None
 
     def subscribe(self, body):
@@ -72,11 +72,14 @@ class Connection(socketserver.StreamRequestHandler):
             self.wfile.write(wire.packet(wire.SUBACK, 0, packet_id + b"\0" * (self.version == 5) + bytes([reason])))
         return reason
 
-    def publish(self, qos, body):
+    def publish(self, qos, retain, body):
         topic, packet_id = body.text(), qos and body.u16()
         reason = self.server.on_publish(topic)
         if reason == 0:
             self.server.taken.append(topic)
+            self.properties(body)
+            if retain:
+                self.server.retained[topic] = body.rest()
         if qos and reason not in (None, CLOSE):
             self.wfile.write(wire.ack(self.version, wire.PUBACK if qos == 1 else wire.PUBREC, packet_id, reason or None))
         return reason
@@ -92,6 +95,7 @@ class StrictBroker(socketserver.ThreadingTCPServer):
         self.on_publish, self.on_subscribe = lambda topic: 0, lambda topic, qos: qos
         self.connack, self.refuses_user_properties, self.completes, self.has_session = [(wire.RECEIVE_MAXIMUM, 100)], False, True, False
         self.connects, self.taken, self.subscribed = [], [], {}  # of each CONNECT: whether it had the bridge's user property
+        self.retained = {}
         threading.Thread(target=self.serve_forever, args=(0.05,), daemon=True).start()
 
     def __exit__(self, *_):

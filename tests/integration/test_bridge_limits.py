@@ -51,6 +51,17 @@ def test_what_is_discarded_without_an_answer_goes_again(tmp_path, remote):
         assert set(remote.taken) == set(numbered(45))
 
 
+def test_a_discarded_retained_message_does_not_replace_a_newer_one(tmp_path, remote):
+    answers = iter([None])
+    remote.on_publish = lambda topic: next(answers, 0)
+    with Site(tmp_path, bridge(remote, "t/# out 1", timeout="2s")) as site:
+        publisher = guest(site)
+        for value in (b"old", b"new"):
+            publisher.publish("t/state", value, qos=1, retain=True)
+        site.wait(state="running", sent=2, queued_messages=0)
+        assert remote.retained == {"t/state": b"new"}
+
+
 def test_a_broker_that_answers_only_pingreq_is_not_running(tmp_path, remote):
     remote.on_publish = lambda topic: None
     with Site(tmp_path, bridge(remote, "t/# out 1", timeout="200ms")) as site:
