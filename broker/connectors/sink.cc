@@ -161,19 +161,21 @@ void Sink::OnMessageFailed(Lane* lane, Delivery delivery, Result why, TimeMs now
   Delivery& first = suspect.waiting.emplace_front(std::move(delivery));
   first.singled_out |= suspect.outlasted > 0;
   if (std::exchange(lane->skipping, false)) return BuryFirst(lane, found, kSkipped);
-  bool suspicious = true;
+  bool crowds = false;
   if (why.ambiguous) {
     suspect.failures += first.singled_out ? 1 : 0;
-    suspicious = suspect.failures >= kAmbiguousTries;
+    // An overloaded server fails on many topics, so only this one's messages count.
+    crowds = suspect.failures >= kAmbiguousTries &&
+             refused_topics_.CrowdOutOthers(suspect.waiting.size());
     suspect.trouble = why;
   } else {
     lane->backoff.Reset();
     lane->trouble = {};
     suspect.trouble = refusals_.Judge(first, why);
     if (suspect.trouble.verdict == Verdict::kRefused) return BuryFirst(lane, found, why.why);
+    crowds = SuspectsCrowdOutOthers();
   }
-  if (suspicious && spec_.max_refusals > 0 && SuspectsCrowdOutOthers())
-    return BuryFirst(lane, found, why.why);
+  if (crowds && spec_.max_refusals > 0) return BuryFirst(lane, found, why.why);
   local_.tally().Add(Outcome::kRetried);
   lane->suspects_backoff.Fail(now);
 }
@@ -224,6 +226,7 @@ void Sink::BuryFirst(Lane* lane, Suspects::iterator suspect, std::string_view wh
   Bury(waiting.front(), why);
   waiting.pop_front();
   suspect->second.trouble = {};
+  suspect->second.failures = 0;
   if (suspect->second.outlasted > 0) --suspect->second.outlasted;
   if (waiting.empty()) lane->suspects.erase(suspect);
   lane->suspects_backoff.Reset();
