@@ -208,9 +208,11 @@ bool RouteReplica::Tells(Destination to) const {
   const ClusterMap& cluster = state_.cluster;
   if (!ClusterMap::IsPartition(to)) return to == ClusterMap::ToRoute(cluster.self());
   const PartitionId partition = ClusterMap::PartitionOf(to);
-  // Of one that is not loaded yet it may know nothing.
+  // Of one that is not loaded yet it may know nothing. No SUBACK has waited for a node that is no
+  // member, so what it knows of other nodes' partitions may be old.
   return cluster.IsOurPart(partition) && cluster.partition(partition).routes_known &&
-         (cluster.IsMine(partition) || !cluster.IsUp(cluster.OwnerOf(partition)));
+         (cluster.IsMine(partition) ||
+          (cluster.counted() && !cluster.IsUp(cluster.OwnerOf(partition))));
 }
 
 void RouteReplica::TellAll(ShardAddress to) {

@@ -59,6 +59,27 @@ TEST_F(UnroutedTest, ItsOwnClientsAreServedAtOnce) {
   )");
 }
 
+TEST_F(UnroutedTest, ANodeThatIsNoMemberVouchesForNoRoutesOfOthers) {
+  t_.node().SetLease(1, false);
+  Play("part 1 2");
+  t_.node().SetMembers(2, {0, 2});
+  Play(R"(
+    two> connect id=@s2 keep expiry=1000 at=4
+    two< connack
+    two> subscribe 1 t q1
+    two< suback 1 0x01
+    two drops
+    crash 0
+    crash 2
+    revive 0
+    p> connect id=@p0 at=0
+    p< connack
+    p> publish 1 t m q1
+    p< puback 1
+  )");
+  EXPECT_EQ(Kept(), 1) << "node 1 has missed the subscription";
+}
+
 TEST_F(UnroutedTest, AMessageIsKeptOnceAndReachesEachPartitionWhenItIsBack) {
   Play(kOnlyNode0IsBack);
   Play(R"(
