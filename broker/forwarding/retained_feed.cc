@@ -144,8 +144,11 @@ void RetainedFeed::OnChange(const RetainedChange& change) {
 }
 
 session::Lsn RetainedFeed::Retain(const mqtt::Message& message, TimeMs retained_at) {
-  Merge(message.ReceivedAt(retained_at), false);
-  return state_.last_lsn;
+  const mqtt::MessagePtr stamped = message.ReceivedAt(retained_at);
+  const session::Lsn before = state_.last_lsn;
+  Merge(stamped, false);
+  // Another shard may have merged this message or a newer one, and not have synced it yet.
+  return state_.last_lsn == before ? state_.AppendRetained(stamped) : state_.last_lsn;
 }
 
 void RetainedFeed::Merge(const mqtt::MessagePtr& message, bool repair) {

@@ -251,6 +251,22 @@ TEST_F(DigestTest, ARepairHidesNoSubscriber) {
 
 // --- retained messages
 
+TEST_F(DigestTest, ARetainedMessageThatARepairHasBroughtFirstIsSyncedBeforeItsAnswer) {
+  std::vector<ShardId> receivers;
+  node().on_mail = [&](ShardId, ShardId to, Mail* mail) {
+    const auto* const publish = std::get_if<ForwardedPublish>(mail);
+    if (publish == nullptr || publish->retained_at == 0) return true;
+    node().core(to).state().ports.retained->Merge(
+        publish->message->ReceivedAt(publish->retained_at), node().now());
+    receivers.push_back(to);
+    return true;
+  };
+  Play("p> connect id=@p0 at=0\np< connack\np> publish 1 r/a m q1 retain\np< puback 1 0x10");
+  ASSERT_EQ(receivers.size(), 2u);
+  for (const ShardId shard : receivers)
+    EXPECT_GT(node().store(shard).RetainedOnDisk("r/a"), 0);
+}
+
 TEST_F(DigestTest, ALostRetainedMessageIsFound) {
   Play("p> connect id=@p0 at=0\np< connack");
   LoseRetained(Partner(2, "p"));
