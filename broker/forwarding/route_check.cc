@@ -27,7 +27,12 @@ RouteDigest RouteCheck::DigestOf(ShardAddress shard, uint64_t sequence) const {
 }
 
 void RouteCheck::Tick() {
-  if (state_.now >= tell_at_) {
+  if (state_.cluster.moves() != moves_ && tell_at_ != kNever) {
+    moves_ = state_.cluster.moves();
+    settled_at_ = state_.now + kSettleMs;
+  }
+  if (state_.now >= std::min(tell_at_, settled_at_)) {
+    settled_at_ = kNever;
     tell_at_ = NextTelling();
     state_.TellPeers(DigestOf(state_.cluster.self(), state_.route_sequence));
   }

@@ -22,6 +22,8 @@ class RouteCheck {
   // Between two repairs of a shard's routes; also when nothing has come of the first.
   // The peer's SUBACKs wait for a repair that is put off, so this is well below their 10 s.
   static constexpr TimeMs kPauseMs = 4'000;
+  // So long after the last change of an owner a digest goes out, for routes that a peer has kept.
+  static constexpr TimeMs kSettleMs = 2'000;
   static constexpr TimeMs kLagMs = 1'000;  // how old ShardStats::route_lag may be
 
   RouteCheck(ShardState* state, RouteReplica* replica)
@@ -29,7 +31,7 @@ class RouteCheck {
 
   // Sends digests, and asks again, when it is time for it.
   void Tick();
-  TimeMs next_at() const { return std::min(tell_at_, ask_at_); }
+  TimeMs next_at() const { return std::min({tell_at_, settled_at_, ask_at_}); }
 
   void OnDigest(ShardAddress from, const RouteDigest& digest);
   // A change of the shard's routes with this number is about to be applied.
@@ -54,6 +56,8 @@ class RouteCheck {
   ShardState& state_;
   RouteReplica& replica_;
   TimeMs tell_at_;
+  uint64_t moves_ = 0;          // ClusterMap::moves(), as last seen
+  TimeMs settled_at_ = kNever;  // kSettleMs after that
   TimeMs note_lag_at_ = 0;
   TimeMs ask_at_ = kNever;  // the first of repairs_
   // When a shard may be asked next; those that were asked lately.
