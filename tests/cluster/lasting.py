@@ -19,6 +19,7 @@ import urllib.request
 from crash.world import Stuck
 from faults import fault
 from mqtt_client import Client
+from mqtt_wire import PUBACK, publish
 from support.broker import program, wait_until
 
 DEFAULTS = {"cluster.lease_seconds": 5, "cluster.replace_after": "5m", "log.level": "info"}
@@ -309,8 +310,9 @@ def rolling_over_slow_links(rate, down_seconds):
                 with client(nodes, f"backlog{session}") as reader:
                     reader.subscribe(f"backlog/{session}", qos=1)
                     reader.disconnect()
-                for number in range(messages):
-                    publisher.publish(f"backlog/{session}", b"%d " % number + payload, qos=1)
+                publisher.send(*(publish(4, f"backlog/{session}", b"%d " % number + payload, 1, number + 1) for number in range(messages)))
+                for _ in range(messages):
+                    publisher.expect(PUBACK)
         for host in nodes.hosts.values():
             host.run("tc", "qdisc", "add", "dev", "eth0", "root", "tbf", "rate", rate, "burst", "64kb", "latency", "100ms")
         for name in list(nodes.nodes):
