@@ -106,6 +106,8 @@ def lasting(harm, text, at_least, offline):
             await asyncio.sleep(at_least)
             moment = time.monotonic()
             while waiting := waits.waiting_since(moment):
+                for watch in filter(asyncio.Task.done, watches):
+                    watch.result()  # it has failed
                 if time.monotonic() > moment + PATIENCE_SECONDS:
                     raise Stuck(f"not served while the fault lasts: {waiting}")
                 await asyncio.sleep(0.1)

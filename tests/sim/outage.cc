@@ -41,6 +41,7 @@ constexpr std::array<const char*, kFaults> kNames = {"killed",
                                                      "clock wrong",
                                                      "stopped",
                                                      "leaves",
+                                                     "all restart in turn",
                                                      "cut from the store",
                                                      "store down",
                                                      "loses few packets",
@@ -362,11 +363,28 @@ void Outage::SufferAbsence() {
   Pass(kFaultMs / 2);
 }
 
+void Outage::RestartAll() {
+  const auto pass_until = [this](const std::function<bool()>& done) {
+    for (TimeMs waited = 0; waited < kHealMs && !done(); waited += Machines::kTickMs)
+      Pass(Machines::kTickMs);
+  };
+  for (NodeNumber turn = 0; turn < nodes_; ++turn) {
+    const auto number = static_cast<NodeNumber>((victim_ + turn) % nodes_);
+    machines_->Intend(number, cluster::Intent::kStop);
+    pass_until([&] { return !machines_->Runs(number); });
+    Pass(static_cast<TimeMs>(Chance(1'000)));
+    machines_->Start(number);
+    pass_until([&] { return machines_->IsReady(number); });
+  }
+  Pass(kFaultMs / 2);
+}
+
 void Outage::Suffer() {
   if (fault_ >= Fault::kIsolated && fault_ <= Fault::kLinksFlap) return SufferNetwork();
   if (Reverts(fault_) || fault_ == Fault::kDiskDamaged || fault_ == Fault::kDamagedBesideOffline)
     return SufferStore();
   if (fault_ == Fault::kLongAbsence) return SufferAbsence();
+  if (fault_ == Fault::kAllRestart) return RestartAll();
   Machines::Condition& is = machines_->condition(victim_);
   const auto all = [this](const std::function<void(Machines::Condition*)>& set) {
     for (NodeNumber number = 0; number < nodes_; ++number)

@@ -44,6 +44,7 @@ enum class Fault : uint8_t {
   kClockWrong,
   kStopped,
   kLeaves,
+  kAllRestart,  // each as soon as the one before is ready
   // No node may be evicted for these.
   kCutFromStore,
   kStoreDown,
@@ -105,6 +106,7 @@ class Outage {
   void SufferNetwork();
   void SufferStore();
   void SufferAbsence();
+  void RestartAll();
   void Wires(Wire wire, bool all_peers, bool both_ways);
   void LosePackets(int percent, bool all_peers);
   void Repeat(int times, TimeMs bad_ms, TimeMs good_ms, const std::function<void(bool bad)>& set);

@@ -385,6 +385,7 @@ void World::Settle() {
     for (int topic = 0; topic < kTopics; ++topic)
       client->Publish(TopicOf("t", static_cast<uint64_t>(topic)), Qos::kExactlyOnce, false, false);
     client->Publish("s/0", Qos::kAtLeastOnce, false, false);
+    client->Subscribe("last/" + client->id());
   }
   Rest(20);
   // A will is due.
@@ -399,6 +400,7 @@ void World::Judge() {
     if (!client->connected()) books_.Broken(client->id() + " cannot connect");
     if (client->unacknowledged() > 0)
       books_.Broken(client->id() + " never got an answer to what it published");
+    if (client->awaits_suback()) books_.Broken(client->id() + " gets no SUBACK in the end");
     if (client->HasGhost()) books_.Broken(client->id() + " is served on two connections");
   }
   for (ShardId shard = 0; shard < node_->shards(); ++shard) {
