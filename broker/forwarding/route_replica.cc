@@ -211,8 +211,8 @@ bool RouteReplica::Tells(Destination to) const {
   // Of one that is not loaded yet it may know nothing. No SUBACK has waited for a node that is no
   // member, so what it knows of other nodes' partitions may be old.
   return cluster.IsOurPart(partition) && cluster.partition(partition).routes_known &&
-         (cluster.IsMine(partition) ||
-          (cluster.counted() && !cluster.IsUp(cluster.OwnerOf(partition))));
+         (cluster.IsMine(partition) || (cluster.counted() && cluster.MayPromise(state_.now) &&
+                                        !cluster.IsUp(cluster.OwnerOf(partition))));
 }
 
 void RouteReplica::TellAll(ShardAddress to) {

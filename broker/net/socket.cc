@@ -57,8 +57,6 @@ void ShutdownWrite(int fd) {
   ::shutdown(fd, SHUT_WR);
 }
 
-// Linux releases the descriptor even when close() reports EINTR: repeating it could close someone
-// else's.
 bool PeerHasClosed(int fd) {
   // A read cannot tell: after a reset it returns the error once, and 0 from then on.
   tcp_info info{};
@@ -78,6 +76,8 @@ Segments CountSegments(int fd) {
   return {info[kDataSegsOut], info[kTotalRetrans] - info[kDsackDups]};
 }
 
+// Linux releases the descriptor even when close() reports EINTR: repeating it could close someone
+// else's.
 void Close(int fd) {
   const int result = ::close(fd);
   SKEIN_CHECK(result == 0 || errno != EBADF);

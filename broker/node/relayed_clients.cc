@@ -77,7 +77,9 @@ void RelayedClients::OnData(ShardAddress from, const RelayData& data) {
     if (client.received > client.most_received)
       return peers_.Refuse(from, "bytes of a client without credit");
     client.unread += data.bytes;
-    return GiveBack(found->first, client);
+    if (!std::exchange(client.grown, true)) grown_.push_back(found->first);
+    spent_ = true;
+    return;
   }
   if (!TransportOf(*connection).Feed(data.bytes))
     return peers_.Refuse(from, "bytes of a client without credit");
@@ -95,8 +97,12 @@ void RelayedClients::OnCredit(ShardAddress from, const RelayCredit& credit) {
 
 void RelayedClients::OnEnd(ShardAddress from, const RelayEnd& end) {
   Connection* const connection = Find(from, end.relay);
-  if (end.gone) returned_.erase({from, end.relay});
-  if (connection == nullptr) return;
+  if (end.gone) {
+    const auto returned = returned_.extract(RelayKey{from, end.relay});
+    if (returned && returned.mapped().grown) GiveBack(returned.key(), returned.mapped());
+  }
+  // One that is given back in this turn: its node sees to it.
+  if (connection == nullptr || connection->state == Connection::State::kMoved) return;
   // One that follows its session takes itself for served, and may have sent DISCONNECT.
   if (end.gone && connection->resumes && connection->session == kNoSession && connection->open()) {
     TransportOf(*connection).EndInput();
@@ -140,7 +146,12 @@ void RelayedClients::Settle(const Connection& connection) {
 
 // A link that is slow gets no more until it has taken what it has; that is an event.
 bool RelayedClients::ResumeSome() {
-  bool any = false;
+  bool any = !grown_.empty();
+  for (const RelayKey& key : std::exchange(grown_, {})) {
+    const auto found = returned_.find(key);
+    if (found != returned_.end() && std::exchange(found->second.grown, false))
+      GiveBack(key, found->second);
+  }
   spent_ = false;
   for (auto& [node, edge] : edges_) {
     if (state_.cluster.IsSlow(node)) {

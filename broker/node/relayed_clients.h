@@ -63,6 +63,7 @@ class RelayedClients {
     auth::Decision login;
     uint64_t received = 0;
     uint64_t most_received = 0;
+    bool grown = false;  // its node has yet to hear of the last bytes
   };
   using RelayKey = std::pair<ShardAddress, uint64_t>;
 
@@ -88,10 +89,11 @@ class RelayedClients {
   PeerLinks& peers_;
   absl::flat_hash_map<RelayKey, SlotAndGeneration> relayed_;
   absl::flat_hash_map<RelayKey, Returned> returned_;
+  std::vector<RelayKey> grown_;  // given back again once a turn
   std::map<NodeNumber, Edge> edges_;
   std::vector<std::pair<ShardAddress, Mail>> held_;  // until Serve()
   bool serving_ = false;
-  bool spent_ = false;  // a RelayRoom::turn may not be whole
+  bool spent_ = false;  // a RelayRoom::turn may not be whole, or grown_ is not empty
 };
 
 }  // namespace skein::shard

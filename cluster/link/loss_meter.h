@@ -29,7 +29,7 @@ class LossMeter {
  private:
   static constexpr int kLost = 110;    // ln(0.3 / 0.1)
   static constexpr int kArrived = 25;  // ln(0.9 / 0.7)
-  // A burst of two seconds proves nothing, however many segments it has cost both ends. Large
+  // A proof takes three bad samples, however many segments a burst has cost both ends. Large
   // messages lose many segments at once, so a good second makes up for two bad ones.
   static constexpr int kMostASecond = 280;
 

@@ -368,7 +368,7 @@ void PeerNet::Impl::Knock(TimeMs now) {
       peer.dial_at = 0;
       peer.pause = kFirstPauseMs;
     }
-    const bool ended = refused && (!peer.witness.valid() || net::PeerHasClosed(peer.witness.get()));
+    const bool ended = HasHungUp(&peer, now) && refused;
     {
       const std::lock_guard lock(mutex_);
       if (peer.refused == refused && peer.ended == ended) continue;

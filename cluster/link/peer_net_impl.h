@@ -149,7 +149,8 @@ class PeerNet::Impl {
     // Where it listened when it was linked last, and when that is tried again.
     net::PeerAddress door;
     TimeMs knock_at = 0;
-    net::Fd witness;  // of the last link, see v1::Hello; empty: it had none
+    net::Fd witness;                    // of the last link, see v1::Hello; empty: it had none
+    TimeMs witness_closed_at = kNever;  // as first seen: a keepalive later resets it
   };
   struct StreamState {
     int node = -1;         // who it is; -1: has not said so
@@ -251,6 +252,8 @@ class PeerNet::Impl {
   void EndFinished(TimeMs now);
   void EndSilent(TimeMs now);
   void MeterLoss(TimeMs now);
+  // Whether the peer has closed the witness, and was not heard afterwards.
+  static bool HasHungUp(Peer* peer, TimeMs now);
   void TakeReport(const v1::Report& report, bool timely, Peer* peer);
   void DeliverToAll(const PeerEvent& event);
 

@@ -239,6 +239,15 @@ void PeerNet::Impl::EndSilent(TimeMs now) {
   }
 }
 
+// A proxy may close an idle connection in order, too; then pings go on.
+bool PeerNet::Impl::HasHungUp(Peer* peer, TimeMs now) {
+  if (!peer->witness.valid()) return true;  // of 8d1647b: its closed port has to do
+  if (peer->witness_closed_at == kNever && net::PeerHasClosed(peer->witness.get()))
+    peer->witness_closed_at = now;
+  return peer->witness_closed_at != kNever &&
+         peer->heard_at < peer->witness_closed_at + PeerLink::kHeardMs;
+}
+
 // What is lost to a silent peer is not counted: that link is cut, not lossy.
 void PeerNet::Impl::MeterLoss(TimeMs now) {
   if (now < meter_at_) return;
@@ -246,6 +255,7 @@ void PeerNet::Impl::MeterLoss(TimeMs now) {
   const std::lock_guard lock(mutex_);
   for (const auto& [node, member] : known_) {
     Peer& peer = peers_[node];
+    HasHungUp(&peer, now);  // notes the time while the link is up
     const SegmentTotals before = std::exchange(peer.metered, peer.segments);
     if (now - peer.heard_at < PeerLink::kHeardMs)
       peer.loss.Add(peer.segments.sent - before.sent, peer.segments.lost - before.lost);
@@ -394,6 +404,7 @@ void PeerNet::Impl::SetUp(StreamState* state) {
   RenewAsker(&peer);
   peer.finished = 0;
   peer.witness = std::move(state->witness);
+  peer.witness_closed_at = kNever;
   state->has_witness = false;
   peer.finish_by = kNever;
   PeerEvent event;
