@@ -170,8 +170,12 @@ Result Statement::Judge(const SqlError& error) const {
   if (error.function == "ExecWithCheckOptions") verdict = Verdict::kRefused;
   // A statement with $2 fails with that of a broken connection.
   if (error.function == "exec_bind_message") verdict = Verdict::kBadTarget;
-  return {verdict, absl::StrCat(PrintableError(error.state), ": ", PrintableError(error.message),
-                                PlaceOf(error.position))};
+  Result result{verdict, absl::StrCat(PrintableError(error.state), ": ",
+                                      PrintableError(error.message), PlaceOf(error.position))};
+  // The statement's time-out, and an extension's internal error: one message may be the cause.
+  result.ambiguous = error.state == "57014" || error.state == "XX000";
+  if (result.ambiguous) result.verdict = Verdict::kLater;
+  return result;
 }
 
 }  // namespace skein::connectors

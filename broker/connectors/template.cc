@@ -70,8 +70,11 @@ std::string IdOf(const Delivery& delivery) {
   auto high = static_cast<uint64_t>(delivery.message->received_at());
   if (delivery.id_salt != 0) high = high << kSaltBits | delivery.id_salt >> (64 - kSaltBits);
   const uint64_t first = delivery.id_salt << kSaltBits >> 1;
+  // The numbers of QoS 0 count down from 2^64; its ids rise, above those of the queue.
+  const bool mirrored = delivery.id_salt != 0 && delivery.sequence > INT64_MAX;
+  const uint64_t place = mirrored ? delivery.sequence ^ uint64_t{INT64_MAX} : delivery.sequence;
   return absl::StrCat(absl::Hex(high, absl::kZeroPad16),
-                      absl::Hex(first + delivery.sequence, absl::kZeroPad16));
+                      absl::Hex(first + place, absl::kZeroPad16));
 }
 
 std::optional<std::string_view> UserProperty(const mqtt::Message& message, std::string_view name) {

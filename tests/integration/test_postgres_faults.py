@@ -74,6 +74,25 @@ def suffer_kills(numbers, kill_broker, kills, db, standby):
     assert numbers.finish() == numbers.total
 
 
+def test_a_statement_that_writes_through_a_function_finds_the_primary(tmp_path):
+    """Without messages it writes nothing, so a standby takes it."""
+    with primary_and_standby() as (db, _):
+        db.ask("CREATE FUNCTION keep(uuid) RETURNS void LANGUAGE sql AS 'INSERT INTO numbers VALUES ($1)'")
+        with Site(tmp_path, db.connector("SELECT keep(id) FROM messages")) as site:
+            publish_all(site, [("t", b"1")])
+            wait_until(lambda: db.column("SELECT count(*) FROM numbers") == [1] or time.sleep(0.1), DEADLINE, "it is a row")
+
+
+def test_a_message_that_makes_the_statement_time_out_holds_up_no_other_device(tmp_path):
+    with Postgres() as server:
+        db = Schema(server)
+        db.ask(TABLE)
+        sql = "INSERT INTO numbers SELECT id, payload::int FROM messages WHERE pg_sleep(payload::int)::text = '' ON CONFLICT DO NOTHING"
+        with Site(tmp_path, db.connector(sql, timeout="1s", concurrency=1)) as site:
+            publish_all(site, [("t/slow", b"1000"), *((f"t/{device}", b"0") for device in range(20))])
+            wait_until(lambda: db.column("SELECT count(*) FROM numbers") == [20] or time.sleep(0.1), DEADLINE, "the others are rows")
+
+
 def test_kills_of_a_node_and_of_the_database_and_a_switch_to_the_standby(tmp_path):
     with primary_and_standby() as (db, standby), Site(tmp_path, db.connector(INSERT)) as site, \
             SoManyNumbers(lambda: [site.address], 2000, 300) as numbers:

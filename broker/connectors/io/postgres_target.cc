@@ -43,6 +43,8 @@ Result PostgresTarget::Write(const Batch& batch, End end) {
     messages.Add(delivery, delivery.message->payload());
   Result result = connection_.Run(statement_, std::move(messages).Finish(), end);
   if (result.ok()) statement_proven_ = false;
+  // A statement that writes nothing without messages has passed on this standby.
+  if (result.why.starts_with("25006")) server_ = (server_ + 1) % servers_.size();
   if (result.verdict != Verdict::kRefused || statement_proven_) return result;
   Result without = connection_.IsOpen() ? RunWithoutMessages() : Connect();
   return without.ok() ? result : without;

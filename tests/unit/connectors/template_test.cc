@@ -81,6 +81,7 @@ TEST(TemplateTest, IdsOfOneConnectorRiseAndThoseOfTwoDiffer) {
   for (const uint64_t salt : {uint64_t{1}, UINT64_MAX}) {
     EXPECT_LT(id(kNow, 9, salt), id(kNow, uint64_t{1} << 60, salt));
     EXPECT_LT(id(kNow, 9, salt), id(kNow + 1, 1, salt));
+    EXPECT_LT(id(kNow, UINT64_MAX, salt), id(kNow, UINT64_MAX - 1, salt)) << "QoS 0 counts down";
     EXPECT_NE(id(kNow, 9, salt), id(kNow, 9, salt ^ 2));
     EXPECT_EQ(id(kNow, 9, salt).size(), 32u);
   }
