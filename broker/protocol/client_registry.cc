@@ -197,7 +197,9 @@ void ClientRegistry::Handle(ShardAddress from, const ClientRelease& release) {
     entry.ended_at = std::min(entry.ended_at, release.ended_at);
     return End(partition, place, release.late || entry.state == State::kRejected);
   }
-  const session::Lsn lsn = EndInsurance(partition, &entry);
+  session::Lsn lsn = EndInsurance(partition, &entry);
+  // A hand-over that failed has ended the will's record before, and the copies may not know it yet.
+  if (lsn == 0 && state_.ports.logs != nullptr) lsn = state_.last_lsn;
   if (release.answer) Answer(partition, entry, ClaimAnswer::Kind::kReleased, lsn);
   entries.erase(place);
   GrantIfAlone(partition, release.client_id);
