@@ -216,6 +216,7 @@ bool RouteReplica::Tells(Destination to) const {
 }
 
 void RouteReplica::TellAll(ShardAddress to) {
+  had_partners_ = true;
   std::vector<Mail>& box = state_.MailTo(to);
   const ClusterMap& cluster = state_.cluster;
   for (PartitionId id = state_.options.id; id < cluster.partitions(); id += state_.options.count) {

@@ -51,6 +51,8 @@ class RouteReplica {
 
   // Tells a partner everything. To be followed by what changes.
   void TellAll(ShardAddress to);
+  // Some peer was linked since the start, and may have told routes.
+  bool had_partners() const { return had_partners_; }
   // The peer is gone, and with it its transient sessions.
   void OnPeerDown(NodeNumber peer);
 
@@ -96,6 +98,7 @@ class RouteReplica {
 
   ShardState& state_;
   GroupHolders& holders_;
+  bool had_partners_ = false;
   // How many of our sessions there are behind a plain filter; in a cluster only, where they may
   // have several destinations.
   absl::flat_hash_map<Key, uint32_t> counts_;

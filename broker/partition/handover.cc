@@ -138,7 +138,7 @@ void Handover::ServeLoaded() {
   if (begun_) sessions_.BeginRestored();
   // What others knew of them, and none of their sessions subscribes to: once for all that come.
   // Only a node that starts alone has heard of no route.
-  if (loader_.idle() && (begun_ || !state_.cluster.partners().empty()) && !unclaimed_.empty())
+  if (loader_.idle() && (begun_ || routes_.had_partners()) && !unclaimed_.empty())
     routes_.Claim(unclaimed_);
   if (loader_.idle()) unclaimed_.Clear();
 }
