@@ -105,8 +105,8 @@ struct PeerNetOptions {
   std::string peer_domain;
   uint32_t partitions = 256;
   ShardId shards = 1;
-  // A link whose peer says nothing for so long ends; so does, 2 s later, one with a connection for
-  // mail that takes nothing.
+  // A link whose peer says nothing for so long ends; so does, 2 s later, one without pings, or
+  // with a connection for mail that takes nothing.
   TimeMs silence_ms = 6'000;
   // With a certificate, peers show one of its authorities with their node id among its DNS names.
   Credentials credentials;

@@ -149,6 +149,8 @@ class PeerNet::Impl {
     // Where it listened when it was linked last, and when that is tried again.
     net::PeerAddress door;
     TimeMs knock_at = 0;
+    TimeMs ping_heard_at = 0;
+    uint64_t bytes_heard = 0;           // bytes_in, as last seen
     net::Fd witness;                    // of the last link, see v1::Hello; empty: it had none
     TimeMs witness_closed_at = kNever;  // as first seen: a keepalive later resets it
   };

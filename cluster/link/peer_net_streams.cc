@@ -232,10 +232,20 @@ void PeerNet::Impl::EndSilent(TimeMs now) {
   if (now - std::exchange(turned_at_, now) > kStallMs) resumed_at_ = now;
   if (now - resumed_at_ < kStallMs) return;
   for (NodeNumber node = 0; node < peers_.size(); ++node) {
-    const Peer& peer = peers_[node];
-    if (!peer.up || now - peer.heard_at < options_.silence_ms) continue;
+    Peer& peer = peers_[node];
+    if (!peer.up) continue;
+    // Lost packets can stall the connection for pings alone. It then has as long as one for mail.
+    const uint64_t bytes = peer.bytes_in.load(std::memory_order_relaxed);
+    if (std::exchange(peer.bytes_heard, bytes) != bytes) {
+      const std::lock_guard lock(mutex_);
+      peer.heard_at = now;
+    }
+    const TimeMs without_ping = now - peer.ping_heard_at;
+    if (now - peer.heard_at < options_.silence_ms &&
+        without_ping < options_.silence_ms + kMailGraceMs)
+      continue;
     OnEnded({node, peer.epoch, End::kBroken,
-             absl::StrCat("the node has not answered for ", now - peer.heard_at, " ms")});
+             absl::StrCat("the node has not answered for ", without_ping, " ms")});
   }
 }
 
@@ -305,7 +315,7 @@ void PeerNet::Impl::TakePing(v1::Ping& ping, StreamState* state) {
   const bool news = hears != peer.hears || (answer && peer.confirmed_at < peer.up_since);
   {
     const std::lock_guard lock(mutex_);
-    peer.heard_at = options_.clock();
+    peer.heard_at = peer.ping_heard_at = options_.clock();
     peer.hears = hears;
     peer.versions = FromWire(ping.versions());
     const bool timely = answer && peer.heard_at - state->ping_sent_at < kTimelyMs;
@@ -417,7 +427,7 @@ void PeerNet::Impl::SetUp(StreamState* state) {
   {
     std::lock_guard lock(mutex_);
     peer.up = true;
-    peer.up_since = peer.heard_at = options_.clock();
+    peer.up_since = peer.heard_at = peer.ping_heard_at = options_.clock();
     peer.clock_ahead_ms.reset();
     peer.refused = peer.ended = false;
     peer.mute_until = 0;

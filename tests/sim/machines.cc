@@ -257,7 +257,8 @@ bool Machines::MustEnd(const Machine& at, const Machine& peer) const {
   if (told && !node_->Sees(peer.number, at.number)) return true;
   if (now() - end.dead_since >= evict_ms_ + kDeadConnectionMs)
     return options_.flaw != Flaw::kNoHeartbeat;
-  if (now() - end.mail.stalled_since() >= evict_ms_ + kStalledConnectionMs) return true;
+  const TimeMs stalled_since = std::min(end.mail.stalled_since(), end.pings.stalled_since());
+  if (now() - stalled_since >= evict_ms_ + kStalledConnectionMs) return true;
   return now() - end.link.heard_at >= evict_ms_ && now() - at.resumed_at >= 1'500;
 }
 
@@ -282,7 +283,11 @@ void Machines::RunLink(Machine* at, Machine* peer) {
     end.link.up_since = other.link.up_since = now();
   } else if (other.link.up && Passes(*at, *peer)) {
     LosePackets(at, *peer);
-    if (!other.pings.stalled()) Ping(at, *peer);
+    if (!other.pings.stalled()) {
+      Ping(at, *peer);
+    } else if (!other.mail.stalled()) {
+      end.link.heard_at = now();
+    }
   }
   end.link.loss = at->losses[peer->number].evidence();
 }
