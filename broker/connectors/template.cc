@@ -72,7 +72,7 @@ std::string IdOf(const Delivery& delivery) {
   const uint64_t first = delivery.id_salt << kSaltBits >> 1;
   // The numbers of QoS 0 count down from 2^64; its ids rise, above those of the queue.
   const bool mirrored = delivery.id_salt != 0 && delivery.sequence > INT64_MAX;
-  const uint64_t place = mirrored ? delivery.sequence ^ uint64_t{INT64_MAX} : delivery.sequence;
+  const uint64_t place = mirrored ? delivery.sequence ^ uint64_t { INT64_MAX } : delivery.sequence;
   return absl::StrCat(absl::Hex(high, absl::kZeroPad16),
                       absl::Hex(first + place, absl::kZeroPad16));
 }

@@ -39,7 +39,9 @@ catalog::Validator UserValidator(UserLimits limits) {
                                                      "; create it with `skeinmqctl roles set`"));
     }
     const std::optional<catalog::Entry> old = before.Find(change.kind, change.key);
-    if (old.has_value() && user->disabled) return absl::OkStatus();
+    constexpr size_t kFlagBytes = 3;  // disabling works at any limit
+    if (old.has_value() && user->disabled && change.value->size() <= old->value.size() + kFlagBytes)
+      return absl::OkStatus();
     return CheckUserRoom(change, old, after, limits);
   };
 }

@@ -149,6 +149,9 @@ class BatchSender {
     return true;
   }
 
+  // Until the node has every change: one that is catching up lists too few users.
+  bool AwaitCurrent() { return Send("{}").has_value(); }
+
   const std::map<std::string, uint64_t>& sums() const { return sums_; }
   const BulkJson& last_answer() const { return last_; }
   bool repeated() const { return repeated_; }
@@ -224,6 +227,8 @@ int ImportUsers(AskedNode& node, const BulkOptions& options) {
   if (!import) return kExitProblem;
   if (!options.try_user.empty() && !TryPassword(node, *import, options.try_user)) return node.code;
   TellLoginCost(*import, node.err);
+  BatchSender sender(node, options.overwrite);
+  if (!options.dry_run && !sender.AwaitCurrent()) return node.code;
   const auto first = node.AskJson({"GET", "/api/v1/users", {{"limit", "1"}}, {}});
   if (!first || !CheckNamedRoles(node, options.overwrite, &*import)) return node.code;
   const uint64_t total = first->value("total", uint64_t{0});
@@ -236,7 +241,6 @@ int ImportUsers(AskedNode& node, const BulkOptions& options) {
     node.err << "skeinmqctl: note: " << why << "\n";
   }
   if (options.dry_run) return TellDryRun(node, *import);
-  BatchSender sender(node, options.overwrite);
   const bool sent = SendAll(node, *import, &sender);
   const auto& sums = sender.sums();
   if (!sent) {

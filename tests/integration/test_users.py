@@ -232,6 +232,14 @@ def test_at_the_limit_revoking_still_works(tmp_path):
         add_user(node, "c")
 
 
+def test_disabling_lets_no_user_grow_beyond_the_limit(tmp_path):
+    with start_node(tmp_path, settings={"limits.max_user_bytes": "1KiB"}) as node:
+        add_user(node, "a")
+        rules = [{"allow": "publish", "topics": ["x" * 2000]}]
+        status, answer = ask(node, "/api/v1/users/a", "PATCH", json.dumps({"disabled": True, "rules": rules}))
+        assert status >= 400 and "limits.max_user_bytes" in answer["error"]
+
+
 def test_a_deleted_user_does_not_come_back_through_the_next_authenticator(tmp_path):
     (tmp_path / "old").write_text(f"ann:{HASH}\nbob:{HASH}\n")
     config = "authentication: [{name: fleet, type: builtin%s}, {name: old, type: password_file, file: " + str(tmp_path / "old") + "}]\n"
