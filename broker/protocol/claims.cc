@@ -159,7 +159,6 @@ void Claims::OnDisconnectTooLate(const Ended& ended) {
   std::string bytes;
   mqtt::EncodeDisconnect(packet, &bytes);
   sender_.SendBytes(*connection, bytes);
-  connection->linger_until = 0;
 }
 
 void Claims::ExpireUnanswered() {

@@ -365,18 +365,6 @@ void Lifecycle::Linger(Connection& connection) {
   state_.MarkDirty(connection);
 }
 
-bool Lifecycle::SayWillUnconfirmed(Connection& connection) {
-  if (connection.linger_until != UINT64_MAX || !connection.v5()) return false;
-  mqtt::Disconnect packet;
-  packet.reason = ReasonCode::kUnspecifiedError;
-  std::string bytes;
-  mqtt::EncodeDisconnect(packet, &bytes);
-  sender_.SendBytes(connection, bytes);
-  connection.linger_until = 0;
-  Linger(connection);
-  return true;
-}
-
 void Lifecycle::Close(Connection& connection, ReasonCode reason, const char* rule) {
   if (!connection.open()) return;
   history_.NoteRefusal(connection, reason, rule);

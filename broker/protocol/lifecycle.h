@@ -76,9 +76,6 @@ class Lifecycle {
   // Ends a connection by the server: DISCONNECT with the reason where the version has it, then the
   // will, then close. The client is told the rule where that is a statement of the standard.
   void Close(Connection& connection, mqtt::ReasonCode reason, const char* rule);
-  // A connection that ends without a word says that its DISCONNECT has discarded the will. True:
-  // the owner of the client id has not confirmed that in time, and the client is told first.
-  bool SayWillUnconfirmed(Connection& connection);
 
   // The client's DISCONNECT. expiry: the new Session Expiry Interval or nothing.
   void OnDisconnect(Connection& connection, const mqtt::Disconnect& packet);

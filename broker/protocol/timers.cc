@@ -60,7 +60,6 @@ void Timers::OnConnectionTimer(Connection& connection) {
                               "[MQTT-3.1.2-22] silent for 1.5 times the keep alive");
     }
     case Connection::State::kLingering:
-      if (lifecycle_.SayWillUnconfirmed(connection)) return;
       connection.state = Connection::State::kDead;
       return state_.MarkDirty(connection);
     default:

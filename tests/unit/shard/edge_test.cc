@@ -127,19 +127,6 @@ TEST_F(EdgeTest, ADisconnectThatComesAfterATakeoverIsNotConfirmed) {
   )");
 }
 
-TEST_F(EdgeTest, NorIsOneThatTheOwnerDoesNotHearOfInTime) {
-  Play(R"(
-    a> connect id=@a0 will=wills:gone at=2
-    a< connack
-    hold table
-    part 0 1
-    a> disconnect
-    wait 2100
-    a< disconnect 0x80
-    a< closed
-  )");
-}
-
 TEST_F(EdgeTest, WithoutTheOwnerBothAreServedAndTheYoungerOneStays) {
   Play(R"(
     part 0 1
