@@ -34,7 +34,7 @@ void CheckAnswer(const Response& response) {
   // The status line, six headers at most that FormatHead() adds, and the blank line.
   SKEIN_CHECK(static_cast<size_t>(std::count(head.begin(), head.end(), '\n')) <=
               response.headers.size() + 8);
-  if (response.status >= 400) SKEIN_CHECK(Json::accept(BytesOf(response)));
+  SKEIN_CHECK(response.status < 400 || Json::accept(BytesOf(response)));
 }
 
 template <typename T>
