@@ -166,13 +166,14 @@ void Outage::Connect(Device* device) {
 
 void Outage::Act(Device* device) {
   Client& client = *device->client;
-  if (!client.awaits_suback()) {
+  const bool only_new = now() - publish_to_new_since_ < 3'000;
+  if (!client.awaits_suback() && (client.durable() || !only_new)) {
     if (!client.IsSubscribed("t/+")) return client.Subscribe("t/+");
     if (device == &devices_.front() && !client.IsSubscribed("w/+")) return client.Subscribe("w/+");
     if (now() - device->subscribed_at >= 500) {
       if (!device->keeps_probe && client.IsSubscribed(device->probe))
         client.Unsubscribe(device->probe);
-      device->keeps_probe = Chance(3) == 0;
+      device->keeps_probe = Chance(3) == 0 || publish_to_new_since_ != 0;
       device->probe = "x/" + std::to_string(books_.Next());
       client.Subscribe(device->probe);
     }
@@ -184,6 +185,9 @@ void Outage::Act(Device* device) {
   const Qos qos = Chance(2) == 0 ? Qos::kAtLeastOnce : Qos::kExactlyOnce;
   // A subscription that was acknowledged a moment ago holds on every node.
   const Device& other = devices_[Chance(devices_.size())];
+  if (only_new &&
+      (other.subscribed_at < publish_to_new_since_ + 500 || other.client->awaits_suback()))
+    return;
   if (other.keeps_probe && !other.client->awaits_suback())
     return client.Publish(other.probe, qos, false, false);
   client.Publish("t/" + std::to_string(Chance(2)), qos, false, false);
@@ -291,6 +295,7 @@ void Outage::SufferNetwork() {
   if (fault_ == Fault::kConnectionDead) {
     machines_->KillConnection(victim_, other_);
   } else if (fault_ == Fault::kRejectsIncoming) {
+    publish_to_new_since_ = now();
     for (NodeNumber peer = 0; peer < nodes_; ++peer)
       machines_->condition(peer).to[victim_] = peer == victim_ ? Wire::kOpen : Wire::kRejects;
   } else if (fault_ == Fault::kLosesPackets || fault_ == Fault::kLinkLosesPackets) {

@@ -129,6 +129,9 @@ class Outage {
   std::vector<bool> starting_;            // by node: its process has not been ready yet
   std::optional<std::string> to_retain_;  // by the first device; empty: a deletion
   int ticks_given_up_ = 0;
+  // For 3 s from then on only to newer subscriptions, and transient clients make none: no other
+  // answer that they wait for holds a PUBACK back.
+  TimeMs publish_to_new_since_ = 0;
   bool publishing_ = true;
   TimeMs longest_wait_ = 0;
 };
