@@ -30,7 +30,7 @@ class ConnectorStates {
   static constexpr size_t kMaxDeadLetters = 65'536;
 
   // client_id: of the connector's queue. Returns whether the report differs from the one before.
-  bool Set(const std::string& client_id, ConnectorReport report, TimeMs now) {
+  bool Set(const std::string& client_id, const ConnectorReport& report, TimeMs now) {
     std::erase_if(reports_, [now](const auto& each) { return each.second.valid_until <= now; });
     Dated& known = reports_[client_id];
     known.valid_until = now + kValidMs;

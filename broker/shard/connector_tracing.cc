@@ -18,8 +18,9 @@ std::string ConnectorTrouble(const ShardState& state, const session::Session& se
          (report->error.empty() ? "" : ": " + report->error);
 }
 
-void ReportConnector(ShardState& state, const std::string& queue_id, ConnectorReport report) {
-  if (!state.connectors.Set(queue_id, std::move(report), state.now)) return;
+void ReportConnector(ShardState& state, const std::string& queue_id,
+                     const ConnectorReport& report) {
+  if (!state.connectors.Set(queue_id, report, state.now)) return;
   const session::Session* const queue = state.sessions.Find(queue_id);
   if (queue == nullptr || queue->outbound_if_any() == nullptr) return;
   const std::string trouble = ConnectorTrouble(state, *queue);

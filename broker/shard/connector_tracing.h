@@ -19,7 +19,7 @@ inline constexpr size_t kMaxToldMessages = 100;
 std::string ConnectorTrouble(const ShardState& state, const session::Session& session);
 
 // Takes a connector's report. queue_id: the client id of its queue.
-void ReportConnector(ShardState& state, const std::string& queue_id, ConnectorReport report);
+void ReportConnector(ShardState& state, const std::string& queue_id, const ConnectorReport& report);
 
 // While a trace is on, for a message that is published below $dead.
 void TraceDeadLetter(ShardState& state, const mqtt::Message& letter);

@@ -106,8 +106,9 @@ void FieldReader::ReadRules(std::vector<auth::Rule>* rules) {
   rules->clear();
   if (given->is_string()) {
     auto parsed = auth::ParseRuleList("rules", given->get<std::string>());
+    status_.Update(parsed.status());
     if (parsed.ok()) *rules = *std::move(parsed);
-    return status_.Update(parsed.status());
+    return;
   }
   if (!given->is_array()) return Refuse("rules", "allowed: a list of rules, or YAML as a text");
   for (const Json& item : *given) {

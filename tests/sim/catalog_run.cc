@@ -125,7 +125,7 @@ void CatalogRun::SufferNetwork(Fault fault, NodeNumber victim) {
     machines->condition(victim).stalled = true;
   } else {
     const Wire wire = Chance(2) == 0 ? Wire::kRejects : Wire::kDrops;
-    for (NodeNumber step = 1; step < (fault == Fault::kCutLink ? 2 : cluster_.nodes()); ++step)
+    for (int step = 1; step < (fault == Fault::kCutLink ? 2 : cluster_.nodes()); ++step)
       cluster_.SetWire(victim, static_cast<NodeNumber>((victim + step) % cluster_.nodes()), wire);
     if (machines != nullptr) machines->condition(victim).reaches_store = Chance(2) == 0;
   }
