@@ -86,11 +86,11 @@ def come_online(node):
     return client
 
 
-def check_lost_device_is_reported(data_dir):
-    """The store has `device` as online, and the session of `keeper`."""
+def check_lost_device_is_reported(data_dir, sessions=1):
+    """The store has `device` as online, and the session of `keeper` unless that has expired."""
     with Broker.start(data_dir=data_dir, settings={"presence.events": True}) as node:
         wait_until(lambda: "online" not in types_in(data_dir), DEADLINE, "the device is reported as lost")
-        assert Scrape(node)("skeinmq_sessions") == 1
+        assert Scrape(node)("skeinmq_sessions") == sessions
 
 
 @pytest.mark.parametrize("settings", [{}, OLD], ids=["entries", "version-1"])
@@ -126,7 +126,7 @@ def test_what_version_1_has_stored_becomes_entries(tmp_path):
 def test_the_first_entries_that_were_stored_still_open(tmp_path):
     shutil.unpack_archive(FIXTURES / "entries.tar.xz", tmp_path)
     assert types_in(tmp_path / "a") == ["ban", "catalog", "online", "presence_numbers", "presence_numbers", "session"]
-    check_lost_device_is_reported(tmp_path / "a")
+    check_lost_device_is_reported(tmp_path / "a", sessions=0)  # it was to last an hour
     with Broker.start(data_dir=tmp_path / "a") as node:
         assert refused(node, "pump")
 

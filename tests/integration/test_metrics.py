@@ -39,6 +39,7 @@ def join(broker, client_id="", lasting=False, **fields):
 
 
 def test_every_metric_is_documented_and_every_documented_one_is_there(broker):
+    wait_until(lambda: "listener.ready" in broker.log(), DEADLINE, "the node has started")  # its port is open a moment earlier
     text = fetch(broker)
     table = DOCUMENT.read_text().split("## All metrics")[1].split("\n## ")[0]
     assert names(text) == set(re.findall(r"^\| `(\w+)` \| [cgh] \|", table, re.M))

@@ -21,7 +21,10 @@ import public_names  # noqa: E402  (the path above is needed first)
 RELEASES = {file.stem: json.loads(file.read_text()) for file in sorted(LISTS.glob("*.json"))}
 KINDS = sorted({kind for release in RELEASES.values() for kind in release["names"]})
 # One default in other words.
-REWORDED = {("300s", "5m"), ("for good", "permanent")}
+REWORDED = {("300s", "5m"), ("for good", "permanent"),
+            # The same for every configuration that a release accepted.
+            ("required", "required without users"), ("ignore", "ignore; deny for builtin"),
+            ("required for mqtt and http", "required but for Kafka")}
 # A new key in these sections may refuse what a release allowed.
 RESTRICTING = ("limits.", "security.")
 

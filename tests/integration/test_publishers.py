@@ -88,9 +88,11 @@ def test_they_survive_the_disk_and_a_dead_letter_and_cannot_be_forged_or_seen(tm
         site.wait(dead_letters=5)
         site.control("connectors", "replay", "h")
         site.wait(sent=5)
-        assert publishers(web) == [("pump", "ann"), ("pump", "ann"), ("thief", None), (None, None), ("pump", "ann")]
+        taken = sorted(web.taken(), key=lambda each: each["topic"])  # refused topics become dead letters in turns
+        assert [(each.get("client_id"), each.get("username")) for each in taken] == [
+            ("pump", "ann"), ("pump", "ann"), ("thief", None), (None, None), ("pump", "ann")]
         assert [(each["id"], each["client_id"]) for each in letters] == [(each["id"], each.get("client_id")) for each in web.taken()]
-        assert [len(each.get("user_properties", [])) for each in web.taken()] == [0, 0, 3, 3, 0]
+        assert [len(each.get("user_properties", [])) for each in taken] == [0, 0, 3, 3, 0]
         assert set(publishers(plain)) == {(None, None)}
 
 
