@@ -288,30 +288,30 @@ class YamlRules {
   std::optional<std::vector<Rule>> list_;  // for ReadList()
 };
 
-}  // namespace
-
-absl::StatusOr<RulesPtr> ParseRules(const std::string& file, const std::string& yaml,
-                                    Remarks* remarks) {
+template <typename Result>
+Result ReadYamlRules(const std::string& file, const std::string& yaml, Remarks* remarks,
+                     Result (YamlRules::*read)()) {
   const absl::StatusOr<YamlDocument> document = ParseYaml(file, yaml);
   if (!document.ok()) return document.status();
   Remarks unheard;
   try {
-    return YamlRules(file, *document, remarks == nullptr ? &unheard : remarks).Read();
+    YamlRules rules(file, *document, remarks == nullptr ? &unheard : remarks);
+    return (rules.*read)();
   } catch (const YAML::Exception& error) {
     return absl::InvalidArgumentError(PlaceOf(file, error.mark) + ": " + error.msg);
   }
 }
 
+}  // namespace
+
+absl::StatusOr<RulesPtr> ParseRules(const std::string& file, const std::string& yaml,
+                                    Remarks* remarks) {
+  return ReadYamlRules(file, yaml, remarks, &YamlRules::Read);
+}
+
 absl::StatusOr<std::vector<Rule>> ParseRuleList(const std::string& file, const std::string& yaml,
                                                 Remarks* remarks) {
-  const absl::StatusOr<YamlDocument> document = ParseYaml(file, yaml);
-  if (!document.ok()) return document.status();
-  Remarks unheard;
-  try {
-    return YamlRules(file, *document, remarks == nullptr ? &unheard : remarks).ReadList();
-  } catch (const YAML::Exception& error) {
-    return absl::InvalidArgumentError(PlaceOf(file, error.mark) + ": " + error.msg);
-  }
+  return ReadYamlRules(file, yaml, remarks, &YamlRules::ReadList);
 }
 
 absl::StatusOr<RulesPtr> LoadRules(const std::string& file, Remarks* remarks) {
