@@ -39,21 +39,28 @@ class CommitDelay {
   void Disable();
 
  private:
-  enum Mark : uint8_t { kNone, kInFlight, kAwaited };
+  struct Mark {
+    uint8_t weight = 0;  // as how many messages the record counts; 0: none is in flight
+    bool awaited = false;
+  };
   struct Batch {
     session::Lsn last = 0;
     int64_t ends_at = 0;  // its wait; microseconds
   };
 
   void Expire(int64_t now_micros);
+  // For a batch that ends now.
+  int64_t NextWait(int64_t now_micros);
 
   int64_t wait_micros_;
-  std::deque<Batch> batches_;     // whose wait is not over, committed or not
-  session::Lsn expired_ = 0;      // the end of the batch before them
-  std::vector<Mark> marks_;       // of the records from `first_` on
-  std::vector<uint8_t> weights_;  // beside each mark: as how many messages it counts; 0 with kNone
+  std::deque<Batch> batches_;  // whose wait is not over, committed or not
+  session::Lsn expired_ = 0;   // the end of the batch before them
+  std::vector<Mark> marks_;    // of the records from `first_` on
   session::Lsn first_ = 0;
-  int64_t in_flight_ = 0;  // the sum of the weights
+  session::Lsn awaited_ = 0;  // no earlier record is awaited
+  int64_t in_flight_ = 0;     // the sum of the weights
+  int64_t last_wait_ = 0;
+  int64_t last_wait_at_ = 0;
   TimeMs next_at_ = kNever;
 };
 

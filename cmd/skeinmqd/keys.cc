@@ -69,7 +69,8 @@ constexpr Field kKeys[] = {
     Number<&Limits::ack_wait_ms>(
         "storage.ack_wait", Unit::kMilliseconds, {0, 100},
         "How long records wait for the PUBACK of a durable subscriber that answers so fast, which "
-        "spares their write; with hundreds in flight up to 16 times as long. 0: never."),
+        "spares their write; with many or large messages in flight up to 16 times as long. 0: "
+        "never."),
     Number<&Config::storage_reserve_bytes>(
         "storage.reserve_bytes", Unit::kBytes, {0, kTiB},
         "Free space on the disk below which new durable work is refused with 0x97: at least 16 "

@@ -117,15 +117,35 @@ TEST(CommitDelayTest, ManyMessagesGetLongerButNotWithoutEnd) {
   }
 }
 
-TEST(CommitDelayTest, ALargeMessageLengthensTheWaitWhileItIsInFlight) {
+TEST(CommitDelayTest, ALargeMessageLengthensTheWait) {
   CommitDelay delay(2);
   delay.OnSent(1, /*prompt=*/true, size_t{99} * 4'096);
   EXPECT_EQ(delay.Close(1, 0), 0U);
   EXPECT_EQ(delay.next_at(), 14);
   delay.OnSent(3, /*prompt=*/true);
   EXPECT_TRUE(delay.OnAcknowledged(1, 13'000));
-  EXPECT_EQ(delay.Close(3, 13'000), 1U);
-  EXPECT_EQ(delay.next_at(), 16);
+  EXPECT_EQ(delay.Close(3, 200'000), 1U);
+  EXPECT_EQ(delay.next_at(), 203);
+}
+
+TEST(CommitDelayTest, TheWaitOfABusyMomentShrinksSlowly) {
+  CommitDelay delay(2);
+  for (session::Lsn lsn = 1; lsn <= 100; ++lsn)
+    delay.OnSent(lsn, /*prompt=*/true);
+  EXPECT_EQ(delay.Close(100, 0), 0U);
+  for (session::Lsn lsn = 1; lsn <= 100; ++lsn)
+    EXPECT_TRUE(delay.OnAcknowledged(lsn, 10'000));
+  EXPECT_EQ(delay.Close(100, 10'000), 100U);
+
+  // The first message of the next wave gets nearly the 14 ms of the last.
+  delay.OnSent(101, /*prompt=*/true);
+  EXPECT_EQ(delay.Close(101, 16'000), 100U);
+  EXPECT_EQ(delay.next_at(), 16 + 13);
+  EXPECT_TRUE(delay.OnAcknowledged(101, 28'000));
+
+  delay.OnSent(102, /*prompt=*/true);
+  EXPECT_EQ(delay.Close(102, 200'000), 101U);
+  EXPECT_EQ(delay.next_at(), 200 + 3);
 }
 
 TEST(CommitDelayTest, AShardThatStopsHoldsNothing) {
