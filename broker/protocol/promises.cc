@@ -40,11 +40,15 @@ uint64_t Promises::Hold(Connection& connection, const Gate& gate, HeldReplies::R
   const uint64_t ordinal = connection.held->Push(std::move(reply));
   if (gate.publication != 0)
     tracker_.Find(gate.publication)->reply = {connection.slot, connection.generation, ordinal};
-  if (!connection.waiting) {
-    connection.waiting = true;
-    state_.waiting.push_back(connection.slot);
-  }
+  if (connection.held->size() == 1) Await(connection);
   return ordinal;
+}
+
+void Promises::Await(Connection& connection) {
+  const Gate& gate = connection.held->front().gate;
+  if (gate.publication != 0) return;  // AckTracker lists it when the answers are in
+  if (std::exchange(connection.waiting, true)) return;
+  (gate.lsn > state_.durable ? for_disk_ : state_.waiting).push_back(connection.slot);
 }
 
 void Promises::Ack(Connection& connection, const Gate& gate, mqtt::PacketType type, PacketId id,
@@ -133,15 +137,16 @@ void Promises::Release(Connection& connection) {
 }
 
 void Promises::ReleaseSome() {
-  std::swap(looking_at_, state_.waiting);
+  if (DiskWaitersAreDue()) std::swap(looking_at_, for_disk_);
+  durable_seen_ = state_.durable;
+  looking_at_.insert(looking_at_.end(), state_.waiting.begin(), state_.waiting.end());
+  state_.waiting.clear();
   for (const ConnectionSlot slot : looking_at_) {
     Connection& connection = state_.connections[slot];
     connection.waiting = false;
     if (!connection.open() || connection.held == nullptr) continue;
     Release(connection);
-    if (connection.held->empty()) continue;
-    connection.waiting = true;
-    state_.waiting.push_back(slot);
+    if (!connection.held->empty()) Await(connection);
   }
   looking_at_.clear();
 }

@@ -34,9 +34,10 @@ class Promises {
   // The connection begins to serve when its CONNACK leaves.
   void ReplyConnack(Connection& connection, const Gate& gate, std::string_view packet);
 
-  // Lets go whatever no longer has to wait, on all connections that hold something.
+  // Lets go whatever no longer has to wait. A connection whose first reply waits for the disk or
+  // for a publication is not looked at until that has moved.
   void ReleaseWaiting() {
-    if (!state_.waiting.empty()) ReleaseSome();
+    if (!state_.waiting.empty() || DiskWaitersAreDue()) ReleaseSome();
   }
 
   // Connections that are to be closed for such a refusal, since last asked.
@@ -50,7 +51,14 @@ class Promises {
   void BeginServing(Connection& connection);
 
  private:
+  // Also when closed connections have left more entries than there can be waiters.
+  bool DiskWaitersAreDue() const {
+    return !for_disk_.empty() &&
+           (state_.durable != durable_seen_ || for_disk_.size() > state_.connections.slots());
+  }
   void ReleaseSome();
+  // Lists the connection for what its first reply waits for.
+  void Await(Connection& connection);
   bool Satisfied(const Gate& gate) const;
   bool MustHold(const Connection& connection, const Gate& gate) const;
   uint64_t Hold(Connection& connection, const Gate& gate, HeldReplies::Reply reply);
@@ -62,6 +70,9 @@ class Promises {
   Deliverer& deliverer_;
   AckTracker& tracker_;
   std::vector<ConnectionSlot> looking_at_;
+  // Connections whose first reply waits for a record after durable_seen_.
+  std::vector<ConnectionSlot> for_disk_;
+  session::Lsn durable_seen_ = 0;
   std::vector<SlotAndGeneration> refused_;
 };
 

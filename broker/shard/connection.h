@@ -134,7 +134,7 @@ struct Connection {
   bool overflowed = false;    // is in Outputs::overflowed
   bool dirty = false;         // is in Outputs::dirty
   bool read_paused = false;   // the runner must not read
-  bool waiting = false;       // is in the shard's list of connections with held replies
+  bool waiting = false;       // is in a list of connections whose held replies are looked at
   bool write_shut = false;    // runner: lingering has shut the write side
   bool write_armed = false;   // runner: waits for writability
   bool handshaking = false;   // runner: counts among its listener's handshakes
