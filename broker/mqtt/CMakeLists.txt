@@ -10,6 +10,7 @@ skein_library(mqtt
     encode_publish.cc
     frame.cc
     message.cc
+    message_cache.cc
     out_queue.cc
     properties.cc
     utf8.cc

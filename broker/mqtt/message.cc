@@ -7,6 +7,7 @@
 #include "broker/base/check.h"
 #include "broker/base/large_payload.h"
 #include "broker/mqtt/constants.h"
+#include "broker/mqtt/message_cache.h"
 #include "broker/mqtt/wire.h"
 
 namespace skein::mqtt {
@@ -19,6 +20,10 @@ size_t PointerOffset(size_t head_size) {
   return (head_size + kAlign - 1) / kAlign * kAlign;
 }
 
+size_t RoomWithPointer(size_t head_size) {
+  return PointerOffset(head_size) + sizeof(LargePayloadPtr);
+}
+
 [[gnu::noinline]] void ReleasePayload(const Message& message) {
   std::destroy_at(&message.large_payload());
 }
@@ -27,7 +32,7 @@ size_t PointerOffset(size_t head_size) {
 
 [[gnu::always_inline]] inline Message* Message::MakeHead(const Init& init, size_t room) {
   SKEIN_CHECK(init.topic.size() <= UINT16_MAX && init.properties.size() <= INT32_MAX);
-  auto* message = new (::operator new(sizeof(Message) + room)) Message();
+  auto* message = new (MessageCache::Allocate(sizeof(Message) + room)) Message();
   message->topic_size_ = static_cast<uint16_t>(init.topic.size());
   message->head_size_ = static_cast<uint32_t>(init.topic.size() + init.properties.size());
   message->expiry_seconds_ = init.expiry_seconds;
@@ -61,10 +66,11 @@ MessagePtr Message::Make(const Init& init) {
 MessagePtr Message::Make(const Init& init, LargePayloadPtr payload) {
   const std::string_view bytes = payload->bytes();
   SKEIN_CHECK(bytes.size() >= kLargePayloadBytes && bytes.size() <= kMaxVarint);
-  const size_t offset = PointerOffset(init.topic.size() + init.properties.size());
-  Message* const message = MakeHead(init, offset + sizeof(LargePayloadPtr));
+  const size_t head_size = init.topic.size() + init.properties.size();
+  Message* const message = MakeHead(init, RoomWithPointer(head_size));
   message->payload_size_ = static_cast<uint32_t>(bytes.size());
-  new (reinterpret_cast<char*>(message + 1) + offset) LargePayloadPtr(std::move(payload));
+  new (reinterpret_cast<char*>(message + 1) + PointerOffset(head_size))
+      LargePayloadPtr(std::move(payload));
   return MessagePtr::Adopt(message);
 }
 
@@ -100,10 +106,13 @@ const char* Message::large_bytes() const {
 }
 
 void Message::Free(const Message* message) {
-  if (message->has_large_payload()) [[unlikely]]
+  size_t room = size_t{message->head_size_} + message->payload_size_;
+  if (message->has_large_payload()) [[unlikely]] {
     ReleasePayload(*message);
+    room = RoomWithPointer(message->head_size_);
+  }
   message->~Message();
-  ::operator delete(const_cast<Message*>(message));
+  MessageCache::Free(const_cast<Message*>(message), sizeof(Message) + room);
 }
 
 Message::Init Message::ToInit() const {

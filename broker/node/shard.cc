@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "broker/mqtt/message_cache.h"
 #include "broker/node/event_tag.h"
 #include "broker/topology/route_order.h"
 
@@ -99,6 +100,7 @@ void Shard::AwaitPeers() {
 }
 
 void Shard::Run() {
+  mqtt::MessageCache message_cache;
   Recover();
   core_.BeginTick(shared_.clock.Now());
   relayed_.Serve();

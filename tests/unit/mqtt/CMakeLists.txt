@@ -10,6 +10,7 @@ skein_test(mqtt_test
     encode_publish_test.cc
     encode_test.cc
     frame_test.cc
+    message_cache_test.cc
     message_test.cc
     out_queue_test.cc
     utf8_test.cc
