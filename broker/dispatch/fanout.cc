@@ -152,7 +152,7 @@ bool Fanout::IsOwn(const routing::Subscriber& subscriber, const Session& session
   return true;
 }
 
-void Fanout::DeliverList(Publication* publication, const std::vector<routing::Subscriber>& list) {
+void Fanout::DeliverList(Publication* publication, const routing::Subscribers& list) {
   const mqtt::Message& message = *publication->message;
   for (const routing::Subscriber& subscriber : list) {
     Session& session = state_.sessions[subscriber.session];

@@ -102,7 +102,7 @@ class Fanout {
   // The subscription matches and does not bring the message all the same: No Local.
   bool IsOwn(const routing::Subscriber& subscriber, const session::Session& session,
              const mqtt::Message& message);
-  void DeliverList(Publication* publication, const std::vector<routing::Subscriber>& list);
+  void DeliverList(Publication* publication, const routing::Subscribers& list);
   void DeliverTarget(Publication* publication, const TargetList& list, const Target& target);
   void Collect(const mqtt::Message& message, TargetList* list);
   void Merge(const routing::Subscriber& subscriber, TargetList* list, Target* target);

@@ -42,7 +42,7 @@ OfferTaker::Candidates OfferTaker::CandidatesFor(const GroupOffer& offer) const 
   candidates.ordered = holders_.KeepsOrder(offer.group);
   candidates.group = *group;
   candidates.group.next = turn_;
-  std::erase_if(candidates.group.members, [&](const routing::Subscriber& member) {
+  const auto is_out = [&](const routing::Subscriber& member) {
     const session::Session& session = state_.sessions[member.session];
     if (!state_.Serves(session)) return true;
     if (offer.paced && session.connected() && session.has_queued())
@@ -52,7 +52,9 @@ OfferTaker::Candidates OfferTaker::CandidatesFor(const GroupOffer& offer) const 
     if (offer.kind == GroupOffer::Kind::kIdle) return holders_.PrecedenceOf(member.handle) > 1;
     if (!session.connected()) return state != GroupHolders::State::kReceiving;
     return candidates.ordered && state == GroupHolders::State::kMoving;
-  });
+  };
+  routing::Subscribers& members = candidates.group.members;
+  members.erase(std::remove_if(members.begin(), members.end(), is_out), members.end());
   return candidates;
 }
 

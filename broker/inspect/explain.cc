@@ -107,8 +107,7 @@ void Explain::Publisher(const ShardState& state) {
 void Explain::Receivers(const ShardState& state) {
   // What one session matches more than once is one copy with the highest QoS.
   state.subscriptions.ForEachMatch(
-      query_.topic,
-      [&](const std::vector<routing::Subscriber>& members, const routing::SharedGroup* group) {
+      query_.topic, [&](const routing::Subscribers& members, const routing::SharedGroup* group) {
         for (const routing::Subscriber& subscriber : members) {
           if (group != nullptr || merged_.size() >= query_.limit || IsOwn(state, subscriber))
             continue;
@@ -118,8 +117,7 @@ void Explain::Receivers(const ShardState& state) {
         }
       });
   state.subscriptions.ForEachMatch(
-      query_.topic,
-      [&](const std::vector<routing::Subscriber>& members, const routing::SharedGroup* group) {
+      query_.topic, [&](const routing::Subscribers& members, const routing::SharedGroup* group) {
         for (const routing::Subscriber& subscriber : members) {
           if (Full()) return;
           Add(state, subscriber, group);

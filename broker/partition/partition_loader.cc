@@ -33,8 +33,10 @@ bool PartitionLoader::OnStore() {
     }
     if (!to_load_.empty()) Ask();
     state_.last_session_number = std::max(state_.last_session_number, page.highest);
-    for (session::SessionImage& image : page.sessions)
-      Sort(image);
+    for (size_t i = 0; i < page.sessions.size(); ++i) {
+      if (i + kLookAhead < page.sessions.size()) Prefetch(page.sessions[i + kLookAhead]);
+      Sort(page.sessions[i]);
+    }
     for (const session::StoredEntry& stored : page.entries.entries)
       Sort(page.partition, stored);
     if (last) entries_.EndLoading();
@@ -42,6 +44,13 @@ bool PartitionLoader::OnStore() {
   const bool came = !pages_.empty();
   pages_.clear();
   return came;
+}
+
+// The indexes of a large fleet are not in the processor's caches.
+void PartitionLoader::Prefetch(const session::SessionImage& image) const {
+  state_.sessions.Prefetch(image.client_id);
+  for (const auto& [filter, options] : image.subscriptions)
+    state_.subscriptions.Prefetch(filter);
 }
 
 void PartitionLoader::Sort(session::SessionImage& image) {

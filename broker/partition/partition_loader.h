@@ -46,7 +46,10 @@ class PartitionLoader {
   bool idle() const { return to_load_.empty() && loaded_.empty(); }
 
  private:
+  static constexpr size_t kLookAhead = 4;  // sessions
+
   void Ask();
+  void Prefetch(const session::SessionImage& image) const;
   void Sort(session::SessionImage& image);
   void Sort(session::PartitionId partition, const session::StoredEntry& stored);
   void Restore(const session::ClientEntry& entry);

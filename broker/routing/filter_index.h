@@ -36,6 +36,7 @@ class FilterIndex {
 
   // The entry of this very filter, or kNone.
   Id Find(std::string_view filter) const { return index_.Find(filter, TextOf{this}); }
+  void Prefetch(std::string_view filter) const { index_.Prefetch(filter); }
 
   // Needs a valid topic filter without "$share/{name}/" that is not in the index.
   Id Insert(std::string_view filter, V value = V()) {

@@ -16,10 +16,10 @@ uint8_t PackFlags(const SubscriptionOptions& options) {
 }
 
 // A list that once was long gives its memory back.
-void ShrinkIfSparse(std::vector<Subscriber>* list) {
+void ShrinkIfSparse(Subscribers* list) {
   constexpr size_t kKept = 16;
   if (list->capacity() > kKept && list->size() < list->capacity() / 4) {
-    std::vector<Subscriber> tight;
+    Subscribers tight;
     tight.reserve(list->size() * 2);
     tight.assign(list->begin(), list->end());
     list->swap(tight);
@@ -41,15 +41,18 @@ FilterId SubscriptionTable::Find(std::string_view filter_text) const {
 SubscriptionHandle SubscriptionTable::Add(std::string_view filter_text, SessionSlot session,
                                           const SubscriptionOptions& options) {
   const FilterId filter = FindOrAddFilter(filter_text);
-  std::vector<Subscriber>& list = SubscribersOf(filter);
+  Subscribers& list = SubscribersOf(filter);
   if (list.empty()) {
     if (!IsGroup(filter)) ++plain_filters_;
     ++version_;
-    list.reserve(1);
   }
   const SubscriptionHandle handle =
       subscriptions_.Insert(Place{filter, static_cast<uint32_t>(list.size())});
-  list.push_back(Subscriber{session, handle, options.identifier, PackFlags(options)});
+  Subscriber& added = list.emplace_back();
+  added.session = session;
+  added.handle = handle;
+  added.identifier = options.identifier;
+  added.flags = PackFlags(options);
   return handle;
 }
 
@@ -62,7 +65,7 @@ void SubscriptionTable::Update(SubscriptionHandle handle, const SubscriptionOpti
 
 void SubscriptionTable::Remove(SubscriptionHandle handle) {
   const Place place = subscriptions_[handle];
-  std::vector<Subscriber>& list = SubscribersOf(place.filter);
+  Subscribers& list = SubscribersOf(place.filter);
   SKEIN_CHECK(place.position < list.size() && list[place.position].handle == handle);
   list[place.position] = list.back();
   subscriptions_[list[place.position].handle].position = place.position;
@@ -98,7 +101,7 @@ std::string_view SubscriptionTable::text(FilterId filter) const {
   return index_.text(filter);
 }
 
-const std::vector<Subscriber>& SubscriptionTable::members(FilterId filter) const {
+const Subscribers& SubscriptionTable::members(FilterId filter) const {
   return IsGroup(filter) ? groups_[filter & ~kGroupBit].members : index_[filter].plain;
 }
 
@@ -134,12 +137,12 @@ FilterId SubscriptionTable::FindOrAddFilter(std::string_view filter_text) {
 
 FilterId SubscriptionTable::AddGroup(std::string_view filter_text, uint32_t entry,
                                      size_t share_name_size) {
-  SharedGroup group;
+  const uint32_t slot = groups_.Insert({});
+  SharedGroup& group = groups_[slot];
   group.name = ShareRef(filter_text);
   group.share_name_size = static_cast<uint32_t>(share_name_size);
   group.entry = entry;
-  const uint32_t slot = groups_.Insert(std::move(group));
-  groups_[slot].id = slot | kGroupBit;
+  group.id = slot | kGroupBit;
   group_index_.Insert(filter_text, slot);
   std::unique_ptr<std::vector<uint32_t>>& groups = index_[entry].groups;
   if (groups == nullptr) groups = std::make_unique<std::vector<uint32_t>>();
@@ -166,7 +169,7 @@ void SubscriptionTable::DropFilter(FilterId filter) {
   if (index_[entry].empty()) index_.Erase(entry);
 }
 
-std::vector<Subscriber>& SubscriptionTable::SubscribersOf(FilterId filter) {
+Subscribers& SubscriptionTable::SubscribersOf(FilterId filter) {
   return IsGroup(filter) ? groups_[filter & ~kGroupBit].members : index_[filter].plain;
 }
 

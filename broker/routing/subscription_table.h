@@ -57,6 +57,8 @@ struct Subscriber {
   uint8_t retain_handling() const { return flags >> 4 & 0x03; }
 };
 static_assert(sizeof(Subscriber) <= 16);
+// Most filters of a fleet have one subscriber, which then needs no allocation.
+using Subscribers = absl::InlinedVector<Subscriber, 1>;
 
 // The members of "$share/{share_name}/{topic_filter}" on this shard.
 struct SharedGroup {
@@ -73,7 +75,7 @@ struct SharedGroup {
   FilterId id = kNoFilter;
   // The entry of the topic filter.
   uint32_t entry = 0;
-  std::vector<Subscriber> members;
+  Subscribers members;
 };
 
 class SubscriptionTable {
@@ -85,6 +87,8 @@ class SubscriptionTable {
   // The filter as it stands in SUBSCRIBE, "$share/{name}/{filter}" included; kNoFilter when nobody
   // is subscribed to it.
   FilterId Find(std::string_view filter_text) const;
+  // See TextIndex::Prefetch().
+  void Prefetch(std::string_view filter_text) const { index_.Prefetch(filter_text); }
 
   // Needs a filter ValidateTopicFilter() accepts, to which the session is not subscribed yet.
   SubscriptionHandle Add(std::string_view filter_text, SessionSlot session,
@@ -102,10 +106,10 @@ class SubscriptionTable {
   bool IsPlain(FilterId filter) const;
   std::string_view text(FilterId filter) const;
   size_t subscribers(FilterId filter) const { return members(filter).size(); }
-  const std::vector<Subscriber>& members(FilterId filter) const;
+  const Subscribers& members(FilterId filter) const;
 
   struct Matches {
-    absl::InlinedVector<const std::vector<Subscriber>*, 8> plain;
+    absl::InlinedVector<const Subscribers*, 8> plain;
     absl::InlinedVector<SharedGroup*, 2> shared;
 
     void Clear() {
@@ -170,7 +174,7 @@ class SubscriptionTable {
  private:
   // What hangs on a topic filter.
   struct Entry {
-    std::vector<Subscriber> plain;
+    Subscribers plain;
     std::unique_ptr<std::vector<uint32_t>> groups;  // ids in groups_, null when there are none
 
     bool empty() const { return plain.empty() && groups == nullptr; }
@@ -188,7 +192,7 @@ class SubscriptionTable {
   FilterId FindOrAddFilter(std::string_view filter_text);
   FilterId AddGroup(std::string_view filter_text, uint32_t entry, size_t share_name_size);
   void DropFilter(FilterId filter);
-  std::vector<Subscriber>& SubscribersOf(FilterId filter);
+  Subscribers& SubscribersOf(FilterId filter);
   const Subscriber& At(SubscriptionHandle handle) const;
 
   FilterIndex<Entry> index_;  // by topic filter, without "$share/{name}/"

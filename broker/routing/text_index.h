@@ -32,6 +32,13 @@ class TextIndex {
     return found == stripe.end() ? kNone : found->id;
   }
 
+  // Begins to fetch the memory that a Find() or Insert() of the text will need.
+  [[gnu::flatten]] void Prefetch(std::string_view text) const {
+    const uint64_t hash = HashOf(text);
+    stripes_[hash >> (64 - kStripeBits)].prefetch(Entry{static_cast<uint32_t>(hash), 0});
+    asm volatile("");  // g++ drops calls of a function that does nothing but prefetch
+  }
+
   // The text must not be in the index yet.
   void Insert(std::string_view text, uint32_t id) {
     const uint64_t hash = HashOf(text);

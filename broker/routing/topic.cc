@@ -41,7 +41,8 @@ FilterError ValidateTopicFilter(std::string_view filter, uint32_t max_levels) {
 
 ParsedFilter ParseFilter(std::string_view filter) {
   ParsedFilter parsed;
-  parsed.topic_filter = filter;
+  // Not a copy of the view, for which g++ 12 goes through the stack and stalls on earlier stores.
+  parsed.topic_filter = {filter.data(), filter.size()};
   if (StartsShared(filter) && filter.size() > kShare.size()) {
     const std::string_view rest = filter.substr(kShare.size() + 1);
     const size_t slash = rest.find('/');

@@ -39,18 +39,23 @@ void LastSeen::MarkNodeLost(TimeMs noticed_at) {
   detail.clear();
 }
 
-PackedLastSeen::PackedLastSeen(const LastSeen& seen) {
+PackedLastSeen::PackedLastSeen(const View& seen) {
   PackedHead head{seen.connected_at, seen.at, seen.disconnected_at, seen.node, {}};
-  for (size_t i = 0; i < kLastSeenTexts.size(); ++i) {
-    const std::string& text = seen.*kLastSeenTexts[i];
-    head.sizes[i] = static_cast<uint8_t>(std::min(text.size(), LastSeen::kMaxTextBytes));
-  }
-  bytes_ = std::make_unique<char[]>(head.total_bytes());
+  for (size_t i = 0; i < seen.texts.size(); ++i)
+    head.sizes[i] = static_cast<uint8_t>(std::min(seen.texts[i].size(), LastSeen::kMaxTextBytes));
+  bytes_ = std::make_unique_for_overwrite<char[]>(head.total_bytes());
   std::memcpy(bytes_.get(), &head, sizeof head);
   char* out = bytes_.get() + sizeof head;
-  for (size_t i = 0; i < kLastSeenTexts.size(); ++i)
-    out = std::copy_n((seen.*kLastSeenTexts[i]).data(), head.sizes[i], out);
+  for (size_t i = 0; i < seen.texts.size(); ++i)
+    out = std::copy_n(seen.texts[i].data(), head.sizes[i], out);
 }
+
+PackedLastSeen::PackedLastSeen(const LastSeen& seen)
+    : PackedLastSeen(View{seen.connected_at,
+                          seen.at,
+                          seen.disconnected_at,
+                          seen.node,
+                          {seen.address, seen.listener, seen.reason, seen.detail}}) {}
 
 PackedLastSeen::PackedLastSeen(const PackedLastSeen& other) {
   if (other.empty()) return;

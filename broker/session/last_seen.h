@@ -5,6 +5,7 @@
 // is cut at kMaxTextBytes.
 #pragma once
 
+#include <array>
 #include <cstddef>
 #include <cstdint>
 #include <memory>
@@ -43,6 +44,15 @@ struct LastSeen {
 class PackedLastSeen {
  public:
   PackedLastSeen() = default;
+  // A LastSeen that does not own its texts.
+  struct View {
+    TimeMs connected_at = 0;
+    TimeMs at = 0;
+    TimeMs disconnected_at = 0;
+    uint32_t node = LastSeen::kUnknownNode;
+    std::array<std::string_view, 4> texts;  // address, listener, reason, detail
+  };
+  explicit PackedLastSeen(const View& seen);
   explicit PackedLastSeen(const LastSeen& seen);
   PackedLastSeen(const PackedLastSeen& other);
   PackedLastSeen& operator=(const PackedLastSeen& other) { return *this = PackedLastSeen(other); }

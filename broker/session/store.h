@@ -266,9 +266,10 @@ struct SessionRead {
 struct SessionPage {
   PartitionId partition = 0;
   std::vector<SessionImage> sessions;
-  uint64_t next = 0;     // where the next page begins
-  bool end = false;      // there was no session from `next` on
-  uint64_t highest = 0;  // no session of the partition has had a higher number
+  uint64_t next = 0;  // where the next page begins
+  bool end = false;   // there was no session from `next` on
+  // No session of the partition has had a higher number; may be 0 but on the first and last page.
+  uint64_t highest = 0;
   EntryPage entries;
 };
 

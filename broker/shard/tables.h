@@ -58,6 +58,7 @@ class SessionTable {
   void Erase(
       session::Session& session);  // subscriptions, queue and timer are the caller's to clear first
 
+  void Prefetch(std::string_view client_id) const { index_.Prefetch(client_id); }
   session::Session* Find(std::string_view client_id);
   session::Session* Find(const SessionRef& ref);
   const session::Session* Find(std::string_view client_id) const;

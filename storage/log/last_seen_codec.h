@@ -17,15 +17,13 @@ inline void EncodeLastSeen(const session::LastSeen& seen, v1::LastSeen* out) {
   out->set_detail(seen.detail);
 }
 
-inline session::LastSeen DecodeLastSeen(const v1::LastSeen& in) {
-  return {in.connected_at_ms(),
-          in.at_ms(),
-          in.disconnected_at_ms(),
-          in.has_node() ? in.node() : session::LastSeen::kUnknownNode,
-          in.address(),
-          in.listener(),
-          in.reason(),
-          in.detail()};
+inline session::PackedLastSeen DecodeLastSeen(const v1::LastSeen& in) {
+  return session::PackedLastSeen(
+      session::PackedLastSeen::View{in.connected_at_ms(),
+                                    in.at_ms(),
+                                    in.disconnected_at_ms(),
+                                    in.has_node() ? in.node() : session::LastSeen::kUnknownNode,
+                                    {in.address(), in.listener(), in.reason(), in.detail()}});
 }
 
 }  // namespace skein::storage

@@ -121,10 +121,9 @@ session::SessionPage ReadSessionPage(Database* database, const rocksdb::Snapshot
   SessionRow row;
   if (sessions.valid()) page.sessions.reserve(std::min(request.max_sessions, kReservedSessions));
   for (; sessions.valid() && page.sessions.size() < request.max_sessions; sessions.Next()) {
-    database->CheckRow(DecodeRow(sessions.value(), &row), "a session");
     session::SessionImage& image = page.sessions.emplace_back();
     image.key = {request.partition, sessions.number()};
-    RowToImage(row, &image);
+    database->CheckRow(DecodeRow(sessions.value(), &row) && RowToImage(row, &image), "a session");
     ReadSubscriptions(*database, sessions.number(), &subscriptions, &image);
     ReadPayloads(*database, sessions.number(), row.queue, &payloads, &image);
     page.next = sessions.number() + 1;
@@ -134,7 +133,8 @@ session::SessionPage ReadSessionPage(Database* database, const rocksdb::Snapshot
     page.entries = ReadEntryPage(database, snapshot,
                                  {request.partition, *request.entries_from, kLastClientKind});
   }
-  page.highest = HighestNumber(database, snapshot, request.partition);
+  if (request.from == 0 || page.end)
+    page.highest = HighestNumber(database, snapshot, request.partition);
   return page;
 }
 

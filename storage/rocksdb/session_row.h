@@ -128,7 +128,7 @@ void EncodeGarbage(const SessionRow& row, std::string* value);
 bool DecodeRow(std::string_view value, SessionRow* row);
 bool DecodeGarbage(std::string_view value, SessionRow* row);
 
-// All of the row but its subscriptions, which stay as they are.
-void RowToImage(const SessionRow& row, session::SessionImage* image);
+// All of the row but its subscriptions, which stay as they are. False: the row is damaged.
+[[nodiscard]] bool RowToImage(const SessionRow& row, session::SessionImage* image);
 
 }  // namespace skein::storage

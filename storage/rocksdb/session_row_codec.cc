@@ -114,7 +114,7 @@ bool DecodeGarbage(std::string_view value, SessionRow* row) {
   return DecodeIntervals(in.garbage(), &row->garbage);
 }
 
-void RowToImage(const SessionRow& row, session::SessionImage* image) {
+bool RowToImage(const SessionRow& row, session::SessionImage* image) {
   image->client_id.assign(row.client_id);
   image->user_name.assign(row.user_name);
   image->account = row.account;
@@ -122,9 +122,11 @@ void RowToImage(const SessionRow& row, session::SessionImage* image) {
   image->version = row.version;
   image->disconnected_at = row.disconnected_at;
   image->last_seen = {};
-  thread_local v1::LastSeen seen;
-  if (!row.last_seen.empty() && ParseProto(row.last_seen, &seen))
-    image->last_seen = session::PackedLastSeen(DecodeLastSeen(seen));
+  if (!row.last_seen.empty()) {
+    thread_local v1::LastSeen seen;
+    if (!ParseProto(row.last_seen, &seen)) return false;
+    image->last_seen = DecodeLastSeen(seen);
+  }
   image->will.reset();
   if (v1::Will will; !row.will.empty() && ParseProto(row.will, &will)) {
     image->will =
@@ -139,6 +141,7 @@ void RowToImage(const SessionRow& row, session::SessionImage* image) {
   image->last_sent = row.last_sent;
   image->queued_messages = row.queued_messages;
   image->queued_bytes = row.queued_bytes;
+  return true;
 }
 
 }  // namespace skein::storage

@@ -152,7 +152,7 @@ void PartitionVerifier::CheckSession(uint64_t number, std::string_view value) {
   Queue& queue = queues_[number];
   queue.ended = false;
   const std::string name = absl::StrCat("session ", number);
-  if (v1::LastSeen seen; !DecodeRow(value, &queue.row) || !ParseProto(queue.row.last_seen, &seen))
+  if (session::SessionImage image; !DecodeRow(value, &queue.row) || !RowToImage(queue.row, &image))
     return Problem(name, "its row is damaged");
   // Of a session that is over the queue may be left, for others of its shared groups.
   const bool over = queue.row.expiry_seconds == 0 && queue.row.disconnected_at != kNever;

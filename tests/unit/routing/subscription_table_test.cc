@@ -164,7 +164,7 @@ std::vector<Naive::Row> Match(SubscriptionTable* table, std::string_view topic) 
   SubscriptionTable::Matches matches;
   table->Match(topic, &matches);
   std::vector<Naive::Row> result;
-  const auto add = [&](const std::vector<Subscriber>& list) {
+  const auto add = [&](const Subscribers& list) {
     EXPECT_FALSE(list.empty());
     for (const Subscriber& s : list) {
       EXPECT_EQ(table->session(s.handle), s.session);
@@ -172,7 +172,7 @@ std::vector<Naive::Row> Match(SubscriptionTable* table, std::string_view topic) 
       result.emplace_back(text, s.session, s.identifier);
     }
   };
-  for (const std::vector<Subscriber>* list : matches.plain)
+  for (const Subscribers* list : matches.plain)
     add(*list);
   for (const SharedGroup* group : matches.shared)
     add(group->members);

@@ -153,12 +153,19 @@ TEST(SessionRowTest, ReadsTheLastSeenOfVersion2) {
   SessionRow row;
   ASSERT_TRUE(DecodeRow(value, &row));
   session::SessionImage image;
-  RowToImage(row, &image);
+  ASSERT_TRUE(RowToImage(row, &image));
   ASSERT_FALSE(image.last_seen.empty());
   EXPECT_EQ(image.last_seen.Unpack(), (session::LastSeen{1, 2, 3, 4, "a:1", "l", "rr", "d"}));
   std::string again;
   EncodeRow(row, &again);
   EXPECT_EQ(again, value);
+}
+
+TEST(SessionRowTest, ALastSeenThatDoesNotParseIsDamage) {
+  SessionRow row;
+  row.last_seen = "\x2a\x09short";
+  session::SessionImage image;
+  EXPECT_FALSE(RowToImage(row, &image));
 }
 
 // The same records on a map of messages.
