@@ -28,7 +28,7 @@
 namespace skein::storage {
 namespace {
 
-constexpr size_t kSweepSteps = 256;  // after each commit, and at a time when idle
+constexpr size_t kSweepSteps = 256;  // after each write of state, and at a time when idle
 constexpr int kQuietSeconds = 10;    // without a commit
 constexpr size_t kExpiredASecond = 1'000;
 constexpr uint64_t kFreeSeconds = 5;  // between looks for payloads that nothing holds
@@ -37,6 +37,7 @@ constexpr size_t kKeptLogBatch = size_t{8} << 20;
 // What follows from several commits is written together, the more the cheaper, unless a page waits
 // for it.
 constexpr size_t kMaxStateBatch = size_t{2} << 20;
+constexpr std::chrono::milliseconds kStateLinger(50);  // for another commit
 // Records of a shard that count as durable before they are written (Durability::kMemory);
 // publishers of more wait for their acknowledgements.
 constexpr session::Lsn kMaxAhead = 65'536;
@@ -89,9 +90,7 @@ void Committer::Run() {
   bool more = false;  // housekeeping
   while (true) {
     const bool stopping = stop_.load();  // what was handed over before is taken below
-    parts_.stats->committing_since.Set(
-        std::chrono::duration_cast<std::chrono::milliseconds>(Clock::now().time_since_epoch())
-            .count());
+    NoteBusy();
     if (staged_.installing()) [[unlikely]] {
       InstallSome();
       more = true;
@@ -100,19 +99,31 @@ void Committer::Run() {
       if (!StateIsDue()) continue;
     } else if (stopping) {
       break;
-    } else if (!state_waits_ && !more) {
+    } else if (!more && !(state_waits_ && StateIsDue())) {
       parts_.stats->committing_since.Set(0);
-      signal_.Wait(std::chrono::seconds(1));
+      const bool raised = signal_.Wait(state_waits_ ? kStateLinger : std::chrono::seconds(1));
+      if (raised && state_waits_) continue;
+      NoteBusy();
     }
     WriteState();
     more = Housekeep();
-    if (parts_.backups != nullptr && parts_.backups->asked()) {
+    if (BackupIsAsked()) {
       parts_.checkpointer->RunAndWait();
       parts_.backups->Serve();
     }
   }
   WriteState();
   parts_.checkpointer->RunAndWait();
+}
+
+void Committer::NoteBusy() {
+  parts_.stats->committing_since.Set(
+      std::chrono::duration_cast<std::chrono::milliseconds>(Clock::now().time_since_epoch())
+          .count());
+}
+
+bool Committer::BackupIsAsked() const {
+  return parts_.backups != nullptr && parts_.backups->asked();
 }
 
 bool Committer::CommitOnce() {
@@ -351,7 +362,7 @@ void Committer::Release() {
 
 bool Committer::StateIsDue() const {
   return state_batch_.GetDataSize() >= kMaxStateBatch || parts_.reader->waiting() ||
-         Clock::now() >= next_second_;
+         BackupIsAsked() || Clock::now() >= next_second_;
 }
 
 // Writes what follows from the frames that were applied, and tells the reader.

@@ -77,6 +77,9 @@ class Committer {
   using Clock = std::chrono::steady_clock;
 
   void Run();
+  // Store::Busy() counts from now.
+  void NoteBusy();
+  bool BackupIsAsked() const;
   bool CommitOnce();
   void Build();
   void Take(const KeptNote& note);

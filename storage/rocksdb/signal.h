@@ -19,12 +19,12 @@ class Signal {
     condition_.notify_one();
   }
 
-  // Returns once raised, or after the time.
-  void Wait(std::chrono::milliseconds at_most) {
-    if (raised_.exchange(false)) return;
+  // Returns true once raised, or false after the time.
+  bool Wait(std::chrono::milliseconds at_most) {
+    if (raised_.exchange(false)) return true;
     std::unique_lock<std::mutex> lock(mutex_);
     condition_.wait_for(lock, at_most, [this] { return raised_.load(); });
-    raised_.store(false);
+    return raised_.exchange(false);
   }
 
  private:
