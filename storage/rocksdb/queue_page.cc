@@ -5,6 +5,7 @@
 #include <climits>
 #include <memory>
 #include <optional>
+#include <string>
 #include <utility>
 #include <vector>
 
@@ -22,6 +23,7 @@ namespace {
 
 // Over a longer run of messages that are not queued any more the iterator jumps.
 constexpr uint64_t kMaxSkip = 16;
+constexpr uint64_t kMostReserved = 1'024;  // entries of a page
 
 class PageReader {
  public:
@@ -35,6 +37,8 @@ class PageReader {
 
  private:
   absl::Status ReadEntries();
+  // Into enqueued_. False: it is damaged.
+  bool ParseEntry(const rocksdb::Slice& value);
   absl::Status AddEntry(uint64_t sequence, const rocksdb::Slice& value);
   absl::Status ReadBodies();
   // Before cluster version 2 a large payload is stored with its message.
@@ -58,6 +62,7 @@ class PageReader {
   session::QueuePage* const page_;
   rocksdb::ReadOptions options_;
   v1::Enqueued enqueued_;
+  std::string entry_bytes_;
   uint64_t bytes_ = 0;
   routing::ShareRef share_;                          // of the last entry that had one
   std::vector<std::pair<uint64_t, size_t>> shared_;  // body number, index of the entry
@@ -81,8 +86,10 @@ absl::Status PageReader::ReadEntries() {
       database_->db()->NewIterator(options_, database_->family(Family::kQueue)));
   options_.iterate_upper_bound = nullptr;
   each->Seek(AsSlice(QueueKey(request_.key, queue_.gone.NextAbsent(from))));
+  page_->entries.reserve(
+      std::min<uint64_t>({request_.max_messages, queue_.last_sequence + 1 - from, kMostReserved}));
   while (each->Valid()) {
-    const auto sequence = ParseQueueKey({each->key().data(), each->key().size()});
+    const auto sequence = ParseQueueKey(each->key().ToStringView());
     if (!sequence) return absl::DataLossError("a key of the queue family is damaged");
     const uint64_t queued = queue_.gone.NextAbsent(*sequence);
     if (queued > *sequence + kMaxSkip) {
@@ -103,8 +110,17 @@ absl::Status PageReader::ReadEntries() {
   return absl::DataLossError("reading a queue: " + each->status().ToString());
 }
 
+// ParseProto() would free the entry's message and its strings, only to allocate them again.
+bool PageReader::ParseEntry(const rocksdb::Slice& value) {
+  v1::Message* const message = enqueued_.release_message();
+  enqueued_.Clear();
+  if (message != nullptr) message->Clear();
+  enqueued_.set_allocated_message(message);
+  return enqueued_.MergeFromString(entry_bytes_.assign(value.data(), value.size()));
+}
+
 absl::Status PageReader::AddEntry(uint64_t sequence, const rocksdb::Slice& value) {
-  if (!ParseProto(value, &enqueued_)) return absl::DataLossError("a queue entry is damaged");
+  if (!ParseEntry(value)) return absl::DataLossError("a queue entry is damaged");
   session::StoredDelivery& entry = page_->entries.emplace_back();
   entry.sequence = sequence;
   entry.qos = static_cast<Qos>(enqueued_.qos());

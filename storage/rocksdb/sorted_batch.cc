@@ -15,13 +15,13 @@ struct Change {
   bool put = false;
   rocksdb::Slice key;  // into the batch, so of two the later is the higher one
   rocksdb::Slice value;
-  // The key's first 16 bytes as numbers that sort alike, zeros where it is shorter: most
+  // The key's first 24 bytes as numbers that sort alike, zeros where it is shorter: most
   // comparisons end here.
-  std::array<uint64_t, 2> head{};
+  std::array<uint64_t, 3> head{};
 };
 
-std::array<uint64_t, 2> HeadOf(const rocksdb::Slice& key) {
-  std::array<uint64_t, 2> head{};
+std::array<uint64_t, 3> HeadOf(const rocksdb::Slice& key) {
+  std::array<uint64_t, 3> head{};
   std::memcpy(head.data(), key.data(), std::min(key.size(), sizeof(head)));
   for (uint64_t& part : head)
     part = be64toh(part);
@@ -30,7 +30,9 @@ std::array<uint64_t, 2> HeadOf(const rocksdb::Slice& key) {
 
 bool Before(const Change& a, const Change& b) {
   if (a.family != b.family) return a.family < b.family;
-  if (a.head != b.head) return a.head < b.head;
+  for (size_t i = 0; i < a.head.size(); ++i) {
+    if (a.head[i] != b.head[i]) return a.head[i] < b.head[i];
+  }
   const int order = a.key.compare(b.key);
   return order != 0 ? order < 0 : a.key.data() < b.key.data();
 }
@@ -58,11 +60,16 @@ rocksdb::Status SortBatch(const rocksdb::WriteBatch& from,
   Collector collector;
   collector.changes.reserve(from.Count());
   rocksdb::Status status = from.Iterate(&collector);
-  std::sort(collector.changes.begin(), collector.changes.end(), Before);
+  std::sort(collector.changes.begin(), collector.changes.end(),
+            [](const Change& a, const Change& b) { return Before(a, b); });
+  auto family = families.end();
+  uint32_t family_id = 0;
   for (const Change& change : collector.changes) {
-    const auto family = std::find_if(families.begin(), families.end(), [&change](const auto* each) {
-      return each->GetID() == change.family;
-    });
+    if (family == families.end() || change.family != family_id) {
+      family_id = change.family;
+      family = std::find_if(families.begin(), families.end(),
+                            [family_id](const auto* each) { return each->GetID() == family_id; });
+    }
     if (family == families.end()) return rocksdb::Status::InvalidArgument("unknown family");
     if (status.ok()) {
       status =
