@@ -137,8 +137,14 @@ void ClientIo::CloseIfRevoked(Connection& connection) {
 
 Peer ClientIo::PeerOf(const Connection& connection) const {
   const net::Transport* const transport = TransportOf(connection);
-  const net::PeerAddress address = ClientAddress(connection.fd, transport);
-  Peer peer{address.ToString(), address.AddressText(), nullptr};
+  // A PROXY header may have been read since.
+  const bool told = transport != nullptr && transport->peer() != nullptr;
+  if (told || addressed_.slot != connection.slot ||
+      addressed_.generation != connection.generation) {
+    address_ = ClientAddress(connection.fd, transport);
+    addressed_ = {connection.slot, connection.generation};
+  }
+  Peer peer{address_.ToString(), address_.AddressText(), nullptr};
   if (transport != nullptr) peer.certificate = transport->certificate();
   if (connection.edge && transport != nullptr)
     peer.edge_listener = static_cast<const RelayTransport*>(transport)->listener();

@@ -90,6 +90,9 @@ class ClientIo {
   std::vector<std::unique_ptr<net::Transport>> transports_;  // by slot; plain TCP has none
   std::vector<SlotAndGeneration> read_again_;
   std::unordered_map<ConnectionSlot, OpenHandshakes::Entry> open_handshakes_;  // this shard's
+  // A CONNECT asks for its client's address several times, and each would be a system call.
+  mutable SlotAndGeneration addressed_{UINT32_MAX, 0};
+  mutable net::PeerAddress address_;
 };
 
 }  // namespace skein::shard

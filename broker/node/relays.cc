@@ -110,7 +110,8 @@ void Relays::Read(Relay* relay) {
     relay->sent += got.bytes;
     state_.MailTo(relay->owner)
         .emplace_back(RelayData{relay->id, true, std::string(buffer_.data(), got.bytes)});
-    if (relay->transport == nullptr && got.bytes < wanted) break;
+    // What else is there the event loop tells.
+    if (relay->transport == nullptr ? got.bytes < wanted : !relay->transport->has_input()) break;
   }
   Watch(relay);
 }
