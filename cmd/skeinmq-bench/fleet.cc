@@ -71,7 +71,7 @@ Client& Fleet::Add(ClientSpec spec) {
 
 absl::Status Fleet::Start(Client& client) {
   if (tls_ == nullptr && !target_.ca_file.empty()) {
-    absl::StatusOr<TlsContext> context = MakeTlsContext(target_.ca_file);
+    absl::StatusOr<TlsContext> context = MakeTlsContext(target_.ca_file, target_.tls_groups);
     if (!context.ok()) return context.status();
     tls_ = *std::move(context);
   }

@@ -95,6 +95,7 @@ struct FleetTarget {
   std::string id;  // these three: see Options
   std::string password;
   std::string ca_file;
+  std::string tls_groups;
 };
 
 class Fleet {

@@ -8,7 +8,8 @@
 namespace skein::bench {
 
 FleetTarget TargetOf(const Options& options) {
-  return {options.nodes, options.version, options.id, options.password, options.ca_file};
+  return {options.nodes,    options.version, options.id,
+          options.password, options.ca_file, options.tls_groups};
 }
 
 absl::Status Open(Fleet& fleet, size_t first, size_t end, double rate, double stall_seconds) {

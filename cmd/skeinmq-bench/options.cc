@@ -99,6 +99,9 @@ void Declare(CLI::App* app, Options* options) {
   add("--tls", &options->ca_file, "Use TLS, and trust this file's authorities for any host name")
       ->type_name("CA_FILE")
       ->check(CLI::ExistingFile.description(""));
+  add("--tls-groups", &options->tls_groups,
+      "Key exchanges to offer; the first decides what a handshake costs "
+      "(X25519:P-256:P-384:P-521)");
   app->add_flag("--subscribe", options->subscribe, "connect: client I subscribes to PREFIX/I");
   app->add_flag("--leave", options->leave, "connect: each client disconnects when it is ready");
   add_list("--broker-pid", &options->broker_pids,

@@ -38,7 +38,8 @@ struct Options {
   std::vector<int> broker_pids;  // of all nodes; empty: nothing is said about the broker
   std::string id;                // prefix of client ids; empty: one of this run's own
   std::string password;
-  std::string ca_file;     // empty: no TLS
+  std::string ca_file;  // empty: no TLS
+  std::string tls_groups = "X25519:P-256:P-384:P-521";
   bool subscribe = false;  // connect: each client to a topic of its own
   bool leave = false;      // connect: each client disconnects as soon as it is ready
   bool json = false;

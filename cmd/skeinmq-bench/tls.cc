@@ -38,10 +38,16 @@ void FreeTls::operator()(SSL* stream) const {
   SSL_free(stream);
 }
 
-absl::StatusOr<TlsContext> MakeTlsContext(const std::string& ca_file) {
+absl::StatusOr<TlsContext> MakeTlsContext(const std::string& ca_file, const std::string& groups) {
   TlsContext context(SSL_CTX_new(TLS_client_method()));
   if (context == nullptr || SSL_CTX_load_verify_file(context.get(), ca_file.c_str()) != 1)
     return absl::InvalidArgumentError(absl::StrCat("--tls ", ca_file, ": ", TlsError()));
+  // Not the system's choice: with OpenSSL 3.0, P-384 makes a handshake several times as expensive.
+  if (SSL_CTX_set1_groups_list(context.get(), groups.c_str()) != 1) {
+    ERR_clear_error();
+    return absl::InvalidArgumentError(
+        absl::StrCat("--tls-groups ", groups, ": expected names such as X25519:P-256"));
+  }
   SSL_CTX_set_verify(context.get(), SSL_VERIFY_PEER, nullptr);
   SSL_CTX_set_options(context.get(), SSL_OP_IGNORE_UNEXPECTED_EOF);
   SSL_CTX_set_mode(context.get(), SSL_MODE_ENABLE_PARTIAL_WRITE | SSL_MODE_RELEASE_BUFFERS |

@@ -22,7 +22,7 @@ using TlsContext = std::unique_ptr<ssl_ctx_st, FreeTls>;
 using TlsStream = std::unique_ptr<ssl_st, FreeTls>;
 
 // Trusts servers whose certificate an authority in that file has signed, whatever their name.
-absl::StatusOr<TlsContext> MakeTlsContext(const std::string& ca_file);
+absl::StatusOr<TlsContext> MakeTlsContext(const std::string& ca_file, const std::string& groups);
 // On a connected socket; the first read or write begins the handshake.
 TlsStream MakeTlsStream(ssl_ctx_st* context, int fd);
 

@@ -105,6 +105,8 @@ class SmokeTest(unittest.TestCase):
             self.assertEqual(running.total("skeinmq_subscriptions"), 20)
             with self.assertRaisesRegex(AssertionError, "CONNACK with code"):
                 self.bench(*devices, "--id", "stranger", targets=running.targets(tls=True))
+            with self.assertRaisesRegex(AssertionError, "--tls-groups P-999: expected names"):
+                self.bench(*devices, "--id", "d", "--tls-groups", "P-999", targets=running.targets(tls=True))
 
     def test_idle_connections(self):
         result = self.bench("connect", "--clients", "200", "--keep-alive", "1", "--seconds", "2")

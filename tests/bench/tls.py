@@ -134,6 +134,7 @@ def main():
         cert, key = certificates.files("server")
         context = ssl.create_default_context(cafile=certificates.ca)
         context.minimum_version = ssl.TLSVersion.TLSv1_3
+        context.set_ecdh_curve("prime256v1")  # the system may prefer P-384, which costs several times as much
         for _ in range(options.rounds):
             for name in results:
                 port = free_port()
