@@ -2,6 +2,8 @@
 
 import dataclasses
 import json
+import statistics
+import time
 
 from nodes import cpu_seconds
 from setups import output_of, start_generator
@@ -25,6 +27,16 @@ class Load:
         # The syncs are counted from outside, so they include the warm-up.
         share = 1 if "--count" in self.arguments else 0.8
         return figures_of(report, report["delivered"], running, share * (running.total(SYNCS) - syncs))
+
+
+class Repeated(Load):
+    """The mean of runs that end after a count. One is too short: it pays for a whole flush of the store or none, and for fresh memory."""
+
+    def run(self, bench, running, seconds):
+        runs, end = [], time.monotonic() + 3 * seconds
+        while not runs or time.monotonic() < end:
+            runs.append(super().run(bench, running, seconds))
+        return {figure: statistics.mean(run[figure] for run in runs) for figure in runs[0]}
 
 
 class Storm(Load):
@@ -92,7 +104,7 @@ LOADS = {
     "1 to 5,000, durable": Load("fanout --qos 1 --clients 5000 --window 1 --size 256 --durable", "one three"),
     "reconnect storm": Storm(f"connect --qos 1 --clients {STORM_CLIENTS} --id storm --topic storm --durable --subscribe --seconds 0",
                              "one three"),
-    "stored and fetched": Load("backlog --qos 1 --clients 100 --count 50000 --stall-seconds 30", "one three variant storing"),
+    "stored and fetched": Repeated("backlog --qos 1 --clients 100 --count 50000 --stall-seconds 30", "one three variant storing"),
     "backlog under traffic": Beside("backlog --qos 1 --clients 90 --count 180000 --size 256", "one three",
                                     "fanin --qos 1 --clients 300 --group 6 --size 256 --durable --rate 3000"),
     "64 KiB, durable": Load("pairs --qos 1 --clients 9 --window 4 --size 65536 --same-pace --durable", "one three"),

@@ -153,9 +153,11 @@ class RabbitMq(Peer):
         names = [f"n{number}@localhost" for number in range(len(ports))]
         members = "".join(f"cluster_formation.classic_config.nodes.{number + 1} = {name}\n" for number, name in enumerate(names))
         common = {"PATH": f"{pathlib.Path(self.program).parent}:{os.environ['PATH']}", "HOME": str(processes.folder),
-                  "ERL_EPMD_ADDRESS": "127.0.0.1", "ERL_EPMD_PORT": str(free_port()), "RABBITMQ_ERLANG_COOKIE": os.urandom(16).hex(),
+                  "ERL_EPMD_ADDRESS": "127.0.0.1", "ERL_EPMD_PORT": str(free_port()),
                   "RABBITMQ_ENABLED_PLUGINS_FILE": processes.write("plugins", "[rabbitmq_mqtt].\n"),
                   "RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS": ERLANG_FLAGS}
+        # Else the nodes make it at the same time, and one may read it while it is empty.
+        pathlib.Path(processes.write(".erlang.cookie", os.urandom(16).hex())).chmod(0o400)
         processes.launch("epmd", **common)  # else the first node starts one that stays
         for name, port in zip(names, ports):
             processes.launch(self.program, **common, RABBITMQ_NODENAME=name, RABBITMQ_DIST_PORT=str(free_port()),
