@@ -5,7 +5,7 @@
 // independent.
 // Thread: confined to its shard. Limits: fewer than 2^31 filters and as many subscriptions; the
 // owner bounds both (Limits::max_subscriptions). Memory: the subscribers of a filter are
-// contiguous, 16 bytes each; a subscription of an exact filter nobody else has costs about 150
+// contiguous, 16 bytes each; a subscription of an exact filter nobody else has costs about 85
 // bytes and its text (tests/bench/micro_routing.cc measures it); all of it returns with the last
 // subscription.
 #pragma once
