@@ -237,7 +237,7 @@ def parse():
     parser.add_argument("--nodes", default="1,2,3,5,8", help="scaling: sizes of the cluster (%(default)s)")
     parser.add_argument("--quota", type=float, default=0.1, help="scaling: share of a core that a node may use (%(default)s)")
     parser.add_argument("--qos", type=int, default=0, help="scaling: of all messages (%(default)s)")
-    parser.add_argument("--runs", type=int, default=3, help="scaling: of each size, the median counts (%(default)s)")
+    parser.add_argument("--runs", type=int, default=3, help="scaling, copies, fleet: the median of so many counts (%(default)s)")
     parser.add_argument("--svg", help="scaling: write a plot here")
     options = parser.parse_args()
     unknown = [part for part in options.parts.split(",") if f"bench_{part}" not in globals()]
