@@ -45,6 +45,25 @@ class StallCounter final : public rocksdb::EventListener {
   std::atomic<uint64_t>& stalls_;
 };
 
+// RocksDB leaves the blocks of a deleted file in the cache until others need the room. Queues are
+// replaced all the time, so a database of 5 MiB would fill any cache with blocks that cannot be
+// read again. Any of the database's threads.
+class CachePruner final : public rocksdb::EventListener {
+ public:
+  explicit CachePruner(std::shared_ptr<rocksdb::Cache> cache) : cache_(std::move(cache)) {}
+
+  void OnCompactionCompleted(rocksdb::DB* db, const rocksdb::CompactionJobInfo&) override {
+    uint64_t files = 0;
+    if (db->GetAggregatedIntProperty(rocksdb::DB::Properties::kLiveSstFilesSize, &files) &&
+        cache_->GetUsage() > files) {
+      cache_->EraseUnRefEntries();
+    }
+  }
+
+ private:
+  const std::shared_ptr<rocksdb::Cache> cache_;
+};
+
 rocksdb::DBOptions MakeDbOptions(const DatabaseOptions& options, rocksdb::Env* env) {
   rocksdb::DBOptions db;
   db.env = env;
@@ -65,6 +84,8 @@ rocksdb::DBOptions MakeDbOptions(const DatabaseOptions& options, rocksdb::Env* e
   db.max_total_wal_size = 4 * options.write_buffer_bytes;
   db.max_open_files = options.max_open_files;
   db.max_background_jobs = 2;
+  // The manifest grows with each flush until it is rewritten, by default at 1 GiB.
+  db.max_manifest_file_size = 8u << 20;
   db.max_log_file_size = 4u << 20;
   db.keep_log_file_num = 2;
   db.stats_dump_period_sec = 0;
@@ -243,8 +264,10 @@ absl::StatusOr<std::unique_ptr<Database>> Database::Open(const DatabaseOptions& 
   database->write_buffers_ =
       std::make_shared<rocksdb::WriteBufferManager>(options.write_buffer_bytes);
   db_options.write_buffer_manager = database->write_buffers_;
-  if (options.block_cache_bytes > 0)
+  if (options.block_cache_bytes > 0) {
     database->cache_ = rocksdb::NewLRUCache(options.block_cache_bytes);
+    db_options.listeners.push_back(std::make_shared<CachePruner>(database->cache_));
+  }
   const rocksdb::ColumnFamilyOptions family_options = MakeFamilyOptions(options, database->cache_);
   Opening opening(db_options, family_options, path);
   const rocksdb::Status opened = OpenOrRepair(path, options.repair, options.log, &opening);

@@ -2,7 +2,8 @@
 //
 // Purpose: a write-back cache. A row is read when a record comes for its session, changed in
 // memory, and written with all others by a checkpoint. Owner: PartitionStates. Thread: under its
-// lock. Limits: every row changed since the last checkpoint; of the others a stated number is kept.
+// lock. Limits: every row changed since the last checkpoint; of the others a stated number is kept,
+// but none of a deleted session.
 #pragma once
 
 #include <cstddef>
@@ -91,6 +92,7 @@ class SessionRows {
   std::vector<uint64_t> highest_;
   std::vector<CachedRow*> dirty_;
   size_t dirty_bytes_ = 0;
+  std::vector<session::SessionKey> deleted_;  // by the last Write()
   std::string scratch_;
 };
 

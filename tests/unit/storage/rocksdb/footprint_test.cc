@@ -1,0 +1,116 @@
+// A store whose content is replaced again and again needs no more memory or disk than at first.
+#include <gtest/gtest.h>
+
+#include <filesystem>
+#include <memory>
+#include <string>
+#include <utility>
+
+#include "storage/rocksdb/session_rows.h"
+#include "tests/unit/storage/rocksdb/temp_database.h"
+
+namespace skein::storage {
+namespace {
+
+constexpr uint64_t kMiB = 1u << 20;
+
+// With the default options.
+class Footprint : public ::testing::Test {
+ protected:
+  void SetUp() override {
+    DatabaseOptions options;
+    options.data_dir = temp_.path();
+    auto opened = Database::Open(options);
+    ASSERT_TRUE(opened.ok()) << Text(opened.status());
+    database_ = std::move(*opened);
+  }
+
+  // Writes the same keys each time, and leaves them in sorted files without older versions.
+  void Replace(uint64_t mebibytes) {
+    for (uint64_t i = 0; i < mebibytes * 256; ++i) {
+      ASSERT_TRUE(Put(database_.get(), Family::kQueue, std::to_string(i), std::string(4096, 'v'),
+                      /*sync=*/false, /*wal=*/false)
+                      .ok());
+    }
+    Compact(Family::kQueue);
+  }
+
+  void Compact(Family family) {
+    ASSERT_TRUE(
+        database_->db()->CompactRange({}, database_->family(family), nullptr, nullptr).ok());
+  }
+
+  void Read(uint64_t mebibytes) {
+    for (uint64_t i = 0; i < mebibytes * 256; ++i)
+      ASSERT_EQ(Get(database_.get(), Family::kQueue, std::to_string(i)).size(), 4096u);
+  }
+
+  void Write(SessionRows* rows) {
+    rocksdb::WriteBatch batch;
+    rows->Write(&batch);
+    ASSERT_TRUE(database_->db()->Write({}, &batch).ok());
+  }
+
+  const TempFolder temp_;
+  std::unique_ptr<Database> database_;
+};
+
+TEST_F(Footprint, TheCacheDoesNotFillWithBlocksOfDeletedFiles) {
+  for (int round = 0; round < 20; ++round) {
+    Replace(2);
+    Read(2);
+  }
+  EXPECT_LT(database_->memory(), 16 * kMiB);
+}
+
+TEST_F(Footprint, TheCacheKeepsBlocksOfLiveFilesOverACompaction) {
+  Replace(16);
+  Read(8);
+  for (const char* value : {"old", "new"}) {
+    ASSERT_TRUE(Put(database_.get(), Family::kState, "key", value).ok());
+    Compact(Family::kState);
+  }
+  EXPECT_GT(database_->memory(), 8 * kMiB);
+}
+
+// The manifest records the first and last key of each file ever made; long keys stand for months.
+TEST_F(Footprint, TheManifestDoesNotGrowWithTheDatabasesAge) {
+  for (int round = 0; round < 24; ++round) {
+    ASSERT_TRUE(Put(database_.get(), Family::kQueue, std::string(kMiB / 4, 'k'), "v").ok());
+    Compact(Family::kQueue);
+  }
+  uint64_t bytes = 0;
+  for (const auto& file : std::filesystem::directory_iterator(temp_ / "db")) {
+    if (file.path().filename().string().starts_with("MANIFEST")) bytes += file.file_size();
+  }
+  EXPECT_GT(bytes, 0u);
+  EXPECT_LT(bytes, 12 * kMiB);
+}
+
+TEST_F(Footprint, RowsOfDeletedSessionsLeaveMemory) {
+  SessionRows rows(database_.get(), 1, /*max_clean=*/1'000);
+  for (uint64_t number = 1; number <= 100; ++number) {
+    CachedRow* const cached = rows.Load({0, number});
+    rows.Create(cached);
+    rows.Touch(cached);
+  }
+  Write(&rows);
+  for (uint64_t number = 1; number <= 90; ++number) {
+    CachedRow* const cached = rows.Load({0, number});
+    rows.Touch(cached);
+    cached->life = RowLife::kAbsent;
+  }
+  Write(&rows);
+  // Until that batch is written a reader would find the session in the database.
+  EXPECT_NE(rows.Peek({0, 1}), nullptr);
+  CachedRow* const again = rows.Load({0, 2});
+  rows.Create(again);
+  rows.Touch(again);
+  Write(&rows);
+  EXPECT_EQ(rows.size(), 11u);
+  EXPECT_EQ(rows.Load({0, 1})->life, RowLife::kAbsent);
+  EXPECT_EQ(rows.Load({0, 2})->life, RowLife::kLive);
+}
+
+}  // namespace
+}  // namespace skein::storage
