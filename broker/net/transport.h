@@ -65,4 +65,19 @@ class Transport {
   virtual std::string_view failure() const = 0;
 };
 
+// For a connection with a transport or, where that is null, without one.
+
+inline IoResult Read(int fd, Transport* transport, char* buffer, size_t size) {
+  return transport == nullptr ? Read(fd, buffer, size) : transport->Read(buffer, size);
+}
+
+inline IoResult Writev(int fd, Transport* transport, const iovec* parts, int count) {
+  return transport == nullptr ? Writev(fd, parts, count) : transport->Write(parts, count);
+}
+
+// After a read that got some of the bytes it wanted. False: EPOLLIN announces any further input.
+inline bool ShouldReadAgain(const Transport* transport, size_t got, size_t wanted) {
+  return transport == nullptr ? got == wanted : transport->has_input();
+}
+
 }  // namespace skein::net

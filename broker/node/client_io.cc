@@ -183,9 +183,7 @@ void ClientIo::Read(Connection& connection) {
 
 bool ClientIo::ReadOnce(Connection& connection, net::Transport* transport, size_t wanted,
                         size_t* left) {
-  const net::IoResult got = transport == nullptr
-                                ? net::Read(connection.fd, read_buffer_.get(), wanted)
-                                : transport->Read(read_buffer_.get(), wanted);
+  const net::IoResult got = net::Read(connection.fd, transport, read_buffer_.get(), wanted);
   if (got.status == net::IoStatus::kWouldBlock) return false;
   if (got.status != net::IoStatus::kOk) {
     OnReadFailed(connection, got);
@@ -193,8 +191,7 @@ bool ClientIo::ReadOnce(Connection& connection, net::Transport* transport, size_
   }
   core_.Receive(connection, {read_buffer_.get(), got.bytes});
   if (connection.state == Connection::State::kMoved) return false;
-  // What else is there the event loop tells.
-  if (transport == nullptr ? got.bytes < wanted : !transport->has_input()) return false;
+  if (!net::ShouldReadAgain(transport, got.bytes, wanted)) return false;
   *left -= got.bytes;
   return true;
 }
@@ -281,8 +278,7 @@ bool ClientIo::Write(Connection& connection, net::Transport* transport) {
   iovec parts[kIovecs];
   while (!connection.out.empty()) {
     const int count = static_cast<int>(connection.out.Gather(parts, kIovecs));
-    const net::IoResult wrote = transport == nullptr ? net::Writev(connection.fd, parts, count)
-                                                     : transport->Write(parts, count);
+    const net::IoResult wrote = net::Writev(connection.fd, transport, parts, count);
     if (wrote.status == net::IoStatus::kWouldBlock) return true;
     if (wrote.status != net::IoStatus::kOk) return false;
     state_.stats.bytes_out.Add(wrote.bytes);

@@ -101,9 +101,8 @@ void PeerLinks::ReadAgain() {
 bool PeerLinks::Read(Connection* connection) {
   if (connection->over || connection->merger.holding()) return false;
   net::Transport* const transport = connection->is.transport.get();
-  const net::IoResult got = transport == nullptr
-                                ? net::Read(connection->is.fd.get(), buffer_.get(), kReadBytes)
-                                : transport->Read(buffer_.get(), kReadBytes);
+  const net::IoResult got =
+      net::Read(connection->is.fd.get(), transport, buffer_.get(), kReadBytes);
   if (got.status == net::IoStatus::kWouldBlock) return false;
   if (got.status != net::IoStatus::kOk) {
     End(connection, got);
@@ -127,7 +126,7 @@ bool PeerLinks::Read(Connection* connection) {
     partial.assign(bytes.substr(*taken));
   }
   if (connection->merger.holding()) Release(connection);
-  return transport == nullptr ? got.bytes == kReadBytes : transport->has_input();
+  return net::ShouldReadAgain(transport, got.bytes, kReadBytes);
 }
 
 std::optional<size_t> PeerLinks::Take(Connection* connection, std::string_view bytes) {
@@ -259,9 +258,7 @@ void PeerLinks::Write(Connection* connection) {
     const size_t before = link.waiting();
     while (link.waiting() > 0) {
       const iovec part{link.out.data() + link.sent, link.waiting()};
-      const net::IoResult wrote = transport == nullptr
-                                      ? net::Writev(connection->is.fd.get(), &part, 1)
-                                      : transport->Write(&part, 1);
+      const net::IoResult wrote = net::Writev(connection->is.fd.get(), transport, &part, 1);
       if (wrote.status == net::IoStatus::kWouldBlock) break;
       if (wrote.status != net::IoStatus::kOk) return End(connection, wrote);
       link.sent += wrote.bytes;

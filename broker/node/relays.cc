@@ -101,17 +101,14 @@ void Relays::Read(Relay* relay) {
   if (buffer_.empty()) buffer_.resize(kReadBytes);
   while (relay->credit > 0) {
     const size_t wanted = std::min<uint64_t>(kReadBytes, relay->credit);
-    const net::IoResult got = relay->transport == nullptr
-                                  ? net::Read(relay->fd, buffer_.data(), wanted)
-                                  : relay->transport->Read(buffer_.data(), wanted);
+    const net::IoResult got = net::Read(relay->fd, relay->transport.get(), buffer_.data(), wanted);
     if (got.status == net::IoStatus::kWouldBlock) break;
     if (got.status != net::IoStatus::kOk) return OnClientEnd(relay);
     relay->credit -= got.bytes;
     relay->sent += got.bytes;
     state_.MailTo(relay->owner)
         .emplace_back(RelayData{relay->id, true, std::string(buffer_.data(), got.bytes)});
-    // What else is there the event loop tells.
-    if (relay->transport == nullptr ? got.bytes < wanted : !relay->transport->has_input()) break;
+    if (!net::ShouldReadAgain(relay->transport.get(), got.bytes, wanted)) break;
   }
   Watch(relay);
 }
@@ -135,8 +132,7 @@ bool Relays::Write(Relay* relay) {
   }
   while (!relay->out.empty()) {
     const iovec part{relay->out.data(), relay->out.size()};
-    const net::IoResult wrote =
-        transport == nullptr ? net::Writev(relay->fd, &part, 1) : transport->Write(&part, 1);
+    const net::IoResult wrote = net::Writev(relay->fd, transport, &part, 1);
     if (wrote.status == net::IoStatus::kWouldBlock) break;
     if (wrote.status != net::IoStatus::kOk) {
       Close(relay, true);

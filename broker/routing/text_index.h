@@ -27,7 +27,7 @@ class TextIndex {
   template <class TextOf>
   uint32_t Find(std::string_view text, const TextOf& text_of) const {
     const uint64_t hash = HashOf(text);
-    const Stripe& stripe = stripes_[hash >> (64 - kStripeBits)];
+    const Stripe& stripe = stripes_[StripeOf(hash)];
     const auto found = stripe.find(Probe<TextOf>{static_cast<uint32_t>(hash), text, text_of});
     return found == stripe.end() ? kNone : found->id;
   }
@@ -35,21 +35,21 @@ class TextIndex {
   // Begins to fetch the memory that a Find() or Insert() of the text will need.
   [[gnu::flatten]] void Prefetch(std::string_view text) const {
     const uint64_t hash = HashOf(text);
-    stripes_[hash >> (64 - kStripeBits)].prefetch(Entry{static_cast<uint32_t>(hash), 0});
+    stripes_[StripeOf(hash)].prefetch(Entry{static_cast<uint32_t>(hash), 0});
     asm volatile("");  // g++ drops calls of a function that does nothing but prefetch
   }
 
   // The text must not be in the index yet.
   void Insert(std::string_view text, uint32_t id) {
     const uint64_t hash = HashOf(text);
-    stripes_[hash >> (64 - kStripeBits)].insert(Entry{static_cast<uint32_t>(hash), id});
+    stripes_[StripeOf(hash)].insert(Entry{static_cast<uint32_t>(hash), id});
     ++size_;
   }
 
   // `text` is what `id` was inserted with.
   void Erase(std::string_view text, uint32_t id) {
     const uint64_t hash = HashOf(text);
-    Stripe& stripe = stripes_[hash >> (64 - kStripeBits)];
+    Stripe& stripe = stripes_[StripeOf(hash)];
     SKEIN_CHECK(stripe.erase(Entry{static_cast<uint32_t>(hash), id}) == 1);
     --size_;
     if (stripe.capacity() > kKept && stripe.size() < stripe.capacity() / 8) stripe.rehash(0);
@@ -121,6 +121,8 @@ class TextIndex {
   static uint64_t HashOf(std::string_view text) {
     return absl::Hash<absl::string_view>()(AsAbsl(text));
   }
+
+  static size_t StripeOf(uint64_t hash) { return hash >> (64 - kStripeBits); }
 
   std::array<Stripe, kParts> stripes_;
   static_assert(kParts == size_t{1} << kStripeBits);

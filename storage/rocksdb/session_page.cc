@@ -33,7 +33,7 @@ class KindScan {
     Take();
   }
 
-  bool valid() const { return valid_; }
+  bool valid() const { return scan_.valid(); }
   std::string_view key() const { return scan_.key(); }
   uint64_t number() const { return key_.number; }
   std::string_view rest() const { return key_.rest; }
@@ -46,8 +46,7 @@ class KindScan {
 
  private:
   void Take() {
-    valid_ = scan_.valid();
-    if (!valid_) return database_.CheckRead(scan_.status(), "reading the sessions");
+    if (!scan_.valid()) return database_.CheckRead(scan_.status(), "reading the sessions");
     const auto key = ParseStateKey(scan_.key());
     database_.CheckRow(key.has_value(), "a key of the state family");
     key_ = *key;
@@ -56,7 +55,6 @@ class KindScan {
   const Database& database_;
   PrefixScan scan_;
   NumberedKey key_;
-  bool valid_ = false;
 };
 
 // Moves *subscriptions behind those of the session.

@@ -33,9 +33,9 @@ class Cluster:
     def peers(self):
         return ",".join(f"{name}=127.0.0.1:{port}" for name, port in self.ports.items())
 
-    def start(self, name, **settings):
+    def start(self, name, arguments=(), **settings):
         of_node = {key: str(value).replace("NODE", name) for key, value in self.settings.items()}
-        arguments = ["--node-id", name, "--cluster-listen", f"127.0.0.1:{self.ports[name]}", "--peers", self.peers]
+        arguments = ["--node-id", name, "--cluster-listen", f"127.0.0.1:{self.ports[name]}", "--peers", self.peers, *arguments]
         self.nodes[name] = Broker.start(shards=2, data_dir=self.folder / name, arguments=arguments,
                                         settings={"cluster.join_timeout_ms": 30_000, "cluster.digest_interval_ms": 200,
                                                   **of_node, **settings})

@@ -5,7 +5,7 @@ import socket
 import mqtt_wire as wire
 import pytest
 from secure import Certificates, SecureClient, trusting
-from support.broker import Broker, free_port
+from support.broker import free_port
 from support.metrics import value
 from test_cluster import LASTING, Cluster
 
@@ -20,10 +20,7 @@ class TlsCluster(Cluster):
     def start(self, name):
         self.tls_ports[name] = free_port()
         certificate, key = self.certificates.files("server")
-        self.nodes[name] = Broker.start(
-            data_dir=self.folder / name, settings={"cluster.join_timeout_ms": 30_000},
-            arguments=["--node-id", name, "--cluster-listen", f"127.0.0.1:{self.ports[name]}", "--peers", self.peers,
-                       "--listen", f"tls://127.0.0.1:{self.tls_ports[name]}?cert_file={certificate}&key_file={key}"])
+        super().start(name, ["--listen", f"tls://127.0.0.1:{self.tls_ports[name]}?cert_file={certificate}&key_file={key}"])
 
     def join_with_tls(self, node, client_id):
         client = SecureClient(("127.0.0.1", self.tls_ports[node]), 5, trusting(self.certificates.ca))
