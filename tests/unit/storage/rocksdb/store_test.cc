@@ -27,14 +27,17 @@ using ::testing::IsEmpty;
 using ::testing::Le;
 using ::testing::SizeIs;
 
-// Keys in the family "log".
-size_t FramesInLog(Database* database) {
-  size_t frames = 0;
+size_t KeysIn(Database* database, Family family) {
+  size_t keys = 0;
   const std::unique_ptr<rocksdb::Iterator> each(
-      database->db()->NewIterator(rocksdb::ReadOptions(), database->family(Family::kLog)));
+      database->db()->NewIterator(rocksdb::ReadOptions(), database->family(family)));
   for (each->SeekToFirst(); each->Valid(); each->Next())
-    ++frames;
-  return frames;
+    ++keys;
+  return keys;
+}
+
+size_t FramesInLog(Database* database) {
+  return KeysIn(database, Family::kLog);
 }
 
 TEST(Store, NumbersRecordsFromOneAndMakesThemDurableInOrder) {
@@ -423,6 +426,20 @@ TEST(Store, AMissingFrameStopsTheStart) {
           ->Delete(rocksdb::WriteOptions(), database->family(Family::kLog), AsSlice(LogKey(1, 2)))
           .ok());
   EXPECT_THAT(node.Crash().ToString(), AllOf(HasSubstr("frame 2"), HasSubstr("missing")));
+}
+
+// The committer collects queue entries for a while, and a backup's checkpoint deletes their frames.
+TEST(Store, ABackupHasWhatWasAcknowledgedAMomentBefore) {
+  StoreNode node;
+  node.Connect(1);
+  for (uint64_t sequence = 1; sequence <= 5; ++sequence) {
+    ASSERT_TRUE(node.Settle(node.Enqueue(1, sequence, "payload")));
+    const TempFolder folder;
+    ASSERT_TRUE(node.store().Backup(folder / "backup").ok());
+    const auto backup = Database::OpenForInspection(folder / "backup");
+    ASSERT_TRUE(backup.ok());
+    EXPECT_EQ(KeysIn(backup->get(), Family::kQueue), sequence);
+  }
 }
 
 }  // namespace
