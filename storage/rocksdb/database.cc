@@ -47,21 +47,24 @@ class StallCounter final : public rocksdb::EventListener {
 
 // RocksDB leaves the blocks of a deleted file in the cache until others need the room. Queues are
 // replaced all the time, so a database of 5 MiB would fill any cache with blocks that cannot be
-// read again. Any of the database's threads.
+// read again. Only a database that fits into the base level is pruned: a larger one has compressed
+// files, whose blocks take more room in the cache. Any of the database's threads.
 class CachePruner final : public rocksdb::EventListener {
  public:
-  explicit CachePruner(std::shared_ptr<rocksdb::Cache> cache) : cache_(std::move(cache)) {}
+  CachePruner(std::shared_ptr<rocksdb::Cache> cache, uint64_t base_level_bytes)
+      : cache_(std::move(cache)), base_level_bytes_(base_level_bytes) {}
 
   void OnCompactionCompleted(rocksdb::DB* db, const rocksdb::CompactionJobInfo&) override {
     uint64_t files = 0;
     if (db->GetAggregatedIntProperty(rocksdb::DB::Properties::kLiveSstFilesSize, &files) &&
-        cache_->GetUsage() > files) {
+        files < std::min<uint64_t>(cache_->GetUsage(), base_level_bytes_)) {
       cache_->EraseUnRefEntries();
     }
   }
 
  private:
   const std::shared_ptr<rocksdb::Cache> cache_;
+  const uint64_t base_level_bytes_;
 };
 
 rocksdb::DBOptions MakeDbOptions(const DatabaseOptions& options, rocksdb::Env* env) {
@@ -264,11 +267,13 @@ absl::StatusOr<std::unique_ptr<Database>> Database::Open(const DatabaseOptions& 
   database->write_buffers_ =
       std::make_shared<rocksdb::WriteBufferManager>(options.write_buffer_bytes);
   db_options.write_buffer_manager = database->write_buffers_;
-  if (options.block_cache_bytes > 0) {
+  if (options.block_cache_bytes > 0)
     database->cache_ = rocksdb::NewLRUCache(options.block_cache_bytes);
-    db_options.listeners.push_back(std::make_shared<CachePruner>(database->cache_));
-  }
   const rocksdb::ColumnFamilyOptions family_options = MakeFamilyOptions(options, database->cache_);
+  if (database->cache_ != nullptr) {
+    db_options.listeners.push_back(
+        std::make_shared<CachePruner>(database->cache_, family_options.max_bytes_for_level_base));
+  }
   Opening opening(db_options, family_options, path);
   const rocksdb::Status opened = OpenOrRepair(path, options.repair, options.log, &opening);
   if (!opened.ok()) return Explain(opened, path, options.repair);

@@ -3,7 +3,7 @@
 // Purpose: a write-back cache. A row is read when a record comes for its session, changed in
 // memory, and written with all others by a checkpoint. Owner: PartitionStates. Thread: under its
 // lock. Limits: every row changed since the last checkpoint; of the others a stated number is kept,
-// but none of a deleted session.
+// but not those that a checkpoint has deleted.
 #pragma once
 
 #include <cstddef>

@@ -1,8 +1,10 @@
 // A store whose content is replaced again and again needs no more memory or disk than at first.
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <filesystem>
 #include <memory>
+#include <random>
 #include <string>
 #include <utility>
 
@@ -14,11 +16,12 @@ namespace {
 
 constexpr uint64_t kMiB = 1u << 20;
 
-// With the default options.
 class Footprint : public ::testing::Test {
  protected:
-  void SetUp() override {
-    DatabaseOptions options;
+  void SetUp() override { Open(DatabaseOptions()); }
+
+  void Open(DatabaseOptions options) {
+    database_.reset();
     options.data_dir = temp_.path();
     auto opened = Database::Open(options);
     ASSERT_TRUE(opened.ok()) << Text(opened.status());
@@ -27,8 +30,11 @@ class Footprint : public ::testing::Test {
 
   // Writes the same keys each time, and leaves them in sorted files without older versions.
   void Replace(uint64_t mebibytes) {
+    std::minstd_rand random;
+    std::string value(4096, 'v');  // it can be compressed to a quarter
     for (uint64_t i = 0; i < mebibytes * 256; ++i) {
-      ASSERT_TRUE(Put(database_.get(), Family::kQueue, std::to_string(i), std::string(4096, 'v'),
+      std::generate_n(value.begin(), 1024, [&] { return static_cast<char>(random()); });
+      ASSERT_TRUE(Put(database_.get(), Family::kQueue, std::to_string(i), value,
                       /*sync=*/false, /*wal=*/false)
                       .ok());
     }
@@ -38,6 +44,13 @@ class Footprint : public ::testing::Test {
   void Compact(Family family) {
     ASSERT_TRUE(
         database_->db()->CompactRange({}, database_->family(family), nullptr, nullptr).ok());
+  }
+
+  void CompactAnotherFamily() {
+    for (const char* value : {"old", "new"}) {
+      ASSERT_TRUE(Put(database_.get(), Family::kState, "key", value).ok());
+      Compact(Family::kState);
+    }
   }
 
   void Read(uint64_t mebibytes) {
@@ -66,11 +79,19 @@ TEST_F(Footprint, TheCacheDoesNotFillWithBlocksOfDeletedFiles) {
 TEST_F(Footprint, TheCacheKeepsBlocksOfLiveFilesOverACompaction) {
   Replace(16);
   Read(8);
-  for (const char* value : {"old", "new"}) {
-    ASSERT_TRUE(Put(database_.get(), Family::kState, "key", value).ok());
-    Compact(Family::kState);
-  }
+  CompactAnotherFamily();
   EXPECT_GT(database_->memory(), 8 * kMiB);
+}
+
+TEST_F(Footprint, TheCacheMayHoldMoreThanCompressedFilesTake) {
+  DatabaseOptions options;
+  options.write_buffer_bytes = kMiB;
+  Open(options);
+  for (int round = 0; round < 2; ++round)  // the first one finds no level that is compressed
+    Replace(24);
+  Read(24);
+  CompactAnotherFamily();
+  EXPECT_GT(database_->memory(), 24 * kMiB);
 }
 
 // The manifest records the first and last key of each file ever made; long keys stand for months.
