@@ -5,8 +5,9 @@
 
 Brokers and etcd share core 0; the generator has core 1. In each round every setup is started anew. Setups that are compared run side by
 side and take turns at each load, since a shared machine changes its speed within minutes. A figure is the median of the rounds, and a
-ratio the median of the rounds' ratios. CPU, syncs and bytes are of all nodes, for one delivered message. Exit code 1 when SkeinMQ loses or
-repeats a message; a load at which another broker fails is reported in its row.
+ratio the median of the rounds' ratios. CPU, syncs and bytes are of all nodes, for one delivered message; the syncs include those of
+connecting. The gap is the longest pause of deliveries after a node has failed. Exit code 1 when SkeinMQ loses or repeats a message; a load
+at which another broker fails is reported in its row.
 """
 
 import argparse
@@ -25,13 +26,15 @@ import tempfile
 
 import plot
 from compare import BENCH, BROKER_CORE, GENERATOR_CORE, Failure, raise_descriptor_limit, show_progress
-from loads import LOADS, NEAR_SATURATION, SATURATED, STORM_USERS
+from loads import LOADS, NEAR_SATURATION, SATURATED, STORM_USERS, WARM_UP, Outage
 from offline import fdatasyncs
 from peers import FlashMq, Mosquitto, Nats, RabbitMq
 from setups import DATA, Skein
 
 ONE, THREE, BASE = "1 node", "3 nodes", "baseline, "
-COLUMNS = {"cpu_us": "CPU us", "per_second": "a second", "p99_ms": "p99 ms", "memory_mib": "MiB", "syncs": "syncs", "bytes": "bytes"}
+WARM_UP_SECONDS = 16  # and a quarter more
+COLUMNS = {"cpu_us": "CPU us", "per_second": "a second", "p99_ms": "p99 ms", "memory_mib": "MiB", "syncs": "syncs", "bytes": "bytes",
+           "gap_s": "gap s"}
 
 # name: (factor, (load, setup) divided by (load, setup), figure)
 RATIOS = {
@@ -55,16 +58,18 @@ def print_machine():
 
 
 def setups_of(options):
-    """{name: (setup, the group of loads that it runs)}"""
+    """{name: (setup, the groups of loads that it runs)}"""
     slow_sync = str(pathlib.Path(options.bench).resolve().parents[2] / "tests/bench/libskein_slow_sync.so")
     ours = {ONE: ({"nodes": 1}, "one"), THREE: ({"nodes": 3}, "three"),
             "3 nodes, 2 shards": ({"nodes": 3, "shards": 2}, "variant"),
             "3 nodes, mutual TLS": ({"nodes": 3, "tls_between_nodes": True}, "variant"),
-            "3 nodes, 2 ms a sync": ({"nodes": 3, "preload": slow_sync}, "variant")}
+            "3 nodes, 2 shards, mutual TLS": ({"nodes": 3, "shards": 2, "tls_between_nodes": True}, "variant"),
+            "3 nodes, 2 ms a sync": ({"nodes": 3, "preload": slow_sync}, "variant"),
+            "3 nodes, all written": ({"nodes": 3, "settings": ("storage.ack_wait=0ms",)}, "variant")}
     found = {}
     for name, (fields, group) in ours.items():
-        if options.baseline:
-            found[BASE + name] = (Skein(options.baseline, **fields), group)
+        if options.baseline:  # which may not know a newer setting
+            found[BASE + name] = (Skein(options.baseline, **fields | {"settings": ()}), group)
         found[name] = (Skein(options.skeinmqd, **fields), group)
     if options.mosquitto:
         found |= {"mosquitto": (Mosquitto(options.mosquitto), "memory"),
@@ -73,23 +78,26 @@ def setups_of(options):
         found["FlashMQ"] = (FlashMq(options.flashmq), "memory")
     for name, kind, program in (("RabbitMQ", RabbitMq, options.rabbitmq), ("nats-server", Nats, options.nats)):
         if program:
-            found[f"{name}, 3 nodes"] = (kind(program, 3), "storing")
+            found |= {f"{name}, {ONE}": (kind(program, 1), "storing"), f"{name}, {THREE}": (kind(program, 3), "storing peer-cluster")}
     return {name: each for name, each in found.items() if not options.setup or name in options.setup}
 
 
-def side_by_side(setups):
-    """Lists of names. Brokers that store stay apart, since they use the CPU while idle."""
+def parties_of(options, setups):
+    """Lists of (load, setup), whose setups run side by side. Other brokers that store stay apart, since they use the CPU while idle."""
     parties = collections.defaultdict(list)
-    for name, (_, group) in setups.items():
-        parties[name.removeprefix(BASE) if group in ("variant", "storing") else ""].append(name)
+    for title, load in LOADS.items():
+        for name, (_, groups) in setups.items():
+            if set(groups.split()).isdisjoint(load.groups.split()) or (options.load and not any(text in title for text in options.load)):
+                continue
+            party = "" if groups in ("one", "three", "memory") else name.removeprefix(BASE)
+            parties[(title, name) if isinstance(load, Outage) else party].append((title, name))
     return parties.values()
 
 
-def run_party(options, setups, runs, failures):
-    turns = [(title, name) for title, load in LOADS.items() if not options.load or any(text in title for text in options.load)
-             for name, (_, group) in setups.items() if group in load.groups.split()]
+def run_party(options, setups, turns, runs, failures):
     with contextlib.ExitStack() as stack:
         running = {name: stack.enter_context(setups[name][0].start(STORM_USERS)) for name in dict.fromkeys(name for _, name in turns)}
+        cold = {name for name in running if "storing" in setups[name][1]}
         for title, name in turns:
             load = LOADS[title]
             if (title, name) in failures or (title == NEAR_SATURATION and not runs[SATURATED]):
@@ -99,6 +107,9 @@ def run_party(options, setups, runs, failures):
                 load = dataclasses.replace(load, arguments=load.arguments.format(rate=rate))
             show_progress(f"{name}: {title}")
             try:
+                if name in cold and not isinstance(load, Outage):
+                    cold.remove(name)
+                    WARM_UP.run(options.bench, running[name], WARM_UP_SECONDS)
                 figures = load.run(options.bench, running[name], options.seconds)
                 runs[title].setdefault(name, []).append(figures)
             except Failure as failure:
@@ -109,17 +120,17 @@ def run_party(options, setups, runs, failures):
 
 
 def print_ratio(title, runs, factor, cells, figure):
-    above, below = (runs[load].get(setup, []) for load, setup in cells)
-    ratios = [factor * one[figure] / other[figure] for one, other in zip(above, below) if other[figure]]
+    above, below = (runs.get(load, {}).get(setup, []) for load, setup in cells)
+    ratios = [factor * one[figure] / other[figure] for one, other in zip(above, below) if other.get(figure)]
     if ratios:
-        print(f"{title:72}{statistics.median(ratios):6.2f}  ({min(ratios):.2f} to {max(ratios):.2f})")
+        print(f"{title:84}{statistics.median(ratios):6.2f}  ({min(ratios):.2f} to {max(ratios):.2f})")
 
 
 def print_ratios(runs):
     print()
     for title, (factor, *cells, figure) in RATIOS.items():
         print_ratio(title, runs, factor, cells, figure)
-    for setup in (ONE, THREE):
+    for setup in dict.fromkeys(name for by_setup in runs.values() for name in by_setup):
         for load in LOADS:
             print_ratio(f"CPU against the baseline, {setup}: {load}", runs, 1, ((load, setup), (load, BASE + setup)), "cpu_us")
 
@@ -132,11 +143,11 @@ def print_tables(medians, failures):
     for title in LOADS:
         failed = {name: why for (load, name), why in failures.items() if load == title}
         if title in medians or failed:
-            print(f"\n{title:34}" + "".join(f"{heading:>11}" for heading in COLUMNS.values()))
+            print(f"\n{title:42}" + "".join(f"{heading:>11}" for heading in COLUMNS.values()))
         for name, row in medians.get(title, {}).items():
-            print(f"  {name:32}" + "".join(f"{number(row.get(figure)):>11}" for figure in COLUMNS))
+            print(f"  {name:40}" + "".join(f"{number(row.get(figure)):>11}" for figure in COLUMNS))
         for name, why in failed.items():
-            print(f"  {name:32} failed: {why}")
+            print(f"  {name:40} failed: {why}")
 
 
 def parse_arguments():
@@ -182,8 +193,8 @@ def main():
     runs, failures = collections.defaultdict(dict), {}
     setups = setups_of(options)
     for turn in range(options.rounds):
-        for names in side_by_side(setups):
-            run_party(options, {name: setups[name] for name in (reversed(names) if turn % 2 else names)}, runs, failures)
+        for turns in parties_of(options, dict(reversed(setups.items())) if turn % 2 else setups):
+            run_party(options, setups, turns, runs, failures)
     medians = {title: {name: {figure: statistics.median(run[figure] for run in found) for figure in found[0]}
                        for name, found in by_setup.items()} for title, by_setup in runs.items() if by_setup}
     print_tables(medians, failures)

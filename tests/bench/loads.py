@@ -2,9 +2,11 @@
 
 import dataclasses
 import json
+import signal
 import statistics
 import time
 
+import outage
 from nodes import cpu_seconds
 from setups import output_of, start_generator
 
@@ -24,7 +26,7 @@ class Load:
         timing = ["--seconds", seconds, "--warmup", seconds / 4]
         syncs = running.total(SYNCS)
         report = json.loads(output_of(start_generator(bench, running, [*self.arguments.split(), *timing])))
-        # The syncs are counted from outside, so they include the warm-up.
+        # The syncs are counted from outside, so they include the warm-up, and those of connecting and subscribing.
         share = 1 if "--count" in self.arguments else 0.8
         return figures_of(report, report["delivered"], running, share * (running.total(SYNCS) - syncs))
 
@@ -70,6 +72,18 @@ class Beside(Load):
                 "per_second": backlog["delivered"] / backlog["fetch_seconds"], "p99_ms": live["latency_us"]["p99"] / 1e3}
 
 
+@dataclasses.dataclass(frozen=True)
+class Outage:
+    """It needs a cluster of its own, since it ends a node."""
+
+    fault: signal.Signals
+    groups: str = "three peer-cluster"
+
+    def run(self, bench, running, seconds):
+        del bench, seconds
+        return {"gap_s": outage.longest_gap(running, self.fault)}
+
+
 def figures_of(report, count, running, syncs):
     broker, count = report["broker"], max(count, 1)
     figures = {"cpu_us": broker["cpu_seconds"] / count * 1e6, "per_second": count / report["seconds"],
@@ -84,10 +98,13 @@ SPARSE = "pairs --qos 1 --clients 999 --window 1 --size 256 --same-pace"
 TELEMETRY = "fanin --qos 1 --clients 5000 --group 6 --size 256 --durable"
 SATURATED, NEAR_SATURATION = "telemetry, saturated", "telemetry at 70 %"
 
+# For brokers that go on loading code and settling after their start.
+WARM_UP = Load("pairs --qos 1 --clients 9 --size 256 --durable --rate 300", "")
+
 # In the order of a run: a low rate first, since what a heavy load leaves to do in the background would be charged to it.
 LOADS = {
     "telemetry, 300/s": Load(f"{TELEMETRY} --rate 300", "one three variant"),
-    "one back end, 300/s": Load("fanin --qos 1 --clients 1000 --size 256 --durable --rate 300", "three storing"),
+    "one back end, 300/s": Load("fanin --qos 1 --clients 1000 --size 256 --durable --rate 300", "one three storing"),
     "telemetry, 3,000/s": Load(f"{TELEMETRY} --rate 3000", "one three variant"),
     "one in flight, QoS 0": Load("pairs --qos 0 --clients 50 --window 1 --same-pace", "one memory"),
     "one in flight, QoS 1": Load("pairs --qos 1 --clients 50 --window 1 --same-pace", "one memory"),
@@ -96,7 +113,7 @@ LOADS = {
     "100 to 1": Load("fanin --qos 1 --clients 100 --window 64 --same-pace", "one memory"),
     "dense, transient": Load(DENSE, "one three memory"),
     "sparse, transient": Load(SPARSE, "one three"),
-    "one in flight, durable": Load("pairs --qos 1 --clients 198 --window 1 --size 256 --same-pace --durable", "three storing"),
+    "one in flight, durable": Load("pairs --qos 1 --clients 198 --window 1 --size 256 --same-pace --durable", "one three storing"),
     "sparse, durable": Load(f"{SPARSE} --durable", "one three variant"),
     "dense, durable": Load(f"{DENSE} --durable", "one three variant storing"),
     SATURATED: Load(f"{TELEMETRY} --window 1 --same-pace", "three"),
@@ -108,4 +125,6 @@ LOADS = {
     "backlog under traffic": Beside("backlog --qos 1 --clients 90 --count 180000 --size 256", "one three",
                                     "fanin --qos 1 --clients 300 --group 6 --size 256 --durable --rate 3000"),
     "64 KiB, durable": Load("pairs --qos 1 --clients 9 --window 4 --size 65536 --same-pace --durable", "one three"),
+    "a node is killed": Outage(signal.SIGKILL),
+    "a node is frozen": Outage(signal.SIGSTOP),
 }

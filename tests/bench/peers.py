@@ -102,7 +102,7 @@ class Processes(contextlib.ExitStack):
                 raise Failure("it has ended at the start:\n" + (self.folder / "log").read_text(errors="replace")[-2000:])
             return all(map(serves, ports))
         wait_until(ready, START_SECONDS, "the broker serves")
-        return Running(ports, [pid for process in self.started for pid in descendants(process.pid)])
+        return Running(ports, [pid for process in self.started for pid in descendants(process.pid)], descendants(self.started[-1].pid))
 
 
 @dataclasses.dataclass(frozen=True)

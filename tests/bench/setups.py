@@ -26,6 +26,7 @@ class Running:
 
     ports: list[int]
     pids: list[int]
+    last_node: list[int]  # its processes
     nodes: typing.Sequence[Broker] = ()  # of SkeinMQ only, as are the next two
     tls_ports: typing.Sequence[int] = ()
     ca_file: str = ""
@@ -84,7 +85,8 @@ class Skein:
                         shards=self.shards, data_dir=folder / "data", arguments=site.arguments("a"), **site.process()))]
                 else:
                     nodes = list(stack.enter_context(stopping(Cluster(site))).nodes.values())
-                yield Running([node.port for node in nodes], [node.pid for node in nodes], nodes, site.tls_ports, site.certificates.ca)
+                pids = [node.pid for node in nodes]
+                yield Running([node.port for node in nodes], pids, pids[-1:], nodes, site.tls_ports, site.certificates.ca)
 
 
 class Site:

@@ -7,12 +7,14 @@ import collections
 import json
 import os
 import pathlib
+import signal
 import subprocess
 import sys
 import unittest
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 
+import outage  # noqa: E402
 from nodes import Client, Fixed, stopping, wait_until  # noqa: E402
 from setups import Skein  # noqa: E402
 from support.broker import Broker  # noqa: E402
@@ -107,6 +109,10 @@ class SmokeTest(unittest.TestCase):
                 self.bench(*devices, "--id", "stranger", targets=running.targets(tls=True))
             with self.assertRaisesRegex(AssertionError, "--tls-groups P-999: expected names"):
                 self.bench(*devices, "--id", "d", "--tls-groups", "P-999", targets=running.targets(tls=True))
+
+    def test_an_outage_shows_as_a_gap_and_loses_nothing(self):
+        with Skein(os.environ["SKEINMQD"], nodes=3).start() as running:
+            self.assertGreater(outage.longest_gap(running, signal.SIGSTOP), outage.PATIENCE)
 
     def test_idle_connections(self):
         result = self.bench("connect", "--clients", "200", "--keep-alive", "1", "--seconds", "2")
