@@ -6,8 +6,8 @@
 Brokers and etcd share core 0; the generator has core 1. In each round every setup is started anew. Setups that are compared run side by
 side and take turns at each load, since a shared machine changes its speed within minutes. A figure is the median of the rounds, and a
 ratio the median of the rounds' ratios. CPU, syncs and bytes are of all nodes, for one delivered message; the syncs include those of
-connecting. The gap is the longest pause of deliveries after a node has failed. Exit code 1 when SkeinMQ loses or repeats a message; a load
-at which another broker fails is reported in its row.
+connecting. The gap is the longest pause of deliveries after a node has failed. Exit code 1 when a run of SkeinMQ fails, as by a lost
+or repeated message; the failure of another broker is reported in its row.
 """
 
 import argparse
@@ -24,6 +24,7 @@ import statistics
 import sys
 import tempfile
 
+import arguments
 import plot
 from compare import BENCH, BROKER_CORE, GENERATOR_CORE, Failure, raise_descriptor_limit, show_progress
 from loads import LOADS, NEAR_SATURATION, SATURATED, STORM_USERS, WARM_UP, Outage
@@ -95,8 +96,19 @@ def parties_of(options, setups):
 
 
 def run_party(options, setups, turns, runs, failures):
+    def note(failure, title, name):
+        if isinstance(setups[name][0], Skein) and not name.startswith(BASE):
+            raise Failure(f"{name}, {title}: {failure}") from None
+        failures[title, name] = str(failure).splitlines()[0]
+
     with contextlib.ExitStack() as stack:
-        running = {name: stack.enter_context(setups[name][0].start(STORM_USERS)) for name in dict.fromkeys(name for _, name in turns)}
+        running = {}
+        for name in dict.fromkeys(name for _, name in turns):
+            try:
+                running[name] = stack.enter_context(setups[name][0].start(STORM_USERS))
+            except Failure as failure:
+                for turn in (turn for turn in turns if turn[1] == name):
+                    note(failure, *turn)
         cold = {name for name in running if "storing" in setups[name][1]}
         for title, name in turns:
             load = LOADS[title]
@@ -113,9 +125,7 @@ def run_party(options, setups, turns, runs, failures):
                 figures = load.run(options.bench, running[name], options.seconds)
                 runs[title].setdefault(name, []).append(figures)
             except Failure as failure:
-                if isinstance(setups[name][0], Skein) and not name.startswith(BASE):
-                    raise Failure(f"{name}, {title}: {failure}") from None
-                failures[title, name] = str(failure).splitlines()[0]
+                note(failure, title, name)
     show_progress("")
 
 
@@ -150,20 +160,39 @@ def print_tables(medians, failures):
             print(f"  {name:40} failed: {why}")
 
 
+def is_drawn(title, name):
+    return "storing" in LOADS[title].groups and name.endswith(THREE)
+
+
+def check_choice(parser, options):
+    """Each --load and --setup has to lead to a run."""
+    turns = [turn for party in parties_of(options, setups_of(options)) for turn in party]
+    for text in options.load or ():
+        if not any(text in title for title, _ in turns):
+            parser.error(f"--load: no chosen setup runs {text!r}")
+    for name in set(options.setup or ()) - {name for _, name in turns}:
+        parser.error(f"--setup: {name!r} runs none of the chosen loads")
+    if {title for title, _ in turns} & {SATURATED, NEAR_SATURATION} == {NEAR_SATURATION}:
+        parser.error(f"--load: {NEAR_SATURATION!r} takes its rate from {SATURATED!r}; choose both")
+    if options.svg and not any(is_drawn(*turn) for turn in turns):
+        parser.error("--svg: none of these loads is run on three nodes: " + "; ".join(title for title in LOADS if is_drawn(title, THREE)))
+
+
 def parse_arguments():
-    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter,
+                                     epilog="loads:\n  " + "\n  ".join(LOADS))
     parser.add_argument("--skeinmqd", default=os.environ.get("SKEINMQD", "build/release/cmd/skeinmqd/skeinmqd"))
     parser.add_argument("--bench", default=os.environ.get("SKEINMQ_BENCH", BENCH))
     parser.add_argument("--baseline", help="another build of skeinmqd")
     parser.add_argument("--mosquitto", default=shutil.which("mosquitto", path="/usr/sbin"))
     for flag in ("--rabbitmq", "--nats", "--flashmq"):
         parser.add_argument(flag, metavar="PROGRAM")
-    parser.add_argument("--rounds", type=int, default=3)
-    parser.add_argument("--seconds", type=float, default=2, help="measured time of each run (%(default)s)")
+    parser.add_argument("--rounds", type=arguments.count, default=3, help="how often each load is run (%(default)s)")
+    parser.add_argument("--seconds", type=arguments.positive, default=2, help="measured time of each run (%(default)s)")
     parser.add_argument("--load", action="append", help="only loads whose name contains this; may be repeated")
-    parser.add_argument("--setup", action="append", help="only the setup of this name; may be repeated")
-    parser.add_argument("--json", help="write the medians and all runs to this file")
-    parser.add_argument("--svg", help="draw the CPU of the durable loads on three nodes into this file")
+    parser.add_argument("--setup", action="append", help="only the setup of this name, such as '3 nodes'; may be repeated")
+    parser.add_argument("--json", type=arguments.output_file, help="write the medians and all runs to this file")
+    parser.add_argument("--svg", type=arguments.output_file, help="draw the CPU of the durable loads on three nodes into this file")
     options = parser.parse_args()
     for name in ("skeinmqd", "bench", "baseline", "mosquitto", "rabbitmq", "nats", "flashmq"):
         if program := getattr(options, name):
@@ -176,6 +205,7 @@ def parse_arguments():
     for text in options.load or ():
         if not any(text in title for title in LOADS):
             parser.error(f"--load: no name contains {text!r}: {'; '.join(LOADS)}")
+    check_choice(parser, options)
     for setup, _ in setups_of(options).values():
         if getattr(setup, "preload", "") and not os.path.exists(setup.preload):
             parser.error(f"{setup.preload} is missing: build the target skein_slow_sync")
@@ -202,9 +232,8 @@ def main():
     if options.json:
         pathlib.Path(options.json).write_text(json.dumps({"medians": medians, "runs": runs}, indent=1) + "\n")
     if options.svg:
-        plot.bars(options.svg, {title: {name: row["cpu_us"] for name, row in medians[title].items() if name.endswith(THREE)}
-                                for title, load in LOADS.items() if "storing" in load.groups and title in medians},
-                  "CPU of all nodes for a delivered message, µs")
+        groups = {title: {name: row["cpu_us"] for name, row in medians.get(title, {}).items() if is_drawn(title, name)} for title in LOADS}
+        plot.bars(options.svg, {title: bars for title, bars in groups.items() if bars}, "CPU of all nodes for a delivered message, µs")
 
 
 if __name__ == "__main__":
@@ -212,3 +241,5 @@ if __name__ == "__main__":
         main()
     except Failure as failure:
         sys.exit(f"fleet.py: {failure}")
+    except KeyboardInterrupt:
+        sys.exit(128 + signal.SIGINT)

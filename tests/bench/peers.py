@@ -98,8 +98,10 @@ class Processes(contextlib.ExitStack):
 
     def wait_serving(self, ports):
         def ready():
-            if any(process.poll() is not None for process in self.started):
-                raise Failure("it has ended at the start:\n" + (self.folder / "log").read_text(errors="replace")[-2000:])
+            for process in self.started:
+                if process.poll() is not None:
+                    log = (self.folder / "log").read_text(errors="replace")[-500:]
+                    raise Failure(f"{process.args[0]} has ended at its start with code {process.returncode}: {' '.join(log.split())}")
             return all(map(serves, ports))
         wait_until(ready, START_SECONDS, "the broker serves")
         return Running(ports, [pid for process in self.started for pid in descendants(process.pid)], descendants(self.started[-1].pid))

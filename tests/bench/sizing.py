@@ -6,13 +6,11 @@
 
 devices: a tenth of N devices, then N, each with a durable session and a subscription of its own; without TLS, then with TLS and a
 password. By default N is nine tenths of what the limit of descriptors allows. churn: in each cycle new devices make sessions that
-expire after a minute, old ones return, telemetry flows, and a backlog is stored and fetched. Nodes have two shards, etcd and default
-limits. Default caches fill for longer than the churn lasts and would hide a leak, so a second cluster with small ones runs beside it.
+expire after a minute, old ones return, transient clients with new ids come and go, telemetry flows, and a backlog is stored and
+fetched. Nodes have two shards, etcd and default settings.
 """
 
 import argparse
-import concurrent.futures
-import contextlib
 import json
 import os
 import pathlib
@@ -23,6 +21,7 @@ import statistics
 import sys
 import time
 
+import arguments
 import plot
 from compare import BENCH, Failure
 from nodes import SECONDS, cpu_seconds, wait_until
@@ -33,7 +32,9 @@ SPARE_DESCRIPTORS = 2048
 # A generator has as many descriptors as a node, and 28,000 ports for each node.
 MOST_A_GENERATOR = 75_000
 MIB = 2**20
-CACHES = {"default": (), "small": ("storage.block_cache_bytes=4MiB", "storage.write_buffer_bytes=8MiB", "limits.max_last_seen_bytes=1MiB")}
+NEW_SESSIONS = 500
+# Enough to fill `limits.max_last_seen_bytes` in the first minutes: while that table grows it would hide a leak.
+PASSING_CLIENTS = 10_000
 
 
 def resident(running):
@@ -103,7 +104,9 @@ def disk_bytes(running):
 
 def run_cycle(options, running: Running, number):
     """Returns how many messages were delivered."""
-    loads = [f"connect --clients 500 --version 5 --id new{number} --topic new/{number} --durable --subscribe --qos 1 --leave",
+    loads = [(f"connect --clients {NEW_SESSIONS} --version 5 --id new{number} --topic new/{number} --durable --subscribe --qos 1 "
+              "--leave"),
+             f"connect --clients {PASSING_CLIENTS} --id passing{number} --leave",
              "connect --clients 500 --id old --topic old --durable --subscribe --qos 1 --leave",
              (f"fanin --clients 300 --group 6 --qos 1 --size 256 --version 5 --id telemetry{number} --topic telemetry/{number} --durable "
               "--rate 300 --warmup 0 --seconds 4"),
@@ -120,22 +123,20 @@ def watch_churn(options, running):
         cycles += 1
         for name, measure in (("memory", resident), ("disk", disk_bytes)):
             series[name].append(((time.monotonic() - began) / 60, measure(running) / NODES / MIB))
-    print(f"{cycles} cycles: {500 * cycles:,} sessions made, {delivered:,} messages delivered")
+    print(f"{cycles} cycles: {NEW_SESSIONS * cycles:,} sessions made, {PASSING_CLIENTS * cycles:,} transient clients, "
+          f"{delivered:,} messages delivered")
     return series
 
 
 def churn(options):
-    with concurrent.futures.ThreadPoolExecutor() as threads, contextlib.ExitStack() as stack:
-        clusters = [stack.enter_context(Skein(options.skeinmqd, NODES, shards=2, settings=each).start()) for each in CACHES.values()]
-        found = dict(zip(CACHES, threads.map(lambda running: watch_churn(options, running), clusters)))
-    for caches, series in found.items():
-        for name, points in series.items():
-            thirds = [[mib for _, mib in points[len(points) * part // 3:len(points) * (part + 1) // 3]] for part in range(3)]
-            print(f"{caches} caches, {name} of a node in each third, mean / highest MiB: "
-                  + ", ".join(f"{statistics.mean(third):.0f} / {max(third):.0f}" for third in thirds if third))
+    with Skein(options.skeinmqd, NODES, shards=2).start() as running:
+        series = watch_churn(options, running)
+    for name, points in series.items():
+        parts = [[mib for _, mib in points[len(points) * part // 6:len(points) * (part + 1) // 6]] for part in range(6)]
+        print(f"{name} of a node in each sixth, mean (highest) MiB: "
+              + ", ".join(f"{statistics.mean(part):.0f} ({max(part):.0f})" for part in parts if part))
     if options.svg:
-        lines = {caches: series["memory"] for caches, series in found.items()} | {"disk": found["default"]["disk"]}
-        plot.timeline(options.svg, lines, "minutes", "MiB a node: memory with default and with small caches, and disk")
+        plot.timeline(options.svg, series, "minutes", "MiB a node")
 
 
 def main():
@@ -143,11 +144,16 @@ def main():
     parser.add_argument("part", choices=["devices", "churn"])
     parser.add_argument("--skeinmqd", default=os.environ.get("SKEINMQD", "build/release/cmd/skeinmqd/skeinmqd"))
     parser.add_argument("--bench", default=os.environ.get("SKEINMQ_BENCH", BENCH))
-    parser.add_argument("--devices", type=int)
-    parser.add_argument("--idle", type=float, default=5, metavar="SECONDS", help="for which idle devices are measured (%(default)s)")
-    parser.add_argument("--minutes", type=float, default=30)
-    parser.add_argument("--svg")
+    parser.add_argument("--devices", type=arguments.count)
+    parser.add_argument("--idle", type=arguments.positive, default=5, metavar="SECONDS",
+                        help="for which idle devices are measured (%(default)s)")
+    parser.add_argument("--minutes", type=arguments.positive, default=30, help="of churn (%(default)s)")
+    parser.add_argument("--svg", type=arguments.output_file, help="draw memory and disk during the churn into this file")
     options = parser.parse_args()
+    if options.devices and options.devices < 10:
+        parser.error("--devices: at least 10, since a tenth of them is measured first")
+    if options.svg and options.part != "churn":
+        parser.error("--svg: only churn draws")
     for program in (options.skeinmqd, options.bench):
         if not os.access(program, os.X_OK):
             parser.error(f"{program} is not an executable file")
@@ -160,3 +166,5 @@ if __name__ == "__main__":
         main()
     except Failure as failure:
         sys.exit(f"sizing.py: {failure}")
+    except KeyboardInterrupt:
+        sys.exit(128 + signal.SIGINT)

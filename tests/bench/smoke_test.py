@@ -10,6 +10,7 @@ import pathlib
 import signal
 import subprocess
 import sys
+import tempfile
 import unittest
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
@@ -118,6 +119,43 @@ class SmokeTest(unittest.TestCase):
         result = self.bench("connect", "--clients", "200", "--keep-alive", "1", "--seconds", "2")
         self.assertEqual(result["connections"], 200)
         self.assertGreaterEqual(result["pings_answered"], 200)
+
+
+class ScriptsTest(unittest.TestCase):
+    """A run takes up to hours, so wrong arguments end it before it begins, and another broker's failure does not end it."""
+
+    FLEET = ("fleet.py", "--rounds", "1", "--seconds", "0.2", "--load", "dense, QoS 0", "--setup", "1 node")
+
+    def script(self, name, *arguments):
+        return subprocess.run([sys.executable, pathlib.Path(__file__).with_name(name), *arguments],
+                              capture_output=True, text=True, timeout=120)
+
+    def test_wrong_arguments_are_refused_at_once(self):
+        for arguments, error in (
+                ((*self.FLEET, "--rounds", "0"), "--rounds: expected a whole number above 0, not '0'"),
+                ((*self.FLEET, "--seconds", "nan"), "--seconds: expected a number above 0, not 'nan'"),
+                ((*self.FLEET, "--json", "/no/such/a.json"), "--json: cannot write /no/such/a.json"),
+                ((*self.FLEET, "--json", tempfile.gettempdir()), "--json: cannot write"),
+                ((*self.FLEET, "--svg", os.devnull), "--svg: none of these loads is run on three nodes"),
+                ((*self.FLEET, "--load", "killed"), "--load: no chosen setup runs 'killed'"),
+                ((*self.FLEET, "--setup", "3 nodes"), "--setup: '3 nodes' runs none of the chosen loads"),
+                (("sizing.py", "devices", "--devices", "5"), "--devices: at least 10"),
+                (("sizing.py", "devices", "--devices", "10", "--idle", "0"), "--idle: expected a number above 0"),
+                (("sizing.py", "devices", "--devices", "10", "--svg", os.devnull), "--svg: only churn draws"),
+                (("sizing.py", "churn", "--minutes", "-1"), "--minutes: expected a number above 0"),
+                (("sizing.py", "churn", "--minutes", "0.01", "--svg", "/no/such/a.svg"), "--svg: cannot write /no/such/a.svg")):
+            with self.subTest(arguments):
+                done = self.script(*arguments)
+                self.assertEqual((done.returncode, done.stdout), (2, ""), done.stderr)
+                self.assertIn(error, done.stderr)
+
+    def test_a_peer_that_does_not_start_is_reported_in_its_row(self):
+        if not {0, 1} <= os.sched_getaffinity(0):
+            return self.assertIn("cores 0 and 1 are needed", self.script(*self.FLEET).stderr)
+        done = self.script(*self.FLEET, "--setup", "FlashMQ", "--flashmq", "/bin/false")
+        self.assertEqual(done.returncode, 0, done.stderr)
+        self.assertRegex(done.stdout, r"1 node +[0-9]")
+        self.assertRegex(done.stdout, r"FlashMQ +failed: /bin/false has ended at its start")
 
 
 if __name__ == "__main__":
