@@ -232,7 +232,8 @@ def main():
     if options.json:
         pathlib.Path(options.json).write_text(json.dumps({"medians": medians, "runs": runs}, indent=1) + "\n")
     if options.svg:
-        groups = {title: {name: row["cpu_us"] for name, row in medians.get(title, {}).items() if is_drawn(title, name)} for title in LOADS}
+        groups = {title: {f"SkeinMQ, {name}" if name == THREE else name: row["cpu_us"]
+                          for name, row in medians.get(title, {}).items() if is_drawn(title, name)} for title in LOADS}
         plot.bars(options.svg, {title: bars for title, bars in groups.items() if bars}, "CPU of all nodes for a delivered message, µs")
 
 
