@@ -166,6 +166,12 @@ def is_drawn(title, name):
 
 def check_choice(parser, options):
     """Each --load and --setup has to lead to a run."""
+    known = setups_of(argparse.Namespace(**{**vars(options), "setup": None}))
+    for name in set(options.setup or ()) - set(known):
+        parser.error(f"--setup: there is no {name!r}, only: {'; '.join(known)}")
+    for text in options.load or ():
+        if not any(text in title for title in LOADS):
+            parser.error(f"--load: no name contains {text!r}: {'; '.join(LOADS)}")
     turns = [turn for party in parties_of(options, setups_of(options)) for turn in party]
     for text in options.load or ():
         if not any(text in title for title, _ in turns):
@@ -199,12 +205,6 @@ def parse_arguments():
             if not os.access(program, os.X_OK):
                 parser.error(f"--{name}: {program} is not an executable file")
             setattr(options, name, os.path.abspath(program))
-    known = setups_of(argparse.Namespace(**{**vars(options), "setup": None}))
-    for name in set(options.setup or ()) - set(known):
-        parser.error(f"--setup: there is no {name!r}, only: {'; '.join(known)}")
-    for text in options.load or ():
-        if not any(text in title for title in LOADS):
-            parser.error(f"--load: no name contains {text!r}: {'; '.join(LOADS)}")
     check_choice(parser, options)
     for setup, _ in setups_of(options).values():
         if getattr(setup, "preload", "") and not os.path.exists(setup.preload):
