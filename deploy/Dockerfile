@@ -2,15 +2,19 @@
 #
 #   docker build -f deploy/Dockerfile -t skeinmq .        (buildah and podman: with --format docker, for the health check)
 #
-# tests/helm/image.sh builds it with buildah and tries it.
+# It builds with BuildKit, buildah and Docker's classic builder. The classic builder runs every stage of a file, so the stages that only a
+# release needs are in package.Dockerfile. tests/helm/image.sh builds the image with buildah and tries it.
 #
 # It runs as user 10001, also with a read-only root file system; what outlives the container is in /var/lib/skeinmq. Without
 # a configuration strangers are refused on port 1883: see docs/configuration.md. What is in it, with versions, is in
 # /usr/share/doc/skeinmq/sbom.spdx.json.
 ARG BASE_IMAGE=docker.io/library/debian:trixie-slim
+# The platform that the compiler runs on. The classic builder has no BUILDPLATFORM, and takes `linux` as its own architecture. The default
+# cannot stand in FROM itself, where buildah 1.28 would refuse it.
+ARG COMPILE_ON=${BUILDPLATFORM:-linux}
 
-# Compiles on the machine that builds, for arm64 on amd64, too: `docker buildx build --platform linux/arm64 ...`.
-FROM --platform=$BUILDPLATFORM ${BASE_IMAGE} AS build
+# BuildKit and buildah also cross-compile for arm64 on amd64: `docker buildx build --platform linux/arm64 ...`.
+FROM --platform=$COMPILE_ON ${BASE_IMAGE} AS build
 ARG TARGETARCH
 COPY deploy/deps.sh /src/deploy/
 RUN here=$(dpkg --print-architecture) \
@@ -29,27 +33,6 @@ RUN cmake --preset release -DSKEIN_TESTS=OFF -DSKEIN_BENCH=OFF -DSKEIN_REVISION=
       --npm build/release/broker/admin/dashboard/modules/package-lock.json \
       build/release/cmd/skeinmqd/skeinmqd build/release/cmd/skeinmqctl/skeinmqctl \
  && install -m 644 -t /out/usr/share/doc/skeinmq LICENSE
-
-# What deploy/release.sh takes beside the image: the archive, the Debian package of the same files, and the list of what is in them. The
-# programs are tried first, arm64 under qemu.
-FROM build AS package
-RUN deploy/deps.sh install package
-# Death tests start themselves again, which qemu cannot.
-RUN cmake -DSKEIN_TESTS=ON build/release && cmake --build build/release --target mqtt_test routing_test session_test \
- && GTEST_FILTER='-*DeathTest.*' ctest --test-dir build/release --output-on-failure --no-tests=error -R '^(mqtt|routing|session)_test$' \
- && deploy/image_try.sh /out
-ARG SOURCE_DATE_EPOCH
-RUN version=$(sed -n 's/^CMAKE_PROJECT_VERSION:.*=//p' build/release/CMakeCache.txt) \
- && architecture=$({ dpkg --print-foreign-architectures; dpkg --print-architecture; } | head -n 1) \
- && name=skeinmq-$version-linux-$architecture \
- && deploy/archive.sh /out "/archive/$name" \
- && cmake -DSKEIN_PACKAGE_ARCHIVE="/archive/$name" build/release \
- && cpack --config build/release/CPackConfig.cmake -B /package \
- && tar -C /archive --sort=name --owner=0 --group=0 --numeric-owner --mtime="@${SOURCE_DATE_EPOCH:-$(date +%s)}" \
-      -I 'gzip -n' -cf "/package/$name.tar.gz" "$name"
-
-FROM scratch AS files
-COPY --from=package /package/*.deb /package/*.tar.gz /out/usr/share/doc/skeinmq/sbom.spdx.json /
 
 FROM scratch
 ARG VERSION=0.1.0

@@ -1,7 +1,7 @@
 # Prometheus and Grafana beside the three nodes of compose.yaml, with the chart's alerts and dashboards:
 #
 #   export SKEINMQ_ADMIN_TOKEN=$(openssl rand -hex 32)
-#   docker compose -f deploy/compose.yaml -f deploy/compose.monitoring.yaml up --build --wait
+#   docker compose -f deploy/compose.yaml -f deploy/compose.monitoring.yaml up --wait
 #
 # Grafana is at http://127.0.0.1:3000 (admin, admin), Prometheus at http://127.0.0.1:9090. The nodes' HTTP listener is open on the network
 # `inside` for it, and asks for the token for anything but probes and metrics.

@@ -1,6 +1,7 @@
 # Three nodes and one etcd on this machine, to try a cluster that grows and shrinks:
 #
-#   docker compose -f deploy/compose.yaml up --build --wait
+#   docker build -f deploy/Dockerfile -t skeinmq .        (once; with the classic builder, `up --build` may compile for each node)
+#   docker compose -f deploy/compose.yaml up --wait
 #   mosquitto_pub -p 1883 -t dw/demo -m hello -q 1 --retain && mosquitto_sub -p 1885 -t dw/demo -C 1
 #   docker compose -f deploy/compose.yaml exec mq-0 skeinmqctl cluster status
 #

@@ -75,7 +75,7 @@ make_chart() {
 build() {
   local log=$root/build/release-$1.log given argument=()
   for given in "VERSION=$version" "REVISION=$(git -C "$root" rev-parse HEAD)" "SOURCE_DATE_EPOCH=$SOURCE_DATE_EPOCH" \
-    "BUILDPLATFORM=$(buildah info --format '{{.host.os}}/{{.host.arch}}')" ${BASE_IMAGE:+"BASE_IMAGE=$BASE_IMAGE"}; do
+    "COMPILE_ON=$(buildah info --format '{{.host.os}}/{{.host.arch}}')" ${BASE_IMAGE:+"BASE_IMAGE=$BASE_IMAGE"}; do
     argument+=(--build-arg "$given")
   done
   echo "Building for $1; the log is $log"
@@ -89,7 +89,7 @@ build() {
 make_packages() {
   local architecture
   for architecture in "${architectures[@]}"; do
-    build "$architecture" --target files --output "type=local,dest=$tree.files"
+    build "$architecture" -f "$tree/deploy/package.Dockerfile" --target files --output "type=local,dest=$tree.files"
     mv "$tree.files"/*.deb "$tree.files"/*.tar.gz "$dist/"
     mv "$tree.files/sbom.spdx.json" "$dist/skeinmq-$version-$architecture.spdx.json"
   done
