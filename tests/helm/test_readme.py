@@ -78,7 +78,7 @@ def place(tmp_path, program):
 
 @pytest.mark.parametrize("program", ["helm3"])  # tests/kubernetes has Helm 4
 def test_from_install_to_the_first_message_the_first_graph_and_five_nodes(place, program):
-    install, message, graph, more = [commands for commands, _ in blocks(chapter(PAGE, "Install"))]
+    _script, install, message, graph, more = [commands for commands, _ in blocks(chapter(PAGE, "Install"))]
     place.terminal.paste(install, 4 * DEADLINE)
     cluster = Cluster(place.world)
     assert len(cluster.nodes) == 3, "--wait means that they serve"
