@@ -33,6 +33,11 @@ std::string Allowed(const Field& field) {
   return allowed;
 }
 
+Refusal RefusalUnless(bool read, const Field& field) {
+  if (read) return std::nullopt;
+  return Allowed(field).append(DescribeUnits(field.unit));
+}
+
 const Field* FindField(std::span<const Field> fields, std::string_view name) {
   const auto found = std::find_if(fields.begin(), fields.end(),
                                   [&](const Field& field) { return field.name == name; });

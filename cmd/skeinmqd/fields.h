@@ -80,6 +80,8 @@ struct Field {
 
 // What a field takes: "integer 1..65535", "trace, debug, info, warn or error".
 std::string Allowed(const Field& field);
+// Nothing if the value was `read`, else what the field takes.
+Refusal RefusalUnless(bool read, const Field& field);
 
 // The field of that name, or null; and the one with the nearest name.
 const Field* FindField(std::span<const Field> fields, std::string_view name);
@@ -168,6 +170,14 @@ auto& In(Record& record) {
   }
 }
 
+// One for all fields of a record: a getter that made its own would hold a copy of the record's
+// whole constructor.
+template <typename Record>
+const Record& DefaultRecord() {
+  static const Record* const record = new Record{};
+  return *record;
+}
+
 template <auto kMember>
 constexpr Field Text(std::string_view name, std::string_view allowed, std::string_view help,
                      bool (*valid)(std::string_view) = nullptr) {
@@ -182,12 +192,11 @@ constexpr Field Text(std::string_view name, std::string_view allowed, std::strin
   field.lines = std::is_same_v<Value, connectors::Lines>;
   field.valid = valid;
   field.set = [](const Field& self, std::string_view text, void* record) -> Refusal {
-    if (ReadValue(self, text, &In<kMember>(*static_cast<Record*>(record)))) return std::nullopt;
-    return Allowed(self).append(DescribeUnits(self.unit));
+    return RefusalUnless(ReadValue(self, text, &In<kMember>(*static_cast<Record*>(record))), self);
   };
   field.get = [](const Field& self, const void* record) {
-    const Record plain{};
-    const Record& given = record == nullptr ? plain : *static_cast<const Record*>(record);
+    const Record& given =
+        record == nullptr ? DefaultRecord<Record>() : *static_cast<const Record*>(record);
     return WriteValue(self, In<kMember>(given));
   };
   field.copy = [](const void* from, void* to) {
