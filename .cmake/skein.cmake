@@ -1,69 +1,40 @@
 # The three ways a folder declares a target.
 
-# Joined builds read the headers that nearly every source includes once: for the product, and for the tests, which have other flags.
-# tests/tidy/alone.py sees to it that no source lives on them.
-function(skein_precompile name flags)
-  file(CONFIGURE OUTPUT ${name}.cc CONTENT "")
-  add_library(${name} OBJECT "${PROJECT_BINARY_DIR}/${name}.cc")
-  target_link_libraries(${name} PRIVATE ${flags})
-  target_precompile_headers(${name} PRIVATE <algorithm> <chrono> <condition_variable> <deque> <filesystem> <fstream> <functional> <map>
-    <memory> <mutex> <optional> <random> <set> <sstream> <string> <thread> <variant> <vector> <absl/container/flat_hash_map.h>
-    <absl/container/flat_hash_set.h> <absl/status/statusor.h> <absl/strings/str_cat.h> ${ARGN})
-endfunction()
-set(SKEIN_COLD_HEADERS skein_headers)
-if(CMAKE_UNITY_BUILD)
-  skein_precompile(skein_headers skein_flags)
-  # From version 13 on g++ refuses headers that were compiled at another level of optimisation.
-  if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND CMAKE_CXX_COMPILER_VERSION VERSION_GREATER_EQUAL 13 AND NOT SKEIN_JOIN_LIBRARIES)
-    set(SKEIN_COLD_HEADERS skein_cold_headers)
-    skein_precompile(skein_cold_headers skein_flags)
-    target_compile_options(skein_cold_headers PRIVATE ${SKEIN_COLD_FLAGS})
-  endif()
-  if(SKEIN_TESTS)
-    skein_precompile(skein_test_headers "skein_test_flags;GTest::gmock" <gmock/gmock.h>)
-  endif()
+if(SKEIN_JOIN_LIBRARIES)
+  include("${CMAKE_CURRENT_LIST_DIR}/units.cmake")
 endif()
-function(skein_use_headers target headers)
-  if(TARGET ${headers})
-    target_precompile_headers(${target} REUSE_FROM ${headers})
-  endif()
-endfunction()
 
-# skein_library(name [COLD] SOURCES a.cc ... [DEPS lib ...] [PUBLIC_DEPS lib ...])
+# Joined builds read the headers that nearly every test includes once. tests/tidy/alone.py sees to it that no source lives on them.
+if(SKEIN_JOIN_LIBRARIES AND SKEIN_TESTS)
+  file(CONFIGURE OUTPUT skein_test_headers.cc CONTENT "")
+  add_library(skein_test_headers OBJECT "${PROJECT_BINARY_DIR}/skein_test_headers.cc")
+  target_link_libraries(skein_test_headers PRIVATE skein_test_flags GTest::gmock)
+  target_precompile_headers(skein_test_headers PRIVATE <algorithm> <chrono> <condition_variable> <deque> <filesystem> <fstream> <functional>
+    <map> <memory> <mutex> <optional> <random> <set> <sstream> <string> <thread> <variant> <vector> <absl/container/flat_hash_map.h>
+    <absl/container/flat_hash_set.h> <absl/status/statusor.h> <absl/strings/str_cat.h> <gmock/gmock.h>)
+endif()
+
+# skein_library(name [UNIT unit] SOURCES a.cc ... [COLD_SOURCES b.cc ...] [DEPS lib ...] [PUBLIC_DEPS lib ...])
 #
-# Static library `skein_<name>`, alias `skein::<name>`. The include root is the repository's root. DEPS are used by the .cc files
-# only, PUBLIC_DEPS are seen in the headers too.
-# COLD: no message passes through it, so it is optimised less.
-#
-# With SKEIN_JOIN_LIBRARIES the name stands for the one library of its top folder, so that a template is instantiated once there. That is
-# for builds without optimisation; the others see to it that each library names what it needs.
+# Library `skein_<name>`, alias `skein::<name>`. The include root is the repository's root. DEPS are used by the .cc files only,
+# PUBLIC_DEPS are seen in the headers too.
+# UNIT: `core` or `adapters`, with which a joined build compiles the library (units.cmake). A library without one is compiled by itself.
+# COLD_SOURCES: they do not run for each message, so a joined build optimises them less.
 function(skein_library name)
-  cmake_parse_arguments(ARG "COLD" "" "SOURCES;DEPS;PUBLIC_DEPS" ${ARGN})
+  cmake_parse_arguments(ARG "" "UNIT" "SOURCES;COLD_SOURCES;DEPS;PUBLIC_DEPS" ${ARGN})
   if(ARG_UNPARSED_ARGUMENTS)
     message(FATAL_ERROR "skein_library(${name}): unexpected '${ARG_UNPARSED_ARGUMENTS}'")
   endif()
-  set(target skein_${name})
-  if(SKEIN_JOIN_LIBRARIES)
-    file(RELATIVE_PATH folder "${PROJECT_SOURCE_DIR}" "${CMAKE_CURRENT_SOURCE_DIR}")
-    string(REGEX MATCH "^[^/]+" top "${folder}")
-    set(target skein_all_of_${top})
-    add_library(skein_${name} INTERFACE)
-    target_link_libraries(skein_${name} INTERFACE ${target})
-    set(CMAKE_UNITY_BUILD_BATCH_SIZE 0)
-  endif()
-  set(headers skein_headers)
-  if(ARG_COLD)
-    set(headers ${SKEIN_COLD_HEADERS})
-  endif()
-  if(NOT TARGET ${target})
-    add_library(${target} STATIC)
-    target_include_directories(${target} PUBLIC "${PROJECT_SOURCE_DIR}")
-    skein_use_headers(${target} ${headers})
-  endif()
-  target_sources(${target} PRIVATE ${ARG_SOURCES})
-  target_link_libraries(${target} PUBLIC ${ARG_PUBLIC_DEPS} PRIVATE skein_flags ${ARG_DEPS})
-  if(ARG_COLD)
-    target_compile_options(${target} PRIVATE ${SKEIN_COLD_FLAGS})
+  if(SKEIN_JOIN_LIBRARIES AND ARG_UNIT)
+    skein_join(${name})
+  else()
+    add_library(skein_${name} STATIC ${ARG_SOURCES} ${ARG_COLD_SOURCES})
+    target_include_directories(skein_${name} PUBLIC "${PROJECT_SOURCE_DIR}")
+    target_link_libraries(skein_${name} PUBLIC ${ARG_PUBLIC_DEPS} PRIVATE skein_flags ${ARG_DEPS})
+    add_dependencies(skein_${name} skein_generated)
+    if(NOT ARG_SOURCES)
+      target_compile_options(skein_${name} PRIVATE ${SKEIN_COLD_FLAGS})
+    endif()
   endif()
   add_library(skein::${name} ALIAS skein_${name})
 endfunction()
@@ -77,10 +48,11 @@ function(skein_test name)
   if(ARG_UNPARSED_ARGUMENTS)
     message(FATAL_ERROR "skein_test(${name}): unexpected '${ARG_UNPARSED_ARGUMENTS}'")
   endif()
-  set(CMAKE_UNITY_BUILD_BATCH_SIZE 0)
   add_executable(${name} ${ARG_SOURCES})
   target_link_libraries(${name} PRIVATE skein_test_flags ${ARG_DEPS} GTest::gmock_main)
-  skein_use_headers(${name} skein_test_headers)
+  if(TARGET skein_test_headers)
+    target_precompile_headers(${name} REUSE_FROM skein_test_headers)
+  endif()
   add_test(NAME ${name} COMMAND ${name})
   set_tests_properties(${name} PROPERTIES LABELS unit TIMEOUT 600)
 endfunction()
@@ -101,7 +73,6 @@ function(skein_fuzzer name)
   add_executable(${name} ${ARG_SOURCES})
   target_link_libraries(${name} PRIVATE skein_flags ${ARG_DEPS})
   target_compile_options(${name} PRIVATE ${SKEIN_COLD_FLAGS})
-  skein_use_headers(${name} ${SKEIN_COLD_HEADERS})
   list(TRANSFORM ARG_CORPUS PREPEND "${CMAKE_CURRENT_SOURCE_DIR}/")
   if(SKEIN_FUZZ)
     target_link_options(${name} PRIVATE -fsanitize=fuzzer)

@@ -8,12 +8,19 @@ set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
 if(NOT CMAKE_BUILD_TYPE)
   set(CMAKE_BUILD_TYPE Release CACHE STRING "Build type" FORCE)
 endif()
-# Release keeps line tables, so that a stack trace from the field can be read.
-set(CMAKE_CXX_FLAGS_RELEASE "-O2 -g1 -DNDEBUG")
+# Packages and images are stripped, so Release spends no time on line tables. -DCMAKE_CXX_FLAGS=-g1 adds them to the same code.
+set(CMAKE_CXX_FLAGS_RELEASE "-O2 -DNDEBUG")
 set(CMAKE_CXX_FLAGS_DEBUG "-O0 -g")
 
-# Joined sources (CMAKE_UNITY_BUILD): most of a compiler's time goes into headers and their templates, once for each batch.
-set(CMAKE_UNITY_BUILD_BATCH_SIZE 32)
+# Joined: the sources of a target are compiled as one (units.cmake).
+cmake_host_system_information(RESULT SKEIN_MEMORY_MIB QUERY TOTAL_PHYSICAL_MEMORY)
+if(SKEIN_JOIN_LIBRARIES AND SKEIN_MEMORY_MIB LESS 3584)
+  message(WARNING "This machine has ${SKEIN_MEMORY_MIB} MiB of memory, and the fast way to compile needs 3584. Each file is compiled by "
+    "itself instead, which takes several times as long.")
+  set(SKEIN_JOIN_LIBRARIES OFF)
+endif()
+set(CMAKE_UNITY_BUILD ${SKEIN_JOIN_LIBRARIES})
+set(CMAKE_UNITY_BUILD_BATCH_SIZE 0)
 
 # ccache, found whatever folder the tree is in: a second clone compiles nothing again. In its depend mode a miss costs no run of
 # the preprocessor; with huge pages for their heap compilers take a tenth less time.
@@ -25,8 +32,11 @@ endif()
 
 add_library(skein_flags INTERFACE)
 target_include_directories(skein_flags INTERFACE "${PROJECT_SOURCE_DIR}")
-target_compile_options(skein_flags INTERFACE -Wall -Wextra -Wshadow -Wno-unused-parameter
-  -Wno-missing-field-initializers)
+if(SKEIN_TESTS OR SKEIN_WERROR)
+  target_compile_options(skein_flags INTERFACE -Wall -Wextra -Wshadow -Wno-unused-parameter -Wno-missing-field-initializers)
+else()
+  target_compile_options(skein_flags INTERFACE -w) # a user's build does not pay for the analysis behind the warnings
+endif()
 # For all, since some libraries ask for it and precompiled headers need the same flags everywhere.
 target_compile_options(skein_flags INTERFACE -pthread)
 if(SKEIN_WERROR)
@@ -97,7 +107,7 @@ endif()
 # For code that runs in tests only: it compiles in half the time, and nobody waits for it.
 add_library(skein_test_flags INTERFACE)
 target_link_libraries(skein_test_flags INTERFACE skein_flags)
-target_compile_options(skein_test_flags INTERFACE -O0 -U_FORTIFY_SOURCE $<${as_released}:-g0>)
+target_compile_options(skein_test_flags INTERFACE -O0 -U_FORTIFY_SOURCE)
 
 # See strings.cc. Link options stand before a program's own objects.
 add_library(skein_strings OBJECT EXCLUDE_FROM_ALL "${CMAKE_CURRENT_LIST_DIR}/strings.cc")
@@ -117,7 +127,8 @@ if(SKEIN_MOLD AND NOT CMAKE_CROSSCOMPILING)
   add_link_options($<$<NOT:${as_released}>:-fuse-ld=mold>)
 endif()
 
-# For code that no message passes through: command lines, configuration, the admin API. It compiles in half the time.
+# For code that does not run for each message, such as configuration and the admin API. It compiles in half the time.
+# It must not use a header that was precompiled at another level: g++ 12 would silently take that level.
 set(SKEIN_COLD_FLAGS "$<${as_released}:-Og>")
 
 if(SKEIN_FUZZ)

@@ -1,39 +1,41 @@
 skein_subdirectories(base catalog mqtt session routing replication auth users trace net metrics connectors admin)
 
 # One shard: its parts in the order in which they may include each other, see docs/architecture.md.
-skein_library(shard_core
+skein_library(shard_core UNIT core
   SOURCES
-    retained/sys_topics.cc
-    topology/cluster_map.cc
-    topology/node_queues.cc topology/node_routes.cc topology/route_order.cc
-    shard/access.cc shard/client_log.cc shard/queue_budgets.cc shard/state.cc shard/tables.cc shard/tracing.cc
-    shard/commit_delay.cc shard/connector_tracing.cc shard/departed_clients.cc
-    dispatch/ack_tracker.cc dispatch/dedup_window.cc dispatch/deliverer.cc dispatch/fanout.cc dispatch/sender.cc
-    dispatch/drop_report.cc dispatch/queue_trimmer.cc dispatch/share_picker.cc dispatch/stored_queues.cc
-    dispatch/group_holders.cc dispatch/offer_taker.cc
-    forwarding/dispatcher.cc forwarding/forwarder.cc forwarding/forwarder_traces.cc forwarding/hint_queue.cc
-    forwarding/retained_feed.cc forwarding/route_check.cc forwarding/route_counts.cc
-    forwarding/full_queues.cc forwarding/group_offers.cc forwarding/hint_target.cc forwarding/paused_groups.cc forwarding/route_replica.cc
-    protocol/admission.cc protocol/claims.cc protocol/client_registry.cc protocol/presence.cc protocol/resumption.cc
-    protocol/backlogs.cc protocol/client_events.cc protocol/connect_handler.cc protocol/ended_sessions.cc protocol/lifecycle.cc
-    protocol/packet_handler.cc protocol/packet_reader.cc protocol/promises.cc protocol/publish_handler.cc protocol/rate_limiter.cc
-    protocol/queue_keeper.cc protocol/retained_replay.cc protocol/session_manager.cc protocol/subscribe_handler.cc
-    protocol/group_backlogs.cc protocol/insured_wills.cc protocol/timers.cc protocol/wills.cc
-    partition/catalog_feed.cc partition/catalog_keeper.cc partition/catalog_owner.cc partition/catalog_peers.cc
-    partition/catalog_proposals.cc partition/catalog_requests.cc partition/stored_table.cc protocol/client_entries.cc
-    protocol/client_history.cc
-    partition/cluster_events.cc partition/copies.cc partition/copy_table.cc partition/handover.cc partition/log_receiver.cc
-    partition/log_sender.cc partition/partition_loader.cc partition/payload_exchange.cc partition/row_proposer.cc
-    inspect/census.cc inspect/client_scan.cc inspect/explain.cc inspect/operator_desk.cc inspect/question_queue.cc inspect/route_scan.cc
+    topology/cluster_map.cc topology/node_queues.cc topology/node_routes.cc topology/route_order.cc
+    shard/access.cc shard/commit_delay.cc shard/departed_clients.cc shard/queue_budgets.cc shard/state.cc shard/tables.cc shard/tracing.cc
+    dispatch/ack_tracker.cc dispatch/dedup_window.cc dispatch/deliverer.cc dispatch/fanout.cc dispatch/group_holders.cc
+    dispatch/offer_taker.cc dispatch/queue_trimmer.cc dispatch/sender.cc dispatch/share_picker.cc dispatch/stored_queues.cc
+    forwarding/dispatcher.cc forwarding/forwarder.cc forwarding/full_queues.cc forwarding/group_offers.cc forwarding/hint_queue.cc
+    forwarding/hint_target.cc forwarding/paused_groups.cc forwarding/retained_feed.cc forwarding/route_counts.cc forwarding/route_replica.cc
+    protocol/admission.cc protocol/backlogs.cc protocol/claims.cc protocol/client_entries.cc protocol/client_history.cc
+    protocol/client_registry.cc protocol/connect_handler.cc protocol/ended_sessions.cc protocol/group_backlogs.cc protocol/insured_wills.cc
+    protocol/lifecycle.cc protocol/packet_handler.cc protocol/packet_reader.cc protocol/promises.cc protocol/publish_handler.cc
+    protocol/queue_keeper.cc protocol/rate_limiter.cc protocol/retained_replay.cc protocol/session_manager.cc protocol/subscribe_handler.cc
+    protocol/timers.cc protocol/wills.cc
+    partition/copies.cc partition/copy_table.cc partition/handover.cc partition/log_receiver.cc partition/log_sender.cc
+    partition/partition_loader.cc partition/payload_exchange.cc
     node/core.cc
+  COLD_SOURCES
+    retained/sys_topics.cc
+    shard/client_log.cc shard/connector_tracing.cc
+    dispatch/drop_report.cc
+    forwarding/forwarder_traces.cc forwarding/route_check.cc
+    protocol/client_events.cc protocol/presence.cc protocol/resumption.cc
+    partition/catalog_feed.cc partition/catalog_keeper.cc partition/catalog_owner.cc partition/catalog_peers.cc
+    partition/catalog_proposals.cc partition/catalog_requests.cc partition/cluster_events.cc partition/row_proposer.cc
+    partition/stored_table.cc
+    inspect/census.cc inspect/client_scan.cc inspect/explain.cc inspect/operator_desk.cc inspect/question_queue.cc inspect/route_scan.cc
   PUBLIC_DEPS skein::auth skein::base skein::mqtt skein::replication skein::routing skein::session skein::trace absl::flat_hash_map
     skein::catalog
     absl::flat_hash_set absl::node_hash_map
   DEPS absl::hash absl::strings absl::time nlohmann_json::nlohmann_json)
 
 # Its threads, sockets and clocks.
-skein_library(shard
+skein_library(shard UNIT core
   SOURCES
-    node/acceptor.cc node/broker.cc node/client_io.cc node/inbox.cc node/listeners.cc node/peer_links.cc node/relayed_clients.cc
-    node/relays.cc node/shard.cc shard/memory_watch.cc
+    node/acceptor.cc node/client_io.cc node/inbox.cc node/peer_links.cc node/relayed_clients.cc node/relays.cc node/shard.cc
+    shard/memory_watch.cc
+  COLD_SOURCES node/broker.cc node/listeners.cc
   PUBLIC_DEPS skein::net skein::shard_core absl::status absl::statusor)

@@ -1,5 +1,3 @@
-add_compile_definitions(SKEIN_VERSION="${PROJECT_VERSION}")
-
 # Commit(). Each build asks which commit it is; the source changes only with the answer, and is joined with no other.
 add_custom_target(skein_find_commit
   COMMAND "${CMAKE_COMMAND}" "-DROOT=${PROJECT_SOURCE_DIR}" "-DREVISION=${SKEIN_REVISION}" "-DOUTPUT=${CMAKE_CURRENT_BINARY_DIR}/commit.cc"

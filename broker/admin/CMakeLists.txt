@@ -9,8 +9,8 @@ const std::string_view kOpenApi = R"SKEIN(@OPENAPI_TEXT@)SKEIN";
 }  // namespace skein::admin
 ]])
 
-skein_library(admin COLD
-  SOURCES
+skein_library(admin UNIT core
+  COLD_SOURCES
     answers.cc api.cc api_clients.cc api_connectors.cc api_copies.cc api_messages.cc api_settings.cc api_traces.cc gate.cc gather.cc gzip.cc
     http_connection.cc http_server.cc http_text.cc publish_body.cc render.cc router.cc static_files.cc subscription_json.cc token.cc
     api_users.cc user_batch.cc user_writer.cc

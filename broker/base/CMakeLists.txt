@@ -1,5 +1,5 @@
-skein_library(base
-  SOURCES large_payload.cc address_range.cc base64.cc mask_url.cc read_file.cc stats.cc timer_wheel.cc typed_text.cc write_file.cc
-    system_authorities.cc
+skein_library(base UNIT core
+  SOURCES address_range.cc base64.cc large_payload.cc stats.cc timer_wheel.cc
+  COLD_SOURCES mask_url.cc read_file.cc system_authorities.cc typed_text.cc write_file.cc
   PUBLIC_DEPS absl::core_headers absl::statusor Threads::Threads
   DEPS absl::strings OpenSSL::Crypto)

@@ -1,15 +1,15 @@
 # What a connector decides: no sockets, threads or clocks.
-skein_library(connectors_core
+skein_library(connectors_core UNIT adapters
   SOURCES
     bridge.cc bridge_routes.cc client.cc crossed_topics.cc dead_letters.cc flow.cc intake.cc line_protocol.cc local_sessions.cc
-    message_json.cc pacer.cc refused_topics.cc remote_subscriptions.cc retained_sync.cc silent_refusals.cc sink.cc spec.cc statement.cc
-    template.cc topic_pattern.cc
+    message_json.cc pacer.cc refused_topics.cc retained_sync.cc sink.cc template.cc topic_pattern.cc
+  COLD_SOURCES remote_subscriptions.cc silent_refusals.cc spec.cc statement.cc
   PUBLIC_DEPS skein::base skein::mqtt absl::flat_hash_map absl::flat_hash_set absl::statusor nlohmann_json::nlohmann_json
   DEPS skein::routing absl::strings absl::time)
 
 # Its thread and its adapters. The time goes into the libraries that they call.
-skein_library(connectors COLD
-  SOURCES
+skein_library(connectors UNIT adapters
+  COLD_SOURCES
     io/connector.cc io/http_target.cc io/kafka_client.cc io/kafka_files.cc io/kafka_source.cc io/kafka_target.cc io/stream.cc io/tcp_link.cc
     io/threaded_channel.cc io/workers.cc
     io/postgres_connection.cc io/postgres_target.cc io/postgres_url.cc

@@ -1,4 +1,4 @@
-skein_library(mqtt
+skein_library(mqtt UNIT core
   SOURCES
     client_codec.cc
     constants.cc

@@ -1,1 +1,1 @@
-skein_library(replication SOURCES replica.cc PUBLIC_DEPS skein::base)
+skein_library(replication UNIT core SOURCES replica.cc PUBLIC_DEPS skein::base)

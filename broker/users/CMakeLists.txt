@@ -1,10 +1,11 @@
-skein_library(users
-  SOURCES authenticators.cc census.cc directory.cc user.cc validators.cc
+skein_library(users UNIT adapters
+  SOURCES directory.cc user.cc
+  COLD_SOURCES authenticators.cc census.cc validators.cc
   PUBLIC_DEPS skein::auth skein::base skein::catalog absl::status absl::statusor
   DEPS skein::mqtt skein::users_proto absl::strings)
 
-skein_library(user_json COLD
-  SOURCES user_json.cc
+skein_library(user_json UNIT core
+  COLD_SOURCES user_json.cc
   PUBLIC_DEPS skein::users absl::status
   DEPS absl::strings nlohmann_json::nlohmann_json)
 

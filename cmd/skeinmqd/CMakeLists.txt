@@ -1,5 +1,5 @@
-skein_library(config COLD
-  SOURCES
+skein_library(config UNIT core
+  COLD_SOURCES
     cluster_peers.cc
     connector_fields.cc
     fields.cc
@@ -18,8 +18,8 @@ skein_library(config COLD
   DEPS absl::strings absl::time skein::auth skein::routing CLI11::CLI11 nlohmann_json::nlohmann_json spdlog::spdlog yaml-cpp
   PUBLIC_DEPS absl::flat_hash_map skein::base skein::commit skein::connectors_core Threads::Threads)
 
-skein_library(skeinmqd_run COLD
-  SOURCES
+skein_library(skeinmqd_run UNIT core
+  COLD_SOURCES
     admin_clients.cc admin_door.cc admin_messages.cc admin_node.cc admin_settings.cc admin_traces.cc ban_book.cc client_memory.cc
     clustering.cc clustering_admin.cc config_board.cc node_history.cc node_metrics.cc random.cc reload.cc run.cc security.cc
     cluster_certificates.cc connector_set.cc execute_self.cc file_remarks.cc node_drain.cc

@@ -1,4 +1,4 @@
-skein_library(storage_log
+skein_library(storage_log UNIT adapters
   SOURCES frame.cc message_codec.cc records.cc retained_stamp.cc retained_sums.cc tombstones.cc
   PUBLIC_DEPS skein::base skein::mqtt skein::routing skein::session skein::storage_proto absl::btree absl::flat_hash_map
     absl::node_hash_map absl::status absl::statusor

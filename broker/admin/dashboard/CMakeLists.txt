@@ -81,5 +81,5 @@ endif()
 
 # Made code is not ours to warn about: no skein_flags.
 add_library(skein_admin_dashboard STATIC ${dashboard_files})
-target_link_libraries(skein_admin_dashboard PUBLIC skein::admin)
+target_include_directories(skein_admin_dashboard PUBLIC "${PROJECT_SOURCE_DIR}")
 add_library(skein::admin_dashboard ALIAS skein_admin_dashboard)
