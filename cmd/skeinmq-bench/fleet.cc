@@ -6,6 +6,7 @@
 #include <sys/epoll.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <array>
 #include <cerrno>
 #include <cstring>
@@ -96,6 +97,7 @@ absl::Status Fleet::Start(Client& client) {
 }
 
 absl::Status Fleet::Turn(uint64_t wait_ns) {
+  if (owes_acks()) wait_ns = std::min(wait_ns, SendDueAcks());
   // By index: a handler called while writing may touch more clients.
   for (size_t at = 0; at < dirty_.size(); ++at) {
     dirty_[at]->dirty = false;
@@ -247,11 +249,24 @@ void Fleet::HandleAck(Client& client, uint8_t type, std::string_view body) {
 }
 
 void Fleet::HandlePublish(Client& client, const Delivery& delivery, uint64_t now_ns) {
-  if (delivery.qos > 0) {
-    AppendAck(client.out, delivery.qos == 1 ? kPuback : kPubrec, delivery.packet_id);
+  const PacketType answer = delivery.qos == 1 ? kPuback : kPubrec;
+  if (delivery.qos > 0 && target_.ack_delay_ns > 0) {
+    delayed_acks_.push_back({now_ns + target_.ack_delay_ns, &client, answer, delivery.packet_id});
+  } else if (delivery.qos > 0) {
+    AppendAck(client.out, answer, delivery.packet_id);
     Touch(client);
   }
   handler_.OnDelivery(client, delivery, now_ns);
+}
+
+uint64_t Fleet::SendDueAcks() {
+  for (const uint64_t now = NowNanos(); owes_acks(); delayed_acks_.pop_front()) {
+    const DelayedAck& ack = delayed_acks_.front();
+    if (ack.due_ns > now) return ack.due_ns - now;
+    AppendAck(ack.client->out, ack.type, ack.packet_id);
+    Touch(*ack.client);
+  }
+  return UINT64_MAX;
 }
 
 void Fleet::BecomeReady(Client& client) {

@@ -96,6 +96,7 @@ struct FleetTarget {
   std::string password;
   std::string ca_file;
   std::string tls_groups;
+  uint64_t ack_delay_ns = 0;  // from a delivery to its PUBACK or PUBREC
 };
 
 class Fleet {
@@ -130,9 +131,17 @@ class Fleet {
   // From connect() to CONNACK.
   const Histogram& connect_times() const { return connect_times_; }
   uint64_t pings_answered() const { return pings_answered_; }
+  // Whether a delivery still waits for its delayed acknowledgement.
+  bool owes_acks() const { return !delayed_acks_.empty(); }
 
  private:
   struct Sink;
+  struct DelayedAck {
+    uint64_t due_ns;
+    Client* client;
+    PacketType type;
+    uint16_t packet_id;
+  };
 
   const Endpoint& EndpointOf(const ClientSpec& spec) const {
     return target_.nodes[NodeOf(spec.role, spec.number, target_.nodes.size())];
@@ -147,6 +156,8 @@ class Fleet {
   void HandleSuback(Client& client, std::string_view body);
   void HandleAck(Client& client, uint8_t type, std::string_view body);
   void HandlePublish(Client& client, const Delivery& delivery, uint64_t now_ns);
+  // Returns the time until the next one is due.
+  uint64_t SendDueAcks();
   void BecomeReady(Client& client);
   static ssize_t Send(Client& client, std::string_view bytes);
   static void Close(Client& client);
@@ -160,6 +171,7 @@ class Fleet {
   TlsContext tls_;  // made by the first Start()
   std::deque<Client> clients_;
   std::vector<Client*> dirty_;
+  std::deque<DelayedAck> delayed_acks_;  // oldest first; the broker's windows bound them
   std::string buffer_;
   Histogram connect_times_;
   size_t started_ = 0;

@@ -78,8 +78,9 @@ void Declare(CLI::App* app, Options* options) {
                 "do not outweigh those on two");
   app->add_flag("--durable", options->durable,
                 "Subscribers, or the clients of connect, have durable sessions. These stay in the "
-                "broker after the run; with "
-                "MQTT 5 they expire after a minute");
+                "broker after the run; with MQTT 5 they expire after a minute");
+  add("--ack-delay-ms", &options->ack_delay_ms, "Subscribers answer a message after so long (0)")
+      ->check(Range(0, 5'000));
   add("--count", &options->count, "End after so many messages, not after --seconds")
       ->check(Range(1, 1'000'000'000));
   add("--seconds", &options->seconds, "Measured time (10)")->check(Range(0.0, kMaxSeconds));
@@ -153,6 +154,10 @@ std::string Complete(Options* options) {
   if (options->group > 0 && options->scenario != Scenario::kFanin) return "--group is for fanin";
   if ((options->subscribe || options->leave) && options->scenario != Scenario::kConnect)
     return "--subscribe and --leave are for connect";
+  const bool subscribers =
+      options->scenario != Scenario::kConnect && options->scenario != Scenario::kPub;
+  if (options->ack_delay_ms > 0 && (options->qos == 0 || !subscribers))
+    return "--ack-delay-ms needs --qos 1 or 2, and a scenario with subscribers";
   if (options->scenario == Scenario::kBacklog) {
     if (std::string wrong = CompleteBacklog(options); !wrong.empty()) return wrong;
   }

@@ -301,6 +301,7 @@ absl::Status Traffic::Drain(bool delivered) {
   const auto stall_ns = static_cast<uint64_t>(options_.stall_seconds * 1e9);
   const auto settled = [&] {
     if (delivered ? !ledger_.Settled() : ledger_.unacknowledged() > 0) return false;
+    if (fleet_.owes_acks()) return false;
     return std::all_of(sources_.begin(), sources_.end(),
                        [](const Source& source) { return source.client->unwritten() == 0; });
   };

@@ -96,6 +96,8 @@ def figures_of(report, count, running, syncs):
 DENSE = "pairs --qos 1 --clients 54 --window 64 --same-pace"
 SPARSE = "pairs --qos 1 --clients 999 --window 1 --size 256 --same-pace"
 TELEMETRY = "fanin --qos 1 --clients 5000 --group 6 --size 256 --durable"
+BACK_END = "fanin --qos 1 --clients 1000 --size 256 --durable"
+LATE = "--ack-delay-ms 20"  # a back end that stores a message before it answers
 SATURATED, NEAR_SATURATION = "telemetry, saturated", "telemetry at 70 %"
 
 # For brokers that go on loading code and settling after their start.
@@ -104,7 +106,8 @@ WARM_UP = Load("pairs --qos 1 --clients 9 --size 256 --durable --rate 300", "")
 # In the order of a run: a low rate first, since what a heavy load leaves to do in the background would be charged to it.
 LOADS = {
     "telemetry, 300/s": Load(f"{TELEMETRY} --rate 300", "one three variant"),
-    "one back end, 300/s": Load("fanin --qos 1 --clients 1000 --size 256 --durable --rate 300", "one three storing"),
+    "one back end, 300/s": Load(f"{BACK_END} --rate 300", "one three storing"),
+    "late back end, 300/s": Load(f"{BACK_END} {LATE} --rate 300", "one three storing"),
     "telemetry, 3,000/s": Load(f"{TELEMETRY} --rate 3000", "one three variant"),
     "one in flight, QoS 0": Load("pairs --qos 0 --clients 50 --window 1 --same-pace", "one memory"),
     "one in flight, QoS 1": Load("pairs --qos 1 --clients 50 --window 1 --same-pace", "one memory"),
@@ -114,6 +117,8 @@ LOADS = {
     "dense, transient": Load(DENSE, "one three memory"),
     "sparse, transient": Load(SPARSE, "one three"),
     "one in flight, durable": Load("pairs --qos 1 --clients 198 --window 1 --size 256 --same-pace --durable", "one three storing"),
+    "late subscribers, saturated": Load(f"pairs --qos 1 --clients 198 --window 16 --size 256 --same-pace --durable {LATE}",
+                                        "one three storing"),
     "sparse, durable": Load(f"{SPARSE} --durable", "one three variant"),
     "dense, durable": Load(f"{DENSE} --durable", "one three variant storing"),
     SATURATED: Load(f"{TELEMETRY} --window 1 --same-pace", "three"),

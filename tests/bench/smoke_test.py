@@ -60,6 +60,14 @@ class SmokeTest(unittest.TestCase):
         result = self.bench("pairs", "--clients", "1", "--rate", "0.001", "--count", "1")
         self.assertEqual(result["delivered"], 1)
 
+    def test_a_late_subscriber_gets_one_window_for_each_delay(self):
+        for qos in "12":
+            with self.subTest(qos=qos), Broker.start(shards=1, settings={"limits.max_inflight": 2}) as broker:
+                result = self.bench("pairs", "--clients", "1", "--count", "10", "--qos", qos, "--durable", "--ack-delay-ms", "100",
+                                    targets=["--port", str(broker.port)])
+                self.assertEqual(result["delivered"], 10)
+                self.assertGreaterEqual(result["seconds"], 0.5)
+
     def test_large_payload(self):
         result = self.bench("pairs", "--clients", "2", "--size", "262144", "--count", "40", "--qos", "1")
         self.assertEqual(result["delivered"], 40)
