@@ -1,19 +1,20 @@
 #!/usr/bin/env bash
 # From a bare Debian 12, Debian 13 or Ubuntu 24.04 to a running broker in one command.
 #
-# Usage: deploy/quickstart.sh [--port N | --listen URL] [--nodes N [--fixed]] [--build-only] [-- skeinmqd flags...]
+# Usage: deploy/quickstart.sh [--port N | --listen URL] [--nodes N [--fixed]] [--no-dashboard] [--build-only] [-- skeinmqd flags...]
 #
 #   --port N       serve on tcp://127.0.0.1:N (default 1883)
 #   --listen URL   serve here instead, for example 'tcp://0.0.0.0:1883?allow_anonymous=true'
 #   --nodes N      a cluster of N nodes (1..9) on this machine: clients on --port and the N-1 ports after it
 #   --etcd         with an etcd beside them, which --nodes starts by default: sessions have copies, and nodes can join and leave
 #   --fixed        a fixed list of nodes instead: no etcd, and no copies
+#   --no-dashboard build without the dashboard, which needs Node.js 18 and the npm registry
 #   --build-only   install and build, do not run
 #   --help         this text
 #
 # It installs the packages that are missing (as root or by sudo, and says which), builds, and runs the broker
-# in the foreground; Ctrl-C stops it. It can be run from any folder, and again at any time. On a Linux without apt it builds with
-# the libraries that are there.
+# in the foreground; Ctrl-C stops it. skeinmqctl is built while the broker serves. The script can be run from any folder, and again at any
+# time. On a Linux without apt it builds with the libraries that are there.
 set -euo pipefail
 
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)
@@ -22,6 +23,7 @@ first_port=1883
 nodes=1
 etcd=
 build_only=false
+dashboard=true
 
 say() { printf '\n==> %s\n' "$*"; }
 fail() {
@@ -71,6 +73,7 @@ while [[ $# -gt 0 ]]; do
       ;;
     --etcd) etcd=true ;;
     --fixed) etcd=false ;;
+    --no-dashboard) dashboard=false ;;
     --build-only) build_only=true ;;
     --help | -h)
       sed -n '2,/^set /s/^# \{0,1\}//p' "${BASH_SOURCE[0]}"
@@ -93,7 +96,6 @@ listen=${listen:-tcp://127.0.0.1:$first_port}
 say "Packages"
 groups=(build demo)
 ! $etcd || groups+=(etcd)
-options=()
 if command -v apt-get >/dev/null; then
   "$root/deploy/deps.sh" install "${groups[@]}" || use_a_container "the packages could not be installed; the reason is above."
   echo "All packages are installed."
@@ -102,12 +104,8 @@ else
   command -v cmake >/dev/null || use_a_container "cmake is not installed. \`deploy/deps.sh list build\` names all that a build needs."
   ! $etcd || $build_only || command -v etcd >/dev/null || fail "--nodes needs etcd, which is not installed: install it, or add --fixed"
 fi
-if command -v node >/dev/null && command -v npm >/dev/null; then
-  options+=(-DSKEINMQ_DASHBOARD=ON)
-else
-  echo "Node.js or npm is not installed: building without the dashboard."
-  options+=(-DSKEINMQ_DASHBOARD=OFF)
-fi
+! $dashboard || { command -v node && command -v npm; } >/dev/null ||
+  use_a_container "the dashboard needs Node.js 18 and npm: install them, or add --no-dashboard."
 
 # Beside the sources, or in the user's cache when somebody else owns them.
 build=$root/build/quickstart
@@ -119,14 +117,30 @@ fi
 say "Building in $build"
 [[ -x $build/cmd/skeinmqd/skeinmqd ]] || echo "The first time takes a few minutes."
 if command -v ninja >/dev/null; then export CMAKE_GENERATOR=Ninja; fi
-cmake -S "$root" -B "$build" -DCMAKE_BUILD_TYPE=Release -DSKEIN_TESTS=OFF -DSKEIN_WERROR=OFF -DCMAKE_UNITY_BUILD=ON "${options[@]}" \
-  -Wno-dev --log-level=WARNING ||
+# An earlier run may still be building skeinmqctl in this folder.
+locked() { flock "$build/lock" "$@"; }
+locked cmake -S "$root" -B "$build" -DCMAKE_BUILD_TYPE=Release -DSKEIN_TESTS=OFF -DSKEIN_WERROR=OFF -DSKEIN_JOIN_LIBRARIES=ON \
+  -DSKEINMQ_DASHBOARD="$dashboard" -Wno-dev --log-level=WARNING ||
   use_a_container "a tool or a library is missing or too old; see above. \`deploy/deps.sh list build\` names all that a build needs."
-NINJA_STATUS='[%p, %es] ' cmake --build "$build" --parallel "$(nproc)" --target skeinmqd skeinmqctl ||
+targets=(skeinmqd)
+! $build_only || targets+=(skeinmqctl)
+NINJA_STATUS='[%p, %es] ' locked cmake --build "$build" --parallel "$(nproc)" --target "${targets[@]}" ||
   use_a_container "the build failed; see above. docs/installation.md names the systems on which it is tested."
 skeinmqd=$build/cmd/skeinmqd/skeinmqd
+skeinmqctl=$build/cmd/skeinmqctl/skeinmqctl
 say "Built $("$skeinmqd" --version): $skeinmqd"
 if $build_only; then exit 0; fi
+
+# Ctrl-C ends this build, too. It is no job of this shell, whose `wait` is for the nodes.
+build_skeinmqctl() {
+  if locked nice cmake --build "$build" --parallel "$(nproc)" --target skeinmqctl >"$build/skeinmqctl.log" 2>&1; then
+    say "Built skeinmqctl: $skeinmqctl"
+  else
+    say "skeinmqctl was not built; see $build/skeinmqctl.log"
+  fi
+}
+[[ -x $skeinmqctl ]] || echo "skeinmqctl is built while the broker serves; a line will say when it is there."
+(build_skeinmqctl &)
 
 data=${XDG_STATE_HOME:-$HOME/.local/state}/skeinmq
 mkdir -p "$data"
@@ -135,6 +149,9 @@ mkdir -p "$data"
 # the two ports after those. Operators ask a node on the port 8000 above (or below) its clients'.
 admin_of() {
   if (($1 + 8000 <= 65535)); then echo "127.0.0.1:$(($1 + 8000))"; else echo "127.0.0.1:$(($1 - 8000))"; fi
+}
+show_dashboard() { # ADDRESS
+  ! $dashboard || [[ -z $1 ]] || printf 'See it in a browser: http://%s/dashboard/\n\n' "$1"
 }
 pids=()
 run_cluster() {
@@ -189,10 +206,10 @@ Try it in a second terminal, on different nodes:
 
 See the cluster:
 
-    ${skeinmqd%/skeinmqd/*}/skeinmqctl/skeinmqctl cluster status --server http://$(admin_of "$first_port")
-    http://$(admin_of "$first_port")/dashboard/
+    $skeinmqctl cluster status --server http://$(admin_of "$first_port")
 
 TEXT
+  show_dashboard "$(admin_of "$first_port")"
   ! $etcd || cat <<TEXT
 Add a node; it takes its share of the sessions, and hands them over when you stop it:
 
@@ -234,9 +251,7 @@ Try it in a second terminal:
     mosquitto_pub$where -t dw/demo -m hello -q 1 --retain
     mosquitto_sub$where -t dw/demo -C 1
 
-See it in a browser: http://${SKEINMQ_ADMIN_LISTEN-127.0.0.1:9883}/dashboard/
-
-Ctrl-C stops the broker.
-
 TEXT
+show_dashboard "${SKEINMQ_ADMIN_LISTEN-127.0.0.1:9883}"
+printf 'Ctrl-C stops the broker.\n\n'
 exec "$skeinmqd" --data-dir "$data" --listen "$listen" "$@"

@@ -19,6 +19,7 @@ SHARED = 'until skeinmqctl cluster status | grep -q "self  84"; do sleep 0.2; do
 CMAKE = """#!/bin/sh
 [ "$1" = --build ] || exit 0
 for program in skeinmqd skeinmqctl; do
+  case " $* " in *" $program "*) ;; *) continue ;; esac
   mkdir -p "$2/cmd/$program"
   ln -sf "$BUILT/$program/$program" "$2/cmd/$program/"
 done
@@ -53,6 +54,7 @@ class Reader:
             self.first = self.open()
             self.first.begin(commands)
             self.first.wait_shown(output or ["INFO listener.ready url=tcp://127.0.0.1:1883"], PATIENCE)
+            self.first.wait("Built skeinmqctl", PATIENCE)
         else:
             if commands == "skeinmqctl cluster status\n":
                 self.second.paste(SHARED, PATIENCE)

@@ -3,9 +3,10 @@ set(dashboard_files no_dashboard.cc)
 if(SKEINMQ_DASHBOARD)
   find_program(NODE_PROGRAM node)
   find_program(NPM_PROGRAM npm)
-  if(NOT NODE_PROGRAM OR NOT NPM_PROGRAM)
-    message(FATAL_ERROR "The dashboard needs Node.js 18 and npm: install them (deploy/deps.sh install build), or build without it: "
-      "-DSKEINMQ_DASHBOARD=OFF")
+  execute_process(COMMAND "${NODE_PROGRAM}" -p process.versions.node OUTPUT_VARIABLE node_version OUTPUT_STRIP_TRAILING_WHITESPACE)
+  if(NOT NPM_PROGRAM OR NOT node_version VERSION_GREATER_EQUAL 18)
+    message(FATAL_ERROR "The dashboard needs npm and Node.js 18 or newer; found were npm '${NPM_PROGRAM}' and Node.js '${node_version}'. "
+      "Install them, or build without the dashboard: -DSKEINMQ_DASHBOARD=OFF, or deploy/quickstart.sh --no-dashboard")
   endif()
   set(modules "${CMAKE_CURRENT_BINARY_DIR}/modules")
   add_custom_command(

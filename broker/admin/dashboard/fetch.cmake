@@ -8,6 +8,6 @@ execute_process(
   OUTPUT_QUIET)
 if(failed)
   message(FATAL_ERROR "npm cannot bring the dashboard's packages (see above). It needs its registry, or its cache of an earlier build; "
-    "-DSKEINMQ_DASHBOARD=OFF builds without the dashboard.")
+    "-DSKEINMQ_DASHBOARD=OFF or `deploy/quickstart.sh --no-dashboard` builds without the dashboard.")
 endif()
 file(TOUCH "${MODULES}/.complete")
