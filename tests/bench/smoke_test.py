@@ -75,7 +75,7 @@ class SmokeTest(unittest.TestCase):
     def test_all_nodes_of_a_cluster_get_clients(self):
         with stopping(Fixed(["a", "b"])) as cluster:
             def accepted():
-                return [value(node, "skeinmq_connections_accepted_total") for node in cluster.nodes.values()]
+                return [value(node, "skeinmq_packets_total", direction="in", packet="CONNECT") for node in cluster.nodes.values()]
 
             before = accepted()
             result = self.bench("pairs", "--clients", "8", "--count", "2000", "--qos", "1", targets=cluster.targets())

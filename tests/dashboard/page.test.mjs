@@ -350,6 +350,6 @@ test("the theme follows the system until one is chosen; on a phone the menu open
   await page.getByRole("button", { name: "Menu" }).click();
   await page.getByRole("link", { name: "Events" }).click();
   await visit.title("Events");
-  assert.ok(!(await page.getByLabel("Theme").isVisible()), "the menu closes behind who chose");
+  await page.getByLabel("Theme").waitFor({ state: "hidden" }); // choosing a screen closes the menu
   await visit.close();
 });

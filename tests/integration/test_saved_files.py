@@ -22,6 +22,8 @@ from test_ctl_admin import ctl
 from test_passwd import passwd
 from test_store_tool import tool_program
 
+pytestmark = pytest.mark.asan
+
 TOKEN, KEY = "0123456789abcdef0123", "a key of more than thirty-two bytes"
 
 FORMS = {
@@ -279,6 +281,7 @@ def test_certificates_towards_servers(tmp_path, tls, form):
             subprocess.run([tool_program(), "config", "--server", f"https://{address}", "--ca", ca, "--cert", cert, "--key", key],
                            capture_output=True, timeout=DEADLINE, check=False)
             client = broker.client("main").handshake("ann", user="ann", password="any")
+            broker.wait_log("connector.running connector=hook")  # it has subscribed
             client.publish("a", qos=1)
             for user in users:
                 wait_until(lambda user=user: user in witness.seen, DEADLINE, f"{user} has shown its certificate")
