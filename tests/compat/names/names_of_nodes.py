@@ -18,9 +18,9 @@ from support import metrics
 from support.broker import Broker, free_port, wait_until
 
 NODES = ("node-a", "node-b")
-READER, VISITOR = "the-reader", "the-visitor"
+READER, VISITOR, SLEEPER = "the-reader", "the-visitor", "the-sleeper"
 # Their values come from the configuration, the build or the traffic; but for `peer="self"`.
-FREE_LABELS = {"code", "commit", "connector", "le", "listener", "node", "peer", "shard", "version"}
+FREE_LABELS = {"client_id", "code", "commit", "connector", "le", "listener", "node", "peer", "shard", "version"}
 
 
 def api(document):
@@ -92,6 +92,17 @@ def own_topics(reader, roots):
             return
 
 
+def overflow_a_queue(address):
+    """Gives skeinmq_client_dropped_messages a sample."""
+    with contextlib.closing(Client(address, 4).handshake(SLEEPER, clean=False)) as sleeper:
+        sleeper.subscribe("overflow", qos=1)
+        sleeper.disconnect()
+    with contextlib.closing(Client(address, 4).handshake(VISITOR)) as visitor:
+        for _ in range(3):
+            visitor.publish("overflow", qos=1)
+        visitor.disconnect()
+
+
 def configuration(folder, keys, webhook_port):
     """With all that gives a metric its labels or causes a message, as far as the build has it."""
     cert, key = Certificates(folder / "certificates").files("server")
@@ -99,8 +110,12 @@ def configuration(folder, keys, webhook_port):
         "sys.interval": "1s",
         "sys.client_events": True,
         "presence.events": True,
+        "queue_rules": [{"client_id": SLEEPER, "max_queued_messages": 1}],
         "connectors": [{"name": "hook", "type": "http", "url": f"http://127.0.0.1:{webhook_port}/", "from": ["unused"]}],
     }
+    if "connectors[].sql" in keys:
+        wanted["connectors"].append({"name": "table", "type": "postgres", "url": f"postgresql://mq@127.0.0.1:{free_port()}/mq",
+                                     "from": ["unused"], "sql": "INSERT INTO t SELECT id FROM messages"})
     file = folder / "skeinmq.yaml"
     file.write_text(json.dumps({name: value for name, value in wanted.items() if name in keys}))
     return ["--config", str(file), "--listen", f"tls://127.0.0.1:0?cert_file={cert}&key_file={key}"]
@@ -118,4 +133,6 @@ def of_a_cluster(skeinmqd, keys):
         wait_until(lambda: all(ask(node, "/readyz")[0] == 200 for node in nodes), DEADLINE, "both nodes are ready")
         reader = stack.enter_context(contextlib.closing(Client(nodes[0].address, 5).handshake(READER)))
         roots = ("$SYS", "$events") if "presence.events" in keys else ("$SYS",)
-        return [*api(ask(nodes[0], "/api/v1/openapi.json")[1]), *own_topics(reader, roots), *scraped(nodes)]
+        names = [*api(ask(nodes[0], "/api/v1/openapi.json")[1]), *own_topics(reader, roots)]
+        overflow_a_queue(nodes[0].address)
+        return [*names, *scraped(nodes)]
