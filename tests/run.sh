@@ -1,21 +1,21 @@
 #!/usr/bin/env bash
 # Builds and runs the tests. The last line is the sum: "N passed, N failed".
 #
-# Usage: tests/run.sh [--quick | --all | --fuzz SECONDS | --sim SECONDS | --cluster SECONDS | --bench]
+# Usage: tests/run.sh [--quick | --rest | --lane NAME | --all | --fuzz SECONDS | --sim SECONDS | --cluster SECONDS | --bench]
 #
-#   (nothing)        unit, fuzz corpora, tidy, lint, conformance, integration, dashboard, a few cluster faults, hostile clients and
-#                    the chart; then under TSan, and under ASan+UBSan, the unit tests and a selection of the others
-#   --all            the same with every cluster fault, the static analyzer, and conformance through a cluster; all conformance and
-#                    integration tests under the sanitizers; an upgrade from the last release (needs the git history);
-#                    the chart on a real Kubernetes (needs micromamba)
-#   --quick          unit, fuzz corpora, tidy, lint and conformance of the release build only
+#   (nothing)        what must pass before a merge: all lanes
+#   --quick          the lane `quick`: unit tests, fuzz corpora, tidy, lint and conformance
+#   --rest           the other lanes
+#   --lane NAME      one lane: quick, integration, cluster, tsan or asan (docs/development.md)
+#   --all            every test with every build, hostile clients, the static analyzer, an upgrade from the last release (needs the
+#                    git history), and the chart on a real Kubernetes (needs micromamba)
 #   --fuzz SECONDS   run each fuzz target for so long, starting from its kept corpus
 #   --sim SECONDS    simulated clusters for so long, each with a new seed
 #   --cluster SECONDS   real nodes in network namespaces: each fault once, then faults drawn from a new seed for so long (needs root)
 #   --bench          compare with Debian's mosquitto; what a fleet's loads and a cluster cost
 #
 # Missing packages are installed first, with apt (deploy/deps.sh). A step that fails does not stop the others. Builds, logs and
-# result files are in build/. Exit code 0 only when nothing failed.
+# result files are in build/; build/results/times.tsv keeps the time of each step. Exit code 0 only when nothing failed.
 set -uo pipefail
 
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)
@@ -28,6 +28,8 @@ failed=0
 failures=()
 left_out=()
 named=60
+all_lanes=(quick integration cluster tsan asan)
+times=()
 
 say() { printf '\n==> %s\n' "$*"; }
 
@@ -58,6 +60,8 @@ step() {
     done < <("$python" "$root/tests/count_results.py" --failed "$result")
   fi
   echo "--- $name: ${numbers% *} passed, ${numbers#* } failed, $((SECONDS - start)) s"
+  times+=("$(printf '%5d s  %s' $((SECONDS - start)) "$name")")
+  printf '%s\t%s\t%d\n' "$(date -u +%FT%TZ)" "$name" $((SECONDS - start)) >>"$results/times.tsv"
 }
 
 use_a_container() { # REASON
@@ -76,7 +80,8 @@ has_servers() { [[ -x $root/build/helm/servers/bin/kube-apiserver ]]; }
 
 finish() {
   say "Sum"
-  if [[ $mode == full || $mode == all ]] && ! has_servers; then
+  printf '%s\n' "${times[@]}" "$(printf '%5d s  in all' "$SECONDS")"
+  if [[ $mode == all || ${lanes[*]} =~ integration|cluster ]] && ! has_servers; then
     echo "not run: the tests with a real kube-apiserver and S3 server; tests/helm/setup.sh --servers fetches these"
   fi
   [[ $mode != all ]] || command -v micromamba >/dev/null || echo "not run: tests/kubernetes.sh, which needs micromamba"
@@ -137,9 +142,15 @@ run_pytest() { # PRESET RESULT-FILE FOLDER ARGUMENTS...
       plainly "$python" -m pytest -q -rfEs -p no:cacheprovider -o timeout=600 --junitxml="$2" -m "$marks" "${@:3}")
 }
 
-test_build() { # PRESET
+finish_build() { # PRESET
   [[ -z ${ahead[$1]-} ]] || wait "${ahead[$1]}"
-  step "$1: build" - build "$1"
+  build "$1"
+}
+
+declare -A built=()
+test_build() { # PRESET
+  [[ -n ${built[$1]-} ]] || step "$1: build" - finish_build "$1"
+  built[$1]=1
 }
 
 # The tests that need nothing but the build.
@@ -214,7 +225,7 @@ run_fuzzers() { # SECONDS
   done <"$list"
 }
 
-# The cluster tests with faults that are named; skipped where namespaces cannot be made.
+# Real nodes in network namespaces; skipped where namespaces cannot be made.
 test_cluster() { # PRESET PYTEST-ARGUMENTS...
   local preset=$1
   shift
@@ -248,10 +259,77 @@ run_sim() { # SECONDS
   done
 }
 
-mode=full
+# The clients of the integration tests.
+fetch_clients() {
+  step "clients" - "$root/tests/integration/setup_clients.sh" "$root/build"
+}
+
+# The lanes are independent of each other, so .github/workflows/ci.yml runs each on a machine of its own.
+run_lane() { # NAME
+  case $1 in
+    quick)
+      test_build release
+      test_units release
+      lint
+      test_conformance release
+      check_conformance_page
+      ;;
+    integration)
+      test_build release
+      fetch_clients
+      MARKS="(release or slow or as_released) and not long" test_integration release
+      test_dashboard
+      test_lint -k "not slow"
+      ;;
+    cluster)
+      test_build release
+      MARKS=release test_cluster release -n "$jobs" --dist loadfile
+      test_helm release
+      ;;
+    tsan)
+      test_build tsan
+      fetch_clients
+      MARKS="tsan and not slow and not long" test_integration tsan
+      test_units tsan -LE tidy
+      ;;
+    asan)
+      test_build asan-ubsan
+      fetch_clients
+      MARKS="asan and not slow and not long" test_integration asan-ubsan
+      test_units asan-ubsan -LE tidy
+      test_conformance asan-ubsan
+      ;;
+  esac
+}
+
+# On one machine the sanitizers' builds are compiled while the lanes before them wait.
+run_lanes() {
+  local lane
+  for lane in "${lanes[@]}"; do
+    if [[ $lane == integration && ${#lanes[@]} -gt 1 ]]; then
+      test_build release
+      "$root/tests/helm/setup.sh" "$root/build" >"$root/build/helm-setup.log" 2>&1 &
+      fetching=$!
+      compile_ahead tsan asan-ubsan
+    fi
+    run_lane "$lane"
+  done
+}
+
+mode=lanes
+lanes=()
 case ${1-} in
-  "") ;;
-  --quick | --all | --bench) mode=${1#--} ;;
+  "") lanes=("${all_lanes[@]}") ;;
+  --quick) lanes=(quick) ;;
+  --rest) lanes=("${all_lanes[@]:1}") ;;
+  --lane)
+    lanes=("${2-}")
+    [[ ${2-} =~ ^[a-z]+$ && " ${all_lanes[*]} " == *" $2 "* ]] || {
+      echo "run.sh: --lane: got '${2-}'; allowed: ${all_lanes[*]}" >&2
+      exit 2
+    }
+    ;;
+  --all | --bench) mode=${1#--} ;;
   --fuzz | --sim | --cluster)
     mode=${1#--}
     [[ ${2-} =~ ^[0-9]+$ ]] || {
@@ -283,12 +361,7 @@ export UBSAN_OPTIONS=${UBSAN_OPTIONS-print_stacktrace=1}
 export TSAN_OPTIONS=${TSAN_OPTIONS-halt_on_error=1:second_deadlock_stack=1:suppressions=$root/tests/support/tsan.supp}
 
 case $mode in
-  quick)
-    test_build release
-    test_units release
-    lint
-    test_conformance release
-    ;;
+  lanes) run_lanes ;;
   fuzz) run_fuzzers "$2" ;;
   sim) run_sim "$2" ;;
   cluster)
@@ -311,40 +384,9 @@ case $mode in
     SKEINMQD=$root/build/release/cmd/skeinmqd/skeinmqd step "bench: database" - "$python" "$root/tests/bench/database.py"
     step "bench: TLS" - "$python" "$root/tests/bench/tls.py" --skeinmqd "$root/build/release/cmd/skeinmqd/skeinmqd"
     ;;
-  full)
-    # Downloads, while the machine compiles.
-    "$root/tests/helm/setup.sh" "$root/build" >"$root/build/helm-setup.log" 2>&1 &
-    fetching=$!
-    "$root/tests/integration/setup_clients.sh" "$root/build" >"$root/build/clients-setup.log" 2>&1 &
-    test_build release
-    compile_ahead tsan asan-ubsan
-    test_units release
-    step "clients" - "$root/tests/integration/setup_clients.sh" "$root/build"
-    lint
-    test_lint -k "not slow"
-    test_conformance release
-    check_conformance_page
-    test_integration release
-    test_dashboard
-    # All of them take long: --cluster runs them.
-    test_cluster release -k "network or a_node_is_killed or isolated_node or cut_link or disk_hangs or look_killed"
-    test_hostile release 1
-    test_helm release
-    # Several shards and the disk's threads for races. These wait more, which leaves time to compile the next.
-    test_build tsan
-    test_units tsan -LE tidy
-    MARKS="not slow and not long" test_integration tsan \
-      -k "shards or persistence or cross or crash or access or keeps_its_queue or test_route_stream or any_publisher_reaches"
-    # Hostile bytes and restarts for memory errors.
-    test_build asan-ubsan
-    test_units asan-ubsan -LE tidy
-    test_conformance asan-ubsan
-    MARKS="not slow and not long" test_integration asan-ubsan \
-      -k "bad or persistence or data_directory or process or crash or access or listeners or connectors or bridge"
-    ;;
   all)
     ! command -v micromamba >/dev/null || step "servers" - "$root/tests/helm/setup.sh" --servers "$root/build"
-    step "clients" - "$root/tests/integration/setup_clients.sh" "$root/build"
+    fetch_clients
     for preset in release asan-ubsan tsan; do
       test_build "$preset"
       test_units "$preset"
@@ -354,6 +396,7 @@ case $mode in
     lint --all
     test_lint
     check_sources_alone
+    step "dev: build" - build dev # only there each library links no more than it names
     check_conformance_page
     QUEUES_FULL_SIZE=1 step "queues at full size" "$results/queues.xml" \
       run_pytest release "$results/queues.xml" tests/integration/test_queues.py tests/integration/test_shared_backlog.py \

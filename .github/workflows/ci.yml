@@ -1,4 +1,4 @@
-# Lint and tests for each change, by the same command as anywhere else. nightly.yml has the longer runs.
+# The lanes of .ci/run for each change, side by side. nightly.yml has the longer runs.
 name: CI
 
 on:
@@ -16,8 +16,16 @@ concurrency:
 
 jobs:
   test:
+    name: ${{ matrix.lane }}
+    strategy:
+      fail-fast: false
+      matrix:
+        lane: [quick, integration, cluster, tsan, asan]
     runs-on: ubuntu-24.04
-    timeout-minutes: 120
+    timeout-minutes: 60
+    env:
+      CCACHE_DIR: /ccache
+      CCACHE_MAXSIZE: 500M
     # Tests of clusters and of the chart's pods make network namespaces and mounts.
     container:
       image: debian:bookworm
@@ -27,7 +35,17 @@ jobs:
         run: apt-get update -q && apt-get install -y -q --no-install-recommends ca-certificates git
       - uses: actions/checkout@v4
         with:
-          fetch-depth: 20  # tests/tidy/alone.py compiles what the last commits changed; lint needs no history
           persist-credentials: false
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
-      - run: .ci/run
+      - uses: actions/cache@v4
+        with:
+          path: /ccache
+          key: ccache-${{ matrix.lane }}-${{ github.sha }}
+          restore-keys: ccache-${{ matrix.lane }}-
+      - run: tests/run.sh --lane ${{ matrix.lane }}
+      - name: Save the results, with the time of each step and test
+        if: always()
+        uses: actions/upload-artifact@v4
+        with:
+          name: results-${{ matrix.lane }}
+          path: build/results

@@ -18,8 +18,13 @@ jobs:
     permissions:
       contents: read
 
+  image:
+    uses: ./.github/workflows/image.yml
+    permissions:
+      contents: read
+
   publish:
-    needs: [test, systems]
+    needs: [test, systems, image]
     runs-on: ubuntu-24.04
     timeout-minutes: 180
     permissions:

@@ -31,7 +31,7 @@ jobs:
         shell: bash
     steps:
       - name: Install git
-        run: apt-get update -q && DEBIAN_FRONTEND=noninteractive apt-get install -y -q --no-install-recommends ca-certificates git
+        run: apt-get update -q && DEBIAN_FRONTEND=noninteractive apt-get install -y -q --no-install-recommends ca-certificates curl git
       - uses: actions/checkout@v4
         with:
           persist-credentials: false
@@ -43,6 +43,7 @@ jobs:
           deploy/quickstart.sh &
           until mosquitto_pub -t dw/demo -m hello -q 1 --retain; do kill -0 $!; sleep 1; done
           test "$(mosquitto_sub -t dw/demo -C 1)" = hello
+          curl -fsS http://127.0.0.1:9883/dashboard/ | grep -i '<script'
           kill $!
           wait $!
       - run: tests/run.sh --quick

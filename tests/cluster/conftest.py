@@ -19,6 +19,10 @@ from network import why_not  # noqa: E402
 SEED = int(os.environ.get("CLUSTER_SEED") or random.SystemRandom().randrange(1 << 32))
 
 
+def pytest_configure(config):
+    config.addinivalue_line("markers", "release: runs before a merge, with the release build; tests/run.sh --all runs the others, too")
+
+
 def pytest_collection_modifyitems(items):
     why = why_not()
     for item in items:

@@ -1,12 +1,15 @@
 """Each fault alone, three nodes and three members of etcd under load: what a client sees stays what it was promised."""
 
 import faults
+import pytest
 
 
+@pytest.mark.release
 def test_a_node_is_killed(lives):
     lives.suffer(faults.kill("n1", away=2.0))
 
 
+@pytest.mark.release
 def test_a_node_is_killed_and_at_once_back(lives):
     lives.suffer(faults.kill("n2"))
 
@@ -64,6 +67,7 @@ def test_a_node_restarts_while_etcd_is_away(lives):
     lives.suffer(faults.kill_without_etcd("n1"))
 
 
+@pytest.mark.release
 def test_two_nodes_lose_power(lives):
     lives.suffer(faults.power_cut(["n0", "n2"], away=5.0))
 

@@ -59,6 +59,7 @@ def reasons(world):
     return " ".join(member.get("reason", "") for status in world.status.values() for member in status.get("members", []))
 
 
+@pytest.mark.release
 def test_an_isolated_node_is_evicted(lives):
     world = lives.suffer(lasting(cut(VICTIM, PEERS), f"{VICTIM} is cut off from its peers", SECONDS, [VICTIM]))
     # It steps aside itself if the eviction is a second late, as when its two links are not cut at the same moment.
@@ -66,17 +67,20 @@ def test_an_isolated_node_is_evicted(lives):
     assert not world.status[VICTIM].get("ready")
 
 
+@pytest.mark.release
 def test_of_a_cut_link_one_end_steps_aside(lives):
     world = lives.suffer(lasting(cut(VICTIM, PAIR[1:]), f"the link {PAIR} is cut", SECONDS, PAIR))
     assert "it had no link for" in reasons(world)
 
 
+@pytest.mark.release
 def test_a_node_whose_disk_hangs_steps_aside(lives):
     world = lives.suffer(lasting(disks([VICTIM], "sync"), f"the disk of {VICTIM} hangs", SECONDS, [VICTIM]))
     assert world.status[VICTIM].get("state") == "out of service", world.broker.nodes[VICTIM].log()
     assert not world.status[VICTIM]["ready"]
 
 
+@pytest.mark.release
 def test_a_subscription_holds_on_a_node_whose_firewall_makes_it_look_killed():
     def subscribe_then_publish(nodes):
         with nodes.clients.entered():

@@ -8,6 +8,8 @@ import pytest
 from network import FOLDER, PREFIX, Network, run
 from support.broker import accepts, wait_until
 
+pytestmark = pytest.mark.release
+
 PORT = 7000
 
 

@@ -58,7 +58,8 @@ def nodes(tmp_path):
         network.remove()
 
 
-@pytest.mark.parametrize("fault", ["REJECT --reject-with tcp-reset", "DROP", "pause"], ids=lambda each: each.split()[0])
+@pytest.mark.parametrize("fault", [pytest.param("REJECT --reject-with tcp-reset", marks=pytest.mark.release), "DROP", "pause"],
+                         ids=lambda each: each.split()[0])
 def test_a_node_that_is_cut_off_accepts_no_revoked_user(nodes, fault):
     """A firewall that rejects looks like a process that has ended, to both sides. Each node in turn, so once it is the owner."""
     for name, other in ("ab", "bc", "ca"):
@@ -85,6 +86,7 @@ def test_a_node_that_is_cut_off_accepts_no_revoked_user(nodes, fault):
         nodes.wait_whole()
 
 
+@pytest.mark.release
 def test_kills_and_power_cuts_during_changes_lose_none(nodes, seed):
     dice, stop, present, absent = random.Random(seed), threading.Event(), set(), set()
 

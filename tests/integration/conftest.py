@@ -25,17 +25,28 @@ from support.broker import Broker, BrokerError, external_address  # noqa: E402
 SOFT, HARD = resource.getrlimit(resource.RLIMIT_NOFILE)
 resource.setrlimit(resource.RLIMIT_NOFILE, (HARD, HARD))
 
+BUILDS = {"release": "the release build", "asan": "AddressSanitizer and UBSan", "tsan": "ThreadSanitizer"}
+UNMARKED = pytest.StashKey()
+
 _numbers = itertools.count(1)
 
 
 def pytest_configure(config):
+    for mark, build in BUILDS.items():
+        config.addinivalue_line("markers", f"{mark}: before a merge this file runs with {build}")
     config.addinivalue_line("markers", "servers: needs what tests/helm/setup.sh --servers fetches")
     config.addinivalue_line("markers", "slow: made of numbers that a sanitizer's build should not be asked for")
     config.addinivalue_line("markers", "long: takes minutes; tests/run.sh runs it with --all only, and on the release build")
     config.addinivalue_line("markers", "as_released: asks for something that a sanitizer's build does not have; left out there")
 
 
+@pytest.hookimpl(tryfirst=True)  # before `-m` drops the tests without a mark
 def pytest_collection_modifyitems(config, items):
+    for item in items:
+        if HERE in item.path.parents and not any(map(item.get_closest_marker, BUILDS)):
+            item.stash[UNMARKED] = True
+            for mark in BUILDS:
+                item.add_marker(mark)
     try:
         if external_address() or not sanitized():
             return
@@ -44,6 +55,12 @@ def pytest_collection_modifyitems(config, items):
     left_out = [item for item in items if item.get_closest_marker("as_released")]
     config.hook.pytest_deselected(items=left_out)
     items[:] = [item for item in items if item not in left_out]
+
+
+def pytest_runtest_setup(item):
+    if UNMARKED in item.stash:
+        pytest.fail(f"no build would run {item.path.name} before a merge: set `pytestmark` to one or more of the marks "
+                    f"{', '.join(BUILDS)} (tests/integration/README.md)", pytrace=False)
 
 
 @pytest.fixture(scope="module")

@@ -17,6 +17,8 @@ from mqtt_wire import PUBACK, PUBLISH, SUBACK
 from secure import HASH, Certificates, SecureBroker, trusting
 from support.broker import wait_until
 
+pytestmark = pytest.mark.tsan
+
 NOT_AUTHORIZED = 0x87
 BAD_USER = 0x86
 

@@ -12,6 +12,8 @@ from hostile import SECONDS, Guard, scaled
 from mqtt_client import Client
 from support.broker import wait_until
 
+pytestmark = pytest.mark.asan
+
 MALFORMED = (0x81, 0x82)
 MIB = 1 << 20
 

@@ -17,6 +17,8 @@ from mqtt_wire import PUBACK, SUBACK
 from secure import SecureBroker
 from support.broker import free_port, wait_until
 
+pytestmark = pytest.mark.asan
+
 SECRET = b"0123456789abcdef0123456789abcdef"
 NO_RULES = "authorization: {allow_without_rules: true}\n"
 

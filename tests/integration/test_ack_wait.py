@@ -10,6 +10,8 @@ from mqtt_client import DEADLINE, Client
 from support.broker import Broker, wait_until
 from support.metrics import value
 
+pytestmark = pytest.mark.tsan
+
 SYNCS = "skeinmq_fsync_seconds_count"
 LONG_WAIT = {"storage.ack_wait": "100ms"}
 

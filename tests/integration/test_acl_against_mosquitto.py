@@ -17,7 +17,7 @@ from secure import HASH
 from support.broker import Broker, wait_until
 from targets import Mosquitto, system_program
 
-pytestmark = pytest.mark.skipif(not system_program("mosquitto"), reason="mosquitto is not installed")
+pytestmark = [pytest.mark.asan, pytest.mark.skipif(not system_program("mosquitto"), reason="mosquitto is not installed")]
 
 QUESTIONS = int(os.environ.get("ACL_QUESTIONS", "10000"))
 SEED = int(os.environ.get("ACL_SEED", "1"))

@@ -15,6 +15,8 @@ from mqtt_client import DEADLINE, Client
 from mqtt_wire import PUBACK, PUBLISH
 from support.broker import Broker, BrokerError, accepts, free_port, hang, program, wait_until
 
+pytestmark = pytest.mark.asan
+
 TOKEN = "0123456789abcdef0123456789abcdef"
 
 

@@ -12,6 +12,8 @@ from mqtt_wire import CONNACK, DISCONNECT, PUBLISH
 from support.broker import wait_until
 from test_cluster import LASTING, NAMES, Cluster
 
+pytestmark = pytest.mark.tsan
+
 
 @pytest.fixture(scope="module")
 def cluster(tmp_path_factory):

@@ -8,10 +8,13 @@ import subprocess
 import urllib.error
 import urllib.request
 
+import pytest
 from admin_client import ask, control
 from mqtt_client import DEADLINE
 from secure import Certificates
 from support.broker import program, wait_until
+
+pytestmark = pytest.mark.asan
 
 ROLES = ("read", "operate", "admin")
 

@@ -12,6 +12,8 @@ from mqtt_client import DEADLINE
 from secure import Certificates
 from support.broker import wait_until
 
+pytestmark = pytest.mark.asan
+
 TOKEN = "0123456789abcdef"
 CROWD = 300  # more connections than the listener keeps
 

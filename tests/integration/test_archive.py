@@ -14,7 +14,7 @@ from secure import Certificates, SecureBroker
 from support.broker import free_port
 from targets import HaProxy, WebServer
 
-pytestmark = [pytest.mark.as_released, needs_chroot]
+pytestmark = [pytest.mark.release, pytest.mark.as_released, needs_chroot]
 
 
 @pytest.fixture(scope="module")

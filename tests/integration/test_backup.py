@@ -10,6 +10,8 @@ from s3 import KEYS, SeaweedFs, SmallS3
 from support.broker import program
 from test_cluster_recovery import IDS, expect_everywhere, publish, resume
 
+pytestmark = pytest.mark.tsan
+
 NODES = ("mq-0", "mq-1", "mq-2")
 PAYLOADS = [os.urandom(600_000) for _ in range(3)]  # files of several pieces
 

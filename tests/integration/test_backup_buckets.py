@@ -5,6 +5,8 @@ from s3 import KEYS, SmallS3
 from support.broker import Broker
 from test_backup import ctl
 
+pytestmark = pytest.mark.asan
+
 SLOW_DOWN = 503, b"<Error><Code>SlowDown</Code></Error>"
 
 

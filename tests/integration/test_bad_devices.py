@@ -10,6 +10,8 @@ from retained_load import publish_many
 from support.broker import wait_until
 from targets import WebServer
 
+pytestmark = pytest.mark.asan
+
 GOOD = [f"t/{number}/value" for number in range(16)]
 
 

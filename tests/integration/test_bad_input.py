@@ -11,6 +11,8 @@ from hostile import Guard, SECONDS, half_close, read_to_end, scaled, send_what_i
 from mqtt_client import Client
 from support.broker import wait_until
 
+pytestmark = [pytest.mark.release, pytest.mark.asan]
+
 VERSIONS = (3, 4, 5)
 MALFORMED = (0x81, 0x82)
 

@@ -11,6 +11,8 @@ from hostile import Guard, MIB, SECONDS, scaled
 from mqtt_client import Client
 from support.broker import wait_until
 
+pytestmark = [pytest.mark.release, pytest.mark.asan]
+
 
 @pytest.fixture(scope="module")
 def settings():

@@ -14,6 +14,8 @@ from secure import HASH, Certificates
 from support.broker import free_port, program, wait_until
 from targets import Mosquitto
 
+pytestmark = pytest.mark.asan
+
 both_versions = pytest.mark.parametrize("version", ["5", "3.1.1"])
 
 

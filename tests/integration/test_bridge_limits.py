@@ -12,6 +12,8 @@ from support import metrics
 from support.broker import wait_until
 from test_bridge import bridge, guest
 
+pytestmark = pytest.mark.asan
+
 V3 = {"version": "3.1.1", "try_private": False}
 
 

@@ -14,6 +14,8 @@ from test_bridge import both_versions, bridge, guest
 
 import mqtt_wire as wire
 
+pytestmark = pytest.mark.asan
+
 STATES = {f"state/{number}": b"online" for number in range(10)}
 
 

@@ -19,6 +19,8 @@ from test_admin_api import refused
 from test_cluster import Cluster
 from test_store_tool import Store
 
+pytestmark = pytest.mark.tsan
+
 OLD = {"cluster.version": 1}
 FOREVER = [(wire.SESSION_EXPIRY, 0xFFFFFFFF)]
 

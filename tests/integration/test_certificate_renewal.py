@@ -21,6 +21,8 @@ from support.metrics import Scrape, value, wait_value
 from test_cluster import Cluster
 from test_ctl_admin import ctl
 
+pytestmark = pytest.mark.tsan
+
 EXPIRY = "skeinmq_tls_certificate_not_after_timestamp_seconds"
 DAY = 86_400
 NAMES = ("a", "b", "c")

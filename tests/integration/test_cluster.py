@@ -13,6 +13,8 @@ from mqtt_wire import PUBACK, PUBLISH
 from secure import Certificates
 from support.broker import Broker, free_port, wait_until
 
+pytestmark = pytest.mark.tsan
+
 LASTING = [(wire.SESSION_EXPIRY, 1000)]
 NAMES = ("a", "b", "c")
 

@@ -17,6 +17,8 @@ from test_admin import hang
 from test_cluster import Cluster
 from test_cluster_recovery import resume
 
+pytestmark = pytest.mark.tsan
+
 IDS = [f"device-{number}" for number in range(24)]
 PATIENT = {"cluster.replace_after": "1h"}
 QUEUED_MB = 1000 if os.environ.get("QUEUES_FULL_SIZE") == "1" else 12

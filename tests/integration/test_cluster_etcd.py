@@ -16,6 +16,8 @@ from secure import Certificates
 from slow_etcd import SlowEtcd
 from support.broker import Broker, BrokerError, free_port, wait_until
 
+pytestmark = pytest.mark.tsan
+
 
 @pytest.fixture
 def cluster(tmp_path):

@@ -7,6 +7,8 @@ import pytest
 from mqtt_client import DEADLINE, Client
 from support.broker import Broker, free_port, program, wait_until
 
+pytestmark = pytest.mark.tsan
+
 # A mount namespace of its own, where our file is /etc/hosts.
 OWN_HOSTS = 'mount --bind "$1" /etc/hosts; shift; exec "$@"'
 

@@ -13,6 +13,8 @@ from mqtt_client import DEADLINE, Client
 from support.broker import wait_until
 from support.metrics import value
 
+pytestmark = pytest.mark.tsan
+
 IDS = [f"device-{number}" for number in range(12)]
 
 

@@ -9,6 +9,8 @@ from deployment import PREFIX, Deployment, unpack
 from mqtt_client import DEADLINE
 from support.broker import wait_until
 
+pytestmark = pytest.mark.tsan
+
 KINDS = ["single", "fixed", "etcd"]
 
 

@@ -10,6 +10,8 @@ from mqtt_client import DEADLINE
 from support.broker import program, wait_until
 from support.metrics import Scrape
 
+pytestmark = pytest.mark.release  # it starts no broker
+
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 STAMP = ".cmake/archived-commit.txt"
 GIVEN = "0123456789abcdef0123456789abcdef01234567"

@@ -13,7 +13,7 @@ from secure import Certificates
 from support.broker import free_port
 from targets import HaProxy, Mosquitto, WebServer
 
-pytestmark = [pytest.mark.usefixtures("own_network"), pytest.mark.slow]
+pytestmark = [pytest.mark.release, pytest.mark.usefixtures("own_network"), pytest.mark.slow]
 KEEP_ALIVE = "no answer within the keep alive"
 ROOMY = {"limits.max_queued_messages": 1_000_000, "limits.max_queued_bytes": "1GiB"}
 
@@ -66,6 +66,7 @@ def test_mosquitto(tmp_path, version, qos, timeouts):  # noqa: F811
                     "refusing": between(lambda: restart("false"), lambda: restart("true"))}, *streams)
 
 
+@pytest.mark.long
 def test_a_second_cluster(tmp_path, timeouts):  # noqa: F811
     with contextlib.closing(Cluster(tmp_path / "remote")) as remote, \
             Site(tmp_path, bridge([f"mqtt://127.0.0.1:{port}" for port in remote.doors.values()], 2, **timeouts({"keep_alive": 2})),

@@ -1,11 +1,14 @@
 """A connector that does not deliver, and its dead letters, show in explain, in traces and in the overview."""
 
+import pytest
 from admin_document import api
 from connectors import Site
 from mqtt_client import DEADLINE
 from support import metrics
 from support.broker import wait_until
 from targets import WebServer
+
+pytestmark = pytest.mark.tsan
 
 
 class Steps:

@@ -14,6 +14,8 @@ from support import metrics
 from support.broker import program, wait_until
 from targets import WebServer
 
+pytestmark = pytest.mark.asan
+
 KEY = b"0123456789abcdef01234567"
 HOOK = {"name": "h", "type": "http", "url": "http://127.0.0.1:1/", "from": ["t/#"]}
 BRIDGE = {"name": "b", "type": "mqtt", "url": "mqtt://a", "client_id": "c", "topics": ["# both"]}

@@ -12,6 +12,8 @@ import pytest
 import yaml
 from support.broker import program
 
+pytestmark = pytest.mark.release  # it is about the image, which has the release build
+
 DEPLOY = pathlib.Path(__file__).resolve().parents[2] / "deploy"
 # What every Debian system has.
 ALWAYS_THERE = {"libc6", "libgcc-s1", "libstdc++6"}

@@ -6,6 +6,8 @@ from deployment import Deployment
 from mqtt_client import DEADLINE, Client
 from support.broker import wait_until
 
+pytestmark = pytest.mark.tsan
+
 DEVICES = [f"device{number}" for number in range(18)]
 
 

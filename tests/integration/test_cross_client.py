@@ -4,6 +4,8 @@ import pytest
 
 from client_driver import ALL_KINDS, VERSIONS
 
+pytestmark = pytest.mark.tsan
+
 
 @pytest.mark.parametrize("version", VERSIONS)
 def test_each_publishes_all_receive(new_client, name, version):

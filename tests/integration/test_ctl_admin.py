@@ -12,6 +12,8 @@ from support.broker import Broker, program, wait_until
 import mqtt_wire as wire
 from mqtt_wire import CONNACK, DISCONNECT, PUBLISH
 
+pytestmark = pytest.mark.asan
+
 
 def ctl_path():
     return os.environ.get("SKEINMQCTL") or program().replace("skeinmqd", "skeinmqctl")

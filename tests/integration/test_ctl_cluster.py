@@ -13,6 +13,8 @@ from mqtt_client import DEADLINE, Client
 from mqtt_wire import CONNACK, DISCONNECT, PUBLISH
 from support.broker import Broker, free_port, wait_until
 
+pytestmark = pytest.mark.tsan
+
 
 @pytest.fixture
 def cluster(tmp_path):

@@ -8,6 +8,8 @@ from hostile import collect
 from persistence import both
 from support.broker import Broker, BrokerError, program
 
+pytestmark = pytest.mark.asan
+
 MESSAGES = 300
 
 

@@ -10,6 +10,8 @@ import pytest
 from mqtt_client import DEADLINE, Client
 from support.broker import wait_until
 
+pytestmark = pytest.mark.asan
+
 DURABLE = {"clean": False, "props": [(wire.SESSION_EXPIRY, 1000)]}
 
 

@@ -17,6 +17,8 @@ from mqtt_client import DEADLINE, Client
 from secure import HASH, Certificates, SecureBroker, openssl, trusting
 from support.broker import free_port, program, wait_until
 
+pytestmark = pytest.mark.asan
+
 MOSQUITTO = shutil.which("mosquitto") or shutil.which("mosquitto", path="/usr/sbin")
 RSA = ("rsa:2048",)
 P256 = ("ec", "-pkeyopt", "ec_paramgen_curve:P-256")

@@ -25,7 +25,7 @@ for program in skeinmqd skeinmqctl; do
 done
 """
 
-pytestmark = pytest.mark.skipif(why_not() is not None, reason=str(why_not()))
+pytestmark = [pytest.mark.release, pytest.mark.skipif(why_not() is not None, reason=str(why_not()))]  # readers have the release build
 
 
 class Reader:

@@ -20,7 +20,7 @@ from targets import Mosquitto
 
 SEED = int(os.environ.get("DYNSEC_SEED", "1"))
 PLUGIN = glob.glob("/usr/lib/*/mosquitto_dynamic_security.so")
-pytestmark = pytest.mark.skipif(not PLUGIN, reason="mosquitto is not installed")
+pytestmark = [pytest.mark.asan, pytest.mark.skipif(not PLUGIN, reason="mosquitto is not installed")]
 
 WORDS = ["a", "a", "b", "b", "c", "%u"]
 TYPES = ["publishClientSend", "publishClientReceive", "subscribePattern", "subscribePattern", "subscribeLiteral", "unsubscribePattern"]

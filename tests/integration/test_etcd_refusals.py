@@ -9,6 +9,8 @@ from secure import openssl
 from support import metrics
 from support.broker import Broker, free_port, wait_until
 
+pytestmark = pytest.mark.tsan
+
 SILENT = "skeinmq_coordinator_silent_seconds"
 
 

@@ -9,6 +9,8 @@ from support.broker import wait_until
 
 import mqtt_wire as wire
 
+pytestmark = pytest.mark.asan
+
 WINDOW = 10
 BURST = 100  # more than Outputs::kBehind
 

@@ -9,6 +9,8 @@ import mqtt_wire as wire
 from hostile import SECONDS, Guard, scaled
 from mqtt_client import Client
 
+pytestmark = pytest.mark.release  # its test is `slow`
+
 PAYLOAD = b"to all " + b"." * 1000
 
 

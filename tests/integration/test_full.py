@@ -14,6 +14,8 @@ from mqtt_client import Client
 from persistence import LASTING
 from support.broker import wait_until
 
+pytestmark = pytest.mark.asan
+
 MIB = 1 << 20
 DISK = 160 * MIB
 ROOM = 60 * MIB

@@ -6,7 +6,7 @@ import pytest
 
 from support.broker import program
 
-pytestmark = pytest.mark.as_released
+pytestmark = [pytest.mark.release, pytest.mark.as_released]
 
 
 def readelf(*options):

@@ -13,6 +13,8 @@ from secure import Certificates
 from support.broker import STOP_SECONDS, accepts, free_port, program, wait_until
 from test_ctl_admin import ctl
 
+pytestmark = pytest.mark.asan
+
 MOSQUITTO = shutil.which("mosquitto", path=os.environ.get("PATH", "") + ":/usr/sbin")
 needs_mosquitto = pytest.mark.skipif(not MOSQUITTO or not shutil.which("mosquitto_passwd"), reason="mosquitto is not installed")
 

@@ -13,6 +13,8 @@ from support.broker import accepts, free_port, program, wait_until
 from targets import Mosquitto, Server, system_program
 from test_ctl_admin import ctl, ctl_path
 
+pytestmark = pytest.mark.asan
+
 
 class Imported(Server):
     def __init__(self, folder, conf, **files):

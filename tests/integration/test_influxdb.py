@@ -10,6 +10,8 @@ from connectors import Numbers, Site, example, write_config
 from databases import Influx, publish_all
 from support.broker import free_port, program
 
+pytestmark = pytest.mark.asan
+
 SECRETS = {"influx": "hush"}
 
 

@@ -15,6 +15,8 @@ from secure import Certificates
 from targets import Kafka, has_scram_for_kafka_4
 from test_connector_faults import Cluster
 
+pytestmark = pytest.mark.release  # most of the work is Kafka's and librdkafka's, which no sanitizer sees
+
 
 @pytest.fixture(scope="module")
 def certificates(tmp_path_factory):
@@ -247,6 +249,7 @@ class Records(threading.Thread):
         return self.count
 
 
+@pytest.mark.long
 @pytest.mark.slow
 def test_faults_under_load(tmp_path, kafka, request, timeouts):  # noqa: F811
     out, back = (f"{way}-{request.node.callspec.id}" for way in ("out", "in"))

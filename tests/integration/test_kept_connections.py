@@ -16,6 +16,8 @@ from mqtt_wire import PUBLISH
 from statefulset import Pods
 from support.broker import program, wait_until
 
+pytestmark = pytest.mark.tsan
+
 USER = {"user": "ann", "password": "secret"}
 
 

@@ -11,6 +11,8 @@ import subprocess
 import pytest
 from support.broker import program
 
+pytestmark = pytest.mark.release  # it starts no broker
+
 TESTS = pathlib.Path(__file__).resolve().parents[1]
 PROCESS_TESTS = ("integration", "cluster", "conformance")
 # What shows that a test builds a record of a list, besides the list's name.

@@ -23,6 +23,8 @@ from targets import WebServer
 
 import mqtt_wire as wire
 
+pytestmark = pytest.mark.asan
+
 SECRET = b"0123456789abcdef" * 4
 
 

@@ -4,11 +4,14 @@ import contextlib
 import signal
 import time
 
+import pytest
 from builtin_users import UNAVAILABLE, FixedUsers, add_user, answer_to, wait_for_users
 from etcd import EtcdCluster
 from mqtt_client import DEADLINE
 from support.broker import Broker, free_port, wait_until
 from support.metrics import value
+
+pytestmark = pytest.mark.tsan
 
 EVICT_SECONDS = 8
 

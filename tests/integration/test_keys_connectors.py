@@ -9,6 +9,8 @@ from mqtt_client import DEADLINE
 from secure import Certificates
 from support.broker import free_port
 
+pytestmark = pytest.mark.asan
+
 
 
 @pytest.fixture

@@ -15,6 +15,8 @@ from support.metrics import value, wait_value
 
 import mqtt_wire as wire
 
+pytestmark = pytest.mark.asan
+
 MIB = 1 << 20
 QUOTA_EXCEEDED = 0x97
 

@@ -16,6 +16,8 @@ from support.broker import program, wait_until
 
 import mqtt_wire as wire
 
+pytestmark = pytest.mark.asan
+
 TOKEN = "0123456789abcdef0123456789abcdef"
 
 

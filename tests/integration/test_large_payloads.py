@@ -19,6 +19,8 @@ from test_store_tool import Store
 
 import mqtt_wire as wire
 
+pytestmark = [pytest.mark.release, pytest.mark.asan]
+
 # Bytes of the payload, and devices.
 SIZES = [(20_000, 5_000), (200_000, 5_000), (3_000_000, 5_000), (15_000_000, 1_000)] if FULL_SIZE else [(20_000, 300), (1_000_000, 300)]
 MOST_GROWN_MIB, MOST_WRITTEN_MIB = 200, 50

@@ -14,6 +14,8 @@ from mqtt_client import DEADLINE, Client
 from secure import HASH
 from support.broker import free_port, wait_until
 
+pytestmark = pytest.mark.tsan
+
 RULES = "default: deny\nrules:\n  - {allow: all, users: [ann], topics: ['plant/#']}\n"
 
 

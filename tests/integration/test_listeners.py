@@ -16,6 +16,8 @@ from mqtt_client import DEADLINE
 from secure import HASH, Certificates, SecureBroker, trusting
 from support.broker import accepts, free_port, wait_until
 
+pytestmark = pytest.mark.asan
+
 USERS = """
 authentication:
   - {name: users, type: password_file, file: %(folder)s/users.txt}

@@ -15,6 +15,8 @@ from mqtt_client import DEADLINE
 from support.broker import program, wait_until
 from test_cluster_recovery import IDS, expect_everywhere, publish, resume
 
+pytestmark = pytest.mark.tsan
+
 NAMES = ("a", "b", "c")
 DEFAULTS = {"cluster.lease_seconds": 5, "cluster.replace_after": "5m"}
 

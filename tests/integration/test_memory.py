@@ -19,7 +19,7 @@ LIMIT = 128 * MIB
 BODY = b"x" * (256 << 10)
 
 # A sanitizer keeps what was freed, so that its program never has less memory.
-pytestmark = pytest.mark.as_released
+pytestmark = [pytest.mark.release, pytest.mark.as_released]
 
 
 @pytest.fixture

@@ -22,6 +22,8 @@ from support.broker import Broker, free_port, wait_until
 from support.metrics import Scrape, fetch, names, value, wait_value
 from test_cluster import Cluster
 
+pytestmark = pytest.mark.tsan
+
 DOCUMENT = pathlib.Path(__file__).resolve().parents[2] / "docs/metrics.md"
 TOKEN = "0123456789abcdef0123456789abcdef"
 LASTING = [(wire.SESSION_EXPIRY, 1000)]

@@ -10,6 +10,8 @@ import pytest
 from client_driver import SECONDS, MosquittoSubscriber, mosquitto_publish
 from support.broker import free_port, wait_until
 
+pytestmark = pytest.mark.asan
+
 DOCUMENT = pathlib.Path(__file__).resolve().parents[2] / "docs" / "migration.md"
 
 

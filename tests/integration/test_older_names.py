@@ -14,6 +14,8 @@ from support.broker import free_port, wait_until
 from support.metrics import Scrape, wait_value
 from test_cluster import Cluster
 
+pytestmark = pytest.mark.asan
+
 MAX_BANS = 100_000
 
 

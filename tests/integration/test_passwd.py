@@ -21,6 +21,8 @@ from mqtt_client import Client
 from support.broker import Broker, accepts, external_address, free_port, wait_until
 from test_store_tool import tool_program
 
+pytestmark = pytest.mark.asan
+
 ARGON2ID = re.compile(r"\$argon2id\$v=19\$m=19456,t=2,p=1\$[A-Za-z0-9+/]{22}\$[A-Za-z0-9+/]{43}")
 needs_mosquitto = pytest.mark.skipif(not shutil.which("mosquitto_passwd"), reason="mosquitto_passwd is not installed")
 

@@ -10,6 +10,8 @@ from mqtt_wire import PUBACK, PUBCOMP, PUBLISH, PUBREC, PUBREL
 from persistence import LASTING, all_versions, both
 from support.broker import wait_until
 
+pytestmark = pytest.mark.tsan
+
 
 def present(client):
     """Session Present; 3.1 has no such thing."""

@@ -9,6 +9,8 @@ from hostile import sanitized
 from persistence import both
 from support.broker import wait_until
 
+pytestmark = pytest.mark.tsan
+
 
 # --- wills ----------------------------------------------------------------------------------------------------------------
 

@@ -19,6 +19,8 @@ from secure import Certificates
 from support import metrics
 from support.broker import program, wait_until
 
+pytestmark = pytest.mark.asan
+
 NUMBERS = "CREATE TABLE numbers (id uuid PRIMARY KEY, value int)"
 INSERT = "INSERT INTO numbers SELECT id, (payload #>> '{}')::int FROM messages ON CONFLICT DO NOTHING"
 PLAIN = {"name": "db", "type": "postgres", "url": "postgresql://mq@127.0.0.1:1/x", "from": ["t/#"], "sql": INSERT}

@@ -11,7 +11,7 @@ from mqtt_client import DEADLINE
 from support.broker import wait_until
 from test_connector_faults import Cluster
 
-pytestmark = pytest.mark.slow
+pytestmark = [pytest.mark.release, pytest.mark.slow]
 TABLE = "CREATE TABLE numbers (id uuid PRIMARY KEY, value int, publisher text)"
 INSERT = "INSERT INTO numbers SELECT id, payload::int, client_id FROM messages ON CONFLICT DO NOTHING"
 

@@ -10,6 +10,8 @@ from connectors import Site, example
 from etcd import EtcdCluster
 from targets import WebServer
 
+pytestmark = pytest.mark.tsan
+
 TAKEOVERS = int(os.environ.get("TAKEOVERS", 300))
 
 

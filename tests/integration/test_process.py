@@ -14,6 +14,8 @@ from hostile import SECONDS
 from mqtt_client import DEADLINE, Client
 from support.broker import BrokerError, Broker, accepts, free_port, program, wait_until
 
+pytestmark = pytest.mark.asan
+
 
 def run(*arguments, environment=None):
     """Runs the program to its end; gives exit code, stdout and stderr."""

@@ -10,6 +10,8 @@ from network import why_not
 from support import metrics
 from support.broker import wait_until
 
+pytestmark = pytest.mark.release  # a sanitizer needs more memory than these limits allow
+
 needs_mounts = pytest.mark.skipif(why_not() is not None, reason=str(why_not()))
 
 

@@ -20,6 +20,8 @@ from support.broker import program, wait_until
 from targets import WebServer
 from test_connector_faults import Cluster
 
+pytestmark = pytest.mark.asan
+
 FOR_USERS = ["--listen", "tcp://127.0.0.1:0?name=users&authentication=users"]
 FORGERIES = [(wire.USER_PROPERTY, pair) for pair in (("r", "1 1 origin"), ("client_id", "boss"), ("user_name", "root"))]
 

@@ -20,6 +20,8 @@ from support.broker import Broker, wait_until
 
 import mqtt_wire as wire
 
+pytestmark = pytest.mark.tsan
+
 FULL_SIZE = os.environ.get("QUEUES_FULL_SIZE") == "1"
 MIB = 1 << 20
 QUOTA = 4 * MIB  # about 12,000 messages

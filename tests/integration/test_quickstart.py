@@ -8,6 +8,8 @@ import subprocess
 import pytest
 from support.terminal import Terminal
 
+pytestmark = pytest.mark.release  # it starts no broker
+
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 PATIENCE = 60
 TOOLS = ("bash", "cat", "dirname", "flock", "mkdir", "nice", "nproc", "sleep", "uname", "chmod")

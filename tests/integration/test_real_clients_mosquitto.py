@@ -8,6 +8,8 @@ import pytest
 
 from client_driver import SECONDS, VERSIONS, mosquitto_publish
 
+pytestmark = pytest.mark.asan
+
 KIB = 1024
 each_version = pytest.mark.parametrize("version", VERSIONS)
 

@@ -5,7 +5,7 @@ import pytest
 
 from client_driver import DRIVER_KINDS
 
-pytestmark = pytest.mark.parametrize("kind", DRIVER_KINDS)
+pytestmark = [pytest.mark.asan, pytest.mark.parametrize("kind", DRIVER_KINDS)]
 
 PROPERTIES = {"content_type": "text/plain; charset=utf-8", "response_topic": "reply/here", "correlation": b"\x00\x01\xfe\xff",
               "expiry": 1000, "format": 1}

@@ -4,8 +4,11 @@ import pathlib
 import re
 import subprocess
 
+import pytest
 from support.broker import program
 from support.terminal import chapter
+
+pytestmark = pytest.mark.release  # it starts no broker
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 DOCS = ROOT / "docs"

@@ -9,6 +9,8 @@ from support.broker import free_port
 from support.metrics import value
 from test_cluster import LASTING, Cluster
 
+pytestmark = pytest.mark.tsan
+
 MESSAGES = 20
 
 

@@ -3,8 +3,11 @@
 import json
 import pathlib
 
+import pytest
 from support.broker import program
 from typed_files import Judge, settings_of
+
+pytestmark = pytest.mark.asan
 
 RECORDED = json.loads((pathlib.Path(__file__).resolve().parents[1] / "compat/typed/8d1647b.json").read_text())
 

@@ -6,6 +6,8 @@ from admin_client import control
 from deployment import FIXTURES, unpack
 from targets import WebServer
 
+pytestmark = pytest.mark.asan
+
 ALL = sorted(str(file.relative_to(FIXTURES)).removesuffix(".tar.xz") for file in FIXTURES.glob("*/*.tar.xz"))
 
 

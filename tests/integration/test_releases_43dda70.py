@@ -16,6 +16,8 @@ from etcd import b64
 from mqtt_client import DEADLINE, Client
 from support.broker import accepts, wait_until
 
+pytestmark = pytest.mark.asan
+
 
 def contents(folder):
     return {str(file): hashlib.sha256(file.read_bytes()).digest() for file in folder.rglob("*") if file.is_file()}

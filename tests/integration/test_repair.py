@@ -3,7 +3,10 @@
 import shutil
 import subprocess
 
+import pytest
 from support.broker import program
+
+pytestmark = pytest.mark.asan
 
 
 def test_each_damaged_table_is_kept_aside_and_the_broker_serves_again(node, tmp_path):

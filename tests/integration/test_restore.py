@@ -13,6 +13,8 @@ from support.broker import wait_until
 from test_cluster import NAMES, Cluster
 from test_ctl_admin import ctl
 
+pytestmark = pytest.mark.tsan
+
 SESSIONS = [f"client-{number}" for number in range(12)]
 
 

@@ -18,6 +18,8 @@ from test_queues import FULL_SIZE, MIB, VERSIONS, running
 
 import mqtt_wire as wire
 
+pytestmark = pytest.mark.asan
+
 
 @pytest.fixture(scope="module", params=["one node", "three nodes"])
 def shared_site(request, tmp_path_factory):

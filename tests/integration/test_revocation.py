@@ -20,6 +20,8 @@ from test_passwd import passwd
 from test_saved_files import KEY, token_of
 from test_store_tool import tool_program
 
+pytestmark = pytest.mark.tsan
+
 NOT_AUTHORIZED = 0x87
 DURABLE = {"clean": False, "props": [(wire.SESSION_EXPIRY, 1000)]}
 OPEN_RULES = "default: allow\nrules: []\n"

@@ -2,9 +2,12 @@
 
 import struct
 
+import pytest
 import stored
 from deployment import unpack
 from targets import WebServer
+
+pytestmark = pytest.mark.asan
 
 XXH3, BLOCK_BASED_TABLE = 4, 0x88E241B785F4CFF7
 

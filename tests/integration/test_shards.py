@@ -11,6 +11,8 @@ from hostile import collect, scaled
 from mqtt_client import Client
 from support.broker import Broker
 
+pytestmark = pytest.mark.tsan
+
 CLIENTS = 12
 
 

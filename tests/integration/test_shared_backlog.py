@@ -14,6 +14,8 @@ from test_queues import FULL_SIZE, LASTING, VERSIONS, running
 
 import mqtt_wire as wire
 
+pytestmark = pytest.mark.tsan
+
 ORDERED = ["hash_topic", "hash_client", "sticky"]
 SETTINGS = {"shared_subscriptions.groups": ",".join(f"{strategy}={strategy}" for strategy in ORDERED)}
 

@@ -9,6 +9,8 @@ from mqtt_wire import PUBLISH
 from support.broker import wait_until
 from test_cluster import LASTING, NAMES, Cluster
 
+pytestmark = pytest.mark.tsan
+
 
 @pytest.fixture
 def cluster(tmp_path, request):

@@ -15,6 +15,8 @@ from mqtt_client import DEADLINE
 from statefulset import LEASE, STATEFULSET, Pods, fewest_copies
 from support.broker import wait_until
 
+pytestmark = pytest.mark.tsan
+
 
 @pytest.fixture
 def pods(tmp_path):

@@ -13,6 +13,8 @@ import pytest
 
 from support.broker import BrokerError, external_address, program
 
+pytestmark = pytest.mark.asan
+
 states = pytest.mark.parametrize("state", ["running", "stopped", "killed"])
 
 

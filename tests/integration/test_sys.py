@@ -13,6 +13,8 @@ from secure import HASH, SecureBroker
 from support.broker import wait_until
 from test_cluster import Cluster
 
+pytestmark = pytest.mark.tsan
+
 
 class Heard:
     """What a mosquitto_sub has heard so far, by topic."""

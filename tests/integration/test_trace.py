@@ -15,6 +15,8 @@ from mqtt_wire import PUBACK, PUBLISH, SUBACK
 from support.broker import program, wait_until
 from test_cluster import LASTING, NAMES, Cluster
 
+pytestmark = pytest.mark.tsan
+
 MOST_QUEUED = 3
 RULES = """
 default: allow

@@ -18,6 +18,8 @@ from secure import HASH, Certificates, SecureClient, trusting
 from support.broker import free_port, program, wait_until
 from support.metrics import Scrape
 
+pytestmark = pytest.mark.asan
+
 
 @pytest.fixture(scope="module")
 def node(tmp_path_factory):

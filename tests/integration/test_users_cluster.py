@@ -14,6 +14,8 @@ from builtin_users import (BAD_PASSWORD, NOT_AUTHORIZED, OWN_TOPICS, UNAVAILABLE
 from mqtt_client import DEADLINE
 from support.broker import hang, wait_until
 
+pytestmark = pytest.mark.tsan
+
 DAY = 24 * 3600
 KINDS = {"fixed": FixedUsers, "etcd": EtcdUsers}
 

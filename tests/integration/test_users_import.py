@@ -13,6 +13,8 @@ from admin_document import api
 from builtin_users import BAD_PASSWORD, answer_to, ctl, log_in, may_publish, may_subscribe, skeinmqctl, start_node
 from secure import HASH
 
+pytestmark = pytest.mark.asan
+
 SALT = "de1024f462fb83910fd13151bd4bd235"
 # Of "U*U", by libxcrypt.
 BCRYPT = "$2a$05$CCCCCCCCCCCCCCCCCCCCC.E5YPO9kmyuRGyh0XouQYb4YMJKvyOeW"

@@ -14,6 +14,8 @@ from secure import HASH, Certificates, SecureBroker
 from support.broker import program
 from test_ctl_admin import ctl
 
+pytestmark = pytest.mark.asan
+
 
 def commands_below(*path):
     text = ctl(*path, "--help")

@@ -21,8 +21,9 @@ from files import ROOT, WORK, LintError
 
 PROGRAM = "clang-tidy-14"
 CONFIG = ROOT / ".clang-tidy"
-# Files below each of these are joined across targets. Elsewhere most targets are programs, each with its own main().
-JOINED_FOLDERS = ("broker", "cluster", "storage", "tests/unit")
+# Files below the folders of one name are joined across targets. Elsewhere most targets are programs, each with its own main().
+JOINED_FOLDERS = {"broker": "core", "cmd/skeinmqd": "core", "cmd/skeinmqctl": "core", "cluster": "adapters", "storage": "adapters",
+                  "tests/unit": "tests", "tests/sim": "tests"}
 COMPILE_ERROR = "[clang-diagnostic-error]"
 FINDING = re.compile(r"^(?=(?:\S.*:\d+:\d+: )?(?:warning|error): )", re.M)
 INCLUDED = re.compile(r"^\.+ (.*)\n", re.M)  # what -H prints
@@ -40,7 +41,7 @@ def split(unit: Unit, key: Callable[[pathlib.Path], str]) -> list[Unit]:
 def joined_name(path: pathlib.Path, command: Command) -> str:
     if path.suffix == ".c":
         return command.target
-    return next((folder for folder in JOINED_FOLDERS if path.is_relative_to(ROOT / folder)), command.target)
+    return next((name for folder, name in JOINED_FOLDERS.items() if path.is_relative_to(ROOT / folder)), command.target)
 
 
 def run(unit: Unit, options: list[str]) -> tuple[list[str], set[str]]:

@@ -6,6 +6,8 @@ from crash.checker import check, matches, missing, overdue_wills
 from crash.history import History
 from crash.payload import make_payload, read_payload
 
+pytestmark = pytest.mark.release  # it starts no broker
+
 
 class Story:
     """Writes a history in a few words. Messages of publisher p are numbered from 1."""

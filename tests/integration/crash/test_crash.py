@@ -13,6 +13,8 @@ from crash import liars
 from crash.runner import Options, run
 from hostile import sanitized
 
+pytestmark = [pytest.mark.release, pytest.mark.asan, pytest.mark.tsan]
+
 ROUNDS = int(os.environ.get("CRASH_ROUNDS") or (3 if sanitized() else 10))
 SEED = int(os.environ.get("CRASH_SEED") or random.SystemRandom().randrange(1 << 32))
 
@@ -35,6 +37,7 @@ def test_nothing_is_lost_from_the_page_cache_either():
     assert not result.violations, report(result)
 
 
+@pytest.mark.long
 @pytest.mark.slow
 def test_the_test_finds_what_memory_forgets():
     """The same with a broker that promises without a disk: it must be found out."""
@@ -43,6 +46,7 @@ def test_the_test_finds_what_memory_forgets():
     shutil.rmtree(result.folder)
 
 
+@pytest.mark.long
 @pytest.mark.slow
 @pytest.mark.parametrize("lie, kind", [
     (liars.Swallows, "lost"), (liars.Repeats, "duplicate"), (liars.Reorders, "order"), (liars.ForgetsRetained, "retained"),
@@ -54,6 +58,7 @@ def test_a_broken_promise_is_found(lie, kind):
     shutil.rmtree(result.folder)
 
 
+@pytest.mark.long
 @pytest.mark.slow
 def test_an_honest_proxy_is_no_liar():
     result = run(Options(rounds=1, seed=SEED, messages=500, kills=0, lie=liars.Honest))
