@@ -14,6 +14,7 @@
 #include <pthread.h>
 #include <sys/epoll.h>
 #include <sys/statvfs.h>
+#include <sys/syscall.h>
 #include <unistd.h>
 
 #include <atomic>
@@ -108,10 +109,11 @@ int epoll_wait(int epoll, epoll_event* events, int size, int timeout_ms) {
 }
 
 int clock_gettime(clockid_t clock, timespec* now) noexcept {
-  static const auto real = Real("clock_gettime", &clock_gettime);
+  // A sanitizer's allocator reads the monotonic clock, so that path must not allocate.
+  const auto result = static_cast<int>(syscall(SYS_clock_gettime, clock, now));
+  if (clock != CLOCK_REALTIME) return result;
   static const std::string file = FileOf("clock");
-  const int result = real(clock, now);
-  if (clock == CLOCK_REALTIME && !file.empty()) now->tv_sec += ReadNumber(file);
+  if (!file.empty()) now->tv_sec += ReadNumber(file);
   return result;
 }
 
