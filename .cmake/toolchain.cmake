@@ -22,13 +22,13 @@ endif()
 set(CMAKE_UNITY_BUILD ${SKEIN_JOIN_LIBRARIES})
 set(CMAKE_UNITY_BUILD_BATCH_SIZE 0)
 
-# With ccache a second clone does not compile the product again: no path of the tree is in the code. With huge pages for their heap
-# compilers take a tenth less time.
+# No path of the tree is in the code, so ccache can serve a second clone. In its depend mode a miss costs no run of the preprocessor.
+# With huge pages for their heap compilers take a tenth less time.
 add_compile_options("-fmacro-prefix-map=${PROJECT_SOURCE_DIR}/=")
 find_program(SKEIN_CCACHE ccache)
 if(SKEIN_CCACHE AND NOT CMAKE_CXX_COMPILER_LAUNCHER)
   set(CMAKE_CXX_COMPILER_LAUNCHER "${CMAKE_COMMAND}" -E env "CCACHE_BASEDIR=${PROJECT_SOURCE_DIR}" CCACHE_NOHASHDIR=1
-    CCACHE_SLOPPINESS=pch_defines,time_macros GLIBC_TUNABLES=glibc.malloc.hugetlb=1 "${SKEIN_CCACHE}")
+    CCACHE_SLOPPINESS=pch_defines,time_macros CCACHE_DEPEND=1 GLIBC_TUNABLES=glibc.malloc.hugetlb=1 "${SKEIN_CCACHE}")
 endif()
 
 add_library(skein_flags INTERFACE)

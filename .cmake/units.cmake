@@ -14,6 +14,8 @@ target_include_directories(skein_product INTERFACE "${PROJECT_SOURCE_DIR}")
 # skein_unit(name [compile options...])
 function(skein_unit name)
   set(target skein_unit_${name})
+  # A unit includes its files by their full paths, which ccache makes relative only in the output of the preprocessor.
+  list(REMOVE_ITEM CMAKE_CXX_COMPILER_LAUNCHER CCACHE_DEPEND=1)
   add_library(${target} OBJECT)
   target_link_libraries(${target} PRIVATE skein_flags)
   target_compile_options(${target} PRIVATE ${ARGN})

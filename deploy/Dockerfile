@@ -1,4 +1,4 @@
-# The container image: skeinmqd, skeinmqctl, and what they load; no shell, no package manager. It is about 74 MB.
+# The container image: skeinmqd, skeinmqctl, and what they load; no shell, no package manager.
 #
 #   docker build -f deploy/Dockerfile -t skeinmq .        (buildah and podman: with --format docker, for the health check)
 #

@@ -199,7 +199,7 @@ test_integration() { # PRESET PYTEST-ARGUMENTS...
   shift
   # A file after the other in each of the workers: these tests wait for clocks and for other programs more than they compute.
   step "$preset: integration" "$results/$preset-integration.xml" \
-    run_pytest "$preset" "$results/$preset-integration.xml" tests/integration -n "$((jobs + 3))" --dist loadfile "$@"
+    run_pytest "$preset" "$results/$preset-integration.xml" tests/integration -n "$((jobs + 4))" --dist loadfile "$@"
 }
 
 # Its types, its parts without a browser, and the page in Chromium, also against a real node.
@@ -296,7 +296,7 @@ run_lane() { # NAME
       test_build asan-ubsan
       fetch_clients
       MARKS="asan and not slow and not long" test_integration asan-ubsan
-      test_units asan-ubsan -LE tidy
+      test_units asan-ubsan -LE 'tidy|threads'
       test_conformance asan-ubsan
       ;;
   esac

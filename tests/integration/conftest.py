@@ -36,7 +36,8 @@ def pytest_configure(config):
         config.addinivalue_line("markers", f"{mark}: before a merge this file runs with {build}")
     config.addinivalue_line("markers", "servers: needs what tests/helm/setup.sh --servers fetches")
     config.addinivalue_line("markers", "slow: made of numbers that a sanitizer's build should not be asked for")
-    config.addinivalue_line("markers", "long: takes minutes; tests/run.sh runs it with --all only, and on the release build")
+    config.addinivalue_line("markers", "long: slow and rarely decisive; tests/run.sh runs it with --all only, and on the release build")
+    config.addinivalue_line("markers", "tls_between_nodes: left out with ThreadSanitizer, which cannot see gRPC's locks around OpenSSL")
     config.addinivalue_line("markers", "as_released: asks for something that a sanitizer's build does not have; left out there")
 
 
@@ -52,7 +53,8 @@ def pytest_collection_modifyitems(config, items):
             return
     except BrokerError as problem:
         raise pytest.UsageError(str(problem)) from None
-    left_out = [item for item in items if item.get_closest_marker("as_released")]
+    unfit = ("as_released", "tls_between_nodes") if sanitized(b"tsan") else ("as_released",)
+    left_out = [item for item in items if any(map(item.get_closest_marker, unfit))]
     config.hook.pytest_deselected(items=left_out)
     items[:] = [item for item in items if item not in left_out]
 

@@ -23,11 +23,11 @@ def scaled(count):
 
 
 @functools.lru_cache(None)
-def sanitized():
-    """True when the program under test was built with a sanitizer."""
+def sanitized(*kinds):
+    """True when the program under test was built with a sanitizer, or with one of these: b"asan", b"tsan"."""
     with open(launcher.program(), "rb") as file:
         contents = file.read()
-    return b"__asan_init" in contents or b"__tsan_init" in contents
+    return any(b"__%s_init" % kind in contents for kind in kinds or (b"asan", b"tsan"))
 
 
 class Witness:

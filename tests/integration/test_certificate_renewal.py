@@ -21,7 +21,7 @@ from support.metrics import Scrape, value, wait_value
 from test_cluster import Cluster
 from test_ctl_admin import ctl
 
-pytestmark = pytest.mark.tsan
+pytestmark = pytest.mark.asan
 
 EXPIRY = "skeinmq_tls_certificate_not_after_timestamp_seconds"
 DAY = 86_400
@@ -104,6 +104,7 @@ class CertifiedCluster(EtcdCluster):
         self.wait_balanced()
 
 
+@pytest.mark.tls_between_nodes
 def test_the_authority_is_replaced_under_load(tmp_path):
     """Nodes a and c never restart: a dials b, and c is dialed by it."""
     old, new = Authority(tmp_path / "old"), Authority(tmp_path / "new")
@@ -159,6 +160,7 @@ def test_certificates_of_one_minute_for_five_minutes(tmp_path):
         cluster.stop()
 
 
+@pytest.mark.tls_between_nodes
 def test_files_that_cannot_work_are_refused_and_the_old_ones_stay(tmp_path):
     authority, stranger = Authority(tmp_path / "pki"), Authority(tmp_path / "stranger")
     first, second = authority.secret(), authority.secret(seconds=2 * DAY)

@@ -13,7 +13,7 @@ from mqtt_wire import PUBACK, PUBLISH
 from secure import Certificates
 from support.broker import Broker, free_port, wait_until
 
-pytestmark = pytest.mark.tsan
+pytestmark = pytest.mark.release
 
 LASTING = [(wire.SESSION_EXPIRY, 1000)]
 NAMES = ("a", "b", "c")
@@ -107,6 +107,7 @@ def fragile(tmp_path):
     made.stop()
 
 
+@pytest.mark.tsan
 @pytest.mark.parametrize("qos", [0, 1, 2])
 def test_any_publisher_reaches_any_subscriber(cluster, name, qos):
     subscribers = [cluster.join(NAMES[i % 3], client_id) for i, client_id in enumerate(cluster.ids(name + "s"))]
@@ -336,6 +337,7 @@ def test_who_does_not_belong_is_refused(tmp_path):
         cluster.stop()
 
 
+@pytest.mark.tls_between_nodes
 def test_nodes_prove_who_they_are(tmp_path):
     certificates = Certificates(tmp_path / "pki")
     for node in NAMES:

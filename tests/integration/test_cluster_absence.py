@@ -17,7 +17,7 @@ from test_admin import hang
 from test_cluster import Cluster
 from test_cluster_recovery import resume
 
-pytestmark = pytest.mark.tsan
+pytestmark = pytest.mark.release
 
 IDS = [f"device-{number}" for number in range(24)]
 PATIENT = {"cluster.replace_after": "1h"}
@@ -153,6 +153,7 @@ def test_a_newer_copy_is_set_aside_before_it_is_overwritten(make, tmp_path):
         alone.stop()
 
 
+@pytest.mark.asan
 def test_an_owner_that_has_restarted_sends_a_snapshot(make):
     cluster = make("etcd", ("a", "b"))
     leave_sessions(cluster)

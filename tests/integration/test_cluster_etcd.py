@@ -16,7 +16,7 @@ from secure import Certificates
 from slow_etcd import SlowEtcd
 from support.broker import Broker, BrokerError, free_port, wait_until
 
-pytestmark = pytest.mark.tsan
+pytestmark = pytest.mark.release
 
 
 @pytest.fixture
@@ -89,6 +89,7 @@ def test_a_node_is_killed_and_comes_back_under_load(cluster):
     assert load.finish() > 100
 
 
+@pytest.mark.tsan
 def test_a_node_is_killed_while_its_sessions_move(cluster):
     load = Load(cluster)
     load.progress()
@@ -205,6 +206,7 @@ def test_a_second_process_with_the_name_of_a_node_ends_the_first(cluster, tmp_pa
     assert "cluster.replaced" in first.log()
 
 
+@pytest.mark.tls_between_nodes
 def test_a_node_that_is_there_before_etcd_joins_when_it_comes(tmp_path):
     """As in Kubernetes, where all start at once: several endpoints with certificates, which refuse connections at first."""
     certificates = Certificates(tmp_path / "certificates")
@@ -252,6 +254,7 @@ def test_changes_that_etcd_carries_out_late_lose_nothing(tmp_path):
         cluster.stop()
 
 
+@pytest.mark.tls_between_nodes
 def test_etcd_with_certificates_and_a_password(tmp_path):
     certificates = Certificates(tmp_path / "certificates")
     cert, key = certificates.issue("etcd", "DNS:localhost,IP:127.0.0.1")

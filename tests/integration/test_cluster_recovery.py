@@ -13,7 +13,7 @@ from mqtt_client import DEADLINE, Client
 from support.broker import wait_until
 from support.metrics import value
 
-pytestmark = pytest.mark.tsan
+pytestmark = pytest.mark.release
 
 IDS = [f"device-{number}" for number in range(12)]
 
@@ -109,6 +109,7 @@ def test_etcd_loses_its_data_and_gets_the_state_back(make, tmp_path):
     expect_everywhere(cluster, "b", [b"meanwhile"])
 
 
+@pytest.mark.asan
 def test_below_min_copies_nothing_is_acknowledged(make):
     cluster = make(("a", "b"), **{"cluster.min_copies": 2})
     cluster.kill("b")

@@ -9,7 +9,7 @@ from deployment import PREFIX, Deployment, unpack
 from mqtt_client import DEADLINE
 from support.broker import wait_until
 
-pytestmark = pytest.mark.tsan
+pytestmark = pytest.mark.release
 
 KINDS = ["single", "fixed", "etcd"]
 
@@ -86,6 +86,7 @@ def test_the_setting_does_not_hold_up_the_start_of_a_cluster_of_one(tmp_path):
         assert "does not answer" not in site.nodes["a"].log()
 
 
+@pytest.mark.asan
 def test_fields_of_a_newer_program_stay_in_the_state(tmp_path):
     with Deployment(tmp_path, "etcd") as site:
         site.start("a").wait("it is ready", lambda status: status["ready"]).stop()

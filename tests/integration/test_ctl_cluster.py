@@ -13,7 +13,7 @@ from mqtt_client import DEADLINE, Client
 from mqtt_wire import CONNACK, DISCONNECT, PUBLISH
 from support.broker import Broker, free_port, wait_until
 
-pytestmark = pytest.mark.tsan
+pytestmark = pytest.mark.release
 
 
 @pytest.fixture
@@ -80,6 +80,7 @@ def test_what_it_shows(cluster):
     subscriber.close()
 
 
+@pytest.mark.tsan
 def test_what_goes_wrong(cluster, tmp_path):
     node = cluster.nodes["a"]
     nobody = f"http://127.0.0.1:{free_port()}"

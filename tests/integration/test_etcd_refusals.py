@@ -9,7 +9,7 @@ from secure import openssl
 from support import metrics
 from support.broker import Broker, free_port, wait_until
 
-pytestmark = pytest.mark.tsan
+pytestmark = pytest.mark.asan
 
 SILENT = "skeinmq_coordinator_silent_seconds"
 

@@ -11,7 +11,7 @@ from mqtt_client import DEADLINE
 from support.broker import Broker, free_port, wait_until
 from support.metrics import value
 
-pytestmark = pytest.mark.tsan
+pytestmark = pytest.mark.asan
 
 EVICT_SECONDS = 8
 

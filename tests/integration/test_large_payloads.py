@@ -19,7 +19,7 @@ from test_store_tool import Store
 
 import mqtt_wire as wire
 
-pytestmark = [pytest.mark.release, pytest.mark.asan]
+pytestmark = pytest.mark.release
 
 # Bytes of the payload, and devices.
 SIZES = [(20_000, 5_000), (200_000, 5_000), (3_000_000, 5_000), (15_000_000, 1_000)] if FULL_SIZE else [(20_000, 300), (1_000_000, 300)]
@@ -106,6 +106,7 @@ def test_all_devices_get_it_after_a_node_was_lost_with_its_disk(tmp_path):
         cluster.stop()
 
 
+@pytest.mark.asan
 def test_a_payload_outlives_crashes_until_the_last_queue_lets_go(node):
     names, payload = devices("device", 20), os.urandom(8 * MIB)
 

@@ -10,7 +10,7 @@ from secure import HASH, Certificates, SecureBroker, trusting
 from support.broker import free_port, hang, wait_until
 from test_access_tokens import NO_RULES, SECRET, hs_token, knock
 
-pytestmark = pytest.mark.tsan
+pytestmark = pytest.mark.asan
 
 NOT_AUTHORIZED = 0x87
 

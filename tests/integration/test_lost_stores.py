@@ -15,7 +15,7 @@ from mqtt_client import DEADLINE
 from support.broker import program, wait_until
 from test_cluster_recovery import IDS, expect_everywhere, publish, resume
 
-pytestmark = pytest.mark.tsan
+pytestmark = pytest.mark.release
 
 NAMES = ("a", "b", "c")
 DEFAULTS = {"cluster.lease_seconds": 5, "cluster.replace_after": "5m"}
@@ -87,6 +87,7 @@ def test_a_damaged_store_is_set_aside_and_learns_from_the_other_copies(cluster, 
     expect_everywhere(cluster, "c", [b"first"])
 
 
+@pytest.mark.asan
 def test_a_repaired_store_with_an_only_copy_gets_its_other_partitions_anew(cluster, tmp_path):
     command = cluster.nodes["c"].command
     payloads = [os.urandom(2_000) for _ in range(20)]

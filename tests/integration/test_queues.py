@@ -20,7 +20,7 @@ from support.broker import Broker, wait_until
 
 import mqtt_wire as wire
 
-pytestmark = pytest.mark.tsan
+pytestmark = pytest.mark.release
 
 FULL_SIZE = os.environ.get("QUEUES_FULL_SIZE") == "1"
 MIB = 1 << 20
@@ -182,6 +182,7 @@ def publish_until_refused(publisher):
     return len(publisher.acknowledged())
 
 
+@pytest.mark.asan
 @VERSIONS
 def test_with_refuse_nothing_acknowledged_is_missing_and_what_is_refused_reaches_nobody(small, name, version):
     small.away(version, name, f"{name}/#")

@@ -3,6 +3,7 @@
 import os
 import pathlib
 import shutil
+import signal
 import subprocess
 
 import pytest
@@ -55,7 +56,8 @@ def serve(tmp_path):
         return terminals[-1]
     yield start
     for terminal in terminals:
-        terminal.interrupt()
+        os.killpg(terminal.shell.pid, signal.SIGKILL)  # a test run in the background ignores Ctrl-C
+        terminal.close()
 
 
 def test_it_builds_both_programs_and_the_dashboard_with_what_is_installed(tmp_path):

@@ -10,7 +10,7 @@ from client_driver import DRIVER_KINDS, VERSIONS
 KIB = 1024
 MIB = 1024 * KIB
 
-pytestmark = [pytest.mark.asan, pytest.mark.parametrize("version", VERSIONS), pytest.mark.parametrize("kind", DRIVER_KINDS)]
+pytestmark = [pytest.mark.release, pytest.mark.parametrize("version", VERSIONS), pytest.mark.parametrize("kind", DRIVER_KINDS)]
 
 
 def payloads(messages):

@@ -16,7 +16,7 @@ from etcd import b64
 from mqtt_client import DEADLINE, Client
 from support.broker import accepts, wait_until
 
-pytestmark = pytest.mark.asan
+pytestmark = pytest.mark.release
 
 
 def contents(folder):
@@ -63,6 +63,7 @@ def test_an_empty_node_forms_no_cluster_beside_the_old_keys(tmp_path):
         site.stop("c")
 
 
+@pytest.mark.asan
 def test_copies_are_made_so_that_a_node_and_its_disk_can_be_lost(tmp_path):
     site, facts = unpack("43dda70/etcd-drained", tmp_path)
     with site:

@@ -14,7 +14,7 @@ from test_queues import FULL_SIZE, LASTING, VERSIONS, running
 
 import mqtt_wire as wire
 
-pytestmark = pytest.mark.tsan
+pytestmark = pytest.mark.release
 
 ORDERED = ["hash_topic", "hash_client", "sticky"]
 SETTINGS = {"shared_subscriptions.groups": ",".join(f"{strategy}={strategy}" for strategy in ORDERED)}
@@ -55,6 +55,7 @@ def test_the_only_worker_left_gets_every_job(site, name, version, away):
     assert jobs == set(range(30))
 
 
+@pytest.mark.asan
 @VERSIONS
 def test_a_new_transient_worker_gets_the_jobs_and_not_the_members_own_messages(site, name, version):
     member = site.join(version, name, durable=True)

@@ -15,7 +15,7 @@ from mqtt_client import DEADLINE
 from statefulset import LEASE, STATEFULSET, Pods, fewest_copies
 from support.broker import wait_until
 
-pytestmark = pytest.mark.tsan
+pytestmark = pytest.mark.release
 
 
 @pytest.fixture
@@ -30,6 +30,7 @@ def metric(pod, name):
         return [float(value) for value in re.findall(rf"^{name}(?:{{.*}})? (\S+)$", answer.read().decode(), re.M)]
 
 
+@pytest.mark.asan
 def test_pods_that_are_scaled_away_leave_and_come_back_on_their_volumes(pods):
     pods.settle(5)
     load = Load(pods, publishers=2, subscribers=4)

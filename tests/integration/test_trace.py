@@ -15,7 +15,7 @@ from mqtt_wire import PUBACK, PUBLISH, SUBACK
 from support.broker import program, wait_until
 from test_cluster import LASTING, NAMES, Cluster
 
-pytestmark = pytest.mark.tsan
+pytestmark = pytest.mark.release
 
 MOST_QUEUED = 3
 RULES = """
@@ -206,6 +206,7 @@ def test_too_large_for_its_receiver(cluster, name):
         assert "Maximum Packet Size" in trace.wait("dropped", client_id=name)["why"]
 
 
+@pytest.mark.tsan
 def test_retained(cluster, name):
     publisher = join(cluster, "a", "")
     with traced(cluster, topic=name) as trace:

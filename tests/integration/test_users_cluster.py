@@ -14,7 +14,7 @@ from builtin_users import (BAD_PASSWORD, NOT_AUTHORIZED, OWN_TOPICS, UNAVAILABLE
 from mqtt_client import DEADLINE
 from support.broker import hang, wait_until
 
-pytestmark = pytest.mark.tsan
+pytestmark = pytest.mark.release
 
 DAY = 24 * 3600
 KINDS = {"fixed": FixedUsers, "etcd": EtcdUsers}
@@ -68,6 +68,7 @@ def everywhere(cluster, user, password, **fields):
             for name, address in cluster.devices.items() for number in range(6)]
 
 
+@pytest.mark.tsan
 def test_a_new_user_logs_in_anywhere_and_a_deleted_one_nowhere(cluster, name):
     ctl(cluster.nodes["a"], "roles", "set", name, "--file", "-", given=json.dumps(OWN_TOPICS))
     password = add_user(cluster.nodes["b"], name, "--role", name)
