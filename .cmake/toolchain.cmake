@@ -130,7 +130,8 @@ endif()
 
 # For code that does not run for each message, such as configuration and the admin API. It compiles in half the time.
 # It must not use a header that was precompiled at another level: g++ 12 would silently take that level.
-set(SKEIN_COLD_FLAGS "$<${as_released}:-Og>")
+# At -Og g++ 14 cannot inline what xxHash wants always inlined.
+set(SKEIN_COLD_FLAGS $<${as_released}:-Og> -DXXH_NO_INLINE_HINTS=1)
 
 if(SKEIN_FUZZ)
   if(NOT CMAKE_CXX_COMPILER_ID MATCHES "Clang")
