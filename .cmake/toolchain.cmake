@@ -22,13 +22,16 @@ endif()
 set(CMAKE_UNITY_BUILD ${SKEIN_JOIN_LIBRARIES})
 set(CMAKE_UNITY_BUILD_BATCH_SIZE 0)
 
-# No path of the tree is in the code, so ccache can serve a second clone. In its depend mode a miss costs no run of the preprocessor.
 # With huge pages for their heap compilers take a tenth less time.
+# No path of the tree is in the code, so ccache can serve a second clone. In its depend mode a miss costs no run of the preprocessor.
 add_compile_options("-fmacro-prefix-map=${PROJECT_SOURCE_DIR}/=")
 find_program(SKEIN_CCACHE ccache)
-if(SKEIN_CCACHE AND NOT CMAKE_CXX_COMPILER_LAUNCHER)
-  set(CMAKE_CXX_COMPILER_LAUNCHER "${CMAKE_COMMAND}" -E env "CCACHE_BASEDIR=${PROJECT_SOURCE_DIR}" CCACHE_NOHASHDIR=1
-    CCACHE_SLOPPINESS=pch_defines,time_macros CCACHE_DEPEND=1 GLIBC_TUNABLES=glibc.malloc.hugetlb=1 "${SKEIN_CCACHE}")
+if(NOT CMAKE_CXX_COMPILER_LAUNCHER)
+  set(CMAKE_CXX_COMPILER_LAUNCHER "${CMAKE_COMMAND}" -E env GLIBC_TUNABLES=glibc.malloc.hugetlb=1)
+  if(SKEIN_CCACHE)
+    list(APPEND CMAKE_CXX_COMPILER_LAUNCHER "CCACHE_BASEDIR=${PROJECT_SOURCE_DIR}" CCACHE_NOHASHDIR=1
+      CCACHE_SLOPPINESS=pch_defines,time_macros CCACHE_DEPEND=1 "${SKEIN_CCACHE}")
+  endif()
 endif()
 
 add_library(skein_flags INTERFACE)
@@ -52,9 +55,11 @@ if(CMAKE_UNITY_BUILD AND CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
 endif()
 if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
   add_compile_options(--param=ggc-min-heapsize=786432) # KiB before it collects its garbage for the first time
+  add_compile_options(-fno-ipa-icf) # merging equal functions takes time, and only saves space
   if(CMAKE_SYSTEM_PROCESSOR MATCHES "x86_64")
     # Else a struct of 100 bytes is cleared with `rep stos`, which takes longer to start than libc's memset takes in all.
     add_compile_options(-mstringop-strategy=libcall)
+    add_compile_options(-fno-schedule-insns2) # these processors reorder instructions themselves
   endif()
 endif()
 if(CMAKE_CXX_COMPILER_ID MATCHES "Clang")

@@ -19,7 +19,7 @@
 set -euo pipefail
 
 # Tools run on this machine; libraries are of the machine that is compiled for.
-tools="cmake ninja-build ccache git protobuf-compiler protobuf-compiler-grpc libcli11-dev nlohmann-json3-dev"
+tools="cmake ninja-build git protobuf-compiler protobuf-compiler-grpc libcli11-dev nlohmann-json3-dev"
 libraries="libabsl-dev libargon2-dev libcrypt-dev libcurl4-openssl-dev libgrpc++-dev libprotobuf-dev librocksdb-dev libspdlog-dev libssl-dev
   libpq-dev librdkafka-dev libxxhash-dev libyaml-cpp-dev prometheus-cpp-dev zlib1g-dev"
 test_libraries="libgtest-dev libgmock-dev libbenchmark-dev"
@@ -80,7 +80,7 @@ packages_of() {
     package) echo dpkg-dev file mosquitto-clients python3-minimal $test_libraries ;;
     demo) echo mosquitto-clients ;;
     test)
-      echo git mold $test_libraries \
+      echo ccache git mold $test_libraries \
         python3 python3-jsonschema python3-pytest python3-pytest-timeout python3-pytest-xdist python3-paho-mqtt python3-venv python3-yaml \
         zsh mosquitto mosquitto-clients libpaho-mqtt-dev openssl haproxy etcd-server etcd-client faketime iproute2 iptables \
         prometheus dpkg-dev file systemd python3-confluent-kafka python3-psycopg2 $databases

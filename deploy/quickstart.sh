@@ -120,7 +120,7 @@ if command -v ninja >/dev/null; then export CMAKE_GENERATOR=Ninja; fi
 # An earlier run may still be building skeinmqctl in this folder.
 locked() { flock "$build/lock" "$@"; }
 locked cmake -S "$root" -B "$build" -DCMAKE_BUILD_TYPE=Release -DSKEIN_TESTS=OFF -DSKEIN_WERROR=OFF -DSKEIN_JOIN_LIBRARIES=ON \
-  -DSKEINMQ_DASHBOARD="$dashboard" -Wno-dev --log-level=WARNING ||
+  -DSKEIN_CCACHE=OFF -DSKEINMQ_DASHBOARD="$dashboard" -Wno-dev --log-level=WARNING ||
   use_a_container "a tool or a library is missing or too old; see above. \`deploy/deps.sh list build\` names all that a build needs."
 targets=(skeinmqd)
 ! $build_only || targets+=(skeinmqctl)
