@@ -24,8 +24,8 @@ function(skein_unit name)
   target_link_libraries(skein_product INTERFACE $<TARGET_OBJECTS:${target}> ${target})
 endfunction()
 
-# With its default limits g++ inlines less of the message path in so large a source (tests/bench/instructions.py).
-skein_unit(core "$<$<CXX_COMPILER_ID:GNU>:--param=early-inlining-insns=11;--param=max-inline-insns-auto=30>")
+# With its default budget g++ stops inlining small functions of the message path in so large a source (tests/bench/instructions.py).
+skein_unit(core $<$<CXX_COMPILER_ID:GNU>:--param=inline-unit-growth=80>)
 skein_unit(adapters)
 # The cold units come last: of an inline function that several units have, the linker keeps the first copy.
 skein_unit(core_cold ${SKEIN_COLD_FLAGS})
