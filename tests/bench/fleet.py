@@ -48,7 +48,7 @@ RATIOS = {
     **{f"{peer} against SkeinMQ, {load}": (1, (load, peer), (load, ours), "cpu_us")
        for peer, ours, load in (("RabbitMQ, 3 nodes", THREE, "one back end, 300/s"), ("RabbitMQ, 3 nodes", THREE, "one in flight, durable"),
                                 ("RabbitMQ, 3 nodes", THREE, "late back end, 300/s"),
-                                ("RabbitMQ, 3 nodes", THREE, "late subscribers, saturated"),
+                                ("RabbitMQ, 3 nodes", THREE, "late back end, saturated"),
                                 ("FlashMQ", ONE, "one in flight, QoS 0"), ("FlashMQ", ONE, "one in flight, QoS 1"))},
 }
 
