@@ -11,6 +11,7 @@ endif()
 project(SkeinMQ VERSION 0.1.0 LANGUAGES CXX)
 
 option(SKEIN_TESTS "Build the tests and benchmarks" ON)
+option(SKEIN_WARNINGS "Show compiler warnings; the default with tests" ${SKEIN_TESTS})
 # Only where the code is kept free of warnings: one that another compiler finds must not fail a user's build.
 set(warnings_are_checked OFF)
 if(SKEIN_TESTS AND "${CMAKE_CXX_COMPILER_ID} ${CMAKE_CXX_COMPILER_VERSION}" MATCHES "^(GNU 12|Clang 14)[.]")

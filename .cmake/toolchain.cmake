@@ -14,6 +14,15 @@ set(CMAKE_CXX_FLAGS_DEBUG "-O0 -g")
 
 # Joined: the sources of a target are compiled as one (units.cmake).
 cmake_host_system_information(RESULT SKEIN_MEMORY_MIB QUERY TOTAL_PHYSICAL_MEMORY)
+if(EXISTS /sys/fs/cgroup/memory.max) # in a container
+  file(STRINGS /sys/fs/cgroup/memory.max limit REGEX "^[0-9]+$")
+  if(limit)
+    math(EXPR limit "${limit} / 1048576")
+    if(limit LESS SKEIN_MEMORY_MIB)
+      set(SKEIN_MEMORY_MIB ${limit})
+    endif()
+  endif()
+endif()
 if(SKEIN_JOIN_LIBRARIES AND SKEIN_MEMORY_MIB LESS 3584)
   message(WARNING "This machine has ${SKEIN_MEMORY_MIB} MiB of memory, and the fast way to compile needs 3584. Each file is compiled by "
     "itself instead, which takes several times as long.")
@@ -36,7 +45,7 @@ endif()
 
 add_library(skein_flags INTERFACE)
 target_include_directories(skein_flags INTERFACE "${PROJECT_SOURCE_DIR}")
-if(SKEIN_TESTS OR SKEIN_WERROR)
+if(SKEIN_WARNINGS OR SKEIN_WERROR)
   target_compile_options(skein_flags INTERFACE -Wall -Wextra -Wshadow -Wno-unused-parameter -Wno-missing-field-initializers)
 else()
   target_compile_options(skein_flags INTERFACE -w) # a user's build does not pay for the analysis behind the warnings

@@ -116,15 +116,19 @@ fi
 
 say "Building in $build"
 [[ -x $build/cmd/skeinmqd/skeinmqd ]] || echo "The first time takes a few minutes."
-if command -v ninja >/dev/null; then export CMAKE_GENERATOR=Ninja; fi
-# An earlier run may still be building skeinmqctl in this folder.
+jobs=1 # only Ninja knows how many compilers fit into the memory
+if command -v ninja >/dev/null; then
+  export CMAKE_GENERATOR=Ninja
+  jobs=$(nproc)
+fi
 locked() { flock "$build/lock" "$@"; }
+flock -n "$build/lock" true || echo "Waiting for an earlier run, which is still building in this folder."
 locked cmake -S "$root" -B "$build" -DCMAKE_BUILD_TYPE=Release -DSKEIN_TESTS=OFF -DSKEIN_WERROR=OFF -DSKEIN_JOIN_LIBRARIES=ON \
   -DSKEIN_CCACHE=OFF -DSKEINMQ_DASHBOARD="$dashboard" -Wno-dev --log-level=WARNING ||
   use_a_container "a tool or a library is missing or too old; see above. \`deploy/deps.sh list build\` names all that a build needs."
 targets=(skeinmqd)
 ! $build_only || targets+=(skeinmqctl)
-NINJA_STATUS='[%p, %es] ' locked cmake --build "$build" --parallel "$(nproc)" --target "${targets[@]}" ||
+NINJA_STATUS='[%p, %es] ' locked cmake --build "$build" --parallel "$jobs" --target "${targets[@]}" ||
   use_a_container "the build failed; see above. docs/installation.md names the systems on which it is tested."
 skeinmqd=$build/cmd/skeinmqd/skeinmqd
 skeinmqctl=$build/cmd/skeinmqctl/skeinmqctl
@@ -133,7 +137,7 @@ if $build_only; then exit 0; fi
 
 # Ctrl-C ends this build, too. It is no job of this shell, whose `wait` is for the nodes.
 build_skeinmqctl() {
-  if locked nice cmake --build "$build" --parallel "$(nproc)" --target skeinmqctl >"$build/skeinmqctl.log" 2>&1; then
+  if locked nice cmake --build "$build" --parallel "$jobs" --target skeinmqctl >"$build/skeinmqctl.log" 2>&1; then
     say "Built skeinmqctl: $skeinmqctl"
   else
     say "skeinmqctl was not built; see $build/skeinmqctl.log"

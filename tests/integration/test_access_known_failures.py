@@ -12,7 +12,7 @@ from hostile import SECONDS, Guard, scaled
 from mqtt_client import Client
 from support.broker import wait_until
 
-pytestmark = pytest.mark.asan
+pytestmark = [pytest.mark.release, pytest.mark.asan]
 
 MALFORMED = (0x81, 0x82)
 MIB = 1 << 20

@@ -9,7 +9,7 @@ from hostile import sanitized
 from persistence import both
 from support.broker import wait_until
 
-pytestmark = pytest.mark.asan
+pytestmark = [pytest.mark.release, pytest.mark.asan]
 
 
 # --- wills ----------------------------------------------------------------------------------------------------------------

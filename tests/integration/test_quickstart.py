@@ -13,7 +13,7 @@ pytestmark = pytest.mark.release  # it starts no broker
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 PATIENCE = 60
-TOOLS = ("bash", "cat", "dirname", "flock", "mkdir", "nice", "nproc", "sleep", "uname", "chmod")
+TOOLS = ("bash", "cat", "dirname", "flock", "mkdir", "nice", "nproc", "sleep", "true", "uname", "chmod")
 NOTHING = "#!/bin/sh\n"
 NODE = {"node": NOTHING, "npm": NOTHING}
 # Stands for a compiler and its libraries. With a pipe named `slow` it builds skeinmqctl only after it has read an exit code from there.

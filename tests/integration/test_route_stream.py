@@ -10,7 +10,7 @@ from support.broker import wait_until
 from support.metrics import Scrape, wait_value
 from test_cluster import Cluster
 
-pytestmark = pytest.mark.tsan
+pytestmark = [pytest.mark.release, pytest.mark.tsan]
 
 SLOWED_SECONDS = 0.05
 
