@@ -21,7 +21,7 @@ from support.metrics import Scrape, value, wait_value
 from test_cluster import Cluster
 from test_ctl_admin import ctl
 
-pytestmark = pytest.mark.asan
+pytestmark = pytest.mark.release  # with TLS in gRPC, LeakSanitizer at times reports a few KB of OpenSSL's at the exit
 
 EXPIRY = "skeinmq_tls_certificate_not_after_timestamp_seconds"
 DAY = 86_400

@@ -266,6 +266,8 @@ def test_a_client_comes_and_goes(cluster, name):
         assert "another connection has this client id" in trace.wait("disconnected")["why"]
         second.disconnect()
         wait_until(lambda: trace.read() and trace.steps().count("disconnected") == 2, DEADLINE, "it is gone twice")
+        # Events of two nodes may have the same millisecond, or come with different reads.
+        trace.events.sort(key=lambda event: (event["time"], event["node"]))
         assert trace.steps() == ["connected", "subscribed", "unsubscribed", "disconnected", "connected", "disconnected"]
         assert "DISCONNECT" in trace.events[-1]["why"]
 
