@@ -16,6 +16,7 @@ skein_library(shard_core UNIT core
     protocol/timers.cc protocol/wills.cc
     partition/copies.cc partition/copy_table.cc partition/handover.cc partition/log_receiver.cc partition/log_sender.cc
     partition/partition_loader.cc partition/payload_exchange.cc
+    clients/client_io.cc clients/clients.cc clients/load_shedder.cc clients/relayed_clients.cc clients/relays.cc
     node/core.cc
   COLD_SOURCES
     retained/sys_topics.cc
@@ -27,15 +28,17 @@ skein_library(shard_core UNIT core
     partition/catalog_proposals.cc partition/catalog_requests.cc partition/cluster_events.cc partition/row_proposer.cc
     partition/stored_table.cc
     inspect/census.cc inspect/client_scan.cc inspect/explain.cc inspect/operator_desk.cc inspect/question_queue.cc inspect/route_scan.cc
+    clients/client_drain.cc clients/listeners.cc
+    node/startup.cc
   PUBLIC_DEPS skein::auth skein::base skein::mqtt skein::replication skein::routing skein::session skein::trace absl::flat_hash_map
-    skein::catalog
+    skein::catalog skein::net
     absl::flat_hash_set absl::node_hash_map
   DEPS absl::hash absl::strings absl::time nlohmann_json::nlohmann_json)
 
 # Its threads, sockets and clocks.
 skein_library(shard UNIT core
   SOURCES
-    node/acceptor.cc node/client_io.cc node/inbox.cc node/peer_links.cc node/relayed_clients.cc node/relays.cc node/shard.cc
+    node/acceptor.cc node/inbox.cc node/peer_links.cc node/shard.cc
     shard/memory_watch.cc
-  COLD_SOURCES node/broker.cc node/listeners.cc
+  COLD_SOURCES node/broker.cc
   PUBLIC_DEPS skein::net skein::shard_core absl::status absl::statusor)

@@ -40,7 +40,8 @@ absl::Status Broker::Start() {
   for (const BrokerListener& listener : options_.listeners) {
     absl::StatusOr<net::Listener> bound = net::Listener::Bind(listener.endpoint);
     if (!bound.ok()) return bound.status();
-    shared_.listeners.Add(std::move(*bound), listener.make_transport);
+    shared_.bound.push_back(std::move(*bound));
+    shared_.listeners.Add(listener.make_transport);
   }
   shared_.listeners.set_gatekeeper(ports_.gatekeeper);
   if (ports_.measure_memory) {
@@ -154,8 +155,8 @@ std::optional<CensusFigures> Broker::TakeCensus(TimeMs patience) const {
 
 std::vector<net::Endpoint> Broker::endpoints() const {
   std::vector<net::Endpoint> result;
-  for (size_t i = 0; i < shared_.listeners.size(); ++i)
-    result.push_back(shared_.listeners.socket(i).endpoint());
+  for (const net::Listener& socket : shared_.bound)
+    result.push_back(socket.endpoint());
   return result;
 }
 

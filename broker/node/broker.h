@@ -127,10 +127,10 @@ class Broker {
   }
 
   // What is on disk is in memory; clients are let in. Any thread, after Start().
-  bool recovered() const { return shared_.settled.load() >= options_.shards; }
-  bool serving() const { return shared_.serving.load() >= options_.shards; }
+  bool recovered() const { return shared_.progress.loaded.load() >= options_.shards; }
+  bool serving() const { return shared_.progress.serving.load() >= options_.shards; }
   // A PeerEvent::Kind::kRetire by plan is carried out.
-  bool emptied() const { return shared_.emptied.load() >= options_.shards; }
+  bool emptied() const { return shared_.progress.emptied.load() >= options_.shards; }
   const Limits& limits() const { return options_.limits; }
   ShardId shards() const { return options_.shards; }
   uint32_t partitions() const { return options_.partitions; }

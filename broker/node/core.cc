@@ -10,7 +10,7 @@ namespace skein::shard {
 using mqtt::ReasonCode;
 
 Core::Core(const ShardOptions& options, const Ports& ports, TimeMs now)
-    : state_(options, ports, now),
+    : state_(options, Complete(ports), now),
       access_(&state_),
       sender_(&state_),
       stored_(&state_),
@@ -73,7 +73,15 @@ Core::Core(const ShardOptions& options, const Ports& ports, TimeMs now)
       check_(&state_, &routes_),
       catalog_(&state_),
       cluster_events_(&state_, &routes_, &check_, &feed_, &forwarder_, &offers_, &registry_,
-                      &copies_, &handover_, &lifecycle_, &catalog_) {}
+                      &copies_, &handover_, &lifecycle_, &catalog_),
+      clients_(&state_, &reader_, &lifecycle_, &deliverer_, &backlogs_),
+      drain_(&state_, &lifecycle_, &clients_.relays()),
+      startup_(&state_) {}
+
+Ports Core::Complete(Ports ports) {
+  ports.peer = [this](const Connection& connection) { return clients_.io().PeerOf(connection); };
+  return ports;
+}
 
 Core::~Core() {
   for (ConnectionSlot slot = 0; slot < state_.connections.slots(); ++slot) {
@@ -86,13 +94,24 @@ Core::~Core() {
   });
 }
 
-void Core::Recover() {
+void Core::Start() {
   catalog_.Load();
   // They come one by one, when all that their logs have is complete.
   if (copies_.used()) return copies_.Open();
   for (session::PartitionId partition = state_.options.id; partition < state_.options.partitions;
        partition += state_.options.count)
     loader_.Load(partition);
+}
+
+// One stage a turn, so that the mail of a stage has left before the next one begins.
+[[gnu::noinline]] void Core::RunStartup() {
+  if (stopping_ || !startup_.Advance(IsLoaded())) return;
+  more_work_ = true;
+  if (startup_.stage() == Startup::Stage::kRecovering) FinishRecovery();
+  if (!serving()) return;
+  clients_.relayed().Serve();
+  cluster_events_.Beat();  // a node that refuses every publish never says that it is ready
+  state_.ports.progress->serving.fetch_add(1);
 }
 
 void Core::FinishRecovery() {
@@ -107,20 +126,44 @@ void Core::FinishRecovery() {
   catalog_.Begin();
 }
 
-Connection& Core::Accept(int fd, uint16_t listener, TimeMs accepted_at,
-                         std::unique_ptr<auth::Decision> login) {
-  Connection& connection = state_.connections.Open();
-  connection.fd = fd;
-  connection.listener = listener;
-  connection.internal = state_.options.listeners[listener].internal;
-  connection.last_activity = state_.now;
-  if (login != nullptr) {
-    connection.resumes = login->resume_hops > 0;
-    connection.auth = std::make_unique<AuthState>();
-    connection.auth->login = std::move(login);
+void Core::BeginStop() {
+  stopping_ = true;
+  state_.commit_delay.Disable();
+  drain_.SendAllAway();
+}
+
+void Core::OnPeerEvent(const PeerEvent& event) {
+  switch (event.kind) {
+    case PeerEvent::Kind::kUp:
+      return cluster_events_.OnPeerUp(event.node, event.shard, event.yes);
+    case PeerEvent::Kind::kDown:
+      clients_.OnPeerDown(event.node);
+      return cluster_events_.OnPeerDown(event.node);
+    case PeerEvent::Kind::kAdmit:
+      startup_.Admit();
+      return clients_.shedder().set_retired(false);
+    case PeerEvent::Kind::kRetire:
+      return Retire(event.yes);
+    case PeerEvent::Kind::kDrain:
+      if (event.yes) clients_.shedder().set_retired(true);
+      return state_.drain_pace.Fit(clients_.size(), event.until - state_.now);
+    default:
+      return cluster_events_.OnDecision(event);
   }
-  state_.wheel.Schedule(&connection.timer, accepted_at + state_.limits.connect_timeout_ms);
-  return connection;
+}
+
+// As when the node stops, but the shard goes on running.
+void Core::Retire(bool by_plan) {
+  clients_.shedder().set_retired(true);
+  if (!startup_.admitted()) return;
+  by_plan ? drain_.BeginPaced() : drain_.SendAllAway();
+}
+
+void Core::Beat() {
+  constexpr size_t kSweepSteps = 1'000;
+  if (state_.options.id == 0) state_.ports.retained->Sweep(state_.now, kSweepSteps);
+  clients_.io().CloseDisplaced();
+  cluster_events_.Beat();
 }
 
 // Often enough: who is not looked at before is refused by its receivers' queues.
@@ -142,21 +185,9 @@ void Core::SetQueueRules(const QueueRules& rules) {
   full_queues_.ReviewAll();
 }
 
-void Core::OnTransportClosed(Connection& connection, EndReason why) {
-  lifecycle_.OnTransportClosed(connection, why);
-}
-
-void Core::Drained(Connection& connection) {
-  if (connection.state != Connection::State::kServing) return;
-  session::Session& session = state_.sessions[connection.session];
-  if (session.outbound_if_any() != nullptr || session.stored.messages > 0) deliverer_.Pump(session);
-}
-
-void Core::Release(Connection& connection) {
-  backlogs_.Forget(connection);
-  connection.out.Clear(state_.chunks);
-  state_.wheel.Cancel(&connection.timer);
-  state_.connections.Free(connection);
+[[gnu::noinline]] void Core::ServeSomeBehind() {
+  TakePages();
+  clients_.ServeBehind();
 }
 
 namespace {
@@ -171,9 +202,8 @@ Overloaded(Handlers...) -> Overloaded<Handlers...>;
 }  // namespace
 
 // One handler a kind: a kind without one does not compile.
-void Core::OnMail(ShardAddress from, Mail&& mail) {
+void Core::HandleMail(ShardAddress from, Mail&& mail) {
   if (!state_.cluster.IsUp(from)) return;  // of a link that is gone
-  const auto not_here = [](const auto&) { SKEIN_CHECK(false) << "connections are the runner's"; };
   std::visit(
       Overloaded{
           [&](ForwardedPublish& publish) { forwarder_.OnForwarded(from, std::move(publish)); },
@@ -211,12 +241,12 @@ void Core::OnMail(ShardAddress from, Mail&& mail) {
           [&](const CatalogMail& said) { catalog_.On(from.node(), said); },
           [&](const RollCall& call) { registry_.On(from, call); },
           [&](const ClaimAnswer& answer) { admission_.OnAnswer(from, answer); },
-          [&](const std::unique_ptr<MovedConnection>& moved) { not_here(moved); },
-          [&](const RouteMarker& marker) { not_here(marker); },
-          [&](const RelayOpen& open) { not_here(open); },
-          [&](const RelayData& data) { not_here(data); },
-          [&](const RelayCredit& credit) { not_here(credit); },
-          [&](const RelayEnd& end) { not_here(end); },
+          [&](std::unique_ptr<MovedConnection>& moved) { clients_.io().Adopt(std::move(moved)); },
+          [&](const RouteMarker&) { SKEIN_CHECK(false) << "RouteMerger takes the markers"; },
+          [&](const RelayOpen&) { clients_.OnRelayMail(from, &mail); },
+          [&](const RelayData&) { clients_.OnRelayMail(from, &mail); },
+          [&](const RelayCredit&) { clients_.OnRelayMail(from, &mail); },
+          [&](const RelayEnd&) { clients_.OnRelayMail(from, &mail); },
       },
       mail);
 }
@@ -260,6 +290,9 @@ void Core::Tick() {
   more_work_ |= keeper_.Run(!loader_.idle());
   more_work_ |= trimmer_.Run();
   more_work_ |= full_queues_.Run();
+  more_work_ |= clients_.Run();
+  if (drain_.next_at() <= state_.now) drain_.Run();
+  if (!serving()) RunStartup();
 }
 
 [[gnu::noinline]] void Core::RunGroups() {
@@ -272,7 +305,7 @@ void Core::Tick() {
 void Core::DeliverOwnMail() {
   while (!state_.out.own.empty()) {
     for (Mail& mail : std::exchange(state_.out.own, {}))
-      OnMail(state_.cluster.self(), std::move(mail));
+      HandleMail(state_.cluster.self(), std::move(mail));
   }
 }
 
@@ -288,7 +321,7 @@ void Core::PublishOwn(const OwnMessage& own) {
 void Core::CloseUnwelcome() {
   for (const Access::Unwelcome& each : access_.TakeUnwelcome()) {
     Connection* connection = state_.connections.Find(each.client.slot, each.client.generation);
-    if (connection != nullptr) Close(*connection, each.reason, each.why);
+    if (connection != nullptr) lifecycle_.Close(*connection, each.reason, each.why);
   }
 }
 
@@ -299,6 +332,19 @@ void Core::CloseUnwelcome() {
     report_.Overflowed(state_.sessions[connection->session]);
     lifecycle_.Close(*connection, ReasonCode::kQuotaExceeded,
                      "limits.max_session_memory: too many messages wait for this client");
+  }
+}
+
+// Writing may free room for queued messages, which make connections dirty again. These are written
+// in the same turn, but only for a few rounds, so that a fast reader with a long queue cannot hold
+// the shard.
+void Core::CarryOut() {
+  constexpr int kRounds = 4;
+  Commit();
+  if (!state_.out.moves.empty()) clients_.Move();
+  for (int round = 0; round < kRounds && !state_.out.dirty.empty(); ++round) {
+    clients_.Flush();
+    Commit();
   }
 }
 

@@ -1,10 +1,10 @@
-// The whole protocol of one shard, without I/O.
+// All decisions of one shard, without I/O.
 //
-// Purpose: bytes, mail and time in; effects out (ShardState::out and the connections' output
-// queues). A runner feeds it from sockets, a test from strings, a simulator from a script. Thread:
-// confined to the shard. Contract with the runner, each tick:
-//   BeginTick(now); any number of Accept/Adopt/Receive/OnMail/...; Tick(); Commit(); then write the
-//   output of the dirty connections (telling Drained), carry out moves, send the mail.
+// Purpose: events of sockets, mail, events of the cluster and the time go in; bytes, records and
+// mail come out, through ports and ShardState::out. The runner gives it the system's sockets, the
+// simulator strings. Thread: confined to the shard. Contract with the runner: Start(), then each
+// turn
+//   BeginTurn(); any events; Tick(); CarryOut(); send the mail; OnMailSent().
 // Errors: a client's fault ends its connection with a reason code; ours is a failed check.
 #pragma once
 
@@ -14,6 +14,8 @@
 #include <string_view>
 #include <vector>
 
+#include "broker/clients/client_drain.h"
+#include "broker/clients/clients.h"
 #include "broker/dispatch/ack_tracker.h"
 #include "broker/dispatch/dedup_window.h"
 #include "broker/dispatch/deliverer.h"
@@ -33,6 +35,7 @@
 #include "broker/forwarding/route_check.h"
 #include "broker/forwarding/route_replica.h"
 #include "broker/inspect/operator_desk.h"
+#include "broker/node/startup.h"
 #include "broker/partition/catalog_keeper.h"
 #include "broker/partition/cluster_events.h"
 #include "broker/partition/copies.h"
@@ -64,18 +67,22 @@ class Core {
   Core(const Core&) = delete;
   ~Core();
 
-  // Begins to load the shard's partitions. Before anything else; the store has to be heard then.
-  void Recover();
-  // Once every shard has Settled(): wills and expiries of what was loaded. Then clients may come.
-  void FinishRecovery();
-  // All is loaded, and the other shards know the routes of it.
-  bool Settled() {
-    return !copies_.opening() && !copies_.any_whole() && loader_.idle() && catalog_.loaded() &&
-           state_.cluster.RoutesApplied(state_.route_sequence);
+  // --- life cycle
+  // Begins to load the shard's partitions; the turns that follow take it through Startup's stages.
+  void Start();
+  // What it would tell peers is complete: events of the cluster may come.
+  bool loaded() const { return startup_.stage() > Startup::Stage::kLoaded; }
+  bool serving() const { return startup_.stage() == Startup::Stage::kServing; }
+  // New connections are to be accepted, if only to be shed: a client must not wait long for a node
+  // that waits to join.
+  bool listens() {
+    return !stopping_ && (serving() || (!startup_.admitted() && clients_.shedder().retired()));
   }
+  // Sends all clients away. Turns go on until stopped(), or for as long as the runner can wait.
+  void BeginStop();
+  bool stopped() const { return clients_.size() == 0 && claims_.idle(); }
 
-  // What happens in the cluster.
-  ClusterEvents& cluster_events() { return cluster_events_; }
+  Clients& clients() { return clients_; }
   const EndedSessions& ended_sessions() const { return ended_; }
   const Copies& copies() const { return copies_; }
   OperatorDesk& desk() { return desk_; }
@@ -105,51 +112,53 @@ class Core {
   }
   // How short the node's memory is, from now on.
   void SetPressure(Pressure pressure) { state_.pressure = pressure; }
-  Backlogs& backlogs() { return backlogs_; }
+  // Ends the connections for which at least so many bytes wait.
+  void EndBacklogs(uint64_t least) {
+    backlogs_.End(least);
+    clients_.relays().EndSlow(least);
+  }
   // Time has passed since, in the same turn.
   void SetNow(int64_t micros) {
     state_.now_micros = std::max(state_.now_micros, micros);
     state_.now = state_.now_micros / 1'000;
   }
 
-  // A connection came in. `accepted_at` starts the time for CONNECT. login: see
-  // MovedConnection.
-  Connection& Accept(int fd, uint16_t listener, TimeMs accepted_at,
-                     std::unique_ptr<auth::Decision> login = nullptr);
-
-  // Bytes came. All are taken: what cannot be handled now is kept.
-  void Receive(Connection& connection, std::string_view bytes) {
-    reader_.Receive(connection, bytes);
+  // See Sockets.
+  void OnSocket(uint64_t tag, SocketEvents events) {
+    clients_.OnEvent(tag, events);
+    ServeBehind();
   }
-
-  // The peer is gone. The runner closes the descriptor and then calls Release().
-  void OnTransportClosed(Connection& connection, EndReason why = EndReason::kClosed);
-
-  // The runner wrote output; more may be sent now.
-  void Drained(Connection& connection);
-
-  // The runner has let go of the descriptor (closed it or moved it on).
-  void Release(Connection& connection);
-
-  void OnMail(ShardAddress from, Mail&& mail);
+  void OnMail(ShardAddress from, Mail&& mail) {
+    HandleMail(from, std::move(mail));
+    ServeBehind();
+  }
+  // All kinds but kConnection, kRoutes and kMail, which are the links' own.
+  void OnPeerEvent(const PeerEvent& event);
   void OnAuthDecision(ConnectionSlot slot, uint32_t generation, const auth::Decision& decision);
 
   // Timers, waiting fan-outs, retained replays, paused readers.
   void Tick();
 
-  // There is more to do that needs no event.
-  bool more_work() const {
-    return more_work_ || groups_alarm_.at() <= state_.now || !state_.out.own.empty() ||
-           !state_.out.reviews.empty() || !state_.out.overflowed.empty();
+  // Once a second.
+  void Beat();
+
+  // Ends the turn's batch of records, moves connections, and writes what clients are to get.
+  void CarryOut();
+  // congested: other shards cannot take our mail fast enough, so publishers have to wait.
+  void OnMailSent(bool congested) {
+    reader_.set_mail_congested(congested);
+    more_work_ |= clients_.relayed().Resume();
   }
 
-  // Ends the tick's batch of records; releases the replies whose promise is kept.
-  void Commit();
+  // There is more to do that needs no event.
+  bool more_work() {
+    return more_work_ || groups_alarm_.at() <= state_.now || !state_.out.own.empty() ||
+           !state_.out.reviews.empty() || !state_.out.overflowed.empty() ||
+           !state_.out.dirty.empty() || clients_.io().has_unread();
+  }
 
   // The store made records durable or brought messages since.
   void OnStore();
-  // Only the latter; at any time of a turn.
-  void TakePages();
 
   // What the broker says about itself, on one shard of the node. kept: for who subscribes later.
   void PublishOwn(const OwnMessage& own);
@@ -157,6 +166,7 @@ class Core {
   // The access rules changed.
   void SetRules(std::shared_ptr<const auth::AccessRules> rules) {
     access_.SetRules(std::move(rules));
+    clients_.RecheckCertificates();
   }
 
   // Built-in users or roles changed.
@@ -168,26 +178,34 @@ class Core {
     AskForOrigins(std::move(filters), &state_);
   }
 
-  // Ends one connection, with DISCONNECT if it speaks MQTT 5.
-  void Close(Connection& connection, mqtt::ReasonCode reason, const char* why) {
-    if (connection.open()) lifecycle_.Close(connection, reason, why);
-  }
-
-  // Ends all connections with the reason, wills included.
-  void CloseAll(mqtt::ReasonCode reason) { lifecycle_.CloseAll(reason); }
-
-  // Other shards cannot take our mail fast enough: publishers have to wait.
-  void set_mail_congested(bool congested) { reader_.set_mail_congested(congested); }
-
   TimeMs NextWake() const {
     return std::min({state_.wheel.NextWake(state_.now), reader_.next_ready(), check_.next_at(),
                      feed_.next_at(), copies_.next_at(), admission_.next_at(), keeper_.next_at(),
-                     groups_alarm_.at(), catalog_.next_at(), state_.commit_delay.next_at()});
+                     groups_alarm_.at(), catalog_.next_at(), state_.commit_delay.next_at(),
+                     drain_.next_at(), serving() ? kNever : state_.now + Startup::kLookMs});
   }
   ShardState& state() { return state_; }
-  const Claims& claims() const { return claims_; }
 
  private:
+  Ports Complete(Ports ports);
+  // All is loaded, and the other shards know the routes of it.
+  bool IsLoaded() {
+    return !copies_.opening() && !copies_.any_whole() && loader_.idle() && catalog_.loaded() &&
+           state_.cluster.RoutesApplied(state_.route_sequence);
+  }
+  void RunStartup();
+  // Wills and expiries of what was loaded.
+  void FinishRecovery();
+  void Retire(bool by_plan);
+  void HandleMail(ShardAddress from, Mail&& mail);
+  // See Outputs::behind.
+  void ServeBehind() {
+    if (!state_.out.behind.empty()) ServeSomeBehind();
+  }
+  void ServeSomeBehind();
+  // Ends the batch of records; releases the replies whose promise is kept.
+  void Commit();
+  void TakePages();
   void LookForRoom();
   // To the other shards of the node, what a peer's shard has told this one only.
   template <class T>
@@ -255,10 +273,14 @@ class Core {
   RouteCheck check_;
   CatalogKeeper catalog_;
   ClusterEvents cluster_events_;
+  Clients clients_;
+  ClientDrain drain_;
+  Startup startup_;
   std::vector<session::QueuePage> pages_;
   uint64_t room_signal_ = 0;  // see NodeQueues::signal()
   bool rules_refuse_ = false;
   bool more_work_ = false;
+  bool stopping_ = false;
 };
 
 }  // namespace skein::shard

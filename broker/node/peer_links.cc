@@ -4,8 +4,8 @@
 #include <cerrno>
 #include <cstring>
 
+#include "broker/clients/event_tag.h"
 #include "broker/net/socket.h"
-#include "broker/node/event_tag.h"
 
 namespace skein::shard {
 namespace {

@@ -2,8 +2,8 @@
 //
 // Purpose: the shard's tables, ports and outgoing effects in one place, so that each part (sender,
 // dispatcher, lifecycle, packet handlers) is a small class over it. Parts change the tables and
-// append to `out`; the runner carries out what `out` says at the end of the tick. No part touches a
-// socket, a clock or another thread. Thread: confined to the shard.
+// append to `out`, which is carried out at the end of the turn. No part touches a socket, a clock
+// or another thread but through a port. Thread: confined to the shard.
 #pragma once
 
 #include <algorithm>
@@ -41,6 +41,7 @@
 #include "broker/shard/waiting_bytes.h"
 #include "broker/topology/cluster_map.h"
 #include "broker/topology/mail.h"
+#include "broker/topology/node_progress.h"
 #include "broker/topology/node_routes.h"
 #include "broker/topology/options.h"
 #include "broker/topology/peers.h"
@@ -51,6 +52,9 @@ class Catalog;
 }
 
 namespace skein::shard {
+
+class Listeners;  // broker/clients
+class Sockets;
 
 // The other end of a connection, as its transport knows it.
 struct Peer {
@@ -68,6 +72,11 @@ using AuthAnswer = std::function<void(ConnectionSlot, uint32_t generation, auth:
 struct Ports {
   session::SessionStore* store = nullptr;
   RetainedStore* retained = nullptr;
+  Sockets* sockets = nullptr;
+  Listeners* listeners = nullptr;    // of the node
+  NodeProgress* progress = nullptr;  // of the node
+  // What came from that peer cannot be right: the link to it ends. why: for the log.
+  std::function<void(ShardAddress from, std::string why)> refuse_peer;
   SysTopics* sys = nullptr;  // null: the broker says nothing about itself
   auth::Authenticator* authenticator = nullptr;
   const auth::BanList* bans = nullptr;             // null: nobody is banned
@@ -86,13 +95,13 @@ struct Ports {
   std::function<uint32_t()> cluster_version;    // that is in force; empty: the newest
   std::function<TimeMs()> wall_clock;           // see Clocks; empty: it is never set
   std::function<uint64_t()> random;             // unpredictable: makes client ids
-  std::function<Peer(const Connection&)> peer;  // of an open connection
+  std::function<Peer(const Connection&)> peer;  // of an open connection; Core sets it
   std::function<void()> wake;                   // any thread; the shard takes a turn
   AuthAnswer
       auth_answer;  // any thread; brings the decision back to Core::OnAuthDecision on the shard
 };
 
-// Effects of a tick, for the runner.
+// Effects of a turn: the runner sends the mail, Clients carries out the rest.
 struct Outputs {
   // Connections with bytes to write, or whose state or wish to read has changed.
   std::vector<ConnectionSlot> dirty;
@@ -122,9 +131,9 @@ struct Outputs {
   std::vector<SessionRef> reviews;  // see ShardState::Review()
   // Transient sessions that hold more than Limits::max_session_memory.
   std::vector<SlotAndGeneration> overflowed;
-  // Subscribers for which kBehind messages have been queued. The runner writes to them and reads
-  // their acknowledgements before it goes on with publishers, and then clears queued_behind. Else a
-  // subscriber would get one window a turn, in which each of many publishers can send one.
+  // Subscribers for which kBehind messages have been queued. Clients writes to them and reads
+  // their acknowledgements before the shard goes on with publishers, and then clears queued_behind.
+  // Else a subscriber would get one window a turn, in which each of many publishers can send one.
   static constexpr uint8_t kBehind = 64;
   std::vector<SlotAndGeneration> behind;
 };

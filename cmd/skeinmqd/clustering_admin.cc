@@ -133,7 +133,7 @@ absl::Status Clustering::Intend(cluster::Intent intent) {
   if (node.intent == cluster::Intent::kStay) {
     log_->Log(LogLevel::kInfo, "cluster.draining",
               {{"partitions", node.counts.owned}, {"why", "requested by an operator"}});
-    PaceDrain(broker_, broker_->Now() + config_.cluster_drain_timeout_ms, /*refuse_clients=*/false);
+    PaceDrain(broker_, broker_->Now() + config_.cluster_drain_timeout_ms);
   }
   coordinator_->Intend(intent);
   return absl::OkStatus();

@@ -1,22 +1,16 @@
 #include "cmd/skeinmqd/node_drain.h"
 
 #include <ctime>
-#include <utility>
 
-#include "cluster/coordinator/stop_plan.h"
+#include "cluster/coordinator/node_drain.h"
 #include "storage/rocksdb/inherited_outbox.h"
 
 namespace skein {
 namespace {
 
-void TellShards(shard::Broker* broker, shard::PeerEvent::Kind kind, bool yes, TimeMs until) {
-  for (ShardId shard = 0; shard < broker->shards(); ++shard) {
-    shard::PeerEvent event;
-    event.kind = kind;
-    event.yes = yes;
-    event.until = until;
-    broker->OnPeer(shard, std::move(event));
-  }
+void TellShards(shard::Broker* broker, const shard::PeerEvent& event) {
+  for (ShardId shard = 0; shard < broker->shards(); ++shard)
+    broker->OnPeer(shard, {.kind = event.kind, .yes = event.yes, .until = event.until});
 }
 
 // Waits a moment. False: a signal ends the drain.
@@ -26,43 +20,17 @@ bool PauseDrain(const sigset_t& signals) {
   return signal_number <= 0 || signal_number == SIGHUP;
 }
 
-bool OthersServe(const DrainParts& parts) {
-  if (parts.coordinator == nullptr) return !parts.net.Linked().empty();
-  const cluster::NodeView node = parts.coordinator->View().node;
-  return node.phase == cluster::NodePhase::kServing && node.has_heirs;
-}
-
-// False: a signal has ended it.
-bool HandPartitionsOver(const DrainParts& parts, const sigset_t& signals, cluster::StopPlan* plan) {
-  cluster::Coordinator& coordinator = *parts.coordinator;
-  cluster::NodeView node = coordinator.View().node;
-  const bool hands_over = !node.handed_over && node.counts.owned > 0 && node.has_heirs;
-  if (hands_over)
-    parts.log.Log(LogLevel::kInfo, "cluster.draining", {{"partitions", node.counts.owned}});
-  if (parts.scale != nullptr) parts.scale->BeginStop();
-  coordinator.Intend(plan->intent());
-  bool goes_on = true;
-  while (goes_on && !plan->Step(coordinator.View(), parts.broker.Now())) {
-    goes_on = PauseDrain(signals);
-    if (const auto scale = parts.scale == nullptr ? std::nullopt : parts.scale->TakeAnswer()) {
-      plan->OnScale(*scale, parts.broker.Now());
-      coordinator.Intend(plan->intent());
-    }
-  }
-  node = coordinator.View().node;
-  if (hands_over && !node.drained) {
-    const bool failed = !node.handed_over && plan->others_stay();
-    parts.log.Log(failed ? LogLevel::kError : LogLevel::kInfo, "cluster.drained",
-                  {{"partitions_left", node.counts.owned}});
-  }
-  return goes_on;
+cluster::NodeDrain::Seen See(const DrainParts& parts) {
+  cluster::NodeDrain::Seen seen{std::nullopt, !parts.net.Linked().empty(), parts.broker.serving(),
+                                parts.broker.emptied()};
+  if (parts.coordinator != nullptr) seen.standing = parts.coordinator->View();
+  return seen;
 }
 
 }  // namespace
 
-void PaceDrain(shard::Broker* broker, TimeMs deadline, bool refuse_clients) {
-  const TimeMs now = broker->Now();
-  TellShards(broker, shard::PeerEvent::Kind::kDrain, refuse_clients, now + (deadline - now) / 2);
+void PaceDrain(shard::Broker* broker, TimeMs deadline) {
+  TellShards(broker, cluster::DrainPaceEvent(broker->Now(), deadline, /*refuse_clients=*/false));
 }
 
 void DrainNode(const DrainParts& parts, const sigset_t& signals, TimeMs signalled_at) {
@@ -72,14 +40,16 @@ void DrainNode(const DrainParts& parts, const sigset_t& signals, TimeMs signalle
                                TimeMs{config.cluster_grace_period} * 1'000, parts.scale != nullptr};
   if (options.reads_scale) options.may_leave = storage::CheckNoOutboxPages(config.data_dir);
   options.log = &parts.log;
-  cluster::StopPlan plan(std::move(options), signalled_at);
-  PaceDrain(&parts.broker, plan.deadline(), /*refuse_clients=*/OthersServe(parts));
-  if (parts.coordinator != nullptr && !HandPartitionsOver(parts, signals, &plan)) return;
-  if (!plan.others_stay() || !parts.broker.serving() || !OthersServe(parts)) return;
-  TellShards(&parts.broker, shard::PeerEvent::Kind::kRetire, /*yes=*/true, 0);
-  while (!parts.broker.emptied() && parts.broker.Now() < plan.deadline() && OthersServe(parts)) {
-    if (!PauseDrain(signals)) return;
-  }
+  cluster::NodeDrain drain(options, signalled_at);
+  if (parts.scale != nullptr) parts.scale->BeginStop();
+  do {
+    if (const auto scale = parts.scale == nullptr ? std::nullopt : parts.scale->TakeAnswer())
+      drain.OnScale(*scale, parts.broker.Now());
+    if (const auto event = drain.Step(See(parts), parts.broker.Now()))
+      TellShards(&parts.broker, *event);
+    if (parts.coordinator != nullptr) parts.coordinator->Intend(drain.intent());
+  } while (!drain.over() && PauseDrain(signals));
+  drain.Abort(See(parts));
 }
 
 }  // namespace skein

@@ -1,8 +1,7 @@
 // Carries out the drain of a node of a cluster.
 //
-// Purpose: first the partitions go, as long as cluster::StopPlan says; then the clients that other
-// nodes can serve, at cluster.drain_rate. In this order no client is disconnected twice. Owner and
-// thread: Clustering, the main thread. Limits: another signal ends it at once.
+// Purpose: runs cluster::NodeDrain. Owner and thread: Clustering, the main thread. Limits: another
+// signal ends it at once.
 #pragma once
 
 #include <csignal>
@@ -24,9 +23,8 @@ struct DrainParts {
   Logger& log;
 };
 
-// Fits the rate at which clients are disconnected into half of the time until `deadline`. Any
-// thread.
-void PaceDrain(shard::Broker* broker, TimeMs deadline, bool refuse_clients);
+// For a drain that an operator has asked for, see cluster::DrainPaceEvent(). Any thread.
+void PaceDrain(shard::Broker* broker, TimeMs deadline);
 
 // signalled_at: by the broker's clock.
 void DrainNode(const DrainParts& parts, const sigset_t& signals, TimeMs signalled_at);

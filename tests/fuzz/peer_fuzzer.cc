@@ -69,6 +69,7 @@ std::string OwnId() {
 class Victim {
  public:
   Victim() : node_(TwoNodes()) {
+    node_.on_refusal = [](const std::string& /*why*/) {};
     Connect("", 0);
     Connect(id_, 1'000);
     node_.Settle();

@@ -305,7 +305,7 @@ void Script::Finish() {
   node_.Settle();
   ReadAll();
   CheckNode();
-  node_.CloseAll(mqtt::ReasonCode::kServerShuttingDown);
+  node_.Stop();
   node_.Settle();
   node_.Advance(60'000);
   ReadAll();

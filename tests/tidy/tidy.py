@@ -43,7 +43,7 @@ MAIL = ("broker/topology/mail.h", "broker/topology/peers.h", "broker/topology/pa
 # What below a shard everybody may know, and the rooms of a shard: each may include those before it.
 BELOW_SHARDS = ("broker/base", "broker/mqtt", "broker/routing", "broker/auth", "broker/session", "broker/replication", "broker/trace",
                 "broker/net", "broker/catalog")
-ROOMS = ("retained", "topology", "shard", "dispatch", "forwarding", "protocol", "partition", "inspect", "node")
+ROOMS = ("retained", "topology", "shard", "dispatch", "forwarding", "protocol", "partition", "inspect", "clients", "node")
 
 # A connector is a client of the broker.
 FOR_CONNECTORS = ("broker/base", "broker/mqtt", "broker/routing/topic.h", "broker/auth/topic_rules.h", "broker/session/connector_ids.h")

@@ -1,5 +1,5 @@
 skein_library(shard_harness
-  SOURCES harness.cc harness_nodes.cc journal_store.cc streamed_links.cc
+  SOURCES client_sockets.cc harness.cc harness_nodes.cc journal_store.cc streamed_links.cc
   PUBLIC_DEPS skein::shard_core skein::storage_memory
   DEPS skein::cluster_link skein::cluster_proto skein::cluster_wire)
 

@@ -6,6 +6,7 @@
 
 #include "broker/base/check.h"
 #include "broker/topology/route_order.h"
+#include "cluster/wire/records.h"
 
 namespace skein::shard {
 
@@ -84,8 +85,7 @@ Node::Node(const NodeOptions& options) : options_(options) {
     retained_.push_back(std::make_unique<storage::MemoryRetainedStore>(options.limits));
   for (NodeNumber node = 0; node < options_.nodes; ++node)
     sys_.push_back(std::make_unique<SysTopics>());
-  routes_.resize(options_.nodes);
-  queues_.resize(options_.nodes);
+  processes_.resize(options_.nodes);
   decided_.resize(options_.nodes);
   for (ShardId index = 0; index < shards(); ++index)
     stores_.push_back(std::make_unique<JournalStore>(options_.payloads));
@@ -94,14 +94,12 @@ Node::Node(const NodeOptions& options) : options_(options) {
 
 Node::~Node() = default;
 
-void Node::Make(ShardId index, bool damaged) {
-  stats_[index] = std::make_unique<ShardStats>();
+ShardOptions Node::OptionsOf(ShardId index) const {
   ShardOptions options;
   options.id = index % options_.shards;
   options.count = options_.shards;
   options.node = NodeOf(index);
   options.store = disks_[options.node];
-  options.damaged = damaged;
   options.partitions = options_.partitions;
   options.min_copies = options_.min_copies;
   for (const PlacedRow& placed : placed_) {
@@ -116,6 +114,8 @@ void Node::Make(ShardId index, bool damaged) {
   options.topic_limits = options_.topic_limits;
   options.digest_interval_ms = options_.digest_interval_ms;
   options.node_name = "n" + std::to_string(options.node);
+  options.keep_connections = options_.keep_connections;
+  options.drain_rate = options_.drain_rate;
   options.presence = options_.presence;
   options.client_events = options_.client_events;
   options.listeners = {{"test", true}, {.name = "$connectors", .internal = true}};
@@ -124,7 +124,22 @@ void Node::Make(ShardId index, bool damaged) {
   options.listeners[0].publish_patience_ms = options_.publish_patience_ms;
   options.listeners[0].total_publish_rate = options_.total_publish_rate;
   options.listeners[0].total = total_;
+  // With a membership core a node waits for its peers' routes as long as it takes.
+  if (options_.placement) options.join_timeout_ms = kNever / 2;
+  return options;
+}
+
+Ports Node::PortsOf(ShardId index) {
+  const NodeNumber node = NodeOf(index);
+  Process& process = *processes_[node];
   Ports ports;
+  ports.sockets = sockets_.PortOf(index);
+  ports.listeners = &process.listeners;
+  ports.progress = &process.progress;
+  ports.refuse_peer = [this](ShardAddress /*from*/, const std::string& why) {
+    SKEIN_CHECK(on_refusal != nullptr) << why;
+    on_refusal(why);
+  };
   ports.store = stores_[index].get();
   ports.retained = retained_[NodeOf(index)].get();
   ports.sys = sys_[NodeOf(index)].get();
@@ -132,23 +147,30 @@ void Node::Make(ShardId index, bool damaged) {
   ports.bans = options_.bans;
   ports.cluster_version = [this] { return options_.cluster_version; };
   if (!options_.fixed) ports.placement = this;
-  if (options_.placement) ports.placement = options_.placement(options.node);
-  if (!options.rows.empty()) ports.logs = stores_[index].get();
-  ports.deposed = [this, node = options.node] { deposed_.push_back(node); };
-  ports.routes = routes_[NodeOf(index)].get();
-  ports.queues = queues_[NodeOf(index)].get();
+  if (options_.placement) ports.placement = options_.placement(node);
+  if (options_.nodes > 1 && !options_.fixed) ports.logs = stores_[index].get();
+  ports.deposed = [this, node] { deposed_.push_back(node); };
+  ports.routes = &process.routes;
+  ports.queues = &process.queues;
   ports.wake = [this] { woken_ = true; };
   ports.traces = &traces_;
   ports.log = options_.log != nullptr ? options_.log : &log_;
   ports.stats = stats_[index].get();
   ports.wall_clock = [this] { return now_ + wall_ahead_; };
   ports.random = [this] { return random_ = random_ * 6364136223846793005u + 1442695040888963407u; };
-  ports.peer = [](const Connection&) { return Peer{"peer", "192.0.2.7", nullptr}; };
   ports.auth_answer = [this, index](ConnectionSlot slot, uint32_t generation,
                                     auth::Decision decision) {
     cores_[index]->BeginTick(now_);
     cores_[index]->OnAuthDecision(slot, generation, decision);
   };
+  return ports;
+}
+
+void Node::Make(ShardId index, bool damaged) {
+  stats_[index] = std::make_unique<ShardStats>();
+  ShardOptions options = OptionsOf(index);
+  options.damaged = damaged;
+  Ports ports = PortsOf(index);
   if (options_.complete) options_.complete(&options, &ports);
   cores_[index] = std::make_unique<Core>(options, ports, now_);
   cores_[index]->SetQueueRules(queue_rules_);
@@ -172,10 +194,8 @@ void Node::Start() {
   stats_.clear();
   stats_.resize(shards());
   sees_.assign(options_.nodes, std::vector<bool>(options_.nodes, false));
-  for (auto& routes : routes_)
-    routes = std::make_unique<NodeRoutes>(options_.shards);
-  for (auto& queues : queues_)
-    queues = std::make_unique<NodeQueues>(options_.shards);
+  for (auto& process : processes_)
+    process = std::make_unique<Process>(options_.shards);
   for (ShardId index = 0; index < shards(); ++index) {
     mail_[index].resize(shards());
     Make(index);
@@ -194,60 +214,61 @@ void Node::Start() {
 }
 
 int Node::Open(ShardId at, bool internal) {
-  const int id = static_cast<int>(links_.size());
+  const int id = sockets_.Open(NodeOf(at));
+  Clients& clients = cores_[at]->clients();
   cores_[at]->BeginTick(now_);
-  auto login = internal
-                   ? std::make_unique<auth::Decision>(auth::Decision::Allow({.superuser = true}))
-                   : nullptr;
-  const Connection& connection = cores_[at]->Accept(id, internal, now_, std::move(login));
-  links_.push_back({at, connection.slot, connection.generation, true, true, {}, NodeOf(at)});
+  if (internal) {
+    clients.OpenConnector(id);
+  } else if (clients.shedder().Admit(0, sockets_.PortOf(at)->PeerOf(id), /*spare=*/true)) {
+    clients.io().Open(id, nullptr, 0, now_);
+  } else {
+    sockets_.PortOf(at)->Close(id);
+  }
   return id;
 }
 
 Connection* Node::Find(int id) {
   const Link& l = link(id);
-  if (!l.connected || !Alive(l.shard)) return nullptr;
-  return cores_[l.shard]->state().connections.Find(l.slot, l.generation);
+  if (!l.tag || SourceOf(*l.tag) != EventSource::kClient) return nullptr;
+  return &cores_[l.shard]->state().connections[static_cast<ConnectionSlot>(*l.tag)];
+}
+
+void Node::Poll(int id) {
+  const std::optional<SocketEvents> events = sockets_.EventsOf(id);
+  if (!events) return;
+  const Link& l = link(id);
+  sockets_.Touch(id);  // it may last
+  cores_[l.shard]->BeginTick(now_);
+  cores_[l.shard]->OnSocket(*l.tag, *events);
 }
 
 void Node::Feed(int id, std::string_view bytes) {
-  Connection* connection = Find(id);
-  if (connection == nullptr) return;
-  cores_[link(id).shard]->BeginTick(now_);
-  cores_[link(id).shard]->Receive(*connection, bytes);
+  if (!link(id).open || link(id).input_ended) return;
+  link(id).input += bytes;
+  Poll(id);
+}
+
+void Node::Close(int id) {
+  link(id).cut |= std::exchange(link(id).connected, false);
+  link(id).input_ended = true;
+  Poll(id);
 }
 
 void Node::Drop(int id) {
-  Connection* connection = Find(id);
-  if (connection == nullptr) return;
-  Core& core = *cores_[link(id).shard];
-  core.BeginTick(now_);
-  core.OnTransportClosed(*connection);
-  core.state().MarkDirty(*connection);
+  link(id).reset = true;
+  Close(id);
 }
 
 void Node::SetReading(int id, bool reading) {
-  link(id).reading = reading;
-  Connection* connection = Find(id);
-  if (connection != nullptr) cores_[link(id).shard]->state().MarkDirty(*connection);
+  Link& l = link(id);
+  l.reading = reading;
+  l.input_ended |= reading && !l.connected && l.closes_when_told;
+  sockets_.Touch(id);
 }
 
 void Node::MakeDurable(ShardId shard) {
   stores_[shard]->MakeDurable();
   cores_[shard]->OnStore();
-}
-
-void Node::TakeOutput(ShardId shard, Connection& connection, Link* link) {
-  iovec parts[64];
-  while (!connection.out.empty()) {
-    const size_t count = connection.out.Gather(parts, 64);
-    size_t bytes = 0;
-    for (size_t i = 0; i < count; ++i) {
-      link->output.append(static_cast<const char*>(parts[i].iov_base), parts[i].iov_len);
-      bytes += parts[i].iov_len;
-    }
-    connection.out.Consume(cores_[shard]->state().chunks, bytes);
-  }
 }
 
 void Node::MakeNodeDurable(NodeNumber node) {
@@ -259,71 +280,20 @@ void Node::MakeNodeDurable(NodeNumber node) {
     cores_[static_cast<size_t>(First(node) + i)]->OnStore();
 }
 
-// As ClientIo::Settle(); a client that reads closes as soon as it is told to go.
-void Node::SettleConnection(ShardId shard, Connection& connection) {
-  Core& core = *cores_[shard];
-  if (connection.state == Connection::State::kMoved) return;
-  Link& l = link(connection.fd);
-  const bool had_output = !connection.out.empty();
-  if (l.reading && connection.state != Connection::State::kDead) {
-    TakeOutput(shard, connection, &l);
-    if (connection.state == Connection::State::kLingering &&
-        connection.linger_until <= core.state().durable)
-      core.OnTransportClosed(connection);
-  }
-  if (connection.state == Connection::State::kDead) {
-    // It has not been told that its DISCONNECT was heard.
-    l.cut |= connection.linger_until > core.state().durable;
-    l.connected = false;
-    return core.Release(connection);
-  }
-  if (had_output && l.reading) core.Drained(connection);
-}
-
-void Node::Flush(ShardId shard) {
-  Core& core = *cores_[shard];
-  for (int round = 0; round < 4 && !core.state().out.dirty.empty(); ++round) {
-    const std::vector<ConnectionSlot> dirty = std::exchange(core.state().out.dirty, {});
-    for (const ConnectionSlot slot : dirty) {
-      Connection& connection = core.state().connections[slot];
-      connection.dirty = false;
-      if (connection.state != Connection::State::kFree) SettleConnection(shard, connection);
-    }
-    core.Commit();
-  }
-}
-
 void Node::Tick(ShardId shard) {
   Core& core = *cores_[shard];
   core.BeginTick(now_);
-  core.Tick();
-  core.Commit();
-  if (disk_runs) MakeDurable(shard);
-  for (Outputs::Move& move : std::exchange(core.state().out.moves, {})) {
-    Connection& connection = core.state().connections[move.slot];
-    auto moved = std::make_unique<MovedConnection>();
-    moved->fd = connection.fd;
-    moved->accepted_at = now_;
-    moved->unread = std::move(move.unread);
-    moved->login = std::move(move.login);
-    Link& l = link(connection.fd);
-    const ShardId target = IndexOf(move.target);
-    // One that is relayed here goes to no third node.
-    const bool may = NodeOf(target) == NodeOf(shard) || l.edge == NodeOf(shard);
-    l.connected = false;
-    l.moving = may;
-    l.cut |= !may;
-    core.Release(connection);
-    if (!may) continue;
-    if (options_.route_stream) {
-      core.state().MailTo(move.target).emplace_back(std::move(moved));
-    } else {
-      mail_[shard][target].push_back(std::move(moved));
-    }
+  for (const int id : sockets_.TakeTouched(shard)) {
+    if (link(id).shard == shard) Poll(id);
   }
-  Flush(shard);
-  if (disk_runs) MakeDurable(shard);
-  Flush(shard);
+  core.clients().io().ReadAgain();
+  core.Tick();
+  core.CarryOut();
+  for (int syncs = 0; syncs < 2 && disk_runs; ++syncs) {
+    MakeDurable(shard);
+    core.CarryOut();
+  }
+  core.OnMailSent(/*congested=*/false);
 }
 
 bool Node::MoveMail() {
@@ -351,32 +321,42 @@ void Node::Post(ShardId from, ShardId to, std::vector<Mail>* mail) {
   const bool linked = sees_[a][b] && sees_[b][a];
   if (options_.route_stream && a != b && linked)
     return streamed_->Send(AddressOf(from), AddressOf(to), mail);
-  for (Mail& each : *mail)
-    mail_[from][to].push_back(std::move(each));
+  for (Mail& each : *mail) {
+    if (a == b || linked) Enqueue(from, to, std::move(each));
+  }
   mail->clear();
   if (a != b && !linked) LoseMail(from, to);
 }
 
+void Node::Enqueue(ShardId from, ShardId to, Mail mail) {
+  std::string bytes;
+  if (NodeOf(from) != NodeOf(to)) {
+    SharedMessages shared;
+    cluster::EncodeRecord(&mail, 0, now_, nullptr, &bytes);
+    ShardId shard = 0;
+    std::string why;
+    const Decoded verdict =
+        cluster::DecodeRecord(std::string_view(bytes).substr(sizeof(uint32_t)), NodeOf(from),
+                              options_.partitions, now_, &shared, &shard, &mail, &why);
+    SKEIN_CHECK(verdict == Decoded::kOk) << why;
+  }
+  mail_[from][to].push_back({std::move(mail), bytes.size()});
+}
+
 // As PeerLinks::Deliver(): the shard that reads the connection handles its own mail at once.
 void Node::OnRead(ShardAddress from, ShardAddress to, Mail mail) {
-  mail_[IndexOf(from)][IndexOf(to)].push_back(std::move(mail));
+  Enqueue(IndexOf(from), IndexOf(to), std::move(mail));
   if (to.shard() == from.shard()) DeliverAll(IndexOf(from), IndexOf(to), SIZE_MAX);
 }
 
 bool Node::DeliverAll(ShardId from, ShardId to, size_t at_most) {
   if (mail_[from][to].empty()) return false;
-  std::deque<Mail> box = std::exchange(mail_[from][to], {});
+  std::deque<Letter> box = std::exchange(mail_[from][to], {});
   for (; box.size() > at_most; box.pop_back())
     mail_[from][to].push_front(std::move(box.back()));
   cores_[to]->BeginTick(now_);
-  for (Mail& mail : box) {
-    if (NodeOf(from) != NodeOf(to)) Cross(from, &mail);
-    if (on_mail && !on_mail(from, to, &mail)) continue;
-    if (auto* moved = std::get_if<std::unique_ptr<MovedConnection>>(&mail)) {
-      Adopt(to, std::move(*moved));
-    } else {
-      Hand(from, to, std::move(mail));
-    }
+  for (Letter& letter : box) {
+    if (!on_mail || on_mail(from, to, &letter.mail)) Hand(from, to, std::move(letter.mail));
   }
   return !box.empty();
 }
@@ -385,7 +365,21 @@ bool Node::DeliverAll(ShardId from, ShardId to, size_t at_most) {
 void Node::Hand(ShardId from, ShardId to, Mail mail) {
   cores_[to]->OnMail(AddressOf(from), std::move(mail));
   for (Outputs::Heard& heard : std::exchange(cores_[to]->state().out.heard, {}))
-    mail_[IndexOf(heard.from)][First(NodeOf(to)) + heard.to].push_back(std::move(heard.mail));
+    mail_[IndexOf(heard.from)][First(NodeOf(to)) + heard.to].push_back({std::move(heard.mail)});
+}
+
+size_t Node::WaitingBytes(ShardId from, ShardId to) const {
+  size_t bytes = 0;
+  for (const Letter& letter : mail_[from][to])
+    bytes += letter.bytes;
+  return bytes;
+}
+
+void Node::DeliverBytes(ShardId from, ShardId to, int64_t* credit) {
+  size_t letters = 0;
+  for (; letters < mail_[from][to].size() && *credit > 0; ++letters)
+    *credit -= static_cast<int64_t>(mail_[from][to][letters].bytes);
+  DeliverMail(from, to, letters);
 }
 
 void Node::DeliverMail(ShardId from, ShardId to, size_t at_most) {
@@ -393,24 +387,12 @@ void Node::DeliverMail(ShardId from, ShardId to, size_t at_most) {
   if (Alive(to)) DeliverAll(from, to, at_most);
 }
 
-void Node::Adopt(ShardId shard, std::unique_ptr<MovedConnection> moved) {
-  Connection& connection = cores_[shard]->Accept(moved->fd, moved->listener, moved->accepted_at,
-                                                 std::move(moved->login));
-  Link& l = link(moved->fd);
-  l.shard = shard;
-  l.slot = connection.slot;
-  l.generation = connection.generation;
-  l.connected = true;
-  l.moving = l.orphan = false;
-  cores_[shard]->Receive(connection, moved->unread);
-}
-
 bool Node::Round() {
   bool more = false;
   for (ShardId shard = 0; shard < shards(); ++shard) {
     if (!Alive(shard)) continue;
     Tick(shard);
-    more |= cores_[shard]->more_work() || !cores_[shard]->state().out.dirty.empty();
+    more |= cores_[shard]->more_work() || sockets_.any_touched(shard);
   }
   return std::exchange(woken_, false) || more;
 }
@@ -469,17 +451,22 @@ void Node::SetQueueRules(const QueueRules& rules) {
   Settle();
 }
 
-void Node::CloseAll(mqtt::ReasonCode reason) {
-  for (auto& core : cores_) {
-    if (core == nullptr) continue;
-    core->BeginTick(now_);
-    core->CloseAll(reason);
+void Node::Stop() {
+  for (NodeNumber node = 0; node < options_.nodes; ++node) {
+    if (Lives(node)) Stop(node);
+  }
+}
+
+void Node::Stop(NodeNumber node) {
+  for (ShardId index = First(node); index < First(node) + options_.shards; ++index) {
+    cores_[index]->BeginTick(now_);
+    cores_[index]->BeginStop();
   }
 }
 
 void Node::Crash() {
-  for (Link& l : links_)
-    l.connected = false;
+  for (NodeNumber node = 0; node < options_.nodes; ++node)
+    sockets_.CloseAllAt(node);
   authenticator_.answers.clear();
   for (auto& store : stores_)
     store->Crash();

@@ -3,8 +3,7 @@
 // Purpose: runs one or several Cores as broker/node/shard.h does, but every step is the test's:
 // bytes in, bytes out, mail between shards, the disk, time, a crash. The same run gives the same
 // bytes every time. In a cluster the shards are numbered through: those of node 0, those of node 1,
-// ...; a connection whose session belongs to another node is simply adopted there. Thread: confined
-// to the test. Limits: Settle() gives up, and fails, after kMaxRounds.
+// and so on. Thread: confined to the test. Limits: Settle() gives up, and fails, after kMaxRounds.
 #pragma once
 
 #include <cstddef>
@@ -21,6 +20,7 @@
 #include "broker/node/core.h"
 #include "broker/trace/book.h"
 #include "storage/memory/retained_store.h"
+#include "tests/unit/shard/client_sockets.h"
 #include "tests/unit/shard/journal_store.h"
 #include "tests/unit/shard/streamed_links.h"
 
@@ -54,6 +54,8 @@ struct NodeOptions {
   std::function<Placement*(NodeNumber)> placement;
   std::vector<PlacedRow> placed;                        // in place of what `nodes` and `copies` say
   std::function<void(ShardOptions*, Ports*)> complete;  // each shard's, before it is made
+  bool keep_connections = false;
+  uint32_t drain_rate = 0;
   bool payloads = false;  // frames and snapshots name some, see JournalPayloads
 };
 
@@ -86,29 +88,16 @@ class Node : private Placement {
   explicit Node(const NodeOptions& options = {});
   ~Node();
 
-  // A network connection, seen from its client.
-  struct Link {
-    ShardId shard = 0;
-    ConnectionSlot slot = 0;
-    uint32_t generation = 0;
-    bool connected = false;
-    bool reading = true;
-    std::string output;   // what came and was not looked at yet
-    NodeNumber edge = 0;  // the node that the client is connected to
-    bool moving = false;  // it is in the mail
-    bool cut = false;     // the client has lost it, whatever the node that has the session knows
-    bool orphan = false;  // the node that had the session is gone, and the edge does not know
-    bool closed() const { return cut || (!connected && !moving && !orphan); }
-  };
-
   // internal: as a connector.
   int Open(ShardId at = 0, bool internal = false);
-  Link& link(int id) { return links_[static_cast<size_t>(id)]; }
-  size_t links() const { return links_.size(); }
+  Link& link(int id) { return sockets_.link(id); }
+  size_t links() const { return sockets_.size(); }
   void Feed(int id, std::string_view bytes);
+  // The client closes its end in order; or the connection is reset.
+  void Close(int id);
   void Drop(int id);
   void SetReading(int id, bool reading);
-  // Null once the broker has let go of it, or while it moves.
+  // Null once the broker has let go of it, while it moves, and if it is relayed.
   Connection* Find(int id);
 
   // What happens by itself, and what waits for the test.
@@ -118,6 +107,9 @@ class Node : private Placement {
 
   void MakeDurable(ShardId shard);
   void DeliverMail(ShardId from, ShardId to, size_t at_most = SIZE_MAX);
+  // The bytes of mail that wait between two shards of different nodes; so many of them arrive.
+  size_t WaitingBytes(ShardId from, ShardId to) const;
+  void DeliverBytes(ShardId from, ShardId to, int64_t* credit);
   // With route_stream: where mail between nodes is until it has been read. DeliverMail() is then
   // for what the reader has passed on.
   StreamedLinks& streamed() { return *streamed_; }
@@ -126,7 +118,9 @@ class Node : private Placement {
   void Step(ShardId shard);
   void Advance(TimeMs ms);
   void Sneak(TimeMs ms) { now_ += ms; }  // no timer is looked at before the next event
-  void CloseAll(mqtt::ReasonCode reason);
+  // Every shard that runs, or those of one node, begin to stop.
+  void Stop();
+  void Stop(NodeNumber node);
   // Its disk is nearly full, or has room again.
   void SetFull(bool full, ShardId shard = 0) { stores_[shard]->set_full(full); }
   // Other access rules; null: everything is allowed.
@@ -175,9 +169,15 @@ class Node : private Placement {
   // Dies, and nobody notices yet; is started, and reads its disk, but has joined nobody.
   void Die(NodeNumber node);
   void Boot(NodeNumber node, bool damaged = false);
-  // It has joined: recovery is finished, clients are served.
   bool Joined(NodeNumber node);
+  // Admits it, and runs its shards until they serve.
   void FinishBoot(NodeNumber node);
+  bool Serves(NodeNumber node) const {
+    return Lives(node) && processes_[node]->progress.serving == options_.shards;
+  }
+  bool IsEmptied(NodeNumber node) const {
+    return processes_[node]->progress.emptied == options_.shards;
+  }
   // Only `at` notices that the link has broken; nothing goes through it any more.
   void Lose(NodeNumber at, NodeNumber peer);
   bool Sees(NodeNumber at, NodeNumber peer) const { return sees_[at][peer]; }
@@ -193,6 +193,8 @@ class Node : private Placement {
   void Place(const PlacedRow& placed) { placed_[placed.partition] = placed; }
   // Looks at each mail before it is delivered and may change it; false: it is lost.
   std::function<bool(ShardId from, ShardId to, Mail* mail)> on_mail;
+  // What a shard has said cannot be right, and the product ends the link. By default it aborts.
+  std::function<void(const std::string& why)> on_refusal;
   // As if `from` had sent it.
   void Bring(ShardId from, ShardId to, Mail mail);
   // The payload that the node retains under the topic.
@@ -231,11 +233,27 @@ class Node : private Placement {
   void SetWallClock(TimeMs ahead) { wall_ahead_ = ahead; }
 
  private:
+  // What the shards of a node share, and lose with their process.
+  struct Process {
+    explicit Process(ShardId shards) : routes(shards), queues(shards) { listeners.Add(nullptr); }
+
+    NodeRoutes routes;
+    NodeQueues queues;
+    Listeners listeners;
+    NodeProgress progress;
+  };
+  struct Letter {
+    Mail mail;
+    size_t bytes = 0;  // on the wire; 0: it stays within its node
+  };
+
   void Ask(session::PartitionId partition, const replication::Change& change) override;
   void SetRow(session::PartitionId partition, const replication::Row& row);
   void TellTable();
   void Start();
   void Make(ShardId index, bool damaged = false);
+  ShardOptions OptionsOf(ShardId index) const;
+  Ports PortsOf(ShardId index);
   // Reads what its disk has; nobody else hears of it.
   void Load(NodeNumber node);
   NodeNumber NodeOf(ShardId index) const { return index / options_.shards; }
@@ -252,26 +270,23 @@ class Node : private Placement {
   bool Alive(ShardId index) const { return cores_[index] != nullptr; }
   bool Round();
   void Tick(ShardId shard);
-  void Flush(ShardId shard);
-  void SettleConnection(ShardId shard, Connection& connection);
-  void TakeOutput(ShardId shard, Connection& connection, Link* link);
+  // Tells the shard that watches the link of its event, if it has one.
+  void Poll(int id);
   bool MoveMail();
   bool DiskIsBusy() const;
   bool DeliverAll(ShardId from, ShardId to, size_t at_most);
   // What nodes say to each other goes through the bytes of the wire, and none of it may be refused.
-  void Cross(ShardId from, Mail* mail) const;
+  void Enqueue(ShardId from, ShardId to, Mail mail);
   void Hand(ShardId from, ShardId to, Mail mail);
   void LoseMail(ShardId from, ShardId to);
   // Takes the mail, and puts it on its way.
   void Post(ShardId from, ShardId to, std::vector<Mail>* mail);
   void OnRead(ShardAddress from, ShardAddress to, Mail mail);
-  void Adopt(ShardId shard, std::unique_ptr<MovedConnection> moved);
 
   const NodeOptions options_;
   std::vector<std::unique_ptr<storage::MemoryRetainedStore>> retained_;  // by node
   std::vector<std::unique_ptr<SysTopics>> sys_;                          // by node
-  std::vector<std::unique_ptr<NodeRoutes>> routes_;                      // by node
-  std::vector<std::unique_ptr<NodeQueues>> queues_;                      // by node
+  std::vector<std::unique_ptr<Process>> processes_;                      // by node
   bool woken_ = false;                                                   // some shard by another
   QueueRules queue_rules_ = options_.queue_rules;
   ScriptedAuthenticator authenticator_;
@@ -282,14 +297,12 @@ class Node : private Placement {
   TimeMs now_ = 1'000'000;
   TimeMs wall_ahead_ = 0;
   uint64_t random_ = 1;
-  std::vector<Link> links_;
+  ClientSockets sockets_{shards()};
   std::vector<std::unique_ptr<ShardStats>> stats_;
   std::vector<std::unique_ptr<JournalStore>> stores_;
   std::vector<std::unique_ptr<Core>> cores_;
-  void CutRelayed(NodeNumber at, NodeNumber peer);
-
-  std::vector<std::vector<std::deque<Mail>>> mail_;  // [from][to]
-  std::vector<PlacedRow> placed_;                    // as the coordinator has them
+  std::vector<std::vector<std::deque<Letter>>> mail_;  // [from][to]
+  std::vector<PlacedRow> placed_;                      // as the coordinator has them
   std::unique_ptr<StreamedLinks> streamed_;
   // Asked for, not decided.
   std::vector<std::pair<session::PartitionId, replication::Change>> changes_;

@@ -4,23 +4,19 @@
 #include <utility>
 
 #include "broker/base/check.h"
-#include "cluster/wire/records.h"
 #include "tests/unit/shard/harness.h"
 
 namespace skein::shard {
+
+using Kind = PeerEvent::Kind;
 
 void Node::Join(NodeNumber a, NodeNumber b, bool same_processes) {
   if (sees_[a][b]) Lose(a, b);
   if (sees_[b][a]) Lose(b, a);
   sees_[a][b] = sees_[b][a] = true;
-  for (ShardId i = 0; i < options_.shards; ++i) {
-    for (const auto& [at, peer] : {std::pair{a, b}, std::pair{b, a}}) {
-      Core& core = *cores_[static_cast<size_t>(First(at) + i)];
-      core.cluster_events().OnPeerUp(peer, options_.shards, same_processes);
-      if (!options_.placement) core.cluster_events().OnPeerGone(peer, false);
-    }
-    Flush(static_cast<ShardId>(First(a) + i));  // some clients are sent away
-    Flush(static_cast<ShardId>(First(b) + i));
+  for (const auto& [at, peer] : {std::pair{a, b}, std::pair{b, a}}) {
+    Tell(at, {.kind = Kind::kUp, .node = peer, .shard = options_.shards, .yes = same_processes});
+    if (!options_.placement) Tell(at, {.kind = Kind::kGone, .node = peer, .yes = false});
   }
 }
 
@@ -62,13 +58,7 @@ void Node::Hear(NodeNumber node) {
     return outdated;
   });
   std::reverse(rows.begin(), rows.end());
-  for (ShardId index = First(node); !rows.empty() && index < First(node) + options_.shards;
-       ++index) {
-    if (!Alive(index)) continue;
-    cores_[index]->BeginTick(now_);
-    cores_[index]->cluster_events().OnRows(rows);
-    Flush(index);  // some clients are sent away
-  }
+  if (!rows.empty()) Tell(node, {.kind = Kind::kRows, .rows = std::move(rows)});
 }
 
 void Node::TellTable() {
@@ -128,62 +118,27 @@ bool Node::MayLoseDisk(NodeNumber node) const {
 }
 
 void Node::Refuse(NodeNumber node) {
-  for (ShardId index = 0; index < shards(); ++index) {
-    if (Alive(index) && NodeOf(index) != node)
-      cores_[index]->cluster_events().OnPeerGone(node, true);
+  for (NodeNumber at = 0; at < options_.nodes; ++at) {
+    if (at != node) Tell(at, {.kind = Kind::kGone, .node = node, .yes = true});
   }
-}
-
-// Connections that go through the link end with it, at this end of it.
-void Node::CutRelayed(NodeNumber at, NodeNumber peer) {
-  for (size_t id = 0; id < links_.size(); ++id) {
-    Link& l = links_[id];
-    const NodeNumber owner = NodeOf(l.shard);
-    if (l.edge == at && owner == peer) l.cut = true;
-    if (l.edge != peer || owner != at) continue;
-    Drop(static_cast<int>(id));
-    l.connected = false;
-    l.cut = true;
-  }
-}
-
-void Node::Cross(ShardId from, Mail* mail) const {
-  if (std::holds_alternative<std::unique_ptr<MovedConnection>>(*mail)) return;
-  std::string bytes;
-  SharedMessages shared;
-  cluster::EncodeRecord(mail, 0, now_, nullptr, &bytes);
-  ShardId to = 0;
-  std::string why;
-  const Decoded verdict =
-      cluster::DecodeRecord(std::string_view(bytes).substr(sizeof(uint32_t)), NodeOf(from),
-                            options_.partitions, now_, &shared, &to, mail, &why);
-  SKEIN_CHECK(verdict == Decoded::kOk) << why;
 }
 
 void Node::LoseMail(ShardId from, ShardId to) {
-  for (Mail& mail : mail_[from][to]) {
-    if (auto* moved = std::get_if<std::unique_ptr<MovedConnection>>(&mail))
-      link((*moved)->fd).moving = false;
-  }
   mail_[from][to].clear();
-  for (const int moving : streamed_->Cut(NodeOf(from), NodeOf(to)))
-    link(moving).moving = false;
+  streamed_->Cut(NodeOf(from), NodeOf(to));
 }
 
 void Node::Lose(NodeNumber at, NodeNumber peer) {
   if (!sees_[at][peer]) return;
   sees_[at][peer] = false;
   if (Alive(First(at))) MoveMail();
-  CutRelayed(at, peer);
   for (ShardId i = First(at); i < First(at) + options_.shards; ++i) {
     for (ShardId j = First(peer); j < First(peer) + options_.shards; ++j) {
       LoseMail(i, j);
       LoseMail(j, i);
     }
-    if (!Alive(i)) continue;
-    cores_[i]->BeginTick(now_);
-    cores_[i]->cluster_events().OnPeerDown(peer);
   }
+  Tell(at, {.kind = Kind::kDown, .node = peer});
 }
 
 void Node::Part(NodeNumber a, NodeNumber b) {
@@ -192,14 +147,7 @@ void Node::Part(NodeNumber a, NodeNumber b) {
 }
 
 void Node::Die(NodeNumber node) {
-  for (Link& l : links_) {
-    const bool here = NodeOf(l.shard) == node;
-    if (l.edge == node) l.cut = true;
-    if (!here) continue;
-    // Until its edge notices; one that has lost the node before has nothing left to notice.
-    l.orphan = l.edge != node && sees_[l.edge][node];
-    l.connected = l.moving = false;
-  }
+  sockets_.CloseAllAt(node);
   for (ShardId index = First(node); index < First(node) + options_.shards; ++index) {
     cores_[index].reset();
     stores_[index]->Crash();
@@ -231,8 +179,7 @@ void Node::Boot(NodeNumber node, bool damaged) {
              row.TakenBy(row.owner == node ? row.in_sync.front().node : row.owner));
   }
   decided_[node] = placed_;
-  routes_[node] = std::make_unique<NodeRoutes>(options_.shards);
-  queues_[node] = std::make_unique<NodeQueues>(options_.shards);
+  processes_[node] = std::make_unique<Process>(options_.shards);
   for (ShardId index = First(node); index < First(node) + options_.shards; ++index)
     Make(index, damaged);
   Load(node);
@@ -243,12 +190,12 @@ void Node::Load(NodeNumber node) {
   for (ShardId index = First(node); index < end; ++index) {
     cores_[index]->BeginTick(now_);
     if (rules_ != nullptr) cores_[index]->SetRules(rules_);
-    cores_[index]->Recover();
+    cores_[index]->Start();
   }
   // Its shards tell each other what they found before anybody else hears of it.
   const auto unsettled = [&] {
     for (ShardId index = First(node); index < end; ++index) {
-      if (!cores_[index]->Settled()) return true;
+      if (!cores_[index]->loaded()) return true;
     }
     return false;
   };
@@ -278,37 +225,31 @@ bool Node::Joined(NodeNumber node) {
 }
 
 void Node::FinishBoot(NodeNumber node) {
-  for (ShardId index = First(node); index < First(node) + options_.shards; ++index) {
-    cores_[index]->BeginTick(now_);
-    cores_[index]->FinishRecovery();
+  Tell(node, {.kind = Kind::kAdmit});
+  for (int rounds = 0; !Serves(node); ++rounds) {
+    SKEIN_CHECK(rounds < kMaxRounds);
+    for (ShardId index = First(node); index < First(node) + options_.shards; ++index)
+      Tick(index);
   }
 }
 
 void Node::SetMembers(NodeNumber node, const std::vector<NodeNumber>& members) {
-  for (ShardId index = First(node); index < First(node) + options_.shards; ++index) {
-    if (!Alive(index)) continue;
-    cores_[index]->BeginTick(now_);
-    cores_[index]->state().cluster.SetMembers(members, true);
-    cores_[index]->cluster_events().Beat();
-  }
+  Tell(node, {.kind = Kind::kMembers, .members = members, .yes = true});
+  Beat(node);
 }
 
 void Node::Beat(NodeNumber node) {
   for (ShardId index = First(node); index < First(node) + options_.shards; ++index) {
     cores_[index]->BeginTick(now_);
-    cores_[index]->cluster_events().Beat();
+    cores_[index]->Beat();
   }
 }
 
 void Node::Tell(NodeNumber node, const PeerEvent& event) {
   for (ShardId index = First(node); index < First(node) + options_.shards; ++index) {
+    if (!Alive(index)) continue;
     cores_[index]->BeginTick(now_);
-    if (event.kind == PeerEvent::Kind::kRetire) {
-      cores_[index]->CloseAll(mqtt::ReasonCode::kServerShuttingDown);
-    } else {
-      cores_[index]->cluster_events().OnDecision(event);
-    }
-    Flush(index);
+    cores_[index]->OnPeerEvent(event);
   }
 }
 
@@ -385,7 +326,7 @@ std::vector<std::string> Node::CompareRoutes() const {
   for (NodeNumber at = 0; at < options_.nodes; ++at) {
     if (!Lives(at)) continue;
     Routes known;
-    routes_[at]->Read(0)->ForEach(
+    processes_[at]->routes.Read(0)->ForEach(
         [&](std::string_view filter, routing::Destination to, uint32_t weight) {
           known[{std::string(filter), to}] = weight;
         });

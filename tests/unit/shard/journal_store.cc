@@ -42,7 +42,7 @@ std::string JournalStore::NameOf(uint64_t number) {
 }
 
 bool JournalStore::NumberIn(const std::string& bytes, size_t end, uint64_t* number) {
-  if (bytes.size() != sizeof *number) return false;
+  if (bytes.size() < sizeof *number) return false;
   std::memcpy(number, bytes.data(), sizeof *number);
   return *number < end;
 }
@@ -125,8 +125,15 @@ void JournalStore::Write(PartitionId partition, Records records, replication::Wr
   chain = ChainOf(name, before);
   ++sequence;
   const auto complete = complete_.find(partition);
+  std::string bytes = NameOf(name);
+  for (const std::unique_ptr<Record>& record : records) {
+    const auto* const enqueued = std::get_if<session::Enqueued>(&record->body);
+    if (enqueued != nullptr && payloads_ == nullptr)
+      bytes.append(enqueued->message->payload().size(), ' ');
+  }
   const Frame frame{chain, complete == complete_.end() ? sequence : complete->second,
-                    std::make_shared<const Records>(std::move(records))};
+                    std::make_shared<const Records>(std::move(records)),
+                    std::make_shared<const std::string>(std::move(bytes))};
   names.frames.push_back(frame);
   if (payloads_ != nullptr) payloads_->Made(NameOf(name));
   const auto held = std::partition_point(writes_.begin(), writes_.end(), [this](const auto& each) {
@@ -135,8 +142,7 @@ void JournalStore::Write(PartitionId partition, Records records, replication::Wr
   writes_.emplace(held, committed_,
                   [partition, frame](Disk* disk) { (*disk)[partition].frames.push_back(frame); });
   if (partition == session::kNodeEntries) return;
-  written->frames.push_back(
-      {partition, sequence, chain, before, std::make_shared<const std::string>(NameOf(name))});
+  written->frames.push_back({partition, sequence, chain, before, frame.bytes});
 }
 
 // --- the disk ---
@@ -252,15 +258,11 @@ replication::FoundLog JournalStore::Find(PartitionId partition) {
     complete = std::max(complete, std::min(frame.complete, log.end()));
   found.end.complete = complete;
   found.end.complete_chain = log.ChainAt(complete);
-  const Names& names = NamesOfAll();
   for (uint64_t sequence = complete + 1; sequence <= log.end(); ++sequence) {
     const Frame& frame = log.frames[sequence - log.first - 1];
-    const auto name = std::find_if(names.frames.begin(), names.frames.end(),
-                                   [&](const Frame& each) { return each.chain == frame.chain; });
     found.end.tail.push_back(frame.chain);
-    found.tail.push_back({partition, sequence, frame.chain, log.ChainAt(sequence - 1),
-                          std::make_shared<const std::string>(
-                              NameOf(static_cast<uint64_t>(name - names.frames.begin())))});
+    found.tail.push_back(
+        {partition, sequence, frame.chain, log.ChainAt(sequence - 1), frame.bytes});
   }
   return found;
 }
@@ -311,20 +313,34 @@ void JournalStore::ReadState(const replication::StateRead& request) {
   state_reads_.push_back(request);
 }
 
-// In two parts; the moment is that of the second one.
+JournalStore::Moment JournalStore::MomentOf(PartitionId partition) {
+  State& state = Apply(partition);
+  Moment moment{std::make_shared<const State>(state), states_[partition].first};
+  std::vector<session::SessionPage> pages;
+  state.ReadSessions({partition, 0, UINT32_MAX});
+  state.TakeSessions(&pages);
+  for (const session::SessionImage& image : pages.front().sessions)
+    moment.bytes_left += payloads_ == nullptr ? image.queued_bytes : 0;
+  return moment;
+}
+
+// In two parts at least. The last one names the state as it was at the first; all others are
+// padding.
 void JournalStore::TakeState(std::vector<replication::StatePart>* parts) {
   for (; !state_reads_.empty() && ShowsAll(state_reads_.front().after); state_reads_.pop_front()) {
     replication::StatePart part;
     part.partition = state_reads_.front().partition;
     part.first = state_reads_.front().from.empty();
-    if (part.first) {
+    if (part.first) moment_ = MomentOf(part.partition);
+    if (part.first || moment_.bytes_left > 0) {
+      part.bytes.assign(std::min<uint64_t>(moment_.bytes_left, kPartBytes), '\xFF');
+      moment_.bytes_left -= part.bytes.size();
       part.next = "+";
     } else {
-      const State& state = Apply(part.partition);
       part.bytes = NameOf(NamesOfAll().states.size());
       if (payloads_ != nullptr) payloads_->Made(part.bytes);
-      NamesOfAll().states.push_back(std::make_shared<const State>(state));
-      part.sequence = states_[part.partition].first;
+      NamesOfAll().states.push_back(moment_.state);
+      part.sequence = moment_.sequence;
       part.chain = disk_[part.partition].ChainAt(part.sequence);
     }
     parts->push_back(std::move(part));

@@ -2,8 +2,8 @@
 //
 // Purpose: keeps partitions' logs as storage/rocksdb does, so that a crash takes away exactly what
 // was not written, and a page shows what follows from the rest. What it hands out as bytes names
-// records in this process: the simulator sends them from node to node. Thread: confined to the
-// test.
+// records in this process, and is padded to the size of their payloads: the simulator sends them
+// from node to node. Thread: confined to the test.
 #pragma once
 
 #include <cstdint>
@@ -26,6 +26,8 @@ namespace skein::shard {
 
 class JournalStore final : public session::SessionStore, public replication::Logs {
  public:
+  static constexpr size_t kPartBytes = 256 * 1024;  // of a snapshot
+
   // names_payloads: see JournalPayloads.
   explicit JournalStore(bool names_payloads = false);
   ~JournalStore() override;
@@ -114,6 +116,7 @@ class JournalStore final : public session::SessionStore, public replication::Log
     uint64_t chain = 0;
     uint64_t complete = 0;
     std::shared_ptr<const Records> records;
+    std::shared_ptr<const std::string> bytes;
   };
   struct Log {
     uint64_t first = 0;  // the frame after which it begins, and the state after that
@@ -128,6 +131,12 @@ class JournalStore final : public session::SessionStore, public replication::Log
     }
   };
   using Disk = std::map<session::PartitionId, Log>;
+  // The state of a partition that is being copied.
+  struct Moment {
+    std::shared_ptr<const State> state;
+    uint64_t sequence = 0;
+    uint64_t bytes_left = 0;
+  };
   struct Names;
   static Names& NamesOfAll();
 
@@ -140,6 +149,7 @@ class JournalStore final : public session::SessionStore, public replication::Log
   void OnDisk(std::function<void(Disk*)> change) { writes_.emplace_back(last_, std::move(change)); }
   // What of the partition's log may be applied, is.
   State& Apply(session::PartitionId partition);
+  Moment MomentOf(session::PartitionId partition);
   bool ShowsAll(session::Lsn lsn) const { return lsn <= (shared_ ? applied_lsn_ : durable_); }
 
   std::unique_ptr<JournalPayloads> payloads_;  // null: none are named
@@ -168,6 +178,7 @@ class JournalStore final : public session::SessionStore, public replication::Log
   std::deque<session::SessionRead> session_reads_;
   std::deque<session::EntryRead> entry_reads_;
   std::deque<replication::StateRead> state_reads_;
+  Moment moment_;
   bool full_ = false;
   bool lies_ = false;
 };

@@ -8,7 +8,7 @@
 #include <variant>
 #include <vector>
 
-#include "broker/node/relay.h"
+#include "broker/clients/relay.h"
 #include "tests/support/client_packets.h"
 #include "tests/unit/shard/queue_scene.h"
 

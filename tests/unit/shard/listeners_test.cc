@@ -1,4 +1,4 @@
-#include "broker/node/listeners.h"
+#include "broker/clients/listeners.h"
 
 #include <gtest/gtest.h>
 
@@ -11,7 +11,7 @@ class ListenersTest : public testing::Test {
  protected:
   ListenersTest() {
     for (int i = 0; i < 2; ++i)
-      listeners_.Add(*net::Listener::Bind({"127.0.0.1", 0}), nullptr);
+      listeners_.Add(nullptr);
     options_.limits.max_connections = 3;
     options_.listeners.resize(2);
     options_.listeners[0].max_connections = 2;

@@ -194,10 +194,14 @@ TEST(PressureTest, NoNewClientsThenNoPublishes) {
     old> connect v311
     old< connack
   )");
+  const int accepted = t.node().Open();
   t.node().core().SetPressure(Pressure::kNoClients);
+  t.node().Feed(accepted, testing_support::EncodeConnect({}));
+  t.node().Settle();
+  EXPECT_EQ(t.node().link(accepted).output.substr(3, 1), "\x97") << "the reason of its CONNACK";
+  EXPECT_TRUE(t.node().link(accepted).closed());
   t.Play(R"(
     a> connect
-    a< connack 0x97
     a< closed
     w> publish 1 t m q1
     w< publish t m q1 #1
@@ -241,10 +245,10 @@ TEST(PressureTest, OnlyThoseAreEndedThatMuchWaitsFor) {
     w> puback 1
   )");
   Core& core = t.node().core();
-  core.backlogs().End(100'000);
+  core.EndBacklogs(100'000);
   t.Play("w> ping\nw< pingresp");
   EXPECT_TRUE(t.node().session("s")->connected());
-  core.backlogs().End(5'000);
+  core.EndBacklogs(5'000);
   t.Play(R"(
     w> ping
     w< pingresp

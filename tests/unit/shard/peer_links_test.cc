@@ -10,7 +10,7 @@
 #include <utility>
 #include <vector>
 
-#include "broker/node/event_tag.h"
+#include "broker/clients/event_tag.h"
 #include "broker/node/peer_links.h"
 #include "cluster/link/route_queues.h"
 #include "cluster/wire/records.h"

@@ -40,7 +40,7 @@ class PresenceTest : public ::testing::Test {
 
 TEST_F(PresenceTest, NumbersGrowWhenNothingIsLeftAndTheClockStandsStill) {
   const uint64_t before = NumberOfAConnect();
-  node_.CloseAll(mqtt::ReasonCode::kServerShuttingDown);
+  node_.Stop();
   node_.Advance(1);
   node_.Crash();
   EXPECT_GT(NumberOfAConnect(), before);

@@ -14,9 +14,9 @@
 #include <utility>
 #include <vector>
 
+#include "broker/clients/relay.h"
 #include "broker/net/connect.h"
 #include "broker/node/broker.h"
-#include "broker/node/relay.h"
 #include "broker/protocol/lifecycle.h"
 #include "storage/memory/retained_store.h"
 #include "storage/memory/session_store.h"

@@ -30,7 +30,6 @@ struct StreamedLinks::Direction {
   cluster::RouteQueues sender;
   cluster::RouteQueues receiver;
   std::vector<ShardId> woken;
-  std::vector<int> moving;
 };
 
 StreamedLinks::StreamedLinks(ShardId shards, OrderBug bug, Deliver deliver)
@@ -53,8 +52,6 @@ void StreamedLinks::Send(ShardAddress from, ShardAddress to, std::vector<Mail>* 
   direction->sender.Send(&batches);
   for (Mail& each : *mail) {
     if (bug_ == OrderBug::kIgnoresMarkers && std::holds_alternative<RouteMarker>(each)) continue;
-    if (const auto* moved = std::get_if<std::unique_ptr<MovedConnection>>(&each))
-      direction->moving.push_back((*moved)->fd);
     connection.records.emplace_back(to.shard(), std::move(each));
   }
   mail->clear();
@@ -111,9 +108,8 @@ bool StreamedLinks::CarryAll() {
   return carried;
 }
 
-std::vector<int> StreamedLinks::Cut(NodeNumber from, NodeNumber to) {
-  const auto cut = directions_.extract({from, to});
-  return cut.empty() ? std::vector<int>() : cut.mapped()->moving;
+void StreamedLinks::Cut(NodeNumber from, NodeNumber to) {
+  directions_.erase({from, to});
 }
 
 void StreamedLinks::Release(Direction* direction, ShardId from) {
@@ -127,8 +123,6 @@ void StreamedLinks::Release(Direction* direction, ShardId from) {
 }
 
 void StreamedLinks::Hand(Direction* direction, ShardId from, ShardId to, Mail mail) {
-  if (const auto* moved = std::get_if<std::unique_ptr<MovedConnection>>(&mail))
-    std::erase(direction->moving, (*moved)->fd);
   deliver_({direction->from, from}, {direction->to, to}, std::move(mail));
 }
 

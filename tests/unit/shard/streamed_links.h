@@ -39,8 +39,8 @@ class StreamedLinks {
   bool CarryMail(ShardAddress from, NodeNumber to, size_t at_most);
   bool CarryRoutes(NodeNumber from, NodeNumber to, size_t at_most);
   bool CarryAll();
-  // What is under way in this direction is lost. Returns the fds of its MovedConnections.
-  std::vector<int> Cut(NodeNumber from, NodeNumber to);
+  // What is under way in this direction is lost.
+  void Cut(NodeNumber from, NodeNumber to);
 
   // How often mail found that its routes had not arrived, and routes that no mail waited for them.
   size_t mail_first() const { return mail_first_; }

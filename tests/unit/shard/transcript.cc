@@ -248,7 +248,7 @@ void Transcript::Send(const std::string& name, const Words& words) {
     if (packet[0] == "connect") {
       bytes += Connect(name, packet);
       Client& client = clients_[name];
-      if (client.link < 0 || node_.Find(client.link) == nullptr) {
+      if (client.link < 0 || node_.link(client.link).closed()) {
         client.link = node_.Open(static_cast<ShardId>(NumberOf(packet, "at", 0)));
         client.told_closed = false;
       }
@@ -263,7 +263,7 @@ void Transcript::Send(const std::string& name, const Words& words) {
 void Transcript::Collect() {
   for (auto& [name, client] : clients_) {
     if (client.link < 0) continue;
-    Node::Link& link = node_.link(client.link);
+    Link& link = node_.link(client.link);
     std::string_view bytes = link.output;
     while (!bytes.empty()) {
       const auto packet = testing_support::TakeServerPacket(&bytes, client.version);
@@ -355,7 +355,7 @@ void Transcript::PlayStage(const Words& words) {
     }
     node_.Settle();
   } else if (what == "stop") {
-    node_.CloseAll(ReasonCode::kServerShuttingDown);
+    node_.Stop();
     node_.Settle();
   } else if (what == "answer") {
     ASSERT_FALSE(node_.authenticator().answers.empty());

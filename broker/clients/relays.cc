@@ -1,10 +1,9 @@
-#include "broker/node/relays.h"
+#include "broker/clients/relays.h"
 
 #include <algorithm>
 #include <utility>
 
-#include "broker/net/socket.h"
-#include "broker/node/event_tag.h"
+#include "broker/clients/event_tag.h"
 
 namespace skein::shard {
 namespace {
@@ -16,11 +15,11 @@ constexpr uint32_t kGenerations = (1u << 29) - 1;
 
 RelayOpen Relays::Introduce(MovedConnection* client) const {
   const ListenerInfo& listener = state_.options.listeners[client->listener];
-  const net::Transport* const transport = client->transport.get();
+  net::Transport* const transport = client->transport.get();
   RelayOpen open;
   open.listener = listener.name;
   open.listener_index = client->listener;
-  open.peer = ClientAddress(client->fd, transport);
+  open.peer = ClientSocket{sockets_, client->fd, transport}.Address();
   if (transport != nullptr && transport->certificate() != nullptr)
     open.certificate = std::make_unique<CertificateIdentity>(*transport->certificate());
   open.accepted_at = client->accepted_at;
@@ -66,7 +65,7 @@ void Relays::Start(MovedConnection client, ShardAddress owner) {
   // The link may have ended in the turn that chose the owner: EndOf() has not seen this client.
   if (!state_.cluster.IsUp(owner)) return Close(&relay, false);
   state_.MailTo(owner).emplace_back(std::move(open));
-  if (!loop_.Add(relay.fd, EPOLLIN, EventTag(EventSource::kRelay, relay.id)))
+  if (!sockets_.Watch(relay.fd, EventTag(EventSource::kRelay, relay.id)))
     return Close(&relay, true);
   CloseIfRevoked(relay.id & kSlotMask);  // there may have been a reload since it came
 }
@@ -90,18 +89,18 @@ Relay* Relays::Find(ShardAddress owner, uint64_t id) {
   return relay == nullptr || relay->owner != owner ? nullptr : relay;
 }
 
-void Relays::OnEvent(uint64_t id, uint32_t events) {
+void Relays::OnEvent(uint64_t id, SocketEvents events) {
   Relay* const relay = Find(id);
   if (relay == nullptr || relay->left) return;
-  if ((events & EPOLLOUT) != 0 && !Write(relay)) return;
-  if ((events & (EPOLLIN | EPOLLHUP | EPOLLERR)) != 0) Read(relay);
+  if (events.writable && !Write(relay)) return;
+  if (events.readable || events.hung_up) Read(relay);
 }
 
 void Relays::Read(Relay* relay) {
   if (buffer_.empty()) buffer_.resize(kReadBytes);
   while (relay->credit > 0) {
     const size_t wanted = std::min<uint64_t>(kReadBytes, relay->credit);
-    const net::IoResult got = net::Read(relay->fd, relay->transport.get(), buffer_.data(), wanted);
+    const net::IoResult got = SocketOf(*relay).Read(buffer_.data(), wanted);
     if (got.status == net::IoStatus::kWouldBlock) break;
     if (got.status != net::IoStatus::kOk) return OnClientEnd(relay);
     relay->credit -= got.bytes;
@@ -120,7 +119,7 @@ void Relays::OnClientEnd(Relay* relay) {
     return Close(relay, true);
   state_.MailTo(relay->owner).emplace_back(RelayEnd{relay->id, true, true});
   relay->left = true;
-  loop_.Remove(relay->fd);
+  sockets_.Unwatch(relay->fd);
 }
 
 bool Relays::Write(Relay* relay) {
@@ -132,7 +131,7 @@ bool Relays::Write(Relay* relay) {
   }
   while (!relay->out.empty()) {
     const iovec part{relay->out.data(), relay->out.size()};
-    const net::IoResult wrote = net::Writev(relay->fd, transport, &part, 1);
+    const net::IoResult wrote = SocketOf(*relay).Write(&part, 1);
     if (wrote.status == net::IoStatus::kWouldBlock) break;
     if (wrote.status != net::IoStatus::kOk) {
       Close(relay, true);
@@ -146,13 +145,8 @@ bool Relays::Write(Relay* relay) {
         .emplace_back(RelayCredit{relay->id, true, std::exchange(relay->earned, 0)});
   }
   const bool flushed = transport == nullptr || !transport->wants_write();
-  if (relay->ending && relay->out.empty() && flushed && !std::exchange(relay->shut, true)) {
-    if (transport == nullptr) {
-      net::ShutdownWrite(relay->fd);
-    } else {
-      transport->Shutdown();
-    }
-  }
+  if (relay->ending && relay->out.empty() && flushed && !std::exchange(relay->shut, true))
+    SocketOf(*relay).ShutdownWrite();
   Watch(relay);
   return true;
 }
@@ -164,16 +158,15 @@ void Relays::Watch(Relay* relay) {
   if (read == relay->read_armed && write == relay->write_armed) return;
   relay->read_armed = read;
   relay->write_armed = write;
-  loop_.Modify(relay->fd, (read ? uint32_t{EPOLLIN} : 0u) | (write ? uint32_t{EPOLLOUT} : 0u),
-               EventTag(EventSource::kRelay, relay->id));
+  sockets_.Rewatch(relay->fd, EventTag(EventSource::kRelay, relay->id), read, write);
 }
 
 void Relays::Close(Relay* relay, bool tell) {
   if (tell && state_.cluster.IsUp(relay->owner))
     state_.MailTo(relay->owner).emplace_back(RelayEnd{relay->id, true, true});
-  if (!relay->left) loop_.Remove(relay->fd);
+  if (!relay->left) sockets_.Unwatch(relay->fd);
   relay->transport.reset();
-  net::Close(relay->fd);
+  sockets_.Close(relay->fd);
   listeners_.CountClosed(relay->listener);
   state_.stats.connections_closed.Add();
   Free(relay);
@@ -211,7 +204,7 @@ std::unique_ptr<MovedConnection> Relays::OnReturn(ShardAddress from, RelayOpen* 
     return nullptr;
   }
   open->login->grant.proof = relay->proof;
-  if (!relay->left) loop_.Remove(relay->fd);
+  if (!relay->left) sockets_.Unwatch(relay->fd);
   auto client = std::make_unique<MovedConnection>(
       MovedConnection{relay->fd, std::move(relay->transport), relay->listener, state_.now,
                       std::move(open->unread), std::move(open->login)});
@@ -223,7 +216,7 @@ void Relays::OnData(ShardAddress from, const RelayData& data) {
   Relay* const relay = Find(from, data.relay);
   if (relay == nullptr || relay->left) return;
   if (data.bytes.size() > kRelayWindow - std::min<uint64_t>(kRelayWindow, relay->out.size()))
-    return peers_.Refuse(from, "bytes for a client without credit");
+    return state_.ports.refuse_peer(from, "bytes for a client without credit");
   relay->out.Append(data.bytes);
   Write(relay);
 }
@@ -232,7 +225,7 @@ void Relays::OnCredit(ShardAddress from, const RelayCredit& credit) {
   Relay* const relay = Find(from, credit.relay);
   if (relay == nullptr || relay->left) return;
   if (credit.bytes > relay->window - relay->credit)
-    return peers_.Refuse(from, "credit beyond the window");
+    return state_.ports.refuse_peer(from, "credit beyond the window");
   relay->credit += credit.bytes;
   Read(relay);
 }
@@ -258,11 +251,6 @@ void Relays::EndSlow(uint64_t least) {
     Relay* const relay = relays_[slot].get();
     if (relay != nullptr && relay->out.size() >= least) Close(relay, true);
   }
-}
-
-void Relays::SendAway() {
-  for (size_t slot = 0; slot < relays_.size(); ++slot)
-    SendAway(slot);
 }
 
 bool Relays::SendAway(size_t slot) {

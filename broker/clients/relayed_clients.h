@@ -1,10 +1,10 @@
 // Clients that are connected to another node and have their session here.
 //
-// Purpose: brings what other nodes send of their clients to RelayTransports, and sends what Core
-// has written into these (relay.h has the rules of it). To Core and ClientIo such a client is a
-// connection as any other, without a descriptor. Owner: Shard. Thread: confined to the shard. Life
-// cycle: until Serve() clients wait as those of our own listeners do. Limits: those of relay.h; a
-// client counts among the handshakes of the listener here that is like its own.
+// Purpose: brings what other nodes send of their clients to RelayTransports, and sends what the
+// shard has written into these (relay.h has the rules of it). To ClientIo such a client is a
+// connection as any other, without a descriptor. Owner: Clients. Thread: confined to the shard.
+// Life cycle: until Serve() clients wait as those of our own listeners do. Limits: those of
+// relay.h; a client counts among the handshakes of the listener here that is like its own.
 #pragma once
 
 #include <cstdint>
@@ -16,27 +16,21 @@
 #include <vector>
 
 #include "absl/container/flat_hash_map.h"
-#include "broker/node/acceptor.h"
-#include "broker/node/client_io.h"
-#include "broker/node/core.h"
-#include "broker/node/peer_links.h"
-#include "broker/node/relay.h"
+#include "broker/clients/client_io.h"
+#include "broker/clients/load_shedder.h"
+#include "broker/clients/relay.h"
 
 namespace skein::shard {
 
 class RelayedClients {
  public:
-  RelayedClients(Core* core, ClientIo* clients, Acceptor* acceptor, PeerLinks* peers)
-      : core_(*core),
-        state_(core->state()),
-        clients_(*clients),
-        acceptor_(*acceptor),
-        peers_(*peers) {}
+  RelayedClients(ShardState* state, Lifecycle* lifecycle, ClientIo* clients, LoadShedder* shedder)
+      : state_(*state), lifecycle_(*lifecycle), clients_(*clients), shedder_(*shedder) {}
 
   static bool Has(const Connection& connection) { return connection.fd < 0; }
 
   void Serve();
-  // What a client's node sends: mail of RelaySide::kOwner.
+  // What a client's node sends.
   void OnMail(ShardAddress from, Mail* mail);
   // The clients' node is gone.
   void EndOf(NodeNumber node);
@@ -82,11 +76,10 @@ class RelayedClients {
     return static_cast<RelayTransport&>(*clients_.TransportOf(connection));
   }
 
-  Core& core_;
   ShardState& state_;
+  Lifecycle& lifecycle_;
   ClientIo& clients_;
-  Acceptor& acceptor_;
-  PeerLinks& peers_;
+  LoadShedder& shedder_;
   absl::flat_hash_map<RelayKey, SlotAndGeneration> relayed_;
   absl::flat_hash_map<RelayKey, Returned> returned_;
   std::vector<RelayKey> grown_;  // given back again once a turn

@@ -1,4 +1,4 @@
-#include "broker/node/relayed_clients.h"
+#include "broker/clients/relayed_clients.h"
 
 #include <algorithm>
 #include <memory>
@@ -40,9 +40,9 @@ uint16_t RelayedClients::ListenerFor(const RelayOpen& open) const {
 
 void RelayedClients::OnOpen(ShardAddress from, RelayOpen* open) {
   const uint64_t id = open->relay;
-  if (relayed_.contains({from, id})) return peers_.Refuse(from, "a client came twice");
+  if (relayed_.contains({from, id})) return state_.ports.refuse_peer(from, "a client came twice");
   const uint16_t listener = ListenerFor(*open);
-  if (!acceptor_.AdmitRelayed(listener)) {
+  if (!shedder_.AdmitRelayed(listener)) {
     if (state_.ports.log->Enabled(LogLevel::kWarn) &&
         state_.client_log.Admits(ClientLog::Kind::kStranger, {}, state_.now)) {
       state_.ports.log->Log(LogLevel::kWarn, "relay.refused",
@@ -75,14 +75,14 @@ void RelayedClients::OnData(ShardAddress from, const RelayData& data) {
     Returned& client = found->second;
     client.received += data.bytes.size();
     if (client.received > client.most_received)
-      return peers_.Refuse(from, "bytes of a client without credit");
+      return state_.ports.refuse_peer(from, "bytes of a client without credit");
     client.unread += data.bytes;
     if (!std::exchange(client.grown, true)) grown_.push_back(found->first);
     spent_ = true;
     return;
   }
   if (!TransportOf(*connection).Feed(data.bytes))
-    return peers_.Refuse(from, "bytes of a client without credit");
+    return state_.ports.refuse_peer(from, "bytes of a client without credit");
   if (!connection->read_paused) clients_.Read(*connection);
   state_.MarkDirty(*connection);
 }
@@ -91,7 +91,7 @@ void RelayedClients::OnCredit(ShardAddress from, const RelayCredit& credit) {
   Connection* const connection = Find(from, credit.relay);
   if (connection == nullptr) return;
   if (!TransportOf(*connection).AddCredit(credit.bytes))
-    return peers_.Refuse(from, "credit beyond the window");
+    return state_.ports.refuse_peer(from, "credit beyond the window");
   state_.MarkDirty(*connection);
 }
 
@@ -110,7 +110,7 @@ void RelayedClients::OnEnd(ShardAddress from, const RelayEnd& end) {
     return state_.MarkDirty(*connection);
   }
   if (end.gone) return clients_.OnGone(*connection);
-  core_.Close(*connection, mqtt::ReasonCode::kServerShuttingDown, "the client's node stops");
+  lifecycle_.Close(*connection, mqtt::ReasonCode::kServerShuttingDown, "the client's node stops");
   state_.MarkDirty(*connection);
 }
 

@@ -1,12 +1,11 @@
-#include "broker/node/client_io.h"
+#include "broker/clients/client_io.h"
 
 #include <algorithm>
 #include <string>
 #include <utility>
 
-#include "broker/net/socket.h"
-#include "broker/node/event_tag.h"
-#include "broker/node/relay.h"
+#include "broker/clients/event_tag.h"
+#include "broker/clients/relay.h"
 
 namespace skein::shard {
 namespace {
@@ -24,18 +23,45 @@ uint64_t TagOf(const Connection& connection) {
 
 }  // namespace
 
-ClientIo::ClientIo(Core* core, net::EventLoop* loop, Listeners* listeners)
-    : core_(*core),
-      state_(core->state()),
-      loop_(*loop),
-      listeners_(*listeners),
+ClientIo::ClientIo(ShardState* state, PacketReader* reader, Lifecycle* lifecycle,
+                   Deliverer* deliverer, Backlogs* backlogs)
+    : state_(*state),
+      reader_(*reader),
+      lifecycle_(*lifecycle),
+      deliverer_(*deliverer),
+      backlogs_(*backlogs),
+      sockets_(*state->ports.sockets),
+      listeners_(*state->ports.listeners),
       read_buffer_(new char[kReadBytes]) {}
 
 // --- how connections come and go -----------------------------------------------------------------
 
+Connection& ClientIo::Accept(int fd, uint16_t listener, TimeMs accepted_at,
+                             std::unique_ptr<auth::Decision> login) {
+  Connection& connection = state_.connections.Open();
+  connection.fd = fd;
+  connection.listener = listener;
+  connection.internal = state_.options.listeners[listener].internal;
+  connection.last_activity = state_.now;
+  if (login != nullptr) {
+    connection.resumes = login->resume_hops > 0;
+    connection.auth = std::make_unique<AuthState>();
+    connection.auth->login = std::move(login);
+  }
+  state_.wheel.Schedule(&connection.timer, accepted_at + state_.limits.connect_timeout_ms);
+  return connection;
+}
+
+void ClientIo::Release(Connection& connection) {
+  backlogs_.Forget(connection);
+  connection.out.Clear(state_.chunks);
+  state_.wheel.Cancel(&connection.timer);
+  state_.connections.Free(connection);
+}
+
 Connection& ClientIo::Open(int fd, std::unique_ptr<net::Transport> transport, uint16_t listener,
                            TimeMs accepted_at, std::unique_ptr<auth::Decision> login) {
-  Connection& connection = core_.Accept(fd, listener, accepted_at, std::move(login));
+  Connection& connection = Accept(fd, listener, accepted_at, std::move(login));
   connection.handshaking = !connection.internal;
   if (connection.handshaking && fd >= 0) {
     const OpenHandshakes::Entry entry{listener, accepted_at, state_.options.id, connection.slot,
@@ -47,7 +73,7 @@ Connection& ClientIo::Open(int fd, std::unique_ptr<net::Transport> transport, ui
     if (transports_.size() <= connection.slot) transports_.resize(connection.slot + 1);
     transports_[connection.slot] = std::move(transport);
   }
-  if (fd >= 0 && !loop_.Add(fd, EPOLLIN, TagOf(connection))) Close(connection);
+  if (fd >= 0 && !sockets_.Watch(fd, TagOf(connection))) Close(connection);
   return connection;
 }
 
@@ -56,7 +82,7 @@ void ClientIo::Adopt(std::unique_ptr<MovedConnection> moved) {
                                 moved->accepted_at, std::move(moved->login));
   if (connection.state == Connection::State::kFree) return;
   const net::Transport* const transport = TransportOf(connection);
-  core_.Receive(connection, moved->unread);
+  reader_.Receive(connection, moved->unread);
   if (transport == nullptr) return;
   if (transport->has_input()) ReadLater(connection);
   state_.MarkDirty(connection);  // it may have something to write
@@ -84,26 +110,26 @@ MovedConnection ClientIo::Detach(Outputs::Move* move) {
   moved.unread = std::move(move->unread);
   moved.login = std::move(move->login);
   ForgetHandshake(connection);
-  loop_.Remove(connection.fd);
-  core_.Release(connection);
+  sockets_.Unwatch(connection.fd);
+  Release(connection);
   return moved;
 }
 
 void ClientIo::Close(Connection& connection) {
   const int fd = connection.fd;
-  if (fd >= 0) loop_.Remove(fd);
+  if (fd >= 0) sockets_.Unwatch(fd);
   if (connection.handshaking) EndHandshake(connection);
   if (TransportOf(connection) != nullptr) transports_[connection.slot].reset();
   if (fd >= 0) {
-    net::Close(fd);
+    sockets_.Close(fd);
     if (!connection.internal) listeners_.CountClosed(connection.listener);
     state_.stats.connections_closed.Add();
   }
-  core_.Release(connection);
+  Release(connection);
 }
 
 void ClientIo::OnGone(Connection& connection, EndReason why) {
-  core_.OnTransportClosed(connection, why);
+  lifecycle_.OnTransportClosed(connection, why);
   state_.MarkDirty(connection);
 }
 
@@ -123,16 +149,16 @@ void ClientIo::CloseDisplaced() {
     Connection* const connection = state_.connections.Find(entry.slot, entry.generation);
     if (connection == nullptr || connection->state >= Connection::State::kConnecting) continue;
     state_.stats.connect_timeouts.Add();
-    core_.Close(*connection, mqtt::ReasonCode::kServerBusy,
-                "not logged in after 10 s, and the listener is full (max_handshakes or "
-                "max_connections)");
+    lifecycle_.Close(*connection, mqtt::ReasonCode::kServerBusy,
+                     "not logged in after 10 s, and the listener is full (max_handshakes or "
+                     "max_connections)");
   }
 }
 
 void ClientIo::CloseIfRevoked(Connection& connection) {
   if (listeners_.Revokes(connection.listener, TransportOf(connection)))
-    core_.Close(connection, mqtt::ReasonCode::kNotAuthorized,
-                "the certificate is revoked, or the listener no longer accepts it");
+    lifecycle_.Close(connection, mqtt::ReasonCode::kNotAuthorized,
+                     "the certificate is revoked, or the listener no longer accepts it");
 }
 
 Peer ClientIo::PeerOf(const Connection& connection) const {
@@ -141,7 +167,7 @@ Peer ClientIo::PeerOf(const Connection& connection) const {
   const bool told = transport != nullptr && transport->peer() != nullptr;
   if (told || addressed_.slot != connection.slot ||
       addressed_.generation != connection.generation) {
-    address_ = ClientAddress(connection.fd, transport);
+    address_ = SocketOf(connection, TransportOf(connection)).Address();
     addressed_ = {connection.slot, connection.generation};
   }
   Peer peer{address_.ToString(), address_.AddressText(), nullptr};
@@ -153,16 +179,16 @@ Peer ClientIo::PeerOf(const Connection& connection) const {
 
 // --- what clients send ---------------------------------------------------------------------------
 
-void ClientIo::OnEvent(uint64_t id, uint32_t events) {
+void ClientIo::OnEvent(uint64_t id, SocketEvents events) {
   Connection& connection = state_.connections[static_cast<ConnectionSlot>(id & UINT32_MAX)];
   // Closed earlier in this turn.
   if (connection.state == Connection::State::kFree || EventId(connection) != id) return;
-  if ((events & EPOLLOUT) != 0) state_.MarkDirty(connection);
+  if (events.writable) state_.MarkDirty(connection);
   // A hang-up is reported whether asked for or not: nothing can be answered any more, so the rest
   // is not read.
-  if (connection.read_paused && (events & (EPOLLHUP | EPOLLERR)) != 0) {
+  if (connection.read_paused && events.hung_up) {
     OnGone(connection);
-  } else if ((events & (EPOLLIN | EPOLLHUP | EPOLLERR)) != 0) {
+  } else if (events.readable || events.hung_up) {
     Read(connection);
   }
 }
@@ -183,13 +209,13 @@ void ClientIo::Read(Connection& connection) {
 
 bool ClientIo::ReadOnce(Connection& connection, net::Transport* transport, size_t wanted,
                         size_t* left) {
-  const net::IoResult got = net::Read(connection.fd, transport, read_buffer_.get(), wanted);
+  const net::IoResult got = SocketOf(connection, transport).Read(read_buffer_.get(), wanted);
   if (got.status == net::IoStatus::kWouldBlock) return false;
   if (got.status != net::IoStatus::kOk) {
     OnReadFailed(connection, got);
     return false;
   }
-  core_.Receive(connection, {read_buffer_.get(), got.bytes});
+  reader_.Receive(connection, {read_buffer_.get(), got.bytes});
   if (connection.state == Connection::State::kMoved) return false;
   if (!net::ShouldReadAgain(transport, got.bytes, wanted)) return false;
   *left -= got.bytes;
@@ -252,14 +278,14 @@ bool ClientIo::Settle(Connection& connection) {
                        transport->Flush().status != net::IoStatus::kError;
   if (!flushed || (had_output && !Write(connection, transport))) {
     if (connection.handshaking) LogTransportFailure(connection);
-    core_.OnTransportClosed(connection);
+    lifecycle_.OnTransportClosed(connection);
     return false;
   }
   if (connection.state == Connection::State::kLingering) {
     SettleLingering(connection, transport);
     return true;
   }
-  if (had_output) core_.Drained(connection);
+  if (had_output) OnDrained(connection);
   UpdateInterest(connection, transport);
   return true;
 }
@@ -271,14 +297,20 @@ void ClientIo::Exchange(Connection& connection) {
       connection.write_armed)
     return;
   if (!Write(connection, TransportOf(connection))) return OnGone(connection);
-  core_.Drained(connection);
+  OnDrained(connection);
+}
+
+void ClientIo::OnDrained(Connection& connection) {
+  if (connection.state != Connection::State::kServing) return;
+  session::Session& session = state_.sessions[connection.session];
+  if (session.outbound_if_any() != nullptr || session.stored.messages > 0) deliverer_.Pump(session);
 }
 
 bool ClientIo::Write(Connection& connection, net::Transport* transport) {
   iovec parts[kIovecs];
   while (!connection.out.empty()) {
     const int count = static_cast<int>(connection.out.Gather(parts, kIovecs));
-    const net::IoResult wrote = net::Writev(connection.fd, transport, parts, count);
+    const net::IoResult wrote = SocketOf(connection, transport).Write(parts, count);
     if (wrote.status == net::IoStatus::kWouldBlock) return true;
     if (wrote.status != net::IoStatus::kOk) return false;
     state_.stats.bytes_out.Add(wrote.bytes);
@@ -295,11 +327,7 @@ void ClientIo::SettleLingering(Connection& connection, net::Transport* transport
       connection.out.empty() && (transport == nullptr || !transport->wants_write());
   if (written && !connection.write_shut) {
     connection.write_shut = true;
-    if (transport == nullptr) {
-      net::ShutdownWrite(connection.fd);
-    } else {
-      transport->Shutdown();
-    }
+    SocketOf(connection, transport).ShutdownWrite();
   }
   UpdateInterest(connection, transport);
 }
@@ -314,9 +342,7 @@ void ClientIo::UpdateInterest(Connection& connection, const net::Transport* tran
   if (read == connection.read_armed && write == connection.write_armed) return;
   connection.read_armed = read;
   connection.write_armed = write;
-  if (connection.fd < 0) return;
-  loop_.Modify(connection.fd, (read ? uint32_t{EPOLLIN} : 0u) | (write ? uint32_t{EPOLLOUT} : 0u),
-               TagOf(connection));
+  if (connection.fd >= 0) sockets_.Rewatch(connection.fd, TagOf(connection), read, write);
 }
 
 }  // namespace skein::shard

@@ -1,9 +1,9 @@
 // The connections of a shard's clients, towards the network.
 //
-// Purpose: reads what clients send and gives it to Core; writes what Core has for them; closes what
+// Purpose: reads what clients send and gives it to PacketReader; writes their output; closes what
 // has ended, or hands it to whoever goes on with it. Plain TCP is read and written at the
 // descriptor, all else through its net::Transport. A client that is connected to another node has a
-// RelayTransport and no descriptor (fd is -1); RelayedClients moves its bytes. Owner: Shard.
+// RelayTransport and no descriptor (fd is -1); RelayedClients moves its bytes. Owner: Clients.
 // Thread: confined to the shard. Limits: one read takes kReadBytes, one turn of a connection
 // Limits::read_slice_bytes.
 #pragma once
@@ -15,16 +15,19 @@
 #include <unordered_map>
 #include <vector>
 
-#include "broker/net/event_loop.h"
-#include "broker/net/transport.h"
-#include "broker/node/core.h"
-#include "broker/node/listeners.h"
+#include "broker/clients/listeners.h"
+#include "broker/clients/sockets.h"
+#include "broker/dispatch/deliverer.h"
+#include "broker/protocol/backlogs.h"
+#include "broker/protocol/lifecycle.h"
+#include "broker/protocol/packet_reader.h"
 
 namespace skein::shard {
 
 class ClientIo {
  public:
-  ClientIo(Core* core, net::EventLoop* loop, Listeners* listeners);
+  ClientIo(ShardState* state, PacketReader* reader, Lifecycle* lifecycle, Deliverer* deliverer,
+           Backlogs* backlogs);
 
   // A client that counts at its listener already. transport: null for plain TCP. The result is free
   // if the connection had to be closed at once.
@@ -39,7 +42,7 @@ class ClientIo {
   MovedConnection Detach(Outputs::Move* move);
 
   // id: of its EventTag.
-  void OnEvent(uint64_t id, uint32_t events);
+  void OnEvent(uint64_t id, SocketEvents events);
   void Read(Connection& connection);
   // What no event announces: input that a transport holds, when its turn was over or its reader
   // paused.
@@ -71,6 +74,14 @@ class ClientIo {
  private:
   static constexpr size_t kReadBytes = 64 * 1024;
 
+  Connection& Accept(int fd, uint16_t listener, TimeMs accepted_at,
+                     std::unique_ptr<auth::Decision> login);
+  void Release(Connection& connection);
+  // Output was written; more may be sent now.
+  void OnDrained(Connection& connection);
+  ClientSocket SocketOf(const Connection& connection, net::Transport* transport) const {
+    return {sockets_, connection.fd, transport};
+  }
   // One read. False: nothing more can be read now.
   bool ReadOnce(Connection& connection, net::Transport* transport, size_t wanted, size_t* left);
   void ReadLater(Connection& connection);
@@ -82,9 +93,12 @@ class ClientIo {
   void OnReadFailed(Connection& connection, const net::IoResult& result);
   void LogTransportFailure(const Connection& connection);
 
-  Core& core_;
   ShardState& state_;
-  net::EventLoop& loop_;
+  PacketReader& reader_;
+  Lifecycle& lifecycle_;
+  Deliverer& deliverer_;
+  Backlogs& backlogs_;
+  Sockets& sockets_;
   Listeners& listeners_;
   const std::unique_ptr<char[]> read_buffer_;
   std::vector<std::unique_ptr<net::Transport>> transports_;  // by slot; plain TCP has none

@@ -17,9 +17,9 @@
 
 #include "broker/base/stats.h"
 #include "broker/base/types.h"
+#include "broker/clients/open_handshakes.h"
 #include "broker/net/listener.h"
 #include "broker/net/transport.h"
-#include "broker/node/open_handshakes.h"
 #include "broker/topology/options.h"
 
 namespace skein::shard {
@@ -44,22 +44,14 @@ class Gatekeeper {
 // Makes what lies between a new connection and MQTT; null for plain TCP. Any shard.
 using MakeTransport = std::function<std::unique_ptr<net::Transport>(int fd)>;
 
-// The client's end of a connection: as its transport was told, else as the system knows it.
-// transport: null for plain TCP.
-net::PeerAddress ClientAddress(int fd, const net::Transport* transport);
-
 class Listeners {
  public:
   // make_transport: may be empty.
-  void Add(net::Listener socket, MakeTransport make_transport) {
-    entries_.emplace_back(std::move(socket), std::move(make_transport));
-  }
+  void Add(MakeTransport make_transport) { entries_.emplace_back(std::move(make_transport)); }
   // Null: everybody may.
   void set_gatekeeper(Gatekeeper* gatekeeper) { gatekeeper_ = gatekeeper; }
 
   size_t size() const { return entries_.size(); }
-  net::Listener& socket(size_t listener) { return entries_[listener].socket; }
-  const net::Listener& socket(size_t listener) const { return entries_[listener].socket; }
   std::unique_ptr<net::Transport> TransportFor(uint16_t listener, int fd) const {
     const MakeTransport& make = entries_[listener].make_transport;
     return make ? make(fd) : nullptr;
@@ -90,10 +82,8 @@ class Listeners {
 
  private:
   struct Entry {
-    Entry(net::Listener s, MakeTransport make)
-        : socket(std::move(s)), make_transport(std::move(make)) {}
+    explicit Entry(MakeTransport make) : make_transport(std::move(make)) {}
 
-    net::Listener socket;
     const MakeTransport make_transport;
     std::atomic<uint32_t> connections{0};
     std::atomic<uint32_t> handshakes{0};  // those that have not sent an accepted CONNECT yet

@@ -1,7 +1,7 @@
 // Whose descriptor an event of a shard's loop is about.
 //
 // Purpose: a descriptor is watched with a tag: who has it, and a number by which that one finds it.
-// Shard::Dispatch() is the only place that tells the sources apart; a new kind of connection gets a
+// Shard::Dispatch() tells the sources apart; a new kind of connection gets a
 // line here and one there. Limits: numbers have kEventIdBits and are not all ones (see
 // net::EventLoop::Add).
 #pragma once

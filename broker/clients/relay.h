@@ -41,19 +41,12 @@ struct RelayRoom {
   uint64_t spare = kSpareBytes;  // for what clients have under way beyond kRelayStep each
 };
 
-// Which end of a relay mail is for.
-enum class RelaySide : uint8_t {
-  kNone,   // it is no relay's
-  kEdge,   // Relays
-  kOwner,  // RelayedClients
-};
-inline RelaySide SideOf(const Mail& mail) {
-  const auto side = [](bool to_owner) { return to_owner ? RelaySide::kOwner : RelaySide::kEdge; };
-  if (const auto* data = std::get_if<RelayData>(&mail)) return side(data->to_owner);
-  if (const auto* credit = std::get_if<RelayCredit>(&mail)) return side(credit->to_owner);
-  if (const auto* end = std::get_if<RelayEnd>(&mail)) return side(end->to_owner);
-  const auto* const open = std::get_if<RelayOpen>(&mail);
-  return open == nullptr ? RelaySide::kNone : side(open->returned_after == 0);
+// Mail of a relay is for RelayedClients at the owner, or else for Relays at the edge.
+inline bool IsForOwner(const Mail& mail) {
+  if (const auto* data = std::get_if<RelayData>(&mail)) return data->to_owner;
+  if (const auto* credit = std::get_if<RelayCredit>(&mail)) return credit->to_owner;
+  if (const auto* end = std::get_if<RelayEnd>(&mail)) return end->to_owner;
+  return std::get<RelayOpen>(mail).returned_after == 0;
 }
 
 // Bytes that come in at one end and go at the other.

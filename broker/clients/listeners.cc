@@ -1,6 +1,4 @@
-#include "broker/node/listeners.h"
-
-#include <sys/socket.h>
+#include "broker/clients/listeners.h"
 
 namespace skein::shard {
 namespace {
@@ -8,11 +6,6 @@ namespace {
 constexpr auto kRelaxed = std::memory_order_relaxed;
 
 }  // namespace
-
-net::PeerAddress ClientAddress(int fd, const net::Transport* transport) {
-  const net::PeerAddress* const told = transport == nullptr ? nullptr : transport->peer();
-  return told != nullptr ? *told : net::PeerAddress::Of(fd);
-}
 
 Refusal Listeners::Admit(uint16_t listener, const net::PeerAddress& peer,
                          const ShardOptions& options, TimeMs now) {

@@ -1,7 +1,7 @@
 // Clients that are connected here and have their session on another node.
 //
 // Purpose: moves bytes between the clients' network connections and the nodes that own their
-// sessions (relay.h has the rules of it). Owner: Shard. Thread: confined to the shard. Limits:
+// sessions (relay.h has the rules of it). Owner: Clients. Thread: confined to the shard. Limits:
 // those of relay.h; the connections count with all others of their listener.
 #pragma once
 
@@ -11,24 +11,23 @@
 #include <string>
 #include <vector>
 
-#include "broker/net/event_loop.h"
-#include "broker/node/listeners.h"
-#include "broker/node/peer_links.h"
-#include "broker/node/relay.h"
+#include "broker/clients/listeners.h"
+#include "broker/clients/relay.h"
+#include "broker/clients/sockets.h"
 #include "broker/shard/state.h"
 
 namespace skein::shard {
 
 class Relays {
  public:
-  Relays(ShardState* state, net::EventLoop* loop, Listeners* listeners, PeerLinks* peers)
-      : state_(*state), loop_(*loop), listeners_(*listeners), peers_(*peers) {}
+  explicit Relays(ShardState* state)
+      : state_(*state), sockets_(*state->ports.sockets), listeners_(*state->ports.listeners) {}
 
   // A client that has sent its CONNECT, with all bytes from there on.
   void Start(MovedConnection client, ShardAddress owner);
   // id: of its EventTag.
-  void OnEvent(uint64_t id, uint32_t events);
-  // What the owner sends: mail of RelaySide::kEdge.
+  void OnEvent(uint64_t id, SocketEvents events);
+  // What the owner sends.
   void OnMail(ShardAddress from, const Mail& mail);
   // Ends the relay of a client that its owner gives back. Null: bytes were under way, with which
   // the owner will give it back again; or its connection is closed.
@@ -38,9 +37,7 @@ class Relays {
   void EndOf(NodeNumber node);
   // Those whose clients have not read so many bytes.
   void EndSlow(uint64_t least);
-  // Their owners tell them to go.
-  void SendAway();
-  // One of them; false: the slot is free.
+  // The owner tells the client to go. False: the slot is free.
   bool SendAway(size_t slot);
   void CloseAll();
 
@@ -62,6 +59,9 @@ class Relays {
 
   Relay* Find(uint64_t id);
   Relay* Find(ShardAddress owner, uint64_t id);  // null if it is not that owner's
+  ClientSocket SocketOf(const Relay& relay) const {
+    return {sockets_, relay.fd, relay.transport.get()};
+  }
   void Read(Relay* relay);
   void OnClientEnd(Relay* relay);
   // False: it is gone.
@@ -71,9 +71,8 @@ class Relays {
   void Free(Relay* relay);
 
   ShardState& state_;
-  net::EventLoop& loop_;
+  Sockets& sockets_;
   Listeners& listeners_;
-  PeerLinks& peers_;
   std::vector<std::unique_ptr<Relay>> relays_;  // by slot
   std::vector<uint32_t> free_;
   std::string buffer_;

@@ -1,0 +1,45 @@
+// Sends the clients of a shard to other nodes.
+//
+// Purpose: a node that is out of service or stops sends all clients away at once. A planned drain
+// sends them at the rate of DrainPace, and then says that the shard is empty. Thread: confined to
+// the shard. Source of the rules: docs/adr/0028.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+
+#include "broker/clients/relays.h"
+#include "broker/protocol/lifecycle.h"
+#include "broker/shard/state.h"
+
+namespace skein::shard {
+
+class ClientDrain {
+ public:
+  ClientDrain(ShardState* state, Lifecycle* lifecycle, Relays* relays)
+      : state_(*state), lifecycle_(*lifecycle), relays_(*relays) {}
+
+  void SendAllAway();
+  // May be repeated, for a client that was between two shards.
+  void BeginPaced();
+
+  // When Run() is due.
+  TimeMs next_at() const { return next_at_; }
+  void Run();
+
+ private:
+  enum class Phase : uint8_t { kNo, kUnderWay, kDone };
+
+  // True: every client has had its turn.
+  bool SendSomeAway();
+
+  ShardState& state_;
+  Lifecycle& lifecycle_;
+  Relays& relays_;
+  Phase phase_ = Phase::kNo;
+  TimeMs next_at_ = kNever;
+  ConnectionSlot next_client_ = 0;
+  size_t next_relay_ = 0;
+};
+
+}  // namespace skein::shard

@@ -1,0 +1,98 @@
+#include "broker/clients/clients.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace skein::shard {
+
+void Clients::OpenConnector(int fd) {
+  state_.stats.connections_accepted.Add();
+  io_.Open(fd, nullptr, static_cast<uint16_t>(state_.ports.listeners->size()), state_.now,
+           std::make_unique<auth::Decision>(
+               auth::Decision::Allow({.superuser = true, .any_session = true})));
+}
+
+void Clients::OnRelayMail(ShardAddress from, Mail* mail) {
+  if (IsForOwner(*mail)) return relayed_.OnMail(from, mail);
+  if (auto* const open = std::get_if<RelayOpen>(mail))
+    return io_.Readmit(relays_.OnReturn(from, open));
+  relays_.OnMail(from, *mail);
+}
+
+void Clients::OnPeerDown(NodeNumber peer) {
+  relays_.EndOf(peer);
+  relayed_.EndOf(peer);
+}
+
+void Clients::ServeBehind() {
+  for (const SlotAndGeneration& each : std::exchange(state_.out.behind, {})) {
+    Connection* const connection = state_.connections.Find(each.slot, each.generation);
+    if (connection == nullptr) continue;
+    connection->queued_behind = 0;
+    if (connection->state == Connection::State::kServing && !RelayedClients::Has(*connection))
+      io_.Exchange(*connection);
+  }
+}
+
+bool Clients::RecheckSome() {
+  const size_t own = io_.slots();
+  const size_t all = own + relays_.slots();
+  const size_t end = std::min(all, recheck_next_ + kRecheckSlice);
+  for (; recheck_next_ < end; ++recheck_next_) {
+    if (recheck_next_ < own) {
+      io_.CloseIfRevoked(state_.connections[static_cast<ConnectionSlot>(recheck_next_)]);
+    } else {
+      relays_.CloseIfRevoked(recheck_next_ - own);
+    }
+  }
+  if (end == all) recheck_next_ = kAllChecked;
+  return end < all;
+}
+
+void Clients::Move() {
+  auto& moves = state_.out.moves;
+  // NOLINTNEXTLINE(modernize-loop-convert): Readmit() may add moves
+  for (size_t i = 0; i < moves.size(); ++i) {
+    Outputs::Move move = std::move(moves[i]);
+    if (RelayedClients::Has(state_.connections[move.slot])) {
+      relayed_.Return(&move);
+    } else if (move.target == state_.cluster.self()) {
+      io_.Readmit(&move);
+    } else if (move.target.node() == state_.options.node) {
+      state_.MailTo(move.target).emplace_back(std::make_unique<MovedConnection>(io_.Detach(&move)));
+    } else {
+      relays_.Start(io_.Detach(&move), move.target);
+    }
+  }
+  moves.clear();
+}
+
+void Clients::Flush() {
+  std::swap(flushing_, state_.out.dirty);
+  for (const ConnectionSlot slot : flushing_) {
+    Connection& connection = state_.connections[slot];
+    connection.dirty = false;
+    if (connection.state == Connection::State::kFree) continue;
+    if (!io_.Settle(connection)) {
+      Close(connection);
+    } else if (RelayedClients::Has(connection)) {
+      relayed_.Settle(connection);
+    }
+  }
+  flushing_.clear();
+}
+
+void Clients::CloseAll() {
+  relays_.CloseAll();
+  for (ConnectionSlot slot = 0; slot < state_.connections.slots(); ++slot) {
+    Connection& connection = state_.connections[slot];
+    if (connection.state != Connection::State::kFree) Close(connection);
+  }
+}
+
+void Clients::Close(Connection& connection) {
+  if (RelayedClients::Has(connection)) return relayed_.Close(connection);
+  io_.Close(connection);
+}
+
+}  // namespace skein::shard

@@ -1,0 +1,82 @@
+// All clients of one shard, wherever they are connected.
+//
+// Purpose: a client is served here (ClientIo), is connected here and served by another node
+// (Relays), or is connected to another node and served here (RelayedClients). This class brings
+// events and mail to the right one of them, and moves a client from one to another. Owner: Core.
+// Thread: confined to the shard. Limits: kRecheckSlice certificates a turn.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+#include <vector>
+
+#include "broker/clients/client_io.h"
+#include "broker/clients/event_tag.h"
+#include "broker/clients/load_shedder.h"
+#include "broker/clients/relayed_clients.h"
+#include "broker/clients/relays.h"
+
+namespace skein::shard {
+
+class Clients {
+ public:
+  static constexpr size_t kRecheckSlice = 500;
+
+  Clients(ShardState* state, PacketReader* reader, Lifecycle* lifecycle, Deliverer* deliverer,
+          Backlogs* backlogs)
+      : state_(*state),
+        shedder_(state),
+        io_(state, reader, lifecycle, deliverer, backlogs),
+        relays_(state),
+        relayed_(state, lifecycle, &io_, &shedder_) {}
+
+  LoadShedder& shedder() { return shedder_; }
+  ClientIo& io() { return io_; }
+  Relays& relays() { return relays_; }
+  RelayedClients& relayed() { return relayed_; }
+  // Of all three kinds.
+  size_t size() const { return state_.connections.size() + relays_.size(); }
+
+  // --- what comes
+  void OpenConnector(int fd);
+  // tag: with EventSource::kClient or kRelay.
+  void OnEvent(uint64_t tag, SocketEvents events) {
+    if (SourceOf(tag) == EventSource::kClient) return io_.OnEvent(IdOf(tag), events);
+    relays_.OnEvent(IdOf(tag), events);
+  }
+  // RelayOpen, RelayData, RelayCredit or RelayEnd.
+  void OnRelayMail(ShardAddress from, Mail* mail);
+  void OnPeerDown(NodeNumber peer);
+  // See Outputs::behind.
+  void ServeBehind();
+
+  // After a reload: closes the connections whose certificates are revoked, over the next turns.
+  void RecheckCertificates() { recheck_next_ = 0; }
+  // True: the next turn has more to check.
+  bool Run() { return recheck_next_ != kAllChecked && RecheckSome(); }
+
+  // --- what leaves
+  // Carries out Outputs::moves.
+  void Move();
+  // Writes or closes the connections of Outputs::dirty. That may make some of them dirty again.
+  void Flush();
+  // The process ends: closes what is left, without a word to the clients.
+  void CloseAll();
+
+ private:
+  static constexpr size_t kAllChecked = SIZE_MAX;
+
+  bool RecheckSome();
+  void Close(Connection& connection);
+
+  ShardState& state_;
+  LoadShedder shedder_;
+  ClientIo io_;
+  Relays relays_;
+  RelayedClients relayed_;
+  size_t recheck_next_ = kAllChecked;  // counts the slots of io_, then those of relays_
+  std::vector<ConnectionSlot> flushing_;
+};
+
+}  // namespace skein::shard

@@ -1,0 +1,57 @@
+#include "broker/clients/load_shedder.h"
+
+#include <utility>
+
+namespace skein::shard {
+
+bool LoadShedder::Admit(uint16_t listener, const net::PeerAddress& peer, bool spare) {
+  if (const Refusal refusal = Judge(listener, peer, spare)) {
+    state_.events.Add(state_.now, EventKind::kRefused, {}, state_.options.listeners[listener].name,
+                      peer.ToString(), refusal.why);
+    Shed(listener, refusal);
+    return false;
+  }
+  state_.stats.connections_accepted.Add();
+  state_.stats.listeners[listener].accepted.Add();
+  return true;
+}
+
+bool LoadShedder::AdmitRelayed(uint16_t listener) {
+  if (listeners_.BeginHandshake(listener, state_.options.listeners[listener].max_handshakes,
+                                state_.now))
+    return true;
+  Shed(listener, {"the listener's max_handshakes", ShedReason::kMaxHandshakes});
+  return false;
+}
+
+Refusal LoadShedder::Judge(uint16_t listener, const net::PeerAddress& peer, bool spare) {
+  if (retired_) return {"the node is drained or out of service", ShedReason::kDrained};
+  if (overloaded_)
+    return {"the node is overloaded (limits.max_loop_lag_ms)", ShedReason::kOverloaded};
+  if (state_.pressure != Pressure::kNone)
+    return {"clients use too much memory (limits.max_client_memory)", ShedReason::kClientMemory};
+  if (!spare) {
+    listeners_.open_handshakes().Displace(listener, state_.now);  // for the next one
+    return {"the process may open too few files (ulimit -n)", ShedReason::kMaxConnections};
+  }
+  return listeners_.Admit(listener, peer, state_.options, state_.now);
+}
+
+void LoadShedder::Shed(uint16_t listener, const Refusal& refusal) {
+  constexpr TimeMs kLogEveryMs = 1'000;
+  ShardStats& stats = state_.stats;
+  stats.connections_refused.Add();
+  stats.listeners[listener].shed.Add(refusal.reason);
+  if (refusal.reason == ShedReason::kOverloaded) stats.Hit(LimitHit::kMaxLoopLag);
+  if (refusal.reason == ShedReason::kMaxConnections) stats.Hit(LimitHit::kMaxConnections);
+  if (refusal.reason == ShedReason::kClientMemory) stats.Hit(LimitHit::kMaxClientMemory);
+  ++shed_;
+  if (state_.now - logged_at_ < kLogEveryMs) return;
+  logged_at_ = state_.now;
+  state_.ports.log->Log(LogLevel::kWarn, "listener.refusing",
+                        {{"listener", state_.options.listeners[listener].name},
+                         {"why", refusal.why},
+                         {"connections", std::exchange(shed_, 0)}});
+}
+
+}  // namespace skein::shard

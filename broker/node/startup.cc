@@ -1,0 +1,44 @@
+#include "broker/node/startup.h"
+
+#include <utility>
+
+namespace skein::shard {
+
+Startup::Stage Startup::Next(bool loaded) const {
+  const NodeProgress& node = *state_.ports.progress;
+  const bool late = state_.now >= deadline_;
+  switch (stage_) {
+    case Stage::kLoading:
+      return loaded ? Stage::kLoaded : stage_;
+    case Stage::kLoaded:
+      return node.loaded.load() == state_.options.count ? Stage::kJoining : stage_;
+    case Stage::kJoining:
+      if (admitted_ && late) return Stage::kRecovering;
+      return admitted_ && state_.cluster.Joined() ? Stage::kSettling : stage_;
+    case Stage::kSettling:
+      return late || state_.cluster.Settled() ? Stage::kRecovering : stage_;
+    case Stage::kRecovering:
+      return Stage::kRecovered;
+    case Stage::kRecovered:
+    case Stage::kServing:
+      return node.recovered.load() == state_.options.count ? Stage::kServing : stage_;
+  }
+  return stage_;
+}
+
+bool Startup::Advance(bool loaded) {
+  const Stage next = Next(loaded);
+  if (std::exchange(stage_, next) == next) return false;
+  NodeProgress& node = *state_.ports.progress;
+  if (stage_ == Stage::kLoaded) Arrive(&node.loaded);
+  if (stage_ == Stage::kJoining) deadline_ = state_.now + state_.options.join_timeout_ms;
+  if (stage_ == Stage::kSettling) deadline_ = state_.now + kSettleMs;
+  if (stage_ == Stage::kRecovered) Arrive(&node.recovered);
+  return true;
+}
+
+void Startup::Arrive(std::atomic<uint32_t>* shards) const {
+  if (shards->fetch_add(1) + 1 == state_.options.count) state_.budgets.node().WakeAll();
+}
+
+}  // namespace skein::shard

@@ -1,0 +1,59 @@
+#include "cluster/coordinator/node_drain.h"
+
+namespace skein::cluster {
+namespace {
+
+bool OthersServe(const NodeDrain::Seen& seen) {
+  if (!seen.standing) return seen.linked;
+  return seen.standing->node.phase == NodePhase::kServing && seen.standing->node.has_heirs;
+}
+
+}  // namespace
+
+shard::PeerEvent DrainPaceEvent(TimeMs now, TimeMs deadline, bool refuse_clients) {
+  return {.kind = shard::PeerEvent::Kind::kDrain,
+          .yes = refuse_clients,
+          .until = now + ((deadline - now) / 2)};
+}
+
+std::optional<shard::PeerEvent> NodeDrain::Step(const Seen& seen, TimeMs now) {
+  switch (phase_) {
+    case Phase::kBegin:
+      if (const NodeView* const node = seen.standing ? &seen.standing->node : nullptr) {
+        hands_over_ = !node->handed_over && node->counts.owned > 0 && node->has_heirs;
+        if (hands_over_)
+          log_.Log(LogLevel::kInfo, "cluster.draining", {{"partitions", node->counts.owned}});
+      }
+      phase_ = Phase::kPartitions;
+      return DrainPaceEvent(now, plan_.deadline(), /*refuse_clients=*/OthersServe(seen));
+    case Phase::kPartitions:
+      if (seen.standing && !plan_.Step(*seen.standing, now)) break;
+      LogHandOver(seen);
+      phase_ = Phase::kOver;
+      if (!plan_.others_stay() || !seen.serving || !OthersServe(seen)) break;
+      phase_ = Phase::kClients;
+      return shard::PeerEvent{.kind = shard::PeerEvent::Kind::kRetire, .yes = true};
+    case Phase::kClients:
+      if (seen.emptied || now >= plan_.deadline() || !OthersServe(seen)) phase_ = Phase::kOver;
+      break;
+    case Phase::kOver:
+      break;
+  }
+  return std::nullopt;
+}
+
+void NodeDrain::Abort(const Seen& seen) {
+  if (phase_ == Phase::kPartitions) LogHandOver(seen);
+  phase_ = Phase::kOver;
+}
+
+// The membership core logs the end of a drain that it was asked for.
+void NodeDrain::LogHandOver(const Seen& seen) {
+  if (!hands_over_ || !seen.standing || seen.standing->node.drained) return;
+  const NodeView& node = seen.standing->node;
+  const bool failed = !node.handed_over && plan_.others_stay();
+  log_.Log(failed ? LogLevel::kError : LogLevel::kInfo, "cluster.drained",
+           {{"partitions_left", node.counts.owned}});
+}
+
+}  // namespace skein::cluster
