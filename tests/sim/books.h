@@ -87,6 +87,9 @@ class Books {
   int TimesOrphaned(int node) { return orphaned_[node]; }
   // From now on a full disk refuses messages: a retry can come after later ones.
   void SetRefusing() { refusing_ = true; }
+  // Nothing fails in this run: every DISCONNECT that a client sends has to be carried out.
+  void SetAllIsPlanned() { all_is_planned_ = true; }
+  bool all_is_planned() const { return all_is_planned_; }
   void NoteDeath() { last_death_ = Next(); }
   void SetLastFault(Event fault) { last_fault_ = fault; }
 
@@ -119,6 +122,7 @@ class Books {
   Event last_death_ = 0;  // of a node: the will of a transient client may not have left it
   Event last_fault_ = 0;
   bool refusing_ = false;
+  bool all_is_planned_ = false;
   std::map<int, int> orphaned_;  // by node
   std::vector<Publication> publications_;
   std::map<std::string, size_t> by_payload_;

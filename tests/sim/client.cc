@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <iostream>
 
+#include "broker/mqtt/codec.h"
 #include "tests/support/client_packets.h"
 
 namespace skein::sim {
@@ -58,9 +59,11 @@ bool Client::IsSubscribed(const std::string& filter) const {
 void Client::Connect(ShardId at, bool with_will) {
   if (link_ >= 0) {
     abandoned_.push_back(link_);
+    node_.link(link_).closes_when_told = true;
     OnClosed();
   }
   link_ = node_.Open(at);
+  node_.link(link_).closes_when_told = false;
   ++connections_;
   testing_support::ConnectOptions options;
   options.client_id = id_;
@@ -86,7 +89,10 @@ std::string Client::Encode(const Sending& sending, bool dup) const {
   const Publication& publication = books_.publication(sending.publication);
   testing_support::PublishOptions options;
   options.topic = publication.topic;
-  options.payload = publication.payload;
+  std::string payload = publication.payload;
+  if (!payload.empty() && !publication.retain)
+    payload.resize(std::max(payload.size(), payload_bytes), ' ');
+  options.payload = payload;
   options.qos = publication.qos;
   options.retain = publication.retain;
   options.dup = dup;
@@ -134,14 +140,16 @@ void Client::Unsubscribe(const std::string& filter) {
   Feed(testing_support::EncodeUnsubscribe(ProtocolVersion::k5, NextId(), {filter}));
 }
 
-void Client::Disconnect() {
+void Client::Disconnect(bool waits) {
   leaving_ = true;
   Feed(testing_support::EncodeClientDisconnect(ProtocolVersion::k5));
+  if (waits) return;
+  node_.Close(link_);
+  OnClosed();
 }
 
 void Client::DropLink() {
   node_.Drop(link_);
-  node_.link(link_).cut = true;
   OnClosed();
 }
 
@@ -153,9 +161,9 @@ void Client::OnClosed() {
     WillBook& will = books_.will(*will_);
     // Who is told that the connection has ended knows that the broker took DISCONNECT in.
     // But one that the broker ends by itself may never have read it.
-    const shard::Node::Link& link = node_.link(link_);
-    will.taken_back =
-        leaving_ && will.accepted != kNotYet && link.closed() && !link.cut && !sent_away_;
+    const shard::Link& link = node_.link(link_);
+    const bool told = link.closed() && link.open && !link.cut && !sent_away_;
+    will.taken_back = leaving_ && will.accepted != kNotYet && (told || books_.all_is_planned());
     if (leaving_ && !will.taken_back) will.accepted = kNotYet;  // nobody knows
     will.closed = books_.Next();
     will_.reset();
@@ -167,23 +175,29 @@ void Client::OnClosed() {
   link_ = -1;
   accepted_ = leaving_ = sent_away_ = false;
   owed_.clear();
+  unread_.clear();
   // A SUBSCRIBE without an answer may have been carried out.
   asked_.clear();
 }
 
 void Client::Turn(size_t acknowledge) {
   if (link_ < 0) return;
-  shard::Node::Link& link = node_.link(link_);
+  shard::Link& link = node_.link(link_);
   if (!link.cut) {
-    const std::string came = std::exchange(link.output, {});
-    std::string_view bytes = came;
-    while (!bytes.empty() && link_ >= 0) {
+    unread_ += std::exchange(link.output, {});
+    std::string_view bytes = unread_;
+    while (mqtt::NextFrame(bytes, UINT32_MAX).status != mqtt::FrameStatus::kNeedMore) {
       const auto packet = testing_support::TakeServerPacket(&bytes, ProtocolVersion::k5);
       if (!packet) return books_.Broken(id_ + " got what is no packet");
       OnPacket(*packet);
     }
+    unread_.erase(0, unread_.size() - bytes.size());
   }
-  if (node_.link(link_).closed()) return OnClosed();
+  if (link.closed()) {
+    const int ended = link_;
+    OnClosed();
+    return node_.Close(ended);
+  }
   for (; acknowledge > 0 && !owed_.empty(); --acknowledge) {
     Feed(owed_.front());
     owed_.pop_front();
@@ -241,12 +255,12 @@ void Client::OnPublish(const ServerPacket& packet) {
   } else if (packet.qos == Qos::kAtLeastOnce) {
     owed_.push_back(testing_support::EncodeClientAck(PacketType::kPuback, packet.packet_id));
   }
+  const std::string payload = packet.payload.substr(0, packet.payload.find(' '));
   if (trace)
-    std::cout << books_.now() << "    " << id_ << " < " << packet.payload << " " << packet.topic
-              << " q" << int(packet.qos) << " #" << packet.packet_id << (packet.dup ? " dup" : "")
-              << "\n";
+    std::cout << books_.now() << "    " << id_ << " < " << payload << " " << packet.topic << " q"
+              << int(packet.qos) << " #" << packet.packet_id << (packet.dup ? " dup" : "") << "\n";
   books_.session(*session_).hinted = durable_ && HadHints(&node_, node_.PartitionOf(id_));
-  if (!packet.retain) books_.Received(*session_, packet.topic, packet.payload, packet.qos);
+  if (!packet.retain) books_.Received(*session_, packet.topic, payload, packet.qos);
 }
 
 void Client::OnAnswer(const ServerPacket& packet) {

@@ -21,12 +21,14 @@ namespace skein::sim {
 class Client {
  public:
   bool trace = false;
+  size_t payload_bytes = 0;  // what it publishes is padded to so many
   Client(shard::Node* node, Books* books, std::string id, int number, bool durable)
       : node_(*node), books_(*books), id_(std::move(id)), number_(number), durable_(durable) {}
 
   const std::string& id() const { return id_; }
   bool durable() const { return durable_; }
   bool connected() const { return accepted_; }
+  bool leaving() const { return leaving_; }
   bool connecting() const { return link_ >= 0 && !accepted_; }
   // Connections of before that this client has left open, and whether one still is.
   bool HasGhost() const;
@@ -41,8 +43,9 @@ class Client {
   void Publish(const std::string& topic, Qos qos, bool retain, bool empty);
   void Subscribe(const std::string& filter);
   void Unsubscribe(const std::string& filter);
-  void Disconnect();  // DISCONNECT 0x00
-  void DropLink();    // the network is gone
+  // DISCONNECT 0x00. waits: for the broker to close the connection; else it does so at once.
+  void Disconnect(bool waits);
+  void DropLink();  // the network is gone
   // Reads what came. acknowledge: how many of the acknowledgements that it owes it sends.
   void Turn(size_t acknowledge);
 
@@ -77,6 +80,7 @@ class Client {
   bool accepted_ = false;
   bool leaving_ = false;    // DISCONNECT was sent
   bool sent_away_ = false;  // the broker has sent one
+  std::string unread_;      // a part of a packet
   std::vector<int> abandoned_;
   std::optional<size_t> session_;  // in the books
   std::optional<size_t> will_;

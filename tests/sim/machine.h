@@ -10,6 +10,7 @@
 #include <utility>
 #include <vector>
 
+#include "cluster/coordinator/node_drain.h"
 #include "tests/sim/lossy_flow.h"
 #include "tests/sim/machines.h"
 
@@ -25,6 +26,8 @@ class Machines::Machine final : public shard::Placement, public Logger {
     TimeMs dead_since = kNever;
     LossyFlow mail = {};  // to the peer
     LossyFlow pings = {};
+    int64_t credit = 0;           // bytes of mail that the link can still carry in this round
+    TimeMs stuck_since = kNever;  // mail waits behind a packet that is too large
   };
 
   Machine(shard::NodeNumber own, const Machines* all) : number(own), all_(*all) {}
@@ -58,8 +61,8 @@ class Machines::Machine final : public shard::Placement, public Logger {
   TimeMs start_at = kNever;
   TimeMs resumed_at = 0;
   TimeMs sync_began = kNever;
-  bool admitted = true;
-  bool serving = true;
+  std::optional<cluster::NodeDrain> drain;  // since SIGTERM
+  TimeMs end_at = kNever;                   // its shards stop; the process ends then at the latest
   bool retired = false;
 
  protected:

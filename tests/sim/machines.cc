@@ -20,6 +20,8 @@ constexpr TimeMs kDeadConnectionMs = 3'000;     // beyond the silence: a heartbe
 constexpr TimeMs kStalledConnectionMs = 2'000;  // beyond the silence
 constexpr int kSegmentsATick = 8;
 constexpr TimeMs kRestartMs = 300;
+constexpr TimeMs kDrainMs = 20'000;
+constexpr TimeMs kStopMs = 1'000;
 constexpr int kRoundsATick = 5;
 constexpr int kReadsARound = 8;
 
@@ -78,12 +80,12 @@ bool Machines::Acts(NodeNumber number) const {
 }
 
 bool Machines::Serves(NodeNumber number) const {
-  return Runs(number) && machines_[number]->serving && !machines_[number]->retired;
+  return Runs(number) && node_->Serves(number) && !machines_[number]->retired;
 }
 
 bool Machines::IsReady(NodeNumber number) const {
   const Machine& machine = *machines_[number];
-  return Serves(number) && machine.acts() &&
+  return Serves(number) && machine.acts() && !machine.drain &&
          (machine.report.ready || options_.flaw == Flaw::kReadyWithoutCopies);
 }
 
@@ -128,7 +130,8 @@ void Machines::Kill(NodeNumber number) {
   if (!machine.core) return;
   on_death(number);
   machine.core.reset();
-  machine.sync_began = kNever;
+  machine.drain.reset();
+  machine.sync_began = machine.end_at = kNever;
   node_->Die(number);
 }
 
@@ -136,8 +139,36 @@ void Machines::Start(NodeNumber number) {
   if (!Runs(number)) machines_[number]->start_at = now();
 }
 
-void Machines::Intend(NodeNumber number, cluster::Intent intent) {
-  if (Runs(number)) machines_[number]->core->Intend(intent);
+void Machines::Terminate(NodeNumber number) {
+  Machine& machine = *machines_[number];
+  if (Runs(number) && !machine.drain)
+    machine.drain.emplace(
+        cluster::StopOptions{.node = NodeName(number), .drain_ms = kDrainMs, .log = &machine},
+        now());
+}
+
+void Machines::Leave(NodeNumber number) {
+  if (Runs(number)) machines_[number]->core->Intend(cluster::Intent::kLeave);
+}
+
+// As DrainNode() and Shard::Stop().
+void Machines::StepStop(Machine* machine) {
+  const NodeNumber number = machine->number;
+  if (machine->end_at != kNever) {
+    const bool stopped = absl::c_all_of(
+        ShardsOf(number), [this](ShardId shard) { return node_->core(shard).stopped(); });
+    if (stopped) machine->end_at = std::min(machine->end_at, now() + kTickMs);  // for its last mail
+    if (now() >= machine->end_at) Kill(number);
+    return;
+  }
+  const cluster::NodeDrain::Seen seen{cluster::Standing{machine->known, machine->core->View()},
+                                      true, node_->Serves(number), node_->IsEmptied(number)};
+  if (const auto event = machine->drain->Step(seen, now())) Tell(machine, *event);
+  machine->core->Intend(machine->drain->intent());
+  if (!machine->drain->over()) return;
+  on_death(number);
+  node_->Stop(number);
+  machine->end_at = now() + kStopMs;
 }
 
 // As Coordinator::JoinThroughStore(). False: the node waits for the store.
@@ -172,7 +203,7 @@ bool Machines::Register(Machine* machine) {
 void Machines::Boot(Machine* machine) {
   if (machine->is.sync_ms == kNever || !Register(machine)) return;
   machine->start_at = kNever;
-  machine->admitted = machine->serving = machine->retired = false;
+  machine->retired = false;
   machine->report = {};
   for (NodeNumber peer = 0; peer < nodes(); ++peer)
     machine->ends[peer] = {{peer}, false, 0};
@@ -206,13 +237,8 @@ void Machines::TickMembership() {
   const size_t first = random_() % machines_.size();
   for (size_t i = 0; i < machines_.size(); ++i) {
     Machine* const machine = machines_[(first + i) % machines_.size()].get();
-    if (machine->acts() && machine->admitted && !machine->serving &&
-        node_->Joined(machine->number)) {
-      node_->FinishBoot(machine->number);
-      node_->Beat(machine->number);
-      machine->serving = true;
-    }
     if (machine->acts()) Step(machine);
+    if (machine->acts() && machine->drain) StepStop(machine);
     if (machine->acts() && beats) node_->Beat(machine->number);
     if (machine->acts() && machine->core->store_due()) AskStore(machine);
   }
@@ -237,7 +263,8 @@ bool Machines::CarriesMail(NodeNumber from, NodeNumber to) const {
   const Machine& a = *machines_[from];
   const Machine& b = *machines_[to];
   return !a.is.stalled && b.acts() && a.is.to[to] == Wire::kOpen && b.is.to[from] == Wire::kOpen &&
-         a.ends[to].dead_since == kNever && !a.ends[to].mail.stalled();
+         a.ends[to].dead_since == kNever && a.ends[to].stuck_since == kNever &&
+         !a.ends[to].mail.stalled();
 }
 
 void Machines::ResetLink(NodeNumber at, NodeNumber peer) {
@@ -257,7 +284,8 @@ bool Machines::MustEnd(const Machine& at, const Machine& peer) const {
   if (told && !node_->Sees(peer.number, at.number)) return true;
   if (now() - end.dead_since >= evict_ms_ + kDeadConnectionMs)
     return options_.flaw != Flaw::kNoHeartbeat;
-  const TimeMs stalled_since = std::min(end.mail.stalled_since(), end.pings.stalled_since());
+  const TimeMs stalled_since =
+      std::min({end.mail.stalled_since(), end.pings.stalled_since(), end.stuck_since});
   if (now() - stalled_since >= evict_ms_ + kStalledConnectionMs) return true;
   return now() - end.link.heard_at >= evict_ms_ && now() - at.resumed_at >= 1'500;
 }
@@ -297,7 +325,7 @@ void Machines::LosePackets(Machine* at, const Machine& peer) {
   Machine::End& end = at->ends[peer.number];
   const int loss = at->is.loss_percent[peer.number];
   const bool beats = ticks_ % (1'000 / kTickMs) == 0;
-  const bool busy = at->serving && peer.serving;
+  const bool busy = node_->Serves(at->number) && node_->Serves(peer.number);
   if (busy || beats || end.mail.stalled())
     end.mail.Send(busy ? kSegmentsATick : 1, loss, now(), &random_);
   if (ticks_ % 2 == 0) end.pings.Send(1, loss, now(), &random_);
@@ -377,34 +405,62 @@ void Machines::RunShards() {
     if (shard % each == 0 && !OneIn(4)) RunDisk(shard / each);
     node_->Step(shard);
   }
-  for (ShardId from = 0; from < node_->shards(); ++from) {
-    for (ShardId to = 0; to < node_->shards(); ++to) {
-      if (CarriesMail(from / each, to / each) && !OneIn(4)) node_->DeliverMail(from, to);
+  for (const auto& from : machines_) {
+    for (const auto& to : machines_) {
+      if (CarriesMail(from->number, to->number)) Carry(from.get(), *to);
     }
   }
+}
+
+// What waits on a connection leaves in packets that are as large as they can be.
+void Machines::Carry(Machine* from, const Machine& to) {
+  const auto limit = [&](auto Condition::*field, auto otherwise) {
+    return from == &to            ? 0
+           : from->is.*field != 0 ? from->is.*field
+           : to.is.*field != 0    ? to.is.*field
+                                  : otherwise;
+  };
+  const int64_t a_round =
+      limit(&Condition::bytes_a_second, options_.bytes_a_second) * kTickMs / 1'000 / kRoundsATick;
+  const size_t largest = limit(&Condition::largest_packet, size_t{0});
+  Machine::End& end = from->ends[to.number];
+  end.credit = a_round == 0 ? INT64_MAX : std::min(end.credit, a_round) + a_round;
+  const ShardId each = options_.node.shards;
+  const uint64_t first = random_();
+  for (uint64_t pair = 0; pair < uint64_t{each} * each; ++pair) {
+    const auto sender = static_cast<ShardId>((from->number * each) + ((first + pair) % each));
+    const auto receiver =
+        static_cast<ShardId>((to.number * each) + ((first / 8 + pair / each) % each));
+    if (largest != 0 && node_->WaitingBytes(sender, receiver) > largest) {
+      end.stuck_since = now();
+      return;
+    }
+    if (!OneIn(4)) node_->DeliverBytes(sender, receiver, &end.credit);
+  }
+}
+
+void Machines::Tell(Machine* machine, const shard::PeerEvent& event) {
+  using Kind = shard::PeerEvent::Kind;
+  if (event.kind == Kind::kAdmit) machine->retired = false;
+  if (event.kind == Kind::kRetire && node_->Serves(machine->number) &&
+      !std::exchange(machine->retired, true))
+    on_death(machine->number);
+  if (!on_decision || on_decision(machine->number, event)) node_->Tell(machine->number, event);
 }
 
 // --- the membership core and its store ---
 
 void Machines::Step(Machine* machine) {
-  cluster::Observation observation{now(), now(), {}, machine->serving, {}};
+  cluster::Observation observation{
+      now(), now(), {}, node_->Serves(machine->number), {}, node_->IsEmptied(machine->number)};
   for (const Machine::End& end : machine->ends) {
     if (end.link.node != machine->number && end.wanted) observation.links.push_back(end.link);
   }
   if (options_.flaw != Flaw::kIgnoresDisk)
     observation.disk = {std::max<TimeMs>(now() - machine->sync_began, 0), machine->is.full};
   cluster::MembershipEffects effects = machine->core->Step(std::move(observation));
-  for (const shard::PeerEvent& event : effects.for_shards) {
-    if (event.kind == shard::PeerEvent::Kind::kAdmit) {
-      machine->admitted = true;
-      machine->retired = false;  // the first processes serve before their cores let them
-    }
-    if (event.kind == shard::PeerEvent::Kind::kRetire) {
-      if (!machine->admitted) continue;
-      if (!std::exchange(machine->retired, true)) on_death(machine->number);
-    }
-    if (!on_decision || on_decision(machine->number, event)) node_->Tell(machine->number, event);
-  }
+  for (const shard::PeerEvent& event : effects.for_shards)
+    Tell(machine, event);
   machine->report = std::move(effects.report);
   for (Machine::End& end : machine->ends) {
     if (effects.links) {
@@ -414,8 +470,8 @@ void Machines::Step(Machine* machine) {
     if (absl::c_linear_search(effects.end_links, end.link.node))
       ResetLink(machine->number, end.link.node);
   }
-  const cluster::NodeView view = machine->core->View();
-  if (!effects.fate && !(view.intent == cluster::Intent::kStop && view.handed_over)) return;
+  if (effects.fate == cluster::Fate::kLeft) return Terminate(machine->number);
+  if (!effects.fate) return;
   machine->evictions = machine->core->evictions();
   Kill(machine->number);
   if (effects.fate == cluster::Fate::kRestart) machine->start_at = now() + kRestartMs;

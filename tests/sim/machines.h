@@ -56,6 +56,7 @@ class Machines {
     cluster::CopyPolicy policy;
     Flaw flaw = Flaw::kNone;
     bool trace = false;
+    int64_t bytes_a_second = 0;  // of mail, on each link; 0: there is no limit
   };
   // What a test may do to a machine at any time.
   struct Condition {
@@ -65,7 +66,9 @@ class Machines {
     bool full = false;
     TimeMs sync_ms = 0;  // kNever: the disk hangs
     TimeMs clock_ahead_ms = 0;
-    std::vector<Wire> to = {};  // by peer: what becomes of packets to it
+    std::vector<Wire> to = {};   // by peer: what becomes of packets to it
+    int64_t bytes_a_second = 0;  // of mail, on each link to and from it; 0: see Options
+    size_t largest_packet = 0;   // larger ones are dropped on its links; 0: none is
     std::vector<int> loss_percent = std::vector<int>(shard::kMaxNodes);  // the same, if open
   };
 
@@ -98,8 +101,9 @@ class Machines {
   void Skip(TimeMs ms);
   // As soon as it can, if no process runs.
   void Start(shard::NodeNumber number);
-  // The process ends by itself with Intent::kStop and kLeave.
-  void Intend(shard::NodeNumber number, cluster::Intent intent);
+  // SIGTERM; or `skeinmqctl cluster leave`. The process ends by itself.
+  void Terminate(shard::NodeNumber number);
+  void Leave(shard::NodeNumber number);
 
   bool Runs(shard::NodeNumber number) const;
   bool Serves(shard::NodeNumber number) const;
@@ -127,7 +131,10 @@ class Machines {
   void LosePackets(Machine* at, const Machine& peer);
   bool Passes(const Machine& a, const Machine& b) const;
   void RunShards();
+  void Carry(Machine* from, const Machine& to);
   void Step(Machine* machine);
+  void Tell(Machine* machine, const shard::PeerEvent& event);
+  void StepStop(Machine* machine);
   void AskStore(Machine* machine);
   void Tamper(const Machine& machine, cluster::ClusterState* next) const;
   void Write(cluster::ClusterState next);

@@ -13,7 +13,8 @@ using shard::NodeNumber;
 namespace {
 
 constexpr int kDevices = 8;
-constexpr TimeMs kPatienceMs = 6'000;  // then a device tries another node
+constexpr TimeMs kPatienceMs = 6'000;      // then a device tries another node
+constexpr int64_t kInflowBytes = 100'000;  // a tick, into a growing queue
 constexpr TimeMs kHealMs = 120'000;
 
 constexpr std::array<const char*, kFaults> kNames = {"killed",
@@ -30,6 +31,8 @@ constexpr std::array<const char*, kFaults> kNames = {"killed",
                                                      "connection dead",
                                                      "loses packets",
                                                      "link loses packets",
+                                                     "drops large packets",
+                                                     "links slow",
                                                      "links flap",
                                                      "disk hangs",
                                                      "disk slow",
@@ -39,6 +42,7 @@ constexpr std::array<const char*, kFaults> kNames = {"killed",
                                                      "disk reverted",
                                                      "long absence",
                                                      "clock wrong",
+                                                     "returns to a growing queue",
                                                      "stopped",
                                                      "leaves",
                                                      "all restart in turn",
@@ -54,6 +58,14 @@ constexpr std::array<const char*, kFaults> kNames = {"killed",
 
 bool IsOfSeveral(Fault fault) {
   return fault >= Fault::kDamagedBesideOffline;
+}
+
+bool IsPlanned(Fault fault) {
+  return fault >= Fault::kStopped && fault <= Fault::kAllRestart;
+}
+
+bool HasBacklog(uint64_t seed, Fault fault) {
+  return seed % 3 == 0 && fault != Fault::kLastCopyLost && fault != Fault::kReturnsToGrowingQueue;
 }
 
 bool Reverts(Fault fault) {
@@ -89,8 +101,25 @@ Outage::Outage(const OutageOptions& options)
   node.shards = static_cast<ShardId>(1 + Chance(2));
   node.cluster_version = Chance(4) == 0 ? kFirstClusterVersion : kNewestClusterVersion;
   node.digest_interval_ms = Chance(2) == 0 ? 10'000 : 200;  // also while partitions move
+  node.keep_connections = Chance(4) != 0;
+  node.drain_rate = Chance(2) == 0 ? 0 : 4;
+  if (HasBacklog(options.seed, fault_)) node.limits.max_total_queued_bytes = Backlog::kQuota;
+  int64_t bytes_a_second = Chance(2) == 0 ? 0 : 20'000'000;
+  if (fault_ == Fault::kReturnsToGrowingQueue) {
+    node.limits.max_catch_up_bytes = 1'000'000;
+    bytes_a_second = 2 * kInflowBytes * 1'000 / Machines::kTickMs;
+  }
   machines_ = std::make_unique<Machines>(
-      Machines::Options{node, policy_, options.flaw, options.trace}, &random_);
+      Machines::Options{node, policy_, options.flaw, options.trace, bytes_a_second}, &random_);
+  machines_->on_link_end = [this] { books_.SetLastFault(books_.Next()); };
+  if (IsPlanned(fault_)) books_.SetAllIsPlanned();
+  if (HasBacklog(options.seed, fault_)) {
+    backlog_ = std::make_unique<Backlog>(&machines_->node(), &books_, 1 + Chance(3), [this] {
+      machines_->Tick();
+      for (Device& device : devices_)
+        device.client->Turn(SIZE_MAX);
+    });
+  }
   machines_->on_death = [this](NodeNumber /*number*/) { books_.NoteDeath(); };
   for (int number = 0; number < kDevices; ++number) {
     const std::string id = "c" + std::to_string(number) + "-" + std::to_string(Chance(1'000));
@@ -98,6 +127,8 @@ Outage::Outage(const OutageOptions& options)
                                                  /*durable=*/number % 8 < 5),
                         now(), now(), now()});
     devices_.back().client->trace = options.trace;
+    if (fault_ == Fault::kDropsLargePackets || fault_ == Fault::kLinksSlow)
+      devices_.back().client->payload_bytes = backlog_ == nullptr ? Chance(3'000) : Chance(300);
   }
 }
 
@@ -114,6 +145,11 @@ std::vector<std::string> Outage::Run() {
   Pass(2'000);
   publishing_ = false;
   Pass(4'000);
+  // A will waits for a connection that follows its session.
+  if (IsPlanned(fault_)) Pass(shard::Resumption::kWillWaitsMs);
+  for (std::optional<ShardId> at; backlog_ != nullptr && IsWhole() && !at;) {
+    if ((at = DrawShard())) backlog_->Collect(*at);
+  }
   if (books_.broken().empty()) Judge();
   std::vector<std::string> broken = books_.broken();
   if (fault_ == Fault::kLastCopyLost) {
@@ -138,6 +174,12 @@ void Outage::Pass(TimeMs ms) {
 
 void Outage::Drive(Device* device) {
   Client& client = *device->client;
+  // Before it looks at what has come, so that its DISCONNECT may cross what the broker does.
+  const bool may_leave = books_.all_is_planned() && publishing_ && device != &devices_.front();
+  if (may_leave && client.connected() && !client.leaving() && Chance(8) == 0) {
+    client.Disconnect(/*waits=*/Chance(2) == 0);
+    device->back_at = now() + 700;  // a new connection that overtakes the DISCONNECT is a takeover
+  }
   client.Turn(SIZE_MAX);
   if (std::exchange(device->acknowledged, client.acknowledged()) != device->acknowledged)
     device->acknowledged_at = now();
@@ -149,20 +191,23 @@ void Outage::Drive(Device* device) {
     books_.SetLastFault(books_.Next());
     return client.DropLink();
   }
-  if (client.connected() && publishing_) Act(device);
+  if (client.connected() && !client.leaving() && publishing_) Act(device);
 }
 
 // As behind a load balancer.
+std::optional<ShardId> Outage::DrawShard() {
+  const ShardId shards = machines_->node().shards();
+  const auto at = static_cast<ShardId>(Chance(shards));
+  if (!machines_->IsReady(static_cast<NodeNumber>(at / (shards / nodes_)))) return std::nullopt;
+  return at;
+}
+
 void Outage::Connect(Device* device) {
-  shard::Node& node = machines_->node();
-  const auto at = static_cast<ShardId>(Chance(node.shards()));
-  if (!machines_->IsReady(static_cast<NodeNumber>(at / (node.shards() / nodes_)))) return;
-  // The harness would hand the connection to a node that lets no client in.
-  const NodeNumber owner = node.OwnerOf(node.PartitionOf(device->client->id()));
-  if (device->client->durable() && (owner == shard::kNoNode || !machines_->Serves(owner))) return;
+  const std::optional<ShardId> at = DrawShard();
+  if (!at || now() < device->back_at) return;
   books_.SetLastFault(books_.Next());
   device->connected_at = now();
-  device->client->Connect(at, /*with_will=*/Chance(2) == 0);
+  device->client->Connect(*at, /*with_will=*/Chance(2) == 0);
 }
 
 void Outage::Act(Device* device) {
@@ -189,6 +234,8 @@ void Outage::Act(Device* device) {
   if (only_new &&
       (other.subscribed_at < publish_to_new_since_ + 500 || other.client->awaits_suback()))
     return;
+  if (!only_new && Chance(8) == 0)
+    return client.Publish("r/" + std::to_string(Chance(2)), qos, /*retain=*/true, Chance(3) == 0);
   if (other.keeps_probe && !other.client->awaits_suback())
     return client.Publish(other.probe, qos, false, false);
   client.Publish("t/" + std::to_string(Chance(2)), qos, false, false);
@@ -256,11 +303,13 @@ void Outage::Judge() {
   books_.Judge(/*last_fault=*/0);  // a transient subscriber misses nothing within a connection
   for (const std::string& wrong : machines_->node().CompareRoutes())
     books_.Broken(wrong);
-  if (fault_ != Fault::kLongAbsence) return;
-  std::vector<std::optional<std::string>> retained;
-  for (NodeNumber number = 0; number < nodes_; ++number)
-    retained.push_back(machines_->node().Retains(number, "r"));
-  books_.JudgeRetained("r", retained);
+  for (const std::string topic : {"r", "r/0", "r/1"}) {
+    std::vector<std::optional<std::string>> retained;
+    for (NodeNumber number = 0; number < nodes_; ++number) {
+      if (machines_->Runs(number)) retained.push_back(machines_->node().Retains(number, topic));
+    }
+    books_.JudgeRetained(topic, retained);
+  }
 }
 
 // --- faults ---
@@ -301,6 +350,10 @@ void Outage::SufferNetwork() {
       machines_->condition(peer).to[victim_] = peer == victim_ ? Wire::kOpen : Wire::kRejects;
   } else if (fault_ == Fault::kLosesPackets || fault_ == Fault::kLinkLosesPackets) {
     LosePackets(30, fault_ == Fault::kLosesPackets);
+  } else if (fault_ == Fault::kDropsLargePackets) {
+    machines_->condition(victim_).largest_packet = 600 + Chance(900);
+  } else if (fault_ == Fault::kLinksSlow) {
+    machines_->condition(victim_).bytes_a_second = 1'000 + static_cast<int64_t>(Chance(10'000));
   } else if (fault_ == Fault::kLinksFlap) {
     const bool all = Chance(2) == 0;
     const Wire wire = Chance(3) == 0 ? Wire::kRejects : Wire::kDrops;
@@ -327,7 +380,7 @@ void Outage::SufferNetwork() {
 void Outage::SufferStore() {
   const bool first = fault_ == Fault::kRevertedStartsFirst;
   if (fault_ == Fault::kDamagedBesideOffline) {
-    machines_->Intend(other_, cluster::Intent::kStop);
+    machines_->Terminate(other_);
     Pass(6'000);
   }
   if (Reverts(fault_)) {
@@ -369,6 +422,41 @@ void Outage::SufferAbsence() {
   Pass(kFaultMs / 2);
 }
 
+// The queue's snapshot takes longer than its frames can stay in memory.
+void Outage::SufferGrowingQueue() {
+  shard::Node& node = machines_->node();
+  std::string id = "hot";
+  while (node.OwnerOf(node.PartitionOf(id)) == victim_ ||
+         !node.HasCopy(node.PartitionOf(id), victim_))
+    id = "hot" + std::to_string(Chance(1'000'000));
+  Client hot(&node, &books_, id, kDevices, /*durable=*/true);
+  const auto pass_until = [&](TimeMs ms, const std::function<bool()>& done) {
+    for (const TimeMs end = now() + ms; now() < end && books_.broken().empty() && !done();) {
+      Pass(Machines::kTickMs);
+      hot.Turn(SIZE_MAX);
+    }
+  };
+  const auto owner =
+      static_cast<ShardId>(node.OwnerOf(node.PartitionOf(id)) * node.shards() / nodes_);
+  hot.Connect(owner, /*with_will=*/false);
+  pass_until(kServiceMs, [&] { return hot.connected(); });
+  if (!hot.connected()) return books_.Broken(id + " cannot connect");
+  hot.Subscribe("hot");
+  hot.Disconnect(/*waits=*/true);
+  const auto grow = [&] {
+    node.core(owner).desk().Publish(mqtt::Message::Make(
+        {.topic = "hot", .payload = std::string(kInflowBytes, ' '), .qos = Qos::kAtLeastOnce}));
+    return false;
+  };
+  pass_until(4'000, grow);
+  machines_->Kill(victim_);
+  machines_->LoseDisk(victim_);
+  pass_until(2'000, grow);
+  machines_->Start(victim_);
+  pass_until(kHealMs / 2, [&] { return grow() || IsWhole(); });
+  if (!IsWhole()) books_.Broken("copies are missing while a queue grows");
+}
+
 void Outage::RestartAll() {
   const auto pass_until = [this](const std::function<bool()>& done) {
     for (TimeMs waited = 0; waited < kHealMs && !done(); waited += Machines::kTickMs)
@@ -376,7 +464,7 @@ void Outage::RestartAll() {
   };
   for (NodeNumber turn = 0; turn < nodes_; ++turn) {
     const auto number = static_cast<NodeNumber>((victim_ + turn) % nodes_);
-    machines_->Intend(number, cluster::Intent::kStop);
+    machines_->Terminate(number);
     pass_until([&] { return !machines_->Runs(number); });
     Pass(static_cast<TimeMs>(Chance(1'000)));
     machines_->Start(number);
@@ -390,6 +478,7 @@ void Outage::Suffer() {
   if (Reverts(fault_) || fault_ == Fault::kDiskDamaged || fault_ == Fault::kDamagedBesideOffline)
     return SufferStore();
   if (fault_ == Fault::kLongAbsence) return SufferAbsence();
+  if (fault_ == Fault::kReturnsToGrowingQueue) return SufferGrowingQueue();
   if (fault_ == Fault::kAllRestart) return RestartAll();
   Machines::Condition& is = machines_->condition(victim_);
   const auto all = [this](const std::function<void(Machines::Condition*)>& set) {
@@ -402,7 +491,7 @@ void Outage::Suffer() {
     return Repeat(4, 4'000, 2'500,
                   [&](bool bad) { all([&](auto* each) { each->stalled = bad; }); });
   if (fault_ == Fault::kLastCopyLost) {
-    machines_->Intend(other_, cluster::Intent::kStop);
+    machines_->Terminate(other_);
     Pass(6'000);
   }
   const bool emptied = fault_ == Fault::kDiskEmptied || fault_ == Fault::kLastCopyLost;
@@ -417,8 +506,8 @@ void Outage::Suffer() {
   if (fault_ == Fault::kDiskHangs) is.sync_ms = kNever;
   if (fault_ == Fault::kDiskSlow) is.sync_ms = 2'500;
   if (fault_ == Fault::kClockWrong) is.clock_ahead_ms = Chance(2) == 0 ? 7'200'000 : -7'200'000;
-  if (fault_ == Fault::kStopped) machines_->Intend(victim_, cluster::Intent::kStop);
-  if (fault_ == Fault::kLeaves) machines_->Intend(victim_, cluster::Intent::kLeave);
+  if (fault_ == Fault::kStopped) machines_->Terminate(victim_);
+  if (fault_ == Fault::kLeaves) machines_->Leave(victim_);
   if (fault_ == Fault::kLosesFewPackets) LosePackets(10, /*all_peers=*/true);
   if (fault_ == Fault::kStoreDown) all([](auto* each) { each->reaches_store = false; });
   if (fault_ == Fault::kAllDisksSlow) all([](auto* each) { each->sync_ms = 2'500; });

@@ -12,6 +12,7 @@
 #include <string>
 #include <vector>
 
+#include "tests/sim/backlog.h"
 #include "tests/sim/books.h"
 #include "tests/sim/client.h"
 #include "tests/sim/machines.h"
@@ -33,6 +34,8 @@ enum class Fault : uint8_t {
   kConnectionDead,
   kLosesPackets,  // 30 %
   kLinkLosesPackets,
+  kDropsLargePackets,
+  kLinksSlow,  // they carry a part of the load
   kLinksFlap,
   kDiskHangs,
   kDiskSlow,
@@ -42,6 +45,7 @@ enum class Fault : uint8_t {
   kDiskReverted,
   kLongAbsence,  // 25 h, in which a retained message is deleted
   kClockWrong,
+  kReturnsToGrowingQueue,  // with an empty disk; the link is twice as fast as the inflow
   kStopped,
   kLeaves,
   kAllRestart,  // each as soon as the one before is ready
@@ -90,6 +94,7 @@ class Outage {
     TimeMs connected_at = 0;
     TimeMs acknowledged_at = 0;
     TimeMs subscribed_at = 0;
+    TimeMs back_at = 0;  // it has left by itself, and does not connect before
     size_t acknowledged = 0;
     size_t subscribed = 0;
     std::string probe = {};    // the filter whose SUBACK was awaited last
@@ -99,6 +104,8 @@ class Outage {
   void Pass(TimeMs ms);
   void Drive(Device* device);
   void Connect(Device* device);
+  // A shard of a node that is ready; none: try again.
+  std::optional<ShardId> DrawShard();
   void Act(Device* device);
   void JudgeTick();
   void JudgeReadiness(shard::NodeNumber number);
@@ -106,6 +113,7 @@ class Outage {
   void SufferNetwork();
   void SufferStore();
   void SufferAbsence();
+  void SufferGrowingQueue();
   void RestartAll();
   void Wires(Wire wire, bool all_peers, bool both_ways);
   void LosePackets(int percent, bool all_peers);
@@ -126,6 +134,7 @@ class Outage {
   std::unique_ptr<Machines> machines_;
   Books books_;
   std::vector<Device> devices_;
+  std::unique_ptr<Backlog> backlog_;      // null: queues are far from the quota
   std::vector<bool> starting_;            // by node: its process has not been ready yet
   std::optional<std::string> to_retain_;  // by the first device; empty: a deletion
   int ticks_given_up_ = 0;

@@ -35,6 +35,10 @@ WorldOptions WithWhatItsMutationNeeds(WorldOptions options) {
   return options;
 }
 
+bool HasBacklog(const WorldOptions& world) {
+  return world.seed % 17 < 4 && world.mutation == Mutation::kNone;
+}
+
 Machines::Options Options(const WorldOptions& world) {
   const uint64_t seed = world.seed;
   shard::NodeOptions options;
@@ -46,6 +50,9 @@ Machines::Options Options(const WorldOptions& world) {
   options.shards = kShards;
   options.limits.hold_ms = 2'000;
   if (seed / 7 % 2 == 1) options.limits.ack_wait_ms = 3 * Machines::kTickMs;
+  options.keep_connections = seed % 11 > 2;
+  options.drain_rate = seed % 13 > 6 ? 4 : 0;
+  if (HasBacklog(world)) options.limits.max_total_queued_bytes = Backlog::kQuota;
   if (seed % 4 == 1) options.limits.max_catch_up_bytes = 4'000;  // tails are given up
   // Long enough for faults to come between; what a node has missed meanwhile is mended in the end.
   options.digest_interval_ms = world.mutation == Mutation::kGhostRoutes ? 0 : 10'000;
@@ -84,6 +91,12 @@ World::World(const WorldOptions& options)
   node_->disk_runs = node_->mail_runs = true;
   if (options_.presence) WatchPresence(node_);
   if (options_.route_stream && !options_.faults) requests_ = std::make_unique<Requests>(node_);
+  if (HasBacklog(options_)) {
+    backlog_ = std::make_unique<Backlog>(node_, &books_, 1 + Chance(3), [this] {
+      machines_.TickMembership();
+      node_->Settle();
+    });
+  }
   node_->disk_runs = node_->mail_runs = false;
   if (options_.mutation != Mutation::kNone)
     node_->on_mail = [this](ShardId from, ShardId to, Mail* mail) {
@@ -194,11 +207,6 @@ void World::NoteOutbox() {
 void World::ConnectSomewhere(Client* client) {
   const auto at = static_cast<ShardId>(Chance(node_->shards()));
   if (!machines_.Serves(at / kShards)) return;
-  // A node that starts, or is out, lets no client in, also no relayed one.
-  const NodeNumber owner = node_->OwnerOf(node_->PartitionOf(client->id()));
-  if (client->durable() && owner != shard::kNoNode && machines_.Runs(owner) &&
-      !machines_.Serves(owner))
-    return;
   Say(client->id() + " connects at shard " + std::to_string(at));
   client->Connect(at, OneIn(2));
 }
@@ -233,7 +241,7 @@ void World::ClientActs() {
     case 6:
       if (!OneIn(3)) return;
       Say(client.id() + " disconnects");
-      return client.Disconnect();
+      return client.Disconnect(/*waits=*/!OneIn(3));
     case 7:
       // Another connection with its client id, while the first is open.
       if (OneIn(3)) ConnectSomewhere(&client);
@@ -309,7 +317,7 @@ void World::Fault() {
   } else if (dice == 1 && machines_.IsReady(node)) {
     CountFault(name + " is stopped");
     stopping_[node] = true;
-    machines_.Intend(node, cluster::Intent::kStop);
+    machines_.Terminate(node);
   }
 }
 
@@ -379,6 +387,7 @@ void World::Settle() {
     Rest(50);
     quiet = faults == faults_ && machines_.IsWhole(nodes()) ? quiet + 50 : 0;
   }
+  if (backlog_ != nullptr) backlog_->Collect(0);
   last_fault_ = books_.Next();
   Say("the last word");
   for (const auto& client : clients_) {

@@ -3,9 +3,7 @@
 // Purpose: runs the real shards and membership cores of several nodes (Machines) under a seeded
 // source of chance: what mail is delivered and when, which disk has written, who connects where,
 // which node dies or is stopped, which link breaks or stays cut. Then lets everything settle and
-// asks the books. The same seed gives the same run, to the byte. Thread: confined to the run. Not
-// simulated: the relay of bytes: a client's connection is simply handed to the node that has its
-// session, and ends with the link to it.
+// asks the books. The same seed gives the same run, to the byte. Thread: confined to the run.
 #pragma once
 
 #include <functional>
@@ -15,6 +13,7 @@
 #include <utility>
 #include <vector>
 
+#include "tests/sim/backlog.h"
 #include "tests/sim/books.h"
 #include "tests/sim/client.h"
 #include "tests/sim/machines.h"
@@ -114,6 +113,7 @@ class World {
   Books books_;
   std::vector<std::unique_ptr<Client>> clients_;
   std::unique_ptr<Requests> requests_;  // null: there are none
+  std::unique_ptr<Backlog> backlog_;    // the same
   std::vector<bool> stopping_;          // by node: it is started again as soon as it has ended
   Event last_fault_ = 0;
   int faults_ = 0;
