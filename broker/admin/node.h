@@ -49,8 +49,9 @@ struct ClusterMember {
   bool self = false;
   bool linked = false;  // this node reaches it
   size_t partitions = 0;
-  std::string reason = {};  // why it is offline; empty: it is not, or that is not known here
-  std::string zone = {};    // empty: it has none, or that is not known here
+  std::string reason = {};   // why it is offline; empty: it is not, or that is not known here
+  std::string zone = {};     // empty: it has none, or that is not known here
+  std::string machine = {};  // likewise
 };
 
 struct PlacedPartition {
@@ -71,10 +72,11 @@ using NewOwners = std::map<uint32_t, shard::NodeNumber>;
 struct Redundancy {
   size_t copies = 1;
   size_t min_copies = 1;
-  size_t at_risk = 0;        // fewer than `copies`
-  size_t below_min = 0;      // fewer than `min_copies`, but some
-  size_t offline = 0;        // none
-  TimeMs at_risk_since = 0;  // milliseconds since 1970; 0: none is
+  size_t at_risk = 0;         // fewer than `copies`
+  size_t below_min = 0;       // fewer than `min_copies`, but some
+  size_t offline = 0;         // none
+  TimeMs at_risk_since = 0;   // milliseconds since 1970; 0: none is
+  size_t on_one_machine = 0;  // several, all on the same machine
 };
 
 struct ClusterStatus {

@@ -162,6 +162,7 @@ std::string RenderCluster(const ClusterStatus& status, bool ready) {
   json["at_risk"] = status.redundancy.at_risk;
   json["below_min"] = status.redundancy.below_min;
   json["offline"] = status.redundancy.offline;
+  json["on_one_machine"] = status.redundancy.on_one_machine;
   if (!status.needed_nodes.empty()) json["needed_nodes"] = status.needed_nodes;
   json["at_risk_since"] = TimeOf(status.redundancy.at_risk_since);
   json["members"] = Json::array();
@@ -173,6 +174,7 @@ std::string RenderCluster(const ClusterStatus& status, bool ready) {
     each["state"] = member.state;
     if (!member.reason.empty()) each["reason"] = member.reason;
     if (!member.zone.empty()) each["zone"] = member.zone;
+    if (!member.machine.empty()) each["machine"] = member.machine;
     each["self"] = member.self;
     each["linked"] = member.linked;
     each["partitions"] = member.partitions;

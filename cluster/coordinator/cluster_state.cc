@@ -47,6 +47,11 @@ json WithUnknown(json object, const std::string& unknown) {
   return object;
 }
 
+// 25255be keeps the field `machine` as it finds it, so the field names the process that it is of.
+std::string ProcessOf(const NodeEntry& node) {
+  return absl::StrCat(absl::Hex(node.store), "/", node.life);
+}
+
 std::optional<NodeEntry> ParseEntry(const json& object) {
   if (!object.is_object()) return std::nullopt;
   NodeEntry entry;
@@ -65,8 +70,10 @@ std::optional<NodeEntry> ParseEntry(const json& object) {
   entry.suspected = object.value("suspected", uint64_t{0});
   entry.zone = object.value("zone", std::string());
   entry.why = object.value("why", std::string());
-  entry.unknown = UnknownOf(
-      object, {"number", "address", "store", "life", "state", "since", "suspected", "zone", "why"});
+  if (object.value("machine_of", std::string()) == ProcessOf(entry))
+    entry.machine = object.value("machine", std::string());
+  entry.unknown = UnknownOf(object, {"number", "address", "store", "life", "state", "since",
+                                     "suspected", "zone", "why", "machine", "machine_of"});
   return entry;
 }
 
@@ -184,6 +191,14 @@ size_t ClusterState::LivingCopies(const Row& row) const {
                     [this](const Copy& copy) { return Find(copy.node)->counted(); }));
 }
 
+bool ClusterState::IsOnOneMachine(const Row& row) const {
+  std::set<std::string> machines;
+  for (const Copy& copy : row.in_sync) {
+    if (Find(copy.node)->counted()) machines.insert(Find(copy.node)->machine);
+  }
+  return LivingCopies(row) > 1 && machines.size() == 1 && !machines.contains("");
+}
+
 std::string Format(const ClusterState& state) {
   json nodes = json::object();
   for (const auto& [name, node] : state.nodes) {
@@ -194,6 +209,8 @@ std::string Format(const ClusterState& state) {
                    {"state", NameOf(node.status)},
                    {"since", node.since}};
     if (!node.zone.empty()) nodes[name]["zone"] = node.zone;
+    if (!node.machine.empty())
+      nodes[name].update({{"machine", node.machine}, {"machine_of", ProcessOf(node)}});
     if (node.suspected != 0) nodes[name]["suspected"] = node.suspected;
     if (!node.why.empty() && state.cluster_version > kFirstClusterVersion)
       nodes[name]["why"] = node.why;
@@ -341,8 +358,13 @@ std::vector<Candidate> CandidatesOf(const ClusterState& state, const CopyPolicy&
   std::vector<Candidate> candidates;
   for (const auto& [name, node] : state.nodes) {
     if (node.status == NodeStatus::kDraining || policy.HasGivenUp(node, now)) continue;
-    candidates.push_back(
-        {name, node.number, node.counted(), node.status == NodeStatus::kActive, node.zone});
+    candidates.push_back({name, node.number, node.counted(), node.status == NodeStatus::kActive,
+                          node.zone, node.machine});
+  }
+  const auto unnamed = [](const Candidate& each) { return each.machine.empty(); };
+  if (std::any_of(candidates.begin(), candidates.end(), unnamed)) {
+    for (Candidate& each : candidates)
+      each.machine.clear();
   }
   return candidates;
 }

@@ -43,6 +43,7 @@ struct NodeEntry {
   std::string zone = {};     // empty: not known
   std::string unknown = {};  // see ClusterState
   std::string why = {};      // the evidence for kAway; stored from cluster version 2 on
+  std::string machine = {};  // where this life runs; empty: not known
 
   void SetStatus(NodeStatus next, TimeMs now);
   void SetAway(TimeMs now, std::string evidence);
@@ -77,6 +78,8 @@ struct ClusterState {
   std::string NameOf(shard::NodeNumber number) const;
   // How many of its copies in sync are on nodes that are counted.
   size_t LivingCopies(const replication::Row& row) const;
+  // There are several of these, and they are all on the same machine.
+  bool IsOnOneMachine(const replication::Row& row) const;
 };
 
 std::string Format(const ClusterState& state);
@@ -158,7 +161,8 @@ size_t CopiesOf(const std::string& node, const ClusterState& state);
 // Some partition would be offline without the node.
 bool HoldsLastCopy(shard::NodeNumber node, const ClusterState& state);
 
-// The nodes that may have copies.
+// The nodes that may have copies. Their machines count only if all of them name one: an older
+// program places by zone alone, and would give back each partition that it is given.
 std::vector<Candidate> CandidatesOf(const ClusterState& state, const CopyPolicy& policy,
                                     TimeMs now);
 // Who should have each partition, see shard::PlacedRow.

@@ -38,6 +38,7 @@ NodeEntry Coordinator::Self() const {
   NodeEntry self;
   self.address = options_.address;
   self.zone = options_.zone;
+  self.machine = options_.machine;
   self.store = shared_.file().store;
   self.life = shared_.file().life;
   self.status = NodeStatus::kAway;  // until it has found the others

@@ -34,6 +34,7 @@ struct CoordinatorOptions {
   std::unique_ptr<StateStore> store;
   std::string node;
   std::string zone;
+  std::string machine;
   std::string address;  // where the other nodes reach this one
   std::string data_dir;
   uint32_t partitions = 256;

@@ -42,6 +42,7 @@ MembershipCore::MembershipCore(MembershipOptions options, const ClusterState* st
       disk_(options_.evict_ms + DiskJudge::kSlowWriteMs),
       members_(self_, options_.lease_ms),
       rows_(self_, options_.policy),
+      lease_(options_.lease_ms),
       evictions_(options_.evictions) {}
 
 // --- steps ---
@@ -119,7 +120,7 @@ void MembershipCore::FollowIdentity() {
   }
   // Others serve its sessions by now, and its clients would never hear of it.
   const bool cut_off = phase_ == NodePhase::kServing && intent_ < Intent::kDrain && counted_ &&
-                       now_ >= counted_until_ && store_silent() && detector_.IsCutOff(state_);
+                       now_ >= lease_.until() && store_silent() && detector_.IsCutOff(state_);
   if (!removed && !cut_off) return;
   log_.Log(LogLevel::kError, "cluster.removed",
            {{"node_id", options_.node},
@@ -128,29 +129,16 @@ void MembershipCore::FollowIdentity() {
   End(Fate::kRestart);
 }
 
-// This node may go on as long as nobody can have evicted it and stopped waiting for it.
 void MembershipCore::FollowLease() {
-  const TimeMs right = options_.lease_ms / 5 * 4;
   const bool counted = own().counted() && phase_ != NodePhase::kAside;
-  const TimeMs confirmed_until = counted ? detector_.ConfirmedByAll(state_) + right : 0;
-  counted_until_ = counted ? std::max({counted_until_, read_at_ + right, confirmed_until}) : 0;
-  if (counted == counted_ && told_until_ >= 0 && counted_until_ < told_until_ + right / 8 &&
-      std::abs(confirmed_until - told_confirmed_) < right / 8)
-    return;
-  if (counted != counted_) {
-    log_.Log(counted ? LogLevel::kInfo : LogLevel::kError,
-             counted ? "coordinator.counted" : "coordinator.counted_out",
-             {{"node_id", options_.node}, {"text", counted ? "joined" : "offline"}});
-    log_.Log(counted ? LogLevel::kInfo : LogLevel::kError,  // the older names
-             counted ? "coordinator.lease" : "coordinator.lease_lost", {{"held", counted}});
-  }
-  counted_ = counted;
-  told_until_ = counted_until_;
-  told_confirmed_ = confirmed_until;
-  Tell(ShardEvent::kLease);
-  effects_.for_shards.back().yes = counted;
-  effects_.for_shards.back().until = counted_until_;
-  effects_.for_shards.back().confirmed_until = confirmed_until;
+  if (auto event = lease_.Extend(counted, read_at_, detector_.ConfirmedByAll(state_)))
+    effects_.for_shards.push_back(*std::move(event));
+  if (std::exchange(counted_, counted) == counted) return;
+  log_.Log(counted ? LogLevel::kInfo : LogLevel::kError,
+           counted ? "coordinator.counted" : "coordinator.counted_out",
+           {{"node_id", options_.node}, {"text", counted ? "joined" : "offline"}});
+  log_.Log(counted ? LogLevel::kInfo : LogLevel::kError,  // the older names
+           counted ? "coordinator.lease" : "coordinator.lease_lost", {{"held", counted}});
 }
 
 void MembershipCore::StepStarting() {
@@ -266,8 +254,8 @@ void MembershipCore::StepDrain() {
 
 void MembershipCore::CheckInvariants() const {
   SKEIN_CHECK(!counted_ || (own().counted() && phase_ <= NodePhase::kServing));
-  SKEIN_CHECK(counted_ || phase_ == NodePhase::kEnded || counted_until_ == 0);
-  SKEIN_CHECK(counted_until_ <= now_ + options_.lease_ms);
+  SKEIN_CHECK(counted_ || phase_ == NodePhase::kEnded || lease_.until() == 0);
+  SKEIN_CHECK(lease_.until() <= now_ + options_.lease_ms);
   SKEIN_CHECK(phase_ != NodePhase::kAside || (changes_.empty() && !IsReady()));
   SKEIN_CHECK(effects_.fate.has_value() == (phase_ == NodePhase::kEnded));
 }
@@ -319,7 +307,7 @@ std::string MembershipCore::WhyStepAside(const ClusterState& state) const {
 // Without a lease all members must be linked: see shard::ClusterMap::MayPromise().
 bool MembershipCore::MayPromise() const {
   return phase_ == NodePhase::kServing &&
-         (now_ < counted_until_ || detector_.FindUnlinked(state_) == nullptr);
+         (now_ < lease_.until() || detector_.FindUnlinked(state_) == nullptr);
 }
 
 bool MembershipCore::IsReady() const {
@@ -328,7 +316,7 @@ bool MembershipCore::IsReady() const {
 }
 
 NodeView MembershipCore::View() const {
-  NodeView view{phase_, intent_, counted_ && now_ < counted_until_, MayPromise()};
+  NodeView view{phase_, intent_, counted_ && now_ < lease_.until(), MayPromise()};
   view.counts = rows_.counts();
   view.drained = drained_at_ != kNever;
   view.unfit = unfit_;
@@ -410,6 +398,7 @@ void MembershipCore::Wish(ClusterState* state) {
     self.since = wall_;
     Register(options_.node, std::move(self), state).IgnoreError();
   }
+  found->second.machine = options_.self.machine;  // 8d1647b drops it with each write
   const std::map<std::string, NodeEntry> before = state->nodes;
   WishEvictions(state);
   WishOwnStatus(state);

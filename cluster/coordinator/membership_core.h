@@ -16,6 +16,7 @@
 #include <vector>
 
 #include "broker/base/log.h"
+#include "cluster/coordinator/ack_lease.h"
 #include "cluster/coordinator/cluster_state.h"
 #include "cluster/coordinator/failure_detector.h"
 #include "cluster/coordinator/fitness.h"
@@ -173,6 +174,7 @@ class MembershipCore {
   DiskJudge disk_;
   MemberFeed members_;
   RowFeed rows_;
+  AckLease lease_;
   MembershipEffects effects_;
 
   NodePhase phase_ = NodePhase::kStarting;
@@ -200,9 +202,6 @@ class MembershipCore {
   bool counted_ = false;
   bool was_counted_ = false;  // while it served
   TimeMs member_at_ = 0;      // last, or it could not become one for the store
-  TimeMs counted_until_ = 0;
-  TimeMs told_until_ = -1;
-  TimeMs told_confirmed_ = 0;
 
   TimeMs read_at_ = 0;  // when the last read that was answered began
   TimeMs read_due_at_ = 0;

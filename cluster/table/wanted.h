@@ -1,7 +1,8 @@
 // Which nodes should have a partition.
 //
-// Purpose: ranks nodes by rendezvous hashing, the same for everybody, each zone in turn: the first
-// ones should have a copy, the first of these that can serve should own it. Thread: pure.
+// Purpose: ranks nodes by rendezvous hashing, the same for everybody, each zone in turn and within
+// that each machine: the first ones should have a copy, the first of these that can serve should
+// own it. Thread: pure.
 #pragma once
 
 #include <cstddef>
@@ -19,6 +20,7 @@ struct Candidate {
   bool lives = false;
   bool serves = false;  // it can own partitions now
   std::string zone = {};
+  std::string machine = {};
   bool operator==(const Candidate&) const = default;
 };
 

@@ -62,6 +62,9 @@ void PrintRisks(const Json& json, std::ostream& out) {
            TextOf(json, "at_risk_since") +
            ".\nThe next failure may take their sessions offline; `skeinmqctl cluster copies` lists "
            "them.");
+  tell("on_one_machine", "ON ONE MACHINE: ",
+       " partitions have all their copies on one machine, and go offline with it.\n"
+       "Run the nodes on at least two machines, and set node.machine on all of them.");
   tell("coordinator_error", "NO FAILOVER until the coordinator is back: ", "");
 }
 
@@ -108,9 +111,14 @@ bool PrintStatus(const Json& json, std::ostream& out, std::ostream& /*err*/) {
             out);
   out << "\n";
   std::vector<Row> rows = {{"NODE", "STATE", "LINK", "PARTITIONS", "ADDRESS"}};
-  const bool zones = std::any_of(members->begin(), members->end(),
-                                 [](const Json& member) { return member.contains("zone"); });
+  const auto any_has = [members](const char* key) {
+    return std::any_of(members->begin(), members->end(),
+                       [key](const Json& member) { return member.contains(key); });
+  };
+  const bool zones = any_has("zone");
+  const bool machines = any_has("machine");
   if (zones) rows.back().emplace_back("ZONE");
+  if (machines) rows.back().emplace_back("MACHINE");
   for (const Json& member : *members) {
     rows.push_back({TextOf(member, "node"), TextOf(member, "state"),
                     Is(member, "self")     ? "self"
@@ -118,6 +126,7 @@ bool PrintStatus(const Json& json, std::ostream& out, std::ostream& /*err*/) {
                                            : "down",
                     TextOf(member, "partitions"), TextOf(member, "address")});
     if (zones) rows.back().push_back(TextOf(member, "zone"));
+    if (machines) rows.back().push_back(TextOf(member, "machine"));
   }
   PrintRows(rows, out);
   PrintRisks(json, out);

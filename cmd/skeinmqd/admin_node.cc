@@ -48,6 +48,7 @@ std::vector<admin::ClusterMember> MembersOf(const Standing& standing,
     member.state = node.state;
     member.reason = node.reason;
     member.zone = node.zone;
+    member.machine = node.machine;
     member.self = node.member.node == self;
     member.linked = member.self || std::find(linked.begin(), linked.end(), number) != linked.end();
     member.partitions =
@@ -250,6 +251,7 @@ admin::ClusterStatus AdminNode::Single(const Parts& now) const {
   status.state = now.broker->serving() ? "serving" : "starting";
   status.members = {{config_.node_id, 0, "", "active", true, true, status.partitions}};
   status.members.front().zone = config_.node_zone;
+  status.members.front().machine = config_.node_machine;
   return status;
 }
 

@@ -48,10 +48,14 @@ std::optional<ClusterPeer> ParsePeer(std::string_view text) {
 }  // namespace
 
 bool IsNodeId(std::string_view text) {
-  return !text.empty() && text.size() <= 64 && std::all_of(text.begin(), text.end(), [](char c) {
-    return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || c == '.' ||
-           c == '-' || c == '_';
-  });
+  return !text.empty() && text.size() <= 64 && IsMachineName(text);
+}
+
+bool IsMachineName(std::string_view text) {
+  return text.size() <= 253 && std::all_of(text.begin(), text.end(), [](char c) {
+           return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') ||
+                  c == '.' || c == '-' || c == '_';
+         });
 }
 
 std::optional<std::vector<ClusterPeer>> ParsePeers(std::string_view text) {

@@ -16,6 +16,8 @@ namespace skein::config {
 inline constexpr std::string_view kNodeIdAllowed = "1..64 of A-Z a-z 0-9 . _ -";
 
 bool IsNodeId(std::string_view text);
+// As long as a DNS name, and so as the name of a Kubernetes node; or empty.
+bool IsMachineName(std::string_view text);
 // The name of a backup, and of a file in one: neither leads out of its folder.
 inline bool IsBackupName(std::string_view text) {
   return IsNodeId(text) && !text.starts_with('.');

@@ -171,6 +171,7 @@ absl::Status Clustering::JoinCoordinator(const sigset_t& signals, shard::BrokerO
   coordinator.store = *std::move(store);
   coordinator.node = config_.node_id;
   coordinator.zone = config_.node_zone;
+  coordinator.machine = config_.node_machine;
   coordinator.address = config::FormatAddress(config_.cluster_advertise ? *config_.cluster_advertise
                                                                         : *config_.cluster_listen);
   coordinator.data_dir = config_.data_dir;

@@ -38,6 +38,7 @@ struct NodeStanding {
   std::string state;
   std::string reason = {};  // why it is offline, if that is known
   std::string zone = {};
+  std::string machine = {};
 };
 struct Standing {
   std::vector<NodeStanding> nodes;

@@ -55,7 +55,9 @@ Standing Clustering::View() const {
     for (const cluster::Member& member : net_options_.members) {
       const bool live = member.number == net_options_.self || Contains(linked, member.number);
       standing.nodes.push_back({member, live, live ? "active" : "offline"});
-      if (member.number == net_options_.self) standing.nodes.back().zone = config_.node_zone;
+      if (member.number != net_options_.self) continue;
+      standing.nodes.back().zone = config_.node_zone;
+      standing.nodes.back().machine = config_.node_machine;
     }
     for (const shard::PartitionRow& row : fixed_table_)
       standing.redundancy.offline += standing.nodes[row.node].live ? 0 : 1;
@@ -68,6 +70,7 @@ Standing Clustering::View() const {
     standing.nodes.push_back(
         {{name, address, node.number}, live, live ? cluster::NameOf(node.status) : "offline"});
     standing.nodes.back().zone = node.zone;
+    standing.nodes.back().machine = node.machine;
     if (const auto why = known.node.reasons.find(node.number); why != known.node.reasons.end())
       standing.nodes.back().reason = why->second;
   }
@@ -84,6 +87,7 @@ Standing Clustering::View() const {
     redundancy.at_risk += living < redundancy.copies ? 1 : 0;
     redundancy.below_min += living > 0 && living < redundancy.min_copies ? 1 : 0;
     redundancy.offline += living == 0 ? 1 : 0;
+    redundancy.on_one_machine += known.state.IsOnOneMachine(entry.row) ? 1 : 0;
   }
   standing.lost = known.lost;
   standing.coordinator_error = known.store_error;

@@ -202,6 +202,7 @@ struct ClusterPeer {
 struct Config {
   std::string node_id = "skeinmq-0";
   std::string node_zone;
+  std::string node_machine;
   // Empty: nothing is written to disk.
   std::string data_dir;
   Durability durability = Durability::kFsync;

@@ -58,6 +58,11 @@ constexpr Field kKeys[] = {
                              "Zone or rack of this node: the copies of a session are in different "
                              "ones where that is possible.",
                              IsNameOrEmpty),
+    Text<&Config::node_machine>(
+        "node.machine", "1..253 of A-Z a-z 0-9 . _ -",
+        "Machine that this node runs on: copies that cannot be in different zones are on different "
+        "machines. It counts when all nodes have it.",
+        IsMachineName),
     Text<&Config::data_dir>(
         "data_dir", kPath,
         "Folder for what outlives the process: durable sessions, their queues, retained messages. "

@@ -167,6 +167,9 @@ void NodeMetrics::AddCluster(const Parts& parts, Sheet* sheet) const {
   sheet->Gauge("skeinmq_partitions_at_risk",
                "Partitions that are on fewer living nodes than cluster.copies.",
                Value(standing.redundancy.at_risk));
+  sheet->Gauge("skeinmq_partitions_on_one_machine",
+               "Partitions with several living copies that are all on one node.machine.",
+               Value(standing.redundancy.on_one_machine));
   sheet->Gauge(
       "skeinmq_partitions_below_min_copies",
       "Partitions that refuse messages since they have fewer copies than cluster.min_copies.",

@@ -134,3 +134,19 @@ def test_a_copy_that_has_moved_is_deleted(make):
         return {len(row["copies"]) for row in ask(cluster.nodes["a"], "/api/v1/copies")[1]["partitions"]}
     wait_until(lambda: holders() == {2}, DEADLINE, "no third node has anything of a partition")
     assert cluster_of(cluster.nodes["a"])["at_risk_since"] is None
+
+
+def test_copies_leave_a_shared_machine_when_a_node_returns_on_another(make):
+    first = "m" * 253
+    cluster = make(("a", "b", "c"), **{"node.machine": first})
+    wait_status(cluster, "a", lambda now: now["on_one_machine"] == 256, "a counts the partitions on one machine")
+    assert "ON ONE MACHINE: 256 partitions" in ctl(cluster, "a", "status")
+    assert value(cluster.nodes["a"], "skeinmq_partitions_on_one_machine") == 256
+    publish(cluster, "a", b"before")
+    cluster.drain("c")
+    cluster.start("c", **{"node.machine": "second"})
+    wait_until(lambda: all("c" in nodes for nodes in cluster.places()), 4 * DEADLINE, "each partition has a copy on the second machine")
+    wait_status(cluster, "a", lambda now: now["on_one_machine"] == now["at_risk"] == 0, "no partition depends on one machine")
+    assert [member["machine"] for member in cluster_of(cluster.nodes["a"])["members"]] == [first, first, "second"]
+    assert re.search(r"ADDRESS +MACHINE\n(.*\n){2}c .* second\n", ctl(cluster, "a", "status"))
+    expect_everywhere(cluster, "c", [b"before"])

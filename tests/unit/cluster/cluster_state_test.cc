@@ -55,6 +55,45 @@ TEST(ClusterStateTest, CopiesAreInDifferentZonesAsFarAsThereAreAny) {
   EXPECT_THAT(WantedBy(state, {3}, 0), Each(SizeIs(3)));
 }
 
+TEST(ClusterStateTest, WithinAZoneCopiesAreOnDifferentMachines) {
+  ClusterState state = Three(256);
+  state.nodes["a"].machine = state.nodes["b"].machine = "one";
+  state.nodes["c"].machine = "two";
+  EXPECT_THAT(WantedBy(*ParseState(Format(state)), {}, 0), Each(testing::Contains(2)));
+  for (auto& [name, node] : state.nodes)
+    node.zone = "east";
+  EXPECT_THAT(WantedBy(state, {}, 0), Each(testing::Contains(2)));
+  state.nodes["b"].zone = "west";
+  state.nodes["b"].machine = "three";
+  EXPECT_THAT(WantedBy(state, {}, 0), Each(testing::Contains(1)));
+}
+
+TEST(ClusterStateTest, BesideAnOlderProgramCopiesArePlacedAsItDoes) {
+  ClusterState state = Three(256);
+  const auto by_zone = WantedBy(state, {}, 0);
+  state.nodes["a"].machine = state.nodes["b"].machine = "one";
+  EXPECT_EQ(WantedBy(state, {}, 0), by_zone);
+  state.nodes["c"].machine = "two";
+  std::string text = Format(state);
+  EXPECT_NE(WantedBy(*ParseState(text), {}, 0), by_zone);
+  // c goes back to 25255be, which registers the next life and keeps the other fields.
+  text.replace(text.rfind("\"life\":1"), 8, "\"life\":2");
+  EXPECT_EQ(WantedBy(*ParseState(text), {}, 0), by_zone);
+}
+
+TEST(ClusterStateTest, OnlyLivingCopiesTakeAPartitionOffOneMachine) {
+  ClusterState state = Three();
+  const replication::Row all{1, 0, {{0, 10}, {1, 11}, {2, 12}}};
+  EXPECT_FALSE(state.IsOnOneMachine(all)) << "no node names its machine";
+  state.nodes["a"].machine = state.nodes["b"].machine = "one";
+  state.nodes["c"].machine = "two";
+  EXPECT_FALSE(state.IsOnOneMachine(all));
+  state.nodes["c"].status = NodeStatus::kAway;
+  EXPECT_TRUE(state.IsOnOneMachine(all));
+  state.nodes["b"].status = NodeStatus::kAway;
+  EXPECT_FALSE(state.IsOnOneMachine(all)) << "it is at risk, which says more";
+}
+
 TEST(ClusterStateTest, FromBackupsOnlyOwnersHaveAnythingAndNobodyIsDialled) {
   ClusterState before = Three();
   before.rows[3] = {{7, 1, {{0, 10}, {1, 11}}}, 5};

@@ -82,6 +82,14 @@ TEST_F(MembershipCoreTest, ANodeWhoseDiskHangsStaysOutUntilTheDiskAnswers) {
   EXPECT_EQ(core_->evictions(), 1u);
 }
 
+TEST_F(MembershipCoreTest, ANodeNamesItsMachineAgainWhenAnOlderProgramHasDroppedIt) {
+  state_.nodes["a"].machine = "one";
+  Start();
+  state_.nodes["a"].machine.clear();
+  Pass(100);
+  EXPECT_EQ(state_.nodes["a"].machine, "one");
+}
+
 TEST_F(MembershipCoreTest, AStallDuringAWriteIsNoFaultOfTheDisk) {
   Start();
   Pass(1'000);

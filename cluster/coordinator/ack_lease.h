@@ -1,0 +1,33 @@
+// A node's right to acknowledge publishes.
+//
+// Purpose: a member may acknowledge as long as no peer can have evicted it and stopped waiting for
+// it. A read of the cluster's state extends that time, and so do answers to pings from all members.
+// Thread: confined; no I/O and no clock. Source of the rules: docs/adr/0016.
+#pragma once
+
+#include <optional>
+
+#include "broker/topology/peers.h"
+
+namespace skein::cluster {
+
+class AckLease {
+ public:
+  // lease_ms: cluster.lease_seconds, for which the peers wait.
+  explicit AckLease(TimeMs lease_ms) : right_ms_(lease_ms / 5 * 4) {}
+
+  // read_at: when the last answered read of the state began. confirmed_at: see
+  // FailureDetector::ConfirmedByAll(). Returns the event for the shards if they need a new one.
+  std::optional<shard::PeerEvent> Extend(bool counted, TimeMs read_at, TimeMs confirmed_at);
+  // 0 for a node that is no member.
+  TimeMs until() const { return until_; }
+
+ private:
+  TimeMs right_ms_;
+  TimeMs until_ = 0;
+  bool told_counted_ = false;
+  TimeMs told_until_ = -1;
+  TimeMs told_confirmed_ = 0;
+};
+
+}  // namespace skein::cluster
