@@ -26,7 +26,7 @@ skein_library(shard_core UNIT core
     protocol/client_events.cc protocol/presence.cc protocol/resumption.cc
     partition/catalog_feed.cc partition/catalog_keeper.cc partition/catalog_owner.cc partition/catalog_peers.cc
     partition/catalog_proposals.cc partition/catalog_requests.cc partition/cluster_events.cc partition/row_proposer.cc
-    partition/stored_table.cc
+    partition/snapshot_sender.cc partition/stored_table.cc
     inspect/census.cc inspect/client_scan.cc inspect/explain.cc inspect/operator_desk.cc inspect/question_queue.cc inspect/route_scan.cc
     clients/client_drain.cc clients/listeners.cc
     node/startup.cc

@@ -72,11 +72,12 @@ using NewOwners = std::map<uint32_t, shard::NodeNumber>;
 struct Redundancy {
   size_t copies = 1;
   size_t min_copies = 1;
-  size_t at_risk = 0;         // fewer than `copies`
-  size_t below_min = 0;       // fewer than `min_copies`, but some
-  size_t offline = 0;         // none
-  TimeMs at_risk_since = 0;   // milliseconds since 1970; 0: none is
-  size_t on_one_machine = 0;  // several, all on the same machine
+  size_t at_risk = 0;                    // fewer than `copies`
+  size_t below_min = 0;                  // fewer than `min_copies`, but some
+  size_t offline = 0;                    // none
+  TimeMs at_risk_since = 0;              // milliseconds since 1970; 0: none is
+  size_t on_one_machine = 0;             // several, all on the same machine
+  std::vector<std::string> causes = {};  // of copies that are missing
 };
 
 struct ClusterStatus {

@@ -163,6 +163,7 @@ std::string RenderCluster(const ClusterStatus& status, bool ready) {
   json["below_min"] = status.redundancy.below_min;
   json["offline"] = status.redundancy.offline;
   json["on_one_machine"] = status.redundancy.on_one_machine;
+  if (!status.redundancy.causes.empty()) json["missing_copies"] = status.redundancy.causes;
   if (!status.needed_nodes.empty()) json["needed_nodes"] = status.needed_nodes;
   json["at_risk_since"] = TimeOf(status.redundancy.at_risk_since);
   json["members"] = Json::array();

@@ -18,6 +18,7 @@ void CensusFigures::Merge(const CensusFigures& other) {
   shared_subscriptions += other.shared_subscriptions;
   queued_messages += other.queued_messages;
   queued_bytes += other.queued_bytes;
+  quota_bytes = std::max(quota_bytes, other.quota_bytes);
   quota_used_bytes += other.quota_used_bytes;
   inflight_messages += other.inflight_messages;
   queued_since = std::min(queued_since, other.queued_since);
@@ -42,6 +43,7 @@ bool Census::Step(const ShardState& state) {
   if (next_ == 0) {
     CountRoutes(state);
     const session::QueueBudget& all = state.budgets.all();
+    figures_.quota_bytes = state.limits.max_total_queued_bytes;
     figures_.quota_used_bytes = state.options.id == 0 ? all.counted() : all.without_payloads();
   }
   const auto end =

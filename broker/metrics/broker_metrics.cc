@@ -109,6 +109,8 @@ void AddSessions(const BrokerFigures& figures, Sheet* sheet) {
                Value(census.queued_messages));
   sheet->Gauge("skeinmq_queued_bytes", "Bytes of the messages that wait.",
                Value(census.queued_bytes));
+  sheet->Gauge("skeinmq_queue_quota_bytes", "The setting limits.max_total_queued_bytes.",
+               Value(census.quota_bytes));
   sheet->Gauge("skeinmq_queue_quota_used_bytes",
                "What counts towards limits.max_total_queued_bytes; a large payload counts once.",
                Value(census.quota_used_bytes));

@@ -131,6 +131,8 @@ class Broker {
   bool serving() const { return shared_.progress.serving.load() >= options_.shards; }
   // A PeerEvent::Kind::kRetire by plan is carried out.
   bool emptied() const { return shared_.progress.emptied.load() >= options_.shards; }
+  // What counts towards Limits::max_total_queued_bytes.
+  uint64_t queued_bytes() const { return shared_.queues->used(); }
   const Limits& limits() const { return options_.limits; }
   ShardId shards() const { return options_.shards; }
   uint32_t partitions() const { return options_.partitions; }

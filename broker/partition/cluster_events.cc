@@ -84,8 +84,22 @@ void ClusterEvents::OnRows(const std::vector<PlacedRow>& rows) {
                                            copies_.table()[placed.partition].replica.end());
     }
     state_.cluster.SetStarved(placed.partition, placed.starved);
+    homes_.resize(state_.cluster.partitions(), kNoNode);
+    homes_[placed.partition] = placed.home;
     SetRow(placed.partition, {placed.since, placed.row.owner});
   }
+  if (state_.options.id == 0) BorrowQuotas();
+}
+
+// A whole quota for each node, however few of its partitions are here: one queue may fill it.
+void ClusterEvents::BorrowQuotas() {
+  absl::flat_hash_set<NodeNumber> lenders;
+  for (session::PartitionId partition = 0; partition < homes_.size(); ++partition) {
+    if (state_.cluster.IsMine(partition)) lenders.insert(homes_[partition]);
+  }
+  lenders.erase(kNoNode);
+  lenders.erase(state_.options.node);
+  state_.budgets.Borrow(lenders.size());
 }
 
 void ClusterEvents::SetRow(session::PartitionId partition, const PartitionRow& row) {

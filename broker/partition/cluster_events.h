@@ -53,6 +53,7 @@ class ClusterEvents {
 
  private:
   void CloseTransientSubscribers();
+  void BorrowQuotas();
   void SetRow(session::PartitionId partition, const PartitionRow& row);
   bool Believes(ShardAddress from, const RowChange& change) const;
 
@@ -67,6 +68,7 @@ class ClusterEvents {
   Handover& handover_;
   Lifecycle& lifecycle_;
   CatalogKeeper& catalog_;
+  std::vector<NodeNumber> homes_;  // by partition, see PlacedRow::home
 };
 
 }  // namespace skein::shard

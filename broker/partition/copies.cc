@@ -44,7 +44,7 @@ void Copies::OnRow(const PlacedRow& placed) {
     receiver_.AbandonSnapshot(copy);
     copy->divergence = LocalCopy::Divergence::kNone;
   }
-  table_.KeepTailIfMissed(copy, /*again=*/false);
+  table_.KeepTailIfMissed(copy);
   table_.Note(copy);
   sender_.SetFollowers(copy);
   sender_.Feed(copy);
@@ -112,7 +112,7 @@ void Copies::CheckAll() {
     if (proposer_.HeirOf(copy) != kNoNode) heirs_.Add(copy.id);
     if (IsSpare(copy)) receiver_.Discard(&copy);
   }
-  sender_.BeginSnapshot();
+  snapshots_.Check();
 }
 
 // --- mail ---
@@ -159,6 +159,8 @@ void Copies::On(ShardAddress from, const CopyAnswer& answer) {
     return;
   }
   sender_.OnAnswer(copy, from.node(), answer);
+  if (snapshots_.busy()) [[unlikely]]
+    snapshots_.OnAnswer(from.node(), answer);
   CheckWithin(kLookMs);
 }
 
@@ -173,7 +175,8 @@ session::Lsn Copies::Release() {
     AddCommit(written);
   written_.clear();
   if (synced > table_.synced()) OnSynced(synced);
-  sender_.OnStore();
+  if (snapshots_.busy()) [[unlikely]]
+    snapshots_.OnStore();
   if (!exchange_.idle()) [[unlikely]] {
     for (PayloadExchange::Copied& copied : exchange_.Run(synced))
       Store(std::move(copied));

@@ -1,9 +1,9 @@
 // The copies of this shard's partitions on other nodes, and those that it keeps for them.
 //
 // Purpose: brings rows, links, mail and the store's progress to the parts of replication
-// (LogSender, LogReceiver, PayloadExchange, RowProposer), and says how far the shard's records are
-// durable. All that follows for sessions is Handover's. Thread: confined to the shard. Limits:
-// those of the parts. Source of the rules: docs/adr/0015.
+// (LogSender, SnapshotSender, LogReceiver, PayloadExchange, RowProposer), and says how far the
+// shard's records are durable. All that follows for sessions is Handover's. Thread: confined to the
+// shard. Limits: those of the parts. Source of the rules: docs/adr/0015.
 #pragma once
 
 #include <algorithm>
@@ -15,6 +15,7 @@
 #include "broker/partition/log_sender.h"
 #include "broker/partition/payload_exchange.h"
 #include "broker/partition/row_proposer.h"
+#include "broker/partition/snapshot_sender.h"
 #include "broker/replication/commit_queue.h"
 
 namespace skein::shard {
@@ -27,6 +28,7 @@ class Copies {
       : state_(*state),
         table_(state),
         sender_(state, &table_),
+        snapshots_(state, &table_, &sender_),
         receiver_(state, &table_),
         exchange_(state),
         proposer_(state, &table_) {}
@@ -100,6 +102,7 @@ class Copies {
   ShardState& state_;
   CopyTable table_;
   LogSender sender_;
+  SnapshotSender snapshots_;
   LogReceiver receiver_;
   PayloadExchange exchange_;
   RowProposer proposer_;

@@ -67,16 +67,15 @@ inline void CopyTable::ForgetApplied(LocalCopy* copy) {
 }
 
 // Every copy in sync keeps it: any of them may be the owner when the other node is back.
-void CopyTable::KeepTailIfMissed(LocalCopy* copy, bool again) {
+void CopyTable::KeepTailIfMissed(LocalCopy* copy) {
   const replication::Row& row = copy->placed.row;
   const auto is_in_sync = [&row](NodeNumber node) {
     return absl::c_any_of(row.in_sync, [node](const auto& each) { return each.node == node; });
   };
   if (!row.Has(self()) || absl::c_all_of(copy->placed.wanted, is_in_sync)) {
     EndTail(copy);
-  } else if (again || !copy->tail.given_up) {
+  } else if (!copy->tail.given_up) {
     copy->tail.kept = true;
-    copy->tail.given_up = false;
   }
 }
 

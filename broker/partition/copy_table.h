@@ -28,7 +28,9 @@ struct Follower {
   TimeMs begun_at = kNever;  // when it was told where the log goes on
   uint64_t sent = 0;         // up to this frame
   bool needs_snapshot = false;
-  bool probing = false;  // its next answer says where in the tail it has to go on
+  bool gets_snapshot = false;  // it is SnapshotSender's present one
+  TimeMs snapshot_at = 0;      // not before: the last one was given up
+  bool probing = false;        // its next answer says where in the tail it has to go on
   // Frames of the tail that it has not answered for: the last one, and their bytes.
   uint64_t batch_end = 0;
   uint64_t batch_bytes = 0;
@@ -58,7 +60,7 @@ struct LocalCopy {
   // Applied frames that stay in `frames`.
   struct Tail {
     bool kept = false;
-    bool given_up = false;  // until all are in sync, or the next snapshot
+    bool given_up = false;  // until all are in sync
     uint64_t end = 0;       // the last frame that is counted
     uint64_t bytes = 0;
   };
@@ -98,7 +100,7 @@ struct LocalCopy {
   std::vector<Follower> followers;
   uint64_t told = 0;               // complete, as they have heard
   bool was_whole = false;          // since it came to us
-  bool pinned = false;             // a snapshot is sent: the frames behind it stay
+  bool pinned = false;             // the store reads for a snapshot: applied frames stay meanwhile
   uint64_t stuck_at = UINT64_MAX;  // nothing more has become complete
   TimeMs stuck_since = 0;
   TimeMs take_at = 0;  // not before: the coordinator may refuse it again
@@ -136,8 +138,8 @@ class CopyTable {
 
   // After anything that may have completed more.
   void Advance(LocalCopy* copy);
-  // After a new row. again: also if it was given up.
-  void KeepTailIfMissed(LocalCopy* copy, bool again);
+  // After a new row.
+  void KeepTailIfMissed(LocalCopy* copy);
   // Gives up tails until they fit: into their bound, and what room the node has.
   void TrimTails();
   // Writes a part of a snapshot; nothing of the old copy is left with it.

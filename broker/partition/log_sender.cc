@@ -4,7 +4,6 @@
 #include <utility>
 
 #include "broker/base/check.h"
-#include "broker/replication/payloads.h"
 
 namespace skein::shard {
 
@@ -33,8 +32,6 @@ void LogSender::SetFollowers(LocalCopy* copy) {
   std::erase_if(copy->followers, [&](const Follower& each) {
     return std::find(nodes.begin(), nodes.end(), each.node) == nodes.end();
   });
-  if (snapshot_ && snapshot_->partition == copy->id && copy->FindFollower(snapshot_->to) == nullptr)
-    EndSnapshot();
   for (const NodeNumber node : nodes) {
     if (node == state_.options.node) continue;
     Follower* const known = copy->FindFollower(node);
@@ -47,8 +44,6 @@ void LogSender::SetFollowers(LocalCopy* copy) {
 }
 
 void LogSender::OnLink(NodeNumber peer) {
-  shunned_.erase(peer);
-  if (snapshot_ && snapshot_->to == peer) EndSnapshot();
   for (LocalCopy& copy : table_.all()) {
     copy.replica.ForgetLearner(peer);
     if (Follower* const follower = copy.FindFollower(peer)) *follower = {peer};
@@ -56,15 +51,10 @@ void LogSender::OnLink(NodeNumber peer) {
   }
 }
 
-// --- frames ---
-
 void LogSender::Append(LocalCopy* copy, const LogFrame& frame) {
   SKEIN_CHECK(copy->replica.Append(frame.chain).sequence == frame.sequence);
   copy->frames.push_back(frame);
   Feed(copy);
-  if (!copy->pinned || (snapshot_->held += frame.bytes->size()) <= kMostHeld) return;
-  snapshot_at_ = state_.now + kPauseMs;
-  EndSnapshot();
 }
 
 void LogSender::Feed(LocalCopy* copy) {
@@ -152,23 +142,17 @@ void LogSender::TellComplete(LocalCopy* copy) {
 
 void LogSender::ReclaimLent(LocalCopy* copy) const {
   for (Follower& follower : copy->followers) {
-    std::erase_if(follower.lent,
-                  [this](const Follower::Lent& lent) { return state_.now - lent.since > kPartMs; });
+    std::erase_if(follower.lent, [this](const Follower::Lent& lent) {
+      return state_.now - lent.since > kAnswerMs;
+    });
   }
 }
 
 void LogSender::OnAnswer(LocalCopy* copy, NodeNumber from, const CopyAnswer& answer) {
   Follower* const follower = copy->FindFollower(from);
   if (follower == nullptr) return;
-  switch (answer.kind) {
-    case CopyAnswer::Kind::kHas:
-      return OnHas(copy, follower, answer);
-    case CopyAnswer::Kind::kLacks:
-      return NeedSnapshot(copy, follower);
-    case CopyAnswer::Kind::kNext:
-      if (copy->pinned && snapshot_->to == from && !std::exchange(snapshot_->reading, true))
-        state_.ports.logs->ReadState({copy->id, 0, snapshot_->next});
-  }
+  if (answer.kind == CopyAnswer::Kind::kHas) OnHas(copy, follower, answer);
+  if (answer.kind == CopyAnswer::Kind::kLacks) NeedSnapshot(copy, follower);
 }
 
 void LogSender::OnHas(LocalCopy* copy, Follower* follower, const CopyAnswer& answer) {
@@ -199,69 +183,9 @@ void LogSender::OnHas(LocalCopy* copy, Follower* follower, const CopyAnswer& ans
   table_.Advance(copy);
 }
 
-// --- snapshots ---
-
 void LogSender::NeedSnapshot(LocalCopy* copy, Follower* follower) {
   follower->needs_snapshot = true;
   copy->replica.ForgetLearner(follower->node);
-}
-
-// What the row names is never overwritten: it is dropped first.
-void LogSender::BeginSnapshot() {
-  if (snapshot_ && !snapshot_->reading && state_.now - snapshot_->sent_at >= kPartMs) {
-    shunned_[snapshot_->to] = state_.now + kPartMs;
-    EndSnapshot();
-  }
-  if (snapshot_ || state_.now < snapshot_at_) return;
-  for (LocalCopy& copy : table_.all()) {
-    if (!table_.IsNoted(copy)) continue;  // SendPart() would throw the part away
-    for (const Follower& follower : copy.followers) {
-      if (!follower.needs_snapshot || copy.replica.Counts(follower.node) ||
-          state_.now < shunned_[follower.node])
-        continue;
-      snapshot_ = Snapshot{copy.id, follower.node};
-      copy.pinned = true;
-      table_.KeepTailIfMissed(&copy, /*again=*/true);
-      if (replication::Payloads* const payloads = state_.ports.logs->payloads())
-        snapshot_->payloads = payloads->HoldAll(copy.id);
-      return state_.ports.logs->ReadState({copy.id, state_.durable, {}});
-    }
-  }
-}
-
-void LogSender::OnStore() {
-  if (!snapshot_) return;
-  state_.ports.logs->TakeState(&parts_);
-  for (replication::StatePart& part : std::exchange(parts_, {}))
-    SendPart(std::move(part));
-  BeginSnapshot();
-}
-
-void LogSender::SendPart(replication::StatePart part) {
-  snapshot_->reading = false;
-  LocalCopy& copy = table_[snapshot_->partition];
-  Follower* const follower = copy.FindFollower(snapshot_->to);
-  if (follower == nullptr || !table_.IsNoted(copy)) return EndSnapshot();
-  replication::Frame bare = copy.replica.DescribeComplete();
-  bare.sequence = bare.complete = part.sequence;
-  bare.chain = part.chain;
-  snapshot_->next = part.next;
-  snapshot_->sent_at = state_.now;
-  state_.stats.copied_snapshot_bytes.Add(part.bytes.size());
-  MailTo(copy.id, follower->node).emplace_back(CopiedState{bare.epoch, bare.life, std::move(part)});
-  if (!snapshot_->next.empty()) return;
-  follower->needs_snapshot = false;
-  follower->lent.push_back({bare.sequence, state_.now, std::move(snapshot_->payloads)});
-  Begin(copy, follower, bare);
-  Feed(&copy);
-  EndSnapshot();
-}
-
-void LogSender::EndSnapshot() {
-  LocalCopy& copy = table_[snapshot_->partition];
-  copy.pinned = false;
-  snapshot_->to = kNoNode;
-  if (!snapshot_->reading) snapshot_.reset();
 }
 
 }  // namespace skein::shard

@@ -22,6 +22,7 @@ void PartitionLoader::Ask() {
 bool PartitionLoader::OnStore() {
   if (to_load_.empty()) return false;
   state_.ports.store->TakeSessions(&pages_);
+  const uint64_t queued_before = state_.budgets.all().counted();
   for (session::SessionPage& page : pages_) {
     // The store reads the next one while this one is worked on.
     const bool last = page.end && !page.entries.next;
@@ -43,6 +44,9 @@ bool PartitionLoader::OnStore() {
   }
   const bool came = !pages_.empty();
   pages_.clear();
+  const uint64_t queued = state_.budgets.all().counted();
+  if (came && queued > queued_before && state_.ports.placement != nullptr)
+    state_.budgets.Inherit(queued - queued_before);
   return came;
 }
 

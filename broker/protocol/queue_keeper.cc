@@ -202,9 +202,10 @@ void QueueKeeper::Choose(const Holdings& node) {
   const Most most = MostOf(node);
   const bool node_drops = state_.limits.when_node_full == WhenNodeFull::kDrop;
   const uint64_t step = budgets.quota() / kStepsOfQuota;
-  target_ = budgets.level() - step;
+  uint64_t target = budgets.level() - step;
   if (node_drops && most.refuses)
-    target_ = std::max(budgets.quota() - step, node.refusing + (budgets.quota() / 16));
+    target = std::max(budgets.quota() - step, node.refusing + (budgets.quota() / 16));
+  beyond_quota_ = static_cast<int64_t>(target - budgets.quota());
   const bool caps_refusing = node_drops && budgets.over_level();
   std::erase_if(queues_, [&](const Queue& queue) {
     const UserHolding user = HoldingOf(queue.user, holdings_, node);
@@ -232,7 +233,8 @@ void QueueKeeper::Choose(const Holdings& node) {
 bool QueueKeeper::CutSome() {
   if (trimmer_.awaited() > 0) return false;
   const uint64_t used = state_.budgets.used();
-  uint64_t excess = used - std::min(used, target_);
+  uint64_t excess =
+      used - std::min(used, state_.budgets.quota() + static_cast<uint64_t>(beyond_quota_));
   while (excess > 0 && !queues_.empty() && trimmer_.awaited() < kSlice) {
     Session* const session = state_.sessions.Find(queues_.back().session);
     queues_.pop_back();

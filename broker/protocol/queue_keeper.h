@@ -96,7 +96,7 @@ class QueueKeeper {
   uint64_t used_after_round_ = 0;  // 0: the next round need not wait for the queues to grow
   Holdings holdings_;              // of all users of this shard
   std::vector<Queue> queues_;      // that can give way; then those that do, the largest last
-  uint64_t target_ = 0;            // bytes of the node at which cutting stops
+  int64_t beyond_quota_ = 0;       // where cutting stops; a partition may raise the quota meanwhile
   bool cut_ = false;               // in this round
   std::vector<SessionRef> capped_;
   TimeMs capped_at_ = 0;

@@ -67,6 +67,16 @@ struct StatePart {
   bool replaces() const { return staged ? next.empty() : first; }
 };
 
+// Of frames that are applied, and were kept: see Logs::KeepFrames().
+struct FramesRead {
+  session::PartitionId partition = 0;
+  uint64_t after = 0;  // the frame before the first one
+  uint64_t chain = 0;  // of that frame
+  uint64_t last = 0;
+  uint64_t bytes = 0;  // no frame follows the one that reaches these
+};
+using StoredFrames = std::vector<LogFrame>;  // they hold no payloads
+
 class Logs {
  public:
   virtual ~Logs() = default;
@@ -94,6 +104,12 @@ class Logs {
   // A part comes by TakeState(), any time later; one partition at a time.
   virtual void ReadState(const StateRead& request) = 0;
   virtual void TakeState(std::vector<StatePart>* parts) = 0;
+  // While it is set, frames that are applied from now on stay on the disk. It ends with the
+  // process.
+  virtual void KeepFrames(session::PartitionId partition, bool keep) = 0;
+  // They come by TakeFrames(), any time later. They end early where the log was replaced meanwhile.
+  virtual void ReadFrames(const FramesRead& request) = 0;
+  virtual void TakeFrames(std::vector<StoredFrames>* answers) = 0;
   // A first part ends a staged snapshot that is not whole.
   virtual session::Lsn WriteState(const StatePart& part) = 0;
   // The last part of a staged snapshot is durable, but the partition's sessions cannot be read yet.

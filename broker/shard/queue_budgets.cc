@@ -12,6 +12,12 @@ uint64_t UserMaximum(const ShardOptions& options) {
   return limits.max_total_queued_bytes / options.count / 100 * limits.max_user_queued_percent;
 }
 
+// The room for new messages above inherited queues. Each move of a queue that never stops growing
+// adds it once more, so it is small where the node holds much.
+uint64_t RoomAbove(uint64_t used, uint64_t quota) {
+  return used < 2 * quota ? quota / 16 : used / 128;
+}
+
 }  // namespace
 
 QueueBudgets::QueueBudgets(const ShardOptions& options, NodeQueues* node,
@@ -20,9 +26,9 @@ QueueBudgets::QueueBudgets(const ShardOptions& options, NodeQueues* node,
       node_(node == nullptr ? *alone_ : *node),
       seat_(node == nullptr ? ShardId{0} : options.id),
       refuses_(options.limits.when_node_full == WhenNodeFull::kRefuse),
-      quota_(options.limits.max_total_queued_bytes),
-      ceiling_(refuses_ ? quota_ : quota_ + std::max(quota_ / 16, kLeastOverdraft)),
-      user_maximum_(UserMaximum(options)) {
+      own_quota_(options.limits.max_total_queued_bytes),
+      own_user_maximum_(UserMaximum(options)),
+      user_maximum_(own_user_maximum_) {
   all_->node = node_.payloads();
   node_.SetWake(seat_, std::move(wake));
   Judge();
@@ -47,24 +53,53 @@ void QueueBudgets::Forget() {
   look_at_ = (2 * users_.size()) + kFew;
 }
 
+NodeQueues::Usage QueueBudgets::Tell() {
+  told_used_ = all_->used;
+  told_message_bytes_ = message_bytes_;
+  return {all_->without_payloads(), message_bytes_};
+}
+
 void QueueBudgets::Exchange() {
-  if (untold()) {
-    told_used_ = all_->used;
-    told_message_bytes_ = message_bytes_;
-    node_.Publish(seat_, {all_->without_payloads(), message_bytes_});
-  }
+  if (untold()) node_.Publish(seat_, Tell());
   others_ = node_.OthersThan(seat_);
   Judge();
 }
 
-// The margin is for what is under way when publishers begin to be refused.
+void QueueBudgets::Inherit(uint64_t bytes) {
+  node_.Inherit(seat_, Tell(), bytes);
+  Exchange();
+}
+
+void QueueBudgets::SetUserMaximum(uint64_t bytes) {
+  user_maximum_ = bytes;
+  for (const auto& [user, known] : users_) {
+    if (const std::shared_ptr<session::QueueBudget> budget = known.lock()) budget->maximum = bytes;
+  }
+}
+
+// The margin is for what is under way when publishers begin to be refused. The ceiling is never
+// exceeded, but by what other shards queue in the same turn.
 void QueueBudgets::Judge() {
-  all_->maximum = ceiling_ - std::min(others_.bytes, ceiling_);
-  const uint64_t step = quota_ / 64;
+  const uint64_t step = own_quota_ / 64;
   const uint64_t margin =
-      std::clamp(std::max(message_bytes_, others_.message_bytes), step, quota_ / 4);
-  level_ = quota_ - std::max(quota_ / 16, refuses_ ? margin + (2 * step) : 0);
-  const bool full = used() + margin + (full_ ? step : 0) > ceiling_;
+      std::clamp(std::max(message_bytes_, others_.message_bytes), step, own_quota_ / 4);
+  const uint64_t own_level =
+      own_quota_ - std::max(own_quota_ / 16, refuses_ ? margin + (2 * step) : 0);
+  const uint64_t borrowed = node_.borrowed();
+  if (node_.extra() > borrowed) [[unlikely]] {
+    node_.GiveBack([&](uint64_t used) {
+      const uint64_t level = used + RoomAbove(used, own_quota_);
+      return level - std::min(level, own_level);
+    });
+  }
+  if (std::exchange(borrowed_, borrowed) != borrowed && own_user_maximum_ != UINT64_MAX)
+    SetUserMaximum(own_user_maximum_ * (1 + (borrowed / own_quota_)));
+  const uint64_t extra = node_.extra();
+  quota_ = own_quota_ + extra;
+  level_ = own_level + extra;
+  const uint64_t ceiling = refuses_ ? quota_ : quota_ + std::max(own_quota_ / 16, kLeastOverdraft);
+  all_->maximum = ceiling - std::min(others_.bytes, ceiling);
+  const bool full = used() + margin + (full_ ? step : 0) > ceiling;
   if (std::exchange(full_, full) != full) node_.WakeAll();
 }
 

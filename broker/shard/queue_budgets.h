@@ -2,8 +2,8 @@
 //
 // Purpose: counts the bytes of their messages, of all on this shard and of each user, and knows how
 // near the whole node is to its quota. Clients without a user name count among all only. Owner and
-// thread: ShardState, confined to the shard. Limits: Limits::max_total_queued_bytes for the node;
-// of max_user_queued_percent this shard's part.
+// thread: ShardState, confined to the shard. Limits: Limits::max_total_queued_bytes for the node,
+// raised by NodeQueues::extra(); of max_user_queued_percent this shard's part.
 #pragma once
 
 #include <cstdint>
@@ -42,6 +42,11 @@ class QueueBudgets {
   // Tells them, and hears what they hold.
   void Exchange();
 
+  // The node serves partitions of so many other nodes: it may use their quotas, too.
+  void Borrow(size_t nodes) { node_.Borrow(nodes * own_quota_); }
+  // Queues of so many bytes were just loaded with a partition: nothing gives way for them.
+  void Inherit(uint64_t bytes);
+
   uint64_t quota() const { return quota_; }
   // Bytes of the whole node.
   uint64_t used() const { return all_->counted() + others_.bytes; }
@@ -56,7 +61,10 @@ class QueueBudgets {
  private:
   // Those whose last session has gone.
   void Forget();
+  // Returns what the other shards do not know yet, and notes that they do.
+  NodeQueues::Usage Tell();
   void Judge();
+  void SetUserMaximum(uint64_t bytes);
 
   static constexpr size_t kFew = 1'024;
 
@@ -64,9 +72,11 @@ class QueueBudgets {
   NodeQueues& node_;
   const ShardId seat_;
   const bool refuses_;
-  const uint64_t quota_;
-  const uint64_t ceiling_;  // never exceeded, but by what other shards queue in the same turn
-  const uint64_t user_maximum_;
+  const uint64_t own_quota_;
+  const uint64_t own_user_maximum_;
+  uint64_t quota_ = 0;
+  uint64_t user_maximum_;
+  uint64_t borrowed_ = 0;  // as user_maximum_ has it
   const std::shared_ptr<session::QueueBudget> all_ = std::make_shared<session::QueueBudget>();
   absl::flat_hash_map<std::string, std::weak_ptr<session::QueueBudget>> users_;
   size_t look_at_ = kFew;

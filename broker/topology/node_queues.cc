@@ -35,7 +35,7 @@ NodeQueues::NodeQueues(ShardId shards)
     : seats_(shards), payloads_(std::make_shared<LockedPayloads>()) {}
 
 void NodeQueues::Publish(ShardId shard, const Usage& usage) {
-  seats_[shard].bytes.store(usage.bytes, std::memory_order_relaxed);
+  seats_[shard].bytes.store(usage.bytes, std::memory_order_release);
   seats_[shard].message_bytes.store(usage.message_bytes, std::memory_order_relaxed);
 }
 
@@ -44,11 +44,34 @@ NodeQueues::Usage NodeQueues::OthersThan(ShardId shard) const {
   for (size_t other = 0; other < seats_.size(); ++other) {
     if (other == shard) continue;
     const Seat& seat = seats_[other];
-    sum.bytes += seat.bytes.load(std::memory_order_relaxed);
+    sum.bytes += seat.bytes.load(std::memory_order_acquire);
     sum.message_bytes =
         std::max(sum.message_bytes, seat.message_bytes.load(std::memory_order_relaxed));
   }
   return sum;
+}
+
+void NodeQueues::Borrow(uint64_t bytes) {
+  if (bytes == borrowed()) return;
+  {
+    const MutexLock lock(mutex_);
+    borrowed_.store(bytes, std::memory_order_relaxed);
+    extra_.store(std::max(extra(), bytes), std::memory_order_release);
+  }
+  WakeAll();
+}
+
+// One step under the mutex, so that GiveBack() never sees the room without the queues.
+void NodeQueues::Inherit(ShardId shard, const Usage& usage, uint64_t bytes) {
+  const MutexLock lock(mutex_);
+  extra_.fetch_add(bytes, std::memory_order_release);
+  Publish(shard, usage);
+  Signal();
+}
+
+void NodeQueues::GiveBack(absl::FunctionRef<uint64_t(uint64_t used)> needed) {
+  const MutexLock lock(mutex_);
+  extra_.store(std::max(borrowed(), std::min(extra(), needed(used()))), std::memory_order_release);
 }
 
 void NodeQueues::WakeAll() {

@@ -2,7 +2,8 @@
 //
 // Purpose: the node's quota is one for all shards, so each says here how many bytes it holds. Near
 // the quota a shard opens a round: every shard reports who holds most of its part, and all get the
-// sum. Thread: any; Publish() and Report() of a shard only on its own. Life cycle: SetWake() for
+// sum. A node that takes over partitions gets extra room for their queues (docs/adr/0039). Thread:
+// any; Publish(), Inherit() and Report() of a shard only on its own. Life cycle: SetWake() for
 // each shard before any of them runs. Limits: one round at a time; what a shard reads of the others
 // is as old as their last turn.
 #pragma once
@@ -11,11 +12,13 @@
 #include <atomic>
 #include <cstdint>
 #include <functional>
+#include <limits>
 #include <memory>
 #include <vector>
 
 #include "absl/base/thread_annotations.h"
 #include "absl/container/flat_hash_map.h"
+#include "absl/functional/function_ref.h"
 #include "broker/base/mutex.h"
 #include "broker/base/types.h"
 #include "broker/session/queue_budget.h"
@@ -64,7 +67,19 @@ class NodeQueues {
 
   void Publish(ShardId shard, const Usage& usage);
   Usage OthersThan(ShardId shard) const;
+  // Bytes of the whole node, as its shards have published them.
+  uint64_t used() const { return OthersThan(kNoSeat).bytes + payloads_->bytes(); }
   const std::shared_ptr<session::NodePayloads>& payloads() const { return payloads_; }
+
+  // Bytes by which the node's quota is raised. Read it after the usage that it has to cover.
+  uint64_t extra() const { return extra_.load(std::memory_order_acquire); }
+  // The part of extra() that is the quotas of the nodes whose partitions this node serves.
+  uint64_t borrowed() const { return borrowed_.load(std::memory_order_relaxed); }
+  void Borrow(uint64_t bytes);
+  // Publish(), after the shard has loaded queues of so many bytes: extra() grows by these.
+  void Inherit(ShardId shard, const Usage& usage, uint64_t bytes);
+  // Lowers extra() to what `needed(used())` says, but not below borrowed().
+  void GiveBack(absl::FunctionRef<uint64_t(uint64_t used)> needed);
 
   // Moves when every shard should look again.
   uint64_t signal() const { return signal_.load(std::memory_order_acquire); }
@@ -82,6 +97,8 @@ class NodeQueues {
   std::shared_ptr<const Holdings> ResultOf(uint64_t round) const;
 
  private:
+  static constexpr ShardId kNoSeat = std::numeric_limits<ShardId>::max();
+
   struct alignas(64) Seat {
     std::atomic<uint64_t> bytes{0};
     std::atomic<uint64_t> message_bytes{0};
@@ -91,7 +108,9 @@ class NodeQueues {
   std::vector<Seat> seats_;
   const std::shared_ptr<session::NodePayloads> payloads_;
   std::atomic<uint64_t> signal_{0};
-  std::atomic<uint64_t> round_{0};  // written under the mutex
+  std::atomic<uint64_t> round_{0};     // written under the mutex
+  std::atomic<uint64_t> extra_{0};     // likewise
+  std::atomic<uint64_t> borrowed_{0};  // likewise
   mutable Mutex mutex_;
   size_t awaited_ ABSL_GUARDED_BY(mutex_) = 0;
   Holdings sum_ ABSL_GUARDED_BY(mutex_);

@@ -37,6 +37,7 @@ struct PlacedRow {
   uint32_t since = 0;              // the epoch in which its owner became it
   std::vector<NodeNumber> wanted;  // who should have a copy, the owner-to-be first
   bool starved = false;            // it is on living nodes, but on fewer than cluster.min_copies
+  NodeNumber home = kNoNode;       // who would own it if all nodes were active
 };
 
 // What happens with a peer or the cluster, for one shard.
@@ -116,6 +117,9 @@ class Placement {
   virtual void Ask(session::PartitionId partition, const replication::Change& change) = 0;
   // Acknowledgements have waited so long for a copy on the node. Repeated while it lasts.
   virtual void ReportLag(NodeNumber /*node*/, TimeMs /*ms*/) {}
+  // The snapshot of the partition for the node did not end, and is tried again. why: for operators.
+  virtual void ReportCopyGivenUp(session::PartitionId /*partition*/, NodeNumber /*node*/,
+                                 const std::string& /*why*/) {}
   // A shard refuses every publish for lack of routes. Repeated each second while it lasts.
   virtual void ReportRefusing() {}
   // An in-sync copy has applied more than the owner's log here has: the store has lost writes.

@@ -228,6 +228,11 @@ void Coordinator::ReportOrphan(session::PartitionId partition, uint64_t log_end)
   Post([this, partition, log_end] { core_->OnOrphan(partition, log_end); });
 }
 
+void Coordinator::ReportCopyGivenUp(session::PartitionId partition, NodeNumber node,
+                                    const std::string& why) {
+  Post([this, partition, node, why] { core_->OnCopyGivenUp(partition, node, why); });
+}
+
 void Coordinator::ReportRefusing() {
   Post([this] { core_->OnRefusing(); });
 }

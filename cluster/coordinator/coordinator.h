@@ -115,6 +115,8 @@ class Coordinator final : public shard::Placement {
   void OnLinks() { Poke(); }
   void Ask(session::PartitionId partition, const replication::Change& change) override;
   void ReportLag(shard::NodeNumber node, TimeMs ms) override;
+  void ReportCopyGivenUp(session::PartitionId partition, shard::NodeNumber node,
+                         const std::string& why) override;
   void ReportRefusing() override;
   void ReportReverted() override;
   void ReportOrphan(session::PartitionId partition, uint64_t log_end) override;

@@ -53,12 +53,14 @@ MembershipEffects MembershipCore::Step(Observation observation) {
   wall_ = observation.wall;
   serving_ = observation.serving;
   emptied_ = observation.emptied;
+  queues_ = observation.queues;
   if (started_at_ == 0) started_at_ = phase_since_ = now_;
   detector_.Observe(std::move(observation.links), now_);
   disk_.Observe(observation.disk, now_);
   FollowIdentity();
   if (phase_ == NodePhase::kEnded) return TakeEffects();
   std::vector<shard::PlacedRow> rows = rows_.Update(state_, wall_);
+  missing_.Update(state_, rows_.counts());
   std::erase_if(logs_, [this](const auto& log) {
     return state_.rows[log.first].row.owner != shard::kNoNode;
   });
@@ -89,8 +91,9 @@ MembershipEffects MembershipCore::Step(Observation observation) {
 }
 
 MembershipEffects MembershipCore::TakeEffects() {
-  effects_.report = {options_.lease_ms, disk_.ailing(), IsReady(), phase_ > NodePhase::kServing,
-                     logs_};
+  effects_.report = {
+      options_.lease_ms, disk_.ailing(),          IsReady(), phase_ > NodePhase::kServing, logs_,
+      queues_,           missing_.Problem(state_)};
   return std::exchange(effects_, {});
 }
 
@@ -322,6 +325,8 @@ NodeView MembershipCore::View() const {
   view.unfit = unfit_;
   view.store_silent_ms = store_silent() ? std::max<TimeMs>(now_ - silent_since_, 1) : 0;
   view.reasons = reasons_;
+  view.missing_copies = missing_.Explain(state_, view.counts, detector_.links(), wall_);
+  view.queues = LoadsOf(state_, detector_.links(), self_, queues_);
   // Peers do not wait for a node that has announced its stop.
   bool announced = store_silent() || now_ - stop_asked_at_ >= kSecondMs;
   for (const auto& [name, node] : state_.nodes) {

@@ -21,6 +21,8 @@
 #include "cluster/coordinator/failure_detector.h"
 #include "cluster/coordinator/fitness.h"
 #include "cluster/coordinator/member_feed.h"
+#include "cluster/coordinator/missing_copies.h"
+#include "cluster/coordinator/queue_room.h"
 #include "cluster/coordinator/row_feed.h"
 
 namespace skein::cluster {
@@ -66,6 +68,7 @@ struct Observation {
   bool serving = false;  // the shards let clients in
   DiskHealth disk;
   bool emptied = true;  // the shards have sent their clients away, if a drain has told them to
+  QueueLoad queues = {};
 };
 
 struct MembershipEffects {
@@ -91,6 +94,8 @@ struct NodeView {
   RowFeed::Counts counts;
   TimeMs store_silent_ms = 0;  // since the store has answered; 0: it did when it was asked last
   std::map<shard::NodeNumber, std::string> reasons;  // why nodes are offline, as far as known
+  std::vector<std::string> missing_copies;           // see MissingCopies::Explain()
+  QueueLoads queues;
 };
 
 class MembershipCore {
@@ -111,6 +116,9 @@ class MembershipCore {
   void Ask(session::PartitionId partition, const replication::Change& change);
   void OnLag(shard::NodeNumber node, TimeMs ms) { detector_.OnLag(node, ms); }
   void OnOrphan(session::PartitionId partition, uint64_t log_end) { logs_[partition] = log_end; }
+  void OnCopyGivenUp(session::PartitionId partition, shard::NodeNumber to, std::string why) {
+    missing_.OnGivenUp(partition, to, std::move(why));
+  }
   void OnRefusing() { refusing_until_ = now_ + kReadMs + kPauseMs; }
   // One partition has shown it. Others may lack their last frames without a sign, so all leave.
   void OnReverted() { reverted_ = true; }
@@ -174,6 +182,7 @@ class MembershipCore {
   DiskJudge disk_;
   MemberFeed members_;
   RowFeed rows_;
+  MissingCopies missing_{self_, options_.policy};
   AckLease lease_;
   MembershipEffects effects_;
 
@@ -185,6 +194,7 @@ class MembershipCore {
   TimeMs phase_since_ = 0;
   bool serving_ = false;
   bool emptied_ = true;
+  QueueLoad queues_;
   bool restores_ = false;  // see RowFeed::Counts::restorer
   bool deposed_ = false;
   bool reverted_ = false;

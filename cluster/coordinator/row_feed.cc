@@ -17,12 +17,22 @@ PartitionHealth HealthOf(const replication::Row& row, const ClusterState& state,
   return living < policy.copies ? PartitionHealth::kAtRisk : PartitionHealth::kReplicated;
 }
 
+bool RowFeed::Ranking::Update(const ClusterState& state, const CopyPolicy& policy, TimeMs wall) {
+  std::vector<Candidate> now = CandidatesOf(state, policy, wall);
+  if (now == candidates && !wanted.empty()) return false;
+  candidates = std::move(now);
+  wanted = WantedBy(state, policy, wall);
+  return true;
+}
+
 std::vector<shard::PlacedRow> RowFeed::Update(const ClusterState& state, TimeMs wall) {
-  std::vector<Candidate> candidates = CandidatesOf(state, policy_, wall);
-  const bool same_nodes = candidates == candidates_ && !wanted_.empty();
+  const bool same_nodes = !today_.Update(state, policy_, wall);
   if (std::exchange(version_, state.version) == state.version && same_nodes) return {};
-  if (!same_nodes) wanted_ = WantedBy(state, policy_, wall);
-  candidates_ = std::move(candidates);
+  ClusterState whole = state;
+  for (auto& [name, node] : whole.nodes) {
+    if (!policy_.HasGivenUp(node, wall)) node.status = NodeStatus::kActive;
+  }
+  whole_.Update(whole, policy_, wall);
   std::vector<shard::PlacedRow> changed;
   const bool first = rows_.empty();
   rows_.resize(state.rows.size());
@@ -30,10 +40,13 @@ std::vector<shard::PlacedRow> RowFeed::Update(const ClusterState& state, TimeMs 
     const RowEntry& entry = state.rows[partition];
     const bool starved = HealthOf(entry.row, state, policy_) == PartitionHealth::kStarved;
     shard::PlacedRow& told = rows_[partition];
-    if (!first && told.row == entry.row && told.wanted == wanted_[partition] &&
-        told.starved == starved)
+    const std::vector<shard::NodeNumber>& wanted = today_.wanted[partition];
+    const std::vector<shard::NodeNumber>& homes = whole_.wanted[partition];
+    const shard::NodeNumber home = homes.empty() ? shard::kNoNode : homes.front();
+    if (!first && told.row == entry.row && told.wanted == wanted && told.starved == starved &&
+        told.home == home)
       continue;
-    told = {partition, entry.row, entry.since, wanted_[partition], starved};
+    told = {partition, entry.row, entry.since, wanted, starved, home};
     changed.push_back(told);
   }
   Count(state, wall);
@@ -59,10 +72,13 @@ void RowFeed::Count(const ClusterState& state, TimeMs wall) {
     counts_.unassigned += health == PartitionHealth::kUnassigned ? 1 : 0;
     if (health == PartitionHealth::kReplicated) continue;
     since = std::min(since, wall);
+    counts_.unplaced += has_source && placed.wanted.size() < policy_.copies ? 1 : 0;
     // A node may have failed before this process began.
     for (const shard::NodeNumber number : placed.wanted) {
       const NodeEntry& node = *state.Find(number);
       if (!node.counted()) since = std::min(since, node.since);
+      if (has_source && (!node.counted() || !placed.row.Has({number, node.store})))
+        ++counts_.lacking[number];
       if (has_source && node.status == NodeStatus::kActive && !placed.row.Has({number, node.store}))
         counts_.restorer = std::max(counts_.restorer.value_or(0), number);
     }

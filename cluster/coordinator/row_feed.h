@@ -5,6 +5,7 @@
 #pragma once
 
 #include <cstddef>
+#include <map>
 #include <optional>
 #include <vector>
 
@@ -33,6 +34,10 @@ class RowFeed {
     size_t awaited = 0;   // this node should have a copy, and a member owns the partition
     size_t needed = 0;    // offline, and this node has an in-sync copy
     size_t unassigned = 0;
+    // Of the partitions that are served with too few copies: how many no node is left for, and how
+    // many each node should have and has not, or has while it is offline.
+    size_t unplaced = 0;
+    std::map<shard::NodeNumber, size_t> lacking;
     // Of the active nodes that are getting a copy which a partition lacks, the highest.
     std::optional<shard::NodeNumber> restorer;
     TimeMs at_risk_since = 0;  // milliseconds since 1970; 0: all have their copies
@@ -45,13 +50,22 @@ class RowFeed {
   const Counts& counts() const { return counts_; }
 
  private:
+  // Who should have each partition.
+  struct Ranking {
+    // True: the nodes have changed.
+    bool Update(const ClusterState& state, const CopyPolicy& policy, TimeMs wall);
+
+    std::vector<Candidate> candidates;
+    std::vector<std::vector<shard::NodeNumber>> wanted;  // follows from these
+  };
+
   void Count(const ClusterState& state, TimeMs wall);
 
   shard::NodeNumber self_;
   CopyPolicy policy_;
   uint64_t version_ = 0;
-  std::vector<Candidate> candidates_;
-  std::vector<std::vector<shard::NodeNumber>> wanted_;  // follows from these
+  Ranking today_;
+  Ranking whole_;  // if all nodes that may come back were active
   std::vector<shard::PlacedRow> rows_;
   Counts counts_;
 };

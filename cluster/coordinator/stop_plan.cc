@@ -65,10 +65,22 @@ bool StopPlan::ExpectsPeer(const ClusterState& state) const {
          absl::c_any_of(state.nodes, is_expected);
 }
 
+// Kubernetes ends the pod whatever the node does, so it leaves all the same.
+void StopPlan::TellIfQueuesExceed() {
+  if (std::exchange(queues_checked_, true)) return;
+  const absl::Status fit = CheckQueuesFit(
+      *queues_, [this](const std::string& node) { return !(*scale_)->Excludes(node); });
+  if (fit.ok()) return;
+  options_.log->Log(LogLevel::kError, "cluster.leave_exceeds_quota",
+                    {{"text", std::string(fit.message())}});
+}
+
 bool StopPlan::Step(const Standing& standing, TimeMs now) {
   const NodeView& node = standing.node;
   Logger& log = *options_.log;
   if (node.phase != NodePhase::kServing) return true;  // it has left, or has nothing to hand over
+  if (!queues_) queues_ = node.queues;
+  if (leaves_ && scale_->ok()) TellIfQueuesExceed();
   if (options_.reads_scale && !scale_) return now >= last_deadline_;
   // Pods that `kubectl delete --cascade=orphan` has left behind stay, and take the only copies.
   const bool is_awaited = node.has_heirs && node.store_silent_ms == 0 && now < last_deadline_ &&

@@ -48,11 +48,14 @@ class StopPlan {
   bool IsRefused(const Standing& standing) const;
   bool HasLastCopy(const ClusterState& state) const;
   bool ExpectsPeer(const ClusterState& state) const;
+  void TellIfQueuesExceed();
 
   const StopOptions options_;
   const TimeMs last_deadline_;
   const TimeMs deadline_;
   std::optional<absl::StatusOr<Scale>> scale_;
+  std::optional<QueueLoads> queues_;  // before a partition has moved
+  bool queues_checked_ = false;
   bool retried_ = false;
   bool leaves_ = false;
   TimeMs all_stop_at_ = kNever;

@@ -338,6 +338,9 @@ void PeerNet::Impl::WritePing(Stream* stream, StreamState* state) {
   report.set_ailing(report_.ailing);
   report.set_ready(report_.ready);
   report.set_aside(report_.aside);
+  report.set_queued_bytes(report_.queues.used);
+  report.set_queue_quota(report_.queues.quota);
+  report.set_copy_problem(report_.copy_problem);
   report.mutable_logs()->insert(report_.logs.begin(), report_.logs.end());
   for (const auto& [node, member] : known_) {
     if (const int evidence = peers_[node].loss.evidence(); evidence > 0)

@@ -40,6 +40,13 @@ struct Member {
   bool operator==(const Member&) const = default;
 };
 
+// Bytes of a node's queues, and its limits.max_total_queued_bytes.
+struct QueueLoad {
+  uint64_t used = 0;
+  uint64_t quota = 0;  // 0: not known
+  bool operator==(const QueueLoad&) const = default;
+};
+
 // What a node tells its peers of itself.
 struct NodeReport {
   TimeMs lease_ms = 0;  // 0: it tells nothing, as 8d1647b
@@ -47,6 +54,8 @@ struct NodeReport {
   bool ready = false;
   bool aside = false;                      // this process acknowledges nothing any more
   std::map<uint32_t, uint64_t> logs = {};  // by orphaned partition: its last frame there
+  QueueLoad queues = {};
+  std::string copy_problem = {};  // see MissingCopies
   bool operator==(const NodeReport&) const = default;
 };
 

@@ -280,6 +280,10 @@ void PeerNet::Impl::TakeReport(const v1::Report& report, bool timely, Peer* peer
   };
   peer->report = {std::clamp<TimeMs>(report.lease_ms(), 0, kLongestLeaseMs), report.ailing(),
                   report.ready(), report.aside()};
+  constexpr size_t kLongestProblem = 1'024;
+  peer->report.queues = {report.queued_bytes(), report.queue_quota()};
+  if (report.copy_problem().size() <= kLongestProblem)
+    peer->report.copy_problem = report.copy_problem();
   for (const auto& [partition, end] : report.logs()) {
     if (partition < options_.partitions) peer->report.logs[partition] = end;
   }

@@ -62,6 +62,8 @@ void PrintRisks(const Json& json, std::ostream& out) {
            TextOf(json, "at_risk_since") +
            ".\nThe next failure may take their sessions offline; `skeinmqctl cluster copies` lists "
            "them.");
+  if (json.contains("missing_copies"))
+    out << "WHY: " << JoinTexts(json["missing_copies"], ".\nWHY: ") << ".\n";
   tell("on_one_machine", "ON ONE MACHINE: ",
        " partitions have all their copies on one machine, and go offline with it.\n"
        "Run the nodes on at least two machines, and set node.machine on all of them.");

@@ -258,9 +258,14 @@ cluster::CoordinatorEvents Clustering::Events() {
   cluster::CoordinatorEvents events;
   events.observe = [this] {
     std::vector<cluster::PeerLink> links = net_->Links();  // no time in them is after `now`
-    return cluster::Observation{broker_->Now(),   net::Clock::Wall(),
-                                std::move(links), broker_->serving(),
-                                disk_(),          broker_->emptied()};
+    return cluster::Observation{
+        broker_->Now(),
+        net::Clock::Wall(),
+        std::move(links),
+        broker_->serving(),
+        disk_(),
+        broker_->emptied(),
+        {broker_->queued_bytes(), broker_->limits().max_total_queued_bytes}};
   };
   events.carry_out = [this](cluster::MembershipEffects effects) { CarryOut(std::move(effects)); };
   events.on_state = [this](uint64_t version, const std::string& text) {

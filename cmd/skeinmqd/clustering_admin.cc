@@ -77,6 +77,7 @@ Standing Clustering::View() const {
   admin::Redundancy& redundancy = standing.redundancy;
   redundancy.copies = config_.cluster_copies;
   redundancy.min_copies = config_.cluster_min_copies;
+  redundancy.causes = known.node.missing_copies;
   redundancy.at_risk_since = known.node.counts.at_risk_since;
   for (const cluster::RowEntry& entry : known.state.rows) {
     standing.table.push_back({entry.since, entry.row.owner});
@@ -134,6 +135,10 @@ absl::Status Clustering::Intend(cluster::Intent intent) {
         node.not_ready, ". Stop it, and run `cluster leave --dead-node` on another node"));
   if (!node.has_heirs && node.counts.owned > 0)
     return absl::FailedPreconditionError("no other node is there to take this one's partitions");
+  const auto stays = [this](const std::string& each) { return each != config_.node_id; };
+  if (absl::Status fit = cluster::CheckQueuesFit(node.queues, stays);
+      !fit.ok() && intent == cluster::Intent::kLeave)
+    return fit;
   if (node.intent == cluster::Intent::kStay) {
     log_->Log(LogLevel::kInfo, "cluster.draining",
               {{"partitions", node.counts.owned}, {"why", "requested by an operator"}});

@@ -7,15 +7,17 @@
 #include "storage/rocksdb/keys.h"
 #include "storage/rocksdb/partition_states.h"
 #include "storage/rocksdb/payload_store.h"
+#include "storage/rocksdb/shared_logs.h"
 #include "storage/rocksdb/store_stats.h"
 
 namespace skein::storage {
 namespace {}  // namespace
 
-Checkpointer::Checkpointer(Database* database, PartitionStates* states, uint64_t bytes,
-                           StoreStats* stats)
+Checkpointer::Checkpointer(Database* database, PartitionStates* states, const SharedLogs* shared,
+                           uint64_t bytes, StoreStats* stats)
     : database_(database),
       states_(states),
+      shared_(shared),
       bytes_(bytes),
       stats_(stats),
       applied_(database->partitions()),
@@ -65,7 +67,7 @@ void Checkpointer::WriteCheckpoint() {
   states_->Checkpoint(&batch);
   if (deletes_payloads_) states_->payloads()->DeleteUnheld(&batch);
   for (session::PartitionId partition = 0; partition < applied_.size(); ++partition) {
-    if (applied_[partition] == deleted_[partition]) continue;
+    if (applied_[partition] == deleted_[partition] || shared_->keeps_frames(partition)) continue;
     // The first range begins at 0 and so covers what an earlier process may have left.
     const uint64_t from = deleted_[partition] == 0 ? 0 : deleted_[partition] + 1;
     batch.DeleteRange(database_->family(Family::kLog), AsSlice(LogKey(partition, from)),

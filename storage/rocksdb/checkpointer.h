@@ -22,13 +22,15 @@ namespace skein::storage {
 
 class Database;
 class PartitionStates;
+class SharedLogs;
 struct StoreStats;
 
 class Checkpointer {
  public:
   // A checkpoint is due when the frames since the last one, or the rows that changed, have `bytes`.
   // All outlive it.
-  Checkpointer(Database* database, PartitionStates* states, uint64_t bytes, StoreStats* stats);
+  Checkpointer(Database* database, PartitionStates* states, const SharedLogs* shared,
+               uint64_t bytes, StoreStats* stats);
 
   // A frame of so many bytes was applied.
   void Applied(session::PartitionId partition, uint64_t sequence, uint64_t bytes);
@@ -63,6 +65,7 @@ class Checkpointer {
 
   Database* const database_;
   PartitionStates* const states_;
+  const SharedLogs* const shared_;
   const uint64_t bytes_;
   StoreStats* const stats_;
   // By partition: the last frame that was applied, the last one that was deleted.

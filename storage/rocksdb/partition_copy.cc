@@ -11,6 +11,7 @@
 
 #include "absl/container/flat_hash_set.h"
 #include "skein/storage/v1/state.pb.h"
+#include "storage/log/frame.h"
 #include "storage/rocksdb/database.h"
 #include "storage/rocksdb/keys.h"
 #include "storage/rocksdb/payload_uses.h"
@@ -117,6 +118,29 @@ replication::StatePart ReadStatePart(Database* database, const rocksdb::Snapshot
   part.sequence = position.sequence();
   part.chain = position.chain();
   return part;
+}
+
+replication::StoredFrames ReadStoredFrames(Database* database,
+                                           const replication::FramesRead& request) {
+  replication::StoredFrames frames;
+  rocksdb::ReadOptions options;
+  options.fill_cache = false;
+  uint64_t chain = request.chain;
+  uint64_t bytes = 0;
+  for (uint64_t sequence = request.after + 1; sequence <= request.last && bytes < request.bytes;
+       ++sequence) {
+    auto value = std::make_shared<std::string>();
+    const rocksdb::Status read =
+        database->db()->Get(options, database->family(Family::kLog),
+                            AsSlice(LogKey(request.partition, sequence)), value.get());
+    if (!read.ok() && !read.IsNotFound()) database->Fail("reading a log", read.ToString());
+    FrameView view;
+    if (!read.ok() || !OpenFrame(*value, chain, &view).ok()) break;
+    bytes += value->size();
+    frames.push_back({request.partition, sequence, view.chain, chain, std::move(value)});
+    chain = view.chain;
+  }
+  return frames;
 }
 
 bool IsStatePart(const replication::StatePart& part) {

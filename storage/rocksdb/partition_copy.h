@@ -29,6 +29,9 @@ inline constexpr size_t kPartPayloadBytes = size_t{32} << 20;
 replication::StatePart ReadStatePart(Database* database, const rocksdb::Snapshot* snapshot,
                                      const replication::StateRead& request);
 
+replication::StoredFrames ReadStoredFrames(Database* database,
+                                           const replication::FramesRead& request);
+
 // False: it is no such part.
 bool IsStatePart(const replication::StatePart& part);
 // The large payloads that it names, each once.

@@ -200,6 +200,18 @@ void RocksSessionStore::TakeState(std::vector<replication::StatePart>* parts) {
   parts_.link->state_parts.Take(parts);
 }
 
+void RocksSessionStore::KeepFrames(session::PartitionId partition, bool keep) {
+  parts_.shared->SetKeepsFrames(partition, keep);
+}
+
+void RocksSessionStore::ReadFrames(const replication::FramesRead& request) {
+  parts_.reader->Ask(parts_.shard, request);
+}
+
+void RocksSessionStore::TakeFrames(std::vector<replication::StoredFrames>* answers) {
+  parts_.link->frames.Take(answers);
+}
+
 session::Lsn RocksSessionStore::WriteState(const replication::StatePart& part) {
   return Add(part);
 }

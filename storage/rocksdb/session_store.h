@@ -65,6 +65,9 @@ class RocksSessionStore final : public session::SessionStore,
   bool Fits(const replication::LogFrame& frame) const override;
   void ReadState(const replication::StateRead& request) override;
   void TakeState(std::vector<replication::StatePart>* parts) override;
+  void KeepFrames(session::PartitionId partition, bool keep) override;
+  void ReadFrames(const replication::FramesRead& request) override;
+  void TakeFrames(std::vector<replication::StoredFrames>* answers) override;
   session::Lsn WriteState(const replication::StatePart& part) override;
   bool IsInstalling(session::PartitionId partition) override;
   replication::Payloads* payloads() override { return this; }

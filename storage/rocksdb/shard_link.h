@@ -74,6 +74,7 @@ class ShardLink {
   PageBox<session::EntryPage> entry_pages;
   PageBox<replication::Written> written;
   PageBox<replication::StatePart> state_parts;
+  PageBox<replication::StoredFrames> frames;
   PageBox<replication::PayloadRead> payloads;
 
  private:

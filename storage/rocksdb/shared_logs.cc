@@ -12,7 +12,11 @@
 namespace skein::storage {
 
 SharedLogs::SharedLogs(uint32_t partitions)
-    : complete_(partitions), installing_(partitions), waiting_(partitions), found_(partitions) {
+    : complete_(partitions),
+      installing_(partitions),
+      keeps_frames_(partitions),
+      waiting_(partitions),
+      found_(partitions) {
   for (std::atomic<uint64_t>& complete : complete_)
     complete.store(kAllComplete);
 }

@@ -2,7 +2,7 @@
 //
 // Purpose: keeps the frames that are written and may still have to be cut, until they are complete
 // and become part of the state; and what a start found, until the shard asks for it. Owner: Store.
-// Thread: complete(), SetComplete() and installing() any; TakeFound() the shard's, once a
+// Thread: the functions of the atomics any; TakeFound() the shard's, once a
 // partition; the rest on the committer's, or before it runs. Limits: none of its own; what is not
 // complete stays in memory.
 #pragma once
@@ -52,6 +52,12 @@ class SharedLogs {
     installing_[partition].store(installing, std::memory_order_release);
   }
 
+  // See replication::Logs::KeepFrames().
+  bool keeps_frames(session::PartitionId partition) const { return keeps_frames_[partition]; }
+  void SetKeepsFrames(session::PartitionId partition, bool keep) {
+    keeps_frames_[partition] = keep;
+  }
+
   // A frame that is being written.
   void Add(const replication::LogFrame& frame) { waiting_[frame.partition].push_back(frame); }
   // The frames from this one on are cut.
@@ -62,6 +68,7 @@ class SharedLogs {
  private:
   std::vector<std::atomic<uint64_t>> complete_;
   std::vector<std::atomic<bool>> installing_;
+  std::vector<std::atomic<bool>> keeps_frames_;
   std::vector<std::deque<replication::LogFrame>> waiting_;
   std::vector<replication::FoundLog> found_;
 };

@@ -58,6 +58,14 @@ void StateReader::Ask(ShardId shard, const replication::PayloadRead& request) {
   signal_.Raise();
 }
 
+void StateReader::Ask(ShardId shard, const replication::FramesRead& request) {
+  {
+    MutexLock lock(mutex_);
+    asked_[shard].frames.push_back(request);
+  }
+  signal_.Raise();
+}
+
 void StateReader::Ask(ShardId shard, const session::SessionRead& request) {
   MutexLock lock(mutex_);
   asked_[shard].sessions.push_back({request, nullptr});
@@ -148,7 +156,7 @@ bool StateReader::ServeSome() {
   for (size_t shard = 0; shard < parts_.links->size() && !stop_.load(); ++shard) {
     Asked ready = TakeReady(shard);
     if (ready.queues.empty() && ready.sessions.empty() && ready.states.empty() &&
-        ready.payloads.empty() && ready.entries.empty())
+        ready.payloads.empty() && ready.entries.empty() && ready.frames.empty())
       continue;
     any = true;
     ShardLink* const link = (*parts_.links)[shard].get();
@@ -165,6 +173,8 @@ bool StateReader::ServeSome() {
           ReadEntryPage(parts_.database, asked.snapshot->snapshot(), asked.request));
     for (const auto& asked : ready.states)
       Serve(asked, shard);
+    for (const replication::FramesRead& request : ready.frames)
+      link->frames.Put(ReadStoredFrames(parts_.database, request));
     link->Wake();
   }
   return any;
@@ -183,6 +193,7 @@ StateReader::Asked StateReader::TakeReady(size_t shard) {
     }
   }
   ready.payloads.swap(asked.payloads);
+  ready.frames.swap(asked.frames);
   TakeFirst(&asked.sessions, &ready.sessions);
   TakeFirst(&asked.entries, &ready.entries);
   TakeFirst(&asked.states, &ready.states);

@@ -56,6 +56,7 @@ class StateReader {
 
   void Ask(ShardId shard, const session::QueueRead& request);
   void Ask(ShardId shard, const replication::PayloadRead& request);
+  void Ask(ShardId shard, const replication::FramesRead& request);
   // The committer has to be woken for it.
   void Ask(ShardId shard, const session::SessionRead& request);
   void Ask(ShardId shard, const session::EntryRead& request);
@@ -86,6 +87,7 @@ class StateReader {
     std::deque<AtOnce<session::EntryRead>> entries;
     std::deque<AtOnce<replication::StateRead>> states;
     std::vector<replication::PayloadRead> payloads;
+    std::vector<replication::FramesRead> frames;
     Snapshot copied;  // of the state that is read part by part
   };
 

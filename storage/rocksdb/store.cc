@@ -53,8 +53,8 @@ absl::Status Store::Load() {
   shared_ = std::make_unique<SharedLogs>(database_->partitions());
   const uint64_t checkpoint_bytes =
       std::min(options_.checkpoint_bytes, database_->write_buffer_bytes() / 3);
-  checkpointer_ =
-      std::make_unique<Checkpointer>(database_.get(), states_.get(), checkpoint_bytes, &stats_);
+  checkpointer_ = std::make_unique<Checkpointer>(database_.get(), states_.get(), shared_.get(),
+                                                 checkpoint_bytes, &stats_);
   return states_->Load();
 }
 

@@ -176,6 +176,8 @@ void JournalStore::Crash() {
   session_reads_.clear();
   entry_reads_.clear();
   state_reads_.clear();
+  frame_reads_.clear();
+  kept_behind_.clear();
   for (const auto& [partition, log] : disk_)
     ends_[partition] = {log.end(), log.ChainAt(log.end())};
 }
@@ -344,6 +346,29 @@ void JournalStore::TakeState(std::vector<replication::StatePart>* parts) {
       part.chain = disk_[part.partition].ChainAt(part.sequence);
     }
     parts->push_back(std::move(part));
+  }
+}
+
+void JournalStore::KeepFrames(PartitionId partition, bool keep) {
+  kept_behind_.erase(partition);
+  if (keep) kept_behind_[partition] = std::min(disk_[partition].end(), complete_[partition]);
+}
+
+void JournalStore::TakeFrames(std::vector<replication::StoredFrames>* answers) {
+  for (const replication::FramesRead& request : std::exchange(frame_reads_, {})) {
+    SKEIN_CHECK(kept_behind_.at(request.partition) <= request.after);
+    const Log& log = disk_[request.partition];
+    replication::StoredFrames& frames = answers->emplace_back();
+    uint64_t bytes = 0;
+    for (uint64_t sequence = request.after + 1;
+         sequence > log.first && sequence <= std::min(request.last, log.end()) &&
+         bytes < request.bytes;
+         ++sequence) {
+      const Frame& frame = log.frames[sequence - log.first - 1];
+      frames.push_back(
+          {request.partition, sequence, frame.chain, log.ChainAt(sequence - 1), frame.bytes});
+      bytes += frame.bytes->size();
+    }
   }
 }
 

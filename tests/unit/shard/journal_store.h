@@ -60,6 +60,11 @@ class JournalStore final : public session::SessionStore, public replication::Log
   bool Fits(const replication::LogFrame& frame) const override;
   void ReadState(const replication::StateRead& request) override;
   void TakeState(std::vector<replication::StatePart>* parts) override;
+  void KeepFrames(session::PartitionId partition, bool keep) override;
+  void ReadFrames(const replication::FramesRead& request) override {
+    frame_reads_.push_back(request);
+  }
+  void TakeFrames(std::vector<replication::StoredFrames>* answers) override;
   session::Lsn WriteState(const replication::StatePart& part) override;
   bool IsInstalling(session::PartitionId partition) override;
 
@@ -73,7 +78,7 @@ class JournalStore final : public session::SessionStore, public replication::Log
       return !reads.empty() && ShowsAll(reads.front().after);
     };
     return due(queue_reads_) || due(session_reads_) || due(entry_reads_) || due(state_reads_) ||
-           !written_.empty() || durable_ < (holds_ ? committed_ : last_) ||
+           !frame_reads_.empty() || !written_.empty() || durable_ < (holds_ ? committed_ : last_) ||
            (payloads_ != nullptr && payloads_->busy());
   }
   // 0: the disk does not have that frame.
@@ -178,6 +183,8 @@ class JournalStore final : public session::SessionStore, public replication::Log
   std::deque<session::SessionRead> session_reads_;
   std::deque<session::EntryRead> entry_reads_;
   std::deque<replication::StateRead> state_reads_;
+  std::vector<replication::FramesRead> frame_reads_;
+  std::map<session::PartitionId, uint64_t> kept_behind_;  // older frames count as deleted
   Moment moment_;
   bool full_ = false;
   bool lies_ = false;

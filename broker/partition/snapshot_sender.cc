@@ -1,0 +1,166 @@
+#include "broker/partition/snapshot_sender.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "broker/replication/payloads.h"
+
+namespace skein::shard {
+
+Follower* SnapshotSender::Target() {
+  Follower* const follower = table_[snapshot_->partition].FindFollower(snapshot_->to);
+  return follower != nullptr && follower->gets_snapshot ? follower : nullptr;
+}
+
+void SnapshotSender::Check() {
+  if (!busy()) return BeginNext();
+  Follower* const follower = Target();
+  if (follower == nullptr) return End();
+  if (state_.ports.store->full() && !snapshot_->disk_was_full)
+    return GiveUp(follower, "the owner's disk has no room for what is written meanwhile");
+  if (state_.now < snapshot_->give_up_at) return;
+  if (snapshot_->phase == Phase::kFrames)
+    return GiveUp(follower, "messages come faster than the link or the copy's disk takes them");
+  if (snapshot_->reading) return;  // the node judges its own disk
+  for (LocalCopy& copy : table_.all()) {
+    if (Follower* const same = copy.FindFollower(follower->node))
+      same->snapshot_at = state_.now + LogSender::kAnswerMs;
+  }
+  GiveUp(follower, "the node does not answer; its disk may hang");
+}
+
+// What the row names is never overwritten: it is dropped first.
+void SnapshotSender::BeginNext() {
+  for (size_t left = table_.all().size(); left > 0; --left) {
+    LocalCopy& copy = table_.all()[turn_++ % table_.all().size()];
+    for (Follower& follower : copy.followers) {
+      if (!follower.needs_snapshot || copy.replica.Counts(follower.node) ||
+          state_.now < follower.snapshot_at)
+        continue;
+      follower.gets_snapshot = true;
+      snapshot_ = Snapshot{copy.id, follower.node, state_.now, kNever, state_.ports.store->full()};
+      state_.ports.logs->KeepFrames(copy.id, true);
+      if (replication::Payloads* const payloads = state_.ports.logs->payloads())
+        snapshot_->payloads = payloads->HoldAll(copy.id);
+      Pin();
+      return state_.ports.logs->ReadState({copy.id, state_.durable, {}});
+    }
+  }
+}
+
+// The frames that come during a read stay in memory, so that the last read reaches up to them.
+void SnapshotSender::Pin() {
+  snapshot_->reading = table_[snapshot_->partition].pinned = true;
+}
+
+void SnapshotSender::ReadFrames() {
+  if (snapshot_->reading || snapshot_->batches.size() >= kBatches) return;
+  Pin();
+  state_.ports.logs->ReadFrames({snapshot_->partition, snapshot_->sequence, snapshot_->chain,
+                                 table_[snapshot_->partition].FramesBegin(),
+                                 LogSender::kBatchBytes});
+}
+
+void SnapshotSender::OnAnswer(NodeNumber from, const CopyAnswer& answer) {
+  Follower* const follower = Target();
+  Snapshot& snapshot = *snapshot_;
+  if (follower == nullptr || from != snapshot.to || answer.partition != snapshot.partition) return;
+  if (snapshot.phase == Phase::kParts) {
+    if (answer.kind != CopyAnswer::Kind::kNext || snapshot.reading) return;
+    Pin();
+    return state_.ports.logs->ReadState({snapshot.partition, 0, snapshot.next});
+  }
+  if (answer.kind == CopyAnswer::Kind::kLacks)
+    return GiveUp(follower, "the node could not store what it was sent");
+  if (answer.kind != CopyAnswer::Kind::kHas) return;
+  const uint64_t has = answer.answer.sequence;
+  if (snapshot.phase == Phase::kInstalling && has < snapshot.sequence) return;
+  snapshot.phase = Phase::kFrames;
+  std::erase_if(snapshot.batches, [has](uint64_t last) { return last <= has; });
+  const uint64_t end = table_[snapshot.partition].replica.end();
+  if (const uint64_t lag = end - std::min(has, end); lag < snapshot.least_lag) {
+    snapshot.least_lag = lag;
+    snapshot.give_up_at = state_.now + LogSender::kAnswerMs;
+  }
+  ReadFrames();
+}
+
+void SnapshotSender::OnStore() {
+  LocalCopy& copy = table_[snapshot_->partition];
+  Follower* const follower = Target();
+  if (!snapshot_->reading || (follower != nullptr && !table_.IsNoted(copy))) return;
+  std::vector<replication::StatePart> parts;
+  std::vector<replication::StoredFrames> frames;
+  state_.ports.logs->TakeState(&parts);
+  state_.ports.logs->TakeFrames(&frames);
+  if (parts.empty() && frames.empty()) return;
+  snapshot_->reading = copy.pinned = false;
+  if (follower == nullptr) return End();
+  if (parts.empty()) return SendFrames(&copy, follower, frames.front());
+  SendPart(&copy, follower, std::move(parts.front()));
+}
+
+void SnapshotSender::SendPart(LocalCopy* copy, Follower* follower, replication::StatePart part) {
+  Snapshot& snapshot = *snapshot_;
+  replication::Frame bare = copy->replica.DescribeComplete();
+  snapshot.sequence = bare.sequence = bare.complete = part.sequence;
+  snapshot.chain = bare.chain = part.chain;
+  snapshot.next = part.next;
+  snapshot.give_up_at = state_.now + LogSender::kAnswerMs;
+  const bool only_part = part.first;
+  state_.stats.copied_snapshot_bytes.Add(part.bytes.size());
+  sender_.MailTo(copy->id, follower->node)
+      .emplace_back(CopiedState{bare.epoch, bare.life, std::move(part)});
+  if (!snapshot.next.empty()) return;
+  if (only_part && copy->FramesBegin() <= snapshot.sequence) return Finish(copy, follower);
+  sender_.Begin(*copy, follower, bare);
+  snapshot.phase = Phase::kInstalling;
+  snapshot.give_up_at += state_.now - snapshot.began;  // the follower writes all of it once more
+}
+
+void SnapshotSender::SendFrames(LocalCopy* copy, Follower* follower,
+                                const replication::StoredFrames& stored) {
+  std::vector<Mail>& box = sender_.MailTo(copy->id, follower->node);
+  for (const replication::LogFrame& frame : stored) {
+    box.emplace_back(CopiedFrame{
+        copy->id, copy->replica.Describe(frame.sequence, frame.chain, frame.before), frame.bytes});
+    state_.stats.copied_frame_bytes.Add(frame.bytes->size());
+    snapshot_->sequence = frame.sequence;
+    snapshot_->chain = frame.chain;
+  }
+  if (copy->FramesBegin() <= snapshot_->sequence) return Finish(copy, follower);
+  if (stored.empty()) return GiveUp(follower, "the owner's disk lacks a frame of the log");
+  snapshot_->batches.push_back(snapshot_->sequence);
+  table_.Advance(copy);  // lets go of what was pinned
+  ReadFrames();
+}
+
+void SnapshotSender::Finish(LocalCopy* copy, Follower* follower) {
+  follower->needs_snapshot = follower->gets_snapshot = false;
+  follower->lent.push_back({copy->replica.end(), state_.now, std::move(snapshot_->payloads)});
+  sender_.BeginAt(*copy, follower, snapshot_->sequence);
+  sender_.Feed(copy);
+  End();
+}
+
+void SnapshotSender::GiveUp(Follower* follower, const std::string& why) {
+  state_.ports.log->Log(
+      LogLevel::kWarn, "copy.given_up",
+      {{"partition", snapshot_->partition}, {"node", follower->node}, {"why", why}});
+  state_.ports.placement->ReportCopyGivenUp(snapshot_->partition, follower->node, why);
+  follower->gets_snapshot = false;
+  follower->snapshot_at = std::max(follower->snapshot_at, state_.now + kPauseMs);
+  End();
+}
+
+void SnapshotSender::End() {
+  LocalCopy& copy = table_[snapshot_->partition];
+  copy.pinned = false;
+  table_.Advance(&copy);
+  if (snapshot_->reading) return;
+  state_.ports.logs->KeepFrames(copy.id, false);
+  snapshot_.reset();
+  BeginNext();
+}
+
+}  // namespace skein::shard

@@ -1,0 +1,80 @@
+// Makes a copy for a follower that lacks the beginning of a partition's log.
+//
+// Purpose: sends the partition's state in parts, then the frames that were written meanwhile, until
+// LogSender has the rest in memory. The partition is served all the time. These frames wait on the
+// disk, so a snapshot ends whenever the link is faster than the inflow. Thread: confined to the
+// shard. Limits: one snapshot at a time, and the partitions take turns; kBatches batches of frames
+// are under way. A snapshot that makes no progress for LogSender::kAnswerMs is given up.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <deque>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "broker/partition/log_sender.h"
+
+namespace skein::shard {
+
+class SnapshotSender {
+ public:
+  static constexpr size_t kBatches = LogSender::kWindowBytes / LogSender::kBatchBytes;
+  // Before a snapshot that was given up is tried again.
+  static constexpr TimeMs kPauseMs = 5'000;
+
+  SnapshotSender(ShardState* state, CopyTable* table, LogSender* sender)
+      : state_(*state), table_(*table), sender_(*sender) {}
+
+  bool busy() const { return snapshot_.has_value(); }
+  // Gives up a snapshot that is stuck, and begins the next one that is due.
+  void Check();
+  // These two need busy().
+  void OnStore();
+  void OnAnswer(NodeNumber from, const CopyAnswer& answer);
+
+ private:
+  enum class Phase : uint8_t {
+    kParts,       // each one when the follower asks for it
+    kInstalling,  // until the follower says that it has the state
+    kFrames,
+  };
+  struct Snapshot {
+    session::PartitionId partition = 0;
+    NodeNumber to = kNoNode;
+    TimeMs began = 0;
+    TimeMs give_up_at = 0;
+    bool disk_was_full = false;
+    Phase phase = Phase::kParts;
+    bool reading = false;  // the store's answer is still to come
+    std::string next{};    // where the next part begins
+    // The last frame that the follower was sent, or that its state follows from.
+    uint64_t sequence = 0;
+    uint64_t chain = 0;
+    std::deque<uint64_t> batches{};          // that are under way, by their last frames
+    uint64_t least_lag = UINT64_MAX;         // in frames
+    std::shared_ptr<const void> payloads{};  // that its parts and frames may name
+  };
+
+  // Null: the snapshot is of no use any more.
+  Follower* Target();
+  void BeginNext();
+  void Pin();
+  void ReadFrames();
+  void SendPart(LocalCopy* copy, Follower* follower, replication::StatePart part);
+  void SendFrames(LocalCopy* copy, Follower* follower, const replication::StoredFrames& stored);
+  void Finish(LocalCopy* copy, Follower* follower);
+  void GiveUp(Follower* follower, const std::string& why);
+  // Once the store has answered.
+  void End();
+
+  ShardState& state_;
+  CopyTable& table_;
+  LogSender& sender_;
+  std::optional<Snapshot> snapshot_;
+  size_t turn_ = 0;  // of CopyTable::all()
+};
+
+}  // namespace skein::shard
