@@ -1,8 +1,9 @@
 // Sends the clients of a shard to other nodes.
 //
 // Purpose: a node that is out of service or stops sends all clients away at once. A planned drain
-// sends them at the rate of DrainPace, and then says that the shard is empty. Thread: confined to
-// the shard. Source of the rules: docs/adr/0028.
+// sends them at the rate of DrainPace, waits for the last packets of those that were on the
+// move, and then says that the shard is empty. Thread: confined to the shard. Source of the rules:
+// docs/adr/0028.
 #pragma once
 
 #include <cstddef>
@@ -16,6 +17,10 @@ namespace skein::shard {
 
 class ClientDrain {
  public:
+  // The longest wait for connections that follow their sessions, when all others have had their
+  // turn.
+  static constexpr TimeMs kSettleMs = 3'000;
+
   ClientDrain(ShardState* state, Lifecycle* lifecycle, Relays* relays)
       : state_(*state), lifecycle_(*lifecycle), relays_(*relays) {}
 
@@ -28,16 +33,22 @@ class ClientDrain {
   void Run();
 
  private:
-  enum class Phase : uint8_t { kNo, kUnderWay, kDone };
+  enum class Phase : uint8_t { kNo, kUnderWay, kSettling, kDone };
 
   // True: every client has had its turn.
   bool SendSomeAway();
+  // False: it is none to be sent away.
+  bool SendAway(Connection& connection);
+  // Sends those away that have come since their turn. True: nobody is waited for any more.
+  bool Settle();
 
   ShardState& state_;
   Lifecycle& lifecycle_;
   Relays& relays_;
   Phase phase_ = Phase::kNo;
   TimeMs next_at_ = kNever;
+  TimeMs settle_until_ = 0;
+  TimeMs last_told_at_ = 0;
   ConnectionSlot next_client_ = 0;
   size_t next_relay_ = 0;
 };

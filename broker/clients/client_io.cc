@@ -273,6 +273,7 @@ bool ClientIo::Settle(Connection& connection) {
     EndHandshake(connection);
     CloseIfRevoked(connection);  // there may have been a reload since it came
   }
+  if (connection.write_shut) connection.out.Clear(state_.chunks);
   const bool had_output = !connection.out.empty();
   const bool flushed = transport == nullptr || !transport->wants_write() ||
                        transport->Flush().status != net::IoStatus::kError;
@@ -281,7 +282,7 @@ bool ClientIo::Settle(Connection& connection) {
     lifecycle_.OnTransportClosed(connection);
     return false;
   }
-  if (connection.state == Connection::State::kLingering) {
+  if (!connection.open()) {
     SettleLingering(connection, transport);
     return true;
   }

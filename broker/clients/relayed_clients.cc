@@ -104,13 +104,19 @@ void RelayedClients::OnEnd(ShardAddress from, const RelayEnd& end) {
   // One that is given back in this turn: its node sees to it.
   if (connection == nullptr || connection->state == Connection::State::kMoved) return;
   // One that follows its session takes itself for served, and may have sent DISCONNECT.
-  if (end.gone && connection->resumes && connection->session == kNoSession && connection->open()) {
+  const bool follows =
+      connection->resumes && connection->session == kNoSession && connection->open();
+  if (!end.gone) {
+    // Its node asks again, until the connection has reached its session.
+    if (follows) return;
+    lifecycle_.SendAway(*connection, mqtt::ReasonCode::kServerShuttingDown,
+                        "the client's node stops");
+  } else if (follows || connection->state == Connection::State::kSentAway) {
     TransportOf(*connection).EndInput();
     if (!connection->read_paused) clients_.Read(*connection);
-    return state_.MarkDirty(*connection);
+  } else {
+    clients_.OnGone(*connection);
   }
-  if (end.gone) return clients_.OnGone(*connection);
-  lifecycle_.Close(*connection, mqtt::ReasonCode::kServerShuttingDown, "the client's node stops");
   state_.MarkDirty(*connection);
 }
 

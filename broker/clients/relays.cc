@@ -255,7 +255,7 @@ void Relays::EndSlow(uint64_t least) {
 
 bool Relays::SendAway(size_t slot) {
   const Relay* const relay = relays_[slot].get();
-  if (relay == nullptr || !state_.cluster.IsUp(relay->owner)) return false;
+  if (relay == nullptr || relay->ending || !state_.cluster.IsUp(relay->owner)) return false;
   state_.MailTo(relay->owner).emplace_back(RelayEnd{relay->id, true, false});
   return true;
 }

@@ -37,7 +37,7 @@ class Relays {
   void EndOf(NodeNumber node);
   // Those whose clients have not read so many bytes.
   void EndSlow(uint64_t least);
-  // The owner tells the client to go. False: the slot is free.
+  // The owner tells the client to go. False: the slot is free, or the client has been told.
   bool SendAway(size_t slot);
   void CloseAll();
 

@@ -7,6 +7,8 @@ namespace skein::shard {
 using session::PartitionId;
 using session::Session;
 
+constexpr const char* kSessionMoves = "the session moves to another node";
+
 void Handover::SetServing(PartitionId partition, bool serving) {
   const PartitionRow row = state_.cluster.partition(partition).row;
   state_.cluster.SetServing(partition, row, serving);
@@ -28,31 +30,30 @@ void Handover::Begin(PartitionId partition, NodeNumber to) {
   SetServing(partition, false);
   registry_.Forget(partition);
   leaving_[partition] = {Phase::kEnding, to, state_.now, fanout_.jobs_begun(), 0};
+  std::vector<SessionRef>& connected = leaving_[partition].connected;
   for (const SessionRef& ref : SessionsOf(partition)) {
-    Session* const session = state_.sessions.Find(ref);
-    if (session != nullptr && session->connected()) resumption_.Suspend(*session);
+    Connection* const connection = ConnectionOf(ref);
+    if (connection == nullptr || resumption_.Suspend(state_.sessions[ref.slot])) continue;
+    lifecycle_.SendAway(*connection, mqtt::ReasonCode::kUseAnotherServer, kSessionMoves);
+    connected.push_back(ref);
   }
-  state_.drain_pace.Take(CloseClients(partition), state_.now);
+  state_.drain_pace.Take(connected.size(), state_.now);
   state_.ports.log->Log(LogLevel::kDebug, "partition.moving", {{"partition", partition}});
   // The older name.
   state_.ports.log->Log(LogLevel::kDebug, "partition.freezing", {{"partition", partition}});
 }
 
-size_t Handover::CloseClients(PartitionId partition) {
-  size_t closed = 0;
-  for (const SessionRef& ref : SessionsOf(partition)) {
-    Session* const session = state_.sessions.Find(ref);
-    if (session != nullptr && session->connected()) {
-      lifecycle_.Close(state_.connections[session->connection], mqtt::ReasonCode::kUseAnotherServer,
-                       "the session moves to another node");
-      ++closed;
-    }
-  }
-  return closed;
+Connection* Handover::ConnectionOf(const SessionRef& ref) {
+  const Session* const session = state_.sessions.Find(ref);
+  if (session == nullptr || !session->connected()) return nullptr;
+  return &state_.connections[session->connection];
 }
 
 void Handover::GoOn(PartitionId partition, Leaving* leaving) {
-  if (leaving->phase == Phase::kEnding && fanout_.jobs_done() >= leaving->jobs) {
+  while (!leaving->connected.empty() && ConnectionOf(leaving->connected.back()) == nullptr)
+    leaving->connected.pop_back();
+  if (leaving->phase == Phase::kEnding && leaving->connected.empty() &&
+      fanout_.jobs_done() >= leaving->jobs) {
     leaving->phase = Phase::kWriting;
     leaving->last = state_.last_lsn;
     state_.cluster.partition(partition).writable = false;
@@ -72,7 +73,11 @@ void Handover::ServeAgain(PartitionId partition) {
 
 void Handover::LetGo(PartitionId partition) {
   state_.cluster.partition(partition).writable = false;
-  CloseClients(partition);  // one may have come since it stopped to be served
+  // One may have come since it stopped to be served.
+  for (const SessionRef& ref : SessionsOf(partition)) {
+    if (Connection* const connection = ConnectionOf(ref))
+      lifecycle_.Close(*connection, mqtt::ReasonCode::kUseAnotherServer, kSessionMoves);
+  }
   window_.Forget(partition);
   hints_.Forget(partition);
   ended_.Forget(partition);

@@ -72,6 +72,8 @@ class Handover {
     TimeMs began = 0;
     uint64_t jobs = 0;      // that have to be done before
     session::Lsn last = 0;  // of the records that it has
+    std::vector<SessionRef> connected =
+        {};  // whose clients were sent away, and may still say DISCONNECT
   };
 
   void Begin(session::PartitionId partition, NodeNumber to);
@@ -79,8 +81,8 @@ class Handover {
   void ServeAgain(session::PartitionId partition);
   // It is another node's.
   void LetGo(session::PartitionId partition);
-  // Returns how many.
-  size_t CloseClients(session::PartitionId partition);
+  // Null: it is offline, or gone.
+  Connection* ConnectionOf(const SessionRef& ref);
   // Transient sessions stay where their clients are.
   std::vector<SessionRef> SessionsOf(session::PartitionId partition);
   void LoadWhole();

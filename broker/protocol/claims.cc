@@ -56,7 +56,7 @@ Connection* Claims::OnAnswer(ShardAddress from, const ClaimAnswer& answer) {
   granted |= answer.kind == ClaimAnswer::Kind::kGranted;
   if (answer.kind == ClaimAnswer::Kind::kExpired) claim.will = {};
   Connection* const connection = state_.connections.Find(slot.slot, slot.generation);
-  if (connection == nullptr || !connection->open()) return nullptr;
+  if (connection == nullptr || !connection->heard()) return nullptr;
   if (answer.kind != ClaimAnswer::Kind::kOutdated || claim.served) return connection;
   // A client that still waits is the youngest, whatever the clocks of two nodes say.
   claim.connected_at = answer.newest;

@@ -330,10 +330,8 @@ void Lifecycle::Detach(Connection& connection, EndReason why, bool want_will,
 void Lifecycle::RefuseConnect(Connection& connection, ReasonCode reason, const char* rule,
                               std::string_view client_id, std::string_view user_name,
                               ReasonCode told) {
-  if (connection.resumes) {  // its client expects no CONNACK
-    connection.state = Connection::State::kServing;
-    return Close(connection, ReasonCode::kUseAnotherServer, rule);
-  }
+  // Its client expects no CONNACK.
+  if (connection.resumes) return Close(connection, ReasonCode::kUseAnotherServer, rule);
   history_.NoteRefusal(connection, reason, rule, client_id, user_name);
   mqtt::Connack packet;
   packet.reason = told;
@@ -365,10 +363,9 @@ void Lifecycle::Linger(Connection& connection) {
   state_.MarkDirty(connection);
 }
 
-void Lifecycle::Close(Connection& connection, ReasonCode reason, const char* rule) {
-  if (!connection.open()) return;
+void Lifecycle::TellEnd(Connection& connection, ReasonCode reason, const char* rule) {
   history_.NoteRefusal(connection, reason, rule);
-  if (connection.v5() && connection.state == Connection::State::kServing) {
+  if (connection.v5() && (connection.state == Connection::State::kServing || connection.resumes)) {
     mqtt::Disconnect packet;
     packet.reason = reason;
     if (connection.problem_information) {
@@ -381,6 +378,22 @@ void Lifecycle::Close(Connection& connection, ReasonCode reason, const char* rul
     mqtt::EncodeDisconnect(packet, &bytes);
     if (bytes.size() <= connection.maximum_packet_size) sender_.SendBytes(connection, bytes);
   }
+}
+
+void Lifecycle::SendAway(Connection& connection, ReasonCode reason, const char* rule) {
+  if (!connection.open()) return;
+  if (connection.state != Connection::State::kServing ||
+      state_.sessions[connection.session].will == nullptr)
+    return Close(connection, reason, rule);
+  TellEnd(connection, reason, rule);
+  connection.state = Connection::State::kSentAway;
+  state_.wheel.Schedule(&connection.timer, state_.now + kCrossingMs);
+  state_.MarkDirty(connection);
+}
+
+void Lifecycle::Close(Connection& connection, ReasonCode reason, const char* rule) {
+  if (!connection.heard()) return;
+  if (connection.open()) TellEnd(connection, reason, rule);
   const SessionSlot slot = connection.session;
   Detach(connection, EndReasonOf(reason, rule), true, rule);
   Linger(connection);
@@ -415,7 +428,8 @@ void Lifecycle::OnDisconnect(Connection& connection, const mqtt::Disconnect& pac
 }
 
 void Lifecycle::OnTransportClosed(Connection& connection, EndReason why) {
-  const SessionSlot slot = connection.open() ? connection.session : kNoSession;
+  const SessionSlot slot = connection.heard() ? connection.session : kNoSession;
+  if (connection.state == Connection::State::kSentAway) why = EndReason::kDraining;
   if (slot != kNoSession) Detach(connection, why, true);
   connection.state = Connection::State::kDead;
   connection.session = kNoSession;
@@ -431,8 +445,8 @@ void Lifecycle::CloseAll(ReasonCode reason) {
   state_.draining = true;
   for (ConnectionSlot slot = 0; slot < state_.connections.slots(); ++slot) {
     Connection& connection = state_.connections[slot];
-    if (!connection.open()) continue;
-    if (connection.session == kNoSession) {
+    if (!connection.heard()) continue;
+    if (connection.session == kNoSession && !connection.resumes) {
       Linger(connection);
     } else {
       Close(connection, reason, "the server stops");

@@ -29,6 +29,8 @@ class Lifecycle {
  public:
   // How long a closed connection may take to read our last bytes; milliseconds.
   static constexpr TimeMs kLingerMs = 2'000;
+  // How long a DISCONNECT of the client may take that crosses SendAway().
+  static constexpr TimeMs kCrossingMs = 500;
   // Between looks at credentials that run out: the wall clock may be set meanwhile.
   static constexpr TimeMs kCredentialsLookMs = 60'000;
 
@@ -77,6 +79,10 @@ class Lifecycle {
   // will, then close. The client is told the rule where that is a statement of the standard.
   void Close(Connection& connection, mqtt::ReasonCode reason, const char* rule);
 
+  // Close() by plan. A connection with a will keeps its session until the client has closed, for
+  // kCrossingMs at most: a DISCONNECT that crosses ours withdraws the will.
+  void SendAway(Connection& connection, mqtt::ReasonCode reason, const char* rule);
+
   // The client's DISCONNECT. expiry: the new Session Expiry Interval or nothing.
   void OnDisconnect(Connection& connection, const mqtt::Disconnect& packet);
 
@@ -110,6 +116,7 @@ class Lifecycle {
   void Detach(Connection& connection, EndReason why, bool want_will, std::string_view detail = {});
 
  private:
+  void TellEnd(Connection& connection, mqtt::ReasonCode reason, const char* rule);
   // Null: the client has been refused.
   session::Session* Create(Connection& connection, const auth::Grant& grant,
                            const session::ConnectGrant& terms);

@@ -9,15 +9,25 @@ namespace skein::shard {
 using mqtt::PacketType;
 using mqtt::ReasonCode;
 
+namespace {
+
+bool IsQos0Publish(std::string_view packet) {
+  constexpr uint8_t kTypeAndQos = 0xF6;
+  return (static_cast<uint8_t>(packet[0]) & kTypeAndQos) ==
+         static_cast<uint8_t>(PacketType::kPublish) << 4;
+}
+
+}  // namespace
+
 void PacketReader::Receive(Connection& connection, std::string_view bytes) {
-  if (!connection.open()) return;
+  if (!connection.heard()) return;
   connection.last_activity = state_.now;
   if (connection.read_paused || !connection.partial.empty()) {
     Keep(connection, bytes);
     ProcessKept(connection);
   } else {
     const size_t done = Process(connection, bytes);
-    if (connection.open() && done < bytes.size()) Keep(connection, bytes.substr(done));
+    if (connection.heard() && done < bytes.size()) Keep(connection, bytes.substr(done));
   }
   backlogs_.CountStranger(connection);
   // What moves on counts where it goes.
@@ -35,7 +45,7 @@ void PacketReader::ProcessKept(Connection& connection) {
   // Moved out while it is handled, since a handler may end the connection.
   std::string kept = std::exchange(connection.partial, {});
   const size_t done = Process(connection, kept);
-  if (!connection.open() || done == kept.size()) return;
+  if (!connection.heard() || done == kept.size()) return;
   if (done > 0) {
     connection.partial.assign(kept, done);
     backlogs_.AwaitRest(connection);
@@ -74,11 +84,11 @@ size_t PacketReader::Process(Connection& connection, std::string_view bytes) {
     state_.out.slow_node = kNoNode;
     HandleFrame(connection, next.frame, rest);
     connection.slow_node = state_.out.slow_node;
-    const bool open = connection.open();
+    const bool heard = connection.heard();
     // What moves on counts where it goes.
-    if (open || connection.state != Connection::State::kMoved)
+    if (heard || connection.state != Connection::State::kMoved)
       state_.stats.packets_in.Add(static_cast<uint8_t>(rest[0]));
-    if (!open) break;
+    if (!heard) break;
     if (next.frame.type == PacketType::kPublish && !rates_.Count(connection, next.frame.size)) {
       lifecycle_.Close(connection, mqtt::ReasonCode::kMessageRateTooHigh,
                        "over the listener's publish_rate for longer than publish_patience");
@@ -110,6 +120,9 @@ void PacketReader::HandleFrame(Connection& connection, const mqtt::Frame& frame,
       return connect_handler_.OnFirstPacket(connection, frame, bytes);
     case Connection::State::kAuthenticating:
       return connect_handler_.OnPacketWhileAuthenticating(connection, frame);
+    case Connection::State::kSentAway:  // it gets no answer any more
+      if (frame.type != PacketType::kDisconnect && !IsQos0Publish(bytes)) return;
+      return packet_handler_.Handle(connection, frame);
     default:
       if (frame.type == PacketType::kAuth && connection.v5())
         return connect_handler_.OnAuth(connection, frame);
@@ -175,7 +188,7 @@ void PacketReader::NoteReady(const Connection& connection) {
 bool PacketReader::CanResumeSome() const {
   for (const SlotAndGeneration& entry : paused_) {
     const Connection* connection = state_.connections.Find(entry.slot, entry.generation);
-    if (connection != nullptr && connection->open() && !MustPause(*connection)) return true;
+    if (connection != nullptr && connection->heard() && !MustPause(*connection)) return true;
   }
   return false;
 }
@@ -187,7 +200,7 @@ void PacketReader::ResumeSome() {
   next_ready_ = kNever;
   for (const SlotAndGeneration& entry : paused) {
     Connection* connection = state_.connections.Find(entry.slot, entry.generation);
-    if (connection == nullptr || !connection->open() || !connection->read_paused) continue;
+    if (connection == nullptr || !connection->heard() || !connection->read_paused) continue;
     if (MustPause(*connection)) {
       waiting.push_back(entry);
       NoteReady(*connection);

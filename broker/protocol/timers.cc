@@ -59,6 +59,9 @@ void Timers::OnConnectionTimer(Connection& connection) {
       return lifecycle_.Close(connection, ReasonCode::kKeepAliveTimeout,
                               "[MQTT-3.1.2-22] silent for 1.5 times the keep alive");
     }
+    case Connection::State::kSentAway:
+      return lifecycle_.Close(connection, ReasonCode::kUseAnotherServer,
+                              "its session moves, or its node stops");
     case Connection::State::kLingering:
       connection.state = Connection::State::kDead;
       return state_.MarkDirty(connection);

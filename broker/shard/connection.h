@@ -70,6 +70,7 @@ struct Connection {
     kAuthenticating,  // CONNECT is here, the verdict is not
     kConnecting,      // session attached, CONNACK waits for its promise
     kServing,
+    kSentAway,   // was told to go, and keeps its session: its DISCONNECT may be under way
     kMoved,      // leaves for another shard, the descriptor stays open
     kLingering,  // last bytes are on their way, then the write side shuts; what arrives is thrown
                  // away
@@ -79,7 +80,9 @@ struct Connection {
 
   explicit Connection(ConnectionSlot s) : timer(kTimerKind, s), slot(s) {}
 
-  bool open() const { return state != State::kFree && state < State::kMoved; }
+  bool open() const { return state != State::kFree && state < State::kSentAway; }
+  // What its client sends is still looked at.
+  bool heard() const { return state != State::kFree && state < State::kMoved; }
   bool v5() const { return version == mqtt::ProtocolVersion::k5; }
   // A PUBLISH that cannot be taken now gets a reason code; else it ends the connection.
   bool hears_refusals() const { return v5() && !bridge; }
