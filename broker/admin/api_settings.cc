@@ -133,9 +133,11 @@ Response ApiSettings::OnAll(const Request& request, const Response& mine) {
 }
 
 Response ApiSettings::Bans(const Request& request) {
+  const absl::StatusOr<std::vector<auth::Ban>> bans = settings_.Bans();
+  if (!bans.ok()) return Fail(bans.status());
   Json mine;
   mine["bans"] = Json::array();
-  for (const auth::Ban& ban : settings_.Bans())
+  for (const auth::Ban& ban : *bans)
     mine["bans"].push_back(BanJson(ban, node_.name()));
   Parts parts = Gather(request, peers_, node_.name(), Ok(mine));
   if (request.from_node) return Ok(mine);

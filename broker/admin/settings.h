@@ -34,7 +34,7 @@ class Settings {
  public:
   virtual ~Settings() = default;
 
-  virtual std::vector<auth::Ban> Bans() = 0;
+  virtual absl::StatusOr<std::vector<auth::Ban>> Bans() = 0;
   // On all nodes, those that are away when they are back. Returns when it is durable here.
   virtual absl::Status AddBan(const auth::Ban& ban) = 0;
   // NotFound: there is none. FailedPrecondition: it comes from the configuration.

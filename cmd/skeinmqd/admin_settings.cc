@@ -27,9 +27,10 @@ AdminSettings::Parts AdminSettings::parts() {
   return parts_;
 }
 
-std::vector<auth::Ban> AdminSettings::Bans() {
+absl::StatusOr<std::vector<auth::Ban>> AdminSettings::Bans() {
   const Parts now = parts();
-  return now.bans == nullptr ? std::vector<auth::Ban>() : now.bans->List();
+  if (now.bans == nullptr) return Starting();
+  return now.bans->List();
 }
 
 absl::Status AdminSettings::AddBan(const auth::Ban& ban) {

@@ -32,7 +32,7 @@ class AdminSettings final : public admin::Settings {
 
   void Attach(Parts parts);
 
-  std::vector<auth::Ban> Bans() override;
+  absl::StatusOr<std::vector<auth::Ban>> Bans() override;
   absl::Status AddBan(const auth::Ban& ban) override;
   absl::Status RemoveBan(auth::BanKind kind, const std::string& who) override;
   std::vector<admin::ConfigValue> Config() override { return board_.Values(); }

@@ -1,8 +1,10 @@
 """Three real nodes that are one broker: any client on any node, and what happens when a node goes."""
 
 import collections
+import http.client
 import os
 import signal
+import urllib.request
 
 import pytest
 
@@ -17,6 +19,17 @@ pytestmark = pytest.mark.release
 
 LASTING = [(wire.SESSION_EXPIRY, 1000)]
 NAMES = ("a", "b", "c")
+
+
+def shards_have_turned(node):
+    """A link is logged when the shards are told; a scrape is answered when all have taken that in. True also where none is possible."""
+    if "admin.ready" not in node.log():
+        return True
+    try:
+        with urllib.request.urlopen(node.admin_url() + "/metrics", timeout=DEADLINE) as answer:
+            return b"skeinmq_queued_messages" in answer.read()
+    except (OSError, http.client.HTTPException):
+        return True
 
 
 class Cluster:
@@ -49,6 +62,8 @@ class Cluster:
             return log.count(f"peer.up node={there}") > log.count(f"peer.down node={there}")
         others = [other for other in self.nodes if other != name]
         wait_until(lambda: all(linked(name, other) and linked(other, name) for other in others), DEADLINE, f"{name} has joined")
+        for each, node in self.nodes.items():
+            wait_until(lambda node=node: shards_have_turned(node), DEADLINE, f"the shards of {each} know of the link")
 
     def kill(self, name):
         self.nodes.pop(name).discard()

@@ -185,7 +185,7 @@ class Broker:
     def _wait_ready(self):
         self.lost_the_port = False
         deadline = time.monotonic() + START_SECONDS
-        while not accepts(self.address) or self.process.poll() is not None:
+        while not accepts(self.address) or self.process.poll() is not None or self._attaches():
             code = self.process.poll()
             if code is not None:
                 self.lost_the_port = "in use" in self.log()
@@ -193,6 +193,11 @@ class Broker:
             if time.monotonic() > deadline:
                 raise BrokerError(f"broker does not accept after {START_SECONDS} s: {self.command}\n{self.log()}")
             time.sleep(0.01)
+
+    def _attaches(self):
+        """The port accepts a moment before the admin API has the node's parts. A node of a cluster may wait for its peers in between."""
+        log = self.log()
+        return "cpu.limits" in log and "listener.ready" not in log and "--node-id" not in self.command
 
     def log(self):
         """What the broker has written to stdout and stderr so far."""

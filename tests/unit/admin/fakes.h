@@ -104,7 +104,7 @@ class FakeMessages final : public Messages {
 
 class FakeSettings final : public Settings {
  public:
-  std::vector<auth::Ban> Bans() override { return bans; }
+  absl::StatusOr<std::vector<auth::Ban>> Bans() override { return bans; }
   absl::Status AddBan(const auth::Ban& ban) override {
     bans.push_back(ban);
     return absl::OkStatus();
