@@ -33,8 +33,10 @@ enum class Flaw : uint8_t {
   kReadyWithoutCopies,  // a node that starts is ready once it serves
   kTrustsItsStore,      // a damaged or reverted store goes on as an in-sync copy
   kIgnoresLoss,         // lost packets are not counted
-  kRefusalEndsLease,    // SUBACK does not wait for a peer whose port refuses
-  kHasty,               // nodes are evicted after 2 s
+  kHandsBackOnce,       // these two: see relay_races.h
+  kEndsWhileMoved,
+  kRefusalEndsLease,  // SUBACK does not wait for a peer whose port refuses
+  kHasty,             // nodes are evicted after 2 s
 };
 inline constexpr int kFlaws = static_cast<int>(Flaw::kHasty);
 

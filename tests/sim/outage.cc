@@ -5,6 +5,7 @@
 #include <iostream>
 
 #include "absl/algorithm/container.h"
+#include "tests/sim/relay_races.h"
 
 namespace skein::sim {
 
@@ -17,59 +18,8 @@ constexpr TimeMs kPatienceMs = 6'000;      // then a device tries another node
 constexpr int64_t kInflowBytes = 100'000;  // a tick, into a growing queue
 constexpr TimeMs kHealMs = 120'000;
 
-constexpr std::array<const char*, kFaults> kNames = {"killed",
-                                                     "machine lost",
-                                                     "stalled",
-                                                     "isolated",
-                                                     "isolated fully",
-                                                     "isolated, then emptied",
-                                                     "rejects incoming",
-                                                     "rejects all",
-                                                     "rejects one",
-                                                     "link cut",
-                                                     "link cut one way",
-                                                     "connection dead",
-                                                     "loses packets",
-                                                     "link loses packets",
-                                                     "drops large packets",
-                                                     "links slow",
-                                                     "links flap",
-                                                     "disk hangs",
-                                                     "disk slow",
-                                                     "disk full",
-                                                     "disk emptied",
-                                                     "disk damaged",
-                                                     "disk reverted",
-                                                     "long absence",
-                                                     "clock wrong",
-                                                     "returns to a growing queue",
-                                                     "stopped",
-                                                     "leaves",
-                                                     "all restart in turn",
-                                                     "cut from the store",
-                                                     "store down",
-                                                     "loses few packets",
-                                                     "short stalls",
-                                                     "all stall",
-                                                     "all disks slow",
-                                                     "damaged beside an offline node",
-                                                     "reverted, starts first",
-                                                     "last copy lost"};
-
-bool IsOfSeveral(Fault fault) {
-  return fault >= Fault::kDamagedBesideOffline;
-}
-
-bool IsPlanned(Fault fault) {
-  return fault >= Fault::kStopped && fault <= Fault::kAllRestart;
-}
-
 bool HasBacklog(uint64_t seed, Fault fault) {
   return seed % 3 == 0 && fault != Fault::kLastCopyLost && fault != Fault::kReturnsToGrowingQueue;
-}
-
-bool Reverts(Fault fault) {
-  return fault == Fault::kDiskReverted || fault == Fault::kRevertedStartsFirst;
 }
 
 NodeNumber NodesOf(const OutageOptions& options, Fault fault) {
@@ -81,10 +31,6 @@ NodeNumber NodesOf(const OutageOptions& options, Fault fault) {
 }
 
 }  // namespace
-
-const char* NameOf(Fault fault) {
-  return kNames[static_cast<size_t>(fault)];
-}
 
 Outage::Outage(const OutageOptions& options)
     : options_(options),
@@ -111,6 +57,7 @@ Outage::Outage(const OutageOptions& options)
   }
   machines_ = std::make_unique<Machines>(
       Machines::Options{node, policy_, options.flaw, options.trace, bytes_a_second}, &random_);
+  PlantRelayRace(options.flaw, &machines_->node());
   machines_->on_link_end = [this] { books_.SetLastFault(books_.Next()); };
   if (IsPlanned(fault_)) books_.SetAllIsPlanned();
   if (HasBacklog(options.seed, fault_)) {

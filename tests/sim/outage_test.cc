@@ -62,6 +62,8 @@ std::vector<Planted> AllPlanted() {
       {Flaw::kTrustsItsStore, Fault::kDiskDamaged, "its session is gone"},
       {Flaw::kTrustsItsStore, Fault::kRevertedStartsFirst, " got "},
       {Flaw::kIgnoresLoss, Fault::kLosesPackets, "has had no"},
+      {Flaw::kHandsBackOnce, Fault::kAllRestart, "after DISCONNECT"},
+      {Flaw::kEndsWhileMoved, Fault::kAllRestart, "after DISCONNECT"},
       {Flaw::kRefusalEndsLease, Fault::kRejectsIncoming, "never got"},
       {Flaw::kHasty, Fault::kShortStalls, "evicted without a cause"}};
   if (test::kSanitized) all.resize(1);  // they try the judges, which takes no sanitizer
