@@ -1,5 +1,6 @@
 // A copy that was offline: it catches up from the log, or gets a snapshot that replaces it only
 // when it is whole. See three_nodes.h for the cast; the copy of a partition is with the next node.
+#include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
 #include <algorithm>
@@ -132,6 +133,84 @@ TEST(CatchUpTest, BeyondTheBoundTheCopyGetsASnapshot) {
   EXPECT_TRUE(test.StoreOf(2).set_aside().empty());
   test.ReplaceOwner();
   EXPECT_EQ(test.scene().Drain("s"), Numbers(1, 50));
+}
+
+// Node 2 returns with an empty disk, over a link that carries 400 kB a step from shard 2.
+class GrowingQueueTest : public testing::Test {
+ protected:
+  static constexpr TimeMs kStepMs = 500;
+  static constexpr size_t kPayloadBytes = 100'000;
+
+  GrowingQueueTest() {
+    for (const char* id : {"a", "b", "c", "d", "e", "f"}) {
+      test_.scene().Away({id, "quiet", 2});
+      quiet_.push_back(test_.node().PartitionOf(test_.scene().IdOf(id)));
+    }
+    test_.Kill(2);
+    Grow(30);
+    test_.node().LoseDisk(2);
+    test_.node().on_mail = [this](ShardId from, ShardId to, Mail* /*mail*/) {
+      test_.node().mail_runs &= !(from == 2 && to == 4 && Sender().needs_snapshot);
+      return true;
+    };
+    test_.node().Revive(2);
+    test_.node().mail_runs = false;
+  }
+
+  const LocalCopy& Copy() { return test_.node().core(2).copies().table()[test_.partition()]; }
+  const Follower& Sender() { return Copy().followers.front(); }
+  void Grow(int messages) {
+    for (; messages > 0; --messages) {
+      std::string payload = std::to_string(++last_);
+      payload.resize(kPayloadBytes, ' ');
+      test_.node().core(2).desk().Publish(
+          mqtt::Message::Make({.topic = "t", .payload = payload, .qos = Qos::kAtLeastOnce}));
+      test_.node().Settle();
+    }
+  }
+  void Step(int messages) {
+    Node& node = test_.node();
+    Grow(messages);
+    credit_ = std::min<int64_t>(credit_, 0) + (4 * kPayloadBytes);
+    for (int round = 0; round < 10; ++round) {
+      for (ShardId from = 0; from < node.shards(); ++from) {
+        for (ShardId to = 0; to < node.shards(); ++to)
+          from == 2 && to == 4 ? node.DeliverBytes(from, to, &credit_) : node.DeliverMail(from, to);
+      }
+      node.Advance(kStepMs / 10);
+    }
+  }
+  bool IsCopied() { return test_.node().HasCopy(test_.partition(), 2); }
+
+  CatchUp test_{/*max_catch_up_bytes=*/2'000};
+  std::vector<session::PartitionId> quiet_;
+  int last_ = 20;
+  int64_t credit_ = 0;
+};
+
+TEST_F(GrowingQueueTest, IsCopiedWhileItsFramesWaitOnTheDisk) {
+  int steps = 0;
+  for (; !IsCopied() && steps < 200; ++steps) {
+    Step(3);
+    ASSERT_LE(Copy().frames.size(), 30u) << "the frames are in memory";
+  }
+  ASSERT_TRUE(IsCopied());
+  EXPECT_GT(steps, 20);
+  test_.node().on_mail = nullptr;
+  test_.node().mail_runs = true;
+  test_.Wait();
+  test_.ReplaceOwner();
+  EXPECT_EQ(test_.scene().Drain("s"), Numbers(1, last_));
+}
+
+TEST_F(GrowingQueueTest, FasterThanTheLinkItIsGivenUpAloudAndTheOthersAreCopied) {
+  for (int steps = 0; steps < 110; ++steps)
+    Step(5);
+  EXPECT_FALSE(IsCopied());
+  EXPECT_THAT(test_.scene().warnings(),
+              testing::Contains(testing::ContainsRegex("copy.given_up .* faster than the link")));
+  for (const session::PartitionId partition : quiet_)
+    EXPECT_TRUE(test_.node().HasCopy(partition, 2)) << partition;
 }
 
 TEST(CatchUpTest, HalfOfASnapshotLeavesTheOldCopy) {

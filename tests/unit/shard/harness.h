@@ -138,6 +138,8 @@ class Node : private Placement {
   void Give(session::PartitionId partition, NodeNumber to);
   // These should have it from now on, the owner-to-be first.
   void Want(session::PartitionId partition, std::vector<NodeNumber> nodes);
+  // See PlacedRow::home; the nodes hear it with the next row.
+  void SetHome(session::PartitionId partition, NodeNumber home) { placed_[partition].home = home; }
   // A node is to own it that has not been given it: the owner was thought to be gone.
   void Take(session::PartitionId partition, NodeNumber to);
   bool table_runs = true;

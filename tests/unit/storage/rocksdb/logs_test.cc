@@ -150,6 +150,39 @@ TEST_F(LogsTest, WhatIsKeptOutlivesTheProcess) {
   EXPECT_EQ(Begin(&owner_).kept, kept);
 }
 
+TEST_F(LogsTest, FramesThatAreKeptOutliveCheckpoints) {
+  StoreOptions options = Shared();
+  options.checkpoint_bytes = 1;
+  StoreNode node(options);
+  Begin(&node);
+  node.Connect(kSession);
+  const auto write = [&](uint64_t sequence) {
+    const session::Lsn lsn = node.Enqueue(kSession, sequence, "a");
+    ASSERT_TRUE(node.Settle(lsn));
+    Complete(&node, sequence, lsn);
+    EXPECT_THAT(node.Payloads(kSession, lsn), SizeIs(sequence));
+  };
+  const auto read = [&](uint64_t bytes) {
+    Logs(&node).ReadFrames({1, 0, 0, 5, bytes});
+    std::vector<replication::StoredFrames> answers;
+    while (answers.empty())
+      Logs(&node).TakeFrames(&answers);
+    return answers.front();
+  };
+  Logs(&node).KeepFrames(1, true);
+  for (uint64_t sequence = 1; sequence <= 8; ++sequence)
+    write(sequence);
+  EXPECT_THAT(read(1), SizeIs(1));
+  const replication::StoredFrames frames = read(UINT64_MAX);
+  EXPECT_THAT(frames, SizeIs(5));
+  for (const LogFrame& frame : frames)
+    Store(frame);
+  Logs(&node).KeepFrames(1, false);
+  for (uint64_t sequence = 9; sequence <= 12; ++sequence)
+    write(sequence);
+  EXPECT_THAT(read(UINT64_MAX), IsEmpty());
+}
+
 TEST_F(LogsTest, TheStateIsCopiedInPartsAndTheLogGoesOnBehindIt) {
   // What was there before goes.
   copy_.Connect(5, "old");
