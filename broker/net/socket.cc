@@ -3,6 +3,7 @@
 #include <limits.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
+#include <sys/ioctl.h>
 #include <sys/resource.h>
 #include <sys/socket.h>
 #include <unistd.h>
@@ -10,6 +11,7 @@
 #include <algorithm>
 #include <array>
 #include <cerrno>
+#include <cstring>
 #include <system_error>
 
 #include "absl/strings/str_cat.h"
@@ -76,6 +78,23 @@ Segments CountSegments(int fd) {
   if (::getsockopt(fd, IPPROTO_TCP, TCP_INFO, info.data(), &size) != 0 || size < sizeof info)
     return {};
   return {info[kDataSegsOut], info[kTotalRetrans] - info[kDsackDups]};
+}
+
+SendQueue MeasureSendQueue(int fd) {
+  // Words of the kernel's tcp_info (Linux 5.4).
+  constexpr size_t kSendMss = 4, kBytesAcked = 30, kSendWindow = 57;
+  static_assert(offsetof(tcp_info, tcpi_snd_mss) == kSendMss * sizeof(uint32_t));
+  std::array<uint32_t, kSendWindow + 1> info{};
+  socklen_t size = sizeof info;
+  int waiting = 0;
+  // In this order, bytes that are acknowledged between the two calls are counted in neither.
+  if (::getsockopt(fd, IPPROTO_TCP, TCP_INFO, info.data(), &size) != 0 || size < sizeof info ||
+      ::ioctl(fd, TIOCOUTQ, &waiting) != 0)
+    return {};
+  SendQueue queue;
+  std::memcpy(&queue.carried, &info[kBytesAcked], sizeof queue.carried);
+  if (info[kSendWindow] >= info[kSendMss]) queue.waiting = static_cast<uint64_t>(waiting);
+  return queue;
 }
 
 // Linux releases the descriptor even when close() reports EINTR: repeating it could close someone

@@ -75,6 +75,14 @@ struct Segments {
 // out to have been needless. Zeros if the kernel does not count them.
 Segments CountSegments(int fd);
 
+// The bytes that were written to a connection.
+struct SendQueue {
+  uint64_t carried = 0;  // the other end has acknowledged them
+  uint64_t waiting = 0;  // for the network; 0 while it is the other end that takes no more
+};
+// Zeros if the kernel does not tell.
+SendQueue MeasureSendQueue(int fd);
+
 void Close(int fd);
 
 // Lifts the process's soft limit of open descriptors to its hard limit. Returns the limit that

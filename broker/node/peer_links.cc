@@ -244,6 +244,18 @@ void PeerLinks::Flush() {
     if (link.writer != nullptr) Write(link.writer);
   }
   flushing_.clear();
+  if (state_.now >= measure_at_) MeasureSendQueues();
+}
+
+[[gnu::noinline]] void PeerLinks::MeasureSendQueues() {
+  constexpr TimeMs kEveryMs = 250;
+  measure_at_ = state_.now + kEveryMs;
+  for (const Link& link : links_) {
+    if (link.writer == nullptr || link.writer->over) continue;
+    net::SendQueue queue = net::MeasureSendQueue(link.writer->is.fd.get());
+    if (queue.waiting > 0) queue.waiting += link.waiting();
+    peers_->NoteSendQueue(link.writer->node, link.epoch, state_.options.id, queue);
+  }
 }
 
 void PeerLinks::Write(Connection* connection) {

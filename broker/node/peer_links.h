@@ -131,6 +131,7 @@ class PeerLinks {
   // What its transport holds, and what the link has for it.
   void Write(Connection* connection);
   void Watch(Connection* connection);
+  void MeasureSendQueues();
   void End(Connection* connection, const net::IoResult& result);
 
   ShardState& state_;
@@ -140,6 +141,7 @@ class PeerLinks {
   std::vector<Link> links_;  // by NodeNumber
   absl::flat_hash_map<uint64_t, std::unique_ptr<Connection>> connections_;
   uint64_t last_id_ = 0;
+  TimeMs measure_at_ = 0;
   std::vector<uint64_t> unread_;
   std::vector<NodeNumber> flushing_;
   std::vector<PeerEvent> onward_;  // by shard: what was just read for others

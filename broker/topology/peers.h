@@ -105,6 +105,9 @@ class Peers {
   virtual void CountBytes(NodeNumber node, uint64_t in, uint64_t out) = 0;
   // What one of its connections has sent and lost since the last call.
   virtual void CountSegments(NodeNumber node, net::Segments segments) {}
+  // How the connection stands on which a shard sends. Up to four times a second, at least once.
+  virtual void NoteSendQueue(NodeNumber /*node*/, uint32_t /*epoch*/, ShardId /*from*/,
+                             net::SendQueue /*queue*/) {}
 };
 
 // The port to the coordinator. Any shard's thread.

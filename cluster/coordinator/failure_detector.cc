@@ -219,7 +219,10 @@ std::string FailureDetector::WhyLags(shard::NodeNumber node) const {
   const auto lag = lags_.find(node);
   const PeerLink& link = LinkTo(node);
   if (lag == lags_.end() || now_ - lag->second.at > kLagFreshMs || !Hears(link)) return {};
-  const TimeMs ms = std::min({lag->second.ms, now_ - resumed_at_, now_ - link.up_since});
+  // Lag adds up across the links to one process, but each new link has its chance.
+  const auto watch = watches_.find(node);
+  if (watch == watches_.end() || now_ - link.up_since < kStableMs) return {};
+  const TimeMs ms = std::min({lag->second.ms, now_ - resumed_at_, now_ - watch->second.alive_at});
   if (ms < 2 * evict_ms_) return {};
   return absl::StrCat("it is linked, but has not stored a copy's frame for ", ms, " ms");
 }

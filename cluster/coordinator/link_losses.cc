@@ -19,10 +19,28 @@ LinkLosses::LinkLosses(NodeNumber self, const std::vector<PeerLink>& links,
     if (evidence > 0 && from != to && counts(from) && counts(to))
       evidence_[std::minmax(from, to)] += evidence;
   };
+  const auto add_clog = [&](NodeNumber from, NodeNumber to, Clog clog) {
+    if (clog == Clog::kNone || from == to || !counts(from) || !counts(to)) return;
+    Clog& worst = clogs_[std::minmax(from, to)];
+    worst = std::max(worst, clog);
+  };
   for (const PeerLink& link : links) {
     add(self, link.node, link.loss);
     for (const auto& [to, evidence] : link.losses)
       add(link.node, to, evidence);
+    add_clog(self, link.node, link.clog);
+    for (const auto& [to, clog] : link.report.clogs)
+      add_clog(link.node, to, link.up ? clog : Clog::kNone);
+  }
+  AddClogs();
+}
+
+// One dead connection clogs one link only, so with a second link there is no need to wait longer.
+void LinkLosses::AddClogs() {
+  const Clog proof = clogs_.size() > 1 ? Clog::kLong : Clog::kLasting;
+  for (const auto& [ends, clog] : clogs_) {
+    int& evidence = evidence_[ends];
+    evidence = std::max(evidence, clog >= proof ? LossMeter::kProof : LossMeter::kDoubt);
   }
 }
 
@@ -53,6 +71,12 @@ std::string LinkLosses::Describe(NodeNumber node) const {
       peers.push_back(state_.NameOf(ends.first == node ? ends.second : ends.first));
   }
   if (peers.empty()) return {};
+  if (std::any_of(clogs_.begin(), clogs_.end(),
+                  [](auto& link) { return link.second >= Clog::kLong; })) {
+    return absl::StrCat(
+        "data between it and ", absl::StrJoin(peers, ", "),
+        " are held up: the network carries less than 2 Mbit/s, or drops large packets");
+  }
   return absl::StrCat("about a fifth or more of the packets between it and ",
                       absl::StrJoin(peers, ", "), " are lost");
 }

@@ -1,9 +1,9 @@
-// Which node is to blame for links that lose packets.
+// Which node is to blame for links that lose packets, or are clogged.
 //
-// Purpose: puts together what both ends of each link say (LossMeter), for the links between members
-// and those of this node. A node is blamed only if the others have no loss among themselves: when
-// the whole network is bad, no eviction helps. Thread: a value; no I/O and no clock. Source of the
-// rules: docs/adr/0026.
+// Purpose: puts together what both ends of each link say (LossMeter, ClogMeter), for the links
+// between members and those of this node. A node is blamed only if the links among the others are
+// sound: when the whole network is bad, no eviction helps. Thread: a value; no I/O and no clock.
+// Source of the rules: docs/adr/0026.
 #pragma once
 
 #include <map>
@@ -32,8 +32,11 @@ class LinkLosses {
  private:
   using Ends = std::pair<shard::NodeNumber, shard::NodeNumber>;  // the lower number first
 
+  void AddClogs();
+
   const ClusterState& state_;
   std::map<Ends, int> evidence_;  // above 0
+  std::map<Ends, Clog> clogs_;    // the worse of the two directions; none is kNone
 };
 
 }  // namespace skein::cluster

@@ -29,6 +29,15 @@ shard::PeerEvent ListOf(ShardEvent kind, std::vector<shard::NodeNumber> nodes) {
   return event;
 }
 
+// SUBACKs and retained publishes wait for each linked node, member or not.
+bool IsClogged(const PeerLink& link, shard::NodeNumber self, TimeMs now) {
+  constexpr TimeMs kOfLastLinkMs = 1'500;  // for so long a verdict may be about the link before
+  const auto theirs = link.report.clogs.find(self);
+  return now - link.up_since >= kOfLastLinkMs &&
+         (link.clog >= Clog::kLong ||
+          (theirs != link.report.clogs.end() && theirs->second >= Clog::kLong));
+}
+
 }  // namespace
 
 bool MemberFeed::WasMember(const NodeEntry& node) const {
@@ -40,7 +49,9 @@ bool MemberFeed::MayStillAcknowledge(const NodeEntry& node, const PeerLink& link
                                      TimeMs now) const {
   if (link.report.aside || link.ended || !WasMember(node)) return false;
   // A node holds its acknowledgements once a member has answered no ping for most of its lease.
-  if (link.report.lease_ms != 0) return now < link.heard_at + link.report.lease_ms;
+  // An answer after the eviction comes behind the state that tells of it.
+  if (link.report.lease_ms != 0)
+    return now < std::min(link.heard_at, out_since_.at(node.number)) + link.report.lease_ms;
   return now < out_since_.at(node.number) +
                    (link.heard_at == 0 ? lease_ms_ : std::max(lease_ms_, kUnreportedLeaseMs));
 }
@@ -64,8 +75,9 @@ MemberFeed::News MemberFeed::Update(const ClusterState& state, const FailureDete
     }
     const auto [out, evicted_now] = out_since_.emplace(node.number, now);
     if (evicted_now) news.for_shards.push_back(Gone(node.number, true));
-    if (WasMember(node) && link.up && link.up_since <= out->second &&
-        now - out->second >= 2 * kLastWordMs)
+    const bool of_its_membership = WasMember(node) && link.up_since <= out->second;
+    if (link.up &&
+        (of_its_membership ? now - out->second >= 2 * kLastWordMs : IsClogged(link, self_, now)))
       news.end_links.push_back(node.number);
     if (MayStillAcknowledge(node, link, now) && absl::c_linear_search(members_, node.number))
       members.push_back(node.number);

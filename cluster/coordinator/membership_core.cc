@@ -94,6 +94,9 @@ MembershipEffects MembershipCore::TakeEffects() {
   effects_.report = {
       options_.lease_ms, disk_.ailing(),          IsReady(), phase_ > NodePhase::kServing, logs_,
       queues_,           missing_.Problem(state_)};
+  for (const PeerLink& link : detector_.links()) {
+    if (link.clog != Clog::kNone) effects_.report.clogs[link.node] = link.clog;
+  }
   return std::exchange(effects_, {});
 }
 
@@ -438,8 +441,10 @@ void MembershipCore::WishEvictions(ClusterState* state) {
   if (!state->nodes.at(options_.node).counted() || disk_.ailing()) return;
   for (auto& [name, node] : state->nodes) {
     if (!node.counted() || node.number == self_) continue;
-    std::string why = detector_.WhyLags(node.number);
-    if (why.empty()) why = WhyLossy(node.number, *state);
+    std::string why = WhyLossy(node.number, *state);
+    // Behind bad links of its own this node sees sound peers lag.
+    if (why.empty() && LinkLosses(self_, detector_.links(), *state).FindCulprit() != self_)
+      why = detector_.WhyLags(node.number);
     if (!why.empty() && IsDispensable(node.number, *state)) node.SetAway(wall_, std::move(why));
   }
 }

@@ -84,7 +84,7 @@ std::vector<PeerLink> PeerNet::Impl::Links() {
     const Peer& peer = peers_[number];
     links.push_back({number, peer.up, peer.heard_at, peer.refused, peer.hears, peer.versions,
                      peer.up_since, peer.confirmed_at, peer.report, peer.clock_ahead_ms, peer.ended,
-                     peer.loss.evidence(), peer.losses});
+                     peer.loss.evidence(), peer.losses, peer.clog.Judge(options_.clock())});
   }
   return links;
 }
@@ -331,17 +331,9 @@ void PeerNet::Impl::WritePing(Stream* stream, StreamState* state) {
   state->version = std::max(state->version, version_);
   ping.mutable_hears()->Add(hears.begin(), hears.end());
   state->hears = std::move(hears);
-  v1::Report& report = *ping.mutable_report();
+  v1::Report& report = *ping.mutable_report() = ToWire(report_);
   report.set_clock(now);
   report.set_wall(net::Clock::Wall());
-  report.set_lease_ms(report_.lease_ms);
-  report.set_ailing(report_.ailing);
-  report.set_ready(report_.ready);
-  report.set_aside(report_.aside);
-  report.set_queued_bytes(report_.queues.used);
-  report.set_queue_quota(report_.queues.quota);
-  report.set_copy_problem(report_.copy_problem);
-  report.mutable_logs()->insert(report_.logs.begin(), report_.logs.end());
   for (const auto& [node, member] : known_) {
     if (const int evidence = peers_[node].loss.evidence(); evidence > 0)
       (*report.mutable_losses())[node] = static_cast<uint32_t>(evidence);
@@ -485,6 +477,10 @@ void PeerNet::Refuse(NodeNumber node, uint32_t epoch, std::string why) {
 
 void PeerNet::CountSegments(NodeNumber node, net::Segments segments) {
   impl_->CountSegments(node, segments);
+}
+
+void PeerNet::NoteSendQueue(NodeNumber node, uint32_t epoch, ShardId from, net::SendQueue queue) {
+  impl_->NoteSendQueue(node, epoch, from, queue);
 }
 
 void PeerNet::CountBytes(NodeNumber node, uint64_t in, uint64_t out) {

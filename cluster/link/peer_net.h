@@ -28,6 +28,7 @@
 #include "broker/base/counter.h"
 #include "broker/base/log.h"
 #include "broker/topology/peers.h"
+#include "cluster/link/clog_meter.h"
 #include "cluster/link/credentials.h"
 #include "cluster/link/loss_meter.h"
 
@@ -55,7 +56,8 @@ struct NodeReport {
   bool aside = false;                      // this process acknowledges nothing any more
   std::map<uint32_t, uint64_t> logs = {};  // by orphaned partition: its last frame there
   QueueLoad queues = {};
-  std::string copy_problem = {};  // see MissingCopies
+  std::string copy_problem = {};                 // see MissingCopies
+  std::map<shard::NodeNumber, Clog> clogs = {};  // of what it sends, by peer; none is kNone
   bool operator==(const NodeReport&) const = default;
 };
 
@@ -80,6 +82,7 @@ struct PeerLink {
   bool ended = false;
   int loss = 0;  // LossMeter::evidence() of what is sent to the peer
   std::map<shard::NodeNumber, int> losses = {};  // the same of its links, by its own word
+  Clog clog = Clog::kNone;                       // of what is sent to the peer
 };
 
 // What the link to a peer has counted since the peer was heard of.
@@ -182,6 +185,8 @@ class PeerNet final : public shard::Peers {
   void Refuse(shard::NodeNumber node, uint32_t epoch, std::string why) override;
   void CountBytes(shard::NodeNumber node, uint64_t in, uint64_t out) override;
   void CountSegments(shard::NodeNumber node, net::Segments segments) override;
+  void NoteSendQueue(shard::NodeNumber node, uint32_t epoch, ShardId from,
+                     net::SendQueue queue) override;
 
  private:
   class Impl;

@@ -25,6 +25,7 @@
 #include "cluster/link/hello.h"
 #include "cluster/link/peer_net.h"
 #include "cluster/link/question_desk.h"
+#include "cluster/link/report.h"
 #include "cluster/link/route_service.h"
 #include "cluster/link/stream.h"
 #include "cluster/table/rendezvous.h"
@@ -64,6 +65,8 @@ class PeerNet::Impl {
       names.push_back(member.node);
     std::sort(names.begin(), names.end());
     if (options_.fixed_members) digest_ = DigestOf(names);
+    for (Peer& peer : peers_)
+      peer.clog = ClogMeter(options_.silence_ms);
   }
 
   absl::Status Start();
@@ -98,6 +101,13 @@ class PeerNet::Impl {
     peers_[node].segments.sent += segments.sent;
     peers_[node].segments.lost += segments.lost;
   }
+  // The link to a silent peer is cut, not clogged.
+  void NoteSendQueue(NodeNumber node, uint32_t epoch, ShardId from, net::SendQueue queue) {
+    const std::lock_guard lock(mutex_);
+    const TimeMs now = options_.clock();
+    if (now - peers_[node].heard_at < PeerLink::kHeardMs)
+      peers_[node].clog.Add(epoch, from, queue, now);
+  }
   uint32_t partitions() const { return options_.partitions; }
   int64_t ClockAheadMicros(NodeNumber node) const {
     return peers_[node].ahead_micros.load(std::memory_order_relaxed);
@@ -129,6 +139,7 @@ class PeerNet::Impl {
     bool ended = false;
     SegmentTotals segments, metered;
     LossMeter loss;  // outlasts links and processes: the network is the same
+    ClogMeter clog;  // likewise
     std::map<NodeNumber, int> losses;
     int misses = 0;         // questions in a row that it did not answer
     TimeMs mute_until = 0;  // after kMisses of them: until then nobody waits for it

@@ -273,20 +273,11 @@ void PeerNet::Impl::MeterLoss(TimeMs now) {
 }
 
 void PeerNet::Impl::TakeReport(const v1::Report& report, bool timely, Peer* peer) {
-  // The bounds keep a peer's nonsense out of the arithmetic of times.
-  constexpr TimeMs kLongestLeaseMs = 3'600'000;
+  // The bound keeps a peer's nonsense out of the arithmetic of times.
   const auto ahead = [](TimeMs theirs, TimeMs ours) {
     return std::clamp<TimeMs>(theirs, 0, kNever / 4) - ours;
   };
-  peer->report = {std::clamp<TimeMs>(report.lease_ms(), 0, kLongestLeaseMs), report.ailing(),
-                  report.ready(), report.aside()};
-  constexpr size_t kLongestProblem = 1'024;
-  peer->report.queues = {report.queued_bytes(), report.queue_quota()};
-  if (report.copy_problem().size() <= kLongestProblem)
-    peer->report.copy_problem = report.copy_problem();
-  for (const auto& [partition, end] : report.logs()) {
-    if (partition < options_.partitions) peer->report.logs[partition] = end;
-  }
+  peer->report = FromWire(report, options_.partitions);
   peer->losses.clear();
   for (const auto& [node, evidence] : report.losses()) {
     if (node < shard::kMaxNodes)

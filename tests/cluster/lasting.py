@@ -9,6 +9,7 @@ import contextlib
 import itertools
 import json
 import pathlib
+import re
 import signal
 import subprocess
 import threading
@@ -24,6 +25,7 @@ from support.broker import program, wait_until
 
 DEFAULTS = {"cluster.lease_seconds": 5, "cluster.replace_after": "5m", "log.level": "info"}
 PATIENCE_SECONDS = 120
+CONNECTIONS = 5  # of a link: pings, routes, the mail of two shards, the witness
 _filters = itertools.count()
 
 
@@ -164,20 +166,74 @@ def cut_all_from_etcd(nodes):
         yield
 
 
-def forget_flow(name, peer):
-    """Drops the busiest TCP connection between two nodes by its ports, as a firewall does that has forgotten it."""
+def forget_flow(name, peer, index):
+    """Drops one TCP connection between two nodes by its ports, as a firewall does that has forgotten it. With `index` from 0 to
+    CONNECTIONS - 1 each has its turn: they are ordered by the bytes that they have carried."""
     def harm(nodes):
-        words = nodes.hosts[name].run("ss", "-Htin", "state", "established", "dst", nodes.hosts[peer].address).split()
-        flows, ports = [], []
-        for word in words:
-            if word.startswith("10.") and ":" in word:
-                ports = [*ports[-1:], word.rpartition(":")[2]]
-            elif word.startswith("bytes_acked:"):
-                flows.append((int(word.partition(":")[2]), *ports))
-        _, here, there = max(flows)
+        flows = []
+        for line in nodes.hosts[name].run("ss", "-HOtin", "state", "established", "dst", nodes.hosts[peer].address).splitlines():
+            carried = sum(map(int, re.findall(r"bytes_(?:acked|received):(\d+)", line)))
+            flows.append((carried, *re.findall(r"10\.[\d.]+:(\d+)", line)))
+        assert len(flows) >= CONNECTIONS, flows
+        _, here, there = sorted(flows, reverse=True)[index]
         return rules(nodes.hosts[name], ("OUTPUT", "-p", "tcp", "--sport", here, "--dport", there, "-j", "DROP"),
                      ("INPUT", "-p", "tcp", "--sport", there, "--dport", here, "-j", "DROP"))
     return harm
+
+
+def drop_large_packets(name, peers, from_etcd=False):
+    """On the wire, in both directions, as a tunnel does whose MTU is too small."""
+    drop = ("-m", "length", "--length", "1451:65535", "-j", "DROP")
+
+    @contextlib.contextmanager
+    def harm(nodes):
+        here = nodes.hosts[name]
+        with contextlib.ExitStack() as stack:
+            for there in [nodes.hosts[peer] for peer in peers] + (nodes.etcd_hosts if from_etcd else []):
+                stack.enter_context(rules(here, ("INPUT", "-s", there.address, *drop)))
+                stack.enter_context(rules(there, ("INPUT", "-s", here.address, *drop)))
+            yield
+    return harm
+
+
+@contextlib.contextmanager
+def shaped(command, device, rate):
+    """`command` runs a program in the namespace of the device."""
+    command("tc", "qdisc", "add", "dev", device, "root", "tbf", "rate", rate, "burst", "64kb", "latency", "100ms")
+    yield
+    command("tc", "qdisc", "del", "dev", device, "root")
+
+
+def slow_down(name, rate):
+    """All that the node sends and receives, while its peers have 0.5 MB a second more for it."""
+    @contextlib.contextmanager
+    def harm(nodes):
+        host = nodes.hosts[name]
+        with bulk_traffic_to(nodes, name), shaped(host.run, "eth0", rate), shaped(nodes.network.run_at_switch, host.port, rate):
+            yield
+    return harm
+
+
+@contextlib.contextmanager
+def bulk_traffic_to(nodes, name):
+    """Retained messages go to every node. QoS 0, so that their publisher does not wait for them."""
+    other = next(each for each in nodes.nodes if each != name)
+    ended = threading.Event()
+
+    def send():
+        while not ended.wait(0.1):
+            with contextlib.suppress(AssertionError, OSError), nodes.clients.entered():
+                with contextlib.closing(Client(nodes.nodes[other].address, 5)) as client:
+                    client.handshake("")
+                    while not ended.wait(0.1):
+                        client.send(publish(5, "bulk", b"x" * 50_000, retain=True))
+    thread = threading.Thread(target=send)
+    thread.start()
+    try:
+        yield
+    finally:
+        ended.set()
+        thread.join()
 
 
 def lose_packets(name, percent, peers=None, on_the_wire=True):

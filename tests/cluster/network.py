@@ -63,8 +63,9 @@ def enter(path):
 class Host:
     """One namespace: an address, a way to start programs in it, and rules about its packets."""
 
-    def __init__(self, name, namespace, address):
+    def __init__(self, name, namespace, address, port):
         self.name, self.namespace, self.address = name, namespace, address
+        self.port = port  # its device in the switch
         self.launcher = ["ip", "netns", "exec", namespace]  # becomes the program: same process id
         self.lossy = None
 
@@ -126,8 +127,8 @@ class Network:
     def add(self, name):
         """A host more."""
         number = len(self.hosts) + 1
-        host = self.hosts[name] = Host(name, f"{self.prefix}-{name}", f"{PREFIX}{number}")
         port = f"port{number}"
+        host = self.hosts[name] = Host(name, f"{self.prefix}-{name}", f"{PREFIX}{number}", port)
         run("ip", "netns", "add", host.namespace)
         run("ip", "-n", self.switch, "link", "add", "name", port, "type", "veth", "peer", "name", "eth0", "netns", host.namespace)
         run("ip", "-n", self.switch, "link", "set", port, "master", "bridge", "up")
@@ -135,6 +136,9 @@ class Network:
         for device in ("lo", "eth0"):
             run("ip", "-n", host.namespace, "link", "set", device, "up")
         return host
+
+    def run_at_switch(self, *command):
+        return run("ip", "netns", "exec", self.switch, *command)
 
     def remove(self):
         """Everything that still runs in it is killed."""

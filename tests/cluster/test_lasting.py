@@ -13,10 +13,12 @@ import pytest
 import stores
 from conftest import SEED, Lives
 from lasting import (
+    CONNECTIONS,
     DEFAULTS,
     cut,
     cut_all_from_etcd,
     disks,
+    drop_large_packets,
     failing_syncs,
     flapping,
     forget_flow,
@@ -26,6 +28,7 @@ from lasting import (
     rejects_incoming,
     rolling_over_slow_links,
     saturated,
+    slow_down,
     stalled,
     start_with_clock,
     then_replaced,
@@ -106,7 +109,11 @@ def test_a_firewall_that_rejects_what_comes_in():
     ("its firewall rejects its peers", cut(VICTIM, PEERS, reject=True), [VICTIM]),
     ("its firewall rejects one peer", cut(VICTIM, PAIR[1:], reject=True), PAIR),
     ("one link is cut one way", cut(VICTIM, PAIR[1:], one_way=True), PAIR),
-    ("one connection is dead", forget_flow(*PAIR), []),
+    *((f"connection {index} of a link is dead", forget_flow(*PAIR, index), []) for index in range(CONNECTIONS)),
+    ("its links drop large packets", drop_large_packets(VICTIM, PEERS), [VICTIM]),
+    ("large packets of its peers and etcd are dropped", drop_large_packets(VICTIM, PEERS, from_etcd=True), [VICTIM]),
+    ("one link drops large packets", drop_large_packets(VICTIM, PAIR[1:]), PAIR),
+    ("it has 1 Mbit a second", slow_down(VICTIM, "1mbit"), [VICTIM]),
     ("it is cut off, then replaced", then_replaced(cut(VICTIM, PEERS), VICTIM), [VICTIM]),
     ("its links flap", flapping(cut(VICTIM, PEERS), 4, 2), None),
     ("30 % of its packets are lost", lose_packets(VICTIM, 30), [VICTIM]),

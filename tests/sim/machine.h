@@ -28,6 +28,7 @@ class Machines::Machine final : public shard::Placement, public Logger {
     LossyFlow pings = {};
     int64_t credit = 0;           // bytes of mail that the link can still carry in this round
     TimeMs stuck_since = kNever;  // mail waits behind a packet that is too large
+    uint64_t carried = 0;         // bytes of mail
   };
 
   Machine(shard::NodeNumber own, const Machines* all) : number(own), all_(*all) {}
@@ -44,6 +45,19 @@ class Machines::Machine final : public shard::Placement, public Logger {
   }
   void ReportRefusing() override { core->OnRefusing(); }
   void ReportReverted() override { core->OnReverted(); }
+  // As PeerLinks::MeasureSendQueues(), with the mail of all shards on one connection.
+  void MeasureSendQueue(const Machine& peer) {
+    End& end = ends[peer.number];
+    const TimeMs now = all_.now();
+    net::SendQueue queue{end.carried};
+    for (const ShardId from : all_.ShardsOf(number)) {
+      for (const ShardId to : all_.ShardsOf(peer.number))
+        queue.waiting += all_.node_->WaitingBytes(from, to);
+    }
+    if (end.link.up && all_.Passes(*this, peer) && all_.options_.flaw != Flaw::kIgnoresClogs)
+      clogs[peer.number].Add(static_cast<uint32_t>(end.link.up_since), 0, queue, now);
+    end.link.clog = clogs[peer.number].Judge(now);
+  }
   bool acts() const { return core.has_value() && !is.stalled; }
 
   const shard::NodeNumber number;
@@ -53,6 +67,7 @@ class Machines::Machine final : public shard::Placement, public Logger {
   cluster::NodeReport report;
   std::vector<End> ends;                   // by peer
   std::vector<cluster::LossMeter> losses;  // by peer
+  std::vector<cluster::ClogMeter> clogs;   // by peer
   std::vector<shard::NodeNumber> lagging;
   uint64_t life = 1;
   std::pair<uint64_t, cluster::ClusterState> photographed;  // life and known

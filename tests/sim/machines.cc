@@ -122,6 +122,7 @@ void Machines::MakeCore(Machine* machine) {
   options.log = machine;
   machine->core.emplace(std::move(options), &machine->known);
   machine->losses.assign(nodes(), {});
+  machine->clogs.assign(nodes(), cluster::ClogMeter(evict_ms_));
 }
 
 void Machines::Kill(NodeNumber number) {
@@ -249,6 +250,11 @@ void Machines::Tick() {
   TickMembership();
   for (int round = 0; round < kRoundsATick; ++round)
     RunShards();
+  for (const auto& at : machines_) {
+    for (const auto& peer : machines_) {
+      if (at != peer && at->acts() && ticks_ % 2 == 0) at->MeasureSendQueue(*peer);
+    }
+  }
 }
 
 // --- links ---
@@ -435,7 +441,9 @@ void Machines::Carry(Machine* from, const Machine& to) {
       end.stuck_since = now();
       return;
     }
+    const int64_t credit = end.credit;
     if (!OneIn(4)) node_->DeliverBytes(sender, receiver, &end.credit);
+    end.carried += static_cast<uint64_t>(credit - end.credit);
   }
 }
 

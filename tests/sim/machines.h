@@ -37,8 +37,9 @@ enum class Flaw : uint8_t {
   kEndsWhileMoved,
   kRefusalEndsLease,  // SUBACK does not wait for a peer whose port refuses
   kHasty,             // nodes are evicted after 2 s
+  kIgnoresClogs,      // mail that waits for a link is not measured
 };
-inline constexpr int kFlaws = static_cast<int>(Flaw::kHasty);
+inline constexpr int kFlaws = static_cast<int>(Flaw::kIgnoresClogs);
 
 enum class Wire : uint8_t { kOpen, kDrops, kRejects };
 

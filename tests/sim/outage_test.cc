@@ -64,6 +64,7 @@ std::vector<Planted> AllPlanted() {
       {Flaw::kIgnoresLoss, Fault::kLosesPackets, "has had no"},
       {Flaw::kHandsBackOnce, Fault::kAllRestart, "after DISCONNECT"},
       {Flaw::kEndsWhileMoved, Fault::kAllRestart, "after DISCONNECT"},
+      {Flaw::kIgnoresClogs, Fault::kLinksSlow, "has had no"},
       {Flaw::kRefusalEndsLease, Fault::kRejectsIncoming, "never got"},
       {Flaw::kHasty, Fault::kShortStalls, "evicted without a cause"}};
   if (test::kSanitized) all.resize(1);  // they try the judges, which takes no sanitizer

@@ -74,6 +74,17 @@ TEST_F(LinkLossesTest, NoNodeGoesIfLossWouldRemain) {
   EXPECT_EQ(Losses().Describe(0), "");
 }
 
+TEST_F(LinkLossesTest, ALongClogIsProofOnlyBesideASecondOneOfTheSameNode) {
+  links_[0].clog = Clog::kLong;
+  EXPECT_EQ(Losses().FindCulprit(), shard::kNoNode);
+  links_[1].up = true;
+  links_[1].report.clogs = {{3, Clog::kBrief}};
+  EXPECT_EQ(Losses().FindCulprit(), shard::kNoNode);
+  links_[1].report.clogs = {{0, Clog::kBrief}};
+  EXPECT_EQ(Losses().FindCulprit(), 0);
+  EXPECT_THAT(Losses().Describe(0), testing::HasSubstr("between it and n1, n2 are held up"));
+}
+
 TEST_F(LinkLossesTest, LinksOfAnEvictedNodeCountOnlyForItself) {
   Says(1, 2, kProof);
   Says(1, 0, kProof);

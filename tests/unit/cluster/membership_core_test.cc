@@ -153,6 +153,18 @@ TEST_F(MembershipCoreTest, ALinkedCopyThatStoresNothingIsEvicted) {
   EXPECT_THAT(state_.nodes["b"].why, HasSubstr("has not stored a copy's frame for 6000 ms"));
 }
 
+TEST_F(MembershipCoreTest, LagAddsUpAcrossLinksToTheSameProcess) {
+  Start();
+  Pass(10'000);
+  lagging_since_ = now_;
+  Pass(5'000);
+  links_[0].up_since = now_;
+  Pass(1'900);
+  EXPECT_TRUE(IsMember("b")) << "the new link may mend it";
+  Pass(200);
+  EXPECT_FALSE(IsMember("b"));
+}
+
 TEST_F(MembershipCoreTest, ANodeThatFlapsWaitsLongerEachTime) {
   for (const auto& [evictions, ms] :
        {std::pair{0u, 0}, {1u, 2'000}, {2u, 4'000}, {3u, 8'000}, {30u, 64'000}}) {

@@ -1,0 +1,70 @@
+// The evidence that a link is too slow to serve clients, or drops large packets.
+//
+// Purpose: pings are small and pass such a link, so the meter looks at the bytes of mail that wait
+// for it. A connection is *late* while the link has carried neither the bytes that waited kLateMs
+// ago nor kEnoughBytes since: a link that is merely busy is never late. Late time adds up, also
+// across links to the same peer, and other time takes as much away. Thread: confined; no I/O and no
+// clock. Source of the rules: docs/adr/0026.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <utility>
+
+#include "broker/base/types.h"
+#include "broker/net/socket.h"
+
+namespace skein::cluster {
+
+// The values go over the wire.
+enum class Clog : uint8_t {
+  kNone,
+  kBrief,    // a connection is late, or was a moment ago
+  kLong,     // it is, and has been for cluster.evict_after; it may be dead, which a new link mends
+  kLasting,  // for a second more, although it carries bytes or was made anew
+};
+
+class ClogMeter {
+ public:
+  // Below a second, since an idle shard measures only once a second.
+  static constexpr TimeMs kLateMs = 900;
+  // About 2 Mbit/s.
+  static constexpr uint64_t kEnoughBytes = 225'000;
+
+  // evict_ms: cluster.evict_after.
+  explicit ClogMeter(TimeMs evict_ms = 0) : evict_ms_(evict_ms) {}
+
+  // At least once a second for each connection. epoch: names the life of the link.
+  void Add(uint32_t epoch, ShardId connection, net::SendQueue queue, TimeMs now);
+  Clog Judge(TimeMs now) const;
+
+ private:
+  // The end of a connection's queue at some time.
+  struct Mark {
+    TimeMs at = 0;
+    uint64_t bytes = 0;
+    uint64_t link_carried = 0;
+    bool late = false;
+  };
+  // The life of the link, and the bytes that a connection of it has carried.
+  using Position = std::pair<uint32_t, uint64_t>;
+  struct Connection {
+    Position position;
+    TimeMs measured_at = 0;
+    Mark mark;
+    std::optional<Position> late_position;  // since late_ms_ was 0
+  };
+
+  void CountLate(TimeMs from, TimeMs to);
+
+  TimeMs evict_ms_;
+  std::map<ShardId, Connection> connections_;
+  uint64_t carried_ = 0;  // by all of them
+  TimeMs late_ms_ = 0;    // as of counted_until_
+  TimeMs counted_until_ = 0;
+  TimeMs late_at_ = -kNever / 2;
+  bool late_twice_ = false;  // a connection, at different positions
+};
+
+}  // namespace skein::cluster

@@ -1,0 +1,17 @@
+// A NodeReport as pings carry it.
+//
+// Purpose: converts both ways; what a peer says is cut to values that make sense. The fields of
+// v1::Report that PeerNet itself measures, clocks and losses, are not touched. Thread: pure.
+#pragma once
+
+#include <cstdint>
+
+#include "cluster/link/peer_net.h"
+#include "skein/cluster/v1/peer.pb.h"
+
+namespace skein::cluster {
+
+v1::Report ToWire(const NodeReport& report);
+NodeReport FromWire(const v1::Report& wire, uint32_t partitions);
+
+}  // namespace skein::cluster
