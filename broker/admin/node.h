@@ -97,6 +97,7 @@ struct ClusterStatus {
   std::string not_ready = {};  // see Readiness::problem
   std::string unfit = {};      // why the node would step aside if the cluster could do without it
   std::vector<std::string> needed_nodes = {};  // offline, with the copies of offline partitions
+  bool clock_disputed = false;                 // so nothing expires on this node
 };
 
 // Seconds, of the last ten seconds; none: nothing was measured.

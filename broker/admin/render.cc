@@ -154,6 +154,7 @@ std::string RenderCluster(const ClusterStatus& status, bool ready) {
   json["ready"] = ready;
   if (!status.not_ready.empty()) json["not_ready"] = status.not_ready;
   if (!status.unfit.empty()) json["unfit"] = status.unfit;
+  if (status.clock_disputed) json["clock_disputed"] = true;
   json["partitions"] = status.partitions;
   json["moving"] = status.moving;
   json["coordinator_error"] = OrNull(status.coordinator_error);

@@ -303,7 +303,7 @@ void Deliverer::Resume(Session& session) {
 [[gnu::always_inline]] inline std::optional<DropReason> Deliverer::WhyNotSent(
     Session& session, const Connection& connection, const Delivery& delivery) {
   const mqtt::Message& message = *delivery.message;
-  if (message.expired(state_.now)) return DropReason::kExpired;
+  if (message.expired(state_.ExpiryNow())) return DropReason::kExpired;
   if (!access_.MayReceive(session, message.topic(), &delivery.share))
     return DropReason::kNotAuthorized;
   if (TooLarge(connection, message, delivery.qos, delivery.ids.view()))

@@ -183,7 +183,7 @@ QueueExpiry QueueTrimmer::RemoveExpired(Session& session) {
   if (outbound == nullptr) return left;
   for (size_t count = outbound->queued(); count > 0; --count) {
     Delivery delivery = outbound->TakeFront();
-    if (delivery.message->expired(state_.now)) {
+    if (delivery.message->expired(state_.ExpiryNow())) {
       ReportExpired(session, *delivery.message);
       stored_.RemoveLoaded(&session, delivery);
     } else {
@@ -217,7 +217,7 @@ void QueueTrimmer::SweepPage(Job* job, Session& session, const QueuePage& page) 
     if (entry.packet_id != 0 || entry.sequence > job->last) continue;
     const TimeMs at = entry.message->expires_at();
     const bool waits = StillWaits(session, entry);
-    const bool expired = waits && at <= state_.now;
+    const bool expired = waits && at <= state_.ExpiryNow();
     const bool makes_hole = expired && !at_head && !job->in_run;
     any_expires |= at != kNever;
     if (waits && at_head) stored_.SkipTo(&session, entry.sequence);
@@ -225,7 +225,8 @@ void QueueTrimmer::SweepPage(Job* job, Session& session, const QueuePage& page) 
       job->left.Append({at, job->known.latest, job->known.disorder, entry.sequence});
       return EndSweep(job, session, kRestAtMostHolesMs);
     }
-    if (known && at != kNever && at - job->known.disorder > state_.now) {  // and all behind it live
+    if (known && at != kNever &&
+        at - job->known.disorder > state_.ExpiryNow()) {  // and all behind it live
       job->left.Append(
           {at - job->known.disorder, job->known.latest, job->known.disorder, entry.sequence});
       return EndSweep(job, session);

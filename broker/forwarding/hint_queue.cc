@@ -320,7 +320,7 @@ bool HintQueue::Take(Queue* queue, Hint* hint) {
 }
 
 void HintQueue::DropExpired(Queue* queue) {
-  while (!queue->page.empty() && queue->page.front().message->expired(state_.now)) {
+  while (!queue->page.empty() && queue->page.front().message->expired(state_.ExpiryNow())) {
     const session::StoredDelivery& entry = queue->page.front();
     state_.stats.Drop(DropReason::kExpired);
     queue->read_from = entry.sequence + 1;

@@ -119,7 +119,7 @@ bool RetainedFeed::Slice(Snapshot* snapshot, bool* more) {
     return true;
   }
   found_.clear();
-  const RetainedReader::Result result = snapshot->reader->Read(state_.now, kSlice, &found_);
+  const RetainedReader::Result result = snapshot->reader->Read(state_.ExpiryNow(), kSlice, &found_);
   for (mqtt::MessagePtr& message : found_) {
     const std::string key = routing::EncodeRetainedKey(message->topic());
     if (snapshot->buckets[routing::RetainedBucket(key)])
@@ -152,7 +152,7 @@ session::Lsn RetainedFeed::Retain(const mqtt::Message& message, TimeMs retained_
 }
 
 void RetainedFeed::Merge(const mqtt::MessagePtr& message, bool repair) {
-  switch (state_.ports.retained->Merge(message, state_.now)) {
+  switch (state_.ports.retained->Merge(message, state_.ExpiryNow())) {
     case RetainedStore::PutResult::kStored:
     case RetainedStore::PutResult::kRemoved:
       if (repair && IsLate(*message)) state_.stats.retained_divergence.Add();

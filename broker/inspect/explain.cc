@@ -273,7 +273,7 @@ bool Explain::Retained(const ShardState& state) {
   // A topic name is a filter that matches itself only.
   if (reader_ == nullptr) reader_ = state.ports.retained->Open(query_.topic, state.ports.wake);
   std::vector<mqtt::MessagePtr> found;
-  const auto result = reader_->Read(state.now, 1, &found);
+  const auto result = reader_->Read(state.ExpiryNow(), 1, &found);
   result_.retained |= !found.empty();
   return result == RetainedReader::Result::kDone || result_.retained;
 }

@@ -141,7 +141,11 @@ void Core::OnPeerEvent(const PeerEvent& event) {
       return cluster_events_.OnPeerDown(event.node);
     case PeerEvent::Kind::kAdmit:
       startup_.Admit();
-      return clients_.shedder().set_retired(false);
+      clients_.shedder().set_retired(false);
+      [[fallthrough]];
+    case PeerEvent::Kind::kClocks:
+      state_.trusts_clock = !event.yes;
+      return;
     case PeerEvent::Kind::kRetire:
       return Retire(event.yes);
     case PeerEvent::Kind::kDrain:
@@ -161,7 +165,8 @@ void Core::Retire(bool by_plan) {
 
 void Core::Beat() {
   constexpr size_t kSweepSteps = 1'000;
-  if (state_.options.id == 0) state_.ports.retained->Sweep(state_.now, kSweepSteps);
+  if (state_.options.id == 0 && state_.trusts_clock)
+    state_.ports.retained->Sweep(state_.now, kSweepSteps);
   clients_.io().CloseDisplaced();
   cluster_events_.Beat();
 }

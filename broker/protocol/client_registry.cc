@@ -110,7 +110,7 @@ ClaimAnswer ClientRegistry::Judge(const ClientClaim& claim) {
     user_name = entry.user_name;
     verdict.newest = entry.connected_at;
   } else if (const session::Session* const session = lifecycle_.FindOwned(claim.client_id)) {
-    if (session->expires_at > state_.now && !lifecycle_.IsOfRemovedUser(*session))
+    if (session->expires_at > state_.ExpiryNow() && !lifecycle_.IsOfRemovedUser(*session))
       user_name = session->user_name();
     verdict.newest = session->connected_at;
   }

@@ -180,7 +180,7 @@ void EndedSessions::GoOn(uint64_t id, Queue* queue) {
        queue->unstored.pop_front())
     queue->items.push_back(std::move(queue->unstored.front()));
   std::erase_if(queue->items, [&](const Item& item) {
-    const bool expired = item.message->expired(state_.now);
+    const bool expired = item.message->expired(state_.ExpiryNow());
     if (expired) Drop(*queue, item, DropReason::kExpired);
     return expired;
   });

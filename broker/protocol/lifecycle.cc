@@ -80,9 +80,9 @@ Session* Lifecycle::Resume(const std::string& client_id, bool clean_start, Gate*
     TakeOver(state_.connections[session->connection]);
     session = state_.sessions.Find(client_id);
   }
-  if (session != nullptr && (clean_start || session->expires_at <= state_.now)) {
+  if (session != nullptr && (clean_start || session->expires_at <= state_.ExpiryNow())) {
     const bool recorded = session->recorded();
-    sessions_.End(*session, session->expires_at <= state_.now ? "expired" : "clean_start");
+    sessions_.End(*session, session->expires_at <= state_.ExpiryNow() ? "expired" : "clean_start");
     if (recorded) gate->lsn = state_.last_lsn;
     session = nullptr;
   } else if (session != nullptr && session->will_due <= state_.now) {
@@ -253,7 +253,7 @@ bool Lifecycle::Establish(Connection& connection, const mqtt::Connect& connect,
   }
   const Session* const known = state_.sessions.Find(client_id);
   const bool foreign =
-      known != nullptr && known->expires_at > state_.now &&
+      known != nullptr && known->expires_at > state_.ExpiryNow() &&
       !MayTakeOver(grant.user_name, grant.any_session && !grant.owns_client_id, known->user_name());
   if (foreign && !grant.owns_client_id && !IsOfRemovedUser(*known)) {
     RefuseConnect(connection, ReasonCode::kClientIdentifierNotValid, kAnotherUsersSession,

@@ -56,7 +56,7 @@ bool RetainedReplay::MayMatch(std::string_view filter) {
   if (SysTopics::IsAbout(filter) || (left_ <= 0 && routing::HasWildcard(filter))) return true;
   found_.clear();
   const auto reader = state_.ports.retained->Open(filter, state_.ports.wake);
-  const RetainedReader::Result result = reader->Read(state_.now, 1, &found_);
+  const RetainedReader::Result result = reader->Read(state_.ExpiryNow(), 1, &found_);
   left_ -= static_cast<int64_t>(reader->examined()) + 1;
   return result != RetainedReader::Result::kDone || !found_.empty();
 }
@@ -197,7 +197,7 @@ RetainedReplay::Progress RetainedReplay::Slice(Waiting* waiting, Session& sessio
     }
     found_.clear();
     const size_t before = replay->reader->examined();
-    const RetainedReader::Result result = replay->reader->Read(state_.now, 1, &found_);
+    const RetainedReader::Result result = replay->reader->Read(state_.ExpiryNow(), 1, &found_);
     *steps -= static_cast<int64_t>(replay->reader->examined() - before + found_.size());
     if (!found_.empty() && Offer(session, *options, found_.front(), replay))
       waiting->spent = std::min(waiting->spent + kSentAReplayTurn, SentTo(session));

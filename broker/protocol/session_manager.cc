@@ -61,11 +61,14 @@ void SessionManager::OnTimer(Session& session) {
   // It is about to be somewhere else, with its will and its time.
   if (session.recorded() && !state_.cluster.IsServedHere(session.key.partition))
     return state_.wheel.Schedule(&session.timer(), state_.now + kPauseMs);
-  if (session.expires_at <= state_.now) {
+  if (session.expires_at <= state_.ExpiryNow()) {
     state_.stats.sessions_expired.Add();
     return End(session, "expired");
   }
   if (session.will_due <= state_.now) wills_.Publish(&session);
+  constexpr TimeMs kDisputePauseMs = 10'000;  // see ShardState::trusts_clock
+  if (session.expires_at <= state_.now)
+    return state_.wheel.Schedule(&session.timer(), state_.now + kDisputePauseMs);
   StartTimer(session);
 }
 

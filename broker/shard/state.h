@@ -208,6 +208,9 @@ struct ShardState {
   // What the credentials of clients are judged by.
   TimeMs WallNow() const { return ports.wall_clock ? ports.wall_clock() : now; }
 
+  // Sessions and messages that end at this time or before have expired.
+  TimeMs ExpiryNow() const { return trusts_clock ? now : 0; }
+
   // Records up to this version may be written.
   uint32_t ClusterVersion() const {
     return ports.cluster_version ? ports.cluster_version() : kNewestClusterVersion;
@@ -341,8 +344,9 @@ struct ShardState {
   bool tight = false;
   uint64_t stranger_bytes = 0;  // kept of clients that have not logged in
 
-  TimeMs now;              // of the event being handled
-  int64_t now_micros = 0;  // the same, for what is timed
+  TimeMs now;                 // of the event being handled
+  int64_t now_micros = 0;     // the same, for what is timed
+  bool trusts_clock = false;  // the node is admitted, and its clock is not disputed
   // Timed is one PUBLISH in that many turns of the loop, and the first one after a pause: how many
   // are left, whether the next PUBLISH is, and whether that at hand is.
   static constexpr uint32_t kTimedTurns = 16;

@@ -56,6 +56,7 @@ struct PeerEvent {
     kExcused,  // `members` are unlinked, and no acknowledgement waits for their eviction
     kAdmit,    // the node may let clients in, once it knows the members' routes
     kDrain,    // a drain begins, whose clients have to be gone at `until`
+    kClocks,   // the nodes' clocks have begun or ceased to disagree
   };
   Kind kind = Kind::kMail;
   NodeNumber node = 0;
@@ -68,7 +69,8 @@ struct PeerEvent {
   std::vector<PlacedRow> rows;
   std::vector<NodeNumber> members;
   // kLease: it does; kMembers: wait for those that cannot be reached; kUp: the last link was to the
-  // same process; kRetire: by plan, so at the pace of a drain; kDrain: let no more clients in.
+  // same process; kRetire: by plan, so at the pace of a drain; kDrain: let no more clients in;
+  // kAdmit, kClocks: the clocks disagree.
   bool yes = false;
   TimeMs until = 0;            // kLease: at least
   TimeMs confirmed_until = 0;  // kLease: every member waits for this node with its SUBACKs

@@ -16,6 +16,24 @@ constexpr TimeMs kRowGapMs = DiskJudge::kSlowWriteMs + 500;
 // An unfit or ailing disk is probed each second; it has recovered after so long without a finding.
 constexpr TimeMs kRecoveryMs = 3'000;
 
+struct ClockVotes {
+  size_t agree = 1;
+  std::vector<const PeerLink*> disagree;
+};
+
+ClockVotes CompareClocks(const std::vector<PeerLink>& links) {
+  ClockVotes votes;
+  for (const PeerLink& link : links) {
+    if (!link.up || !link.clock_ahead_ms) continue;
+    if (std::abs(*link.clock_ahead_ms) <= kMaxClockSkewMs) {
+      ++votes.agree;
+    } else {
+      votes.disagree.push_back(&link);
+    }
+  }
+  return votes;
+}
+
 }  // namespace
 
 void DiskJudge::Observe(const DiskHealth& health, TimeMs now) {
@@ -40,21 +58,21 @@ void DiskJudge::Observe(const DiskHealth& health, TimeMs now) {
 
 std::string ClockProblem(const std::vector<PeerLink>& links, const ClusterState& state,
                          bool serving) {
-  size_t agree = 1;
-  std::vector<const PeerLink*> disagree;
-  for (const PeerLink& link : links) {
-    if (!link.up || !link.clock_ahead_ms) continue;
-    if (std::abs(*link.clock_ahead_ms) <= kMaxClockSkewMs) {
-      ++agree;
-    } else {
-      disagree.push_back(&link);
-    }
-  }
-  if (disagree.size() < agree || (disagree.size() == agree && serving)) return {};
+  const auto [agree, disagree] = CompareClocks(links);
+  const bool wins_tie = serving || absl::c_none_of(disagree, [](const PeerLink* link) {
+                          return link->report.ready || *link->clock_ahead_ms > 0;
+                        });
+  if (disagree.size() < agree || (disagree.size() == agree && wins_tie)) return {};
   const TimeMs ahead = *disagree.front()->clock_ahead_ms;
   return absl::StrCat("its clock is ", std::abs(ahead) / 1'000, " s ",
                       ahead > 0 ? "behind" : "ahead of", " that of ",
                       state.NameOf(disagree.front()->node), "; synchronize the clocks");
+}
+
+std::optional<bool> IsClockDisputed(const std::vector<PeerLink>& links) {
+  const ClockVotes votes = CompareClocks(links);
+  if (votes.agree + votes.disagree.size() == 1) return std::nullopt;
+  return votes.disagree.size() >= votes.agree;
 }
 
 bool Dispensable(shard::NodeNumber node, const ClusterState& state,

@@ -4,6 +4,7 @@
 // unfit node. Thread: confined; no I/O and no clock. Source of the rules: docs/adr/0026.
 #pragma once
 
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -44,10 +45,15 @@ class DiskJudge {
 
 inline constexpr TimeMs kMaxClockSkewMs = 60'000;
 
-// The evidence that this node's clock is wrong; empty: there is none. A node that serves stays when
-// as many nodes agree with its clock as disagree; a node that starts does not join then.
+// The evidence that this node's clock is wrong; empty: there is none. When as many nodes agree with
+// it as disagree, a node that serves stays. One that starts then yields to a peer that is ready, or
+// whose clock is later: what a late clock dates only expires late.
 std::string ClockProblem(const std::vector<PeerLink>& links, const ClusterState& state,
                          bool serving);
+
+// Whether most linked nodes, this one included, disagree with its clock or are tied. None: no peer
+// has told its time.
+std::optional<bool> IsClockDisputed(const std::vector<PeerLink>& links);
 
 // Each of the node's partitions has another in-sync copy on a healthy member, and the nodes that
 // are offline or ailing stay a minority with it. wall: milliseconds since 1970.

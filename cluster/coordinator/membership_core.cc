@@ -58,6 +58,7 @@ MembershipEffects MembershipCore::Step(Observation observation) {
   detector_.Observe(std::move(observation.links), now_);
   disk_.Observe(observation.disk, now_);
   FollowIdentity();
+  if (phase_ <= NodePhase::kServing) FollowClocks();
   if (phase_ == NodePhase::kEnded) return TakeEffects();
   std::vector<shard::PlacedRow> rows = rows_.Update(state_, wall_);
   missing_.Update(state_, rows_.counts());
@@ -100,8 +101,9 @@ MembershipEffects MembershipCore::TakeEffects() {
   return std::exchange(effects_, {});
 }
 
-void MembershipCore::Tell(ShardEvent kind) {
+void MembershipCore::Tell(ShardEvent kind, bool yes) {
   effects_.for_shards.emplace_back().kind = kind;
+  effects_.for_shards.back().yes = yes;
 }
 
 void MembershipCore::End(Fate fate) {
@@ -147,12 +149,23 @@ void MembershipCore::FollowLease() {
            counted ? "coordinator.lease" : "coordinator.lease_lost", {{"held", counted}});
 }
 
-void MembershipCore::StepStarting() {
-  if (deposed_) return EnterAside("another node has taken one of its partitions");
-  if (std::abs(wall_ - now_) > kMaxClockSkewMs) {  // the shards go by the time of their start
+// The shards go by the time of their start, so only a new process follows a clock that was set.
+void MembershipCore::FollowClocks() {
+  const bool doubts =
+      phase_ == NodePhase::kStarting || (clock_disputed_ && intent_ == Intent::kStay);
+  if (doubts && std::abs(wall_ - now_) > kMaxClockSkewMs) {
     log_.Log(LogLevel::kWarn, "cluster.clock_set", {{"by_ms", wall_ - now_}});
     return End(Fate::kRestart);
   }
+  const bool disputed = IsClockDisputed(detector_.links()).value_or(clock_disputed_);
+  if (std::exchange(clock_disputed_, disputed) == disputed) return;
+  log_.Log(disputed ? LogLevel::kError : LogLevel::kInfo,
+           disputed ? "cluster.clocks_disagree" : "cluster.clocks_agree");
+  if (phase_ == NodePhase::kServing) Tell(ShardEvent::kClocks, disputed);
+}
+
+void MembershipCore::StepStarting() {
+  if (deposed_) return EnterAside("another node has taken one of its partitions");
   std::string why = WhyNotJoin(state_);
   const bool has_role = counted_ || store_silent();
   if (why.empty() && has_role && rows_.counts().unassigned == 0) {
@@ -160,7 +173,7 @@ void MembershipCore::StepStarting() {
     phase_ = NodePhase::kServing;
     phase_since_ = member_at_ = now_;
     was_counted_ = counted_;
-    return Tell(ShardEvent::kAdmit);
+    return Tell(ShardEvent::kAdmit, clock_disputed_);
   }
   if (now_ - started_at_ >= options_.evict_ms && !why.empty()) {
     if (now_ >= remind_at_) {
@@ -238,8 +251,7 @@ void MembershipCore::StepDrain() {
   if (intent_ != Intent::kStay) stop_asked_at_ = std::min(stop_asked_at_, now_);
   if (intent_ < Intent::kDrain || rows_.counts().owned > 0) return;
   if (now_ >= retire_at_) {
-    Tell(ShardEvent::kRetire);
-    effects_.for_shards.back().yes = true;
+    Tell(ShardEvent::kRetire, /*yes=*/true);
     retire_at_ = now_ + kSecondMs;
   }
   if (!emptied_ && serving_) return;
@@ -285,7 +297,9 @@ std::string MembershipCore::WhyLossy(NodeNumber node, const ClusterState& state)
 std::string MembershipCore::WhyNotJoin(const ClusterState& state) const {
   const bool starting = phase_ == NodePhase::kStarting;
   if (reverted_) return kRevertedStore;
-  if (std::string why = ClockProblem(detector_.links(), state, !starting); !why.empty()) return why;
+  if (std::string why = ClockProblem(detector_.links(), state, !starting);
+      !why.empty() && !HoldsLastCopy(self_, state))
+    return why;
   if (!disk_.problem().empty() && IsDispensable(self_, state)) return disk_.problem();
   // A member has to hear of everybody's subscriptions.
   if (const NodeEntry* const peer = detector_.FindUnlinked(state))
@@ -305,8 +319,9 @@ std::string MembershipCore::WhyStepAside(const ClusterState& state) const {
   if (std::string why = detector_.WhyYield(state); !why.empty()) return why;
   if (std::string why = WhyLossy(self_, state); !why.empty()) return why;
   std::string problem = Unfitness();
-  // With a wrong clock a node that starts would end sessions early.
-  const bool harmful = phase_ == NodePhase::kStarting && disk_.problem().empty();
+  // What a node dates by a wrong clock may expire early, so it starts only for a last copy.
+  const bool harmful =
+      phase_ == NodePhase::kStarting && disk_.problem().empty() && !HoldsLastCopy(self_, state);
   return problem.empty() || harmful || IsDispensable(self_, state) ? problem : "";
 }
 
@@ -326,6 +341,7 @@ NodeView MembershipCore::View() const {
   view.counts = rows_.counts();
   view.drained = drained_at_ != kNever;
   view.unfit = unfit_;
+  view.clock_disputed = clock_disputed_;
   view.store_silent_ms = store_silent() ? std::max<TimeMs>(now_ - silent_since_, 1) : 0;
   view.reasons = reasons_;
   view.missing_copies = missing_.Explain(state_, view.counts, detector_.links(), wall_);

@@ -92,7 +92,8 @@ struct NodeView {
   std::string not_ready;     // why, beyond the above; empty: there is no further reason
   std::string unfit;         // it is unfit, and stays since the cluster needs it
   RowFeed::Counts counts;
-  TimeMs store_silent_ms = 0;  // since the store has answered; 0: it did when it was asked last
+  bool clock_disputed = false;  // so nothing expires here
+  TimeMs store_silent_ms = 0;   // since the store has answered; 0: it did when it was asked last
   std::map<shard::NodeNumber, std::string> reasons;  // why nodes are offline, as far as known
   std::vector<std::string> missing_copies;           // see MissingCopies::Explain()
   QueueLoads queues;
@@ -146,13 +147,14 @@ class MembershipCore {
   // --- steps
   void FollowIdentity();
   void FollowLease();
+  void FollowClocks();
   void StepStarting();
   void StepServing();
   void StepAside();
   void StepDrain();
   void EnterAside(std::string why);
   void End(Fate fate);
-  void Tell(shard::PeerEvent::Kind kind);
+  void Tell(shard::PeerEvent::Kind kind, bool yes = false);
   void CheckInvariants() const;
   MembershipEffects TakeEffects();
 
@@ -198,8 +200,9 @@ class MembershipCore {
   bool restores_ = false;  // see RowFeed::Counts::restorer
   bool deposed_ = false;
   bool reverted_ = false;
-  bool has_copies_ = false;  // it has stopped waiting for the copies that it can obtain
-  std::string waits_for_;    // kStarting: WhyNotJoin(); kAside: why it is
+  bool clock_disputed_ = false;  // until peers agree with it, also if those that did not are gone
+  bool has_copies_ = false;      // it has stopped waiting for the copies that it can obtain
+  std::string waits_for_;        // kStarting: WhyNotJoin(); kAside: why it is
   std::string unfit_;
   uint32_t evictions_ = 0;
   TimeMs refusing_until_ = 0;

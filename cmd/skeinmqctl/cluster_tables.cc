@@ -42,6 +42,9 @@ void PrintRisks(const Json& json, std::ostream& out) {
   };
   tell("not_ready", "NOT READY: ", ".");
   tell("unfit", "UNFIT: this node stays only since the cluster cannot do without it: ", ".");
+  if (Is(json, "clock_disputed"))
+    out << "\nCLOCKS DISAGREE: no session or message expires on this node until they are "
+           "synchronized.\n";
   for (const Json& member : json["members"]) {
     if (member.contains("reason"))
       out << "\n" << TextOf(member, "node") << " is offline: " << TextOf(member, "reason") << ".\n";

@@ -270,6 +270,7 @@ absl::StatusOr<admin::ClusterStatus> AdminNode::Cluster() {
   status.state = NameOf(stops ? Clustering::Phase::kDraining : phase, now.broker->serving());
   status.not_ready = standing.not_ready;
   status.unfit = standing.unfit;
+  status.clock_disputed = standing.clock_disputed;
   status.needed_nodes = standing.needed_nodes;
   status.partitions = standing.table.size();
   status.moving = standing.moving;

@@ -48,6 +48,7 @@ struct Standing {
   bool may_promise = true;
   std::string not_ready;  // see cluster::NodeView
   std::string unfit;
+  bool clock_disputed = false;
   size_t moving = 0;  // partitions of this node that another one should own
   admin::Redundancy redundancy;
   size_t lost = 0;       // partitions whose sessions this process has given up

@@ -98,6 +98,7 @@ Standing Clustering::View() const {
   standing.may_promise = known.node.may_promise;
   standing.not_ready = known.node.not_ready;
   standing.unfit = known.node.unfit;
+  standing.clock_disputed = known.node.clock_disputed;
   standing.moving = known.node.counts.moving;
   standing.silent_ms = known.node.store_silent_ms;
   return standing;

@@ -1,8 +1,10 @@
 """More is lost than the copies make up for: what operators are told, what clients are refused, and the ways back."""
 
+import concurrent.futures
 import contextlib
 import re
 import shutil
+import signal
 
 import mqtt_wire as wire
 import pytest
@@ -10,7 +12,7 @@ from admin_client import ask, cluster_of, control
 from etcd import LASTING, EtcdCluster
 from hostile import collect
 from mqtt_client import DEADLINE, Client
-from support.broker import wait_until
+from support.broker import hang, wait_until
 from support.metrics import value
 
 pytestmark = pytest.mark.release
@@ -150,3 +152,26 @@ def test_copies_leave_a_shared_machine_when_a_node_returns_on_another(make):
     assert [member["machine"] for member in cluster_of(cluster.nodes["a"])["members"]] == [first, first, "second"]
     assert re.search(r"ADDRESS +MACHINE\n(.*\n){2}c .* second\n", ctl(cluster, "a", "status"))
     expect_everywhere(cluster, "c", [b"before"])
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("ahead", [7 * 86_400, -7 * 86_400])
+def test_two_nodes_start_together_and_one_has_a_wrong_clock(make, tmp_path, ahead):
+    cluster = make(("a", "b"))
+    publish(cluster, "a", b"before")
+    for node in cluster.nodes.values():
+        node.process.send_signal(signal.SIGSTOP)
+    cluster.kill("a")
+    cluster.kill("b")
+    (tmp_path / "clock").write_text(str(ahead))
+    cluster.where = lambda name: {"host": "127.0.0.1", "environment": hang(tmp_path) if name == "b" else {}}
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        list(pool.map(cluster.start, "ab"))
+    later = "b" if ahead > 0 else "a"
+    wait_status(cluster, later, lambda now: now["ready"], "the node with the later clock serves")
+    assert "CLOCKS DISAGREE" in ctl(cluster, later, "status")
+    (tmp_path / "clock").write_text("0")
+    for name in "ab":
+        wait_until(lambda name=name: cluster.state()["nodes"][name]["state"] == "active", 4 * DEADLINE, f"{name} is active")
+    wait_status(cluster, "a", lambda now: now["ready"] and "clock_disputed" not in now, "the clocks agree")
+    expect_everywhere(cluster, "a", [b"before"])

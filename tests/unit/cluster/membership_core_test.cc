@@ -179,7 +179,6 @@ TEST_F(MembershipCoreTest, ANodeThatFlapsWaitsLongerEachTime) {
 }
 
 TEST_F(MembershipCoreTest, ANodeThatStartsWithADisputedClockRestartsWhenItIsSet) {
-  state_.rows = {{{1, 0, {{0, 1}}}, 1}};  // not even for a last copy
   links_[0].clock_ahead_ms = links_[1].clock_ahead_ms = -7'200'000;
   Start();
   Pass(30'000);
@@ -188,6 +187,38 @@ TEST_F(MembershipCoreTest, ANodeThatStartsWithADisputedClockRestartsWhenItIsSet)
   wall_ahead_ = -7'200'000;
   Pass(100);
   EXPECT_EQ(fate_, Fate::kRestart);
+}
+
+TEST_F(MembershipCoreTest, ALastCopyIsServedWithADisputedClockUntilThatIsSet) {
+  state_.rows = {{{1, 0, {{0, 1}}}, 1}};
+  links_[0].clock_ahead_ms = links_[1].clock_ahead_ms = -7'200'000;
+  Start();
+  Pass(30'000);
+  EXPECT_EQ(phase(), NodePhase::kServing);
+  EXPECT_TRUE(core_->View().clock_disputed);
+  wall_ahead_ = -7'200'000;
+  Pass(100);
+  EXPECT_EQ(fate_, Fate::kRestart);
+}
+
+TEST_F(MembershipCoreTest, OfTwoClocksThatStartTogetherTheLaterOneServes) {
+  state_.nodes.erase("c");
+  links_.pop_back();
+  links_[0].report.ready = false;
+  for (const TimeMs peer_ahead_ms : {7'200'000, -7'200'000}) {
+    state_.rows = {{{1, 0, {{0, 1}, {1, 1}}}, 1}};
+    state_.nodes["a"].status = NodeStatus::kJoining;
+    links_[0].clock_ahead_ms = peer_ahead_ms;
+    Start();
+    Pass(1'000);
+    EXPECT_EQ(IsMember("a"), peer_ahead_ms < 0);
+  }
+  links_[0].clock_ahead_ms.reset();
+  Pass(1'000);
+  EXPECT_TRUE(core_->View().clock_disputed) << "a peer that is gone has not agreed";
+  links_[0].clock_ahead_ms = 0;
+  Pass(100);
+  EXPECT_FALSE(core_->View().clock_disputed);
 }
 
 TEST_F(MembershipCoreTest, ANodeWaitsForItsCopiesOnlyBesideAReadyPeer) {

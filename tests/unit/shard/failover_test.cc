@@ -107,6 +107,39 @@ TEST_F(FailoverTest, AnAcknowledgementWaitsForTheCopyUntilItsNodeIsEvicted) {
   EXPECT_FALSE(HasCopy(IdOf(1, "s"), 2));
 }
 
+TEST_F(FailoverTest, NothingExpiresWhileTheClocksDisagree) {
+  Play(R"(
+    s> connect id=@s0 keep expiry=10 at=0
+    s< connack
+    s> subscribe 1 t q1
+    s< suback 1 0x01
+    s drops
+    other> connect id=@other0 keep expiry=10 at=0
+    other< connack
+    other drops
+    p> connect id=@p0 at=0
+    p< connack
+    p> publish 1 t queued q1 expiry=5
+    p< puback 1
+    p> publish - r kept retain expiry=5
+  )");
+  t_.node().Tell(0, {.kind = PeerEvent::Kind::kClocks, .yes = true});
+  Play("wait 100000\nwait 100000");
+  t_.node().Beat(0);
+  Play(R"(
+    s> connect id=@s0 keep expiry=10 at=0
+    s< connack present
+    s< publish t queued q1 #1 expiry=1
+    s> subscribe 2 r
+    s< suback 2 0x00
+    s< publish r kept retain expiry=1
+  )");
+  EXPECT_NE(t_.node().session(IdOf(0, "other")), nullptr);
+  t_.node().Tell(0, {.kind = PeerEvent::Kind::kClocks});
+  Play("wait 11000");
+  EXPECT_EQ(t_.node().session(IdOf(0, "other")), nullptr);
+}
+
 TEST_F(FailoverTest, AWillIsPublishedByWhoTakesOver) {
   Play(R"(
     w> connect id=@w2 at=4
