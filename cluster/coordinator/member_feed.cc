@@ -46,12 +46,15 @@ bool MemberFeed::WasMember(const NodeEntry& node) const {
 }
 
 bool MemberFeed::MayStillAcknowledge(const NodeEntry& node, const PeerLink& link,
-                                     TimeMs now) const {
+                                     uint32_t cluster_version, TimeMs now) const {
   if (link.report.aside || link.ended || !WasMember(node)) return false;
   // A node holds its acknowledgements once a member has answered no ping for most of its lease.
   // An answer after the eviction comes behind the state that tells of it.
   if (link.report.lease_ms != 0)
     return now < std::min(link.heard_at, out_since_.at(node.number)) + link.report.lease_ms;
+  // So does one that this member has never answered, unless it may be of 8d1647b.
+  if (link.heard_at == 0 && cluster_version > kFirstClusterVersion)
+    return now < std::min(counted_since_, out_since_.at(node.number)) + lease_ms_;
   return now < out_since_.at(node.number) +
                    (link.heard_at == 0 ? lease_ms_ : std::max(lease_ms_, kUnreportedLeaseMs));
 }
@@ -59,6 +62,7 @@ bool MemberFeed::MayStillAcknowledge(const NodeEntry& node, const PeerLink& link
 MemberFeed::News MemberFeed::Update(const ClusterState& state, const FailureDetector& detector,
                                     bool store_silent, TimeMs now) {
   News news;
+  counted_since_ = state.Find(self_)->counted() ? std::min(counted_since_, now) : kNever;
   std::vector<Member> nodes;
   std::vector<shard::NodeNumber> members;
   // No eviction can come, and a process that has ended has no clients.
@@ -79,7 +83,8 @@ MemberFeed::News MemberFeed::Update(const ClusterState& state, const FailureDete
     if (link.up &&
         (of_its_membership ? now - out->second >= 2 * kLastWordMs : IsClogged(link, self_, now)))
       news.end_links.push_back(node.number);
-    if (MayStillAcknowledge(node, link, now) && absl::c_linear_search(members_, node.number))
+    if (MayStillAcknowledge(node, link, state.cluster_version, now) &&
+        absl::c_linear_search(members_, node.number))
       members.push_back(node.number);
   }
   if (nodes != nodes_) news.links = nodes_ = std::move(nodes);

@@ -36,10 +36,12 @@ class MemberFeed {
   // The node's present process was seen as a member.
   bool WasMember(const NodeEntry& node) const;
   // An evicted node may not know it yet, and go on acknowledging while its lease lasts.
-  bool MayStillAcknowledge(const NodeEntry& node, const PeerLink& link, TimeMs now) const;
+  bool MayStillAcknowledge(const NodeEntry& node, const PeerLink& link, uint32_t cluster_version,
+                           TimeMs now) const;
 
   shard::NodeNumber self_;
   TimeMs lease_ms_;
+  TimeMs counted_since_ = kNever;                  // this process, as it has heard it
   std::map<shard::NodeNumber, TimeMs> out_since_;  // nodes that are no members, as we heard it
   std::map<shard::NodeNumber, uint64_t> lives_;    // of members
   std::vector<Member> nodes_;

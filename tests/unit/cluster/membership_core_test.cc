@@ -41,7 +41,12 @@ class MembershipCoreTest : public ::testing::Test {
       for (PeerLink& link : links_)
         link.heard_at = link.confirmed_at = now_;
       const DiskHealth disk{hung_at_ == kNever ? 0 : now_ - hung_at_, full_};
-      fate_ = core_->Step({now_, now_ + wall_ahead_, links_, true, disk, emptied_}).fate;
+      const MembershipEffects effects =
+          core_->Step({now_, now_ + wall_ahead_, links_, true, disk, emptied_});
+      fate_ = effects.fate;
+      for (const shard::PeerEvent& event : effects.for_shards) {
+        if (event.kind == shard::PeerEvent::Kind::kMembers) awaited_ = event.members;
+      }
       if (lagging_since_ != kNever) core_->OnLag(1, now_ - lagging_since_);
       core_->OnRead(now_);
       core_->Wish(&state_);
@@ -57,6 +62,7 @@ class MembershipCoreTest : public ::testing::Test {
   std::vector<PeerLink> links_;
   std::optional<MembershipCore> core_;
   std::optional<Fate> fate_;
+  std::vector<shard::NodeNumber> awaited_;  // by the shards
   TimeMs now_ = 1'000'000;
   TimeMs wall_ahead_ = 0;
   TimeMs hung_at_ = kNever;
@@ -279,6 +285,27 @@ TEST_F(MembershipCoreTest, AnEvictedNodeThatStartsAloneOutwaitsTheDead) {
   Pass(10'000);
   EXPECT_EQ(phase(), NodePhase::kServing);
   EXPECT_FALSE(IsMember("b") || IsMember("c"));
+}
+
+TEST_F(MembershipCoreTest, AStartWithoutOneNodeTakesOneLease) {
+  state_.cluster_version = kNewestClusterVersion;
+  links_.pop_back();
+  Start();
+  Pass(4'900);
+  EXPECT_FALSE(IsMember("c"));
+  EXPECT_THAT(awaited_, testing::ElementsAre(0, 1, 2));
+  Pass(200);
+  EXPECT_THAT(awaited_, testing::ElementsAre(0, 1));
+}
+
+TEST_F(MembershipCoreTest, AnEvictedNodeThatIsStillHeardIsAwaitedForOneLease) {
+  Start();
+  Pass(1'000);
+  state_.nodes["c"].SetAway(now_, "its links are clogged");
+  Pass(4'900);
+  EXPECT_THAT(awaited_, testing::ElementsAre(0, 1, 2));
+  Pass(200);
+  EXPECT_THAT(awaited_, testing::ElementsAre(0, 1));
 }
 
 TEST_F(MembershipCoreTest, ANodeThatRefusesEveryPublishIsNotReady) {
