@@ -17,6 +17,7 @@ void RetainedFeed::Start(NodeNumber peer) {
   if (state_.options.id != 0) return;
   if (comparisons_.size() <= peer) comparisons_.resize(peer + size_t{1});
   comparisons_[peer] = std::make_unique<Comparison>();
+  NoteAwaited();
   TellDigest(peer);
 }
 
@@ -24,6 +25,12 @@ void RetainedFeed::Stop(NodeNumber peer) {
   std::erase_if(snapshots_, [peer](const Snapshot& each) { return each.peer == peer; });
   if (peer < comparisons_.size()) comparisons_[peer].reset();
   links_changed_at_ = state_.now;
+  if (state_.options.id == 0) NoteAwaited();
+}
+
+void RetainedFeed::NoteAwaited() {
+  state_.ports.progress->lacks_retained =
+      absl::c_any_of(comparisons_, [](const auto& each) { return each && each->awaited; });
 }
 
 void RetainedFeed::TellDigest(NodeNumber peer) {
@@ -41,7 +48,8 @@ bool RetainedFeed::Sends(NodeNumber peer) const {
 void RetainedFeed::TellDigests() {
   tell_at_ = NextTelling();
   for (NodeNumber peer = 0; peer < comparisons_.size(); ++peer) {
-    if (comparisons_[peer] != nullptr && !Sends(peer)) TellDigest(peer);
+    if (comparisons_[peer] != nullptr && !comparisons_[peer]->first && !Sends(peer))
+      TellDigest(peer);
   }
   if (state_.now >= warn_at_) WarnOfForgotten();
 }
@@ -56,9 +64,11 @@ void RetainedFeed::WarnOfForgotten() {
 
 void RetainedFeed::OnDigest(ShardAddress from, const RetainedDigest& theirs) {
   const NodeNumber peer = from.node();
-  if (peer >= comparisons_.size() || comparisons_[peer] == nullptr || Sends(peer)) return;
+  if (peer >= comparisons_.size() || comparisons_[peer] == nullptr) return;
   Comparison& comparison = *comparisons_[peer];
   const bool first = std::exchange(comparison.first, false);
+  if (!first && std::exchange(comparison.awaited, false)) return NoteAwaited();
+  if (Sends(peer)) return;
   // To the later of the two times, if that is not far ahead of our clock.
   const bool ahead = theirs.as_of > state_.now + kClockSkewMs;
   const RetainedDigest ours =
@@ -78,8 +88,13 @@ void RetainedFeed::OnDigest(ShardAddress from, const RetainedDigest& theirs) {
       if (times >= kPatience && due) differ.set(bucket);
     }
   }
+  if (first && differ.none()) {  // no need to wait for an older program's second digest
+    comparison.awaited = false;
+    NoteAwaited();
+  }
   if (first && absl::c_all_of(theirs.buckets, [](uint64_t sum) { return sum == 0; })) differ.set();
   if (differ.any()) Send(peer, differ, !first);
+  if (first && differ.none()) TellDigest(peer);
 }
 
 void RetainedFeed::Send(NodeNumber peer, const RetainedBuckets& buckets, bool repair) {
@@ -100,7 +115,11 @@ bool RetainedFeed::Run() {
   if (state_.now >= tell_at_) TellDigests();
   if (snapshots_.empty()) return false;
   bool more = false;
-  std::erase_if(snapshots_, [&](Snapshot& snapshot) { return !Slice(&snapshot, &more); });
+  std::erase_if(snapshots_, [&](Snapshot& snapshot) {
+    if (Slice(&snapshot, &more)) return false;
+    if (!snapshot.repair) TellDigest(snapshot.peer);
+    return true;
+  });
   return more;
 }
 

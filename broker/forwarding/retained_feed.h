@@ -5,10 +5,12 @@
 // and regularly from then on, one shard of each node tells the peer a digest; who receives one that
 // differs from its own sends all that it has in the buckets that differ, and the receiver keeps
 // what it knows better: see RetainedStore::Merge(). A node that has nothing is sent all
-// removals, also those too old for a digest. Thread: confined to the shard. Limits: one
-// slice at a time and at most kWaiting messages wait for a peer's link; the rest is read when they
-// have left. A bucket is sent again when it has differed kPatience times in a row, for a change may
-// be under way, then ever less often: some differences stay, as between nodes with other limits.
+// removals, also those too old for a digest. The second digest on a link says that all
+// which the first one showed to be missing has been sent. Thread: confined to the shard. Limits:
+// one slice at a time and at most kWaiting messages wait for a peer's link; the rest is read when
+// they have left. A bucket is sent again when it has differed kPatience times in a row, for a
+// change may be under way, then ever less often: some differences stay, as between nodes with other
+// limits.
 #pragma once
 
 #include <array>
@@ -64,7 +66,8 @@ class RetainedFeed {
   };
   // What was found of a peer that is up.
   struct Comparison {
-    bool first = true;                                        // of this link
+    bool first = true;    // of this link
+    bool awaited = true;  // what this node has missed is still to come
     std::array<uint32_t, routing::kRetainedBuckets> times{};  // it differed, one after the other
   };
 
@@ -78,6 +81,7 @@ class RetainedFeed {
   bool IsLate(const mqtt::Message& message) const;
   void TellDigest(NodeNumber peer);
   void TellDigests();
+  void NoteAwaited();
   void WarnOfForgotten();
   void Send(NodeNumber peer, const RetainedBuckets& buckets, bool repair);
   void Merge(const mqtt::MessagePtr& message, bool repair);

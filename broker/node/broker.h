@@ -133,6 +133,8 @@ class Broker {
   bool emptied() const { return shared_.progress.emptied.load() >= options_.shards; }
   // What counts towards Limits::max_total_queued_bytes.
   uint64_t queued_bytes() const { return shared_.queues->used(); }
+  // Any thread: see NodeProgress.
+  bool lacks_retained() const { return shared_.progress.lacks_retained.load(); }
   const Limits& limits() const { return options_.limits; }
   ShardId shards() const { return options_.shards; }
   uint32_t partitions() const { return options_.partitions; }

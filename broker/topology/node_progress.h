@@ -14,6 +14,8 @@ struct NodeProgress {
   std::atomic<uint32_t> recovered{0};  // it has ended the connections that died with the process
   std::atomic<uint32_t> serving{0};    // it lets clients in
   std::atomic<uint32_t> emptied{0};    // it has sent its clients away by plan
+  // Linked peers may have retained messages that this node has missed. The first shard sets it.
+  std::atomic<bool> lacks_retained{false};
 };
 
 }  // namespace skein::shard

@@ -16,6 +16,8 @@ using shard::NodeNumber;
 
 constexpr TimeMs kForgetMs = 60'000;  // a node that has nothing, after it was replaced
 constexpr TimeMs kSecondMs = 1'000;
+constexpr TimeMs kLongestCatchUpMs =
+    120'000;  // an older peer without digests never says it is over
 constexpr TimeMs kRemindMs = 5'000;
 constexpr const char* kRevertedStore = "its data directory is older than a copy of it";
 // Nodes that start together have so long to link before they take each other's partitions.
@@ -55,6 +57,7 @@ MembershipEffects MembershipCore::Step(Observation observation) {
   emptied_ = observation.emptied;
   queues_ = observation.queues;
   if (started_at_ == 0) started_at_ = phase_since_ = now_;
+  catches_up_ = observation.lacks_retained && now_ - phase_since_ < kLongestCatchUpMs;
   detector_.Observe(std::move(observation.links), now_);
   disk_.Observe(observation.disk, now_);
   FollowIdentity();
@@ -362,6 +365,8 @@ NodeView MembershipCore::View() const {
     view.not_ready = absl::StrCat("the node waits to join: ", waits_for_);
   } else if (phase_ > NodePhase::kServing && !waits_for_.empty()) {
     view.not_ready = absl::StrCat("the node is out of service: ", waits_for_);
+  } else if (phase_ == NodePhase::kServing && !has_copies_ && catches_up_) {
+    view.not_ready = "the node waits for the retained messages that it has missed";
   } else if (phase_ == NodePhase::kServing && (!has_copies_ || restores_)) {
     view.not_ready =
         absl::StrCat("the node waits for its copies of ", view.counts.awaited, " partitions");
@@ -474,7 +479,7 @@ void MembershipCore::WishOwnStatus(ClusterState* state) {
   } else if (intent_ != Intent::kStay) {
     entry.SetStatus(intent_ == Intent::kStop ? NodeStatus::kStopping : NodeStatus::kDraining,
                     wall_);
-  } else if (entry.status != NodeStatus::kJoining || serving_) {
+  } else if (entry.status != NodeStatus::kJoining || (serving_ && !catches_up_)) {
     entry.SetStatus(NodeStatus::kActive, wall_);
   }
 }

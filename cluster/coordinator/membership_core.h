@@ -68,6 +68,7 @@ struct Observation {
   bool serving = false;  // the shards let clients in
   DiskHealth disk;
   bool emptied = true;  // the shards have sent their clients away, if a drain has told them to
+  bool lacks_retained = false;  // see shard::NodeProgress
   QueueLoad queues = {};
 };
 
@@ -197,7 +198,8 @@ class MembershipCore {
   bool serving_ = false;
   bool emptied_ = true;
   QueueLoad queues_;
-  bool restores_ = false;  // see RowFeed::Counts::restorer
+  bool catches_up_ = false;  // with retained messages
+  bool restores_ = false;    // see RowFeed::Counts::restorer
   bool deposed_ = false;
   bool reverted_ = false;
   bool clock_disputed_ = false;  // until peers agree with it, also if those that did not are gone

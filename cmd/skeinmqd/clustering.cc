@@ -265,6 +265,7 @@ cluster::CoordinatorEvents Clustering::Events() {
         broker_->serving(),
         disk_(),
         broker_->emptied(),
+        broker_->lacks_retained(),
         {broker_->queued_bytes(), broker_->limits().max_total_queued_bytes}};
   };
   events.carry_out = [this](cluster::MembershipEffects effects) { CarryOut(std::move(effects)); };

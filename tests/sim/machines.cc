@@ -461,6 +461,7 @@ void Machines::Tell(Machine* machine, const shard::PeerEvent& event) {
 void Machines::Step(Machine* machine) {
   cluster::Observation observation{
       now(), now(), {}, node_->Serves(machine->number), {}, node_->IsEmptied(machine->number)};
+  observation.lacks_retained = node_->LacksRetained(machine->number);
   for (const Machine::End& end : machine->ends) {
     if (end.link.node != machine->number && end.wanted) observation.links.push_back(end.link);
   }

@@ -42,7 +42,7 @@ class MembershipCoreTest : public ::testing::Test {
         link.heard_at = link.confirmed_at = now_;
       const DiskHealth disk{hung_at_ == kNever ? 0 : now_ - hung_at_, full_};
       const MembershipEffects effects =
-          core_->Step({now_, now_ + wall_ahead_, links_, true, disk, emptied_});
+          core_->Step({now_, now_ + wall_ahead_, links_, true, disk, emptied_, lacks_retained_});
       fate_ = effects.fate;
       for (const shard::PeerEvent& event : effects.for_shards) {
         if (event.kind == shard::PeerEvent::Kind::kMembers) awaited_ = event.members;
@@ -70,6 +70,7 @@ class MembershipCoreTest : public ::testing::Test {
   bool full_ = false;
   bool guards_budget_ = false;
   bool emptied_ = true;
+  bool lacks_retained_ = false;
 };
 
 TEST_F(MembershipCoreTest, ANodeWhoseDiskHangsStaysOutUntilTheDiskAnswers) {
@@ -234,6 +235,19 @@ TEST_F(MembershipCoreTest, ANodeWaitsForItsCopiesOnlyBesideAReadyPeer) {
   EXPECT_THAT(core_->View().not_ready, HasSubstr("waits for its copies"));
   links_[0].report.ready = links_[1].report.ready = false;
   Pass(100);
+  EXPECT_EQ(core_->View().not_ready, "");
+}
+
+TEST_F(MembershipCoreTest, ANodeGetsNeitherClientsNorPartitionsBeforeItsRetainedMessages) {
+  state_.nodes["a"].status = NodeStatus::kJoining;
+  state_.rows = {{{1, 1, {{0, 1}, {1, 1}}}, 1}};
+  lacks_retained_ = true;
+  Start();
+  Pass(30'000);
+  EXPECT_EQ(state_.nodes["a"].status, NodeStatus::kJoining);
+  EXPECT_THAT(core_->View().not_ready, HasSubstr("waits for the retained messages"));
+  lacks_retained_ = false;
+  Pass(200);
   EXPECT_EQ(core_->View().not_ready, "");
 }
 

@@ -331,6 +331,20 @@ TEST_F(DigestTest, AfterAnAbsenceOnlyWhatDiffersIsSent) {
   ExpectDivergence(0, 0);
 }
 
+TEST_F(DigestTest, ANodeKnowsWhenItHasWhatItMissed) {
+  Play("crash 2\np> connect id=@p0 at=0\np< connack");
+  for (int i = 0; i < 1'000; ++i)
+    Play("p> publish - r/" + std::to_string(i) + " new retain");
+  node().on_mail = [this](ShardId, ShardId to, Mail* mail) {
+    if (to == 4 && std::holds_alternative<RetainedChange>(*mail))
+      counted_ += node().LacksRetained(2) ? 1 : 0;
+    return true;
+  };
+  Play("revive 2");
+  EXPECT_EQ(counted_, 2'000) << "from two peers";
+  EXPECT_FALSE(node().LacksRetained(2));
+}
+
 // The first nodes that knew of the removal may all be replaced before the last one is back.
 TEST_F(DigestTest, ANodeThatHasNothingLearnsOfOldRemovals) {
   Play("crash 2\np> connect id=@p0 at=0\np< connack\np> publish - r - retain\np drops");

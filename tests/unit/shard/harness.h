@@ -180,6 +180,7 @@ class Node : private Placement {
   bool IsEmptied(NodeNumber node) const {
     return processes_[node]->progress.emptied == options_.shards;
   }
+  bool LacksRetained(NodeNumber node) const { return processes_[node]->progress.lacks_retained; }
   // Only `at` notices that the link has broken; nothing goes through it any more.
   void Lose(NodeNumber at, NodeNumber peer);
   bool Sees(NodeNumber at, NodeNumber peer) const { return sees_[at][peer]; }
