@@ -105,7 +105,7 @@ void Core::Start() {
 
 // One stage a turn, so that the mail of a stage has left before the next one begins.
 [[gnu::noinline]] void Core::RunStartup() {
-  if (stopping_ || !startup_.Advance(IsLoaded())) return;
+  if (stopping_ || !startup_.Advance(IsLoaded(), catalog_.IsBehind())) return;
   more_work_ = true;
   if (startup_.stage() == Startup::Stage::kRecovering) FinishRecovery();
   if (!serving()) return;

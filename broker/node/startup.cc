@@ -1,10 +1,11 @@
 #include "broker/node/startup.h"
 
+#include <algorithm>
 #include <utility>
 
 namespace skein::shard {
 
-Startup::Stage Startup::Next(bool loaded) const {
+Startup::Stage Startup::Next(bool loaded, bool catalog_behind) const {
   const NodeProgress& node = *state_.ports.progress;
   const bool late = state_.now >= deadline_;
   switch (stage_) {
@@ -18,7 +19,9 @@ Startup::Stage Startup::Next(bool loaded) const {
     case Stage::kSettling:
       return late || state_.cluster.Settled() ? Stage::kRecovering : stage_;
     case Stage::kRecovering:
-      return Stage::kRecovered;
+      return Stage::kCatchingUp;
+    case Stage::kCatchingUp:
+      return late || !catalog_behind ? Stage::kRecovered : stage_;
     case Stage::kRecovered:
     case Stage::kServing:
       return node.recovered.load() == state_.options.count ? Stage::kServing : stage_;
@@ -26,13 +29,15 @@ Startup::Stage Startup::Next(bool loaded) const {
   return stage_;
 }
 
-bool Startup::Advance(bool loaded) {
-  const Stage next = Next(loaded);
+bool Startup::Advance(bool loaded, bool catalog_behind) {
+  const Stage next = Next(loaded, catalog_behind);
   if (std::exchange(stage_, next) == next) return false;
   NodeProgress& node = *state_.ports.progress;
   if (stage_ == Stage::kLoaded) Arrive(&node.loaded);
   if (stage_ == Stage::kJoining) deadline_ = state_.now + state_.options.join_timeout_ms;
   if (stage_ == Stage::kSettling) deadline_ = state_.now + kSettleMs;
+  if (stage_ == Stage::kCatchingUp)
+    deadline_ = state_.now + std::min(kCatalogMs, state_.options.join_timeout_ms);
   if (stage_ == Stage::kRecovered) Arrive(&node.recovered);
   return true;
 }

@@ -16,6 +16,8 @@ class Startup {
   static constexpr TimeMs kLookMs = 10;
   // The longest wait for partitions without an owner: that may take a coordinator that is away.
   static constexpr TimeMs kSettleMs = 2'000;
+  // The longest wait for a newer catalog; clients of the node's partitions wait as long.
+  static constexpr TimeMs kCatalogMs = 5'000;
 
   enum class Stage : uint8_t {
     kLoading,     // reads its partitions
@@ -23,6 +25,7 @@ class Startup {
     kJoining,     // waits for admission and the peers' routes: else a publish would miss some
     kSettling,    // waits for the partitions' owners: else its first publishers would be refused
     kRecovering,  // publishes the wills of the connections that died with the process
+    kCatchingUp,  // waits for a newer catalog: else it would let in who was banned meanwhile
     kRecovered,   // waits until all shards have: a client of another shard may move here
     kServing,
   };
@@ -34,16 +37,17 @@ class Startup {
   void Admit() { admitted_ = true; }
 
   // Enters the next stage, if the shard may. loaded: the work of kLoading is done.
-  bool Advance(bool loaded);
+  // catalog_behind: see CatalogKeeper::IsBehind().
+  bool Advance(bool loaded, bool catalog_behind);
 
  private:
-  Stage Next(bool loaded) const;
+  Stage Next(bool loaded, bool catalog_behind) const;
   void Arrive(std::atomic<uint32_t>* shards) const;
 
   ShardState& state_;
   Stage stage_ = Stage::kLoading;
   bool admitted_ = false;
-  TimeMs deadline_ = kNever;  // of kJoining and kSettling
+  TimeMs deadline_ = kNever;  // of kJoining, kSettling and kCatchingUp
 };
 
 }  // namespace skein::shard

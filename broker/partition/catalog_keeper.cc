@@ -40,6 +40,11 @@ class CatalogKeeper::Parts {
   void Load() { disk_.Load({}); }
   bool loaded() const { return loaded_; }
   void Begin() { begun_ = true; }
+  bool IsBehind() const {
+    return enabled() && !current() &&
+           (!peers_.AllLinkedHaveReported() ||
+            peers_.NewestBeyond(published_.value_or(catalog::Position())) != kNoNode);
+  }
   void Abandon() {
     requests_.Abandon();
     proposals_.Abandon();
@@ -259,6 +264,10 @@ bool CatalogKeeper::loaded() const {
 void CatalogKeeper::Begin() {
   if (parts_ != nullptr) parts_->Begin();
   Check();
+}
+
+bool CatalogKeeper::IsBehind() const {
+  return parts_ != nullptr && parts_->IsBehind();
 }
 
 void CatalogKeeper::Stop() {

@@ -24,6 +24,8 @@ class CatalogKeeper {
   bool loaded() const;
   // The node has joined its cluster, as far as it can.
   void Begin();
+  // The gate is closed, and a linked node has a newer table or has not said which it has.
+  bool IsBehind() const;
   // After the shard's last turn: answers the batches that are still open.
   void Stop();
 

@@ -1,5 +1,7 @@
 #include "tests/sim/catalog_cluster.h"
 
+#include <utility>
+
 namespace skein::sim {
 
 using shard::NodeNumber;
@@ -39,7 +41,8 @@ void CatalogCluster::Complete(shard::ShardOptions* options, shard::Ports* ports)
   }
   made->Attach([this] { return node().now(); }, [] {});
   ports->catalog = made.get();
-  catalogs_[options->node] = std::move(made);
+  const bool returns = std::exchange(catalogs_[options->node], std::move(made)) != nullptr;
+  if (returns && ports->placement != nullptr) options->join_timeout_ms = kNever / 2;
   if (ports->placement != nullptr) options->lease_ms = cluster::MembershipOptions().lease_ms;
 }
 

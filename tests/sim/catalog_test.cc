@@ -76,6 +76,24 @@ class CatalogSceneTest : public testing::Test {
   std::optional<CatalogCluster> cluster_;
 };
 
+TEST_F(CatalogSceneTest, ANodeThatReturnsLetsNoClientInBeforeItHasTheBans) {
+  Begin(3, /*fixed=*/false);
+  const auto away = static_cast<shard::NodeNumber>((cluster_->owner() + 1) % 3);
+  cluster_->Kill(away);
+  cluster_->Pass(8'000);
+  for (int user = 0; user < 50; ++user)
+    ASSERT_EQ(Put(cluster_->owner(), std::to_string(user), std::string(30'000, 'x')).result,
+              Result::kApplied);
+  Ban(cluster_->owner(), "for good");
+  cluster_->machines()->condition(away).bytes_a_second = 1'000'000;
+  cluster_->Start(away);
+  for (int ticks = 0; !cluster_->machines()->Serves(away); ++ticks) {
+    ASSERT_LT(ticks, 100);
+    cluster_->Tick();
+  }
+  EXPECT_TRUE(Bans(away));
+}
+
 TEST_F(CatalogSceneTest, WithoutAnOwnerLoginsGoOnAndChangesAreRefused) {
   Begin(3, /*fixed=*/true);
   ASSERT_EQ(Put(1, "ann").result, Result::kApplied);
