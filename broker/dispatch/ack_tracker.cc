@@ -180,6 +180,7 @@ void AckTracker::Finish(uint64_t number) {
   if (connection != nullptr && connection->held != nullptr) {
     connection->held->Answered(over.reply.ordinal, over.refused, over.unwanted);
     connection->refusing |= over.refused;
+    connection->half_delivered |= over.half_delivered;
     if (!connection->waiting) {
       connection->waiting = true;
       state_.waiting.push_back(connection->slot);

@@ -51,7 +51,8 @@ class AckTracker {
     uint32_t open = 1;   // answers to come
     uint32_t bytes = 0;  // its part of ShardState::forwarded_bytes
     bool refused = false;
-    bool unwanted = false;  // nobody has subscribed to it
+    bool half_delivered = false;  // see Connection
+    bool unwanted = false;        // nobody has subscribed to it
     // It is sent from the disk, and again if it is not taken (HintQueue).
     bool stored = false;
     absl::InlinedVector<Part, 1> parts;

@@ -1,9 +1,10 @@
 // Acknowledgements that wait while ClusterMap::InDoubt() lasts.
 //
 // Purpose: nothing is kept for a transient subscriber behind a link that is down. Its publisher is
-// answered once the peer is evicted, or is linked again and so has closed such subscribers; and is
-// refused if this node is the one that is out. Thread: confined to the shard. Limits: those of all
-// publications that wait for other shards. Source of the rules: docs/adr/0026.
+// answered once the peer is evicted, or is linked again and so has closed such subscribers. If this
+// node is the one that is out, the connection is closed without an answer. Thread: confined to the
+// shard. Limits: those of all publications that wait for other shards. Source of the rules:
+// docs/adr/0026.
 #pragma once
 
 #include <cstdint>
@@ -29,8 +30,10 @@ class DoubtfulAcks {
     if (numbers_.empty()) return;
     const bool refused = !state_.cluster.MayPromise(state_.now);
     if (state_.cluster.InDoubt(state_.now) && !refused) return;
-    for (const uint64_t number : std::exchange(numbers_, {}))
+    for (const uint64_t number : std::exchange(numbers_, {})) {
+      tracker_.Find(number)->half_delivered |= refused;
       tracker_.Answered(number, refused);
+    }
   }
 
  private:

@@ -430,6 +430,12 @@ void Core::EndClosing() {
   for (const SlotAndGeneration& refused : promises_.TakeRefused()) {
     Connection* connection = state_.connections.Find(refused.slot, refused.generation);
     if (connection == nullptr) continue;
+    if (connection->half_delivered) {
+      lifecycle_.Close(
+          *connection, ReasonCode::kUseAnotherServer,
+          "this node is cut off, and cannot tell whether a message has reached everybody");
+      continue;
+    }
     lifecycle_.Close(*connection, ReasonCode::kQuotaExceeded,
                      connection->v5()
                          ? "a message was refused, and a bridge has to repeat it in order"

@@ -335,6 +335,7 @@ void PublishHandler::Deliver(Connection& connection, Session& session) {
       publication.packet_id = publish_.packet_id;
       publication.refused |= gate.refused;
     } else if (gate.refused) {
+      connection.half_delivered |= IsHalfDelivered(options.dedup);
       // Until the client has been told.
       inbound.Unsettle(publish_.packet_id, id, ContentHash(publish_.topic, publish_.payload));
     } else {
@@ -405,6 +406,7 @@ void PublishHandler::Release(Delayed delayed) {
     state_.stats.Drop(DropReason::kNoSubscriber);
   if (!waits) return;
   if (gate.refused) {
+    tracker_.Find(delayed.number)->half_delivered |= IsHalfDelivered(delayed.dedup);
     for (Delayed& later : delayed_)
       later.refused |=
           later.number != 0 && later.message->publisher() == delayed.message->publisher();

@@ -81,6 +81,10 @@ class PublishHandler {
   void AnswerRefused(Connection& connection, mqtt::ReasonCode reason);
   void Trace(const Connection& connection, const session::Session& session, trace::Step step,
              std::string_view why);
+  // The client repeats a message for which DoubtfulAcks may have closed its last connection.
+  bool IsHalfDelivered(DedupId dedup) const {
+    return dedup.repeated && !state_.cluster.MayPromise(state_.now);
+  }
   void TraceAnswer(const session::Session& session, const mqtt::Message& message, const Gate& gate,
                    mqtt::ReasonCode reason);
 

@@ -85,7 +85,7 @@ struct Connection {
   bool heard() const { return state != State::kFree && state < State::kMoved; }
   bool v5() const { return version == mqtt::ProtocolVersion::k5; }
   // A PUBLISH that cannot be taken now gets a reason code; else it ends the connection.
-  bool hears_refusals() const { return v5() && !bridge; }
+  bool hears_refusals() const { return v5() && !bridge && !half_delivered; }
 
   mqtt::OutQueue out;
   TimerEntry timer;
@@ -132,6 +132,9 @@ struct Connection {
   // A PUBLISH was refused and the client may not know yet. It would repeat that one after a
   // reconnect, so those that come meanwhile are refused, too. Those under way already are not.
   bool refusing = false;
+  // Subscribers may have a PUBLISH that cannot be acknowledged. After a reason code the client
+  // would send it as a new message, and they would have it twice.
+  bool half_delivered = false;
   uint8_t queued_behind = 0;  // messages that had to wait since it was last in Outputs::behind
   bool prompt = false;        // see CommitDelay::OnAcknowledged()
   bool overflowed = false;    // is in Outputs::overflowed

@@ -107,6 +107,39 @@ TEST_F(FailoverTest, AnAcknowledgementWaitsForTheCopyUntilItsNodeIsEvicted) {
   EXPECT_FALSE(HasCopy(IdOf(1, "s"), 2));
 }
 
+TEST_F(FailoverTest, WhatWasDeliveredInDoubtIsNotRefusedButRepeated) {
+  Play(R"(
+    s> connect id=@s0 keep expiry=1000 at=0
+    s< connack
+    s> subscribe 1 t q2
+    s< suback 1 0x02
+    p> connect id=@p0 keep expiry=1000 at=0
+    p< connack
+    part 0 2
+  )");
+  t_.node().SetMembers(0, {0, 1, 2});
+  Play("p> publish 1 t m q2\ns< publish t m q2 #1");
+  t_.node().Tell(0, {.kind = PeerEvent::Kind::kLease, .yes = true});  // it has run out
+  Play(R"(
+    wait 100
+    p< disconnect 0x9c
+    p< closed
+    p> connect id=@p0 keep expiry=1000 at=0
+    p< connack present
+    p> publish 1 t m q2 dup
+    p< disconnect 0x9c
+    p< closed
+    join 0 2
+  )");
+  t_.node().SetLease(0, true);
+  Play(R"(
+    p> connect id=@p0 keep expiry=1000 at=0
+    p< connack present
+    p> publish 1 t m q2 dup
+    p< pubrec 1
+  )");
+}
+
 TEST_F(FailoverTest, NothingExpiresWhileTheClocksDisagree) {
   Play(R"(
     s> connect id=@s0 keep expiry=10 at=0
