@@ -75,6 +75,21 @@ std::optional<bool> IsClockDisputed(const std::vector<PeerLink>& links) {
   return votes.disagree.size() >= votes.agree;
 }
 
+void AbsenceDates::OnCommitted(const ClusterState& state) {
+  absent_.emplace();
+  for (const auto& [name, node] : state.nodes) {
+    if (!node.counted()) absent_->emplace(name, node.life);
+  }
+}
+
+void AbsenceDates::Correct(TimeMs wall, ClusterState* state) const {
+  if (!absent_) return;
+  for (auto& [name, node] : state->nodes) {
+    const bool news = !node.counted() && !absent_->contains({name, node.life});
+    if (news && std::abs(node.since - wall) > kMaxClockSkewMs) node.since = wall;
+  }
+}
+
 bool Dispensable(shard::NodeNumber node, const ClusterState& state,
                  const std::vector<PeerLink>& links, const CopyPolicy& policy, TimeMs wall) {
   std::set<shard::NodeNumber> healthy;

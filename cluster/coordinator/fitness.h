@@ -5,7 +5,9 @@
 #pragma once
 
 #include <optional>
+#include <set>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "cluster/coordinator/cluster_state.h"
@@ -54,6 +56,18 @@ std::string ClockProblem(const std::vector<PeerLink>& links, const ClusterState&
 // Whether most linked nodes, this one included, disagree with its clock or are tied. None: no peer
 // has told its time.
 std::optional<bool> IsClockDisputed(const std::vector<PeerLink>& links);
+
+// A node with a wrong clock dates its own absence, by which it is given up and forgotten.
+class AbsenceDates {
+ public:
+  void OnCommitted(const ClusterState& state);
+  // Dates anew the absences that have begun since, if their dates are far from `wall`.
+  void Correct(TimeMs wall, ClusterState* state) const;
+
+ private:
+  // The nodes that were away at the last commit, with their lives; none: there was no commit yet.
+  std::optional<std::set<std::pair<std::string, uint64_t>>> absent_;
+};
 
 // Each of the node's partitions has another in-sync copy on a healthy member, and the nodes that
 // are offline or ailing stay a minority with it. wall: milliseconds since 1970.

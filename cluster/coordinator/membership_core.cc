@@ -22,16 +22,6 @@ constexpr TimeMs kRemindMs = 5'000;
 constexpr const char* kRevertedStore = "its data directory is older than a copy of it";
 // Nodes that start together have so long to link before they take each other's partitions.
 constexpr TimeMs kStartTogetherMs = 2'000;
-// After an eviction a node returns only when its links have lasted: first for so long, then twice
-// as long each time. A node that has served for kSettledMs begins to count anew.
-constexpr TimeMs kFirstProbationMs = 2'000;
-constexpr TimeMs kLongestProbationMs = 64'000;
-constexpr TimeMs kSettledMs = 300'000;
-
-TimeMs ProbationAfter(uint32_t evictions) {
-  if (evictions == 0) return 0;
-  return std::min(kFirstProbationMs << std::min(evictions - 1, 10u), kLongestProbationMs);
-}
 
 }  // namespace
 
@@ -45,7 +35,7 @@ MembershipCore::MembershipCore(MembershipOptions options, const ClusterState* st
       members_(self_, options_.lease_ms),
       rows_(self_, options_.policy),
       lease_(options_.lease_ms),
-      evictions_(options_.evictions) {}
+      probation_(options_.evictions) {}
 
 // --- steps ---
 
@@ -194,7 +184,7 @@ void MembershipCore::StepStarting() {
 void MembershipCore::StepServing() {
   if (was_counted_ && !counted_) {
     const std::string& why = own().why.empty() ? reasons_[self_] : own().why;
-    evictions_ = now_ - phase_since_ >= kSettledMs ? 1 : evictions_ + 1;
+    probation_.OnEvicted(now_ - phase_since_);
     return EnterAside(why.empty() ? "the other nodes have evicted it" : why);
   }
   if (deposed_) return EnterAside("another node has taken one of its partitions");
@@ -310,11 +300,9 @@ std::string MembershipCore::WhyNotJoin(const ClusterState& state) const {
   const bool needed = state.nodes.at(options_.node).counted() || rows_.counts().needed > 0;
   const std::string loss = LinkLosses(self_, detector_.links(), state).Describe(self_);
   if (!needed && !loss.empty()) return loss;
-  const TimeMs probation = needed ? 0 : ProbationAfter(options_.evictions);
-  if (detector_.FindUnlinked(state, probation) == nullptr) return {};
-  return absl::StrCat("it was out of service ", options_.evictions,
-                      options_.evictions == 1 ? " time" : " times in a row",
-                      ", and returns when its links have lasted ", probation / kSecondMs, " s");
+  return needed || detector_.FindUnlinked(state, probation_.ms()) == nullptr
+             ? ""
+             : probation_.Describe();
 }
 
 std::string MembershipCore::WhyStepAside(const ClusterState& state) const {
@@ -398,10 +386,7 @@ void MembershipCore::OnStoreSilent(TimeMs now) {
 void MembershipCore::OnCommitted() {
   const Wished done = std::exchange(wished_, {});
   changes_.erase(changes_.begin(), changes_.begin() + static_cast<ptrdiff_t>(done.changes));
-  absent_.emplace();
-  for (const auto& [name, node] : state_.nodes) {
-    if (!node.counted()) absent_->emplace(name, node.life);
-  }
+  absences_.OnCommitted(state_);
   for (const auto& [name, node] : done.evicted) {
     reasons_[node.number] = node.why;
     log_.Log(LogLevel::kWarn,
@@ -437,7 +422,7 @@ void MembershipCore::Wish(ClusterState* state) {
     if (before.at(name).counted() && !node.counted()) wished_.evicted[name] = node;
   }
   if (!entry.counted()) return;
-  WishTimes(state);
+  absences_.Correct(wall_, state);
   WishRows(state);
   std::erase_if(state->nodes, [&](const auto& node) {
     // Nobody misses it: as when a cluster was made smaller.
@@ -446,15 +431,6 @@ void MembershipCore::Wish(ClusterState* state) {
                         now_ - drained_at_ >= kSecondMs;  // its clients had time to go
     return (forgotten || leaves) && CopiesOf(node.first, *state) == 0;
   });
-}
-
-// A node with a wrong clock dates its own absence, by which it is given up and forgotten.
-void MembershipCore::WishTimes(ClusterState* state) const {
-  if (!absent_) return;
-  for (auto& [name, node] : state->nodes) {
-    const bool news = !node.counted() && !absent_->contains({name, node.life});
-    if (news && std::abs(node.since - wall_) > kMaxClockSkewMs) node.since = wall_;
-  }
 }
 
 void MembershipCore::WishEvictions(ClusterState* state) {

@@ -10,7 +10,6 @@
 #include <cstdint>
 #include <map>
 #include <optional>
-#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -22,6 +21,7 @@
 #include "cluster/coordinator/fitness.h"
 #include "cluster/coordinator/member_feed.h"
 #include "cluster/coordinator/missing_copies.h"
+#include "cluster/coordinator/probation.h"
 #include "cluster/coordinator/queue_room.h"
 #include "cluster/coordinator/row_feed.h"
 
@@ -111,7 +111,7 @@ class MembershipCore {
   MembershipEffects Step(Observation observation);
   NodeView View() const;
   // For MembershipOptions of the next process, after Fate::kRestart.
-  uint32_t evictions() const { return evictions_; }
+  uint32_t evictions() const { return probation_.evictions(); }
   const FailureDetector& detector() const { return detector_; }
 
   // --- from the shards, see shard::Placement
@@ -173,7 +173,6 @@ class MembershipCore {
   // --- wishes
   void WishOwnStatus(ClusterState* state);
   void WishEvictions(ClusterState* state);
-  void WishTimes(ClusterState* state) const;
   void WishRows(ClusterState* state);
   void WishHeirsOfOrphans(ClusterState* state);
 
@@ -187,6 +186,7 @@ class MembershipCore {
   RowFeed rows_;
   MissingCopies missing_{self_, options_.policy};
   AckLease lease_;
+  Probation probation_;
   MembershipEffects effects_;
 
   NodePhase phase_ = NodePhase::kStarting;
@@ -206,7 +206,6 @@ class MembershipCore {
   bool has_copies_ = false;      // it has stopped waiting for the copies that it can obtain
   std::string waits_for_;        // kStarting: WhyNotJoin(); kAside: why it is
   std::string unfit_;
-  uint32_t evictions_ = 0;
   TimeMs refusing_until_ = 0;
   TimeMs drained_at_ = kNever;
   TimeMs retire_at_ = 0;
@@ -226,8 +225,7 @@ class MembershipCore {
   std::vector<std::pair<session::PartitionId, replication::Change>> changes_;
   std::map<session::PartitionId, uint64_t> logs_;  // here, of orphaned partitions
   std::map<shard::NodeNumber, std::string> reasons_;
-  // The nodes that were away at the last commit, with their lives; none: there was no commit yet.
-  std::optional<std::set<std::pair<std::string, uint64_t>>> absent_;
+  AbsenceDates absences_;
   // What the last Wish() has decided, to be logged when it is committed.
   struct Wished {
     std::map<std::string, NodeEntry> evicted;
