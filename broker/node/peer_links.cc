@@ -229,6 +229,16 @@ void PeerLinks::Beat() {
   }
 }
 
+void PeerLinks::Probe(NodeNumber node) {
+  if (state_.options.id != 0 || node >= links_.size()) return;
+  Link& link = links_[node];
+  if (link.writer == nullptr || link.writer->shut) return;
+  while (link.waiting() < kProbeBytes)
+    peers_->EncodeEnd(&link.out);
+  Write(link.writer);
+  MeasureSendQueues();
+}
+
 void PeerLinks::Flush() {
   for (const NodeNumber node : flushing_) {
     Link& link = links_[node];

@@ -76,6 +76,8 @@ class PeerLinks {
   // Once a second: an empty record on each idle connection, so that a dead one is noticed; and
   // Peers hears how many segments the connections have lost.
   void Beat();
+  // Not between Send() and Flush(). See PeerEvent::Kind::kProbe. The first shard does it.
+  void Probe(NodeNumber node);
   // This shard has nothing more to say. True: its peers have said all, too, and the links are over.
   bool Finish();
   // What came from there cannot be right: the link to the node ends. why: for the log.

@@ -204,6 +204,8 @@ void Shard::OnPeerEvent(PeerEvent* event) {
       return peers_.OnConnection(event->node, event->epoch, std::move(*event->connection));
     case PeerEvent::Kind::kRoutes:
       return peers_.OnRoutes(event->node);
+    case PeerEvent::Kind::kProbe:
+      return peers_.Probe(event->node);
     case PeerEvent::Kind::kMail:
       if (!peers_.IsCurrent(event->node, event->epoch)) return;
       for (Mail& mail : event->mail)

@@ -40,6 +40,8 @@ struct PlacedRow {
   NodeNumber home = kNoNode;       // who would own it if all nodes were active
 };
 
+inline constexpr size_t kProbeBytes = 250'000;
+
 // What happens with a peer or the cluster, for one shard.
 struct PeerEvent {
   enum class Kind : uint8_t {
@@ -57,6 +59,7 @@ struct PeerEvent {
     kAdmit,    // the node may let clients in, once it knows the members' routes
     kDrain,    // a drain begins, whose clients have to be gone at `until`
     kClocks,   // the nodes' clocks have begun or ceased to disagree
+    kProbe,    // kProbeBytes of padding go to `node`, to show whether that link is clogged
   };
   Kind kind = Kind::kMail;
   NodeNumber node = 0;

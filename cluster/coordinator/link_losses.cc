@@ -63,6 +63,18 @@ NodeNumber LinkLosses::FindCulprit() const {
   return shard::kNoNode;
 }
 
+std::vector<NodeNumber> LinkLosses::FindPeersToProbe(NodeNumber node) const {
+  if (clogs_.size() != 1 || clogs_.begin()->second < Clog::kSuspect) return {};
+  const auto [lower, higher] = clogs_.begin()->first;
+  if (node != lower && node != higher) return {lower, higher};
+  std::vector<NodeNumber> peers;
+  for (const auto& [name, each] : state_.nodes) {
+    if (each.counted() && each.number != lower && each.number != higher)
+      peers.push_back(each.number);
+  }
+  return peers;
+}
+
 std::string LinkLosses::Describe(NodeNumber node) const {
   if (Without(node) >= LossMeter::kDoubt) return {};
   std::vector<std::string> peers;

@@ -26,6 +26,9 @@ class LinkLosses {
   // The node without which no link would be lossy; of two, the one that leaves less
   // evidence behind, then the higher number. kNoNode: there is none, or no link is proved lossy.
   shard::NodeNumber FindCulprit() const;
+  // While one link alone is clogged, either end may be the cause, and idle links do not tell which.
+  // Returns the members to which the node has to send padding.
+  std::vector<shard::NodeNumber> FindPeersToProbe(shard::NodeNumber node) const;
   // Says which links of the node are in doubt; empty: none is, or others are as well.
   std::string Describe(shard::NodeNumber node) const;
 

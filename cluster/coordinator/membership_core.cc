@@ -192,6 +192,7 @@ void MembershipCore::StepServing() {
   // It has started while the store was away, which is back.
   if (counted_ || store_silent()) member_at_ = now_;
   if (now_ - member_at_ >= options_.evict_ms) return EnterAside(WhyNotJoin(state_));
+  if (now_ >= probe_at_) ProbeLinks();
   const std::string problem = Unfitness();
   const bool stays = !problem.empty() && !IsDispensable(self_, state_);
   if (stays && unfit_.empty())
@@ -208,6 +209,15 @@ void MembershipCore::StepServing() {
   const bool complete = own().status != NodeStatus::kJoining && rows_.counts().awaited == 0;
   has_copies_ |= serving_ && (complete || !others_ready ||
                               (store_silent() && now_ - silent_since_ >= options_.evict_ms));
+}
+
+void MembershipCore::ProbeLinks() {
+  for (const NodeNumber peer :
+       LinkLosses(self_, detector_.links(), state_).FindPeersToProbe(self_)) {
+    Tell(ShardEvent::kProbe);
+    effects_.for_shards.back().node = peer;
+    probe_at_ = now_ + options_.evict_ms;
+  }
 }
 
 void MembershipCore::EnterAside(std::string why) {

@@ -153,6 +153,7 @@ class MembershipCore {
   void StepServing();
   void StepAside();
   void StepDrain();
+  void ProbeLinks();
   void EnterAside(std::string why);
   void End(Fate fate);
   void Tell(shard::PeerEvent::Kind kind, bool yes = false);
@@ -209,6 +210,7 @@ class MembershipCore {
   TimeMs refusing_until_ = 0;
   TimeMs drained_at_ = kNever;
   TimeMs retire_at_ = 0;
+  TimeMs probe_at_ = 0;
   TimeMs remind_at_ = 0;  // of what a node that leaves waits for
   TimeMs stop_asked_at_ = kNever;
 

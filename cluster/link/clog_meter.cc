@@ -43,7 +43,8 @@ Clog ClogMeter::Judge(TimeMs now) const {
   constexpr TimeMs kLastingMs = 1'000;
   const bool is_late = now - late_at_ <= kFreshMs;
   if (!is_late && now - counted_until_ >= late_ms_) return Clog::kNone;
-  if (!is_late || late_ms_ < evict_ms_) return Clog::kBrief;
+  if (!is_late || late_ms_ < evict_ms_ / 2) return Clog::kBrief;
+  if (late_ms_ < evict_ms_) return Clog::kSuspect;
   return late_twice_ && late_ms_ >= evict_ms_ + kLastingMs ? Clog::kLasting : Clog::kLong;
 }
 

@@ -14,6 +14,7 @@
 
 #include "broker/base/types.h"
 #include "broker/net/socket.h"
+#include "broker/topology/peers.h"
 
 namespace skein::cluster {
 
@@ -21,7 +22,8 @@ namespace skein::cluster {
 enum class Clog : uint8_t {
   kNone,
   kBrief,    // a connection is late, or was a moment ago
-  kLong,     // it is, and has been for cluster.evict_after; it may be dead, which a new link mends
+  kSuspect,  // it is, and has been for half of cluster.evict_after
+  kLong,     // for all of that; it may be dead, which a new link mends
   kLasting,  // for a second more, although it carries bytes or was made anew
 };
 
@@ -31,6 +33,7 @@ class ClogMeter {
   static constexpr TimeMs kLateMs = 900;
   // About 2 Mbit/s.
   static constexpr uint64_t kEnoughBytes = 225'000;
+  static_assert(shard::kProbeBytes > kEnoughBytes);
 
   // evict_ms: cluster.evict_after.
   explicit ClogMeter(TimeMs evict_ms = 0) : evict_ms_(evict_ms) {}

@@ -4,6 +4,7 @@
 // that core's log. Thread: confined to the run.
 #pragma once
 
+#include <algorithm>
 #include <iostream>
 #include <optional>
 #include <string>
@@ -29,6 +30,14 @@ class Machines::Machine final : public shard::Placement, public Logger {
     int64_t credit = 0;           // bytes of mail that the link can still carry in this round
     TimeMs stuck_since = kNever;  // mail waits behind a packet that is too large
     uint64_t carried = 0;         // bytes of mail
+    int64_t padding = 0;          // of a probe, ahead of the mail
+
+    void CarryPadding() {
+      const int64_t bytes = std::clamp<int64_t>(credit, 0, padding);
+      padding -= bytes;
+      credit -= bytes;
+      carried += static_cast<uint64_t>(bytes);
+    }
   };
 
   Machine(shard::NodeNumber own, const Machines* all) : number(own), all_(*all) {}
@@ -49,7 +58,7 @@ class Machines::Machine final : public shard::Placement, public Logger {
   void MeasureSendQueue(const Machine& peer) {
     End& end = ends[peer.number];
     const TimeMs now = all_.now();
-    net::SendQueue queue{end.carried};
+    net::SendQueue queue{end.carried, static_cast<uint64_t>(end.padding)};
     for (const ShardId from : all_.ShardsOf(number)) {
       for (const ShardId to : all_.ShardsOf(peer.number))
         queue.waiting += all_.node_->WaitingBytes(from, to);

@@ -431,13 +431,14 @@ void Machines::Carry(Machine* from, const Machine& to) {
   const size_t largest = limit(&Condition::largest_packet, size_t{0});
   Machine::End& end = from->ends[to.number];
   end.credit = a_round == 0 ? INT64_MAX : std::min(end.credit, a_round) + a_round;
+  if (largest == 0) end.CarryPadding();
   const ShardId each = options_.node.shards;
   const uint64_t first = random_();
   for (uint64_t pair = 0; pair < uint64_t{each} * each; ++pair) {
     const auto sender = static_cast<ShardId>((from->number * each) + ((first + pair) % each));
     const auto receiver =
         static_cast<ShardId>((to.number * each) + ((first / 8 + pair / each) % each));
-    if (largest != 0 && node_->WaitingBytes(sender, receiver) > largest) {
+    if (largest != 0 && (end.padding > 0 || node_->WaitingBytes(sender, receiver) > largest)) {
       end.stuck_since = now();
       return;
     }
@@ -449,6 +450,7 @@ void Machines::Carry(Machine* from, const Machine& to) {
 
 void Machines::Tell(Machine* machine, const shard::PeerEvent& event) {
   using Kind = shard::PeerEvent::Kind;
+  if (event.kind == Kind::kProbe) machine->ends[event.node].padding = shard::kProbeBytes;
   if (event.kind == Kind::kAdmit) machine->retired = false;
   if (event.kind == Kind::kRetire && node_->Serves(machine->number) &&
       !std::exchange(machine->retired, true))

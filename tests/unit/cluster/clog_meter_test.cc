@@ -35,13 +35,14 @@ class ClogMeterTest : public testing::Test {
 
 TEST_F(ClogMeterTest, ALinkThatIsBusyOrKeepsUpIsNotClogged) {
   EXPECT_EQ(Pass(600'000, 400'000, 64'000'000), Clog::kNone);
+  Relink();
   EXPECT_EQ(Pass(600'000, 10'000, 5'000), Clog::kNone);
 }
 
 TEST_F(ClogMeterTest, OneMegabitUnderLoadIsProvedInFiveSeconds) {
   for (const TimeMs step_ms : {250, 1'000}) {
     step_ms_ = step_ms;
-    EXPECT_LE(Pass(3'000, 125'000, 1'000'000), Clog::kBrief);
+    EXPECT_LE(Pass(3'000, 125'000, 1'000'000), Clog::kSuspect);
     EXPECT_EQ(Pass(2'000, 125'000, 1'000'000), Clog::kLasting);
     Pass(10'000, 125'000, 0);
     EXPECT_EQ(meter_.Judge(now_), Clog::kNone);

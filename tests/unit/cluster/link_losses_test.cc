@@ -85,6 +85,16 @@ TEST_F(LinkLossesTest, ALongClogIsProofOnlyBesideASecondOneOfTheSameNode) {
   EXPECT_THAT(Losses().Describe(0), testing::HasSubstr("between it and n1, n2 are held up"));
 }
 
+TEST_F(LinkLossesTest, TheOtherLinksOfBothEndsOfACloggedOneAreProbed) {
+  links_[0].clog = Clog::kBrief;
+  EXPECT_THAT(Losses().FindPeersToProbe(0), testing::IsEmpty());
+  links_[0].clog = Clog::kSuspect;
+  EXPECT_THAT(Losses().FindPeersToProbe(0), testing::ElementsAre(2, 3));
+  EXPECT_THAT(Losses().FindPeersToProbe(3), testing::ElementsAre(0, 1));
+  links_[1].clog = Clog::kBrief;
+  EXPECT_THAT(Losses().FindPeersToProbe(0), testing::IsEmpty());
+}
+
 TEST_F(LinkLossesTest, LinksOfAnEvictedNodeCountOnlyForItself) {
   Says(1, 2, kProof);
   Says(1, 0, kProof);
