@@ -50,7 +50,7 @@ void DiskJudge::Observe(const DiskHealth& health, TimeMs now) {
     problem_ = "its disk is full (storage.reserve_bytes), or refuses writes";
   } else if (slow_at_ == now && now - slow_since_ >= patience_ms_) {
     problem_ = absl::StrCat("its disk has been slow or hung for ", now - slow_since_,
-                            " ms; the write under way began ", busy_ms, " ms ago");
+                            " ms; the read or write under way began ", busy_ms, " ms ago");
   } else if (now - slow_at_ >= kRecoveryMs) {
     problem_.clear();
   }

@@ -16,7 +16,7 @@
 namespace skein::cluster {
 
 struct DiskHealth {
-  TimeMs busy_ms = 0;  // the age of the oldest synced write under way; 0: there is none
+  TimeMs busy_ms = 0;  // the age of the oldest read or synced write under way; 0: there is none
   bool full = false;   // below storage.reserve_bytes, or a write has failed
 };
 

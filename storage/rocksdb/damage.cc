@@ -30,6 +30,14 @@ bool IsMarkedDamaged(const std::string& data_dir) {
   return std::filesystem::exists(MarkIn(data_dir), error);
 }
 
+absl::Status MarkBeforeRepair(const std::string& data_dir) {
+  std::error_code error;
+  const bool of_cluster = std::filesystem::exists(data_dir + "/cluster", error) ||
+                          std::filesystem::exists(data_dir + "/cluster.backup", error);
+  if (!of_cluster || IsMarkedDamaged(data_dir)) return absl::OkStatus();
+  return WriteFile(MarkIn(data_dir), 0600, "");
+}
+
 absl::StatusOr<std::string> SetDamagedAside(const std::string& data_dir) {
   if (StoreInUse(data_dir))
     return absl::FailedPreconditionError(absl::StrCat("another process uses ", data_dir));

@@ -16,6 +16,9 @@ namespace skein::storage {
 // Does what it can: the disk may be the cause.
 void MarkDamaged(const std::string& data_dir);
 bool IsMarkedDamaged(const std::string& data_dir);
+// Marks a data directory that belongs to a cluster, whatever this process is configured for. A
+// repair must not begin unless this has succeeded.
+absl::Status MarkBeforeRepair(const std::string& data_dir);
 
 // Moves the store into a new folder damaged-N of the data directory, and returns its path.
 absl::StatusOr<std::string> SetDamagedAside(const std::string& data_dir);

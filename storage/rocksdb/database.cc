@@ -12,6 +12,7 @@
 #include "rocksdb/listener.h"
 #include "rocksdb/table.h"
 #include "rocksdb/write_buffer_manager.h"
+#include "storage/rocksdb/checked_db.h"
 #include "storage/rocksdb/damage.h"
 #include "storage/rocksdb/disk_space.h"
 #include "storage/rocksdb/fatal.h"
@@ -118,7 +119,7 @@ rocksdb::ColumnFamilyOptions MakeFamilyOptions(const DatabaseOptions& options,
   table.cache_index_and_filter_blocks = cache != nullptr;
   table.filter_policy.reset(rocksdb::NewBloomFilterPolicy(10));
   // Not the library's defaults, which change: RocksDB 7.8 has to read what any build writes
-  // (docs/formats.md).
+  // (docs/formats.md), and table_format.h knows only these.
   table.format_version = 5;
   table.checksum = rocksdb::kXXH3;
   table.index_type = rocksdb::BlockBasedTableOptions::kBinarySearch;
@@ -159,9 +160,9 @@ class Opening {
 
   rocksdb::Status Open() {
     if (rocksdb::Status looked = Look(); !looked.ok()) return looked;
-    rocksdb::DB* db = nullptr;
+    OpenedDb db = nullptr;
     rocksdb::Status opened = rocksdb::DB::Open(options_, path_, families_, &handles_, &db);
-    db_.reset(db);
+    if (opened.ok()) db_ = MakeCheckedDb(&db);
     return opened;
   }
 
@@ -191,7 +192,8 @@ class Opening {
     if (listed.IsNotFound()) return rocksdb::Status::Corruption("the folder is missing");
     if (!listed.ok()) return listed;
     options_.create_if_missing = std::find(names.begin(), names.end(), "CURRENT") == names.end();
-    if (!options_.create_if_missing) return listed;
+    if (!options_.create_if_missing)
+      return CheckManifest(options_.env->GetFileSystem().get(), path_);
     for (const std::string& name : names) {
       if (EndsWith(name, ".sst") || EndsWith(name, ".log"))
         return rocksdb::Status::Corruption("the file CURRENT is missing");
@@ -233,6 +235,9 @@ absl::StatusOr<std::unique_ptr<Database>> Database::Open(const DatabaseOptions& 
       DataDir::Open(options.data_dir, options.partitions);
   if (!dir.ok()) return dir.status();
   database->dir_ = std::move(*dir);
+  if (options.repair) {
+    if (absl::Status marked = MarkBeforeRepair(options.data_dir); !marked.ok()) return marked;
+  }
   database->format_ = ReadFormat(options.data_dir).value_or(Format()).version;
   database->disk_ = std::make_unique<DiskSpace>(
       DiskSpace::ProbeOf(options.data_dir),
@@ -243,8 +248,8 @@ absl::StatusOr<std::unique_ptr<Database>> Database::Open(const DatabaseOptions& 
       std::min(options.write_buffer_bytes, disk->total_bytes() / 10 / kReserveBuffers);
   database->write_buffer_bytes_ = options.write_buffer_bytes;
   if (options.file_system == nullptr) options.file_system = rocksdb::FileSystem::Default();
-  database->env_ =
-      rocksdb::NewCompositeEnv(MakePatientFileSystem(options.file_system, disk, options.log));
+  database->env_ = rocksdb::NewCompositeEnv(MakeWatchedFileSystem(
+      MakePatientFileSystem(options.file_system, disk, options.log), &database->reads_));
   rocksdb::Env* const env = database->env_.get();
 
   const std::string path = database->dir_->db_path();

@@ -21,6 +21,7 @@
 #include "rocksdb/file_system.h"
 #include "storage/rocksdb/data_dir.h"
 #include "storage/rocksdb/payload_cache.h"
+#include "storage/rocksdb/watched_fs.h"
 
 namespace skein::storage {
 
@@ -63,6 +64,7 @@ class Database {
   ~Database();
   Database(const Database&) = delete;
 
+  // Its iterators report every read that fails (checked_db.h).
   rocksdb::DB* db() { return db_.get(); }
   rocksdb::ColumnFamilyHandle* family(Family family) {
     return families_[static_cast<size_t>(family)];
@@ -73,6 +75,7 @@ class Database {
   uint32_t partitions() const { return partitions_; }
   // Bytes in memory: blocks read, and what was written and is not in files yet. Any thread.
   uint64_t memory() const;
+  const ReadsUnderWay& reads() const { return reads_; }
 
   // End the process, with advice to the operator, unless reading succeeded and a row is sound.
   void CheckRead(const rocksdb::Status& status, std::string_view doing) const;
@@ -109,6 +112,7 @@ class Database {
   std::atomic<uint32_t> format_{kFirstClusterVersion};
   uint64_t write_buffer_bytes_ = 0;
   std::shared_ptr<rocksdb::Logger> info_log_;
+  ReadsUnderWay reads_;
   std::unique_ptr<rocksdb::Env> env_;
   std::shared_ptr<rocksdb::Cache> cache_;  // null: there is none
   std::shared_ptr<rocksdb::WriteBufferManager> write_buffers_;

@@ -10,9 +10,11 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "storage/rocksdb/checked_db.h"
 #include "storage/rocksdb/database.h"
 #include "storage/rocksdb/overlay_db.h"
 #include "storage/rocksdb/staged_snapshots.h"
+#include "storage/rocksdb/wal_check.h"
 
 namespace skein::storage {
 namespace {
@@ -43,16 +45,21 @@ absl::StatusOr<std::unique_ptr<Database>> Database::OpenForInspection(const std:
                                                       ": use the newer one"));
   }
   const std::string path = data_dir + "/db";
+  std::unique_ptr<Database> database(new Database);
+  database->env_ = rocksdb::NewCompositeEnv(
+      MakeWatchedFileSystem(rocksdb::FileSystem::Default(), &database->reads_));
   rocksdb::DBOptions options;
+  options.env = database->env_.get();
   options.info_log = std::make_shared<SilentLog>();
   options.max_open_files = -1;  // a file that a broker deletes meanwhile can still be read
   std::vector<std::string> names;
-  rocksdb::Status status = rocksdb::DB::ListColumnFamilies(options, path, &names);
+  rocksdb::Status status = CheckManifest(options.env->GetFileSystem().get(), path);
+  if (status.ok()) status = rocksdb::DB::ListColumnFamilies(options, path, &names);
   std::vector<rocksdb::ColumnFamilyDescriptor> families;
   for (const char* name : kFamilyNames)
     families.emplace_back(name, rocksdb::ColumnFamilyOptions());
   std::vector<rocksdb::ColumnFamilyHandle*> handles;
-  rocksdb::DB* db = nullptr;
+  OpenedDb db = nullptr;
   std::string scratch;
   if (status.ok() && StoreInUse(data_dir)) {
     scratch = (std::filesystem::temp_directory_path() / "skeinmqctl.XXXXXX").string();
@@ -68,8 +75,7 @@ absl::StatusOr<std::unique_ptr<Database>> Database::OpenForInspection(const std:
     return absl::DataLossError(
         absl::StrCat("cannot read the database ", path, ": ", status.ToString()));
   }
-  std::unique_ptr<Database> database(new Database);
-  database->db_ = MakeOverlayDb(std::unique_ptr<rocksdb::DB>(db), handles, std::move(scratch));
+  database->db_ = MakeOverlayDb(MakeCheckedDb(&db), handles, std::move(scratch));
   database->partitions_ = format->partitions;
   database->flush_at_end_ = false;
   std::copy(handles.begin(), handles.end(), database->families_.begin());

@@ -36,7 +36,8 @@ std::optional<PlacedPayload> ParsePayloadPlace(std::string_view key, std::string
 absl::Status ForgetLostPayloads(Database* database) {
   rocksdb::WriteBatch batch;
   std::string bytes;
-  for (PrefixScan each(database, Family::kState, PayloadKey({})); each.valid(); each.Next()) {
+  PrefixScan each(database, Family::kState, PayloadKey({}));
+  for (; each.valid(); each.Next()) {
     const std::optional<PlacedPayload> placed = ParsePayloadPlace(each.key(), each.value());
     const Key key = BodyKey(kNoPartition, placed ? placed->number : 0);
     if (database->db()
@@ -46,7 +47,8 @@ absl::Status ForgetLostPayloads(Database* database) {
   }
   rocksdb::WriteOptions options;
   options.sync = true;
-  const rocksdb::Status status = database->db()->Write(options, &batch);
+  rocksdb::Status status = each.status();
+  if (status.ok()) status = database->db()->Write(options, &batch);
   return status.ok() ? absl::OkStatus() : absl::UnavailableError(status.ToString());
 }
 

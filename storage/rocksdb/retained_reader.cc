@@ -123,9 +123,6 @@ void ReadRetainedChunk(Database* database, const RocksRetainedStore& store,
   chunk->examined = changes.entries.size();
   rocksdb::ReadOptions options;
   options.total_order_seek = true;
-  // No range of this family is ever deleted. An iterator that minds range deletions ends with OK,
-  // in RocksDB 7.8, when the first block of a level's next file is not cached or cannot be read.
-  options.ignore_range_deletions = true;
   if (cached_only) options.read_tier = rocksdb::kBlockCacheTier;
   const std::unique_ptr<rocksdb::Iterator> stored(
       database->db()->NewIterator(options, database->family(Family::kRetained)));

@@ -53,7 +53,6 @@ absl::Status RocksRetainedStore::Load() {
   rocksdb::ReadOptions options;
   options.fill_cache = false;
   options.total_order_seek = true;
-  options.ignore_range_deletions = true;  // see ReadRetainedChunk()
   const std::unique_ptr<rocksdb::Iterator> each(
       database_->db()->NewIterator(options, database_->family(Family::kRetained)));
   MutexLock lock(mutex_);

@@ -145,10 +145,13 @@ StoreFigures Store::Figures() const {
 }
 
 TimeMs Store::Busy() const {
+  if (database_->disk()->waiting()) return 0;
+  const TimeMs reading = database_->reads().oldest_ms();
   const int64_t since = stats_.committing_since.value();
-  if (since == 0 || database_->disk()->waiting()) return 0;
+  if (since == 0) return reading;
   const auto now = std::chrono::steady_clock::now().time_since_epoch();
-  return std::chrono::duration_cast<std::chrono::milliseconds>(now).count() - since;
+  return std::max<TimeMs>(
+      reading, std::chrono::duration_cast<std::chrono::milliseconds>(now).count() - since);
 }
 
 shard::RetainedStore* Store::retained() {

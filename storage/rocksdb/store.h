@@ -52,8 +52,9 @@ class Store {
   const StoreStats& stats() const { return stats_; }
   // Asks the database and the disk; any thread, until Stop().
   StoreFigures Figures() const;
-  // For how long the committer has been at what it does now, milliseconds; a disk that does not
-  // answer makes it long, a full one does not: a restart makes no room. Any thread, until Stop().
+  // For how long the committer has been at what it does now, or the age of the oldest read if that
+  // is more; milliseconds. A disk that does not answer makes it long, a full one does not: a
+  // restart makes no room. Any thread, until Stop().
   TimeMs Busy() const;
   Database* database() { return database_.get(); }
 

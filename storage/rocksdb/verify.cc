@@ -1,7 +1,9 @@
 #include "storage/rocksdb/verify.h"
 
 #include <memory>
+#include <vector>
 
+#include <rocksdb/convenience.h>
 #include <rocksdb/db.h>
 
 #include "absl/strings/str_cat.h"
@@ -26,6 +28,22 @@ void VerifyWal(const std::string& data_dir, VerifyReport* report) {
   report->notes.push_back(
       absl::StrCat("the tail of ", wal->file, " is torn: the last ", wal->dropped_bytes,
                    " bytes were never acknowledged, the next start cuts them off"));
+}
+
+// Every block of every table, also those that no scan needs: filters, and what was deleted.
+void VerifyTables(Database* database, bool running, VerifyReport* report) {
+  std::vector<rocksdb::LiveFileMetaData> tables;
+  database->db()->GetLiveFilesMetaData(&tables);
+  rocksdb::Options options;
+  options.env = database->db()->GetEnv();
+  for (const rocksdb::LiveFileMetaData& table : tables) {
+    const std::string path = table.directory + "/" + table.relative_filename;
+    const rocksdb::Status status =
+        rocksdb::VerifySstFileChecksum(options, rocksdb::EnvOptions(), path);
+    // A running node may have compacted it meanwhile.
+    if (status.ok() || (running && !options.env->FileExists(path).ok())) continue;
+    report->Problem(absl::StrCat("reading the table ", path, ": ", status.ToString()));
+  }
 }
 
 void VerifyRetained(Database* database, VerifyReport* report) {
@@ -74,12 +92,16 @@ VerifyReport VerifyOnce(const std::string& data_dir) {
     return report;
   }
   // The end of the log of a running node is being written.
-  if (!StoreInUse(data_dir)) VerifyWal(data_dir, &report);
+  const bool running = StoreInUse(data_dir);
+  if (!running) VerifyWal(data_dir, &report);
   absl::StatusOr<std::unique_ptr<Database>> database = Database::OpenForInspection(data_dir);
   if (!database.ok()) {
     report.Problem(std::string(database.status().message()));
     return report;
   }
+  if ((*database)->partitions() == 0)
+    report.Problem(data_dir + "/FORMAT has no number of partitions");
+  VerifyTables(database->get(), running, &report);
   PayloadVerifier payloads(database->get(), &report);
   for (session::PartitionId partition = 0; partition < (*database)->partitions(); ++partition)
     PartitionVerifier(database->get(), partition, &payloads, &report).Run();

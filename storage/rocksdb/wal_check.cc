@@ -38,6 +38,11 @@ struct Fragment {
   bool begins() const { return type == kFull || type == kFirst; }
 };
 
+// Whether the fragment at `at` has this checksum of its type and payload.
+bool HasChecksum(const char* at, uint32_t crc) {
+  return ((crc >> 15) | (crc << 17)) + 0xa282ead8u == Little(at, 4);
+}
+
 Fragment ReadFragment(const char* at, size_t left) {
   Fragment fragment;
   if (left < kHeader) return fragment;
@@ -45,11 +50,21 @@ Fragment ReadFragment(const char* at, size_t left) {
   const auto type = static_cast<uint8_t>(at[6]);
   fragment.size = kHeader + length;
   if (type < kFull || type > kLast || fragment.size > left) return fragment;
-  const uint32_t crc = Crc32c(at + 6, 1 + length);
-  const uint32_t masked = ((crc >> 15) | (crc << 17)) + 0xa282ead8u;
   fragment.type = static_cast<Type>(type);
-  fragment.valid = masked == Little(at, 4);
+  fragment.valid = HasChecksum(at, Crc32c(at + 6, 1 + length));
   return fragment;
+}
+
+// Whether the fragment at the front is valid with another length or type: then it was not torn.
+bool IsWholeButForItsHeader(std::string rest) {
+  for (size_t length = 0; kHeader + length <= rest.size(); ++length) {
+    if (HasChecksum(rest.data(), Crc32c(rest.data() + 6, 1 + length))) return true;
+  }
+  for (const Type type : {kFull, kFirst, kMiddle, kLast}) {
+    rest[6] = static_cast<char>(type);
+    if (ReadFragment(rest.data(), rest.size()).valid) return true;
+  }
+  return false;
 }
 
 // A record is a write batch, which begins with its sequence number and its count.
@@ -305,6 +320,25 @@ absl::StatusOr<WalReport> CheckWal(rocksdb::FileSystem* files, const std::string
     break;
   }
   return report;
+}
+
+rocksdb::Status CheckManifest(rocksdb::FileSystem* files, const std::string& db_path) {
+  std::string name;
+  if (!rocksdb::ReadFileToString(files, db_path + "/CURRENT", &name).ok())
+    return rocksdb::Status::OK();
+  const std::string path = db_path + "/" + name.substr(0, name.find('\n'));
+  std::string bytes;
+  if (!rocksdb::ReadFileToString(files, path, &bytes).ok()) return rocksdb::Status::OK();
+  for (size_t at = 0; at < bytes.size();) {
+    const size_t left = std::min(kBlock - at % kBlock, bytes.size() - at);
+    const Fragment fragment = ReadFragment(bytes.data() + at, left);
+    if (!fragment.valid && left >= kHeader) {
+      if (!IsWholeButForItsHeader(bytes.substr(at, left))) break;
+      return rocksdb::Status::Corruption(absl::StrCat("damaged record in ", path, " offset ", at));
+    }
+    at += fragment.valid ? fragment.size : left;
+  }
+  return rocksdb::Status::OK();
 }
 
 }  // namespace skein::storage

@@ -1,4 +1,4 @@
-// Judges the write-ahead log before RocksDB reads it.
+// Judges the write-ahead log and the manifest before RocksDB reads them.
 //
 // Purpose: RocksDB's own modes either drop an acknowledged tail in silence or refuse a log that a
 // power cut has merely torn. This check tells the two apart. A record that is not whole and has no
@@ -31,5 +31,10 @@ struct WalReport {
 absl::StatusOr<WalReport> CheckWal(rocksdb::FileSystem* files, const std::string& db_path,
                                    const std::string& save_to_dir, bool repair,
                                    bool dry_run = false);
+
+// The manifest has the same format. RocksDB takes a record in it with a wrong length or type for a
+// torn tail, and would go on without the tables that later records name. Corruption: there is such
+// a record. All other faults of the manifest are left to RocksDB.
+rocksdb::Status CheckManifest(rocksdb::FileSystem* files, const std::string& db_path);
 
 }  // namespace skein::storage

@@ -9,6 +9,7 @@ import os
 import random
 import re
 
+import hung_reads
 import pytest
 import stores
 from conftest import SEED, Lives
@@ -81,6 +82,11 @@ def test_a_node_whose_disk_hangs_steps_aside(lives):
     world = lives.suffer(lasting(disks([VICTIM], "sync"), f"the disk of {VICTIM} hangs", SECONDS, [VICTIM]))
     assert world.status[VICTIM].get("state") == "out of service", world.broker.nodes[VICTIM].log()
     assert not world.status[VICTIM]["ready"]
+
+
+@pytest.mark.parametrize("backlog", [hung_reads.Retained, hung_reads.Queues])
+def test_a_node_whose_reads_hang_steps_aside(backlog):
+    suffer_alone(lasting(hung_reads.harm(VICTIM, backlog), f"the reads of {VICTIM} hang", 0, [VICTIM]))
 
 
 @pytest.mark.release

@@ -87,6 +87,19 @@ def test_a_damaged_store_is_set_aside_and_learns_from_the_other_copies(cluster, 
     expect_everywhere(cluster, "c", [b"first"])
 
 
+def test_a_store_that_was_repaired_without_the_settings_of_its_cluster_learns_too(cluster, tmp_path):
+    payloads = [os.urandom(2_000) for _ in range(20)]
+    for payload in payloads:
+        publish(cluster, "a", payload)
+    cluster.drain("c")
+    damage([max((tmp_path / "c" / "db").glob("*.sst"), key=os.path.getsize)])  # the queues, not the ends of the logs
+    subprocess.run([program(), "--repair", "--data-dir", tmp_path / "c"], timeout=2 * DEADLINE, capture_output=True, check=True)
+    cluster.start("c")
+    cluster.wait_balanced()
+    assert "store.damaged_set_aside" in cluster.nodes["c"].log()
+    expect_everywhere(cluster, "c", [b"first", *payloads])
+
+
 @pytest.mark.asan
 def test_a_repaired_store_with_an_only_copy_gets_its_other_partitions_anew(cluster, tmp_path):
     command = cluster.nodes["c"].command

@@ -8,7 +8,8 @@
 // which is to report it. Each makes a file of the same name with ".held" when it holds somebody.
 // FOLDER/clock has the seconds by which the wall clock is ahead of the machine's, FOLDER/delay the
 // milliseconds that each sync takes longer. While FOLDER/full exists, no disk has free space.
-// FOLDER/errno has the error with which each sync fails.
+// FOLDER/errno has the error with which each sync fails. While FOLDER/read exists, whoever calls
+// pread() does not come back.
 #include <dlfcn.h>
 #include <fcntl.h>
 #include <pthread.h>
@@ -88,6 +89,13 @@ int fsync(int fd) {
 int fdatasync(int fd) {
   static const auto real = Real("fdatasync", &fdatasync);
   return HoldSync() ? real(fd) : -1;
+}
+
+ssize_t pread(int fd, void* to, size_t size, off_t offset) {
+  static const auto real = Real("pread", &pread);
+  static const std::string file = FileOf("read");
+  if (!file.empty() && Exists(file)) HoldWhile(file);
+  return real(fd, to, size, offset);
 }
 
 int statvfs(const char* path, struct statvfs* figures) noexcept {

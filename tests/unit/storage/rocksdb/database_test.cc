@@ -3,6 +3,7 @@
 #include <gmock/gmock.h>
 
 #include "absl/time/clock.h"
+#include "storage/rocksdb/damage.h"
 #include "tests/unit/storage/rocksdb/temp_database.h"
 
 namespace skein::storage {
@@ -216,6 +217,41 @@ TEST_F(DamagedDatabase, WithADamagedManifest) {
   FlipByte(FileLike(temp_, "MANIFEST"), 10);
   Refuses("MANIFEST");
   EXPECT_EQ(Repair(), "value");
+}
+
+// RocksDB by itself takes some of these for a torn tail, and deletes the table.
+TEST_F(DamagedDatabase, WithAnyByteOfItsManifestWrong) {
+  const std::string manifest = FileLike(temp_, "MANIFEST");
+  const std::string sound = ReadAll(manifest);
+  for (size_t at = 0; at < sound.size(); ++at) {
+    std::string bytes = sound;
+    bytes[at] ^= 4;  // of a type this makes one that RocksDB knows, too
+    WriteAll(manifest, bytes);
+    ASSERT_TRUE(absl::IsDataLoss(Database::Open(OptionsFor(temp_.path())).status())) << at;
+    ASSERT_FALSE(Database::OpenForInspection(temp_.path()).ok()) << at;
+  }
+  EXPECT_EQ(Repair(), "value");
+}
+
+TEST_F(DamagedDatabase, NotWithATornRecordAtTheEndOfItsManifest) {
+  const std::string manifest = FileLike(temp_, "MANIFEST");
+  const std::string sound = ReadAll(manifest);
+  WriteAll(manifest, sound + sound.substr(0, 12));
+  const auto database = MustOpen(OptionsFor(temp_.path()));
+  ASSERT_NE(database, nullptr);
+  EXPECT_EQ(Get(database.get(), Family::kLog, "key"), "value");
+}
+
+TEST_F(DamagedDatabase, OfAClusterIsMarkedBeforeItIsRepaired) {
+  std::filesystem::remove(temp_ / "db/CURRENT");
+  Repair();
+  EXPECT_FALSE(IsMarkedDamaged(temp_.path())) << "a single node has no copy to learn from";
+  WriteAll(temp_ / "cluster", "{}");
+  std::filesystem::remove_all(temp_ / "db");
+  DatabaseOptions options = OptionsFor(temp_.path());
+  options.repair = true;
+  EXPECT_FALSE(Database::Open(options).ok());
+  EXPECT_TRUE(IsMarkedDamaged(temp_.path()));
 }
 
 TEST_F(DamagedDatabase, WithoutItsFolder) {
