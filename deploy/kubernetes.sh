@@ -74,9 +74,6 @@ find_architecture() {
   [[ $arch == amd64 || $arch == arm64 ]] || fail "the image is for either amd64 or arm64, not for '$arch'; choose one with --arch"
 }
 
-# Pods that have never been ready are not replaced by an upgrade: the first new pod waits for old ones to form a cluster.
-way_out() { echo "remove the release with '$(helm_shown) uninstall $release' and run the script again"; }
-
 # MANIFESTS: each claim needs the StorageClass that it names, or a default one. The check is skipped if classes cannot be listed.
 check_storage() {
   local classes name fields='{.metadata.name} {.metadata.annotations.storageclass\.kubernetes\.io/is-default-class}'
@@ -106,8 +103,6 @@ check_release() { # ARGUMENT FOR HELM...
   local history manifests
   [[ $(helm upgrade --help) == *--reset-then-reuse-values* ]] || fail "this Helm is too old; install 3.14 or newer"
   history=$(helm_there history "$release" -o json 2>/dev/null) || history=
-  [[ -z $history || $history =~ \"status\":\"(deployed|superseded|uninstalled)\" ]] ||
-    fail "the first install of release '$release' did not finish, and an upgrade cannot mend that; $(way_out)"
   manifests=$(upgrade unbuilt "$@" --dry-run=server) || fail "Helm refuses the release for the reason above; nothing was built or changed"
   [[ -z $history ]] || return 0
   check_storage "$manifests"
@@ -179,6 +174,6 @@ send
 echo "Waiting until the brokers are ready with image ${registry:+$registry/}skeinmq:$tag."
 if ! upgrade "$tag" --wait "$@" >/dev/null; then
   kube get pods -l "app.kubernetes.io/instance=$release" >&2 || true
-  fail "the release is not ready; 'kubectl describe pod' and 'kubectl logs' say why. If no broker has ever been ready, $(way_out)"
+  fail "the release is not ready; 'kubectl describe pod' and 'kubectl logs' say why. Mend the cause and run the script again"
 fi
 print_first_message

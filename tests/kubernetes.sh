@@ -1,10 +1,11 @@
 #!/usr/bin/env bash
 # The chart on a real Kubernetes, under checked load: see tests/kubernetes/README.md.
 #
-# Usage: tests/kubernetes.sh [--kubeconfig FILE --context NAME --image REPOSITORY:TAG] [PYTEST-ARGUMENTS...]
+# Usage: tests/kubernetes.sh [--ipv6] [--kubeconfig FILE --context NAME --image REPOSITORY:TAG] [PYTEST-ARGUMENTS...]
 #
 #   (no cluster named)   starts one from packaged programs, in namespaces of its own; needs root and micromamba
 #   --kubeconfig ...     uses that cluster and that image. Each scenario makes a namespace and deletes it. $KUBECONFIG is never used.
+#   --ipv6               the cluster that it starts has IPv6 as its primary family, and IPv4 as its second
 #   -k EXPRESSION        selects scenarios; --collect-only lists them; -n 3 runs three at a time
 #
 #   SKEINMQD         this tree's program, with its skeinmqctl beside it; default: the release build
@@ -33,6 +34,7 @@ while (($# > 0)); do
       name=${1%%=*}
       printf -v "${name#--}" %s "${1#*=}"
       ;;
+    --ipv6) export SCENARIO_IPV6=1 ;;
     --help) exec sed -n '2,/^set /s/^# \{0,1\}//p' "${BASH_SOURCE[0]}" ;;
     *) arguments+=("$1") ;;
   esac

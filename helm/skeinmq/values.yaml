@@ -2,13 +2,19 @@
 
 # -- Nodes. What `kubectl scale` has set stays until this value is changed.
 replicaCount: 3
+# -- true: an autoscaler sets the number of nodes, and the chart leaves it alone.
+autoscaled: false
 # -- Where the nodes keep who has which sessions: `kubernetes` (one Lease) or `etcd`. Take etcd if a broker runs on the only control-plane machine.
 coordinator: kubernetes
 nameOverride: ""
 # -- Begins the names of all objects; default: release name and chart name. At most 45 characters.
 fullnameOverride: ""
+# -- The namespace of all objects; default: that of the release.
+namespaceOverride: ""
 # -- The cluster's DNS domain.
 clusterDomain: cluster.local
+# -- The address families of the cluster's pods, the primary one first: `[IPv4]`, `[IPv6]`, or both.
+ipFamilies: [IPv4]
 
 image:
   registry: ""
@@ -28,8 +34,12 @@ config:
   shards: 2
   log: {level: info, format: json}
 configCheck:
-  # -- Before an upgrade a pod runs the new image on the new configuration; a mistake fails the upgrade.
+  # -- Before an install, an upgrade or a rollback a pod runs the image on the configuration; a mistake fails the command.
   enabled: true
+  # -- Of each of its containers, two at most.
+  resources:
+    requests: {cpu: 10m, memory: 32Mi}
+    limits: {cpu: 500m, memory: 512Mi}
 
 # -- A Secret whose keys are the NAMEs of `${secret:NAME}` in `config.connectors`; mounted at /etc/skeinmq/connectors.
 connectorSecret: ""
@@ -213,7 +223,7 @@ admin:
 persistence:
   # -- false: sessions end with their pod.
   enabled: true
-  # -- Queues, retained messages and what waits for other nodes may have three quarters of it, see `config.limits` for other shares.
+  # -- Queues, retained messages and what waits for other nodes may have three quarters of it, see `config.limits` for other shares. An upgrade to a larger size prints the steps.
   size: 8Gi
   # -- Empty: the default class. "-": none.
   storageClass: ""
@@ -268,6 +278,8 @@ podAnnotations: {}
 podLabels: {}
 # -- Labels for every object.
 commonLabels: {}
+# -- Annotations for every object; pods of the StatefulSet take podAnnotations.
+commonAnnotations: {}
 nodeSelector: {}
 tolerations: []
 affinity: {}
@@ -309,6 +321,8 @@ networkPolicy:
   admin: []
 
 extraEnv: []
+# -- Secrets and ConfigMaps with variables for the broker, as `[{secretRef: {name: mine}}]`.
+envFrom: []
 extraVolumes: []
 extraVolumeMounts: []
 extraContainers: []
@@ -316,11 +330,22 @@ initContainers: []
 # -- More objects; text in them is a template.
 extraObjects: []
 
-serviceMonitor: {enabled: false, interval: 30s, scrapeTimeout: 10s, labels: {}}
+serviceMonitor:
+  enabled: false
+  interval: 30s
+  scrapeTimeout: 10s
+  labels: {}
+  # -- Default: that of the pods. With `config.admin.metrics: token` it needs a copy of the admin Secret.
+  namespace: ""
+  # -- They follow the chart's own, which makes `instance` the pod's name. The alerts need `namespace` and `job` unchanged.
+  relabelings: []
+  metricRelabelings: []
 # -- Instead of the ServiceMonitor, where services are not watched.
-podMonitor: {enabled: false, interval: 30s, scrapeTimeout: 10s, labels: {}}
+podMonitor: {enabled: false, interval: 30s, scrapeTimeout: 10s, labels: {}, namespace: "", relabelings: [], metricRelabelings: []}
 prometheusRule:
   enabled: false
+  # -- Default: that of the pods.
+  namespace: ""
   labels: {}
   # -- Names of alerts that are left out.
   disabled: []
@@ -343,6 +368,9 @@ tests:
     tag: 2.0.22
     digest: ""
     pullPolicy: IfNotPresent
+  resources:
+    requests: {cpu: 10m, memory: 16Mi}
+    limits: {cpu: 500m, memory: 64Mi}
 
 # -- For charts that have this one as a part.
 global: {}

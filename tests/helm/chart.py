@@ -3,6 +3,7 @@
 import functools
 import os
 import pathlib
+import re
 import subprocess
 
 import pytest
@@ -32,9 +33,9 @@ def text_of(program, *arguments, release="mq", namespace="iot"):
 
 
 def documents_of(text):
-    """By (kind, name)."""
+    """By (kind, name). Without a view of the cluster the pods of hooks have a suffix, which the key leaves out."""
     documents = [each for each in yaml.load_all(text, yaml.CSafeLoader) if each]
-    found = {(each["kind"], each["metadata"]["name"]): each for each in documents}
+    found = {(each["kind"], re.sub(r"(-check|-test)-[0-9a-f]{8}$", r"\1", each["metadata"]["name"])): each for each in documents}
     assert len(found) == len(documents), "two objects have one name"
     return found
 

@@ -119,7 +119,9 @@ class Pod:
         self.world, self.name, self.spec, self.unique = world, name, spec, unique
         self.labels, self.annotations = metadata.get("labels", {}), metadata.get("annotations", {})
         known(spec, POD_FIELDS, name)
-        (self.container,) = spec["containers"]
+        self.container, *others = spec["containers"]
+        assert not others or spec["restartPolicy"] == "Never", f"{name}: only containers that end can be run one after the other"
+        self.first = [*spec.get("initContainers", []), *others]
         known(self.container, CONTAINER_FIELDS, name)
         self.host = world.network.add(unique)
         self.ready, self.started, self.gone, self.failures = False, False, threading.Event(), []
@@ -144,6 +146,7 @@ class Pod:
 
     def field(self, reference):
         return {"metadata.name": self.name, "metadata.namespace": self.world.namespace, "status.podIP": self.host.address,
+                "spec.nodeName": f"machine-of-{self.name}",
                 **{f"metadata.annotations['{name}']": text for name, text in self.annotations.items()},
                 "metadata.labels['topology.kubernetes.io/zone']": self.world.zones.get(self.name, "")}[reference["fieldPath"]]
 
@@ -201,7 +204,7 @@ class Pod:
             env={**values, "PATH": PATH})
 
     def run(self):
-        for container in self.spec.get("initContainers", []):
+        for container in self.first:
             known(container, CONTAINER_FIELDS, self.name)
             self.start(container)
             assert self.process.wait() == 0, self.log_path.read_text()

@@ -155,11 +155,12 @@ def test_a_failed_push_installs_nothing(desk):
     assert desk.builds() == ["--platform linux/amd64 --build-arg COMPILE_ON=linux/amd64 "] and not desk.api.objects
 
 
-def test_a_first_install_that_fails_is_not_upgraded(desk):
+def test_a_first_install_that_fails_is_mended_by_the_next_run(desk):
+    desk.use("helm4", "kind-dev")
     desk.api.controllers.images = pathlib.Path(os.devnull)
-    way_out = "'helm --kube-context kind-dev -n iot uninstall mq'"
-    assert way_out in desk.run("--", "--timeout=1ms", code=1)
-    assert way_out in desk.refusal()
+    assert "run the script again" in desk.run("--", "--timeout=1ms", QUICK_WAIT, code=1)
+    desk.api.controllers.images = desk.images
+    assert "SkeinMQ is ready" in desk.run("--", QUICK_WAIT, CONTENT="mended")
 
 
 @pytest.mark.parametrize("arguments, words", [

@@ -164,6 +164,25 @@ def test_no_broker_is_up_in_this_release(tmp_path, monitor, job):
     assert "NoBrokerUp" not in json.dumps(render("--set", f"{values},replicaCount=0")["PrometheusRule", "mq-skeinmq"])
 
 
+def test_the_rules_of_a_release_cover_no_other(tmp_path):
+    values = "prometheusRule.enabled=true,podMonitor.enabled=true,podMonitor.namespace=monitoring"
+    spec = render("--set", values)["PrometheusRule", "mq-skeinmq"]["spec"]
+    for rule in (rule for group in spec["groups"] for rule in group["rules"]):
+        assert not re.search(r'\b(skeinmq_\w+|process_\w+|up)\b(?!\{namespace="iot",job=~"monitoring/mq-skeinmq")', rule["expr"]), rule
+    (tmp_path / "rules.yaml").write_text(yaml.safe_dump(spec))
+    series = {f'skeinmq_peer_up{{namespace="{namespace}",job="monitoring/{name}",peer="b"}}': "0x10"
+              for namespace in ("iot", "other") for name in ("mq-skeinmq", "second-skeinmq")}
+    promtool_test(tmp_path, series, [('count(ALERTS{alertname="SkeinMQNodeDown"})', 5, 1)], tmp_path / "rules.yaml")
+
+
+def test_a_monitor_names_a_node_by_its_pod_before_the_relabelings_of_the_values():
+    spec = render("-f", str(CHART / "ci/production-values.yaml"))["PodMonitor", "mq-skeinmq"]["spec"]
+    (endpoint,) = spec["podMetricsEndpoints"]
+    assert [(each["sourceLabels"], each["targetLabel"]) for each in endpoint["relabelings"]] == [
+        (["__meta_kubernetes_pod_name"], "instance"), (["__meta_kubernetes_pod_node_name"], "machine")]
+    assert endpoint["metricRelabelings"][0]["action"] == "drop" and spec["namespaceSelector"] == {"matchNames": ["iot"]}
+
+
 def test_dashboards_count_an_offline_member_once(tmp_path):
     members = {"active": 2, "offline": 1, "away": 1}
     series = {f'skeinmq_cluster_members{{{WHO},state="{state}"}}': f"{count}x5" for state, count in members.items()}

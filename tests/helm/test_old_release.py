@@ -201,7 +201,7 @@ def test_the_printed_commands_work_at_a_real_api_server(tmp_path, program):
         assert container["image"] == "skeinmq:0.1.0-2" and "lifecycle" not in container
         real.run("kubectl", "get", "statefulset", ETCD)
         real.run(program, "upgrade", "mq", CHART, "--reuse-values", "--no-hooks", "--set", "config.shards=4")
-        real.run(program, "rollback", "mq")
+        real.run(program, "rollback", "mq", "--no-hooks")
         assert spec() == upgraded
     finally:
         real.close()

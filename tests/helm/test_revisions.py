@@ -46,7 +46,8 @@ def complaints(folder, documents, secrets=None):
             for key, value in secrets["Secret", source["secret"]["name"]]["data"].items():
                 (place / key).write_bytes(base64.b64decode(value))
     for container in pod["spec"]["containers"]:
-        environment = {each["name"]: each["value"].replace("$(POD_IP)", "10.0.0.1") for each in container.get("env", []) if "value" in each}
+        environment = {each["name"]: each["value"].replace("[$(POD_IP)]", "[fd00::1]").replace("$(POD_IP)", "10.0.0.1")
+                       for each in container.get("env", []) if "value" in each}
         done = subprocess.run([program(), *(each.replace("/etc/skeinmq", str(folder)) for each in container["args"])], env=environment,
                               capture_output=True, text=True)
         assert "names no key" not in done.stderr and "hunter2" not in done.stdout + done.stderr
@@ -83,7 +84,7 @@ def test_it_opens_the_files_where_all_secrets_exist(tmp_path, api, values, named
 def test_nothing_that_running_pods_mount_changes_with_the_configuration():
     before, after = render(*ARGO), render(*ARGO, *TYPO)
     changed = {key for key in before if before[key] != after[key]}
-    assert changed == {("StatefulSet", BROKER), ("Pod", f"{BROKER}-check"), ("ConfigMap", BROKER)}
+    assert changed == {("StatefulSet", BROKER), ("Pod", f"{BROKER}-check"), ("Pod", f"{BROKER}-test"), ("ConfigMap", BROKER)}
     assert f'"name": "{BROKER}"}}' not in json.dumps(template_of(before)["spec"]["volumes"])
     assert after["ConfigMap", BROKER]["metadata"]["annotations"]["argocd.argoproj.io/hook"] == "Skip", "for pods of 8d1647b"
 

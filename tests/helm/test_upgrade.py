@@ -84,6 +84,10 @@ def test_an_upgrade_does_not_lower_the_quota_of_what_is_queued_already(api):
     assert quota() == "1536MiB"
     api.objects.update(render(*WITH_ETCD, "--set", "config.limits.max_total_queued_bytes=3072MiB"))
     assert quota() == "3072MiB"
+    for size, wanted in (("10Gi", "3072MiB"), ("32Gi", "6144MiB")):
+        api.objects["StatefulSet", "mq-skeinmq"]["spec"]["volumeClaimTemplates"][0]["spec"]["resources"]["requests"]["storage"] = size
+        assert quota("--set", f"persistence.size={size}") == wanted
+    api.objects.update(render(*WITH_ETCD, "--set", "config.limits.max_total_queued_bytes=3072MiB"))
     assert quota("--set", "config.limits.max_total_queued_bytes=1536MiB") == "1536MiB"
 
 
@@ -96,7 +100,7 @@ def test_kubectl_scale_and_helm_4_at_a_real_api_server(tmp_path):
         return int(real.run("kubectl", "get", "statefulset", "mq-skeinmq", "-o", "jsonpath={.spec.replicas}"))
     try:
         no_gateways = "listeners.ws.httpRoute.parentRefs=[],admin.httpRoute.parentRefs=[]"
-        real.run("helm4", "install", "mq", CHART, "-f", CHART / "ci/second-day-values.yaml", "--set-json", no_gateways)
+        real.run("helm4", "install", "mq", CHART, "-f", CHART / "ci/second-day-values.yaml", "--set-json", no_gateways, "--no-hooks")
         assert replicas("--set", "replicaCount=5") == 5
         real.run("kubectl", "scale", "statefulset", "mq-skeinmq", "--replicas=4")
         assert replicas("--set", "backup.restore=one") == 4

@@ -16,6 +16,12 @@ FOLDER = pathlib.Path(os.environ.get("SCENARIO_FOLDER", "/nonexistent"))
 KUBECONFIG = FOLDER / "kubeconfig"
 PATIENCE = 400  # seconds for anything that has to happen
 needs_machine = pytest.mark.skipif("SCENARIO_MACHINE" not in os.environ, reason="needs the processes of a cluster that the test starts")
+IPV6 = "SCENARIO_IPV6" in os.environ
+
+
+def admin_address(pod):
+    address = pod["status"]["podIP"]
+    return f"[{address}]:9883" if ":" in address else f"{address}:9883"
 
 
 def until(condition, what, seconds=PATIENCE, pause=0.5):

@@ -17,13 +17,20 @@ from images import ROOT, SANDBOX
 FOLDER = pathlib.Path(os.environ["SCENARIO_FOLDER"])
 LOGS = pathlib.Path(os.environ["SCENARIO_LOGS"])
 KUBECONFIG = FOLDER / "kubeconfig"
-NODE = "10.244.0.1"
+IPV4 = {"node": "10.244.0.1", "pods": "10.244.0.0/16", "services": "10.96.0.0/16", "api": "10.96.0.1", "all": "0.0.0.0/0"}
+IPV6 = {"node": "fd00:244::1", "pods": "fd00:244::/64", "services": "fd00:96::/112", "api": "fd00:96::1", "all": "::/0"}
+FAMILIES = [IPV6, IPV4] if "SCENARIO_IPV6" in os.environ else [IPV4]
+NODE = FAMILIES[0]["node"]
 CONTAINERD = "/run/containerd/containerd.sock"
 VOLUMES = 400  # each is used once
 QUIET = [f"--kubeconfig={KUBECONFIG}", "--leader-elect=false", "--secure-port=0"]
 CONTROLLERS = """statefulset job cronjob disruption endpointslice garbagecollector namespace serviceaccount root-ca-cert-publisher
-    persistentvolume-binder pvc-protection nodelifecycle podgc""".split()
+    persistentvolume-binder pvc-protection nodelifecycle podgc resourcequota""".split()
 processes = {}
+
+
+def of_families(field):
+    return ",".join(family[field] for family in FAMILIES)
 
 
 def write(name, content):
@@ -58,15 +65,15 @@ def kubectl(*arguments, given=None):
 def start_api():
     """One certificate is the server's and its own authority, its key signs service accounts, and all components share a token."""
     wait_for("openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-subj", "/CN=kubernetes",
-             "-addext", f"subjectAltName=IP:{NODE},IP:10.96.0.1", "-keyout", "/run/api.key", "-out", "/run/api.crt")
-    token = secrets.token_hex()
+             "-addext", f"subjectAltName=IP:{NODE},IP:{FAMILIES[0]['api']}", "-keyout", "/run/api.key", "-out", "/run/api.crt")
+    token, host = secrets.token_hex(), f"[{NODE}]" if ":" in NODE else NODE
     KUBECONFIG.write_text(json.dumps({
         "apiVersion": "v1", "kind": "Config", "current-context": "test", "users": [{"name": "test", "user": {"token": token}}],
         "contexts": [{"name": "test", "context": {"cluster": "test", "user": "test"}}],
-        "clusters": [{"name": "test", "cluster": {"server": f"https://{NODE}:6443", "certificate-authority": "/run/api.crt"}}]}))
+        "clusters": [{"name": "test", "cluster": {"server": f"https://{host}:6443", "certificate-authority": "/run/api.crt"}}]}))
     start("etcd", "--data-dir=/run/etcd", "--heartbeat-interval=1000", "--election-timeout=5000")
     start("kube-apiserver", "--etcd-servers=http://127.0.0.1:2379", f"--advertise-address={NODE}", "--cert-dir=/run/certificates",
-          "--tls-cert-file=/run/api.crt", "--tls-private-key-file=/run/api.key", "--service-cluster-ip-range=10.96.0.0/16",
+          "--tls-cert-file=/run/api.crt", "--tls-private-key-file=/run/api.key", f"--service-cluster-ip-range={of_families('services')}",
           "--service-account-key-file=/run/api.crt", "--service-account-signing-key-file=/run/api.key", "--authorization-mode=RBAC",
           "--service-account-issuer=https://kubernetes.default.svc", "--kubelet-preferred-address-types=InternalIP",
           "--enable-priority-and-fairness=false", f"--token-auth-file={write('tokens.csv', f'{token},admin,1,system:masters')}")
@@ -75,7 +82,8 @@ def start_api():
 def start_containerd():
     write("cni/pods.conflist", {"cniVersion": "0.4.0", "name": "pods", "plugins": [{
         "type": "bridge", "bridge": "pods", "hairpinMode": True,
-        "ipam": {"type": "host-local", "subnet": "10.244.0.0/16", "gateway": NODE, "routes": [{"dst": "0.0.0.0/0"}]}}]})
+        "ipam": {"type": "host-local", "ranges": [[{"subnet": each["pods"], "gateway": each["node"]}] for each in FAMILIES],
+                 "routes": [{"dst": each["all"]} for each in FAMILIES]}}]})
     unused = ["snapshotter.v1.aufs", "snapshotter.v1.btrfs", "snapshotter.v1.zfs", "snapshotter.v1.devmapper", "internal.v1.opt"]
     start("containerd", "--config", write("containerd.toml", f"""
         version = 2
@@ -98,10 +106,12 @@ def start_node():
         "tlsCertFile": "/run/api.crt", "tlsPrivateKeyFile": "/run/api.key", "volumePluginDir": "/run/volume-plugins",
         "failSwapOn": False, "failCgroupV1": False, "oomScoreAdj": 0, "evictionHard": {"memory.available": "1Mi"},
         "imageGCHighThresholdPercent": 100, "localStorageCapacityIsolation": False, "syncFrequency": "20s"})
-    start("kubelet", f"--config={kubelet}", f"--kubeconfig={KUBECONFIG}", f"--node-ip={NODE}", "--housekeeping-interval=60s")
+    start("kubelet", f"--config={kubelet}", f"--kubeconfig={KUBECONFIG}", f"--node-ip={of_families('node')}",
+          "--housekeeping-interval=60s")
     # With 0 it leaves the kernel's connection tracking as it is.
-    start("kube-proxy", f"--kubeconfig={KUBECONFIG}", "--cluster-cidr=10.244.0.0/16", "--conntrack-max-per-core=0", "--oom-score-adj=0",
-          "--conntrack-tcp-timeout-established=0", "--conntrack-tcp-timeout-close-wait=0", "--iptables-sync-period=10m")
+    start("kube-proxy", f"--kubeconfig={KUBECONFIG}", f"--cluster-cidr={of_families('pods')}", "--conntrack-max-per-core=0",
+          "--oom-score-adj=0", "--conntrack-tcp-timeout-established=0", "--conntrack-tcp-timeout-close-wait=0",
+          "--iptables-sync-period=10m")
     # As kubeadm sets it up: answers, also "no such name", are cached for 30 s.
     zones = f".:53 {{\n bind {NODE}\n kubernetes cluster.local {{\n kubeconfig {KUBECONFIG} test\n ttl 30\n }}\n cache 30\n}}\n"
     start("coredns", "-conf", write("Corefile", zones))
@@ -110,6 +120,7 @@ def start_node():
 def volumes():
     """The default storage class, and a folder for each claim."""
     yield {"apiVersion": "storage.k8s.io/v1", "kind": "StorageClass", "provisioner": "kubernetes.io/no-provisioner",
+           "allowVolumeExpansion": True,  # a claim may ask for more; a folder has no size
            "metadata": {"name": "local", "annotations": {"storageclass.kubernetes.io/is-default-class": "true"}}}
     here = {"required": {"nodeSelectorTerms": [{"matchExpressions": [{"key": "kubernetes.io/hostname", "operator": "Exists"}]}]}}
     for number in range(VOLUMES):

@@ -86,6 +86,11 @@ make_network() {
   ip route add default dev pods
   echo 1 >/proc/sys/net/ipv4/ip_forward
   echo 1 >/proc/sys/net/bridge/bridge-nf-call-iptables
+  [[ -n ${SCENARIO_IPV6-} ]] || return 0
+  ip address add fd00:244::1/64 dev pods nodad
+  ip -6 route add default dev pods
+  echo 1 >/proc/sys/net/ipv6/conf/all/forwarding
+  echo 1 >/proc/sys/net/bridge/bridge-nf-call-ip6tables
 }
 
 if [[ $1 == --inside ]]; then

@@ -7,10 +7,10 @@ import time
 import urllib.parse
 import urllib.request
 
-from api import until
+from api import admin_address, until
 from support.broker import free_port
 
-OF_THE_CHART = 'alertname!~"SkeinMQ(FsyncSlow|DiskFull24h)"'  # those two are about the disk that the test runs on
+OF_THE_CHART = 'alertname!~"SkeinMQ(FsyncSlow|DiskFull24h|CopiesOnOneMachine)"'  # those are about the machine that the test runs on
 
 
 class Monitor:
@@ -35,7 +35,7 @@ class Monitor:
             except (AssertionError, OSError):
                 continue  # the API server is away: the targets stay, as in Prometheus' own discovery
             (folder / "next").write_text(json.dumps([
-                {"targets": [f"{pod['status']['podIP']}:9883"], "labels": {"namespace": pod["metadata"]["namespace"]}}
+                {"targets": [admin_address(pod)], "labels": {"namespace": pod["metadata"]["namespace"], "instance": pod["metadata"]["name"]}}
                 for pod in found if "podIP" in pod["status"]]))
             (folder / "next").rename(folder / "pods.json")
 

@@ -10,7 +10,7 @@ import threading
 import urllib.request
 
 import yaml
-from api import ROOT, run, until
+from api import IPV6, ROOT, admin_address, run, until
 from load import Load
 from monitor import Monitor
 
@@ -35,6 +35,8 @@ class Release:
         # Small requests, so that several releases fit on one machine. A policy would keep this machine's Prometheus out.
         self.values = {"image": {"repository": repository, "tag": tag}, "resources": {"requests": {"cpu": "100m"}},
                        "etcd": {"resources": {"requests": {"cpu": "50m"}}}, "networkPolicy": {"enabled": "SCENARIO_MACHINE" in os.environ}}
+        if IPV6:
+            self.values["ipFamilies"] = ["IPv6"]
         (folder / "values.yaml").write_text(json.dumps(self.values))
         api.call("POST", "/api/v1/namespaces", {"metadata": {"name": self.namespace}})
 
@@ -44,8 +46,11 @@ class Release:
     def kubectl(self, *arguments, fails=False):
         return run("kubectl", "--namespace", self.namespace, *arguments, fails=fails)
 
+    def with_values(self, *values):
+        return ["-f", self.folder / "values.yaml", *(f"--set={each}" for each in values)]
+
     def install(self, *values, chart=CHART):
-        self.helm("install", "mq", chart, "-f", self.folder / "values.yaml", *(f"--set={each}" for each in values))
+        self.helm("install", "mq", chart, *self.with_values(*values))
         self.settle()
 
     def upgrade(self, *values, fails=False):
@@ -92,9 +97,21 @@ class Release:
         with self.api.open("GET", f"{self.core}/pods/{NAME}-{number}/log?container=skeinmq") as answer:
             return answer.read().decode()
 
+    def follow_logs(self):
+        """Returns a list that gets the lines of all brokers, also of those that end."""
+        lines = []
+
+        def read(answer):
+            for line in answer:
+                lines.append(line.decode())
+        for number in self.pods():
+            answer = self.api.open("GET", f"{self.core}/pods/{NAME}-{number}/log?container=skeinmq&follow=true")
+            threading.Thread(target=read, args=(answer,), daemon=True).start()
+        return lines
+
     def skeinmqctl(self, number, *arguments):
         return self.kubectl("exec", f"{NAME}-{number}", "-c", "skeinmq", "--", "skeinmqctl", *arguments,
-                            "--token-file=/etc/skeinmq/admin/token")
+                            "--token-file=/etc/skeinmq/admin/token", *(["--server=http://[::1]:9883"] if IPV6 else []))
 
     def rolled_out(self):
         found = self.api.call("GET", f"/apis/apps/v1/namespaces/{self.namespace}/statefulsets/{NAME}")
@@ -107,7 +124,7 @@ class Release:
         pods, shares = self.pods().values(), []
         for pod in pods:
             try:
-                with urllib.request.urlopen(f"http://{pod['status']['podIP']}:9883/metrics", timeout=5) as answer:
+                with urllib.request.urlopen(f"http://{admin_address(pod)}/metrics", timeout=5) as answer:
                     lines = answer.read().decode().splitlines()
             except (OSError, KeyError):
                 return None

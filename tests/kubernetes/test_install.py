@@ -6,7 +6,7 @@ import time
 
 import mqtt_wire as wire
 import pytest
-from api import until
+from api import IPV6, needs_machine, run, until
 from mqtt_client import Client
 from release import CHART, NAME
 from secure import Certificates
@@ -21,6 +21,61 @@ def delete_everything(release):
 def test_a_release_named_skeinmq_passes_helm_test(release):
     release.helm("install", "skeinmq", CHART, "-f", release.folder / "values.yaml", "--wait")
     assert "Phase:          Succeeded" in release.helm("test", "skeinmq")
+
+
+def test_a_wrong_first_image_fails_the_install_and_an_upgrade_mends_it(release):
+    wrong = release.with_values("image.tag=missing,image.pullPolicy=Never")
+    release.helm("install", "mq", CHART, *wrong, "--timeout=5s", fails=True)
+    assert not release.pods()
+    release.upgrade(f"image.tag={release.values['image']['tag']},image.pullPolicy=IfNotPresent")
+    release.settle()
+
+
+@pytest.mark.parametrize("both, wrong", [
+    ("configCheck.enabled=false", "image.tag=missing,image.pullPolicy=Never"), ("replicaCount=3", "persistence.storageClass=missing"),
+    ("replicaCount=2,coordinator=etcd", "etcd.image.tag=missing,etcd.image.pullPolicy=Never")], ids=["image", "class", "etcd"])
+def test_an_upgrade_mends_pods_that_never_started(release, both, wrong):
+    release.helm("install", "mq", CHART, *release.with_values(both, wrong))
+    until(lambda: len(release.pods()) > 1, "the pods exist")
+    release.helm("upgrade", "mq", CHART, *release.with_values(both), "--wait")
+    release.settle()
+
+
+def test_rendered_and_applied_three_times_it_is_mended_by_deleting_the_pods(release):
+    def apply(*values):
+        own = "auth.password=mine,admin.token=0123456789abcdefg,internalTls.mode=off,secrets.generate=false,replicaCount=2"
+        (release.folder / "all.yaml").write_text(release.helm("template", "mq", CHART, *release.with_values(own, *values)))
+        run("kubectl", "apply", "-f", release.folder / "all.yaml")  # into the namespace that the objects name
+    apply("image.tag=missing,image.pullPolicy=Never")
+    until(lambda: len(release.pods()) == 2, "the pods exist")
+    apply("extraEnv[0].name=TZ,extraEnv[0].value=UTC")
+    release.kubectl("delete", "pods", "-l", "app.kubernetes.io/instance=mq")
+    release.settle()
+    before = release.processes()
+    apply("extraEnv[0].name=TZ,extraEnv[0].value=UTC")
+    release.settle()
+    assert release.processes() == before
+
+
+def test_under_a_resource_quota(release):
+    release.kubectl("create", "quota", "limits", "--hard=limits.cpu=3,limits.memory=3200Mi,requests.cpu=1,requests.memory=2Gi")
+    release.kubectl("wait", "quota/limits", "--for=jsonpath={.status.used}")
+    release.install("replicaCount=1,resources.limits.cpu=1,resources.limits.memory=1Gi")
+    release.upgrade("replicaCount=2")
+    release.settle()
+    assert "Succeeded" in release.helm("test", "mq")
+
+
+@needs_machine
+@pytest.mark.skipif(not IPV6, reason="needs --ipv6")
+def test_with_ipv6_alone_and_then_with_both_families(release):
+    release.start("replicaCount=2")
+    assert ":" in release.address()[0] and "Succeeded" in release.helm("test", "mq")
+    assert "[fd00:244::" in release.skeinmqctl(0, "cluster", "status", "--output=json")
+    release.upgrade("ipFamilies={IPv6,IPv4}")
+    release.finish()
+    _, ipv4 = release.api.call("GET", f"{release.core}/services/{NAME}-mqtt")["spec"]["clusterIPs"]
+    Client((ipv4, 1883), 5).handshake(user="skeinmq", password=release.load.password).close()
 
 
 def test_helm_test_with_tls_alone(release):

@@ -7,6 +7,7 @@ import time
 import faults
 import pytest
 from api import needs_machine, until
+from load import QUEUED_EACH
 
 
 def wait_calm(release):
@@ -29,6 +30,24 @@ def test_5_to_3_spends_no_time_on_one_copy(release):
     wait_calm(release)
     figures = release.finish(fewest_copies=min(copies))
     assert len(copies) > 1 and min(copies) == 2 and figures["seconds_on_one_copy"] == 0 and figures["alerts"] == []
+
+
+@pytest.mark.parametrize("percent", [55, 80], ids=["55_percent", "80_percent"])
+def test_a_scale_down_with_full_queues_drops_nothing(release, percent):
+    """From 5 pods to 3: queues of 55 % of every pod's quota fit, those of 80 % do not."""
+    quota, sessions = 16 << 20, 2000
+    release.start(f"replicaCount=5,config.limits.max_total_queued_bytes={quota >> 20}MiB", offline=sessions,
+                  queued_bytes=5 * quota * percent // 100 // (sessions * QUEUED_EACH))
+    used = until(lambda: (share := release.monitor.value("avg(skeinmq_queue_quota_used_bytes)") / quota) >= percent / 100 and share,
+                 f"the queues have {percent} % of the quota", 60)
+    lines = release.follow_logs()
+    release.upgrade("replicaCount=3")
+    release.settle()
+    blocked = [line for line in lines if '"cluster.leave_blocked"' in line]
+    figures = release.finish(percent_of_quota=round(100 * used), leaves_blocked=len(blocked))
+    if percent == 80:
+        assert blocked and all("max_total_queued_bytes" in line for line in blocked)
+        assert "SkeinMQLeaveBlocked" in figures["alerts"]
 
 
 def test_with_etcd_kubectl_scale_is_a_planned_leave_too(release):

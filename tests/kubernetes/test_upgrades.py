@@ -1,6 +1,8 @@
 """Upgrades, rollbacks, and changes that must restart nothing."""
 
 import os
+import re
+import shlex
 import subprocess
 
 import faults
@@ -8,17 +10,21 @@ import mqtt_wire as wire
 import pytest
 from api import ROOT, needs_machine, until
 from mqtt_client import Client
-from release import NAME, is_ready
+from release import CHART, NAME, is_ready
 
 TYPO = "config.limits.max_inflite=3"
 needs_older = pytest.mark.skipif("OLDER_SKEINMQD" not in os.environ or "SCENARIO_MACHINE" not in os.environ,
                                  reason="needs OLDER_SKEINMQD, and a cluster that the test starts")
 
 
+def chart_of(commit, folder):
+    archive = subprocess.check_output(["git", "-C", ROOT, "archive", commit, "helm/skeinmq"])
+    subprocess.run(["tar", "-x", "-C", folder], input=archive, check=True)
+    return folder / "helm/skeinmq"
+
+
 def start_older(release):
-    archive = subprocess.check_output(["git", "-C", ROOT, "archive", "8d1647b", "helm/skeinmq"])
-    subprocess.run(["tar", "-x", "-C", release.folder], input=archive, check=True)
-    release.start("image.tag=older", chart=release.folder / "helm/skeinmq")
+    release.start("image.tag=older", chart=chart_of("8d1647b", release.folder))
 
 
 def lets_in(release, user, password):
@@ -53,6 +59,40 @@ def test_from_the_chart_of_8d1647b(release):
     start_older(release)
     release.upgrade("image.tag=new")
     assert release.finish()["alerts"] == []
+
+
+def test_from_the_chart_of_25255be(release):
+    release.start(chart=chart_of("25255be", release.folder))
+    release.upgrade()
+    assert release.finish()["alerts"] == []
+
+
+def test_a_rollback_to_a_refused_revision_is_refused(release):
+    release.install("replicaCount=1,auth.rules.default=allow")
+    release.upgrade("auth.rules.defualt=deny", fails=True)
+    release.helm("upgrade", "mq", CHART, *release.with_values("replicaCount=1,auth.rules.default=deny"))
+    assert "defualt" in release.helm("rollback", "mq", fails=True)
+    assert "default: deny" in release.kubectl("get", "configmap", f"{NAME}-access", "-o", "jsonpath={.data}")
+    release.helm("rollback", "mq", 1)
+    assert "default: allow" in release.kubectl("get", "configmap", f"{NAME}-access", "-o", "jsonpath={.data}")
+
+
+@needs_machine
+def test_volumes_and_quotas_grow_by_the_printed_steps(release):
+    release.start("replicaCount=2,persistence.size=8Gi,persistence.retention.whenDeleted=Delete")
+    release.scale(3)
+    release.settle()
+    before = release.processes()
+    for command in re.findall(r"^ +kubectl (.*?)(?: &&)?$", release.upgrade("persistence.size=16Gi", fails=True), re.M):
+        release.kubectl(*shlex.split(command))
+    assert release.processes() == before
+    release.upgrade("persistence.size=16Gi,persistence.retention.whenDeleted=Retain")
+    release.finish()
+    assert release.kubectl("get", "pvc", "-o", "jsonpath={.items[*].spec.resources.requests.storage}") == "16Gi 16Gi 16Gi"
+    assert [("max_total_queued_bytes: 3072MiB" in pod["metadata"]["annotations"]["skeinmq/skeinmq.yaml"])
+            for pod in release.pods().values()] == [True] * 3
+    release.uninstall()
+    assert "patch pvc" in release.helm("install", "mq", CHART, *release.with_values("persistence.size=32Gi"), fails=True)
 
 
 def test_a_wrong_config_fails_the_upgrade_and_changes_nothing(release):

@@ -40,6 +40,8 @@ resources: {requests: {cpu: "4", memory: 8Gi}, limits: {memory: 8Gi}}
 podAnnotations: {example/team: devices}
 podLabels: {example/tier: broker}
 commonLabels: {example/owner: devices}
+commonAnnotations: {example/contact: devices}
+ipFamilies: [IPv6, IPv4]
 nodeSelector: {kubernetes.io/arch: amd64}
 tolerations: [{key: mqtt, operator: Exists, effect: NoSchedule}]
 affinity:
@@ -60,6 +62,7 @@ networkPolicy:
   clients: [{ipBlock: {cidr: 0.0.0.0/0}}]
   admin: [{namespaceSelector: {matchLabels: {kubernetes.io/metadata.name: monitoring}}}]
 extraEnv: [{name: TZ, value: UTC}]
+envFrom: [{secretRef: {name: variables}}]
 extraVolumes: [{name: geo, configMap: {name: geo}}]
 extraVolumeMounts: [{name: geo, mountPath: /etc/geo, readOnly: true}]
 extraContainers: [{name: side, image: "busybox:1.36", args: [sleep, infinity]}]
@@ -70,6 +73,10 @@ extraObjects:
     metadata: {name: '{{ include "skeinmq.fullname" . }}-extra'}
     data: {release: "{{ .Release.Name }}"}
 serviceMonitor: {enabled: true, interval: 15s, labels: {release: prometheus}}
-podMonitor: {enabled: true}
-prometheusRule: {enabled: true, disabled: [SkeinMQVersionSkew], labels: {release: prometheus}}
+podMonitor:
+  enabled: true
+  namespace: monitoring
+  relabelings: [{sourceLabels: [__meta_kubernetes_pod_node_name], targetLabel: machine}]
+  metricRelabelings: [{action: drop, sourceLabels: [__name__], regex: skeinmq_packets_total}]
+prometheusRule: {enabled: true, namespace: monitoring, disabled: [SkeinMQVersionSkew], labels: {release: prometheus}}
 dashboards: {enabled: true, annotations: {grafana_folder: MQTT}}

@@ -1,136 +1,125 @@
 {{/* A release that is already there: what an upgrade must not do to it, and the commands that work instead. */}}
 
-{{/* "true" for the pod spec of a cluster node of 43dda70: only that chart's preStop hook runs `cluster leave`. */}}
+{{/* Sets .mq.running. Its pods and claims are listed by the name of their StatefulSet. */}}
+{{- define "skeinmq.loadRunning" -}}
+{{- $mq := .mq -}}
+{{- $set := lookup "apps/v1" "StatefulSet" $mq.namespace $mq.name -}}
+{{- $configMap := lookup "v1" "ConfigMap" $mq.namespace $mq.name -}}
+{{- /* Charts up to 8d1647b had the configuration in the ConfigMap only. */ -}}
+{{- $annotation := dig "spec" "template" "metadata" "annotations" "skeinmq/skeinmq.yaml" "" $set -}}
+{{- $old := include "skeinmq.isOldPod" (dig "spec" "template" dict $set) -}}
+{{- $running := dict "set" $set "configMap" $configMap "annotated" $annotation "old" $old
+  "etcd" (lookup "apps/v1" "StatefulSet" $mq.namespace (print $mq.name "-etcd"))
+  "config" (default (dig "data" "skeinmq.yaml" "" $configMap) $annotation | fromYaml)
+  "upgradedFrom" (default (dig "metadata" "annotations" "skeinmq/upgraded-from" "" $set) $old) -}}
+{{- range $field, $kind := dict "pods" "Pod" "claims" "PersistentVolumeClaim" -}}
+  {{- $list := lookup "v1" $kind $mq.namespace "" -}}
+  {{- $bySet := dict -}}
+  {{- range $list.items -}}
+    {{- $owner := regexReplaceAll "-[0-9]+$" .metadata.name "" -}}
+    {{- if eq $field "claims" }}{{ $owner = regexFind "^data-.*" $owner | trimPrefix "data-" }}{{ end -}}
+    {{- if or (eq $field "pods") (not .metadata.deletionTimestamp) -}}
+      {{- $_ := set $bySet $owner (append (dig $owner list $bySet) .) -}}
+    {{- end -}}
+  {{- end -}}
+  {{- $_ := set (set $running $field $bySet) "visible" (not (empty $list)) -}}
+{{- end -}}
+{{- $_ := set $mq "running" $running -}}
+{{- end -}}
+
+{{/* "43dda70" for a cluster node of that release: only its preStop hook runs `cluster leave`. */}}
 {{- define "skeinmq.isOldPod" -}}
-{{- range .containers }}{{ if and (eq .name "skeinmq") (has "leave" (dig "lifecycle" "preStop" "exec" "command" list .)) }}true{{ end }}{{ end -}}
+{{- range dig "spec" "containers" list . -}}
+  {{- if and (eq .name "skeinmq") (has "leave" (dig "lifecycle" "preStop" "exec" "command" list .)) }}43dda70{{ end -}}
+{{- end -}}
 {{- end -}}
 
-{{/* The same for a StatefulSet, which may be empty. */}}
-{{- define "skeinmq.isOldSet" -}}{{ include "skeinmq.isOldPod" (dig "spec" "template" "spec" dict .) }}{{- end -}}
+{{/* Sets .mq.replicas, and .mq.stuck: the StatefulSets that cleanup.yaml replaces, by name. */}}
+{{- define "skeinmq.planUpgrade" -}}
+{{- $running := .mq.running -}}
+{{- $notes := dig "metadata" "annotations" dict $running.set -}}
+{{- /* The number that runs stays until replicaCount changes. It also outlasts `kubectl delete --cascade=orphan`. */ -}}
+{{- $same := eq (get $notes "skeinmq/replica-count") (toString .Values.replicaCount) -}}
+{{- $replicas := .Values.replicaCount -}}
+{{- if not $running.set -}}
+  {{- range dig .mq.name list $running.pods }}{{ if not .metadata.deletionTimestamp -}}
+    {{- $replicas = regexFind "[0-9]+$" .metadata.name | add1 | max $replicas -}}
+  {{- end }}{{ end -}}
+{{- else if or $same $running.old .Values.autoscaled -}}
+  {{- $replicas = $running.set.spec.replicas -}}
+{{- end -}}
+{{- $_ := set .mq "replicas" (int $replicas) -}}
 
-{{/* The value of the annotation skeinmq/upgraded-from. It pins etcd as the coordinator, and stays until an operator removes it. */}}
-{{- define "skeinmq.upgradedFrom" -}}
-{{- $there := lookup "apps/v1" "StatefulSet" .Release.Namespace (include "skeinmq.fullname" .) -}}
-{{- if include "skeinmq.isOldSet" $there }}43dda70{{ else }}{{ dig "metadata" "annotations" "skeinmq/upgraded-from" "" $there }}{{ end -}}
+{{- $_ = set .mq "stuck" dict -}}
+{{- $changed := and (ne (get $notes "skeinmq/digest") .mq.digest) (not $running.old) -}}
+{{- range compact (list $running.set $running.etcd) -}}
+  {{- $pods := dig .metadata.name list $running.pods -}}
+  {{- $stuck := and $changed $pods .spec.replicas -}}
+  {{- range $pods }}{{ range dig "status" "containerStatuses" list . -}}
+    {{- if and .started (has .name (list "skeinmq" "etcd")) }}{{ $stuck = false }}{{ end -}}
+  {{- end }}{{ end -}}
+  {{- if and $stuck (ne (dig "spec" "persistentVolumeClaimRetentionPolicy" "whenDeleted" "" .) "Delete") -}}
+    {{- $_ = set $.mq.stuck .metadata.name . -}}
+  {{- end -}}
+{{- end -}}
 {{- end -}}
 
-{{/* "true" if scaling this StatefulSet down deletes volumes. */}}
-{{- define "skeinmq.scalingDeletes" -}}
-{{- if eq (dig "spec" "persistentVolumeClaimRetentionPolicy" "whenScaled" "" .) "Delete" }}true{{ end -}}
-{{- end -}}
-
-{{/* Commands that stop all nodes and keep their volumes. Scaling evicts nothing, so the disruption budget does not apply. */}}
+{{/* Commands that stop all nodes and keep their volumes. Scaling evicts nothing, so no disruption budget applies. */}}
 {{- define "skeinmq.stopCommands" -}}
-{{- $full := include "skeinmq.fullname" . -}}
-{{- $kubectl := print "kubectl -n " .Release.Namespace -}}
-{{- $there := lookup "apps/v1" "StatefulSet" .Release.Namespace $full -}}
-{{- $seconds := dig "spec" "template" "spec" "terminationGracePeriodSeconds" 0 $there | add 180 -}}
-{{- if include "skeinmq.scalingDeletes" $there }}
-    {{ $kubectl }} patch statefulset {{ $full }} --type merge -p '{"spec":{"persistentVolumeClaimRetentionPolicy":{"whenScaled":"Retain"}}}' &&
+{{- $kubectl := print "kubectl -n " .mq.namespace -}}
+{{- $spec := .mq.running.set.spec -}}
+{{- $seconds := add $spec.template.spec.terminationGracePeriodSeconds 180 -}}
+{{- $pods := printf "app.kubernetes.io/instance=%s,app.kubernetes.io/component=broker" .Release.Name -}}
+{{- if eq (dig "persistentVolumeClaimRetentionPolicy" "whenScaled" "" $spec) "Delete" }}
+  {{- $retain := `{"spec":{"persistentVolumeClaimRetentionPolicy":{"whenScaled":"Retain"}}}` }}
+    {{ $kubectl }} patch statefulset {{ .mq.name }} --type merge -p '{{ $retain }}' &&
 {{- end }}
-    {{ $kubectl }} scale statefulset {{ $full }} --replicas=0
-    {{ $kubectl }} wait --for=delete pod --timeout={{ $seconds }}s -l app.kubernetes.io/instance={{ .Release.Name }},app.kubernetes.io/component=broker
-{{- if not $there.spec.volumeClaimTemplates }}
+    {{ $kubectl }} scale statefulset {{ .mq.name }} --replicas=0
+    {{ $kubectl }} wait --for=delete pod --timeout={{ $seconds }}s -l {{ $pods }}
+{{- if not $spec.volumeClaimTemplates }}
 
 This release has no volumes: all sessions and retained messages end with the last pod.
 {{- end }}
 {{- end -}}
 
-{{/* With --reuse-values Helm takes the old chart's defaults instead of this one's. */}}
-{{- define "skeinmq.checkValuesAreComplete" -}}
-{{- if not (hasKey .Values "backup") -}}
-{{- fail "the values are those of an older chart: use --reset-then-reuse-values (Helm 3.14) instead of --reuse-values" -}}
-{{- end -}}
-{{- end -}}
-
-{{- define "skeinmq.checkUpgrade" -}}
-{{- $full := include "skeinmq.fullname" . -}}
-{{- $there := lookup "apps/v1" "StatefulSet" .Release.Namespace $full -}}
-{{- $config := include "skeinmq.runningConfig" . | fromYaml -}}
-{{- $release := dict "root" . "there" $there "cluster" ($config.cluster | default dict) -}}
-{{- if $there -}}
-{{- range list "OldNodesHaveStopped" "EtcdIsKept" "OldKeysAreAvoided" "CoordinatorIsKept" }}{{ include (print "skeinmq.check" .) $release }}{{ end -}}
-{{- end -}}
+{{- define "skeinmq.checkCoordinator" -}}
+{{- $running := .mq.running -}}
+{{- $runs := and (dig "spec" "replicas" 0 $running.set) (not (hasKey .mq.stuck .mq.name)) -}}
+{{- with $running.config.cluster }}{{ if and $runs .listen (not (hasKey . $.Values.coordinator)) -}}
+  {{- fail (print "coordinator: the running nodes have another one than " $.Values.coordinator
+    "; keep theirs, or scale to 0 first (docs/kubernetes.md):\n" (include "skeinmq.stopCommands" $)) -}}
+{{- end }}{{ end -}}
 {{- end -}}
 
-{{/* The following take (dict "root" $ "there" STATEFULSET "cluster" ITS-CLUSTER-CONFIGURATION). */}}
-
-{{/* Pods are listed, too: they outlast a scale to 0, and a rollout that is stuck half way. */}}
-{{- define "skeinmq.checkOldNodesHaveStopped" -}}
-{{- $old := 0 -}}
-{{- if .cluster.etcd -}}
-{{- range (lookup "v1" "Pod" .root.Release.Namespace "").items -}}
-{{- if and (eq (regexReplaceAll "-[0-9]+$" .metadata.name "") $.there.metadata.name) (include "skeinmq.isOldPod" .spec) }}{{ $old = add1 $old }}{{ end -}}
+{{/* The quotas follow persistence.size, so the claims must. Kubernetes changes no claim template. */}}
+{{- define "skeinmq.checkVolumes" -}}
+{{- $mq := .mq -}}
+{{- $size := .Values.persistence.size -}}
+{{- $wanted := include "skeinmq.mebibytes" $size | float64 -}}
+{{- $stuck := hasKey $mq.stuck $mq.name -}}
+{{- $template := "" -}}
+{{- range dig "spec" "volumeClaimTemplates" list $mq.running.set -}}
+  {{- if not $stuck }}{{ $template = .spec.resources.requests.storage }}{{ end -}}
 {{- end -}}
+{{- $before := include "skeinmq.mebibytes" $template | float64 -}}
+{{- $steps := list -}}
+{{- range dig $mq.name list $mq.running.claims -}}
+  {{- $asked := dig "spec" "resources" "requests" "storage" $size . | include "skeinmq.mebibytes" -}}
+  {{- $got := dig "status" "capacity" "storage" 0 . | include "skeinmq.mebibytes" -}}
+  {{- if and (lt (maxf $asked $got) $wanted) (or (dig "spec" "volumeName" "" .) (not $stuck)) -}}
+    {{- $patch := printf `'{"spec":{"resources":{"requests":{"storage":"%s"}}}}'` $size -}}
+    {{- $steps = append $steps (printf "kubectl -n %s patch pvc %s -p %s" $mq.namespace .metadata.name $patch) -}}
+  {{- end -}}
 {{- end -}}
-{{- if and .there.spec.replicas (or $old (include "skeinmq.isOldSet" .there)) -}}
-{{- fail (include "skeinmq.stopAllSteps" .) -}}
-{{- else if $old -}}
-{{- fail (printf "%d pods of SkeinMQ 43dda70 are still stopping. Wait for them, then repeat this command:\n%s" $old (include "skeinmq.stopCommands" .root)) -}}
+{{- if $template -}}
+  {{- $steps = append $steps (printf "kubectl -n %s delete statefulset %s --cascade=orphan" $mq.namespace $mq.name) -}}
 {{- end -}}
-{{- end -}}
-
-{{- define "skeinmq.stopAllSteps" -}}
-{{- $full := .there.metadata.name -}}
-{{- $helm := printf "helm -n %s upgrade %s CHART" .root.Release.Namespace .root.Release.Name -}}
-{{- $image := include "skeinmq.image" (dict "image" .root.Values.image "tag" .root.Chart.AppVersion) -}}
-{{- $set := "coordinator=etcd" -}}
-{{- if include "skeinmq.scalingDeletes" .there }}{{ $set = print $set ",persistence.retention.whenScaled=Retain" }}{{ end -}}
-{{- if not .there.spec.volumeClaimTemplates }}{{ $set = printf "%s,cluster.name=%s-2" $set .cluster.name }}{{ end -}}
-{{- range $field, $value := pick .root.Values.image "tag" "digest" -}}
-{{- if $value }}{{ $set = printf "%s,image.%s=%s" $set $field $value }}{{ end -}}
-{{- end -}}
-this release runs SkeinMQ 43dda70, which cannot be upgraded pod by pod. Nothing was changed.
-{{- if and (include "skeinmq.isOldSet" .there) (eq $image (first .there.spec.template.spec.containers).image) }}
-The image {{ $image }} is the one that runs: first give the new program another image.tag, and repeat this command.
-{{- end }}
-Stop all nodes; clients are not served until the last step:
-{{ include "skeinmq.stopCommands" .root }}
-
-Take snapshots of the volumes, etcd's too. Then upgrade (CHART is this chart; add any other new values), start the same number of nodes,
-and record that number for `helm rollback`:
-
-    {{ $helm }} --reset-then-reuse-values --set-string {{ $set }}
-    kubectl -n {{ .root.Release.Namespace }} scale statefulset {{ $full }} --replicas={{ .there.spec.replicas }}
-    {{ $helm }} --reuse-values --wait
-
-See "From 43dda70" in docs/kubernetes.md.
-{{- end -}}
-
-{{/* Only etcd knows which volume of 43dda70 has which sessions. That chart had no value `coordinator`, so the default would drop its etcd. */}}
-{{- define "skeinmq.checkEtcdIsKept" -}}
-{{- $root := .root -}}
-{{- if include "skeinmq.upgradedFrom" $root -}}
-{{- $set := list -}}
-{{- if not $root.Values.cluster.enabled }}{{ $set = append $set "cluster.enabled=true" }}{{ end -}}
-{{- if ne $root.Values.coordinator "etcd" }}{{ $set = append $set "coordinator=etcd" }}{{ end -}}
-{{- if and (not $root.Values.etcd.enabled) (lookup "apps/v1" "StatefulSet" $root.Release.Namespace (include "skeinmq.etcd" $root)) -}}
-{{- $set = append $set "etcd.enabled=true" -}}
-{{- end -}}
-{{- if $set -}}
-{{- $text := printf "this release began with SkeinMQ 43dda70, and its cluster is in etcd: add --set %s, and keep that in your values." (join "," $set) -}}
-{{- if not (include "skeinmq.isOldSet" .there) -}}
-{{- $allow := printf "kubectl -n %s annotate statefulset %s skeinmq/upgraded-from-" $root.Release.Namespace .there.metadata.name -}}
-{{- $text = printf "%s To change the coordinator after all nodes have been ready with the new program, first run: %s" $text $allow -}}
-{{- end -}}
-{{- fail $text -}}
-{{- end -}}
-{{- end -}}
-{{- end -}}
-
-{{/* Nodes without data neither convert the keys of 43dda70 nor form a cluster beside them. */}}
-{{- define "skeinmq.checkOldKeysAreAvoided" -}}
-{{- if and (include "skeinmq.isOldSet" .there) (not .there.spec.volumeClaimTemplates) -}}
-{{- if eq (include "skeinmq.config" .root | fromYaml).cluster.name .cluster.name -}}
-{{- fail (printf "cluster.name: without volumes the new nodes cannot continue the cluster of 43dda70; add --set cluster.name=%s-2" .cluster.name) -}}
-{{- end -}}
-{{- end -}}
-{{- end -}}
-
-{{- define "skeinmq.checkCoordinatorIsKept" -}}
-{{- $wanted := .root.Values.coordinator -}}
-{{- if and .there.spec.replicas .cluster.listen (not (hasKey .cluster $wanted)) -}}
-{{- $text := printf "coordinator: the running nodes have another one than %s; keep theirs, or scale to 0 first (docs/kubernetes.md):" $wanted -}}
-{{- fail (print $text "\n" (include "skeinmq.stopCommands" .root)) -}}
+{{- if not .Values.persistence.enabled -}}
+{{- else if lt $wanted $before -}}
+  {{- fail (printf "persistence.size: got %s, but volumes cannot shrink; keep %s" $size $template) -}}
+{{- else if and $steps (gt $wanted $before) -}}
+  {{- fail (print "persistence.size: the release's volumes are smaller than " $size ". Nothing was changed. Keep their "
+    "size in the values, or run these commands, which stop no pod, and then repeat this one. The StorageClass needs "
+    "allowVolumeExpansion.\n\n    " (join " &&\n    " $steps) "\n\nSee \"Larger volumes\" in docs/kubernetes.md.") -}}
 {{- end -}}
 {{- end -}}

@@ -1,12 +1,12 @@
-{{- if .Values.backup.schedule -}}
-{{- $labels := include "skeinmq.labels" (dict "component" "backup" "Values" .Values "Release" .Release "Chart" .Chart) -}}
+{{- include "skeinmq.load" . -}}
+{{- $v := .Values -}}
+{{- $mq := .mq -}}
+{{- if $v.backup.schedule -}}
 apiVersion: batch/v1
 kind: CronJob
-metadata:
-  name: {{ include "skeinmq.fullname" . }}-backup
-  labels: {{- $labels | nindent 4 }}
+{{ include "skeinmq.metadata" (dict "root" $ "name" (print $mq.name "-backup") "component" "backup") }}
 spec:
-  schedule: {{ quote .Values.backup.schedule }}
+  schedule: {{ quote $v.backup.schedule }}
   concurrencyPolicy: Forbid
   jobTemplate:
     spec:
@@ -14,34 +14,27 @@ spec:
       backoffLimit: 6
       template:
         metadata:
-          labels: {{- $labels | nindent 12 }}
+          labels: {{ merge (dict) $mq.selectors.backup $v.commonLabels (omit $mq.labels "helm.sh/chart") | toJson }}
         spec:
           restartPolicy: Never
           automountServiceAccountToken: false
-          enableServiceLinks: false
-          securityContext: {{- include "skeinmq.podSecurity" (dict "root" . "context" .Values.podSecurityContext) | nindent 12 }}
-          {{- range $field, $value := pick .Values "imagePullSecrets" "nodeSelector" "tolerations" }}
-          {{- with $value }}
-          {{ $field }}: {{- toYaml . | nindent 12 }}
-          {{- end }}
-          {{- end }}
+          {{- $spec := dict "root" $ "security" $v.podSecurityContext "fields" (pick $v "nodeSelector" "tolerations") }}
+          {{- include "skeinmq.podSpec" $spec | nindent 10 }}
           containers:
             - name: backup
               args:
                 - backup
-                - --server=http://{{ include "skeinmq.fullname" . }}-admin:{{ default .Values.admin.port .Values.admin.service.port }}
+                - --server=http://{{ $mq.name }}-admin:{{ default $v.admin.port $v.admin.service.port }}
                 - --token-file=/etc/skeinmq/admin/token
-                - --to={{ include "skeinmq.backups" . }}
-                {{- if .Values.backup.claim }}
-                - --keep={{ .Values.backup.keep }}
+                - --to={{ $mq.backups }}
+                {{- if $v.backup.claim }}
+                - --keep={{ $v.backup.keep }}
                 {{- end }}
-              {{- include "skeinmq.backupContainer" . | nindent 14 }}
-                - {name: admin, mountPath: /etc/skeinmq/admin, readOnly: true}
+              {{- $mount := "{name: admin, mountPath: /etc/skeinmq/admin, readOnly: true}" }}
+              {{- include "skeinmq.backupContainer" (dict "root" $ "mount" $mount) | nindent 14 }}
           volumes:
-            - name: admin
-              secret: {secretName: {{ include "skeinmq.adminSecret" . | quote }}, defaultMode: 0440}
-            {{- with .Values.backup.claim }}
-            - name: backups
-              persistentVolumeClaim: {claimName: {{ quote . }}}
+            - {name: admin, secret: {secretName: {{ quote $mq.adminSecret }}, defaultMode: 0440}}
+            {{- with $v.backup.claim }}
+            - {name: backups, persistentVolumeClaim: {claimName: {{ quote . }}}}
             {{- end }}
 {{- end }}

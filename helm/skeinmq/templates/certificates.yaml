@@ -1,4 +1,5 @@
-{{- $full := include "skeinmq.fullname" . -}}
+{{- include "skeinmq.load" . -}}
+{{- $full := .mq.name -}}
 {{- if and .Values.cluster.enabled (eq .Values.internalTls.mode "certManager") -}}
 {{- $manager := .Values.internalTls.certManager -}}
 {{- $issuer := $manager.issuerRef -}}
@@ -7,17 +8,13 @@
 ---
 apiVersion: cert-manager.io/v1
 kind: Issuer
-metadata:
-  name: {{ $full }}-self-signed
-  labels: {{- include "skeinmq.labels" . | nindent 4 }}
+{{ include "skeinmq.metadata" (dict "root" $ "name" (print $full "-self-signed")) }}
 spec:
   selfSigned: {}
 ---
 apiVersion: cert-manager.io/v1
 kind: Certificate
-metadata:
-  name: {{ $full }}-ca
-  labels: {{- include "skeinmq.labels" . | nindent 4 }}
+{{ include "skeinmq.metadata" (dict "root" $ "name" (print $full "-ca")) }}
 spec:
   isCA: true
   commonName: {{ $full }}-ca
@@ -28,24 +25,18 @@ spec:
 ---
 apiVersion: cert-manager.io/v1
 kind: Issuer
-metadata:
-  name: {{ $full }}-ca
-  labels: {{- include "skeinmq.labels" . | nindent 4 }}
+{{ include "skeinmq.metadata" (dict "root" $ "name" (print $full "-ca")) }}
 spec:
   ca: {secretName: {{ $full }}-ca}
 {{- end }}
-{{- $wanted := dict (printf "%s-node-tls" $full) (include "skeinmq.nodeNames" .) }}
-{{- if include "skeinmq.bundledEtcd" . }}{{ $_ := set $wanted (printf "%s-etcd-tls" $full) (include "skeinmq.etcdNames" .) }}{{ end }}
-{{- range $name, $names := $wanted }}
+{{- range $name, $names := include "skeinmq.certificates" . | fromYaml }}
 ---
 apiVersion: cert-manager.io/v1
 kind: Certificate
-metadata:
-  name: {{ $name }}
-  labels: {{- include "skeinmq.labels" $ | nindent 4 }}
+{{ include "skeinmq.metadata" (dict "root" $ "name" $name) }}
 spec:
   secretName: {{ $name }}
-  dnsNames: {{- fromJsonArray $names | toYaml | nindent 4 }}
+  dnsNames: {{- toYaml $names | nindent 4 }}
   ipAddresses: [127.0.0.1]
   duration: {{ $manager.duration }}
   renewBefore: {{ $manager.renewBefore }}
@@ -59,11 +50,9 @@ spec:
 ---
 apiVersion: cert-manager.io/v1
 kind: Certificate
-metadata:
-  name: {{ $full }}-client-tls
-  labels: {{- include "skeinmq.labels" $ | nindent 4 }}
+{{ include "skeinmq.metadata" (dict "root" $ "name" (print $full "-client-tls")) }}
 spec:
-  secretName: {{ include "skeinmq.clientTlsSecret" $ }}
+  secretName: {{ quote $.mq.clientTlsSecret }}
   dnsNames: {{- toYaml .dnsNames | nindent 4 }}
   duration: {{ .duration }}
   renewBefore: {{ .renewBefore }}

@@ -1,77 +1,95 @@
-{{- if ne (toString (.Values.configCheck).enabled) "false" -}}
-{{- $whole := include "skeinmq.filesExist" . -}}
-{{- $folders := ternary dict (omit (include "skeinmq.secretMounts" . | fromYaml) "kubernetes") (empty $whole) -}}
-{{- /* --print-config checks every key and opens no file. */ -}}
+{{- /* The new program reads the new configuration. If it refuses it, Helm ends before anything has changed. */ -}}
+{{- include "skeinmq.load" . -}}
+{{- $v := .Values -}}
+{{- $mq := .mq -}}
+{{- if ne (toString ($v.configCheck).enabled) "false" -}}
+
+{{- /* The pod runs before anything of the new revision exists. It opens files only if all are there already. */ -}}
+{{- $whole := not (or $v.extraVolumeMounts $v.initContainers $v.extraContainers $v.extraObjects $v.podAnnotations
+  (contains "/var/lib/skeinmq/" (toYaml $mq.config))) -}}
+{{- range $folder, $sources := $mq.folders }}{{ range $sources -}}
+  {{- $keys := lookup "v1" "Secret" $mq.namespace .secret.name | dig "data" dict -}}
+  {{- if not $keys }}{{ $whole = false }}{{ end -}}
+  {{- range $name, $_ := $mq.headers -}}
+    {{- if and (eq $folder "headers") (not (hasKey $keys $name)) }}{{ $whole = false }}{{ end -}}
+  {{- end -}}
+{{- end }}{{ end -}}
+{{- $secrets := include "skeinmq.projected" (ternary $mq.folders dict $whole) | fromYaml -}}
+{{- $files := dict "skeinmq.yaml" (toYaml $mq.config) "acl.yaml" $mq.rules -}}
 {{- $checks := dict "config" (list "--check-config" "--config=/etc/skeinmq/config/skeinmq.yaml") -}}
-{{- $files := dict "skeinmq.yaml" (include "skeinmq.config" .) "acl.yaml" (include "skeinmq.rules" .) -}}
+
+{{- /* Otherwise --print-config checks every key, without credentials since it writes to the log. A second container
+checks the parts that need no file of others. */ -}}
 {{- if not $whole -}}
-{{- $_ := set $checks "config" (list "--print-config" "--config=/etc/skeinmq/config/skeinmq.yaml") -}}
-{{- $_ := set $checks "rules" (list "--check-config" "--config=/etc/skeinmq/config/without-files.yaml") -}}
-{{- $_ := set $files "skeinmq.yaml" (include "skeinmq.configToPrint" .) -}}
-{{- $_ := set $files "without-files.yaml" (include "skeinmq.configWithoutFiles" .) -}}
+  {{- $printed := deepCopy $mq.config -}}
+  {{- $fileless := pick $mq.config "bans" "limits" "data_dir" -}}
+  {{- if $v.auth.rules }}{{ $_ := set $fileless "authorization" (dict "file" "/etc/skeinmq/config/acl.yaml") }}{{ end -}}
+  {{- range $connector := $printed.connectors -}}
+    {{- if not (regexMatch `_file"|\$\{` (toJson .)) -}}
+      {{- $_ := set $fileless "connectors" (append (default list $fileless.connectors) (deepCopy .)) -}}
+    {{- end -}}
+    {{- range list "password" "signing_secret" "headers" "properties" }}{{ $_ := unset $connector . }}{{ end -}}
+    {{- with .url -}}
+      {{- $_ := set $connector "url" (regexReplaceAll `^(\w+://)([^/@]*@)?([^/?]*).*` (toString .) "${1}${3}") -}}
+    {{- end -}}
+  {{- end -}}
+  {{- $files = dict "skeinmq.yaml" (toYaml $printed) "without-files.yaml" (toYaml $fileless) "acl.yaml" $mq.rules -}}
+  {{- $checks = dict "config" (list "--print-config" "--config=/etc/skeinmq/config/skeinmq.yaml")
+    "rules" (list "--check-config" "--config=/etc/skeinmq/config/without-files.yaml") -}}
 {{- end -}}
-{{- if and .Values.auth.users (include "skeinmq.usersByApi" .) -}}
-{{- /* An older program would ignore the variable, and lock these users out. It refuses the flag. */ -}}
-{{- $_ := set $checks "config" (append $checks.config "--set=user_secrets.dir=/etc/skeinmq/users") -}}
+{{- if and $v.auth.users $mq.usersByApi -}}
+  {{- /* An older program would ignore the variable, and lock these users out. It refuses the flag. */ -}}
+  {{- $_ := set $checks "config" (append $checks.config "--set=user_secrets.dir=/etc/skeinmq/users") -}}
 {{- end -}}
-# The new program reads the new configuration. If it refuses it, the upgrade ends before anything has changed.
+
+{{- /* The brokers' variables. Objects that the new revision may make are optional. */ -}}
+{{- $env := include "skeinmq.env" . | fromYamlArray -}}
+{{- $envFrom := default list $v.envFrom | deepCopy -}}
+{{- range concat $env $envFrom -}}
+  {{- range pick (default . .valueFrom) "secretKeyRef" "configMapKeyRef" "secretRef" "configMapRef" -}}
+    {{- $_ := set . "optional" true -}}
+  {{- end -}}
+  {{- with dig "valueFrom" "resourceFieldRef" "" . }}{{ $_ := unset . "containerName" }}{{ end -}}
+{{- end -}}
+{{- $env = prepend (rest $env) (dict "name" "SKEINMQ_NODE_ID" "value" (print $mq.name "-0")) -}}
+
+{{- /* Before an install, a pull Secret or an account of extraObjects does not exist. */ -}}
+{{- $annotations := dict "linkerd.io/inject" "disabled"
+  "helm.sh/hook" (print (ternary "pre-install," "" (empty $v.extraObjects)) "pre-upgrade,pre-rollback")
+  "helm.sh/hook-delete-policy" "before-hook-creation,hook-succeeded" "helm.sh/hook-output-log-policy" "hook-failed"
+  "argocd.argoproj.io/hook" "PreSync" "argocd.argoproj.io/hook-delete-policy" "BeforeHookCreation,HookSucceeded" -}}
+{{- range $name, $text := $files }}{{ $_ := set $annotations (print "skeinmq/" $name) (print $text "\n") }}{{ end -}}
 apiVersion: v1
 kind: Pod
-metadata:
-  name: {{ include "skeinmq.fullname" . }}-check
-  labels:
-    {{- include "skeinmq.labels" (dict "component" "check" "Values" .Values "Release" .Release "Chart" .Chart) | nindent 4 }}
-    {{- omit .Values.podLabels "app.kubernetes.io/component" | merge (dict "sidecar.istio.io/inject" "false") | toYaml | nindent 4 }}
-  annotations:
-    helm.sh/hook: pre-upgrade
-    helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
-    helm.sh/hook-output-log-policy: hook-failed
-    argocd.argoproj.io/hook: PreSync
-    argocd.argoproj.io/hook-delete-policy: BeforeHookCreation,HookSucceeded
-    linkerd.io/inject: disabled
-    {{- range $name, $text := $files }}
-    skeinmq/{{ $name }}: |
-      {{- $text | nindent 6 }}
-    {{- end }}
+{{ include "skeinmq.metadata" (dict "root" $ "name" (print $mq.name "-check" $mq.hookSuffix) "component" "check"
+  "labels" (merge (dict "sidecar.istio.io/inject" "false") $v.podLabels) "annotations" $annotations) }}
 spec:
   restartPolicy: Never
   activeDeadlineSeconds: 240
-  {{- if not .Values.serviceAccount.create }}
-  serviceAccountName: {{ include "skeinmq.serviceAccount" . | quote }}
-  {{- end }}
   automountServiceAccountToken: false
-  enableServiceLinks: false
-  securityContext: {{- include "skeinmq.podSecurity" (dict "root" . "context" .Values.podSecurityContext) | nindent 4 }}
-  {{- range $field, $value := pick .Values "imagePullSecrets" "nodeSelector" "tolerations" "priorityClassName" "runtimeClassName" }}
-  {{- with $value }}
-  {{ $field }}: {{- toYaml . | nindent 4 }}
-  {{- end }}
-  {{- end }}
-  {{- with pick .Values.affinity "nodeAffinity" }}
-  affinity: {{- toYaml . | nindent 4 }}
-  {{- end }}
+  {{- $fields := pick $v "priorityClassName" "runtimeClassName" "nodeSelector" "tolerations" }}
+  {{- $_ := set $fields "affinity" (pick $v.affinity "nodeAffinity") }}
+  {{- $_ = set $fields "serviceAccountName" (and (not $v.serviceAccount.create) $mq.account) }}
+  {{- include "skeinmq.podSpec" (dict "root" $ "security" $v.podSecurityContext "fields" $fields) | nindent 2 }}
   containers:
     {{- range $name, $arguments := $checks }}
     - name: {{ $name }}
-      image: {{ include "skeinmq.image" (dict "image" $.Values.image "tag" $.Chart.AppVersion) }}
-      imagePullPolicy: {{ $.Values.image.pullPolicy }}
-      securityContext: {{- toYaml $.Values.securityContext | nindent 8 }}
+      image: {{ $mq.image }}
+      imagePullPolicy: {{ $v.image.pullPolicy }}
+      securityContext: {{ toJson $v.securityContext }}
       args: {{ toJson $arguments }}
       {{- if eq $name "config" }}
-      env: {{- include "skeinmq.checkEnv" $ | nindent 8 }}
+      env: {{- toYaml $env | nindent 8 }}
+      envFrom: {{ toJson $envFrom }}
       {{- end }}
       terminationMessagePolicy: FallbackToLogsOnError
-      resources:
-        requests: {cpu: 10m, memory: 32Mi}
-        limits: {memory: {{ dig "limits" "memory" "2Gi" $.Values.resources }}}
+      resources: {{ default dict ($v.configCheck).resources | toJson }}
       volumeMounts:
         - {name: config, mountPath: /etc/skeinmq/config, readOnly: true}
-        {{- if include "skeinmq.usersByApi" $ }}
+        {{- if $mq.usersByApi }}
         - {name: users, mountPath: /etc/skeinmq/users, readOnly: true}
         {{- end }}
-        {{- range $folder, $_ := $folders }}
-        - {name: {{ include "skeinmq.volumeName" $folder }}, mountPath: /etc/skeinmq/{{ $folder }}, readOnly: true}
-        {{- end }}
+        {{- with $secrets.mounts }}{{ toYaml . | nindent 8 }}{{ end }}
     {{- end }}
   volumes:
     - name: config
@@ -80,11 +98,8 @@ spec:
           {{- range $name, $_ := $files }}
           - {path: {{ $name }}, fieldRef: {fieldPath: "metadata.annotations['skeinmq/{{ $name }}']"}}
           {{- end }}
-    {{- if include "skeinmq.usersByApi" . }}
+    {{- if $mq.usersByApi }}
     - {name: users, emptyDir: {}}
     {{- end }}
-    {{- range $folder, $sources := $folders }}
-    - name: {{ include "skeinmq.volumeName" $folder }}
-      projected: {defaultMode: 0440, sources: {{ toJson $sources }}}
-    {{- end }}
+    {{- with $secrets.volumes }}{{ toYaml . | nindent 4 }}{{ end }}
 {{- end }}

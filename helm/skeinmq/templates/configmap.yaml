@@ -1,53 +1,48 @@
-{{- include "skeinmq.check" . -}}
-{{- $full := include "skeinmq.fullname" . -}}
-{{- $set := lookup "apps/v1" "StatefulSet" .Release.Namespace $full -}}
-{{- $there := lookup "v1" "ConfigMap" .Release.Namespace $full -}}
-{{- $older := and $set (not (dig "spec" "template" "metadata" "annotations" "skeinmq/skeinmq.yaml" "" $set)) -}}
-{{- $rolling := ne (dig "status" "currentRevision" "" $set) (dig "status" "updateRevision" "" $set) -}}
-{{- $frozen := and $there (not (include "skeinmq.isOldSet" $set)) (or $older (and $rolling (dig "metadata" "annotations" "skeinmq/frozen" "" $there))) -}}
-# Only pods of the chart of 8d1647b read this, and it stays as it is while there can be one. Newer pods have it as an annotation.
+{{- include "skeinmq.load" . -}}
+{{- $mq := .mq -}}
 apiVersion: v1
 kind: ConfigMap
-metadata:
-  name: {{ $full }}
-  labels: {{- include "skeinmq.labels" . | nindent 4 }}
-  annotations:
-    argocd.argoproj.io/hook: Skip
-    {{- if $frozen }}
-    skeinmq/frozen: "true"
-    {{- end }}
+{{ include "skeinmq.metadata" (dict "root" $ "name" (print $mq.name "-access")) }}
 data:
-  {{- $config := include "skeinmq.config" (dict "forOldPods" true "Values" .Values "Release" .Release "Chart" .Chart) }}
-  {{- if $frozen }}{{ $config = get $there.data "skeinmq.yaml" | trim }}{{ end }}
-  skeinmq.yaml: |
-    {{- $config | nindent 4 }}
-  {{- if or .Values.auth.rules $frozen }}
-  acl.yaml: |
-    {{- include "skeinmq.rules" . | nindent 4 }}
-  {{- end }}
----
-apiVersion: v1
-kind: ConfigMap
-metadata:
-  name: {{ include "skeinmq.access" . }}
-  labels: {{- include "skeinmq.labels" . | nindent 4 }}
-data:
-  acl.yaml: |
-    {{- include "skeinmq.rules" . | nindent 4 }}
+  acl.yaml: | {{- nindent 4 $mq.rules }}
   user-secrets.txt: |
     # user, Secret, key
     {{- range .Values.auth.users }}
     {{ .name }} {{ .secret }} {{ default "password" .key }}
     {{- end }}
-{{- /* Also without that container: pods of the revision before may have it. */}}
-{{- if or .Values.backup.restore .Values.backup.s3.url .Values.backup.claim }}
+{{- with .Values.backup }}{{ if or .restore .s3.url .claim }}
 ---
-# An argument of the init container `restore`. It is not in the pods, so that clearing backup.restore replaces none; --help does nothing.
+# An argument of the init container `restore`, which pods of the revision before may have. It is not in the pods, so
+# that clearing backup.restore replaces none; --help does nothing.
 apiVersion: v1
 kind: ConfigMap
-metadata:
-  name: {{ $full }}-restore
-  labels: {{- include "skeinmq.labels" . | nindent 4 }}
+{{ include "skeinmq.metadata" (dict "root" $ "name" (print $mq.name "-restore")) }}
 data:
-  from: {{ ternary "--help" (printf "--from=%s/%s" (include "skeinmq.backups" .) .Values.backup.restore) (empty .Values.backup.restore) | quote }}
+  from: {{ ternary "--help" (printf "--from=%s/%s" $mq.backups .restore) (empty .restore) | quote }}
+{{- end }}{{ end }}
+
+{{- $running := $mq.running }}
+{{- $rolling := ne (dig "status" "currentRevision" "" $running.set) (dig "status" "updateRevision" "" $running.set) }}
+{{- $frozen := and $running.set $running.configMap (not $running.old)
+  (or (not $running.annotated) (and $rolling (dig "metadata" "annotations" "skeinmq/frozen" "" $running.configMap))) }}
+{{- $annotations := dict "argocd.argoproj.io/hook" "Skip" }}
+{{- if $frozen }}{{ $_ := set $annotations "skeinmq/frozen" "true" }}{{ end }}
+{{- $config := deepCopy $mq.config }}
+{{- if and $mq.usersByApi (not .Values.auth.users) }}
+  {{- /* Those pods have no folder of users then. */}}
+  {{- $_ := set $config "authentication" (without $config.authentication (index $config.authentication 1)) }}
+  {{- range $config.listeners }}{{ if .authentication }}
+    {{- $_ = set . "authentication" (without .authentication "user-secrets") }}
+  {{- end }}{{ end }}
 {{- end }}
+---
+# Only pods of the chart of 8d1647b read this, and it stays as it is while there can be one.
+apiVersion: v1
+kind: ConfigMap
+{{ include "skeinmq.metadata" (dict "root" $ "name" $mq.name "annotations" $annotations) }}
+data:
+  skeinmq.yaml: |
+    {{- or (and $frozen (get $running.configMap.data "skeinmq.yaml")) (toYaml $config) | trim | nindent 4 }}
+  {{- if or .Values.auth.rules $frozen }}
+  acl.yaml: | {{- nindent 4 $mq.rules }}
+  {{- end }}

@@ -1,76 +1,53 @@
-{{- if include "skeinmq.bundledEtcd" . -}}
-{{- $etcd := include "skeinmq.etcd" . -}}
-{{- $tls := ne .Values.internalTls.mode "off" -}}
-{{- $scheme := ternary "https" "http" $tls -}}
-{{- $host := printf "%s.%s" $etcd (include "skeinmq.domain" .) -}}
+{{- include "skeinmq.load" . -}}
+{{- if .mq.etcd -}}
+{{- $etcd := .mq.etcd.name -}}
+{{- $host := .mq.etcd.host -}}
+{{- $scheme := .mq.etcd.scheme -}}
+{{- $selector := .mq.selectors.etcd -}}
+{{- $metadata := include "skeinmq.metadata" (dict "root" $ "name" $etcd "component" "etcd") -}}
 {{- $members := list -}}
-{{- range $i := until (int .Values.etcd.members) -}}
-{{- $members = append $members (printf "%s-%d=%s://%s-%d.%s:2380" $etcd $i $scheme $etcd $i $host) -}}
+{{- range $name, $address := .mq.etcd.members -}}
+  {{- $members = append $members (printf "%s=%s://%s:2380" $name $scheme $address) -}}
 {{- end -}}
+{{- /* Labels of the chart's version stay as they run, or are left out: a new chart must not restart etcd. */ -}}
+{{- $running := dig "spec" "template" "metadata" "labels" dict .mq.running.etcd -}}
+{{- $labels := merge (pick $running "helm.sh/chart" "app.kubernetes.io/version") $selector .Values.commonLabels
+  (pick .mq.labels "app.kubernetes.io/managed-by") -}}
 apiVersion: v1
 kind: Service
-metadata:
-  name: {{ $etcd }}
-  labels: {{- include "skeinmq.etcdLabels" . | nindent 4 }}
+{{ $metadata }}
 spec:
   clusterIP: None
   publishNotReadyAddresses: true
-  selector: {{- include "skeinmq.etcdSelector" . | nindent 4 }}
+  selector: {{ toJson $selector }}
   ports:
     - {name: client, port: 2379, targetPort: client}
     - {name: peer, port: 2380, targetPort: peer}
 ---
 apiVersion: apps/v1
 kind: StatefulSet
-metadata:
-  name: {{ $etcd }}
-  labels: {{- include "skeinmq.etcdLabels" . | nindent 4 }}
+{{ $metadata }}
 spec:
   replicas: {{ .Values.etcd.members }}
   serviceName: {{ $etcd }}
   podManagementPolicy: Parallel
   updateStrategy: {type: RollingUpdate}
-  selector:
-    matchLabels: {{- include "skeinmq.etcdSelector" . | nindent 6 }}
+  selector: {matchLabels: {{ toJson $selector }}}
   template:
     metadata:
-      labels: {{- include "skeinmq.etcdLabels" . | nindent 8 }}
+      labels: {{ toJson $labels }}
     spec:
-      serviceAccountName: {{ include "skeinmq.serviceAccount" . }}
+      serviceAccountName: {{ quote .mq.account }}
       automountServiceAccountToken: false
-      enableServiceLinks: false
       terminationGracePeriodSeconds: 30
-      securityContext:
-        {{- $ids := dict "runAsNonRoot" true "runAsUser" 10002 "runAsGroup" 10002 "fsGroup" 10002 }}
-        {{- include "skeinmq.podSecurity" (dict "root" . "context" $ids) | nindent 8 }}
-        fsGroupChangePolicy: OnRootMismatch
-        seccompProfile: {type: RuntimeDefault}
-      {{- with .Values.imagePullSecrets }}
-      imagePullSecrets: {{- toYaml . | nindent 8 }}
-      {{- end }}
-      {{- with .Values.etcd.priorityClassName }}
-      priorityClassName: {{ . }}
-      {{- end }}
-      {{- with .Values.etcd.nodeSelector }}
-      nodeSelector: {{- toYaml . | nindent 8 }}
-      {{- end }}
-      {{- with .Values.etcd.tolerations }}
-      tolerations: {{- toYaml . | nindent 8 }}
-      {{- end }}
-      {{- with .Values.etcd.affinity }}
-      affinity: {{- toYaml . | nindent 8 }}
-      {{- end }}
-      topologySpreadConstraints:
-        {{- range $key := list "topology.kubernetes.io/zone" "kubernetes.io/hostname" }}
-        - topologyKey: {{ $key }}
-          maxSkew: 1
-          whenUnsatisfiable: ScheduleAnyway
-          labelSelector:
-            matchLabels: {{- include "skeinmq.etcdSelector" $ | nindent 14 }}
-        {{- end }}
+      {{- $security := dict "runAsNonRoot" true "runAsUser" 10002 "runAsGroup" 10002 "fsGroup" 10002
+        "fsGroupChangePolicy" "OnRootMismatch" "seccompProfile" (dict "type" "RuntimeDefault") }}
+      {{- $fields := pick .Values.etcd "priorityClassName" "nodeSelector" "tolerations" "affinity" }}
+      {{- include "skeinmq.podSpec" (dict "root" $ "security" $security "fields" $fields) | nindent 6 }}
+      topologySpreadConstraints: {{- include "skeinmq.spread" $selector | indent 8 }}
       containers:
         - name: etcd
-          image: {{ include "skeinmq.image" (dict "image" .Values.etcd.image "tag" "") }}
+          image: {{ include "skeinmq.image" .Values.etcd.image }}
           imagePullPolicy: {{ .Values.etcd.image.pullPolicy }}
           securityContext:
             allowPrivilegeEscalation: false
@@ -86,12 +63,12 @@ spec:
             - --initial-advertise-peer-urls={{ $scheme }}://$(POD_NAME).{{ $host }}:2380
             - --initial-cluster={{ join "," $members }}
             - --initial-cluster-state={{ .Values.etcd.initialClusterState }}
-            - --initial-cluster-token={{ .Release.Namespace }}-{{ $etcd }}
+            - --initial-cluster-token={{ .mq.namespace }}-{{ $etcd }}
             - --listen-metrics-urls=http://0.0.0.0:2381
             - --auto-compaction-mode=periodic
             - --auto-compaction-retention=1h
             - --quota-backend-bytes=1073741824
-            {{- if $tls }}
+            {{- if .mq.tls }}
             - --client-cert-auth
             - --trusted-ca-file=/etc/etcd/tls/ca.crt
             - --cert-file=/etc/etcd/tls/tls.crt
@@ -126,18 +103,20 @@ spec:
           resources: {{- toYaml .Values.etcd.resources | nindent 12 }}
           volumeMounts:
             - {name: data, mountPath: /var/lib/etcd}
-            {{- if $tls }}
+            {{- if .mq.tls }}
             - {name: tls, mountPath: /etc/etcd/tls, readOnly: true}
             {{- end }}
-      {{- if $tls }}
+      {{- if .mq.tls }}
       volumes:
         - name: tls
-          secret: {secretName: {{ include "skeinmq.etcdTlsSecret" . }}, defaultMode: 0440}
+          secret:
+            secretName: {{ default (print $etcd "-tls") .Values.internalTls.etcdSecret | quote }}
+            defaultMode: 0440
       {{- end }}
   volumeClaimTemplates:
     - metadata:
         name: data
-        labels: {{- include "skeinmq.etcdSelector" . | nindent 10 }}
+        labels: {{ toJson $selector }}
       spec:
         accessModes: [ReadWriteOnce]
         {{- include "skeinmq.storageClass" .Values.etcd.persistence.storageClass | nindent 8 }}
@@ -145,11 +124,8 @@ spec:
 ---
 apiVersion: policy/v1
 kind: PodDisruptionBudget
-metadata:
-  name: {{ $etcd }}
-  labels: {{- include "skeinmq.etcdLabels" . | nindent 4 }}
+{{ $metadata }}
 spec:
   maxUnavailable: 1
-  selector:
-    matchLabels: {{- include "skeinmq.etcdSelector" . | nindent 6 }}
+  selector: {matchLabels: {{ toJson $selector }}}
 {{- end }}

@@ -1,88 +1,76 @@
-{{- $full := include "skeinmq.fullname" . -}}
-{{- range $kind, $values := dict "ServiceMonitor" .Values.serviceMonitor "PodMonitor" .Values.podMonitor }}
-{{- if $values.enabled }}
+{{- include "skeinmq.load" . -}}
+{{- $mq := .mq -}}
+{{- $jobs := list -}}
+{{- range $kind, $_ := dict "ServiceMonitor" .Values.serviceMonitor "PodMonitor" .Values.podMonitor }}{{ if .enabled }}
+{{- $byService := eq $kind "ServiceMonitor" }}
+{{- /* The job, as the Prometheus operator names it. */}}
+{{- $job := ternary (print $mq.name "-peers") (print (default $mq.namespace .namespace) "/" $mq.name) $byService }}
+{{- $jobs = append $jobs $job }}
 ---
 apiVersion: monitoring.coreos.com/v1
 kind: {{ $kind }}
-metadata:
-  name: {{ $full }}
-  labels:
-    {{- include "skeinmq.labels" $ | nindent 4 }}
-    {{- with $values.labels }}
-    {{- toYaml . | nindent 4 }}
-    {{- end }}
+{{ include "skeinmq.metadata" (dict "root" $ "name" $mq.name "namespace" .namespace "labels" .labels) }}
 spec:
+  namespaceSelector: {matchNames: [{{ quote $mq.namespace }}]}
   selector:
     matchLabels:
-      {{- include "skeinmq.selector" $ | nindent 6 }}
-      {{- if eq $kind "ServiceMonitor" }}
+      {{- toYaml $mq.selectors.broker | nindent 6 }}
+      {{- if $byService }}
       skeinmq/service: peers
       {{- end }}
-  {{ ternary "endpoints" "podMetricsEndpoints" (eq $kind "ServiceMonitor") }}:
+  {{ ternary "endpoints" "podMetricsEndpoints" $byService }}:
     - port: admin
       path: /metrics
-      interval: {{ $values.interval }}
-      scrapeTimeout: {{ $values.scrapeTimeout }}
+      interval: {{ .interval }}
+      scrapeTimeout: {{ .scrapeTimeout }}
+      relabelings:
+        - {action: replace, sourceLabels: [__meta_kubernetes_pod_name], targetLabel: instance}
+        {{- with .relabelings }}{{ toYaml . | nindent 8 }}{{ end }}
+      {{- with .metricRelabelings }}
+      metricRelabelings: {{- toYaml . | nindent 8 }}
+      {{- end }}
       {{- if eq (dig "admin" "metrics" "open" $.Values.config) "token" }}
       authorization:
-        credentials: {name: {{ include "skeinmq.adminSecret" $ }}, key: token}
+        credentials: {name: {{ quote $mq.adminSecret }}, key: token}
       {{- end }}
-{{- end }}
-{{- end }}
-{{- with .Values.prometheusRule }}
-{{- if .enabled }}
+{{- end }}{{ end }}
+{{- with and .Values.prometheusRule.enabled .Values.prometheusRule }}
+{{- $base := .runbookBase }}
+{{- $disabled := .disabled }}
+{{- if not (or $.Values.replicaCount $mq.replicas) }}{{ $disabled = append $disabled "SkeinMQNoBrokerUp" }}{{ end }}
+{{- $own := printf "{namespace=%q,job=~%q}" $mq.namespace (join "|" $jobs) }}
 ---
 apiVersion: monitoring.coreos.com/v1
 kind: PrometheusRule
-metadata:
-  name: {{ $full }}
-  labels:
-    {{- include "skeinmq.labels" $ | nindent 4 }}
-    {{- with .labels }}
-    {{- toYaml . | nindent 4 }}
-    {{- end }}
+{{ include "skeinmq.metadata" (dict "root" $ "name" $mq.name "namespace" .namespace "labels" .labels) }}
 spec:
   groups:
-    {{- $disabled := .disabled }}
-    {{- if not (or $.Values.replicaCount (include "skeinmq.replicas" $ | int)) }}{{ $disabled = append $disabled "SkeinMQNoBrokerUp" }}{{ end }}
-    {{- $base := .runbookBase }}
     {{- range (fromYaml ($.Files.Get "monitoring/alerts.yaml")).groups }}
     - name: {{ .name }}
       rules:
-        {{- range .rules }}
-        {{- if not (has .alert $disabled) }}
-        {{- $_ := set .annotations "runbook_url" (printf "%s%s" $base .annotations.runbook_url) }}
-        {{- if and (eq .alert "SkeinMQNoBrokerUp") (or $.Values.serviceMonitor.enabled $.Values.podMonitor.enabled) }}
-        {{- /* The jobs are named as the Prometheus operator does it. kube-state-metrics, if it is there, tells of a scale to 0. */}}
-        {{- $n := $.Release.Namespace }}
-        {{- $up := printf "up{namespace=%q,job=~\"%s|%s/%s\"}" $n (include "skeinmq.peers" $) $n $full }}
-        {{- $_ := set . "expr" (printf "absent(%s == 1) unless on () kube_statefulset_replicas{namespace=%q,statefulset=%q} == 0" $up $n $full) }}
-        {{- $_ := merge .labels (dict "namespace" $n "job" (ternary (include "skeinmq.peers" $) (print $n "/" $full) $.Values.serviceMonitor.enabled)) }}
+        {{- range .rules }}{{ if not (has .alert $disabled) }}
+        {{- $_ := set .annotations "runbook_url" (print $base .annotations.runbook_url) }}
+        {{- /* Without a monitor the chart does not know the labels of its pods' series. */}}
+        {{- if and $jobs (eq .alert "SkeinMQNoBrokerUp") }}
+          {{- $wanted := printf "kube_statefulset_replicas{namespace=%q,statefulset=%q}" $mq.namespace $mq.name }}
+          {{- $_ = set . "expr" (printf "absent(up%s == 1) unless on () %s == 0" $own $wanted) }}
+          {{- $_ = merge .labels (dict "namespace" $mq.namespace "job" (last $jobs)) }}
+        {{- else if $jobs }}
+          {{- $_ = set . "expr" (regexReplaceAll `\b(skeinmq|process)_\w+` .expr (print "${0}" $own) | replace "}{" ",") }}
         {{- end }}
         {{- list . | toYaml | nindent 8 }}
-        {{- end }}
-        {{- end }}
+        {{- end }}{{ end }}
     {{- end }}
-    {{- with .extraGroups }}
-    {{- toYaml . | nindent 4 }}
-    {{- end }}
+    {{- with .extraGroups }}{{ toYaml . | nindent 4 }}{{ end }}
 {{- end }}
-{{- end }}
-{{- if .Values.dashboards.enabled }}
-{{- range $path, $_ := .Files.Glob "dashboards/*.json" }}
+{{- with $dashboards := and .Values.dashboards.enabled .Values.dashboards }}
+{{- range $path, $_ := $.Files.Glob "dashboards/*.json" }}
 ---
 apiVersion: v1
 kind: ConfigMap
-metadata:
-  name: {{ $full }}-dashboard-{{ base $path | trimSuffix ".json" }}
-  labels:
-    {{- include "skeinmq.labels" $ | nindent 4 }}
-    {{ $.Values.dashboards.label }}: {{ $.Values.dashboards.labelValue | quote }}
-  {{- with $.Values.dashboards.annotations }}
-  annotations: {{- toYaml . | nindent 4 }}
-  {{- end }}
+{{ include "skeinmq.metadata" (dict "root" $ "name" (print $mq.name "-dashboard-" (base $path | trimSuffix ".json"))
+  "labels" (dict $dashboards.label $dashboards.labelValue) "annotations" $dashboards.annotations) }}
 data:
-  skeinmq-{{ base $path }}: |
-    {{- $.Files.Get $path | nindent 4 }}
+  skeinmq-{{ base $path }}: | {{- $.Files.Get $path | nindent 4 }}
 {{- end }}
 {{- end }}

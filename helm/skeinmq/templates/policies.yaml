@@ -1,146 +1,106 @@
-{{- $full := include "skeinmq.fullname" . -}}
-{{- if .Values.serviceAccount.create }}
+{{- include "skeinmq.load" . -}}
+{{- $v := .Values -}}
+{{- $mq := .mq -}}
+{{- $metadata := include "skeinmq.metadata" (dict "root" $ "name" $mq.name) -}}
+{{- with and $v.serviceAccount.create $v.serviceAccount }}
 apiVersion: v1
 kind: ServiceAccount
-metadata:
-  name: {{ include "skeinmq.serviceAccount" . | quote }}
-  labels: {{- include "skeinmq.labels" . | nindent 4 }}
-  {{- with .Values.serviceAccount.annotations }}
-  annotations: {{- toYaml . | nindent 4 }}
-  {{- end }}
-automountServiceAccountToken: {{ .Values.serviceAccount.automountToken }}
+{{ include "skeinmq.metadata" (dict "root" $ "name" $mq.account "annotations" .annotations) }}
+automountServiceAccountToken: {{ .automountToken }}
 {{- end }}
-{{- if and (include "skeinmq.usesApi" .) .Values.rbac.create }}
+{{- if and $mq.usesApi $v.rbac.create }}
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
-metadata:
-  name: {{ $full }}
-  labels: {{- include "skeinmq.labels" . | nindent 4 }}
+{{ $metadata }}
 rules:
-  {{- with include "skeinmq.lease" . }}
+  {{- if $mq.lease }}
   # The nodes make the Lease themselves, by PUT: so even `create` can be limited to its name.
   - apiGroups: [coordination.k8s.io]
     resources: [leases]
-    resourceNames: [{{ quote . }}]
+    resourceNames: [{{ quote $mq.name }}]
     verbs: [get, update, create]
   {{- end }}
-  {{- if .Values.cluster.enabled }}
+  {{- if $v.cluster.enabled }}
   # A pod that is told to stop looks whether it is to come back.
-  - apiGroups: [apps]
-    resources: [statefulsets]
-    resourceNames: [{{ quote $full }}]
-    verbs: [get]
+  - {apiGroups: [apps], resources: [statefulsets], resourceNames: [{{ quote $mq.name }}], verbs: [get]}
   {{- end }}
-  {{- with and (include "skeinmq.usersByApi" .) .Values.auth.users }}
+  {{- with and $mq.usersByApi $v.auth.users }}
   {{- $secrets := list }}
   {{- range . }}{{ $secrets = append $secrets .secret }}{{ end }}
-  - apiGroups: [""]
-    resources: [secrets]
-    resourceNames: {{ uniq $secrets | toJson }}
-    verbs: [get]
+  - {apiGroups: [""], resources: [secrets], resourceNames: {{ uniq $secrets | toJson }}, verbs: [get]}
   {{- end }}
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: RoleBinding
-metadata:
-  name: {{ $full }}
-  labels: {{- include "skeinmq.labels" . | nindent 4 }}
-roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: {{ $full }}}
-subjects:
-  - {kind: ServiceAccount, name: {{ include "skeinmq.serviceAccount" . | quote }}, namespace: {{ quote .Release.Namespace }}}
+{{ $metadata }}
+roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: {{ $mq.name }}}
+subjects: [{kind: ServiceAccount, name: {{ quote $mq.account }}, namespace: {{ quote $mq.namespace }}}]
 {{- end }}
-{{- if .Values.podDisruptionBudget.enabled }}
+{{- if $v.podDisruptionBudget.enabled }}
 ---
 apiVersion: policy/v1
 kind: PodDisruptionBudget
-metadata:
-  name: {{ $full }}
-  labels: {{- include "skeinmq.labels" . | nindent 4 }}
+{{ $metadata }}
 spec:
-  maxUnavailable: {{ .Values.podDisruptionBudget.maxUnavailable }}
-  selector:
-    matchLabels: {{- include "skeinmq.selector" . | nindent 6 }}
+  maxUnavailable: {{ $v.podDisruptionBudget.maxUnavailable }}
+  selector: {matchLabels: {{ toJson $mq.selectors.broker }}}
 {{- end }}
-{{- if .Values.networkPolicy.enabled }}
+{{- if $v.networkPolicy.enabled }}
 ---
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
-metadata:
-  name: {{ $full }}
-  labels: {{- include "skeinmq.labels" . | nindent 4 }}
+{{ $metadata }}
 spec:
-  podSelector:
-    matchLabels: {{- include "skeinmq.selector" . | nindent 6 }}
+  podSelector: {matchLabels: {{ toJson $mq.selectors.broker }}}
   policyTypes: [Ingress]
   ingress:
     - ports:
-        {{- range $name, $listener := .Values.listeners }}
-        {{- if $listener.enabled }}
+        {{- range $name, $_ := $mq.listeners }}
         - {port: {{ $name }}, protocol: TCP}
         {{- end }}
-        {{- end }}
-      {{- with .Values.networkPolicy.clients }}
+      {{- with $v.networkPolicy.clients }}
       from:
         {{- toYaml . | nindent 8 }}
-        - podSelector: # of `helm test`
-            matchLabels: {{- include "skeinmq.selector" (dict "component" "test" "Values" $.Values "Release" $.Release "Chart" $.Chart) | nindent 14 }}
+        - podSelector: {matchLabels: {{ toJson $mq.selectors.test }}}
       {{- end }}
-    {{- if .Values.cluster.enabled }}
-    - ports:
-        - {port: cluster, protocol: TCP}
-      from:
-        - podSelector:
-            matchLabels: {{- include "skeinmq.selector" . | nindent 14 }}
+    {{- if $v.cluster.enabled }}
+    - ports: [{port: cluster, protocol: TCP}]
+      from: [{podSelector: {matchLabels: {{ toJson $mq.selectors.broker }}}}]
     {{- end }}
-    - ports:
-        - {port: admin, protocol: TCP}
+    - ports: [{port: admin, protocol: TCP}]
       from:
-        {{- if .Values.networkPolicy.admin }}
-        {{- toYaml .Values.networkPolicy.admin | nindent 8 }}
-        {{- if not (include "skeinmq.testedListener" .) }}
-        - podSelector:
-            matchLabels: {app.kubernetes.io/instance: {{ .Release.Name }}, app.kubernetes.io/component: test}
+        {{- with $v.networkPolicy.admin }}
+        {{- toYaml . | nindent 8 }}
+        {{- if not (include "skeinmq.testedListener" $) }}
+        - podSelector: {matchLabels: {{ toJson $mq.selectors.test }}}
         {{- end }}
-        {{- if .Values.backup.schedule }}
-        - podSelector:
-            matchLabels: {app.kubernetes.io/instance: {{ .Release.Name }}, app.kubernetes.io/component: backup}
+        {{- if $v.backup.schedule }}
+        - podSelector: {matchLabels: {{ toJson $mq.selectors.backup }}}
         {{- end }}
         {{- else }}
-        - podSelector: # of this release
-            matchLabels: {app.kubernetes.io/instance: {{ .Release.Name }}}
-        - podSelector:
-            matchLabels: {app.kubernetes.io/name: prometheus}
-          {{- if or .Values.serviceMonitor.enabled .Values.podMonitor.enabled }}
+        - podSelector: {matchLabels: {app.kubernetes.io/instance: {{ quote .Release.Name }}}}
+        - podSelector: {matchLabels: {app.kubernetes.io/name: prometheus}}
+          {{- if or $v.serviceMonitor.enabled $v.podMonitor.enabled }}
           namespaceSelector: {} # wherever the Prometheus operator has its Prometheus
           {{- end }}
         {{- end }}
-{{- if include "skeinmq.bundledEtcd" . }}
+{{- with $mq.etcd }}
 ---
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
-metadata:
-  name: {{ include "skeinmq.etcd" . }}
-  labels: {{- include "skeinmq.etcdLabels" . | nindent 4 }}
+{{ include "skeinmq.metadata" (dict "root" $ "name" .name "component" "etcd") }}
 spec:
-  podSelector:
-    matchLabels: {{- include "skeinmq.etcdSelector" . | nindent 6 }}
+  podSelector: {matchLabels: {{ toJson $mq.selectors.etcd }}}
   policyTypes: [Ingress]
   ingress:
-    - ports:
-        - {port: client, protocol: TCP}
-      from:
-        - podSelector:
-            matchLabels: {{- include "skeinmq.selector" . | nindent 14 }}
-    - ports:
-        - {port: client, protocol: TCP}
-        - {port: peer, protocol: TCP}
-      from:
-        - podSelector:
-            matchLabels: {{- include "skeinmq.etcdSelector" . | nindent 14 }}
+    - ports: [{port: client, protocol: TCP}]
+      from: [{podSelector: {matchLabels: {{ toJson $mq.selectors.broker }}}}]
+    - ports: [{port: client, protocol: TCP}, {port: peer, protocol: TCP}]
+      from: [{podSelector: {matchLabels: {{ toJson $mq.selectors.etcd }}}}]
 {{- end }}
 {{- end }}
-{{- range .Values.extraObjects }}
+{{- range $v.extraObjects }}
 ---
 {{ tpl (toYaml .) $ }}
 {{- end }}

@@ -1,80 +1,72 @@
-{{- $full := include "skeinmq.fullname" . -}}
+{{- /* The first install makes these, and upgrades keep them. */ -}}
+{{- include "skeinmq.load" . -}}
+{{- $mq := .mq -}}
 {{- /* Devices that have sessions on the volumes also have the password. */ -}}
-{{- $keepsVolumes := and .Values.persistence.enabled (ne (dig "whenDeleted" "" .Values.persistence.retention) "Delete") -}}
-{{- if and .Values.auth.enabled (not .Values.auth.existingSecret) -}}
-{{- $name := include "skeinmq.authSecret" . -}}
-{{- $password := include "skeinmq.kept" (dict "root" $ "secret" $name "key" "password" "given" .Values.auth.password "length" 24) -}}
-apiVersion: v1
-kind: Secret
-metadata:
-  name: {{ $name }}
-  labels: {{- include "skeinmq.labels" . | nindent 4 }}
-  {{- if $keepsVolumes }}
-  annotations: {helm.sh/resource-policy: keep}
-  {{- end }}
-type: Opaque
-data:
-  username: {{ .Values.auth.username | b64enc | quote }}
-  password: {{ $password | b64enc | quote }}
-  users.txt: {{ include "skeinmq.passwordLine" (dict "user" .Values.auth.username "password" $password) | printf "%s\n" | b64enc }}
-{{- end }}
-{{- if not .Values.admin.existingSecret }}
+{{- $keep := and $mq.keepsVolumes (dict "helm.sh/resource-policy" "keep") -}}
+{{- with .Values.auth }}{{ if and .enabled (not .existingSecret) }}
+{{- $kept := lookup "v1" "Secret" $mq.namespace $mq.authSecret | dig "data" "password" "" | b64dec }}
+{{- $password := or .password $kept (randAlphaNum 24) }}
 ---
-{{- $name := include "skeinmq.adminSecret" . }}
 apiVersion: v1
 kind: Secret
-metadata:
-  name: {{ $name }}
-  labels: {{- include "skeinmq.labels" . | nindent 4 }}
-  {{- if $keepsVolumes }}
-  annotations: {helm.sh/resource-policy: keep}
-  {{- end }}
+{{ include "skeinmq.metadata" (dict "root" $ "name" $mq.authSecret "annotations" $keep) }}
 type: Opaque
 data:
-  token: {{ include "skeinmq.kept" (dict "root" $ "secret" $name "key" "token" "given" .Values.admin.token "length" 48) | b64enc | quote }}
+  username: {{ b64enc .username | quote }}
+  password: {{ b64enc $password | quote }}
+  users.txt: {{ include "skeinmq.passwordLine" (dict "user" .username "password" $password) | printf "%s\n" | b64enc }}
+{{- end }}{{ end }}
+{{- if not .Values.admin.existingSecret }}
+{{- $kept := lookup "v1" "Secret" $mq.namespace $mq.adminSecret | dig "data" "token" "" | b64dec }}
+---
+apiVersion: v1
+kind: Secret
+{{ include "skeinmq.metadata" (dict "root" $ "name" $mq.adminSecret "annotations" $keep) }}
+type: Opaque
+data:
+  token: {{ or .Values.admin.token $kept (randAlphaNum 48) | b64enc | quote }}
 {{- end }}
 {{- if and .Values.cluster.enabled (eq .Values.internalTls.mode "generate") }}
-{{- $caName := printf "%s-ca" $full }}
-{{- $there := lookup "v1" "Secret" .Release.Namespace $caName }}
-{{- $ca := dict }}
-{{- if $there }}
-{{- $ca = buildCustomCert (index $there.data "ca.crt") (index $there.data "ca.key") }}
+{{- $ca := print $mq.name "-ca" }}
+{{- $authority := dict }}
+{{- with (lookup "v1" "Secret" $mq.namespace $ca).data }}
+  {{- $authority = buildCustomCert (get . "ca.crt") (get . "ca.key") }}
 {{- else }}
-{{- $ca = genCAWithKey $caName 3650 (genPrivateKey "ecdsa") }}
+  {{- $authority = genCAWithKey $ca 3650 (genPrivateKey "ecdsa") }}
 {{- end }}
 ---
 apiVersion: v1
 kind: Secret
-metadata:
-  name: {{ $caName }}
-  labels: {{- include "skeinmq.labels" . | nindent 4 }}
+{{ include "skeinmq.metadata" (dict "root" $ "name" $ca) }}
 type: Opaque
 data:
-  ca.crt: {{ $ca.Cert | b64enc }}
-  ca.key: {{ $ca.Key | b64enc }}
-{{- $wanted := dict (printf "%s-node-tls" $full) (include "skeinmq.nodeNames" .) }}
-{{- if include "skeinmq.bundledEtcd" . }}{{ $_ := set $wanted (printf "%s-etcd-tls" $full) (include "skeinmq.etcdNames" .) }}{{ end }}
-{{- range $name, $names := $wanted }}
-{{- $made := include "skeinmq.certificate" (dict "root" $ "secret" $name "names" $names "ca" $ca) | fromJson }}
+  ca.crt: {{ b64enc $authority.Cert }}
+  ca.key: {{ b64enc $authority.Key }}
+{{- range $name, $names := include "skeinmq.certificates" . | fromYaml }}
+{{- /* A certificate is kept as long as its names and its authority are the same. */}}
+{{- $mark := print (toJson $names) $authority.Cert | sha256sum | trunc 32 }}
+{{- $there := lookup "v1" "Secret" $mq.namespace $name }}
 ---
 apiVersion: v1
 kind: Secret
-metadata:
-  name: {{ $name }}
-  labels: {{- include "skeinmq.labels" $ | nindent 4 }}
-  annotations:
-    skeinmq/made-for: {{ $made.mark | quote }}
+{{ include "skeinmq.metadata" (dict "root" $ "name" $name "annotations" (dict "skeinmq/made-for" $mark)) }}
 type: kubernetes.io/tls
-data: {{- toYaml $made.data | nindent 2 }}
+{{- if eq $mark (dig "metadata" "annotations" "skeinmq/made-for" "" $there) }}
+data: {{- toYaml $there.data | nindent 2 }}
+{{- else }}
+{{- $made := genSignedCertWithKey $name (list "127.0.0.1") $names 3650 $authority (genPrivateKey "ecdsa") }}
+data:
+  ca.crt: {{ b64enc $authority.Cert }}
+  tls.crt: {{ b64enc $made.Cert }}
+  tls.key: {{ b64enc $made.Key }}
 {{- end }}
 {{- end }}
-{{- with include "skeinmq.headers" . }}
+{{- end }}
+{{- with $mq.headers }}
 ---
 apiVersion: v1
 kind: Secret
-metadata:
-  name: {{ $full }}-headers
-  labels: {{- include "skeinmq.labels" $ | nindent 4 }}
+{{ include "skeinmq.metadata" (dict "root" $ "name" (print $mq.name "-headers")) }}
 type: Opaque
-data: {{- trim . | nindent 2 }}
+data: {{- toYaml . | nindent 2 }}
 {{- end }}

@@ -1,63 +1,51 @@
-{{- $full := include "skeinmq.fullname" . -}}
+{{- include "skeinmq.load" . -}}
+{{- $mq := .mq -}}
 # For the nodes among themselves, and for monitoring: also those that are not ready have a name.
 apiVersion: v1
 kind: Service
-metadata:
-  name: {{ include "skeinmq.peers" . }}
-  labels:
-    {{- include "skeinmq.labels" . | nindent 4 }}
-    skeinmq/service: peers
+{{ include "skeinmq.metadata" (dict "root" $ "name" (print $mq.name "-peers") "labels" (dict "skeinmq/service" "peers")) }}
 spec:
   clusterIP: None
   publishNotReadyAddresses: true
-  selector: {{- include "skeinmq.selector" . | nindent 4 }}
+  selector: {{ toJson $mq.selectors.broker }}
   ports:
     {{- if .Values.cluster.enabled }}
     - {name: cluster, port: {{ .Values.cluster.port }}, targetPort: cluster, appProtocol: grpc}
     {{- end }}
     - {name: admin, port: {{ .Values.admin.port }}, targetPort: admin, appProtocol: http}
 {{- /* Listeners and the admin port have one each; those of `services` have several ports. */}}
-{{- $doors := merge (dict "admin" (merge (dict "enabled" true) .Values.admin)) .Values.listeners }}
+{{- $ports := merge (dict "admin" .Values.admin) $mq.listeners }}
 {{- $services := deepCopy .Values.services }}
-{{- range $name, $door := $doors }}
-{{- if $door.enabled }}{{ $_ := set $services $name (merge (dict "listeners" (list $name)) ($door.service | default dict)) }}{{ end }}
+{{- range $name, $_ := $ports }}
+  {{- $_ = set $services $name (merge (dict "listeners" (list $name)) (default dict .service)) }}
 {{- end }}
-{{- range $name, $service := $services }}
-{{- if dig "enabled" true $service }}
+{{- range $name, $service := $services }}{{ if dig "enabled" true . }}
+{{- $type := default "ClusterIP" .type }}
+{{- if and $mq.secondFamily (ne $name "admin") }}{{ $_ := merge . (dict "ipFamilyPolicy" "PreferDualStack") }}{{ end }}
 ---
 apiVersion: v1
 kind: Service
-metadata:
-  name: {{ $full }}-{{ $name }}
-  labels:
-    {{- include "skeinmq.labels" $ | nindent 4 }}
-    {{- with $service.labels }}
-    {{- toYaml . | nindent 4 }}
-    {{- end }}
-    skeinmq/service: {{ $name }}
-  {{- with $service.annotations }}
-  annotations: {{- toYaml . | nindent 4 }}
-  {{- end }}
+{{ include "skeinmq.metadata" (dict "root" $ "name" (print $mq.name "-" $name) "annotations" .annotations
+  "labels" (merge (dict "skeinmq/service" $name) (default dict .labels))) }}
 spec:
-  type: {{ default "ClusterIP" $service.type }}
-  {{- range $field := list "loadBalancerClass" "loadBalancerIP" "loadBalancerSourceRanges" "externalTrafficPolicy" "sessionAffinity" "ipFamilyPolicy" }}
-  {{- with index $service $field }}
-  {{ $field }}: {{ toYaml . | nindent 4 }}
+  type: {{ $type }}
+  {{- range $field, $value := omit . "enabled" "type" "port" "nodePort" "annotations" "labels" "listeners" }}
+  {{- with $value }}
+  {{ $field }}: {{ toJson . }}
   {{- end }}
   {{- end }}
-  selector: {{- include "skeinmq.selector" $ | nindent 4 }}
+  selector: {{ toJson $mq.selectors.broker }}
   ports:
-    {{- range $service.listeners }}
-    {{- $door := get $doors . | default dict }}
+    {{- range .listeners }}
+    {{- $listener := get $ports . | default dict }}
     - name: {{ . }}
-      port: {{ dig "service" "port" $door.port $door }}
+      port: {{ dig "service" "port" $listener.port $listener }}
       targetPort: {{ . }}
-      {{- if eq (toString $door.scheme) "ws" }}
+      {{- if eq (toString $listener.scheme) "ws" }}
       appProtocol: kubernetes.io/ws
       {{- end }}
-      {{- with and (ne (default "ClusterIP" $service.type) "ClusterIP") (dig "service" "nodePort" 0 $door) }}
+      {{- with and (ne $type "ClusterIP") (dig "service" "nodePort" 0 $listener) }}
       nodePort: {{ . }}
       {{- end }}
     {{- end }}
-{{- end }}
-{{- end }}
+{{- end }}{{ end }}

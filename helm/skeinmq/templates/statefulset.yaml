@@ -1,110 +1,143 @@
+{{- include "skeinmq.load" . -}}
+{{- $v := .Values -}}
+{{- $mq := .mq -}}
+{{- $annotations := dict "skeinmq/replica-count" (toString $v.replicaCount) "skeinmq/digest" $mq.digest -}}
+{{- with $mq.running.upgradedFrom }}{{ $_ := set $annotations "skeinmq/upgraded-from" . }}{{ end -}}
+{{- $secrets := include "skeinmq.projected" $mq.folders | fromYaml -}}
+
+{{- /* Clearing backup.restore only makes the init container idle: it goes when a new configuration or image replaces
+the pods anyway. Without a view of the cluster it stays with a bucket; a claim cannot stay in all pods for ever. */ -}}
+{{- $restore := or $v.backup.restore (and (not $mq.running.set) $v.backup.s3.url) -}}
+{{- if and (or $v.backup.s3.url $v.backup.claim) (eq (toYaml $mq.running.config) (toYaml $mq.config)) -}}
+  {{- range dig "spec" "template" "spec" "initContainers" list $mq.running.set -}}
+    {{- if and (eq .name "restore") (eq .image $mq.image) }}{{ $restore = true }}{{ end -}}
+  {{- end -}}
+{{- end -}}
 apiVersion: apps/v1
 kind: StatefulSet
-metadata:
-  name: {{ include "skeinmq.fullname" . }}
-  labels: {{- include "skeinmq.labels" . | nindent 4 }}
-  annotations:
-    skeinmq/replica-count: {{ quote .Values.replicaCount }}
-    {{- with include "skeinmq.upgradedFrom" . }}
-    skeinmq/upgraded-from: {{ quote . }}
-    {{- end }}
+{{ include "skeinmq.metadata" (dict "root" $ "name" $mq.name "annotations" $annotations) }}
 spec:
-  replicas: {{ include "skeinmq.replicas" . }}
-  serviceName: {{ include "skeinmq.peers" . }}
+  {{- /* Helm would reset a number that leaves the manifest to 1, so it gets the one that runs. */}}
+  {{- if or (not $v.autoscaled) $mq.running.set (hasKey $mq.running.pods $mq.name) }}
+  replicas: {{ $mq.replicas }}
+  {{- end }}
+  serviceName: {{ $mq.name }}-peers
   podManagementPolicy: Parallel
-  minReadySeconds: {{ .Values.minReadySeconds }}
-  updateStrategy: {{- toYaml .Values.updateStrategy | nindent 4 }}
-  selector:
-    matchLabels: {{- include "skeinmq.selector" . | nindent 6 }}
+  minReadySeconds: {{ $v.minReadySeconds }}
+  updateStrategy: {{ toJson $v.updateStrategy }}
+  selector: {matchLabels: {{ toJson $mq.selectors.broker }}}
   template:
     metadata:
-      labels:
-        {{- include "skeinmq.labels" . | nindent 8 }}
-        {{- with .Values.podLabels }}
-        {{- toYaml . | nindent 8 }}
-        {{- end }}
+      {{- $labels := merge (dict) $mq.selectors.broker $v.podLabels $v.commonLabels (omit $mq.labels "helm.sh/chart") }}
+      labels: {{- toYaml $labels | nindent 8 }}
       annotations:
         # Each revision has its own configuration. Users, access rules and certificates are not part of it: they reload.
-        skeinmq/skeinmq.yaml: |
-          {{- include "skeinmq.config" . | nindent 10 }}
-        {{- if and .Values.cluster.enabled (eq .Values.internalTls.mode "generate") }}
-        skeinmq/names: {{ include "skeinmq.nodeNames" . | sha256sum | trunc 32 }}
+        skeinmq/skeinmq.yaml: | {{- toYaml $mq.config | nindent 10 }}
+        {{- if and $v.cluster.enabled (eq $v.internalTls.mode "generate") }}
+        {{- $names := get (include "skeinmq.certificates" . | fromYaml) (print $mq.name "-node-tls") }}
+        skeinmq/names: {{ toJson $names | sha256sum | trunc 32 | quote }}
         {{- end }}
-        {{- with .Values.podAnnotations }}
-        {{- toYaml . | nindent 8 }}
-        {{- end }}
+        {{- with $v.podAnnotations }}{{ toYaml . | nindent 8 }}{{ end }}
     spec:
-      serviceAccountName: {{ include "skeinmq.serviceAccount" . | quote }}
-      automountServiceAccountToken: {{ .Values.serviceAccount.automountToken }}
-      enableServiceLinks: false
-      terminationGracePeriodSeconds: {{ .Values.drain.terminationGracePeriodSeconds }}
-      securityContext: {{- include "skeinmq.podSecurity" (dict "root" . "context" .Values.podSecurityContext) | nindent 8 }}
-      {{- with .Values.imagePullSecrets }}
-      imagePullSecrets: {{- toYaml . | nindent 8 }}
-      {{- end }}
-      {{- with .Values.priorityClassName }}
-      priorityClassName: {{ quote . }}
-      {{- end }}
-      {{- with .Values.runtimeClassName }}
-      runtimeClassName: {{ quote . }}
-      {{- end }}
-      {{- with .Values.nodeSelector }}
-      nodeSelector: {{- toYaml . | nindent 8 }}
-      {{- end }}
-      {{- with .Values.tolerations }}
-      tolerations: {{- toYaml . | nindent 8 }}
-      {{- end }}
-      {{- with .Values.affinity }}
-      affinity: {{- toYaml . | nindent 8 }}
-      {{- end }}
-      topologySpreadConstraints: {{- include "skeinmq.spread" . | nindent 8 }}
-      {{- if or .Values.initContainers (include "skeinmq.hasRestore" .) }}
+      serviceAccountName: {{ quote $mq.account }}
+      automountServiceAccountToken: {{ $v.serviceAccount.automountToken }}
+      terminationGracePeriodSeconds: {{ $v.drain.terminationGracePeriodSeconds }}
+      {{- $fields := pick $v "priorityClassName" "runtimeClassName" "nodeSelector" "tolerations" "affinity" }}
+      {{- include "skeinmq.podSpec" (dict "root" $ "security" $v.podSecurityContext "fields" $fields) | nindent 6 }}
+      topologySpreadConstraints:
+        {{- with $v.topologySpreadConstraints }}{{ toYaml . | nindent 8 }}
+        {{- else }}{{ include "skeinmq.spread" $mq.selectors.broker | indent 8 }}{{ end }}
+      {{- if or $v.initContainers $restore }}
       initContainers:
-        {{- with .Values.initContainers }}
-        {{- toYaml . | nindent 8 }}
-        {{- end }}
-        {{- if include "skeinmq.hasRestore" . }}
-        {{- $from := dict "configMapKeyRef" (dict "name" (print (include "skeinmq.fullname" .) "-restore") "key" "from") }}
+        {{- with $v.initContainers }}{{ toYaml . | nindent 8 }}{{ end }}
+        {{- if $restore }}
         - name: restore
           args: [restore, $(FROM), --node=$(POD), --data-dir=/var/lib/skeinmq, --if-empty]
-          {{- include "skeinmq.backupContainer" (dict "env" (list (dict "name" "FROM" "valueFrom" $from)) "Values" .Values "Chart" .Chart) | nindent 10 }}
-            - {name: data, mountPath: /var/lib/skeinmq}
+          {{- $from := printf "{name: FROM, valueFrom: {configMapKeyRef: {name: %s-restore, key: from}}}" $mq.name }}
+          {{- $mount := "{name: data, mountPath: /var/lib/skeinmq}" }}
+          {{- include "skeinmq.backupContainer" (dict "root" $ "mount" $mount "env" $from) | nindent 10 }}
         {{- end }}
       {{- end }}
       containers:
         - name: skeinmq
-          image: {{ include "skeinmq.image" (dict "image" .Values.image "tag" .Chart.AppVersion) }}
-          imagePullPolicy: {{ .Values.image.pullPolicy }}
-          securityContext: {{- toYaml .Values.securityContext | nindent 12 }}
+          image: {{ $mq.image }}
+          imagePullPolicy: {{ $v.image.pullPolicy }}
+          securityContext: {{ toJson $v.securityContext }}
           args: [--config=/etc/skeinmq/config/skeinmq.yaml]
           env: {{- include "skeinmq.env" . | nindent 12 }}
-          ports: {{- include "skeinmq.ports" . | nindent 12 }}
+          {{- with $v.envFrom }}
+          envFrom: {{ toJson . }}
+          {{- end }}
+          ports:
+            {{- range $name, $_ := $mq.listeners }}
+            - {name: {{ $name }}, containerPort: {{ .port }}}
+            {{- end }}
+            {{- if $v.cluster.enabled }}
+            - {name: cluster, containerPort: {{ $v.cluster.port }}}
+            {{- end }}
+            - {name: admin, containerPort: {{ $v.admin.port }}}
           startupProbe:
             httpGet: {path: /startupz, port: admin}
-            {{- toYaml .Values.probes.startup | nindent 12 }}
+            {{- toYaml $v.probes.startup | nindent 12 }}
           livenessProbe:
             httpGet: {path: /livez, port: admin}
-            {{- toYaml .Values.probes.liveness | nindent 12 }}
+            {{- toYaml $v.probes.liveness | nindent 12 }}
           readinessProbe:
             httpGet: {path: /readyz, port: admin}
-            {{- toYaml .Values.probes.readiness | nindent 12 }}
-          resources: {{- toYaml .Values.resources | nindent 12 }}
-          volumeMounts: {{- include "skeinmq.mounts" . | nindent 12 }}
-        {{- with .Values.extraContainers }}
-        {{- toYaml . | nindent 8 }}
+            {{- toYaml $v.probes.readiness | nindent 12 }}
+          resources: {{- toYaml $v.resources | nindent 12 }}
+          volumeMounts:
+            - {name: data, mountPath: /var/lib/skeinmq}
+            - {name: tmp, mountPath: /tmp}
+            - {name: config, mountPath: /etc/skeinmq/config, readOnly: true}
+            {{- if $mq.usersByApi }}
+            - {name: users, mountPath: /etc/skeinmq/users}
+            {{- end }}
+            {{- if $mq.usesApi }}
+            - {name: kubernetes, mountPath: /etc/skeinmq/kubernetes, readOnly: true}
+            {{- end }}
+            {{- concat $secrets.mounts (default list $v.extraVolumeMounts) | toYaml | nindent 12 }}
+        {{- with $v.extraContainers }}{{ toYaml . | nindent 8 }}{{ end }}
+      volumes:
+        - {name: tmp, emptyDir: {}}
+        - name: config
+          projected:
+            sources:
+              - downwardAPI:
+                  items: [{path: skeinmq.yaml, fieldRef: {fieldPath: "metadata.annotations['skeinmq/skeinmq.yaml']"}}]
+              - configMap: {name: {{ $mq.name }}-access}
+        {{- if $mq.usersByApi }}
+        - {name: users, emptyDir: {medium: Memory, sizeLimit: 16Mi}}
         {{- end }}
-      volumes: {{- include "skeinmq.volumes" . | nindent 8 }}
-  {{- if .Values.persistence.enabled }}
-  persistentVolumeClaimRetentionPolicy: {{- toYaml .Values.persistence.retention | nindent 4 }}
+        {{- if $mq.usesApi }}
+        - name: kubernetes
+          projected:
+            defaultMode: 0440
+            sources:
+              # The kubelet renews a token when a fifth of its time is left, but not in a pod that stops.
+              - serviceAccountToken:
+                  {path: token, expirationSeconds: {{ mul 5 $v.drain.terminationGracePeriodSeconds | max 3600 }}}
+              - configMap: {name: kube-root-ca.crt, items: [{key: ca.crt, path: ca.crt}]}
+              - downwardAPI: {items: [{path: namespace, fieldRef: {fieldPath: metadata.namespace}}]}
+        {{- end }}
+        {{- with and $restore $v.backup.claim }}
+        - {name: backups, persistentVolumeClaim: {claimName: {{ quote . }}}}
+        {{- end }}
+        {{- if not $v.persistence.enabled }}
+        - {name: data, emptyDir: {}}
+        {{- end }}
+        {{- concat $secrets.volumes (default list $v.extraVolumes) | toYaml | nindent 8 }}
+  {{- with and $v.persistence.enabled $v.persistence }}
+  persistentVolumeClaimRetentionPolicy: {{ toJson .retention }}
   volumeClaimTemplates:
     - metadata:
         name: data
-        labels: {{- include "skeinmq.selector" . | nindent 10 }}
-        {{- with .Values.persistence.annotations }}
-        annotations: {{- toYaml . | nindent 10 }}
+        labels: {{ toJson $mq.selectors.broker }}
+        {{- with .annotations }}
+        annotations: {{ toJson . }}
         {{- end }}
       spec:
-        accessModes: {{- toYaml .Values.persistence.accessModes | nindent 10 }}
-        {{- include "skeinmq.storageClass" .Values.persistence.storageClass | nindent 8 }}
-        resources: {requests: {storage: {{ .Values.persistence.size }}}}
+        accessModes: {{ toJson .accessModes }}
+        {{- include "skeinmq.storageClass" .storageClass | nindent 8 }}
+        resources: {requests: {storage: {{ .size }}}}
   {{- end }}

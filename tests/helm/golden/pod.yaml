@@ -86,14 +86,14 @@ containers:
     readOnly: true
   - mountPath: /etc/skeinmq/users
     name: users
+  - mountPath: /etc/skeinmq/kubernetes
+    name: kubernetes
+    readOnly: true
   - mountPath: /etc/skeinmq/admin
     name: admin
     readOnly: true
   - mountPath: /etc/skeinmq/auth
     name: auth
-    readOnly: true
-  - mountPath: /etc/skeinmq/kubernetes
-    name: kubernetes
     readOnly: true
   - mountPath: /etc/skeinmq/node-tls
     name: node-tls
@@ -126,18 +126,6 @@ volumes:
     medium: Memory
     sizeLimit: 16Mi
   name: users
-- name: admin
-  projected:
-    defaultMode: 288
-    sources:
-    - secret:
-        name: mq-skeinmq-admin
-- name: auth
-  projected:
-    defaultMode: 288
-    sources:
-    - secret:
-        name: mq-skeinmq-auth
 - name: kubernetes
   projected:
     defaultMode: 288
@@ -155,6 +143,18 @@ volumes:
         - fieldRef:
             fieldPath: metadata.namespace
           path: namespace
+- name: admin
+  projected:
+    defaultMode: 288
+    sources:
+    - secret:
+        name: mq-skeinmq-admin
+- name: auth
+  projected:
+    defaultMode: 288
+    sources:
+    - secret:
+        name: mq-skeinmq-auth
 - name: node-tls
   projected:
     defaultMode: 288

@@ -1,98 +1,86 @@
-{{- /* Helm renders this file first. */ -}}
-{{- include "skeinmq.checkValuesAreComplete" . -}}
-{{- $full := include "skeinmq.fullname" . -}}
-{{- $host := printf "%s.%s" (include "skeinmq.peers" .) (include "skeinmq.domain" .) -}}
-{{- $last := max 0 (sub (include "skeinmq.replicas" . | int) 1) -}}
+{{- include "skeinmq.load" . -}}
+{{- $v := .Values -}}
+{{- $mq := .mq -}}
+{{- $first := printf "%s-0" $mq.name -}}
+{{- $last := printf "%s-%d" $mq.name (sub $mq.replicas 1 | max 0) -}}
+{{- if $v.autoscaled }}{{ $last = $first }}{{ end -}}
 {{- $name := include "skeinmq.testedListener" . -}}
-{{- $listener := get .Values.listeners $name | default dict -}}
-{{- $tls := eq (toString $listener.scheme) "tls" -}}
+{{- $listener := get $mq.listeners $name | default dict -}}
+{{- $resources := default dict $v.tests.resources | toJson -}}
 apiVersion: v1
 kind: Pod
-metadata:
-  name: {{ $full }}-test
-  labels: {{- include "skeinmq.labels" (dict "component" "test" "Values" .Values "Release" .Release "Chart" .Chart) | nindent 4 }}
-  annotations:
-    helm.sh/hook: test
-    helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
+{{ include "skeinmq.metadata" (dict "root" $ "name" (print $mq.name "-test" $mq.hookSuffix) "component" "test"
+  "annotations" (dict "helm.sh/hook" "test" "helm.sh/hook-delete-policy" "before-hook-creation,hook-succeeded")) }}
 spec:
   restartPolicy: Never
   automountServiceAccountToken: false
-  enableServiceLinks: false
-  securityContext:
-    {{- $ids := dict "runAsNonRoot" true "runAsUser" 10003 "runAsGroup" 10003 }}
-    {{- include "skeinmq.podSecurity" (dict "root" . "context" $ids) | nindent 4 }}
-    seccompProfile: {type: RuntimeDefault}
-  {{- with .Values.imagePullSecrets }}
-  imagePullSecrets: {{- toYaml . | nindent 4 }}
-  {{- end }}
+  {{- $security := dict "runAsNonRoot" true "runAsUser" 10003 "runAsGroup" 10003
+    "seccompProfile" (dict "type" "RuntimeDefault") }}
+  {{- include "skeinmq.podSpec" (dict "root" $ "security" $security) | nindent 2 }}
   {{- if $name }}
-  # A durable session subscribes at the first node and goes away, a message is published at the last one, and the session comes back for it.
+  # A durable session subscribes at the first node and leaves. It gets a message that is published at the last one.
   containers:
     - name: publish
-      image: {{ include "skeinmq.image" (dict "image" .Values.tests.image "tag" "") }}
-      imagePullPolicy: {{ .Values.tests.image.pullPolicy }}
-      securityContext:
-        allowPrivilegeEscalation: false
-        readOnlyRootFilesystem: true
-        capabilities: {drop: [ALL]}
+      image: {{ include "skeinmq.image" $v.tests.image }}
+      imagePullPolicy: {{ $v.tests.image.pullPolicy }}
+      securityContext: {allowPrivilegeEscalation: false, readOnlyRootFilesystem: true, capabilities: {drop: [ALL]}}
+      resources: {{ $resources }}
       command: [/bin/sh, -euc]
       args:
         - |
+          first={{ $first }}.{{ $mq.peersHost }} last={{ $last }}.{{ $mq.peersHost }}
           set -- -p {{ $listener.port }} -q 1 -t skeinmq/helm-test
-          {{- if $tls }}
+          {{- if $listener.certificates }}
           # The certificate has the names that devices use, not those of pods: only its authority is checked.
-          if [ -s /tls/ca.crt ]; then set -- "$@" --cafile /tls/ca.crt; else set -- "$@" --cafile /tls/tls.crt --capath /etc/ssl/certs; fi
-          set -- "$@" --insecure
+          if [ -s /tls/ca.crt ]; then set -- "$@" --insecure --cafile /tls/ca.crt
+          else set -- "$@" --insecure --cafile /tls/tls.crt --capath /etc/ssl/certs; fi
           {{- end }}
-          {{- if or .Values.auth.enabled .Values.auth.users }}
+          {{- if or $v.auth.enabled $v.auth.users }}
           set -- "$@" -u "$USERNAME" -P "$PASSWORD"
           {{- end }}
-          mosquitto_sub -h {{ $full }}-0.{{ $host }} "$@" -i helm-test -c -E
-          mosquitto_pub -i helm-test-publisher -h {{ $full }}-{{ $last }}.{{ $host }} "$@" -m works
-          got=$(mosquitto_sub -h {{ $full }}-{{ $last }}.{{ $host }} "$@" -i helm-test -c -C 1 -W 30)
-          mosquitto_sub -h {{ $full }}-0.{{ $host }} "$@" -i helm-test -E
+          mosquitto_sub -h $first "$@" -i helm-test -c -E
+          mosquitto_pub -h $last "$@" -i helm-test-publisher -m works
+          got=$(mosquitto_sub -h $last "$@" -i helm-test -c -C 1 -W 30)
+          mosquitto_sub -h $first "$@" -i helm-test -E
           [ "$got" = works ]
-          echo "through {{ $name }}, published at {{ $full }}-{{ $last }}, subscribed at {{ $full }}-0: $got"
-      {{- if .Values.auth.enabled }}
+          echo "through {{ $name }}, published at {{ $last }}, subscribed at {{ $first }}: $got"
+      {{- if $v.auth.enabled }}
       env:
-        - name: USERNAME
-          valueFrom: {secretKeyRef: {name: {{ include "skeinmq.authSecret" . | quote }}, key: username}}
-        - name: PASSWORD
-          valueFrom: {secretKeyRef: {name: {{ include "skeinmq.authSecret" . | quote }}, key: password}}
-      {{- else if .Values.auth.users }}
-      {{- $user := first .Values.auth.users }}
+        - {name: USERNAME, valueFrom: {secretKeyRef: {name: {{ quote $mq.authSecret }}, key: username}}}
+        - {name: PASSWORD, valueFrom: {secretKeyRef: {name: {{ quote $mq.authSecret }}, key: password}}}
+      {{- else if $v.auth.users }}
+      {{- $user := first $v.auth.users }}
       env:
         - {name: USERNAME, value: {{ quote $user.name }}}
         - name: PASSWORD
           valueFrom: {secretKeyRef: {name: {{ quote $user.secret }}, key: {{ default "password" $user.key | quote }}}}
       {{- end }}
-      resources:
-        requests: {cpu: 10m, memory: 16Mi}
-        limits: {memory: 64Mi}
-  {{- if $tls }}
+  {{- with $listener.certificates }}
       volumeMounts: [{name: tls, mountPath: /tls, readOnly: true}]
   volumes:
     - name: tls
       secret:
-        secretName: {{ dig "tls" "existingSecret" "" $listener | default (include "skeinmq.clientTlsSecret" .) | quote }}
+        secretName: {{ default $mq.clientTlsSecret .existingSecret | quote }}
         optional: true
         items: [{key: ca.crt, path: ca.crt}, {key: tls.crt, path: tls.crt}]
   {{- end }}
   {{- else }}
-  # No listener would let this pod in. Through the admin API a message is retained at the last node, and read at the first one.
-  {{- $publish := list "publish" "skeinmq/helm-test" "--message=works" "--retain" "--expiry=60" }}
-  {{- range $field, $step := dict "initContainers" (list "retain" $last $publish) "containers" (list "publish" 0 (list "retained" "get" "skeinmq/helm-test")) }}
+  # No listener would let this pod in. The admin API retains a message at the last node, and reads it at the first one.
+  {{- range $field, $step := dict
+    "initContainers" (list "retain" $last "[publish, skeinmq/helm-test, --message=works, --retain, --expiry=60]")
+    "containers" (list "publish" $first "[retained, get, skeinmq/helm-test]") }}
   {{ $field }}:
     - name: {{ first $step }}
-      image: {{ include "skeinmq.image" (dict "image" $.Values.image "tag" $.Chart.AppVersion) }}
-      imagePullPolicy: {{ $.Values.image.pullPolicy }}
-      securityContext: {{- toYaml $.Values.securityContext | nindent 8 }}
-      command: [skeinmqctl, "--server=http://{{ $full }}-{{ index $step 1 }}.{{ $host }}:{{ $.Values.admin.port }}", --token-file=/admin/token]
-      args: {{ last $step | toJson }}
-      resources:
-        requests: {cpu: 10m, memory: 16Mi}
-        limits: {memory: 64Mi}
+      image: {{ $mq.image }}
+      imagePullPolicy: {{ $v.image.pullPolicy }}
+      securityContext: {{ toJson $v.securityContext }}
+      resources: {{ $resources }}
+      command:
+        - skeinmqctl
+        - --server=http://{{ index $step 1 }}.{{ $mq.peersHost }}:{{ $v.admin.port }}
+        - --token-file=/admin/token
+      args: {{ last $step }}
       volumeMounts: [{name: admin, mountPath: /admin, readOnly: true}]
   {{- end }}
-  volumes: [{name: admin, secret: {secretName: {{ include "skeinmq.adminSecret" . | quote }}}}]
+  volumes: [{name: admin, secret: {secretName: {{ quote $mq.adminSecret }}}}]
   {{- end }}

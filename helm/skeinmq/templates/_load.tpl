@@ -1,0 +1,116 @@
+{{/*
+Each file begins with "skeinmq.load". It checks the values, and computes once what several files need:
+
+  .mq            names and switches (skeinmq.names), selectors, labels, replicas and digest
+  .mq.running    what the cluster has of this release (_upgrade.tpl); empty for a tool that only renders the chart
+  .mq.listeners, .mq.config, .mq.rules    the broker's configuration (_config.tpl)
+  .mq.folders    the Secrets that a broker mounts (_pod.tpl)
+*/}}
+{{- define "skeinmq.load" -}}
+{{- if not (hasKey .Values "backup") -}}
+  {{- $flag := "--reset-then-reuse-values (Helm 3.14)" -}}
+  {{- fail (printf "the values are those of an older chart: use %s instead of --reuse-values" $flag) -}}
+{{- else if not .mq -}}
+  {{- $mq := include "skeinmq.names" . | fromYaml -}}
+  {{- $_ := set . "mq" $mq -}}
+  {{- include "skeinmq.loadRunning" . -}}
+  {{- include "skeinmq.loadConfig" . -}}
+  {{- $_ = set $mq "folders" (include "skeinmq.folders" . | fromYaml) -}}
+  {{- /* It changes with the values, but tells nothing of passwords. */ -}}
+  {{- $inputs := list .Chart.Version (omit .Values "auth" "admin") $mq.config $mq.rules $mq.folders -}}
+  {{- $_ = set $mq "digest" (toJson $inputs | sha256sum | trunc 8) -}}
+  {{- /* A Pod cannot change. Helm replaces its hooks; `kubectl apply` needs a new name. */ -}}
+  {{- $_ = set $mq "hookSuffix" (ternary "" (print "-" $mq.digest) $mq.running.visible) -}}
+  {{- include "skeinmq.planUpgrade" . -}}
+  {{- /* The values first: a mistake in them must show before nodes are stopped. */ -}}
+  {{- range list "Values" "Listeners" "OldRelease" "Coordinator" "Volumes" -}}
+    {{- include (print "skeinmq.check" .) $ -}}
+  {{- end -}}
+{{- end -}}
+{{- end -}}
+
+{{- define "skeinmq.names" -}}
+{{- $v := .Values -}}
+{{- $name := include "skeinmq.fullname" . -}}
+{{- $namespace := default .Release.Namespace $v.namespaceOverride -}}
+{{- $domain := printf "%s.svc.%s" $namespace $v.clusterDomain -}}
+{{- $families := default (list "IPv4") $v.ipFamilies -}}
+{{- /* Only an account of this release gets the right to read the Secrets of auth.users. */ -}}
+{{- $ownRole := and $v.rbac.create $v.serviceAccount.create -}}
+{{- $usersByApi := and (or $v.auth.enabled $v.auth.users) (not $v.auth.mountUsers) $ownRole | empty | not -}}
+name: "{{ $name }}"
+namespace: "{{ $namespace }}"
+peersHost: {{ $name }}-peers.{{ $domain }}
+image: "{{ include "skeinmq.image" (merge (dict) $v.image (dict "tag" .Chart.AppVersion)) }}"
+account: "{{ default (ternary $name "default" $v.serviceAccount.create) $v.serviceAccount.name }}"
+authSecret: "{{ default (print $name "-auth") $v.auth.existingSecret }}"
+adminSecret: "{{ default (print $name "-admin") $v.admin.existingSecret }}"
+clientTlsSecret: "{{ default (print $name "-client-tls") $v.clientTls.existingSecret }}"
+backups: {{ default "/var/backups" $v.backup.s3.url | quote }}
+ipv6: {{ eq (first $families) "IPv6" }} # the family of a pod's own address
+secondFamily: "{{ rest $families | join "" | lower }}"
+anyAddress: "{{ ternary "[::]" "0.0.0.0" (eq (first $families) "IPv6") }}"
+tls: {{ ne $v.internalTls.mode "off" }}
+lease: {{ and $v.cluster.enabled (eq $v.coordinator "kubernetes") }}
+usersByApi: {{ $usersByApi }}
+usesApi: {{ or $v.cluster.enabled $usersByApi }}
+keepsVolumes: {{ and $v.persistence.enabled (ne (dig "whenDeleted" "" $v.persistence.retention) "Delete") }}
+{{- if and $v.cluster.enabled (eq $v.coordinator "etcd") $v.etcd.enabled }}
+etcd:
+  name: {{ $name }}-etcd
+  host: {{ $name }}-etcd.{{ $domain }}
+  scheme: {{ ternary "http" "https" (eq $v.internalTls.mode "off") }}
+  members:
+    {{- range until (int $v.etcd.members) }}
+    {{ $name }}-etcd-{{ . }}: {{ $name }}-etcd-{{ . }}.{{ $name }}-etcd.{{ $domain }}
+    {{- end }}
+{{- end }}
+headers: # the data of the Secret NAME-headers
+  {{- range $v.auth.authenticators }}{{ if .headers }}
+  {{ quote .name }}: {{ join "\n" .headers | b64enc | quote }}
+  {{- end }}{{ end }}
+selectors:
+  {{- range list "broker" "etcd" "backup" "check" "test" }}
+  {{ . }}:
+    app.kubernetes.io/name: "{{ default $.Chart.Name $v.nameOverride | trunc 63 }}"
+    app.kubernetes.io/instance: "{{ $.Release.Name }}"
+    app.kubernetes.io/component: {{ . }}
+  {{- end }}
+labels:
+  app.kubernetes.io/version: "{{ .Chart.AppVersion }}"
+  app.kubernetes.io/managed-by: {{ .Release.Service }}
+  helm.sh/chart: {{ .Chart.Name }}-{{ .Chart.Version | replace "+" "_" }}
+{{- end -}}
+
+{{/* These three also serve extraObjects. */}}
+{{- define "skeinmq.fullname" -}}
+{{- $name := default .Chart.Name .Values.nameOverride -}}
+{{- $full := ternary .Release.Name (printf "%s-%s" .Release.Name $name) (contains $name .Release.Name) -}}
+{{- default $full .Values.fullnameOverride | trunc 45 | trimSuffix "-" -}}
+{{- end -}}
+{{- define "skeinmq.selector" }}{{ toYaml .mq.selectors.broker }}{{ end -}}
+{{- define "skeinmq.labels" }}{{ merge (dict) .mq.selectors.broker .Values.commonLabels .mq.labels | toYaml }}{{ end -}}
+
+{{/* (dict "root" $ "name" NAME), and optionally "component", "namespace", "labels", "annotations". */}}
+{{- define "skeinmq.metadata" -}}
+{{- $mq := .root.mq -}}
+{{- $selector := get $mq.selectors (default "broker" .component) -}}
+metadata:
+  name: {{ quote .name }}
+  namespace: {{ default $mq.namespace .namespace | quote }}
+  labels: {{- merge (dict) $selector (default dict .labels) .root.Values.commonLabels $mq.labels | toYaml | nindent 4 }}
+  {{- with merge (dict) (default dict .annotations) (default dict .root.Values.commonAnnotations) }}
+  annotations: {{- toYaml . | nindent 4 }}
+  {{- end }}
+{{- end -}}
+
+{{- define "skeinmq.image" -}}
+{{ with .registry }}{{ . }}/{{ end }}{{ .repository }}{{ with .digest }}@{{ . }}{{ else }}:{{ .tag }}{{ end }}
+{{- end -}}
+
+{{/* A quantity in MiB. */}}
+{{- define "skeinmq.mebibytes" -}}
+{{- $units := dict "" 1.0 "m" 1e-3 "k" 1e3 "M" 1e6 "G" 1e9 "T" 1e12 "Ki" 0x1p10 "Mi" 0x1p20 "Gi" 0x1p30 "Ti" 0x1p40 -}}
+{{- $unit := regexFind "[A-Za-z]*$" (toString .) -}}
+{{- divf (mulf (trimSuffix $unit (toString .) | float64) (get $units $unit)) 1048576 -}}
+{{- end -}}
