@@ -134,7 +134,8 @@ def test_the_broker_and_its_check_get_env_from_and_the_token_outlasts_the_grace_
     documents = render(*PRODUCTION, "--set", "drain.terminationGracePeriodSeconds=1800")
     pod = documents["StatefulSet", BROKER]["spec"]["template"]["spec"]
     assert pod["containers"][0]["envFrom"] == [{"secretRef": {"name": "variables"}}]
-    assert documents["Pod", f"{BROKER}-check"]["spec"]["containers"][0]["envFrom"] == [{"secretRef": {"name": "variables", "optional": True}}]
+    check = documents["Pod", f"{BROKER}-check"]["spec"]["containers"][0]
+    assert check["envFrom"] == [{"secretRef": {"name": "variables", "optional": True}}]
     (account,) = [each["projected"]["sources"][0] for each in pod["volumes"] if each["name"] == "kubernetes"]
     assert account["serviceAccountToken"]["expirationSeconds"] == 9000
 

@@ -11,6 +11,13 @@ from chart import CHART, ROOT, render
 RULES = CHART / "monitoring" / "alerts.yaml"
 WHO = 'namespace="iot",job="mq",instance="mq-0"'
 
+
+def queues(*used):
+    """Nodes with a quota of 100 bytes."""
+    return {f'skeinmq_queue_quota_{name}{{namespace="iot",job="mq",instance="mq-{node}"}}': f"{value}x60"
+            for node, each in enumerate(used) for name, value in (("bytes", 100), ("used_bytes", each))}
+
+
 # Alert: series that are well, series that are not, and after how many minutes it has to have fired. A value is promtool's notation
 # (start+step x times), a minute each.
 CASES = {
@@ -23,6 +30,9 @@ CASES = {
                  {'skeinmq_peer_up{%s,peer="b"}': "1x10 0x60"}, 20),
     "PartitionsUnavailable": ({"skeinmq_partitions_unavailable{%s}": "0x60"}, {"skeinmq_partitions_unavailable{%s}": "0x9 85x60"}, 15),
     "PartitionsAtRisk": ({"skeinmq_partitions_at_risk{%s}": "85x10 0x50"}, {"skeinmq_partitions_at_risk{%s}": "0x9 85x60"}, 30),
+    "CopiesOnOneMachine": ({"skeinmq_partitions_on_one_machine{%s}": "25x20 0x40"}, {"skeinmq_partitions_on_one_machine{%s}": "25x60"}, 30),
+    "QueueHeadroom": (queues(62, 62, 62), queues(63, 63, 63), 10),
+    "OverQuota": (queues(100, 10), queues(120, 10), 5),
     "BelowMinCopies": ({"skeinmq_partitions_below_min_copies{%s}": "0x60"}, {"skeinmq_partitions_below_min_copies{%s}": "0x9 85x60"}, 15),
     "SessionsLost": ({"skeinmq_partitions_lost{%s}": "85x100"}, {"skeinmq_partitions_lost{%s}": "0x60 85x60"}, 90),
     "CopiesFlapping": ({"skeinmq_copies_dropped_total{%s}": "0x30 85x60"}, {"skeinmq_copies_dropped_total{%s}": "0+20x60"}, 45),
@@ -86,14 +96,14 @@ def rules():
 
 
 def test_each_rule_has_a_case_and_the_names_are_those_of_the_issue():
-    assert {rule["alert"] for rule in rules()} == {f"SkeinMQ{name}" for name in CASES} and len(CASES) == 32
+    assert {rule["alert"] for rule in rules()} == {f"SkeinMQ{name}" for name in CASES} and len(CASES) == 35
     for rule in rules():
         assert rule["labels"]["severity"] in ("warning", "critical") and rule["annotations"]["summary"]
 
 
 def test_promtool_takes_the_rules():
     done = subprocess.run(["promtool", "check", "rules", RULES], capture_output=True, text=True, check=False)
-    assert done.returncode == 0 and "32 rules found" in done.stdout, done.stdout + done.stderr
+    assert done.returncode == 0 and "35 rules found" in done.stdout, done.stdout + done.stderr
 
 
 def test_each_fires_when_it_should_and_not_before(tmp_path):
@@ -131,6 +141,10 @@ def test_version_skew_fires_for_two_commits_of_one_version(tmp_path, job, commit
               f'skeinmq_build_info{{{second},version="0.1.0"}}': values, f"skeinmq_cluster_version_mismatch{{{WHO}}}": "0x100"}
     firing = 'count(ALERTS{alertname="SkeinMQVersionSkew",alertstate="firing"})'
     promtool_test(tmp_path, series, [(firing, 50, None), (firing, 90, 1 if fires else None)])
+
+
+def test_a_single_node_needs_no_headroom(tmp_path):
+    promtool_test(tmp_path, queues(50), [('count(ALERTS{alertname="SkeinMQQueueHeadroom"})', 10, None)])
 
 
 def test_each_certificate_has_an_alert_of_its_own(tmp_path):

@@ -35,7 +35,8 @@ class Monitor:
             except (AssertionError, OSError):
                 continue  # the API server is away: the targets stay, as in Prometheus' own discovery
             (folder / "next").write_text(json.dumps([
-                {"targets": [admin_address(pod)], "labels": {"namespace": pod["metadata"]["namespace"], "instance": pod["metadata"]["name"]}}
+                {"targets": [admin_address(pod)],
+                 "labels": {"namespace": pod["metadata"]["namespace"], "instance": pod["metadata"]["name"]}}
                 for pod in found if "podIP" in pod["status"]]))
             (folder / "next").rename(folder / "pods.json")
 

@@ -43,11 +43,11 @@ def test_a_scale_down_with_full_queues_drops_nothing(release, percent):
     lines = release.follow_logs()
     release.upgrade("replicaCount=3")
     release.settle()
-    blocked = [line for line in lines if '"cluster.leave_blocked"' in line]
-    figures = release.finish(percent_of_quota=round(100 * used), leaves_blocked=len(blocked))
+    told = [line for line in lines if '"cluster.leave_exceeds_quota"' in line]
+    figures = release.finish(percent_of_quota=round(100 * used), leaves_over_quota=len(told))
     if percent == 80:
-        assert blocked and all("max_total_queued_bytes" in line for line in blocked)
-        assert "SkeinMQLeaveBlocked" in figures["alerts"]
+        assert told and all("max_total_queued_bytes" in line for line in told)
+        assert "SkeinMQOverQuota" in figures["alerts"]
 
 
 def test_with_etcd_kubectl_scale_is_a_planned_leave_too(release):

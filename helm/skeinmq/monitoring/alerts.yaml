@@ -34,6 +34,13 @@ groups:
         annotations:
           summary: The sessions of {{ $value }} partitions are on fewer nodes than they should be
           runbook_url: docs/monitoring.md#skeinmqpartitionsatrisk
+      - alert: SkeinMQCopiesOnOneMachine
+        expr: max by (namespace, job) (skeinmq_partitions_on_one_machine) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: All copies of {{ $value }} partitions are on one machine
+          runbook_url: docs/monitoring.md#skeinmqcopiesononemachine
       - alert: SkeinMQBelowMinCopies
         expr: max by (namespace, job) (skeinmq_partitions_below_min_copies) > 0
         for: 1m
@@ -124,6 +131,21 @@ groups:
         annotations:
           summary: "{{ $value | humanize }} publishes a second are refused, since a queue is full"
           runbook_url: docs/monitoring.md#skeinmqqueuerefuses
+      - alert: SkeinMQQueueHeadroom
+        expr: |-
+          sum by (namespace, job) (skeinmq_queue_quota_used_bytes)
+            > 15 / 16 * (sum by (namespace, job) (skeinmq_queue_quota_bytes) - max by (namespace, job) (skeinmq_queue_quota_bytes) > 0)
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: The queues have {{ $value | humanize1024 }}B, which would not fit with one node away
+          runbook_url: docs/monitoring.md#skeinmqqueueheadroom
+      - alert: SkeinMQOverQuota
+        expr: skeinmq_queue_quota_used_bytes > skeinmq_queue_quota_bytes
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has taken over more queued messages than limits.max_total_queued_bytes allows"
+          runbook_url: docs/monitoring.md#skeinmqoverquota
       - alert: SkeinMQQueueGrowth
         expr: |-
           sum by (namespace, job) (skeinmq_queued_messages) > 10000

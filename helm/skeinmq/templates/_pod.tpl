@@ -35,6 +35,7 @@ securityContext: {{ ternary (omit .security "runAsUser" "runAsGroup" "fsGroup") 
   {{- $address := ternary "[$(POD_IP)]" "$(POD_IP)" .mq.ipv6 }}
 - {name: POD_IP, valueFrom: {fieldRef: {fieldPath: status.podIP}}}
 - {name: SKEINMQ_CLUSTER_ADVERTISE, value: "{{ $address }}:{{ $cluster.port }}"}
+- {name: SKEINMQ_NODE_MACHINE, valueFrom: {fieldRef: {fieldPath: spec.nodeName}}}
   {{- with $cluster.zoneLabel }}
 - {name: SKEINMQ_NODE_ZONE, valueFrom: {fieldRef: {fieldPath: "metadata.labels['{{ . }}']"}}}
   {{- end }}

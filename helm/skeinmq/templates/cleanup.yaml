@@ -23,7 +23,7 @@ The upgrade makes the StatefulSet anew. Claims that never got a volume go, too: 
 apiVersion: apps/v1
 kind: StatefulSet
 {{ include "skeinmq.metadata" (dict "root" $ "name" $name "annotations" (set $hook "helm.sh/hook-weight" "1")) }}
-spec: {{ set (pick $set.spec "selector" "serviceName" "template") "replicas" 0 | toJson }}
+spec: {{ set (pick $set.spec "selector" "serviceName" "template" "volumeClaimTemplates") "replicas" 0 | toJson }}
 {{- range dig $name list $mq.running.claims }}
 {{- if not (or .spec.volumeName .spec.dataSource .spec.dataSourceRef .spec.selector) }}
 ---

@@ -66,6 +66,7 @@ kind: Pod
 spec:
   restartPolicy: Never
   activeDeadlineSeconds: 240
+  terminationGracePeriodSeconds: 0 # Helm 4 does not wait until the pod of a failed check is gone
   automountServiceAccountToken: false
   {{- $fields := pick $v "priorityClassName" "runtimeClassName" "nodeSelector" "tolerations" }}
   {{- $_ := set $fields "affinity" (pick $v.affinity "nodeAffinity") }}

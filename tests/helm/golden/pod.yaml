@@ -13,6 +13,10 @@ containers:
         fieldPath: status.podIP
   - name: SKEINMQ_CLUSTER_ADVERTISE
     value: $(POD_IP):7883
+  - name: SKEINMQ_NODE_MACHINE
+    valueFrom:
+      fieldRef:
+        fieldPath: spec.nodeName
   - name: SKEINMQ_NODE_ZONE
     valueFrom:
       fieldRef:
