@@ -266,6 +266,9 @@ bool Lifecycle::Establish(Connection& connection, const mqtt::Connect& connect,
   const bool present = session != nullptr;
   if (!present) session = Create(connection, grant, terms);
   if (session == nullptr) return false;
+  // A will without a delay waits only for a suspended connection, which this one takes over.
+  if (!connection.resumes && session->will != nullptr && session->will->delay_seconds == 0)
+    wills_.Publish(session);
   Attach(connection, session, connect, terms, grant, &gate);
   access_.RenewRights(*session);
   if (present || session->principal != nullptr) access_.Judge(*session);

@@ -68,6 +68,11 @@ void Backlog::Collect(ShardId at) {
       return client->connected() && session != nullptr && session->held_bytes() == 0;
     });
   });
+  for (const auto& client : clients_)
+    client->Disconnect(/*waits=*/true);
+  PassUntil([this] {
+    return absl::c_none_of(clients_, [](const auto& client) { return client->connected(); });
+  });
 }
 
 }  // namespace skein::sim

@@ -21,7 +21,7 @@ class Backlog {
   // queues: for each node. pass: lets the cluster run for a moment.
   Backlog(shard::Node* node, Books* books, int queues, std::function<void()> pass);
 
-  // Once the cluster is whole: the sessions' clients connect, and take what is there.
+  // Once the cluster is whole: the sessions' clients connect, take what is there, and leave.
   void Collect(ShardId at);
 
  private:

@@ -125,6 +125,8 @@ class Machines {
  private:
   class Machine;
 
+  static constexpr int kRoundsATick = 5;
+
   bool Register(Machine* machine);
   void Boot(Machine* machine);
   void MakeCore(Machine* machine);
