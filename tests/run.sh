@@ -411,7 +411,8 @@ case $mode in
     test_hostile release 1
     test_helm release
     step "upgrade from 8d1647b" "$results/upgrade.xml" "$root/tests/helm/mixed_versions.sh" 8d1647b --junitxml="$results/upgrade.xml"
-    # After that step, which has built 8d1647b.
+    step "upgrade from 25255be" "$results/upgrade2.xml" "$root/tests/helm/mixed_versions.sh" 25255be --junitxml="$results/upgrade2.xml"
+    # After those steps, which have built 8d1647b.
     ! command -v micromamba >/dev/null ||
       step "Kubernetes" "$results/kubernetes.xml" "$root/tests/kubernetes.sh" -n "$((jobs + 1))" --junitxml="$results/kubernetes.xml"
     ;;

@@ -1,4 +1,4 @@
-"""The configurations and access rules in the documents and tests of 8d1647b mean today what they meant to that release."""
+"""The configurations and access rules in the documents and tests of a release mean today what they meant to it."""
 
 import json
 import pathlib
@@ -7,25 +7,32 @@ import pytest
 from support.broker import program
 from typed_files import Judge, settings_of
 
-pytestmark = pytest.mark.asan
+pytestmark = pytest.mark.release
 
-RECORDED = json.loads((pathlib.Path(__file__).resolve().parents[1] / "compat/typed/8d1647b.json").read_text())
+RELEASES = [pytest.param("8d1647b", marks=pytest.mark.asan), "25255be"]
 
 
-def test_configurations():
-    assert len(RECORDED["configurations"]) > 20
+def recorded(release, kind):
+    found = json.loads((pathlib.Path(__file__).resolve().parents[1] / f"compat/typed/{release}.json").read_text())[kind]
+    assert len(found) > 20
+    return found
+
+
+@pytest.mark.parametrize("release", RELEASES)
+def test_configurations(release):
     changed = {}
-    for each in RECORDED["configurations"]:
+    for each in recorded(release, "configurations"):
         today = settings_of(program(), each["text"]) or {}
         if differences := {key: (value, today.get(key)) for key, value in each["settings"].items() if today.get(key) != value}:
             changed[each["text"]] = differences
     assert not changed
 
 
-def test_access_rules(tmp_path):
-    assert len(RECORDED["rules"]) > 20
+@pytest.mark.parametrize("release", RELEASES)
+def test_access_rules(tmp_path, release):
     with Judge(program(), tmp_path) as judge:
-        changed = {each["text"]: (each["decisions"], today) for each in RECORDED["rules"]
+        changed = {each["text"]: (each["decisions"], today) for each in recorded(release, "rules")
                    if (today := judge.decisions(each["text"])) != each["decisions"]}
     # The one correction: an unknown access word is refused, as mosquitto does.
-    assert [("topic plain topic" in text, today) for text, (_, today) in changed.items()] == [(True, None)], changed
+    corrected = [(True, None)] if release == "8d1647b" else []
+    assert [("topic plain topic" in text, today) for text, (_, today) in changed.items()] == corrected, changed

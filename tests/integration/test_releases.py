@@ -8,12 +8,13 @@ from targets import WebServer
 
 pytestmark = pytest.mark.asan
 
+VERSIONS = {"43dda70": 1, "8d1647b": 1, "25255be": 2}  # of a release's cluster and data directory
 ALL = sorted(str(file.relative_to(FIXTURES)).removesuffix(".tar.xz") for file in FIXTURES.glob("*/*.tar.xz"))
 
 
 def test_each_release_has_each_kind_of_fixture():
     kinds = [kind + backup for kind in ("single", "fixed", "etcd") for backup in ("", "-backup")]
-    assert {f"{release}/{kind}" for release in ("43dda70", "8d1647b") for kind in kinds} <= set(ALL)
+    assert {f"{release}/{kind}" for release in VERSIONS for kind in kinds} <= set(ALL)
 
 
 @pytest.mark.parametrize("fixture", ALL)
@@ -27,7 +28,8 @@ def test_everything_is_there(fixture, tmp_path):
             site.wait("all have started", lambda status: sum(each["state"] == "active" for each in status["members"]) == 3)
             control("recover", "--lose-newer", "--server", site.nodes["a"].admin_url())
         stored.check_all(site.wait_whole(), facts, web)
+        version = VERSIONS[fixture.split("/")[0]]
         for name, node in site.nodes.items():
-            assert site.status(name)["cluster_version"] == 1
-            assert (tmp_path / name / "FORMAT").read_text().startswith("version 1\n")
+            assert site.status(name)["cluster_version"] == version
+            assert (tmp_path / name / "FORMAT").read_text().startswith(f"version {version}\n")
             assert "store.replaced" not in node.log()
