@@ -53,6 +53,8 @@ class CheckedDb final : public rocksdb::StackableDB {
   rocksdb::Iterator* NewIterator(const rocksdb::ReadOptions& wanted,
                                  rocksdb::ColumnFamilyHandle* family) override {
     rocksdb::ReadOptions options = wanted;
+    // Only reads of one block can be checked. The kernel still reads ahead.
+    if (kIteratorsLoseErrors) options.readahead_size = 0;
     // A block that is not cached makes no read that could be watched. RocksDB loses that status
     // only where it handles range deletions.
     if (options.read_tier == rocksdb::kBlockCacheTier) options.ignore_range_deletions = true;

@@ -1,5 +1,6 @@
 #include "storage/rocksdb/verify.h"
 
+#include <filesystem>
 #include <memory>
 #include <vector>
 
@@ -15,6 +16,7 @@
 #include "storage/rocksdb/retained_value.h"
 #include "storage/rocksdb/verify_partition.h"
 #include "storage/rocksdb/wal_check.h"
+#include "storage/rocksdb/watched_fs.h"
 
 namespace skein::storage {
 namespace {
@@ -30,19 +32,32 @@ void VerifyWal(const std::string& data_dir, VerifyReport* report) {
                    " bytes were never acknowledged, the next start cuts them off"));
 }
 
-// Every block of every table, also those that no scan needs: filters, and what was deleted.
-void VerifyTables(Database* database, bool running, VerifyReport* report) {
+// Every block, also those that no scan needs: filters, and what was deleted.
+void VerifyTable(const std::string& path, bool running, VerifyReport* report) {
+  ReadsUnderWay reads;
+  const std::unique_ptr<rocksdb::Env> env =
+      rocksdb::NewCompositeEnv(MakeWatchedFileSystem(rocksdb::FileSystem::Default(), &reads));
+  rocksdb::Options options;
+  options.env = env.get();
+  const rocksdb::Status status =
+      rocksdb::VerifySstFileChecksum(options, rocksdb::EnvOptions(), path);
+  // A running node may have compacted it meanwhile.
+  if (status.ok() || (running && !env->FileExists(path).ok())) return;
+  report->Problem(absl::StrCat("reading the table ", path, ": ", status.ToString()));
+}
+
+void VerifyLiveTables(Database* database, bool running, VerifyReport* report) {
   std::vector<rocksdb::LiveFileMetaData> tables;
   database->db()->GetLiveFilesMetaData(&tables);
-  rocksdb::Options options;
-  options.env = database->db()->GetEnv();
-  for (const rocksdb::LiveFileMetaData& table : tables) {
-    const std::string path = table.directory + "/" + table.relative_filename;
-    const rocksdb::Status status =
-        rocksdb::VerifySstFileChecksum(options, rocksdb::EnvOptions(), path);
-    // A running node may have compacted it meanwhile.
-    if (status.ok() || (running && !options.env->FileExists(path).ok())) continue;
-    report->Problem(absl::StrCat("reading the table ", path, ": ", status.ToString()));
+  for (const rocksdb::LiveFileMetaData& table : tables)
+    VerifyTable(table.directory + "/" + table.relative_filename, running, report);
+}
+
+// RocksDB does not always name the table that keeps it from opening the database.
+void VerifyTablesIn(const std::string& folder, bool running, VerifyReport* report) {
+  std::error_code error;
+  for (const auto& file : std::filesystem::directory_iterator(folder, error)) {
+    if (file.path().extension() == ".sst") VerifyTable(file.path().string(), running, report);
   }
 }
 
@@ -97,11 +112,12 @@ VerifyReport VerifyOnce(const std::string& data_dir) {
   absl::StatusOr<std::unique_ptr<Database>> database = Database::OpenForInspection(data_dir);
   if (!database.ok()) {
     report.Problem(std::string(database.status().message()));
+    VerifyTablesIn(data_dir + "/db", running, &report);
     return report;
   }
   if ((*database)->partitions() == 0)
     report.Problem(data_dir + "/FORMAT has no number of partitions");
-  VerifyTables(database->get(), running, &report);
+  VerifyLiveTables(database->get(), running, &report);
   PayloadVerifier payloads(database->get(), &report);
   for (session::PartitionId partition = 0; partition < (*database)->partitions(); ++partition)
     PartitionVerifier(database->get(), partition, &payloads, &report).Run();

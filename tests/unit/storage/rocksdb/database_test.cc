@@ -248,6 +248,7 @@ TEST_F(DamagedDatabase, OfAClusterIsMarkedBeforeItIsRepaired) {
   EXPECT_FALSE(IsMarkedDamaged(temp_.path())) << "a single node has no copy to learn from";
   WriteAll(temp_ / "cluster", "{}");
   std::filesystem::remove_all(temp_ / "db");
+  WriteAll(temp_ / "db", "a file, so that the repair breaks off");
   DatabaseOptions options = OptionsFor(temp_.path());
   options.repair = true;
   EXPECT_FALSE(Database::Open(options).ok());
