@@ -19,7 +19,7 @@ void SnapshotSender::Check() {
   if (state_.ports.store->full() && !snapshot_->disk_was_full)
     return GiveUp(follower, "the owner's disk has no room for what is written meanwhile");
   if (state_.now < snapshot_->give_up_at) return;
-  if (snapshot_->phase == Phase::kFrames)
+  if (snapshot_->phase >= Phase::kFrames)
     return GiveUp(follower, "messages come faster than the link or the copy's disk takes them");
   if (snapshot_->reading) return;  // the node judges its own disk
   for (LocalCopy& copy : table_.all()) {
@@ -54,7 +54,9 @@ void SnapshotSender::Pin() {
 }
 
 void SnapshotSender::ReadFrames() {
-  if (snapshot_->reading || snapshot_->batches.size() >= kBatches) return;
+  if (snapshot_->reading || snapshot_->phase != Phase::kFrames ||
+      snapshot_->batches.size() >= kBatches)
+    return;
   Pin();
   state_.ports.logs->ReadFrames({snapshot_->partition, snapshot_->sequence, snapshot_->chain,
                                  table_[snapshot_->partition].FramesBegin(),
@@ -75,8 +77,8 @@ void SnapshotSender::OnAnswer(NodeNumber from, const CopyAnswer& answer) {
   if (answer.kind != CopyAnswer::Kind::kHas) return;
   const uint64_t has = answer.answer.sequence;
   if (snapshot.phase == Phase::kInstalling && has < snapshot.sequence) return;
-  snapshot.phase = Phase::kFrames;
   std::erase_if(snapshot.batches, [has](uint64_t last) { return last <= has; });
+  if (snapshot.batches.empty()) snapshot.phase = Phase::kFrames;
   const uint64_t end = table_[snapshot.partition].replica.end();
   if (const uint64_t lag = end - std::min(has, end); lag < snapshot.least_lag) {
     snapshot.least_lag = lag;
@@ -128,11 +130,23 @@ void SnapshotSender::SendFrames(LocalCopy* copy, Follower* follower,
     snapshot_->sequence = frame.sequence;
     snapshot_->chain = frame.chain;
   }
-  if (copy->FramesBegin() <= snapshot_->sequence) return Finish(copy, follower);
-  if (stored.empty()) return GiveUp(follower, "the owner's disk lacks a frame of the log");
-  snapshot_->batches.push_back(snapshot_->sequence);
+  if (copy->FramesBegin() <= snapshot_->sequence) {
+    if (IsNear()) return Finish(copy, follower);
+    snapshot_->phase = Phase::kDraining;
+    snapshot_->sent_all_at = state_.now;
+  } else if (stored.empty()) {
+    return GiveUp(follower, "the owner's disk lacks a frame of the log");
+  }
+  if (!stored.empty()) snapshot_->batches.push_back(snapshot_->sequence);
   table_.Advance(copy);  // lets go of what was pinned
   ReadFrames();
+}
+
+// Acknowledgements wait for the follower once LogSender has it, but for kCopySilenceMs at most. So
+// what is under way has to be one batch, or what was written in less than that time.
+bool SnapshotSender::IsNear() const {
+  return snapshot_->batches.empty() ||
+         (snapshot_->sent_all_at && state_.now - *snapshot_->sent_all_at < kCopySilenceMs);
 }
 
 void SnapshotSender::Finish(LocalCopy* copy, Follower* follower) {

@@ -40,6 +40,7 @@ class SnapshotSender {
     kParts,       // each one when the follower asks for it
     kInstalling,  // until the follower says that it has the state
     kFrames,
+    kDraining,  // all frames are sent, until the follower has answered for them
   };
   struct Snapshot {
     session::PartitionId partition = 0;
@@ -53,8 +54,9 @@ class SnapshotSender {
     // The last frame that the follower was sent, or that its state follows from.
     uint64_t sequence = 0;
     uint64_t chain = 0;
-    std::deque<uint64_t> batches{};          // that are under way, by their last frames
-    uint64_t least_lag = UINT64_MAX;         // in frames
+    std::deque<uint64_t> batches{};   // that are under way, by their last frames
+    uint64_t least_lag = UINT64_MAX;  // in frames
+    std::optional<TimeMs> sent_all_at{};
     std::shared_ptr<const void> payloads{};  // that its parts and frames may name
   };
 
@@ -65,6 +67,7 @@ class SnapshotSender {
   void ReadFrames();
   void SendPart(LocalCopy* copy, Follower* follower, replication::StatePart part);
   void SendFrames(LocalCopy* copy, Follower* follower, const replication::StoredFrames& stored);
+  bool IsNear() const;
   void Finish(LocalCopy* copy, Follower* follower);
   void GiveUp(Follower* follower, const std::string& why);
   // Once the store has answered.
