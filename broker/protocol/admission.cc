@@ -119,9 +119,22 @@ void Admission::BringToOwner(Arrival* arrival, TimeMs until) {
                   "the session has changed while it moved");
   if (!registry_.Evict(partition, grant.client_id, grant))
     return Refuse(*arrival, ReasonCode::kClientIdentifierNotValid, kAnotherUsersSession);
-  if (state_.now < until && !registry_.IsFree(partition, grant.client_id))
+  if (state_.now < until && !IsFree(partition, grant.client_id, arrival->connection))
     return Wait(arrival, std::min(until, state_.now + kClaimPatienceMs));
   lifecycle_.Establish(arrival->connection, arrival->connect, arrival->login);
+}
+
+// The DISCONNECT of a connection that follows its session may still be on its way.
+bool Admission::IsFree(PartitionId partition, const std::string& client_id,
+                       const Connection& newcomer) {
+  if (!registry_.IsFree(partition, client_id)) return false;
+  const session::Session* const session = state_.sessions.Find(client_id);
+  if (newcomer.resumes || session == nullptr || session->will == nullptr ||
+      session->will->delay_seconds > 0)
+    return true;
+  if (!session->connected()) return session->will_due <= state_.now;
+  const Connection& holder = state_.connections[session->connection];
+  return !holder.resumes || state_.now - holder.connected_at >= kClaimPatienceMs;
 }
 
 bool Admission::MoveToShard(Connection& connection, std::string_view client_id,
@@ -172,7 +185,7 @@ bool Admission::IsOver(const Waiting& waiting, const Connection& connection) {
   const auth::Grant& grant = connection.auth->login->grant;
   return !cluster.IsServedHere(waiting.partition) ||
          !registry_.Evict(waiting.partition, grant.client_id, grant) ||
-         registry_.IsFree(waiting.partition, grant.client_id);
+         IsFree(waiting.partition, grant.client_id, connection);
 }
 
 void Admission::RunWaiting() {

@@ -83,6 +83,9 @@ class Admission {
   void Leave(Arrival* arrival, ShardAddress target);
   void Refuse(const Arrival& arrival, mqtt::ReasonCode reason, const char* why);
   void Wait(Arrival* arrival, TimeMs until);
+  // Nothing else holds the client id that a new connection should wait for.
+  bool IsFree(session::PartitionId partition, const std::string& client_id,
+              const Connection& newcomer);
   bool IsOver(const Waiting& waiting, const Connection& connection);
   void RunWaiting();
 

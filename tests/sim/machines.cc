@@ -244,8 +244,10 @@ void Machines::TickMembership() {
 
 void Machines::Tick() {
   TickMembership();
-  for (int round = 0; round < kRoundsATick; ++round)
+  for (int round = 0; round < kRoundsATick; ++round) {
     RunShards();
+    on_round();
+  }
   for (const auto& at : machines_) {
     for (const auto& peer : machines_) {
       if (at != peer && at->acts() && ticks_ % 2 == 0) at->MeasureSendQueue(*peer);

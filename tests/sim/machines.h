@@ -119,6 +119,7 @@ class Machines {
   // A process has ended, or has sent its clients away.
   std::function<void(shard::NodeNumber)> on_death = [](shard::NodeNumber) {};
   std::function<void()> on_link_end = [] {};
+  std::function<void()> on_round = [] {};  // of mail
   // False: the node's shards do not hear of it.
   std::function<bool(shard::NodeNumber, const shard::PeerEvent&)> on_decision;
 

@@ -77,6 +77,10 @@ Outage::Outage(const OutageOptions& options)
     if (fault_ == Fault::kDropsLargePackets || fault_ == Fault::kLinksSlow)
       devices_.back().client->payload_bytes = backlog_ == nullptr ? Chance(3'000) : Chance(300);
   }
+  if (!IsPlanned(fault_)) return;
+  visitors_ =
+      std::make_unique<Visitors>(&machines_->node(), &books_, kDevices, &random_, options.trace);
+  machines_->on_round = [this] { publishing_ ? visitors_->Step(DrawShard()) : visitors_->Rest(); };
 }
 
 std::vector<std::string> Outage::Run() {
@@ -121,11 +125,12 @@ void Outage::Pass(TimeMs ms) {
 
 void Outage::Drive(Device* device) {
   Client& client = *device->client;
-  // Before it looks at what has come, so that its DISCONNECT may cross what the broker does.
-  const bool may_leave = books_.all_is_planned() && publishing_ && device != &devices_.front();
+  // Before it looks at what has come. One that waits for an answer stays, to be judged by that.
+  const bool may_leave = books_.all_is_planned() && publishing_ && device != &devices_.front() &&
+                         now() - std::min(device->acknowledged_at, device->subscribed_at) < 3'000;
   if (may_leave && client.connected() && !client.leaving() && Chance(8) == 0) {
     client.Disconnect(/*waits=*/Chance(2) == 0);
-    device->back_at = now() + 700;  // a new connection that overtakes the DISCONNECT is a takeover
+    device->back_at = now() + 700;
   }
   client.Turn(SIZE_MAX);
   if (std::exchange(device->acknowledged, client.acknowledged()) != device->acknowledged)

@@ -17,6 +17,7 @@
 #include "tests/sim/client.h"
 #include "tests/sim/fault.h"
 #include "tests/sim/machines.h"
+#include "tests/sim/visitors.h"
 
 namespace skein::sim {
 
@@ -89,6 +90,7 @@ class Outage {
   std::unique_ptr<Machines> machines_;
   Books books_;
   std::vector<Device> devices_;
+  std::unique_ptr<Visitors> visitors_;    // only where all is planned
   std::unique_ptr<Backlog> backlog_;      // null: queues are far from the quota
   std::vector<bool> starting_;            // by node: its process has not been ready yet
   std::optional<std::string> to_retain_;  // by the first device; empty: a deletion

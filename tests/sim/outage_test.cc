@@ -31,6 +31,14 @@ TEST(OutageSeedTest, OfALinkThatFlapsOneEndStepsAside) {
   }
 }
 
+// A client sent DISCONNECT during a hand-over, and its next connection reached the heir first.
+TEST(OutageSeedTest, ADisconnectIsNotOvertakenInAHandOver) {
+  for (const uint64_t seed : {224, 326}) {
+    EXPECT_EQ(Outage({seed, Fault::kAllRestart}).Run(), std::vector<std::string>{}) << seed;
+    if (test::kSanitized) break;
+  }
+}
+
 struct Planted {
   Flaw flaw;
   Fault fault;

@@ -20,16 +20,16 @@ void HandBackOnce(shard::Node* node) {
   };
 }
 
-// A client that closes in the very turn of its hand-back counts as gone.
+// A client that has closed before its hand-back is answered counts as gone. A shard is seldom slow
+// enough for the race as it was, with both in one turn, so this one is a little wider.
 void EndWhileMoved(shard::Node* node) {
-  node->on_mail = [node](ShardId /*from*/, ShardId to, shard::Mail* mail) {
+  node->on_mail = [closed = std::set<std::tuple<ShardId, ShardId, uint64_t>>()](
+                      ShardId from, ShardId to, shard::Mail* mail) mutable {
     const auto* const end = std::get_if<shard::RelayEnd>(mail);
-    if (end == nullptr || !end->to_owner || !end->gone) return true;
-    shard::Core& core = node->core(to);
-    for (const shard::Outputs::Move& move : core.state().out.moves) {
-      shard::Connection& connection = core.state().connections[move.slot];
-      if (connection.edge) core.clients().io().OnGone(connection);
-    }
+    if (end != nullptr && end->to_owner && end->gone) closed.emplace(to, from, end->relay);
+    const auto* const open = std::get_if<shard::RelayOpen>(mail);
+    if (open != nullptr && open->returned_after > 0 && closed.contains({from, to, open->relay}))
+      *mail = shard::RelayEnd{open->relay, false, true};
     return true;
   };
 }
