@@ -171,7 +171,7 @@ class GrowingQueueTest : public testing::Test {
   void Step(int messages) {
     Node& node = test_.node();
     Grow(messages);
-    credit_ = std::min<int64_t>(credit_, 0) + (4 * kPayloadBytes);
+    credit_ = std::min<int64_t>(credit_, 0) + (4 * int64_t{kPayloadBytes});
     for (int round = 0; round < 10; ++round) {
       for (ShardId from = 0; from < node.shards(); ++from) {
         for (ShardId to = 0; to < node.shards(); ++to)
