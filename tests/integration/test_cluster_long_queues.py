@@ -82,7 +82,7 @@ def test_at_80_percent_of_the_quota_a_rolling_restart_and_a_killed_node_lose_not
         queues = fill(cluster, 80)
         assert value(cluster.nodes["a"], "skeinmq_queue_quota_bytes") == QUOTA
         wait_until(lambda: len(cluster_of(cluster.nodes["c"])["members"]) == 3, DEADLINE, "c knows all")
-        refusal = control("leave", "--server", cluster.nodes["c"].admin_url(), code=1)
+        refusal = control("leave", "--server", cluster.nodes["c"].admin_url(), code=3)
         assert "2 nodes that stay have room for" in refusal and "max_total_queued_bytes" in refusal
         for name, other in ("ab", "bc", "ca"):
             assert "queue.dropped" not in cluster.drain(name)
@@ -98,7 +98,7 @@ def test_at_80_percent_of_the_quota_a_rolling_restart_and_a_killed_node_lose_not
 
 @pytest.mark.parametrize("megabytes", [30, pytest.param(400, marks=pytest.mark.long)])
 def test_a_queue_that_keeps_growing_is_copied(tmp_path, megabytes):
-    with running(tmp_path, ("a", "b"), {"limits.max_catch_up_bytes": 0}) as cluster:
+    with running(tmp_path, ("a", "b"), {"limits.max_catch_up_bytes": "16MiB"}) as cluster:
         leave_session(cluster, "backend")
         cluster.kill("b")
         shutil.rmtree(tmp_path / "b")
