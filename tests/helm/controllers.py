@@ -58,4 +58,5 @@ class Controllers:
         if pod.gone.is_set():
             return {"phase": "Succeeded" if pod.exit_code == 0 else "Failed", "podIP": pod.host.address}
         return {"phase": "Running", "podIP": pod.host.address,
+                "containerStatuses": [{"name": container["name"], "started": True} for container in pod.spec["containers"]],
                 "conditions": [{"type": "Ready", "status": "True" if pod.ready else "False"}]}

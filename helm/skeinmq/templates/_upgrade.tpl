@@ -54,7 +54,7 @@
 {{- $changed := and (ne (get $notes "skeinmq/digest") .mq.digest) (not $running.old) -}}
 {{- range compact (list $running.set $running.etcd) -}}
   {{- $pods := dig .metadata.name list $running.pods -}}
-  {{- $stuck := and $changed $pods .spec.replicas -}}
+  {{- $stuck := and $changed $pods .spec.replicas (not (dig "status" "readyReplicas" 0 .)) -}}
   {{- range $pods }}{{ range dig "status" "containerStatuses" list . -}}
     {{- if and .started (has .name (list "skeinmq" "etcd")) }}{{ $stuck = false }}{{ end -}}
   {{- end }}{{ end -}}
