@@ -24,12 +24,15 @@ shard::MemoryFigure ClientMemory::Measure() {
   const uint64_t used = Used();
   if (used <= limit_) return {used, true};
   const Clock::time_point began = Clock::now();
-  if (began < next_trim_) return {used, false};
+  // A write buffer that the store has freed must not pass for a leap of the clients' memory.
+  const bool leaps = used > std::max(trimmed_, limit_) + (limit_ / 16);
+  if (began < next_trim_ && !leaps) return {used, false};
   malloc_trim(0);
   const Clock::time_point ended = Clock::now();
   constexpr std::chrono::milliseconds kPause(100);
   next_trim_ = ended + std::max<Clock::duration>(kPause, 20 * (ended - began));
-  return {Used(), true};
+  trimmed_ = Used();
+  return {trimmed_, true};
 }
 
 // proc(5): "size resident shared ...", in pages; shared are those of files.

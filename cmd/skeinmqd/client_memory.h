@@ -3,7 +3,7 @@
 // Purpose: the figures that broker/shard/memory_watch.h goes by. What clients use is all that the
 // process has in memory, but for files and what the store keeps of the disk. Owner: main. Thread:
 // Measure() on one at a time. Limits: giving memory back to the system takes a twentieth of the
-// time at most.
+// time at most, unless the figure leaps.
 #pragma once
 
 #include <chrono>
@@ -34,6 +34,7 @@ class ClientMemory {
   const uint64_t page_bytes_;
   const int statm_;
   Clock::time_point next_trim_;
+  uint64_t trimmed_ = 0;  // bytes in use after the last trim
 };
 
 }  // namespace skein
