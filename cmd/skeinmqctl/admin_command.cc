@@ -152,6 +152,30 @@ int DeleteClient(AskedNode& node, const std::string& client_id) {
   return Do(node, {"DELETE", PathOf(client_id, "/session"), {}, {}}, "session deleted");
 }
 
+int DeleteClientsOf(AskedNode& node, const std::string& user_name) {
+  constexpr int kGoneMeanwhile = 404;
+  if (user_name.empty()) return node.Fail("--username: the name is empty", kExitUsage);
+  ListOptions all;
+  all.all = true;
+  all.query.emplace_back("username", user_name);
+  const auto json = AskPages(node, "/api/v1/clients", "clients", all);
+  if (!json) return node.code;
+  uint64_t deleted = 0;
+  for (const OrderedJson& client : (*json)["clients"]) {
+    const auto answer =
+        HttpClient(node.server)
+            .Ask({"DELETE", PathOf(client.value("client_id", ""), "/session"), {}, {}});
+    if (!answer.ok()) return node.Fail(std::string(answer.status().message()));
+    if (answer->status == kGoneMeanwhile) continue;
+    if (answer->status / 100 != 2) return node.Refuse(*answer);
+    ++deleted;
+  }
+  node.out << (node.json ? JsonLine({{"deleted", deleted}})
+                         : std::to_string(deleted) + " deleted\n");
+  TellSilent(*json, node.err);
+  return json->value("silent_nodes", OrderedJson()).empty() ? kExitOk : kExitProblem;
+}
+
 int ShowQueue(AskedNode& node, const std::string& client_id, size_t limit) {
   const HttpRequest request{
       "GET", PathOf(client_id, "/queue"), {{"limit", std::to_string(limit)}}, {}};

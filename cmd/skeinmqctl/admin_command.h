@@ -27,6 +27,7 @@ int ListClients(AskedNode& node, const ListOptions& list);
 int ShowClient(AskedNode& node, const std::string& client_id);
 int KickClient(AskedNode& node, const std::string& client_id);
 int DeleteClient(AskedNode& node, const std::string& client_id);
+int DeleteClientsOf(AskedNode& node, const std::string& user_name);
 int ShowQueue(AskedNode& node, const std::string& client_id, size_t limit);
 int ListSubscriptions(AskedNode& node, const ListOptions& list);
 

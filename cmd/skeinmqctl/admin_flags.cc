@@ -88,6 +88,12 @@ void AddClients(CLI::App* app, NodeCommands* commands) {
   add("show", "Show one client and its subscriptions", &ShowClient);
   add("kick", "Disconnect a client; it may reconnect", &KickClient);
   add("delete", "End a client's session, with subscriptions and queue", &DeleteClient);
+  commands
+      ->Add(clients, "delete-all", "End all sessions of a user, with subscriptions and queues",
+            [line](AskedNode& node) { return DeleteClientsOf(node, line->subject); })
+      ->add_option("--username", line->subject, "The user")
+      ->type_name("NAME")
+      ->required();
   CLI::App* const queue = commands->Add(
       app, "queue", "Show the first messages that wait for a client",
       [line](AskedNode& node) { return ShowQueue(node, line->subject, line->peeked); });

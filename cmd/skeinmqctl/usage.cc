@@ -40,6 +40,7 @@ constexpr std::string_view kExamples[] = {
     "clients show pump-7",
     "clients kick pump-7",
     "clients delete pump-7",
+    "clients delete-all --username pump-7",
     "queue pump-7 --limit 5",
     "subscriptions --client pump-7",
     "events --kind client.refused --follow",
