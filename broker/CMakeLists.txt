@@ -19,11 +19,12 @@ skein_library(shard_core UNIT core
     clients/client_io.cc clients/clients.cc clients/load_shedder.cc clients/relayed_clients.cc clients/relays.cc
     node/core.cc
   COLD_SOURCES
+    topology/holdings.cc
     retained/sys_topics.cc
-    shard/client_log.cc shard/connector_tracing.cc
+    shard/client_log.cc shard/connector_tracing.cc shard/heavy_users.cc
     dispatch/drop_report.cc
     forwarding/forwarder_traces.cc forwarding/route_check.cc
-    protocol/client_events.cc protocol/presence.cc protocol/resumption.cc
+    protocol/client_events.cc protocol/presence.cc protocol/resumption.cc protocol/user_scale.cc
     partition/catalog_feed.cc partition/catalog_keeper.cc partition/catalog_owner.cc partition/catalog_peers.cc
     partition/catalog_proposals.cc partition/catalog_requests.cc partition/cluster_events.cc partition/row_proposer.cc
     partition/snapshot_sender.cc partition/stored_table.cc

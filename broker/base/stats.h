@@ -149,6 +149,7 @@ enum class LimitHit : uint8_t {
   kMaxSessionMemory,
   kQueueRules,
   kMaxWaitingBytes,
+  kMaxPropertyBytes,
 };
 inline constexpr auto kLimitNames = std::to_array<std::string_view>({
     "max_packet_size",
@@ -188,6 +189,7 @@ inline constexpr auto kLimitNames = std::to_array<std::string_view>({
     "max_session_memory",
     "queue_rules",
     "max_waiting_bytes",
+    "max_property_bytes",
 });
 
 inline constexpr std::array<std::string_view, 16> kPacketTypeLabels = {

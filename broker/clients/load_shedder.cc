@@ -2,6 +2,8 @@
 
 #include <utility>
 
+#include "broker/shard/giving_way.h"
+
 namespace skein::shard {
 
 bool LoadShedder::Admit(uint16_t listener, const net::PeerAddress& peer, bool spare) {
@@ -28,7 +30,7 @@ Refusal LoadShedder::Judge(uint16_t listener, const net::PeerAddress& peer, bool
   if (retired_) return {"the node is drained or out of service", ShedReason::kDrained};
   if (overloaded_)
     return {"the node is overloaded (limits.max_loop_lag_ms)", ShedReason::kOverloaded};
-  if (state_.pressure != Pressure::kNone)
+  if (MemoryAdmitsNobody(state_))
     return {"clients use too much memory (limits.max_client_memory)", ShedReason::kClientMemory};
   if (!spare) {
     listeners_.open_handshakes().Displace(listener, state_.now);  // for the next one

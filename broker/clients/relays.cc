@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "broker/clients/event_tag.h"
+#include "broker/shard/giving_way.h"
 
 namespace skein::shard {
 namespace {
@@ -53,7 +54,7 @@ void Relays::Start(MovedConnection client, ShardAddress owner) {
   relay.transport = std::move(client.transport);
   relay.owner = owner;
   // The owner's file may have other hashes: the node that has checked a password watches it.
-  if (open.login != nullptr && open.login->grant.proof != 0) {
+  if (open.login != nullptr) {
     relay.user_name = open.login->grant.user_name;
     relay.proof = std::exchange(open.login->grant.proof, 0);
   }
@@ -249,7 +250,15 @@ void Relays::EndOf(NodeNumber node) {
 void Relays::EndSlow(uint64_t least) {
   for (size_t slot = 0; slot < relays_.size(); ++slot) {
     Relay* const relay = relays_[slot].get();
-    if (relay != nullptr && relay->out.size() >= least) Close(relay, true);
+    if (relay != nullptr && relay->out.size() >= least && LosesBacklogs(state_, relay->user_name))
+      Close(relay, true);
+  }
+}
+
+void Relays::Weigh(Tally* memory) const {
+  for (const std::unique_ptr<Relay>& relay : relays_) {
+    if (relay != nullptr)
+      memory->Add(KeyOfUser(relay->user_name), sizeof(Relay) + relay->out.size());
   }
 }
 

@@ -35,8 +35,9 @@ class Relays {
 
   // The owner's node is gone.
   void EndOf(NodeNumber node);
-  // Those whose clients have not read so many bytes.
+  // Those whose clients have not read so many bytes, if their users give way.
   void EndSlow(uint64_t least);
+  void Weigh(Tally* memory) const;
   // The owner tells the client to go. False: the slot is free, or the client has been told.
   bool SendAway(size_t slot);
   void CloseAll();

@@ -14,14 +14,21 @@ using session::Session;
 
 namespace {
 
-[[gnu::always_inline]] inline Delivery MakeDelivery(const mqtt::MessagePtr& message, Qos qos,
+// Identifiers and the group's name are kept with each delivery. A single identifier is a part of
+// the message's overhead.
+[[gnu::always_inline]] inline Delivery MakeDelivery(const Publication& publication, Qos qos,
                                                     bool retain, std::span<const uint32_t> ids) {
   Delivery delivery;
-  delivery.message = message;
+  delivery.message = publication.message;
   delivery.ids = session::SubscriptionIds(ids);
   delivery.qos = qos;
   delivery.retain = retain;
-  delivery.cost = static_cast<uint32_t>(message->cost());
+  delivery.cost = static_cast<uint32_t>(publication.message->cost());
+  if (ids.size() > 1) delivery.cost += static_cast<uint32_t>(ids.size_bytes());
+  if (publication.share != nullptr) {
+    delivery.share = *publication.share;
+    delivery.cost += static_cast<uint32_t>(delivery.share.text().size());
+  }
   return delivery;
 }
 
@@ -96,8 +103,7 @@ void Deliverer::Offer(Publication* publication, Session& session, Qos granted, b
       Drop(DropReason::kPacketTooLarge, session, *message);
     return;
   }
-  Delivery delivery = MakeDelivery(message, qos, retain, ids);
-  if (publication->share != nullptr) delivery.share = *publication->share;
+  Delivery delivery = MakeDelivery(*publication, qos, retain, ids);
   if (judgement.verdict == Verdict::kSend)
     return SendInFlight(session, *connection, std::move(delivery), publication->images,
                         publication->gate);
@@ -110,9 +116,8 @@ void Deliverer::Offer(Publication* publication, Session& session, Qos granted, b
                                            bool retain, std::span<const uint32_t> ids,
                                            const Judgement& judgement) {
   const bool buffered = judgement.verdict == Verdict::kBuffer;
-  Delivery delivery = MakeDelivery(publication.message,
-                                   buffered ? Qos::kAtMostOnce : Qos::kAtLeastOnce, retain, ids);
-  if (publication.share != nullptr) delivery.share = *publication.share;
+  Delivery delivery =
+      MakeDelivery(publication, buffered ? Qos::kAtMostOnce : Qos::kAtLeastOnce, retain, ids);
   if (buffered) {
     if (state_.tracer.on()) TraceQueued(session, *publication.message);
     NoteWhyQueued(session, &state_.connections[session.connection]);
@@ -205,11 +210,11 @@ void Deliverer::Queue(Session& session, Delivery delivery, Gate* gate) {
   state_.Review(session);
   if (!session.recorded()) return session.outbound().Enqueue(std::move(delivery));
   if (session.budgeted()) state_.budgets.NoteMessage(delivery.cost);
-  delivery.lsn =
-      state_.Record(session,
-                    session::Enqueued{delivery.sequence, delivery.message, delivery.ids.view(),
-                                      delivery.qos, delivery.retain, 0, delivery.share},
-                    gate);
+  delivery.lsn = state_.Record(
+      session,
+      session::Enqueued{delivery.sequence, delivery.message, delivery.ids.view(), delivery.qos,
+                        delivery.retain, 0, delivery.share, delivery.cost},
+      gate);
   if (stored_.MustStore(session)) {
     stored_.Add(&session, delivery, delivery.lsn);
   } else {
@@ -242,10 +247,10 @@ void Deliverer::SendInFlight(Session& session, Connection& connection, Delivery 
     if (queued) {
       lsn = state_.Record(session, session::Sent{d.sequence, sent.id}, nullptr);
     } else {
-      lsn = d.lsn = state_.Record(
-          session,
-          session::Enqueued{d.sequence, d.message, d.ids.view(), d.qos, d.retain, sent.id, d.share},
-          gate);
+      lsn = d.lsn = state_.Record(session,
+                                  session::Enqueued{d.sequence, d.message, d.ids.view(), d.qos,
+                                                    d.retain, sent.id, d.share, d.cost},
+                                  gate);
     }
     // What follows such a message waits behind it, so that order holds. A connector's
     // messages wait, too: after a crash they have the same receipt, and only its window is

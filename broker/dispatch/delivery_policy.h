@@ -134,6 +134,9 @@ inline bool Displaces(const session::Session& session, session::Room bound, uint
       return {Verdict::kDrop, DropReason::kOutputFull};
   } else if (!room || !session.SendsAtOnce(connection->receive_maximum, limits)) {
     return JudgeQueueing(session, message, limits, disk_full);
+  } else if (session.over_budget()) [[unlikely]] {
+    const session::Room left = session.RoomToSend(message, limits);
+    if (left != session::Room::kFree) return {Verdict::kDrop, WhyFull(left).reason, left};
   }
   if (TooLarge(*connection, message, qos, ids))
     return {Verdict::kDrop, DropReason::kPacketTooLarge};

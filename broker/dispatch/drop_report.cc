@@ -26,28 +26,46 @@ void DropReport::Overflowed(Session& session) {
   Lost(session, LimitHit::kMaxSessionMemory, session.waiting_messages());
 }
 
+void DropReport::Evicted(Session& session) {
+  const session::Outbound* const outbound = session.outbound_if_any();
+  const uint64_t messages =
+      session.waiting_messages() + (outbound == nullptr ? 0 : outbound->in_flight());
+  session.notes().next_warning = 0;
+  Lost(session, LimitHit::kMaxTotalQueuedBytes, messages);
+}
+
 void DropReport::Lost(Session& session, LimitHit limit, uint64_t messages) {
   state_.stats.Hit(limit);
   session::QueueNotes& notes = session.notes();
   notes.dropped += messages;
   notes.dropped_at = state_.now;
   notes.dropped_by = limit;
-  if (!MayWarn(session)) return;
-  const std::string_view name = kLimitNames[static_cast<size_t>(limit)];
+  if (!MayWarn(session.client_id(), session.user_name(), &notes.next_warning)) return;
+  Warn({session.client_id(), session.user_name(), limit, notes.dropped, session.waiting_messages(),
+        session.held_bytes()});
+}
+
+void DropReport::LostWithoutSession(const Loss& loss, TimeMs* next_warning) {
+  state_.stats.Hit(loss.limit);
+  if (MayWarn(loss.client_id, loss.user_name, next_warning)) Warn(loss);
+}
+
+void DropReport::Warn(const Loss& loss) {
+  const std::string_view name = kLimitNames[static_cast<size_t>(loss.limit)];
   state_.ports.log->Log(LogLevel::kWarn, "queue.dropped",
-                        {{"client_id", session.client_id()},
-                         {"user", session.user_name()},
+                        {{"client_id", loss.client_id},
+                         {"user", loss.user_name},
                          {"limit", name},
-                         {"dropped", notes.dropped},
-                         {"queued_messages", session.waiting_messages()},
-                         {"queued_bytes", session.held_bytes()}});
-  state_.events.Add(state_.now, EventKind::kDropped, session.client_id(), {}, {},
-                    absl::StrCat("limits.", AsAbsl(name), ": ", notes.dropped, " dropped so far"),
-                    session.user_name());
+                         {"dropped", loss.dropped},
+                         {"queued_messages", loss.queued_messages},
+                         {"queued_bytes", loss.queued_bytes}});
+  state_.events.Add(state_.now, EventKind::kDropped, loss.client_id, {}, {},
+                    absl::StrCat("limits.", AsAbsl(name), ": ", loss.dropped, " dropped so far"),
+                    loss.user_name);
 }
 
 void DropReport::Refusing(Session& session) {
-  if (!MayWarn(session)) return;
+  if (!MayWarn(session.client_id(), session.user_name(), &session.notes().next_warning)) return;
   const session::QueueBounds bounds = session.Bounds(state_.limits);
   const session::Room bound =
       session.waiting_messages() >= bounds.messages ? session::Room::kFull : bounds.bytes_bound;
@@ -59,12 +77,11 @@ void DropReport::Refusing(Session& session) {
                          {"queued_bytes", session.held_bytes()}});
 }
 
-bool DropReport::MayWarn(Session& session) {
-  session::QueueNotes& notes = session.notes();
-  if (state_.now < notes.next_warning) return false;
-  notes.next_warning = state_.now + kWarnEveryMs;
-  return state_.client_log.Admits(ClientLog::Kind::kQueue,
-                                  {{}, session.user_name(), session.client_id()}, state_.now);
+bool DropReport::MayWarn(std::string_view client_id, std::string_view user_name,
+                         TimeMs* next_warning) {
+  if (state_.now < *next_warning) return false;
+  *next_warning = state_.now + kWarnEveryMs;
+  return state_.client_log.Admits(ClientLog::Kind::kQueue, {{}, user_name, client_id}, state_.now);
 }
 
 }  // namespace skein::shard

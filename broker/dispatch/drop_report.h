@@ -22,12 +22,26 @@ class DropReport {
   void Dropped(session::Session& session, session::Room bound);
   // A transient session ends with all that waits for it: Limits::max_session_memory.
   void Overflowed(session::Session& session);
+  // The session ends with all its messages, since they were sent and cannot be cut.
+  void Evicted(session::Session& session);
+  // What `queue.dropped` says.
+  struct Loss {
+    std::string_view client_id;
+    std::string_view user_name;
+    LimitHit limit;
+    uint64_t dropped = 0;
+    uint64_t queued_messages = 0;
+    uint64_t queued_bytes = 0;
+  };
+  // Of a queue that its session has left behind. *next_warning: not before then.
+  void LostWithoutSession(const Loss& loss, TimeMs* next_warning);
   // Publishers are refused from now on, since the session's queue is at a bound.
   void Refusing(session::Session& session);
 
  private:
   void Lost(session::Session& session, LimitHit limit, uint64_t messages);
-  bool MayWarn(session::Session& session);
+  void Warn(const Loss& loss);
+  bool MayWarn(std::string_view client_id, std::string_view user_name, TimeMs* next_warning);
 
   ShardState& state_;
 };

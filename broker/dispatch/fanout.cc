@@ -23,7 +23,21 @@ std::span<const uint32_t> IdsOf(const uint32_t& identifier) {
 using routing::Fullness;
 using session::Session;
 
-bool Fanout::Match(std::string_view topic) {
+// Each receiver's record may have a copy of the properties, until it is durable.
+size_t Fanout::SliceOf(const mqtt::Message& message) const {
+  const size_t properties = message.properties().size();
+  if (properties < kBulkyBytes) return state_.limits.fanout_slice;
+  return std::clamp<size_t>(state_.limits.max_waiting_bytes / 8 / properties, 1,
+                            state_.limits.fanout_slice);
+}
+
+bool Fanout::AwaitsDisk() const {
+  return jobs_.front().message->properties().size() >= kBulkyBytes &&
+         state_.waiting_bytes.Exceeded(state_.durable);
+}
+
+bool Fanout::Match(const mqtt::Message& message) {
+  const std::string_view topic = message.topic();
   state_.steps += state_.subscriptions.Match(topic, &matches_);
   receivers_ = 0;
   for (const auto* list : matches_.plain)
@@ -31,7 +45,7 @@ bool Fanout::Match(std::string_view topic) {
   if (receivers_ == 0) return sliced_ = false;
   state_.steps += receivers_ / kReceiversAStep;
   const bool topic_busy = !job_topics_.empty() && job_topics_.contains(AsAbsl(topic));
-  sliced_ = receivers_ > state_.limits.fanout_slice || topic_busy;
+  sliced_ = (receivers_ > 1 && receivers_ > SliceOf(message)) || topic_busy;
   if (sliced_ && !topic_busy) state_.stats.Hit(LimitHit::kFanoutSlice);
   return sliced_;
 }
@@ -271,9 +285,10 @@ void Fanout::RunSlice(Job* job, size_t end) {
 
 bool Fanout::RunSomeJobs() {
   size_t left = state_.limits.fanout_slice;
-  while (!jobs_.empty() && left > 0) {
+  while (can_run() && left > 0) {
     Job& job = jobs_.front();
-    const size_t end = std::min(job.list->targets.size(), job.next + left);
+    const size_t end =
+        std::min(job.list->targets.size(), job.next + std::min(left, SliceOf(*job.message)));
     left -= end - job.next;
     RunSlice(&job, end);
     if (job.next < job.list->targets.size()) break;
@@ -284,7 +299,7 @@ bool Fanout::RunSomeJobs() {
     tracker_.Answer(done.asker, done.gate.lsn, done.gate.refused, done.unserved);
   }
   if (jobs_.empty()) last_list_.reset();
-  return !jobs_.empty();
+  return can_run();
 }
 
 Fullness Fanout::FullnessFor(const routing::Subscriber& subscriber, uint64_t cost) {

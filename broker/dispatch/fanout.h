@@ -28,6 +28,8 @@ namespace skein::shard {
 class Fanout {
  public:
   static constexpr size_t kMaxJobs = 1024;
+  // A message with so many bytes of properties has smaller slices, which wait for the disk.
+  static constexpr size_t kBulkyBytes = size_t{4} << 10;
 
   Fanout(ShardState* state, Access* access, Deliverer* deliverer, AckTracker* tracker,
          SharePicker* picker, GroupHolders* holders)
@@ -40,7 +42,7 @@ class Fanout {
 
   // Finds the subscribers. True: it takes more than this turn to serve them, so who waits for it
   // has to be named to Deliver().
-  bool Match(std::string_view topic);
+  bool Match(const mqtt::Message& message);
   // Gives the message to those that Match() found. If it takes longer, the asker is answered then,
   // with `unserved`. False: nobody wants it.
   bool Deliver(Publication* publication, const Asker& asker, const PartitionSet& unserved = {});
@@ -53,6 +55,7 @@ class Fanout {
 
   // One slice of the waiting fan-outs. True if there is more to do.
   bool RunJobs() { return !jobs_.empty() && RunSomeJobs(); }
+  bool can_run() const { return !jobs_.empty() && !AwaitsDisk(); }
   bool congested() const { return jobs_.size() >= kMaxJobs; }
   // Fan-outs in slices, numbered through.
   uint64_t jobs_begun() const { return jobs_begun_; }
@@ -92,6 +95,9 @@ class Fanout {
     Gate gate;
   };
 
+  size_t SliceOf(const mqtt::Message& message) const;
+  // Needs a job.
+  bool AwaitsDisk() const;
   bool RunSomeJobs();
   routing::Fullness FullnessFor(const routing::Subscriber& subscriber, uint64_t cost);
   bool DeliverToSomeGroups(Publication* publication, std::vector<std::string>* groups);

@@ -90,6 +90,7 @@ void StoredQueues::Unload(Session* session) {
   StoredQueue& stored = session->stored;
   stored.read = 0;
   ++stored.unloads;
+  if (session->notes_if_any() != nullptr) session->notes().uncut = 0;
   const Outbound* outbound = session->outbound_if_any();
   if (outbound == nullptr) return;
   const Outbound::Contents contents = outbound->contents();

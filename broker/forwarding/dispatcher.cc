@@ -47,7 +47,7 @@ Dispatcher::Outcome Dispatcher::PublishHere(const mqtt::MessagePtr& message, Gat
   Outcome outcome;
   if (message->retain() && !options.retained) outcome.retained_full = !RetainHere(message, gate);
   Publication publication{message, gate};
-  const bool sliced = fanout_.Match(message->topic());
+  const bool sliced = fanout_.Match(*message);
   if (state_.tracer.on()) [[unlikely]]
     TraceMatched(*message, nullptr);
   // What takes several commits needs a name, so that a crash in between doubles nothing.
@@ -94,7 +94,7 @@ Dispatcher::Outcome Dispatcher::PublishEverywhere(const mqtt::MessagePtr& messag
     const std::optional<DropReason> reason = forwarder_.WhyNoPromise(plan, *message);
     if (reason) return Refuse(*message, *reason, gate);
   }
-  const bool sliced = fanout_.Match(message->topic());
+  const bool sliced = fanout_.Match(*message);
   if (state_.tracer.on()) [[unlikely]]
     TraceMatched(*message, &plan);
   outcome.matched = plan.leaves();

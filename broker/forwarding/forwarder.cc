@@ -265,7 +265,7 @@ void Forwarder::OnForwarded(ShardAddress from, ForwardedPublish mail) {
   if (mail.dedup.repeated) gate.lsn = state_.last_lsn;
   if (mail.retained_at != 0) gate.lsn = feed_.Retain(*mail.message, mail.retained_at);
   PartitionSet unserved = TakeUnserved(from, &mail);
-  const bool sliced = fanout_.Match(mail.message->topic());
+  const bool sliced = fanout_.Match(*mail.message);
   if (state_.tracer.on()) [[unlikely]]
     TraceTaken(from, mail);
   Publication publication{mail.message, &gate};

@@ -36,7 +36,7 @@ Core::Core(const ShardOptions& options, const Ports& ports, TimeMs now)
       dispatcher_(&state_, &fanout_, &forwarder_, &tracker_, &feed_, &paused_),
       promises_(&state_, &sender_, &deliverer_, &tracker_),
       offers_(&state_, &holders_, &picker_, &taker_, &dispatcher_),
-      ended_(&state_, &dispatcher_, &stored_, &holders_, &offers_, &groups_alarm_),
+      ended_(&state_, &dispatcher_, &stored_, &holders_, &offers_, &report_, &groups_alarm_),
       entries_(&state_),
       wills_(&state_, &access_, &dispatcher_, &tracker_, &feed_, &entries_),
       presence_(&state_, &wills_, &entries_),
@@ -44,13 +44,18 @@ Core::Core(const ShardOptions& options, const Ports& ports, TimeMs now)
       group_backlogs_(&state_, &holders_, &stored_, &deliverer_, &paused_, &routes_, &ended_,
                       &groups_alarm_),
       full_queues_(&state_, &routes_, &report_),
-      keeper_(&state_, &trimmer_),
       sessions_(&state_, &stored_, &ended_, &routes_, &wills_, &presence_),
       claims_(&state_, &sender_, &tracker_, &wills_),
       lifecycle_(&state_, &access_, &sender_, &dispatcher_, &promises_, &sessions_, &wills_,
                  &routes_, &claims_, &presence_),
       registry_(&state_, &lifecycle_, &wills_, &presence_),
       backlogs_(&state_, &lifecycle_),
+      scale_(&state_,
+             [this](Tally* memory) {
+               ended_.WeighUnstored(memory);
+               clients_.relays().Weigh(memory);
+             }),
+      keeper_(&state_, &trimmer_, &ended_, &report_, &lifecycle_, &scale_),
       admission_(&state_, &lifecycle_, &backlogs_, &claims_, &registry_),
       replay_(&state_, &deliverer_),
       rates_(&state_),
@@ -179,6 +184,12 @@ void Core::LookForRoom() {
   state_.tight = rules_refuse_ || state_.pressure == Pressure::kNoPublishes ||
                  state_.ports.store->full() || budgets.nearly_full() ||
                  (state_.cluster.has_others() && state_.Routes()->marked() > 0);
+}
+
+void Core::ChangePressure(Pressure pressure) {
+  if (std::exchange(state_.pressure, pressure) != Pressure::kNone) return;
+  state_.heavy(Resource::kMemory).AwaitWeighing(state_.now);
+  state_.budgets.node().Signal();
 }
 
 void Core::SetQueueRules(const QueueRules& rules) {
@@ -416,7 +427,8 @@ void Core::OnDurable() {
   promises_.ReleaseWaiting();
   if (!state_.closing.empty() || promises_.any_refused()) EndClosing();
   if (!replay_.idle()) more_work_ |= replay_.Run();  // those that waited for their SUBACK
-  more_work_ |= reader_.CanResume() || state_.last_lsn != last || copies_.any_whole();
+  more_work_ |=
+      reader_.CanResume() || state_.last_lsn != last || copies_.any_whole() || fanout_.can_run();
 }
 
 void Core::EndClosing() {

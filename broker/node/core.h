@@ -111,7 +111,10 @@ class Core {
     state_.now_micros = micros;
   }
   // How short the node's memory is, from now on.
-  void SetPressure(Pressure pressure) { state_.pressure = pressure; }
+  void SetPressure(Pressure pressure) {
+    if (pressure != state_.pressure) [[unlikely]]
+      ChangePressure(pressure);
+  }
   // Ends the connections for which at least so many bytes wait.
   void EndBacklogs(uint64_t least) {
     backlogs_.End(least);
@@ -207,6 +210,7 @@ class Core {
   void Commit();
   void TakePages();
   void LookForRoom();
+  void ChangePressure(Pressure pressure);
   // To the other shards of the node, what a peer's shard has told this one only.
   template <class T>
   void PassOn(ShardAddress from, const T& mail);
@@ -250,12 +254,13 @@ class Core {
   RouteReplica routes_;
   GroupBacklogs group_backlogs_;
   FullQueues full_queues_;
-  QueueKeeper keeper_;
   SessionManager sessions_;
   Claims claims_;
   Lifecycle lifecycle_;
   ClientRegistry registry_;
   Backlogs backlogs_;
+  UserScale scale_;
+  QueueKeeper keeper_;
   Admission admission_;
   RetainedReplay replay_;
   RateLimiter rates_;

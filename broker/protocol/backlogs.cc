@@ -1,5 +1,7 @@
 #include "broker/protocol/backlogs.h"
 
+#include "broker/shard/giving_way.h"
+
 namespace skein::shard {
 
 using mqtt::ReasonCode;
@@ -35,11 +37,17 @@ void Backlogs::Recount(Connection& connection) {
   Forget(connection);
 }
 
-uint64_t Backlogs::Held(const Connection& connection) const {
+uint64_t BacklogOf(const ShardState& state, const Connection& connection) {
   uint64_t bytes = connection.out.bytes() + connection.partial.capacity();
   if (connection.auth != nullptr) bytes += connection.auth->packet.capacity();
+  if (connection.aliases != nullptr) {
+    for (const std::string& topic : connection.aliases->inbound)
+      bytes += topic.size();
+    for (const auto& [topic, alias] : connection.aliases->outbound)
+      bytes += topic.size();
+  }
   if (connection.session == kNoSession) return bytes;
-  const session::Outbound* const outbound = state_.sessions[connection.session].outbound_if_any();
+  const session::Outbound* const outbound = state.sessions[connection.session].outbound_if_any();
   if (outbound == nullptr) return bytes;
   return bytes + outbound->bytes() + outbound->buffered().small + outbound->buffered().large;
 }
@@ -47,7 +55,10 @@ uint64_t Backlogs::Held(const Connection& connection) const {
 void Backlogs::End(uint64_t least) {
   for (ConnectionSlot slot = 0; slot < state_.connections.slots(); ++slot) {
     Connection& connection = state_.connections[slot];
-    if (!connection.open() || Held(connection) < least) continue;
+    if (!connection.open() || BacklogOf(state_, connection) < least) continue;
+    if (connection.session != kNoSession &&
+        !LosesBacklogs(state_, state_.sessions[connection.session].user_name()))
+      continue;
     const bool reads = connection.out.empty();
     state_.stats.Hit(LimitHit::kMaxClientMemory);
     lifecycle_.Close(connection, ReasonCode::kQuotaExceeded,

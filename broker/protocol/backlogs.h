@@ -12,6 +12,9 @@
 
 namespace skein::shard {
 
+// Bytes in memory for the client, and of it.
+uint64_t BacklogOf(const ShardState& state, const Connection& connection);
+
 class Backlogs {
  public:
   // A client that has sent less is let in, however much others send before they log in.
@@ -36,12 +39,11 @@ class Backlogs {
     connection.stranger_bytes = 0;
   }
 
-  // Ends all clients for which, or of which, at least so many bytes are in memory.
+  // Ends the clients with a backlog of at least so many bytes, if their users give way.
   void End(uint64_t least);
 
  private:
   void Recount(Connection& connection);
-  uint64_t Held(const Connection& connection) const;
 
   ShardState& state_;
   Lifecycle& lifecycle_;

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "broker/mqtt/utf8.h"
+#include "broker/shard/giving_way.h"
 
 namespace skein::shard {
 
@@ -88,7 +89,7 @@ bool ConnectHandler::RefuseEarly(Connection& connection, const mqtt::Connect& co
                              connect.user_name.value_or(""));
     return true;
   }
-  if (state_.pressure == Pressure::kNone || connection.internal) return false;
+  if (!MemoryAdmitsNobody(state_) || connection.internal) return false;
   state_.stats.Hit(LimitHit::kMaxClientMemory);
   lifecycle_.RefuseConnect(connection, ReasonCode::kQuotaExceeded, "limits.max_client_memory",
                            connect.client_id, connect.user_name.value_or(""));

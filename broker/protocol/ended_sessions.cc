@@ -6,6 +6,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "broker/dispatch/dedup_window.h"
+#include "broker/shard/giving_way.h"
 
 namespace skein::shard {
 
@@ -30,14 +31,19 @@ uint64_t DedupIdOfEntry(const session::SessionKey& queue, uint64_t sequence,
 bool EndedSessions::TakeOver(Session* session) {
   if (!session->shares) return false;
   if (!session->recorded()) {
-    if (Outbound* const outbound = session->outbound_if_any()) Keep(outbound->TakeShared());
+    if (Outbound* const outbound = session->outbound_if_any())
+      Keep(*session, outbound->TakeShared());
     return false;
   }
   stored_.Unload(session);
   if (session->stored.messages == 0) return false;
   // From here on it is a queue without a session, see Restore().
   state_.Record(*session, session::Disconnected{state_.now, 0, kNever}, nullptr);
-  Add(session->key, session->stored.next);
+  Queue& queue =
+      Add(session->key, session->stored.next, session->client_id(), session->user_name());
+  if (!queue.charge) return true;
+  queue.charge->Add(session->stored.bytes);
+  if (session->has_payloads()) queue.charge->payloads().AddAll(*session->payloads());
   return true;
 }
 
@@ -45,28 +51,40 @@ void EndedSessions::OnUnsubscribed(Session* session, std::string_view filter) {
   Outbound* const outbound = session->outbound_if_any();
   // Where nobody else is left it may as well have what waits.
   if (outbound == nullptr || session->recorded() || !dispatcher_.HasMembers(filter)) return;
-  Keep(outbound->TakeWaiting(filter));
+  Keep(*session, outbound->TakeWaiting(filter));
 }
 
-session::SessionKey EndedSessions::CreateStored(const Session& session) {
-  // The number names its QoS 2 messages, and a single node would use it again after a restart.
-  state_.SkipEarlierSessionNumbers();
-  const session::SessionKey key{session.key.partition, ++state_.last_session_number};
-  state_.Append(key, session::Connected{session.client_id(), 0, session.version, {}});
-  state_.Append(key, session::Disconnected{state_.now, 0, kNever});
-  return key;
+EndedSessions::Queue& EndedSessions::AddFor(const Session& session, bool stored) {
+  session::SessionKey key;
+  if (stored) {
+    // The number names its QoS 2 messages, and a single node would use it again after a restart.
+    state_.SkipEarlierSessionNumbers();
+    key = {session.key.partition, ++state_.last_session_number};
+    state_.Append(
+        key, session::Connected{
+                 session.client_id(), 0, session.version, {}, std::string(session.user_name())});
+    state_.Append(key, session::Disconnected{state_.now, 0, kNever});
+  }
+  return Add(key, 1, session.client_id(), session.user_name());
+}
+
+void EndedSessions::Store(const session::Enqueued& record, Queue* queue) {
+  queue->after = state_.Append(queue->key, record);
+  if (!queue->charge) return;
+  queue->charge->Add(record.cost());
+  if (state_.SharedBytes(*record.message) > 0)
+    queue->charge->payloads().Add(session::PayloadOf(record.sequence, *record.message));
 }
 
 void EndedSessions::Adopt(const Session& session,
                           const std::vector<session::StoredDelivery>& entries,
                           std::shared_ptr<Pace> pace, std::function<void()> done) {
-  const session::SessionKey key = CreateStored(session);
+  Queue& queue = AddFor(session, /*stored=*/true);
   uint64_t sequence = 0;
   for (const session::StoredDelivery& entry : entries) {
-    state_.Append(
-        key, session::Enqueued{++sequence, entry.message, {}, entry.qos, false, 0, entry.share});
+    const auto cost = static_cast<uint32_t>(entry.cost);
+    Store({++sequence, entry.message, {}, entry.qos, false, 0, entry.share, cost}, &queue);
   }
-  Queue& queue = Add(key, 1);
   queue.pace = std::move(pace);
   queue.done = std::move(done);
 }
@@ -74,17 +92,21 @@ void EndedSessions::Adopt(const Session& session,
 bool EndedSessions::Return(const Session& session, const Delivery& delivery) {
   if (!dispatcher_.HasMembers(delivery.share.text())) return false;
   if (returns_.session != session.token() || !queues_.contains(returns_.queue)) {
-    const bool stored = session.recorded() && holders_.BacklogsMove();
-    Add(stored ? CreateStored(session) : session::SessionKey(), 1).unwanted =
+    AddFor(session, session.recorded() && holders_.BacklogsMove()).unwanted =
         DropReason::kNotAuthorized;
     returns_ = {last_id_, session.token(), 0};
   }
   Queue& queue = queues_.at(returns_.queue);
   if (queue.stored()) {
-    queue.after = state_.Append(
-        queue.key,
-        session::Enqueued{
-            ++returns_.sequence, delivery.message, {}, delivery.qos, false, 0, delivery.share});
+    Store({++returns_.sequence,
+           delivery.message,
+           {},
+           delivery.qos,
+           false,
+           0,
+           delivery.share,
+           delivery.cost},
+          &queue);
   } else {
     Append(delivery, &queue);
   }
@@ -93,15 +115,25 @@ bool EndedSessions::Return(const Session& session, const Delivery& delivery) {
 
 bool EndedSessions::Restore(const session::SessionImage& image) {
   if (image.disconnected_at == kNever || image.expiry_seconds != 0) return false;
-  Add(image.key, image.first_sequence).doubt_since = state_.now;
+  Queue& queue = Add(image.key, image.first_sequence, image.client_id, image.user_name);
+  queue.doubt_since = state_.now;
   state_.last_session_number = std::max(state_.last_session_number, image.key.number);
+  if (!queue.charge) return true;
+  queue.charge->Add(image.queued_bytes);
+  for (const session::QueuedPayload& payload : image.payloads)
+    queue.charge->payloads().Add(payload);
   return true;
 }
 
-EndedSessions::Queue& EndedSessions::Add(const session::SessionKey& key, uint64_t next) {
+EndedSessions::Queue& EndedSessions::Add(const session::SessionKey& key, uint64_t next,
+                                         std::string_view client_id, std::string_view user_name) {
   Queue& queue = queues_[++last_id_];
   queue.key = key;
   queue.next = next;
+  queue.client_id = client_id;
+  queue.user_name = user_name;
+  if (queue.stored() && !session::IsConnectorId(client_id))
+    queue.charge.emplace(state_.budgets.Of(user_name));
   queue.after = state_.last_lsn;
   queue.read_all = !queue.stored();
   Schedule(last_id_, state_.now);
@@ -109,14 +141,13 @@ EndedSessions::Queue& EndedSessions::Add(const session::SessionKey& key, uint64_
 }
 
 void EndedSessions::Append(const Delivery& delivery, Queue* queue) {
-  state_.budgets.all().Add(delivery.cost);
-  budgeted_ += delivery.cost;
+  unstored_bytes_[KeyOfUser(queue->user_name)] += delivery.cost;
   queue->unstored.push_back({delivery.message, delivery.share, delivery.cost});
 }
 
-void EndedSessions::Keep(std::vector<Delivery> deliveries) {
+void EndedSessions::Keep(const Session& session, std::vector<Delivery> deliveries) {
   if (deliveries.empty()) return;
-  Queue& queue = Add({}, 1);
+  Queue& queue = AddFor(session, /*stored=*/false);
   queue.pace->offer = kPageMessages;
   for (const Delivery& delivery : deliveries)
     Append(delivery, &queue);
@@ -143,9 +174,64 @@ void EndedSessions::Forget(session::PartitionId partition) {
     Erase(id);
 }
 
+// --- what it counts, and giving way ---
+
+std::vector<EndedSessions::Charged> EndedSessions::charged() const {
+  std::vector<Charged> all;
+  for (const auto& [id, queue] : queues_) {
+    if (!queue.charge) continue;
+    const QueueRule* const rule =
+        FindQueueRule(state_.queue_rules, queue.user_name, queue.client_id);
+    all.push_back({id, KeyOfUser(queue.user_name), queue.charge->bytes(), queue.charge->weight(),
+                   session::RefusesAtQuota(rule, state_.limits)});
+  }
+  return all;
+}
+
+void EndedSessions::WeighUnstored(Tally* memory) const {
+  for (const auto& [user, bytes] : unstored_bytes_)
+    memory->Add(user, bytes);
+}
+
+bool EndedSessions::Cut(uint64_t id, uint64_t keep_bytes) {
+  const auto found = queues_.find(id);
+  if (found == queues_.end() || !begun_) return false;
+  Queue& queue = found->second;
+  if (!queue.being_cut()) ++cutting_;
+  queue.keep_bytes = keep_bytes;
+  // Else its page or the outcome of its offer is on the way.
+  if (agenda_.erase({queue.due, id}) == 1 || std::erase(unread_, id) == 1) Schedule(id, state_.now);
+  return true;
+}
+
+void EndedSessions::CutItems(Queue* queue) {
+  const uint64_t before = queue->cut_messages;
+  for (; queue->charge->bytes() > queue->keep_bytes && !queue->items.empty();
+       queue->items.pop_front()) {
+    Drop(*queue, queue->items.front(), DropReason::kLargestQueue);
+    ++queue->cut_messages;
+  }
+  if (queue->cut_messages > before) {
+    report_.LostWithoutSession({queue->client_id, queue->user_name, LimitHit::kMaxTotalQueuedBytes,
+                                queue->cut_messages, queue->items.size(), queue->charge->bytes()},
+                               &queue->next_warning);
+  }
+  if (queue->charge->bytes() > queue->keep_bytes) return;
+  queue->keep_bytes = UINT64_MAX;
+  --cutting_;
+}
+
+bool EndedSessions::GivesUp(const Queue& queue) const {
+  const auto held = unstored_bytes_.find(KeyOfUser(queue.user_name));
+  if (queue.stored() || held == unstored_bytes_.end()) return false;
+  return (IsStalled(queue) && held->second > state_.limits.max_session_memory) ||
+         (LosesBacklogs(state_, queue.user_name) && held->second > MemoryWatch::kSmallBacklog);
+}
+
 // --- steps ---
 
 void EndedSessions::Schedule(uint64_t id, TimeMs at) {
+  queues_.at(id).due = at;
   agenda_.emplace(at, id);
   alarm_.SetAt(at);
 }
@@ -160,14 +246,16 @@ void EndedSessions::Run() {
   }
   for (; pages_ < kPages && !unread_.empty(); unread_.pop_front()) {
     const auto found = queues_.find(unread_.front());
-    if (found == queues_.end()) continue;
-    Queue& queue = found->second;
-    ++pages_;
-    queue.page_since = state_.now;
-    state_.ports.store->ReadQueue(
-        {queue.key, kPageBit | found->first, queue.next, kPageMessages, kPageBytes, queue.after});
+    if (found != queues_.end()) ReadPage(found->first, &found->second);
   }
   if (!agenda_.empty()) alarm_.SetAt(agenda_.begin()->first);
+}
+
+void EndedSessions::ReadPage(uint64_t id, Queue* queue) {
+  ++pages_;
+  queue->page_since = state_.now;
+  state_.ports.store->ReadQueue(
+      {queue->key, kPageBit | id, queue->next, kPageMessages, kPageBytes, queue->after});
 }
 
 void EndedSessions::GoOn(uint64_t id, Queue* queue) {
@@ -175,7 +263,9 @@ void EndedSessions::GoOn(uint64_t id, Queue* queue) {
   // What is recorded of a partition that is leaving may be lost.
   if (queue->stored() && !state_.cluster.IsServedHere(queue->key.partition))
     return Schedule(id, state_.now + kMostRestMs);
-  if (queue->outcome && !Settle(queue)) return Rest(id, queue);
+  const bool declined = queue->outcome && !Settle(queue);
+  if (queue->being_cut()) CutItems(queue);
+  if (declined && !queue->items.empty()) return Rest(id, queue);
   for (; !queue->unstored.empty() && queue->items.size() < kPageMessages;
        queue->unstored.pop_front())
     queue->items.push_back(std::move(queue->unstored.front()));
@@ -190,6 +280,8 @@ void EndedSessions::GoOn(uint64_t id, Queue* queue) {
   if (queue->read_all) {
     if (queue->stored()) state_.Append(queue->key, session::Ended{});
     Erase(id);
+  } else if (queue->being_cut()) {
+    ReadPage(id, queue);
   } else if (queue->done) {
     unread_.push_front(id);  // its group may be paused
   } else {
@@ -205,16 +297,17 @@ void EndedSessions::OnPage(session::QueuePage* page) {
   queue.read_all = page->end;
   queue.next = page->next;
   for (session::StoredDelivery& entry : page->entries) {
-    if (entry.released) continue;
     const bool begun = entry.packet_id != 0 && entry.qos == Qos::kExactlyOnce;
-    if (entry.share && !begun) {
-      queue.items.push_back({std::move(entry.message), std::move(entry.share),
-                             static_cast<uint32_t>(entry.cost), entry.sequence});
-    } else if (entry.sequence >= queue.seen) {
-      state_.stats.Drop(DropReason::kSessionEnded);
+    Item item{std::move(entry.message), std::move(entry.share), static_cast<uint32_t>(entry.cost),
+              entry.sequence};
+    if (entry.released) {
+      Release(queue, item);
+    } else if (!item.group || begun) {
+      Drop(queue, item, DropReason::kSessionEnded);
+    } else {
+      queue.items.push_back(std::move(item));
     }
   }
-  queue.seen = std::max(queue.seen, queue.next);
   Schedule(id, state_.now);
 }
 
@@ -255,8 +348,7 @@ bool EndedSessions::Settle(Queue* queue) {
   if (outcome.answer_lost) queue->doubt_since = state_.now;
   if (outcome.strayed) queue->pace->first.places.clear();
   queue->pace->returned |= outcome.returned;
-  const bool gives_up =
-      !queue->stored() && IsStalled(*queue) && budgeted_ > state_.limits.max_session_memory;
+  const bool gives_up = GivesUp(*queue);
   size_t index = 0;
   size_t taken = 0;
   std::deque<Item> left;
@@ -300,16 +392,17 @@ void EndedSessions::Rest(uint64_t id, Queue* queue) {
 
 // --- what goes ---
 
-void EndedSessions::Release(const Queue& queue, const Item& item) {
+void EndedSessions::Release(Queue& queue, const Item& item) {
   if (queue.stored()) {
     state_.Append(queue.key, session::Completed{item.sequence, item.cost});
+    if (queue.charge) queue.charge->Remove(item.sequence, item.cost);
     return;
   }
-  state_.budgets.all().Subtract(item.cost);
-  budgeted_ -= item.cost;
+  const auto held = unstored_bytes_.find(KeyOfUser(queue.user_name));
+  if ((held->second -= item.cost) == 0) unstored_bytes_.erase(held);
 }
 
-void EndedSessions::Drop(const Queue& queue, const Item& item, DropReason reason) {
+void EndedSessions::Drop(Queue& queue, const Item& item, DropReason reason) {
   state_.stats.Drop(reason);
   Release(queue, item);
 }
@@ -321,7 +414,10 @@ void EndedSessions::FreePage(Queue* queue) {
 }
 
 void EndedSessions::Erase(uint64_t id) {
-  Queue queue = std::move(queues_.extract(id).mapped());
+  auto ended = queues_.extract(id);
+  Queue& queue = ended.mapped();
+  if (queue.being_cut()) --cutting_;
+  queue.charge.reset();
   FreePage(&queue);
   if (queue.done) queue.done();
 }

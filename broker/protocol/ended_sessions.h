@@ -7,9 +7,11 @@
 // Stored messages stay in their queue, which has no session, until others have them: its records
 // end (session::Ended) after that, also when the process was ended meanwhile. So a crash loses
 // none; it may give one of QoS 1 twice, and those of QoS 2 have a deduplication id.
-// Thread: confined to the shard. Limits: kPages pages of stored queues are in memory. What has no
-// stored queue counts in the queues' budget; beyond Limits::max_session_memory of that, what no
-// member takes for kPatienceMs is dropped, as is what finds no member (DropReason::kSessionEnded).
+// Thread: confined to the shard. Limits: kPages pages of stored queues are in memory. A stored
+// queue counts in the budget of its session's user, and gives way as that session would (Cut()).
+// What has no stored queue counts as that user's memory; beyond Limits::max_session_memory of it,
+// what no member takes for kPatienceMs is dropped, as is what finds no member
+// (DropReason::kSessionEnded).
 #pragma once
 
 #include <cstdint>
@@ -19,14 +21,17 @@
 #include <memory>
 #include <optional>
 #include <set>
+#include <string>
 #include <string_view>
 #include <utility>
 #include <vector>
 
 #include "broker/dispatch/alarm.h"
+#include "broker/dispatch/drop_report.h"
 #include "broker/dispatch/stored_queues.h"
 #include "broker/forwarding/dispatcher.h"
 #include "broker/forwarding/group_offers.h"
+#include "broker/session/queue_charge.h"
 #include "broker/shard/state.h"
 
 namespace skein::shard {
@@ -53,12 +58,13 @@ class EndedSessions {
   };
 
   EndedSessions(ShardState* state, Dispatcher* dispatcher, StoredQueues* stored,
-                GroupHolders* holders, GroupOffers* offers, Alarm* alarm)
+                GroupHolders* holders, GroupOffers* offers, DropReport* report, Alarm* alarm)
       : state_(*state),
         dispatcher_(*dispatcher),
         stored_(*stored),
         holders_(*holders),
         offers_(*offers),
+        report_(*report),
         alarm_(*alarm) {}
 
   // A session ends; its subscriptions are gone. Takes what others are to have out of its memory.
@@ -90,8 +96,21 @@ class EndedSessions {
   void Run();
   // A transient session has left messages of the group that no other member has yet.
   bool HasUnstored(std::string_view group) const;
-  // What it holds of the queues' budget.
-  uint64_t budgeted() const { return budgeted_; }
+
+  // A stored queue, as the quota sees it.
+  struct Charged {
+    uint64_t id = 0;
+    UserKey user = 0;
+    uint64_t bytes = 0;
+    uint64_t weight = 0;  // see Session::weight()
+    bool refuses = false;
+  };
+  std::vector<Charged> charged() const;
+  void WeighUnstored(Tally* memory) const;
+  // The stored queue loses its oldest messages, down to so many bytes. False: it has ended.
+  bool Cut(uint64_t id, uint64_t keep_bytes);
+  // Cuts that are not done yet.
+  size_t cutting() const { return cutting_; }
 
  private:
   struct Item {
@@ -105,7 +124,13 @@ class EndedSessions {
   struct Queue {
     session::SessionKey key;  // number 0: it is in memory only
     uint64_t next = 1;        // the next page begins here
-    uint64_t seen = 0;        // it has been read up to here before
+    std::string client_id;    // of its session
+    std::string user_name;
+    std::optional<session::QueueCharge> charge;  // of a stored one, but for a connector's
+    uint64_t keep_bytes = UINT64_MAX;            // less while it is being cut
+    uint64_t cut_messages = 0;
+    TimeMs next_warning = 0;
+    TimeMs due = 0;  // its last place on the agenda
     session::Lsn after = 0;
     bool read_all = false;
     TimeMs page_since = kNever;  // kNever: it is not one of the kPages
@@ -120,14 +145,20 @@ class EndedSessions {
     DropReason unwanted = DropReason::kSessionEnded;  // of a message that no member takes
 
     bool stored() const { return key.number != 0; }
+    bool being_cut() const { return keep_bytes != UINT64_MAX; }
   };
 
-  Queue& Add(const session::SessionKey& key, uint64_t next);
-  // An empty one in the store, in the session's partition.
-  session::SessionKey CreateStored(const session::Session& session);
+  Queue& Add(const session::SessionKey& key, uint64_t next, std::string_view client_id,
+             std::string_view user_name);
+  // An empty one in the store, in the session's partition; or in memory only.
+  Queue& AddFor(const session::Session& session, bool stored);
+  void Store(const session::Enqueued& record, Queue* queue);
   // To a queue that is in memory only.
   void Append(const session::Delivery& delivery, Queue* queue);
-  void Keep(std::vector<session::Delivery> deliveries);
+  void Keep(const session::Session& session, std::vector<session::Delivery> deliveries);
+  void ReadPage(uint64_t id, Queue* queue);
+  void CutItems(Queue* queue);
+  bool GivesUp(const Queue& queue) const;
   void Schedule(uint64_t id, TimeMs at);
   void GoOn(uint64_t id, Queue* queue);
   void Offer(uint64_t id, Queue* queue);
@@ -136,8 +167,8 @@ class EndedSessions {
   void Rest(uint64_t id, Queue* queue);
   bool IsStalled(const Queue& queue) const;
   // The message is with another member, or lost: it need not be kept.
-  void Release(const Queue& queue, const Item& item);
-  void Drop(const Queue& queue, const Item& item, DropReason reason);
+  void Release(Queue& queue, const Item& item);
+  void Drop(Queue& queue, const Item& item, DropReason reason);
   void FreePage(Queue* queue);
   void Erase(uint64_t id);
 
@@ -146,9 +177,11 @@ class EndedSessions {
   StoredQueues& stored_;
   GroupHolders& holders_;
   GroupOffers& offers_;
+  DropReport& report_;
   Alarm& alarm_;
   bool begun_ = false;
-  uint64_t budgeted_ = 0;
+  absl::flat_hash_map<UserKey, uint64_t> unstored_bytes_;
+  size_t cutting_ = 0;
   uint64_t last_id_ = 0;
   std::map<uint64_t, Queue> queues_;  // by id
   std::set<std::pair<TimeMs, uint64_t>> agenda_;

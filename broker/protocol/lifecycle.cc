@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "broker/mqtt/codec.h"
+#include "broker/shard/giving_way.h"
 #include "broker/shard/origins.h"
 
 namespace skein::shard {
@@ -142,6 +143,13 @@ bool Lifecycle::Allows(Connection& connection, const mqtt::Connect& connect,
                   grant.user_name);
     return false;
   }
+  if (!connection.internal && !MemoryAdmits(state_, grant.user_name)) {
+    state_.stats.Hit(LimitHit::kMaxClientMemory);
+    RefuseConnect(connection, ReasonCode::kQuotaExceeded,
+                  "limits.max_client_memory: this user's clients give way", grant.client_id,
+                  grant.user_name);
+    return false;
+  }
   if (!connect.will.has_value()) return true;
   const auth::PrincipalPtr client = MakePrincipal(connection, grant.client_id, grant);
   const mqtt::Will& will = *connect.will;
@@ -174,7 +182,8 @@ Session* Lifecycle::Create(Connection& connection, const auth::Grant& grant,
                            const session::ConnectGrant& terms) {
   const std::string& client_id = grant.client_id;
   const bool no_disk = terms.expiry_seconds > 0 && state_.ports.store->full();
-  if (no_disk || state_.sessions.size() >= state_.PartOf(state_.limits.max_sessions)) {
+  if (no_disk || !MayAddOne(state_, Resource::kSessions, state_.sessions.size(),
+                            state_.limits.max_sessions, grant.user_name)) {
     state_.stats.Hit(no_disk ? LimitHit::kReserveBytes : LimitHit::kMaxSessions);
     RefuseConnect(connection, ReasonCode::kQuotaExceeded,
                   no_disk ? "the disk is nearly full" : "limits.max_sessions reached", client_id,
@@ -455,6 +464,15 @@ void Lifecycle::CloseAll(ReasonCode reason) {
       Close(connection, reason, "the server stops");
     }
   }
+}
+
+void Lifecycle::Evict(Session& session) {
+  const SessionRef ref{session.slot(), session.token()};
+  if (session.connected()) {
+    Close(state_.connections[session.connection], ReasonCode::kQuotaExceeded,
+          "limits.max_total_queued_bytes: too many messages are not acknowledged");
+  }
+  if (Session* const offline = state_.sessions.Find(ref)) sessions_.End(*offline, "quota");
 }
 
 void Lifecycle::Discard(Session& session) {

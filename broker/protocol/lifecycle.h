@@ -95,6 +95,8 @@ class Lifecycle {
   // Ends the connection of a session that has gone to another node with its partition, if it has
   // one, and forgets the session.
   void Discard(session::Session& session);
+  // Ends the session and its connection, to make room in the queues' quota.
+  void Evict(session::Session& session);
 
   // The session is here because its client is, not because this shard owns the client id.
   bool IsAtEdge(const session::Session& session) const {

@@ -22,7 +22,7 @@ void PublishHandler::OnPublish(Connection& connection, const mqtt::Frame& frame)
   if (const auto error = mqtt::DecodePublish(frame, connection.version, &publish_))
     return Refuse(connection, *error);
   state_.stats.payload_in.Add(publish_.payload.size());
-  if (connection.v5() && !ResolveAlias(connection)) return;
+  if (connection.v5() && !TakeProperties(connection)) return;
   if (publish_.topic_levels > state_.limits.max_topic_levels) {
     state_.stats.Hit(LimitHit::kMaxTopicLevels);
     return Refuse(connection,
@@ -74,8 +74,17 @@ void PublishHandler::Trace(const Connection& connection, const Session& session,
   state_.tracer.Topic(state_.now, step, publish_.topic, detail);
 }
 
+bool PublishHandler::TakeProperties(Connection& connection) {
+  if (publish_.properties.raw.size() > state_.limits.max_property_bytes && !connection.internal) {
+    state_.stats.Hit(LimitHit::kMaxPropertyBytes);
+    Refuse(connection,
+           {ReasonCode::kPacketTooLarge, "more properties than limits.max_property_bytes"});
+    return false;
+  }
+  return !publish_.properties.Has(PropertyId::kTopicAlias) || ResolveAlias(connection);
+}
+
 bool PublishHandler::ResolveAlias(Connection& connection) {
-  if (!publish_.properties.Has(PropertyId::kTopicAlias)) return true;
   const uint16_t alias = publish_.properties.topic_alias;
   if (alias > state_.limits.topic_alias_maximum) {
     state_.stats.Hit(LimitHit::kTopicAliasMaximum);

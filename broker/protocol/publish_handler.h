@@ -56,6 +56,8 @@ class PublishHandler {
     bool refused = false;  // one before it was, see Connection::refusing
   };
 
+  // False: the connection has been closed.
+  bool TakeProperties(Connection& connection);
   bool ResolveAlias(Connection& connection);
   bool Accept(Connection& connection, session::Session& session);
   bool AcceptRepeated(Connection& connection, session::Session& session);

@@ -22,24 +22,23 @@ bool IsAbout(uint64_t bytes, uint64_t most) {
 }
 
 // Other shards' parts are known only of the users who hold most there.
-UserHolding HoldingOf(uint64_t user, const Holdings& own, const Holdings& node) {
-  const UserHolding& here = own.users.at(user);
+UserHolding HoldingOf(UserKey user, const Holdings& own, const Holdings& node) {
+  const auto known = own.users.find(user);
+  const UserHolding here = known == own.users.end() ? UserHolding() : known->second;
   const auto found = node.users.find(user);
   return found != node.users.end() && found->second.bytes() >= here.bytes() ? found->second : here;
 }
 
-// Of the users who have a queue that can give way.
 struct Most {
-  uint64_t bytes = 0;
-  uint64_t dropping_bytes = 0;
-  bool refuses = false;  // the largest queue of the user who holds most
+  uint64_t bytes = 0;           // of the users who have a queue that can give way
+  uint64_t dropping_bytes = 0;  // of all users
+  bool refuses = false;         // the largest queue of the user who holds most
 };
 
 Most MostOf(const Holdings& node) {
   Most most;
   for (const auto& [user, holding] : node.users) {
-    if (holding.dropping.largest > 0)
-      most.dropping_bytes = std::max(most.dropping_bytes, holding.dropping.bytes);
+    most.dropping_bytes = std::max(most.dropping_bytes, holding.dropping.bytes);
     const bool refuses = holding.refusing.largest > holding.dropping.largest;
     if (!refuses && holding.dropping.largest == 0) continue;
     if (std::pair(holding.bytes(), refuses) <= std::pair(most.bytes, most.refuses)) continue;
@@ -110,7 +109,7 @@ bool QueueKeeper::Begin() {
   if (round == reported_round_) {
     if (SweepAt() > state_.now) return false;
     BeginFindExpired(IsRoomShort());
-  } else if (std::exchange(swept_round_, round) != round &&
+  } else if (std::exchange(swept_round_, round) != round && state_.budgets.over_level() &&
              state_.thorough_sweep_due <= state_.now) {
     BeginFindExpired(true);
   } else {
@@ -135,9 +134,10 @@ TimeMs QueueKeeper::SweepAt() const {
 
 TimeMs QueueKeeper::RoundAt() const {
   const QueueBudgets& budgets = state_.budgets;
-  if (!budgets.over_level()) return kNever;
+  const TimeMs for_others = scale_.DueAt(Rest());
+  if (!budgets.over_level()) return for_others;
   const bool grown = budgets.used() > used_after_round_ + (budgets.quota() / kStepsOfQuota);
-  return round_ended_ + (grown ? Rest() : kReviseMs);
+  return std::min(for_others, round_ended_ + (grown ? Rest() : kReviseMs));
 }
 
 TimeMs QueueKeeper::Rest() const {
@@ -162,36 +162,40 @@ void QueueKeeper::SweepIfDue(Session& session) {
 
 // --- who gives way ---
 
-// Anonymous clients count as one user.
 void QueueKeeper::Weigh(const Session& session) {
+  const UserKey user = KeyOfUser(session.user_name());
+  scale_.Weigh(session, user, &holdings_);
   const uint64_t bytes = session.held_bytes();
   if (!session.budgeted() || bytes == 0) return;
-  // A user holds only a part of a shared payload; among the user's queues each has all of it.
-  const uint64_t weight = std::max<uint64_t>(session.weight(), 1);
-  const uint64_t user = std::hash<std::string_view>()(session.user_name());
-  const bool refuses = session.RefusesAtQuota(state_.limits);
-  const session::QueueNotes* const notes = session.notes_if_any();
-  const bool can =
-      session.has_queued() && state_.Serves(session) && (notes == nullptr || bytes > notes->uncut);
-  UserHolding& holding = holdings_.users[user];
-  (refuses ? holding.refusing : holding.dropping).Add({weight, can ? bytes : 0});
-  if (refuses) holdings_.refusing += weight;
-  if (can) queues_.push_back({{session.slot(), session.token()}, user, bytes, refuses});
+  Queue queue{{session.slot(), session.token()}, 0, user, bytes, session.weight()};
+  if (const session::Outbound* const outbound = session.outbound_if_any())
+    queue.sent = outbound->bytes() - outbound->queued_bytes();
+  if (const session::QueueNotes* const notes = session.notes_if_any();
+      notes && !session.connected())
+    queue.sent = std::min(notes->uncut, bytes);
+  queue.can_be_cut = session.has_queued() && bytes > queue.sent && state_.Serves(session);
+  queue.refuses = session.RefusesAtQuota(state_.limits);
+  Add(queue);
+}
+
+// A user holds only a part of a shared payload; among the user's queues each has all of it.
+void QueueKeeper::Add(const Queue& queue) {
+  if (queue.bytes == 0) return;
+  const uint64_t weight = std::max<uint64_t>(queue.weight, 1);
+  const uint64_t holders = std::max<uint64_t>(queue.bytes / weight, 1);
+  UserHolding& holding = holdings_.users[queue.user];
+  (queue.refuses ? holding.refusing : holding.dropping)
+      .Add({weight, queue.can_be_cut ? queue.bytes : 0, queue.sent / holders, queue.sent});
+  if (queue.refuses) holdings_.refusing += weight;
+  queues_.push_back(queue);
 }
 
 void QueueKeeper::Report() {
-  std::vector<std::pair<uint64_t, uint64_t>> users;  // bytes, user
-  users.reserve(holdings_.users.size());
-  for (const auto& [user, holding] : holdings_.users)
-    users.emplace_back(holding.bytes(), user);
-  const auto last = users.begin() + static_cast<ptrdiff_t>(std::min(users.size(), kUsersReported));
-  std::nth_element(users.begin(), last, users.end(), std::greater<>());
-  Holdings report;
-  report.refusing = holdings_.refusing;
-  for (auto each = users.begin(); each != last; ++each)
-    report.users[each->second] = holdings_.users.at(each->second);
+  for (const EndedSessions::Charged& each : ended_.charged())
+    Add({{}, each.id, each.user, each.bytes, each.weight, 0, true, each.refuses});
+  scale_.WeighWithoutSessions(&holdings_);
   reported_round_ = state_.budgets.node().round();
-  state_.budgets.node().Report(report);
+  state_.budgets.node().Report(holdings_.Shortened());
   phase_ = Phase::kAwaitResult;
 }
 
@@ -200,14 +204,18 @@ void QueueKeeper::Report() {
 void QueueKeeper::Choose(const Holdings& node) {
   const QueueBudgets& budgets = state_.budgets;
   const Most most = MostOf(node);
+  cut_ = false;
+  scale_.Judge(node);
+  LiftCapsOfLesserUsers(node, most.dropping_bytes);
+  EvictSome(node, most.dropping_bytes);
   const bool node_drops = state_.limits.when_node_full == WhenNodeFull::kDrop;
   const uint64_t step = budgets.quota() / kStepsOfQuota;
   uint64_t target = budgets.level() - step;
   if (node_drops && most.refuses)
     target = std::max(budgets.quota() - step, node.refusing + (budgets.quota() / 16));
   beyond_quota_ = static_cast<int64_t>(target - budgets.quota());
-  const bool caps_refusing = node_drops && budgets.over_level();
   std::erase_if(queues_, [&](const Queue& queue) {
+    if (!queue.can_be_cut || !budgets.over_level()) return true;
     const UserHolding user = HoldingOf(queue.user, holdings_, node);
     if (!queue.refuses) {
       return !IsAbout(user.dropping.bytes, most.dropping_bytes) ||
@@ -217,39 +225,74 @@ void QueueKeeper::Choose(const Holdings& node) {
         IsAbout(user.bytes(), most.bytes) &&
         IsAbout(queue.bytes, std::max(user.refusing.largest, user.dropping.largest));
     Session* const session = state_.sessions.Find(queue.session);
-    if (caps_refusing && session != nullptr && (largest || node.refusing > budgets.level()))
+    if (node_drops && session != nullptr && (largest || node.refusing > budgets.level()))
       Cap(*session, queue.bytes);
     return true;
   });
   std::stable_sort(queues_.begin(), queues_.end(),
                    [](const Queue& a, const Queue& b) { return a.bytes < b.bytes; });
-  std::erase_if(capped_, [this](const SessionRef& ref) { return !state_.sessions.Find(ref); });
   holdings_ = {};
-  cut_ = false;
   phase_ = Phase::kCut;
+}
+
+void QueueKeeper::LiftCapsOfLesserUsers(const Holdings& node, uint64_t most) {
+  std::erase_if(capped_, [&](const SessionRef& ref) {
+    Session* const session = state_.sessions.Find(ref);
+    if (session == nullptr) return true;
+    const UserHolding user = HoldingOf(KeyOfUser(session->user_name()), holdings_, node);
+    if (session->RefusesAtQuota(state_.limits) || IsAbout(user.dropping.bytes, most)) return false;
+    LiftCap(*session);
+    return true;
+  });
+}
+
+// Only Session Present 0 tells a client that the packet ids of what it was sent are free again.
+void QueueKeeper::EvictSome(const Holdings& node, uint64_t most) {
+  const QueueBudgets& budgets = state_.budgets;
+  if (!budgets.far_over_quota()) return;
+  size_t left = kSlice;
+  for (const Queue& queue : queues_) {
+    const Holding user = HoldingOf(queue.user, holdings_, node).dropping;
+    if (queue.refuses || !IsAbout(user.bytes, most) || user.sent <= user.bytes / 2 ||
+        !IsAbout(queue.sent, user.largest_sent))
+      continue;
+    Session* const session = state_.sessions.Find(queue.session);
+    if (session == nullptr || !state_.Serves(*session)) continue;
+    report_.Evicted(*session);
+    lifecycle_.Evict(*session);
+    cut_ = true;
+    if (--left == 0 || budgets.used() <= budgets.quota()) return;
+  }
+}
+
+// A payload that many queues hold is freed when all of them have given it up.
+uint64_t QueueKeeper::Cut(const Queue& queue, uint64_t excess) {
+  Session* const session = queue.ended != 0 ? nullptr : state_.sessions.Find(queue.session);
+  if (queue.ended == 0 && (session == nullptr || !session->has_queued())) return 0;
+  const uint64_t bytes = session == nullptr ? queue.bytes : session->held_bytes();
+  uint64_t cut = std::min({excess, (bytes / 16) + 1, bytes});
+  if (session != nullptr) {
+    Cap(*session, bytes - cut);
+    trimmer_.Cut(*session, bytes - cut);
+    cut = std::max(cut, bytes / session->waiting_messages());
+  } else if (!ended_.Cut(queue.ended, bytes - cut)) {
+    return 0;
+  }
+  cut_ = true;
+  return cut / std::max<uint64_t>(queue.bytes / std::max<uint64_t>(queue.weight, 1), 1);
 }
 
 // A batch at a time: what it has freed is known before the next one begins.
 bool QueueKeeper::CutSome() {
-  if (trimmer_.awaited() > 0) return false;
+  if (trimmer_.awaited() + ended_.cutting() > 0) return false;
   const uint64_t used = state_.budgets.used();
   uint64_t excess =
       used - std::min(used, state_.budgets.quota() + static_cast<uint64_t>(beyond_quota_));
-  while (excess > 0 && !queues_.empty() && trimmer_.awaited() < kSlice) {
-    Session* const session = state_.sessions.Find(queues_.back().session);
-    queues_.pop_back();
-    if (session == nullptr || !session->has_queued()) continue;
-    const uint64_t bytes = session->held_bytes();
-    const uint64_t cut = std::min({excess, (bytes / 16) + 1, bytes});
-    Cap(*session, bytes - cut);
-    trimmer_.Cut(*session, bytes - cut);
-    const uint64_t freed = std::max(cut, bytes / session->waiting_messages());
-    // A payload that many queues hold is freed when all of them have given it up.
-    const uint64_t holders = bytes / std::max<uint64_t>(session->weight(), 1);
-    excess -= std::min(excess, freed / std::max<uint64_t>(holders, 1));
-    cut_ = true;
-  }
-  if (trimmer_.awaited() > 0) return true;
+  for (; excess > 0 && !queues_.empty() && trimmer_.awaited() < kSlice &&
+         ended_.cutting() < QueueTrimmer::kReads;
+       queues_.pop_back())
+    excess -= std::min(excess, Cut(queues_.back(), excess));
+  if (trimmer_.awaited() + ended_.cutting() > 0) return true;
   queues_ = {};
   round_ended_ = state_.now;
   used_after_round_ = cut_ ? 0 : used;
@@ -270,12 +313,14 @@ void QueueKeeper::LiftCaps() {
   const bool roomy = budgets.used() + (budgets.quota() / 8) <= budgets.level();
   if (phase_ != Phase::kIdle || (!roomy && state_.now < capped_at_ + kReviseMs)) return;
   for (const SessionRef& ref : std::exchange(capped_, {})) {
-    Session* const session = state_.sessions.Find(ref);
-    if (session == nullptr) continue;
-    session->notes().cap = UINT64_MAX;
-    session->notes().uncut = 0;
-    state_.Review(*session);
+    if (Session* const session = state_.sessions.Find(ref)) LiftCap(*session);
   }
+}
+
+void QueueKeeper::LiftCap(Session& session) {
+  session.notes().cap = UINT64_MAX;
+  session.notes().uncut = 0;
+  state_.Review(session);
 }
 
 }  // namespace skein::shard

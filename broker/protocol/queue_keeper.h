@@ -4,9 +4,10 @@
 // kSweepEveryMs. When the node holds more than QueueBudgets::level(), it takes part in a round
 // (NodeQueues): first expired messages go, then the largest queues of the users who hold most give
 // way. Such a queue gets a cap, which is a bound like its own, and is cut down to it; one that
-// refuses is only capped. Thread: confined to the shard. Limits: kSlice
-// sessions a turn; a shard reports its kUsersReported largest users; a round cuts a sixteenth of a
-// queue at most, and sizes within a sixteenth count as equal.
+// refuses is only capped. What was sent cannot be cut: where that is most of what the user holds,
+// and the node is well above its quota, the sessions with most of it are evicted. The same rounds
+// serve UserScale. Thread: confined to the shard. Limits: kSlice sessions a turn; a round cuts a
+// sixteenth of a queue at most, and sizes within a sixteenth count as equal.
 #pragma once
 
 #include <cstddef>
@@ -14,6 +15,9 @@
 #include <vector>
 
 #include "broker/dispatch/queue_trimmer.h"
+#include "broker/protocol/ended_sessions.h"
+#include "broker/protocol/lifecycle.h"
+#include "broker/protocol/user_scale.h"
 #include "broker/shard/state.h"
 #include "broker/topology/node_queues.h"
 
@@ -22,13 +26,19 @@ namespace skein::shard {
 class QueueKeeper {
  public:
   static constexpr size_t kSlice = 2'000;
-  static constexpr size_t kUsersReported = 64;
   static constexpr TimeMs kSweepEveryMs = 20'000;
   // After so long a round is repeated that had no effect, and caps are lifted if there is room.
   static constexpr TimeMs kReviseMs = 10'000;
 
-  QueueKeeper(ShardState* state, QueueTrimmer* trimmer)
-      : state_(*state), trimmer_(*trimmer), next_sweep_(state->now + kSweepEveryMs) {}
+  QueueKeeper(ShardState* state, QueueTrimmer* trimmer, EndedSessions* ended, DropReport* report,
+              Lifecycle* lifecycle, UserScale* scale)
+      : state_(*state),
+        trimmer_(*trimmer),
+        ended_(*ended),
+        report_(*report),
+        lifecycle_(*lifecycle),
+        scale_(*scale),
+        next_sweep_(state->now + kSweepEveryMs) {}
 
   // loading: sessions are being read, the largest perhaps among them; nothing begins meanwhile.
   // True: there is more to do.
@@ -51,8 +61,12 @@ class QueueKeeper {
   };
   struct Queue {
     SessionRef session;
-    uint64_t user = 0;
+    uint64_t ended = 0;  // see EndedSessions::Charged; 0: it has a session
+    UserKey user = 0;
     uint64_t bytes = 0;
+    uint64_t weight = 0;
+    uint64_t sent = 0;  // of `bytes`
+    bool can_be_cut = false;
     bool refuses = false;
   };
 
@@ -72,14 +86,24 @@ class QueueKeeper {
   void BeginFindExpired(bool thorough);
   void SweepIfDue(session::Session& session);
   void Weigh(const session::Session& session);
+  void Add(const Queue& queue);
   void Report();
   void Choose(const Holdings& node);
+  void LiftCapsOfLesserUsers(const Holdings& node, uint64_t most);
+  void EvictSome(const Holdings& node, uint64_t most);
   bool CutSome();
+  // Returns about how many bytes that frees.
+  uint64_t Cut(const Queue& queue, uint64_t excess);
   void Cap(session::Session& session, uint64_t bytes);
   void LiftCaps();
+  void LiftCap(session::Session& session);
 
   ShardState& state_;
   QueueTrimmer& trimmer_;
+  EndedSessions& ended_;
+  DropReport& report_;
+  Lifecycle& lifecycle_;
+  UserScale& scale_;
   Phase phase_ = Phase::kIdle;
   size_t slot_ = 0;
   uint64_t signal_ = 0;
@@ -95,7 +119,7 @@ class QueueKeeper {
   TimeMs round_ended_ = 0;
   uint64_t used_after_round_ = 0;  // 0: the next round need not wait for the queues to grow
   Holdings holdings_;              // of all users of this shard
-  std::vector<Queue> queues_;      // that can give way; then those that do, the largest last
+  std::vector<Queue> queues_;      // all; then those that give way, the largest last
   int64_t beyond_quota_ = 0;       // where cutting stops; a partition may raise the quota meanwhile
   bool cut_ = false;               // in this round
   std::vector<SessionRef> capped_;

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "broker/routing/topic.h"
+#include "broker/shard/giving_way.h"
 
 namespace skein::shard {
 
@@ -138,8 +139,11 @@ std::optional<LimitHit> SubscribeHandler::TooMany(const Session& session,
     return LimitHit::kMaxSubscriptionsPerSession;
   if (session.subscription_bytes + filter.size() > limits.max_subscription_bytes)
     return LimitHit::kMaxSubscriptionBytes;
-  if (state_.subscriptions.size() >= state_.PartOf(limits.max_subscriptions))
+  if (!MayAddOne(state_, Resource::kSubscriptions, state_.subscriptions.size(),
+                 limits.max_subscriptions, session.user_name()))
     return LimitHit::kMaxSubscriptions;
+  if (!session.of_connector() && !MemoryAdmits(state_, session.user_name()))
+    return LimitHit::kMaxClientMemory;
   return std::nullopt;
 }
 

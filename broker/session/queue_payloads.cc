@@ -16,6 +16,11 @@ void QueuePayloads::Add(const QueuedPayload& payload) {
   if (budget_ != nullptr) budget_->AddPayload(payload);
 }
 
+void QueuePayloads::AddAll(const QueuePayloads& other) {
+  for (const QueuedPayload& payload : other.payloads_)
+    Add(payload);
+}
+
 void QueuePayloads::Remove(uint64_t sequence) {
   const auto found = payloads_.find({sequence});
   if (found == payloads_.end()) return;
@@ -29,12 +34,12 @@ uint64_t QueuePayloads::SizeOf(uint64_t sequence) const {
   return found == payloads_.end() ? 0 : found->size;
 }
 
-uint64_t QueuePayloads::Part() const {
-  if (budget_ == nullptr) return bytes_;
-  uint64_t part = 0;
+uint64_t QueuePayloads::WeightOf(uint64_t held) const {
+  if (budget_ == nullptr) return held;
+  uint64_t weight = held - std::min(held, bytes_);
   for (const QueuedPayload& payload : payloads_)
-    part += budget_->PartOf(payload);
-  return part;
+    weight += budget_->PartOf(payload);
+  return weight;
 }
 
 }  // namespace skein::session

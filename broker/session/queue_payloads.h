@@ -23,6 +23,7 @@ class QueuePayloads {
   void SetBudget(QueueBudget* budget);
 
   void Add(const QueuedPayload& payload);
+  void AddAll(const QueuePayloads& other);
   // Does nothing for a message without a large payload.
   void Remove(uint64_t sequence);
 
@@ -30,8 +31,8 @@ class QueuePayloads {
   uint64_t SizeOf(uint64_t sequence) const;
   // Each payload counted as often as it is queued.
   uint64_t bytes() const { return bytes_; }
-  // The queue's part of them, where other queues hold them too.
-  uint64_t Part() const;
+  // The bytes that the queue holds; but of a payload that other queues hold too, only its part.
+  uint64_t WeightOf(uint64_t held) const;
 
  private:
   struct BySequence {

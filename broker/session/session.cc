@@ -64,7 +64,7 @@ QueueBounds Session::Bounds(const Limits& limits) const {
   return bounds;
 }
 
-bool Session::RefusesAtQuota(const Limits& limits) const {
+bool RefusesAtQuota(const QueueRule* rule, const Limits& limits) {
   if (rule == nullptr || rule->when_full == QueueRule::WhenFull::kDefault)
     return limits.when_node_full == WhenNodeFull::kRefuse;
   return rule->when_full == QueueRule::WhenFull::kRefuse;
@@ -97,6 +97,20 @@ Room Session::RoomFor(uint64_t cost, const Limits& limits, const mqtt::Message* 
   return Room::kFree;
 }
 
+// Clients that acknowledge go on at a full quota, so what is sent may take more than what waits.
+Room Session::RoomToSend(const mqtt::Message& message, const Limits& limits) const {
+  for (const QueueBudget* each = budget_.get(); each != nullptr; each = each->whole) {
+    const bool of_user = each->whole != nullptr;
+    const uint64_t beyond = each->counted() - std::min(each->counted(), each->maximum);
+    if (beyond <= (of_user ? each->maximum / 4 : kUnderWayBytes)) continue;
+    if (message.has_large_payload() && each->Counts(message.large_payload()->id().prefix()))
+      continue;
+    if (!of_user) return Room::kFullTotal;
+    if (!Bounds(limits).refuses) return Room::kFullUser;
+  }
+  return Room::kFree;
+}
+
 void Session::SetBudget(std::shared_ptr<QueueBudget> budget) {
   if (budget == budget_) return;
   if (budget_ != nullptr) budget_->Subtract(stored.bytes);
@@ -118,9 +132,7 @@ void Session::RemovePayload(uint64_t sequence) {
 }
 
 uint64_t Session::weight() const {
-  const uint64_t held = held_bytes();
-  return payloads_ == nullptr ? held
-                              : held - std::min(held, payloads_->bytes()) + payloads_->Part();
+  return payloads_ == nullptr ? held_bytes() : payloads_->WeightOf(held_bytes());
 }
 
 uint64_t Session::OldestStoredCost() const {

@@ -87,6 +87,9 @@ struct QueueBounds {
   bool refuses = false;  // nothing is dropped
 };
 
+// Queues with this rule, which may be null, lose nothing at the node's quota.
+bool RefusesAtQuota(const QueueRule* rule, const Limits& limits);
+
 class Session {
  public:
   // Index of the connection that serves the session, in its shard.
@@ -148,12 +151,19 @@ class Session {
     return stored.bytes + (outbound_ == nullptr ? 0 : outbound_->bytes());
   }
   QueueBounds Bounds(const Limits& limits) const;
-  bool RefusesAtQuota(const Limits& limits) const;
+  bool RefusesAtQuota(const Limits& limits) const { return session::RefusesAtQuota(rule, limits); }
   // A message that meets this bound is refused to its publisher; else a message is dropped.
   bool Refuses(Room bound, const Limits& limits) const;
   // Whether a message of `cost` bytes may wait. With the message itself, a large payload that a
   // quota counts already needs no room there.
   Room RoomFor(uint64_t cost, const Limits& limits, const mqtt::Message* message = nullptr) const;
+  // The same for one that would be sent at once. It is kFree unless over_budget().
+  Room RoomToSend(const mqtt::Message& message, const Limits& limits) const;
+  [[gnu::always_inline]] bool over_budget() const {
+    return budget_ != nullptr &&
+           (budget_->used > budget_->maximum ||
+            (budget_->whole != nullptr && budget_->whole->used > budget_->whole->maximum));
+  }
   // Forgets what was in memory: the store has it.
   void DropOutbound() { outbound_.reset(); }
 
@@ -170,6 +180,7 @@ class Session {
   void AddPayload(const QueuedPayload& payload);
   void RemovePayload(uint64_t sequence);
   bool has_payloads() const { return payloads_ != nullptr; }
+  const QueuePayloads* payloads() const { return payloads_.get(); }
   // held_bytes(), but of a payload that several queues hold only this queue's part.
   uint64_t weight() const;
   // About what the oldest waiting message of the store costs. Needs one.

@@ -102,6 +102,9 @@ struct Enqueued {
   bool retain = false;
   PacketId packet_id = 0;
   routing::ShareRef share{};  // the shared group that it came through, if any
+  uint32_t counted = 0;       // Delivery::cost; 0: that of the message
+
+  uint64_t cost() const { return counted != 0 ? counted : message->cost(); }
 };
 // It was sent with this packet id. Messages are sent in the order of their sequences.
 struct Sent {

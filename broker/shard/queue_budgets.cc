@@ -97,7 +97,7 @@ void QueueBudgets::Judge() {
   const uint64_t extra = node_.extra();
   quota_ = own_quota_ + extra;
   level_ = own_level + extra;
-  const uint64_t ceiling = refuses_ ? quota_ : quota_ + std::max(own_quota_ / 16, kLeastOverdraft);
+  const uint64_t ceiling = refuses_ ? quota_ : quota_ + overdraft();
   all_->maximum = ceiling - std::min(others_.bytes, ceiling);
   const bool full = used() + margin + (full_ ? step : 0) > ceiling;
   if (std::exchange(full_, full) != full) node_.WakeAll();

@@ -6,6 +6,7 @@
 // raised by NodeQueues::extra(); of max_user_queued_percent this shard's part.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <functional>
 #include <memory>
@@ -53,12 +54,15 @@ class QueueBudgets {
   // Above this queues give way.
   uint64_t level() const { return level_; }
   bool over_level() const { return used() > level_; }
+  // Half of the overdraft is used up.
+  bool far_over_quota() const { return used() > quota_ + (overdraft() / 2); }
   // Publishers may soon be refused.
   bool nearly_full() const { return full_ || used() > (refuses_ ? level_ : quota_); }
   // Messages that would have to wait are refused, until there is room for some.
   bool full() const { return full_; }
 
  private:
+  uint64_t overdraft() const { return std::max(own_quota_ / 16, kLeastOverdraft); }
   // Those whose last session has gone.
   void Forget();
   // Returns what the other shards do not know yet, and notes that they do.

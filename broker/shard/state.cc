@@ -36,13 +36,14 @@ session::Lsn ShardState::Append(const session::SessionKey& key, const session::R
   if (!cluster.MayWrite(key.partition)) return last_lsn;
   last_lsn = ports.store->Append(key, body);
   if (const auto* enqueued = std::get_if<session::Enqueued>(&body))
-    waiting_bytes.Add(last_lsn, *enqueued->message, SharedBytes(*enqueued->message) > 0);
+    waiting_bytes.Add(last_lsn, enqueued->cost(), *enqueued->message,
+                      SharedBytes(*enqueued->message) > 0);
   return last_lsn;
 }
 
 session::Lsn ShardState::AppendRetained(const mqtt::MessagePtr& message) {
   last_lsn = ports.store->AppendRetained(message);
-  waiting_bytes.Add(last_lsn, *message, /*shared=*/false);
+  waiting_bytes.Add(last_lsn, message->cost(), *message, /*shared=*/false);
   return last_lsn;
 }
 

@@ -7,6 +7,7 @@
 #pragma once
 
 #include <algorithm>
+#include <array>
 #include <bit>
 #include <cstdint>
 #include <functional>
@@ -35,6 +36,7 @@
 #include "broker/shard/departed_clients.h"
 #include "broker/shard/drain_pace.h"
 #include "broker/shard/event_log.h"
+#include "broker/shard/heavy_users.h"
 #include "broker/shard/memory_watch.h"
 #include "broker/shard/queue_budgets.h"
 #include "broker/shard/tables.h"
@@ -226,6 +228,11 @@ struct ShardState {
     return bound / options.count + (bound % options.count != 0 ? 1 : 0);
   }
 
+  HeavyUsers& heavy(Resource resource) { return heavy_users.at(static_cast<size_t>(resource)); }
+  const HeavyUsers& heavy(Resource resource) const {
+    return heavy_users.at(static_cast<size_t>(resource));
+  }
+
   // What is done to the session now is not lost: its partition is neither leaving nor loading.
   bool Serves(const session::Session& session) const {
     return !session.recorded() || cluster.IsServedHere(session.key.partition);
@@ -340,6 +347,7 @@ struct ShardState {
   uint32_t access_epoch = 0;                       // moves when they change
 
   Pressure pressure = Pressure::kNone;  // of the node's memory
+  std::array<HeavyUsers, kResources> heavy_users;
   // A PUBLISH has to be looked at before anybody is given it: it may be refused for want of room.
   bool tight = false;
   uint64_t stranger_bytes = 0;  // kept of clients that have not logged in

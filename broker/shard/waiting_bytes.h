@@ -21,8 +21,8 @@ class WaitingBytes {
 
   // The record has this message. shared: its payload is written once, for all records in a row that
   // have it.
-  void Add(session::Lsn lsn, const mqtt::Message& message, bool shared) {
-    unmarked_ += message.cost();
+  void Add(session::Lsn lsn, uint64_t cost, const mqtt::Message& message, bool shared) {
+    unmarked_ += cost;
     if (shared) {
       const Seen seen{message.payload().data(), message.received_at()};
       if (std::exchange(last_, seen) == seen) unmarked_ -= message.payload().size();

@@ -94,9 +94,7 @@ void NodeQueues::OpenRound() {
 void NodeQueues::Report(const Holdings& holdings) {
   {
     const MutexLock lock(mutex_);
-    for (const auto& [user, holding] : holdings.users)
-      sum_.users[user].Add(holding);
-    sum_.refusing += holdings.refusing;
+    sum_.Add(holdings);
     if (--awaited_ > 0) return;
     result_ = std::make_shared<const Holdings>(std::exchange(sum_, {}));
     closed_ = round();

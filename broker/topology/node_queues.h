@@ -1,14 +1,13 @@
 // What the durable sessions of all shards of a node hold.
 //
 // Purpose: the node's quota is one for all shards, so each says here how many bytes it holds. Near
-// the quota a shard opens a round: every shard reports who holds most of its part, and all get the
+// a bound a shard opens a round: every shard reports who holds most of its part, and all get the
 // sum. A node that takes over partitions gets extra room for their queues (docs/adr/0039). Thread:
 // any; Publish(), Inherit() and Report() of a shard only on its own. Life cycle: SetWake() for
 // each shard before any of them runs. Limits: one round at a time; what a shard reads of the others
 // is as old as their last turn.
 #pragma once
 
-#include <algorithm>
 #include <atomic>
 #include <cstdint>
 #include <functional>
@@ -17,41 +16,13 @@
 #include <vector>
 
 #include "absl/base/thread_annotations.h"
-#include "absl/container/flat_hash_map.h"
 #include "absl/functional/function_ref.h"
 #include "broker/base/mutex.h"
 #include "broker/base/types.h"
 #include "broker/session/queue_budget.h"
+#include "broker/topology/holdings.h"
 
 namespace skein::shard {
-
-// Bytes in some queues, and in the largest of them that can give way.
-struct Holding {
-  uint64_t bytes = 0;
-  uint64_t largest = 0;
-
-  void Add(const Holding& other) {
-    bytes += other.bytes;
-    largest = std::max(largest, other.largest);
-  }
-};
-
-// The queues of one user, by what they do at the quota.
-struct UserHolding {
-  Holding dropping;
-  Holding refusing;
-
-  uint64_t bytes() const { return dropping.bytes + refusing.bytes; }
-  void Add(const UserHolding& other) {
-    dropping.Add(other.dropping);
-    refusing.Add(other.refusing);
-  }
-};
-
-struct Holdings {
-  absl::flat_hash_map<uint64_t, UserHolding> users;  // by a hash of the name; those who hold most
-  uint64_t refusing = 0;                             // bytes in all queues that refuse
-};
 
 class NodeQueues {
  public:

@@ -353,6 +353,9 @@ constexpr Field kKeys[] = {
     Number<&Limits::max_topic_bytes>("limits.max_topic_bytes", Unit::kBytes, {64, UINT16_MAX},
                                      "Bytes of a topic name, response topic or filter. Beyond: "
                                      "0x90 for PUBLISH and wills, 0x8F for SUBSCRIBE."),
+    Number<&Limits::max_property_bytes>(
+        "limits.max_property_bytes", Unit::kBytes, {1'024, 256 << 20},
+        "Bytes of the properties of a PUBLISH. Beyond: DISCONNECT 0x95."),
     Number<&Limits::max_topic_levels>("limits.max_topic_levels", Unit::kCount, {1, UINT16_MAX},
                                       "Levels in a topic name or filter. Beyond: as above."),
     Number<&Limits::max_filter_wildcards>("limits.max_filter_wildcards", Unit::kCount,

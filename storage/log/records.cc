@@ -106,7 +106,7 @@ void EncodeEnqueued(uint64_t session, const session::Enqueued& enqueued, v1::Rec
   record->set_qos(static_cast<uint32_t>(enqueued.qos));
   record->set_retain(enqueued.retain);
   record->set_packet_id(enqueued.packet_id);
-  record->set_cost(enqueued.message->cost());
+  record->set_cost(enqueued.cost());
   for (const uint32_t id : enqueued.subscription_ids)
     record->add_subscription_ids(id);
   const std::string_view share = enqueued.share.text();

@@ -66,7 +66,7 @@ struct Apply {
     stored.retain = record.retain;
     stored.packet_id = record.packet_id;
     stored.share = record.share;
-    stored.cost = record.message->cost();
+    stored.cost = record.cost();
     session.image.last_sequence = std::max(session.image.last_sequence, record.sequence);
     return true;
   }

@@ -76,7 +76,8 @@ FrameBuilder::Entry& FrameBuilder::EntryFor(session::PartitionId number, size_t 
 
 void FrameBuilder::SetContent(const mqtt::MessagePtr& message, Entry* entry, v1::Record* record) {
   v1::Enqueued* enqueued = record->mutable_enqueued();
-  const bool may_share = message->payload().size() >= kMinSharedBytes;
+  const bool may_share =
+      message->payload().size() + message->properties().size() >= kMinSharedBytes;
   Partition& partition = partitions_[entry->partition];
   const auto known =
       std::find_if(partition.recent.begin(), partition.recent.end(),

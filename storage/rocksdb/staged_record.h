@@ -48,6 +48,7 @@ struct StagedEnqueued {
   Qos qos = Qos::kAtLeastOnce;
   bool retain = false;
   PacketId packet_id = 0;
+  uint32_t counted = 0;
   routing::ShareRef share;
 };
 

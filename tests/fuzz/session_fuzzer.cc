@@ -265,7 +265,9 @@ void Script::ReadAll() {
 
 void Script::CheckShard(ShardId id) {
   shard::ShardState& state = node_.core(id).state();
-  uint64_t queued_bytes = node_.core(id).ended_sessions().budgeted();
+  uint64_t queued_bytes = 0;
+  for (const auto& queue : node_.core(id).ended_sessions().charged())
+    queued_bytes += queue.bytes;
   size_t subscriptions = 0;
   state.sessions.ForEach([&](session::Session& session) {
     subscriptions += session.subscriptions.size();

@@ -19,6 +19,7 @@ skein_test(shard_test
     explain_test.cc
     failover_test.cc
     fanout_test.cc
+    heavy_users_test.cc
     inbox_test.cc inherited_queues_test.cc
     insured_wills_test.cc
     large_payloads_test.cc

@@ -185,7 +185,9 @@ TEST(PacketTimeoutTest, APacketThatDoesNotEndIsNotAwaitedForEver) {
 }
 
 TEST(PressureTest, NoNewClientsThenNoPublishes) {
-  Transcript t;
+  NodeOptions options;
+  options.limits.max_client_memory = 1u << 30;  // of which no user holds much
+  Transcript t(options);
   t.Play(R"(
     w> connect
     w< connack
@@ -196,6 +198,7 @@ TEST(PressureTest, NoNewClientsThenNoPublishes) {
   )");
   const int accepted = t.node().Open();
   t.node().core().SetPressure(Pressure::kNoClients);
+  t.node().Settle();
   t.node().Feed(accepted, testing_support::EncodeConnect({}));
   t.node().Settle();
   EXPECT_EQ(t.node().link(accepted).output.substr(3, 1), "\x97") << "the reason of its CONNACK";
@@ -245,10 +248,13 @@ TEST(PressureTest, OnlyThoseAreEndedThatMuchWaitsFor) {
     w> puback 1
   )");
   Core& core = t.node().core();
+  core.SetPressure(Pressure::kNoClients);
+  t.node().Settle();
   core.EndBacklogs(100'000);
   t.Play("w> ping\nw< pingresp");
   EXPECT_TRUE(t.node().session("s")->connected());
   core.EndBacklogs(5'000);
+  core.SetPressure(Pressure::kNone);
   t.Play(R"(
     w> ping
     w< pingresp

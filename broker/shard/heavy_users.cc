@@ -1,0 +1,41 @@
+#include "broker/shard/heavy_users.h"
+
+#include <algorithm>
+
+#include "absl/algorithm/container.h"
+
+namespace skein::shard {
+namespace {
+
+// Memory is weighed by estimates, which may be far too low: so the part of all that was weighed
+// counts, too.
+bool HoldsMuch(uint64_t amount, uint64_t total, uint64_t bound) {
+  return amount > 1 && (amount >= bound / 8 || (amount > total / 2 && amount >= bound / 64));
+}
+
+}  // namespace
+
+void HeavyUsers::AwaitWeighing(TimeMs now) {
+  if (now >= heavy_at_ + kLingerMs) heavy_.clear();
+  spared_until_ = now + kWeighingMs;
+}
+
+void HeavyUsers::Set(const Tally& tally, uint64_t bound, TimeMs now) {
+  spared_until_ = 0;
+  uint64_t most = 0;
+  for (const auto& [user, amount] : tally.users())
+    most = std::max(most, amount);
+  const bool any = HoldsMuch(most, tally.total(), bound);
+  if (any || now >= heavy_at_ + kLingerMs) heavy_.clear();
+  if (!any) return;
+  heavy_at_ = now;
+  for (const auto& [user, amount] : tally.users()) {
+    if (amount > most / 2) heavy_.push_back(user);
+  }
+}
+
+bool HeavyUsers::Spares(std::string_view user, TimeMs now) const {
+  return SparesAnybody(now) && !absl::c_linear_search(heavy_, KeyOfUser(user));
+}
+
+}  // namespace skein::shard
