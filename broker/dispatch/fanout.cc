@@ -283,7 +283,7 @@ void Fanout::RunSlice(Job* job, size_t end) {
   deliverer_.Remember(&publication);
 }
 
-bool Fanout::RunSomeJobs() {
+void Fanout::RunSomeJobs() {
   size_t left = state_.limits.fanout_slice;
   while (can_run() && left > 0) {
     Job& job = jobs_.front();
@@ -299,7 +299,6 @@ bool Fanout::RunSomeJobs() {
     tracker_.Answer(done.asker, done.gate.lsn, done.gate.refused, done.unserved);
   }
   if (jobs_.empty()) last_list_.reset();
-  return can_run();
 }
 
 Fullness Fanout::FullnessFor(const routing::Subscriber& subscriber, uint64_t cost) {

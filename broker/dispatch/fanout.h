@@ -53,8 +53,10 @@ class Fanout {
     return DeliverToSomeGroups(publication, groups);
   }
 
-  // One slice of the waiting fan-outs. True if there is more to do.
-  bool RunJobs() { return !jobs_.empty() && RunSomeJobs(); }
+  // One slice of the waiting fan-outs.
+  void RunJobs() {
+    if (!jobs_.empty()) RunSomeJobs();
+  }
   bool can_run() const { return !jobs_.empty() && !AwaitsDisk(); }
   bool congested() const { return jobs_.size() >= kMaxJobs; }
   // Fan-outs in slices, numbered through.
@@ -98,7 +100,7 @@ class Fanout {
   size_t SliceOf(const mqtt::Message& message) const;
   // Needs a job.
   bool AwaitsDisk() const;
-  bool RunSomeJobs();
+  void RunSomeJobs();
   routing::Fullness FullnessFor(const routing::Subscriber& subscriber, uint64_t cost);
   bool DeliverToSomeGroups(Publication* publication, std::vector<std::string>* groups);
   // False: no member here can have it.

@@ -286,7 +286,7 @@ void Core::OnAuthDecision(ConnectionSlot slot, uint32_t generation,
 
 void Core::Tick() {
   more_work_ = timers_.Run();
-  more_work_ |= fanout_.RunJobs();
+  fanout_.RunJobs();
   replay_.BeginTurn();
   more_work_ |= replay_.Run();
   more_work_ |= feed_.Run();
@@ -427,8 +427,7 @@ void Core::OnDurable() {
   promises_.ReleaseWaiting();
   if (!state_.closing.empty() || promises_.any_refused()) EndClosing();
   if (!replay_.idle()) more_work_ |= replay_.Run();  // those that waited for their SUBACK
-  more_work_ |=
-      reader_.CanResume() || state_.last_lsn != last || copies_.any_whole() || fanout_.can_run();
+  more_work_ |= reader_.CanResume() || state_.last_lsn != last || copies_.any_whole();
 }
 
 void Core::EndClosing() {

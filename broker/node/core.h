@@ -155,9 +155,10 @@ class Core {
 
   // There is more to do that needs no event.
   bool more_work() {
-    return more_work_ || groups_alarm_.at() <= state_.now || !state_.out.own.empty() ||
-           !state_.out.reviews.empty() || !state_.out.overflowed.empty() ||
-           !state_.out.dirty.empty() || clients_.io().has_unread();
+    return more_work_ || fanout_.can_run() || groups_alarm_.at() <= state_.now ||
+           !state_.out.own.empty() || !state_.out.reviews.empty() ||
+           !state_.out.overflowed.empty() || !state_.out.dirty.empty() ||
+           clients_.io().has_unread();
   }
 
   // The store made records durable or brought messages since.
