@@ -61,7 +61,7 @@ class Connection:
 
 
 class Load:
-    """`address` and `password` may be changed while it runs."""
+    """`address` and `password` may be changed while it runs. `queued_bytes`: of a payload, or a function that lists it by client id."""
 
     def __init__(self, address, password, offline=200, queued_bytes=10):
         self.address, self.password, self.offline, self.queued_bytes = address, password, offline, queued_bytes
@@ -73,6 +73,7 @@ class Load:
         self.tasks = [self.begin(self.subscriber(number)) for number in range(SUBSCRIBERS)]
         until(lambda: len(self.subscribed) == SUBSCRIBERS, f"clients subscribe at {address}; this machine must reach Services and pods")
         self.for_each_offline(self.make_queue)
+        self.sizes = queued_bytes() if callable(queued_bytes) else {}
         self.for_each_offline(self.fill_queue)
         self.tasks += [self.begin(self.publisher(number)) for number in range(PUBLISHERS)]
         self.progress()
@@ -145,7 +146,7 @@ class Load:
     async def fill_queue(self, number):
         async with self.connect(f"filler-{number}", durable=False) as connection:
             for value in range(QUEUED_EACH):
-                payload = b"%d " % value + random.randbytes(self.queued_bytes)
+                payload = b"%d " % value + random.randbytes(self.sizes.get(f"offline-{number}", self.queued_bytes))
                 await connection.ask(wire.publish(5, f"queued/{number}", payload, qos=1, packet_id=1))
 
     def queued_lost(self):

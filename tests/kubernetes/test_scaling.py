@@ -1,5 +1,6 @@
 """More pods, fewer, and none."""
 
+import collections
 import datetime
 import json
 import time
@@ -36,9 +37,14 @@ def test_5_to_3_spends_no_time_on_one_copy(release):
 def test_a_scale_down_with_full_queues_drops_nothing(release, percent):
     """From 5 pods to 3: queues of 55 % of every pod's quota fit, those of 80 % do not."""
     quota, sessions = 16 << 20, 2000
-    release.start(f"replicaCount=5,config.limits.max_total_queued_bytes={quota >> 20}MiB", offline=sessions,
-                  queued_bytes=5 * quota * percent // 100 // (sessions * QUEUED_EACH))
-    used = until(lambda: (share := release.monitor.value("avg(skeinmq_queue_quota_used_bytes)") / quota) >= percent / 100 and share,
+
+    def same_for_each_pod():
+        release.settle()
+        clients = json.loads(release.skeinmqctl(0, "--json", "clients", "list", "--prefix=offline-", "--all"))["clients"]
+        owned = collections.Counter(client["owner"] for client in clients)
+        return {client["client_id"]: quota * percent // 100 // (owned[client["owner"]] * QUEUED_EACH) for client in clients}
+    release.start(f"replicaCount=5,config.limits.max_total_queued_bytes={quota >> 20}MiB", offline=sessions, queued_bytes=same_for_each_pod)
+    used = until(lambda: (share := release.monitor.value("min(skeinmq_queue_quota_used_bytes)") / quota) >= percent / 100 and share,
                  f"the queues have {percent} % of the quota", 60)
     lines = release.follow_logs()
     release.upgrade("replicaCount=3")
