@@ -32,7 +32,7 @@ skein_library(shard_core UNIT core
     node/startup.cc
   PUBLIC_DEPS skein::auth skein::base skein::mqtt skein::replication skein::routing skein::session skein::trace absl::flat_hash_map
     skein::catalog skein::net
-    absl::flat_hash_set absl::node_hash_map
+    absl::btree absl::flat_hash_set absl::node_hash_map
   DEPS absl::hash absl::strings absl::time nlohmann_json::nlohmann_json)
 
 # Its threads, sockets and clocks.

@@ -52,14 +52,42 @@ ClientRow RowOf(const Session& session, const ShardState& state) {
   return row;
 }
 
+bool SessionWalk::Step(const SessionTable& table, size_t slice, const bool& full,
+                       absl::FunctionRef<size_t(const Session&)> visit) {
+  size_t cost = 0;
+  if (in_order_ && !next_.has_value()) {
+    table.Order(kOrderedASlice);
+    ordered_here_ += kOrderedASlice;
+    if (table.ordered_slots() < table.slots() && ordered_here_ < table.slots() / kPagesToOrder)
+      return false;
+    next_ = from_;
+    slot_ = table.ordered_slots();
+  }
+  if (in_order_ && table.ordered_slots() < slot_) {  // the order was dropped meanwhile
+    slot_ = 0;
+  } else if (in_order_) {
+    auto each = table.ordered().lower_bound(std::string_view(*next_));
+    for (; each != table.ordered().end() && !full && cost < slice; ++each)
+      cost += 1 + visit(**each);
+    if (each != table.ordered().end() && !full) {
+      next_ = (*each)->client_id();
+      return false;
+    }
+  }
+  in_order_ = false;
+  for (; cost < slice && slot_ < table.slots(); ++slot_) {
+    const Session* const session = table.At(static_cast<SessionSlot>(slot_));
+    cost += 1 + (session == nullptr ? 0 : visit(*session));
+  }
+  return slot_ >= table.slots();
+}
+
 bool ClientScan::Step(const ShardState& state) {
   if (!found_all_) {
-    const size_t end = std::min(slot_ + kSlice, state.sessions.slots());
-    for (; slot_ < end; ++slot_) {
-      const Session* const session = state.sessions.At(static_cast<SessionSlot>(slot_));
-      if (session != nullptr && Wanted(*session, state)) Add(*session);
-    }
-    found_all_ = slot_ >= state.sessions.slots();
+    found_all_ = walk_.Step(state.sessions, kSlice, list_.more, [&](const Session& session) {
+      if (Wanted(session, state)) Add(session);
+      return size_t{0};
+    });
     return found_all_ && found_.empty();
   }
   for (size_t i = 0; i < kRowsASlice && !found_.empty(); ++i) {
@@ -86,14 +114,14 @@ bool ClientScan::Wanted(const Session& session, const ShardState& state) const {
 
 void ClientScan::Add(const Session& session) {
   const uint64_t order = query_.longest_queue_first ? UINT64_MAX - QueuedOf(session) : 0;
-  const bool full = found_.size() >= query_.limit;
-  if (full) {
+  if (list_.more) {
     const Key& last = std::prev(found_.end())->first;
-    list_.more = true;
     if (std::tie(last.first, last.second) <= std::tie(order, session.client_id())) return;
-    found_.erase(std::prev(found_.end()));
   }
   found_.emplace(Key(order, session.client_id()), SessionRef{session.slot(), session.token()});
+  if (found_.size() <= query_.limit) return;
+  found_.erase(std::prev(found_.end()));
+  list_.more = true;
 }
 
 bool SubscriptionScan::Step(const ShardState& state) {
@@ -102,11 +130,8 @@ bool SubscriptionScan::Step(const ShardState& state) {
     if (session != nullptr) Look(*session, state);
     return true;
   }
-  for (size_t looked = 0; looked < kSlice && slot_ < state.sessions.slots(); ++slot_) {
-    const Session* const session = state.sessions.At(static_cast<SessionSlot>(slot_));
-    looked += 1 + (session == nullptr ? 0 : Look(*session, state));
-  }
-  return slot_ >= state.sessions.slots();
+  return walk_.Step(state.sessions, kSlice, more_,
+                    [&](const Session& session) { return Look(session, state); });
 }
 
 size_t SubscriptionScan::Look(const Session& session, const ShardState& state) {
@@ -127,13 +152,11 @@ void SubscriptionScan::Add(const Session& session, std::string_view filter,
                            const routing::SubscriptionOptions& options) {
   const auto key = std::pair<std::string_view, std::string_view>(session.client_id(), filter);
   if (key <= std::pair<std::string_view, std::string_view>(query_.after)) return;
-  if (found_.size() >= query_.limit) {
-    more_ = true;
-    const Key& last = std::prev(found_.end())->first;
-    if (std::pair<std::string_view, std::string_view>(last) <= key) return;
-    found_.erase(std::prev(found_.end()));
-  }
+  if (more_ && std::pair<std::string_view, std::string_view>(found_.rbegin()->first) <= key) return;
   found_.emplace(Key(key.first, key.second), options);
+  if (found_.size() <= query_.limit) return;
+  found_.erase(std::prev(found_.end()));
+  more_ = true;
 }
 
 SubscriptionList SubscriptionScan::Take() {

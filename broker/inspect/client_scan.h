@@ -16,6 +16,7 @@
 #include <utility>
 #include <vector>
 
+#include "absl/functional/function_ref.h"
 #include "broker/base/types.h"
 #include "broker/routing/subscription_table.h"
 #include "broker/session/last_seen.h"
@@ -66,12 +67,37 @@ struct ClientList {
 
 ClientRow RowOf(const session::Session& session, const ShardState& state);
 
+// Visits the sessions that a page may need, slice by slice; some of them twice.
+//
+// A first page looks at all sessions. Each later page puts a part of them into the table's order,
+// and reads only its own rows of what is ordered. So all pages together cost a few full passes.
+class SessionWalk {
+ public:
+  static constexpr size_t kOrderedASlice = 500;
+  static constexpr size_t kPagesToOrder = 8;
+
+  // from: the least client id of the page; empty: it is the first.
+  explicit SessionWalk(std::string from) : from_(std::move(from)), in_order_(!from_.empty()) {}
+
+  // visit: returns its cost, as `slice` counts. full: the page has its rows and one more, so
+  // greater client ids are of no use. Returns true when that was all.
+  bool Step(const SessionTable& table, size_t slice, const bool& full,
+            absl::FunctionRef<size_t(const session::Session&)> visit);
+
+ private:
+  const std::string from_;
+  bool in_order_;
+  size_t ordered_here_ = 0;          // slots
+  std::optional<std::string> next_;  // in the order; none: that has not begun
+  size_t slot_ = 0;                  // those below it are covered by the order, or were visited
+};
+
 class ClientScan {
  public:
   static constexpr size_t kSlice = 4'000;
   static constexpr size_t kRowsASlice = 100;
 
-  explicit ClientScan(ClientQuery query) : query_(std::move(query)) {}
+  explicit ClientScan(ClientQuery query) : query_(std::move(query)), walk_(query_.after) {}
 
   // True: that was all.
   bool Step(const ShardState& state);
@@ -86,7 +112,7 @@ class ClientScan {
   void Add(const session::Session& session);
 
   const ClientQuery query_;
-  size_t slot_ = 0;
+  SessionWalk walk_;
   std::map<Key, SessionRef> found_;
   bool found_all_ = false;
   ClientList list_;
@@ -118,7 +144,8 @@ class SubscriptionScan {
  public:
   static constexpr size_t kSlice = 2'000;  // subscriptions, but always all of one session
 
-  explicit SubscriptionScan(SubscriptionQuery query) : query_(std::move(query)) {}
+  explicit SubscriptionScan(SubscriptionQuery query)
+      : query_(std::move(query)), walk_(query_.after.first) {}
 
   bool Step(const ShardState& state);
 
@@ -132,7 +159,7 @@ class SubscriptionScan {
            const routing::SubscriptionOptions& options);
 
   const SubscriptionQuery query_;
-  size_t slot_ = 0;
+  SessionWalk walk_;
   bool more_ = false;
   std::map<Key, routing::SubscriptionOptions> found_;
 };

@@ -56,7 +56,26 @@ session::Session& SessionTable::Create(std::string client_id, session::Partition
   static_assert(kMaxPartitions <= 256);
   partitions_[slot] = static_cast<uint8_t>(partition);
   index_.Insert(sessions_[slot]->client_id(), slot);
+  if (slot < ordered_slots_) KeepOrder(*sessions_[slot], /*comes=*/true);
   return *sessions_[slot];
+}
+
+[[gnu::cold]] void SessionTable::Order(size_t more_slots) const {
+  changes_since_order_ = 0;
+  for (; more_slots > 0 && ordered_slots_ < sessions_.size(); --more_slots, ++ordered_slots_) {
+    if (sessions_[ordered_slots_] != nullptr) ordered_.insert(sessions_[ordered_slots_].get());
+  }
+}
+
+[[gnu::cold]] void SessionTable::KeepOrder(const session::Session& session, bool comes) {
+  if (++changes_since_order_ > ordered_slots_) {
+    ordered_.clear();
+    ordered_slots_ = 0;
+  } else if (comes) {
+    ordered_.insert(&session);
+  } else {
+    ordered_.erase(&session);
+  }
 }
 
 std::vector<SessionRef> SessionTable::Of(session::PartitionId partition) const {
@@ -73,6 +92,7 @@ void SessionTable::Erase(session::Session& session) {
   SKEIN_CHECK(!session.timer().scheduled());
   const SessionSlot slot = session.slot();
   index_.Erase(session.client_id(), slot);
+  if (slot < ordered_slots_) KeepOrder(session, /*comes=*/false);
   sessions_[slot].reset();
   free_.push_back(slot);
 }

@@ -13,6 +13,7 @@
 #include <string_view>
 #include <vector>
 
+#include "absl/container/btree_set.h"
 #include "broker/routing/text_index.h"
 #include "broker/session/session.h"
 #include "broker/shard/connection.h"
@@ -74,6 +75,21 @@ class SessionTable {
   // Those with client ids of the partition; no other session is touched.
   std::vector<SessionRef> Of(session::PartitionId partition) const;
 
+  // For listings: an index by client id of the sessions in the slots below ordered_slots(). It is
+  // built by Order(), and dropped when keeping it has cost more since then than building it anew.
+  struct ByClientId {
+    using is_transparent = void;
+    static std::string_view Of(std::string_view id) { return id; }
+    static std::string_view Of(const session::Session* session) { return session->client_id(); }
+    template <typename A, typename B>
+    bool operator()(const A& a, const B& b) const {
+      return Of(a) < Of(b);
+    }
+  };
+  const absl::btree_set<const session::Session*, ByClientId>& ordered() const { return ordered_; }
+  size_t ordered_slots() const { return ordered_slots_; }
+  void Order(size_t more_slots) const;
+
   // All sessions, for shutdown and inspection.
   template <typename F>
   void ForEach(F visit) {
@@ -83,11 +99,16 @@ class SessionTable {
   }
 
  private:
+  void KeepOrder(const session::Session& session, bool comes);
+
   std::vector<std::unique_ptr<session::Session>> sessions_;
   std::vector<uint8_t> partitions_;  // by slot
   std::vector<SessionSlot> free_;
   routing::TextIndex index_;  // slots by client id
   uint64_t next_token_;
+  mutable absl::btree_set<const session::Session*, ByClientId> ordered_;
+  mutable size_t ordered_slots_ = 0;
+  mutable size_t changes_since_order_ = 0;
 };
 
 }  // namespace skein::shard

@@ -45,6 +45,7 @@ skein_test(shard_test
     retained_resume_test.cc
     route_scan_test.cc
     session_user_test.cc
+    session_walk_test.cc
     share_picker_test.cc
     shared_backlog_test.cc
     shared_groups_test.cc
