@@ -16,8 +16,9 @@ skein_library(admin UNIT core
     api_users.cc user_batch.cc user_writer.cc
     api_topics.cc last_seen_json.cc
     "${CMAKE_CURRENT_BINARY_DIR}/openapi.cc"
-  PUBLIC_DEPS skein::auth skein::base skein::catalog skein::mqtt skein::net skein::routing skein::shard_core absl::status absl::statusor
-  DEPS skein::connectors_core skein::user_json absl::strings absl::time nlohmann_json::nlohmann_json OpenSSL::Crypto
+  PUBLIC_DEPS skein::auth skein::base skein::catalog skein::mqtt skein::net skein::routing skein::shard_core skein::users
+    absl::status absl::statusor
+  DEPS skein::connectors_core skein::json skein::user_json absl::strings absl::time nlohmann_json::nlohmann_json OpenSSL::Crypto
     Threads::Threads ZLIB::ZLIB)
 
 add_subdirectory(dashboard)

@@ -8,26 +8,14 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "broker/base/absl_view.h"
+#include "broker/base/json_reader.h"
 #include "broker/base/json_text.h"
 #include "broker/base/time_text.h"
 
 namespace skein::admin {
 namespace {
 
-constexpr int kMaxBodyDepth = 32;
-
-// The library copies values by recursion, which a deep one would take beyond the stack.
-bool IsNestedTooDeeply(std::string_view json) {
-  int depth = 0;
-  bool in_text = false;
-  for (size_t at = 0; at < json.size() && depth <= kMaxBodyDepth; ++at) {
-    const char c = json[at];
-    if (c == '"') in_text = !in_text;
-    if (in_text && c == '\\') ++at;
-    if (!in_text) depth += c == '[' || c == '{' ? 1 : c == ']' || c == '}' ? -1 : 0;
-  }
-  return depth > kMaxBodyDepth;
-}
+constexpr JsonOptions kBodyJson{.subject = "the body", .max_values = 500'000};
 
 }  // namespace
 
@@ -93,13 +81,10 @@ absl::StatusOr<std::optional<bool>> FlagOf(const Request& request, const char* n
 
 absl::StatusOr<Json> BodyOf(const Request& request) {
   if (request.body.empty()) return Json::object();
-  if (IsNestedTooDeeply(request.body)) {
-    return absl::InvalidArgumentError(
-        absl::StrCat("the body is nested more than ", kMaxBodyDepth, " levels deep"));
-  }
-  Json json = Json::parse(request.body, nullptr, false);
-  if (!json.is_object()) return absl::InvalidArgumentError("the body is no JSON object");
-  return json;
+  const absl::StatusOr<nlohmann::json> json = ReadJson(request.body, kBodyJson);
+  if (!json.ok()) return absl::InvalidArgumentError(json.status().message());
+  if (!json->is_object()) return absl::InvalidArgumentError("the body is no JSON object");
+  return Json(*json);
 }
 
 std::string CursorOf(std::string_view place) {

@@ -38,7 +38,7 @@ std::optional<std::string> ParameterOf(const Request& request, const char* name)
 absl::StatusOr<size_t> LimitOf(const Request& request, size_t usual = kDefaultRows);
 // true or false; nothing: it is not there.
 absl::StatusOr<std::optional<bool>> FlagOf(const Request& request, const char* name);
-// The body as an object; an empty one counts as {}.
+// The body as an object; an empty one counts as {}. The limits are those of json_reader.h.
 absl::StatusOr<Json> BodyOf(const Request& request);
 
 // Where a list goes on, as text that means nothing to others, and back.

@@ -35,7 +35,7 @@ Api::Api(ApiOptions options)
       connectors_(options_.connectors, options_.clients, options_.node, options_.peers),
       copies_(options_.node, options_.peers),
       messages_(options_.messages),
-      settings_(options_.settings, options_.node, options_.peers),
+      settings_(options_.settings, options_.node, options_.peers, options_.log),
       topics_(options_.traces, options_.node, options_.peers),
       traces_(options_.traces, options_.node, options_.peers),
       users_(options_.users, options_.on_disk, options_.log) {
@@ -88,22 +88,26 @@ Response Api::Handle(const Request& request) {
 Verdict Api::Judge(const Request& head) {
   Router::Found found = router_.Find(head.method, head.path);
   std::string who = head.who;
-  std::optional<Response> answer = Refuse(head, found, &who);
+  Role role = Role::kAdmin;  // another node has asked about its caller
+  std::optional<Response> answer = Refuse(head, found, &who, &role);
   if (!answer && found.route->at_once) answer = found.route->handle(head, found.values);
   if (answer) {
     Log(head, who, *answer);
     return {std::move(answer)};
   }
+  const bool below_admin = role < Role::kAdmin;
   const bool known = found.route->role != Role::kOpen;
-  return {std::nullopt,
-          [this, found = std::move(found), who = std::move(who)](const Request& request) {
-            Request named = request;
-            named.who = who;
-            Response response = found.route->handle(named, found.values);
-            Log(request, who, response);
-            return response;
-          },
-          known};
+  return {
+      std::nullopt,
+      [this, found = std::move(found), who = std::move(who), below_admin](const Request& request) {
+        Request named = request;
+        named.who = who;
+        named.below_admin = below_admin;
+        Response response = found.route->handle(named, found.values);
+        Log(request, who, response);
+        return response;
+      },
+      known};
 }
 
 void Api::Log(const Request& request, const std::string& who, const Response& response) const {
@@ -119,12 +123,12 @@ void Api::Log(const Request& request, const std::string& who, const Response& re
 }
 
 std::optional<Response> Api::Refuse(const Request& head, const Router::Found& found,
-                                    std::string* who) const {
+                                    std::string* who, Role* role) const {
   // Who may not ask is not told either what there is.
   static const Route unknown;
   const Route& route = found.route == nullptr ? unknown : *found.route;
   if (route.role != Role::kOpen && !head.from_node) {
-    if (Response refusal = Admit(head, route, who); refusal.status != 200) return refusal;
+    if (Response refusal = Admit(head, route, who, role); refusal.status != 200) return refusal;
   }
   if (found.route == nullptr) {
     if (found.allow.empty()) return Fail(404, "there is nothing here");
@@ -140,12 +144,14 @@ std::optional<Response> Api::Refuse(const Request& head, const Router::Found& fo
   return std::nullopt;
 }
 
-Response Api::Admit(const Request& request, const Route& route, std::string* who) const {
+Response Api::Admit(const Request& request, const Route& route, std::string* who,
+                    Role* role) const {
   const absl::StatusOr<Caller> caller = gate_.Admit(request);
   if (absl::IsUnauthenticated(caller.status()))
     return Fail(401, std::string(caller.status().message()));
   if (!caller.ok()) return Fail(caller.status());
   *who = caller->who;
+  *role = caller->role;
   if (caller->MayAsk(route)) return {};
   if (caller->role == Role::kOpen)
     return Fail(403, absl::StrCat("'", caller->who, "' may only manage users and roles"));
@@ -271,10 +277,9 @@ Response Api::Finalize(const Request& /*request*/) {
 }
 
 Response Api::Forget(const Request& request, const std::string& node) {
-  const auto body = nlohmann::json::parse(request.body, nullptr, false);
-  const bool sure = body.is_object() && body.contains("lose_sessions") &&
-                    body["lose_sessions"].is_boolean() && body["lose_sessions"].get<bool>();
-  if (!sure) {
+  const absl::StatusOr<Json> body = BodyOf(request);
+  if (!body.ok()) return Fail(body.status());
+  if (!body->contains("lose_sessions") || (*body)["lose_sessions"] != true) {
     return Fail(400,
                 "the sessions of that node are lost by this; if that is meant, send "
                 "{\"lose_sessions\": true}");

@@ -70,11 +70,11 @@ class Api {
 
  private:
   // What forbids the request; nothing: it may be handled, and *who is known.
-  std::optional<Response> Refuse(const Request& head, const Router::Found& found,
-                                 std::string* who) const;
+  std::optional<Response> Refuse(const Request& head, const Router::Found& found, std::string* who,
+                                 Role* role) const;
   void Log(const Request& request, const std::string& who, const Response& response) const;
   // Whether the caller may ask for this route. Status 200: yes, and *who is known.
-  Response Admit(const Request& request, const Route& route, std::string* who) const;
+  Response Admit(const Request& request, const Route& route, std::string* who, Role* role) const;
 
   void AddRoutes();
   Response Live(const Request& request);

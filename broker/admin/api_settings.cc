@@ -13,6 +13,7 @@
 #include "broker/admin/answers.h"
 #include "broker/admin/gather.h"
 #include "broker/base/json_text.h"
+#include "broker/base/time_text.h"
 
 namespace skein::admin {
 namespace {
@@ -93,7 +94,7 @@ void ApiSettings::AddTo(Router* router) {
   router->Add("POST", "/api/v1/backup", Role::kOperate, {}, this, &ApiSettings::Backup);
   router->Add("GET", "/api/v1/backup/{name}", Role::kAdmin, {"node", "file", "offset"}, this,
               &ApiSettings::ReadBackup);
-  router->Add("DELETE", "/api/v1/backup/{name}", Role::kOperate, {}, this,
+  router->Add("DELETE", "/api/v1/backup/{name}", Role::kAdmin, {}, this,
               &ApiSettings::RemoveBackup);
 }
 
@@ -152,6 +153,20 @@ Response ApiSettings::Bans(const Request& request) {
   return Ok(json);
 }
 
+// A ban that could not be stored may be in force all the same.
+void ApiSettings::AuditBan(const Request& request, const char* action, const auth::Ban& ban,
+                           const absl::Status& outcome) {
+  if (!outcome.ok() && !absl::IsUnavailable(outcome)) return;
+  log_.Log(skein::LogLevel::kAudit, "ban.changed",
+           {{"operator", request.who},
+            {"peer", request.peer},
+            {"action", action},
+            {"kind", kBanFields[static_cast<size_t>(ban.kind)]},
+            {"banned", ban.who},
+            {"until", ban.until == kNever ? "" : TimeText(ban.until)},
+            {"outcome", outcome.ok() ? "applied" : "unknown"}});
+}
+
 Response ApiSettings::AddBan(const Request& request) {
   const auto body = BodyOf(request);
   if (!body.ok()) return Fail(body.status());
@@ -172,7 +187,9 @@ Response ApiSettings::AddBan(const Request& request) {
     ban.note = (*body)["note"].get<std::string>();
   }
   ban.shared = true;
-  if (const absl::Status status = settings_.AddBan(ban); !status.ok()) return Fail(status);
+  const absl::Status status = settings_.AddBan(ban);
+  AuditBan(request, "ban.add", ban, status);
+  if (!status.ok()) return Fail(status);
   return Ok(BanJson(ban, node_.name()), 201);
 }
 
@@ -180,6 +197,7 @@ Response ApiSettings::RemoveBan(const Request& request) {
   const auto name = NameOfBan([&](const char* field) { return ParameterOf(request, field); });
   if (!name.ok()) return Fail(name.status());
   const absl::Status status = settings_.RemoveBan(name->kind, name->who);
+  AuditBan(request, "ban.remove", {name->kind, name->who}, status);
   // A ban for flapping is of one node only.
   return FirstOf(request, peers_, status.ok() ? Ok({{"deleted", true}}) : Fail(status));
 }
@@ -218,6 +236,11 @@ Response ApiSettings::SetLogLevel(const Request& request) {
   const std::string name = text ? (*body)["level"].get<std::string>() : "";
   const auto found = std::find(kLevels.begin(), kLevels.end(), name);
   if (found == kLevels.end()) return Fail(400, "level: trace, debug, info, warn or error");
+  log_.Log(skein::LogLevel::kAudit, "log.level_changed",
+           {{"operator", request.who},
+            {"peer", request.peer},
+            {"from", NameOf(settings_.log_level())},
+            {"to", name}});
   settings_.set_log_level(static_cast<skein::LogLevel>(found - kLevels.begin()));
   return LogLevel(request);
 }
@@ -229,6 +252,9 @@ Response ApiSettings::Backup(const Request& request) {
     return Fail(400, "name: of the backup, a text");
   const Json temporary = body->value("temporary", Json(false));
   if (!temporary.is_boolean()) return Fail(400, "temporary: true or false");
+  // It replaces the one that an admin may be fetching.
+  if (temporary.get<bool>() && request.below_admin)
+    return Fail(403, "temporary: the role admin is needed, which alone can fetch such a backup");
   const auto made = settings_.Backup((*body)["name"].get<std::string>(), temporary.get<bool>());
   if (made.ok()) {
     return OnAll(

@@ -13,8 +13,8 @@ namespace skein::admin {
 
 class ApiSettings {
  public:
-  ApiSettings(Settings* settings, Node* node, Peers* peers)
-      : settings_(*settings), node_(*node), peers_(peers) {}
+  ApiSettings(Settings* settings, Node* node, Peers* peers, Logger* log)
+      : settings_(*settings), node_(*node), peers_(peers), log_(*log) {}
 
   void AddTo(Router* router);
 
@@ -30,6 +30,9 @@ class ApiSettings {
   Response ReadBackup(const Request& request, const std::string& name);
   Response RemoveBackup(const Request& request, const std::string& name);
 
+  void AuditBan(const Request& request, const char* action, const auth::Ban& ban,
+                const absl::Status& outcome);
+
   // For a request with ?node=NAME of another node: what that one says. Nothing: it is for this one.
   bool IsForOther(const Request& request) const;
   Response AskOther(const Request& request);
@@ -40,6 +43,7 @@ class ApiSettings {
   Settings& settings_;
   Node& node_;
   Peers* const peers_;
+  Logger& log_;
 };
 
 // "trace" to "error".

@@ -6,7 +6,6 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "absl/strings/str_join.h"
 #include "broker/admin/answers.h"
 #include "broker/admin/user_batch.h"
 #include "broker/auth/rule_text.h"
@@ -37,8 +36,10 @@ Json ShownRole(const users::Role& role, users::Census* census) {
 }
 
 // One page of a kind as {`list`: [...], "next": ...}. row() returns null for an entry to leave out.
+// json: further fields.
 Response PageOfEntries(const Request& request, const catalog::Table& table, catalog::Kind kind,
-                       size_t usual_rows, const std::function<Json(const catalog::Entry&)>& row) {
+                       size_t usual_rows, const std::function<Json(const catalog::Entry&)>& row,
+                       Json json = {}) {
   const absl::StatusOr<size_t> limit = LimitOf(request, usual_rows);
   if (!limit.ok()) return Fail(limit.status());
   const absl::StatusOr<std::string> from = PlaceOf(request);
@@ -59,11 +60,21 @@ Response PageOfEntries(const Request& request, const catalog::Table& table, cata
     bytes += entry.value.size();
     return true;
   });
-  Json json;
   json[kind == EntryKind::kUser ? "users" : "roles"] = std::move(rows);
   json["next"] = std::move(next);
   json["total"] = table.count(kind);
   return Ok(json);
+}
+
+Json RoomJson(const catalog::Table& table, const users::UserLimits& limits) {
+  const auto left = [](uint64_t most, uint64_t used) { return most - std::min(most, used); };
+  return {{"users", left(limits.max_users, table.count(EntryKind::kUser))},
+          {"roles", left(limits.max_users, table.count(EntryKind::kRole))},
+          {"bytes", left(limits.max_bytes, users::BytesOf(table))}};
+}
+
+void AddWarning(const std::string& warning, Json* answer) {
+  if (!warning.empty()) (*answer)["warnings"].push_back(warning);
 }
 
 struct NewPassword {
@@ -86,14 +97,6 @@ absl::StatusOr<NewPassword> NewPasswordOf(const Json& body) {
       auth::PasswordHash::Parse(auth::PasswordHash::Make(chosen->get<std::string>()).value_or(""));
   if (!hash.has_value()) return absl::UnavailableError("the password cannot be hashed");
   return NewPassword{*std::move(hash), {}};
-}
-
-// For the audit line: what decides the user's rights.
-std::string DescribeUser(const users::User& user) {
-  return absl::StrCat("roles=[", absl::StrJoin(user.roles, ","), "] rules=", user.rules.size(),
-                      " passwords=", user.passwords.size(),
-                      user.client_id.empty() ? "" : " client_id=", user.client_id,
-                      user.superuser ? " superuser" : "", user.disabled ? " disabled" : "");
 }
 
 void PlanUserWrite(const char* action, const users::User& user, catalog::Revision expect,
@@ -127,8 +130,8 @@ ApiUsers::ApiUsers(users::Directory* directory, bool on_disk, Logger* log)
 
 void ApiUsers::AddTo(Router* router) {
   Router own;
-  own.Add("GET", "/api/v1/users", Role::kRead, {"prefix", "role", "limit", "cursor"}, this,
-          &ApiUsers::ListUsers);
+  own.Add("GET", "/api/v1/users", Role::kRead,
+          {"prefix", "role", "client_id_prefix", "limit", "cursor"}, this, &ApiUsers::ListUsers);
   own.Add("POST", "/api/v1/users", Role::kAdmin, {}, this, &ApiUsers::AddUser);
   own.Add("GET", "/api/v1/users/{name}", Role::kRead, {}, this, &ApiUsers::ShowUser);
   own.Add("PATCH", "/api/v1/users/{name}", Role::kAdmin, {}, this, &ApiUsers::ChangeUser);
@@ -152,13 +155,19 @@ void ApiUsers::AddTo(Router* router) {
 
 Response ApiUsers::ListUsers(const Request& request) {
   const std::optional<std::string> role = ParameterOf(request, "role");
-  return PageOfEntries(request, directory_->catalog().table(), EntryKind::kUser, kDefaultRows,
-                       [&](const catalog::Entry& entry) {
-                         if (role && entry.value.find(*role) == entry.value.npos) return Json();
-                         const users::User user = UserOfEntry(entry);
-                         const bool wanted = !role || std::ranges::count(user.roles, *role) > 0;
-                         return wanted ? users::UserJson(user) : Json();
-                       });
+  const std::optional<std::string> id_prefix = ParameterOf(request, "client_id_prefix");
+  const auto row = [&](const catalog::Entry& entry) {
+    if (role && entry.value.find(*role) == entry.value.npos) return Json();
+    const std::string_view id = users::TiedIdOf(entry.value);
+    if (id_prefix && (id.empty() || !id.starts_with(*id_prefix))) return Json();
+    const users::User user = UserOfEntry(entry);
+    const bool wanted = !role || std::ranges::count(user.roles, *role) > 0;
+    return wanted ? users::UserJson(user) : Json();
+  };
+  const catalog::Table table = directory_->catalog().table();
+  return PageOfEntries(request, table, EntryKind::kUser, kDefaultRows, row,
+                       {{"room", RoomJson(table, directory_->limits())},
+                        {"open_without_role", directory_->surroundings().OpenTo({"any-user"})}});
 }
 
 Response ApiUsers::ShowUser(const Request& /*request*/, const std::string& name) {
@@ -188,6 +197,7 @@ Response ApiUsers::AddUser(const Request& request) {
       return absl::AlreadyExistsError("the user " + auth::Quoted(user.name) + " exists already");
     PlanUserWrite("user.add", user, catalog::kAbsent, plan, answer);
     if (!generated.empty()) (*answer)["password"] = generated;
+    AddWarning(directory_->WarningAbout(user), answer);
     plan->status = 201;
     return absl::OkStatus();
   });
@@ -204,7 +214,9 @@ Response ApiUsers::ChangeUser(const Request& request, const std::string& name) {
     const absl::Status read = users::ReadUser(*body, {}, &user);
     const char* const switched = user.disabled ? "user.disable" : "user.enable";
     const char* const action = user.disabled == was_disabled ? "user.change" : switched;
-    if (read.ok()) PlanUserWrite(action, user, entry->revision, plan, answer);
+    if (!read.ok()) return read;
+    PlanUserWrite(action, user, entry->revision, plan, answer);
+    if (!user.disabled) AddWarning(directory_->WarningAbout(user), answer);
     return read;
   });
 }
@@ -300,7 +312,8 @@ Response ApiUsers::DeleteRole(const Request& request, const std::string& name) {
 Response ApiUsers::ChangeMany(const Request& request) {
   const absl::StatusOr<Json> body = BodyOf(request);
   if (!body.ok()) return Fail(body.status());
-  const absl::StatusOr<UserBatch> batch = UserBatch::Read(*body);
+  const absl::StatusOr<UserBatch> batch = UserBatch::Read(
+      *body, [this](const users::User& user) { return directory_->WarningAbout(user); });
   if (!batch.ok()) return Fail(batch.status());
   return writer_.Write(request, [&](const catalog::Table& table, WritePlan* plan, Json* answer) {
     return batch->Plan(table, plan, answer);
@@ -332,7 +345,7 @@ Response ApiUsers::Export(const Request& request) {
   if (!place->starts_with('u')) add(EntryKind::kRole, "roles");
   if (json["next"].is_null()) add(EntryKind::kUser, "users");
   json["revision"] = table.revision();
-  log_->Log(LogLevel::kInfo, "users.exported",
+  log_->Log(LogLevel::kAudit, "users.exported",
             {{"operator", request.who},
              {"peer", request.peer},
              {"users", uint64_t{json["users"].size()}}});

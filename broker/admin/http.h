@@ -32,8 +32,9 @@ struct Request {
       certificate;  // the common name of a verified client certificate; empty: there is none
   // Another node of the cluster asks, for this node's part of an answer, and has let `who` in.
   bool from_node = false;
-  std::string who;          // the operator as far as known, for the log
-  int patience_ms = 2'000;  // how long other nodes are waited for
+  std::string who;           // the operator as far as known, for the log
+  int patience_ms = 2'000;   // how long other nodes are waited for
+  bool below_admin = false;  // the operator has a lesser role
 };
 
 struct Response {

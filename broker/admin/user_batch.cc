@@ -14,7 +14,7 @@
 
 namespace skein::admin {
 
-absl::Status UserBatch::ReadItem(const Json& json, Item* item) {
+absl::Status UserBatch::ReadItem(const Json& json, Warn warn, Item* item) {
   if (item->verb == Verb::kDisable || item->verb == Verb::kDelete) {
     if (!json.is_string()) return absl::InvalidArgumentError("the name of a user is expected");
     item->name = json.get<std::string>();
@@ -23,7 +23,8 @@ absl::Status UserBatch::ReadItem(const Json& json, Item* item) {
   if (item->verb == Verb::kPutRole) {
     users::Role role;
     absl::Status read = users::ReadRole(json, {"name"}, &role);
-    *item = {item->verb, role.name, users::Encode(role)};
+    *item = {
+        item->verb, role.name, users::Encode(role), {}, absl::StrCat("rules=", role.rules.size())};
     return read;
   }
   users::User user;
@@ -35,11 +36,14 @@ absl::Status UserBatch::ReadItem(const Json& json, Item* item) {
     item->generated = made->password;
   }
   item->value = users::Encode(user);
+  item->rights = DescribeRights(user);
+  item->warning = warn(user);
+  item->superuser = user.superuser;
   item->name = std::move(user.name);
   return absl::OkStatus();
 }
 
-absl::StatusOr<UserBatch> UserBatch::Read(const Json& body) {
+absl::StatusOr<UserBatch> UserBatch::Read(const Json& body, Warn warn) {
   constexpr std::array<const char*, 4> kLists = {"roles", "users", "disable", "delete"};  // by Verb
   constexpr std::array<const char*, 3> kWays = {"fail", "keep", "replace"};  // by Existing
   absl::Status known =
@@ -52,6 +56,8 @@ absl::StatusOr<UserBatch> UserBatch::Read(const Json& body) {
     batch.existing_ = static_cast<Existing>(found - kWays.begin());
   }
   std::set<std::pair<bool, std::string>> seen;
+  std::map<std::string, std::string> tied;  // users by client id
+  size_t bytes = 0;
   for (size_t verb = 0; verb < kLists.size(); ++verb) {
     const auto list = body.find(kLists[verb]);
     if (list == body.end()) continue;
@@ -61,9 +67,17 @@ absl::StatusOr<UserBatch> UserBatch::Read(const Json& body) {
     }
     for (size_t i = 0; i < list->size(); ++i) {
       Item& item = batch.items_.emplace_back(Item{static_cast<Verb>(verb), {}});
-      absl::Status read = ReadItem((*list)[i], &item);
+      absl::Status read = ReadItem((*list)[i], warn, &item);
       if (read.ok() && !seen.emplace(item.verb == Verb::kPutRole, item.name).second)
         read = absl::InvalidArgumentError(auth::Quoted(item.name) + " is given twice");
+      const std::string id(item.verb == Verb::kPutUser ? users::TiedIdOf(item.value) : "");
+      if (read.ok() && !id.empty() && !tied.emplace(id, item.name).second)
+        read = absl::InvalidArgumentError(users::SecondTieText(id, tied[id]));
+      // Aliases in rules can make a batch larger than its body.
+      if (bytes += item.value.size(); bytes > catalog::kMaxBatchBytes) {
+        read = absl::InvalidArgumentError(
+            absl::StrCat("the batch has more than ", catalog::kMaxBatchBytes, " bytes; split it"));
+      }
       if (!read.ok())
         return absl::Status(read.code(), absl::StrCat(kLists[verb], "[", i, "]: ", read.message()));
     }
@@ -83,12 +97,31 @@ void UserBatch::PlanRevocation(const Item& item, const catalog::Entry& entry,
   plan->batch.changes.push_back({EntryKind::kUser, item.name, std::move(value), entry.revision});
 }
 
+// Users with the same rights share a line, so that an import of a million does not push everything
+// else out of the log. Each is named, and a superuser has a line of its own.
+void UserBatch::NoteAdded(const std::vector<const Item*>& added, UserWriter::Plan* plan) {
+  constexpr size_t kLoggedBytes = 256;  // of a value
+  for (size_t first = 0, end = 0; first < added.size(); first = end) {
+    const Item& item = *added[first];
+    std::string others;
+    for (++end; end < added.size() && !item.superuser && added[end]->rights == item.rights &&
+                others.size() + added[end]->name.size() < kLoggedBytes;
+         ++end)
+      absl::StrAppend(&others, others.empty() ? "" : ",", added[end]->name);
+    plan->notes.push_back(
+        {"user.add_many", item.name,
+         absl::StrCat("count=", end - first, " ", item.rights, " last=", added[end - 1]->name),
+         std::move(others)});
+  }
+}
+
 absl::Status UserBatch::Plan(const catalog::Table& table, UserWriter::Plan* plan,
                              Json* answer) const {
   std::map<std::string_view, uint64_t> counts = {{"added", 0},    {"replaced", 0}, {"kept", 0},
                                                  {"disabled", 0}, {"deleted", 0},  {"missing", 0}};
   Json passwords = Json::array();
   std::vector<const Item*> added;
+  std::map<std::string, uint64_t> warned;
   plan->batch.revokes = true;
   for (const Item& item : items_) {
     const bool role = item.verb == Verb::kPutRole;
@@ -112,19 +145,18 @@ absl::Status UserBatch::Plan(const catalog::Table& table, UserWriter::Plan* plan
     plan->batch.revokes = false;
     plan->batch.changes.push_back(
         {kind, item.name, item.value, entry ? entry->revision : catalog::kAbsent});
+    if (!item.warning.empty()) ++warned[item.warning];
     if (!item.generated.empty())
       passwords.push_back({{"name", item.name}, {"password", item.generated}});
     if (role || entry.has_value()) {
-      plan->notes.push_back({role ? "role.set" : "user.replace", item.name});
+      plan->notes.push_back({role ? "role.set" : "user.replace", item.name, item.rights});
     } else {
       added.push_back(&item);
     }
   }
-  // An import of a million users must not push everything else out of the log.
-  if (!added.empty()) {
-    plan->notes.push_back({"user.add_many", added.front()->name,
-                           absl::StrCat("count=", added.size(), " last=", added.back()->name)});
-  }
+  NoteAdded(added, plan);
+  for (const auto& [warning, users] : warned)
+    (*answer)["warnings"].push_back(absl::StrCat(users, " of these users: ", warning));
   for (const auto& [name, count] : counts)
     (*answer)[std::string(name)] = count;
   (*answer)["passwords"] = std::move(passwords);

@@ -11,6 +11,7 @@
 #include <string>
 #include <vector>
 
+#include "absl/functional/function_ref.h"
 #include "absl/status/statusor.h"
 #include "broker/admin/answers.h"
 #include "broker/admin/user_writer.h"
@@ -21,7 +22,10 @@ class UserBatch {
  public:
   static constexpr size_t kMaxChanges = 2'000;
 
-  static absl::StatusOr<UserBatch> Read(const Json& body);
+  // Returns what is to be said about a user; empty: nothing.
+  using Warn = absl::FunctionRef<std::string(const users::User&)>;
+
+  static absl::StatusOr<UserBatch> Read(const Json& body, Warn warn);
 
   // As UserWriter::Planner.
   absl::Status Plan(const catalog::Table& table, UserWriter::Plan* plan, Json* answer) const;
@@ -35,9 +39,13 @@ class UserBatch {
     std::string name;
     std::string value = {};
     std::string generated = {};  // its password
+    std::string rights = {};     // for the audit line
+    std::string warning = {};
+    bool superuser = false;
   };
 
-  static absl::Status ReadItem(const Json& json, Item* item);
+  static absl::Status ReadItem(const Json& json, Warn warn, Item* item);
+  static void NoteAdded(const std::vector<const Item*>& added, UserWriter::Plan* plan);
   static void PlanRevocation(const Item& item, const catalog::Entry& entry, UserWriter::Plan* plan);
 
   Existing existing_ = Existing::kFail;

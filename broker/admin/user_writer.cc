@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
 #include "broker/auth/account.h"
 #include "broker/auth/rule_text.h"
 
@@ -30,6 +31,17 @@ const char* WordFor(CommitResult result) {
 }
 
 }  // namespace
+
+// The log cuts long values, so what matters most comes first.
+std::string DescribeRights(const users::User& user) {
+  return absl::StrCat(user.superuser ? "superuser " : "", user.disabled ? "disabled " : "",
+                      "roles=[", absl::StrJoin(user.roles, ","), "] rules=", user.rules.size(),
+                      " passwords=", user.passwords.size());
+}
+
+std::string DescribeUser(const users::User& user) {
+  return DescribeRights(user) + (user.client_id.empty() ? "" : " client_id=") + user.client_id;
+}
 
 absl::Status NoSuchEntry(catalog::Kind kind, const std::string& name) {
   return absl::NotFoundError("there is no " + NameOfEntry(kind, name));
@@ -101,14 +113,15 @@ Response UserWriter::Answer(const Request& request, const Plan& plan,
                             const catalog::Outcome& outcome, Json* answer) {
   if (outcome.committed() || outcome.result == CommitResult::kUnknown) {
     for (const Note& note : plan.notes) {
-      log_->Log(LogLevel::kInfo, "users.changed",
+      log_->Log(LogLevel::kAudit, "users.changed",
                 {{"operator", request.who},
                  {"peer", request.peer},
                  {"action", note.action},
                  {"name", note.name},
                  {"detail", note.detail},
                  {"revision", outcome.revision},
-                 {"outcome", WordFor(outcome.result)}});
+                 {"outcome", WordFor(outcome.result)},
+                 {"others", note.others}});
     }
   }
   if (outcome.committed()) {

@@ -18,6 +18,7 @@
 #include "broker/admin/http.h"
 #include "broker/base/log.h"
 #include "broker/catalog/catalog.h"
+#include "broker/users/user.h"
 
 namespace skein::admin {
 
@@ -31,6 +32,7 @@ class UserWriter {
     const char* action = "";  // "user.add"
     std::string name;
     std::string detail = {};  // no secrets
+    std::string others = {};  // further new users of the same kind, with commas
   };
   struct Plan {
     catalog::Batch batch;
@@ -59,6 +61,11 @@ class UserWriter {
   Logger* const log_;
   std::atomic<int> writers_{0};
 };
+
+// For Note::detail: what decides the user's rights, but for its client id.
+std::string DescribeRights(const users::User& user);
+// The same with the client id.
+std::string DescribeUser(const users::User& user);
 
 // The entry that a request wants to change. NOT_FOUND: there is none; ABORTED: If-Match differs.
 absl::StatusOr<catalog::Entry> EntryToChange(const Request& request, const catalog::Table& table,

@@ -276,7 +276,8 @@ bool Names(const Compiled& compiled, const Principal& client) {
   std::array<uint8_t, 16> bytes{};
   bool ipv4 = false;
   // Where the address is not known an allowing rule does not help, and a denying one holds.
-  if (!ParseAddress(client.address, &bytes, &ipv4)) return !rule.allow;
+  if (!ParseAddress(client.address, &bytes, &ipv4))
+    return rule.allow == (client.address == kAnyAddress);
   return std::any_of(compiled.blocks.begin(), compiled.blocks.end(),
                      [&](const AddressBlock& block) { return block.Contains(bytes); });
 }
@@ -312,7 +313,7 @@ struct AccessRules::Impl {
   absl::flat_hash_map<std::string, Order> by_client;
   Order others;
   absl::flat_hash_map<std::string, std::shared_ptr<const AccessRules>> by_listener;
-  std::shared_ptr<const AccessRules> rest;  // null: there is none
+  std::vector<std::shared_ptr<const AccessRules>> rest;
 
   // Null: its listener has no rules of its own.
   const AccessRules* RulesOf(const Principal& client) const {
@@ -323,14 +324,15 @@ struct AccessRules::Impl {
 
   static std::span<const uint32_t> Look(const absl::flat_hash_map<std::string, Order>& map,
                                         const std::string& name) {
+    if (map.empty()) return {};
     const auto found = map.find(name);
     return found == map.end() ? std::span<const uint32_t>{} : std::span(found->second);
   }
 
   // Calls visit(rule) for each rule that speaks of the client and the action, until it returns
-  // true.
+  // true. Returns whether it has.
   template <typename Visit>
-  void Each(const Principal& client, Action action, Visit visit) const {
+  bool Each(const Principal& client, Action action, Visit visit) const {
     std::array<std::span<const uint32_t>, 3> lists = {Look(by_user, client.user_name),
                                                       Look(by_client, client.client_id), others};
     for (;;) {
@@ -342,9 +344,12 @@ struct AccessRules::Impl {
       const Compiled& compiled = rules[next->front()];
       *next = next->subspan(1);
       if ((compiled.rule.actions & action) == 0 || !Names(compiled, client)) continue;
-      if (visit(compiled)) return;
+      if (visit(compiled)) return true;
     }
-    if (rest != nullptr) rest->impl_->Each(client, action, visit);
+    for (const auto& part : rest) {
+      if (part->impl_->Each(client, action, visit)) return true;
+    }
+    return false;
   }
 };
 
@@ -394,7 +399,9 @@ absl::Status AccessRules::Add(const Rule& rule) {
 void AccessRules::Append(std::shared_ptr<const AccessRules> rest) {
   summary_.literal_wildcards |= rest->summary().literal_wildcards;
   summary_.denies_receive |= rest->summary().denies_receive;
-  impl_->rest = std::move(rest);
+  if (summary_.trusts_client_id.empty())
+    summary_.trusts_client_id = rest->summary().trusts_client_id;
+  impl_->rest.push_back(std::move(rest));
 }
 
 void AccessRules::SetRulesOf(const std::string& listener,

@@ -83,7 +83,7 @@ class AccessRules {
   // whole level, a bad address); nothing is added then.
   absl::Status Add(const Rule& rule);
 
-  // `rest` is asked after these rules, as if it had been added. It is shared, not copied.
+  // `rest` is asked after these rules and what was appended before. It is shared, not copied.
   void Append(std::shared_ptr<const AccessRules> rest);
 
   // Clients of that listener are judged by `rules` alone.

@@ -8,6 +8,8 @@
 #include <memory>
 #include <string>
 
+#include "broker/base/types.h"
+
 namespace skein::auth {
 
 class AccessRules;
@@ -32,10 +34,16 @@ struct Rights {
   std::string client_id = {};  // the only one that the user may have; empty: any
   // The user's own, then those of its roles, then a denial of the rest. Null: the node's decide.
   std::shared_ptr<const AccessRules> rules = {};
+  // A login before this time had a password that is revoked. 0: this node has seen no rotation.
+  TimeMs passwords_since = 0;
 };
 
 // Why a login gets CONNACK 0x88.
 inline constexpr char kUsersUnsure[] = "this node has not caught up with the built-in users";
+
+inline constexpr char kUserDisabled[] = "the user is disabled";
+inline constexpr char kOtherPassword[] = "the user has another password";
+inline constexpr char kClientIdReserved[] = "the client id is tied to another user";
 
 // What has become of an Account.
 struct Standing {

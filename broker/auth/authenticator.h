@@ -163,6 +163,11 @@ class Authenticator {
   // Nothing: there is no such user.
   virtual std::optional<Rights> RightsOf(std::string_view /*user_name*/) { return std::nullopt; }
 
+  // A user is tied to the client id, and the user of this name (empty: none) is not.
+  virtual bool IsReserved(std::string_view /*client_id*/, std::string_view /*user_name*/) {
+    return false;
+  }
+
   virtual Standing StandingOf(std::string_view /*user_name*/, std::string_view /*client_id*/,
                               const Account& /*account*/) {
     return {};

@@ -111,6 +111,8 @@ class Walk : public std::enable_shared_from_this<Walk> {
       return Decision::Deny(ReasonCode::kClientIdentifierNotValid,
                             "the client id is not the user name");
     }
+    if (options_->accounts != nullptr && options_->accounts->IsReserved(id, user))
+      return Decision::Deny(ReasonCode::kClientIdentifierNotValid, kClientIdReserved);
     if (options_->bans != nullptr && !request_.get().again) {
       if (const char* why = options_->bans->NoteConnect(id, user))
         return Decision::Deny(ReasonCode::kBanned, why);
@@ -212,6 +214,11 @@ bool Chain::IsRemoved(std::string_view user_name, bool listed) {
 std::optional<Rights> Chain::RightsOf(std::string_view user_name) {
   const std::shared_ptr<Authenticator> accounts = Options()->accounts;
   return accounts == nullptr ? std::nullopt : accounts->RightsOf(user_name);
+}
+
+bool Chain::IsReserved(std::string_view client_id, std::string_view user_name) {
+  const std::shared_ptr<Authenticator> accounts = Options()->accounts;
+  return accounts != nullptr && accounts->IsReserved(client_id, user_name);
 }
 
 Standing Chain::StandingOf(std::string_view user_name, std::string_view client_id,

@@ -71,6 +71,7 @@ class Chain final : public Authenticator {
   bool IsRemoved(std::string_view user_name, bool listed) override;
   // By ChainOptions::accounts.
   std::optional<Rights> RightsOf(std::string_view user_name) override;
+  bool IsReserved(std::string_view client_id, std::string_view user_name) override;
   Standing StandingOf(std::string_view user_name, std::string_view client_id,
                       const Account& account) override;
   Decision Confirm(Decision login, const Done& done) override;

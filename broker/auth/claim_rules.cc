@@ -5,6 +5,8 @@
 #include <utility>
 
 #include "absl/strings/str_replace.h"
+#include "broker/auth/rule_text.h"
+#include "broker/base/json_reader.h"
 #include "broker/base/json_text.h"
 
 namespace skein::auth {
@@ -84,7 +86,9 @@ absl::Status ReadRule(const json& rule, AccessRules* rules) {
   if (!left.has_value()) return NotUnderstood("acl: retain cannot be had this way");
   if (*left == 0) return absl::OkStatus();
   if (rules->size() >= kMaxClaimRules) return NotUnderstood("acl: too many rules");
-  return rules->Add(MakeRule(allow, *left, topic));
+  const Rule made = MakeRule(allow, *left, topic);
+  if (!FlawOfDenial(made).empty()) return NotUnderstood("acl: a denial cannot match");
+  return rules->Add(made);
 }
 
 }  // namespace
@@ -110,7 +114,8 @@ absl::StatusOr<RulesPtr> RulesOfClaim(const json& acl) {
 }
 
 absl::StatusOr<RulesPtr> RulesOfClaimText(std::string_view text) {
-  return RulesOfClaim(json::parse(text, nullptr, false));
+  const absl::StatusOr<json> acl = ReadJson(text);
+  return acl.ok() ? RulesOfClaim(*acl) : acl.status();
 }
 
 }  // namespace skein::auth

@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "broker/auth/claim_rules.h"
-#include "broker/auth/strict_json.h"
+#include "broker/base/json_reader.h"
 #include "broker/base/json_text.h"
 #include "broker/base/mask_url.h"
 
@@ -90,9 +90,9 @@ Decision DecideByAnswer(const FetchAnswer& answer, const std::string& user, bool
   if (answer.status != 200) return Unavailable("http: the back end fails");
   if (!answer.content_type.starts_with("application/json"))
     return Unavailable("http: the answer is not application/json");
-  const std::optional<json> parsed = ParseStrictJson(answer.body);
+  const absl::StatusOr<json> parsed = ReadJson(answer.body);
   std::optional<Decision> decision;
-  if (parsed.has_value() && parsed->is_object()) decision = ReadAnswer(*parsed, user);
+  if (parsed.ok() && parsed->is_object()) decision = ReadAnswer(*parsed, user);
   if (!decision.has_value()) return Unavailable("http: the answer is not understood");
   *failed = false;
   return *std::move(decision);

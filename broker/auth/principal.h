@@ -14,6 +14,10 @@ namespace skein::auth {
 
 class AccessRules;
 
+// In place of an address: the one that the rules favour most. Each grant with `from` applies to it,
+// and no such denial.
+inline constexpr char kAnyAddress[] = "*";
+
 struct Principal {
   std::string client_id;
   std::string user_name;  // empty: none, the client is anonymous

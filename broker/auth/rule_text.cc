@@ -70,6 +70,62 @@ std::string FlawOfFilter(std::string_view filter) {
   return {};
 }
 
+std::vector<std::string> SplitAtCommas(const std::string& text) {
+  std::vector<std::string> parts = absl::StrSplit(text, ',', absl::SkipWhitespace());
+  for (std::string& part : parts)
+    absl::StripAsciiWhitespace(&part);
+  return parts;
+}
+
+bool LooksLikeList(const std::string& text, bool topic) {
+  if (text.find(',') == text.npos || text.find('=') != text.npos) return false;
+  if (!topic || text.find(", ") != text.npos) return true;
+  const std::vector<std::string> parts = SplitAtCommas(text);
+  return std::all_of(parts.begin(), parts.end(),
+                     [](const std::string& part) { return part.find('/') != part.npos; });
+}
+
+std::vector<std::string> ReadingsOfDenied(const std::string& text, bool topic) {
+  std::vector<std::string> readings;
+  if (LooksLikeList(text, topic)) {
+    readings = SplitAtCommas(text);
+  } else if (WithoutBlanks(text) != text) {
+    readings.emplace_back(WithoutBlanks(text));
+  }
+  if (readings.empty() || text.find_first_of("+#*\n") == text.npos) readings.push_back(text);
+  return readings;
+}
+
+std::string FlawOfRuleName(std::string_view name) {
+  const size_t star = name.find('*');
+  // The name in a wildcard certificate has "*.".
+  if (star < name.size() - 1 && name[star + 1] != '.')
+    return "has a * that is no wildcard; it is one only at the end";
+  if (name == "%u" || name == "%c") return "is a placeholder for topics only";
+  return FlawOfText(name);
+}
+
+std::string FlawOfRuleFilter(const Rule& rule, std::string_view filter) {
+  if (!rule.literal) return FlawOfFilter(filter);
+  if (filter.find("%u") != filter.npos || filter.find("%c") != filter.npos)
+    return "has a placeholder, which a literal rule does not replace; remove 'literal'";
+  if (filter.find_first_of("+#") != filter.npos && (rule.actions & (kSubscribe | kShare)) == 0)
+    return "is compared as text, and no client publishes to a wildcard; remove 'literal'";
+  return FlawOfText(filter);
+}
+
+std::string FlawOfDenial(const Rule& rule) {
+  if (rule.allow) return {};
+  for (const auto* const entries : {&rule.users, &rule.client_ids, &rule.filters}) {
+    for (const std::string& entry : *entries) {
+      const std::string flaw =
+          entries == &rule.filters ? FlawOfRuleFilter(rule, entry) : FlawOfRuleName(entry);
+      if (!flaw.empty()) return Quoted(entry) + " " + flaw;
+    }
+  }
+  return {};
+}
+
 std::string WarningOfText(std::string_view text) {
   if (text.starts_with('!')) return "is taken as it is: ! is no negation; write a denial above it";
   if (text.starts_with('^') || text.ends_with(".*")) return "is not read as a regular expression";

@@ -9,7 +9,6 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
-#include "absl/strings/str_split.h"
 #include "broker/auth/rule_text.h"
 #include "broker/auth/yaml_document.h"
 #include "broker/base/read_file.h"
@@ -18,21 +17,8 @@
 namespace skein::auth {
 namespace {
 
-std::vector<std::string> SplitAtCommas(const std::string& text) {
-  std::vector<std::string> parts = absl::StrSplit(text, ',', absl::SkipWhitespace());
-  for (std::string& part : parts)
-    absl::StripAsciiWhitespace(&part);
-  return parts;
-}
-
-// "ann, bob" and "a/1,b/2", but not the subject "CN=ann,O=acme" or the topic "geo/1,2".
-bool LooksLikeList(const std::string& text, bool topic) {
-  if (text.find(',') == text.npos || text.find('=') != text.npos) return false;
-  if (!topic || text.find(", ") != text.npos) return true;
-  const std::vector<std::string> parts = SplitAtCommas(text);
-  return std::all_of(parts.begin(), parts.end(),
-                     [](const std::string& part) { return part.find('/') != part.npos; });
-}
+// More than the largest role has.
+constexpr YamlLimits kRuleListLimits{.values = 100'000, .aliased_bytes = size_t{1} << 20};
 
 // It allows its actions to every client, on all ordinary topics.
 bool AllowsEverybody(const Rule& rule) {
@@ -212,34 +198,25 @@ class YamlRules {
     return actions;
   }
 
-  // The texts that an item stands for. Where that is open, a denial takes both readings.
-  std::vector<std::string> ReadingsOf(const Rule& rule, const YAML::Node& item, bool topic) {
+  std::vector<std::string> ReadEntry(const Rule& rule, const YAML::Node& item, bool topic) {
     const std::string& text = item.Scalar();
-    std::vector<std::string> readings;
     if (LooksLikeList(text, topic)) {
-      if (!rule.allow) readings = SplitAtCommas(text);
       remarks_.Warn(LineOf(item), Quoted(text) + " is one entry" +
                                       (rule.allow ? "" : ", and its parts are denied, too") +
                                       "; write several as a list: [a, b]");
     } else if (WithoutBlanks(text) != text) {
-      if (!rule.allow) readings.emplace_back(WithoutBlanks(text));
       remarks_.Warn(LineOf(item), Quoted(text) + " begins or ends with a blank; remove it");
     }
-    if (readings.empty() || text.find_first_of("+#*\n") == text.npos) readings.push_back(text);
-    return readings;
+    return rule.allow ? std::vector{text} : ReadingsOfDenied(text, topic);
   }
 
   std::vector<std::string> ReadNames(const Rule& rule, const YAML::Node& node,
                                      const std::string& key) {
     std::vector<std::string> names;
     for (const YAML::Node& item : ItemsOf(node, key)) {
-      for (std::string& name : ReadingsOf(rule, item, /*topic=*/false)) {
-        std::string flaw = FlawOfText(name);
+      for (std::string& name : ReadEntry(rule, item, /*topic=*/false)) {
+        const std::string flaw = FlawOfRuleName(name);
         const size_t star = name.find('*');
-        if (name == "%u" || name == "%c") flaw = "is a placeholder for topics only";
-        // The name in a wildcard certificate has "*.".
-        if (star < name.size() - 1 && name[star + 1] != '.')
-          flaw = "has a * that is no wildcard; it is one only at the end";
         if (!FindPlaceholder(name).empty()) Refuse(item, Quoted(name) + " " + flaw);
         if (!flaw.empty()) {
           Doubt(rule, item, Quoted(name) + " " + flaw);
@@ -259,11 +236,11 @@ class YamlRules {
   std::vector<std::string> ReadFilters(const Rule& rule, const YAML::Node& node) {
     std::vector<std::string> filters;
     for (const YAML::Node& item : ItemsOf(node, "topics")) {
-      for (const std::string& text : ReadingsOf(rule, item, /*topic=*/true)) {
+      for (const std::string& text : ReadEntry(rule, item, /*topic=*/true)) {
         std::string filter =
             absl::StrReplaceAll(text, {{"${username}", "%u"}, {"${clientid}", "%c"}});
         if (filter != text) remarks_.Note(LineOf(item), Quoted(text) + " means " + Quoted(filter));
-        const std::string flaw = rule.literal ? FlawOfLiteral(rule, filter) : FlawOfFilter(filter);
+        const std::string flaw = FlawOfRuleFilter(rule, filter);
         if (!FindPlaceholder(filter).empty() && !rule.literal)
           Refuse(item, Quoted(text) + " " + flaw);
         flaw.empty() ? WarnOfSyntax(item, filter) : Doubt(rule, item, Quoted(text) + " " + flaw);
@@ -271,14 +248,6 @@ class YamlRules {
       }
     }
     return filters;
-  }
-
-  static std::string FlawOfLiteral(const Rule& rule, const std::string& filter) {
-    if (filter.find("%u") != filter.npos || filter.find("%c") != filter.npos)
-      return "has a placeholder, which a literal rule does not replace; remove 'literal'";
-    if (filter.find_first_of("+#") != filter.npos && (rule.actions & (kSubscribe | kShare)) == 0)
-      return "is compared as text, and no client publishes to a wildcard; remove 'literal'";
-    return FlawOfText(filter);
   }
 
   const std::string& file_;
@@ -290,8 +259,8 @@ class YamlRules {
 
 template <typename Result>
 Result ReadYamlRules(const std::string& file, const std::string& yaml, Remarks* remarks,
-                     Result (YamlRules::*read)()) {
-  const absl::StatusOr<YamlDocument> document = ParseYaml(file, yaml);
+                     Result (YamlRules::*read)(), const YamlLimits& limits = {}) {
+  const absl::StatusOr<YamlDocument> document = ParseYaml(file, yaml, limits);
   if (!document.ok()) return document.status();
   Remarks unheard;
   try {
@@ -311,7 +280,7 @@ absl::StatusOr<RulesPtr> ParseRules(const std::string& file, const std::string& 
 
 absl::StatusOr<std::vector<Rule>> ParseRuleList(const std::string& file, const std::string& yaml,
                                                 Remarks* remarks) {
-  return ReadYamlRules(file, yaml, remarks, &YamlRules::ReadList);
+  return ReadYamlRules(file, yaml, remarks, &YamlRules::ReadList, kRuleListLimits);
 }
 
 absl::StatusOr<RulesPtr> LoadRules(const std::string& file, Remarks* remarks) {

@@ -5,8 +5,8 @@
 #include <optional>
 #include <utility>
 
-#include "broker/auth/strict_json.h"
 #include "broker/base/base64.h"
+#include "broker/base/json_reader.h"
 
 namespace skein::auth {
 namespace {
@@ -93,8 +93,8 @@ TokenVerdict VerifyToken(std::string_view token, const TokenKeys& keys, const To
   const std::optional<std::string> signature = DecodeBase64Url(parts->signature);
   if (!header_text.has_value() || !claims_text.has_value() || !signature.has_value())
     return Refuse("jwt: not base64url");
-  const std::optional<json> header = ParseStrictJson(*header_text);
-  if (!header.has_value() || !header->is_object()) return Refuse("jwt: bad header");
+  const absl::StatusOr<json> header = ReadJson(*header_text);
+  if (!header.ok() || !header->is_object()) return Refuse("jwt: bad header");
   // RFC 7515 4.1.11: what is critical has to be understood, and nothing of that is.
   if (header->contains("crit")) return Refuse("jwt: critical header");
   const auto alg = header->find("alg");
@@ -119,8 +119,8 @@ TokenVerdict VerifyToken(std::string_view token, const TokenKeys& keys, const To
     }
   }
   // Only now is what it says worth reading.
-  const std::optional<json> claims = ParseStrictJson(*claims_text);
-  if (!claims.has_value() || !claims->is_object()) return Refuse("jwt: bad claims");
+  const absl::StatusOr<json> claims = ReadJson(*claims_text);
+  if (!claims.ok() || !claims->is_object()) return Refuse("jwt: bad claims");
   TokenVerdict verdict;
   verdict.why = CheckClaims(*claims, options, now, &verdict.expires_at);
   if (verdict.why == nullptr) verdict.claims = std::move(*claims_text);

@@ -6,7 +6,7 @@
 #include <utility>
 
 #include "broker/auth/claim_rules.h"
-#include "broker/auth/strict_json.h"
+#include "broker/base/json_reader.h"
 
 namespace skein::auth {
 namespace {
@@ -38,8 +38,8 @@ struct TokenAuthenticator::Core : std::enable_shared_from_this<Core> {
 
 Decision DecideByClaims(const std::string& text, const TokenAuthenticatorOptions& options,
                         int64_t expires_at_seconds) {
-  const std::optional<json> claims = ParseStrictJson(text);
-  if (!claims.has_value() || !claims->is_object()) return Deny("jwt: bad claims");
+  const absl::StatusOr<json> claims = ReadJson(text);
+  if (!claims.ok() || !claims->is_object()) return Deny("jwt: bad claims");
   Grant grant;
   grant.user_name = TextMember(*claims, options.user_name_claim);
   if (grant.user_name.empty()) return Deny("jwt: the claim with the user name is missing");

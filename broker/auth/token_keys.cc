@@ -18,9 +18,9 @@
 #include <utility>
 #include <vector>
 
-#include "broker/auth/strict_json.h"
 #include "broker/base/base64.h"
 #include "broker/base/deleter.h"
+#include "broker/base/json_reader.h"
 #include "broker/base/octets.h"
 
 namespace skein::auth {
@@ -246,8 +246,9 @@ size_t TokenKeys::size() const {
 }
 
 absl::StatusOr<std::shared_ptr<const TokenKeys>> TokenKeys::FromJwks(std::string_view text) {
-  const std::optional<json> set = ParseStrictJson(text);
-  if (!set.has_value()) return absl::InvalidArgumentError("no JWK Set: " + FlawOfJson(text));
+  const absl::StatusOr<json> set = ReadJson(text);
+  if (!set.ok())
+    return absl::InvalidArgumentError("no JWK Set: " + std::string(set.status().message()));
   if (!set->is_object() || !set->contains("keys") || !(*set)["keys"].is_array())
     return absl::InvalidArgumentError("no JWK Set: an object with a list 'keys' is expected");
   const json& list = (*set)["keys"];

@@ -19,7 +19,7 @@ namespace skein {
 namespace {
 
 constexpr size_t kMaxYamlDepth = 64;
-constexpr size_t kMaxAliasedNodes = 10'000'000;
+constexpr size_t kYamlValueBytes = 4;
 // Empty ones. On some texts ("[a], b") the parser reports them without end.
 constexpr int kMaxYamlDocuments = 32;
 // Helm, Ansible and other writers of YAML fold a value at its first blank beyond this column.
@@ -64,30 +64,38 @@ bool IsFolded(const YAML::Mark& mark, std::string_view first) {
 // Looks at the parser's events beside the text that they come from.
 class YamlInspector final : public YAML::EventHandler {
  public:
-  explicit YamlInspector(std::string_view text) : text_(text) {}
+  YamlInspector(std::string_view text, const YamlLimits& limits) : text_(text), limits_(limits) {}
 
   void OnDocumentStart(const YAML::Mark&) override { anchors_.clear(); }
   void OnDocumentEnd() override {}
-  void OnNull(const YAML::Mark&, YAML::anchor_t anchor) override { Add({1, 0, anchor}); }
+  void OnNull(const YAML::Mark& mark, YAML::anchor_t anchor) override {
+    Count(mark, 1);
+    Add({1, kYamlValueBytes, 0, anchor});
+  }
   void OnAlias(const YAML::Mark& mark, YAML::anchor_t anchor) override {
     const auto found = anchors_.find(anchor);
     if (found == anchors_.end()) return Refuse(mark, "the alias is inside of its own anchor");
-    aliased_ += found->second.nodes;
-    if (aliased_ > kMaxAliasedNodes || open_.size() + found->second.depth > kMaxYamlDepth)
-      return Refuse(mark, "aliases make the document too large");
-    Add({found->second.nodes, found->second.depth, YAML::NullAnchor});
+    const Extent& target = found->second;
+    aliased_bytes_ += target.bytes;
+    if (aliased_bytes_ > limits_.aliased_bytes) {
+      return Refuse(mark, absl::StrCat("aliases make the document too large; they may add ",
+                                       limits_.aliased_bytes, " bytes"));
+    }
+    if (open_.size() + target.depth > kMaxYamlDepth) return RefuseDepth(mark);
+    Count(mark, target.nodes);
+    Add({target.nodes, target.bytes, target.depth, YAML::NullAnchor});
   }
   void OnScalar(const YAML::Mark& mark, const std::string& tag, YAML::anchor_t anchor,
                 const std::string& value) override {
     Begin(mark, tag);
-    InspectScalar(mark, value);
+    if (!mistake) InspectScalar(mark, value);
     has_merge_key |= value == "<<";
-    Add({1, 0, anchor});
+    Add({1, kYamlValueBytes + value.size(), 0, anchor});
   }
   void OnSequenceStart(const YAML::Mark& mark, const std::string& tag, YAML::anchor_t anchor,
                        YAML::EmitterStyle::value) override {
     Begin(mark, tag);
-    open_.push_back({1, 1, anchor});
+    open_.push_back({1, kYamlValueBytes, 1, anchor});
   }
   void OnSequenceEnd() override {
     const Extent closed = open_.back();
@@ -103,6 +111,12 @@ class YamlInspector final : public YAML::EventHandler {
   void Refuse(const YAML::Mark& mark, std::string cause) {
     if (!mistake) mistake = {mark, std::move(cause)};
   }
+  void RefuseCount(const YAML::Mark& mark) {
+    Refuse(mark, absl::StrCat("the document has more than ", limits_.values, " values"));
+  }
+  void RefuseDepth(const YAML::Mark& mark) {
+    Refuse(mark, absl::StrCat("is nested too deeply; allowed: ", kMaxYamlDepth, " levels"));
+  }
 
   std::optional<YamlMistake> mistake;  // the first
   std::set<int> multiline;
@@ -112,6 +126,7 @@ class YamlInspector final : public YAML::EventHandler {
   // Of a node with its aliases expanded.
   struct Extent {
     size_t nodes;
+    size_t bytes;
     size_t depth;
     YAML::anchor_t anchor;
   };
@@ -120,13 +135,20 @@ class YamlInspector final : public YAML::EventHandler {
     if (node.anchor != YAML::NullAnchor) anchors_[node.anchor] = node;
     if (open_.empty()) return;
     open_.back().nodes += node.nodes;
+    open_.back().bytes += node.bytes;
     open_.back().depth = std::max(open_.back().depth, node.depth + 1);
   }
 
+  void Count(const YAML::Mark& mark, size_t nodes) {
+    nodes_ += nodes;
+    if (nodes_ > limits_.values && !mistake) RefuseCount(mark);
+  }
+
   void Begin(const YAML::Mark& mark, const std::string& tag) {
+    Count(mark, 1);
     if (open_.empty() && std::exchange(has_content_, true))
       Refuse(mark, "has several YAML documents; allowed: one");
-    if (open_.size() >= kMaxYamlDepth) Refuse(mark, "is nested too deeply");
+    if (open_.size() >= kMaxYamlDepth) RefuseDepth(mark);
     constexpr std::string_view kKnown[] = {"str", "int", "bool", "float", "seq", "map", "merge"};
     const auto is = [&](std::string_view name) {
       return tag == std::string("tag:yaml.org,2002:").append(name);
@@ -139,7 +161,7 @@ class YamlInspector final : public YAML::EventHandler {
   std::string_view SourceAt(const YAML::Mark& mark) const {
     std::string_view source = text_.substr(std::min(static_cast<size_t>(mark.pos), text_.size()));
     while (source.starts_with('&') || source.starts_with('!')) {
-      const size_t next = source.find_first_not_of(" \t\n", source.find_first_of(" \t\n"));
+      const size_t next = source.find_first_not_of(" \t\n", source.find_first_of(" \t\n,]}"));
       source.remove_prefix(std::min(next, source.size()));
     }
     return source;
@@ -179,9 +201,11 @@ class YamlInspector final : public YAML::EventHandler {
   }
 
   const std::string_view text_;
+  const YamlLimits limits_;
   std::vector<Extent> open_;
   std::map<YAML::anchor_t, Extent> anchors_;
-  size_t aliased_ = 0;
+  size_t nodes_ = 0;
+  size_t aliased_bytes_ = 0;
   bool has_content_ = false;
 };
 
@@ -245,6 +269,23 @@ bool IsMarkdownFence(std::string_view line) {
   return line.starts_with("```");
 }
 
+// The parser scans all of a list in brackets before its first event, at 250 bytes a sign. So far
+// more signs than the limits allow are refused first, without regard to quotes.
+void InspectBrackets(std::string_view text, const YamlLimits& limits, YamlInspector* inspector) {
+  constexpr size_t kMostOpen = 10'000;
+  size_t open = 0;
+  size_t values = 0;
+  for (YAML::Mark mark; const char c : text) {
+    if (c == '[' || c == '{') ++open;
+    if ((c == ']' || c == '}') && open > 0) --open;
+    if (c == '[' || c == '{' || c == ',') ++values;
+    if (open > kMostOpen) return inspector->RefuseDepth(mark);
+    if (values > limits.values) return inspector->RefuseCount(mark);
+    mark.line += c == '\n' ? 1 : 0;
+    mark.column = c == '\n' ? 0 : mark.column + 1;
+  }
+}
+
 YAML::Node LoadInspected(const std::string& text, YamlInspector* inspector) {
   std::istringstream stream(text);
   YAML::Parser parser(stream);
@@ -267,12 +308,14 @@ bool YamlDocument::SpansLines(const YAML::Node& scalar) const {
   return multiline.contains(scalar.Mark().pos);
 }
 
-absl::StatusOr<YamlDocument> ParseYaml(const std::string& file, const std::string& bytes) {
+absl::StatusOr<YamlDocument> ParseYaml(const std::string& file, const std::string& bytes,
+                                       const YamlLimits& limits) {
   absl::StatusOr<std::string> text = DecodeText(file, bytes);
   if (!text.ok()) return text.status();
   // With it the parser hands out a scalar whose quote is open, which the inspector then names.
   if (!text->ends_with('\n') && text->find_first_of("'\"") != text->npos) text->push_back('\n');
-  YamlInspector inspector(*text);
+  YamlInspector inspector(*text, limits);
+  InspectBrackets(*text, limits, &inspector);
   if (const auto line = FindLine(*text, INT32_MAX, HasNoBreakSpace))
     inspector.Refuse(*line, "the line has a no-break space (U+00A0) where YAML needs a space");
   try {

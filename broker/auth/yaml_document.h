@@ -2,11 +2,12 @@
 //
 // Purpose: refuses what yaml-cpp would read in a way that the author cannot have meant (an open
 // quote, a list item that is indented too far, a tag, a second document), and resolves merge keys.
-// Repeated keys stay, for the reader to name. Thread: pure. Limits: 64 levels, and ten million
-// nodes through aliases. Errors: INVALID_ARGUMENT with "FILE:LINE:COLUMN: cause"; nothing is
-// thrown.
+// Repeated keys stay, for the reader to name. Thread: pure. Limits: 64 levels, and
+// YamlLimits, before a node is built. Errors: INVALID_ARGUMENT with "FILE:LINE:COLUMN: cause";
+// nothing is thrown.
 #pragma once
 
+#include <cstddef>
 #include <memory>
 #include <set>
 #include <string>
@@ -20,6 +21,11 @@ struct Mark;
 
 namespace skein {
 
+struct YamlLimits {
+  size_t values = 10'000'000;               // with aliases expanded
+  size_t aliased_bytes = size_t{32} << 20;  // that aliases add; a value counts as its text and 4
+};
+
 struct YamlDocument {
   // Whether the scalar is written on more than one line, other than by folding a long one.
   bool SpansLines(const YAML::Node& scalar) const;
@@ -29,7 +35,8 @@ struct YamlDocument {
 };
 
 // bytes: in any form that DecodeText() takes.
-absl::StatusOr<YamlDocument> ParseYaml(const std::string& file, const std::string& bytes);
+absl::StatusOr<YamlDocument> ParseYaml(const std::string& file, const std::string& bytes,
+                                       const YamlLimits& limits = {});
 
 // "FILE:LINE:COLUMN".
 std::string PlaceOf(const std::string& file, const YAML::Mark& mark);

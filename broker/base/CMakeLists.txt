@@ -3,3 +3,9 @@ skein_library(base UNIT core
   COLD_SOURCES mask_url.cc read_file.cc system_authorities.cc typed_text.cc write_file.cc
   PUBLIC_DEPS absl::core_headers absl::statusor Threads::Threads
   DEPS absl::strings OpenSSL::Crypto)
+
+# Connectors read each payload with it.
+skein_library(json UNIT adapters
+  SOURCES json_reader.cc
+  PUBLIC_DEPS absl::statusor nlohmann_json::nlohmann_json
+  DEPS absl::strings)

@@ -16,7 +16,8 @@
 
 namespace skein {
 
-enum class LogLevel : uint8_t { kTrace, kDebug, kInfo, kWarn, kError };
+// kAudit: who has changed what. It is written as kInfo, whatever the logger's level is.
+enum class LogLevel : uint8_t { kTrace, kDebug, kInfo, kWarn, kError, kAudit };
 
 // One `key: value`. Views only: valid for the duration of the Log() call.
 struct LogField {
@@ -37,7 +38,7 @@ class Logger {
 
   // Records the event when its level is enabled.
   void Log(LogLevel level, std::string_view event, std::initializer_list<LogField> fields = {}) {
-    if (Enabled(level)) Write(level, event, fields);
+    if (Enabled(level)) Write(level == LogLevel::kAudit ? LogLevel::kInfo : level, event, fields);
   }
 
   bool Enabled(LogLevel level) const { return level >= level_.load(std::memory_order_relaxed); }

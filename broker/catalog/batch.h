@@ -75,7 +75,8 @@ struct Outcome {
 
 // Judges one change of its kind, erasing included, between the tables before and after the whole
 // batch. Only the owner calls it, on a shard's thread: it may look entries up, but must not scan or
-// block. Limits on counts and bytes belong here; other nodes apply whatever was committed.
+// block. Limits on counts and bytes belong here; other nodes apply whatever was committed. The
+// catalog's watchers have seen `before`.
 using Validator =
     std::function<absl::Status(const Change& change, const Table& before, const Table& after)>;
 using Validators = std::map<Kind, Validator>;

@@ -36,6 +36,11 @@ bool Catalog::IsCurrent() const {
   return IsCurrentAt(0);
 }
 
+TimeMs Catalog::Now() const {
+  const MutexLock lock(mutex_);
+  return clock_ ? clock_() : 0;
+}
+
 bool Catalog::IsCurrentAt(Revision at_least) const {
   return clock_ && clock_() < current_until_.load(std::memory_order_acquire) &&
          table_.revision() >= at_least;

@@ -61,6 +61,8 @@ class Catalog {
   // table() afterwards. It is closed from the start until the node has caught up, and while the
   // other nodes may go on without this one.
   bool IsCurrent() const;
+  // The time of the shards; 0: none runs.
+  TimeMs Now() const;
 
   // Calls `done` once: with true as soon as IsCurrent() and the table has `at_least`, with false
   // after kAwaitMs. At once on this thread, or later on a shard's.

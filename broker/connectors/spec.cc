@@ -8,7 +8,7 @@
 namespace skein::connectors {
 namespace {
 
-absl::Status Resolve(const ReadSecret& read, std::string* text) {
+absl::Status Resolve(const ReadSecret& read, std::string* text, Spec* spec) {
   constexpr std::string_view kOpen = "${secret:";
   for (size_t at = text->find(kOpen); at != text->npos; at = text->find(kOpen, at)) {
     const size_t end = text->find('}', at);
@@ -19,6 +19,7 @@ absl::Status Resolve(const ReadSecret& read, std::string* text) {
     if (!secret.ok()) return secret.status();
     text->replace(at, end + 1 - at, *secret);
     at += secret->size();
+    spec->secrets.push_back(*secret);
   }
   return absl::OkStatus();
 }
@@ -59,11 +60,11 @@ bool Subscribes(const Spec& spec, std::string_view topic) {
 }
 
 absl::Status ResolveSecrets(const ReadSecret& read, Spec* spec) {
-  absl::Status status = Resolve(read, &spec->username);
-  status.Update(Resolve(read, &spec->password));
+  absl::Status status = Resolve(read, &spec->username, spec);
+  status.Update(Resolve(read, &spec->password, spec));
   for (Lines* lines : {&spec->url, &spec->headers, &spec->signing_secret, &spec->properties}) {
     for (std::string& line : *lines)
-      status.Update(Resolve(read, &line));
+      status.Update(Resolve(read, &line, spec));
   }
   return status;
 }

@@ -80,6 +80,8 @@ struct Spec {
   std::string table;
   bool publisher = false;
 
+  std::vector<std::string> secrets;  // what ResolveSecrets() has put into the fields above
+
   bool operator==(const Spec&) const = default;
 };
 

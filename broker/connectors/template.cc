@@ -26,18 +26,6 @@ constexpr std::string_view kEncodings[] = {"",    "json",   "base64", "hex",
                                            "tag", "quoted", "number", "bool"};
 constexpr std::string_view kKafkaValues[] = {"key", "partition", "offset"};
 
-bool IsShallow(std::string_view json) {
-  int depth = 0;
-  bool quoted = false;
-  for (size_t i = 0; i < json.size() && depth <= kMaxJsonDepth; ++i) {
-    const char c = json[i];
-    if (c == '\\') ++i;
-    if (c == '"') quoted = !quoted;
-    if (!quoted) depth += (c == '[' || c == '{') - (c == ']' || c == '}');
-  }
-  return depth <= kMaxJsonDepth;
-}
-
 std::optional<std::string> LevelOf(std::string_view topic, size_t level) {
   routing::LevelIterator it(topic);
   for (; level > 1 && !it.done(); --level)
@@ -85,12 +73,6 @@ std::optional<std::string_view> UserProperty(const mqtt::Message& message, std::
   return std::nullopt;
 }
 
-// The parser skips a byte order mark, and takes U+0000 for the end.
-bool IsJson(std::string_view text) {
-  return !text.starts_with('\xEF') && text.find('\0') == text.npos && IsShallow(text) &&
-         nlohmann::json::accept(text);
-}
-
 std::string JsonString(std::string_view text) {
   if (absl::c_all_of(text, [](char c) { return c >= ' ' && c <= '~' && c != '"' && c != '\\'; }))
     return '"' + std::string(text) + '"';
@@ -99,10 +81,11 @@ std::string JsonString(std::string_view text) {
 
 const nlohmann::json* Values::Find(const std::vector<std::string>& path) {
   if (json_ == nullptr) {
-    const std::string_view payload = delivery_.message->payload();
-    json_ = std::make_shared<nlohmann::json>();
-    if (payload.size() <= kMaxJsonBytes && IsShallow(payload))
-      *json_ = nlohmann::json::parse(payload, nullptr, false);
+    absl::StatusOr<nlohmann::json> read =
+        ReadJson(delivery_.message->payload(),
+                 {.subject = "the payload", .max_bytes = kMaxJsonBytes, .payload = true});
+    if (absl::IsOutOfRange(read.status())) limit_ = std::string(read.status().message());
+    json_ = std::make_shared<nlohmann::json>(std::move(read).value_or(nlohmann::json()));
   }
   const nlohmann::json* at = json_.get();
   for (const std::string& step : path) {
@@ -226,7 +209,9 @@ absl::StatusOr<std::string> Template::Fill(const Slot& slot, Values* values) {
   // Line protocol has no empty tags.
   if (!text || (text->empty() && slot.encoding == Encoding::kTag)) {
     if (slot.fallback) return *slot.fallback;
-    return absl::NotFoundError("the message has no ${" + slot.text + "}");
+    const bool at_limit = slot.name == "payload" && !values->limit().empty();
+    return absl::NotFoundError("the message has no ${" + slot.text + "}" +
+                               (at_limit ? ": " + values->limit() : ""));
   }
   absl::StatusOr<std::string> encoded = Encode(slot, *std::move(text));
   if (encoded.ok()) return encoded;

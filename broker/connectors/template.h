@@ -13,12 +13,12 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
+#include "broker/base/json_reader.h"
 #include "broker/connectors/delivery.h"
 #include "broker/connectors/line_protocol.h"
 
 namespace skein::connectors {
 
-inline constexpr int kMaxJsonDepth = 32;
 // Of a payload that values are looked up in: parsed, it takes up to thirty times as much.
 inline constexpr size_t kMaxJsonBytes = 1u << 20;
 
@@ -27,8 +27,6 @@ inline constexpr size_t kMaxJsonBytes = 1u << 20;
 std::string IdOf(const Delivery& delivery);
 // The first one of that name.
 std::optional<std::string_view> UserProperty(const mqtt::Message& message, std::string_view name);
-// One JSON value, which can stand in other JSON as it is.
-bool IsJson(std::string_view text);
 // In quotes; bytes that are no UTF-8 are replaced.
 std::string JsonString(std::string_view text);
 
@@ -40,10 +38,13 @@ class Values {
   const Delivery& delivery() const { return delivery_; }
   // path: names and indexes. Null: there is nothing.
   const nlohmann::json* Find(const std::vector<std::string>& path);
+  // After Find(): the limit that has kept the payload from being read; empty: none.
+  const std::string& limit() const { return limit_; }
 
  private:
   const Delivery& delivery_;
   std::shared_ptr<nlohmann::json> json_;
+  std::string limit_;
 };
 
 class Template {

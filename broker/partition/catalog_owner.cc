@@ -34,7 +34,13 @@ bool CatalogOwner::Run(const Standing& standing) {
   const bool more = partition_.Run();
   if (phase_ == Phase::kComparing) Compare(standing);
   if (phase_ == Phase::kLeading) Lead(standing);
+  if (phase_ == Phase::kLeading && !waiting_.empty() && !IsPublished()) return true;
   return more || (partition_.loaded() && !partition_.idle() && state_.durable >= state_.last_lsn);
+}
+
+// The keeper publishes the table after this step, and validators rely on what its watchers keep.
+bool CatalogOwner::IsPublished() const {
+  return state_.ports.catalog->table().position() == history_.position();
 }
 
 void CatalogOwner::StepDown() {
@@ -86,6 +92,7 @@ void CatalogOwner::Lead(const Standing& standing) {
     writing_.reset();
   }
   if (peers_.NewestBeyond(history_.position()) != kNoNode) return StepDown();
+  if (!IsPublished()) return;
   for (; !writing_ && !waiting_.empty(); waiting_.pop_front())
     Begin(std::move(waiting_.front()), standing);
 }

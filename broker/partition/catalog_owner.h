@@ -67,6 +67,7 @@ class CatalogOwner {
 
   bool Serves() const { return state_.cluster.IsServedHere(kCatalogPartition); }
   uint64_t Epoch() const;
+  bool IsPublished() const;
   void StepDown();
   bool KnowsAllTables(const Standing& standing) const;
   void Compare(const Standing& standing);

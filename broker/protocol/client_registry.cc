@@ -194,6 +194,7 @@ void ClientRegistry::Handle(ShardAddress from, const ClientRelease& release) {
   const bool repeated = release.late && absl::c_linear_search(answered_, release.id);
   if (entry.state != State::kExpired && release.will && !repeated) {
     entry.will = release.will;
+    entry.will_allowed = true;
     entry.ended_at = std::min(entry.ended_at, release.ended_at);
     return End(partition, place, release.late || entry.state == State::kRejected);
   }
@@ -216,6 +217,11 @@ void ClientRegistry::End(PartitionId partition, Place place, bool late) {
     published_.push_back(published);
     waits_ = true;
   };
+  if (entry.will && !entry.will_allowed &&
+      !wills_.IsAllowed(place->first, entry.user_name, *entry.will)) {
+    entry.will = {};
+    EndInsurance(partition, &entry);
+  }
   if (!entry.will) return done();
   late |= state_.now - entry.ended_at >= kClaimPatienceMs;
   if (entry.will->retain()) {

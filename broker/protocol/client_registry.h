@@ -84,6 +84,7 @@ class ClientRegistry {
     bool any_session = false;
     bool doubtful = false;  // its link has ended since it was said
     bool released = false;
+    bool will_allowed = false;  // by the edge, when the connection ended
 
     bool holds() const { return state <= State::kGranted; }
     bool ended() const { return state >= State::kEnding; }

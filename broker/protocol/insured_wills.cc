@@ -34,12 +34,14 @@ session::ClientEntry InsuredWills::EntryOf(const ClientClaim& claim, NodeNumber 
 
 void InsuredWills::Insure(const session::Session& session) {
   if (session.recorded() || session.will == nullptr || !session.will->message->retain()) return;
-  sessions_[session.token()] = Add({{.kind = EntryKind::kWill,
-                                     .key = {session.key.partition, ++state_.last_session_number},
-                                     .client_id = session.client_id(),
-                                     .user_name = std::string(session.user_name()),
-                                     .will = session.will->message},
-                                    session.will->trusted});
+  sessions_[session.token()] =
+      Add({{.kind = EntryKind::kWill,
+            .key = {session.key.partition, ++state_.last_session_number},
+            .client_id = session.client_id(),
+            .user_name = std::string(session.user_name()),
+            .will = session.will->message},
+           session.will->trusted,
+           session.principal == nullptr ? 0 : session.principal->account.id});
 }
 
 uint64_t InsuredWills::Add(Record record) {
@@ -60,7 +62,7 @@ void InsuredWills::Write(const Record& record) {
   }
   state_.Append(entry.key, session::Connected{entry.client_id, 0, 5,
                                               session::WillRecord{entry.will, 0, record.trusted},
-                                              entry.user_name});
+                                              entry.user_name, record.account});
 }
 
 void InsuredWills::WriteDeferred() {

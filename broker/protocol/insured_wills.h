@@ -93,6 +93,7 @@ class InsuredWills {
   struct Record {
     session::ClientEntry entry;  // without a claim: it is written as the client's session
     bool trusted = true;
+    uint64_t account = 0;
   };
   using Part = std::multimap<std::string, Found>;  // by client id
 

@@ -64,6 +64,11 @@ class Wills {
 
   // Takes the session's will; null: it has none, or may not publish it now.
   mqtt::MessagePtr TakeAllowed(session::Session* session);
+  // Of a transient client whose own node could not ask.
+  bool IsAllowed(const std::string& client_id, const std::string& user_name,
+                 const mqtt::Message& will) {
+    return access_.MayPublishWillOf(client_id, user_name, will);
+  }
   // As the owner of due.key.partition; or in place of an owner that cannot be reached.
   void Publish(Due due);
   void PublishWithoutOwner(const Due& due) { Send(due); }

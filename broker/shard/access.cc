@@ -14,6 +14,7 @@ using session::Session;
 namespace {
 
 constexpr std::string_view kBrokersTopic = "the topic is the broker's own";
+constexpr char kUserRemoved[] = "the user has been removed";
 
 struct SplitFilter {
   std::string_view inner;
@@ -145,6 +146,7 @@ bool Access::Recheck() {
     if (Session* session = state_.sessions.At(recheck_next_)) {
       if (RenewRights(*session) || session->access_epoch != state_.access_epoch) Judge(*session);
       CheckClient(*session);
+      if (session->will != nullptr && session->recorded()) DropRevokedWill(*session);
     }
   }
   if (end == state_.sessions.slots()) recheck_next_ = 0;
@@ -207,6 +209,8 @@ std::optional<Access::Unwelcome> Access::CheckLogin(const Connection& connection
   const SlotAndGeneration who{connection.slot, connection.generation};
   if (state_.IsOutdated(connection.listener, user_name, proof))
     return Unwelcome{who, mqtt::ReasonCode::kNotAuthorized, WhyOutdated(proof)};
+  if (!connection.internal && state_.ports.authenticator->IsReserved(client_id, user_name))
+    return Unwelcome{who, mqtt::ReasonCode::kNotAuthorized, auth::kClientIdReserved};
   if (state_.ports.bans != nullptr && state_.ports.bans->Anybody() &&
       state_.ports.bans->Find(client_id, user_name, state_.ports.peer(connection).address) !=
           nullptr)
@@ -344,21 +348,80 @@ bool Access::MayPublishWill(const Session& session, std::string_view topic, bool
   return CheckPublish(Of(session), WillActions(retain), topic, connection);
 }
 
+const char* Access::WhyRevoked(const Session& session) const {
+  auth::Authenticator& logins = *state_.ports.authenticator;
+  if (logins.IsReserved(session.client_id(), session.user_name())) return auth::kClientIdReserved;
+  if (session.user_name().empty()) return nullptr;
+  const Principal& client = *session.principal;
+  if (auth::IsOfStoredCredential(client.proof)) {
+    const bool holds = logins.StillHolds(client.listener, client.user_name, client.proof);
+    return holds ? nullptr : WhyOutdated(client.proof);
+  }
+  if (!client.account) return logins.IsRemoved(client.user_name, false) ? kUserRemoved : nullptr;
+  const auth::Standing standing = StandingOf(session);
+  return standing.revoked() ? standing.why : nullptr;
+}
+
+const char* Access::WhyVoid(const Session& session, const mqtt::Message& will) const {
+  if (const char* const why = WhyRevoked(session)) return why;
+  const Principal* const client = session.principal.get();
+  const bool loaded = client != nullptr && client->account && client->account.revision == 0;
+  return loaded && will.received_at() < StandingOf(session).rights.passwords_since
+             ? auth::kOtherPassword
+             : nullptr;
+}
+
+bool Access::RefuseWill(const Principal& client, const mqtt::Message& will, const char* why) {
+  state_.stats.access_refused.Add();
+  Audit(ClientLog::Kind::kDenied, "access.refused", client, nullptr, "will", will.topic(), why);
+  return false;
+}
+
+void Access::DropRevokedWill(Session& session) {
+  const char* const why = WhyVoid(session, *session.will->message);
+  if (why == nullptr) return;
+  RefuseWill(Of(session), *session.will->message, why);
+  session.will.reset();
+  session.will_due = kNever;
+  state_.Record(session, session::WillDone{}, nullptr);
+}
+
 bool Access::MayPublishDueWill(Session& session, const session::Will& will) {
   const mqtt::Message& message = *will.message;
-  const auth::Standing standing = StandingOf(session);
-  if (standing.revoked()) {
-    state_.stats.access_refused.Add();
-    Audit(ClientLog::Kind::kDenied, "access.refused", Of(session), nullptr, "will", message.topic(),
-          standing.why);
-    return false;
-  }
+  if (const char* const why = WhyVoid(session, message))
+    return RefuseWill(Of(session), message, why);
   // The rights of a built-in user can change while its will waits; those of a token cannot.
-  const bool current =
-      session.principal != nullptr && session.principal->account && !session.rules_unknown;
-  if (will.trusted && !current) return true;
-  if (standing.state == auth::Standing::State::kChanged && RenewRights(session)) Judge(session);
+  const bool built_in = session.principal != nullptr && session.principal->account;
+  if (built_in && session.rules_unknown) {
+    const auth::Standing standing = StandingOf(session);
+    if (standing.state == auth::Standing::State::kChanged)
+      return MayPublishWillWith(*session.principal, standing.rights, message);
+  }
+  if (will.trusted && (!built_in || session.rules_unknown)) return true;
+  if (RenewRights(session)) Judge(session);
   return MayPublishWill(session, message.topic(), message.retain());
+}
+
+bool Access::MayPublishWillOf(const std::string& client_id, const std::string& user_name,
+                              const mqtt::Message& will) {
+  if (user_name.empty()) return true;
+  const Principal client{client_id, user_name};
+  auth::Authenticator& logins = *state_.ports.authenticator;
+  const std::optional<auth::Rights> rights = logins.RightsOf(user_name);
+  if (!rights) return !logins.IsRemoved(user_name, false) || RefuseWill(client, will, kUserRemoved);
+  if (rights->disabled) return RefuseWill(client, will, auth::kUserDisabled);
+  if (will.received_at() < rights->passwords_since)
+    return RefuseWill(client, will, auth::kOtherPassword);
+  return MayPublishWillWith(client, *rights, will);
+}
+
+// Where the client's address is not known, it was one that the rules allowed at CONNECT.
+bool Access::MayPublishWillWith(Principal client, const auth::Rights& rights,
+                                const mqtt::Message& will) {
+  client.superuser = rights.superuser;
+  client.own_rules = rights.rules;
+  if (client.address.empty()) client.address = auth::kAnyAddress;
+  return CheckPublish(client, WillActions(will.retain()), will.topic(), nullptr);
 }
 
 bool Access::MaySubscribe(Session& session, std::string_view filter) {

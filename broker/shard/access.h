@@ -86,8 +86,11 @@ class Access {
                        const Connection& connection);
   // When the session gets it, and once more when it is published. False: the log has it.
   bool MayPublishWill(const session::Session& session, std::string_view topic, bool retain);
-  // The will that has come due. That of a revoked built-in user is dropped, trusted or not.
+  // The will that has come due. That of a revoked login is dropped, trusted or not.
   bool MayPublishDueWill(session::Session& session, const session::Will& will);
+  // The same for a transient client whose node has failed: only its names are known.
+  bool MayPublishWillOf(const std::string& client_id, const std::string& user_name,
+                        const mqtt::Message& will);
   // SUBSCRIBE, `filter` as in the packet. False: SUBACK 0x87.
   bool MaySubscribe(session::Session& session, std::string_view filter);
 
@@ -107,7 +110,7 @@ class Access {
   // Logs that a message which has waited for the session may not be given to it any more.
   void NoteWithheld(const session::Session& session, const session::Delivery& delivery);
 
-  // Nothing: neither a reload nor a ban has overtaken this login.
+  // Nothing: no reload, ban or tie has overtaken this login.
   std::optional<Unwelcome> CheckLogin(const Connection& connection, std::string_view client_id,
                                       std::string_view user_name, uint64_t proof) const;
   // The same for a change of its built-in user, if it has one.
@@ -120,6 +123,16 @@ class Access {
 
  private:
   auth::Standing StandingOf(const session::Session& session) const;
+  // Null: the session's login holds, as far as this node knows.
+  const char* WhyRevoked(const session::Session& session) const;
+  // The same; a session from the disk does not know its password, but its will knows its time.
+  const char* WhyVoid(const session::Session& session, const mqtt::Message& will) const;
+  // On disk, too: whoever loads the session may not be able to tell any more.
+  void DropRevokedWill(session::Session& session);
+  // Counts and logs it. Returns false.
+  bool RefuseWill(const auth::Principal& client, const mqtt::Message& will, const char* why);
+  bool MayPublishWillWith(auth::Principal client, const auth::Rights& rights,
+                          const mqtt::Message& will);
   // A log line about a refusal, unless there were too many this second.
   void Audit(ClientLog::Kind kind, std::string_view event, const auth::Principal& client,
              const Connection* connection, std::string_view action, std::string_view topic,

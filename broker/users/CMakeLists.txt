@@ -1,6 +1,6 @@
 skein_library(users UNIT adapters
-  SOURCES directory.cc user.cc
-  COLD_SOURCES authenticators.cc census.cc validators.cc
+  SOURCES compiled_rules.cc directory.cc ties.cc user.cc
+  COLD_SOURCES authenticators.cc census.cc review.cc validators.cc
   PUBLIC_DEPS skein::auth skein::base skein::catalog absl::status absl::statusor
   DEPS skein::mqtt skein::users_proto absl::strings)
 

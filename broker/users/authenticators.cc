@@ -88,7 +88,7 @@ class PasswordLogin final : public GatedLogin {
       if (digest == 0)
         return Decision::Deny(ReasonCode::kBadUserNameOrPassword, "built-in user: wrong password");
       if (known->user.disabled)
-        return Decision::Deny(ReasonCode::kNotAuthorized, "the user is disabled");
+        return Decision::Deny(ReasonCode::kNotAuthorized, auth::kUserDisabled);
       auth::Grant grant = directory->GrantFor(*known);
       grant.account.password = digest;
       return Decision::Allow(std::move(grant));
@@ -122,7 +122,7 @@ class RegisteredLogin final : public GatedLogin {
                             "the name in the client certificate is not that of a built-in user");
     }
     if (found->user.disabled)
-      return Decision::Deny(ReasonCode::kNotAuthorized, "the user is disabled");
+      return Decision::Deny(ReasonCode::kNotAuthorized, auth::kUserDisabled);
     auth::Grant grant = directory_.GrantFor(*found);
     if (grant.client_id.empty()) grant.client_id = attempt.client_id;
     if (!attempt.client_id.empty() && grant.client_id != attempt.client_id) {

@@ -7,37 +7,22 @@
 #include <utility>
 #include <vector>
 
-#include "absl/strings/str_cat.h"
-
 namespace skein::users {
 namespace {
 
 using StandingState = auth::Standing::State;
 
-void AddFinalDenial(std::string source, auth::AccessRules* out) {
-  auth::Rule rest;
-  rest.source = std::move(source);
-  out->Add(rest).IgnoreError();  // it has nothing that could be wrong
-}
-
-// A rule that is left out might have been a denial, so everything behind it is denied.
-void AddNumbered(std::vector<auth::Rule> rules, const std::string& owner, auth::AccessRules* out) {
-  for (size_t i = 0; i < rules.size(); ++i) {
-    rules[i].source = absl::StrCat(owner, ", rule ", i + 1);
-    if (!out->Add(rules[i]).ok()) return AddFinalDenial(rules[i].source + " is damaged", out);
-  }
+bool HasPassword(const User& user, uint64_t digest) {
+  return std::ranges::any_of(user.passwords,
+                             [digest](const auto& hash) { return DigestOf(hash) == digest; });
 }
 
 // Null: nothing speaks against it.
 const char* WhyRevoked(const User& user, std::string_view client_id, uint64_t password) {
-  if (user.disabled) return "the user is disabled";
+  if (user.disabled) return auth::kUserDisabled;
   if (!user.client_id.empty() && user.client_id != client_id)
     return "the user is tied to another client id";
-  const auto is_it = [password](const auth::PasswordHash& hash) {
-    return DigestOf(hash) == password;
-  };
-  if (password != 0 && std::none_of(user.passwords.begin(), user.passwords.end(), is_it))
-    return "the user has another password";
+  if (password != 0 && !HasPassword(user, password)) return auth::kOtherPassword;
   return nullptr;
 }
 
@@ -48,8 +33,9 @@ uint64_t DigestOf(const auth::PasswordHash& hash) {
   return XXH3_64bits(bytes.data(), bytes.size()) | 1;
 }
 
-Directory::Directory(catalog::Catalog* catalog, UserLimits limits) : catalog_(*catalog) {
-  catalog_.AddKind(EntryKind::kUser, UserValidator(limits));
+Directory::Directory(catalog::Catalog* catalog, UserLimits limits)
+    : catalog_(*catalog), limits_(limits) {
+  catalog_.AddKind(EntryKind::kUser, UserValidator(limits, &ties_));
   catalog_.AddKind(EntryKind::kRole, RoleValidator(limits));
   catalog_.Watch([this](const catalog::Update& update) { OnUpdate(update); });
 }
@@ -59,25 +45,76 @@ void Directory::OnChange(std::function<void()> recheck) {
   recheck_ = std::move(recheck);
 }
 
+void Directory::set_surroundings(Surroundings surroundings) {
+  const MutexLock lock(mutex_);
+  surroundings_ = std::move(surroundings);
+}
+
+Surroundings Directory::surroundings() const {
+  const MutexLock lock(mutex_);
+  return surroundings_;
+}
+
+std::string Directory::WarningAbout(const User& user) {
+  return WarningOf(user, compiled_.Of(user, catalog_.table()), surroundings());
+}
+
+std::vector<std::string> Directory::TakeWarnings() {
+  if (!unreviewed_.exchange(false)) return {};
+  return WarningsOf(catalog_.table(), ties_);
+}
+
 size_t Directory::BucketOf(std::string_view name) {
   return XXH3_64bits(name.data(), name.size()) % kBuckets;
 }
 
 void Directory::OnUpdate(const catalog::Update& update) {
   census_.OnUpdate(update);
+  ties_.OnUpdate(update);
+  if (update.replaced) unreviewed_ = true;
   const uint64_t next = updates_.load() + 1;
   bool concerns_clients = update.replaced;
   if (update.replaced) all_changed_at_ = next;
   for (const catalog::Write& write : update.writes) {
     if (write.kind != EntryKind::kUser && write.kind != EntryKind::kRole) continue;
-    if (write.value.has_value() && !update.before.Find(write.kind, write.key)) continue;
-    (write.kind == EntryKind::kRole ? all_changed_at_ : changed_at_[BucketOf(write.key)]) = next;
+    const bool of_role = write.kind == EntryKind::kRole;
+    const std::optional<catalog::Entry> old = update.before.Find(write.kind, write.key);
+    if (write.value.has_value() && !old.has_value()) {
+      concerns_clients |= !of_role && !TiedIdOf(*write.value).empty();
+      continue;
+    }
+    if (of_role) compiled_.Forget(write.key);
+    if (!of_role && write.value.has_value()) NoteNewPasswords(*old, *write.value);
+    (of_role ? all_changed_at_ : changed_at_[BucketOf(write.key)]) = next;
     concerns_clients = true;
   }
   if (!concerns_clients) return;
   updates_ = next;
   const MutexLock lock(mutex_);
   if (recheck_) recheck_();
+}
+
+// A node that is catching up cannot tell how long ago that was.
+void Directory::NoteNewPasswords(const catalog::Entry& before, std::string_view after) {
+  const std::optional<User> old = DecodeUser(before.key, before.value);
+  const std::optional<User> user = DecodeUser(before.key, after);
+  if (!old.has_value() || !user.has_value() || !catalog_.IsCurrent()) return;
+  const TimeMs now = catalog_.Now();
+  const MutexLock lock(mutex_);
+  for (const auth::PasswordHash& hash : user->passwords) {
+    if (!HasPassword(*old, DigestOf(hash))) password_set_at_.Touch(DigestOf(hash)) = now;
+  }
+}
+
+TimeMs Directory::PasswordsSince(const User& user) {
+  if (user.passwords.empty()) return 0;
+  TimeMs since = kNever;
+  const MutexLock lock(mutex_);
+  for (const auth::PasswordHash& hash : user.passwords) {
+    const TimeMs* const set_at = password_set_at_.Find(DigestOf(hash));
+    since = std::min(since, set_at == nullptr ? 0 : *set_at);
+  }
+  return since;
 }
 
 std::optional<Directory::Found> Directory::Find(std::string_view name) const {
@@ -91,41 +128,10 @@ std::optional<Directory::Found> Directory::Find(std::string_view name) const {
   return Found{*std::move(user), account, std::move(table)};
 }
 
-auth::RulesPtr Directory::RulesOfRoles(const Found& found) {
-  std::string key;
-  for (const std::string& name : found.user.roles) {
-    const std::optional<catalog::Entry> role = found.table.Find(EntryKind::kRole, name);
-    // A revision can come again after a restore; with the value it names one role.
-    absl::StrAppend(&key, name, "\n", role ? role->revision : 0, " ",
-                    role ? XXH3_64bits(role->value.data(), role->value.size()) : 0, "\n");
-  }
-  {
-    const MutexLock lock(mutex_);
-    if (const auth::RulesPtr* const known = compiled_.Find(key)) return *known;
-  }
-  auto rules = std::make_shared<auth::AccessRules>(false);
-  for (const std::string& name : found.user.roles) {
-    const std::optional<catalog::Entry> entry = found.table.Find(EntryKind::kRole, name);
-    std::optional<Role> role = entry ? DecodeRole(name, entry->value) : std::nullopt;
-    role ? AddNumbered(std::move(role->rules), "role " + name, rules.get())
-         : AddFinalDenial("role " + name + " is missing", rules.get());
-  }
-  AddFinalDenial("no rule of the user or its roles", rules.get());
-  const MutexLock lock(mutex_);
-  return compiled_.Touch(key) = std::move(rules);
-}
-
 auth::Rights Directory::RightsOf(const Found& found) {
   const User& user = found.user;
-  auth::Rights rights{user.superuser, user.disabled, user.client_id};
-  if (user.rules.empty() && user.roles.empty()) return rights;
-  rights.rules = RulesOfRoles(found);
-  if (user.rules.empty()) return rights;
-  auto own = std::make_shared<auth::AccessRules>(false);
-  AddNumbered(user.rules, "user " + user.name, own.get());
-  own->Append(std::move(rights.rules));
-  rights.rules = std::move(own);
-  return rights;
+  return {user.superuser, user.disabled, user.client_id, compiled_.Of(user, found.table),
+          PasswordsSince(user)};
 }
 
 std::optional<auth::Rights> Directory::RightsOf(std::string_view user_name) {
@@ -162,6 +168,13 @@ auth::Decision Directory::Begin(const auth::ConnectRequest&, const Done&,
 
 bool Directory::IsRemoved(std::string_view user_name, bool) {
   return catalog_.IsCurrent() && !catalog_.table().Find(EntryKind::kUser, user_name);
+}
+
+bool Directory::IsReserved(std::string_view client_id, std::string_view user_name) {
+  const catalog::Table table = catalog_.table();
+  return table.count(EntryKind::kUser) > 0 &&
+         !ties_.OtherUser(table, user_name, client_id).empty() &&
+         !IsTied(table, user_name, client_id);
 }
 
 auth::Standing Directory::ReadStanding(std::string_view name, std::string_view client_id,

@@ -2,8 +2,8 @@
 //
 // Purpose: reads users and roles from the node's catalog, compiles their rules, and tells shards
 // what has become of a login (auth::Account). It decides no login itself: authenticators.h does.
-// Owner: cmd/; made before the shards start, and outlives them. Thread: any. Limits: the rules of
-// the last kCompiledLists lists of roles are kept. Errors: a user or role that cannot be decoded
+// Owner: cmd/; made before the shards start, and outlives them. Thread: any. Limits: the times of
+// the last kRotations new passwords are kept. Errors: a user or role that cannot be decoded
 // counts as disabled, or as a role that denies everything. docs/adr/0033 has the reasons.
 #pragma once
 
@@ -15,6 +15,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "absl/base/thread_annotations.h"
 #include "broker/auth/authenticator.h"
@@ -23,6 +24,9 @@
 #include "broker/base/recent_map.h"
 #include "broker/catalog/catalog.h"
 #include "broker/users/census.h"
+#include "broker/users/compiled_rules.h"
+#include "broker/users/review.h"
+#include "broker/users/ties.h"
 #include "broker/users/user.h"
 #include "broker/users/validators.h"
 
@@ -33,17 +37,22 @@ uint64_t DigestOf(const auth::PasswordHash& hash);
 
 class Directory final : public auth::Authenticator {
  public:
-  static constexpr size_t kCompiledLists = 10'000;
+  static constexpr size_t kRotations = 100'000;
 
   Directory(catalog::Catalog* catalog, UserLimits limits);
 
   // `recheck` is called on a shard's thread after a change that may concern connected clients; a
-  // new user is none. It must not block. Empty: nobody is told any more.
+  // new user is none, unless it is tied to a client id. It must not block. Empty: nobody is told
+  // any more.
   void OnChange(std::function<void()> recheck);
   // Some authenticator has `when_unsure: serve`: logins that it granted count while the gate is
   // shut.
   void set_serves_when_unsure(bool serves) { serves_when_unsure_ = serves; }
 
+  void set_surroundings(Surroundings surroundings);
+  Surroundings surroundings() const;
+
+  const UserLimits& limits() const { return limits_; }
   catalog::Catalog& catalog() { return catalog_; }
   Census& census() { return census_; }
 
@@ -59,10 +68,16 @@ class Directory final : public auth::Authenticator {
   // To be checked in place of a hash that `name` does not have, so that this takes as long.
   std::optional<auth::PasswordHash> DecoyFor(std::string_view name) const;
 
+  // See review.h: of a user that is about to be written, and once of each table that was loaded.
+  // The latter scans, so no shard calls it.
+  std::string WarningAbout(const User& user);
+  std::vector<std::string> TakeWarnings();
+
   auth::Decision Begin(const auth::ConnectRequest& request, const Done& done,
                        std::unique_ptr<auth::Exchange>* exchange) override;
   bool IsRemoved(std::string_view user_name, bool listed) override;
   std::optional<auth::Rights> RightsOf(std::string_view user_name) override;
+  bool IsReserved(std::string_view client_id, std::string_view user_name) override;
   auth::Standing StandingOf(std::string_view user_name, std::string_view client_id,
                             const auth::Account& account) override;
   auth::Decision Confirm(auth::Decision login, const Done& done) override;
@@ -73,23 +88,29 @@ class Directory final : public auth::Authenticator {
   static size_t BucketOf(std::string_view name);
   void OnUpdate(const catalog::Update& update);
   auth::Rights RightsOf(const Found& found);
-  auth::RulesPtr RulesOfRoles(const Found& found);
+  void NoteNewPasswords(const catalog::Entry& before, std::string_view after);
+  TimeMs PasswordsSince(const User& user);
   auth::Standing ReadStanding(std::string_view name, std::string_view client_id,
                               const auth::Account& account);
   auth::Decision Renew(auth::Decision login);
 
   catalog::Catalog& catalog_;
+  const UserLimits limits_;
   Census census_;
+  Ties ties_;
+  CompiledRules compiled_;
+  std::atomic<bool> unreviewed_{false};
   std::atomic<bool> serves_when_unsure_{false};
   // Counts the updates that concern connected clients. A walk over a million sessions after each
   // of them reads only the users whose bucket has changed since Account::checked.
   std::atomic<uint64_t> updates_{1};
   std::atomic<uint64_t> all_changed_at_{1};
   std::array<std::atomic<uint64_t>, kBuckets> changed_at_{};
-  Mutex mutex_;
+  mutable Mutex mutex_;
   std::function<void()> recheck_ ABSL_GUARDED_BY(mutex_);
-  // By the names and revisions of the roles.
-  RecentMap<std::string, auth::RulesPtr> compiled_ ABSL_GUARDED_BY(mutex_){kCompiledLists};
+  Surroundings surroundings_ ABSL_GUARDED_BY(mutex_);
+  // By DigestOf(). A session on disk does not say which password its client had.
+  RecentMap<uint64_t, TimeMs> password_set_at_ ABSL_GUARDED_BY(mutex_){kRotations};
 };
 
 }  // namespace skein::users

@@ -6,6 +6,7 @@
 #include "absl/strings/str_cat.h"
 #include "broker/auth/rule_text.h"
 #include "broker/base/typed_text.h"
+#include "broker/base/varint.h"
 #include "broker/mqtt/utf8.h"
 #include "skein/catalog/v1/users.pb.h"
 
@@ -82,7 +83,7 @@ std::string FlawOfRule(const auth::Rule& rule) {
       if (!flaw.empty()) return absl::StrCat(auth::Quoted(name), " ", flaw);
     }
   }
-  return {};
+  return auth::FlawOfDenial(rule);
 }
 
 absl::Status CheckRuleList(const std::vector<auth::Rule>& rules) {
@@ -104,7 +105,28 @@ absl::Status CheckEncodedSize(size_t bytes, size_t most) {
                       "; use %u, or several roles");
 }
 
+// The first field of a stored user with that number. All its fields are numbers or have a length.
+std::optional<std::string_view> FieldOfUser(std::string_view value, int number) {
+  for (VarintReader reader(value); reader.ok() && !reader.rest().empty();) {
+    const uint64_t tag = reader.Varint();
+    if ((tag & 7) == 0) {
+      reader.Varint();
+    } else if (const std::string_view field = reader.Sized(); std::cmp_equal(tag >> 3, number)) {
+      return field;
+    }
+  }
+  return std::nullopt;
+}
+
 }  // namespace
+
+std::string_view TiedIdOf(std::string_view value) {
+  return FieldOfUser(value, stored::User::kClientIdFieldNumber).value_or("");
+}
+
+bool HasOwnRules(std::string_view value) {
+  return FieldOfUser(value, stored::User::kRulesFieldNumber).has_value();
+}
 
 std::string FlawOfName(std::string_view name) {
   if (name.empty()) return "is empty";
@@ -113,7 +135,12 @@ std::string FlawOfName(std::string_view name) {
   return auth::FlawOfText(name);
 }
 
-absl::Status Check(const User& user) {
+std::string SecondTieText(std::string_view client_id, std::string_view tied_user) {
+  return absl::StrCat("client_id: the user ", auth::Quoted(tied_user), " is tied to ",
+                      auth::Quoted(client_id), " already; give each user its own");
+}
+
+absl::Status Check(const User& user, bool new_rules) {
   absl::Status status = CheckName("name", user.name);
   if (!user.client_id.empty()) status.Update(CheckName("client_id", user.client_id));
   status.Update(CheckNote(user.note));
@@ -126,17 +153,15 @@ absl::Status Check(const User& user) {
     if (std::count(user.roles.begin(), user.roles.end(), role) > 1)
       status.Update(InvalidField("roles: ", auth::Quoted(role), " is given twice"));
   }
-  status.Update(CheckRuleList(user.rules));
   if (!user.rules.empty()) status.Update(CheckEncodedSize(Encode(user).size(), kMaxUserBytes));
-  return status;
+  return status.ok() && new_rules ? CheckRuleList(user.rules) : status;
 }
 
 absl::Status Check(const Role& role) {
   absl::Status status = CheckName("name", role.name);
   status.Update(CheckNote(role.note));
-  status.Update(CheckRuleList(role.rules));
   status.Update(CheckEncodedSize(Encode(role).size(), kMaxRoleBytes));
-  return status;
+  return status.ok() ? CheckRuleList(role.rules) : status;
 }
 
 std::string Encode(const User& user) {

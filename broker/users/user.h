@@ -24,11 +24,15 @@ inline constexpr size_t kMaxRules = 1'000;  // of a role, and of a user
 inline constexpr size_t kMaxUserBytes = 64 << 10;
 inline constexpr size_t kMaxRoleBytes = 256 << 10;
 
+inline constexpr char kOpenWithoutRole[] =
+    "this configuration lets a user without a role or a rule use any topic; give the user a role, "
+    "or set access rules that deny by default";
+
 struct User {
   std::string name;
   // The newest first; two during a rotation. None: the user logs in by certificate only.
   std::vector<auth::PasswordHash> passwords = {};
-  std::string client_id = {};  // the only one that the user may have; empty: any
+  std::string client_id = {};  // the user has no other, and no other user has it; empty: any
   // Its own rules are asked first, then the roles in order; the rest is denied. With neither, the
   // node's rules decide.
   std::vector<auth::Rule> rules = {};
@@ -47,7 +51,11 @@ struct Role {
 // Of a user name, a role's name or a client id. Empty: it is good.
 std::string FlawOfName(std::string_view name);
 
-absl::Status Check(const User& user);
+// Why no further user can be tied to that client id.
+std::string SecondTieText(std::string_view client_id, std::string_view tied_user);
+
+// new_rules: false: its rules are stored already, perhaps by a release that checked less.
+absl::Status Check(const User& user, bool new_rules = true);
 absl::Status Check(const Role& role);
 
 // The name is the entry's key, and not in its value.
@@ -56,5 +64,8 @@ std::string Encode(const Role& role);
 // Nothing: the bytes are damaged.
 std::optional<User> DecodeUser(std::string_view name, std::string_view value);
 std::optional<Role> DecodeRole(std::string_view name, std::string_view value);
+// Of a stored user, without decoding all of it.
+std::string_view TiedIdOf(std::string_view value);
+bool HasOwnRules(std::string_view value);
 
 }  // namespace skein::users

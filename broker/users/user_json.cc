@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <iterator>
 #include <nlohmann/json.hpp>
+#include <set>
 #include <string>
 #include <utility>
 
@@ -68,6 +69,16 @@ class FieldReader {
   absl::Status status_;
 };
 
+// As in YAML. What an export has is read as it is.
+void AddReadingsOfDenied(bool topic, std::vector<std::string>* entries) {
+  std::set<std::string> seen;
+  for (const std::string& entry : std::exchange(*entries, {})) {
+    for (std::string& reading : auth::ReadingsOfDenied(entry, topic)) {
+      if (seen.insert(reading).second) entries->push_back(std::move(reading));
+    }
+  }
+}
+
 absl::Status ReadJsonRule(const Json& json, auth::Rule* rule) {
   const absl::Status known =
       CheckFields(json, {"allow", "deny", "topics", "literal", "users", "clients", "from"});
@@ -97,6 +108,9 @@ absl::Status ReadJsonRule(const Json& json, auth::Rule* rule) {
   fields.ReadCondition("clients", &rule->client_ids);
   fields.ReadCondition("from", &rule->addresses);
   fields.Read("literal", &rule->literal);
+  for (auto* const entries : {&rule->filters, &rule->users, &rule->client_ids}) {
+    if (!rule->allow) AddReadingsOfDenied(entries == &rule->filters, entries);
+  }
   return fields.status();
 }
 
@@ -111,6 +125,8 @@ void FieldReader::ReadRules(std::vector<auth::Rule>* rules) {
     return;
   }
   if (!given->is_array()) return Refuse("rules", "allowed: a list of rules, or YAML as a text");
+  if (given->size() > kMaxRules)
+    return Refuse("rules", absl::StrCat("there are ", given->size(), "; allowed: ", kMaxRules));
   for (const Json& item : *given) {
     const absl::Status read = ReadJsonRule(item, &rules->emplace_back());
     if (read.ok()) continue;
@@ -224,7 +240,7 @@ absl::Status ReadUser(const Json& json, std::initializer_list<std::string_view> 
       fields.Refuse("password_hashes", auth::kNoKnownHash);
     }
   }
-  return fields.status().ok() ? Check(*user) : fields.status();
+  return fields.status().ok() ? Check(*user, json.contains("rules")) : fields.status();
 }
 
 absl::Status ReadRole(const Json& json, std::initializer_list<std::string_view> others,

@@ -27,9 +27,9 @@ uint64_t BytesOf(const catalog::Table& table) {
   return table.bytes(EntryKind::kUser) + table.bytes(EntryKind::kRole);
 }
 
-catalog::Validator UserValidator(UserLimits limits) {
-  return [limits](const catalog::Change& change, const catalog::Table& before,
-                  const catalog::Table& after) {
+catalog::Validator UserValidator(UserLimits limits, const Ties* ties) {
+  return [limits, ties](const catalog::Change& change, const catalog::Table& before,
+                        const catalog::Table& after) {
     if (!change.value.has_value()) return absl::OkStatus();
     const std::optional<User> user = DecodeUser(change.key, *change.value);
     if (!user.has_value()) return absl::InvalidArgumentError("the user cannot be decoded");
@@ -37,6 +37,10 @@ catalog::Validator UserValidator(UserLimits limits) {
       if (after.Find(EntryKind::kRole, role).has_value()) continue;
       return absl::InvalidArgumentError(absl::StrCat("roles: there is no role ", auth::Quoted(role),
                                                      "; create it with `skeinmqctl roles set`"));
+    }
+    if (!user->client_id.empty() && !IsTied(before, user->name, user->client_id)) {
+      const std::string other = ties->OtherUser(after, user->name, user->client_id);
+      if (!other.empty()) return absl::AlreadyExistsError(SecondTieText(user->client_id, other));
     }
     const std::optional<catalog::Entry> old = before.Find(change.kind, change.key);
     constexpr size_t kFlagBytes = 3;  // disabling works at any limit

@@ -1,13 +1,16 @@
 // What the catalog's owner checks before it commits a user or a role.
 //
-// Purpose: the checks that need the table: a user's roles exist, and the limits hold. The writer
+// Purpose: the checks that need the table: a user's roles exist, its new client id is no other
+// user's, and the limits hold. The writer
 // has checked the value itself (user.h). A change that takes no more room, or disables a user,
-// passes at any limit. Thread: pure. Errors: INVALID_ARGUMENT; RESOURCE_EXHAUSTED at a limit.
+// passes at any limit. Thread: pure. Errors: INVALID_ARGUMENT; ALREADY_EXISTS for a client id;
+// RESOURCE_EXHAUSTED at a limit.
 #pragma once
 
 #include <cstdint>
 
 #include "broker/catalog/batch.h"
+#include "broker/users/ties.h"
 
 namespace skein::users {
 
@@ -19,7 +22,7 @@ struct UserLimits {
 // Of users and roles.
 uint64_t BytesOf(const catalog::Table& table);
 
-catalog::Validator UserValidator(UserLimits limits);
+catalog::Validator UserValidator(UserLimits limits, const Ties* ties);
 catalog::Validator RoleValidator(UserLimits limits);
 
 }  // namespace skein::users

@@ -89,6 +89,7 @@ void DeclareBulkPasswd(CLI::App* passwd, CommandLine* line) {
     each->needs(generate)->excludes("USER");
   for (CLI::Option* const each : AddImportFlags(passwd, &line->passwd_list))
     each->needs(import);
+  AddColumnFlag(passwd, &line->passwd_list);
   passwd->add_flag("--dry-run", line->passwd.dry_run, "Check the list, and write nothing")
       ->needs(import);
 }

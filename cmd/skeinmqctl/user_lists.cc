@@ -81,6 +81,14 @@ std::vector<CLI::Option*> AddGenerateFlags(CLI::App* command, UserList* list) {
               ->type_name("FILE")};
 }
 
+void AddColumnFlag(CLI::App* command, UserList* list) {
+  command
+      ->add_option("--ignore-column", list->settings.ignored_columns,
+                   "CSV: leave out this unknown column, which restricts no user")
+      ->type_name("TITLE")
+      ->allow_extra_args(false);
+}
+
 bool TellErrors(const users::Import& import, std::ostream& err) {
   if (import.error_count() == 0) return true;
   for (const std::string& error : import.errors())

@@ -35,6 +35,8 @@ struct UserList {
 std::vector<CLI::Option*> AddImportFlags(CLI::App* command, UserList* list);
 // --count, --prefix, --names and --output.
 std::vector<CLI::Option*> AddGenerateFlags(CLI::App* command, UserList* list);
+// --ignore-column, for both.
+void AddColumnFlag(CLI::App* command, UserList* list);
 
 std::optional<users::Import> ReadUserList(const UserList& list, std::ostream& err);
 // False: there are some; they are on `err`.

@@ -20,74 +20,12 @@
 #include "cmd/skeinmqctl/json.h"
 #include "cmd/skeinmqctl/password_prompt.h"
 #include "cmd/skeinmqctl/users_command.h"
+#include "cmd/skeinmqctl/users_preview.h"
 
 namespace skein::ctl {
 namespace {
 
 using BulkJson = nlohmann::ordered_json;
-
-// Calls visit(row) for each row of a list that has pages. False: the node's `code` is set.
-bool ForEachRow(AskedNode& node, const char* list, const std::string& prefix,
-                const std::function<void(const BulkJson&)>& visit) {
-  for (BulkJson next = ""; next.is_string();) {
-    const auto page =
-        node.AskJson({"GET",
-                      absl::StrCat("/api/v1/", list),
-                      {{"prefix", prefix}, {"limit", "1000"}, {"cursor", next.get<std::string>()}},
-                      {}});
-    if (!page) return false;
-    if (!page->contains(list) || !page->contains("next")) return node.NotUnderstood(), false;
-    for (const BulkJson& row : (*page)[list]) {
-      if (row.is_object() && row.contains("name") && row["name"].is_string()) visit(row);
-    }
-    next = (*page)["next"];
-  }
-  return true;
-}
-
-// The roles that users name are in the file or in the cluster. False: the node's `code` is set.
-bool CheckNamedRoles(AskedNode& node, bool overwrite, users::Import* import) {
-  std::map<std::string, size_t> missing = import->named_roles();
-  std::erase_if(missing, [&](const auto& each) { return import->roles().contains(each.first); });
-  const bool listed = ForEachRow(node, "roles", "", [&](const BulkJson& role) {
-    const std::string name = role["name"];
-    missing.erase(name);
-    const auto own = import->roles().find(name);
-    if (own == import->roles().end() ||
-        role.value("rules", BulkJson()) == users::RulesJson(own->second.rules))
-      return;
-    const std::string clash =
-        absl::StrCat("the cluster has a role ", auth::Quoted(name), " with other rules, and ",
-                     role.value("users", uint64_t{0}), " users with that role");
-    if (overwrite) {
-      node.err << "skeinmqctl: warning: " << clash << "; they get the file's rules\n";
-    } else {
-      import->Refuse(
-          0, clash + "; --overwrite gives them the file's rules, and replaces the file's users");
-    }
-  });
-  if (!listed) return false;
-  for (const auto& [role, line] : missing) {
-    import->Refuse(
-        line, "there is no role " + auth::Quoted(role) + "; create it with `skeinmqctl roles set`");
-  }
-  if (TellErrors(*import, node.err)) return true;
-  node.code = kExitProblem;
-  return false;
-}
-
-// The users of the list that the cluster has. Nothing: the node's `code` is set.
-std::optional<std::vector<std::string>> ExistingOf(AskedNode& node, const users::Import& import) {
-  std::vector<std::string> names;
-  if (import.users().empty()) return names;
-  const std::string& first = import.users().front().name;
-  const std::string prefix(first.begin(),
-                           std::ranges::mismatch(first, import.users().back().name).in1);
-  const bool listed = ForEachRow(node, "users", prefix, [&](const BulkJson& user) {
-    if (import.Find(user["name"]) != nullptr) names.push_back(user["name"]);
-  });
-  return listed ? std::optional(std::move(names)) : std::nullopt;
-}
 
 bool TryPassword(AskedNode& node, const users::Import& import, const std::string& name) {
   const users::ImportedUser* const found = import.Find(name);
@@ -199,30 +137,22 @@ bool SendAll(AskedNode& node, const users::Import& import, BatchSender* sender) 
   }
   Progress progress(import.users().size(), node.err);
   size_t done = 0;
-  size_t without_rules = 0;
   for (const users::ImportedUser& each : import.users()) {
     const std::optional<users::User> user = import.Complete(each);
     if (!user) return node.Fail("a password cannot be hashed"), false;
     if (!sender->Add("users", users::ExportJson(*user))) return false;
-    if (user->roles.empty() && user->rules.empty() && !user->superuser) ++without_rules;
     progress.Reach(++done);
-  }
-  if (without_rules > 0) {
-    node.err << "skeinmqctl: note: " << without_rules
-             << " users have no role and no rule, so the node's rules decide; see --role\n";
   }
   return sender->Flush();
 }
 
-int TellDryRun(AskedNode& node, const users::Import& import) {
-  const auto existing = ExistingOf(node, import);
-  if (!existing) return node.code;
+int TellDryRun(AskedNode& node, const users::Import& import, const Preview& preview) {
   if (node.json) {
     node.out << JsonLine({{"users", import.users().size()},
-                          {"existing", existing->size()},
+                          {"existing", preview.existing.size()},
                           {"roles", import.roles().size()}});
   } else {
-    node.out << "dry run: " << import.users().size() << " users (" << existing->size()
+    node.out << "dry run: " << import.users().size() << " users (" << preview.existing.size()
              << " of them exist) and " << import.roles().size() << " roles; nothing was written\n";
   }
   return kExitOk;
@@ -239,9 +169,9 @@ int ImportUsers(AskedNode& node, const BulkOptions& options) {
   TellLoginCost(*import, node.err);
   BatchSender sender(node, options.overwrite);
   if (!options.dry_run && !sender.AwaitCurrent()) return node.code;
-  const auto first = node.AskJson({"GET", "/api/v1/users", {{"limit", "1"}}, {}});
-  if (!first || !CheckNamedRoles(node, options.overwrite, &*import)) return node.code;
-  const uint64_t total = first->value("total", uint64_t{0});
+  const std::optional<Preview> preview = PreviewImport(node, options.overwrite, &*import);
+  if (!preview) return node.code;
+  const uint64_t total = preview->total;
   if (total > 0 && !options.merge && !options.overwrite) {
     const std::string why = absl::StrCat(
         "the cluster has users already (", total,
@@ -250,7 +180,7 @@ int ImportUsers(AskedNode& node, const BulkOptions& options) {
     if (!options.dry_run) return node.Fail(why, kExitRefused);
     node.err << "skeinmqctl: note: " << why << "\n";
   }
-  if (options.dry_run) return TellDryRun(node, *import);
+  if (options.dry_run) return TellDryRun(node, *import, *preview);
   const bool sent = SendAll(node, *import, &sender);
   const auto& sums = sender.sums();
   if (!sent) {
@@ -274,13 +204,12 @@ int GenerateUsers(AskedNode& node, BulkOptions options) {
   list.settings.passwords = users::ImportSettings::Passwords::kGenerated;
   std::optional<users::Import> import = ReadUserList(list, node.err);
   if (!import) return kExitProblem;
-  if (!CheckNamedRoles(node, false, &*import)) return node.code;
-  const auto existing = ExistingOf(node, *import);
-  if (!existing) return node.code;
-  if (!existing->empty()) {
+  const std::optional<Preview> preview = PreviewImport(node, false, &*import);
+  if (!preview) return node.code;
+  if (const std::vector<std::string>& existing = preview->existing; !existing.empty()) {
     return node.Fail(
-        absl::StrCat(existing->size(), " of these users exist, such as ",
-                     auth::Quoted(existing->front()), "; choose other names; no user was added"),
+        absl::StrCat(existing.size(), " of these users exist, such as ",
+                     auth::Quoted(existing.front()), "; choose other names; no user was added"),
         kExitRefused);
   }
   // Fails now, and not after the passwords are out, if changes are not possible.

@@ -53,6 +53,12 @@ bool AddRules(AskedNode& node, const RuleOptions& options, UserBody* body) {
     rule.actions = actions;
     rule.filters = *filters;
   }
+  for (const std::string& filter : options.subscribe) {
+    if (filter.find("%u") != filter.npos || filter.find("%c") != filter.npos) continue;
+    node.err << "skeinmqctl: note: users with this rule can join any shared group on "
+             << auth::Quoted(filter)
+             << " and take its messages; {allow: subscribe} in --file grants no groups\n";
+  }
   if (!rules->empty() || options.none) (*body)["rules"] = users::RulesJson(*rules);
   return true;
 }
@@ -87,10 +93,13 @@ int SendChange(AskedNode& node, const char* method, const std::string& path, con
   const bool secret = answer->contains("password") && (*answer)["password"].is_string();
   if (node.json) node.out << JsonLine(*answer);
   if (!node.json && secret) node.out << (*answer)["password"].get<std::string>() << std::endl;
+  for (const UserBody& warning : answer->value("warnings", UserBody::array()))
+    node.err << "skeinmqctl: warning: " << (warning.is_string() ? warning.get<std::string>() : "")
+             << "\n";
   // Taking its last role away can give a user more rights.
-  if (answer->contains("roles") && (*answer)["roles"].empty() && !body.contains("disabled") &&
-      answer->value("rules", UserBody()).empty() && !answer->value("superuser", false) &&
-      !path.ends_with("/rotate"))
+  if (!answer->contains("warnings") && answer->contains("roles") && (*answer)["roles"].empty() &&
+      !body.contains("disabled") && answer->value("rules", UserBody()).empty() &&
+      !answer->value("superuser", false) && !path.ends_with("/rotate"))
     node.err << "skeinmqctl: note: the user has no role and no rule, so the node's rules decide\n";
   const int code = AwaitAllNodes(node, *answer);
   if (code == kExitOk && !node.json)

@@ -24,7 +24,7 @@ void AddRuleFlags(CLI::App* command, RuleOptions* rules) {
       AddRepeated(command, "--publish", &rules->publish, "FILTER",
                   "Allow to publish there, also retained and as a will; %u is the user name");
   auto* const subscribe = AddRepeated(command, "--subscribe", &rules->subscribe, "FILTER",
-                                      "Allow to subscribe there, also in a shared group");
+                                      "Allow to subscribe there, also in any shared group");
   command->add_flag("--no-rules", rules->none, "Remove all rules")
       ->excludes(file)
       ->excludes(publish)
@@ -33,7 +33,9 @@ void AddRuleFlags(CLI::App* command, RuleOptions* rules) {
 
 CLI::Option* AddUserFlags(CLI::App* command, UserOptions* user) {
   AddRuleFlags(command, &user->rules);
-  command->add_option("--client-id", user->client_id, "The only client id that it may use; '': any")
+  command
+      ->add_option("--client-id", user->client_id,
+                   "Its client id, which no other user may use; '': any")
       ->type_name("ID");
   command->add_option("--note", user->note, "For people");
   command->add_flag_function(
@@ -104,7 +106,8 @@ void AddBulkUserCommands(CLI::App* users, NodeCommands* commands) {
   const auto add_for_all = [&](CLI::App* to) {
     AddRepeated(to, "--role", &settings->roles, "ROLE", "Give each user this role, too");
     to->add_flag("--tie-client-id", settings->tie_client_id,
-                 "A user may only use its name as client id");
+                 "A user has its name as client id, and no other client may use that");
+    AddColumnFlag(to, &bulk->list);
   };
   CLI::App* const generate =
       commands->Add(users, "generate", "Add many users, and print their passwords as CSV",

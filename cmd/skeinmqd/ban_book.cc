@@ -16,6 +16,7 @@
 #include "absl/numeric/int128.h"
 #include "absl/strings/escaping.h"
 #include "broker/base/absl_view.h"
+#include "broker/base/json_reader.h"
 #include "broker/base/json_text.h"
 #include "broker/net/clock.h"
 #include "broker/node/broker.h"
@@ -111,7 +112,7 @@ Topics BansOfEverybody(const std::vector<mqtt::MessagePtr>& bans) {
 }
 
 auth::Ban BanOf(const Name& name, const mqtt::Message& message) {
-  const Json json = Json::parse(message.payload(), nullptr, false);
+  const Json json = ReadJson(message.payload()).value_or(Json());
   auth::Ban ban;
   ban.kind = name.kind;
   ban.who = name.who;

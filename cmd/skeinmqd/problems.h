@@ -20,6 +20,22 @@ inline std::string Shown(std::string_view key, std::string_view value) {
   return url && !key.starts_with("listeners") ? MaskUrl(value) : std::string(value);
 }
 
+// What has run together with a mistyped key may be its secret: "password:VALUE" without a blank.
+inline std::string ShownKey(std::string_view key) {
+  const size_t end = key.find_first_of(":= \t\n");
+  return end == key.npos ? std::string(key) : std::string(key.substr(0, end + 1)) + "***";
+}
+
+// Of a value that is refused. A mistyped line may have become a value, or part of the one above.
+inline std::string ShownMistake(std::string_view key, std::string_view value) {
+  std::string shown = Shown(key, value);
+  for (const std::string_view word : {"password", "secret", "token", "uthorization", "headers"}) {
+    const size_t end = shown.find_first_of(":= \t\n", shown.find(word));
+    if (end != shown.npos) shown.replace(end + 1, shown.npos, "***");
+  }
+  return shown;
+}
+
 struct Problems {
   std::vector<std::string> errors;    // the broker does not start
   std::vector<std::string> warnings;  // it does, and logs them
@@ -32,12 +48,12 @@ struct Problems {
   void Refuse(std::string_view where, std::string_view key, std::string_view text,
               std::string_view allowed) {
     errors.push_back(std::string(where) + ": key '" + std::string(key) + "': got '" +
-                     Shown(key, text) + "'; allowed: " + std::string(allowed));
+                     ShownMistake(key, text) + "'; allowed: " + std::string(allowed));
   }
   // "WHERE: unknown key 'KEY'; did you mean 'NEAREST'?".
   void RefuseUnknown(std::string_view where, std::string_view key, std::string_view nearest) {
-    errors.push_back(std::string(where) + ": unknown key '" + std::string(key) +
-                     "'; did you mean '" + std::string(nearest) + "'?");
+    errors.push_back(std::string(where) + ": unknown key '" + ShownKey(key) + "'; did you mean '" +
+                     std::string(nearest) + "'?");
   }
 };
 

@@ -145,7 +145,7 @@ bool Reloader::Reload(std::string_view why, Security* security, const Apply& app
     errors.push_back("needs a restart: " + absl::StrJoin(needs_restart, ", "));
   error_ = absl::StrJoin(errors, "; ");
   if (errors.empty()) {
-    log_.Log(LogLevel::kInfo, "config.reloaded", {{"why", why}});
+    log_.Log(LogLevel::kAudit, "config.reloaded", {{"why", why}});
     return true;
   }
   ++failures_;

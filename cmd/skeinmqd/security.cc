@@ -91,6 +91,19 @@ void WarnOfRules(const config::Config& config, const std::string& file,
   }
 }
 
+users::Surroundings SurroundingsOf(const config::Config& config, auth::RulesPtr rules) {
+  users::Surroundings surroundings{std::move(rules), {}};
+  for (const config::Authenticator& each : config.authentication) {
+    if (!each.uses_builtin_users()) continue;
+    surroundings.any_client_id |= LeavesClientIdOpen(each) && !config.user_name_is_client_id;
+    for (const config::Listener& listener : config.listeners) {
+      if (absl::c_linear_search(listener.authentication, each.name))
+        surroundings.listeners.push_back(listener.name);
+    }
+  }
+  return surroundings;
+}
+
 constexpr size_t kMaxKeyFileBytes = 1u << 20;
 
 }  // namespace
@@ -270,6 +283,8 @@ absl::StatusOr<std::shared_ptr<auth::Authenticator>> Security::MakeHttp(
 void Security::Tick() {
   clock_watch_.Tick();
   users_->census().Settle();
+  for (const std::string& warning : users_->TakeWarnings())
+    log_->Log(LogLevel::kWarn, "users.warning", {{"text", warning}});
   for (const auto& [name, keys] : keys_)
     keys->Tick();
 }
@@ -378,6 +393,7 @@ void Security::Install(const config::Config& config, Loaded loaded) {
   for (const auto& [name, authenticator] : loaded.authenticators)
     chain.proofs[authenticator.get()] = auth::ProofOfAuthenticator(name);
   rules_ = std::move(loaded.rules.node);
+  users_->set_surroundings(SurroundingsOf(config, rules_));
   rule_files_ = std::move(loaded.rules.files);
   chain_.Replace(std::move(chain));
   authenticators_ = std::move(loaded.authenticators);

@@ -76,7 +76,8 @@ class Reader {
         } else if (value[i].IsScalar() && list.urls) {
           ReadField(name, list.fields[0], value[i], record);
         } else {
-          problems_->Refuse(At(value[i]), name, Text(value[i]),
+          problems_->Refuse(At(value[i]), name,
+                            value[i].IsScalar() ? ShownKey(Text(value[i])) : Text(value[i]),
                             list.urls ? "a URL or a map with 'url'" : "a map");
         }
       });
@@ -93,7 +94,10 @@ class Reader {
       const std::string full = name + "." + key;
       if (field == nullptr) {
         const std::string_view nearest = NearestField(fields, key).name;
-        problems_->RefuseUnknown(At(entry.first), full, name + "." + std::string(nearest));
+        // In {password: a,b} the rest of the password is a key without a value.
+        const bool stray = entry.second.IsNull() && key == ShownKey(key);
+        problems_->RefuseUnknown(At(entry.first), stray ? name + ".***" : full,
+                                 name + "." + std::string(nearest));
       } else if (IsFirst(entry.first, full)) {
         ReadField(full, *field, entry.second, record);
       }
@@ -207,7 +211,8 @@ class Reader {
 
   bool IsFirst(const YAML::Node& key, const std::string& name) {
     const bool first = seen_.insert(name).second;
-    if (!first) problems_->errors.push_back(At(key) + ": key '" + name + "' is given twice");
+    if (!first)
+      problems_->errors.push_back(At(key) + ": key '" + ShownKey(name) + "' is given twice");
     return first;
   }
 

@@ -78,7 +78,7 @@ class HaProxy(Server):
 
 
 class WebServer(http.server.ThreadingHTTPServer):
-    """Keeps all requests. `answer(request)` gives the status, and may set `request.answer_headers`."""
+    """Keeps all requests. `answer(request)` gives the status, and may set `request.answer_headers` and `answer_body`."""
     request_queue_size = 128
 
     class Handler(http.server.BaseHTTPRequestHandler):
@@ -88,13 +88,14 @@ class WebServer(http.server.ThreadingHTTPServer):
             body = self.rfile.read(size := int(self.headers["Content-Length"]))
             if len(body) < size:
                 return
-            request = types.SimpleNamespace(headers=self.headers, body=body, answer_headers={})
+            request = types.SimpleNamespace(headers=self.headers, path=self.path, body=body, answer_headers={}, answer_body=b"")
             request.status = self.server.answer(request)
             self.server.requests.append(request)
             self.send_response(request.status)
-            for header in {"Content-Length": "0", **request.answer_headers}.items():
+            for header in {"Content-Length": str(len(request.answer_body)), **request.answer_headers}.items():
                 self.send_header(*header)
             self.end_headers()
+            self.wfile.write(request.answer_body)
 
         def log_message(self, *_):
             pass

@@ -117,6 +117,18 @@ def test_only_the_wrong_messages_of_a_batch_become_dead_letters(tmp_path, web):
         assert api(site.running, "/api/v1/connectors/h")["target"] == web.url.replace("/hook", "/***")
 
 
+def test_a_dead_letter_has_no_secret_that_the_server_quotes(tmp_path, web):
+    def quote(request):
+        request.answer_body = f"no {request.path} for {request.headers['X-Key']} here".encode()
+        return 400
+    web.answer = quote
+    hook = {**HOOK, "url": web.url + "/${secret:path}", "headers": {"X-Key": "${secret:key}"}}
+    with Site(tmp_path, hook, secrets={"path": "T0123456789", "key": "hunter2"}) as site:
+        publish(site, 1)
+        site.wait(dead_letters=1)
+        assert api(site.running, "/api/v1/connectors/h/dead")["messages"][0]["reason"] == "HTTP 400: no *** for *** here"
+
+
 def test_if_all_is_refused_it_is_the_target(tmp_path, web):
     web.answer = lambda request: 400
     with Site(tmp_path, {**HOOK, "url": web.url, "max_refusals": 3}) as site:

@@ -118,10 +118,10 @@ def test_connected_clients_follow_their_role(node, name, tmp_path):
 def test_a_tied_client_id_is_the_users_alone(node, name):
     squatter = log_in(node.devices, f"{name}-other", add_user(node, f"{name}-other"), name, lasting=True)
     password = add_user(node, name, "--client-id", name)
+    squatter.expect_closed(NOT_AUTHORIZED)
     assert answer_to(node.devices, name, password, "another") == BAD_CLIENT_ID
     with contextlib.closing(log_in(node.devices, name, password, name, lasting=True)) as client:
         assert not client.session_present
-        squatter.expect_closed(0x8E)
 
 
 def test_a_name_that_is_used_again_inherits_no_session(tmp_path):

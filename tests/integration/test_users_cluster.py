@@ -9,8 +9,8 @@ import threading
 import mqtt_wire as wire
 import pytest
 from admin_client import ask
-from builtin_users import (BAD_PASSWORD, NOT_AUTHORIZED, OWN_TOPICS, UNAVAILABLE, EtcdUsers, FixedUsers, add_user, answer_to, ctl, log_in,
-                           may_publish, wait_for_users)
+from builtin_users import (BAD_CLIENT_ID, BAD_PASSWORD, NOT_AUTHORIZED, OWN_TOPICS, UNAVAILABLE, EtcdUsers, FixedUsers, add_user, answer_to,
+                           ctl, log_in, may_publish, wait_for_users)
 from mqtt_client import DEADLINE
 from support.broker import hang, wait_until
 
@@ -101,14 +101,17 @@ def test_a_narrower_role_reaches_relayed_clients_and_disconnects_none(cluster, n
 
 def test_a_tied_user_takes_its_client_id_from_another_on_any_node(cluster, name):
     squatting = add_user(cluster.nodes["a"], f"{name}-other")
-    password = add_user(cluster.nodes["a"], name, "--client-id", name)
+    password = add_user(cluster.nodes["a"], name)
     for (theirs, ours), address in zip(itertools.product((False, True), repeat=2), itertools.cycle(cluster.devices.values())):
         squatter = log_in(cluster.devices["a"], f"{name}-other", squatting, name, lasting=theirs)
+        ctl(cluster.nodes["b"], "users", "set", name, "--client-id", name)
+        squatter.expect_closed(NOT_AUTHORIZED)
+        assert answer_to(address, f"{name}-other", squatting, name) == BAD_CLIENT_ID
         client = log_in(address, name, password, name, lasting=ours)
         assert not client.session_present
-        squatter.expect_closed(0x8E)
         client.disconnect(props=[(wire.SESSION_EXPIRY, 0)])
         wait_until(lambda: ask(cluster.nodes["a"], f"/api/v1/clients/{name}")[0] == 404, DEADLINE, "the session has ended")
+        ctl(cluster.nodes["b"], "users", "set", name, "--client-id", "")
 
 
 def set_clock(cluster, name, seconds):

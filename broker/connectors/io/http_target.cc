@@ -11,6 +11,7 @@
 #include "broker/base/base64.h"
 #include "broker/base/octets.h"
 #include "broker/base/time_text.h"
+#include "broker/connectors/confidential.h"
 #include "broker/connectors/message_json.h"
 #include "broker/mqtt/client_codec.h"
 #include "broker/net/clock.h"
@@ -74,7 +75,7 @@ std::string RequestId(const Batch& batch) {
   return absl::BytesToHexString({reinterpret_cast<const char*>(digest), sizeof digest / 2});
 }
 
-Result ResultOf(const absl::StatusOr<net::HttpReply>& reply) {
+Result ResultOf(const absl::StatusOr<net::HttpReply>& reply, const Spec& spec) {
   if (!reply.ok()) return {Verdict::kLater, std::string(reply.status().message())};
   const int status = reply->status;
   if (status / 100 == 2) return {};
@@ -82,7 +83,9 @@ Result ResultOf(const absl::StatusOr<net::HttpReply>& reply) {
   if (status == 400 || status == 413 || status == 415 || status == 422 || status == 431) {
     constexpr size_t kShown = 200;
     return {Verdict::kRefused,
-            reply->body.empty() ? why : why + ": " + HeaderValue(reply->body.substr(0, kShown))};
+            reply->body.empty()
+                ? why
+                : why + ": " + HeaderValue(WithoutSecrets(reply->body, kShown, spec))};
   }
   const bool later = status == 408 || status == 425 || status == 429 || status >= 500;
   return {later ? Verdict::kLater : Verdict::kBadTarget, why,
@@ -205,7 +208,7 @@ std::vector<Result> HttpTarget::Send(const Batch& batch) {
   call.headers.push_back("Expect:");  // libcurl would wait for 100 Continue
   Sign(RequestId(sent), &call);
   std::replace_if(results.begin(), results.end(), std::mem_fn(&Result::ok),
-                  ResultOf(session_.Perform(call)));
+                  ResultOf(session_.Perform(call), spec_));
   return results;
 }
 

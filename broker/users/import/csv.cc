@@ -50,6 +50,15 @@ std::optional<CsvReader::Row> CsvReader::Next() {
     row.line = line_;
     for (bool more = true; more;) {
       ReadCell(&row);
+      if (row.cells.back().size() > kMostCellBytes) {
+        row.flaw = "a cell has more than 65535 bytes; is a quote not closed?";
+        row.cells.back().clear();
+      }
+      if (row.cells.size() > kMostCells) {
+        row.flaw = "the row has more than 16384 cells";
+        row.cells.pop_back();
+        row.trimmed.pop_back();
+      }
       more = rest_.starts_with(separator_);
       rest_.remove_prefix(rest_.empty() ? 0 : 1);
     }

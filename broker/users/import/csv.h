@@ -2,7 +2,7 @@
 //
 // Purpose: rows with their line numbers. Blanks around a cell without quotes are not part of it,
 // ="007" is 007, and rows of empty cells are skipped. Thread: pure. The text has been through
-// DecodeText(). Errors: Row::flaw.
+// DecodeText(). Limits: kMostCells a row, kMostCellBytes a cell. Errors: Row::flaw.
 #pragma once
 
 #include <cstddef>
@@ -15,6 +15,9 @@ namespace skein::users {
 
 class CsvReader {
  public:
+  static constexpr size_t kMostCells = 16'384;  // as a spreadsheet has
+  static constexpr size_t kMostCellBytes = 65'535;
+
   struct Row {
     size_t line = 0;  // where it begins
     std::vector<std::string> cells;

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <map>
 #include <nlohmann/json.hpp>
+#include <set>
 #include <string>
 #include <tuple>
 #include <utility>
@@ -13,7 +14,7 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "broker/auth/rule_text.h"
-#include "broker/auth/strict_json.h"
+#include "broker/base/json_reader.h"
 #include "broker/users/import/foreign_rules.h"
 #include "broker/users/import/read.h"
 #include "broker/users/import/row_lines.h"
@@ -22,9 +23,9 @@ namespace skein::users {
 namespace {
 
 using PluginJson = nlohmann::json;
-using auth::TextMember;
 
 constexpr char kDefaultsRole[] = "mosquitto-defaults";
+constexpr size_t kMostPluginRoles = 1'000;  // of a client, with its groups and their roles
 
 const PluginJson& MemberOf(const PluginJson& object, const char* key) {
   static const PluginJson none;
@@ -194,16 +195,24 @@ class PluginUsers {
   PluginUsers(const PluginJson& root, Import* import) : import_(*import) {
     for (const PluginJson& group : MemberOf(root, "groups")) {
       const std::string name = TextMember(group, "groupname");
-      roles_of_group_[name] = RoleNamesOf(group);
+      if (!roles_of_group_.emplace(name, RoleNamesOf(group)).second)
+        import_.Refuse(0, "the group " + auth::Quoted(name) + " is given twice");
       for (const PluginJson& member : MemberOf(group, "clients"))
         groups_of_user_[TextMember(member, "username")].push_back({PriorityOf(member, -1), name});
     }
+    for (auto& [user, groups] : groups_of_user_)
+      std::sort(groups.begin(), groups.end());
   }
 
   void Read(const PluginJson& client, size_t line) {
     User user{TextMember(client, "username")};
     user.client_id = TextMember(client, "clientid");
     user.disabled = IsTrue(client, "disabled");
+    // The plugin ignores these, but they were meant to restrict.
+    const PluginJson& disabled = MemberOf(client, "disabled");
+    const PluginJson& id = MemberOf(client, "clientid");
+    if (!(disabled.is_null() || disabled.is_boolean()) || !(id.is_null() || id.is_string()))
+      return import_.Refuse(line, "allowed: true or false for disabled, and a text for clientid");
     user.note = NoteOf(client);
     std::string hash = TextMember(client, "encoded_password");
     if (hash.empty() && client.contains("password")) {
@@ -217,31 +226,41 @@ class PluginUsers {
       return import_.Refuse(
           line, absl::StrCat("user ", auth::Quoted(user.name), ": ", auth::kNoKnownHash));
     }
-    SetRoles(client, &user);
+    if (!SetRoles(client, &user)) {
+      return import_.Refuse(line, absl::StrCat("user ", auth::Quoted(user.name), " has more than ",
+                                               kMostPluginRoles, " roles and groups"));
+    }
     import_.AddUser(line, std::move(user));
   }
 
  private:
-  void SetRoles(const PluginJson& client, User* user) {
+  // False: there are too many.
+  bool SetRoles(const PluginJson& client, User* user) {
     std::vector<std::string> names = RoleNamesOf(client);
-    std::vector<RankedName>& groups = groups_of_user_[user->name];
-    std::sort(groups.begin(), groups.end());
+    const std::vector<RankedName>& groups = groups_of_user_[user->name];
     for (const RankedName& group : groups) {
       const std::vector<std::string>& more = roles_of_group_[group.name];
+      if (groups.size() + names.size() + more.size() > kMostPluginRoles) return false;
       names.insert(names.end(), more.begin(), more.end());
     }
+    if (names.size() > kMostPluginRoles) return false;
     names.emplace_back(kDefaultsRole);
-    std::vector<std::string>& roles = user->roles;
-    for (const std::string& name : names) {
-      if (import_.roles().contains(name) && std::ranges::count(roles, name) == 0)
-        roles.push_back(name);
-    }
+    std::set<std::string> seen;
+    std::erase_if(names, [&](const std::string& name) {
+      return !import_.roles().contains(name) || !seen.insert(name).second;
+    });
     // Own rules are asked first, so the first roles can become those.
-    while (!roles.empty() && roles.size() + import_.settings().roles.size() > kMaxRolesOfUser) {
-      const std::vector<auth::Rule>& rules = import_.roles().at(roles.front()).rules;
-      user->rules.insert(user->rules.end(), rules.begin(), rules.end());
-      roles.erase(roles.begin());
+    const size_t room =
+        kMaxRolesOfUser - std::min(kMaxRolesOfUser, import_.settings().roles.size());
+    for (size_t i = 0; i < names.size(); ++i) {
+      const std::vector<auth::Rule>& rules = import_.roles().at(names[i]).rules;
+      if (names.size() - i <= room) {
+        user->roles.push_back(names[i]);
+      } else if (user->rules.size() <= kMaxRules) {  // beyond that the user is refused
+        user->rules.insert(user->rules.end(), rules.begin(), rules.end());
+      }
     }
+    return true;
   }
 
   Import& import_;
@@ -252,8 +271,9 @@ class PluginUsers {
 }  // namespace
 
 void ReadDynsec(std::string_view text, Import* import) {
-  const PluginJson root = PluginJson::parse(text, nullptr, false);
-  if (root.is_discarded()) return import->Refuse(0, auth::FlawOfJson(text));
+  const absl::StatusOr<PluginJson> read = ReadJson(text);
+  if (!read.ok()) return import->Refuse(0, std::string(read.status().message()));
+  const PluginJson& root = *read;
   const PluginJson& clients = MemberOf(root, "clients");
   if (!clients.is_array())
     return import->Refuse(0, "it has no list 'clients', as dynamic-security.json has");

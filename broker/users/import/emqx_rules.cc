@@ -6,7 +6,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "broker/auth/rule_text.h"
-#include "broker/auth/strict_json.h"
+#include "broker/base/json_reader.h"
 #include "broker/users/import/foreign_rules.h"
 #include "broker/users/import/row_lines.h"
 
@@ -40,8 +40,9 @@ EmqxRules::EmqxRules(Import* import) : import_(*import) {
 }
 
 void EmqxRules::ReadFile(const SourceFile& file) {
-  const nlohmann::json root = nlohmann::json::parse(file.text, nullptr, false);
-  if (root.is_discarded()) return import_.RefuseAt(file.name, auth::FlawOfJson(file.text));
+  const absl::StatusOr<nlohmann::json> read = ReadJson(file.text);
+  if (!read.ok()) return import_.RefuseAt(file.name, std::string(read.status().message()));
+  const nlohmann::json& root = *read;
   if (root.contains("rules")) {
     const std::vector<auth::Rule> rules = ReadRules(file.name, root);
     for_all_.insert(for_all_.end(), rules.begin(), rules.end());
@@ -57,7 +58,7 @@ void EmqxRules::ReadFile(const SourceFile& file) {
   for (size_t i = 0; i < rows.size(); ++i) {
     const std::string place = absl::StrCat(file.name, ":", lines[i]);
     const bool of_user = rows[i].contains("username");
-    const std::string name = auth::TextMember(rows[i], of_user ? "username" : "clientid");
+    const std::string name = TextMember(rows[i], of_user ? "username" : "clientid");
     Own own{place, ReadRules(place, rows[i])};
     if (name.empty() || !(of_user ? by_user_ : by_client_).emplace(name, std::move(own)).second)
       import_.RefuseAt(place, "username or clientid is missing, or was given before");
@@ -67,8 +68,9 @@ void EmqxRules::ReadFile(const SourceFile& file) {
 std::vector<auth::Rule> EmqxRules::ReadRules(const std::string& place,
                                              const nlohmann::json& holder) {
   std::vector<auth::Rule> rules;
-  if (!holder.contains("rules") || !holder["rules"].is_array()) {
-    import_.RefuseAt(place, "rules: a list is expected");
+  if (!holder.contains("rules") || !holder["rules"].is_array() ||
+      holder["rules"].size() > kMaxRules) {
+    import_.RefuseAt(place, absl::StrCat("rules: a list is expected, of at most ", kMaxRules));
     return rules;
   }
   for (const nlohmann::json& rule : holder["rules"])
@@ -78,9 +80,9 @@ std::vector<auth::Rule> EmqxRules::ReadRules(const std::string& place,
 
 void EmqxRules::ReadRule(const std::string& place, const nlohmann::json& json,
                          std::vector<auth::Rule>* rules) {
-  const std::string permission = auth::TextMember(json, "permission");
-  const std::string action = auth::TextMember(json, "action");
-  std::string topic = auth::TextMember(json, "topic");
+  const std::string permission = TextMember(json, "permission");
+  const std::string action = TextMember(json, "action");
+  std::string topic = TextMember(json, "topic");
   if ((permission != "allow" && permission != "deny") || topic.empty() ||
       (action != "publish" && action != "subscribe" && action != "all")) {
     return import_.RefuseAt(place,
@@ -92,6 +94,8 @@ void EmqxRules::ReadRule(const std::string& place, const nlohmann::json& json,
   rule.actions = static_cast<uint8_t>((action == "subscribe" ? 0 : kAnyPublish) |
                                       (action == "publish" ? 0 : kAnySubscribe));
   std::string condition = ForeignConditionOf(json);
+  if (json.contains("retain") && !json["retain"].is_boolean() && json["retain"] != "all")
+    condition = "retain";
   if (json.contains("retain") && json["retain"].is_boolean() && action != "subscribe") {
     // Allowing what is not retained, and denying what is, can be said.
     if (json["retain"].get<bool>() == rule.allow) condition = "retain";
@@ -116,10 +120,10 @@ void EmqxRules::ReadRule(const std::string& place, const nlohmann::json& json,
 
 void EmqxRules::GiveTo(User* user) {
   if (import_.settings().emqx_rules.empty()) return;
+  // A second user would be refused, and only cost a copy of the rules.
   const auto give = [user](std::map<std::string, Own>& all, const std::string& name) {
     const auto found = all.find(name);
-    if (found == all.end()) return;
-    found->second.used = true;
+    if (found == all.end() || std::exchange(found->second.used, true)) return;
     user->rules.insert(user->rules.end(), found->second.rules.begin(), found->second.rules.end());
   };
   const bool tied = user->client_id.empty() && import_.settings().tie_client_id;

@@ -12,8 +12,9 @@
 namespace skein::users {
 namespace {
 
-bool IsUsableFilter(const std::string& filter, bool literal) {
+bool IsUsableFilter(const std::string& filter, bool allow, bool literal) {
   auth::Rule rule;
+  rule.allow = allow;
   rule.filters = {filter};
   rule.literal = literal;
   return Check(Role{"trial", {rule}}).ok();
@@ -28,7 +29,7 @@ bool IsPlainLevel(const std::string& level) {
 
 FittedFilter FitFilter(std::string_view filter, bool allow, bool literal,
                        const Placeholders& placeholders) {
-  if (literal && IsUsableFilter(std::string(filter), true)) return {std::string(filter), {}};
+  if (literal && IsUsableFilter(std::string(filter), allow, true)) return {std::string(filter), {}};
   std::vector<std::string> levels = absl::StrSplit(AsAbsl(filter), '/');
   bool same = !literal;
   for (std::string& level : levels) {
@@ -40,7 +41,7 @@ FittedFilter FitFilter(std::string_view filter, bool allow, bool literal,
     }
   }
   std::string fitted = absl::StrJoin(levels, "/");
-  if (!IsUsableFilter(fitted, false)) {
+  if (!IsUsableFilter(fitted, allow, false)) {
     fitted = "#";
     same = false;
   }

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <tuple>
 
+#include "absl/container/flat_hash_map.h"
 #include "absl/strings/str_cat.h"
 #include "broker/auth/rule_text.h"
 
@@ -57,6 +58,13 @@ void Import::Finish() {
     if (users_[i].name != users_[i - 1].name) continue;
     Refuse(users_[i].line, absl::StrCat("the user ", auth::Quoted(users_[i].name), " is on line ",
                                         users_[i - 1].line, " already; remove one of the two"));
+  }
+  absl::flat_hash_map<std::string_view, const ImportedUser*> tied;
+  for (const ImportedUser& user : users_) {
+    const std::string_view id = TiedIdOf(user.value);
+    if (id.empty()) continue;
+    const ImportedUser& first = *tied.try_emplace(id, &user).first->second;
+    if (first.name != user.name) Refuse(user.line, SecondTieText(id, first.name));
   }
   if (users_.empty() && roles_.empty() && error_count_ == 0) Refuse(0, "it has no users");
 }

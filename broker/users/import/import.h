@@ -36,6 +36,7 @@ struct ImportSettings {
   bool device_secrets = false;     // passwords in the clear are random: a quick hash is enough
   std::vector<std::string> roles;  // for all users, after their own
   bool tie_client_id = false;      // a user without a client id is tied to its name
+  std::vector<std::string> ignored_columns;  // of a table: unknown ones that restrict nobody
   // EMQX's password_hash_algorithm, which its rows do not name.
   std::string hash;
   std::string salt_position;

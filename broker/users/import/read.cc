@@ -7,11 +7,15 @@
 #include "absl/strings/str_cat.h"
 #include "broker/auth/rule_text.h"
 #include "broker/auth/user_lines.h"
+#include "broker/base/json_reader.h"
 #include "broker/base/typed_text.h"
 #include "broker/users/user_json.h"
 
 namespace skein::users {
 namespace {
+
+// More than the largest role takes.
+constexpr JsonOptions kLineJson{.subject = "the line", .max_bytes = size_t{2} << 20};
 
 // Calls take(number, line) for each line that is neither empty nor a comment.
 template <typename Take>
@@ -60,9 +64,12 @@ void ReadUserLine(size_t number, const Json& json, Import* import) {
 
 void ReadJsonLines(std::string_view text, Import* import) {
   ForEachFilledLine(text, [&](size_t number, std::string_view line) {
-    const Json json = Json::parse(line, nullptr, false);
-    if (!json.is_object())
+    const absl::StatusOr<nlohmann::json> object = ReadJson(line, kLineJson);
+    if (absl::IsOutOfRange(object.status()))
+      return import->Refuse(number, std::string(object.status().message()));
+    if (!object.ok() || !object->is_object())
       return import->Refuse(number, "not a JSON object; JSON Lines has a whole one on each line");
+    const Json json(*object);
     const auto type = json.find("type");
     if (type == json.end() || *type == "user") return ReadUserLine(number, json, import);
     if (*type != "role") return import->Refuse(number, "type: allowed: user or role");
@@ -80,12 +87,12 @@ ImportFormat FormatOf(std::string_view text, const ImportSettings& settings) {
   while ((first.empty() || first.starts_with('#')) && !text.empty())
     first = WithoutBlanks(TakeLine(&text));
   if (first.starts_with('{')) {
-    const Json json = Json::parse(first, nullptr, false);
-    if (json.is_object())
-      return json.contains("clients") ? ImportFormat::kDynsec : ImportFormat::kJsonl;
-    // A document of several lines, or JSON Lines whose first line is broken.
+    const absl::StatusOr<nlohmann::json> json = ReadJson(first, kLineJson);
+    if (json.ok()) return json->contains("clients") ? ImportFormat::kDynsec : ImportFormat::kJsonl;
+    // A document of several lines or of a long one, or JSON Lines whose first line is broken.
     const bool broken = first.find("\"clients\"") == first.npos &&
-                        Json::parse(TakeLine(&text), nullptr, false).is_object();
+                        (absl::IsOutOfRange(json.status()) ||
+                         ReadJson(TakeLine(&text), kLineJson).value_or(nullptr).is_object());
     return broken ? ImportFormat::kJsonl : ImportFormat::kDynsec;
   }
   return first.find(":$") != first.npos ? ImportFormat::kPasswd : ImportFormat::kCsv;

@@ -12,7 +12,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "broker/auth/rule_text.h"
-#include "broker/auth/strict_json.h"
+#include "broker/base/json_reader.h"
 #include "broker/base/typed_text.h"
 #include "broker/mqtt/utf8.h"
 #include "broker/users/import/csv.h"
@@ -32,6 +32,7 @@ enum TableColumn : uint8_t {
   kClientIdColumn,
   kRolesColumn,
   kDisabledColumn,
+  kEnabledColumn,
   kNoteColumn,
   kNoColumn,
 };
@@ -45,15 +46,30 @@ constexpr std::pair<std::string_view, TableColumn> kColumnTitles[] = {
     {"salt", kSaltColumn},           {"issuperuser", kSuperuserColumn},
     {"superuser", kSuperuserColumn}, {"clientid", kClientIdColumn},
     {"roles", kRolesColumn},         {"role", kRolesColumn},
-    {"disabled", kDisabledColumn},   {"note", kNoteColumn}};
+    {"disabled", kDisabledColumn},   {"note", kNoteColumn},
+    {"enabled", kEnabledColumn},     {"active", kEnabledColumn}};
 constexpr char kKnownColumns[] =
     "name (or user_id), password, password_hash, salt, superuser (or is_superuser), client_id, "
-    "roles, disabled, note";
+    "roles, disabled, enabled (or active), note";
+// Unknown columns that only describe a device or a person. Any other may be meant to restrict.
+constexpr std::string_view kDescriptiveTitles[] = {
+    "building",   "city",         "comment",     "comments",     "company",    "contact",
+    "country",    "created",      "createdat",   "customer",     "department", "description",
+    "devicename", "devicetype",   "displayname", "email",        "firmware",   "firstname",
+    "floor",      "fullname",     "iccid",       "imei",         "label",      "lastname",
+    "latitude",   "location",     "longitude",   "manufacturer", "model",      "notes",
+    "owner",      "phone",        "place",       "remark",       "remarks",    "room",
+    "serial",     "serialnumber", "site",        "vendor"};
 constexpr size_t kRowsAboveHeader = 20;
 
-TableColumn ColumnOf(std::string title) {
+std::string PlainTitle(std::string title) {
   absl::AsciiStrToLower(&title);
   std::erase_if(title, [](unsigned char c) { return !absl::ascii_isalnum(c); });
+  return title;
+}
+
+TableColumn ColumnOf(const std::string& written) {
+  const std::string title = PlainTitle(written);
   for (const auto& [known, column] : kColumnTitles) {
     if (title == known) return column;
   }
@@ -131,21 +147,27 @@ class TableReader {
     }
   }
 
-  void ReadJson(std::string_view text) {
-    const nlohmann::json rows = nlohmann::json::parse(text, nullptr, false);
-    if (!rows.is_array()) return import_.Refuse(0, auth::FlawOfJson(text));
+  void ReadList(std::string_view text) {
+    const absl::StatusOr<nlohmann::json> rows = ReadJson(text);
+    if (!rows.ok()) return import_.Refuse(0, std::string(rows.status().message()));
     const RowLines lines(text, "");
-    for (size_t i = 0; i < rows.size(); ++i) {
+    for (size_t i = 0; i < rows->size(); ++i) {
+      const nlohmann::json& object = (*rows)[i];
       TableRow row;
-      std::string flaw = rows[i].is_object() ? "" : "a JSON object is expected";
-      for (auto field = rows[i].begin(); flaw.empty() && field != rows[i].end(); ++field) {
+      std::string flaw = object.is_object() ? "" : "a JSON object is expected";
+      columns_.clear();
+      for (auto field = object.begin(); flaw.empty() && field != object.end(); ++field) {
         const TableColumn column = ColumnOf(field.key());
         if (column == kNoColumn || field->is_structured()) {
           flaw = absl::StrCat(auth::Quoted(field.key()), ": allowed: a text in ", kKnownColumns);
+        } else if (std::ranges::count(columns_, column) > 0) {
+          flaw = "the field " + auth::Quoted(field.key()) + " and another one mean the same";
         } else if (!field->is_null()) {
           row[column] = field->is_string() ? field->get<std::string>() : field->dump();
         }
+        columns_.push_back(column);
       }
+      has_enabled_ = std::ranges::count(columns_, kEnabledColumn) > 0;
       flaw.empty() ? AddRow(lines[i], row) : import_.Refuse(lines[i], flaw);
     }
   }
@@ -217,14 +239,15 @@ class TableReader {
 
   bool CheckHeader(const CsvReader::Row& header) {
     titles_ = header.cells;
+    has_enabled_ = std::ranges::count(columns_, kEnabledColumn) > 0;
+    if (header.flaw != nullptr) return import_.Refuse(header.line, header.flaw), false;
     for (size_t i = 0; i < columns_.size(); ++i) {
       const std::string title = auth::Quoted(titles_[i]);
       if (columns_[i] != kNoColumn && std::ranges::count(columns_, columns_[i]) > 1) {
         import_.Refuse(header.line, "the column " + title + " and another one mean the same");
         return false;
       }
-      if (columns_[i] == kNoColumn && !titles_[i].empty())
-        import_.Note(header.line, "the column " + title + " is left out; known: " + kKnownColumns);
+      if (columns_[i] == kNoColumn && !titles_[i].empty()) LeaveOut(header.line, titles_[i]);
     }
     const bool has_passwords = std::ranges::count(columns_, kPasswordColumn) > 0 ||
                                std::ranges::count(columns_, kHashColumn) > 0;
@@ -233,6 +256,21 @@ class TableReader {
                    "there is no column password or password_hash; `users generate --names` makes "
                    "passwords, and --no-password is for users with certificates");
     return false;
+  }
+
+  bool IsIgnored(const std::string& title) const {
+    return std::ranges::count(settings_.ignored_columns, title) > 0;
+  }
+
+  void LeaveOut(size_t line, const std::string& title) {
+    if (IsIgnored(title)) return;
+    const std::string column = "the column " + auth::Quoted(title);
+    if (std::ranges::count(kDescriptiveTitles, PlainTitle(title)) > 0)
+      return import_.Note(line, column + " is left out; known: " + kKnownColumns);
+    import_.Refuse(line, absl::StrCat(column,
+                                      " is unknown, and may be meant to restrict users; if "
+                                      "it is not, add --ignore-column ",
+                                      auth::Quoted(title), "; known: ", kKnownColumns));
   }
 
   void ReadCells(const CsvReader::Row& cells) {
@@ -248,6 +286,12 @@ class TableReader {
                               absl::StrCat("the row has more than ", columns_.size(),
                                            " cells; put a cell with the separator in quotes",
                                            titles_.empty() ? ", or add a header with 'name'" : ""));
+      }
+      // A first column without a title numbers the rows.
+      if (i > 0 && !cells.cells[i].empty() && titles_[i].empty() && !IsIgnored("")) {
+        return import_.Refuse(cells.line, absl::StrCat("column ", i + 1,
+                                                       " has a value but no "
+                                                       "title; add one, or --ignore-column ''"));
       }
       if (i >= columns_.size() || columns_[i] == kNoColumn) continue;
       row[columns_[i]] = cells.cells[i];
@@ -292,13 +336,16 @@ class TableReader {
     std::string password;
     if (const std::string flaw = ReadPassword(row, &user, &password); !flaw.empty())
       return import_.Refuse(line, flaw);
-    for (const auto& [column, flag] : {std::pair(kSuperuserColumn, &user.superuser),
-                                       std::pair(kDisabledColumn, &user.disabled)}) {
+    bool enabled = false;
+    for (const auto& [column, flag] :
+         {std::pair(kSuperuserColumn, &user.superuser), std::pair(kEnabledColumn, &enabled),
+          std::pair(kDisabledColumn, &user.disabled)}) {
       const std::optional<bool> value = ParseCellFlag(row[column]);
       if (!value.has_value())
         return import_.Refuse(line, auth::Quoted(row[column]) + " is neither true nor false");
       *flag = *value;
     }
+    user.disabled |= has_enabled_ && !enabled;
     user.client_id = row[kClientIdColumn];
     user.note = row[kNoteColumn];
     user.roles = absl::StrSplit(row[kRolesColumn], absl::ByAnyChar(",;|"), absl::SkipWhitespace());
@@ -313,6 +360,7 @@ class TableReader {
   EmqxRules rules_;
   std::vector<std::string> titles_;
   std::vector<TableColumn> columns_;  // by the place in a row
+  bool has_enabled_ = false;
 };
 
 }  // namespace
@@ -323,7 +371,7 @@ void ReadTable(std::string_view text, Import* import) {
     return import->Refuse(0, flaw);
   TableReader reader(import);
   const size_t first = text.find_first_not_of(" \t\n");
-  first != text.npos&& text[first] == '[' ? reader.ReadJson(text) : reader.ReadCsv(text);
+  first != text.npos&& text[first] == '[' ? reader.ReadList(text) : reader.ReadCsv(text);
   reader.Finish();
 }
 

@@ -55,6 +55,8 @@ TEST(HttpAnswerTest, WhatIsNoDecisionLetsNobodyIn) {
         Answer(200, R"({"result":"deny","result":"allow"})"),
         Answer(200, R"({"result":"allow","is_superuser":"no"})"),
         Answer(200, R"({"result":"allow","expire_at":-1})"),
+        Answer(200,
+               R"({"result":"allow","acl":[{"permission":"deny","action":"all","topic":"a/*"}]})"),
         Answer(200, R"({"result":"allow","acl":"none"})")}) {
     const Decision decision = Decide(answer, true);
     EXPECT_EQ(decision.kind, Kind::kDeny) << answer.body;

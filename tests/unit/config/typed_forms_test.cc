@@ -84,6 +84,13 @@ TEST(TypedForms, AliasesAreBounded) {
   EXPECT_THAT(ResultOf(yaml), HasSubstr("aliases make the document too large"));
 }
 
+TEST(TypedForms, AliasesAreBoundedInBytes) {
+  std::string yaml = "a: &a " + std::string(1 << 20, 'x') + "\nb:\n";
+  for (int i = 0; i < 33; ++i)
+    yaml += "- *a\n";
+  EXPECT_THAT(ResultOf(yaml), HasSubstr("they may add 33554432 bytes"));
+}
+
 TEST(TypedForms, ARestrictionWithoutEffectIsWarnedOf) {
   const std::pair<const char*, const char*> cases[] = {
       {"listeners: [{url: 'tcp://[::1]', authentication: ['']}]", "is empty, so it restricts"},

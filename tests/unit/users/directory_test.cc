@@ -150,6 +150,22 @@ TEST_F(DirectoryTest, OwnRulesComeFirstAndRolesAreCompiledOnce) {
   EXPECT_TRUE(absl::IsResourceExhausted(Commit({EntryKind::kUser, "x", Encode(Device("x"))})));
 }
 
+TEST_F(DirectoryTest, RightsSaySinceWhenAllPasswordsAreNew) {
+  User ann = Device("ann");
+  Put(ann);
+  now_ = 50;
+  ann.passwords.insert(ann.passwords.begin(), *auth::QuickHash("new"));
+  Put(ann);
+  EXPECT_EQ(directory_.RightsOf("ann")->passwords_since, 0);
+  now_ = 90;
+  ann.passwords.pop_back();
+  Put(ann);
+  EXPECT_EQ(directory_.RightsOf("ann")->passwords_since, 50);
+  catalog_.SetCurrentUntil(0);  // it learns of this one late
+  Put(Device("ann"));
+  EXPECT_EQ(directory_.RightsOf("ann")->passwords_since, 0);
+}
+
 TEST_F(DirectoryTest, UnknownNamesGetTheKindsOfHashesThatUsersHave) {
   Put(Device("quick"));
   Put(User{"slow",

@@ -41,6 +41,7 @@ TEST(ImportTest, ASpreadsheetsCsvGivesTheSameUsers) {
            "no\t\"=\"\"007\"\"\"\ta,\"b\tx;y\n",
            "name, password, roles, disabled\r007, \"a,\"\"b\", x;y, 0\r# old\r"
            "name, password, roles, disabled\rbob, c, , TRUE\r",
+           ",name,password,roles,Active,Location\n0,007,\"a,\"\"b\",x;y,1,hall\n1,bob,c\n",
        })
     EXPECT_EQ(Summary(text), "007:a,\"b:2 bob:c:0:off ") << text;
 }
@@ -65,6 +66,13 @@ TEST(ImportTest, ABadRowIsNamedByItsLine) {
            {"{\n\"clients\": [\n{\"username\": \"]\\\"\"},\n{\"username\": \"\"}]}",
             "f:4: name: ''"},
            {"{\n\"clients\": [,]}", "f: line 2 is not JSON"},
+           {"name,password,\na,b,false\n", "f:2: column 3 has a value but no title"},
+           {"name,password\na,b" + std::string(20'000, ','), "f:2: the row has more than 16384"},
+           {"name,password\na," + std::string(70'000, 'b'), "f:2: a cell has more than 65535"},
+           {R"([{"name":"a","password":"b","Disabled":true,"disabled":false}])", "mean the same"},
+           {"{\"clients\": [\n{\"username\": \"a\", \"disabled\": \"true\"}]}",
+            "f:2: allowed: true"},
+           {"{\"clients\": [\n{\"disabled\": true, \"disabled\": false}]}", "line 2 has the key"},
        })
     EXPECT_THAT(Summary(text), HasSubstr(error));
 }

@@ -1,0 +1,37 @@
+// Users and roles that are valid, but hardly do what their author meant.
+//
+// Purpose: the warnings of the admin API when a user is made, and of the log about what an earlier
+// release has stored. Thread: pure.
+#pragma once
+
+#include <cstddef>
+#include <string>
+#include <vector>
+
+#include "broker/auth/rules_file.h"
+#include "broker/catalog/table.h"
+#include "broker/users/ties.h"
+#include "broker/users/user.h"
+
+namespace skein::users {
+
+// What the node's configuration means for built-in users.
+struct Surroundings {
+  // Whether the node's rules let a user without roles and rules use a topic that nobody has named.
+  bool OpenTo(const User& user) const;
+
+  auth::RulesPtr rules;                // null: everything is allowed
+  std::vector<std::string> listeners;  // where built-in users log in
+  bool any_client_id = false;          // a user that is not tied chooses its client id
+};
+
+// The cause and the remedy; empty: there is nothing to say. rules: as CompiledRules::Of() has them.
+std::string WarningOf(const User& user, const auth::RulesPtr& rules, const Surroundings& node);
+
+inline constexpr size_t kMostStoredWarnings = 20;
+
+// Of what the table has and a change could not bring: client ids with two users, and denials that
+// match nobody. Scans the table. Behind kMostStoredWarnings one more says how many are left out.
+std::vector<std::string> WarningsOf(const catalog::Table& table, const Ties& ties);
+
+}  // namespace skein::users

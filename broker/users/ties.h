@@ -1,0 +1,38 @@
+// Which user is tied to a client id.
+//
+// Purpose: answers at each login, without a scan. A user that is tied to its own name is found in
+// the table itself, so only other ties take memory here. Owner: Directory. Thread: OnUpdate() on
+// the catalog's shard, the rest on any. Limits: a replaced table is scanned once.
+#pragma once
+
+#include <string>
+#include <string_view>
+
+#include "absl/base/thread_annotations.h"
+#include "absl/container/flat_hash_map.h"
+#include "absl/container/inlined_vector.h"
+#include "broker/base/mutex.h"
+#include "broker/catalog/catalog.h"
+
+namespace skein::users {
+
+bool IsTied(const catalog::Table& table, std::string_view user_name, std::string_view client_id);
+
+class Ties {
+ public:
+  void OnUpdate(const catalog::Update& update);
+
+  // A user of `table` other than `user_name` that is tied to the id; empty: there is none. The
+  // table is the catalog's, or that with a batch whose own ties are distinct.
+  std::string OtherUser(const catalog::Table& table, std::string_view user_name,
+                        std::string_view client_id) const;
+
+ private:
+  // Several only where release 25255be has stored them.
+  using UsersById = absl::flat_hash_map<std::string, absl::InlinedVector<std::string, 1>>;
+
+  mutable Mutex mutex_;
+  UsersById users_ ABSL_GUARDED_BY(mutex_);
+};
+
+}  // namespace skein::users
