@@ -9,7 +9,7 @@
 #   --release NAME       default: mq
 #   --arch amd64|arm64   build for these machines and run only on them; default: the architecture of the cluster's machines
 #
-# Example: deploy/kubernetes.sh --registry registry.example/iot -- --set auth.builtin=true
+# Example: deploy/kubernetes.sh --registry registry.example/iot -- -f helm/skeinmq/examples/fleet.yaml
 #
 # It needs Docker, kubectl and Helm 3.14 or newer. Run it again to upgrade: the release keeps its values.
 set -euo pipefail

@@ -37,6 +37,9 @@ def test_five_commands_give_a_thousand_devices_their_own_topics(tmp_path):
                     client.publish(f"devices/{device['name']}/t", b"x", qos=1)
                     client.publish(f"devices/{devices[number - 1]['name']}/t", b"x", qos=1, ok=(0x87,))
                     client.send(wire.disconnect(5))
+            with contextlib.closing(Client(nodes[0].address, 5)) as thief:
+                thief.send(wire.connect(5, devices[2]["name"], user=devices[1]["name"], password=devices[1]["password"]))
+                thief.expect(wire.CONNACK, reason=0x85)
     finally:
         place.api.controllers.stop()
         os.killpg(place.terminal.shell.pid, signal.SIGKILL)  # the port-forward still runs

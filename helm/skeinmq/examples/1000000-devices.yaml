@@ -6,3 +6,7 @@ resources:
   requests: {cpu: "4", memory: 16Gi, ephemeral-storage: 256Mi}
   limits: {memory: 16Gi, ephemeral-storage: 1Gi}
 persistence: {size: 128Gi}
+# A built-in user may do what its roles allow, and without a role nothing (docs/users.md).
+auth:
+  builtin: true
+  rules: {default: deny, rules: [{allow: all, users: [skeinmq], topics: ["#"]}]}

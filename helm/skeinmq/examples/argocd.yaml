@@ -5,6 +5,7 @@ admin: {existingSecret: mq-admin} # key `token`
 auth:
   enabled: false
   users: [{name: backend, secret: mq-backend}] # key `password`
+  rules: {default: deny, rules: [{allow: all, users: [backend], topics: ["#"]}]}
 internalTls: {mode: certManager}
 backup:
   schedule: "17 3 * * *"

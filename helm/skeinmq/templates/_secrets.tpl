@@ -29,3 +29,24 @@ since etcd looks the names up to see whether a peer's address is one of theirs.
 {{ .name }}-tls: {{ prepend (values .members | sortAlpha) "localhost" | toJson }}
 {{- end }}
 {{- end -}}
+
+{{/* Of a connector or an authenticator: the names of its fields that seem to hold a secret in the clear, with commas. */}}
+{{- define "skeinmq.fieldsWithSecrets" -}}
+{{- $named := "(?i)^[^:=]*(auth|key:|key\\.pem|token|secret|pass|cookie|signature|jaas)" -}}
+{{- $url := "(?i)://[^/]*:[^/]*@|[?& ]([a-z_-]*(password|token|key|secret|sig|auth|code)|p)=|://[^/]+/.*[a-z0-9_]{20}" -}}
+{{- $patterns := dict "password" "." "signing_secret" "." "url" $url "jwks_url" $url "headers" $named "properties" $named -}}
+{{- $found := list -}}
+{{- range $field, $pattern := $patterns -}}
+  {{- $value := get $ $field -}}
+  {{- $texts := list -}}
+  {{- if kindIs "map" $value -}}
+    {{- range $key, $each := $value }}{{ $texts = append $texts (print $key ": " $each) }}{{ end -}}
+  {{- else if $value -}}
+    {{- $texts = toStrings (ternary $value (list $value) (kindIs "slice" $value)) -}}
+  {{- end -}}
+  {{- range $texts -}}
+    {{- if and (regexMatch $pattern .) (not (contains "${" .)) }}{{ $found = append $found $field }}{{ end -}}
+  {{- end -}}
+{{- end -}}
+{{- uniq $found | join ", " -}}
+{{- end -}}
