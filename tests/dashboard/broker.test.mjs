@@ -71,8 +71,8 @@ class Broker {
   client(index, clientId, fields = {}) {
     return mqtt.connect(`mqtt://127.0.0.1:${this.port(index)}`, { clientId, protocolVersion: 5, reconnectPeriod: 0, ...fields });
   }
-  ask(path, method = "GET") {
-    return fetch(`${this.url}/api/v1/${path}`, { method, headers: { Authorization: `Bearer ${TOKEN}` } });
+  ask(path, method = "GET", body = undefined) {
+    return fetch(`${this.url}/api/v1/${path}`, { method, body, headers: { Authorization: `Bearer ${TOKEN}` } });
   }
   async stop() {
     this.process.kill("SIGTERM");
@@ -307,7 +307,13 @@ test("a role and a user are added; the device logs in, is given a new password, 
   await visit.text("of hall 3");
   assert.deepEqual((await (await broker.ask("roles/sensor")).json()).rules, before);
   await visit.go("#/users", "Users");
-  await visit.submit("Add a user", { "User name": "pump-17", "Roles, in order": "sensor" }, "Add");
+  await page.getByRole("button", { name: "Add a user" }).click();
+  const form = page.getByRole("dialog");
+  await form.getByLabel("User name").fill("pump-17");
+  await form.getByText("this configuration lets the user use any topic").waitFor();
+  await form.getByRole("button", { name: "sensor" }).click();
+  await form.getByText("any topic").waitFor({ state: "detached" });
+  await form.getByRole("button", { name: "Add", exact: true }).click();
   const logIn = async () => {
     const client = broker.client(3, "pump-17", { username: "pump-17", password: await page.locator(".secret").innerText() });
     await connected(client);
@@ -333,6 +339,18 @@ test("a role and a user are added; the device logs in, is given a new password, 
   await visit.go("#/users/pump-17", "pump-17");
   await visit.submit("Delete");
   await visit.text("0 built-in users.");
+  await visit.close();
+});
+
+test("roles have pages, and a new one replaces none of another page", async () => {
+  const roles = Array.from({ length: 60 }, (_, number) => ({ name: `line-${100 + number}`, rules: [] }));
+  await broker.ask("user-changes", "POST", JSON.stringify({ roles }));
+  const visit = await signedIn("#/roles");
+  await visit.submit("Add a role", { "Role name": "line-159" }, "Save");
+  await visit.text("There is a role line-159 already.");
+  await visit.page.getByRole("button", { name: "Cancel" }).click();
+  await visit.page.getByRole("button", { name: "Next" }).click();
+  await visit.page.getByRole("heading", { name: "line-159" }).waitFor();
   await visit.close();
 });
 

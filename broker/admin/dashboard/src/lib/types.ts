@@ -316,4 +316,5 @@ export interface Role {
 export interface Changed {
   silent_nodes?: string[];
   password?: string; // if the node has generated one
+  warnings?: string[]; // the user has wider rights than it seems to
 }

@@ -2,22 +2,30 @@
 import { useState } from "preact/hooks";
 import { ask, doneText, segment } from "../lib/api";
 import { plural } from "../lib/format";
-import { usePoll } from "../lib/poll";
+import { useCursors, usePoll } from "../lib/poll";
 import { hashOf } from "../lib/route";
 import { EXAMPLE_RULES, rulesOfText, rulesText } from "../lib/rules";
 import type { Changed, Role } from "../lib/types";
 import { ConfirmButton } from "../ui/confirm";
 import { FormButton, FormDialog } from "../ui/form_dialog";
 import { Empty, Field, Loading, Problem, TextArea, Title } from "../ui/parts";
+import { Pages } from "../ui/table";
 
-// role: to be changed; none: a new one, whose name must not be among `taken`, for PUT would replace that role.
-function RoleForm({ role, taken = [], close, done }: { role?: Role; taken?: string[]; close: () => void; done: () => void }) {
+const PAGE = 50;
+
+async function roleExists(name: string): Promise<boolean> {
+  const { roles } = await ask<{ roles: Role[] }>("roles", { parameters: { prefix: name, limit: 1 } });
+  return roles[0]?.name === name;
+}
+
+// role: to be changed; none: a new one, whose name must be free, for PUT would replace that role.
+function RoleForm({ role, close, done }: { role?: Role; close: () => void; done: () => void }) {
   const [opened] = useState(role); // the revision that the operator saw
   const [name, setName] = useState(role?.name ?? "");
   const [rules, setRules] = useState(role ? rulesText(role.rules) : EXAMPLE_RULES);
   const [note, setNote] = useState(role?.note ?? "");
   const submit = async () => {
-    if (taken.includes(name)) throw new Error(`There is a role ${name} already. Edit it, or choose another name.`);
+    if (!opened && (await roleExists(name))) throw new Error(`There is a role ${name} already. Edit it, or choose another name.`);
     const body = { rules: rulesOfText(rules), note };
     const answer = await ask<Changed>(`roles/${segment(name)}`, { method: "PUT", body, revision: opened?.revision });
     done();
@@ -54,8 +62,12 @@ function RolePanel({ role, done }: { role: Role; done: () => void }) {
 }
 
 export function RolesScreen() {
-  const { data, error, refresh } = usePoll("roles", (signal) => ask<{ roles: Role[] }>("roles", { signal }), 2_000);
-  const form = (close: () => void) => <RoleForm taken={data?.roles.map((role) => role.name)} close={close} done={refresh} />;
+  const [cursors, setCursors] = useCursors("");
+  const cursor = cursors[cursors.length - 1];
+  const { data, error, refresh } = usePoll(`roles ${cursor}`, (signal) =>
+    ask<{ roles: Role[]; next: string | null }>("roles", { parameters: { limit: PAGE, cursor }, signal }),
+  2_000);
+  const form = (close: () => void) => <RoleForm close={close} done={refresh} />;
   return (
     <>
       <Title aside={data && <FormButton needs="PUT roles/{name}" label="Add a role" primary form={form} />}>Roles</Title>
@@ -64,6 +76,7 @@ export function RolesScreen() {
       {!data && !error && <Loading />}
       {data?.roles.length === 0 && <Empty>There are no roles.</Empty>}
       {data?.roles.map((role) => <RolePanel key={role.name} role={role} done={refresh} />)}
+      {data && <Pages cursors={cursors} next={data.next} turn={setCursors} />}
     </>
   );
 }

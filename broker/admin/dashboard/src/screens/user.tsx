@@ -3,13 +3,14 @@ import { useState } from "preact/hooks";
 import { ask, doneText, segment } from "../lib/api";
 import { useAllowed } from "../lib/caller";
 import { plural } from "../lib/format";
-import { usePoll } from "../lib/poll";
+import { usePoll, useSettled } from "../lib/poll";
 import { hashOf } from "../lib/route";
-import { EXAMPLE_RULES, rulesOfText, rulesText } from "../lib/rules";
+import { rulesOfText, rulesText } from "../lib/rules";
 import type { Changed, Role, User } from "../lib/types";
 import { ConfirmButton } from "../ui/confirm";
 import { FormButton, FormDialog } from "../ui/form_dialog";
 import { Check, Facts, Field, Loading, Pill, Problem, TextArea, Title } from "../ui/parts";
+import { complain } from "../ui/toast";
 
 export interface Secret {
   name: string;
@@ -50,6 +51,32 @@ function PasswordField({ value, onInput }: { value: string; onInput: (value: str
   );
 }
 
+const OFFERED_ROLES = 12;
+
+// Offers the roles that begin with what follows the last comma.
+function RolePicker({ typed, onInput }: { typed: string; onInput: (value: string) => void }) {
+  const chosen = typed.split(",").map((each) => each.trim());
+  const prefix = useSettled(chosen.pop() ?? "");
+  const { data } = usePoll(`roles ${prefix}`, (signal) =>
+    ask<{ roles: Role[] }>("roles", { parameters: { prefix, limit: OFFERED_ROLES }, signal }),
+  0);
+  return (
+    <div class="row" role="group" aria-label="Pick a role">
+      {data?.roles.filter(({ name }) => !chosen.includes(name)).map(({ name }) => (
+        <button key={name} type="button" class="button button-small" onClick={() => onInput(`${[...chosen, name].join(", ")}, `)}>
+          {name}
+        </button>
+      ))}
+    </div>
+  );
+}
+
+function WithoutRole() {
+  const { data } = usePoll("open", (signal) => ask<{ open_without_role?: boolean }>("users", { parameters: { limit: 1 }, signal }), 0);
+  if (!data?.open_without_role) return <p class="quiet small">Without a role or a rule, the rules of the node decide.</p>;
+  return <p class="notice notice-warn">Without a role or a rule, this configuration lets the user use any topic.</p>;
+}
+
 // user: to be changed; none: a new one.
 export function UserForm({ user, close, done, generated }: { user?: User; close: () => void } & Changing) {
   const [opened] = useState(user); // the revision that the operator saw
@@ -60,7 +87,6 @@ export function UserForm({ user, close, done, generated }: { user?: User; close:
   const [rules, setRules] = useState(rulesText(user?.rules ?? []));
   const [superuser, setSuperuser] = useState(user?.superuser ?? false);
   const [note, setNote] = useState(user?.note ?? "");
-  const { data: known } = usePoll("roles", (signal) => ask<{ roles: Role[] }>("roles", { signal }), 0);
   const submit = async () => {
     // The name of a role may have a comma: what was not edited is not split again.
     const names = roles === opened?.roles.join(", ") ? opened.roles : roles.split(",").map((each) => each.trim()).filter(Boolean);
@@ -70,6 +96,7 @@ export function UserForm({ user, close, done, generated }: { user?: User; close:
       : await ask<Changed>("users", { method: "POST", body: { name, ...fields, ...(password ? { password } : {}) } });
     if (answer.password) generated({ name, password: answer.password });
     done();
+    for (const warning of answer.warnings ?? []) complain(`Warning: ${warning}.`);
     return doneText(`${name} is ${opened ? "changed" : "added"}.`, answer);
   };
   return (
@@ -81,15 +108,14 @@ export function UserForm({ user, close, done, generated }: { user?: User; close:
         </div>
       )}
       <div class="row">
-        <Field
-          id="roles" label="Roles, in order, with commas" value={roles} onInput={setRoles}
-          placeholder={known?.roles.map((role) => role.name).join(", ")}
-        />
+        <Field id="roles" label="Roles, in order, with commas" value={roles} onInput={setRoles} />
         <Field id="client-id" label="Only this client id (optional)" value={clientId} onInput={setClientId} mono />
       </div>
-      <TextArea id="rules" label="Own rules, asked first (optional)" value={rules} onInput={setRules} placeholder={EXAMPLE_RULES} />
+      <RolePicker typed={roles} onInput={setRoles} />
+      <TextArea id="rules" label="Own rules, asked first (optional)" value={rules} onInput={setRules} />
       <Field id="note" label="Note" value={note} onInput={setNote} />
       <Check label="Superuser: no rule is asked" checked={superuser} onInput={setSuperuser} />
+      {!superuser && roles.trim() === "" && rules.trim() === "" && <WithoutRole />}
     </FormDialog>
   );
 }
