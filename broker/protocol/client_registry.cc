@@ -239,8 +239,10 @@ void ClientRegistry::End(PartitionId partition, Place place, bool late) {
 void ClientRegistry::EndFound(PartitionId partition) {
   for (const InsuredWills::Found& found : insured_.TakeDue(partition))
     EndFound(found);
-  for (const InsuredWills::Found& found : insured_.ListUnretained(partition))
-    wills_.RetainLate({{}, found.will, 0, found.ended_by});
+  for (const InsuredWills::Found& found : insured_.ListUnretained(partition)) {
+    if (wills_.IsAllowed(found.client_id, found.user_name, *found.will))
+      wills_.RetainLate({{}, found.will, 0, found.ended_by});
+  }
   waits_ |= insured_.any_found();
 }
 
@@ -266,7 +268,9 @@ void ClientRegistry::EndFound(const InsuredWills::Found& found) {
   if (!ended) lost_.try_emplace(found.edge, Lost{state_.now, state_.options.partitions});
   entry.ended_at = found.ended_by;
   entry.insured = found.key.number;
-  if (insured_.IsSuperseded(found)) {
+  if (!wills_.IsAllowed(found.client_id, found.user_name, *found.will)) {
+    EndInsurance(partition, &entry);
+  } else if (insured_.IsSuperseded(found)) {
     wills_.RetainLate({{}, found.will, 0, found.ended_by});
     EndInsurance(partition, &entry);
   } else {

@@ -26,7 +26,7 @@ uint64_t InsuredWills::Insure(const ClientClaim& claim, NodeNumber edge) {
 session::ClientEntry InsuredWills::EntryOf(const ClientClaim& claim, NodeNumber edge,
                                            uint64_t number) const {
   session::ClientEntry entry{
-      EntryKind::kWill, {claim.partition, number}, claim.client_id, claim.id};
+      EntryKind::kWill, {claim.partition, number}, claim.client_id, claim.id, claim.user_name};
   entry.will = claim.will;
   if (edge != state_.options.node) entry.edge = edge;
   return entry;
@@ -101,6 +101,7 @@ void InsuredWills::Restore(const session::ClientEntry& entry) {
   Found found{entry.client_id, entry.key, entry.claim, entry.will};
   found.edge = static_cast<NodeNumber>(entry.edge.value_or(kNoNode));
   found.found_at = state_.now;
+  found.user_name = entry.user_name;
   EstimateEnd(entry.due, &found);
   found_[entry.key.partition].emplace(found.client_id, found);
 }

@@ -37,11 +37,12 @@ class InsuredWills {
     mqtt::MessagePtr will;
     NodeNumber edge = kNoNode;  // where the connection may still exist; kNoNode: it has ended
     TimeMs found_at = 0;
-    TimeMs ended_by = 0;      // what is retained later is newer than the will
-    bool at_start = false;    // this node may still lack what was retained while it was down
-    bool has_status = false;  // the will replaces what was retained during its connection
-    bool succeeded = false;   // a later connection of the client has been served
-    bool retained = false;    // ahead of its delivery
+    TimeMs ended_by = 0;         // what is retained later is newer than the will
+    bool at_start = false;       // this node may still lack what was retained while it was down
+    bool has_status = false;     // the will replaces what was retained during its connection
+    bool succeeded = false;      // a later connection of the client has been served
+    bool retained = false;       // ahead of its delivery
+    std::string user_name = {};  // empty also where release 25255be has recorded the will
   };
 
   InsuredWills(ShardState* state, ClientEntries* entries)

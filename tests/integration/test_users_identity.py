@@ -184,6 +184,12 @@ def connect_where(cluster, user, owned_by_a, **fields):
     raise AssertionError("the numbers have ended")
 
 
+def copies_of_will(cluster, client_id):
+    """Nobody waits for that record, so only the disks tell."""
+    exports = (skeinmqctl("store", "export", "--data-dir", cluster.folder / name).stdout for name in cluster.nodes)
+    return sum(f'"wills/{client_id}"' in export for export in exports)
+
+
 def test_a_revoked_login_leaves_no_will_over_a_failover(tmp_path):
     cluster = EtcdUsers(tmp_path)
     try:
@@ -193,8 +199,12 @@ def test_a_revoked_login_leaves_no_will_over_a_failover(tmp_path):
         users = users_with_own_roles(survivor, ("rotated", "narrowed", "rotated-later", "kept"))
         durable = {each: connect_where(cluster, user, True, lasting=True) for each, user in users.items()}
         transient = {each: connect_where(cluster, user, False) for each, user in users_with_own_roles(survivor, ("cut", "left")).items()}
-        for role in ("narrowed", "cut"):
+        for each, user in users_with_own_roles(survivor, ("cut-at-owner", "left-at-owner")).items():
+            transient[each] = connect_where(cluster, user, True)
+        for role in ("narrowed", "cut", "cut-at-owner"):
             api(survivor, f"/api/v1/roles/{role}", "PUT", {"rules": OWN_TOPICS})
+        for client_id, _ in transient.values():
+            wait_until(lambda client_id=client_id: copies_of_will(cluster, client_id) >= 2, DEADLINE, "the will is on two disks")
         ctl(survivor, "users", "rotate", "rotated")
         durable["rotated"][1].expect_closed(NOT_AUTHORIZED)
         cluster.kill("a")
@@ -202,10 +212,11 @@ def test_a_revoked_login_leaves_no_will_over_a_failover(tmp_path):
         ctl(survivor, "users", "rotate", "rotated-later")
         for client_id, _ in durable.values():
             end_session(survivor, client_id)
-        wanted = {durable["kept"][0], transient["left"][0]}
+        wanted = {durable["kept"][0], transient["left"][0], transient["left-at-owner"][0]}
         wait_until(lambda: wanted <= wills_at(survivor.address), DEADLINE, "the wills of those that were not revoked")
-        wait_until(lambda: any(f"access.refused client_id={transient['cut'][0]} " in each.log() for each in cluster.nodes.values()),
-                   DEADLINE, "the transient client's will is refused")
+        for each in ("cut", "cut-at-owner"):
+            line = f"access.refused client_id={transient[each][0]} "
+            wait_until(lambda line=line: any(line in other.log() for other in cluster.nodes.values()), DEADLINE, line)
         assert wills_at(survivor.address) == wanted
     finally:
         cluster.stop()
