@@ -194,6 +194,7 @@ void ClientRegistry::Handle(ShardAddress from, const ClientRelease& release) {
   const bool repeated = release.late && absl::c_linear_search(answered_, release.id);
   if (entry.state != State::kExpired && release.will && !repeated) {
     entry.will = release.will;
+    entry.will_allowed = true;
     entry.ended_at = std::min(entry.ended_at, release.ended_at);
     return End(partition, place, release.late || entry.state == State::kRejected);
   }
@@ -216,6 +217,11 @@ void ClientRegistry::End(PartitionId partition, Place place, bool late) {
     published_.push_back(published);
     waits_ = true;
   };
+  if (entry.will && !entry.will_allowed &&
+      !wills_.IsAllowed(place->first, entry.user_name, *entry.will)) {
+    entry.will = {};
+    EndInsurance(partition, &entry);
+  }
   if (!entry.will) return done();
   late |= state_.now - entry.ended_at >= kClaimPatienceMs;
   if (entry.will->retain()) {
@@ -233,8 +239,10 @@ void ClientRegistry::End(PartitionId partition, Place place, bool late) {
 void ClientRegistry::EndFound(PartitionId partition) {
   for (const InsuredWills::Found& found : insured_.TakeDue(partition))
     EndFound(found);
-  for (const InsuredWills::Found& found : insured_.ListUnretained(partition))
-    wills_.RetainLate({{}, found.will, 0, found.ended_by});
+  for (const InsuredWills::Found& found : insured_.ListUnretained(partition)) {
+    if (wills_.IsAllowed(found.client_id, found.user_name, *found.will))
+      wills_.RetainLate({{}, found.will, 0, found.ended_by});
+  }
   waits_ |= insured_.any_found();
 }
 
@@ -260,7 +268,9 @@ void ClientRegistry::EndFound(const InsuredWills::Found& found) {
   if (!ended) lost_.try_emplace(found.edge, Lost{state_.now, state_.options.partitions});
   entry.ended_at = found.ended_by;
   entry.insured = found.key.number;
-  if (insured_.IsSuperseded(found)) {
+  if (!wills_.IsAllowed(found.client_id, found.user_name, *found.will)) {
+    EndInsurance(partition, &entry);
+  } else if (insured_.IsSuperseded(found)) {
     wills_.RetainLate({{}, found.will, 0, found.ended_by});
     EndInsurance(partition, &entry);
   } else {

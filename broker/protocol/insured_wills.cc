@@ -26,7 +26,7 @@ uint64_t InsuredWills::Insure(const ClientClaim& claim, NodeNumber edge) {
 session::ClientEntry InsuredWills::EntryOf(const ClientClaim& claim, NodeNumber edge,
                                            uint64_t number) const {
   session::ClientEntry entry{
-      EntryKind::kWill, {claim.partition, number}, claim.client_id, claim.id};
+      EntryKind::kWill, {claim.partition, number}, claim.client_id, claim.id, claim.user_name};
   entry.will = claim.will;
   if (edge != state_.options.node) entry.edge = edge;
   return entry;
@@ -34,12 +34,14 @@ session::ClientEntry InsuredWills::EntryOf(const ClientClaim& claim, NodeNumber 
 
 void InsuredWills::Insure(const session::Session& session) {
   if (session.recorded() || session.will == nullptr || !session.will->message->retain()) return;
-  sessions_[session.token()] = Add({{.kind = EntryKind::kWill,
-                                     .key = {session.key.partition, ++state_.last_session_number},
-                                     .client_id = session.client_id(),
-                                     .user_name = std::string(session.user_name()),
-                                     .will = session.will->message},
-                                    session.will->trusted});
+  sessions_[session.token()] =
+      Add({{.kind = EntryKind::kWill,
+            .key = {session.key.partition, ++state_.last_session_number},
+            .client_id = session.client_id(),
+            .user_name = std::string(session.user_name()),
+            .will = session.will->message},
+           session.will->trusted,
+           session.principal == nullptr ? 0 : session.principal->account.id});
 }
 
 uint64_t InsuredWills::Add(Record record) {
@@ -60,7 +62,7 @@ void InsuredWills::Write(const Record& record) {
   }
   state_.Append(entry.key, session::Connected{entry.client_id, 0, 5,
                                               session::WillRecord{entry.will, 0, record.trusted},
-                                              entry.user_name});
+                                              entry.user_name, record.account});
 }
 
 void InsuredWills::WriteDeferred() {
@@ -99,6 +101,7 @@ void InsuredWills::Restore(const session::ClientEntry& entry) {
   Found found{entry.client_id, entry.key, entry.claim, entry.will};
   found.edge = static_cast<NodeNumber>(entry.edge.value_or(kNoNode));
   found.found_at = state_.now;
+  found.user_name = entry.user_name;
   EstimateEnd(entry.due, &found);
   found_[entry.key.partition].emplace(found.client_id, found);
 }
