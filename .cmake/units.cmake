@@ -2,7 +2,7 @@
 #
 # Most of a compiler's time goes into headers and their templates, and a unit pays for them once. The units `core` and `adapters` have the
 # code that runs for each message. Each has a cold twin, which is optimised less. Every library with a unit stands for `skein_product`,
-# which has the objects of all four. docs/development.md says how to choose a unit.
+# which has the objects of all four. docs/internals/development.md says how to choose a unit.
 
 # A unit's compiler takes up to 3 GiB.
 math(EXPR compilers "${SKEIN_MEMORY_MIB} / 3072")

@@ -1,6 +1,6 @@
 skein_subdirectories(base catalog mqtt session routing replication auth users trace net metrics connectors admin)
 
-# One shard: its parts in the order in which they may include each other, see docs/architecture.md.
+# One shard: its parts in the order in which they may include each other, see docs/internals/architecture.md.
 skein_library(shard_core UNIT core
   SOURCES
     topology/cluster_map.cc topology/node_queues.cc topology/node_routes.cc topology/route_order.cc

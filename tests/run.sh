@@ -6,7 +6,7 @@
 #   (nothing)        what must pass before a merge: all lanes
 #   --quick          the lane `quick`: unit tests, fuzz corpora, tidy, lint and conformance
 #   --rest           the other lanes
-#   --lane NAME      one lane: quick, integration, cluster, tsan or asan (docs/development.md)
+#   --lane NAME      one lane: quick, integration, cluster, tsan or asan (docs/internals/development.md)
 #   --all            every test with every build, hostile clients, the static analyzer, an upgrade from the last release (needs the
 #                    git history), and the chart on a real Kubernetes (needs micromamba)
 #   --fuzz SECONDS   run each fuzz target for so long, starting from its kept corpus
@@ -178,7 +178,7 @@ check_sources_alone() {
 }
 
 check_conformance_page() {
-  step "docs/conformance.md is up to date" - "$python" "$root/tests/conformance/report.py" --check \
+  step "docs/reference/conformance.md is up to date" - "$python" "$root/tests/conformance/report.py" --check \
     "$results/release-conformance.xml"
 }
 

@@ -2,7 +2,7 @@
 //
 // Purpose: an entry of the broker's own queues (HintQueue, DedupWindow) has no field for it, and
 // subscription identifiers mean nothing there: these carry it, lower half first
-// (docs/formats.md). Thread: pure.
+// (docs/internals/formats.md). Thread: pure.
 #pragma once
 
 #include <array>

@@ -1,7 +1,8 @@
 // For whom the messages of a hint queue are, and the client id that says so in the store.
 //
 // Purpose: a queue is for one partition, for one shared group there, or for several partitions
-// whose routes were unknown when its messages were published (docs/formats.md). Thread: pure.
+// whose routes were unknown when its messages were published (docs/internals/formats.md). Thread:
+// pure.
 #pragma once
 
 #include <cstddef>

@@ -1,6 +1,6 @@
 // What the shards counted, under the names that operators see.
 //
-// Purpose: ShardStats and Census as families; docs/metrics.md lists them. Thread: pure.
+// Purpose: ShardStats and Census as families; docs/reference/metrics.md lists them. Thread: pure.
 #pragma once
 
 #include <string>

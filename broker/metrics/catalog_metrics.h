@@ -1,6 +1,6 @@
 // The catalog's figures.
 //
-// Purpose: revision, lag, gate and size, as docs/metrics.md names them. Thread: any.
+// Purpose: revision, lag, gate and size, as docs/reference/metrics.md names them. Thread: any.
 #pragma once
 
 #include "broker/catalog/catalog.h"

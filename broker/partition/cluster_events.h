@@ -2,7 +2,7 @@
 //
 // Purpose: links come up and break, partitions change owners, members come and go: ClusterMap keeps
 // what is so, the others do what follows from it. Thread: confined to the shard. Source of the
-// rules: docs/architecture.md, "Several nodes".
+// rules: docs/internals/architecture.md, "Several nodes".
 #pragma once
 
 #include <vector>

@@ -1,8 +1,8 @@
 // Cluster state 1, and the state that follows from it.
 //
 // Purpose: release 43dda70 kept a cluster in many keys of etcd, with one copy of each partition
-// (docs/formats.md). These are the rules by which it becomes a ClusterState whose nodes are all
-// awaited. Thread: pure. Errors: DataLoss names the key that makes no sense.
+// (docs/internals/formats.md). These are the rules by which it becomes a ClusterState whose nodes
+// are all awaited. Thread: pure. Errors: DataLoss names the key that makes no sense.
 #pragma once
 
 #include <cstdint>

@@ -98,8 +98,8 @@ struct LinkFigures {
 };
 
 struct PeerNetOptions {
-  // What nodes say to each other, with the oldest that this program still speaks: docs/formats.md
-  // says what a new version is, and how nodes of both run side by side.
+  // What nodes say to each other, with the oldest that this program still speaks:
+  // docs/internals/formats.md says what a new version is, and how nodes of both run side by side.
   static constexpr uint32_t kProtocol = 8;
   static constexpr uint32_t kOldestProtocol = 8;
 

@@ -1,7 +1,7 @@
 // The frame of a record between nodes, and the numbers and texts in it.
 //
-// Purpose: writes and reads what docs/formats.md describes. For .cc files of this folder only.
-// Thread: pure.
+// Purpose: writes and reads what docs/internals/formats.md describes. For .cc files of this folder
+// only. Thread: pure.
 #pragma once
 
 #include <array>

@@ -3,9 +3,9 @@
 // Purpose: one piece of mail is one record: its size (4 bytes, little-endian, without themselves),
 // its kind, the shard that it is for, and what it says. What there is much of (publishes, their
 // answers, bytes of relayed clients) is flat and read where it lies; all else is a protobuf message
-// (letters.h). docs/formats.md has the layout. Thread: pure. Times cross as ages, since clocks
-// differ. Errors: all that a peer says is judged here, once, so that the shards need not doubt a
-// text or a number; what depends on their state they look at themselves.
+// (letters.h). docs/internals/formats.md has the layout. Thread: pure. Times cross as ages, since
+// clocks differ. Errors: all that a peer says is judged here, once, so that the shards need not
+// doubt a text or a number; what depends on their state they look at themselves.
 #pragma once
 
 #include <cstddef>

@@ -33,7 +33,7 @@ OrderedJson MessageJson(const mqtt::Message& message) {
   return json;
 }
 
-// The broker's own queues have names that no client can have, see docs/formats.md.
+// The broker's own queues have names that no client can have, see docs/internals/formats.md.
 const char* TypeOfQueue(std::string_view client_id) {
   if (!client_id.starts_with('\0')) return "session";
   return client_id.substr(1).starts_with("outbox/") ? "outbox" : "dedup_window";

@@ -27,7 +27,7 @@ image:
 # -- Names of pull secrets, as `[{name: regcred}]`.
 imagePullSecrets: []
 
-# -- Configuration of the broker, as in docs/configuration.md with nested keys; it is merged over what the chart makes.
+# -- Configuration of the broker, as in docs/reference/configuration.md with nested keys; it is merged over what the chart makes.
 # `listeners` and `authentication` have values of their own, see below.
 config:
   # Event loop threads. 0 would be one a core of the machine, whatever the pod's share of it.
@@ -54,7 +54,7 @@ listeners:
     port: 1883
     # Authenticators by name; default: `users` and those of auth.authenticators. []: none, see allow_anonymous.
     # authentication: [users]
-    # More fields of the listener (docs/configuration.md), for example {allow_anonymous: true, max_connections: 20000}.
+    # More fields of the listener (docs/reference/configuration.md), for example {allow_anonymous: true, max_connections: 20000}.
     options: {}
     service:
       enabled: true
@@ -123,7 +123,7 @@ auth:
   mountUsers: false
   # -- Users and roles that `skeinmqctl users` and the API manage at run time (docs/users.md), asked last. Needs persistence.
   builtin: false
-  # -- More entries of the key `authentication` (docs/configuration.md), asked after the users. Their `headers` go to a Secret.
+  # -- More entries of the key `authentication` (docs/reference/configuration.md), asked after the users. Their `headers` go to a Secret.
   authenticators: []
   # -- Names of Secrets for their files (`secret_file`, `headers_file`, ...), mounted at /etc/skeinmq/secrets/NAME.
   secrets: []

@@ -1,8 +1,9 @@
 // The value under which a frame of records stands in a partition's log.
 //
 // Purpose: a header with the format and the chain hash in front of a serialized v1::Frame
-// (docs/formats.md). Each chain hash covers its frame and, by its seed, all frames before: what is
-// damaged, missing or out of order does not go unseen. Thread: plain functions, any thread.
+// (docs/internals/formats.md). Each chain hash covers its frame and, by its seed, all frames
+// before: what is damaged, missing or out of order does not go unseen. Thread: plain functions, any
+// thread.
 #pragma once
 
 #include <cstddef>

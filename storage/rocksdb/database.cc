@@ -119,7 +119,7 @@ rocksdb::ColumnFamilyOptions MakeFamilyOptions(const DatabaseOptions& options,
   table.cache_index_and_filter_blocks = cache != nullptr;
   table.filter_policy.reset(rocksdb::NewBloomFilterPolicy(10));
   // Not the library's defaults, which change: RocksDB 7.8 has to read what any build writes
-  // (docs/formats.md), and table_format.h knows only these.
+  // (docs/internals/formats.md), and table_format.h knows only these.
   table.format_version = 5;
   table.checksum = rocksdb::kXXH3;
   table.index_type = rocksdb::BlockBasedTableOptions::kBinarySearch;

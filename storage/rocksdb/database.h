@@ -27,7 +27,7 @@ namespace skein::storage {
 
 class DiskSpace;
 
-// The column families, docs/formats.md.
+// The column families, docs/internals/formats.md.
 enum class Family : uint8_t { kDefault, kLog, kState, kQueue, kBodies, kRetained };
 inline constexpr size_t kFamilies = 6;
 inline constexpr std::array<const char*, kFamilies> kFamilyNames = {

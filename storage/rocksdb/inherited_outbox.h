@@ -2,9 +2,9 @@
 //
 // Purpose: that release kept a node's outbox in the log of a partition, whichever node owned it.
 // Now a partition's log is its owner's, and overwrites the others. So the messages wait in
-// <data_dir>/inherited-outbox until the node owns a partition (docs/formats.md). Thread: any, one
-// at a time; all functions wait for the disk. Limits: a file holds about kOutboxPageBytes. Errors:
-// they name the file.
+// <data_dir>/inherited-outbox until the node owns a partition (docs/internals/formats.md). Thread:
+// any, one at a time; all functions wait for the disk. Limits: a file holds about kOutboxPageBytes.
+// Errors: they name the file.
 #pragma once
 
 #include <cstdint>

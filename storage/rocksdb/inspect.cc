@@ -94,7 +94,8 @@ absl::StatusOr<PartitionSummary> StoreView::Summarize(session::PartitionId parti
   summary.last_frame = logs_[partition].last;
   summary.applied_frame = logs_[partition].applied;
   ForEachSession(partition, [&](const session::SessionImage& image) {
-    const bool of_client = !image.client_id.starts_with('\0');  // docs/formats.md has the others
+    const bool of_client =
+        !image.client_id.starts_with('\0');  // docs/internals/formats.md has the others
     summary.sessions += of_client;
     summary.connected += of_client && image.disconnected_at == kNever;
     summary.subscriptions += image.subscriptions.size();

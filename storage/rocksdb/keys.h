@@ -1,8 +1,8 @@
 // The keys of the column families.
 //
-// Purpose: one place that knows how a key is put together; docs/formats.md describes them. Numbers
-// are big endian, so that keys sort as the numbers do, and every key starts with its partition.
-// Thread: plain values, any thread.
+// Purpose: one place that knows how a key is put together; docs/internals/formats.md describes
+// them. Numbers are big endian, so that keys sort as the numbers do, and every key starts with its
+// partition. Thread: plain values, any thread.
 #pragma once
 
 #include <array>

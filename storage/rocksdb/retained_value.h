@@ -1,6 +1,6 @@
 // The value under a key of the family "retained".
 //
-// Purpose: the one place that knows its form; docs/formats.md describes it. Thread: any.
+// Purpose: the one place that knows its form; docs/internals/formats.md describes it. Thread: any.
 #pragma once
 
 #include <string>

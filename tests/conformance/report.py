@@ -1,4 +1,4 @@
-"""Writes docs/conformance.md: each normative statement, the tests that prove it, and their result.
+"""Writes docs/reference/conformance.md: each normative statement, the tests that prove it, and their result.
 
     SKEINMQD=build/release/cmd/skeinmqd/skeinmqd python3 -m pytest tests/conformance --junitxml=results.xml
     python3 tests/conformance/report.py results.xml            write the page
@@ -15,7 +15,7 @@ import xml.etree.ElementTree
 
 import statements
 
-PAGE = pathlib.Path(__file__).resolve().parents[2] / "docs" / "conformance.md"
+PAGE = pathlib.Path(__file__).resolve().parents[2] / "docs" / "reference" / "conformance.md"
 TITLES = {"3.1.1": "MQTT 3.1.1", "5.0": "MQTT 5.0"}
 INTRODUCTION = """# Conformance
 

@@ -124,7 +124,7 @@ class EtcdCluster:
         return log
 
     def state(self):
-        """What etcd has of the cluster (docs/formats.md)."""
+        """What etcd has of the cluster (docs/internals/formats.md)."""
         return self.etcd.values("/skeinmq/skeinmq/")["state"]
 
     def places(self):

@@ -24,7 +24,7 @@ from test_cluster import Cluster
 
 pytestmark = pytest.mark.tsan
 
-DOCUMENT = pathlib.Path(__file__).resolve().parents[2] / "docs/metrics.md"
+DOCUMENT = pathlib.Path(__file__).resolve().parents[2] / "docs/reference/metrics.md"
 TOKEN = "0123456789abcdef0123456789abcdef"
 LASTING = [(wire.SESSION_EXPIRY, 1000)]
 

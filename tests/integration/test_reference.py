@@ -23,12 +23,12 @@ def test_the_table_of_flags_is_what_help_prints():
     printed = subprocess.run([program(), "--help"], capture_output=True, text=True, check=True).stdout
     flags = set(re.findall(r"^  (?:-\w,)?(--[\w-]+)", printed, re.M))
     assert "--config" in flags
-    assert set(re.findall(r"`(--[\w-]+)", column(chapter(DOCS / "configuration.md", "Command line"), 1))) == flags
+    assert set(re.findall(r"`(--[\w-]+)", column(chapter(DOCS / "reference" / "configuration.md", "Command line"), 1))) == flags
 
 
 def test_each_refusal_that_a_page_names_is_explained():
-    explained = set(re.findall(r"0x\w\w", column((DOCS / "reason-codes.md").read_text(), 1)))
-    pages = [page for page in DOCS.glob("*.md") if page.name != "conformance.md"]
+    explained = set(re.findall(r"0x\w\w", column((DOCS / "reference" / "reason-codes.md").read_text(), 1)))
+    pages = [page for page in DOCS.rglob("*.md") if page.name != "conformance.md" and page.parent.name != "adr"]
     named = {code for page in pages for code in re.findall(r"\b0x[89A][0-9A-F]\b", page.read_text())}
     assert "0x97" in named
     assert named - explained == set()

@@ -1,8 +1,9 @@
 // What was published, promised and received: the judge of a simulated run.
 //
 // Purpose: knows every publication by its payload, every subscription by when it was acknowledged,
-// and says what of docs/architecture.md's promises was broken. It looks at nothing but what clients
-// can see. Thread: confined to the run. `event` counts what clients did and saw; it orders them.
+// and says what of docs/internals/architecture.md's promises was broken. It looks at nothing but
+// what clients can see. Thread: confined to the run. `event` counts what clients did and saw; it
+// orders them.
 #pragma once
 
 #include <cstdint>

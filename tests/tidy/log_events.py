@@ -1,4 +1,4 @@
-"""docs/log-events.md has a row for each event that the source logs as a warning or an error, with that level, and for no other.
+"""docs/reference/log-events.md has a row for each event that the source logs as a warning or an error, with that level, and for no other.
 
     python3 tests/tidy/log_events.py ROOT
 
@@ -15,7 +15,7 @@ import pathlib
 import re
 import sys
 
-PAGE = "docs/log-events.md"
+PAGE = "docs/reference/log-events.md"
 FOLDERS = ("broker", "cluster", "cmd", "storage")
 LOUD = {"kWarn": "warn", "kError": "error"}
 

@@ -6,7 +6,7 @@ import unittest
 
 import log_events
 
-MISSING = " has no row in docs/log-events.md"
+MISSING = " has no row in docs/reference/log-events.md"
 
 
 def row(name, levels="warn", remedy="Act."):

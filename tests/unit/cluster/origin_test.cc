@@ -1,4 +1,4 @@
-// The publisher of a message, between nodes: docs/formats.md.
+// The publisher of a message, between nodes: docs/internals/formats.md.
 #include <gtest/gtest.h>
 
 #include <string>

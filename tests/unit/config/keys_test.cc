@@ -47,9 +47,9 @@ TEST(Keys, EveryLimitHasAKey) {
   EXPECT_GE(fields, 20);
 }
 
-// Replace the tables of docs/configuration.md by what `skeinmqd --print-keys` prints.
+// Replace the tables of docs/reference/configuration.md by what `skeinmqd --print-keys` prints.
 TEST(Keys, DocumentationHasTheTables) {
-  const std::string document = ReadSource("docs/configuration.md");
+  const std::string document = ReadSource("docs/reference/configuration.md");
   std::istringstream table(PrintMarkdown());
   for (std::string row; std::getline(table, row);) {
     EXPECT_NE(document.find(row + "\n"), document.npos) << row;
