@@ -71,7 +71,7 @@ struct Limits {
   uint16_t max_topic_bytes = 4'096;
   // Bytes of the properties of a PUBLISH, which each receiver's queue may have to copy. Beyond:
   // 0x95.
-  uint32_t max_property_bytes = 128u << 10;
+  uint32_t max_property_bytes = 1u << 20;
   // Levels in a topic name or filter. Beyond: as above.
   uint16_t max_topic_levels = 32;
   // '+' in a filter. Beyond: 0x8F.

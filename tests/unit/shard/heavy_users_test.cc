@@ -215,6 +215,7 @@ TEST_F(HeavyUserTest, PropertiesAreBoundedAndTheirCopiesWaitForTheDisk) {
   NodeOptions options;
   options.limits.max_total_queued_bytes = 100 * kMegabyte;
   options.limits.max_waiting_bytes = kMegabyte;
+  options.limits.max_property_bytes = 128'000;
   Start(options);
   for (int i = 0; i < 100; ++i)
     scene().Away({"h" + std::to_string(i), "hog", 0, "hog"});
