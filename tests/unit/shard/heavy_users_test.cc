@@ -289,6 +289,17 @@ TEST_F(HeavyUserTest, OthersHaveAReserveOfSessionsAndSubscriptions) {
   EXPECT_EQ(Login("good", "late"), kOverQuota);
 }
 
+TEST_F(HeavyUserTest, AUserWhoHoldsMuchButLessHasTheReserveToo) {
+  NodeOptions options;
+  options.limits.max_sessions = 160;
+  Start(options);
+  for (int i = 0; i < 158; ++i)
+    ASSERT_EQ(Login(i < 58 ? "good" : "hog", "c" + std::to_string(i)), 0);
+  node().Advance(UserScale::kEveryMs);
+  EXPECT_EQ(Login("hog", "another"), kOverQuota);
+  EXPECT_EQ(Login("good", "device"), 0);
+}
+
 TEST(TallyTest, AHeavyUserIsFoundAmongAMillionLightOnes) {
   Tally tally;
   const UserKey hog = KeyOfUser("hog");
