@@ -17,10 +17,6 @@ constexpr TimeMs kUrgentSweepEveryMs = 100;
 // once.
 constexpr uint64_t kStepsOfQuota = 256;
 
-bool IsAbout(uint64_t bytes, uint64_t most) {
-  return bytes >= most - (most / 16);
-}
-
 // Other shards' parts are known only of the users who hold most there.
 UserHolding HoldingOf(UserKey user, const Holdings& own, const Holdings& node) {
   const auto known = own.users.find(user);
@@ -182,10 +178,9 @@ void QueueKeeper::Weigh(const Session& session) {
 void QueueKeeper::Add(const Queue& queue) {
   if (queue.bytes == 0) return;
   const uint64_t weight = std::max<uint64_t>(queue.weight, 1);
-  const uint64_t holders = std::max<uint64_t>(queue.bytes / weight, 1);
   UserHolding& holding = holdings_.users[queue.user];
   (queue.refuses ? holding.refusing : holding.dropping)
-      .Add({weight, queue.can_be_cut ? queue.bytes : 0, queue.sent / holders, queue.sent});
+      .Add({weight, queue.can_be_cut ? queue.bytes : 0, queue.sent / queue.holders(), queue.sent});
   if (queue.refuses) holdings_.refusing += weight;
   queues_.push_back(queue);
 }
@@ -279,7 +274,7 @@ uint64_t QueueKeeper::Cut(const Queue& queue, uint64_t excess) {
     return 0;
   }
   cut_ = true;
-  return cut / std::max<uint64_t>(queue.bytes / std::max<uint64_t>(queue.weight, 1), 1);
+  return cut / queue.holders();
 }
 
 // A batch at a time: what it has freed is known before the next one begins.

@@ -10,6 +10,7 @@
 // sixteenth of a queue at most, and sizes within a sixteenth count as equal.
 #pragma once
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <vector>
@@ -68,6 +69,11 @@ class QueueKeeper {
     uint64_t sent = 0;  // of `bytes`
     bool can_be_cut = false;
     bool refuses = false;
+
+    // How many queues share one of its payloads, on average.
+    uint64_t holders() const {
+      return std::max<uint64_t>(bytes / std::max<uint64_t>(weight, 1), 1);
+    }
   };
 
   bool RunSome(bool loading);

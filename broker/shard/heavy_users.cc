@@ -30,7 +30,7 @@ void HeavyUsers::Set(const Tally& tally, uint64_t bound, TimeMs now) {
   if (!any) return;
   heavy_at_ = now;
   for (const auto& [user, amount] : tally.users()) {
-    if (amount >= most - (most / 16)) heavy_.push_back(user);
+    if (IsAbout(amount, most)) heavy_.push_back(user);
   }
 }
 

@@ -25,6 +25,11 @@ inline UserKey KeyOfUser(std::string_view name) {
 // A shard reports so many users for each measure.
 inline constexpr size_t kUsersReported = 64;
 
+// An amount within a sixteenth of the largest one counts as equal to it.
+inline bool IsAbout(uint64_t amount, uint64_t most) {
+  return amount >= most - (most / 16);
+}
+
 // Bytes in some queues.
 struct Holding {
   uint64_t bytes = 0;
