@@ -266,9 +266,10 @@ def test_a_client_comes_and_goes(cluster, name):
         assert "another connection has this client id" in trace.wait("disconnected")["why"]
         second.disconnect()
         wait_until(lambda: trace.read() and trace.steps().count("disconnected") == 2, DEADLINE, "it is gone twice")
-        # Events of two nodes may have the same millisecond, or come with different reads.
-        trace.events.sort(key=lambda event: (event["time"], event["node"]))
-        assert trace.steps() == ["connected", "subscribed", "unsubscribed", "disconnected", "connected", "disconnected"]
+        # Only the events of one node have an order: a turn of its event loop has one time, read when the turn begins.
+        trace.events.sort(key=lambda event: event["node"])
+        assert [(event["node"], event["step"]) for event in trace.events] == [
+            ("a", "connected"), ("a", "subscribed"), ("a", "unsubscribed"), ("a", "disconnected"), ("b", "connected"), ("b", "disconnected")]
         assert "DISCONNECT" in trace.events[-1]["why"]
 
 
