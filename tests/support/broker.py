@@ -28,10 +28,15 @@ START_SECONDS = 60.0
 STOP_SECONDS = 60.0
 CRASHES = {-each for each in (signal.SIGABRT, signal.SIGBUS, signal.SIGFPE, signal.SIGILL, signal.SIGSEGV)}
 SANITIZER = re.compile(r"^.*(ERROR: \w*Sanitizer|WARNING: ThreadSanitizer|runtime error:).*$", re.M)
+SANITIZER_SUMMARY = re.compile(r"^SUMMARY: (.*\n)", re.M)
 
 
 class BrokerError(AssertionError):
     """The broker did not start, stop or behave as a process; the message carries its log."""
+
+    def __init__(self, message):
+        # First, since a summary of failures shows only the beginning of a message.
+        super().__init__("".join(SANITIZER_SUMMARY.findall(message)[:1]) + message)
 
 
 def external_address():
