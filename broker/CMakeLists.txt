@@ -19,7 +19,7 @@ skein_library(shard_core UNIT core
     clients/client_io.cc clients/clients.cc clients/load_shedder.cc clients/relayed_clients.cc clients/relays.cc
     node/core.cc
   COLD_SOURCES
-    topology/holdings.cc
+    topology/connected_users.cc topology/holdings.cc
     retained/sys_topics.cc
     shard/client_log.cc shard/connector_tracing.cc shard/heavy_users.cc
     dispatch/drop_report.cc

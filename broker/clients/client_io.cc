@@ -121,8 +121,8 @@ void ClientIo::Close(Connection& connection) {
   if (connection.handshaking) EndHandshake(connection);
   if (TransportOf(connection) != nullptr) transports_[connection.slot].reset();
   if (fd >= 0) {
+    if (!connection.internal) listeners_.CountClosed(fd, connection.listener);
     sockets_.Close(fd);
-    if (!connection.internal) listeners_.CountClosed(connection.listener);
     state_.stats.connections_closed.Add();
   }
   Release(connection);

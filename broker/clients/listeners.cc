@@ -7,31 +7,45 @@ constexpr auto kRelaxed = std::memory_order_relaxed;
 
 }  // namespace
 
-Refusal Listeners::Admit(uint16_t listener, const net::PeerAddress& peer,
-                         const ShardOptions& options, TimeMs now) {
+Refusal Listeners::Admit(const Accepted& accepted, const ShardOptions& options, TimeMs now) {
+  const uint16_t listener = accepted.listener;
   if (gatekeeper_ != nullptr) {
-    const Refusal refusal = gatekeeper_->Refuse(listener, peer, now);
+    const Refusal refusal = gatekeeper_->Refuse(listener, accepted.peer, now);
     if (refusal) return refusal;
   }
-  Entry& entry = entries_[listener];
-  const ListenerInfo& info = options.listeners[listener];
-  Refusal refusal;
-  if (connections_.fetch_add(1, kRelaxed) >= options.limits.max_connections)
-    refusal = {"limits.max_connections", ShedReason::kMaxConnections};
-  if (entry.connections.fetch_add(1, kRelaxed) >= info.max_connections)
-    refusal = {"the listener's max_connections", ShedReason::kListenerMaximum};
-  const bool crowded = entry.handshakes.fetch_add(1, kRelaxed) >= info.max_handshakes;
+  Refusal refusal = CountConnection(accepted, options);
+  const bool crowded = entries_[listener].handshakes.fetch_add(1, kRelaxed) >=
+                       options.listeners[listener].max_handshakes;
   const bool displaced = (crowded || refusal) && open_handshakes_.Displace(listener, now);
   if (crowded && !displaced)
     refusal = {"the listener's max_handshakes", ShedReason::kMaxHandshakes};
   if (!refusal) return refusal;
-  connections_.fetch_sub(1, kRelaxed);
-  entry.connections.fetch_sub(1, kRelaxed);
-  entry.handshakes.fetch_sub(1, kRelaxed);
+  CountClosed(accepted.fd, listener);
+  EndHandshake(listener);
   return refusal;
 }
 
-void Listeners::CountClosed(uint16_t listener) {
+Refusal Listeners::CountConnection(const Accepted& accepted, const ShardOptions& options) {
+  const uint64_t of_node = connections_.fetch_add(1, kRelaxed);
+  const uint64_t of_listener = entries_[accepted.listener].connections.fetch_add(1, kRelaxed);
+  const uint64_t node_bound = options.limits.max_connections;
+  const uint64_t listener_bound = options.listeners[accepted.listener].max_connections;
+  const bool few_files = accepted.share != net::FileShare::kClients;
+  const ConnectedUsers::Excess excess{few_files || of_node >= node_bound,
+                                      of_listener >= listener_bound};
+  if (!excess.of_node && !excess.of_listener) return {};
+  const bool within_reserve = accepted.share != net::FileShare::kProcess &&
+                              of_node < node_bound + ReserveOf(node_bound) &&
+                              of_listener < listener_bound + ReserveOf(listener_bound);
+  if (within_reserve && users_.AdmitToReserve(accepted.fd, accepted.listener, excess)) return {};
+  if (few_files)
+    return {"the process may open too few files (ulimit -n)", ShedReason::kMaxConnections};
+  if (excess.of_listener) return {"the listener's max_connections", ShedReason::kListenerMaximum};
+  return {"limits.max_connections", ShedReason::kMaxConnections};
+}
+
+void Listeners::CountClosed(int fd, uint16_t listener) {
+  users_.Forget(fd, listener);
   connections_.fetch_sub(1, kRelaxed);
   entries_[listener].connections.fetch_sub(1, kRelaxed);
 }

@@ -4,7 +4,8 @@
 // listener until CountClosed(), and among the handshakes until it has logged in; it may move to
 // another shard meanwhile. Owner: Broker. Thread: Add() and set_gatekeeper() before the shards run,
 // all else on any. Limits: Limits::max_connections, ListenerInfo::max_connections and
-// max_handshakes; the last is exceeded by those that are displaced, until their shards close them.
+// max_handshakes. The first two have a reserve (ConnectedUsers); the last is exceeded by those that
+// are displaced, until their shards close them.
 #pragma once
 
 #include <atomic>
@@ -18,11 +19,21 @@
 #include "broker/base/stats.h"
 #include "broker/base/types.h"
 #include "broker/clients/open_handshakes.h"
+#include "broker/net/file_limit.h"
 #include "broker/net/listener.h"
 #include "broker/net/transport.h"
+#include "broker/topology/connected_users.h"
 #include "broker/topology/options.h"
 
 namespace skein::shard {
+
+// A connection from which nothing has been read yet.
+struct Accepted {
+  uint16_t listener = 0;
+  net::PeerAddress peer = {};
+  int fd = -1;
+  net::FileShare share = net::FileShare::kClients;
+};
 
 // Why a connection may not come in.
 struct Refusal {
@@ -59,9 +70,9 @@ class Listeners {
 
   // Counts a new connection, and its handshake. At a bound it displaces an old handshake; that lets
   // it in at max_handshakes, and the next one at the others. Refused: nothing is counted.
-  Refusal Admit(uint16_t listener, const net::PeerAddress& peer, const ShardOptions& options,
-                TimeMs now);
-  void CountClosed(uint16_t listener);
+  Refusal Admit(const Accepted& accepted, const ShardOptions& options, TimeMs now);
+  // Before the descriptor is closed.
+  void CountClosed(int fd, uint16_t listener);
   // Counts the handshake alone, of a client that is connected to another node. False: there are
   // too many.
   bool BeginHandshake(uint16_t listener, uint32_t max_handshakes, TimeMs now);
@@ -69,6 +80,7 @@ class Listeners {
     entries_[listener].handshakes.fetch_sub(1, std::memory_order_relaxed);
   }
   OpenHandshakes& open_handshakes() { return open_handshakes_; }
+  ConnectedUsers& users() { return users_; }
   // Of all listeners.
   uint32_t connections() const { return connections_.load(std::memory_order_relaxed); }
   uint32_t connections(size_t listener) const {
@@ -89,8 +101,12 @@ class Listeners {
     std::atomic<uint32_t> handshakes{0};  // those that have not sent an accepted CONNECT yet
   };
 
+  // Counts the connection at the node and at its listener, also if it is refused.
+  Refusal CountConnection(const Accepted& accepted, const ShardOptions& options);
+
   std::deque<Entry> entries_;
   OpenHandshakes open_handshakes_;
+  ConnectedUsers users_;
   Gatekeeper* gatekeeper_ = nullptr;
   std::atomic<uint32_t> connections_{0};
 };

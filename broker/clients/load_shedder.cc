@@ -6,10 +6,11 @@
 
 namespace skein::shard {
 
-bool LoadShedder::Admit(uint16_t listener, const net::PeerAddress& peer, bool spare) {
-  if (const Refusal refusal = Judge(listener, peer, spare)) {
+bool LoadShedder::Admit(const Accepted& accepted) {
+  const uint16_t listener = accepted.listener;
+  if (const Refusal refusal = Judge(accepted)) {
     state_.events.Add(state_.now, EventKind::kRefused, {}, state_.options.listeners[listener].name,
-                      peer.ToString(), refusal.why);
+                      accepted.peer.ToString(), refusal.why);
     Shed(listener, refusal);
     return false;
   }
@@ -26,17 +27,13 @@ bool LoadShedder::AdmitRelayed(uint16_t listener) {
   return false;
 }
 
-Refusal LoadShedder::Judge(uint16_t listener, const net::PeerAddress& peer, bool spare) {
+Refusal LoadShedder::Judge(const Accepted& accepted) {
   if (retired_) return {"the node is drained or out of service", ShedReason::kDrained};
   if (overloaded_)
     return {"the node is overloaded (limits.max_loop_lag_ms)", ShedReason::kOverloaded};
   if (MemoryAdmitsNobody(state_))
     return {"clients use too much memory (limits.max_client_memory)", ShedReason::kClientMemory};
-  if (!spare) {
-    listeners_.open_handshakes().Displace(listener, state_.now);  // for the next one
-    return {"the process may open too few files (ulimit -n)", ShedReason::kMaxConnections};
-  }
-  return listeners_.Admit(listener, peer, state_.options, state_.now);
+  return listeners_.Admit(accepted, state_.options, state_.now);
 }
 
 void LoadShedder::Shed(uint16_t listener, const Refusal& refusal) {

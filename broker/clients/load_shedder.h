@@ -16,8 +16,8 @@ class LoadShedder {
  public:
   explicit LoadShedder(ShardState* state) : state_(*state), listeners_(*state->ports.listeners) {}
 
-  // True: the connection counts at its listener. spare: the process can do without its descriptor.
-  bool Admit(uint16_t listener, const net::PeerAddress& peer, bool spare);
+  // True: the connection counts at its listener.
+  bool Admit(const Accepted& accepted);
   // True: a client that is connected to another node counts here, until it has logged in.
   bool AdmitRelayed(uint16_t listener);
 
@@ -28,7 +28,7 @@ class LoadShedder {
   bool retired() const { return retired_; }
 
  private:
-  Refusal Judge(uint16_t listener, const net::PeerAddress& peer, bool spare);
+  Refusal Judge(const Accepted& accepted);
   void Shed(uint16_t listener, const Refusal& refusal);
 
   ShardState& state_;

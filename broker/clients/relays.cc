@@ -167,8 +167,8 @@ void Relays::Close(Relay* relay, bool tell) {
     state_.MailTo(relay->owner).emplace_back(RelayEnd{relay->id, true, true});
   if (!relay->left) sockets_.Unwatch(relay->fd);
   relay->transport.reset();
+  listeners_.CountClosed(relay->fd, relay->listener);
   sockets_.Close(relay->fd);
-  listeners_.CountClosed(relay->listener);
   state_.stats.connections_closed.Add();
   Free(relay);
 }

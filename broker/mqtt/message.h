@@ -89,6 +89,11 @@ class Message {
   }
   bool has_origin() const { return (bits_ & kOriginBit) != 0; }
   Origin origin() const;
+  // Its part of cost(). Needs has_origin().
+  size_t origin_size() const {
+    const OriginLengths lengths = origin_lengths();
+    return sizeof lengths + lengths[0] + lengths[1];
+  }
   [[gnu::always_inline]] std::string_view payload() const {
     if (has_large_payload()) [[unlikely]]
       return {large_bytes(), payload_size_};
@@ -135,10 +140,6 @@ class Message {
     OriginLengths lengths;
     std::memcpy(lengths.data(), data() + head_size_ - sizeof lengths, sizeof lengths);
     return lengths;
-  }
-  size_t origin_size() const {
-    const OriginLengths lengths = origin_lengths();
-    return sizeof lengths + lengths[0] + lengths[1];
   }
   static void Free(const Message* message);
   const char* data() const { return reinterpret_cast<const char*>(this + 1); }

@@ -31,8 +31,9 @@ void Acceptor::OnEvent(uint16_t listener) {
     if (accepted.status == net::AcceptResult::Status::kRetry) continue;
     if (accepted.status == net::AcceptResult::Status::kExhausted)
       return Pause(listener, accepted.error);
-    if (!clients_.shedder().Admit(listener, accepted.peer, net::IsSpare(accepted.fd.get())))
-      continue;  // the descriptor closes
+    const Accepted connection{listener, accepted.peer, accepted.fd.get(),
+                              net::ShareOf(accepted.fd.get())};
+    if (!clients_.shedder().Admit(connection)) continue;  // the descriptor closes
     const int fd = accepted.fd.Release();
     clients_.io().Open(fd, state_.ports.listeners->TransportFor(listener, fd), listener,
                        state_.now);

@@ -73,6 +73,7 @@ absl::Status Broker::Start() {
     ports.retained = ports_.retained;
     ports.sys = ports_.sys;
     ports.authenticator = ports_.authenticator;
+    if (options_.has_users) ports.users = &shared_.listeners.users();
     ports.bans = ports_.bans;
     ports.catalog = ports_.catalog;
     ports.placement = ports_.placement;

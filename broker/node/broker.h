@@ -40,6 +40,7 @@ struct BrokerOptions {
   TimeMs digest_interval_ms = 0;    // see ShardOptions
   uint32_t drain_rate = 0;          // see ShardOptions
   bool keep_connections = false;    // see ShardOptions
+  bool has_users = false;           // some listener has an authenticator
   Limits limits;
   QueueRules queue_rules;
   std::vector<std::string> origin_filters;  // see broker/shard/origins.h

@@ -6,6 +6,7 @@
 
 #include "broker/mqtt/codec.h"
 #include "broker/protocol/resumption.h"
+#include "broker/topology/connected_users.h"
 
 namespace skein::shard {
 
@@ -27,12 +28,26 @@ void Admission::Admit(Connection& connection, const mqtt::Connect& connect, auth
   const PartitionId partition = PartitionOf(client_id, state_.options.partitions);
   if (!lifecycle_.Allows(connection, connect, terms, login.grant)) return;
   Arrival arrival{connection, connect, bytes, std::move(login), partition};
+  if (!CountToUser(arrival)) return;
   const bool clustered = state_.cluster.clustered();
   if (clustered && (!connect.clean_start || terms.expiry_seconds > 0))
     return BringToOwner(&arrival, kNever);
   if (!state_.cluster.IsOurPart(partition)) return Leave(&arrival, LocalShardOf(partition));
   if (clustered) return Claim(&arrival);
   lifecycle_.Establish(connection, connect, arrival.login);
+}
+
+// A relayed connection counts at the node that has its descriptor.
+bool Admission::CountToUser(const Arrival& arrival) {
+  const Connection& connection = arrival.connection;
+  ConnectedUsers* const users = state_.ports.users;
+  if (users == nullptr || connection.fd < 0 || connection.internal ||
+      users->LogIn(connection.fd, connection.listener, arrival.login.grant.user_name))
+    return true;
+  state_.stats.Hit(LimitHit::kMaxConnections);
+  Refuse(arrival, ReasonCode::kQuotaExceeded,
+         "max_connections or ulimit -n is reached, and this user has most connections");
+  return false;
 }
 
 // 128 unpredictable bits, so that nobody can take over a client that was given its id. One that

@@ -75,6 +75,8 @@ class Admission {
   ShardAddress LocalShardOf(session::PartitionId partition) const {
     return {state_.options.node, static_cast<ShardId>(partition % state_.options.count)};
   }
+  // False: the connection is refused, because its user gives way at a bound of connections.
+  bool CountToUser(const Arrival& arrival);
   std::string NewClientId();
   void Claim(Arrival* arrival);
   void FinishClaim(Arrival* arrival, ClaimId claim);

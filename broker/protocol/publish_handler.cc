@@ -294,7 +294,7 @@ inline mqtt::MessagePtr PublishHandler::MakeMessage(const Connection& connection
   init.received_at = state_.now;
   init.publisher = session.token();
   init.client_hash = session.client_hash();
-  if (state_.message_extras != 0) [[unlikely]]
+  if (state_.message_extras != 0 || publish_.retain) [[unlikely]]
     return MakeWithExtras(session, &init);
   return mqtt::Message::Make(init);
 }
@@ -306,9 +306,8 @@ inline mqtt::MessagePtr PublishHandler::MakeMessage(const Connection& connection
     state_.timing = publish_.qos != Qos::kAtMostOnce;  // its acknowledgement
     init->fraction = mqtt::Message::FractionOf(state_.now_micros);
   }
-  if (state_.message_extras == 0) return mqtt::Message::Make(*init);
-  return mqtt::Message::Make(
-      *init, OriginFor(state_, init->topic, session.client_id(), session.user_name()));
+  return mqtt::Message::Make(*init, OriginFor(state_, init->topic, init->retain,
+                                              session.client_id(), session.user_name()));
 }
 
 void PublishHandler::Deliver(Connection& connection, Session& session) {

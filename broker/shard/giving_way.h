@@ -41,7 +41,7 @@ inline bool MayAddOne(const ShardState& state, Resource resource, uint64_t count
                       std::string_view user) {
   if (count == CrowdedAt(state, bound)) state.budgets.node().Signal();
   const uint64_t part = state.PartOf(bound);
-  return count < part || (count < part + std::max<uint64_t>(part / 8, 1) &&
+  return count < part || (count < part + std::max<uint64_t>(ReserveOf(part), 1) &&
                           state.heavy(resource).Spares(user, state.now));
 }
 

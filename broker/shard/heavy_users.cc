@@ -10,7 +10,7 @@ namespace {
 // Memory is weighed by estimates, which may be far too low: so the part of all that was weighed
 // counts, too.
 bool HoldsMuch(uint64_t amount, uint64_t total, uint64_t bound) {
-  return amount > 1 && (amount >= bound / 8 || (amount > total / 2 && amount >= bound / 64));
+  return IsMuchOf(amount, amount > total / 2 ? bound / 8 : bound);
 }
 
 }  // namespace

@@ -1,8 +1,9 @@
 // Which messages carry the client id and the user name of their publisher.
 //
 // Purpose: a message gets its mqtt::Origin on the publisher's shard, from the session, if its topic
-// matches a filter of a connector that asks for it (docs/adr/0036). Thread: confined to the shard.
-// Limits: the `from` lists of the connectors, which are searched one by one.
+// matches a filter of a connector that asks for it (docs/adr/0036), or if a user retains it, to
+// whom it then counts (docs/adr/0040). Thread: confined to the shard. Limits: the `from` lists of
+// the connectors, which are searched one by one.
 #pragma once
 
 #include <string>
@@ -23,21 +24,22 @@ inline void AskForOrigins(std::vector<std::string> filters, ShardState* state) {
   state->origin_filters = std::move(filters);
 }
 
-// Of a message that this client publishes; not known() if no connector asks for it.
-inline mqtt::Origin OriginFor(const ShardState& state, std::string_view topic,
+// Of a message that this client publishes; not known() if nothing needs it.
+inline mqtt::Origin OriginFor(const ShardState& state, std::string_view topic, bool retain,
                               std::string_view client_id, std::string_view user_name) {
-  const bool wanted = absl::c_any_of(state.origin_filters, [topic](const std::string& filter) {
-    return routing::TopicMatchesFilter(topic, filter);
-  });
+  const bool wanted = (retain && !user_name.empty()) ||
+                      absl::c_any_of(state.origin_filters, [topic](const std::string& filter) {
+                        return routing::TopicMatchesFilter(topic, filter);
+                      });
   if (!wanted || state.ClusterVersion() < kOriginVersion) return {};
   return {session::PartitionKey(client_id), user_name};  // a connector's sessions have one name
 }
 
-// The will of that client, with its origin if a connector asks for it.
+// The will of that client, with its origin if that is needed.
 inline mqtt::MessagePtr WithOrigin(const ShardState& state, mqtt::MessagePtr will,
                                    std::string_view client_id, std::string_view user_name) {
   if (will->has_origin() || will->from_broker()) return will;
-  const mqtt::Origin origin = OriginFor(state, will->topic(), client_id, user_name);
+  const mqtt::Origin origin = OriginFor(state, will->topic(), will->retain(), client_id, user_name);
   return origin.known() ? will->From(origin) : will;
 }
 

@@ -55,6 +55,7 @@ class Catalog;
 
 namespace skein::shard {
 
+class ConnectedUsers;
 class Listeners;  // broker/clients
 class Sockets;
 
@@ -77,6 +78,8 @@ struct Ports {
   Sockets* sockets = nullptr;
   Listeners* listeners = nullptr;    // of the node
   NodeProgress* progress = nullptr;  // of the node
+  // Of the node. Null: it has no authenticator, so all clients are one user.
+  ConnectedUsers* users = nullptr;
   // What came from that peer cannot be right: the link to it ends. why: for the log.
   std::function<void(ShardAddress from, std::string why)> refuse_peer;
   SysTopics* sys = nullptr;  // null: the broker says nothing about itself

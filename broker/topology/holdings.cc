@@ -1,5 +1,6 @@
 #include "broker/topology/holdings.h"
 
+#include <functional>
 #include <utility>
 #include <vector>
 

@@ -1,6 +1,6 @@
 // What each user holds of a node.
 //
-// Purpose: the one account behind all bounds that users share: the quota of queues, memory,
+// Purpose: the account behind the bounds that the shards share: the quota of queues, memory,
 // sessions and subscriptions. A shard weighs its part when a bound is near, and NodeQueues adds the
 // parts up. Anonymous clients count as one user. Thread: values. Limits: Tally::kMostUsers.
 #pragma once
@@ -9,26 +9,14 @@
 #include <array>
 #include <cstddef>
 #include <cstdint>
-#include <functional>
-#include <string_view>
 
 #include "absl/container/flat_hash_map.h"
+#include "broker/base/user_ledger.h"
 
 namespace skein::shard {
 
-// The same on all shards of a node.
-using UserKey = uint64_t;
-inline UserKey KeyOfUser(std::string_view name) {
-  return std::hash<std::string_view>()(name);
-}
-
 // A shard reports so many users for each measure.
 inline constexpr size_t kUsersReported = 64;
-
-// An amount within a sixteenth of the largest one counts as equal to it.
-inline bool IsAbout(uint64_t amount, uint64_t most) {
-  return amount >= most - (most / 16);
-}
 
 // Bytes in some queues.
 struct Holding {

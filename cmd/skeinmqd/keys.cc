@@ -322,9 +322,11 @@ constexpr Field kKeys[] = {
     Number<&Limits::packet_timeout_ms>(
         "limits.packet_timeout_ms", Unit::kMilliseconds, {10, 86'400'000},
         "From the first byte of a later packet to its last. Later: DISCONNECT 0x8D."),
-    Number<&Limits::max_connections>("limits.max_connections", Unit::kCount, {1, UINT32_MAX},
-                                     "Network connections of the node, or as many as it may open "
-                                     "files for. More: closed at accept."),
+    Number<&Limits::max_connections>(
+        "limits.max_connections", Unit::kCount, {1, UINT32_MAX},
+        "Network connections of the node, or as many as it may open "
+        "files for. More: closed at accept; but while one user has most of them, other users may "
+        "have an eighth more, and that user gets CONNACK 0x97."),
     Number<&Limits::server_keep_alive>(
         "limits.server_keep_alive", Unit::kSeconds, {0, UINT16_MAX},
         "Keep alive imposed on a client that asks for more or for none; 0 leaves the client's."),
@@ -461,7 +463,8 @@ constexpr Field kKeys[] = {
         "that has missed most is copied whole when its node is back."),
     Number<&Limits::max_retained_messages>(
         "limits.max_retained_messages", Unit::kCount, {0, kMany},
-        "Retained messages of the node. Beyond: delivered but not retained, 0x97 for QoS 1 and 2."),
+        "Retained messages of the node. Beyond: delivered but not retained, 0x97 for QoS 1 and 2. "
+        "While one user has most of them, other users may retain an eighth more."),
     Number<&Limits::max_retained_bytes>("limits.max_retained_bytes", Unit::kBytes, {0, kTiB},
                                         "Bytes of retained messages of the node, topics and "
                                         "properties included. Beyond: as above."),

@@ -109,8 +109,9 @@ constexpr Field kListenerFields[] = {
                                          "Elsewhere than on loopback it must be said. A reload "
                                          "can turn it off, but not on."))
         .Usually("true on loopback without authentication, else false"),
-    Number<&Listener::max_connections>("max_connections", Unit::kCount, kConnections,
-                                       "Connections on this listener; more are closed at accept.")
+    Number<&Listener::max_connections>(
+        "max_connections", Unit::kCount, kConnections,
+        "Connections on this listener; more are refused as for limits.max_connections.")
         .Usually("1000000"),
     Text<&Listener::authentication>("authentication", "names of authenticators",
                                     "Authenticators that are asked about a client, in this order. "

@@ -104,6 +104,7 @@ skein::shard::BrokerOptions MakeBrokerOptions(const skein::config::Config& confi
   options.shards = static_cast<skein::ShardId>(config.shards != 0 ? config.shards : cores);
   options.limits = config.limits;
   FitToMemory(!config.data_dir.empty(), &options.limits);
+  options.has_users = !config.authentication.empty();
   options.queue_rules = config.queue_rules;
   options.origin_filters = skein::connectors::OriginFilters(config.connectors);
   options.node_name = config.node_id;

@@ -1,19 +1,20 @@
 // See retained_store.h.
 #include "storage/memory/retained_store.h"
 
+#include <optional>
+
 #include "broker/routing/retained_scan.h"
 
 namespace skein::storage {
 
 using routing::RetainedScan;
 
-MemoryRetainedStore::MemoryRetainedStore(const Limits& limits)
-    : max_messages_(limits.max_retained_messages), max_bytes_(limits.max_retained_bytes) {}
+MemoryRetainedStore::MemoryRetainedStore(const Limits& limits) : room_(limits) {}
 
 shard::RetainedStore::PutResult MemoryRetainedStore::Put(const mqtt::MessagePtr& message) {
   mqtt::MessagePtr replaced;  // freed after the lock
   MutexLock lock(mutex_);
-  return Store(message, &replaced);
+  return Store(message, RetainedRoom::Source::kClient, &replaced);
 }
 
 shard::RetainedStore::PutResult MemoryRetainedStore::PutLatest(mqtt::MessagePtr* message) {
@@ -22,7 +23,7 @@ shard::RetainedStore::PutResult MemoryRetainedStore::PutLatest(mqtt::MessagePtr*
   MutexLock lock(mutex_);
   const RetainedStamp last = StampOf(key);
   if ((*message)->received_at() <= last.time) *message = (*message)->ReceivedAt(last.time + 1);
-  return StoreStamped(key, *message, &replaced);
+  return StoreStamped(key, *message, RetainedRoom::Source::kClient, &replaced);
 }
 
 shard::RetainedStore::PutResult MemoryRetainedStore::Merge(const mqtt::MessagePtr& message,
@@ -35,7 +36,7 @@ shard::RetainedStore::PutResult MemoryRetainedStore::Merge(const mqtt::MessagePt
                          ? !tombstones_.WouldKeep(key, message->received_at())
                          : message->expired(now);
   if (ended && !messages_.contains(key)) return PutResult::kOlder;
-  return StoreStamped(key, message, &replaced);
+  return StoreStamped(key, message, RetainedRoom::Source::kPeer, &replaced);
 }
 
 void MemoryRetainedStore::RememberExpired() {
@@ -68,14 +69,16 @@ RetainedStamp MemoryRetainedStore::StampOf(const std::string& key) const {
 
 shard::RetainedStore::PutResult MemoryRetainedStore::StoreStamped(const std::string& key,
                                                                   const mqtt::MessagePtr& message,
+                                                                  RetainedRoom::Source source,
                                                                   mqtt::MessagePtr* replaced) {
-  const PutResult result = Store(message, replaced);
+  const PutResult result = Store(message, source, replaced);
   if (result == PutResult::kStored) tombstones_.Erase(key);
   if (result == PutResult::kRemoved) tombstones_.Set(key, message->received_at());
   return result;
 }
 
 shard::RetainedStore::PutResult MemoryRetainedStore::Store(const mqtt::MessagePtr& message,
+                                                           RetainedRoom::Source source,
                                                            mqtt::MessagePtr* replaced) {
   std::string key = routing::EncodeRetainedKey(message->topic());
   auto entry = messages_.find(key);
@@ -84,14 +87,8 @@ shard::RetainedStore::PutResult MemoryRetainedStore::Store(const mqtt::MessagePt
     if (known) *replaced = Replace(entry, mqtt::MessagePtr());
     return PutResult::kRemoved;
   }
-  const uint64_t before = known ? entry->second->cost() : 0;
-  const uint64_t after = message->cost();
-  const bool too_many = !known && messages_.size() >= max_messages_;
-  const bool too_large = after > before && bytes_ - before + after > max_bytes_;
-  if (too_many || too_large) {
-    ++refused_;
-    return PutResult::kFull;
-  }
+  const auto before = known ? std::optional(RetainedCharge::Of(*entry->second)) : std::nullopt;
+  if (!room_.Admits(RetainedCharge::Of(*message), before, source)) return PutResult::kFull;
   if (!known) entry = messages_.try_emplace(std::move(key)).first;
   *replaced = Replace(entry, message);
   return PutResult::kStored;
@@ -160,13 +157,13 @@ void MemoryRetainedStore::Sweep(TimeMs now, size_t max_steps) {
 
 shard::RetainedStore::Stats MemoryRetainedStore::stats() const {
   MutexLock lock(mutex_);
-  return {messages_.size(), bytes_, refused_, tombstones_.forgotten_until()};
+  return {messages_.size(), room_.bytes(), room_.refused(), tombstones_.forgotten_until()};
 }
 
 mqtt::MessagePtr MemoryRetainedStore::Replace(Messages::iterator entry, mqtt::MessagePtr message) {
   mqtt::MessagePtr before = std::move(entry->second);
   if (before) {
-    bytes_ -= before->cost();
+    room_.Remove(RetainedCharge::Of(*before));
     sums_.Flip(entry->first, RetainedStamp::Of(*before), before->expires_at());
     if (before->has_expiry()) expiries_.erase({before->expires_at(), entry->first});
   }
@@ -174,7 +171,7 @@ mqtt::MessagePtr MemoryRetainedStore::Replace(Messages::iterator entry, mqtt::Me
     messages_.erase(entry);
     return before;
   }
-  bytes_ += message->cost();
+  room_.Add(RetainedCharge::Of(*message));
   sums_.Flip(entry->first, RetainedStamp::Of(*message), message->expires_at());
   if (message->has_expiry()) expiries_.emplace(message->expires_at(), entry->first);
   entry->second = std::move(message);

@@ -21,6 +21,7 @@
 #include "broker/base/limits.h"
 #include "broker/base/mutex.h"
 #include "broker/retained/retained_store.h"
+#include "storage/log/retained_room.h"
 #include "storage/log/retained_stamp.h"
 #include "storage/log/retained_sums.h"
 #include "storage/log/tombstones.h"
@@ -51,18 +52,16 @@ class MemoryRetainedStore : public shard::RetainedStore {
   class Reader;
   using Messages = std::map<std::string, mqtt::MessagePtr, std::less<>>;
 
-  PutResult Store(const mqtt::MessagePtr& message, mqtt::MessagePtr* replaced)
-      ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  PutResult Store(const mqtt::MessagePtr& message, RetainedRoom::Source source,
+                  mqtt::MessagePtr* replaced) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   // Of what was last set or removed there.
   RetainedStamp StampOf(const std::string& key) const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   PutResult StoreStamped(const std::string& key, const mqtt::MessagePtr& message,
-                         mqtt::MessagePtr* replaced) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+                         RetainedRoom::Source source, mqtt::MessagePtr* replaced)
+      ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   // Makes the entry hold `message`, or drops the entry when it is null; returns what it held.
   mqtt::MessagePtr Replace(Messages::iterator entry, mqtt::MessagePtr message)
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
-
-  const uint64_t max_messages_;
-  const uint64_t max_bytes_;
 
   mutable Mutex mutex_;
   Messages messages_ ABSL_GUARDED_BY(mutex_);
@@ -70,8 +69,7 @@ class MemoryRetainedStore : public shard::RetainedStore {
   std::set<std::pair<TimeMs, std::string_view>> expiries_ ABSL_GUARDED_BY(mutex_);
   RetainedSums sums_ ABSL_GUARDED_BY(mutex_);  // of all that is there
   Tombstones tombstones_ ABSL_GUARDED_BY(mutex_){&sums_};
-  uint64_t bytes_ ABSL_GUARDED_BY(mutex_) = 0;
-  uint64_t refused_ ABSL_GUARDED_BY(mutex_) = 0;
+  RetainedRoom room_ ABSL_GUARDED_BY(mutex_);
   bool remembers_expired_ ABSL_GUARDED_BY(mutex_) = false;
 };
 

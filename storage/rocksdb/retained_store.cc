@@ -42,9 +42,8 @@ absl::StatusOr<std::unique_ptr<RocksRetainedStore>> RocksRetainedStore::Create(
 
 RocksRetainedStore::RocksRetainedStore(Database* database, const Limits& limits)
     : database_(database),
-      max_messages_(limits.max_retained_messages),
-      max_bytes_(limits.max_retained_bytes),
       seed_(RandomSeed()),
+      room_(limits),
       prefetcher_(std::make_unique<RetainedPrefetcher>(database, this)) {}
 
 RocksRetainedStore::~RocksRetainedStore() = default;
@@ -84,7 +83,7 @@ shard::RetainedStore::PutResult RocksRetainedStore::Put(const mqtt::MessagePtr& 
   mqtt::MessagePtr replaced;  // freed after the lock
   MutexLock lock(mutex_);
   if (message->payload().empty()) return Remove(key, false, &replaced);
-  return Store(key, message, &replaced);
+  return Store(key, message, RetainedRoom::Source::kClient, &replaced);
 }
 
 shard::RetainedStore::PutResult RocksRetainedStore::PutLatest(mqtt::MessagePtr* message) {
@@ -93,7 +92,7 @@ shard::RetainedStore::PutResult RocksRetainedStore::PutLatest(mqtt::MessagePtr* 
   MutexLock lock(mutex_);
   const RetainedStamp last = StampOf(key);
   if ((*message)->received_at() <= last.time) *message = (*message)->ReceivedAt(last.time + 1);
-  return StoreStamped(key, *message, &replaced);
+  return StoreStamped(key, *message, RetainedRoom::Source::kClient, &replaced);
 }
 
 shard::RetainedStore::PutResult RocksRetainedStore::Merge(const mqtt::MessagePtr& message,
@@ -106,7 +105,7 @@ shard::RetainedStore::PutResult RocksRetainedStore::Merge(const mqtt::MessagePtr
                          ? !tombstones_.WouldKeep(key, message->received_at())
                          : message->expired(now);
   if (ended && !index_.contains(Hash(key))) return PutResult::kOlder;
-  return StoreStamped(key, message, &replaced);
+  return StoreStamped(key, message, RetainedRoom::Source::kPeer, &replaced);
 }
 
 void RocksRetainedStore::RememberExpired() {
@@ -139,9 +138,10 @@ RetainedStamp RocksRetainedStore::StampOf(const std::string& key) const {
 
 shard::RetainedStore::PutResult RocksRetainedStore::StoreStamped(const std::string& key,
                                                                  const mqtt::MessagePtr& message,
+                                                                 RetainedRoom::Source source,
                                                                  mqtt::MessagePtr* replaced) {
   if (!message->payload().empty()) {
-    const PutResult result = Store(key, message, replaced);
+    const PutResult result = Store(key, message, source, replaced);
     if (result == PutResult::kStored) tombstones_.Erase(key);
     return result;
   }
@@ -167,18 +167,13 @@ shard::RetainedStore::PutResult RocksRetainedStore::Remove(const std::string& ke
 
 shard::RetainedStore::PutResult RocksRetainedStore::Store(const std::string& key,
                                                           const mqtt::MessagePtr& message,
+                                                          RetainedRoom::Source source,
                                                           mqtt::MessagePtr* replaced) {
   const uint64_t hash = Hash(key);
   auto entry = index_.find(hash);
   const bool known = entry != index_.end();
-  const uint64_t before = known ? entry->second.cost : 0;
-  const uint64_t after = message->cost();
-  const bool too_many = !known && index_.size() >= max_messages_;
-  const bool too_large = after > before && bytes_ - before + after > max_bytes_;
-  if (too_many || too_large) {
-    ++refused_;
-    return PutResult::kFull;
-  }
+  const auto before = known ? std::optional(entry->second.charge) : std::nullopt;
+  if (!room_.Admits(RetainedCharge::Of(*message), before, source)) return PutResult::kFull;
   if (known) {
     Forget(key, entry->second);
   } else {
@@ -195,15 +190,15 @@ shard::RetainedStore::PutResult RocksRetainedStore::Store(const std::string& key
 void RocksRetainedStore::Insert(std::string_view key, Index::iterator entry,
                                 const mqtt::Message& message) {
   const RetainedStamp stamp = RetainedStamp::Of(message);
-  entry->second = {static_cast<uint32_t>(message.cost()), stamp.tie, stamp.time, version_,
+  entry->second = {RetainedCharge::Of(message), stamp.tie, stamp.time, version_,
                    message.expires_at()};
-  bytes_ += entry->second.cost;
+  room_.Add(entry->second.charge);
   sums_.Flip(key, stamp, message.expires_at());
   if (message.has_expiry()) expiries_.emplace(message.expires_at(), key);
 }
 
 void RocksRetainedStore::Forget(std::string_view key, const Entry& entry) {
-  bytes_ -= entry.cost;
+  room_.Remove(entry.charge);
   sums_.Flip(key, {entry.time, entry.tie}, entry.expires_at);
   if (entry.expires_at != kNever) expiries_.erase({entry.expires_at, std::string(key)});
 }
@@ -234,7 +229,7 @@ void RocksRetainedStore::Sweep(TimeMs now, size_t max_steps) {
 
 shard::RetainedStore::Stats RocksRetainedStore::stats() const {
   MutexLock lock(mutex_);
-  return {index_.size(), bytes_, refused_, tombstones_.forgotten_until()};
+  return {index_.size(), room_.bytes(), room_.refused(), tombstones_.forgotten_until()};
 }
 
 void RocksRetainedStore::Collect(std::string_view topic, rocksdb::WriteBatch* batch) {

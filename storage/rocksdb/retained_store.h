@@ -14,7 +14,7 @@
 //
 // Owner: cmd/. Thread: Put(), Open(), Sweep(), stats() on any; Collect(), CollectExpired(),
 // Written() on the committer's. Life: the database outlives this object, this object its readers.
-// Limits: Limits::max_retained_*; about 56 bytes of memory a topic, and the topic once more if its
+// Limits: Limits::max_retained_*; about 64 bytes of memory a topic, and the topic once more if its
 // message expires; the overlay holds what is not committed yet. Errors: damaged data or a failing
 // read ends the process.
 #pragma once
@@ -37,6 +37,7 @@
 #include "broker/base/mutex.h"
 #include "broker/retained/retained_store.h"
 #include "broker/routing/retained_scan.h"
+#include "storage/log/retained_room.h"
 #include "storage/log/retained_stamp.h"
 #include "storage/log/retained_sums.h"
 #include "storage/log/tombstones.h"
@@ -104,7 +105,7 @@ class RocksRetainedStore : public shard::RetainedStore {
 
  private:
   struct Entry {
-    uint32_t cost = 0;
+    RetainedCharge charge;
     uint32_t tie = 0;  // with `time` its RetainedStamp
     TimeMs time = 0;
     uint64_t version = 0;  // of the last change
@@ -122,14 +123,16 @@ class RocksRetainedStore : public shard::RetainedStore {
 
   absl::Status Load();
   PutResult Store(const std::string& key, const mqtt::MessagePtr& message,
-                  mqtt::MessagePtr* replaced) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+                  RetainedRoom::Source source, mqtt::MessagePtr* replaced)
+      ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   PutResult Remove(const std::string& key, bool must_record, mqtt::MessagePtr* replaced)
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   void SetTombstone(std::string_view key, TimeMs stamp) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   // Of what was last set or removed there.
   RetainedStamp StampOf(const std::string& key) const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   PutResult StoreStamped(const std::string& key, const mqtt::MessagePtr& message,
-                         mqtt::MessagePtr* replaced) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+                         RetainedRoom::Source source, mqtt::MessagePtr* replaced)
+      ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   uint64_t Hash(std::string_view key) const;
   void Insert(std::string_view key, Index::iterator entry, const mqtt::Message& message)
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
@@ -141,8 +144,6 @@ class RocksRetainedStore : public shard::RetainedStore {
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
 
   Database* const database_;
-  const uint64_t max_messages_;
-  const uint64_t max_bytes_;
   const uint64_t seed_;  // so that nobody can make topics collide in the index
 
   mutable Mutex mutex_;
@@ -157,8 +158,7 @@ class RocksRetainedStore : public shard::RetainedStore {
   std::vector<std::string> expired_ ABSL_GUARDED_BY(mutex_);
   std::vector<std::pair<std::string, uint64_t>> collected_ ABSL_GUARDED_BY(mutex_);
   uint64_t version_ ABSL_GUARDED_BY(mutex_) = 0;
-  uint64_t bytes_ ABSL_GUARDED_BY(mutex_) = 0;
-  uint64_t refused_ ABSL_GUARDED_BY(mutex_) = 0;
+  RetainedRoom room_ ABSL_GUARDED_BY(mutex_);
   bool remembers_expired_ ABSL_GUARDED_BY(mutex_) = false;
 
   std::unique_ptr<RetainedPrefetcher> prefetcher_;

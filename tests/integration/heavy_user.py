@@ -15,12 +15,12 @@ from support.broker import wait_until
 USERS = ("hog", "ann", "bob")
 
 
-def with_users(folder):
-    """Arguments for a broker whose second listener knows USERS."""
+def with_users(folder, options=""):
+    """Arguments for a broker whose second listener knows USERS. `options`: more of its URL."""
     (folder / "users").write_text("".join(f"{user}:{HASH}\n" for user in USERS))
     (folder / "users.yaml").write_text(
         f"authentication: [{{name: users, type: password_file, file: {folder}/users}}]\nauthorization.allow_without_rules: true\n")
-    return ["--config", str(folder / "users.yaml"), "--listen", "tcp://127.0.0.1:0?authentication=users&name=users"]
+    return ["--config", str(folder / "users.yaml"), "--listen", "tcp://127.0.0.1:0?authentication=users&name=users" + options]
 
 
 def door_of(broker):
@@ -54,6 +54,7 @@ class Bookkeeper:
         device.subscribe(f"to-{self.user}/command", qos=1)
         self.sent.append(os.urandom(1000))
         device.publish(f"{self.user}/t", self.sent[-1], qos=1)
+        device.publish(f"state-of-{self.user}/{len(self.sent) % 20}", os.urandom(len(self.sent)), qos=1, retain=True)
         device.close()
         assert self.live.take().payload == self.sent[-1]
 
@@ -70,7 +71,8 @@ class Hog:
     def __init__(self, doors, random):
         self.doors, self.random, self.numbers, self.open = doors, random, itertools.count(), []
         self.deeds = [self.never_acknowledge, self.never_read, self.stay_away, self.leave_backlog_to_group, self.leave_wills,
-                      self.subscribe_much, self.overlap_filters, self.send_properties, self.send_half_a_packet]
+                      self.subscribe_much, self.overlap_filters, self.send_properties, self.send_half_a_packet, self.retain_much,
+                      self.connect_often]
 
     def step(self, deed=None):
         with contextlib.suppress(AssertionError, OSError):
@@ -138,6 +140,16 @@ class Hog:
         for number in range(16):
             self.join(f"{topic}/{number}", lasting=True, topic=topic).close()
         self.flood(topic, 20_000, total=20_000, props=[(wire.USER_PROPERTY, ("k", "v" * 60_000))] * 2)
+
+    def retain_much(self, topic):
+        source = self.join()
+        for number in range(40):
+            source.publish(f"{topic}/{number}", os.urandom(self.random.choice([10, 50_000])), qos=1, retain=True)
+        source.close()
+
+    def connect_often(self, _topic):
+        for _ in range(30):
+            self.join()
 
     def send_half_a_packet(self, _topic):
         self.join().send(b"\x30" + wire.varint(2_000_000) + b"\x00\x01t" + os.urandom(1_900_000))

@@ -1,8 +1,9 @@
-"""One user fills the quota and the memory. The others lose nothing, and are refused nothing."""
+"""One user fills a bound of the node. The others lose nothing, and are refused nothing."""
 
 import contextlib
 import os
 import random
+import resource
 import subprocess
 
 import mqtt_wire as wire
@@ -10,7 +11,8 @@ import pytest
 from etcd import EtcdCluster
 from heavy_user import Bookkeeper, Hog, door_of, login, with_users
 from hostile import MIB
-from support.broker import Broker, program
+from mqtt_client import DEADLINE, Client
+from support.broker import Broker, program, wait_until
 from support.metrics import value
 
 # A sanitizer keeps what was freed, so that its program never has less memory.
@@ -62,9 +64,9 @@ def run(brokers, hog, is_done, deed=None):
 @pytest.mark.parametrize("count", [1, 3])
 @pytest.mark.parametrize("seed", SEEDS)
 def test_random_permitted_things_up_to_every_limit(tmp_path, count, seed):
-    with nodes(tmp_path, count) as brokers:
+    with nodes(tmp_path, count, **{"limits.max_retained_bytes": 4 * MIB}) as brokers:
         hog = Hog([door_of(broker) for broker in brokers], random.Random(seed))
-        run(brokers, hog, lambda: hits(brokers, "max_total_queued_bytes") > 0 and hits(brokers, "max_client_memory") > 0)
+        run(brokers, hog, lambda: all(hits(brokers, limit) > 0 for limit in ("max_total_queued_bytes", "max_client_memory", "max_retained")))
         stored = sum(file.stat().st_size for file in tmp_path.glob("[abc]/db/*.sst"))
         assert stored < count * 2 * (QUOTA + OVERDRAFT + MEMORY), "with two copies, wills and filters"
 
@@ -85,6 +87,65 @@ def test_stored_wills_keep_only_their_own_user_out_until_one_command_ends_them(t
                               capture_output=True, text=True, timeout=300, check=True)
         assert int(done.stdout.split()[0]) > 500
         assert value(brokers[0], "skeinmq_sessions") < 10
+
+
+@pytest.mark.parametrize("bound", [{"limits.max_retained_messages": 400}, {"limits.max_retained_bytes": 4 * MIB}], ids=["messages", "bytes"])
+def test_only_the_hog_is_refused_at_a_bound_of_retained_messages_also_after_a_restart(tmp_path, bound):
+    for start in range(2):
+        with nodes(tmp_path, 1, **bound) as brokers:
+            door = door_of(brokers[0])
+            hog, ann = login(door, "hog"), login(door, "ann")
+            for size in (100_000, 1_000, 1):
+                number = 0
+                while hog.publish(f"hog/{size}/{number}", bytes(size), qos=1, retain=True, ok=(0x10, 0x97)).reason != 0x97:
+                    number += 1
+            ann.publish(f"ann/{start}", bytes(1_000), qos=1, retain=True)
+
+
+def test_every_node_keeps_what_another_user_retains_in_the_reserve(tmp_path):
+    with nodes(tmp_path, 3, **{"limits.max_retained_messages": 32}) as brokers:
+        hog, ann = login(door_of(brokers[0]), "hog"), login(door_of(brokers[1]), "ann")
+        for number in range(32):
+            hog.publish(f"hog/{number}", b"x", qos=1, retain=True)
+        wait_until(lambda: value(brokers[1], "skeinmq_retained_messages") == 32, DEADLINE, "the second node is full")
+        will = wire.will("bob/gone", b"x", qos=1, retain=True)
+        login(door_of(brokers[2]), "bob", will=will).close()
+        ann.publish("ann", b"x", qos=1, retain=True)
+        hog.publish("hog/more", b"x", qos=1, retain=True, ok=(0x97,))
+        wait_until(lambda: [value(broker, "skeinmq_retained_messages") for broker in brokers] == [34] * 3, DEADLINE, "all nodes have both")
+
+
+@pytest.mark.parametrize("bound", ["node", "listener", "descriptors"])
+def test_only_the_hog_is_refused_at_a_bound_of_connections(tmp_path, bound):
+    arguments = with_users(tmp_path, "&max_connections=64" if bound == "listener" else "")
+    with Broker.start(shards=2, settings={"limits.max_connections": 64} if bound == "node" else {}, arguments=arguments) as broker:
+        if bound == "descriptors":
+            resource.prlimit(broker.pid, resource.RLIMIT_NOFILE, (400, 400))
+        door, clients = door_of(broker), []
+        with pytest.raises((AssertionError, OSError)):
+            while len(clients) < 400:
+                clients.append(login(door, "hog", f"hog{len(clients)}"))
+        assert len(clients) == 64 or bound == "descriptors"
+        clients += [login(door, user) for user in ("ann", "bob")]
+        refused = Client(door, 5)
+        refused.send(wire.connect(5, "one-more", user="hog", password="secret"))
+        refused.expect_refused(0x97)
+        for client in clients:
+            client.close()
+        wait_until(lambda: value(broker, "skeinmq_connections") == 0, DEADLINE, "all have left")
+        login(door, "hog").close()
+
+
+def test_relayed_connections_count_to_their_user_at_the_node_that_has_them(tmp_path):
+    with nodes(tmp_path, 3, **{"limits.max_connections": 32}) as brokers:
+        door = door_of(brokers[0])
+        clients = [login(door, "hog", f"hog{number}", lasting=True) for number in range(32)]
+        clients += [login(door, "ann", f"ann{number}", lasting=True) for number in range(3)]
+        refused = Client(door, 5)
+        refused.send(wire.connect(5, "one-more", user="hog", password="secret"))
+        refused.expect_refused(0x97)
+        for client in clients:
+            client.close()
 
 
 def test_max_property_bytes_bounds_the_properties_of_a_publish(tmp_path):

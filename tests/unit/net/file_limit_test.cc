@@ -16,8 +16,10 @@ TEST(FileLimitTest, ClientsLeaveHalfOfFewDescriptors) {
   rlimit low = before;
   low.rlim_cur = 400;
   ASSERT_EQ(setrlimit(RLIMIT_NOFILE, &low), 0);
-  EXPECT_TRUE(IsSpare(199));
-  EXPECT_FALSE(IsSpare(200));
+  EXPECT_EQ(ShareOf(199), FileShare::kClients);
+  EXPECT_EQ(ShareOf(200), FileShare::kReserve);
+  EXPECT_EQ(ShareOf(249), FileShare::kReserve);
+  EXPECT_EQ(ShareOf(250), FileShare::kProcess);
   EXPECT_EQ(setrlimit(RLIMIT_NOFILE, &before), 0);
 }
 

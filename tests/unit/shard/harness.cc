@@ -219,7 +219,7 @@ int Node::Open(ShardId at, bool internal) {
   cores_[at]->BeginTick(now_);
   if (internal) {
     clients.OpenConnector(id);
-  } else if (clients.shedder().Admit(0, sockets_.PortOf(at)->PeerOf(id), /*spare=*/true)) {
+  } else if (clients.shedder().Admit({0, sockets_.PortOf(at)->PeerOf(id), id})) {
     clients.io().Open(id, nullptr, 0, now_);
   } else {
     sockets_.PortOf(at)->Close(id);

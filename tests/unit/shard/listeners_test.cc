@@ -18,7 +18,7 @@ class ListenersTest : public testing::Test {
     options_.listeners[1].max_handshakes = 1;
   }
 
-  Refusal Admit(uint16_t listener) { return listeners_.Admit(listener, {}, options_, 0); }
+  Refusal Admit(uint16_t listener) { return listeners_.Admit({listener}, options_, 0); }
 
   ShardOptions options_;
   Listeners listeners_;
@@ -33,7 +33,7 @@ TEST_F(ListenersTest, EachBoundHasItsReasonAndRefusedOnesDoNotCount) {
   listeners_.EndHandshake(1);
   EXPECT_EQ(Admit(1).reason, ShedReason::kMaxConnections);
   EXPECT_EQ(listeners_.connections(), 3u);
-  listeners_.CountClosed(0);
+  listeners_.CountClosed(-1, 0);
   EXPECT_FALSE(Admit(1));
 }
 
@@ -53,9 +53,9 @@ TEST_F(ListenersTest, TheOldestHandshakeGivesWayAfterItsGrace) {
   open.Add({.listener = 0, .accepted_at = 1, .shard = 0, .slot = 1});
   open.Add({.listener = 1, .accepted_at = 6, .shard = 0, .slot = 2});
   open.Add({.listener = 1, .accepted_at = 5, .shard = 3, .slot = 7});
-  EXPECT_TRUE(listeners_.Admit(1, {}, options_, 4 + kGrace));
-  EXPECT_FALSE(listeners_.Admit(1, {}, options_, 5 + kGrace));
-  EXPECT_TRUE(listeners_.Admit(1, {}, options_, 5 + kGrace)) << "one for one";
+  EXPECT_TRUE(listeners_.Admit({1}, options_, 4 + kGrace));
+  EXPECT_FALSE(listeners_.Admit({1}, options_, 5 + kGrace));
+  EXPECT_TRUE(listeners_.Admit({1}, options_, 5 + kGrace)) << "one for one";
   EXPECT_TRUE(open.TakeDisplaced(0).empty());
   const auto displaced = open.TakeDisplaced(3);
   ASSERT_EQ(displaced.size(), 1u);

@@ -89,6 +89,56 @@ TYPED_TEST_P(RetainedSuite, RefusesMoreMessagesThanAllowed) {
   EXPECT_EQ(store.stats().refused, 1u);
 }
 
+// How many messages the user can retain, on topics below its name.
+template <typename Node>
+size_t RetainAllThatFits(Node* node, const std::string& user, const std::string& payload = "1") {
+  size_t count = 0;
+  while (node->Put(MakeBy(user, user + "/" + std::to_string(100 + count), payload)) ==
+         PutResult::kStored)
+    ++count;
+  return count;
+}
+
+TYPED_TEST_P(RetainedSuite, OnlyTheHeavyUserIsRefusedAtTheBound) {
+  const std::string payload(100, 'x');
+  Limits by_count;
+  by_count.max_retained_messages = 32;
+  Limits by_bytes;
+  by_bytes.max_retained_bytes = 32 * MakeBy("hog", "hog/100", payload)->cost();
+  for (const Limits& limits : {by_count, by_bytes}) {
+    TypeParam node(limits);
+    EXPECT_EQ(RetainAllThatFits(&node, "hog", payload), 32u);
+    EXPECT_EQ(RetainAllThatFits(&node, "ann", payload), 4u) << "the reserve";
+    EXPECT_EQ(node.Put(Make("ann/100", "")), PutResult::kRemoved);
+    EXPECT_EQ(node.Put(MakeBy("hog", "hog/999", payload)), PutResult::kFull);
+    EXPECT_EQ(RetainAllThatFits(&node, "bob", payload), 1u);
+  }
+}
+
+TYPED_TEST_P(RetainedSuite, APeersMessagesFitInAnyOrder) {
+  Limits limits;
+  limits.max_retained_messages = 32;
+  TypeParam node(limits);
+  const auto merge = [&](const char* user, int number) {
+    const std::string topic = user + std::to_string(number);
+    return node.store().Merge(MakeBy(user, topic, "1")->ReceivedAt(1), 0);
+  };
+  for (int number = 0; number < 3; ++number)
+    EXPECT_EQ(merge("ann", number), PutResult::kStored);
+  for (int number = 0; number < 32; ++number)
+    EXPECT_EQ(merge("hog", number), PutResult::kStored);
+  EXPECT_EQ(merge("hog", 32), PutResult::kFull);
+}
+
+TYPED_TEST_P(RetainedSuite, ALongerNameDoesNotMakeAReplacementGrow) {
+  Limits limits;
+  limits.max_retained_bytes = Make("a", "1")->cost();
+  TypeParam node(limits);
+  EXPECT_EQ(node.Put(Make("a", "1")), PutResult::kStored);
+  EXPECT_EQ(node.Put(MakeBy("a user with a long name", "a", "2")), PutResult::kStored);
+  EXPECT_EQ(node.Put(MakeBy("a user with a long name", "a", "22")), PutResult::kFull);
+}
+
 TYPED_TEST_P(RetainedSuite, RefusesMoreBytesThanAllowed) {
   const std::string payload(1'000, 'x');
   Limits limits;
@@ -448,9 +498,10 @@ REGISTER_TYPED_TEST_SUITE_P(RetainedSuite, GoesOnBehindATopic, DigestsAreEqualWh
                             RemovalsAreGivenOutByBuckets, TheNewestWriteWinsOnEveryNode,
                             AWriteHereIsLaterThanWhatIsThere, AnEmptyFilterReadsEverything,
                             StoresReplacesRemoves, RefusesMoreMessagesThanAllowed,
-                            RefusesMoreBytesThanAllowed, SkipsAndSweepsExpiredMessages,
-                            ReadsInBoundedPieces, TheCursorHoldsWhenTopicsComeAndGo,
-                            TopicsWithADollarAreOnlyFoundByName,
+                            OnlyTheHeavyUserIsRefusedAtTheBound, APeersMessagesFitInAnyOrder,
+                            ALongerNameDoesNotMakeAReplacementGrow, RefusesMoreBytesThanAllowed,
+                            SkipsAndSweepsExpiredMessages, ReadsInBoundedPieces,
+                            TheCursorHoldsWhenTopicsComeAndGo, TopicsWithADollarAreOnlyFoundByName,
                             WhatIsReplacedDuringAReadIsNotGivenOutAnyMore, AReaderMayEndEarly,
                             AgreesWithTheReference, ServesSeveralThreads);
 

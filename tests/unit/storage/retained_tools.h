@@ -35,6 +35,10 @@ inline MessagePtr Make(std::string_view topic, std::string_view payload,
   return Message::Make(init);
 }
 
+inline MessagePtr MakeBy(std::string_view user, std::string_view topic, std::string_view payload) {
+  return Make(topic, payload)->From({"client", user});
+}
+
 // Counts the wakes of a reader and waits for the next.
 class WakeCount {
  public:

@@ -1,0 +1,44 @@
+// How many network connections of a node each user has.
+//
+// Purpose: a connection's user is known only after its login. So at a bound of connections, while
+// some user is heavy, a new connection is accepted into the reserve, and is refused at its login if
+// it is a heavy user's (docs/adr/0040). A connection is named by its descriptor, which stays the
+// same while it moves between shards or is relayed. Owner: Listeners. Thread: any. Limits: an entry
+// for each connection that has logged in or is in the reserve.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <string_view>
+
+#include "absl/container/flat_hash_map.h"
+#include "broker/base/mutex.h"
+#include "broker/base/user_ledger.h"
+
+namespace skein::shard {
+
+class ConnectedUsers {
+ public:
+  // The bounds that a new connection exceeds.
+  struct Excess {
+    bool of_node = false;
+    bool of_listener = false;
+  };
+
+  // False: no user is heavy, so the connection is refused like any other.
+  bool AdmitToReserve(int fd, uint16_t listener, Excess excess);
+  // Counts the connection to its user, once. False: it is in the reserve, which is not for that
+  // user.
+  bool LogIn(int fd, uint16_t listener, std::string_view user_name);
+  // Before the descriptor is closed.
+  void Forget(int fd, uint16_t listener);
+
+ private:
+  Mutex mutex_;
+  absl::flat_hash_map<int, Excess> in_reserve_ ABSL_GUARDED_BY(mutex_);  // until the login
+  absl::flat_hash_map<int, UserKey> logged_in_ ABSL_GUARDED_BY(mutex_);
+  UserLedger of_node_ ABSL_GUARDED_BY(mutex_);
+  std::map<uint16_t, UserLedger> of_listeners_ ABSL_GUARDED_BY(mutex_);
+};
+
+}  // namespace skein::shard

@@ -1,0 +1,48 @@
+#include "storage/log/retained_room.h"
+
+namespace skein::storage {
+namespace {
+
+// A peer's messages come in any order, so a heavy user's may come when the others' are in the
+// reserve already.
+bool FitsWithin(uint64_t bound, UserLedger* ledger, UserKey user, uint64_t more,
+                RetainedRoom::Source source) {
+  const uint64_t total = ledger->total() + more;
+  if (total <= bound) return true;
+  if (total > bound + ReserveOf(bound)) return false;
+  if (source == RetainedRoom::Source::kPeer) return ledger->of(user) + more <= bound;
+  return ledger->Spares(user, bound);
+}
+
+}  // namespace
+
+RetainedCharge RetainedCharge::Of(const mqtt::Message& message) {
+  return {static_cast<uint32_t>(KeyOfUser(message.origin().user_name)),
+          static_cast<uint32_t>(message.cost()),
+          static_cast<uint32_t>(message.has_origin() ? message.origin_size() : 0)};
+}
+
+bool RetainedRoom::Admits(const RetainedCharge& next, const std::optional<RetainedCharge>& before,
+                          Source source) {
+  const RetainedCharge old = before.value_or(RetainedCharge());
+  // A value of the same size may be replaced by any client, however long its names are.
+  const bool grows =
+      next.bytes > old.bytes && next.bytes - next.origin_bytes > old.bytes - old.origin_bytes;
+  const bool fits =
+      (before.has_value() || FitsWithin(max_messages_, &messages_, next.user, 1, source)) &&
+      (!grows || FitsWithin(max_bytes_, &bytes_, next.user, next.bytes - old.bytes, source));
+  if (!fits) ++refused_;
+  return fits;
+}
+
+void RetainedRoom::Add(const RetainedCharge& charge) {
+  messages_.Add(charge.user, 1);
+  bytes_.Add(charge.user, charge.bytes);
+}
+
+void RetainedRoom::Remove(const RetainedCharge& charge) {
+  messages_.Subtract(charge.user, 1);
+  bytes_.Subtract(charge.user, charge.bytes);
+}
+
+}  // namespace skein::storage
