@@ -17,7 +17,7 @@ namespace skein::admin {
 
 class ApiTopics {
  public:
-  // peers: null if the node is alone.
+  // peers: null if the node is not part of a cluster.
   ApiTopics(Traces* traces, Node* node, Peers* peers)
       : traces_(traces), node_(node), peers_(peers) {}
 

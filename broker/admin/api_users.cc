@@ -35,8 +35,8 @@ Json ShownRole(const users::Role& role, users::Census* census) {
   return json;
 }
 
-// One page of a kind as {`list`: [...], "next": ...}. row() returns null for an entry to leave out.
-// json: further fields.
+// Returns one page of users or roles as {"users" or "roles": [...], "next": ...}. row() returns
+// null for an entry to leave out. `json` holds further fields of the answer.
 Response PageOfEntries(const Request& request, const catalog::Table& table, catalog::Kind kind,
                        size_t usual_rows, const std::function<Json(const catalog::Entry&)>& row,
                        Json json = {}) {
@@ -79,10 +79,11 @@ void AddWarning(const std::string& warning, Json* answer) {
 
 struct NewPassword {
   auth::PasswordHash hash;
-  std::string generated;  // empty: it was chosen
+  std::string generated;  // empty: the caller chose the password
 };
 
-// "password" of the body with a slow hash, or a generated one with a quick hash.
+// Hashes the body's "password" with a slow hash. Without that field, generates a password and
+// hashes it with a quick hash.
 absl::StatusOr<NewPassword> NewPasswordOf(const Json& body) {
   const auto chosen = body.find("password");
   if (chosen == body.end()) {
@@ -146,7 +147,7 @@ void ApiUsers::AddTo(Router* router) {
   constexpr char kExport[] = "/api/v1/user-export";
   own.Add("GET", kExport, Role::kAdmin, {"cursor"}, this, &ApiUsers::Export);
   for (Route route : own.routes()) {
-    route.for_users = route.path != kExport;  // that has the hashes
+    route.for_users = route.path != kExport;  // the export contains password hashes
     if (directory_ == nullptr)
       route.handle = [](auto&&...) { return Fail(409, "this node has no built-in users"); };
     router->Add(std::move(route));
@@ -234,7 +235,7 @@ Response ApiUsers::Rotate(const Request& request, const std::string& name) {
     if (!entry.ok()) return entry.status();
     users::User user = UserOfEntry(*entry);
     std::vector<auth::PasswordHash>& hashes = user.passwords;
-    // Dropping either one could lock the device out.
+    // Dropping either password could lock the device out.
     if (keep_old && hashes.size() == users::kMaxPasswords) {
       return absl::FailedPreconditionError(
           "the user has two passwords already; finish that rotation first");
@@ -302,7 +303,7 @@ Response ApiUsers::DeleteRole(const Request& request, const std::string& name) {
                        "); `skeinmqctl users list --role` shows them"));
     }
     plan->batch.changes.push_back({EntryKind::kRole, name, std::nullopt, entry->revision});
-    plan->batch.expect = use.revision;  // nobody has been given it since
+    plan->batch.expect = use.revision;  // fails if a user may have got the role meanwhile
     plan->notes.push_back({"role.delete", name});
     (*answer)["deleted"] = true;
     return absl::OkStatus();
@@ -320,7 +321,8 @@ Response ApiUsers::ChangeMany(const Request& request) {
   });
 }
 
-// Roles come first, so that an import can follow the order. A place is 'r' or 'u', and a name.
+// Roles come first, so that an import can follow the order. The cursor holds 'r' (role) or 'u'
+// (user), followed by the next name.
 Response ApiUsers::Export(const Request& request) {
   const absl::StatusOr<std::string> place = PlaceOf(request);
   if (!place.ok()) return Fail(place.status());
@@ -336,7 +338,7 @@ Response ApiUsers::Export(const Request& request) {
         json["next"] = CursorOf(list[0] + std::string(entry.key));
         return false;
       }
-      bytes += entry.key.size() + entry.value.size() + 100;  // and the names of the fields
+      bytes += entry.key.size() + entry.value.size() + 100;  // 100 for field names
       json[list].push_back(kind == EntryKind::kRole ? users::RoleJson(RoleOfEntry(entry))
                                                     : users::ExportJson(UserOfEntry(entry)));
       return true;

@@ -1,9 +1,9 @@
 // The admin API about built-in users and their roles.
 //
-// Purpose: reads them from this node's catalog, and changes them for the whole cluster. No answer
-// but the export has a hash, and a generated password is in one answer only. Owner: Api. Thread:
-// any of the API's. Limits: kMostRows a page, and those of UserWriter and user_batch.h. Errors: a
-// status with {"error": ...}.
+// Purpose: reads users and roles from this node's catalog, and changes them for the whole cluster.
+// Only the export contains password hashes. A generated password appears only in the answer that
+// creates it. Owner: Api. Thread: any of the API's. Limits: kMostRows a page, and those of
+// UserWriter and user_batch.h. Errors: a status with {"error": ...}.
 #pragma once
 
 #include <string>
@@ -23,7 +23,7 @@ class ApiUsers {
  public:
   static constexpr size_t kExportPageBytes = 1 << 20;
 
-  // directory: null: there are no built-in users, and all routes say so.
+  // If `directory` is null, the node has no built-in users, and every route answers 409.
   ApiUsers(users::Directory* directory, bool on_disk, Logger* log);
 
   void AddTo(Router* router);

@@ -11,7 +11,7 @@
 namespace skein::admin {
 namespace {
 
-// For the reasons that come without a detail; these are not stored with each session.
+// Default details for disconnect reasons that come without one. Sessions do not store these texts.
 constexpr auto kUsualDetails = std::to_array<std::pair<std::string_view, std::string_view>>({
     {"client", "the client sent DISCONNECT"},
     {"closed", "the network connection ended without DISCONNECT"},

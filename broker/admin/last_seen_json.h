@@ -12,8 +12,8 @@ namespace skein::admin {
 Json LastSeenJson(const session::LastSeen& seen, const std::string& user_name,
                   const ClusterStatus& cluster);
 
-// The same as part of a sentence: "last seen at ... from ...; it left at ... (keep_alive: ...)".
-// `seen` may come from another node.
+// Turns a result of LastSeenJson() into part of a sentence: "last seen at ... from ...". `seen` may
+// come from another node.
 std::string LastSeenText(const Json& seen);
 
 }  // namespace skein::admin

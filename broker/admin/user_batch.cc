@@ -97,8 +97,9 @@ void UserBatch::PlanRevocation(const Item& item, const catalog::Entry& entry,
   plan->batch.changes.push_back({EntryKind::kUser, item.name, std::move(value), entry.revision});
 }
 
-// Users with the same rights share a line, so that an import of a million does not push everything
-// else out of the log. Each is named, and a superuser has a line of its own.
+// Users with the same rights share an audit line, so that an import of a million does not push
+// everything else out of the log. The line names each of its users. A superuser has a line of its
+// own.
 void UserBatch::NoteAdded(const std::vector<const Item*>& added, UserWriter::Plan* plan) {
   constexpr size_t kLoggedBytes = 256;  // of a value
   for (size_t first = 0, end = 0; first < added.size(); first = end) {
@@ -129,7 +130,7 @@ absl::Status UserBatch::Plan(const catalog::Table& table, UserWriter::Plan* plan
     const std::optional<catalog::Entry> entry = table.Find(kind, item.name);
     if (item.verb == Verb::kDisable || item.verb == Verb::kDelete) {
       ++counts[!entry ? "missing" : item.verb == Verb::kDelete ? "deleted" : "disabled"];
-      // The owner confirms that it is missing: this node's table may be behind.
+      // The catalog's owner checks that the user is missing: this node's table may be behind.
       entry ? PlanRevocation(item, *entry, plan)
             : plan->batch.changes.push_back({kind, item.name, std::nullopt, catalog::kAbsent});
       continue;

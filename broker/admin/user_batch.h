@@ -1,9 +1,9 @@
 // The body of POST /api/v1/user-changes: many changes of users and roles, all or none.
 //
-// Purpose: reads it, and turns it into one batch of the catalog. It takes hashes, or generates
-// passwords; a chosen password would cost a slow hash each. Thread: pure. Limits: kMaxChanges, so
-// that the shard which commits them is not held up. Errors: INVALID_ARGUMENT with "users[3]:
-// cause".
+// Purpose: parses the body, and turns it into one batch of the catalog. A user comes with password
+// hashes or gets a generated password. Passwords in the clear are refused, because each would cost
+// a slow hash. Thread: pure. Limits: kMaxChanges, so that the shard which commits the batch is not
+// held up. Errors: INVALID_ARGUMENT with "users[3]: cause".
 #pragma once
 
 #include <cstddef>
@@ -22,12 +22,12 @@ class UserBatch {
  public:
   static constexpr size_t kMaxChanges = 2'000;
 
-  // Returns what is to be said about a user; empty: nothing.
+  // Returns a warning about the user, or an empty string.
   using Warn = absl::FunctionRef<std::string(const users::User&)>;
 
   static absl::StatusOr<UserBatch> Read(const Json& body, Warn warn);
 
-  // As UserWriter::Planner.
+  // Has the contract of UserWriter::Planner.
   absl::Status Plan(const catalog::Table& table, UserWriter::Plan* plan, Json* answer) const;
 
  private:
@@ -38,7 +38,7 @@ class UserBatch {
     Verb verb;
     std::string name;
     std::string value = {};
-    std::string generated = {};  // its password
+    std::string generated = {};  // the user's generated password, if any
     std::string rights = {};     // for the audit line
     std::string warning = {};
     bool superuser = false;

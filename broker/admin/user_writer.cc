@@ -92,9 +92,10 @@ Response UserWriter::WriteAlone(const Request& request, const Planner& planner) 
     Plan plan;
     Json answer = Json::object();
     const absl::Status planned = planner(table, &plan, &answer);
-    // What an old table says about a name must not pass for the truth.
+    // An outdated table may be wrong about whether a name exists, so its error is not reported.
     if (!planned.ok() && !current && !absl::IsInvalidArgument(planned)) {
-      // Below the catalog's cluster version the gate never opens, and trying again does not help.
+      // If the cluster version is too low for the catalog, the table never becomes current, and
+      // trying again does not help.
       const catalog::Outcome probe = catalog_->SubmitAndWait({});
       if (probe.result == CommitResult::kNotEnabled)
         return Fail(409, std::string(probe.status.message()));

@@ -1,4 +1,4 @@
-// Commits the admin API's changes of users and roles, and answers for them.
+// Commits the admin API's changes of users and roles, and builds the HTTP responses.
 //
 // Purpose: what all those routes share: reading the table before a change, the retry when another
 // writer came between, the status for each outcome, and the audit line. Owner: ApiUsers. Thread:
@@ -32,16 +32,16 @@ class UserWriter {
     const char* action = "";  // "user.add"
     std::string name;
     std::string detail = {};  // no secrets
-    std::string others = {};  // further new users of the same kind, with commas
+    std::string others = {};  // further new users with the same rights, comma-separated
   };
   struct Plan {
     catalog::Batch batch;
     std::vector<Note> notes;
-    int status = 200;  // when all nodes have it
+    int status = 200;  // the HTTP status if all nodes have applied the batch
   };
-  // Decides about one table: fills *plan, and *answer with what is told beside the revision. It may
-  // be called again, with a newer table. ALREADY_EXISTS and RESOURCE_EXHAUSTED are 409, ABORTED
-  // 412.
+  // Plans a change against one table. Fills *plan, and puts the response's fields other than the
+  // revision into *answer. After a conflict the writer calls the planner again with a newer table.
+  // The errors ALREADY_EXISTS and RESOURCE_EXHAUSTED become status 409, and ABORTED becomes 412.
   using Planner = std::function<absl::Status(const catalog::Table&, Plan* plan, Json* answer)>;
 
   // on_disk: the node has a data directory.
@@ -64,13 +64,13 @@ class UserWriter {
 
 // For Note::detail: what decides the user's rights, but for its client id.
 std::string DescribeRights(const users::User& user);
-// The same with the client id.
+// Like DescribeRights(), with the client id.
 std::string DescribeUser(const users::User& user);
 
 // The entry that a request wants to change. NOT_FOUND: there is none; ABORTED: If-Match differs.
 absl::StatusOr<catalog::Entry> EntryToChange(const Request& request, const catalog::Table& table,
                                              catalog::Kind kind, const std::string& name);
-// With "revision", which is its ETag, too.
+// A successful response that carries the revision in the field "revision" and as its ETag.
 Response OkWithRevision(Json json, catalog::Revision revision, int status = 200);
 // "there is no user 'NAME'".
 absl::Status NoSuchEntry(catalog::Kind kind, const std::string& name);
