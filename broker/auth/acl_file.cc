@@ -31,7 +31,8 @@ bool HasPlaceholder(std::string_view text) {
   return text.find("%u") != text.npos || text.find("%c") != text.npos;
 }
 
-// "+" where it can be more than one text.
+// Returns the first level of the rule's filter, or "+" if that level is a wildcard or has a
+// placeholder.
 std::string FirstLevelOf(const Rule& rule) {
   const std::string level = rule.filters[0].substr(0, rule.filters[0].find('/'));
   return level == "#" || HasPlaceholder(level) ? "+" : level;
@@ -64,7 +65,7 @@ class AclFile {
   }
 
  private:
-  // In the order in which mosquitto asks.
+  // The groups of rules, in the order in which mosquitto checks them.
   enum Stage : uint8_t { kOwnDenial, kOwnGrant, kPatternDenial, kPatternGrant, kStages };
 
   std::string ReadUser(std::string_view name, const std::string& where) {
@@ -105,7 +106,7 @@ class AclFile {
     return {};
   }
 
-  // Warns of what mosquitto loads without effect. False: the rule is left out.
+  // Warns of rules that mosquitto loads but that have no effect. False: the rule is left out.
   bool Review(Rule* rule) {
     const std::string& filter = rule->filters[0];
     const auto warn = [&](const std::string& what) {
@@ -120,7 +121,7 @@ class AclFile {
     if (!flaw.empty()) warn(flaw);
     if (rule->syntax == Rule::Syntax::kAclTopic && HasPlaceholder(filter))
       warn("is taken as it is; %u and %c are replaced in lines that begin with 'pattern'");
-    // mosquitto reserves all that begins so, not only what is below $SYS/.
+    // mosquitto reserves every topic that begins with $SYS, not only those below $SYS/.
     if (rule->allow && filter.starts_with("$SYS")) rule->actions &= kAclRead;
     return true;
   }

@@ -71,7 +71,8 @@ absl::Status CatalogBans::Lift(const Ban& ban) {
   return Submit({{{EntryKind::kBan, Bans::NameOf(ban.kind, ban.who)}}});
 }
 
-// Only when room is needed, so that a wrong clock does not end bans of other nodes as a rule.
+// Erases expired bans only when room is needed, so that a node with a wrong clock does not usually
+// end bans early for the whole cluster.
 void CatalogBans::EraseEnded(TimeMs now) {
   const catalog::Table table = catalog_.table();
   if (table.count(EntryKind::kBan) < kMaxBans / 2) return;
@@ -82,7 +83,8 @@ void CatalogBans::EraseEnded(TimeMs now) {
     batch.changes.push_back({EntryKind::kBan, std::string(entry.key), {}, entry.revision});
     return (bytes += sizeof entry + entry.key.size()) < kBanBatchBytes;
   });
-  // It is ahead of the new ban in the owner's queue. If it fails, the next ban repeats it.
+  // This batch is ahead of the new ban in the owner's queue. If it fails, the next Set() tries
+  // again.
   if (!batch.changes.empty()) catalog_.Submit(std::move(batch), [](const catalog::Outcome&) {});
 }
 
@@ -96,7 +98,7 @@ absl::Status CatalogBans::Import(std::span<const std::pair<uint64_t, Ban>> bans)
     }
     if (absl::Status status = Submit(std::move(batch)); !status.ok()) return status;
   }
-  // Another node may have imported one long ago, and it was lifted or changed since.
+  // Another node may have imported a ban long ago that has been lifted or changed since.
   for (const auto& [number, ban] : bans) {
     const catalog::Table table = catalog_.table();
     const auto entry = table.Find(EntryKind::kBan, Bans::NameOf(ban.kind, ban.who));

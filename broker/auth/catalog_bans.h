@@ -1,10 +1,10 @@
-// The bans that operators set: a kind of the catalog.
+// The bans that operators set: one kind of catalog entry.
 //
-// Purpose: turns bans into entries, and keeps Bans in step with the node's table. They can be set
-// and lifted while the catalog has no owner, and they do not ask its gate. Bans of the
-// configuration and for flapping stay each node's own. Owner: cmd/. Thread: made before the shards
-// start; the rest on any but a shard's. Limits: kMaxBans; bans that are over make room from half of
-// that on.
+// Purpose: turns bans into entries, and keeps Bans in step with the node's table. Bans can be set
+// and lifted while the catalog has no owner. They are enforced even if the node's table is not
+// current. Bans from the configuration and bans for flapping stay local to each node. Owner: cmd/.
+// Thread: constructed before the shards start; the methods run on any thread but a shard's. Limits:
+// kMaxBans. From half of that number on, Set() deletes expired bans.
 #pragma once
 
 #include <atomic>
@@ -31,18 +31,19 @@ class CatalogBans {
   // now: of the wall clock.
   absl::Status Set(const Ban& ban, TimeMs now);
   absl::Status Lift(const Ban& ban);
-  // Bans from before there was a catalog. Of those with the same number, on whichever node, one is
-  // set, once.
+  // Imports numbered bans that were stored before there was a catalog. Each number is imported only
+  // once, even if several nodes have it.
   absl::Status Import(std::span<const std::pair<uint64_t, Ban>> bans);
 
-  // True once after a change: clients that are connected have to be looked at.
+  // Returns true once after a ban was added or changed. The caller then checks the connected
+  // clients.
   bool TakeChanged() { return changed_.exchange(false); }
 
  private:
   absl::Status Submit(catalog::Batch batch);
   void EraseEnded(TimeMs now);
   void OnUpdate(const catalog::Update& update);
-  // Both: an entry of the kind kBan.
+  // `entry` is of the kind kBan.
   void Enforce(const catalog::Entry& entry);
   void Forget(const catalog::Entry& entry);
   void Forget(const Ban& ban);

@@ -58,7 +58,7 @@ Decision PasswordCheck::Run(const ConnectRequest& request, std::vector<StoredPas
   WorkerPool::Job job;
   job.run = [check = *this, hashes = std::move(stored), verdict = std::move(decide), given, key,
              done, secret = std::string(password)]() mutable {
-    // It may have come several times at once.
+    // An identical login may have been checked while this job waited.
     std::optional<uint64_t> digest = check.Remembered(key);
     if (!digest.has_value()) {
       digest = MatchingDigest(hashes, secret, given);

@@ -1,9 +1,10 @@
 // Checks the password of a login against stored hashes.
 //
-// Purpose: a quick hash is computed at once, a slow one by a worker. The last slow logins, good and
-// bad, are remembered (keyed, never the password itself), so that neither a fleet that comes back
-// nor a device with an old password keeps the workers busy; a client that was let in before goes
-// first. Thread: any. Limits: the pool's queue; beyond it the answer is CONNACK 0x89.
+// Purpose: a quick hash is computed at once, a slow one by a worker. The results of recent slow
+// checks are cached under a keyed digest, never under the password itself. So neither a fleet that
+// reconnects nor a device with an old password keeps the workers busy. A client that has logged in
+// before is checked first. Thread: any. Limits: the pool's queue; beyond it the answer is CONNACK
+// 0x89.
 #pragma once
 
 #include <cstdint>
@@ -18,8 +19,8 @@
 
 namespace skein::auth {
 
-// What is known of logins: of all authenticators, and over reloads, for a changed password is
-// another key.
+// Cached results of password checks. All authenticators share them. They survive reloads, because a
+// changed password has another cache key.
 struct PasswordMemory {
   AnswerCache good{100'000};
   AnswerCache bad{10'000};
@@ -28,13 +29,15 @@ struct PasswordMemory {
 struct StoredPassword {
   PasswordHash hash;
   uint64_t digest = 0;  // of the hash; never 0
-  // Another user's, checked so that an unknown name takes as long as a known one. It never matches.
+  // The hash is another user's. It is checked so that an unknown name takes as long as a known one.
+  // A decoy never matches.
   bool decoy = false;
 };
 
 class PasswordCheck {
  public:
-  // digest: of the hash that the password matches; 0: none. Called once, on any thread.
+  // `digest` names the hash that the password matches, or is 0 if none matches. Called once, on any
+  // thread.
   using Decide = std::function<Decision(uint64_t digest)>;
 
   // pool and memory outlive all logins. remember_seconds 0: every login is hashed. busy: the reason
@@ -42,8 +45,9 @@ class PasswordCheck {
   PasswordCheck(WorkerPool* pool, PasswordMemory* memory, int remember_seconds, const char* busy)
       : pool_(pool), memory_(memory), remember_seconds_(remember_seconds), busy_(busy) {}
 
-  // What `decide` says, or kPending: then `done` gets that. A request without a password matches
-  // no hash, not even that of the empty password.
+  // Returns the result of `decide`, or kPending if a worker has to hash; `done` then gets the
+  // result later. A request without a password matches no hash, not even that of the empty
+  // password.
   Decision Run(const ConnectRequest& request, std::vector<StoredPassword> stored, Decide decide,
                const Done& done) const;
 

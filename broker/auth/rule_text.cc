@@ -14,7 +14,7 @@ namespace {
 
 // No-break space, zero width space, byte order mark.
 constexpr std::string_view kInvisible[] = {"\xC2\xA0", "\xE2\x80\x8B", "\xEF\xBB\xBF"};
-// With those of word processors.
+// Includes the typographic quotes of word processors.
 constexpr std::string_view kQuotes[] = {
     "\"", "'", "`", "\xE2\x80\x98", "\xE2\x80\x99", "\xE2\x80\x9C", "\xE2\x80\x9D", "\xE2\x80\x9E"};
 
