@@ -1,9 +1,9 @@
 // The cluster version: one number that says which records and frames may be used.
 //
-// Purpose: the versions that this program knows, and what each one brings. A node uses nothing of
-// a version before the cluster has risen to it, so that until then the release before can take
-// over again (docs/adr/0020). All new formats since the last release share one version. Thread:
-// constants.
+// Purpose: the versions that this program knows, and what each one brings. A node uses no feature
+// of a version before the cluster has been raised to that version. Until then a rollback to the
+// previous release is possible (docs/adr/0020). All new formats since the last release share one
+// version. Thread: constants.
 #pragma once
 
 #include <array>
@@ -14,28 +14,30 @@
 
 namespace skein {
 
-// Also of the releases that have no cluster version.
+// Releases that have no cluster version count as this version.
 inline constexpr uint32_t kFirstClusterVersion = 1;
 inline constexpr uint32_t kNewestClusterVersion = 2;
 
-// From this one on a large payload is stored apart from the frames that name it.
+// From this version on, a large payload is stored apart from the frames that name it.
 inline constexpr uint32_t kLargePayloadVersion = 2;
-// From this one on the outbox keeps messages for partitions whose routes are unknown.
+// From this version on, the outbox keeps messages for partitions whose routes are unknown.
 inline constexpr uint32_t kUnroutedHintsVersion = 2;
-// From this one on a snapshot is stored beside the copy that it replaces until it is whole.
+// From this version on, an incoming snapshot is stored beside the old copy until the snapshot is
+// complete.
 inline constexpr uint32_t kStagedSnapshotVersion = 2;
-// From this one on the deduplication id of a refused QoS 2 message stays on the disk.
+// From this version on, the deduplication id of a refused QoS 2 message stays on the disk.
 inline constexpr uint32_t kRefusedIdsVersion = 2;
-// From this one on a connection can follow its session to another node.
+// From this version on, a connection can follow its session to another node.
 inline constexpr uint32_t kResumptionVersion = 2;
-// From this one on a message can carry the client id and the user name of its publisher.
+// From this version on, a message can carry the client id and the user name of its publisher.
 inline constexpr uint32_t kOriginVersion = 2;
-// From this one on the broker's own state is stored as entries, and there is a catalog.
+// From this version on, the broker's own state is stored as entries, and there is a catalog.
 inline constexpr uint32_t kEntriesVersion = 2;
-// From this one on the records of a session say where its client was connected and why it left.
+// From this version on, the records of a session say where its client was connected and why it
+// left.
 inline constexpr uint32_t kLastSeenVersion = 2;
 
-// Something that waits for a version, in words for operators.
+// A feature that needs a cluster version, named for operators.
 struct VersionedFeature {
   uint32_t version;
   std::string_view name;
@@ -59,8 +61,8 @@ inline constexpr std::array kVersionedFeatures = {
 // What a node tells its peers.
 struct NodeVersions {
   uint32_t current = kFirstClusterVersion;
-  uint32_t newest = kFirstClusterVersion;  // that its program supports
-  // Its process began with no data and without the setting cluster.version.
+  uint32_t newest = kFirstClusterVersion;  // the highest version that the node's program supports
+  // The node's process started with no data and without the setting cluster.version.
   bool new_installation = false;
   bool operator==(const NodeVersions&) const = default;
 };
@@ -69,8 +71,8 @@ struct NodeVersions {
 struct ClusterVersionStatus {
   uint32_t current = kFirstClusterVersion;
   uint32_t newest = kNewestClusterVersion;
-  std::vector<std::string_view> waiting;  // features of the versions between
-  std::string blocker;                    // why it cannot rise now; empty: it can, or need not
+  std::vector<std::string_view> waiting;  // features that need a version above `current`
+  std::string blocker;  // why the version cannot be raised now; empty: no obstacle
   bool operator==(const ClusterVersionStatus&) const = default;
 };
 

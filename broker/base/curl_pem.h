@@ -18,7 +18,8 @@ inline void UseSystemAuthorities(CURL* curl) {
   if (!bundle.empty()) curl_easy_setopt(curl, CURLOPT_CAINFO, bundle.c_str());
 }
 
-// `texts` outlive the request. Their authorities replace the system's.
+// `texts` outlive the request. If texts.ca is set, it replaces the system's certificate
+// authorities.
 inline void UsePemTexts(const PemTexts& texts, CURL* curl) {
   const auto set = [curl](CURLoption option, const std::string& text) {
     curl_blob blob{const_cast<char*>(text.data()), text.size(), CURL_BLOB_NOCOPY};

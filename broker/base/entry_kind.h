@@ -1,8 +1,8 @@
 // The kinds of state that the broker keeps for itself.
 //
 // Purpose: names what an entry of a partition's log is (session::PutEntry), so that no such state
-// has to pass for a client's. The values are on the disk and on the wire: none is ever used again,
-// and a new one waits for the cluster version. Thread: constants.
+// has to pass for a client's. The values are stored on disk and sent over the wire, so a value is
+// never reused. A new kind needs a new cluster version. Thread: constants.
 #pragma once
 
 #include <cstddef>
@@ -13,9 +13,9 @@
 namespace skein {
 
 enum class EntryKind : uint8_t {
-  // Of the clients of one partition. Loaded with its sessions.
+  // Entries about the clients of one partition. They are loaded with the partition's sessions.
   kOnline = 1,           // a client whose "connected" event was published
-  kPresenceNumbers = 2,  // how far presence events may be numbered
+  kPresenceNumbers = 2,  // the highest number reserved for presence events
   kWill = 3,             // a will or a presence event, until its subscribers have it
 
   // The catalog (broker/catalog).
@@ -24,7 +24,7 @@ enum class EntryKind : uint8_t {
   kBan = 17,
   kUser = 18,
   kRole = 19,
-  kReceipt = 20,  // of a proposal that was committed
+  kReceipt = 20,  // records that a proposal was committed
 };
 
 inline constexpr EntryKind kLastClientKind = EntryKind::kWill;
@@ -35,7 +35,7 @@ constexpr bool IsCatalogKind(EntryKind kind) {
   return kind >= kFirstCatalogKind && kind <= kLastCatalogKind;
 }
 
-// As `store export` calls it; empty: there is no such kind.
+// Returns the kind's name in `store export`, or an empty string for an unknown kind.
 constexpr std::string_view NameOf(EntryKind kind) {
   switch (kind) {
     case EntryKind::kOnline:

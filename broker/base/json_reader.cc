@@ -36,7 +36,7 @@ struct JsonCursor {
 // Takes the parser's events. Returning false ends the parse.
 class JsonBuilder final : public nlohmann::json_sax<nlohmann::json> {
  public:
-  // root: null: the text is only checked.
+  // If `root` is null, the text is only checked.
   JsonBuilder(const JsonOptions& options, nlohmann::json* root) : options_(options), next_(root) {}
 
   absl::Status Read(std::string_view text) {

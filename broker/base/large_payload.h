@@ -39,7 +39,7 @@ struct PayloadId {
 class LargePayload {
  public:
   explicit LargePayload(std::string bytes) : bytes_(std::move(bytes)) {}
-  // Of bytes that were stored under this id.
+  // For bytes that were stored under `id`; they are not hashed again.
   LargePayload(std::string bytes, const PayloadId& id);
 
   std::string_view bytes() const { return bytes_; }

@@ -19,8 +19,8 @@ struct TlsExpiry {
 };
 
 struct PemTexts {
-  std::string ca;    // empty: those that the system trusts
-  std::string cert;  // with the key, or both are empty
+  std::string ca;    // empty: the authorities that the system trusts
+  std::string cert;  // `cert` and `key` are both set or both empty
   std::string key;
   TlsExpiry expiry;
   bool operator==(const PemTexts&) const = default;

@@ -1,8 +1,8 @@
-// What an operator says about the queues of some sessions.
+// An operator's rule for the queues of matching sessions.
 //
-// Purpose: bounds by user name and client id, and what happens at them. The first rule that matches
-// a session applies; what it leaves open is as Limits says. Thread: plain values; a list is never
-// changed once the shards have it.
+// Purpose: sets queue limits by user name and client id, and the action when a limit is reached.
+// The first rule that matches a session applies. Fields that the rule leaves unset come from
+// Limits. Thread: plain values; a list is never changed once the shards have it.
 #pragma once
 
 #include <algorithm>
@@ -15,15 +15,15 @@ namespace skein {
 
 struct QueueRule {
   enum class Drop : uint8_t { kDefault, kNewest, kOldest };
-  // kDefault: drops at the queue's own bound, and does at the node's as Limits::when_node_full
-  // says.
+  // With kDefault, a queue at its own limit drops messages. At the node's limit,
+  // Limits::when_node_full decides.
   enum class WhenFull : uint8_t { kDefault, kDrop, kRefuse };
 
   // Empty matches all; a '*' at the end stands for any rest. An anonymous client has no user name.
   std::string user_name;
   std::string client_id;
   uint32_t max_queued_messages = 0;  // 0: as Limits says
-  uint64_t max_queued_bytes = 0;     // the same
+  uint64_t max_queued_bytes = 0;     // 0: as Limits says
   Drop queue_drop = Drop::kDefault;
   WhenFull when_full = WhenFull::kDefault;
 

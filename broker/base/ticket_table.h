@@ -1,9 +1,10 @@
 // Values under numbers that the table gives out in ascending order.
 //
-// Purpose: most values leave about in the order of their arrival, so a number's low bits are its
-// place and neighbours in time share cache lines. A number whose place is still taken is skipped.
-// Thread: confined to its owner. Limits: at most three quarters of the places are taken; the owner
-// bounds the number of values. Add() may move all of them.
+// Purpose: most values leave about in the order of their arrival, so the low bits of a number are
+// its slot index, and values of similar age share cache lines. A number whose slot is still
+// occupied is skipped. Thread: confined to its owner. Limits: at most three quarters of the slots
+// are occupied; the owner bounds the number of values. Add() may move all values, which invalidates
+// pointers.
 #pragma once
 
 #include <cstddef>
@@ -67,7 +68,7 @@ class TicketTable {
   size_t size() const { return size_; }
   size_t places() const { return places_.size(); }
 
-  static constexpr size_t kKeptPlaces = 8'192;  // by an empty table
+  static constexpr size_t kKeptPlaces = 8'192;  // an empty table shrinks to this many slots
 
  private:
   static constexpr size_t kFewestPlaces = 16;
@@ -79,7 +80,8 @@ class TicketTable {
 
   Place& PlaceOf(uint64_t number) { return places_[number & (places_.size() - 1)]; }
 
-  // Numbers that differ in their low bits still do with one bit more.
+  // Doubling causes no collisions: numbers that differ in their low bits still differ with one more
+  // bit.
   [[gnu::noinline]] void Grow() {
     std::vector<Place> old = std::exchange(places_, std::vector<Place>(places_.size() * 2));
     for (Place& place : old) {

@@ -24,7 +24,8 @@ struct WideEncoding {
   bool little_endian;
 };
 
-// By the byte order mark, or by the null bytes of a first character that is ASCII.
+// Detects the encoding by the byte order mark, or by the null bytes of a first character that is
+// ASCII.
 std::optional<WideEncoding> DetectWide(std::string_view bytes) {
   if (bytes.size() < 2) return std::nullopt;
   const bool four = bytes.size() >= 4;
@@ -101,7 +102,7 @@ absl::StatusOr<std::string> DecodeText(std::string_view file, std::string bytes)
     const size_t before = rest.size();
     std::string_view line = TakeLine(&rest);
     const bool ended = line.size() + rest.size() < before;
-    // Not only in the first line: files are joined.
+    // Concatenated files have byte order marks after the first line, too.
     while (line.starts_with(kByteOrderMark))
       line.remove_prefix(kByteOrderMark.size());
     if (line.find('\0') != line.npos) {

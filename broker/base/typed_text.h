@@ -15,8 +15,8 @@
 
 namespace skein {
 
-// What a reader has to say about files that it accepts. Each list ends after kMost entries, with
-// one that says so.
+// Warnings and notes about files that a parser accepts. Each list holds kMost entries, and then one
+// that says that the rest are left out.
 struct Remarks {
   static constexpr size_t kMost = 100;
 
@@ -29,12 +29,14 @@ struct Remarks {
   std::vector<std::string> notes;
 };
 
-// UTF-8 without byte order marks, with LF for CRLF and CR. Lines keep their numbers. Bytes that are
-// not UTF-8 stay, since they may be in a comment; a null character is refused.
+// Returns the text as UTF-8 without byte order marks, with LF for CRLF and CR. Lines keep their
+// numbers. Bytes that are not UTF-8 stay, since they may be in a comment; a null character is
+// refused.
 absl::StatusOr<std::string> DecodeText(std::string_view file, std::string bytes);
 
-// A password or a key: without a byte order mark and the empty lines around it. Blanks beside it
-// stay, since they may be part of it. Binary data loses one line end at most.
+// Returns a password or a key without a byte order mark and without the empty lines around it.
+// Leading and trailing blanks stay, since they may be part of the secret. Binary data loses one
+// line end at most.
 std::string DecodeSecret(std::string_view bytes);
 
 // Takes the first line off `text`; without its line end.
