@@ -30,22 +30,26 @@ struct Change {
   std::optional<std::string> value = {};  // none: erase the entry, if there is one
   // The entry's revision before the batch, kAbsent or kPresent; none: any of these.
   std::optional<Revision> expect = {};
-  // In a provisional batch, not 0: of all changes with this number one is made, once.
+  // Deduplication id, for provisional batches only: of all changes with the same id, only one is
+  // applied. 0: none.
   uint64_t once = 0;
 };
 
-// All of its changes are committed under one revision, or none is. Of two changes of one entry the
-// later counts. A batch without changes commits nothing: its outcome says whether all nodes have
-// applied everything that was committed before.
+// All of its changes are committed under one revision, or none is. If two changes name the same
+// entry, the later one wins. An empty batch commits nothing; its outcome says whether all nodes
+// have applied all earlier batches.
 struct Batch {
   std::vector<Change> changes;
-  // The revision of the whole catalog. For a decision that took a scan, which no validator may do.
+  // The revision that the whole catalog must have. It guards a decision that needed a scan, which
+  // validators must not do.
   std::optional<Revision> expect = {};
-  // It only takes rights away, so it is written on a nearly full disk, too. Erasing always is.
+  // The batch only takes rights away, so it is written even if the disk is nearly full. A batch
+  // that only erases entries is always treated so.
   bool revokes = false;
   // For bans, which must work during an outage. The changes are in force on the reachable nodes at
-  // once, and each is committed when the catalog has an owner; erasing only if the entry is still
-  // the one that was seen. The outcome waits for no other node. No `expect` may be set.
+  // once. Each change is committed when the catalog has an owner. An erasure is committed only if
+  // the entry has not changed meanwhile. The outcome waits for no other node. No `expect` may be
+  // set.
   bool provisional = false;
 
   size_t bytes() const;
@@ -65,30 +69,32 @@ struct Outcome {
   Result result = Result::kUnavailable;
   // Unless committed(): the cause and the remedy; the validator's own status for kRejected.
   absl::Status status = {};
-  Revision revision = 0;              // if committed(): the batch's
-  std::optional<size_t> change = {};  // the index of the one that conflicts or was rejected
+  Revision revision = 0;              // the batch's revision, if committed()
+  std::optional<size_t> change = {};  // the index of the conflicting or rejected change
   std::vector<std::string> silent_nodes = {};
-  bool provisional = false;  // with kUnavailable: see Batch::provisional; it is on this node's disk
+  // With kUnavailable: the batch is stored on this node's disk, see Batch::provisional.
+  bool provisional = false;
 
   bool committed() const { return result == Result::kApplied || result == Result::kCommitted; }
 };
 
-// Judges one change of its kind, erasing included, between the tables before and after the whole
-// batch. Only the owner calls it, on a shard's thread: it may look entries up, but must not scan or
-// block. Limits on counts and bytes belong here; other nodes apply whatever was committed. The
-// catalog's watchers have seen `before`.
+// Validates one change or erasure, given the tables before and after the whole batch. Only the
+// catalog's owner calls a validator, on a shard's thread. A validator may look entries up, but must
+// not scan or block. Limits on counts and bytes belong here; other nodes apply whatever was
+// committed. The catalog's watchers have seen `before`.
 using Validator =
     std::function<absl::Status(const Change& change, const Table& before, const Table& after)>;
 using Validators = std::map<Kind, Validator>;
 
-// What a batch comes to.
+// The result of validating a batch.
 struct Plan {
   std::optional<Outcome> refusal;  // none: the batch is good
-  std::vector<Write> writes;       // none: it changes nothing
+  std::vector<Write> writes;       // empty: the batch changes nothing
   Table after;
 };
 
-// A change of a kind without a validator is rejected. tag, epoch: of the next Position.
+// A change of a kind without a validator is rejected. `tag` and `epoch` go into the Position of the
+// new table.
 Plan PlanBatch(const Batch& batch, const Table& before, const Validators& validators, uint64_t tag,
                uint64_t epoch = 0);
 

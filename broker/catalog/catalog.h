@@ -1,10 +1,10 @@
 // The catalog as the rest of a node sees it: bans, users and roles of the whole cluster.
 //
-// Purpose: gives out this node's table, says whether that is current (the gate), takes batches, and
-// tells of changes. One shard does the work behind it (shard::CatalogKeeper); a test may play that
-// part through the last section. Owner: cmd/; it outlives the shards. Thread: as the sections say.
-// Limits: kMaxSubmissions batches and kMaxWaiters waiters; more are refused at once.
-// docs/adr/0030 has the rules.
+// Purpose: provides this node's table, says whether the table is current, accepts batches, and
+// notifies watchers of changes. One shard does the work behind this class (shard::CatalogKeeper); a
+// test may play that part through the last section. Owner: cmd/; it outlives the shards. Thread: as
+// the sections say. Limits: kMaxSubmissions batches and kMaxWaiters waiters; more are refused at
+// once. docs/adr/0030 has the rules.
 #pragma once
 
 #include <atomic>
@@ -23,11 +23,12 @@
 
 namespace skein::catalog {
 
-// The node's table was exchanged.
+// Tells a watcher that the node has a new table.
 struct Update {
   const Table& before;
   const Table& after;
-  // Any entry may differ, and the revision may be lower: it was loaded, or came from another node.
+  // The whole table was loaded from disk or came from another node. Any entry may differ, and the
+  // revision may be lower.
   bool replaced = false;
   std::span<const Write> writes;  // unless replaced: what differs
 };
@@ -42,36 +43,38 @@ class Catalog {
   Catalog();
 
   // --- before the shards start ---
-  // For Outcome::silent_nodes; called on a shard's thread.
+  // Sets the function that names nodes in Outcome::silent_nodes. It is called on a shard's thread.
   void NameNodes(std::function<std::string(uint32_t number)> name) { name_ = std::move(name); }
   void AddKind(Kind kind, Validator validator) { validators_[kind] = std::move(validator); }
-  // Called on a shard's thread after table() has changed, and before the change is confirmed to its
-  // writer or the gate opens on it. It must not block or scan a large kind.
+  // Adds a watcher, which is called on a shard's thread after table() has changed. The call comes
+  // before the change is confirmed to its writer, and before the new table makes IsCurrent() true.
+  // A watcher must not block or scan a kind with many entries.
   void Watch(std::function<void(const Update&)> watcher) {
     watchers_.push_back(std::move(watcher));
   }
 
   // --- any thread ---
-  // Takes a lock for the time of a few reference counts. Empty until the disk has been read.
-  // Provisional changes show in it, with the revision 0.
+  // Returns the node's table, which is empty until the disk has been read. Provisional changes
+  // appear in it with revision 0. Holds a lock only to copy a few shared pointers.
   Table table() const;
   Revision revision() const { return revision_.load(std::memory_order_acquire); }
 
-  // The gate: the table has every change that was confirmed as kApplied. Ask this first, and take
-  // table() afterwards. It is closed from the start until the node has caught up, and while the
-  // other nodes may go on without this one.
+  // True if the table has every change that was confirmed as kApplied (docs/adr/0030: "the gate is
+  // open"). Call this before table(). It is false from the start until the node has caught up, and
+  // whenever the other nodes may confirm changes without this node.
   bool IsCurrent() const;
-  // The time of the shards; 0: none runs.
+  // Returns the time by the shards' clock, or 0 if no shard runs.
   TimeMs Now() const;
 
   // Calls `done` once: with true as soon as IsCurrent() and the table has `at_least`, with false
-  // after kAwaitMs. At once on this thread, or later on a shard's.
+  // after kAwaitMs. The call comes at once on this thread, or later on a shard's thread.
   void Await(Revision at_least, std::function<void(bool)> done);
 
   // Calls `done` once, within about 6 s: at once on this thread, or later on a shard's. If the
-  // outcome is committed(), this node's table has the batch, unless it is among the silent nodes.
+  // outcome is committed(), this node's table has the batch, unless this node is among the silent
+  // nodes.
   void Submit(Batch batch, std::function<void(Outcome)> done);
-  // The same for a thread that may block; never a shard's.
+  // Like Submit(), but blocks. Never call it on a shard's thread.
   Outcome SubmitAndWait(Batch batch);
 
   // For metrics: the highest revision that this node has heard of.
@@ -82,21 +85,23 @@ class Catalog {
     Batch batch;
     std::function<void(Outcome)> done;
   };
-  // Both are called on any thread until Detach(). wake: asked() has become true.
+  // `clock` and `wake` may be called on any thread until Detach(). `wake` is called when asked()
+  // has become true.
   void Attach(std::function<TimeMs()> clock, std::function<void()> wake);
-  // Closes the gate, and answers everything that waits or comes later.
+  // Makes IsCurrent() false, and fails all pending and future calls of Await() and Submit().
   void Detach();
-  // There is something for TakeSubmissions(), which resets it, or for AnswerWaiters().
+  // True if there is work for TakeSubmissions() or AnswerWaiters(). TakeSubmissions() resets the
+  // flag.
   const std::atomic<bool>& asked() const { return asked_; }
   std::string NameOfNode(uint32_t number) const { return name_(number); }
   const Validators& validators() const { return validators_; }
   void Publish(const Table& table, std::span<const Write> writes) { Set(table, false, writes); }
   void Replace(const Table& table) { Set(table, true, {}); }
-  // IsCurrent() until this time of the clock; 0 closes the gate.
+  // Makes IsCurrent() true until this time of the shards' clock. 0 makes it false at once.
   void SetCurrentUntil(TimeMs until) { current_until_.store(until, std::memory_order_release); }
   void SetNewestRevision(Revision newest) { newest_.store(newest, std::memory_order_relaxed); }
   std::vector<Submission> TakeSubmissions();
-  // Returns when the next waiter's time is over; kNever: none is left.
+  // Returns the deadline of the next waiter, or kNever if no waiter is left.
   TimeMs AnswerWaiters();
 
  private:

@@ -1,8 +1,8 @@
 // A node's committed table, and the last steps that have led to it.
 //
-// Purpose: what follows the table (other nodes, the disk, the node's readers) is continued by these
-// steps, or else has its table replaced. Thread: confined. Limits: kMaxBytes of steps, and always
-// the last one.
+// Purpose: other nodes, the disk and the node's readers catch up by these steps. One that is too
+// far behind has its whole table replaced. Thread: confined. Limits: kMaxBytes of steps, but the
+// last step is always kept.
 #pragma once
 
 #include <cstddef>
@@ -33,13 +33,13 @@ class History {
   void Add(Step step, Table after);
   void Replace(Table table);
 
-  // The steps behind `from`, valid until the next change. None: it is not of this history, or too
-  // long ago.
+  // Returns the steps after `from`, valid until the next change. Returns nullopt if `from` is not
+  // part of this history, or is older than the steps that are kept.
   std::optional<std::vector<const Step*>> Since(const Position& from) const;
 
  private:
   Table table_;
-  Position begin_;  // before the first of steps_
+  Position begin_;  // the position before the first of steps_
   std::deque<Step> steps_;
   size_t bytes_ = 0;
 };

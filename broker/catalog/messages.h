@@ -1,7 +1,8 @@
-// What the catalog's keepers say to each other, and its bytes.
+// The messages that nodes exchange about the catalog, and their encoding.
 //
 // Purpose: the values of skein/entries/v1/catalog_mail.proto. Messages from one node to another
-// arrive in order, or the link ends. Thread: values. Errors: bytes that make no sense give none.
+// arrive in order, or the link ends. Thread: values. Errors: the decoders return nullopt for
+// malformed bytes.
 #pragma once
 
 #include <cstdint>
@@ -17,31 +18,32 @@
 
 namespace skein::catalog {
 
-// To every linked node, whenever it changes.
+// A node sends its report to every linked node whenever the report changes.
 struct Report {
   Position position;     // of the table by which the sender decides
   Position saved;        // of the table on its disk
-  bool leads = false;    // it is the owner, and takes requests
-  bool current = false;  // its gate is open
-  TimeMs lease_ms = 0;   // its gate closes within this time when it is cut off
+  bool leads = false;    // the sender is the catalog's owner, and accepts requests
+  bool current = false;  // the sender's Catalog::IsCurrent()
+  TimeMs lease_ms = 0;   // if the sender is cut off, `current` ends within this time
   bool operator==(const Report&) const = default;
 };
 
-// Asks for what follows `have`. One Part answers it.
+// Asks for the steps after `have`. One Part answers it.
 struct Fetch {
   Position have;
-  bool more = false;  // or for the next part of the snapshot that is under way
+  bool more = false;  // true: asks for the next part of the snapshot under way instead
 };
 
 struct Part {
   std::vector<Step> steps;
-  // The one step is a piece of a whole table, which replaces the receiver's when no more follows.
+  // `steps` holds one piece of a whole table. After the last piece (`more` is false), that table
+  // replaces the receiver's.
   bool snapshot = false;
   bool more = false;
-  bool vouched = false;  // the sender's gate is open, and this leads to the sender's very table
+  bool vouched = false;  // the sender's table is current, and this part leads to exactly that table
 };
 
-// To the owner. One Reply answers it.
+// Asks the catalog's owner to commit a batch. One Reply answers it.
 struct Request {
   uint64_t id = 0;
   Batch batch;
@@ -49,7 +51,7 @@ struct Request {
 
 struct Reply {
   uint64_t id = 0;
-  Outcome outcome;    // never kApplied: that is for the node that asked to find out
+  Outcome outcome;    // never kApplied: the requesting node determines that itself
   Position position;  // with kCommitted
 };
 
@@ -57,7 +59,7 @@ struct Reply {
 // supersedes, so that no node commits any of them again.
 struct Proposal {
   uint64_t id = 0;
-  Change change;  // of erasing: `expect` is the committed revision that was seen
+  Change change;  // for an erasure, `expect` is the committed revision that was seen
   std::vector<uint64_t> supersedes = {};  // the proposals for the same entry that were seen
 };
 

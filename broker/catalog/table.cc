@@ -140,7 +140,7 @@ bool ScanPage(const TablePage& page, std::string_view from,
 
 struct TableSlice {
   std::vector<Entry> entries;
-  std::optional<std::string_view> next;  // the first key behind them
+  std::optional<std::string_view> next;  // the first key after `entries`
 };
 
 TableSlice SliceOf(const Table& table, const Table::Cursor& from, size_t max_bytes) {
@@ -158,7 +158,7 @@ TableSlice SliceOf(const Table& table, const Table::Cursor& from, size_t max_byt
   return slice;
 }
 
-// Of the keys below `end`.
+// Appends the writes that turn `old` into `wanted`, for the keys below `end`.
 void DiffEntries(Kind kind, std::span<const Entry> old, std::span<const Entry> wanted,
                  std::optional<std::string_view> end, std::vector<Write>* writes) {
   while (!old.empty() || !wanted.empty()) {

@@ -30,7 +30,7 @@ using Revision = uint64_t;
 struct Position {
   Revision revision = 0;
   uint64_t tag = 0;
-  uint64_t epoch = 0;  // of the owner that committed it; it never falls within one history
+  uint64_t epoch = 0;  // of the owner that committed it; it never decreases within one history
 
   bool operator==(const Position&) const = default;
   bool IsNewerThan(const Position& other) const {
@@ -72,18 +72,20 @@ class Table {
             absl::FunctionRef<bool(const Entry&)> visit) const;
 
   uint64_t count(Kind kind) const;
-  // Of the entries as they are packed in memory.
+  // The memory that the packed entries of that kind take.
   uint64_t bytes(Kind kind) const;
 
-  // Of two writes to one entry the later counts. Takes time in proportion to the writes.
+  // Returns a new table with the writes applied. If two writes name the same entry, the later one
+  // wins. Takes time in proportion to the writes.
   [[nodiscard]] Table With(std::span<const Write> writes, Position position) const;
 
   struct Cursor {
     Kind kind = kFirstCatalogKind;
     std::string key = {};
   };
-  // Appends the writes that make this table out of `base`, from *cursor on, for about `max_bytes`
-  // of the entries of each. Moves the cursor; false: that was all.
+  // Appends the writes that turn `base` into this table. Starts at *cursor, compares about
+  // `max_bytes` of each table, and advances the cursor. Returns false when the comparison is
+  // complete.
   bool Diff(const Table& base, size_t max_bytes, Cursor* cursor, std::vector<Write>* writes) const;
 
  private:
