@@ -16,7 +16,8 @@ class AnswerDeadline {
  public:
   AnswerDeadline(Client* remote, TimeMs timeout_ms) : remote_(remote), timeout_ms_(timeout_ms) {}
 
-  // awaited: names the oldest request without an answer; 0: there is none. True: it is overdue.
+  // `awaited` identifies the oldest unanswered request, or is 0 if there is none. Returns true if
+  // that request is overdue.
   bool Passed(uint64_t awaited, TimeMs now) {
     if (awaited != awaited_) {
       awaited_ = awaited;

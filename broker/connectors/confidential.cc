@@ -23,7 +23,7 @@ std::vector<std::string> ConfidentialTextsOf(const Spec& spec) {
       texts.insert(texts.end(), {login, login.substr(login.find(':') + 1), Base64(login)});
     }
   }
-  // Such as the path "/", or a header "1".
+  // Very short texts, such as the path "/" or a header value "1", are not treated as secrets.
   std::erase_if(texts, [](const std::string& text) { return text.size() < kTellingBytes / 2; });
   texts.insert(texts.end(), spec.secrets.begin(), spec.secrets.end());
   return texts;

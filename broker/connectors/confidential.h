@@ -11,8 +11,10 @@
 
 namespace skein::connectors {
 
-// The first `most` bytes of `answer`, with "***" for what is also in the spec's secrets, in the
-// values of its headers, or in its URL beside the host: any eight bytes, or a shorter one whole.
+// Returns the first `most` bytes of `answer`, with confidential text replaced by "***".
+// Confidential are the spec's secrets, its header values, and the login, path and query of its URL.
+// Any eight consecutive bytes of these are hidden; a shorter secret is hidden where it appears
+// whole.
 std::string WithoutSecrets(std::string_view answer, size_t most, const Spec& spec);
 
 }  // namespace skein::connectors

@@ -1,4 +1,4 @@
-// Retained topics of a `both` pattern that both brokers changed while the bridge was away.
+// Retained topics of a `both` pattern that both brokers changed while the bridge was disconnected.
 //
 // Purpose: the remote broker's queue and the bridge's backlog pass each other, so each side would
 // end with the other's value. The local message that went out last is therefore published here
@@ -24,12 +24,13 @@ class CrossedTopics {
 
   void OnConnected() { step_ = Step::kBacklog; }
   void OnFetching() { step_ = Step::kFetching; }
-  // The local messages that the remote broker retains and an incoming one has replaced here.
-  // fetched_all: the fetch has brought every remote value.
+  // Returns the local messages that the remote broker now retains, but that an incoming message has
+  // replaced on this broker. fetched_all: the fetch has brought every remote value.
   std::vector<mqtt::MessagePtr> TakeReplaced(bool fetched_all);
 
-  // Of retained messages; `topic` is the hash of the remote topic. `local` has the local topic, and
-  // the kVia that keeps it from going out again.
+  // Call these for retained messages. `topic` is the hash of the remote topic. `local` has the
+  // local topic, and the user property BridgeRoutes::kVia, which keeps it from being sent out
+  // again.
   void OnIncoming(uint64_t topic);
   void OnSent(uint64_t topic, const mqtt::MessagePtr& local);
 
@@ -40,7 +41,7 @@ class CrossedTopics {
   enum class Step : uint8_t { kInStep, kBacklog, kFetching };
   struct Sent {
     mqtt::MessagePtr message;
-    bool followed = false;  // by an incoming message, which may be an older or a newer one
+    bool followed = false;  // an incoming message, older or newer, arrived after this one was sent
   };
 
   void Forget(uint64_t topic);

@@ -16,7 +16,7 @@ std::string WithoutSpaceAround(std::string_view text) {
   return std::string(absl::StripAsciiWhitespace(AsAbsl(text)));
 }
 
-// As JSON writes it, which every version of InfluxDB reads.
+// Accepts JSON's number syntax, which every version of InfluxDB reads.
 bool IsDecimalNumber(std::string_view text) {
   const auto take_one_of = [&text](std::string_view these) {
     const bool there = !text.empty() && these.find(text.front()) != these.npos;

@@ -20,7 +20,7 @@ absl::StatusOr<std::string> LineString(std::string_view text);
 absl::StatusOr<std::string> LineNumber(std::string_view text);
 absl::StatusOr<std::string> LineBool(std::string_view text);
 
-// What a parser of line protocol expects after a text.
+// Tracks which part of a line a parser of line protocol is in after the text given to Pass().
 class LinePlace {
  public:
   void Pass(std::string_view text);

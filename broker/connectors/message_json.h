@@ -1,7 +1,7 @@
 // A batch as the JSON array that webhooks and databases get.
 //
-// Purpose: the elements that docs/webhooks.md describes. A payload stands in one as it is only if
-// it is exactly one JSON value, so it cannot add or change fields. Thread: pure.
+// Purpose: the elements that docs/webhooks.md describes. A payload is embedded unchanged only if it
+// is exactly one JSON value, so it cannot add or change fields. Thread: pure.
 #pragma once
 
 #include <string>
@@ -17,19 +17,19 @@ class MessageArray {
   struct Options {
     bool origin = false;     // client_id and username
     bool for_jsonb = false;  // JSON with U+0000, which jsonb refuses, goes as payload_base64
-    bool bytes = false;      // `bytes` has each payload in base64 besides
+    bool bytes = false;      // adds the field `bytes` with the payload in base64
   };
 
   explicit MessageArray(const Options& options) : options_(options) {}
 
-  // payload: instead of the message's own.
+  // `payload` is used instead of the message's own payload.
   void Add(const Delivery& delivery, std::string_view payload);
   std::string Finish() && { return std::move(text_ += ']'); }
 
  private:
   void AddPayload(std::string_view payload);
   void AddProperties(const mqtt::Message& message);
-  // Nothing if the value is empty.
+  // Adds nothing if the value is empty.
   void AddText(const char* name, std::string_view value);
 
   const Options options_;

@@ -24,7 +24,7 @@ struct Notice {
 inline constexpr std::array<std::string_view, 5> kNoticeNames = {
     "session_lost", "session_shortened", "qos_lowered", "rate_lowered", "copy_may_be_short"};
 
-// Their connector takes them after each turn.
+// A worker collects notices here, and its connector takes them after each turn.
 using Notices = std::vector<Notice>;
 
 }  // namespace skein::connectors

@@ -1,8 +1,9 @@
 // How fast a bridge sends.
 //
-// Purpose: keeps `max_rate`, and finds a limit that the remote broker has and does not name. After
-// an overload the limit is the most that the remote broker took in a second since the one before.
-// It stays for a while, longer after each overload, and then doubles every second. Thread: pure.
+// Purpose: enforces `max_rate`, and discovers a rate limit that the remote broker does not
+// announce. After an overload, the rate drops to the most messages that the remote broker accepted
+// in one second since the previous overload. The rate stays there for a while, longer after each
+// overload, and then doubles every second. Thread: pure.
 #pragma once
 
 #include <cstdint>
@@ -24,7 +25,8 @@ class Pacer {
   bool MaySend(TimeMs now);
   void OnSent() { credit_ -= 1; }
   void OnTaken(TimeMs now);
-  // Does nothing if no message was taken since the last overload: then the rate is not the cause.
+  // Does nothing if no message was accepted since the last overload: then the rate is not the
+  // cause.
   void OnOverload(TimeMs now);
 
   uint32_t rate() const { return rate_; }
@@ -38,8 +40,8 @@ class Pacer {
   TimeMs hold_ms_ = 0;
   TimeMs overloaded_at_ = 0;
   TimeMs second_began_ = 0;
-  uint32_t taken_ = 0;       // in that second
-  uint32_t most_taken_ = 0;  // in one second, since the last overload
+  uint32_t taken_ = 0;       // messages accepted since second_began_
+  uint32_t most_taken_ = 0;  // the highest such count since the last overload
 };
 
 }  // namespace skein::connectors

@@ -18,22 +18,23 @@ namespace skein::connectors {
 class RemoteSubscriptions {
  public:
   static constexpr TimeMs kRetryMs = 10'000;
-  // A filter whose SUBSCRIBE was the first without an answer on so many lost connections in a row
-  // is asked for only when a connection has lasted kRiskyRetryMs.
+  // A filter is suspected of ending the connection if its SUBSCRIBE was the oldest unanswered one
+  // on this many lost connections in a row. It is then requested only after a connection has lasted
+  // kRiskyRetryMs.
   static constexpr int kMostLosses = 3;
   static constexpr TimeMs kRiskyRetryMs = 30'000;
 
   RemoteSubscriptions(Client* remote, TimeMs timeout_ms, Notices* notices)
       : remote_(*remote), timeout_ms_(timeout_ms), notices_(*notices) {}
 
-  // On a connection that is open. The text of the filter outlives this object.
+  // Needs an open connection. The text of the filter outlives this object.
   void Subscribe(const mqtt::SubscribeEntry& entry, TimeMs now);
   void Run(TimeMs now);
   void OnConnectionLost();
 
-  // Each filter is granted or has failed.
+  // True if each filter is granted or has failed.
   bool settled() const;
-  // Of the first filter that has failed.
+  // Returns the failure of the first failed filter, if there is one.
   Result trouble() const;
 
  private:

@@ -69,7 +69,7 @@ void RetainedSync::Run(const Flow& out, const Flow& in, TimeMs now) {
   if (step_ == Step::kCatchingUp && out.oldest() > now - kQuietMs) RestoreCrossed();
 }
 
-// An old value from that queue must not be taken for one of the fetch.
+// An old value from the remote broker's queue must not be mistaken for a fetched value.
 bool RetainedSync::AwaitsRemoteQueue(TimeMs now) const {
   return step_ == Step::kSendingBacklog && routes_.crossed().any_sent() &&
          now - step_began_ < kLongestFetchMs;
@@ -93,7 +93,8 @@ void RetainedSync::BeginFetching(TimeMs now) {
   }
 }
 
-// The PINGREQ follows the last acknowledgement, so what that made the remote broker send has come.
+// The PINGREQ follows the last acknowledgement, so its PINGRESP arrives after all messages that the
+// acknowledgement has released at the remote broker.
 bool RetainedSync::FetchIsOver(const Flow& in, TimeMs now) {
   if (now - step_began_ >= kLongestFetchMs) return true;
   if (!subscriptions_.settled() || in.oldest() <= fetched_at_) active_at_ = now;

@@ -1,10 +1,11 @@
 // Brings the retained messages of a bridge's two brokers back in step after each connect.
 //
-// Purpose: a broker sends its retained messages when it is subscribed to again. The remote broker's
-// are fetched at each connect; the local ones are copied when the remote broker may lack them. A
-// `both` pattern does it in steps, so that an old value never replaces a newer one: the backlogs
-// pass, the remote values come in, the local ones go out, and CrossedTopics are mended. Thread:
-// pure. Life cycle: the bridge's; what has to outlive it is in notes of LocalSessions.
+// Purpose: a broker sends its retained messages when it is subscribed to again. The remote retained
+// messages are fetched at each connect. The local ones are copied when the remote broker may lack
+// them. A `both` pattern syncs in four steps, so that an old value never replaces a newer one:
+// exchange the backlogs, fetch the remote values, send the local values, and repair the
+// CrossedTopics. Thread: pure. Life cycle: the bridge's; state that has to outlive the bridge is
+// kept in the notes of LocalSessions.
 #pragma once
 
 #include <cstdint>
@@ -20,7 +21,7 @@ namespace skein::connectors {
 
 class RetainedSync {
  public:
-  // MQTT marks the end of neither a backlog nor a replay: a pause of this length stands for it.
+  // MQTT marks the end of neither a backlog nor a replay: a pause of this length counts as the end.
   static constexpr TimeMs kQuietMs = 200;
   static constexpr TimeMs kLongestFetchMs = 30'000;
   // mosquitto's default max_queued_messages: it drops the rest of a replay, and does not say so.
@@ -36,7 +37,7 @@ class RetainedSync {
         subscriptions_(*subscriptions),
         notices_(*notices) {}
 
-  // Before the bridge first handles a message.
+  // Call it before the bridge first handles a message.
   void Start();
   void OnOutgoing(const Delivery& delivery);
   void OnIncoming(const mqtt::Message& message, TimeMs now);
@@ -49,7 +50,7 @@ class RetainedSync {
 
   // postponed: the `both` patterns that were subscribed to without their retained messages.
   void OnSubscribed(std::vector<mqtt::SubscribeEntry> postponed, TimeMs now);
-  // While messages flow.
+  // Call it regularly while messages flow.
   void Run(const Flow& out, const Flow& in, TimeMs now);
 
  private:
@@ -63,7 +64,7 @@ class RetainedSync {
   void CopyLocal(bool both);
 
   const bool enabled_;
-  const bool copies_;  // outwards
+  const bool copies_;  // local retained messages are copied to the remote broker
   LocalSessions& local_;
   Client& remote_;
   BridgeRoutes& routes_;
@@ -71,15 +72,15 @@ class RetainedSync {
   Notices& notices_;
   Step step_ = Step::kInStep;
   bool started_ = false;
-  bool copied_one_way_ = false;  // since the remote broker last may have lacked some
+  bool copied_one_way_ = false;  // one-way patterns were copied since OnRemoteMayLack()
   bool told_short_ = false;
   bool fetched_all_ = false;
   std::vector<mqtt::SubscribeEntry> postponed_;
   TimeMs step_began_ = 0;
   TimeMs active_at_ = 0;  // when the step last had something to wait for
-  uint64_t ping_ = 0;     // sent after that
+  uint64_t ping_ = 0;     // the PINGREQ that was sent after active_at_
   uint64_t fetched_ = 0;
-  TimeMs fetched_at_ = 0;  // the last of them
+  TimeMs fetched_at_ = 0;  // when the last fetched message arrived
 };
 
 }  // namespace skein::connectors

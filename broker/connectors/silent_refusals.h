@@ -1,9 +1,10 @@
 // Finds the topics that a remote broker refuses by ending the connection, or by never answering.
 //
 // Purpose: MQTT 3.1.1 has no other way to refuse a PUBLISH, and an overloaded broker does the same.
-// A topic whose message was the only one on several lost connections is set aside, and other topics
-// are tried. If the broker answers one of those and then fails on that topic as often again, the
-// message is at fault. Thread: pure. Limits: kMaxTopics; beyond, it starts anew.
+// A topic is set aside after kTries lost connections on which its message was the only unanswered
+// one, and other topics are tried. If the broker answers another topic and then fails kTries more
+// times on the suspect topic, the message is at fault. Thread: pure. Limits: kMaxTopics; beyond
+// that, all suspect topics are forgotten.
 #pragma once
 
 #include <cstddef>
@@ -17,7 +18,7 @@ namespace skein::connectors {
 class SilentRefusals {
  public:
   static constexpr int kTries = 3;
-  // So many messages of a topic are found at fault for one answer to another topic.
+  // One answer on another topic allows this many messages of a suspect topic to be found at fault.
   static constexpr int kVerdictsAnAnswer = 20;
   static constexpr size_t kMaxTopics = 4'096;
 
@@ -26,7 +27,7 @@ class SilentRefusals {
   bool OnLostAlone(std::string_view topic);
   // The broker has answered a PUBLISH. Topics that were set aside are due again.
   void OnAnswered(std::string_view topic);
-  // No other topic is left to try.
+  // Releases the topics that were set aside. Call it when no other topic is left to try.
   void ReleaseAll();
 
   bool IsSetAside(std::string_view topic) const;

@@ -105,7 +105,8 @@ Verdict VerdictOfSqlState(std::string_view state) {
   // Unsupported (NaN as an integer), cardinality, data, constraints, WITH CHECK OPTION, limits,
   // RAISE in PL/pgSQL.
   constexpr std::string_view kOfTheMessage[] = {"0A", "21", "22", "23", "44", "54", "P0"};
-  // Of text that is cast to jsonpath or tsquery. The statement's own fails without messages, too.
+  // A message causes this error if its text is cast to jsonpath or tsquery. A syntax error in the
+  // statement itself also shows in the run without messages.
   constexpr std::string_view kSyntaxError = "42601";
   // Connection, rollback, resources, locks, intervention, system.
   constexpr std::string_view kPassing[] = {"08", "40", "53", "55", "57", "58"};
@@ -153,7 +154,7 @@ Statement::Statement(const Spec& spec) {
   text_ += sql;
 }
 
-// Our part is ASCII, so it has as many characters as bytes.
+// The generated prefix is ASCII, so it has as many characters as bytes.
 std::string Statement::PlaceOf(size_t position) const {
   if (position <= own_bytes_) return "";
   size_t line = 1;
@@ -172,7 +173,7 @@ Result Statement::Judge(const SqlError& error) const {
   Verdict verdict = VerdictOfSqlState(error.state);
   // Row-level security refuses a row with the SQLSTATE of missing rights.
   if (error.function == "ExecWithCheckOptions") verdict = Verdict::kRefused;
-  // A statement with $2 fails with that of a broken connection.
+  // A statement with $2 fails with the SQLSTATE of a broken connection.
   if (error.function == "exec_bind_message") verdict = Verdict::kBadTarget;
   Result result{verdict, absl::StrCat(PrintableError(error.state), ": ",
                                       PrintableError(error.message), PlaceOf(error.position))};

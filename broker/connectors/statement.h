@@ -1,7 +1,7 @@
 // The SQL that a batch is handed to, and what PostgreSQL's errors mean for the batch.
 //
-// Purpose: the operator's statement behind a WITH query, `messages`, that unpacks the only
-// parameter: a MessageArray. Nothing of a message is ever part of the text. docs/postgres.md has
+// Purpose: prefixes the operator's statement with the WITH query `messages`, which unpacks the only
+// parameter, a MessageArray. Nothing of a message is ever part of the text. docs/postgres.md has
 // the columns and the verdicts. Thread: pure. Limits: kMaxSqlBytes.
 #pragma once
 
@@ -23,7 +23,7 @@ struct SqlError {
   std::string state;  // SQLSTATE
   std::string message = {};
   size_t position = 0;        // in Statement::text(), in characters from 1; 0: none
-  std::string function = {};  // of the server's source, which has raised it
+  std::string function = {};  // the function in the server's source that raised the error
 };
 
 class Statement {
@@ -31,29 +31,30 @@ class Statement {
   // What is wrong with `sql` or `table`; the error begins with the field.
   static absl::Status Check(const Spec& spec);
 
-  // Needs a spec that has passed.
+  // `spec` must have passed Check().
   explicit Statement(const Spec& spec);
 
   const std::string& text() const { return text_; }
-  // What the parameter has to have.
+  // The fields that the statement's MessageArray has to include.
   const MessageArray::Options& fields() const { return fields_; }
-  // Names line and column in the operator's text.
+  // Turns an error into a verdict. The reason names the line and column in the operator's SQL.
   Result Judge(const SqlError& error) const;
 
  private:
   std::string PlaceOf(size_t position) const;
 
   std::string text_;
-  size_t own_bytes_ = 0;  // of text_, before the operator's; npos: all of it is ours
+  size_t own_bytes_ = 0;  // length of the generated prefix of text_; npos: all is generated
   MessageArray::Options fields_;
 };
 
 Verdict VerdictOfSqlState(std::string_view state);
 
-// Whether the name stands in the statement, in any case; not as in payload->>'name'.
+// Whether `name` occurs in the SQL, ignoring case. A quoted key, as in payload->>'name', does not
+// count.
 bool Mentions(std::string_view sql, std::string_view name);
 
-// A server's words, which may quote a payload: one short line of ASCII.
+// Turns a server's error text, which may quote a payload, into one short line of ASCII.
 std::string PrintableError(std::string_view text);
 
 }  // namespace skein::connectors

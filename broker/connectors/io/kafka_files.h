@@ -15,8 +15,9 @@
 
 namespace skein::connectors {
 
-// The files of any connector that ReadPemFiles() reads. Kafka also takes a folder or "probe" as its
-// authorities, and an encrypted key with the property ssl.key.password.
+// Returns those files of a connector, of any type, that ReadPemFiles() has to read. Kafka also
+// takes a folder or "probe" as its authorities, and an encrypted key with the property
+// ssl.key.password.
 net::PemFiles PemFilesOf(const Spec& spec);
 
 class KafkaFiles {

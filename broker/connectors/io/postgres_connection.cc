@@ -44,7 +44,8 @@ absl::StatusOr<std::vector<std::string>> LookUpHost(const std::string& host) {
 
 // libpq tells why it cannot connect in words only; verbose ones have the server's SQLSTATE.
 Result JudgeFailedConnect(const std::string& words) {
-  // Of libpq about TLS and passwords, and of PgBouncer, which has one SQLSTATE for all.
+  // Phrases of permanent errors: libpq's about TLS and passwords, and PgBouncer's, which all have
+  // the same SQLSTATE.
   constexpr const char* kLasting[] = {
       "certificate",  "private key",      "does not support SSL",  "no password",
       "no such user", "no such database", "authentication failed", "invalid "};
@@ -66,13 +67,13 @@ SqlError ErrorOfResult(const PGresult* result) {
   SqlError error{field(PG_DIAG_SQLSTATE), field(PG_DIAG_MESSAGE_PRIMARY), 0,
                  field(PG_DIAG_SOURCE_FUNCTION)};
   if (!absl::SimpleAtoi(field(PG_DIAG_STATEMENT_POSITION), &error.position)) error.position = 0;
-  if (error.state.empty()) error = {"08006", "the connection was lost"};  // libpq has made it
+  if (error.state.empty()) error = {"08006", "the connection was lost"};  // libpq's own error
   return error;
 }
 
 }  // namespace
 
-// To kSetTimeout, the statement and kHasWritten, and what follows them.
+// The server's results for kSetTimeout, the statement, kHasWritten and any statements after them.
 struct PostgresConnection::Answers {
   void Add(PgResult result) {
     const ExecStatusType status = PQresultStatus(result.get());
@@ -85,7 +86,8 @@ struct PostgresConnection::Answers {
     }
   }
 
-  // The rows of a SELECT count if it has written, as one does that calls a function.
+  // The rows of a SELECT count only if the transaction has written, as when the SELECT calls a
+  // function that inserts.
   uint64_t Rows() const {
     uint64_t rows = 0;
     const bool select = std::string_view(PQcmdStatus(good[1].get())).starts_with("SELECT");
@@ -95,7 +97,7 @@ struct PostgresConnection::Answers {
   }
 
   std::vector<PgResult> good;
-  std::optional<SqlError> error;  // the first one; that of a commit comes last of all
+  std::optional<SqlError> error;  // the first error; a commit's error arrives after all results
   bool complete = false;
 };
 
@@ -152,7 +154,7 @@ Result PostgresConnection::Open(PostgresSettings server, const std::string& addr
   PGconn* const connection = connection_.get();
   PQsetErrorVerbosity(connection, PQERRORS_VERBOSE);
   PQsetNoticeProcessor(
-      connection, [](void*, const char*) {}, nullptr);  // they would go to standard error
+      connection, [](void*, const char*) {}, nullptr);  // else notices go to standard error
   PostgresPollingStatusType status =
       PQstatus(connection) == CONNECTION_BAD ? PGRES_POLLING_FAILED : PGRES_POLLING_WRITING;
   while (status == PGRES_POLLING_READING || status == PGRES_POLLING_WRITING) {
@@ -172,14 +174,15 @@ Result PostgresConnection::Open(PostgresSettings server, const std::string& addr
 }
 
 bool PostgresConnection::IsOpen() {
-  // A server that ends it says why, and then closes.
+  // Reads twice: a server that ends the connection first sends the reason, and then closes.
   for (int reads = 0; reads < 2 && connection_ != nullptr; ++reads) {
     if (PQconsumeInput(connection_.get()) == 0) Close();
   }
   return connection_ != nullptr;
 }
 
-// All up to the sync are one transaction, which the server commits there unless it had a BEGIN.
+// All statements up to the sync form one transaction. The server commits it at the sync, unless it
+// began with BEGIN.
 bool PostgresConnection::Send(const Statement& statement, const std::string& messages, End end) {
   const auto send = [this](const char* sql, const char* parameter = nullptr) {
     return PQsendQueryParams(connection_.get(), sql, parameter == nullptr ? 0 : 1, nullptr,

@@ -24,7 +24,7 @@ namespace skein::connectors {
 class PostgresConnection {
  public:
   static constexpr int kSliceMs = 100;
-  // For the server's own report of a timeout to arrive.
+  // Extra time in which the server's own timeout error can arrive.
   static constexpr TimeMs kGraceMs = 500;
 
   enum class End : uint8_t { kCommit, kRollback };
@@ -32,15 +32,15 @@ class PostgresConnection {
   PostgresConnection(TimeMs timeout_ms, const std::atomic<bool>* cancelled)
       : timeout_ms_(timeout_ms), cancelled_(*cancelled) {}
 
-  // Of that server, as numbers; one empty text for a socket directory.
+  // Returns the server's IP addresses, or one empty string if its host is a socket directory.
   absl::StatusOr<std::vector<std::string>> Resolve(const PostgresSettings& server);
   Result Open(PostgresSettings server, const std::string& address);
-  // False, too, if the server has closed it while it was idle.
+  // Also returns false if the server has closed the idle connection.
   bool IsOpen();
   void Close() { connection_.reset(); }
 
-  // Needs IsOpen(). Closes the connection if another one may fare better. With kCommit the result
-  // is ok() only when the server has committed.
+  // Needs IsOpen(). Closes the connection after any failure that a new connection might fix. With
+  // kCommit the result is ok() only when the server has committed.
   Result Run(const Statement& statement, const std::string& messages, End end);
 
  private:
@@ -52,7 +52,7 @@ class PostgresConnection {
   struct Answers;
 
   bool Over(Deadline deadline) const;
-  // False: Over().
+  // Returns false if the deadline has passed or the call was cancelled.
   bool AwaitSocket(int events, Deadline deadline) const;
   bool Send(const Statement& statement, const std::string& messages, End end);
   // False: the connection is lost, or the time is over.

@@ -43,14 +43,14 @@ Result PostgresTarget::Write(const Batch& batch, End end) {
     messages.Add(delivery, delivery.message->payload());
   Result result = connection_.Run(statement_, std::move(messages).Finish(), end);
   if (result.ok()) statement_proven_ = false;
-  // A statement that writes nothing without messages has passed on this standby.
+  // 25006 (read-only): this server is a standby, although it passed the run without messages.
   if (result.why.starts_with("25006")) server_ = (server_ + 1) % servers_.size();
   if (result.verdict != Verdict::kRefused || statement_proven_) return result;
   Result without = connection_.IsOpen() ? RunWithoutMessages() : Connect();
   return without.ok() ? result : without;
 }
 
-// Of several failures the worst is told, and of equal ones the first.
+// If all servers fail, returns the most severe failure, and among equals the first.
 Result PostgresTarget::Connect() {
   Result worst;
   for (size_t tried = 0; tried < servers_.size(); ++tried) {
@@ -68,7 +68,7 @@ Result PostgresTarget::ConnectTo(const PostgresSettings& server) {
   Result worst{Verdict::kLater, server.at("host") + " has no address"};
   for (const std::string& address : *addresses) {
     Result result = connection_.Open(server, address);
-    if (result.ok()) result = RunWithoutMessages();  // which a standby refuses
+    if (result.ok()) result = RunWithoutMessages();  // a standby refuses this run
     if (result.ok()) return result;
     if (result.verdict >= worst.verdict) worst = std::move(result);
   }

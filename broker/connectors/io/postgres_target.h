@@ -17,7 +17,7 @@ namespace skein::connectors {
 
 class PostgresTarget final : public Target {
  public:
-  // What is wrong with the URL, the login or the statement, as far as no server has to be asked.
+  // Checks the URL, the login and the statement, as far as that is possible without a server.
   static absl::Status Check(const Spec& spec);
 
   explicit PostgresTarget(const Spec& spec);
@@ -37,8 +37,8 @@ class PostgresTarget final : public Target {
 
   const Statement statement_;
   const std::vector<PostgresSettings> servers_;
-  size_t server_ = 0;              // that took writes last, or is tried first
-  bool statement_proven_ = false;  // it has run without messages since the last good batch
+  size_t server_ = 0;              // index of the server that is in use, or is tried next
+  bool statement_proven_ = false;  // an empty run has succeeded since the last good batch
   std::atomic<bool> cancelled_ = false;
   PostgresConnection connection_;
 };

@@ -81,7 +81,6 @@ absl::Status AddFields(const Spec& spec, PostgresSettings* settings) {
   return absl::OkStatus();
 }
 
-// What is not set yet.
 void AddDefaults(PostgresSettings* settings) {
   const bool local = IsOnThisMachine(settings->at("host")) && !settings->contains("sslrootcert");
   const std::string& mode =

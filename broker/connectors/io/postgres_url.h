@@ -14,14 +14,15 @@
 
 namespace skein::connectors {
 
-// By libpq's keywords. `host` is one name, address or socket directory, and `port` is set.
+// Connection parameters by libpq's keywords. `host` is one name, address or socket directory, and
+// `port` is set.
 using PostgresSettings = std::map<std::string, std::string>;
 
-// One for each host, in the URL's order.
+// Returns the settings for each host, in the URL's order.
 absl::StatusOr<std::vector<PostgresSettings>> PostgresServersOf(const Spec& spec);
 
-// From the environment of the process: no parameter overrides some of them. Before a second thread
-// exists.
+// Removes the PG* variables from the environment, because libpq's parameters cannot override all of
+// them. Call it before a second thread exists.
 void RemoveLibpqVariables();
 
 }  // namespace skein::connectors
