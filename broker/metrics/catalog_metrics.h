@@ -1,6 +1,7 @@
 // The catalog's figures.
 //
-// Purpose: revision, lag, gate and size, as docs/reference/metrics.md names them. Thread: any.
+// Purpose: the revision, the lag, the size and whether the table is current, as
+// docs/reference/metrics.md names them. Thread: any.
 #pragma once
 
 #include "broker/catalog/catalog.h"
