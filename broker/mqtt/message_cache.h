@@ -18,7 +18,7 @@ class MessageCache {
   static constexpr size_t kMostBytes = size_t{1} << 20;
   static constexpr size_t kLargestBlock = 1'024;
 
-  // Serves the calling thread, which has no other, until it is destroyed on that thread.
+  // Becomes the calling thread's cache. A thread has at most one, and must destroy it itself.
   MessageCache();
   MessageCache(const MessageCache&) = delete;
   MessageCache& operator=(const MessageCache&) = delete;
@@ -40,7 +40,8 @@ class MessageCache {
     MessageCache* const cache = current_;
     if (cache == nullptr || size > kLargestBlock) return ::operator delete(memory);
     const size_t kind = KindOf(size);
-    // All go, or sizes that no message has any more would keep the room for good.
+    // Frees all cached blocks. Otherwise blocks of sizes that are no longer used would fill the
+    // cache permanently.
     if (cache->bytes_ + SizeOf(kind) > kMostBytes) cache->Clear();
     cache->free_[kind] = new (memory) Block{cache->free_[kind]};
     cache->bytes_ += SizeOf(kind);
