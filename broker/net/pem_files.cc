@@ -13,7 +13,8 @@
 namespace skein::net {
 namespace {
 
-// The authority's clock may be so far ahead: a refused file is not read again until it changes.
+// Tolerance for an issuer whose clock is ahead. It matters because a refused file is not read again
+// until it changes.
 constexpr int64_t kIssuerAheadSeconds = 300;
 
 void FreeChain(STACK_OF(X509) * chain) {
@@ -32,7 +33,8 @@ absl::Status ReadKeyOf(const X509* certificate, const PemFiles& files, std::stri
   return RefuseTlsFile(files.key, absl::StrCat("is not the key of ", files.cert));
 }
 
-// Empty: the authorities vouch for the certificate, as a client's and as a server's, at some time.
+// Returns an empty string if texts.ca accepts the certificate for both client and server use.
+// Validity dates are ignored.
 std::string WhyNoPeerAccepts(const PemTexts& texts) {
   const auto authorities = ParseCertificates("", texts.ca);
   const auto shown = ParseCertificates("", texts.cert);

@@ -1,8 +1,8 @@
 // Certificates that are handed to a library: gRPC, libcurl, librdkafka.
 //
-// Purpose: reads them as every typed file is read (base/typed_text.h) and checks them, so that no
-// library opens a file with rules and errors of its own. Thread: any. Errors: INVALID_ARGUMENT,
-// "FILE: what is wrong".
+// Purpose: reads the files like all files that people edit (base/typed_text.h) and checks them, so
+// that no library opens a file with rules and errors of its own. Thread: any. Errors:
+// INVALID_ARGUMENT, "FILE: what is wrong".
 #pragma once
 
 #include <string>
@@ -12,7 +12,7 @@
 
 namespace skein::net {
 
-// Each may be empty; cert and key go together.
+// File paths. Each may be empty, but `cert` and `key` are both set or both empty.
 struct PemFiles {
   std::string ca;
   std::string cert;
@@ -21,11 +21,12 @@ struct PemFiles {
   bool operator==(const PemFiles&) const = default;
 };
 
-// Each file is whole, and the key is that of the certificate.
+// Fails unless each file parses completely and the key matches the certificate.
 absl::StatusOr<PemTexts> ReadPemFiles(const PemFiles& files);
 
-// Whether `renewed` can take the place of `old`: its certificate is valid now. With a `node` it
-// also has that DNS name, and is signed by one of its own authorities if the old one was.
+// Checks that `renewed` can replace `old`: the new certificate must be valid now. If `node` is not
+// empty, the certificate must also have that DNS name. In that case renewed.ca must accept it if
+// old.ca accepted the old certificate.
 absl::Status CheckRenewal(const PemFiles& files, const PemTexts& old, const PemTexts& renewed,
                           const std::string& node);
 

@@ -17,7 +17,7 @@ NamesPtr AlternativeNames(const X509* certificate) {
       X509_get_ext_d2i(certificate, NID_subject_alt_name, nullptr, nullptr)));
 }
 
-// A client that accepts the names of `first` accepts those of `other`.
+// True if `other` has all the names of `first`.
 bool HasNamesOf(const X509* other, const X509* first) {
   const NamesPtr wanted = AlternativeNames(first);
   const NamesPtr given = AlternativeNames(other);

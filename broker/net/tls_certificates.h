@@ -1,9 +1,10 @@
 // The certificates of a TLS listener, and which of them a client is shown.
 //
-// Purpose: of those whose names cover the client's SNI, the first of each key type is offered, and
-// OpenSSL takes one that the client can verify: RSA beside ECDSA. Without a match it is the first
-// certificate, and those of other key types that have its names. Owner: TlsContext; a reload may
-// hand it on. Thread: immutable after Load(), any thread. For .cc files of this folder only.
+// Purpose: among the certificates that cover the client's SNI, the first of each key type (RSA,
+// ECDSA) is offered. OpenSSL picks one that the client can verify. If none covers the SNI, the
+// first certificate is offered, along with certificates of other key types that have the same
+// names. Owner: TlsContext; a reload may pass this object to the next context. Thread: immutable
+// after Load(), any thread. For .cc files of this folder only.
 #pragma once
 
 #include <openssl/ssl.h>
@@ -23,8 +24,8 @@ class ServerCertificates {
   static absl::StatusOr<std::shared_ptr<const ServerCertificates>> Load(
       const std::vector<TlsCertificate>& files);
 
-  // Connections of `ctx`, which this outlives, are shown these. Fails for a certificate that is too
-  // weak for its security level.
+  // Makes `ctx` present these certificates; this object must outlive `ctx`. Fails if a certificate
+  // is too weak for the security level of `ctx`.
   absl::Status Serve(SSL_CTX* ctx) const;
 
   std::vector<CertificateInfo> Describe() const;
@@ -39,7 +40,7 @@ class ServerCertificates {
   };
 
   static absl::StatusOr<Entry> Read(const TlsCertificate& files);
-  // The client has named a host that one of them covers.
+  // True if one of the certificates covers the client's SNI.
   bool CoversRequest(const SSL* ssl) const;
   static bool Covers(const Entry& entry, const SSL* ssl);
   static int OnServerName(SSL* ssl, int* alert, void* self);

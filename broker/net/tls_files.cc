@@ -31,7 +31,7 @@ bool ReachedEnd() {
 
 }  // namespace
 
-// Without indentation: OpenSSL skips a block that has any, and says nothing.
+// Removes indentation, because OpenSSL silently skips an indented block.
 absl::StatusOr<std::string> ReadPemBlocks(const std::string& file, std::string_view tool) {
   absl::StatusOr<std::string> bytes = ReadFile(file);
   if (!bytes.ok()) return bytes;

@@ -29,8 +29,8 @@ using BioPtr = std::unique_ptr<BIO, Deleter<BIO, BIO_free_all>>;
 std::string LastTlsError();
 absl::Status RefuseTlsFile(const std::string& file, std::string_view what);
 
-// Both give at least one, in the file's order, and append the file's text to `digest` unless that
-// is null. Blocks named TRUSTED CERTIFICATE count as certificates.
+// Both functions return at least one object, in the file's order. They append the file's text to
+// `digest` unless it is null. Blocks named TRUSTED CERTIFICATE count as certificates.
 absl::StatusOr<std::vector<X509Ptr>> ReadCertificates(const std::string& file, std::string* digest);
 absl::StatusOr<std::vector<CrlPtr>> ReadRevocationLists(const std::string& file,
                                                         std::string* digest);
@@ -38,8 +38,8 @@ absl::StatusOr<std::vector<CrlPtr>> ReadRevocationLists(const std::string& file,
 // password_file: its first line is the key's password; empty: the key is not encrypted.
 absl::StatusOr<KeyPtr> ReadPrivateKey(const std::string& file, const std::string& password_file);
 
-// The parts of those. The text is UTF-8 with LF and without indentation, as every library takes it.
-// tool: the command of openssl that converts such a file from DER.
+// The steps of the readers above. ReadPemBlocks() returns UTF-8 with LF and without indentation, as
+// every library takes it. tool: the command of openssl that converts such a file from DER.
 absl::StatusOr<std::string> ReadPemBlocks(const std::string& file, std::string_view tool);
 absl::StatusOr<std::vector<X509Ptr>> ParseCertificates(const std::string& file,
                                                        const std::string& text);
@@ -47,16 +47,17 @@ absl::StatusOr<KeyPtr> ParsePrivateKey(const std::string& file, const std::strin
                                        const std::string& password);
 bool IsEncryptedKey(std::string_view text);
 
-// Empty: the authorities vouch for `leaf`, whatever the time. chain: may be null. purpose:
-// OpenSSL's.
+// Returns why the authorities do not accept `leaf`, or an empty string if they do. Validity dates
+// are ignored. `chain` may be null. `purpose` is an X509_PURPOSE_* value.
 std::string WhyUntrusted(std::span<const X509Ptr> authorities, X509* leaf, STACK_OF(X509) * chain,
                          int purpose);
 
 int64_t SecondsOf(const ASN1_TIME* time);  // since 1970
-// The first end among them, but for expired roots and expired certificates that were renewed. If
-// all are such, the last end. Nothing: there is none.
+// Returns the earliest expiry among the authorities, ignoring expired roots and expired
+// certificates that were renewed. If all are ignored, returns the latest expiry. Returns nullopt
+// for an empty list.
 std::optional<int64_t> NextExpiry(std::span<const X509Ptr> authorities);
-// Of a certificate that is shown with these authorities.
+// Returns the earlier of the leaf's expiry and NextExpiry(chain).
 int64_t ExpiryOf(const X509* leaf, std::span<const X509Ptr> chain);
 
 }  // namespace skein::net
