@@ -2,9 +2,9 @@
 //
 // Purpose: the one encoding of that route's weight. Usually it is 2 for each connected member, 1 if
 // all are offline, or the mark of full queues (fullness.h). A group that keeps its order also says
-// where its backlog is, so that newer messages get behind it; such a weight has the fullness in its
-// lowest four bits, and is used from cluster version 2 on. Thread: pure. Limits: beside a backlog,
-// each count ends at 255.
+// where its backlog is, so that newer messages are queued behind the backlog. Such a weight has the
+// fullness in its lowest four bits, and is used from cluster version 2 on. Thread: pure. Limits: in
+// a weight with a backlog, each count is capped at 255.
 #pragma once
 
 #include <algorithm>
@@ -19,12 +19,12 @@ struct GroupWeight {
   uint32_t holders = 0;                 // members with a backlog that has to move, or is moving
   uint32_t receivers = 0;               // members that went offline while a backlog was moving
   bool moving = false;                  // a holder's backlog is moving
-  bool pausing = false;                 // and new messages have to wait for its end
+  bool pausing = false;                 // new messages have to wait until that move ends
   Fullness fullness = Fullness::kNone;  // of the member with the most room
 
   bool has_backlog() const { return holders + receivers > 0; }
 
-  // Of a destination that has members.
+  // Returns the route's weight. The destination must have at least one member.
   uint32_t Encode() const {
     if (!has_backlog())
       return fullness == Fullness::kNone && connected > 0 ? 2 * connected : WeightOf(fullness);
