@@ -7,7 +7,7 @@
 namespace skein::trace {
 namespace {
 
-// About what it takes in memory, and as JSON.
+// Estimates the topic's size in memory, and as JSON.
 size_t WatchedBytes(const WatchedTopic& topic) {
   constexpr size_t kOverheadBytes = 128;
   size_t bytes = kOverheadBytes + topic.topic.size();
@@ -48,7 +48,7 @@ void TopicWatch::Add(const mqtt::Message& message, TimeMs now) {
 
 TopicChanges TopicWatch::Read(uint64_t after) const {
   MutexLock lock(mutex_);
-  if (after > last_) after = 0;  // a process with another clock has counted
+  if (after > last_) after = 0;  // `after` is from a process with another clock
   TopicChanges changes{{}, last_, evicted_};
   const auto is_new = [after](const WatchedMessage& message) { return message.number > after; };
   for (auto each = topics_.rbegin(); each != topics_.rend() && is_new(each->messages.back());

@@ -27,18 +27,18 @@ struct WatchedMessage {
   Qos qos = Qos::kAtMostOnce;
   bool retain = false;
   size_t payload_bytes = 0;
-  std::string payload;  // its beginning
+  std::string payload;  // the first kPayloadBytes
 };
 
 struct WatchedTopic {
   std::string topic;
-  uint64_t count = 0;                    // of all its messages since it entered the watch
+  uint64_t count = 0;                    // all messages since the topic entered the watch
   std::vector<WatchedMessage> messages;  // oldest first; never empty
 };
 
 struct TopicChanges {
   std::vector<WatchedTopic> topics;
-  uint64_t last = 0;     // `after` of the next reading
+  uint64_t last = 0;     // pass this as `after` to the next Read()
   uint64_t evicted = 0;  // since the watch began
 };
 
@@ -46,7 +46,7 @@ class TopicWatch {
  public:
   static constexpr size_t kMessagesATopic = 5;
   static constexpr size_t kPayloadBytes = 1'024;
-  // One reading has all of it, and has to fit into an answer to another node.
+  // One Read() may return this much, and the result has to fit into an answer to another node.
   static constexpr size_t kMaxBytes = 4u << 20;
 
   // Numbers begin above those of any earlier watch, so a reader's `after` stays valid.

@@ -23,7 +23,7 @@ class TopicWatches {
   static constexpr TimeMs kLeaseMs = 30'000;
 
   struct Lease {
-    std::shared_ptr<const TopicWatch> watch;  // null: kMaxWatches others run
+    std::shared_ptr<const TopicWatch> watch;  // null: kMaxWatches is reached
     bool changed = false;                     // the shards need new targets
   };
   Lease Renew(const std::string& filter, TimeMs now);
