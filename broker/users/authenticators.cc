@@ -11,7 +11,7 @@ namespace {
 using auth::Decision;
 using mqtt::ReasonCode;
 
-// What both kinds share: the gate.
+// Base of both authenticators: waits until the node's table is current, then decides.
 class GatedLogin : public auth::Authenticator, public std::enable_shared_from_this<GatedLogin> {
  public:
   GatedLogin(Directory* directory, const LoginOptions& options)
@@ -27,7 +27,7 @@ class GatedLogin : public auth::Authenticator, public std::enable_shared_from_th
     std::string name;
     std::optional<std::string> password = {};
     std::string address = {};
-    std::string client_id = {};  // that the certificate asks for; empty: any
+    std::string client_id = {};  // the id that the certificate requires; empty: any
   };
 
   Decision DecideWhenCurrent(Attempt attempt, const Done& done) {

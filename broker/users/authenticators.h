@@ -1,9 +1,10 @@
 // Logins of built-in users: by password, and by a registered certificate.
 //
 // Purpose: the authenticators of `type: builtin`, and of `type: certificate` with `registered`.
-// Neither decides by a table that may have missed a revocation: such a login waits for the
-// catalog's gate, and then gets CONNACK 0x88. That, and a disabled user, is never left to the next
-// authenticator. Owner: the chain. Thread: any. Limits: as PasswordCheck and Catalog::Await().
+// Neither decides a login by a table that may have missed a revocation. The login waits until the
+// table is current, and gets CONNACK 0x88 if the wait times out. Such a login, and that of a
+// disabled user, is never passed to the next authenticator. Owner: the chain. Thread: any. Limits:
+// as PasswordCheck and Catalog::Await().
 #pragma once
 
 #include <memory>
@@ -17,7 +18,7 @@ namespace skein::users {
 struct LoginOptions {
   bool by_client_id = false;        // the client id names the user, whatever user name is sent
   bool unknown_user_denied = true;  // else the next authenticator is asked
-  bool serves_when_unsure = false;  // decides by the table that it has while the gate is closed
+  bool serves_when_unsure = false;  // decide by the node's table even if it is not current
 };
 
 // The directory outlives all logins.
@@ -25,7 +26,8 @@ std::shared_ptr<auth::Authenticator> MakePasswordLogin(Directory* directory,
                                                        const LoginOptions& options,
                                                        const auth::PasswordCheck& check);
 
-// The user name that `certificates` grants at once has to be that of an enabled user.
+// Accepts a login only if `certificates` allows it synchronously, with the name of an enabled
+// built-in user.
 std::shared_ptr<auth::Authenticator> MakeRegisteredLogin(
     Directory* directory, const LoginOptions& options,
     std::shared_ptr<auth::Authenticator> certificates);

@@ -64,7 +64,7 @@ void Census::Settle() {
       counts_.Add(counted);
       return uncounted_.reset();
     }
-    table = uncounted_;  // the first round, or it was replaced again during the scan
+    table = uncounted_;  // the first round, or the table was replaced again during the scan
   }
 }
 

@@ -1,8 +1,8 @@
 // How many users have each role and each kind of hash.
 //
-// Purpose: answers without a scan. The counts are those of the table that was last loaded or
-// replaced, plus what each change since has added; only the former takes a scan, once. Owner:
-// Directory. Thread: OnUpdate() on the catalog's shard; the rest as noted.
+// Purpose: answers without a scan. A table that was loaded or replaced is scanned once. Each later
+// change only adjusts the counts. Owner: Directory. Thread: OnUpdate() on the catalog's shard; the
+// rest as noted.
 #pragma once
 
 #include <array>
@@ -21,7 +21,8 @@ namespace skein::users {
 
 class Census {
  public:
-  // By auth::PasswordHash::Kind of the newest password; the last: users without one.
+  // User counts, indexed by the auth::PasswordHash::Kind of the newest password. The last element
+  // counts users without a password.
   using ByHash = std::array<int64_t, auth::PasswordHash::kKinds + 1>;
 
   void OnUpdate(const catalog::Update& update);
@@ -35,8 +36,9 @@ class Census {
   };
   RoleUse UseOf(const std::string& role);
 
-  // Any thread. Some user's hash, of each kind as often as users have it. The same `lot` gets the
-  // same kind. Nothing: no user has been counted.
+  // Returns some user's hash as a decoy. Each kind of hash is drawn in proportion to the users that
+  // have it, and the same `lot` gets the same kind. Returns nullopt if no user with a password has
+  // been counted. Any thread.
   std::optional<auth::PasswordHash> Draw(uint32_t lot) const;
 
  private:

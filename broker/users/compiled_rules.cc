@@ -14,7 +14,7 @@ namespace {
 void AddFinalDenial(std::string source, auth::AccessRules* out) {
   auth::Rule rest;
   rest.source = std::move(source);
-  out->Add(rest).IgnoreError();  // it has nothing that could be wrong
+  out->Add(rest).IgnoreError();  // a rule without conditions is always valid
 }
 
 auth::RulesPtr DenialOfAll(std::string source) {
@@ -23,7 +23,8 @@ auth::RulesPtr DenialOfAll(std::string source) {
   return denial;
 }
 
-// A rule that is left out might have been a denial, so everything behind it is denied.
+// A rule that is left out might have been a denial, so everything that no earlier rule decides is
+// denied.
 auth::RulesPtr CompileNumbered(std::vector<auth::Rule> rules, const std::string& owner) {
   auto compiled = std::make_shared<auth::AccessRules>(false);
   for (size_t i = 0; i < rules.size(); ++i) {

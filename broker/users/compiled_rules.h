@@ -2,8 +2,8 @@
 //
 // Purpose: each role and each user's own rules are compiled once, and a user's rules are a chain of
 // them. So memory grows with what is stored, not with users times rules. Owner: Directory. Thread:
-// any. Limits: the last kRemembered roles are kept, everything else while a client has it. Errors:
-// a role that is missing or damaged denies everything.
+// any. Limits: the last kRemembered roles are kept, other compiled rules only while a client uses
+// them. Errors: a role that is missing or damaged denies everything.
 #pragma once
 
 #include <cstddef>
@@ -28,8 +28,9 @@ class CompiledRules {
 
   CompiledRules();
 
-  // The user's own, then those of its roles in `table`, then a denial of the rest. Null: it has
-  // neither. The same rules are the same object while somebody holds it.
+  // Returns the user's own rules, then those of its roles in `table`, then a denial of the rest.
+  // Returns null if the user has neither rules nor roles. Equal rules share one object while it is
+  // in use.
   auth::RulesPtr Of(const User& user, const catalog::Table& table);
   // Frees a role that has changed.
   void Forget(const std::string& role);
@@ -50,7 +51,7 @@ class CompiledRules {
   RecentMap<std::string, CompiledRole> roles_ ABSL_GUARDED_BY(mutex_){kRemembered};
   // By name and digest.
   RecentMap<std::string, WeakRules> own_ ABSL_GUARDED_BY(mutex_){kRemembered};
-  // A chain keeps its parts alive, so their addresses name it.
+  // A chain keeps its parts alive, so their addresses can serve as its key.
   RecentMap<std::vector<const void*>, WeakRules> chains_ ABSL_GUARDED_BY(mutex_){kRemembered};
 };
 

@@ -17,7 +17,7 @@ bool HasPassword(const User& user, uint64_t digest) {
                              [digest](const auto& hash) { return DigestOf(hash) == digest; });
 }
 
-// Null: nothing speaks against it.
+// Returns null if the login is still valid.
 const char* WhyRevoked(const User& user, std::string_view client_id, uint64_t password) {
   if (user.disabled) return auth::kUserDisabled;
   if (!user.client_id.empty() && user.client_id != client_id)
@@ -94,7 +94,8 @@ void Directory::OnUpdate(const catalog::Update& update) {
   if (recheck_) recheck_();
 }
 
-// A node that is catching up cannot tell how long ago that was.
+// Records when a password was set. A node that is catching up records nothing, because it cannot
+// tell how old the change is.
 void Directory::NoteNewPasswords(const catalog::Entry& before, std::string_view after) {
   const std::optional<User> old = DecodeUser(before.key, before.value);
   const std::optional<User> user = DecodeUser(before.key, after);
@@ -118,7 +119,7 @@ TimeMs Directory::PasswordsSince(const User& user) {
 }
 
 std::optional<Directory::Found> Directory::Find(std::string_view name) const {
-  const uint64_t checked = updates_.load();  // before the table, which is at least as new then
+  const uint64_t checked = updates_.load();  // read first, so the table is at least as new
   catalog::Table table = catalog_.table();
   const std::optional<catalog::Entry> entry = table.Find(EntryKind::kUser, name);
   if (!entry.has_value()) return std::nullopt;

@@ -1,10 +1,11 @@
 // The built-in users of the cluster, as one node judges clients by them.
 //
 // Purpose: reads users and roles from the node's catalog, compiles their rules, and tells shards
-// what has become of a login (auth::Account). It decides no login itself: authenticators.h does.
-// Owner: cmd/; made before the shards start, and outlives them. Thread: any. Limits: the times of
-// the last kRotations new passwords are kept. Errors: a user or role that cannot be decoded
-// counts as disabled, or as a role that denies everything. docs/adr/0033 has the reasons.
+// whether a logged-in user (auth::Account) has changed. The directory decides no login itself:
+// authenticators.h does. Owner: cmd/; made before the shards start, and outlives them. Thread: any.
+// Limits: the times of the last kRotations new passwords are kept. Errors: a user or role that
+// cannot be decoded counts as disabled, or as a role that denies everything. docs/adr/0033 has the
+// reasons.
 #pragma once
 
 #include <array>
@@ -41,12 +42,12 @@ class Directory final : public auth::Authenticator {
 
   Directory(catalog::Catalog* catalog, UserLimits limits);
 
-  // `recheck` is called on a shard's thread after a change that may concern connected clients; a
-  // new user is none, unless it is tied to a client id. It must not block. Empty: nobody is told
-  // any more.
+  // `recheck` is called on a shard's thread after a change that may concern connected clients.
+  // Adding a user counts only if the user is tied to a client id. `recheck` must not block. An
+  // empty function ends the calls.
   void OnChange(std::function<void()> recheck);
-  // Some authenticator has `when_unsure: serve`: logins that it granted count while the gate is
-  // shut.
+  // Set if some authenticator has `when_unsure: serve`. Logins then stay valid while the node's
+  // table is not current.
   void set_serves_when_unsure(bool serves) { serves_when_unsure_ = serves; }
 
   void set_surroundings(Surroundings surroundings);
@@ -65,11 +66,12 @@ class Directory final : public auth::Authenticator {
   std::optional<Found> Find(std::string_view name) const;
   // What a login of that user gets.
   auth::Grant GrantFor(const Found& found);
-  // To be checked in place of a hash that `name` does not have, so that this takes as long.
+  // Returns a hash to check when `name` is unknown or has no password, so that the refusal takes as
+  // long as for a wrong password.
   std::optional<auth::PasswordHash> DecoyFor(std::string_view name) const;
 
-  // See review.h: of a user that is about to be written, and once of each table that was loaded.
-  // The latter scans, so no shard calls it.
+  // Warnings, see review.h. WarningAbout() checks a user that is about to be written.
+  // TakeWarnings() checks each loaded or replaced table once; it scans, so no shard may call it.
   std::string WarningAbout(const User& user);
   std::vector<std::string> TakeWarnings();
 
@@ -101,15 +103,16 @@ class Directory final : public auth::Authenticator {
   CompiledRules compiled_;
   std::atomic<bool> unreviewed_{false};
   std::atomic<bool> serves_when_unsure_{false};
-  // Counts the updates that concern connected clients. A walk over a million sessions after each
-  // of them reads only the users whose bucket has changed since Account::checked.
+  // Counts the updates that concern connected clients. After each update the shards recheck all
+  // sessions, but read only the users whose bucket has changed since Account::checked.
   std::atomic<uint64_t> updates_{1};
   std::atomic<uint64_t> all_changed_at_{1};
   std::array<std::atomic<uint64_t>, kBuckets> changed_at_{};
   mutable Mutex mutex_;
   std::function<void()> recheck_ ABSL_GUARDED_BY(mutex_);
   Surroundings surroundings_ ABSL_GUARDED_BY(mutex_);
-  // By DigestOf(). A session on disk does not say which password its client had.
+  // When each new password was set, by DigestOf(). Needed because a session on disk does not say
+  // which password its client had.
   RecentMap<uint64_t, TimeMs> password_set_at_ ABSL_GUARDED_BY(mutex_){kRotations};
 };
 

@@ -1,4 +1,4 @@
-// Users and roles that are valid, but hardly do what their author meant.
+// Users and roles that are valid, but probably do not do what their author meant.
 //
 // Purpose: the warnings of the admin API when a user is made, and of the log about what an earlier
 // release has stored. Thread: pure.
@@ -25,13 +25,15 @@ struct Surroundings {
   bool any_client_id = false;          // a user that is not tied chooses its client id
 };
 
-// The cause and the remedy; empty: there is nothing to say. rules: as CompiledRules::Of() has them.
+// Returns a warning with cause and remedy, or an empty string. `rules` is the result of
+// CompiledRules::Of().
 std::string WarningOf(const User& user, const auth::RulesPtr& rules, const Surroundings& node);
 
 inline constexpr size_t kMostStoredWarnings = 20;
 
-// Of what the table has and a change could not bring: client ids with two users, and denials that
-// match nobody. Scans the table. Behind kMostStoredWarnings one more says how many are left out.
+// Scans the table for stored mistakes that new changes are refused for: client ids with two users,
+// and denials that match nobody. After kMostStoredWarnings warnings, a last one says how many are
+// left out.
 std::vector<std::string> WarningsOf(const catalog::Table& table, const Ties& ties);
 
 }  // namespace skein::users

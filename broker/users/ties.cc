@@ -9,7 +9,8 @@
 namespace skein::users {
 namespace {
 
-// Empty: the entry needs no place in the index.
+// Returns the client id to index, or an empty string if the user is not tied or is tied to its own
+// name.
 std::string_view IndexedIdOf(const std::optional<catalog::Entry>& entry) {
   const std::string_view id = entry ? TiedIdOf(entry->value) : "";
   return entry && id != entry->key ? id : "";

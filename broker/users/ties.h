@@ -22,13 +22,14 @@ class Ties {
  public:
   void OnUpdate(const catalog::Update& update);
 
-  // A user of `table` other than `user_name` that is tied to the id; empty: there is none. The
-  // table is the catalog's, or that with a batch whose own ties are distinct.
+  // Returns a user other than `user_name` that is tied to the client id, or an empty string.
+  // `table` is the catalog's table, possibly with one more batch applied. That batch must not tie
+  // one client id to two users.
   std::string OtherUser(const catalog::Table& table, std::string_view user_name,
                         std::string_view client_id) const;
 
  private:
-  // Several only where release 25255be has stored them.
+  // A client id has several users only if release 25255be has stored them.
   using UsersById = absl::flat_hash_map<std::string, absl::InlinedVector<std::string, 1>>;
 
   mutable Mutex mutex_;

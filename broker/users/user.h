@@ -32,9 +32,9 @@ struct User {
   std::string name;
   // The newest first; two during a rotation. None: the user logs in by certificate only.
   std::vector<auth::PasswordHash> passwords = {};
-  std::string client_id = {};  // the user has no other, and no other user has it; empty: any
-  // Its own rules are asked first, then the roles in order; the rest is denied. With neither, the
-  // node's rules decide.
+  std::string client_id = {};  // the user's only client id, reserved for this user; empty: any
+  // The user's own rules are checked first, then the roles in order; the rest is denied. If the
+  // user has neither rules nor roles, the node's rules decide.
   std::vector<auth::Rule> rules = {};
   std::vector<std::string> roles = {};
   bool superuser = false;
@@ -48,23 +48,24 @@ struct Role {
   std::string note = {};
 };
 
-// Of a user name, a role's name or a client id. Empty: it is good.
+// Returns what is wrong with a user name, a role name or a client id, or an empty string.
 std::string FlawOfName(std::string_view name);
 
 // Why no further user can be tied to that client id.
 std::string SecondTieText(std::string_view client_id, std::string_view tied_user);
 
-// new_rules: false: its rules are stored already, perhaps by a release that checked less.
+// Pass new_rules = false to skip the check of rules that are stored already, perhaps by a release
+// that checked less.
 absl::Status Check(const User& user, bool new_rules = true);
 absl::Status Check(const Role& role);
 
 // The name is the entry's key, and not in its value.
 std::string Encode(const User& user);
 std::string Encode(const Role& role);
-// Nothing: the bytes are damaged.
+// Both return nullopt if the bytes are damaged.
 std::optional<User> DecodeUser(std::string_view name, std::string_view value);
 std::optional<Role> DecodeRole(std::string_view name, std::string_view value);
-// Of a stored user, without decoding all of it.
+// These read one field of a stored user without decoding the rest.
 std::string_view TiedIdOf(std::string_view value);
 bool HasOwnRules(std::string_view value);
 

@@ -46,7 +46,7 @@ class FieldReader {
       value->push_back(item.get<std::string>());
   }
 
-  // An empty list would mean "any", which nobody means who writes one.
+  // Refuses an empty list: it would match everything, which its author hardly intends.
   void ReadCondition(const char* field, std::vector<std::string>* value) {
     Read(field, value);
     if (Find(field) != nullptr && value->empty()) Refuse(field, "is empty; leave it out for any");
@@ -69,7 +69,8 @@ class FieldReader {
   absl::Status status_;
 };
 
-// As in YAML. What an export has is read as it is.
+// Expands the ambiguous entries of a deny rule, as the YAML reader does. Duplicates are dropped, so
+// an exported rule is imported unchanged.
 void AddReadingsOfDenied(bool topic, std::vector<std::string>* entries) {
   std::set<std::string> seen;
   for (const std::string& entry : std::exchange(*entries, {})) {

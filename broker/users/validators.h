@@ -15,11 +15,11 @@
 namespace skein::users {
 
 struct UserLimits {
-  uint64_t max_users = UINT64_MAX;  // and as many roles
+  uint64_t max_users = UINT64_MAX;  // also the limit for roles
   uint64_t max_bytes = UINT64_MAX;  // of users and roles, as they are held in memory
 };
 
-// Of users and roles.
+// The memory that users and roles take, as UserLimits::max_bytes counts it.
 uint64_t BytesOf(const catalog::Table& table);
 
 catalog::Validator UserValidator(UserLimits limits, const Ties* ties);

@@ -21,13 +21,13 @@ class CsvReader {
   struct Row {
     size_t line = 0;  // where it begins
     std::vector<std::string> cells;
-    std::vector<bool> trimmed;   // by cell: it had blanks around it
+    std::vector<bool> trimmed;   // for each cell: blanks around it were removed
     const char* flaw = nullptr;  // null: none
   };
 
   CsvReader(std::string_view text, char separator) : rest_(text), separator_(separator) {}
 
-  // Nothing: the text has ended.
+  // Returns nullopt at the end of the text.
   std::optional<Row> Next();
 
  private:
@@ -40,7 +40,7 @@ class CsvReader {
   size_t line_ = 1;
 };
 
-// In quotes where it needs them.
+// Returns the text as a CSV cell, quoted if necessary.
 std::string CsvCell(std::string_view text);
 
 }  // namespace skein::users

@@ -43,7 +43,8 @@ double PriorityOf(const PluginJson& object, double usual) {
   return priority.is_number() ? priority.get<double>() : usual;
 }
 
-// A role or a group that something has. They are asked by priority, then by name.
+// A role or a group of a client, or a role of a group. The plugin checks these by priority, then by
+// name.
 struct RankedName {
   double priority;
   std::string name;
@@ -208,7 +209,7 @@ class PluginUsers {
     User user{TextMember(client, "username")};
     user.client_id = TextMember(client, "clientid");
     user.disabled = IsTrue(client, "disabled");
-    // The plugin ignores these, but they were meant to restrict.
+    // The plugin ignores these fields if they have the wrong type, but they were meant to restrict.
     const PluginJson& disabled = MemberOf(client, "disabled");
     const PluginJson& id = MemberOf(client, "clientid");
     if (!(disabled.is_null() || disabled.is_boolean()) || !(id.is_null() || id.is_string()))
@@ -234,7 +235,7 @@ class PluginUsers {
   }
 
  private:
-  // False: there are too many.
+  // Returns false if the user has more than kMostPluginRoles roles and groups.
   bool SetRoles(const PluginJson& client, User* user) {
     std::vector<std::string> names = RoleNamesOf(client);
     const std::vector<RankedName>& groups = groups_of_user_[user->name];
@@ -249,7 +250,7 @@ class PluginUsers {
     std::erase_if(names, [&](const std::string& name) {
       return !import_.roles().contains(name) || !seen.insert(name).second;
     });
-    // Own rules are asked first, so the first roles can become those.
+    // If the user has too many roles, the first ones become its own rules, which are checked first.
     const size_t room =
         kMaxRolesOfUser - std::min(kMaxRolesOfUser, import_.settings().roles.size());
     for (size_t i = 0; i < names.size(); ++i) {

@@ -97,7 +97,8 @@ void EmqxRules::ReadRule(const std::string& place, const nlohmann::json& json,
   if (json.contains("retain") && !json["retain"].is_boolean() && json["retain"] != "all")
     condition = "retain";
   if (json.contains("retain") && json["retain"].is_boolean() && action != "subscribe") {
-    // Allowing what is not retained, and denying what is, can be said.
+    // Our rules can express two cases: allow only messages that are not retained, and deny only
+    // retained ones.
     if (json["retain"].get<bool>() == rule.allow) condition = "retain";
     if (condition.empty())
       rule.actions &= rule.allow ? ~auth::kRetain : kAnySubscribe | auth::kRetain;
@@ -120,7 +121,7 @@ void EmqxRules::ReadRule(const std::string& place, const nlohmann::json& json,
 
 void EmqxRules::GiveTo(User* user) {
   if (import_.settings().emqx_rules.empty()) return;
-  // A second user would be refused, and only cost a copy of the rules.
+  // Only the first user gets the rules: a second one with that name or client id is refused later.
   const auto give = [user](std::map<std::string, Own>& all, const std::string& name) {
     const auto found = all.find(name);
     if (found == all.end() || std::exchange(found->second.used, true)) return;

@@ -2,8 +2,9 @@
 //
 // Purpose: reads the answers of GET /api/v5/authorization/sources/built_in_database/rules/users,
 // /clients and /all, and gives each imported user its part. EMQX asks the rules of the client id,
-// then those of the user name, then those for all; the last become a role. Thread: pure. Errors: in
-// the Import; a denial that no imported user would get is one.
+// then those of the user name, then those for all; the rules for all become a role. Thread: pure.
+// Errors: recorded in the Import. A denial for a client id that no imported user is tied to is an
+// error.
 #pragma once
 
 #include <map>
@@ -21,7 +22,7 @@ class EmqxRules {
   explicit EmqxRules(Import* import);
 
   void GiveTo(User* user);
-  // After the last user: rules that nobody got.
+  // Reports the rules that no user got. Call it after the last user.
   void ReportUnused();
 
  private:

@@ -1,4 +1,4 @@
-// Topic filters of other brokers' rules, made fit for ours.
+// Topic filters of other brokers' rules, translated into ours.
 //
 // Thread: pure.
 #pragma once
@@ -23,10 +23,10 @@ struct Placeholders {
 
 struct FittedFilter {
   std::string filter;  // empty: the rule is left out
-  std::string note;    // empty: it means the same
+  std::string note;    // empty: the translation means the same as the original
 };
 
-// Where the filter cannot mean the same, a grant is left out, and a denial gets wider.
+// If the filter has no exact translation, a grant is left out, and a denial gets wider.
 FittedFilter FitFilter(std::string_view filter, bool allow, bool literal,
                        const Placeholders& placeholders);
 

@@ -1,9 +1,9 @@
 // Users and roles on their way from a file into the catalog.
 //
 // Purpose: what every reader of a format fills, so that a file is judged whole before anything is
-// written. A reader never widens rights: what it cannot translate narrows them, and is listed.
-// Thread: a value. Limits: a user takes about 250 bytes; kMostErrors errors are kept, all are
-// counted. Errors: "FILE:LINE: cause", in errors().
+// written. A reader never widens rights: a rule that it cannot translate narrows the rights, and is
+// listed in notes(). Thread: a value. Limits: a user takes about 250 bytes; kMostErrors errors are
+// kept, all are counted. Errors: "FILE:LINE: cause", in errors().
 #pragma once
 
 #include <cstddef>
@@ -28,15 +28,15 @@ struct SourceFile {
 struct ImportSettings {
   // Where the users of a table get their passwords.
   enum class Passwords : uint8_t { kInFile, kGenerated, kNone };
-  // A password in the clear that is shorter gets a slow hash, whatever `device_secrets` says.
+  // A shorter password in the clear gets a slow hash, whatever `device_secrets` says.
   static constexpr size_t kShortestDeviceSecret = 16;
 
-  std::optional<ImportFormat> format;  // none: as the text looks
+  std::optional<ImportFormat> format;  // none: detected from the text
   Passwords passwords = Passwords::kInFile;
   bool device_secrets = false;     // passwords in the clear are random: a quick hash is enough
   std::vector<std::string> roles;  // for all users, after their own
   bool tie_client_id = false;      // a user without a client id is tied to its name
-  std::vector<std::string> ignored_columns;  // of a table: unknown ones that restrict nobody
+  std::vector<std::string> ignored_columns;  // unknown table columns that may be ignored
   // EMQX's password_hash_algorithm, which its rows do not name.
   std::string hash;
   std::string salt_position;
@@ -72,8 +72,8 @@ class Import {
   void Finish();
 
   // --- the result
-  // The user with its hash; a password in the clear takes its time now. Nothing: it cannot be
-  // hashed.
+  // Returns the user with its password hash. A password in the clear is hashed now, which may be
+  // slow. Returns nullopt if hashing fails.
   std::optional<User> Complete(const ImportedUser& user) const;
   bool TakesSlowHash(const ImportedUser& user) const;
   const ImportedUser* Find(const std::string& name) const;

@@ -26,7 +26,7 @@ void ForEachFilledLine(std::string_view text, Take take) {
   }
 }
 
-// As a password file is read, but a line that a node would skip is an error.
+// Reads the lines as a node reads a password file, but a line that a node would skip is an error.
 void ReadPasswordLines(std::string_view text, Import* import) {
   ForEachFilledLine(text, [&](size_t number, std::string_view line) {
     User user{std::string(auth::UserOfLine(line))};

@@ -14,7 +14,8 @@ Import ReadUsers(const SourceFile& file, const ImportSettings& settings);
 
 // mosquitto's dynamic-security.json.
 void ReadDynsec(std::string_view text, Import* import);
-// CSV with a header, or a JSON list of objects with the same names. Also that of EMQX.
+// CSV with a header, or a JSON list of objects with the same names. Also reads EMQX's tables of
+// users.
 void ReadTable(std::string_view text, Import* import);
 
 }  // namespace skein::users

@@ -4,7 +4,7 @@ namespace skein::users {
 
 RowLines::RowLines(std::string_view text, std::string_view key) {
   const int depth_of_rows = key.empty() ? 1 : 2;
-  std::string_view last_text;  // of the top object: before a list, that is its key
+  std::string_view last_text;  // the last string in the top object; before a list, the list's key
   size_t line = 1;
   int depth = 0;
   bool row_follows = false;

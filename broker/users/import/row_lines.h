@@ -11,8 +11,8 @@ namespace skein::users {
 
 class RowLines {
  public:
-  // Of the elements of the list that the top object has under `key`; with an empty key, in the top
-  // list.
+  // Finds the lines of the elements of the list under `key` in the top-level object. With an empty
+  // key, the top-level value itself is the list.
   RowLines(std::string_view text, std::string_view key);
 
   // 0: unknown.

@@ -76,7 +76,7 @@ TableColumn ColumnOf(const std::string& written) {
   return kNoColumn;
 }
 
-// With the words of spreadsheets in other languages.
+// Also accepts the true and false of spreadsheets in other languages.
 std::optional<bool> ParseCellFlag(const std::string& cell) {
   const std::string word = absl::AsciiStrToLower(cell);
   for (const char* const yes : {"wahr", "vrai", "verdadero", "vero", "waar", "t"}) {
@@ -99,7 +99,7 @@ std::optional<auth::PasswordHash::Digest> EmqxDigest(const std::string& name) {
   return auth::ParseDigest(name == "sha" ? "sha1" : name);
 }
 
-// Empty: the settings say how EMQX has hashed.
+// Returns what the settings lack to describe EMQX's hash algorithm, or an empty string.
 std::string FlawOfHashSettings(const ImportSettings& settings) {
   const std::string& hash = settings.hash;
   if (hash.empty()) {
@@ -115,7 +115,7 @@ std::string FlawOfHashSettings(const ImportSettings& settings) {
   return {};
 }
 
-// The salt counts as the text that the row has, also if that is hexadecimal.
+// The salt is used as literal text, even if it looks hexadecimal.
 std::optional<auth::PasswordHash> EmqxHash(const TableRow& row, const ImportSettings& settings) {
   using Hash = auth::PasswordHash;
   const std::string& hex = row[kHashColumn];
@@ -181,7 +181,7 @@ class TableReader {
            std::all_of(row.cells.begin() + 1, row.cells.end(), is_empty);
   }
 
-  // Above the row is "sep=;", or a title and an empty row.
+  // True if the row follows the line "sep=;", or a title and an empty row.
   static bool IsBelowTitle(std::string_view text, const CsvReader::Row& row) {
     const std::string_view first = TakeLine(&text);
     return row.line == 2 ? first.starts_with("sep=")
@@ -207,7 +207,8 @@ class TableReader {
     return reader;
   }
 
-  // The reader behind the header. A title and a line "sep=;" may stand above that.
+  // Returns a reader that is positioned after the header. A title and a line "sep=;" may precede
+  // the header.
   std::optional<CsvReader> FindHeader(std::string_view text) {
     std::optional<CsvReader> best;
     CsvReader::Row header;
@@ -301,7 +302,8 @@ class TableReader {
     AddRow(cells.line, row);
   }
 
-  // Empty: *user has its hash, or *password is in the clear.
+  // Puts a hash into *user, or a password in the clear into *password. Returns an error text, or an
+  // empty string on success.
   std::string ReadPassword(const TableRow& row, User* user, std::string* password) {
     const std::string& text = row[kHashColumn];
     *password = settings_.hash == "plain" && !text.empty() ? text : row[kPasswordColumn];
