@@ -13,13 +13,13 @@ namespace skein::cluster {
 
 class AckLease {
  public:
-  // lease_ms: cluster.lease_seconds, for which the peers wait.
+  // lease_ms: cluster.lease_seconds, the time for which peers wait for this node.
   explicit AckLease(TimeMs lease_ms) : right_ms_(lease_ms / 5 * 4) {}
 
   // read_at: when the last answered read of the state began. confirmed_at: see
   // FailureDetector::ConfirmedByAll(). Returns the event for the shards if they need a new one.
   std::optional<shard::PeerEvent> Extend(bool counted, TimeMs read_at, TimeMs confirmed_at);
-  // 0 for a node that is no member.
+  // When the lease ends; 0 if the node is not a member.
   TimeMs until() const { return until_; }
 
  private:

@@ -11,9 +11,11 @@
 namespace skein::cluster {
 namespace {
 
-// A slow write shows only once it is kSlowWriteMs old, so a row of them has gaps.
+// A slow write shows only once it is kSlowWriteMs old, so a series of slow writes is observed with
+// gaps.
 constexpr TimeMs kRowGapMs = DiskJudge::kSlowWriteMs + 500;
-// An unfit or ailing disk is probed each second; it has recovered after so long without a finding.
+// An unfit or ailing disk is probed each second; it has recovered after this long without a slow
+// read or write.
 constexpr TimeMs kRecoveryMs = 3'000;
 
 struct ClockVotes {

@@ -1,4 +1,4 @@
-// Whether a node is fit to be a member: its disk, and its clock beside those of its peers.
+// Whether a node is fit to be a member: its disk, and its clock compared with those of its peers.
 //
 // Purpose: a node judges its own fitness; Dispensable() says whether the cluster can do without an
 // unfit node. Thread: confined; no I/O and no clock. Source of the rules: docs/adr/0026.
@@ -27,7 +27,7 @@ class DiskJudge {
   // patience_ms: for how long writes may be slow without a break.
   explicit DiskJudge(TimeMs patience_ms) : patience_ms_(patience_ms) {}
 
-  // Several times a second.
+  // Call it several times a second.
   void Observe(const DiskHealth& health, TimeMs now);
   // The evidence that the disk is unfit; empty: there is none.
   const std::string& problem() const { return problem_; }
@@ -37,9 +37,9 @@ class DiskJudge {
  private:
   TimeMs patience_ms_;
   TimeMs observed_at_ = kNever;
-  TimeMs resumed_at_ = -kNever / 2;  // after this process stood still
+  TimeMs resumed_at_ = -kNever / 2;  // when this process last resumed after a stall
   TimeMs slow_since_ = 0;
-  TimeMs slow_at_ = -kNever / 2;  // a slow write was seen last
+  TimeMs slow_at_ = -kNever / 2;  // when a slow write was last seen
   TimeMs sluggish_at_ = -kNever / 2;
   std::string problem_;
   bool ailing_ = false;
@@ -47,30 +47,34 @@ class DiskJudge {
 
 inline constexpr TimeMs kMaxClockSkewMs = 60'000;
 
-// The evidence that this node's clock is wrong; empty: there is none. When as many nodes agree with
-// it as disagree, a node that serves stays. One that starts then yields to a peer that is ready, or
-// whose clock is later: what a late clock dates only expires late.
+// The evidence that this node's clock is wrong; empty: there is none. In a tie between agreeing and
+// disagreeing nodes, a serving node stays. A starting node loses the tie to a peer that is ready or
+// whose clock is ahead, because timestamps from a clock that is ahead only make data expire late.
 std::string ClockProblem(const std::vector<PeerLink>& links, const ClusterState& state,
                          bool serving);
 
-// Whether most linked nodes, this one included, disagree with its clock or are tied. None: no peer
-// has told its time.
+// Whether at least half of the linked nodes, counting this one, disagree with this node's clock.
+// Returns nullopt if no peer has reported its time.
 std::optional<bool> IsClockDisputed(const std::vector<PeerLink>& links);
 
-// A node with a wrong clock dates its own absence, by which it is given up and forgotten.
+// Corrects the times at which nodes went offline. A node that steps aside writes that time by its
+// own clock, which may be wrong. The time decides when the cluster replaces and forgets the node.
 class AbsenceDates {
  public:
   void OnCommitted(const ClusterState& state);
-  // Dates anew the absences that have begun since, if their dates are far from `wall`.
+  // Sets the offline time to `wall` for nodes that went offline since the last commit, if their
+  // time is far from `wall`.
   void Correct(TimeMs wall, ClusterState* state) const;
 
  private:
-  // The nodes that were away at the last commit, with their lives; none: there was no commit yet.
+  // The nodes that were offline at the last commit, with their incarnations (NodeEntry::life).
+  // Nullopt: there was no commit yet.
   std::optional<std::set<std::pair<std::string, uint64_t>>> absent_;
 };
 
-// Each of the node's partitions has another in-sync copy on a healthy member, and the nodes that
-// are offline or ailing stay a minority with it. wall: milliseconds since 1970.
+// True if the cluster can do without the node. Each of its partitions must have another in-sync
+// copy on a healthy member, and at least half of the nodes must remain healthy members. wall:
+// milliseconds since 1970.
 bool Dispensable(shard::NodeNumber node, const ClusterState& state,
                  const std::vector<PeerLink>& links, const CopyPolicy& policy, TimeMs wall);
 

@@ -9,9 +9,10 @@ namespace {
 
 // Nodes that start together wait a moment for the first; that is worth no warning.
 constexpr int kQuietRefusals = 4;
-// A node that was seen may only be restarting. About 15 s.
+// How many checks (about 15 s) to wait after a seed was seen running: it may only be restarting.
 constexpr int kLooksAfterSeen = 30;
-// A NetworkPolicy takes a moment to learn a new pod's address. About 15 s.
+// How many checks (about 15 s) to wait for silent seeds: a NetworkPolicy takes a moment to learn a
+// new pod's address.
 constexpr int kLooksAtSilent = 10;
 
 }  // namespace

@@ -12,10 +12,10 @@
 
 namespace skein::cluster {
 
-// https://HOST:PORT, as Kubernetes tells every pod. Empty: this is no pod.
+// https://HOST:PORT, as Kubernetes tells every pod. Empty if the process does not run in a pod.
 std::string KubernetesApi();
 
-// A GET. account: the folder with ca.crt and token, which the kubelet renews.
+// Builds a GET request. account: the folder with ca.crt and token, which the kubelet renews.
 absl::StatusOr<net::HttpCall> KubernetesCall(const std::string& account, std::string url);
 
 // 401 or 403.

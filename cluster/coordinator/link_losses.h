@@ -18,18 +18,20 @@ namespace skein::cluster {
 
 class LinkLosses {
  public:
-  // state: outlives this.
+  // `state` must outlive this object.
   LinkLosses(shard::NodeNumber self, const std::vector<PeerLink>& links, const ClusterState& state);
 
-  // The evidence against the worst link that the node is not an end of.
+  // Returns the highest evidence of loss among the links that do not involve `node`.
   int Without(shard::NodeNumber node) const;
-  // The node without which no link would be lossy; of two, the one that leaves less
-  // evidence behind, then the higher number. kNoNode: there is none, or no link is proved lossy.
+  // Returns the node without which no link would be lossy. If both ends of a link qualify, picks
+  // the one whose removal leaves less evidence of loss, and in a tie the higher number. Returns
+  // kNoNode if no node qualifies, or no link is proved lossy.
   shard::NodeNumber FindCulprit() const;
   // While one link alone is clogged, either end may be the cause, and idle links do not tell which.
   // Returns the members to which the node has to send padding.
   std::vector<shard::NodeNumber> FindPeersToProbe(shard::NodeNumber node) const;
-  // Says which links of the node are in doubt; empty: none is, or others are as well.
+  // Describes the node's suspect links. Returns an empty string if it has none, or if links between
+  // other nodes are suspect too.
   std::string Describe(shard::NodeNumber node) const;
 
  private:
@@ -38,8 +40,8 @@ class LinkLosses {
   void AddClogs();
 
   const ClusterState& state_;
-  std::map<Ends, int> evidence_;  // above 0
-  std::map<Ends, Clog> clogs_;    // the worse of the two directions; none is kNone
+  std::map<Ends, int> evidence_;  // only links with evidence above 0
+  std::map<Ends, Clog> clogs_;    // the worse of the two directions; never kNone
 };
 
 }  // namespace skein::cluster

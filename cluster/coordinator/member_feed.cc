@@ -10,7 +10,7 @@ namespace {
 
 using ShardEvent = shard::PeerEvent::Kind;
 
-// The default of the release that does not report its own.
+// The default lease of the older release, whose nodes do not report their lease.
 constexpr TimeMs kUnreportedLeaseMs = 10'000;
 
 shard::PeerEvent Gone(shard::NodeNumber node, bool gone) {
@@ -31,7 +31,7 @@ shard::PeerEvent ListOf(ShardEvent kind, std::vector<shard::NodeNumber> nodes) {
 
 // SUBACKs and retained publishes wait for each linked node, member or not.
 bool IsClogged(const PeerLink& link, shard::NodeNumber self, TimeMs now) {
-  constexpr TimeMs kOfLastLinkMs = 1'500;  // for so long a verdict may be about the link before
+  constexpr TimeMs kOfLastLinkMs = 1'500;  // for this long a verdict may be about the previous link
   const auto theirs = link.report.clogs.find(self);
   return now - link.up_since >= kOfLastLinkMs &&
          (link.clog >= Clog::kLong ||
@@ -48,11 +48,13 @@ bool MemberFeed::WasMember(const NodeEntry& node) const {
 bool MemberFeed::MayStillAcknowledge(const NodeEntry& node, const PeerLink& link,
                                      uint32_t cluster_version, TimeMs now) const {
   if (link.report.aside || link.ended || !WasMember(node)) return false;
-  // A node holds its acknowledgements once a member has answered no ping for most of its lease.
-  // An answer after the eviction comes behind the state that tells of it.
+  // A node holds its acknowledgements once a member has answered no ping for most of its lease. A
+  // ping that is answered after the eviction does not extend the lease: the state with the eviction
+  // reaches the node first.
   if (link.report.lease_ms != 0)
     return now < std::min(link.heard_at, out_since_.at(node.number)) + link.report.lease_ms;
-  // So does one that this member has never answered, unless it may be of 8d1647b.
+  // A node that this member has never answered also holds its acknowledgements, unless it may run
+  // release 8d1647b.
   if (link.heard_at == 0 && cluster_version > kFirstClusterVersion)
     return now < std::min(counted_since_, out_since_.at(node.number)) + lease_ms_;
   return now < out_since_.at(node.number) +
@@ -65,7 +67,8 @@ MemberFeed::News MemberFeed::Update(const ClusterState& state, const FailureDete
   counted_since_ = state.Find(self_)->counted() ? std::min(counted_since_, now) : kNever;
   std::vector<Member> nodes;
   std::vector<shard::NodeNumber> members;
-  // No eviction can come, and a process that has ended has no clients.
+  // While the coordinator's store is silent, no node can be evicted. The shards need not wait for a
+  // process that has ended, since it has no clients.
   const std::vector<shard::NodeNumber> excused =
       store_silent ? detector.Ended(state) : std::vector<shard::NodeNumber>();
   for (const auto& [name, node] : state.nodes) {

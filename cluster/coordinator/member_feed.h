@@ -1,8 +1,8 @@
-// The list of members as links and shards hear it.
+// Turns the cluster's state into membership updates for the links and the shards.
 //
-// Purpose: to whom there are links, whom a new subscription and an acknowledgement wait for, and
-// whose partitions can be taken. Thread: confined; no I/O and no clock. Source of the rules:
-// docs/adr/0026.
+// Purpose: decides which nodes to link to, which nodes a new subscription and an acknowledgement
+// wait for, and whose partitions can be taken over. Thread: confined; no I/O and no clock. Source
+// of the rules: docs/adr/0026.
 #pragma once
 
 #include <cstdint>
@@ -17,7 +17,8 @@ namespace skein::cluster {
 
 class MemberFeed {
  public:
-  // A node that is out of service ends its links after so long: first its peers have to hear that.
+  // A node that is out of service ends its links after this delay, so that its peers first learn
+  // that it is out of service.
   static constexpr TimeMs kLastWordMs = PeerLink::kPingMs + 50;
 
   struct News {
@@ -41,9 +42,9 @@ class MemberFeed {
 
   shard::NodeNumber self_;
   TimeMs lease_ms_;
-  TimeMs counted_since_ = kNever;                  // this process, as it has heard it
-  std::map<shard::NodeNumber, TimeMs> out_since_;  // nodes that are no members, as we heard it
-  std::map<shard::NodeNumber, uint64_t> lives_;    // of members
+  TimeMs counted_since_ = kNever;                  // when this process learned that it is a member
+  std::map<shard::NodeNumber, TimeMs> out_since_;  // when each node was first seen as no member
+  std::map<shard::NodeNumber, uint64_t> lives_;    // each node's incarnation when last a member
   std::vector<Member> nodes_;
   std::vector<shard::NodeNumber> members_;
   std::vector<shard::NodeNumber> excused_;

@@ -14,13 +14,13 @@ namespace {
 using ShardEvent = shard::PeerEvent::Kind;
 using shard::NodeNumber;
 
-constexpr TimeMs kForgetMs = 60'000;  // a node that has nothing, after it was replaced
+constexpr TimeMs kForgetMs = 60'000;  // a replaced node without copies is forgotten after this
 constexpr TimeMs kSecondMs = 1'000;
 constexpr TimeMs kLongestCatchUpMs =
-    120'000;  // an older peer without digests never says it is over
+    120'000;  // an older peer without digests never reports the end of a catch-up
 constexpr TimeMs kRemindMs = 5'000;
 constexpr const char* kRevertedStore = "its data directory is older than a copy of it";
-// Nodes that start together have so long to link before they take each other's partitions.
+// Nodes that start together have this long to link before they take each other's partitions.
 constexpr TimeMs kStartTogetherMs = 2'000;
 
 }  // namespace
@@ -119,7 +119,7 @@ void MembershipCore::FollowIdentity() {
          {"text", "another process has joined the cluster with this node's id; this one ends"}});
     return End(Fate::kReplaced);
   }
-  // Others serve its sessions by now, and its clients would never hear of it.
+  // Other nodes serve this node's sessions by now, and its clients would never find out.
   const bool cut_off = phase_ == NodePhase::kServing && intent_ < Intent::kDrain && counted_ &&
                        now_ >= lease_.until() && store_silent() && detector_.IsCutOff(state_);
   if (!removed && !cut_off) return;
@@ -142,7 +142,7 @@ void MembershipCore::FollowLease() {
            counted ? "coordinator.lease" : "coordinator.lease_lost", {{"held", counted}});
 }
 
-// The shards go by the time of their start, so only a new process follows a clock that was set.
+// The shards read the wall clock only at their start, so a clock that was set needs a restart.
 void MembershipCore::FollowClocks() {
   const bool doubts =
       phase_ == NodePhase::kStarting || (clock_disputed_ && intent_ == Intent::kStay);
@@ -189,7 +189,7 @@ void MembershipCore::StepServing() {
   }
   if (deposed_) return EnterAside("another node has taken one of its partitions");
   was_counted_ = counted_;
-  // It has started while the store was away, which is back.
+  // A node that started during a store outage steps aside if it cannot join afterwards.
   if (counted_ || store_silent()) member_at_ = now_;
   if (now_ - member_at_ >= options_.evict_ms) return EnterAside(WhyNotJoin(state_));
   if (now_ >= probe_at_) ProbeLinks();
@@ -205,7 +205,7 @@ void MembershipCore::StepServing() {
   });
   restores_ =
       options_.guards_budget && others_ready && !store_silent() && rows_.counts().restorer == self_;
-  // What it is to have follows from its status; no copy joins a row without the store.
+  // A joining node does not know its copies yet. No copy gets in sync while the store is silent.
   const bool complete = own().status != NodeStatus::kJoining && rows_.counts().awaited == 0;
   has_copies_ |= serving_ && (complete || !others_ready ||
                               (store_silent() && now_ - silent_since_ >= options_.evict_ms));
@@ -227,7 +227,7 @@ void MembershipCore::EnterAside(std::string why) {
   waits_for_ = std::move(why);
   unfit_.clear();
   changes_.clear();
-  wished_.changes = 0;  // its write may be under way
+  wished_.changes = 0;  // a write of those changes may be under way
   FollowLease();
 }
 
@@ -320,7 +320,7 @@ std::string MembershipCore::WhyStepAside(const ClusterState& state) const {
   if (std::string why = detector_.WhyYield(state); !why.empty()) return why;
   if (std::string why = WhyLossy(self_, state); !why.empty()) return why;
   std::string problem = Unfitness();
-  // What a node dates by a wrong clock may expire early, so it starts only for a last copy.
+  // A wrong clock may expire data early, so such a node starts only if it holds a last copy.
   const bool harmful =
       phase_ == NodePhase::kStarting && disk_.problem().empty() && !HoldsLastCopy(self_, state);
   return problem.empty() || harmful || IsDispensable(self_, state) ? problem : "";
@@ -417,7 +417,7 @@ void MembershipCore::Wish(ClusterState* state) {
   const NodeEntry& entry = found->second;
   if (entry.life > options_.self.life || entry.store != options_.self.store) return;
   if (was_counted_ && !entry.counted()) return;  // the next step takes it out of service
-  if (entry.life < options_.self.life) {         // it has started while the store was away
+  if (entry.life < options_.self.life) {         // the node started during a store outage
     NodeEntry self = options_.self;
     self.since = wall_;
     Register(options_.node, std::move(self), state).IgnoreError();
@@ -435,7 +435,7 @@ void MembershipCore::Wish(ClusterState* state) {
   absences_.Correct(wall_, state);
   WishRows(state);
   std::erase_if(state->nodes, [&](const auto& node) {
-    // Nobody misses it: as when a cluster was made smaller.
+    // A node that was given up long ago is forgotten, for example after a scale-down.
     const bool forgotten = options_.policy.HasGivenUp(node.second, wall_ - kForgetMs);
     const bool leaves = node.second.number == self_ && intent_ == Intent::kLeave &&
                         now_ - drained_at_ >= kSecondMs;  // its clients had time to go
@@ -449,7 +449,7 @@ void MembershipCore::WishEvictions(ClusterState* state) {
   for (auto& [name, node] : state->nodes) {
     if (!node.counted() || node.number == self_) continue;
     std::string why = WhyLossy(node.number, *state);
-    // Behind bad links of its own this node sees sound peers lag.
+    // If this node's own links are bad, healthy peers seem to lag.
     if (why.empty() && LinkLosses(self_, detector_.links(), *state).FindCulprit() != self_)
       why = detector_.WhyLags(node.number);
     if (!why.empty() && IsDispensable(node.number, *state)) node.SetAway(wall_, std::move(why));

@@ -1,10 +1,11 @@
 // One node's decisions about membership.
 //
 // Purpose: whether this node is a member, may acknowledge, is ready, steps aside, has drained or
-// has left; which peers it evicts; and which changes of rows it writes. Its runner (Coordinator, or
-// the simulator) calls Step() about ten times a second and carries the effects out; then, if
-// store_due(), reads the cluster's state if read_due(), and writes what Wish() makes of it by
-// compare-and-swap. Thread: confined; no I/O and no clock. Source of the rules: docs/adr/0026.
+// has left; which peers it evicts; and which changes of rows it writes. The runner (Coordinator, or
+// the simulator) calls Step() about ten times a second and carries the effects out. If store_due(),
+// the runner then lets Wish() edit the cluster's state and writes the result by compare-and-swap.
+// If read_due() as well, it reads the state first. Thread: confined; no I/O and no clock. Source of
+// the rules: docs/adr/0026.
 #pragma once
 
 #include <cstdint>
@@ -27,7 +28,7 @@
 
 namespace skein::cluster {
 
-// A process goes through these in their order, and may skip some.
+// A process goes through these phases in order, and may skip some.
 enum class NodePhase : uint8_t {
   kStarting,  // links to the members and waits to become one; lets no client in
   kServing,
@@ -35,17 +36,17 @@ enum class NodePhase : uint8_t {
   kEnded,  // see Fate
 };
 
-// What an operator wants of the node; each includes those before it.
+// What an operator wants of the node; each intent includes the earlier ones.
 enum class Intent : uint8_t {
   kStay,
   kStop,   // other nodes own its partitions
-  kDrain,  // they have its copies, and its clients
+  kDrain,  // other nodes also have its copies and its clients
   kLeave,  // its name and number are free
 };
 
 enum class Fate : uint8_t {
-  kRestart,   // as a new process, which believes nothing that this one did
-  kReplaced,  // another process has its name
+  kRestart,   // start a new process, which inherits no in-memory state
+  kReplaced,  // another process has joined with this node's id
   kLeft,
 };
 
@@ -55,9 +56,10 @@ struct MembershipOptions {
   CopyPolicy policy;
   TimeMs lease_ms = 5'000;  // cluster.lease_seconds
   TimeMs evict_ms = 3'000;  // cluster.evict_after
-  uint32_t evictions = 0;   // in a row, of the processes before this one
+  uint32_t evictions = 0;   // consecutive evictions of this node's earlier processes
   Logger* log = nullptr;
-  // A PodDisruptionBudget counts ready nodes, so one is not ready while copies are missing.
+  // A PodDisruptionBudget counts ready nodes, so one node reports not ready while copies are
+  // missing.
   bool guards_budget = false;
 };
 
@@ -73,8 +75,8 @@ struct Observation {
 };
 
 struct MembershipEffects {
-  std::vector<shard::PeerEvent> for_shards;  // each for all of them, in order, before the rest
-  std::optional<std::vector<Member>> links;  // to whom there are to be links, and this node
+  std::vector<shard::PeerEvent> for_shards;  // send each to all shards, in order, first
+  std::optional<std::vector<Member>> links;  // the nodes to link to, and this node itself
   std::vector<shard::NodeNumber> end_links;
   NodeReport report;        // for the peers
   bool probe_disk = false;  // make a synced write, so that DiskHealth says something
@@ -85,16 +87,16 @@ struct MembershipEffects {
 struct NodeView {
   NodePhase phase = NodePhase::kStarting;
   Intent intent = Intent::kStay;
-  bool counted = false;      // by the others, as far as this node knows
-  bool may_promise = false;  // it acknowledges publishes
-  bool drained = false;      // it owns nothing, and has sent its clients away
+  bool counted = false;      // the others count it as a member, as far as it knows
+  bool may_promise = false;  // the node acknowledges publishes
+  bool drained = false;      // the node owns no partition, and has disconnected its clients
   bool handed_over = false;  // for Intent::kStop: waiting is of no further use
   bool has_heirs = false;    // other nodes could own partitions
-  std::string not_ready;     // why, beyond the above; empty: there is no further reason
-  std::string unfit;         // it is unfit, and stays since the cluster needs it
+  std::string not_ready;     // a further reason why the node is not ready, or empty
+  std::string unfit;         // why the node is unfit, if it stays since the cluster needs it
   RowFeed::Counts counts;
-  bool clock_disputed = false;  // so nothing expires here
-  TimeMs store_silent_ms = 0;   // since the store has answered; 0: it did when it was asked last
+  bool clock_disputed = false;  // while true, nothing expires on this node
+  TimeMs store_silent_ms = 0;   // how long the store has not answered; 0: it answers
   std::map<shard::NodeNumber, std::string> reasons;  // why nodes are offline, as far as known
   std::vector<std::string> missing_copies;           // see MissingCopies::Explain()
   QueueLoads queues;
@@ -122,11 +124,12 @@ class MembershipCore {
     missing_.OnGivenUp(partition, to, std::move(why));
   }
   void OnRefusing() { refusing_until_ = now_ + kReadMs + kPauseMs; }
-  // One partition has shown it. Others may lack their last frames without a sign, so all leave.
+  // One partition has shown that the data directory is older than a copy. Other partitions may lack
+  // their last frames unnoticed, so the node leaves the in-sync sets of all of them.
   void OnReverted() { reverted_ = true; }
   // Another node has taken a partition that a shard still served.
   void OnDeposed() { deposed_ = true; }
-  // From an operator. It cannot be taken back.
+  // Records an operator's intent, which cannot be withdrawn.
   void Intend(Intent intent) { intent_ = std::max(intent_, intent); }
 
   // --- the store
@@ -135,7 +138,8 @@ class MembershipCore {
   bool read_due() const { return silent_since_ != 0 || now_ >= read_due_at_; }
   // began: the time of the last Step() before the read.
   void OnRead(TimeMs began);
-  // Edits a copy of the newest state. Again if the write conflicts.
+  // Applies this node's changes to a copy of the newest state. The runner calls it again if the
+  // write conflicts.
   void Wish(ClusterState* state);
   // The last Wish() is in the store, or changed nothing.
   void OnCommitted();
@@ -165,7 +169,7 @@ class MembershipCore {
   // Why a node that is no member does not become one; empty: it may.
   std::string WhyNotJoin(const ClusterState& state) const;
   std::string WhyStepAside(const ClusterState& state) const;
-  // The evidence that a member has to go for its lossy links; empty: it stays.
+  // Returns why a member has to be evicted for its lossy links, or an empty string.
   std::string WhyLossy(shard::NodeNumber node, const ClusterState& state) const;
   std::string Unfitness() const;
   bool MayPromise() const;
@@ -199,42 +203,43 @@ class MembershipCore {
   bool serving_ = false;
   bool emptied_ = true;
   QueueLoad queues_;
-  bool catches_up_ = false;  // with retained messages
+  bool catches_up_ = false;  // the node still fetches retained messages that it missed
   bool restores_ = false;    // see RowFeed::Counts::restorer
   bool deposed_ = false;
   bool reverted_ = false;
-  bool clock_disputed_ = false;  // until peers agree with it, also if those that did not are gone
-  bool has_copies_ = false;      // it has stopped waiting for the copies that it can obtain
-  std::string waits_for_;        // kStarting: WhyNotJoin(); kAside: why it is
+  // Stays set until peers agree with this node's clock, even if the disputing peers are gone.
+  bool clock_disputed_ = false;
+  bool has_copies_ = false;  // the node no longer waits for its copies
+  std::string waits_for_;    // kStarting: WhyNotJoin(); kAside: why the node is out of service
   std::string unfit_;
   TimeMs refusing_until_ = 0;
   TimeMs drained_at_ = kNever;
   TimeMs retire_at_ = 0;
   TimeMs probe_at_ = 0;
-  TimeMs remind_at_ = 0;  // of what a node that leaves waits for
+  TimeMs remind_at_ = 0;  // when to log again what the node waits for
   TimeMs stop_asked_at_ = kNever;
 
   // The right to acknowledge.
   bool counted_ = false;
-  bool was_counted_ = false;  // while it served
-  TimeMs member_at_ = 0;      // last, or it could not become one for the store
+  bool was_counted_ = false;  // the node was a member while it served
+  TimeMs member_at_ = 0;      // when the node last was a member, or the store was silent
 
   TimeMs read_at_ = 0;  // when the last read that was answered began
   TimeMs read_due_at_ = 0;
   TimeMs write_at_ = 0;
-  TimeMs silent_since_ = 0;  // the store; 0: it answers
+  TimeMs silent_since_ = 0;  // when the store stopped answering; 0: it answers
 
   std::vector<std::pair<session::PartitionId, replication::Change>> changes_;
-  std::map<session::PartitionId, uint64_t> logs_;  // here, of orphaned partitions
+  std::map<session::PartitionId, uint64_t> logs_;  // local log ends of orphaned partitions
   std::map<shard::NodeNumber, std::string> reasons_;
   AbsenceDates absences_;
   // What the last Wish() has decided, to be logged when it is committed.
   struct Wished {
     std::map<std::string, NodeEntry> evicted;
-    size_t changes = 0;  // so many from the front
+    size_t changes = 0;  // how many of changes_, from the front, were applied
     size_t from_older_copies = 0;
     size_t empty = 0;
-    bool out_of_sync = false;  // this node's store
+    bool out_of_sync = false;  // this node's store was taken out of the in-sync sets
   } wished_;
 };
 

@@ -1,8 +1,9 @@
 // Why partitions have fewer copies than cluster.copies, in words for an operator.
 //
-// Purpose: keeps the snapshots that this node's shards have given up until they are made after all,
-// and explains the rest by the cluster's state. Thread: confined; no I/O and no clock. Limits: a
-// node names one of its snapshots, that of the lowest partition.
+// Purpose: remembers the snapshot transfers that this node's shards have given up, until they
+// succeed or are no longer needed. Other missing copies are explained from the cluster's state.
+// Thread: confined; no I/O and no clock. Limits: a node reports only one failed transfer, that of
+// the lowest partition.
 #pragma once
 
 #include <map>

@@ -1,9 +1,10 @@
 // The steps of a node of a cluster between SIGTERM and the end of its shards.
 //
-// Purpose: first the partitions go, for as long as StopPlan says; then the clients that other nodes
-// can serve, at cluster.drain_rate. In this order no client is disconnected twice. Its runner calls
-// Step() until over(), gives each event to all shards, and intent() to the membership core.
-// Thread: confined; no I/O and no clock. Source of the rules: docs/adr/0028.
+// Purpose: first the node hands over its partitions, for as long as StopPlan says. Then it
+// disconnects the clients that other nodes can serve, at cluster.drain_rate. In this order no
+// client is disconnected twice. The runner calls Step() until over(), gives each event to all
+// shards, and intent() to the membership core. Thread: confined; no I/O and no clock. Source of the
+// rules: docs/adr/0028.
 #pragma once
 
 #include <cstdint>
@@ -23,7 +24,7 @@ class NodeDrain {
     std::optional<Standing> standing;  // none: the cluster is a fixed list
     bool linked = false;               // with any other node
     bool serving = false;              // the shards let clients in
-    bool emptied = false;              // they have sent their clients away
+    bool emptied = false;              // the shards have disconnected their clients
   };
 
   // now: when the signal came.

@@ -28,7 +28,7 @@ class PatientStore final : public StateStore {
   absl::StatusOr<std::string> Read() override {
     return Await([this] { return store_->Read(); });
   }
-  // With copies: `meanwhile` may change what the arguments refer to.
+  // Copies the arguments: `meanwhile` may change what the arguments refer to.
   absl::Status Swap(const std::string& seen, const std::string& text) override {
     return Await([this, seen, text] { return store_->Swap(seen, text); });
   }

@@ -1,7 +1,8 @@
 // How long a node that was evicted waits before it returns.
 //
-// Purpose: it returns only when its links have lasted: first for kFirstMs, then twice as long after
-// each eviction in a row. Thread: a value. Source of the rules: docs/adr/0026.
+// Purpose: the node rejoins only after its links have been stable for some time. That time starts
+// at kFirstMs and doubles with each consecutive eviction. Thread: a value. Source of the rules:
+// docs/adr/0026.
 #pragma once
 
 #include <algorithm>
@@ -17,10 +18,10 @@ class Probation {
  public:
   static constexpr TimeMs kFirstMs = 2'000;
   static constexpr TimeMs kLongestMs = 64'000;
-  // A node that has served for so long begins to count anew.
+  // After the node has served this long, its earlier evictions no longer count.
   static constexpr TimeMs kSettledMs = 300'000;
 
-  // evictions: in a row, of the processes before this one.
+  // evictions: the consecutive evictions of this node's earlier processes.
   explicit Probation(uint32_t evictions) : evictions_(evictions) {}
 
   void OnEvicted(TimeMs served_ms) { evictions_ = served_ms >= kSettledMs ? 1 : evictions_ + 1; }

@@ -27,7 +27,7 @@ absl::Status CheckQueuesFit(const QueueLoads& loads,
     used += load.used;
     if (load.leaves || !stays(node)) continue;
     if (load.quota == 0) return absl::OkStatus();
-    room += load.quota - (load.quota / 16);  // from there on queues give way
+    room += load.quota - (load.quota / 16);  // the last 1/16 of a quota is a margin
     ++staying;
   }
   if (used <= room || staying == 0) return absl::OkStatus();

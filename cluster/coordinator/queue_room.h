@@ -17,14 +17,15 @@ namespace skein::cluster {
 
 // A member that is not linked, or of an older release, has a quota of 0.
 struct MemberLoad : QueueLoad {
-  bool leaves = false;  // it drains already
+  bool leaves = false;  // the member is draining already
 };
 using QueueLoads = std::map<std::string, MemberLoad>;  // by node
 
 QueueLoads LoadsOf(const ClusterState& state, const std::vector<PeerLink>& links,
                    shard::NodeNumber self, const QueueLoad& own);
 
-// FailedPrecondition: they do not fit. OK also if the quota of a node that stays is not known.
+// Returns FailedPrecondition if the queues do not fit. Returns OK if the quota of a node that stays
+// is not known.
 absl::Status CheckQueuesFit(const QueueLoads& loads,
                             absl::FunctionRef<bool(const std::string& node)> stays);
 

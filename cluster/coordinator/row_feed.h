@@ -1,7 +1,8 @@
-// The partition table as the shards hear it, and what it says of this node.
+// Turns the cluster's state into partition table updates for the shards.
 //
-// Purpose: adds to each row of the cluster's state which nodes should have it, passes on the rows
-// that have changed, and counts. Thread: confined; no I/O and no clock.
+// Purpose: adds to each row of the cluster's state the nodes that should hold the partition, and
+// passes on the rows that have changed. Also counts this node's partitions and the missing copies.
+// Thread: confined; no I/O and no clock.
 #pragma once
 
 #include <cstddef>
@@ -15,11 +16,11 @@ namespace skein::cluster {
 
 // How a partition stands in the cluster's state.
 enum class PartitionHealth : uint8_t {
-  kUnassigned,  // the cluster forms
+  kUnassigned,  // the cluster is still forming
   kOrphaned,    // every in-sync store is gone: the newest older copy is being looked for
   kOffline,     // no in-sync copy is on a member
-  kStarved,     // fewer are than cluster.min_copies
-  kAtRisk,      // fewer are than cluster.copies
+  kStarved,     // members have fewer in-sync copies than cluster.min_copies
+  kAtRisk,      // members have fewer in-sync copies than cluster.copies
   kReplicated,
 };
 PartitionHealth HealthOf(const replication::Row& row, const ClusterState& state,
@@ -29,18 +30,19 @@ class RowFeed {
  public:
   struct Counts {
     size_t owned = 0;
-    size_t moving = 0;    // of these, another node should own
-    size_t takeable = 0;  // of these, another member has in sync
+    size_t moving = 0;    // owned here, but another node should own them
+    size_t takeable = 0;  // owned here, and another member has an in-sync copy
     size_t awaited = 0;   // this node should have a copy, and a member owns the partition
     size_t needed = 0;    // offline, and this node has an in-sync copy
     size_t unassigned = 0;
-    // Of the partitions that are served with too few copies: how many no node is left for, and how
-    // many each node should have and has not, or has while it is offline.
+    // Both count partitions that are served with too few copies. `unplaced`: no node is available
+    // for another copy. `lacking`, by node: the node should have a copy, but has none or is
+    // offline.
     size_t unplaced = 0;
     std::map<shard::NodeNumber, size_t> lacking;
-    // Of the active nodes that are getting a copy which a partition lacks, the highest.
+    // The highest-numbered active node that is receiving a missing copy.
     std::optional<shard::NodeNumber> restorer;
-    TimeMs at_risk_since = 0;  // milliseconds since 1970; 0: all have their copies
+    TimeMs at_risk_since = 0;  // milliseconds since 1970; 0: all partitions have their copies
   };
 
   RowFeed(shard::NodeNumber self, const CopyPolicy& policy) : self_(self), policy_(policy) {}
@@ -56,7 +58,7 @@ class RowFeed {
     bool Update(const ClusterState& state, const CopyPolicy& policy, TimeMs wall);
 
     std::vector<Candidate> candidates;
-    std::vector<std::vector<shard::NodeNumber>> wanted;  // follows from these
+    std::vector<std::vector<shard::NodeNumber>> wanted;  // by partition; computed from `candidates`
   };
 
   void Count(const ClusterState& state, TimeMs wall);
@@ -65,7 +67,7 @@ class RowFeed {
   CopyPolicy policy_;
   uint64_t version_ = 0;
   Ranking today_;
-  Ranking whole_;  // if all nodes that may come back were active
+  Ranking whole_;  // the ranking if all nodes that may come back were active
   std::vector<shard::PlacedRow> rows_;
   Counts counts_;
 };

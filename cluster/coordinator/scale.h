@@ -13,7 +13,8 @@
 
 namespace skein::cluster {
 
-// Of the pod NAME-7 in the StatefulSet NAME. None: the node is no pod of that StatefulSet.
+// Returns 7 for the pod NAME-7 of the StatefulSet NAME. Returns nullopt if the node is no pod of
+// that StatefulSet.
 std::optional<uint32_t> OrdinalOf(const std::string& node, const std::string& statefulset);
 
 struct Scale {
@@ -29,22 +30,23 @@ struct Scale {
   }
 };
 
-// The node is offline, and the cluster keeps its place or its name for a while yet.
+// The node is offline, and the cluster has not marked it as permanently gone.
 inline bool IsExpectedBack(const NodeEntry& node) {
   return !node.counted() && node.since != 0;
 }
 
-// Makes offline nodes that were scaled away count as offline for ever: their copies are made again
-// and they are forgotten, also by nodes of 8d1647b. Returns their names. before: the state before
-// the scale was read; a node that has started since then may belong to a newer scale.
+// Marks offline nodes that were scaled away as permanently offline, and returns their names. The
+// cluster then rebuilds their copies and forgets them; nodes of release 8d1647b do so too. before:
+// the state before the scale was read; a node that has started since then may belong to a newer
+// scale.
 std::vector<std::string> GiveUpScaledAway(const Scale& scale, const ClusterState& before,
                                           ClusterState* state);
 
 // What offline partitions wait for.
 struct NeededNodes {
-  std::vector<std::string> nodes;  // that have in-sync copies of them
+  std::vector<std::string> nodes;  // the nodes with in-sync copies of offline partitions
   size_t partitions = 0;
-  uint32_t replicas = 0;  // the smallest StatefulSet with a copy of each; 0: not known
+  uint32_t replicas = 0;  // the smallest StatefulSet with a copy of each partition; 0: not known
 
   bool operator==(const NeededNodes&) const = default;
 };

@@ -1,8 +1,9 @@
 // Follows the size of the StatefulSet while that matters.
 //
-// Purpose: while a node is offline, finds out whether it was scaled away, and then gives it up.
-// While this node stops, tells the StopPlan. At other times the API server is not asked. Thread:
-// one of its own; the functions on any. Life: within that of the coordinator, which has joined.
+// Purpose: while a node is offline, finds out whether that node was scaled away, and if so marks it
+// as permanently offline. While this node stops, reads the size for the StopPlan. At other times
+// the API server is not asked. Thread: one of its own; the functions on any. Life: within that of
+// the coordinator, which has joined.
 #pragma once
 
 #include <condition_variable>
@@ -24,7 +25,8 @@ class ScaleWatch {
 
   // This node stops: the scale is read now, and then each second.
   void BeginStop();
-  // The answer to a read that began after BeginStop(); each once.
+  // Returns the result of the latest read that began after BeginStop(). Each result is returned
+  // only once.
   std::optional<absl::StatusOr<Scale>> TakeAnswer();
 
  private:
@@ -34,7 +36,7 @@ class ScaleWatch {
   ScaleReader reader_;
   Coordinator& coordinator_;
   Logger& log_;
-  std::string error_;  // of the last read; the thread's
+  std::string error_;  // the error of the last read; only thread_ uses it
 
   std::mutex mutex_;
   std::condition_variable wake_;

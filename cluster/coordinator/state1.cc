@@ -47,7 +47,7 @@ absl::Status ParseTable(const State1Keys& keys, ClusterState* state) {
     const std::optional<uint32_t> owner = NumberIn(row, "node", shard::kMaxNodes);
     if (!absl::SimpleAtoi(name, &partition) || partition >= state->rows.size() || !epoch || !owner)
       return BadKey("table/" + name);
-    // An operator may have removed its owner: then it is free.
+    // An operator may have removed the partition's owner: then the partition stays unassigned.
     if (const NodeEntry* const node = state->Find(static_cast<shard::NodeNumber>(*owner)))
       state->rows[partition] = AwaitedRow(*epoch + 1, node->number);
   }
@@ -83,7 +83,8 @@ absl::StatusOr<std::optional<State1>> ParseState1(const State1Keys& keys, TimeMs
 ClusterState AwaitBackups(std::string id, uint32_t partitions) {
   ClusterState state;
   state.id = std::move(id);
-  // Since 1970: no copy is meant for it, and it is forgotten with its last partition.
+  // The placeholder counts as offline since 1970. So no copy is assigned to it, and it is forgotten
+  // once it has no partition left.
   state.nodes[kMissingBackups] = Awaited(0, 0);
   state.rows.assign(partitions, AwaitedRow(1, 0));
   return state;

@@ -24,8 +24,9 @@ constexpr const char* kCannotSeeOldKeys =
     "them: `etcdctl role grant-permission ROLE --prefix=true readwrite /skeinmq/CLUSTER/`. This "
     "node has changed nothing, and then goes on by itself";
 
-// Empty: a node without a data directory of that cluster may join. Until an old node has started,
-// its partitions have no other copy, and a new directory under its id would give them up.
+// Returns why a node with a new data directory has to wait, or an empty string if it may join.
+// Until an old node has started, its partitions have no other copy, and a new directory under its
+// id would give them up.
 std::string WhyNewNodeWaits(const std::string& node, const State1Keys& keys, bool unconverted) {
   const auto text = keys.values.find("state");
   if (text == keys.values.end()) {
@@ -51,7 +52,7 @@ class DirectoryUpgrade {
   absl::Status Run(const State1Keys& keys, const std::optional<State1>& old) {
     if (absl::Status status = Read(); !status.ok()) return status;
     if (text_.empty()) {
-      // Aborted: another node has done it.
+      // Aborted: another node has converted the cluster first.
       if (absl::Status status = Form(keys, old); !status.ok() && !absl::IsAborted(status))
         return status;
       if (absl::Status status = Read(); !status.ok()) return status;
@@ -61,7 +62,7 @@ class DirectoryUpgrade {
     const auto self = state_.nodes.find(upgrade_.node);
     const bool superseded = self != state_.nodes.end() && self->second.store != 0;
     if (superseded && !file_.restored) return file_.Superseded(upgrade_.node);
-    // A backup of a node that has gone on since learns everything from the other copies.
+    // If the node has run since this backup was made, it gets all data from the other copies.
     if (absl::Status status = superseded ? absl::OkStatus() : Prepare(); !status.ok())
       return status;
     file_.state = text_;
@@ -135,7 +136,7 @@ class DirectoryUpgrade {
   absl::Status Prepare() {
     const auto used = upgrade_.prepare_store();
     if (!used.ok()) return Final(used.status());
-    // Sessions elsewhere than the table says are what a hand-over has left behind.
+    // Without a restore, sessions in other nodes' partitions are only leftovers of a hand-over.
     if (!file_.restored && !IsFromBackups(state_)) return absl::OkStatus();
     for (int tries = 0; tries < SharedState::kTries; ++tries) {
       if (absl::Status status = Claim(*used); !absl::IsAborted(status)) return status;

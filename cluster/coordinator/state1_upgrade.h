@@ -1,10 +1,12 @@
-// Takes a node, and the first node its cluster, from cluster state 1 to the present one.
+// Upgrades a node from cluster state format 1. The first node to do so also converts the cluster's
+// state.
 //
 // Purpose: runs before a node joins. It waits while nodes of 43dda70 run, replaces their keys by a
 // state in one transaction, has the store prepared, and last rewrites the node's file. Each step
 // can be repeated, so a process that is killed goes on at its next start. A node without data never
 // replaces the keys, and forms no cluster beside them. Thread: confined; calls wait for the store.
-// Errors: FailedPrecondition, DataLoss and Unimplemented say what to do; others may pass.
+// Errors: FailedPrecondition, DataLoss and Unimplemented say what to do; other errors may be
+// temporary.
 #pragma once
 
 #include <cstdint>
@@ -20,8 +22,8 @@
 
 namespace skein::cluster {
 
-// Takes out of the store's partitions whatever belongs to the node, since a partition that another
-// node owns is overwritten with that node's. Returns the partitions in which clients have sessions.
+// Moves the node's own data out of the store's partitions, since a partition that another node owns
+// is overwritten with the owner's copy. Returns the partitions in which clients have sessions.
 using PrepareStore = std::function<absl::StatusOr<std::vector<session::PartitionId>>()>;
 
 struct State1Upgrade {
@@ -32,8 +34,8 @@ struct State1Upgrade {
   PrepareStore prepare_store;
   Logger* log = nullptr;
 
-  // Empty: the node may join. Else what it waits for, for operators; nothing was changed then.
-  // now: milliseconds since 1970.
+  // Returns an empty string if the node may join. Otherwise nothing was changed, and the string
+  // tells operators what the node waits for. now: milliseconds since 1970.
   absl::StatusOr<std::string> Step(TimeMs now) const;
 };
 

@@ -41,7 +41,7 @@ class StateSaver {
   mutable std::mutex mutex_;
   std::condition_variable changed_;
   std::optional<NodeFile> next_;
-  Clock::time_point began_;  // the last write
+  Clock::time_point began_;  // when the last write began
   bool writing_ = false;
   bool failed_ = false;
   bool stopping_ = false;

@@ -42,7 +42,8 @@ void StopPlan::OnScale(const absl::StatusOr<Scale>& scale, TimeMs now) {
   }
 }
 
-// As after an uninstall, which removes the Role, and the chart's etcd, while the pods stop.
+// True if the coordinator is unavailable and access is refused. That happens after an uninstall,
+// which removes the Role and the chart's etcd while the pods stop.
 bool StopPlan::IsRefused(const Standing& standing) const {
   const bool scale_refused = scale_ && absl::IsPermissionDenied(scale_->status());
   return standing.node.store_silent_ms >= kBriefMs && (standing.store_refuses || scale_refused);
@@ -53,7 +54,8 @@ bool StopPlan::HasLastCopy(const ClusterState& state) const {
   return own != state.nodes.end() && HoldsLastCopy(own->second.number, state);
 }
 
-// A pod is on its way that can take the copies. Not while others stop: each would wait for them.
+// True if a pod that can take the copies is expected to start. False while other members exist,
+// since nodes that stop together would wait for each other.
 bool StopPlan::ExpectsPeer(const ClusterState& state) const {
   const auto is_member = [this](const auto& node) {
     return node.first != options_.node && node.second.counted();
@@ -65,7 +67,7 @@ bool StopPlan::ExpectsPeer(const ClusterState& state) const {
          absl::c_any_of(state.nodes, is_expected);
 }
 
-// Kubernetes ends the pod whatever the node does, so it leaves all the same.
+// Kubernetes ends the pod whatever the node does, so the node only logs an error and still leaves.
 void StopPlan::TellIfQueuesExceed() {
   if (std::exchange(queues_checked_, true)) return;
   const absl::Status fit = CheckQueuesFit(

@@ -20,15 +20,15 @@ struct StopOptions {
   TimeMs drain_ms = 0;       // cluster.drain_timeout_ms
   TimeMs grace_ms = 0;       // cluster.grace_period; 0: not known
   bool reads_scale = false;  // OnScale() will be called
-  absl::Status may_leave;    // or why the node has to keep its place
+  absl::Status may_leave;    // OK, or why the node has to stay in the cluster
   Logger* log = nullptr;
 };
 
 class StopPlan {
  public:
-  // Of the grace period, for closing the store.
+  // The part of the grace period that is reserved for closing the store.
   static constexpr TimeMs kExitMs = 5'000;
-  // When nobody is likely to take over: how long the node tries all the same.
+  // How long the node tries to hand over when no other node is likely to take over.
   static constexpr TimeMs kBriefMs = 2'000;
 
   // now: when the signal came.
@@ -54,7 +54,7 @@ class StopPlan {
   const TimeMs last_deadline_;
   const TimeMs deadline_;
   std::optional<absl::StatusOr<Scale>> scale_;
-  std::optional<QueueLoads> queues_;  // before a partition has moved
+  std::optional<QueueLoads> queues_;  // the queue loads before any partition was handed over
   bool queues_checked_ = false;
   bool retried_ = false;
   bool leaves_ = false;

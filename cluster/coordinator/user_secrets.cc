@@ -29,7 +29,7 @@ bool IsObjectName(const std::string& text) {
   });
 }
 
-// Only once: each change in the folder is a reload.
+// Writes the file only if it is missing: each change in the folder triggers a reload.
 absl::Status PutMark(const std::string& file) {
   return ReadFile(file).ok() ? absl::OkStatus() : WriteFile(file, 0600, "");
 }
@@ -105,7 +105,8 @@ absl::Status UserSecrets::Refresh() {
   for (const User& user : users_) {
     const absl::StatusOr<std::optional<std::string>> password = Fetch(user);
     status.Update(password.ok() ? Store(user, *password) : password.status());
-    // A refusal concerns one Secret; silence would take its timeout for each user.
+    // A refusal concerns one Secret, so the loop goes on. Other errors end it, since each user
+    // might cost a timeout.
     if (!password.ok() && !absl::IsPermissionDenied(password.status())) break;
     if (password.ok() && !password->has_value()) {
       missing.push_back(absl::StrCat("user ", user.name, " cannot log in: there is no Secret ",

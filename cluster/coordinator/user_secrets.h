@@ -29,7 +29,8 @@ class UserSecrets {
     std::string folder;   // gets a file for each user
   };
 
-  // Fills the folder first. Fails if that cannot be done, unless an earlier process has done it.
+  // Fills the folder first. Fails if the folder cannot be filled, unless an earlier process has
+  // filled it.
   static absl::StatusOr<std::unique_ptr<UserSecrets>> Start(Options options, Logger* log);
   ~UserSecrets();
 
@@ -45,7 +46,7 @@ class UserSecrets {
   absl::StatusOr<std::vector<User>> ReadList() const;
   absl::Status Refresh();
   absl::Status RemoveAllBut(const std::vector<User>& users) const;
-  // Nothing: there is no such Secret, or key.
+  // Returns the user's password, or nullopt if there is no such Secret or key.
   absl::StatusOr<std::optional<std::string>> Fetch(const User& user);
   absl::Status Store(const User& user, const std::optional<std::string>& password) const;
   void Report(const std::string& problem);
