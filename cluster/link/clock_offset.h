@@ -1,8 +1,9 @@
 // How far a peer's clock is ahead of this node's, measured by the pings of a link.
 //
-// Purpose: the peer read its clock at some moment between a ping and its answer. The middle is
-// taken, so the error is at most half of that round trip; the shortest of the last kSamples counts.
-// The clocks need not agree. Thread: pure. Microseconds.
+// Purpose: the peer read its clock at some moment between a ping and its answer. The estimate
+// assumes the midpoint, so its error is at most half of the round trip. Of the last kSamples, the
+// one with the shortest round trip is used. The clocks need not agree. Thread: pure. All times are
+// in microseconds.
 #pragma once
 
 #include <cstddef>

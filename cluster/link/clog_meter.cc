@@ -5,7 +5,7 @@
 namespace skein::cluster {
 
 void ClogMeter::Add(uint32_t epoch, ShardId connection, net::SendQueue queue, TimeMs now) {
-  // After a longer pause it was this process that stood still, or the peer that was silent.
+  // A longer gap between measurements means that this process stalled or the peer was silent.
   constexpr TimeMs kPauseMs = 1'500;
   Connection& own = connections_[connection];
   const Position before = std::exchange(own.position, {epoch, queue.carried});

@@ -1,10 +1,10 @@
 // The evidence that a link is too slow to serve clients, or drops large packets.
 //
 // Purpose: pings are small and pass such a link, so the meter looks at the bytes of mail that wait
-// for it. A connection is *late* while the link has carried neither the bytes that waited kLateMs
-// ago nor kEnoughBytes since: a link that is merely busy is never late. Late time adds up, also
-// across links to the same peer, and other time takes as much away. Thread: confined; no I/O and no
-// clock. Source of the rules: docs/adr/0026.
+// for it. A connection is *late* if the bytes that were queued kLateMs ago are still unsent, and
+// the link has carried less than kEnoughBytes since. So a link that is merely busy is never late.
+// Late time accumulates, also across reconnects to the same peer. Time without lateness is
+// subtracted from it. Thread: confined; no I/O and no clock. Source of the rules: docs/adr/0026.
 #pragma once
 
 #include <cstdint>
@@ -22,9 +22,9 @@ namespace skein::cluster {
 enum class Clog : uint8_t {
   kNone,
   kBrief,    // a connection is late, or was a moment ago
-  kSuspect,  // it is, and has been for half of cluster.evict_after
-  kLong,     // for all of that; it may be dead, which a new link mends
-  kLasting,  // for a second more, although it carries bytes or was made anew
+  kSuspect,  // a connection is late, and has been for half of cluster.evict_after
+  kLong,     // late for all of cluster.evict_after; if the connection is dead, a new link helps
+  kLasting,  // late for a second more, although the connection carries bytes or was reopened
 };
 
 class ClogMeter {
@@ -38,7 +38,7 @@ class ClogMeter {
   // evict_ms: cluster.evict_after.
   explicit ClogMeter(TimeMs evict_ms = 0) : evict_ms_(evict_ms) {}
 
-  // At least once a second for each connection. epoch: names the life of the link.
+  // Call it at least once a second for each connection. `epoch` identifies the link's incarnation.
   void Add(uint32_t epoch, ShardId connection, net::SendQueue queue, TimeMs now);
   Clog Judge(TimeMs now) const;
 
@@ -50,24 +50,24 @@ class ClogMeter {
     uint64_t link_carried = 0;
     bool late = false;
   };
-  // The life of the link, and the bytes that a connection of it has carried.
+  // The link's epoch, and the bytes that one connection has carried in that epoch.
   using Position = std::pair<uint32_t, uint64_t>;
   struct Connection {
     Position position;
     TimeMs measured_at = 0;
     Mark mark;
-    std::optional<Position> late_position;  // since late_ms_ was 0
+    std::optional<Position> late_position;  // where it was last late; cleared when late_ms_ is 0
   };
 
   void CountLate(TimeMs from, TimeMs to);
 
   TimeMs evict_ms_;
   std::map<ShardId, Connection> connections_;
-  uint64_t carried_ = 0;  // by all of them
+  uint64_t carried_ = 0;  // bytes, by all connections
   TimeMs late_ms_ = 0;    // as of counted_until_
   TimeMs counted_until_ = 0;
   TimeMs late_at_ = -kNever / 2;
-  bool late_twice_ = false;  // a connection, at different positions
+  bool late_twice_ = false;  // one connection was late at two different positions
 };
 
 }  // namespace skein::cluster

@@ -1,9 +1,9 @@
 // What a node trusts and shows on its connections to other nodes, or to etcd.
 //
-// Purpose: the certificate, key and authorities in force, which are renewed while the node runs.
-// Whoever opens or accepts a connection asks for current(); connections that exist keep theirs.
-// Copies of this object share one state. Thread: any; Renew() on one at a time. Errors:
-// INVALID_ARGUMENT, "FILE: what is wrong".
+// Purpose: the certificate, key and authorities in force, which are renewed while the node runs. A
+// new connection uses current(); existing connections keep the set that they started with. Copies
+// of this object share one state. Thread: any; Renew() on one at a time. Errors: INVALID_ARGUMENT,
+// "FILE: what is wrong".
 #pragma once
 
 #include <memory>
@@ -22,9 +22,9 @@ class Credentials {
     std::shared_ptr<const net::TlsContext> mail;  // between nodes; null: plain TCP
   };
 
-  // Without any file.
+  // Empty credentials: no certificate, key or authorities.
   Credentials();
-  // node: the id that peers look for in the certificate; empty: these are for etcd.
+  // node: the id that peers look for in the certificate; empty for the credentials towards etcd.
   static absl::StatusOr<Credentials> Read(net::PemFiles files, std::string node);
 
   // Never null; another object after each renewal.

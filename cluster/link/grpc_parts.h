@@ -19,8 +19,8 @@ namespace skein::cluster {
 using PeerService = v1::Peer::WithAsyncMethod_ReplicateRoutes<
     v1::Peer::WithCallbackMethod_Link<v1::Peer::WithCallbackMethod_Ask<v1::Peer::Service>>>;
 
-// Has a connection of its own, and keeps the certificates that are in force now. name: as of
-// MakeDialer().
+// Returns a channel with a connection of its own, which keeps the certificates that are in force
+// now. For `name` see MakeDialer().
 std::shared_ptr<grpc::Channel> ChannelTo(const std::string& address, const Credentials& given,
                                          const std::string& name);
 
@@ -30,7 +30,7 @@ std::shared_ptr<grpc::ServerCredentials> ServerCredentialsOf(const Credentials& 
 void Introduce(const v1::Hello& hello, grpc::ClientContext* context);
 // Empty if the caller has not introduced itself.
 v1::Hello HelloOf(const grpc::ServerContextBase& context);
-// Of the caller's certificate.
+// Returns the names in the caller's certificate.
 std::vector<std::string> NamesOf(const grpc::ServerContextBase& context);
 
 // A RouteService as its server runs it.

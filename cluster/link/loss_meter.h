@@ -13,7 +13,7 @@ namespace skein::cluster {
 
 class LossMeter {
  public:
-  // Evidence, in hundredths of a nat. That of the two ends of a link adds up.
+  // Evidence, in hundredths of a nat. The evidence from the two ends of a link is added up.
   static constexpr int kProof = 1'200;
   static constexpr int kDoubt = kProof / 4;
 

@@ -15,7 +15,7 @@ namespace skein::cluster {
 // The ids of the members that answer as protocol 3 does.
 std::vector<std::string> FindOldPeers(const PeerNetOptions& options);
 
-// What an operator has to do about running nodes of that release.
+// What an operator has to do about running nodes of release 43dda70, which speaks protocol 3.
 std::string OldNodesRun(const std::vector<std::string>& nodes);
 
 }  // namespace skein::cluster

@@ -1,7 +1,8 @@
 // A NodeReport as pings carry it.
 //
-// Purpose: converts both ways; what a peer says is cut to values that make sense. The fields of
-// v1::Report that PeerNet itself measures, clocks and losses, are not touched. Thread: pure.
+// Purpose: converts both ways; values from a peer that are out of range are clamped or dropped. The
+// fields of v1::Report that PeerNet itself measures, clocks and losses, are not touched. Thread:
+// pure.
 #pragma once
 
 #include <cstdint>

@@ -72,8 +72,8 @@ OutgoingRouteCall::OutgoingRouteCall(std::unique_ptr<OpenRouteLink> link,
   stream_ = stub_->AsyncReplicateRoutes(&context_, queue, Begin(&start_));
 }
 
-// The status is asked for from the start: asked for after Cancel(), it would not name the cause.
-// The first read comes before it, so that the peer's metadata is that read's to wait for.
+// Finish() is called at the start: after Cancel() the status would no longer name the cause. Pump()
+// comes first, so that the first read, and not Finish(), waits for the peer's metadata.
 void OutgoingRouteCall::OnStarted(bool ok) {
   if (ok) Pump();
   stream_->Finish(&status_, Begin(&finish_));

@@ -1,8 +1,8 @@
 // One call of Peer.ReplicateRoutes, made by either node.
 //
 // Purpose: writes the frames that a link's queues have and reads the peer's, on gRPC's asynchronous
-// API. Reading never waits for writing. For route_service.cc only. Thread: confined to the one that
-// runs the completion queue. Life: it may be deleted when done(), and not before.
+// API. Reading never waits for writing. For route_service.cc only. Thread: confined to the thread
+// that runs the completion queue. Life: it may be deleted when done(), and not before.
 #pragma once
 
 #include <memory>
@@ -97,7 +97,7 @@ class OutgoingRouteCall final : public RouteCall {
 // Waits for the next caller.
 class IncomingRouteCall final : public RouteCall {
  public:
-  // The link that the caller belongs to. Null: none, and nothing is read from it.
+  // Returns the link that the caller belongs to. If it returns null, the call is refused unread.
   using Admit = std::function<std::unique_ptr<OpenRouteLink>(const grpc::ServerContext& caller)>;
 
   IncomingRouteCall(PeerService* service, grpc::ServerCompletionQueue* queue, Admit admit);

@@ -2,10 +2,10 @@
 //
 // Purpose: one queue for each sending shard, in each direction, so that no shard's routes wait for
 // another shard's whole table. Owner: shared by the link, its stream and the shards. Thread: as the
-// sections say; hooks are called on the caller's, without the lock. Life: one life of a link.
-// Limits: shards limit what they send (Unsent()). At kMostUntaken the stream is not read, and
-// gRPC's flow control holds the peer back. That cannot deadlock: a connection waits only while its
-// queue is empty, so those whose batches fill the queues go on and make room.
+// sections say; hooks are called on the caller's thread, without the lock. Life: one incarnation of
+// a link. Limits: shards limit what they send (Unsent()). At kMostUntaken the stream is not read,
+// and gRPC's flow control holds the peer back. That cannot deadlock: a connection waits only while
+// its queue is empty, so the connections whose batches fill the queues go on and make room.
 #pragma once
 
 #include <cstddef>
@@ -27,9 +27,10 @@ class RouteQueues final : public shard::RouteStream {
   static constexpr size_t kMostUntaken = size_t{4} << 20;
 
   struct Hooks {
-    // There is a frame after NextFrame() had none, or room after HasRoom() saw none, or closed().
+    // Called when a frame is ready after NextFrame() returned none, when there is room after
+    // HasRoom() returned false, and when the queues are closed.
     std::function<void()> wake_stream;
-    // The batch has arrived that Take() did not find.
+    // Called when a batch arrives from a shard for which Take() last returned nothing.
     std::function<void(ShardId from)> wake_reader;
   };
   RouteQueues(ShardId shards, ShardId peer_shards, Hooks hooks);
@@ -43,7 +44,7 @@ class RouteQueues final : public shard::RouteStream {
   // A batch of each shard in turn. Empty: there is nothing to send.
   std::vector<shard::RouteBatch> NextFrame();
   bool HasRoom();
-  // False: it names a shard that one of the nodes does not have.
+  // Returns false if the batch names a shard that one of the nodes does not have.
   bool Add(shard::RouteBatch batch);
 
   // --- any thread
@@ -64,7 +65,7 @@ class RouteQueues final : public shard::RouteStream {
   const Hooks hooks_;
   mutable Mutex mutex_;
   std::vector<Outgoing> outgoing_ ABSL_GUARDED_BY(mutex_);  // by this node's shard
-  std::vector<Incoming> incoming_ ABSL_GUARDED_BY(mutex_);  // by the peer's
+  std::vector<Incoming> incoming_ ABSL_GUARDED_BY(mutex_);  // by the peer's shard
   size_t next_sender_ ABSL_GUARDED_BY(mutex_) = 0;
   size_t untaken_ ABSL_GUARDED_BY(mutex_) = 0;
   bool frame_awaited_ ABSL_GUARDED_BY(mutex_) = false;

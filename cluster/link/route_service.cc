@@ -45,7 +45,8 @@ class RouteRequests {
     SetAlarm();
   }
 
-  // woken: the queue has returned the tag. After that and kServerGone the queue is not used again.
+  // woken: the queue has returned the tag. Once that happens in the phase kServerGone, no alarm is
+  // set again.
   Contents Take(bool woken) {
     const MutexLock lock(mutex_);
     if (woken && contents_.phase != Phase::kServerGone) alarm_set_ = false;
@@ -162,7 +163,7 @@ class RouteThread final : public RouteRunner {
   grpc::ServerCompletionQueue* const queue_;
   const Credentials credentials_;
   const std::shared_ptr<RouteRequests> requests_;
-  // The thread's.
+  // Only thread_ uses these.
   std::map<std::string, std::unique_ptr<OpenRouteLink>> expected_;  // by key
   std::vector<std::unique_ptr<RouteCall>> calls_;
   std::thread thread_;  // the last: it uses all of the above

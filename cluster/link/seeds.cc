@@ -15,7 +15,8 @@ namespace {
 
 constexpr size_t kMostSeedAddresses = 64;
 constexpr int kSeedConnectMs = 1'000;
-// A proxy accepts a connection, and closes it when it finds nobody behind it. A node waits.
+// A proxy accepts a connection, and closes it when it finds nobody behind it. A real node keeps the
+// connection open for at least this long.
 constexpr int kSeedHoldMs = 200;
 
 absl::Status ResolveSeed(const std::string& seed, std::vector<net::PeerAddress>* addresses) {

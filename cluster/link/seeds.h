@@ -15,7 +15,7 @@ namespace skein::cluster {
 
 struct SeedsFound {
   std::vector<std::string> running;  // addresses where a node listens
-  std::vector<std::string> silent;   // neither that nor a refusal: a firewall may hide one
+  std::vector<std::string> silent;   // addresses that time out: a firewall may hide a node
 };
 
 // seeds: HOST:PORT; all addresses of a name are tried. A name that does not exist has none.

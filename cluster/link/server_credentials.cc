@@ -10,8 +10,8 @@
 namespace skein::cluster {
 namespace {
 
-// gRPC's C++ API takes certificates that are fixed, or files that it reads by itself and without a
-// word when they are wrong. Its C API asks a callback before each handshake.
+// gRPC's C++ API takes certificates that are fixed, or files that it reads by itself without
+// reporting mistakes. Its C API asks a callback before each handshake.
 class RenewedServerCredentials final : public grpc::ServerCredentials {
  public:
   explicit RenewedServerCredentials(Credentials credentials)
