@@ -48,7 +48,8 @@ uint32_t VersionKeeper::Reached(const std::vector<PeerVersions>& peers) const {
   return std::min(reached, kNewestClusterVersion);
 }
 
-// With a coordinator the node that formed the cluster has decided.
+// Only a fixed list of new nodes rises to the newest version by itself. With a coordinator, the
+// node that formed the cluster has chosen the initial version.
 uint32_t VersionKeeper::Wanted(const std::vector<PeerVersions>& peers) const {
   const bool all_new = new_ && std::all_of(peers.begin(), peers.end(), [](const auto& peer) {
                          return peer.versions.has_value();

@@ -1,11 +1,12 @@
 // The cluster version of one node.
 //
-// Purpose: decides when the version rises. A new installation starts at the newest; any other rises
-// when an operator asks for it, by command or by setting, and all members support it. Once the
-// coordinator or one member has the higher version, every node follows. The data directory is
-// raised first, so current() never allows a record that an older program would open. It does no I/O
-// of its own. Thread: any, after Attach(); Tick() and Finalize() may wait for the coordinator.
-// Errors: FailedPrecondition names the members that hold the version back.
+// Purpose: decides when the version rises. A new installation starts at the newest version. Any
+// other cluster is raised when an operator asks for it, by command or by setting, and all members
+// support the version. Once the coordinator or one member has the higher version, every node
+// follows. The data directory is raised first, so current() never allows a record that an older
+// program would open. It does no I/O of its own. Thread: any, after Attach(); Tick() and Finalize()
+// may wait for the coordinator. Errors: FailedPrecondition names the members that hold the version
+// back.
 #pragma once
 
 #include <atomic>
@@ -25,10 +26,10 @@ namespace skein::cluster {
 
 struct PeerVersions {
   std::string node;
-  std::optional<NodeVersions> versions;  // none: there is no link to it
+  std::optional<NodeVersions> versions;  // none: there is no link to the node
 };
 
-// OK: all of them are linked and support the version.
+// Returns OK if all peers are linked and support the version.
 absl::Status CheckSupport(uint32_t version, const std::vector<PeerVersions>& peers);
 
 // The port to the other members. Thread: any.
@@ -40,31 +41,33 @@ class VersionPeers {
   virtual std::vector<PeerVersions> Versions() const = 0;
   // The version that the coordinator has; none with a fixed list.
   virtual std::optional<uint32_t> Committed() const = 0;
-  // Has the coordinator, if there is one, raise it after a CheckSupport() of its own. Waits.
+  // Asks the coordinator, if there is one, to raise the version after its own CheckSupport().
+  // Blocks.
   virtual absl::Status Commit(uint32_t version) = 0;
 };
 
 class VersionKeeper {
  public:
   struct Options {
-    std::optional<uint32_t> stored;  // of the data directory; none: it is new, or there is none
+    std::optional<uint32_t> stored;  // of the data directory; none: it is new, or not configured
     uint32_t setting = 0;            // cluster.version; 0: not set
     std::function<absl::Status(uint32_t)> raise_store;
     Logger* log = nullptr;
   };
   explicit VersionKeeper(Options options);
 
-  // Of a cluster that this node forms.
+  // The version with which a cluster starts if this node forms it.
   uint32_t initial() const;
-  // Before the first Tick(). Without it the node is alone.
+  // Call it before the first Tick(). A node without peers does not call it.
   void Attach(VersionPeers* peers) { peers_ = peers; }
 
   // Once the store is open, and then about once a second.
   void Tick();
-  // Rises to the newest version. False: it was there already.
+  // Raises the cluster to the newest version. Returns false if the cluster had that version
+  // already.
   absl::StatusOr<bool> Finalize();
 
-  // Records and frames up to this version may be used. Neither waits.
+  // Records and frames up to this version may be used. Neither function blocks.
   uint32_t current() const { return current_; }
   NodeVersions versions() const { return {current_, kNewestClusterVersion, new_}; }
   ClusterVersionStatus Status() const;
@@ -82,7 +85,7 @@ class VersionKeeper {
   const Options options_;
   VersionPeers* peers_ = nullptr;
   std::atomic<uint32_t> current_;
-  std::atomic<bool> new_;  // see NodeVersions; it ends with the first peer that is not
+  std::atomic<bool> new_;  // NodeVersions::new_installation, until a peer is not new
   Mutex mutex_;            // one change at a time
   std::string reported_ ABSL_GUARDED_BY(mutex_);
 };
