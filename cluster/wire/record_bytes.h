@@ -46,7 +46,7 @@ class Writer {
     Put(kind);
     Put(static_cast<uint8_t>(to));
   }
-  // The record is whole.
+  // Completes the record by writing its size.
   ~Writer() {
     Spill();
     const auto size = static_cast<uint32_t>(out_.size() - begin_ - sizeof(uint32_t));
@@ -69,7 +69,7 @@ class Writer {
     Put(static_cast<uint16_t>(text.size()));
     PutBytes(text);
   }
-  // Needs one with something in it.
+  // `set` must not be empty.
   void PutSet(const shard::PartitionSet& set) {
     Put(static_cast<uint8_t>(set.size() - 1));
     set.ForEach([this](session::PartitionId id) { Put(static_cast<uint8_t>(id)); });
@@ -87,13 +87,13 @@ class Writer {
   std::array<char, 96> scratch_;
 };
 
-// What is asked for beyond the end is zero or empty, and ok() is false from then on.
+// A read beyond the end returns zero or an empty view, and ok() is false from then on.
 class Reader {
  public:
   explicit Reader(std::string_view bytes) : left_(bytes) {}
 
   bool ok() const { return ok_; }
-  // All of it was read, and it was there.
+  // True if all bytes were read, and no read went beyond the end.
   bool done() const { return ok_ && left_.empty(); }
   std::string_view rest() { return std::exchange(left_, {}); }
 
@@ -115,7 +115,7 @@ class Reader {
     return bytes;
   }
   std::string_view TakeText() { return TakeBytes(Take<uint16_t>()); }
-  // False: a partition that there is not.
+  // Returns false if the set is truncated or names a partition that does not exist.
   bool TakeSet(uint32_t partitions, shard::PartitionSet* set) {
     for (int left = Take<uint8_t>() + 1; left > 0 && ok_; --left) {
       const auto id = Take<uint8_t>();
