@@ -42,7 +42,8 @@ absl::StatusOr<TlsContext> MakeTlsContext(const std::string& ca_file, const std:
   TlsContext context(SSL_CTX_new(TLS_client_method()));
   if (context == nullptr || SSL_CTX_load_verify_file(context.get(), ca_file.c_str()) != 1)
     return absl::InvalidArgumentError(absl::StrCat("--tls ", ca_file, ": ", TlsError()));
-  // Not the system's choice: with OpenSSL 3.0, P-384 makes a handshake several times as expensive.
+  // The groups are set explicitly, not left to the system: with OpenSSL 3.0, P-384 makes a
+  // handshake several times as expensive.
   if (SSL_CTX_set1_groups_list(context.get(), groups.c_str()) != 1) {
     ERR_clear_error();
     return absl::InvalidArgumentError(
