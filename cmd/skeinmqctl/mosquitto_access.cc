@@ -7,7 +7,7 @@
 namespace skein::ctl {
 namespace {
 
-// By the name of its file, without the folder.
+// Recognizes a plugin by its file name, without the folder.
 bool IsPlugin(const MosquittoPlugin& plugin, std::string_view name) {
   const std::string_view path = plugin.path;
   return path.substr(path.find_last_of("/\\") + 1).find(name) != path.npos;
@@ -24,7 +24,7 @@ bool IsImported(const MosquittoPlugin& plugin) {
   return FileOf(plugin, "password_file") != nullptr || FileOf(plugin, "acl_file") != nullptr;
 }
 
-// Plugins that store or count say nothing about clients.
+// The persistence and Sparkplug plugins do not control the access of clients.
 bool IsForeignGuard(const MosquittoPlugin& plugin) {
   return !IsImported(plugin) && !IsPlugin(plugin, "mosquitto_persist_") &&
          !IsPlugin(plugin, "mosquitto_sparkplug");
@@ -40,7 +40,7 @@ bool Names(const MosquittoSettings& settings, const MosquittoPlugin& plugin) {
 bool Applies(const MosquittoPlugin& plugin, const MosquittoConf& conf,
              const MosquittoListener& listener) {
   if (Names(listener.settings, plugin) || Names(conf.node, plugin)) return true;
-  // Nothing says whom it guards, so it may be everybody.
+  // An access plugin that no listener names is assumed to guard all listeners.
   return !plugin.name.empty() && IsForeignGuard(plugin) &&
          std::none_of(conf.listeners.begin(), conf.listeners.end(),
                       [&](const auto& other) { return Names(other.settings, plugin); });

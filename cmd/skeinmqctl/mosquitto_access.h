@@ -8,10 +8,10 @@
 
 namespace skein::ctl {
 
-// The settings belong to the MosquittoConf.
+// The pointers point into the MosquittoConf.
 struct MosquittoAccess {
-  const MosquittoSetting* passwords = nullptr;  // its value is the file
-  const MosquittoSetting* rules = nullptr;      // the same
+  const MosquittoSetting* passwords = nullptr;  // the setting that names the password file
+  const MosquittoSetting* rules = nullptr;      // the setting that names the ACL file
   bool foreign_plugin = false;                  // a plugin that is not imported judges clients
 };
 

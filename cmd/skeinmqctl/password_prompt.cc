@@ -10,7 +10,7 @@
 namespace skein::ctl {
 namespace {
 
-// No echo while it lives, if standard input is a terminal.
+// Turns echo off for the object's lifetime, if standard input is a terminal.
 class Silence {
  public:
   Silence() {

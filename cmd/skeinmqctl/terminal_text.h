@@ -13,7 +13,8 @@ namespace skein::ctl {
 std::string EscapeControls(std::string_view text);
 // The same, but line feeds and tabs stay.
 std::string EscapeControlsInLines(std::string_view text);
-// Of valid JSON: the same value, with \uNNNN for the controls that JSON allows in strings.
+// Takes valid JSON and returns the same value, with \uNNNN for the controls that JSON allows in
+// strings.
 std::string EscapeControlsInJson(std::string_view json);
 
 }  // namespace skein::ctl

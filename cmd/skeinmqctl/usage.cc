@@ -14,7 +14,8 @@
 namespace skein::ctl {
 namespace {
 
-// A command shows those that begin with it; a group of commands the first of each.
+// Examples for --help. A command shows all examples that begin with its name. A group of commands
+// shows the first example of each subcommand.
 constexpr std::string_view kExamples[] = {
     "store inspect --data-dir /var/lib/skeinmq --client-id pump-7",
     "store verify --data-dir /var/lib/skeinmq",
@@ -120,7 +121,7 @@ class PlainFormatter final : public CLI::Formatter {
   }
 };
 
-// Empty: none is near.
+// Returns the known word that is closest to `typed`, or an empty string if none is close.
 std::string NearestWord(const std::string& typed, const std::vector<std::string>& known) {
   std::string nearest;
   size_t least = std::max<size_t>(2, typed.size() / 3) + 1;
@@ -133,7 +134,7 @@ std::string NearestWord(const std::string& typed, const std::vector<std::string>
   return nearest;
 }
 
-// About the first word that the command does not know; empty: it knows all.
+// Returns an error text for the first word that the command does not know, or an empty string.
 std::string DescribeUnknownWord(CLI::App* command) {
   const std::vector<std::string> rest = command->remaining();
   if (rest.empty()) return {};

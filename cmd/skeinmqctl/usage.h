@@ -10,7 +10,7 @@ class App;
 
 namespace skein::ctl {
 
-// app: with all of its commands.
+// Call it after all commands have been added to `app`.
 void DescribeUsage(CLI::App* app);
 
 }  // namespace skein::ctl

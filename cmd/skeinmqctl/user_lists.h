@@ -23,7 +23,7 @@ namespace skein::ctl {
 
 struct UserList {
   std::string file;    // "-": standard input; empty: `count` names that begin with `prefix`
-  std::string format;  // empty: as the file looks
+  std::string format;  // empty: detected from the file
   users::ImportSettings settings;
   std::vector<std::string> emqx_rule_files;
   uint32_t count = 0;
@@ -35,11 +35,11 @@ struct UserList {
 std::vector<CLI::Option*> AddImportFlags(CLI::App* command, UserList* list);
 // --count, --prefix, --names and --output.
 std::vector<CLI::Option*> AddGenerateFlags(CLI::App* command, UserList* list);
-// --ignore-column, for both.
+// --ignore-column, for importing and for generating.
 void AddColumnFlag(CLI::App* command, UserList* list);
 
 std::optional<users::Import> ReadUserList(const UserList& list, std::ostream& err);
-// False: there are some; they are on `err`.
+// Prints the import's errors to `err`. Returns true if there are none.
 bool TellErrors(const users::Import& import, std::ostream& err);
 
 // CSV with name and password. It is written before the users are, so that no password is lost.

@@ -68,7 +68,8 @@ void TellLoginCost(const users::Import& import, std::ostream& err) {
       << "all nodes; `users rotate` gives a user a quick one\n";
 }
 
-// Sends rows in batches that the node takes, and repeats one while the node cannot.
+// Sends rows in batches within the node's limits, and retries a batch while the node is
+// unavailable.
 class BatchSender {
  public:
   static constexpr size_t kBatchBytes = 400 << 10;  // and one row more: below the API's 1 MiB
@@ -97,7 +98,7 @@ class BatchSender {
     return true;
   }
 
-  // Until the node has every change: one that is catching up lists too few users.
+  // Waits until the node has every change: a node that is catching up lists too few users.
   bool AwaitCurrent() { return Send("{}").has_value(); }
 
   const std::map<std::string, uint64_t>& sums() const { return sums_; }

@@ -16,13 +16,13 @@ struct BulkOptions {
   UserList list;
   bool dry_run = false;
   bool merge = false;      // the cluster may have users; those stay as they are
-  bool overwrite = false;  // the same, but the file's replace them
-  std::string try_user;    // whose password is checked first; it is read from standard input
+  bool overwrite = false;  // like `merge`, but the file's users replace existing ones
+  std::string try_user;    // the user whose password, from standard input, is checked first
 };
 
 int ImportUsers(AskedNode& node, const BulkOptions& options);
 int GenerateUsers(AskedNode& node, BulkOptions options);
-// JSON Lines with the hashes. output: empty: `out`.
+// JSON Lines with the hashes. If `output` is empty, writes to node.out.
 int ExportUsers(AskedNode& node, const std::string& output);
 
 }  // namespace skein::ctl

@@ -1,7 +1,7 @@
 // `skeinmqctl users` and `skeinmqctl roles`: one built-in user or role at a time.
 //
-// Purpose: one function a command, over the admin API. A change returns when all nodes go by it.
-// Thread: called once, at start. Errors: one line on `err`; kExitRefused when the node says no.
+// Purpose: one function a command, over the admin API. A change returns when all nodes have applied
+// it. Thread: called once, at start. Errors: one line on `err`; kExitRefused when the node says no.
 #pragma once
 
 #include <nlohmann/json_fwd.hpp>
@@ -47,7 +47,8 @@ int SetRole(AskedNode& node, const UserOptions& role);
 int ShowRole(AskedNode& node, const std::string& name);
 int DeleteRole(AskedNode& node, const std::string& name);
 
-// After a change whose answer names silent nodes: waits until all go by it. The exit code.
+// If the answer to a change names silent nodes, waits until they have applied the change. Returns
+// the exit code.
 int AwaitAllNodes(AskedNode& node, const nlohmann::ordered_json& answer);
 
 }  // namespace skein::ctl

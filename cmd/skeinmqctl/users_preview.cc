@@ -33,7 +33,7 @@ class Previewer {
     if (!first) return std::nullopt;
     preview_.total = first->value("total", uint64_t{0});
     if (!CheckRoles() || !FindExisting()) return std::nullopt;
-    // A node of release 25255be tells of no room, and lists no ties.
+    // A node of release 25255be reports no free room, and cannot list users by client id.
     if (first->contains("room")) {
       if (!CheckTies()) return std::nullopt;
       CheckRoom((*first)["room"]);
@@ -127,7 +127,7 @@ class Previewer {
     });
   }
 
-  // The bytes are a few less than the node will count.
+  // The estimate of the bytes is slightly below what the node will count.
   void CheckRoom(const users::Json& room) {
     constexpr size_t kLeastHashBytes = 48;
     constexpr size_t kLeastEntryBytes = 4;

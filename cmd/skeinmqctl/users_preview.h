@@ -16,11 +16,11 @@ namespace skein::ctl {
 
 struct Preview {
   uint64_t total = 0;                 // users in the cluster
-  std::vector<std::string> existing;  // those of the list among them, sorted
+  std::vector<std::string> existing;  // users of the list that the cluster has already, sorted
 };
 
-// Nothing: a role is missing or differs, a client id is another user's, or a limit would be passed.
-// Says how many users would have no role. overwrite: the list replaces what exists.
+// Returns nullopt if a role is missing or differs, a client id is another user's, or a limit would
+// be exceeded. Prints how many users would have no role. overwrite: the list replaces what exists.
 std::optional<Preview> PreviewImport(AskedNode& node, bool overwrite, users::Import* import);
 
 }  // namespace skein::ctl
