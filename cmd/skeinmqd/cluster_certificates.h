@@ -17,15 +17,18 @@ namespace skein {
 
 class ClusterCertificates {
  public:
-  // For --check-config. It may run where a node's own files are not: it checks those that are.
+  // For --check-config. Files that are not readable are skipped, because the check may run on
+  // another machine than the node.
   static absl::Status Check(const config::Config& config);
 
   explicit ClusterCertificates(Logger* log) : log_(log) {}
 
   absl::Status Read(const config::Config& config);
-  // How it went for each of the two. After an error the old certificates stay.
+  // Rereads the certificates for nodes and for etcd, and returns the results; equal results are
+  // merged. After an error the old certificates stay.
   std::vector<absl::Status> Renew();
-  // A node that waits for etcd does not reload yet, and may wait for just these files.
+  // Rereads the files at most once a second. A node that waits for etcd does not handle reloads
+  // yet, and new certificates may be what it needs to join.
   void RenewWhileJoining();
 
   const cluster::Credentials& nodes() const { return nodes_; }

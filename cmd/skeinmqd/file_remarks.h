@@ -1,6 +1,7 @@
 // Warnings and notes about files whose readers have no way to give any: secrets and certificates.
 //
-// Thread: any. A file that cannot be read has none; the part that uses it reports that.
+// Thread: any. A file that cannot be read gets no remarks; the component that uses the file reports
+// the error.
 #pragma once
 
 #include "broker/base/typed_text.h"

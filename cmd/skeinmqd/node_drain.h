@@ -1,7 +1,7 @@
 // Carries out the drain of a node of a cluster.
 //
-// Purpose: runs cluster::NodeDrain. Owner and thread: Clustering, the main thread. Limits: another
-// signal ends it at once.
+// Purpose: runs cluster::NodeDrain. Owner and thread: Clustering, the main thread. Limits: a second
+// signal, other than SIGHUP, ends the drain at once.
 #pragma once
 
 #include <csignal>

@@ -19,7 +19,8 @@ struct NodeRules {
 };
 
 // A listener's clients are judged by its authorization_file, or else by authorization.file. A file
-// with a mistake keeps its `previous` rules, or allows nothing; it holds up no other file.
+// with a mistake keeps its `previous` rules, or allows nothing if it had none. The other files are
+// loaded regardless.
 NodeRules LoadNodeRules(const Config& config, const RuleFiles& previous, Remarks* remarks);
 
 }  // namespace skein::config

@@ -7,7 +7,7 @@
 
 namespace skein {
 
-// It may be asked several times: the messages are added once.
+// Hands one page to a shard. Step() may run several times, but adds the messages only once.
 struct OutboxFeeder::Order {
   using Left = shard::Question::Left;
 
@@ -38,7 +38,8 @@ absl::Status OutboxFeeder::Feed(shard::Broker* broker) {
       over_ = !page.ok() || !page->has_value();
       if (over_) return page.status();
       order_ = std::make_shared<Order>(Order{**std::move(page)});
-      // First the shard that had the queue: what its publishers send next stays behind it.
+      // Tries the shard that had the queue first, so that its publishers' next messages are queued
+      // behind the inherited ones.
       if (std::exchange(home_, order_->page.home) != order_->page.home)
         shard_ = static_cast<ShardId>(order_->page.home % broker->shards());
     }

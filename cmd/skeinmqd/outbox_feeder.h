@@ -28,13 +28,15 @@ class OutboxFeeder {
   static constexpr int kPatientRuns = 60;  // then the log says that the messages still wait
 
   absl::Status Feed(shard::Broker* broker);
-  // To the first shard from shard_ on that can keep the page. True: it is durable there.
+  // Offers the page to each shard in turn, starting at shard_. Returns true when the page is
+  // durable on one of them.
   bool Offer(shard::Broker* broker);
 
   const std::string data_dir_;
   Logger& log_;
-  std::shared_ptr<Order> order_;              // the page under way
-  std::optional<session::PartitionId> home_;  // of the last page: those of a queue go to one shard
+  std::shared_ptr<Order> order_;  // the page under way
+  // The partition of the last page. Pages of the same partition go to the same shard.
+  std::optional<session::PartitionId> home_;
   ShardId shard_ = 0;
   int runs_ = 0;
   bool over_ = false;

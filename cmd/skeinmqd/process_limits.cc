@@ -37,7 +37,7 @@ std::string MountPath(const std::string& field) {
   return path == "/" ? "" : path;
 }
 
-// Those of a controller of v1, or with an empty name those of v2.
+// Returns the mounts of a cgroup v1 controller, or the cgroup v2 mounts if `controller` is empty.
 std::vector<CgroupMount> CgroupMounts(const std::string& root, const std::string& controller) {
   std::vector<CgroupMount> mounts;
   std::ifstream lines(root + "/proc/self/mountinfo");
@@ -87,7 +87,7 @@ uint64_t MachineMemory(const std::string& root) {
   return uint64_t{machine.totalram} * machine.mem_unit;
 }
 
-// In whole cores: microseconds of CPU time in each period of so many.
+// Returns the cgroup's CPU quota divided by its period, rounded up to whole cores.
 std::optional<uint64_t> CpuQuota(const std::string& folder) {
   int64_t quota = 0;
   int64_t period = 0;

@@ -18,7 +18,8 @@ std::span<const Field> ListenerFields() {
   return config::FindKey("listeners")->records->fields;
 }
 
-// By name, or else by URL if that tells it from others. Null: it is to go.
+// Finds the listener in the new configuration: by name, or else by address unless the port is 0.
+// Returns null if the new configuration has no such listener.
 const Listener* FindSuccessor(const Listener& listener, const Config& next) {
   for (const Listener& each : next.listeners) {
     if (each.name == listener.name) return &each;
@@ -29,7 +30,7 @@ const Listener* FindSuccessor(const Listener& listener, const Config& next) {
   return nullptr;
 }
 
-// The same clients reach both, and `b` needs credentials if `a` does.
+// True if the same clients reach both listeners, and `b` needs credentials if `a` does.
 bool ServesAlike(const Listener& a, const Listener& b) {
   return a.scheme == b.scheme && a.address.host == b.address.host &&
          (a.allow_anonymous || !b.allow_anonymous) && a.proxy_from.empty() == b.proxy_from.empty();
@@ -80,14 +81,15 @@ void PlanListeners(const Config& running, const Config& next, ReloadPlan* plan) 
   }
   if (all_follow) return;
   KeepAuthenticators(running, &plan->config);
-  // Doing without rules may suit the new listeners only.
+  // The old listeners keep their rules: running without rules may be meant for the new ones only.
   if (next.authorization_file.empty()) {
     plan->config.authorization_file = running.authorization_file;
     plan->config.allow_without_rules = running.allow_without_rules && next.allow_without_rules;
   }
 }
 
-// More rights wait for a restart: they may be meant for the certificates of another authority.
+// Applies only removed or lowered roles of admin certificates. Added rights wait for a restart:
+// they may be meant for the certificates of another authority.
 void LowerClientRoles(const Config& next, Config* planned) {
   config::AdminRoles kept;
   for (const auto& [name, role] : planned->admin_client_roles) {

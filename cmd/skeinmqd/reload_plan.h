@@ -1,8 +1,9 @@
 // Which changes of a configuration a running node can take.
 //
-// Purpose: divides them as the rows of the keys say (Field::reloads). A listener that waits for a
-// restart to move, go or admit anonymous clients keeps its authenticators and certificates: those
-// of the new configuration were chosen for another listener. Thread: pure.
+// Purpose: sorts the changes into those that a reload applies and those that need a restart
+// (Field::reloads). Moving a listener, removing it or opening it to anonymous clients needs a
+// restart. Until then the listener keeps its authenticators and certificates, because the new ones
+// were chosen for a different listener. Thread: pure.
 #pragma once
 
 #include <string>
@@ -14,7 +15,7 @@
 namespace skein {
 
 struct ReloadPlan {
-  config::Config config;  // the running one with every change that needs no restart
+  config::Config config;  // the running configuration with every change that needs no restart
   config::Origins origins;
   std::vector<std::string> needs_restart;  // the other keys that differ
 };
@@ -22,8 +23,9 @@ struct ReloadPlan {
 ReloadPlan PlanReload(const config::Config& running, const config::Origins& running_origins,
                       const config::Config& next, const config::Origins& next_origins);
 
-// What of `whole`, a result of PlanReload(), acts although a file that it names has a mistake: new
-// bans, who may use the admin API, and listeners that close to anonymous clients. No ban is lifted.
+// Returns the part of `whole`, a result of PlanReload(), that applies even if a file that it names
+// has a mistake: new bans, access to the admin API, and listeners that close to anonymous clients.
+// No ban is lifted.
 ReloadPlan PlanRevocations(const config::Config& running, const config::Origins& running_origins,
                            const ReloadPlan& whole);
 

@@ -1,4 +1,4 @@
-// What outlives the process, or its twin in memory.
+// The node's storage: on disk, or in memory if there is no data directory.
 //
 // Purpose: opens the store that the configuration asks for, and gives the broker its ports. Owner
 // and thread: main. Life: Open() before the broker starts, Stop() after it has stopped.
@@ -23,14 +23,14 @@ class Stores {
                     std::shared_ptr<rocksdb::FileSystem> file_system);
   void Connect(shard::BrokerPorts* ports);
 
-  // Empty: there is nothing on disk.
+  // Returns an empty function if there is no data directory.
   AdminSettings::MakeBackup backup() {
     if (disk_ == nullptr) return {};
     return [disk = disk_.get()](const std::string& path) { return disk->Backup(path); };
   }
   // Null: nothing is written to disk.
   storage::Store* disk() { return disk_.get(); }
-  // Bytes of memory that the disk's contents have. Any thread, until Stop().
+  // The memory of the database's block cache and write buffers, in bytes. Any thread, until Stop().
   uint64_t memory() { return disk_ == nullptr ? 0 : disk_->database()->memory(); }
 
   void Stop() {

@@ -17,7 +17,7 @@ namespace skein {
 
 class Watchdog {
  public:
-  // Null: the environment asks for none.
+  // Returns null if the environment does not enable systemd's watchdog.
   static std::unique_ptr<Watchdog> Start(std::function<bool()> alive);
 
   Watchdog(std::string socket, std::chrono::microseconds timeout, std::function<bool()> alive);
