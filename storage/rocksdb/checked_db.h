@@ -1,9 +1,10 @@
-// A database whose iterators never take a read that failed for the end of the data.
+// A database whose iterators never mistake a failed read for the end of the data.
 //
 // Purpose: after such a read an iterator is not valid and status() has the error, whatever RocksDB
-// makes of it, and no later seek clears that. No key from behind the gap is shown. Owner: Database.
-// Thread: as the database's. Limits: the database has to read through watched_fs.h. An iterator
-// with kBlockCacheTier ignores range deletions, so it is only for a family that has none.
+// makes of it, and no later seek clears that. The iterator shows no key that follows the failed
+// read. Owner: Database. Thread: as the database's. Limits: the database has to read through
+// watched_fs.h. An iterator with kBlockCacheTier ignores range deletions, so it is only for a
+// family that has none.
 #pragma once
 
 #include <memory>

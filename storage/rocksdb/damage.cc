@@ -14,7 +14,8 @@ namespace {
 
 constexpr std::string_view kAsidePrefix = "damaged-";
 
-// Empty, or the name of the folder that the store is being moved to.
+// The path of the marker file. The file is empty, or holds the name of the folder that the store is
+// being moved to.
 std::string MarkIn(const std::string& data_dir) {
   return data_dir + "/DAMAGED";
 }

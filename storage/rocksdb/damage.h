@@ -1,9 +1,9 @@
 // A data directory in which damage was found, and how its node starts anew.
 //
 // Purpose: copies are compared by the ends of their logs, not by content, so a damaged or repaired
-// store must not go on as an in-sync copy. The file DAMAGED says that it is one; the node sets such
-// a store aside when other nodes have all of its partitions. Nothing is deleted. Thread: any; no
-// process may have the store open while it is set aside. Errors: they name the file.
+// store must not go on as an in-sync copy. The file DAMAGED marks a damaged store. The node sets
+// such a store aside when other nodes have all of its partitions. Nothing is deleted. Thread: any;
+// no process may have the store open while it is set aside. Errors: they name the file.
 #pragma once
 
 #include <string>
@@ -13,7 +13,7 @@
 
 namespace skein::storage {
 
-// Does what it can: the disk may be the cause.
+// Best effort: the write may fail, since the disk may be the cause of the damage.
 void MarkDamaged(const std::string& data_dir);
 bool IsMarkedDamaged(const std::string& data_dir);
 // Marks a data directory that belongs to a cluster, whatever this process is configured for. A
@@ -22,7 +22,8 @@ absl::Status MarkBeforeRepair(const std::string& data_dir);
 
 // Moves the store into a new folder damaged-N of the data directory, and returns its path.
 absl::StatusOr<std::string> SetDamagedAside(const std::string& data_dir);
-// Finishes what a crash has interrupted of that. Before anything else reads the directory.
+// Completes a SetDamagedAside() that a crash has interrupted. Call it before anything else reads
+// the directory.
 absl::Status FinishSettingAside(const std::string& data_dir);
 
 }  // namespace skein::storage

@@ -1,8 +1,9 @@
 // The broker's own entries in the state family.
 //
-// Purpose: writes, reads and checks them. They are blind state (partition_states.h); those of the
-// node are in no frame, and are written with the log. Thread: any; it uses the database and its
-// arguments only. Errors: a failing read and a damaged entry end the process, with advice.
+// Purpose: writes, reads and checks entries. A partition's entries follow from its frames alone
+// ("blind" state in partition_states.h). The node's own entries are in no frame, and are written
+// together with the log. Thread: any; it uses the database and its arguments only. Errors: a
+// failing read and a damaged entry end the process, with advice.
 #pragma once
 
 #include <optional>
@@ -22,14 +23,15 @@ namespace skein::storage {
 
 class Database;
 
-// False: the record is of a session.
+// Returns false, and does nothing, if the record is about a session and not an entry.
 bool ApplyEntryRecord(Database* database, session::PartitionId partition, const v1::Record& record,
                       rocksdb::WriteBatch* batch);
 
-// From a key of the kind StateKind::kEntry and its value. None: one of them is damaged.
+// Decodes a key of the kind StateKind::kEntry and its value. Returns nullopt if either is damaged.
 std::optional<session::StoredEntry> DecodeEntry(std::string_view key, std::string_view value);
 
-// As of the snapshot; null: as of now. request.after is the caller's business.
+// Reads as of `snapshot`, or the current state if it is null. The caller has to honour
+// request.after.
 session::EntryPage ReadEntryPage(Database* database, const rocksdb::Snapshot* snapshot,
                                  const session::EntryRead& request);
 

@@ -46,7 +46,7 @@ class WaitingStore {
     return std::move(pages.front());
   }
 
-  // All of them or, after a crash, none.
+  // Ends the sessions in one commit, so a crash ends either all of them or none.
   void End(const std::vector<session::SessionImage>& sessions) {
     session::Lsn last = 0;
     for (const session::SessionImage& image : sessions)
@@ -71,7 +71,8 @@ absl::Status WritePages(WaitingStore* store, const std::vector<session::SessionI
     for (page.next = queue.first_sequence; !page.end;) {
       page = store->Queue(queue.key, page.next);
       v1::Frame frame;
-      // In place of the session's number, which means nothing here, stands its partition.
+      // The field for the session's number holds the partition instead; the number is not needed
+      // here.
       EncodeRecord(queue.key.partition, session::Connected{queue.client_id}, frame.add_records());
       for (const session::StoredDelivery& each : page.entries) {
         if (!each.message) continue;

@@ -1,10 +1,10 @@
 // The outbox of a node of 43dda70, on its way into a cluster with copies.
 //
 // Purpose: that release kept a node's outbox in the log of a partition, whichever node owned it.
-// Now a partition's log is its owner's, and overwrites the others. So the messages wait in
-// <data_dir>/inherited-outbox until the node owns a partition (docs/internals/formats.md). Thread:
-// any, one at a time; all functions wait for the disk. Limits: a file holds about kOutboxPageBytes.
-// Errors: they name the file.
+// Now the owner's log of a partition overwrites that log on all other nodes. So the messages wait
+// in <data_dir>/inherited-outbox until the node owns a partition (docs/internals/formats.md).
+// Thread: any, one at a time; all functions wait for the disk. Limits: a file holds about
+// kOutboxPageBytes. Errors: they name the file.
 #pragma once
 
 #include <cstdint>
@@ -28,8 +28,8 @@ absl::StatusOr<std::vector<session::PartitionId>> SetOutboxAside(Store* store,
 // Messages of one queue, in order.
 struct OutboxPage {
   std::string file;
-  session::PartitionId home = 0;  // in which the queue was kept
-  std::string queue;              // its client id, which says for whom it is
+  session::PartitionId home = 0;  // the partition in which the queue was kept
+  std::string queue;              // the queue's client id, which names the destination
   std::vector<session::StoredDelivery> messages;
 };
 
@@ -37,7 +37,7 @@ struct OutboxPage {
 absl::StatusOr<std::optional<OutboxPage>> ReadOutboxPage(const std::string& data_dir);
 // FailedPrecondition while there are pages: they are in no backup, and nobody else can send them.
 absl::Status CheckNoOutboxPages(const std::string& data_dir);
-// Its messages are durable elsewhere.
+// Call it only when the page's messages are durable elsewhere.
 absl::Status RemoveOutboxPage(const OutboxPage& page);
 
 }  // namespace skein::storage

@@ -1,8 +1,9 @@
 // The large payloads that are in memory.
 //
 // Purpose: a payload that is read from the disk for many clients is in memory once. The cache owns
-// only the last few; the others are found for as long as any message has them. Owner: Database.
-// Thread: any. Limits: kKeptBytes, and the newest payload, stay for one or two calls of Age().
+// only the most recent payloads. It finds the others for as long as any message refers to them.
+// Owner: Database. Thread: any. Limits: the cache owns up to kKeptBytes, or one larger payload,
+// until Age() finds it unused.
 #pragma once
 
 #include <cstddef>
@@ -22,9 +23,9 @@ class PayloadCache {
  public:
   static constexpr uint64_t kKeptBytes = uint64_t{16} << 20;
 
-  // Null: it is not in memory.
+  // Returns null if the payload is not in memory.
   LargePayloadPtr Find(const PayloadId& id);
-  // The payload can be found for as long as others keep it.
+  // Makes the payload findable without owning it.
   void Note(const LargePayloadPtr& payload);
   // For a payload that was read: returns the one with the same bytes that is in memory already, or
   // else itself.
@@ -32,13 +33,14 @@ class PayloadCache {
   // The same for a message that was stored with its payload, of any size.
   mqtt::MessagePtr Share(mqtt::MessagePtr message);
 
-  // Lets go of what it owns, unless that was used since the last call.
+  // Releases the payloads that the cache owns, unless the cache was used since the last call.
   void Age();
 
  private:
   static constexpr size_t kFew = 256;
 
-  // The entry, with the payload in it if there is none alive.
+  // Returns the live payload with the same id. If there is none, registers `payload` and returns
+  // it.
   LargePayloadPtr Enter(const LargePayloadPtr& payload) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
 
   Mutex mutex_;

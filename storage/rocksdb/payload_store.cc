@@ -80,7 +80,7 @@ PayloadHolds PayloadStore::HoldAllOf(std::string_view frame) {
   PayloadHolds holds;
   if (!view.names_payloads) return holds;
   v1::Frame parsed;
-  if (!ParseProto(view.serialized, &parsed)) return holds;  // applying it says so
+  if (!ParseProto(view.serialized, &parsed)) return holds;  // applying the frame reports the damage
   for (const v1::PayloadId& named : parsed.payloads()) {
     if (const std::optional<PayloadId> id = DecodePayloadId(named)) holds.push_back(Hold(*id));
   }
@@ -107,7 +107,7 @@ void PayloadStore::Release(session::PartitionId partition, PayloadHold hold) {
 
 uint64_t PayloadStore::Put(const PayloadHold& hold, const LargePayloadPtr& payload,
                            rocksdb::WriteBatch* batch) {
-  database_.payload_cache()->Note(payload);  // a copy may ask for it before it is written
+  database_.payload_cache()->Note(payload);  // a replica may ask for it before it is written
   if (hold->stored) return 0;
   const PayloadId& id = hold->id;
   v1::PayloadPlace place;

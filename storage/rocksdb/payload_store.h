@@ -3,10 +3,11 @@
 // Purpose: writes a payload in the commit of the first frame that names it, and deletes it in the
 // first checkpoint at which nothing holds it. No count is stored: queue entries (PayloadUses),
 // frames that are not applied yet and snapshots under way each have a replication::PayloadHold, and
-// a start makes the holds anew. So a payload that a crash or a cut frame has left over goes with
-// the next checkpoint. Owner: PartitionStates. Thread: Put() and DeleteUnheld() the committer's;
-// the rest any. Life: Load(), the holds of all logs, then the first DeleteUnheld(). Limits: about
-// 150 bytes of memory a payload. Errors: a failing read aborts the process.
+// the holds are rebuilt at startup. So a payload that a crash or a truncated frame has left over is
+// deleted at the next checkpoint. Owner: PartitionStates. Thread: Put() and DeleteUnheld() on the
+// committer's thread, the rest on any. Life: Load(), the holds of all logs, then the first
+// DeleteUnheld(). Limits: about 150 bytes of memory a payload. Errors: a failing read aborts the
+// process.
 #pragma once
 
 #include <cstdint>
@@ -36,13 +37,13 @@ class PayloadStore {
 
   absl::Status Load();
 
-  // Also of a payload that is not stored, or not yet.
+  // Keeps the payload from being deleted. The payload need not be stored yet.
   replication::PayloadHold Hold(const PayloadId& id);
-  // Of those that a frame names, by its value in the log.
+  // Holds all payloads that a frame names. `frame` is the frame's value in the log.
   replication::PayloadHolds HoldAllOf(std::string_view frame);
   // See replication::Payloads::HoldAll().
   std::shared_ptr<const void> HoldReleased(session::PartitionId partition);
-  // A queue of the partition lets go.
+  // Releases a queue's hold. The hold lasts on while a result of HoldReleased(partition) is alive.
   void Release(session::PartitionId partition, replication::PayloadHold hold);
 
   // Appends the payload to a batch with a write-ahead log, unless it is stored. Returns the bytes
@@ -50,22 +51,23 @@ class PayloadStore {
   uint64_t Put(const replication::PayloadHold& hold, const LargePayloadPtr& payload,
                rocksdb::WriteBatch* batch);
 
-  // Null: it is not stored. snapshot: null for the present state.
+  // Returns null if the payload is not stored. snapshot: null for the present state.
   LargePayloadPtr Read(const PayloadId& id, const rocksdb::Snapshot* snapshot) const;
 
-  // A queued message is left out of a page, since a repair has dropped its payload.
+  // Logs that a queued message is left out of a page, since a repair has dropped its payload.
   void ReportLost(const session::SessionKey& key, uint64_t sequence) const;
 
   bool AnyUnheld() const;
-  // For a batch that has the rows of all applied frames, too.
+  // Appends the deletes of all payloads without a hold. `batch` must also have the rows of all
+  // applied frames.
   void DeleteUnheld(rocksdb::WriteBatch* batch);
-  // True once when so much was deleted that giving back its room is worth a compaction.
+  // Returns true once when enough was deleted to make a compaction worthwhile.
   bool TakeCompactionDue();
 
  private:
   struct Entry {
     replication::PayloadHold hold;  // a new one is made only under the mutex
-    uint64_t number = 0;            // of its bytes; 0: it is not stored
+    uint64_t number = 0;            // the key of the payload's bytes; 0: not stored
   };
 
   Database& database_;
@@ -82,7 +84,8 @@ class PayloadStore {
 // After a repair, before Load(): a payload whose bytes were dropped no longer counts as stored.
 absl::Status ForgetLostPayloads(Database* database);
 
-// What a key of StateKind::kPayload and its value say. Nothing: they are damaged.
+// The content of a key of StateKind::kPayload and its value. ParsePayloadPlace() returns nullopt if
+// either is damaged.
 struct PlacedPayload {
   PayloadId id;
   uint64_t number = 0;

@@ -3,7 +3,8 @@
 // Purpose: holds a payload for each such message. Each use has a key in the state family, so that a
 // start, a snapshot and a loaded session find the uses without reading any queue. The key is put
 // with the queue entry, and deleted by the checkpoint whose row no longer lists the message. Owner:
-// PartitionStates. Thread: under its lock. Limits: about 40 bytes of memory a use.
+// PartitionStates. Thread: any, under the lock of PartitionStates. Limits: about 40 bytes of memory
+// a use.
 #pragma once
 
 #include <cstdint>
@@ -24,7 +25,7 @@ class PayloadId;
 
 namespace skein::storage {
 
-// Of the value of a use's key. Nothing: it is damaged.
+// Parses the value that is stored under a use's key. Returns nullopt if it is damaged.
 std::optional<PayloadId> ParsePayloadUse(std::string_view value);
 
 class PayloadUses {
@@ -33,19 +34,19 @@ class PayloadUses {
       : database_(*database), store_(*store), uses_(partitions) {}
 
   absl::Status Load(session::PartitionId partition);
-  // The partition's keys are about to be replaced.
+  // Drops the partition's uses from memory, before its keys are replaced.
   void Forget(session::PartitionId partition);
 
-  // May meet its own effect of before a crash.
+  // Idempotent: a replay after a crash may add a use that is stored already.
   void Add(const session::SessionKey& key, uint64_t sequence, const v1::PayloadId& payload,
            rocksdb::WriteBatch* batch);
-  // Lets go of the messages from `first` to `last` that the queue no longer has.
+  // Releases the payloads of the messages from `first` to `last` that the queue no longer has.
   void Release(const session::SessionKey& key, const QueueOutline& queue, uint64_t first,
                uint64_t last) {
     if (!uses_[key.partition].empty()) ReleaseSome(key, queue, first, last);
   }
 
-  // Appends the deletes of the keys.
+  // Appends the deletes of the keys of all released uses.
   void Write(rocksdb::WriteBatch* batch);
 
  private:

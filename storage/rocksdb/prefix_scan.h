@@ -1,4 +1,4 @@
-// Goes through the keys of one family that begin alike.
+// Iterates over the keys of one column family that have a given prefix.
 //
 // Purpose: an iterator with its bound; what it reads does not push anything out of the block cache.
 // Thread: confined. Errors: valid() turns false; status() says whether that was the end.

@@ -38,7 +38,7 @@ std::string EncodeStagedPart(const StatePart& part) {
   return std::string(head.view()) + part.bytes;
 }
 
-// Nothing: the value is damaged.
+// Returns nullopt if the value is damaged.
 std::optional<StatePart> DecodeStagedPart(PartitionId partition, std::string_view value) {
   if (value.size() < kStagedHeadBytes) return std::nullopt;
   StatePart part;

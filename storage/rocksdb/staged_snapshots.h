@@ -1,11 +1,11 @@
 // Snapshots of partitions that are stored beside the copies which they are to replace.
 //
 // Purpose: the parts of a snapshot wait in the family "default" until the last one has come. The
-// batch with that one deletes the old copy; then the parts are *installed*, a few at a time, so
-// that other commits go on. A crash before that batch leaves the old copy, and one after it the
-// snapshot, which the next start installs. Owner: the committer. Thread: confined to its owner's.
-// Limits: one snapshot a partition that is coming, and one that is whole. Errors: a failing read
-// ends the process.
+// batch with the last part deletes the old copy. Then the parts are *installed*, a few at a time,
+// so that other commits go on. A crash before that batch leaves the old copy. A crash after it
+// leaves the complete snapshot, which the next start installs. Owner: the committer. Thread:
+// confined to its owner's. Limits: one incoming and one complete snapshot for each partition.
+// Errors: a failing read ends the process.
 #pragma once
 
 #include <cstddef>
@@ -36,7 +36,8 @@ class StagedSnapshots {
 
   explicit StagedSnapshots(Database* database) : database_(*database) {}
 
-  // The first part ends a snapshot that was coming. The last one deletes the partition's keys.
+  // Stages one part. A first part discards the partition's incomplete snapshot, if any. The last
+  // part deletes the partition's keys.
   void Add(const replication::StatePart& part, rocksdb::WriteBatch* batch);
   // Deletes all that is staged of the partition.
   void Drop(session::PartitionId partition, rocksdb::WriteBatch* batch);
@@ -44,9 +45,10 @@ class StagedSnapshots {
   bool installing() const { return !whole_.empty(); }
   struct Installed {
     session::PartitionId partition = 0;
-    std::vector<std::shared_ptr<const void>> payloads;  // holds those that it names
+    std::vector<std::shared_ptr<const void>> payloads;  // holds on the snapshot's payloads
   };
-  // Needs installing(), and all earlier batches written. Returns a snapshot that this batch ends.
+  // Needs installing(), and all earlier batches written. Returns the snapshot if this batch
+  // completes its installation.
   std::optional<Installed> InstallSome(rocksdb::WriteBatch* batch);
 
  private:

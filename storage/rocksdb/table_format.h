@@ -1,7 +1,7 @@
 // Whether bytes that were read from one of RocksDB's tables are as they were written.
 //
-// Purpose: lets watched_fs.h see damage that RocksDB finds, too, but may not report. Thread: pure.
-// Limits: only the format that Database sets (format_version 5, XXH3). Source of the format:
+// Purpose: lets watched_fs.h detect damage that RocksDB also finds but may not report. Thread:
+// pure. Limits: only the format that Database sets (format_version 5, XXH3). Source of the format:
 // RocksDB's "BlockBasedTable Format".
 #pragma once
 

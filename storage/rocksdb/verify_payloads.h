@@ -29,7 +29,7 @@ class PayloadVerifier {
 
   Database& database_;
   VerifyReport& report_;
-  absl::flat_hash_map<PayloadId, uint64_t> needed_;     // by so many
+  absl::flat_hash_map<PayloadId, uint64_t> needed_;     // the number of references to each
   absl::flat_hash_map<std::string, PayloadId> places_;  // by the key of the bytes
 };
 

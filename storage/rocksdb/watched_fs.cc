@@ -15,8 +15,8 @@ using rocksdb::IODebugContext;
 using rocksdb::IOOptions;
 using rocksdb::IOStatus;
 
-// Of this thread's ReadErrorScope; null: there is none. RocksDB passes nothing from an iterator
-// down to its files.
+// The status of this thread's ReadErrorScope, or null. It is thread-local because RocksDB passes
+// nothing from an iterator down to its files.
 thread_local rocksdb::Status* scope_error = nullptr;
 
 IOStatus NoteInScope(IOStatus status) {

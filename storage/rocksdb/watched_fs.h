@@ -40,7 +40,7 @@ class ReadsUnderWay {
     Starts::iterator start_;
   };
 
-  // The age of the oldest one; 0: there is none.
+  // Returns the age of the oldest read under way, or 0 if there is none.
   TimeMs oldest_ms() const;
 
  private:
@@ -48,8 +48,8 @@ class ReadsUnderWay {
   Starts starts_ ABSL_GUARDED_BY(mutex_);  // the oldest first
 };
 
-// While it lives, a table that this thread fails to open or read sets *error, unless that is set
-// already. For the moves of an iterator, which reads one block at a time. Scopes do not nest.
+// While the scope lives, this thread's first failure to open or read a table is stored in *error. A
+// scope is meant for the moves of an iterator, which reads one block at a time. Scopes do not nest.
 class ReadErrorScope {
  public:
   explicit ReadErrorScope(rocksdb::Status* error);
@@ -58,7 +58,7 @@ class ReadErrorScope {
   ReadErrorScope& operator=(const ReadErrorScope&) = delete;
 };
 
-// `reads` outlives it.
+// `reads` must outlive the returned file system.
 std::shared_ptr<rocksdb::FileSystem> MakeWatchedFileSystem(
     const std::shared_ptr<rocksdb::FileSystem>& real, ReadsUnderWay* reads);
 
