@@ -248,7 +248,7 @@ void Coordinator::OnDeposed() {
 void Coordinator::Intend(Intent intent) {
   Post([this, intent] { core_->Intend(intent); });
   const std::lock_guard lock(mutex_);
-  standing_.node.intent = intent_ = std::max(intent_, intent);
+  view_.node.intent = intent_ = std::max(intent_, intent);
 }
 
 void Coordinator::Run() {
@@ -428,22 +428,22 @@ absl::StatusOr<bool> Coordinator::RestoreState(bool lose_newer) {
 }
 
 void Coordinator::Publish() {
-  Standing standing{state_, core_->View(), store_error_, lost_};
+  CoordinatorView view{state_, core_->View(), store_error_, lost_};
   if (write_failure_) {
-    standing.node.store_silent_ms =
-        std::max({standing.node.store_silent_ms, stepped_at_ - write_failure_->since, TimeMs{1}});
+    view.node.store_silent_ms =
+        std::max({view.node.store_silent_ms, stepped_at_ - write_failure_->since, TimeMs{1}});
   }
-  standing.store_refuses = store_code_ == absl::StatusCode::kPermissionDenied ||
-                           store_code_ == absl::StatusCode::kUnauthenticated;
-  standing.state_missing = store_code_ == absl::StatusCode::kNotFound;
+  view.store_refuses = store_code_ == absl::StatusCode::kPermissionDenied ||
+                       store_code_ == absl::StatusCode::kUnauthenticated;
+  view.state_missing = store_code_ == absl::StatusCode::kNotFound;
   const std::lock_guard lock(mutex_);
-  standing.node.intent = intent_;
-  standing_ = std::move(standing);
+  view.node.intent = intent_;
+  view_ = std::move(view);
 }
 
-Standing Coordinator::View() const {
+CoordinatorView Coordinator::View() const {
   const std::lock_guard lock(mutex_);
-  return standing_;
+  return view_;
 }
 
 }  // namespace skein::cluster

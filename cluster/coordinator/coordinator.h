@@ -67,7 +67,7 @@ struct Membership {
 };
 
 // What operators are shown.
-struct Standing {
+struct CoordinatorView {
   ClusterState state;
   NodeView node;
   std::string store_error;     // why the store did not answer; empty: it did
@@ -96,7 +96,7 @@ class Coordinator final : public shard::Placement {
   // View() shows it on return.
   void Intend(Intent intent);
   void OnDeposed();
-  Standing View() const;
+  CoordinatorView View() const;
   // An operator's word that another node is gone for good: what only it had is lost. Waits for the
   // answer. FailedPrecondition: it lives; NotFound.
   absl::Status Forget(const std::string& node);
@@ -172,7 +172,7 @@ class Coordinator final : public shard::Placement {
   std::vector<std::function<void()>> inputs_;
   Intent intent_ = Intent::kStay;
   std::vector<std::shared_ptr<Command>> commands_;
-  Standing standing_;
+  CoordinatorView view_;
 
   // The thread's.
   SharedState shared_;

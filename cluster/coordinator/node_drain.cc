@@ -4,8 +4,8 @@ namespace skein::cluster {
 namespace {
 
 bool OthersServe(const NodeDrain::Seen& seen) {
-  if (!seen.standing) return seen.linked;
-  return seen.standing->node.phase == NodePhase::kServing && seen.standing->node.has_heirs;
+  if (!seen.view) return seen.linked;
+  return seen.view->node.phase == NodePhase::kServing && seen.view->node.has_heirs;
 }
 
 }  // namespace
@@ -19,7 +19,7 @@ shard::PeerEvent DrainPaceEvent(TimeMs now, TimeMs deadline, bool refuse_clients
 std::optional<shard::PeerEvent> NodeDrain::Step(const Seen& seen, TimeMs now) {
   switch (phase_) {
     case Phase::kBegin:
-      if (const NodeView* const node = seen.standing ? &seen.standing->node : nullptr) {
+      if (const NodeView* const node = seen.view ? &seen.view->node : nullptr) {
         hands_over_ = !node->handed_over && node->counts.owned > 0 && node->has_heirs;
         if (hands_over_)
           log_.Log(LogLevel::kInfo, "cluster.draining", {{"partitions", node->counts.owned}});
@@ -27,7 +27,7 @@ std::optional<shard::PeerEvent> NodeDrain::Step(const Seen& seen, TimeMs now) {
       phase_ = Phase::kPartitions;
       return DrainPaceEvent(now, plan_.deadline(), /*refuse_clients=*/OthersServe(seen));
     case Phase::kPartitions:
-      if (seen.standing && !plan_.Step(*seen.standing, now)) break;
+      if (seen.view && !plan_.Step(*seen.view, now)) break;
       LogHandOver(seen);
       phase_ = Phase::kOver;
       if (!plan_.others_stay() || !seen.serving || !OthersServe(seen)) break;
@@ -49,8 +49,8 @@ void NodeDrain::Abort(const Seen& seen) {
 
 // The membership core logs the end of a drain that it was asked for.
 void NodeDrain::LogHandOver(const Seen& seen) {
-  if (!hands_over_ || !seen.standing || seen.standing->node.drained) return;
-  const NodeView& node = seen.standing->node;
+  if (!hands_over_ || !seen.view || seen.view->node.drained) return;
+  const NodeView& node = seen.view->node;
   const bool failed = !node.handed_over && plan_.others_stay();
   log_.Log(failed ? LogLevel::kError : LogLevel::kInfo, "cluster.drained",
            {{"partitions_left", node.counts.owned}});

@@ -21,10 +21,10 @@ shard::PeerEvent DrainPaceEvent(TimeMs now, TimeMs deadline, bool refuse_clients
 class NodeDrain {
  public:
   struct Seen {
-    std::optional<Standing> standing;  // none: the cluster is a fixed list
-    bool linked = false;               // with any other node
-    bool serving = false;              // the shards let clients in
-    bool emptied = false;              // the shards have disconnected their clients
+    std::optional<CoordinatorView> view;  // none: the cluster is a fixed list
+    bool linked = false;                  // with any other node
+    bool serving = false;                 // the shards let clients in
+    bool emptied = false;                 // the shards have disconnected their clients
   };
 
   // now: when the signal came.

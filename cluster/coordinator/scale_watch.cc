@@ -43,7 +43,7 @@ void ScaleWatch::Run() {
       if (ends_) return;
       stops = stops_;
     }
-    const Standing before = coordinator_.View();
+    const CoordinatorView before = coordinator_.View();
     const bool expects = before.node.counted && before.node.store_silent_ms == 0 &&
                          absl::c_any_of(before.state.nodes, [](const auto& node) {
                            return IsExpectedBack(node.second);

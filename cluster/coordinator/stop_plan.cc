@@ -44,9 +44,9 @@ void StopPlan::OnScale(const absl::StatusOr<Scale>& scale, TimeMs now) {
 
 // True if the coordinator is unavailable and access is refused. That happens after an uninstall,
 // which removes the Role and the chart's etcd while the pods stop.
-bool StopPlan::IsRefused(const Standing& standing) const {
+bool StopPlan::IsRefused(const CoordinatorView& view) const {
   const bool scale_refused = scale_ && absl::IsPermissionDenied(scale_->status());
-  return standing.node.store_silent_ms >= kBriefMs && (standing.store_refuses || scale_refused);
+  return view.node.store_silent_ms >= kBriefMs && (view.store_refuses || scale_refused);
 }
 
 bool StopPlan::HasLastCopy(const ClusterState& state) const {
@@ -77,8 +77,8 @@ void StopPlan::TellIfQueuesExceed() {
                     {{"text", std::string(fit.message())}});
 }
 
-bool StopPlan::Step(const Standing& standing, TimeMs now) {
-  const NodeView& node = standing.node;
+bool StopPlan::Step(const CoordinatorView& view, TimeMs now) {
+  const NodeView& node = view.node;
   Logger& log = *options_.log;
   if (node.phase != NodePhase::kServing) return true;  // it has left, or has nothing to hand over
   if (!queues_) queues_ = node.queues;
@@ -86,22 +86,22 @@ bool StopPlan::Step(const Standing& standing, TimeMs now) {
   if (options_.reads_scale && !scale_) return now >= last_deadline_;
   // Pods that `kubectl delete --cascade=orphan` has left behind stay, and take the only copies.
   const bool is_awaited = node.has_heirs && node.store_silent_ms == 0 && now < last_deadline_ &&
-                          HasLastCopy(standing.state);
+                          HasLastCopy(view.state);
   if (!others_stay()) return node.handed_over || (now - all_stop_at_ >= kBriefMs && !is_awaited);
-  if (IsRefused(standing)) {
-    log.Log(LogLevel::kWarn, "cluster.drain_abandoned", {{"why", standing.store_error}});
+  if (IsRefused(view)) {
+    log.Log(LogLevel::kWarn, "cluster.drain_abandoned", {{"why", view.store_error}});
     all_stop_at_ = now;
     return true;
   }
   if (leaves_) {
     if (now < last_deadline_) return false;
     log.Log(LogLevel::kError, "cluster.leave_incomplete",
-            {{"copies_left", CopiesOf(options_.node, standing.state)},
+            {{"copies_left", CopiesOf(options_.node, view.state)},
              {"text", "the time is over; keep this node's volume until no partition is at risk"}});
     return true;
   }
-  const bool last_copy = HasLastCopy(standing.state);
-  if (node.handed_over && !(last_copy && ExpectsPeer(standing.state))) return true;
+  const bool last_copy = HasLastCopy(view.state);
+  if (node.handed_over && !(last_copy && ExpectsPeer(view.state))) return true;
   if (now < deadline_) return false;
   if ((!last_copy && !extended_) || now >= last_deadline_) return true;
   if (!std::exchange(extended_, true)) {

@@ -38,14 +38,14 @@ class StopPlan {
   // For MembershipCore::Intend().
   Intent intent() const { return leaves_ ? Intent::kLeave : Intent::kStop; }
   // True: waiting for partitions and copies is over.
-  bool Step(const Standing& standing, TimeMs now);
+  bool Step(const CoordinatorView& view, TimeMs now);
   // Other nodes go on, and can take this one's clients.
   bool others_stay() const { return all_stop_at_ == kNever; }
   // The end of an ordinary drain.
   TimeMs deadline() const { return deadline_; }
 
  private:
-  bool IsRefused(const Standing& standing) const;
+  bool IsRefused(const CoordinatorView& view) const;
   bool HasLastCopy(const ClusterState& state) const;
   bool ExpectsPeer(const ClusterState& state) const;
   void TellIfQueuesExceed();

@@ -54,7 +54,7 @@ struct Standing {
   size_t lost = 0;       // partitions whose sessions this process has given up
   TimeMs silent_ms = 0;  // since the coordinator has answered
   std::string coordinator_error;
-  bool state_missing = false;  // see cluster::Standing
+  bool state_missing = false;  // see cluster::CoordinatorView
   std::vector<std::string> needed_nodes;
 };
 

@@ -63,7 +63,7 @@ Standing Clustering::View() const {
       standing.redundancy.offline += standing.nodes[row.node].live ? 0 : 1;
     return standing;
   }
-  const cluster::Standing known = coordinator_->View();
+  const cluster::CoordinatorView known = coordinator_->View();
   for (const auto& [name, node] : known.state.nodes) {
     const bool live = node.status != cluster::NodeStatus::kAway;
     const std::string address = node.store == 0 ? "" : node.address;  // it is awaited

@@ -23,7 +23,7 @@ bool PauseDrain(const sigset_t& signals) {
 cluster::NodeDrain::Seen See(const DrainParts& parts) {
   cluster::NodeDrain::Seen seen{std::nullopt, !parts.net.Linked().empty(), parts.broker.serving(),
                                 parts.broker.emptied()};
-  if (parts.coordinator != nullptr) seen.standing = parts.coordinator->View();
+  if (parts.coordinator != nullptr) seen.view = parts.coordinator->View();
   return seen;
 }
 

@@ -158,8 +158,9 @@ void Machines::StepStop(Machine* machine) {
     if (now() >= machine->end_at) Kill(number);
     return;
   }
-  const cluster::NodeDrain::Seen seen{cluster::Standing{machine->known, machine->core->View()},
-                                      true, node_->Serves(number), node_->IsEmptied(number)};
+  const cluster::NodeDrain::Seen seen{
+      cluster::CoordinatorView{machine->known, machine->core->View()}, true, node_->Serves(number),
+      node_->IsEmptied(number)};
   if (const auto event = machine->drain->Step(seen, now())) Tell(machine, *event);
   machine->core->Intend(machine->drain->intent());
   if (!machine->drain->over()) return;

@@ -64,7 +64,7 @@ TEST(ScaleTest, NamesTheNodesThatOfflinePartitionsNeed) {
 
 class StopPlanTest : public ::testing::Test {
  protected:
-  StopPlanTest() { standing_.node.phase = NodePhase::kServing; }
+  StopPlanTest() { view_.node.phase = NodePhase::kServing; }
 
   // Of mq-2, which gets SIGTERM at 0.
   StopPlan Plan(const absl::StatusOr<Scale>& scale) {
@@ -74,29 +74,29 @@ class StopPlanTest : public ::testing::Test {
   }
   TimeMs EndOf(StopPlan plan) {
     TimeMs now = 0;
-    while (!plan.Step(standing_, now))
+    while (!plan.Step(view_, now))
       now += 100;
     return now;
   }
 
   NullLogger log_;
   StopOptions options_{"mq-2", 30'000, 120'000, true, absl::OkStatus(), &log_};
-  Standing standing_{RingOfPods(3)};
+  CoordinatorView view_{RingOfPods(3)};
 };
 
 TEST_F(StopPlanTest, ARestartEndsWithTheHandOverOrTheDrainTimeout) {
   EXPECT_EQ(Plan(Scale{"mq", 3}).intent(), Intent::kStop);
   EXPECT_EQ(EndOf(Plan(Scale{"mq", 3})), 30'000);
-  standing_.node.handed_over = true;
+  view_.node.handed_over = true;
   EXPECT_EQ(EndOf(Plan(Scale{"mq", 3})), 0);
   StopPlan unanswered = Plan(absl::UnavailableError("no answer"));
-  EXPECT_FALSE(unanswered.Step(standing_, 1'000));  // it is asked once more
+  EXPECT_FALSE(unanswered.Step(view_, 1'000));  // it is asked once more
   unanswered.OnScale(absl::UnavailableError("no answer"), 1'000);
-  EXPECT_TRUE(unanswered.Step(standing_, 1'000));
+  EXPECT_TRUE(unanswered.Step(view_, 1'000));
 }
 
 TEST_F(StopPlanTest, AnOnlyCopyUsesTheGracePeriod) {
-  standing_.state.nodes["mq-0"].SetAway(1, "");
+  view_.state.nodes["mq-0"].SetAway(1, "");
   EXPECT_EQ(EndOf(Plan(Scale{"mq", 3})), 115'000);
   options_.grace_ms = 0;
   EXPECT_EQ(EndOf(Plan(Scale{"mq", 3})), 30'000);
@@ -105,22 +105,22 @@ TEST_F(StopPlanTest, AnOnlyCopyUsesTheGracePeriod) {
 }
 
 TEST_F(StopPlanTest, TheLastMemberWaitsForAPeerButNodesThatStopTogetherDoNot) {
-  standing_.node.handed_over = true;  // there is no heir
-  standing_.state.nodes["mq-0"].SetAway(1, "");
-  standing_.state.nodes["mq-1"].status = NodeStatus::kStopping;
+  view_.node.handed_over = true;  // there is no heir
+  view_.state.nodes["mq-0"].SetAway(1, "");
+  view_.state.nodes["mq-1"].status = NodeStatus::kStopping;
   EXPECT_EQ(EndOf(Plan(Scale{"mq", 3})), 0);
-  standing_.state.nodes["mq-1"].SetAway(1, "");
+  view_.state.nodes["mq-1"].SetAway(1, "");
   EXPECT_EQ(EndOf(Plan(Scale{"mq", 3})), 115'000);
   EXPECT_EQ(EndOf(Plan(Scale{"mq", 1, 2})), 0);
 }
 
 TEST_F(StopPlanTest, APodThatIsScaledAwayWaitsUntilItHasLeft) {
-  standing_.node.handed_over = true;
+  view_.node.handed_over = true;
   StopPlan plan = Plan(absl::UnavailableError("no answer"));
   plan.OnScale(Scale{"mq", 2}, 0);
   EXPECT_EQ(plan.intent(), Intent::kLeave);
   EXPECT_EQ(EndOf(plan), 115'000);
-  standing_.node.phase = NodePhase::kEnded;
+  view_.node.phase = NodePhase::kEnded;
   EXPECT_EQ(EndOf(plan), 0);
   options_.may_leave = absl::FailedPreconditionError("its outbox is not empty");
   EXPECT_EQ(Plan(Scale{"mq", 2}).intent(), Intent::kStop);
@@ -134,18 +134,18 @@ TEST_F(StopPlanTest, NobodyWaitsWhenAllStop) {
 }
 
 TEST_F(StopPlanTest, AnOnlyCopyWaitsForPodsThatHaveOutlivedTheirStatefulSet) {
-  standing_.state.nodes["mq-0"].SetAway(1, "");
-  standing_.node.has_heirs = true;
+  view_.state.nodes["mq-0"].SetAway(1, "");
+  view_.node.has_heirs = true;
   EXPECT_EQ(EndOf(Plan(Scale{"mq", 0})), 115'000);
 }
 
 TEST_F(StopPlanTest, ARefusalEndsTheDrainOnlyIfTheCoordinatorIsOfNoUse) {
   const absl::Status refused = absl::PermissionDeniedError("403");
   EXPECT_EQ(EndOf(Plan(refused)), 30'000);
-  standing_.node.store_silent_ms = 2'000;
+  view_.node.store_silent_ms = 2'000;
   EXPECT_EQ(EndOf(Plan(refused)), 0);
   EXPECT_EQ(EndOf(Plan(Scale{"mq", 3})), 30'000);
-  standing_.store_refuses = true;
+  view_.store_refuses = true;
   EXPECT_EQ(EndOf(Plan(Scale{"mq", 3})), 0);
 }
 
