@@ -168,7 +168,7 @@ Response ApiUsers::ListUsers(const Request& request) {
   const catalog::Table table = directory_->catalog().table();
   return PageOfEntries(request, table, EntryKind::kUser, kDefaultRows, row,
                        {{"room", RoomJson(table, directory_->limits())},
-                        {"open_without_role", directory_->surroundings().OpenTo({"any-user"})}});
+                        {"open_without_role", directory_->access_config().OpenTo({"any-user"})}});
 }
 
 Response ApiUsers::ShowUser(const Request& /*request*/, const std::string& name) {

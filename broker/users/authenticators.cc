@@ -12,9 +12,9 @@ using auth::Decision;
 using mqtt::ReasonCode;
 
 // Base of both authenticators: waits until the node's table is current, then decides.
-class GatedLogin : public auth::Authenticator, public std::enable_shared_from_this<GatedLogin> {
+class CatalogLogin : public auth::Authenticator, public std::enable_shared_from_this<CatalogLogin> {
  public:
-  GatedLogin(Directory* directory, const LoginOptions& options)
+  CatalogLogin(Directory* directory, const LoginOptions& options)
       : directory_(*directory), options_(options) {}
 
   bool IsRemoved(std::string_view user_name, bool listed) override {
@@ -47,10 +47,10 @@ class GatedLogin : public auth::Authenticator, public std::enable_shared_from_th
   const LoginOptions options_;
 };
 
-class PasswordLogin final : public GatedLogin {
+class PasswordLogin final : public CatalogLogin {
  public:
   PasswordLogin(Directory* directory, const LoginOptions& options, const auth::PasswordCheck& check)
-      : GatedLogin(directory, options), check_(check) {}
+      : CatalogLogin(directory, options), check_(check) {}
 
   Decision Begin(const auth::ConnectRequest& request, const Done& done,
                  std::unique_ptr<auth::Exchange>*) override {
@@ -99,11 +99,11 @@ class PasswordLogin final : public GatedLogin {
   const auth::PasswordCheck check_;
 };
 
-class RegisteredLogin final : public GatedLogin {
+class RegisteredLogin final : public CatalogLogin {
  public:
   RegisteredLogin(Directory* directory, const LoginOptions& options,
                   std::shared_ptr<auth::Authenticator> certificates)
-      : GatedLogin(directory, options), certificates_(std::move(certificates)) {}
+      : CatalogLogin(directory, options), certificates_(std::move(certificates)) {}
 
   Decision Begin(const auth::ConnectRequest& request, const Done& done,
                  std::unique_ptr<auth::Exchange>* exchange) override {

@@ -45,18 +45,18 @@ void Directory::OnChange(std::function<void()> recheck) {
   recheck_ = std::move(recheck);
 }
 
-void Directory::set_surroundings(Surroundings surroundings) {
+void Directory::set_access_config(AccessConfig access_config) {
   const MutexLock lock(mutex_);
-  surroundings_ = std::move(surroundings);
+  access_config_ = std::move(access_config);
 }
 
-Surroundings Directory::surroundings() const {
+AccessConfig Directory::access_config() const {
   const MutexLock lock(mutex_);
-  return surroundings_;
+  return access_config_;
 }
 
 std::string Directory::WarningAbout(const User& user) {
-  return WarningOf(user, compiled_.Of(user, catalog_.table()), surroundings());
+  return WarningOf(user, compiled_.Of(user, catalog_.table()), access_config());
 }
 
 std::vector<std::string> Directory::TakeWarnings() {

@@ -50,8 +50,8 @@ class Directory final : public auth::Authenticator {
   // table is not current.
   void set_serves_when_unsure(bool serves) { serves_when_unsure_ = serves; }
 
-  void set_surroundings(Surroundings surroundings);
-  Surroundings surroundings() const;
+  void set_access_config(AccessConfig access_config);
+  AccessConfig access_config() const;
 
   const UserLimits& limits() const { return limits_; }
   catalog::Catalog& catalog() { return catalog_; }
@@ -110,7 +110,7 @@ class Directory final : public auth::Authenticator {
   std::array<std::atomic<uint64_t>, kBuckets> changed_at_{};
   mutable Mutex mutex_;
   std::function<void()> recheck_ ABSL_GUARDED_BY(mutex_);
-  Surroundings surroundings_ ABSL_GUARDED_BY(mutex_);
+  AccessConfig access_config_ ABSL_GUARDED_BY(mutex_);
   // When each new password was set, by DigestOf(). Needed because a session on disk does not say
   // which password its client had.
   RecentMap<uint64_t, TimeMs> password_set_at_ ABSL_GUARDED_BY(mutex_){kRotations};

@@ -10,7 +10,7 @@
 
 namespace skein::users {
 
-bool Surroundings::OpenTo(const User& user) const {
+bool AccessConfig::OpenTo(const User& user) const {
   constexpr std::string_view kUnnamedTopic = "skeinmq-probe";
   return std::ranges::any_of(listeners, [&](const std::string& listener) {
     const auth::Principal client{user.client_id, user.name, auth::kAnyAddress, listener};
@@ -19,7 +19,7 @@ bool Surroundings::OpenTo(const User& user) const {
   });
 }
 
-std::string WarningOf(const User& user, const auth::RulesPtr& rules, const Surroundings& node) {
+std::string WarningOf(const User& user, const auth::RulesPtr& rules, const AccessConfig& node) {
   if (user.superuser) return {};
   if (rules == nullptr) return node.OpenTo(user) ? kOpenWithoutRole : "";
   const std::string& by_id = rules->summary().trusts_client_id;

@@ -16,7 +16,7 @@
 namespace skein::users {
 
 // What the node's configuration means for built-in users.
-struct Surroundings {
+struct AccessConfig {
   // Whether the node's rules let a user without roles and rules use a topic that nobody has named.
   bool OpenTo(const User& user) const;
 
@@ -27,7 +27,7 @@ struct Surroundings {
 
 // Returns a warning with cause and remedy, or an empty string. `rules` is the result of
 // CompiledRules::Of().
-std::string WarningOf(const User& user, const auth::RulesPtr& rules, const Surroundings& node);
+std::string WarningOf(const User& user, const auth::RulesPtr& rules, const AccessConfig& node);
 
 inline constexpr size_t kMostStoredWarnings = 20;
 

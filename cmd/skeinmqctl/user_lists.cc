@@ -123,7 +123,7 @@ std::optional<users::Import> ReadUserList(const UserList& list, std::ostream& er
   for (const std::string& note : import->notes())
     err << "skeinmqctl: note: " << note << "\n";
   const auto slow = std::ranges::count_if(import->users(), [&](const users::ImportedUser& user) {
-    return import->TakesSlowHash(user);
+    return import->NeedsSlowHash(user);
   });
   if (slow > 100) {
     err << "skeinmqctl: note: " << slow

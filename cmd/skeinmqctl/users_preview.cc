@@ -138,7 +138,7 @@ class Previewer {
       if (Exists(user)) continue;
       bytes += kLeastEntryBytes + user.name.size() + user.value.size();
       if (!user.password.empty())
-        bytes += import_.TakesSlowHash(user) ? kLeastHashBytes : quick_bytes;
+        bytes += import_.NeedsSlowHash(user) ? kLeastHashBytes : quick_bytes;
     }
     for (const auto& [name, role] : import_.roles()) {
       if (!existing_roles_.contains(name))

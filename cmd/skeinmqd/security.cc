@@ -91,17 +91,17 @@ void WarnOfRules(const config::Config& config, const std::string& file,
   }
 }
 
-users::Surroundings SurroundingsOf(const config::Config& config, auth::RulesPtr rules) {
-  users::Surroundings surroundings{std::move(rules), {}};
+users::AccessConfig AccessConfigOf(const config::Config& config, auth::RulesPtr rules) {
+  users::AccessConfig access_config{std::move(rules), {}};
   for (const config::Authenticator& each : config.authentication) {
     if (!each.uses_builtin_users()) continue;
-    surroundings.any_client_id |= LeavesClientIdOpen(each) && !config.user_name_is_client_id;
+    access_config.any_client_id |= LeavesClientIdOpen(each) && !config.user_name_is_client_id;
     for (const config::Listener& listener : config.listeners) {
       if (absl::c_linear_search(listener.authentication, each.name))
-        surroundings.listeners.push_back(listener.name);
+        access_config.listeners.push_back(listener.name);
     }
   }
-  return surroundings;
+  return access_config;
 }
 
 constexpr size_t kMaxKeyFileBytes = 1u << 20;
@@ -393,7 +393,7 @@ void Security::Install(const config::Config& config, Loaded loaded) {
   for (const auto& [name, authenticator] : loaded.authenticators)
     chain.proofs[authenticator.get()] = auth::ProofOfAuthenticator(name);
   rules_ = std::move(loaded.rules.node);
-  users_->set_surroundings(SurroundingsOf(config, rules_));
+  users_->set_access_config(AccessConfigOf(config, rules_));
   rule_files_ = std::move(loaded.rules.files);
   chain_.Replace(std::move(chain));
   authenticators_ = std::move(loaded.authenticators);

@@ -69,7 +69,7 @@ void Import::Finish() {
   if (users_.empty() && roles_.empty() && error_count_ == 0) Refuse(0, "it has no users");
 }
 
-bool Import::TakesSlowHash(const ImportedUser& user) const {
+bool Import::NeedsSlowHash(const ImportedUser& user) const {
   const bool random =
       settings_.passwords == ImportSettings::Passwords::kGenerated ||
       (settings_.device_secrets && user.password.size() >= ImportSettings::kShortestDeviceSecret);
@@ -80,7 +80,7 @@ std::optional<User> Import::Complete(const ImportedUser& user) const {
   std::optional<User> whole = DecodeUser(user.name, user.value);
   if (!whole.has_value() || user.password.empty()) return whole;
   std::optional<auth::PasswordHash> hash =
-      TakesSlowHash(user)
+      NeedsSlowHash(user)
           ? auth::PasswordHash::Parse(auth::PasswordHash::Make(user.password).value_or(""))
           : auth::QuickHash(user.password);
   if (!hash.has_value()) return std::nullopt;

@@ -75,7 +75,7 @@ class Import {
   // Returns the user with its password hash. A password in the clear is hashed now, which may be
   // slow. Returns nullopt if hashing fails.
   std::optional<User> Complete(const ImportedUser& user) const;
-  bool TakesSlowHash(const ImportedUser& user) const;
+  bool NeedsSlowHash(const ImportedUser& user) const;
   const ImportedUser* Find(const std::string& name) const;
 
   const std::vector<ImportedUser>& users() const { return users_; }
