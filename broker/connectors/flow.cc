@@ -179,7 +179,7 @@ void Flow::OnAnswer(const mqtt::Ack& ack) {
   probing_ = false;
   ++decided_;
   refusals_.Reset();
-  refused_topics_.OnTaken(At(sent.mapped()).delivery.message->topic());
+  refused_topics_.OnAccepted(At(sent.mapped()).delivery.message->topic());
   ResolveHeld(sent.mapped());
   Pass(sent.mapped());
 }
@@ -252,7 +252,7 @@ uint64_t Flow::CountHeldQos0() const {
 void Flow::Pass(uint64_t ordinal) {
   const Entry& entry = At(ordinal);
   routes_.OnPassed(entry.delivery, **entry.mapped);
-  pacer_.OnTaken(now_);
+  pacer_.OnAccepted(now_);
   local_.tally().Add(inbound_ ? Outcome::kReceived : Outcome::kSent);
   Finish(ordinal);
 }

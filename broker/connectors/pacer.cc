@@ -23,22 +23,22 @@ bool Pacer::MaySend(TimeMs now) {
   return credit_ >= 1;
 }
 
-void Pacer::OnTaken(TimeMs now) {
+void Pacer::OnAccepted(TimeMs now) {
   if (now - second_began_ >= kPacerSecondMs) {
-    taken_ = 0;
+    accepted_ = 0;
     second_began_ = now;
   }
-  most_taken_ = std::max(most_taken_, ++taken_);
+  most_accepted_ = std::max(most_accepted_, ++accepted_);
 }
 
 void Pacer::OnOverload(TimeMs now) {
-  if (most_taken_ == 0) return;
+  if (most_accepted_ == 0) return;
   const bool recurs = hold_ms_ > 0 && now - raise_at_ < kLongestHoldMs;
   hold_ms_ = recurs ? std::min(4 * hold_ms_, kLongestHoldMs) : kFirstHoldMs;
   raise_at_ = now + hold_ms_;
   // An overload right after the last one has seen too few messages to say much.
   const uint32_t floor = recurs && now - overloaded_at_ < kFirstHoldMs ? rate_ / 2 : 0;
-  rate_ = std::min(rate_, std::max({std::exchange(most_taken_, 0), floor, kLowestRate}));
+  rate_ = std::min(rate_, std::max({std::exchange(most_accepted_, 0), floor, kLowestRate}));
   overloaded_at_ = now;
   credit_ = 0;
   credited_at_ = now;

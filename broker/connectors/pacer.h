@@ -24,7 +24,7 @@ class Pacer {
 
   bool MaySend(TimeMs now);
   void OnSent() { credit_ -= 1; }
-  void OnTaken(TimeMs now);
+  void OnAccepted(TimeMs now);
   // Does nothing if no message was accepted since the last overload: then the rate is not the
   // cause.
   void OnOverload(TimeMs now);
@@ -40,8 +40,8 @@ class Pacer {
   TimeMs hold_ms_ = 0;
   TimeMs overloaded_at_ = 0;
   TimeMs second_began_ = 0;
-  uint32_t taken_ = 0;       // messages accepted since second_began_
-  uint32_t most_taken_ = 0;  // the highest such count since the last overload
+  uint32_t accepted_ = 0;       // messages accepted since second_began_
+  uint32_t most_accepted_ = 0;  // the highest such count since the last overload
 };
 
 }  // namespace skein::connectors

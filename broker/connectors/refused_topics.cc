@@ -27,8 +27,8 @@ RefusedTopics::RefusedTopics(const std::vector<mqtt::SubscribeEntry>& subscripti
     : one_topic_only_(subscriptions.size() == 1 && !routing::HasWildcard(subscriptions[0].filter)),
       window_(window) {}
 
-void RefusedTopics::OnTaken(std::string_view topic) {
-  KeepCommonLevels(topic, &taken_);
+void RefusedTopics::OnAccepted(std::string_view topic) {
+  KeepCommonLevels(topic, &accepted_);
   refused_.reset();
 }
 
@@ -44,7 +44,7 @@ void RefusedTopics::OnRefused(std::string_view topic) {
 // The last quarter of the window lets other messages in while room is being made.
 bool RefusedTopics::CrowdOutOthers(size_t waiting) const {
   if (one_topic_only_ || !refused_ || waiting < window_ - window_ / 4) return false;
-  return !several_refused_ || (taken_ && !taken_->starts_with(*refused_));
+  return !several_refused_ || (accepted_ && !accepted_->starts_with(*refused_));
 }
 
 }  // namespace skein::connectors

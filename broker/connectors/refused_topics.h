@@ -21,7 +21,7 @@ class RefusedTopics {
   // subscriptions: those of the connector's queue. window: see Spec.
   RefusedTopics(const std::vector<mqtt::SubscribeEntry>& subscriptions, size_t window);
 
-  void OnTaken(std::string_view topic);
+  void OnAccepted(std::string_view topic);
   void OnRefused(std::string_view topic);
   // True if so many messages wait behind one device's refused messages that other devices may soon
   // be blocked.
@@ -32,7 +32,7 @@ class RefusedTopics {
   const size_t window_;
   // The leading levels, each with its '/', that all accepted topics share, and those that all
   // refused topics share. Nullopt: there was no such topic yet.
-  std::optional<std::string> taken_;
+  std::optional<std::string> accepted_;
   std::optional<std::string> refused_;
   std::string first_refused_;
   bool several_refused_ = false;

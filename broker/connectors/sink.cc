@@ -117,7 +117,7 @@ void Sink::OnResults(Lane* lane, std::vector<Result> results, TimeMs now) {
   for (size_t i = 0; i < batch.size(); ++i) {
     Result& result = results[i];
     if (result.ok()) {
-      refused_topics_.OnTaken(batch[i].message->topic());
+      refused_topics_.OnAccepted(batch[i].message->topic());
       local_.tally().Add(Outcome::kSent);
       local_.tally().AddRows(result.rows);
       Finish(batch[i]);

@@ -23,7 +23,7 @@ size_t BusiestSecond(Pacer* pacer, TimeMs from, TimeMs until, TimeMs step) {
 
 void TakeAndOverload(Pacer* pacer, int messages, TimeMs now) {
   for (int i = 0; i < messages; ++i)
-    pacer->OnTaken(now);
+    pacer->OnAccepted(now);
   pacer->OnOverload(now);
 }
 
@@ -57,7 +57,7 @@ TEST(PacerTest, AnOverloadThatRecursHoldsTheRateLonger) {
 TEST(PacerTest, ABrokerThatSlowsToAHaltKeepsTheRateThatItHad) {
   Pacer pacer(Pacer::kUnlimited);
   for (int i = 0; i < 5'000; ++i)
-    pacer.OnTaken(10'000);
+    pacer.OnAccepted(10'000);
   TakeAndOverload(&pacer, 3, 20'000);
   EXPECT_EQ(pacer.rate(), 5'000U);
 }

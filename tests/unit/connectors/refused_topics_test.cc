@@ -12,7 +12,7 @@ using TopicList = std::initializer_list<const char*>;
 bool IsOneDevice(const char* filter, TopicList taken, TopicList refused, size_t waiting = 100) {
   RefusedTopics topics({{.filter = filter}}, /*window=*/100);
   for (const char* topic : taken)
-    topics.OnTaken(topic);
+    topics.OnAccepted(topic);
   for (const char* topic : refused)
     topics.OnRefused(topic);
   return topics.CrowdOutOthers(waiting);
