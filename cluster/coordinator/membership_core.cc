@@ -69,7 +69,7 @@ MembershipEffects MembershipCore::Step(Observation observation) {
     effects_.links = std::move(news.links);
     effects_.end_links = std::move(news.end_links);
     if (!rows.empty()) {
-      Tell(ShardEvent::kRows);
+      NotifyShards(ShardEvent::kRows);
       effects_.for_shards.back().rows = std::move(rows);
     }
     StepDrain();
@@ -94,13 +94,13 @@ MembershipEffects MembershipCore::TakeEffects() {
   return std::exchange(effects_, {});
 }
 
-void MembershipCore::Tell(ShardEvent kind, bool yes) {
+void MembershipCore::NotifyShards(ShardEvent kind, bool yes) {
   effects_.for_shards.emplace_back().kind = kind;
   effects_.for_shards.back().yes = yes;
 }
 
 void MembershipCore::End(Fate fate) {
-  if (fate != Fate::kLeft) Tell(ShardEvent::kLease);
+  if (fate != Fate::kLeft) NotifyShards(ShardEvent::kLease);
   counted_ = false;
   phase_ = NodePhase::kEnded;
   effects_.fate = fate;
@@ -154,7 +154,7 @@ void MembershipCore::FollowClocks() {
   if (std::exchange(clock_disputed_, disputed) == disputed) return;
   log_.Log(disputed ? LogLevel::kError : LogLevel::kInfo,
            disputed ? "cluster.clocks_disagree" : "cluster.clocks_agree");
-  if (phase_ == NodePhase::kServing) Tell(ShardEvent::kClocks, disputed);
+  if (phase_ == NodePhase::kServing) NotifyShards(ShardEvent::kClocks, disputed);
 }
 
 void MembershipCore::StepStarting() {
@@ -166,13 +166,13 @@ void MembershipCore::StepStarting() {
     phase_ = NodePhase::kServing;
     phase_since_ = member_at_ = now_;
     was_counted_ = counted_;
-    return Tell(ShardEvent::kAdmit, clock_disputed_);
+    return NotifyShards(ShardEvent::kAdmit, clock_disputed_);
   }
   if (now_ - started_at_ >= options_.evict_ms && !why.empty()) {
     if (now_ >= remind_at_) {
       log_.Log(LogLevel::kWarn, "cluster.join_waits", {{"why", why}});
       remind_at_ = now_ + 6 * kRemindMs;
-      Tell(ShardEvent::kRetire);
+      NotifyShards(ShardEvent::kRetire);
     }
     // A member takes no partition from a node that it is linked with.
     if (!has_role && rows_.counts().takeable > 0 && detector_.HearsAnyMember(state_))
@@ -214,7 +214,7 @@ void MembershipCore::StepServing() {
 void MembershipCore::ProbeLinks() {
   for (const NodeNumber peer :
        LinkLosses(self_, detector_.links(), state_).FindPeersToProbe(self_)) {
-    Tell(ShardEvent::kProbe);
+    NotifyShards(ShardEvent::kProbe);
     effects_.for_shards.back().node = peer;
     probe_at_ = now_ + options_.evict_ms;
   }
@@ -233,7 +233,7 @@ void MembershipCore::EnterAside(std::string why) {
 
 void MembershipCore::StepAside() {
   if (now_ >= retire_at_) {  // again and again: a client may have been between two shards
-    Tell(ShardEvent::kRetire);
+    NotifyShards(ShardEvent::kRetire);
     retire_at_ = now_ + kSecondMs;
   }
   const TimeMs waited = now_ - phase_since_;
@@ -254,7 +254,7 @@ void MembershipCore::StepDrain() {
   if (intent_ != Intent::kStay) stop_asked_at_ = std::min(stop_asked_at_, now_);
   if (intent_ < Intent::kDrain || rows_.counts().owned > 0) return;
   if (now_ >= retire_at_) {
-    Tell(ShardEvent::kRetire, /*yes=*/true);
+    NotifyShards(ShardEvent::kRetire, /*yes=*/true);
     retire_at_ = now_ + kSecondMs;
   }
   if (!emptied_ && serving_) return;

@@ -160,7 +160,7 @@ class MembershipCore {
   void ProbeLinks();
   void EnterAside(std::string why);
   void End(Fate fate);
-  void Tell(shard::PeerEvent::Kind kind, bool yes = false);
+  void NotifyShards(shard::PeerEvent::Kind kind, bool yes = false);
   void CheckInvariants() const;
   MembershipEffects TakeEffects();
 

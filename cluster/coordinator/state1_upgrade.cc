@@ -169,11 +169,11 @@ class DirectoryUpgrade {
       if (absl::Status status = upgrade_.store->Swap(text_, text); !status.ok()) return status;
       text_ = std::move(text);
     }
-    Tell(*taken);
+    LogClaim(*taken);
     return absl::OkStatus();
   }
 
-  void Tell(const std::vector<session::PartitionId>& taken) const {
+  void LogClaim(const std::vector<session::PartitionId>& taken) const {
     if (!taken.empty()) {
       upgrade_.log->Log(
           LogLevel::kError, "backup.partitions_taken",

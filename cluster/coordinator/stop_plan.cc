@@ -68,7 +68,7 @@ bool StopPlan::ExpectsPeer(const ClusterState& state) const {
 }
 
 // Kubernetes ends the pod whatever the node does, so the node only logs an error and still leaves.
-void StopPlan::TellIfQueuesExceed() {
+void StopPlan::LogIfQueuesExceedQuota() {
   if (std::exchange(queues_checked_, true)) return;
   const absl::Status fit = CheckQueuesFit(
       *queues_, [this](const std::string& node) { return !(*scale_)->Excludes(node); });
@@ -82,7 +82,7 @@ bool StopPlan::Step(const CoordinatorView& view, TimeMs now) {
   Logger& log = *options_.log;
   if (node.phase != NodePhase::kServing) return true;  // it has left, or has nothing to hand over
   if (!queues_) queues_ = node.queues;
-  if (leaves_ && scale_->ok()) TellIfQueuesExceed();
+  if (leaves_ && scale_->ok()) LogIfQueuesExceedQuota();
   if (options_.reads_scale && !scale_) return now >= last_deadline_;
   // Pods that `kubectl delete --cascade=orphan` has left behind stay, and take the only copies.
   const bool is_awaited = node.has_heirs && node.store_silent_ms == 0 && now < last_deadline_ &&

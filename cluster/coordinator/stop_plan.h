@@ -48,7 +48,7 @@ class StopPlan {
   bool IsRefused(const CoordinatorView& view) const;
   bool HasLastCopy(const ClusterState& state) const;
   bool ExpectsPeer(const ClusterState& state) const;
-  void TellIfQueuesExceed();
+  void LogIfQueuesExceedQuota();
 
   const StopOptions options_;
   const TimeMs last_deadline_;

@@ -19,7 +19,7 @@ void RouteCall::OnCompleted(Operation* operation, bool ok) {
   } else if (!ok) {
     End();
   } else if (operation == &read_ && !ended_) {
-    TakeFrame();
+    OnFrameRead();
   }
   Pump();
 }
@@ -42,7 +42,7 @@ void RouteCall::WriteFrame() {
   out_.Clear();
 }
 
-void RouteCall::TakeFrame() {
+void RouteCall::OnFrameRead() {
   link_->is.count_bytes(in_.ByteSizeLong(), 0);
   for (v1::RouteBatch& in : *in_.mutable_batches()) {
     shard::RouteBatch batch;

@@ -66,7 +66,7 @@ class RouteCall {
 
   void End();
   void WriteFrame();
-  void TakeFrame();
+  void OnFrameRead();
 
   Operation read_{this};
   Operation write_{this};

@@ -179,7 +179,7 @@ std::optional<UserLines> LinesOf(users::Import* import, std::ostream& err) {
                      "superusers or disabled users; use `skeinmqctl users import`");
     }
   }
-  if (!TellErrors(*import, err)) return std::nullopt;
+  if (!ReportErrors(*import, err)) return std::nullopt;
   for (const users::ImportedUser& each : import->users()) {
     const std::optional<users::User> user = import->Complete(each);
     if (!user) return Fail("a password cannot be hashed", err), std::nullopt;

@@ -89,7 +89,7 @@ void AddColumnFlag(CLI::App* command, UserList* list) {
       ->allow_extra_args(false);
 }
 
-bool TellErrors(const users::Import& import, std::ostream& err) {
+bool ReportErrors(const users::Import& import, std::ostream& err) {
   if (import.error_count() == 0) return true;
   for (const std::string& error : import.errors())
     Fail(error, err);
@@ -119,7 +119,7 @@ std::optional<users::Import> ReadUserList(const UserList& list, std::ostream& er
     if (!source.has_value()) return std::nullopt;
     import = users::ReadUsers(*source, settings);
   }
-  if (!TellErrors(*import, err)) return std::nullopt;
+  if (!ReportErrors(*import, err)) return std::nullopt;
   for (const std::string& note : import->notes())
     err << "skeinmqctl: note: " << note << "\n";
   const auto slow = std::ranges::count_if(import->users(), [&](const users::ImportedUser& user) {

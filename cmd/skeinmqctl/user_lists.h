@@ -40,7 +40,7 @@ void AddColumnFlag(CLI::App* command, UserList* list);
 
 std::optional<users::Import> ReadUserList(const UserList& list, std::ostream& err);
 // Prints the import's errors to `err`. Returns true if there are none.
-bool TellErrors(const users::Import& import, std::ostream& err);
+bool ReportErrors(const users::Import& import, std::ostream& err);
 
 // CSV with name and password. It is written before the users are, so that no password is lost.
 bool WriteSecrets(const users::Import& import, const std::string& output, std::ostream& out,

@@ -46,7 +46,7 @@ bool TryPassword(AskedNode& node, const users::Import& import, const std::string
 }
 
 // An imported hash stays as slow as it was. One of each kind is timed.
-void TellLoginCost(const users::Import& import, std::ostream& err) {
+void PrintLoginCost(const users::Import& import, std::ostream& err) {
   std::array<std::optional<double>, auth::PasswordHash::kKinds> seconds_of_kind;
   const size_t step = import.users().size() / 10'000 + 1;
   double seconds = 0;
@@ -147,7 +147,7 @@ bool SendAll(AskedNode& node, const users::Import& import, BatchSender* sender) 
   return sender->Flush();
 }
 
-int TellDryRun(AskedNode& node, const users::Import& import, const Preview& preview) {
+int PrintDryRun(AskedNode& node, const users::Import& import, const Preview& preview) {
   if (node.json) {
     node.out << JsonLine({{"users", import.users().size()},
                           {"existing", preview.existing.size()},
@@ -167,7 +167,7 @@ int ImportUsers(AskedNode& node, const BulkOptions& options) {
   std::optional<users::Import> import = ReadUserList(options.list, node.err);
   if (!import) return kExitProblem;
   if (!options.try_user.empty() && !TryPassword(node, *import, options.try_user)) return node.code;
-  TellLoginCost(*import, node.err);
+  PrintLoginCost(*import, node.err);
   BatchSender sender(node, options.overwrite);
   if (!options.dry_run && !sender.AwaitCurrent()) return node.code;
   const std::optional<Preview> preview = PreviewImport(node, options.overwrite, &*import);
@@ -181,7 +181,7 @@ int ImportUsers(AskedNode& node, const BulkOptions& options) {
     if (!options.dry_run) return node.Fail(why, kExitRefused);
     node.err << "skeinmqctl: note: " << why << "\n";
   }
-  if (options.dry_run) return TellDryRun(node, *import, *preview);
+  if (options.dry_run) return PrintDryRun(node, *import, *preview);
   const bool sent = SendAll(node, *import, &sender);
   const auto& sums = sender.sums();
   if (!sent) {

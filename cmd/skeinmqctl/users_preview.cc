@@ -38,11 +38,11 @@ class Previewer {
       if (!CheckTies()) return std::nullopt;
       CheckRoom((*first)["room"]);
     }
-    if (!TellErrors(import_, node_.err)) {
+    if (!ReportErrors(import_, node_.err)) {
       node_.code = kExitProblem;
       return std::nullopt;
     }
-    TellOfUsersWithoutRole(first->value("open_without_role", false));
+    WarnOfUsersWithoutRole(first->value("open_without_role", false));
     return std::move(preview_);
   }
 
@@ -155,7 +155,7 @@ class Previewer {
     check("bytes", bytes, "limits.max_user_bytes");
   }
 
-  void TellOfUsersWithoutRole(bool open) {
+  void WarnOfUsersWithoutRole(bool open) {
     const auto count = std::ranges::count_if(import_.users(), [&](const auto& each) {
       const std::optional<users::User> user = users::DecodeUser(each.name, each.value);
       return user && user->roles.empty() && user->rules.empty() && !user->superuser &&

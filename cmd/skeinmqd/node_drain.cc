@@ -8,7 +8,7 @@
 namespace skein {
 namespace {
 
-void TellShards(shard::Broker* broker, const shard::PeerEvent& event) {
+void NotifyShards(shard::Broker* broker, const shard::PeerEvent& event) {
   for (ShardId shard = 0; shard < broker->shards(); ++shard)
     broker->OnPeer(shard, {.kind = event.kind, .yes = event.yes, .until = event.until});
 }
@@ -30,7 +30,7 @@ cluster::NodeDrain::Seen See(const DrainParts& parts) {
 }  // namespace
 
 void PaceDrain(shard::Broker* broker, TimeMs deadline) {
-  TellShards(broker, cluster::DrainPaceEvent(broker->Now(), deadline, /*refuse_clients=*/false));
+  NotifyShards(broker, cluster::DrainPaceEvent(broker->Now(), deadline, /*refuse_clients=*/false));
 }
 
 void DrainNode(const DrainParts& parts, const sigset_t& signals, TimeMs signalled_at) {
@@ -46,7 +46,7 @@ void DrainNode(const DrainParts& parts, const sigset_t& signals, TimeMs signalle
     if (const auto scale = parts.scale == nullptr ? std::nullopt : parts.scale->TakeAnswer())
       drain.OnScale(*scale, parts.broker.Now());
     if (const auto event = drain.Step(See(parts), parts.broker.Now()))
-      TellShards(&parts.broker, *event);
+      NotifyShards(&parts.broker, *event);
     if (parts.coordinator != nullptr) parts.coordinator->Intend(drain.intent());
   } while (!drain.over() && PauseDrain(signals));
   drain.Abort(See(parts));

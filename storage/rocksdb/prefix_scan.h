@@ -27,7 +27,7 @@ class PrefixScan {
     options.fill_cache = false;
     iterator_.reset(database->db()->NewIterator(options, database->family(family)));
     iterator_->Seek(AsSlice(from.empty() ? prefix : from));
-    Look();
+    LoadKey();
   }
   PrefixScan(const PrefixScan&) = delete;
   PrefixScan& operator=(const PrefixScan&) = delete;
@@ -39,11 +39,11 @@ class PrefixScan {
   rocksdb::Status status() const { return iterator_->status(); }
   void Next() {
     iterator_->Next();
-    Look();
+    LoadKey();
   }
 
  private:
-  void Look() {
+  void LoadKey() {
     valid_ = iterator_->Valid();
     if (!valid_) return;
     key_ = iterator_->key().ToStringView();
