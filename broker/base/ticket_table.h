@@ -20,77 +20,77 @@ namespace skein {
 template <typename T>
 class TicketTable {
  public:
-  explicit TicketTable(uint64_t first) : next_(first), places_(kFewestPlaces) {}
+  explicit TicketTable(uint64_t first) : next_(first), slots_(kFewestSlots) {}
 
   // A new value, and its number.
   std::pair<uint64_t, T*> Add() {
-    if (size_ >= places_.size() / 4 * 3) Grow();
-    while (PlaceOf(next_).value.has_value())
+    if (size_ >= slots_.size() / 4 * 3) Grow();
+    while (SlotOf(next_).value.has_value())
       ++next_;
-    Place& place = PlaceOf(next_);
-    place.number = next_++;
+    Slot& slot = SlotOf(next_);
+    slot.number = next_++;
     ++size_;
-    return {place.number, &place.value.emplace()};
+    return {slot.number, &slot.value.emplace()};
   }
 
   // Null: the number has no value.
   T* Find(uint64_t number) {
-    Place& place = PlaceOf(number);
-    return place.number == number && place.value.has_value() ? &*place.value : nullptr;
+    Slot& slot = SlotOf(number);
+    return slot.number == number && slot.value.has_value() ? &*slot.value : nullptr;
   }
   bool Contains(uint64_t number) const {
-    const Place& place = places_[number & (places_.size() - 1)];
-    return place.number == number && place.value.has_value();
+    const Slot& slot = slots_[number & (slots_.size() - 1)];
+    return slot.number == number && slot.value.has_value();
   }
 
   void Erase(uint64_t number) {
     SKEIN_CHECK(Contains(number));
-    PlaceOf(number).value.reset();
-    if (--size_ == 0 && places_.size() > kKeptPlaces) places_ = std::vector<Place>(kKeptPlaces);
+    SlotOf(number).value.reset();
+    if (--size_ == 0 && slots_.size() > kKeptSlots) slots_ = std::vector<Slot>(kKeptSlots);
   }
 
   // Calls visit(number, value) in no order; visit must not add or erase.
   template <typename F>
   void ForEach(F visit) {
     if (size_ == 0) return;
-    for (Place& place : places_) {
-      if (place.value.has_value()) visit(place.number, *place.value);
+    for (Slot& slot : slots_) {
+      if (slot.value.has_value()) visit(slot.number, *slot.value);
     }
   }
   template <typename F>
   void ForEach(F visit) const {
     if (size_ == 0) return;
-    for (const Place& place : places_) {
-      if (place.value.has_value()) visit(place.number, *place.value);
+    for (const Slot& slot : slots_) {
+      if (slot.value.has_value()) visit(slot.number, *slot.value);
     }
   }
 
   size_t size() const { return size_; }
-  size_t places() const { return places_.size(); }
+  size_t slots() const { return slots_.size(); }
 
-  static constexpr size_t kKeptPlaces = 8'192;  // an empty table shrinks to this many slots
+  static constexpr size_t kKeptSlots = 8'192;  // an empty table shrinks to this many slots
 
  private:
-  static constexpr size_t kFewestPlaces = 16;
+  static constexpr size_t kFewestSlots = 16;
 
-  struct Place {
+  struct Slot {
     uint64_t number = 0;
     std::optional<T> value;
   };
 
-  Place& PlaceOf(uint64_t number) { return places_[number & (places_.size() - 1)]; }
+  Slot& SlotOf(uint64_t number) { return slots_[number & (slots_.size() - 1)]; }
 
   // Doubling causes no collisions: numbers that differ in their low bits still differ with one more
   // bit.
   [[gnu::noinline]] void Grow() {
-    std::vector<Place> old = std::exchange(places_, std::vector<Place>(places_.size() * 2));
-    for (Place& place : old) {
-      if (place.value.has_value()) PlaceOf(place.number) = std::move(place);
+    std::vector<Slot> old = std::exchange(slots_, std::vector<Slot>(slots_.size() * 2));
+    for (Slot& slot : old) {
+      if (slot.value.has_value()) SlotOf(slot.number) = std::move(slot);
     }
   }
 
   uint64_t next_;
-  std::vector<Place> places_;  // a power of two
+  std::vector<Slot> slots_;  // a power of two
   size_t size_ = 0;
 };
 

@@ -11,16 +11,16 @@ namespace skein::ctl {
 namespace {
 
 // Turns echo off for the object's lifetime, if standard input is a terminal.
-class Silence {
+class EchoOff {
  public:
-  Silence() {
+  EchoOff() {
     terminal_ = tcgetattr(STDIN_FILENO, &before_) == 0;
     if (!terminal_) return;
     termios now = before_;
     now.c_lflag &= ~static_cast<tcflag_t>(ECHO);
     tcsetattr(STDIN_FILENO, TCSAFLUSH, &now);
   }
-  ~Silence() {
+  ~EchoOff() {
     if (terminal_) tcsetattr(STDIN_FILENO, TCSAFLUSH, &before_);
   }
   bool terminal() const { return terminal_; }
@@ -33,18 +33,18 @@ class Silence {
 }  // namespace
 
 std::optional<std::string> AskPassword(std::ostream& err) {
-  const Silence silence;
+  const EchoOff echo_off;
   std::string password;
   std::string again;
   const auto read = [&](const char* prompt, std::string* line) {
-    if (silence.terminal()) err << prompt << std::flush;
+    if (echo_off.terminal()) err << prompt << std::flush;
     const bool good = std::getline(std::cin, *line).good() || !line->empty();
-    if (silence.terminal()) err << "\n";
+    if (echo_off.terminal()) err << "\n";
     if (!good) err << "skeinmqctl: no password was given\n";
     return good;
   };
   if (!read("Password: ", &password)) return std::nullopt;
-  if (!silence.terminal()) return DecodeSecret(password);  // a pipe on Windows adds CR and a BOM
+  if (!echo_off.terminal()) return DecodeSecret(password);  // a pipe on Windows adds CR and a BOM
   if (!read("Again: ", &again)) return std::nullopt;
   if (again == password) return password;
   err << "skeinmqctl: the two differ\n";

@@ -47,22 +47,22 @@ TEST(TicketTableTest, AgreesWithAMapThroughGrowthAndErasureInAnyOrder) {
 TEST(TicketTableTest, AValueThatStaysNeitherGrowsTheTableNorAnswersToAnotherNumber) {
   Table table(1);
   const uint64_t stays = AddNamed(&table);
-  const size_t places = table.places();
-  for (size_t step = 0; step < 100 * places; ++step)
+  const size_t slots = table.slots();
+  for (size_t step = 0; step < 100 * slots; ++step)
     table.Erase(AddNamed(&table));
-  EXPECT_EQ(table.places(), places);
+  EXPECT_EQ(table.slots(), slots);
   EXPECT_EQ(*table.Find(stays), "1");
-  EXPECT_EQ(table.Find(stays + places), nullptr);
+  EXPECT_EQ(table.Find(stays + slots), nullptr);
 }
 
 TEST(TicketTableTest, ReturnsItsMemoryAfterABurst) {
   Table table(1);
-  std::vector<uint64_t> numbers(2 * Table::kKeptPlaces);
+  std::vector<uint64_t> numbers(2 * Table::kKeptSlots);
   for (uint64_t& number : numbers)
     number = AddNamed(&table);
   for (const uint64_t number : numbers)
     table.Erase(number);
-  EXPECT_EQ(table.places(), Table::kKeptPlaces);
+  EXPECT_EQ(table.slots(), Table::kKeptSlots);
   EXPECT_GT(AddNamed(&table), numbers.back());
 }
 
