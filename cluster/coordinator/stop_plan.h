@@ -20,15 +20,15 @@ struct StopOptions {
   TimeMs drain_ms = 0;       // cluster.drain_timeout_ms
   TimeMs grace_ms = 0;       // cluster.grace_period; 0: not known
   bool reads_scale = false;  // OnScale() will be called
-  absl::Status may_leave;    // or why the node has to keep its place
+  absl::Status may_leave;    // OK, or why the node has to stay in the cluster
   Logger* log = nullptr;
 };
 
 class StopPlan {
  public:
-  // Of the grace period, for closing the store.
+  // The part of the grace period that is reserved for closing the store.
   static constexpr TimeMs kExitMs = 5'000;
-  // When nobody is likely to take over: how long the node tries all the same.
+  // How long the node tries to hand over when no other node is likely to take over.
   static constexpr TimeMs kBriefMs = 2'000;
 
   // now: when the signal came.
@@ -38,23 +38,23 @@ class StopPlan {
   // For MembershipCore::Intend().
   Intent intent() const { return leaves_ ? Intent::kLeave : Intent::kStop; }
   // True: waiting for partitions and copies is over.
-  bool Step(const Standing& standing, TimeMs now);
+  bool Step(const CoordinatorView& view, TimeMs now);
   // Other nodes go on, and can take this one's clients.
   bool others_stay() const { return all_stop_at_ == kNever; }
   // The end of an ordinary drain.
   TimeMs deadline() const { return deadline_; }
 
  private:
-  bool IsRefused(const Standing& standing) const;
+  bool IsRefused(const CoordinatorView& view) const;
   bool HasLastCopy(const ClusterState& state) const;
   bool ExpectsPeer(const ClusterState& state) const;
-  void TellIfQueuesExceed();
+  void LogIfQueuesExceedQuota();
 
   const StopOptions options_;
   const TimeMs last_deadline_;
   const TimeMs deadline_;
   std::optional<absl::StatusOr<Scale>> scale_;
-  std::optional<QueueLoads> queues_;  // before a partition has moved
+  std::optional<QueueLoads> queues_;  // the queue loads before any partition was handed over
   bool queues_checked_ = false;
   bool retried_ = false;
   bool leaves_ = false;

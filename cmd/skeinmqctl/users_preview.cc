@@ -33,16 +33,16 @@ class Previewer {
     if (!first) return std::nullopt;
     preview_.total = first->value("total", uint64_t{0});
     if (!CheckRoles() || !FindExisting()) return std::nullopt;
-    // A node of release 25255be tells of no room, and lists no ties.
+    // A node of release 25255be reports no free room, and cannot list users by client id.
     if (first->contains("room")) {
       if (!CheckTies()) return std::nullopt;
       CheckRoom((*first)["room"]);
     }
-    if (!TellErrors(import_, node_.err)) {
+    if (!ReportErrors(import_, node_.err)) {
       node_.code = kExitProblem;
       return std::nullopt;
     }
-    TellOfUsersWithoutRole(first->value("open_without_role", false));
+    WarnOfUsersWithoutRole(first->value("open_without_role", false));
     return std::move(preview_);
   }
 
@@ -127,7 +127,7 @@ class Previewer {
     });
   }
 
-  // The bytes are a few less than the node will count.
+  // The estimate of the bytes is slightly below what the node will count.
   void CheckRoom(const users::Json& room) {
     constexpr size_t kLeastHashBytes = 48;
     constexpr size_t kLeastEntryBytes = 4;
@@ -138,7 +138,7 @@ class Previewer {
       if (Exists(user)) continue;
       bytes += kLeastEntryBytes + user.name.size() + user.value.size();
       if (!user.password.empty())
-        bytes += import_.TakesSlowHash(user) ? kLeastHashBytes : quick_bytes;
+        bytes += import_.NeedsSlowHash(user) ? kLeastHashBytes : quick_bytes;
     }
     for (const auto& [name, role] : import_.roles()) {
       if (!existing_roles_.contains(name))
@@ -155,7 +155,7 @@ class Previewer {
     check("bytes", bytes, "limits.max_user_bytes");
   }
 
-  void TellOfUsersWithoutRole(bool open) {
+  void WarnOfUsersWithoutRole(bool open) {
     const auto count = std::ranges::count_if(import_.users(), [&](const auto& each) {
       const std::optional<users::User> user = users::DecodeUser(each.name, each.value);
       return user && user->roles.empty() && user->rules.empty() && !user->superuser &&
