@@ -16,6 +16,7 @@ ROOT = pathlib.Path(__file__).resolve().parents[2]
 PATIENCE = 60
 # A reader takes some seconds to get to the next command; the test waits until the nodes have taken their shares.
 SHARED = 'until skeinmqctl cluster status | grep -q "self  84"; do sleep 0.2; done\n'
+NOTICED = 'until skeinmqctl cluster status | grep -q "offline  down"; do sleep 0.2; done'
 CMAKE = """#!/bin/sh
 [ "$1" = --build ] || exit 0
 for program in skeinmqd skeinmqctl; do
@@ -58,7 +59,7 @@ class Reader:
         else:
             if commands == "skeinmqctl cluster status\n":
                 self.second.paste(SHARED, PATIENCE)
-            self.second.paste(commands, PATIENCE)
+            self.second.paste(commands.replace("sleep 3", NOTICED), PATIENCE)
             self.second.wait_shown(output, PATIENCE)
 
     def leave(self):
