@@ -26,7 +26,7 @@ from connectors import Site, example  # noqa: E402
 from databases import PgBouncer, Postgres, Schema, table_of_the_manual  # noqa: E402
 
 CLIENTS, WINDOW = 8, 100
-GOOD = b'{"t": 21.5, "quality": "good", "note": "'.ljust(62, b"x") + b'"}'
+GOOD = b'{"temperature": 21.5, "note": "'.ljust(62, b"x") + b'"}'
 BAD = GOOD.replace(b"21.5", b"-999")
 PUBACK_BYTES = 4
 
@@ -38,7 +38,7 @@ def cpu_seconds(site: Site) -> float:
 def flood(site: Site, count: int, bad_of_100: int) -> None:
     """The packets are made beforehand and the answers are not decoded, so this takes little of the cores."""
     sockets = [site.join("", version=4, clean=True).socket for _ in range(CLIENTS)]
-    bursts = [b"".join(wire.publish(4, f"plant/{client}/telemetry", BAD if number < bad_of_100 else GOOD, 1, number + 1)
+    bursts = [b"".join(wire.publish(4, f"fleet/{client}/telemetry", BAD if number < bad_of_100 else GOOD, 1, number + 1)
                        for number in range(WINDOW)) for client in range(CLIENTS)]
     answers = [each.makefile("rb") for each in sockets]
     for _ in range(count // (CLIENTS * WINDOW)):
@@ -70,7 +70,7 @@ def rate(folder: pathlib.Path, db: Schema, count: int, bad_of_100: int = 0, **fi
 def p99_at_1000_a_second(site: Site, seconds: int) -> float:
     """Milliseconds until ten messages that are sent together are acknowledged."""
     connection = site.join("", version=4, clean=True).socket
-    burst = b"".join(wire.publish(4, f"plant/{number}/telemetry", GOOD, 1, number + 1) for number in range(10))
+    burst = b"".join(wire.publish(4, f"fleet/{number}/telemetry", GOOD, 1, number + 1) for number in range(10))
     answers, waits, began = connection.makefile("rb"), [], time.monotonic()
     for turn in range(seconds * 100):
         time.sleep(max(0.0, began + turn / 100 - time.monotonic()))
@@ -97,7 +97,7 @@ def silent_server(folder: pathlib.Path) -> None:
     with socket.create_server(("127.0.0.1", 0)) as silent:
         connector = example("postgres.md", url=f"postgresql://mq@127.0.0.1:{silent.getsockname()[1]}/x", password="x", concurrency=1)
         with Site(folder / "silent", connector) as site:
-            site.guest().publish("plant/7/telemetry", GOOD, qos=1)
+            site.guest().publish("fleet/7/telemetry", GOOD, qos=1)
             with silent.accept()[0]:
                 began = time.monotonic()
                 site.reconfigure({**connector, "batch": 7})

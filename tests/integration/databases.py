@@ -52,7 +52,7 @@ def freeze(process):
 
 
 def table_of_the_manual(number):
-    return re.findall(r"^```sql\n(.*?)^```", (DOCS / "postgres.md").read_text(), re.M | re.S)[number]
+    return re.findall(r"^CREATE TABLE .*?;", (DOCS / "postgres.md").read_text(), re.M | re.S)[number]
 
 
 class OwnFolderServer(Server):

@@ -4,6 +4,7 @@ import base64
 import contextlib
 import json
 import os
+import re
 import socket
 import subprocess
 import time
@@ -12,7 +13,7 @@ import mqtt_wire as wire
 import pytest
 import yaml
 from admin_document import api
-from connectors import Site, example, write_config
+from connectors import DOCS, Site, example, write_config
 from databases import PASSWORD, PgBouncer, Postgres, Schema, publish_all, table_of_the_manual
 from mqtt_client import DEADLINE
 from secure import Certificates
@@ -67,22 +68,37 @@ def in_one_batch(site):
 
 
 def test_the_first_example_and_what_a_device_sends_stays_data(tmp_path, db):
-    good, attack = '{"t": 21.5, "quality": "good"}', "7'); DROP TABLE readings; --\\\"$1"
+    good, attack = '{"temperature": 21.5}', "7'); DROP TABLE readings; --\\\"$1"
     with Site(tmp_path, {**recipe(db, 0), "password": "${secret:db}"}, secrets={"db": PASSWORD}) as site:
-        attempt = ["connectors", "try", "readings", "--topic", "plant/7/telemetry", "--message"]
+        attempt = ["connectors", "try", "readings", "--topic", "fleet/7/telemetry", "--message"]
         assert site.control(*attempt, good) == "rows: 1 (rolled back)\n"
         assert "writes no row" in site.control(*attempt, '{"temp": 21.5}')
         assert not db.ask("TABLE readings")
-        publish_all(site, [("plant/8/telemetry", '{"t": "warm"}')])
+        publish_all(site, [("fleet/8/telemetry", '{"temperature": "warm"}')])
         site.wait(sent=1, rows=0, warning=says("writes no rows"))
         assert "writes no rows" in site.control("connectors", "list") and "connector.no_rows" in site.running.log()
-        publish_all(site, [("plant/7/telemetry", good), (f"plant/{attack}/telemetry", good),
-                           ("plant/9/telemetry", '1},{"topic": "plant/7/telemetry", "payload": ' + good)])
+        publish_all(site, [("fleet/7/telemetry", good), (f"fleet/{attack}/telemetry", good),
+                           ("fleet/9/telemetry", '1},{"topic": "fleet/7/telemetry", "payload": ' + good)])
         site.wait(state="running", sent=4, rows=2, dead=0, warning=None)
         assert db.ask("SELECT device, celsius, abs(extract(epoch FROM now() - time)) < 600 FROM readings ORDER BY device") == [
             ("7", 21.5, True), (attack, 21.5, True)]
         assert site.control("connectors", "list").split()[4:6] == ["SENT", "ROWS"]
         assert metrics.value(site.running, "skeinmq_connector_rows_total", connector="readings") == 2
+
+
+def test_the_role_of_the_manual_has_the_rights_for_each_recipe(tmp_path, server):
+    page = (DOCS / "postgres.md").read_text()
+    *statements, hypertable = re.findall(r"^```sql\n(.*?)^```", page, re.M | re.S)
+    assert "timescaledb" in hypertable
+    server.ask("CREATE DATABASE fleet")
+    server.ask("".join(statements), "fleet")
+    login = {"url": example("postgres.md")["url"].replace("127.0.0.1", f"127.0.0.1:{server.port}"), "password": "${secret:db}"}
+    connectors = [example("postgres.md", number, **login) for number in range(len(statements))]
+    with Site(tmp_path, *connectors, secrets={"db": "change-me"}, presence={"events": True}) as site:
+        site.join("sensor-1").publish("fleet/sensor-1/telemetry", '{"temperature": 21.5, "samples": [1.5]}', qos=1)
+        for connector in connectors:
+            site.wait(connector["name"], state="running", rows=1, dead=0)
+        assert server.ask(re.search(r"psql fleet -Atc '(.*)'", page).group(1), "fleet") == [("sensor-1", 21.5)]
 
 
 def test_the_archive_has_every_payload_exactly(tmp_path, db):
@@ -92,28 +108,28 @@ def test_the_archive_has_every_payload_exactly(tmp_path, db):
     with Site(tmp_path, recipe(db, 1)) as site:
         device = site.join("pump")
         for payload in payloads:
-            device.publish("plant/a", payload, qos=1, props=[(wire.USER_PROPERTY, ("k", "v")), (wire.CONTENT_TYPE, "x/y")])
+            device.publish("fleet/a", payload, qos=1, props=[(wire.USER_PROPERTY, ("k", "v")), (wire.CONTENT_TYPE, "x/y")])
         site.wait(sent=len(payloads), dead=0)
         assert [(bytes(exact), value) for exact, value in db.ask("SELECT payload_bytes, payload FROM archive ORDER BY id")] == [
             *payloads.items()]
         assert db.ask("SELECT DISTINCT topic, retain, client_id, username, content_type, user_properties FROM archive") == [
-            ("plant/a", False, "pump", None, "x/y", [["k", "v"]])]
+            ("fleet/a", False, "pump", None, "x/y", [["k", "v"]])]
 
 
 def test_the_last_value_is_neither_refused_in_a_batch_nor_overwritten_by_a_replay(tmp_path, db):
     with Site(tmp_path, recipe(db, 2)) as site:
         db.ask("ALTER TABLE last_values ADD CONSTRAINT not_yet CHECK (value->>'v' <> 'old')")
-        publish_all(site, [("plant/0/telemetry", '{"v": "old"}')])
+        publish_all(site, [("fleet/0/telemetry", '{"v": "old"}')])
         site.wait(dead_letters=1)
         db.ask("ALTER TABLE last_values DROP CONSTRAINT not_yet")
         with in_one_batch(site):
-            publish_all(site, [(f"plant/{number % 3}/telemetry", json.dumps({"v": number})) for number in range(300)])
+            publish_all(site, [(f"fleet/{number % 3}/telemetry", json.dumps({"v": number})) for number in range(300)])
         retried = site.wait(sent=300)["retried"]
         site.control("connectors", "replay", "last-values")
         site.wait(sent=301, dead_letters=0)
         assert db.ask("SELECT device, value->'v' FROM last_values ORDER BY 1") == [("0", 297), ("1", 298), ("2", 299)] and retried == 0
         # An index entry has at most 2,704 bytes.
-        publish_all(site, [(f"plant/{os.urandom(1600).hex()}/telemetry", "{}"), ("plant/3/telemetry", "{}")])
+        publish_all(site, [(f"fleet/{os.urandom(1600).hex()}/telemetry", "{}"), ("fleet/3/telemetry", "{}")])
         site.wait(state="running", sent=302, dead_letters=1)
         assert letters(site)[0]["reason"].startswith("54000: ")
 
@@ -122,7 +138,7 @@ def test_an_array_as_rows_and_who_is_online(tmp_path, db):
     with Site(tmp_path, recipe(db, 3), recipe(db, 4), presence={"events": True}) as site:
         device = site.join("pump")
         for payload in ('{"samples": [1.5, "x", 1.7]}', '{"samples": 3}'):
-            device.publish("plant/7/samples", payload, qos=1)
+            device.publish("fleet/7/telemetry", payload, qos=1)
         for _ in range(3):
             site.join("flapping").disconnect()
         site.wait("samples", sent=2, rows=2, dead=0)
@@ -135,7 +151,7 @@ def test_an_array_as_rows_and_who_is_online(tmp_path, db):
 def test_a_missing_partition_makes_dead_letters_that_can_be_replayed(tmp_path, db):
     db.ask(table_of_the_manual(0).replace(";", " PARTITION BY RANGE (time)"))
     with Site(tmp_path, example("postgres.md", **db.login)) as site:
-        publish_all(site, [("plant/7/telemetry", '{"t": 1, "quality": "good"}')] * 30)
+        publish_all(site, [("fleet/7/telemetry", '{"temperature": 1}')] * 30)
         site.wait(state="running", dead_letters=30)
         assert letters(site)[0]["reason"].startswith("23514: ")
         db.ask("CREATE TABLE always PARTITION OF readings FOR VALUES FROM (MINVALUE) TO (MAXVALUE)")
