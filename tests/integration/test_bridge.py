@@ -45,18 +45,18 @@ def test_the_example_of_the_documents_with_tls_and_a_password(tmp_path):
     cert, key = tls.issue("plant7")
     right = example("bridge.md", url=f"mqtts://localhost:{secure}", ca_file=tls.ca, cert_file=cert, key_file=key)
     with remote, Site(tmp_path, {**right, "url": f"mqtts://127.0.0.2:{secure}"}, secrets={"head-office": "wrong"}) as site:
-        far, near = guest(remote, "+/sensors/#", user="plant7", password=b"secret"), guest(site, "commands/#", qos=2)
-        guest(site).publish("sensors/1", b"x" * 300_000, qos=1, props=[(wire.CONTENT_TYPE, "t"), (wire.MESSAGE_EXPIRY, 900)])
+        far, near = guest(remote, "+/fleet/+/telemetry", user="plant7", password=b"secret"), guest(site, "fleet/+/commands", qos=2)
+        guest(site).publish("fleet/1/telemetry", b"x" * 300_000, qos=1, props=[(wire.CONTENT_TYPE, "t"), (wire.MESSAGE_EXPIRY, 900)])
         site.wait(state="failing", last_error=lambda why: "IP address mismatch" in why)
         site.reconfigure({**right, "ca_file": ""})
         site.wait(state="failing", last_error=lambda why: "verify failed" in why and "mismatch" not in why)
         site.reconfigure(right)
         site.wait(state="failing", last_error="CONNECT is refused: Not authorized")
         site.set_secret("head-office", "secret")
-        got = far.take(topic="plant7/sensors/1", payload=b"x" * 300_000)
+        got = far.take(topic="plant7/fleet/1/telemetry", payload=b"x" * 300_000)
         assert wire.value_of(got, wire.CONTENT_TYPE) == "t" and 600 < wire.value_of(got, wire.MESSAGE_EXPIRY) <= 900
-        far.publish("plant7/commands/stop", b"now", qos=2)
-        near.take(topic="commands/stop", payload=b"now", qos=2)
+        far.publish("plant7/fleet/1/commands", b"now", qos=2)
+        near.take(topic="fleet/1/commands", payload=b"now", qos=2)
 
 
 @both_versions

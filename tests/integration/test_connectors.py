@@ -47,14 +47,14 @@ def test_the_example_of_the_documents_sends_signed_batches(tmp_path, web):
     with Site(tmp_path, example("webhooks.md", url=web.url), secrets=secrets) as site:
         site.control("connectors", "pause", "crm")
         guest = site.guest()
-        guest.publish("plant/7/alarm", b'{"a": [1]}', qos=2, retain=True, props=[(wire.USER_PROPERTY, ("k", "v"))])
-        guest.publish("plant/7/alarm", 'ä "text"'.encode(), qos=0)
-        guest.publish("plant/7/alarm", b"\xff", qos=1)
+        guest.publish("fleet/7/telemetry", b'{"a": [1]}', qos=2, retain=True, props=[(wire.USER_PROPERTY, ("k", "v"))])
+        guest.publish("fleet/7/telemetry", 'ä "text"'.encode(), qos=0)
+        guest.publish("fleet/7/telemetry", b"\xff", qos=1)
         site.wait(queued_messages=2)
         site.control("connectors", "resume", "crm")
         site.wait(sent=3, queued_messages=0)
         first, second, third = web.taken()
-        assert (first["topic"], first["payload"], first["retain"]) == ("plant/7/alarm", {"a": [1]}, True)
+        assert (first["topic"], first["payload"], first["retain"]) == ("fleet/7/telemetry", {"a": [1]}, True)
         assert (first["user_properties"], second["payload"], third["payload_base64"]) == ([["k", "v"]], 'ä "text"', "/w==")
         (request,) = web.requests
         signed = f"{request.headers['webhook-id']}.{request.headers['webhook-timestamp']}.".encode() + request.body
@@ -62,7 +62,7 @@ def test_the_example_of_the_documents_sends_signed_batches(tmp_path, web):
         assert request.headers["Authorization"] == "Bearer hush-token"
         assert "hush" not in site.control("config") + site.control("connectors", "show", "crm") + site.running.log()
         assert metrics.value(site.running, "skeinmq_connector_messages_total", connector="crm", result="sent") == 3
-        assert "$connector/crm" in site.control("explain", "plant/7/alarm")
+        assert "$connector/crm" in site.control("explain", "fleet/7/telemetry")
 
 
 def test_raw_requests_and_templates(tmp_path, web):

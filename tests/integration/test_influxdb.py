@@ -22,12 +22,12 @@ def influx(tmp_path_factory):
 
 
 def reading(device, celsius, state):
-    return f"plant/{device}/telemetry", json.dumps({"t": celsius, "s": state})
+    return f"fleet/{device}/telemetry", json.dumps({"temperature": celsius, "state": state})
 
 
 def test_1000_messages_of_one_topic_at_once_are_1000_points(tmp_path, influx):
     with Site(tmp_path, example("influxdb.md", url=influx.write_url("many")), secrets=SECRETS) as site:
-        shown = site.control("connectors", "try", "influx", "--topic", "plant/hall 7/telemetry", "--message", '{"t": 21.5, "s": "ok"}')
+        shown = site.control("connectors", "try", "influx", "--topic", "fleet/hall 7/telemetry", "--message", '{"temperature": 21.5}')
         assert shown.startswith('readings,device=hall\\ 7 celsius=21.5,state="ok" 1') and shown.count("\n") == 1
         publish_all(site, (reading(7, number, "ok") for number in range(1000)))
         site.wait(state="failing", last_error="HTTP 404", dead=0)
@@ -42,7 +42,7 @@ def test_no_device_writes_another_point_tag_or_field(tmp_path, influx):
     good = [reading(text, 1, text) for text in texts] + [reading("slash", "2.5", "ends with \\"), reading("empty", 1e-7, "")]
     forged = "\nreadings,device=4 celsius=99"
     bad = [reading(3, 1, forged), reading(forged, 1, ""), reading("a\\", 1, ""), reading("a\\,b=c", 1, ""), reading("", 1, ""),
-           reading(3, "1,x=2", ""), reading(3, "NaN", ""), reading(3, None, ""), reading(3, "1e999", ""), ("plant/3/telemetry", b"\xff")]
+           reading(3, "1,x=2", ""), reading(3, "NaN", ""), reading(3, None, ""), reading(3, "1e999", ""), ("fleet/3/telemetry", b"\xff")]
     with Site(tmp_path, example("influxdb.md", url=influx.write_url("hostile")), secrets=SECRETS) as site:
         site.control("connectors", "pause", "influx")
         publish_all(site, [*bad, *good, *[reading(3, "1e999", "")] * 25, reading("last", 1, "")])  # InfluxDB itself refuses these
@@ -53,7 +53,7 @@ def test_no_device_writes_another_point_tag_or_field(tmp_path, influx):
         assert [(row["device"], row["celsius"], row["state"]) for row in rows] == [
             *((text, 1, text) for text in texts), ("slash", 2.5, "ends with \\"), ("empty", 1e-7, ""), ("last", 1, "")]
         reasons = {each["reason"] for each in api(site.running, "/api/v1/connectors/influx/dead", limit=100)["messages"]}
-        assert {"${payload.t} is not a number", "${payload.s} has a line break or is not UTF-8"} <= reasons
+        assert {"${payload.temperature} is not a number", "${payload.state} has a line break or is not UTF-8"} <= reasons
 
 
 @pytest.mark.slow

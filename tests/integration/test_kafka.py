@@ -38,7 +38,7 @@ def kafka(own_network, certificates, tmp_path_factory):  # noqa: F811
 
 def test_the_example_of_the_documents_waits_for_its_topic(tmp_path, kafka):
     with Site(tmp_path, example("kafka.md", brokers=[kafka.brokers], headers={"unit": "${payload.unit:-none}"})) as site:
-        site.guest().publish("plant/21/telemetry", b'{"unit": "K"}', qos=1,
+        site.guest().publish("fleet/21/telemetry", b'{"unit": "K"}', qos=1,
                              props=[(wire.USER_PROPERTY, pair) for pair in (("k", "v"), ("mqtt.topic", "forged"))])
         published = time.time()
         site.wait(state="failing", last_error=lambda why: why.startswith("topic telemetry: "))
@@ -47,14 +47,14 @@ def test_the_example_of_the_documents_waits_for_its_topic(tmp_path, kafka):
         (record,) = kafka.records("telemetry")
         assert (record.key(), record.value()) == (b"21", b'{"unit": "K"}') and record.timestamp()[1] / 1000 < published + 1
         assert record.partition() == (-973932308 & 0x7FFFFFFF) % 3, "murmur2 of the key, as Java's clients have it"
-        assert [each for each in record.headers() if each[0] != "mqtt.id"] == [("mqtt.topic", b"plant/21/telemetry"), ("unit", b"K"),
+        assert [each for each in record.headers() if each[0] != "mqtt.id"] == [("mqtt.topic", b"fleet/21/telemetry"), ("unit", b"K"),
                                                                                ("k", b"v")]
 
 
 def test_the_publisher_in_key_and_headers(tmp_path, kafka):
     kafka.create("by-client")
     with Site(tmp_path, example("kafka.md", brokers=[kafka.brokers], topic="by-client", key="${client_id}", publisher=True)) as site:
-        site.join("pump").publish("plant/21/telemetry", b"1", qos=1, props=[(wire.USER_PROPERTY, ("mqtt.username", "forged"))])
+        site.join("pump").publish("fleet/21/telemetry", b"1", qos=1, props=[(wire.USER_PROPERTY, ("mqtt.username", "forged"))])
         site.wait(sent=1)
         (record,) = kafka.records("by-client")
         assert (record.key(), record.headers()[2:]) == (b"pump", [("mqtt.client_id", b"pump")])
@@ -117,20 +117,20 @@ def test_one_invalid_record_does_not_hold_up_its_batch(tmp_path, kafka):
 
 
 def test_the_example_that_consumes(tmp_path, kafka):
-    kafka.create("setpoints")
-    connector, producer = example("kafka.md", 1, brokers=[kafka.brokers]), kafka.producer()
+    kafka.create("commands")
+    connector, producer = example("kafka.md", 1, brokers=[kafka.brokers], retain=True), kafka.producer()
     with Site(tmp_path, connector) as site:
         device = site.guest()
-        device.subscribe("devices/#", qos=1)
-        producer.produce("setpoints", b"no key")
-        producer.produce("setpoints", b"21.5", key=b"pump-17", headers={"unit": b"C", "raw": b"\xff"})
-        got = dict(wire.values_of(device.take(topic="devices/pump-17/setpoint", payload=b"21.5"), wire.USER_PROPERTY))
+        device.subscribe("fleet/#", qos=1)
+        producer.produce("commands", b"no key")
+        producer.produce("commands", b"21.5", key=b"pump-17", headers={"unit": b"C", "raw": b"\xff"})
+        got = dict(wire.values_of(device.take(topic="fleet/pump-17/commands", payload=b"21.5"), wire.USER_PROPERTY))
         assert (got["unit"], got["raw"], got["kafka.key"]) == ("C", "ff", "pump-17")
         site.wait(received=1, dead_letters=1)
-        site.reconfigure({**connector, "topic": "devices/${key:-all}/setpoint"})
+        site.reconfigure({**connector, "topic": "fleet/${key:-all}/commands"})
         site.wait(state="running", received=0)
-        site.control("connectors", "replay", "setpoints")
-        device.take(topic="devices/all/setpoint", payload=b"no key")  # and nothing again: it was committed
+        site.control("connectors", "replay", "commands")
+        device.take(topic="fleet/all/commands", payload=b"no key")  # and nothing again: it was committed
 
 
 def consumer(kafka, group, topics, name="in", **fields):
