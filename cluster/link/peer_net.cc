@@ -441,8 +441,8 @@ std::vector<std::optional<admin::Response>> PeerNet::Ask(
   return impl_->Ask(nodes, request, ms);
 }
 
-void PeerNet::StopAnswering() {
-  impl_->StopAnswering();
+void PeerNet::BeginStop() {
+  impl_->BeginStop();
 }
 
 void PeerNet::Stop() {

@@ -166,8 +166,9 @@ class PeerNet final : public shard::Peers {
   std::vector<std::optional<admin::Response>> Ask(const std::vector<shard::NodeNumber>& nodes,
                                                   const admin::Request& request, int ms) const;
 
-  // No question is answered from now on. Stop() does it, too.
-  void StopAnswering();
+  // Before the shards stop: from now on no question is answered, and no new link is made. A peer
+  // would take that for a link that was broken while this node served clients.
+  void BeginStop();
 
   // The peers there are. Any thread.
   std::vector<LinkFigures> Figures() const;

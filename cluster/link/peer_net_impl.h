@@ -75,7 +75,10 @@ class PeerNet::Impl {
   std::vector<NodeNumber> Linked();
   std::vector<std::optional<admin::Response>> Ask(const std::vector<NodeNumber>& nodes,
                                                   const admin::Request& request, int ms);
-  void StopAnswering() { desk_.Stop(); }
+  void BeginStop() {
+    makes_links_ = false;
+    desk_.Stop();
+  }
   std::vector<LinkFigures> Figures();
   void SetState(uint64_t version, std::string text);
   void SetReport(NodeReport report) {
@@ -255,7 +258,7 @@ class PeerNet::Impl {
   void DialDue(TimeMs now);
   // It is for this node to dial, and there is neither a link nor an attempt.
   bool MustDial(const Peer& peer) const {
-    return !peer.member.node.empty() && peer.member.number > options_.self &&
+    return makes_links_ && !peer.member.node.empty() && peer.member.number > options_.self &&
            peer.stream == nullptr && peer.dialing == nullptr;
   }
   void Dial(Peer* peer, TimeMs now);
@@ -276,6 +279,7 @@ class PeerNet::Impl {
   std::unique_ptr<StreamServer> server_;
   std::unique_ptr<Door> door_;
   QuestionDesk desk_;
+  std::atomic<bool> makes_links_{true};
   std::mutex mutex_;
   std::condition_variable wake_;
   std::deque<Posted> posted_;

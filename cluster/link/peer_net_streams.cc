@@ -329,6 +329,10 @@ void PeerNet::Impl::TakePing(v1::Ping& ping, StreamState* state) {
 }
 
 void PeerNet::Impl::OnHello(Stream* stream, StreamState* state, const v1::Hello& hello) {
+  if (!makes_links_) {
+    Lost(stream, state, {});
+    return stream->End();
+  }
   int node = -1;
   std::string why =
       WhyRefuse(options_, numbers_, digest_, hello, state->ours ? state->node : -1, &node);

@@ -119,7 +119,7 @@ class Clustering final : public cluster::VersionPeers {
   // As admin::Peers has it.
   admin::PeerAnswers Ask(const admin::Request& request, const std::string& node) const;
   // Before the broker stops.
-  void StopAnswering() { net_->StopAnswering(); }
+  void BeginStop() { net_->BeginStop(); }
 
   absl::Status StartDrain();
   absl::Status StartLeave();

@@ -434,7 +434,7 @@ void Node::WaitAndStop() {
   if (cluster_ != nullptr) cluster_->Drain(signals_, signalled_at);
   watchdog_.reset();
   admin_.Stop();
-  if (cluster_ != nullptr) cluster_->StopAnswering();
+  if (cluster_ != nullptr) cluster_->BeginStop();
   broker_->Stop();
   if (cluster_ != nullptr) cluster_->Stop();
   security_.Stop();

@@ -25,6 +25,19 @@ std::string FreeAddress() {
   return "127.0.0.1:" + std::to_string(listener->endpoint().port);
 }
 
+// Counts the ends of attempts to make a link.
+class LinkLog : public Logger {
+ public:
+  std::atomic<int> made{0};
+  std::atomic<int> failed{0};
+
+ protected:
+  void Write(LogLevel, std::string_view event, std::initializer_list<LogField>) override {
+    if (event == "peer.up") ++made;
+    if (event == "peer.unreachable") ++failed;
+  }
+};
+
 class QuestionsTest : public testing::Test {
  protected:
   QuestionsTest() : members_{{"a", FreeAddress(), 0}, {"b", FreeAddress(), 1}} {}
@@ -52,7 +65,7 @@ class QuestionsTest : public testing::Test {
   }
 
   const net::Clock clock_;
-  NullLogger log_;
+  LinkLog log_;
   std::vector<Member> members_;
   std::string peer_domain_;
 };
@@ -127,6 +140,19 @@ TEST_F(QuestionsTest, APeerWithAnOutdatedAddressIsFoundByNameAndKeepsThatLink) {
   EXPECT_EQ(a->Links().front().up_since, up_since);
 }
 
+TEST_F(QuestionsTest, ANodeThatStopsTakesNoNewLink) {
+  const auto b = Start(1, Echo);
+  const auto a = Start(0, Echo);
+  while (log_.made < 2)
+    std::this_thread::sleep_for(std::chrono::milliseconds(5));
+  log_.failed = 0;
+  b->BeginStop();
+  a->End(1);
+  while (log_.made == 2 && log_.failed == 0)
+    std::this_thread::sleep_for(std::chrono::milliseconds(5));
+  EXPECT_EQ(log_.made, 2);
+}
+
 TEST_F(QuestionsTest, EitherSideAsksAndIsAnswered) {
   const auto a = Start(0, Echo);
   const auto b = Start(1, Echo);
@@ -159,7 +185,7 @@ TEST_F(QuestionsTest, WhoDoesNotAnswerInTimeIsSilent) {
   AwaitLink(*a);
   EXPECT_FALSE(a->Ask({1}, {}, 50)[0].has_value());
   go.set_value();
-  b->StopAnswering();
+  b->BeginStop();
   EXPECT_FALSE(a->Ask({1}, {}, 20'000)[0].has_value()) << "it stops";
 }
 
