@@ -275,8 +275,8 @@ constexpr Option kOptions[] = {
             "data_dir",
             "/var/lib/mosquitto/"),
     Needless(Text("persistence_file", kNode), "data_dir is a folder of its own"),
-    Needless(Number("autosave_interval", kNode), "an acknowledged message is on the disk"),
-    Needless(Flag("autosave_on_changes", kNode), "an acknowledged message is on the disk"),
+    Needless(Number("autosave_interval", kNode), "queued messages are written to the disk at once"),
+    Needless(Flag("autosave_on_changes", kNode), "queued messages are written to the disk at once"),
 
     // --- process and logs
     Text("include_dir", kNode),

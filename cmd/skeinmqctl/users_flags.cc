@@ -114,37 +114,35 @@ void AddBulkUserCommands(CLI::App* users, NodeCommands* commands) {
                     [bulk](AskedNode& node) { return GenerateUsers(node, *bulk); });
   AddGenerateFlags(generate, &bulk->list);
   add_for_all(generate);
-  CLI::App* const import =
+  CLI::App* const importer =
       commands->Add(users, "import", "Add the users and roles of a file, with their passwords",
                     [bulk](AskedNode& node) { return ImportUsers(node, *bulk); });
-  import->add_option("FILE", bulk->list.file, "The file; -: standard input")
+  importer->add_option("FILE", bulk->list.file, "The file; -: standard input")
       ->required()
-      ->check([](const std::string& file) { return file.empty() ? "the name is empty" : "";
-});
-AddImportFlags(import, &bulk->list);
-AddRepeated(import, "--rules", &bulk->list.emqx_rule_files, "FILE",
-            "EMQX: an answer of its API with rules of users, of clients or of all");
-add_for_all(import);
-  import->add_flag_callback(
-      "--no-password", [settings] { settings->passwords = users::ImportSettings::Passwords::kNone;
-  }  // namespace
-,
+      ->check([](const std::string& file) { return file.empty() ? "the name is empty" : ""; });
+  AddImportFlags(importer, &bulk->list);
+  AddRepeated(importer, "--rules", &bulk->list.emqx_rule_files, "FILE",
+              "EMQX: an answer of its API with rules of users, of clients or of all");
+  add_for_all(importer);
+  importer->add_flag_callback(
+      "--no-password",
+      [settings] { settings->passwords = users::ImportSettings::Passwords::kNone; },
       "Rows may have no password: those users log in by certificate");
-import->add_flag("--dry-run", bulk->dry_run, "Check everything, and write nothing");
-import
-    ->add_option("--try", bulk->try_user,
-                 "First check this user's password, which is read from standard input")
-    ->type_name("USER");
-auto* const merge =
-    import->add_flag("--merge", bulk->merge, "The cluster may have users; they stay as they are");
-import->add_flag("--overwrite", bulk->overwrite, "The file's users and roles replace others")
-    ->excludes(merge);
-commands
-    ->Add(users, "export", "Print all users and roles as JSON Lines, with the hashes",
-          [bulk](AskedNode& node) { return ExportUsers(node, bulk->list.output); })
-    ->add_option("--output", bulk->list.output, "Write this file, for its owner only")
-    ->type_name("FILE");
-}  // namespace skein::ctl
+  importer->add_flag("--dry-run", bulk->dry_run, "Check everything, and write nothing");
+  importer
+      ->add_option("--try", bulk->try_user,
+                   "First check this user's password, which is read from standard input")
+      ->type_name("USER");
+  auto* const merge = importer->add_flag("--merge", bulk->merge,
+                                         "The cluster may have users; they stay as they are");
+  importer->add_flag("--overwrite", bulk->overwrite, "The file's users and roles replace others")
+      ->excludes(merge);
+  commands
+      ->Add(users, "export", "Print all users and roles as JSON Lines, with the hashes",
+            [bulk](AskedNode& node) { return ExportUsers(node, bulk->list.output); })
+      ->add_option("--output", bulk->list.output, "Write this file, for its owner only")
+      ->type_name("FILE");
+}
 
 void AddRoleCommands(CLI::App* app, NodeCommands* commands) {
   CLI::App* const roles = app->add_subcommand("roles", "Access rules that built-in users share");

@@ -239,7 +239,7 @@ constexpr Field kKeys[] = {
         "Whether one QoS 1 event for each client that connects, disconnects or loses its session "
         "is published below $events/clients. The same on all nodes."),
     Records("connectors", kMaps, &kConnectors,
-            "Bridges, webhooks and Kafka, see below. The same on all nodes.")
+            "Bridges, webhooks, Kafka and PostgreSQL, see below. The same on all nodes.")
         .Reloads(),
     Text<&Config::secrets_dir>(
         "secrets_dir", "a path",
@@ -303,7 +303,7 @@ constexpr Field kKeys[] = {
                                 "takes effect by itself; SIGHUP does it in any case."),
     Word<&Config::share_strategy>(
         "shared_subscriptions.strategy", shard::kShareStrategyNames,
-        "Which member of a shared group gets a message, see above; the same on every node."),
+        "Which member of a shared group gets a message (docs/clients.md); the same on every node."),
     Text<&Config::share_groups>("shared_subscriptions.groups", kStrategies,
                                 "Groups, by share name, with a strategy of their own.", IsShareName)
         .Of(shard::kShareStrategyNames),
