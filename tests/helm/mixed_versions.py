@@ -1,4 +1,4 @@
-"""The upgrade commands of docs/kubernetes.md, pasted into a shell under load, from an older commit's chart and programs.
+"""The upgrade commands of docs/kubernetes.md and upgrading.md, pasted into a shell under load, from an older commit's chart and programs.
 
 Not collected with the other tests: mixed_versions.sh runs it, and sets OLDER_SOURCE and OLDER_SKEINMQD. `-s` shows the figures.
 """
@@ -173,8 +173,8 @@ def installed(folder, options=""):
         place.stop()
 
 
-def commands_of(heading):
-    return [commands for commands, _ in blocks(chapter(PAGE, heading))]
+def commands_of(heading, page=PAGE):
+    return [commands for commands, _ in blocks(chapter(page, heading))]
 
 
 def go_back_in_vain(release):
@@ -225,7 +225,7 @@ def test_node_by_node_forth_and_back_then_finalized(tmp_path, coordinator, final
 
 @pytest.mark.skipif(not NEEDS_FULL_STOP, reason="only 43dda70 needs all nodes stopped")
 def test_all_nodes_stop_and_start_with_all_that_they_had(tmp_path):
-    stop, start = commands_of("From 43dda70")
+    stop, start = commands_of("From 43dda70 with Helm", ROOT / "docs" / "upgrading.md")
     with installed(tmp_path) as release:
         running = release.world.members(BROKER)
         release.paste("! helm upgrade mq ./helm/skeinmq --reuse-values && ! helm upgrade mq ./helm/skeinmq --reset-then-reuse-values\n")

@@ -178,7 +178,8 @@ def commands_of(*paths):
 def test_helm_commands_of_the_documents_can_be_rendered():
     """Those of "Install" in kubernetes.md are carried out, see test_readme.py."""
     root = CHART.parents[1]
-    text = "\n".join(path.read_text() for path in (root / "README.md", root / "docs" / "kubernetes.md", CHART / "README.md"))
+    pages = (root / "README.md", root / "docs" / "kubernetes.md", root / "docs" / "upgrading.md", CHART / "README.md")
+    text = "\n".join(path.read_text() for path in pages)
     commands = re.findall(r"^ *(helm (?:install|upgrade) mq \./helm/skeinmq.*)$", text.replace("\\\n", ""), re.M)
     assert len(commands) >= 5
     for command in commands:

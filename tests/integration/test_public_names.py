@@ -1,4 +1,4 @@
-"""No name of a release goes, and no default of one changes unless "Upgrading" in CHANGELOG.md says so.
+"""No name of a release goes, and no default of one changes unless "Changed defaults" in docs/upgrading.md says so.
 
 The lists of the releases are in tests/compat/names; its README.md says what to do when a test here fails.
 """
@@ -11,6 +11,7 @@ import sys
 
 import pytest
 from support.broker import program
+from support.terminal import chapter
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 LISTS = ROOT / "tests/compat/names"
@@ -39,9 +40,8 @@ def today():
 
 @pytest.fixture(scope="module")
 def upgrading():
-    """The table rows, list items and paragraphs of the changelog's sections "Upgrading"."""
-    sections = re.findall(r"^(#+) Upgrading\b.*?\n(.*?)(?=^(?!\1#)#+ |\Z)", (ROOT / "CHANGELOG.md").read_text(), re.M | re.S)
-    return [entry for _, text in sections for entry in re.split(r"\n(?=[-|\n])", text)]
+    """The table rows, list items and paragraphs of the section "Changed defaults"."""
+    return re.split(r"\n(?=[-|\n])", chapter(ROOT / "docs/upgrading.md", "Changed defaults"))
 
 
 def is_told(upgrading, *words):
@@ -63,21 +63,22 @@ def test_no_name_has_gone(today, kind):
 
 
 @pytest.mark.parametrize("kind", ["configuration key", "chart value"])
-def test_a_changed_default_is_in_the_changelog_with_the_value_that_restores_it(today, upgrading, kind):
+def test_a_changed_default_is_in_the_manual_with_the_value_that_restores_it(today, upgrading, kind):
     untold = []
     for commit, release in RELEASES.items():
         for name, old in release["defaults"][kind].items():
             new = today["defaults"][kind].get(name, "not set")
             if new != old and (old, new) not in REWORDED and not is_told(upgrading, name, old):
                 untold.append(f"`{name}` was `{old}` in {commit} and is `{new}`")
-    assert not untold, 'name each with its old value under "Upgrading" in CHANGELOG.md:\n' + "\n".join(untold)
+    assert not untold, 'name each with its old value under "Changed defaults" in docs/upgrading.md:\n' + "\n".join(untold)
 
 
-def test_a_new_restriction_is_in_the_changelog(today, upgrading):
+def test_a_new_restriction_is_in_the_manual(today, upgrading):
     in_all = set.intersection(*(set(release["names"]["configuration key"]) for release in RELEASES.values()))
     untold = [key for key in today["names"]["configuration key"]
               if key.startswith(RESTRICTING) and key not in in_all and not is_told(upgrading, key)]
-    assert not untold, 'a release did not have these; say under "Upgrading" in CHANGELOG.md what each restricts:\n' + "\n".join(untold)
+    assert not untold, 'a release did not have these; say under "Changed defaults" in docs/upgrading.md what each restricts:\n' + (
+        "\n".join(untold))
 
 
 def check_config(settings):
