@@ -136,7 +136,8 @@ run_ctest() { # PRESET RESULT-FILE ARGUMENTS...
 run_pytest() { # PRESET RESULT-FILE FOLDER ARGUMENTS...
   local marks=${MARKS-not long}
   has_servers || marks+=" and not servers"
-  has_chromium || set -- "$@" --deselect tests/integration/test_listeners.py::test_mqttjs_in_a_browsers_page
+  has_chromium || set -- "$@" --deselect tests/integration/test_listeners.py::test_mqttjs_in_a_browsers_page \
+    --deselect tests/integration/test_client_programs.py::test_the_page_in_a_browser
   (cd "$root" &&
     SKEINMQD=$root/build/$1/cmd/skeinmqd/skeinmqd INTEGRATION_CLIENTS=$root/build/clients \
       plainly "$python" -m pytest -q -rfEs -p no:cacheprovider -o timeout=600 --junitxml="$2" -m "$marks" "${@:3}")

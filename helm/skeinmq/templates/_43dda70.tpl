@@ -57,5 +57,5 @@ number of nodes, and record that number for `helm rollback`:
     kubectl -n {{ .mq.namespace }} scale statefulset {{ .mq.name }} --replicas={{ $spec.replicas }}
     {{ $helm }} --reuse-values --wait
 
-See "From 43dda70" in docs/kubernetes.md.
+See "From 43dda70 with Helm" in docs/upgrading.md.
 {{- end -}}
