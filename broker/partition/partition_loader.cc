@@ -37,6 +37,7 @@ bool PartitionLoader::OnStore() {
     for (size_t i = 0; i < page.sessions.size(); ++i) {
       if (i + kLookAhead < page.sessions.size()) Prefetch(page.sessions[i + kLookAhead]);
       Sort(page.sessions[i]);
+      if (state_.ports.placement != nullptr) state_.budgets.InheritFor(page.sessions[i].user_name);
     }
     for (const session::StoredEntry& stored : page.entries.entries)
       Sort(page.partition, stored);

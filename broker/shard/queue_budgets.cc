@@ -70,11 +70,29 @@ void QueueBudgets::Inherit(uint64_t bytes) {
   Exchange();
 }
 
+void QueueBudgets::InheritFor(const std::string& user) {
+  if (own_user_maximum_ == UINT64_MAX) return;
+  const auto known = users_.find(user);
+  const auto budget = known == users_.end() ? nullptr : known->second.lock();
+  if (budget == nullptr || JustAbove(*budget) <= budget->maximum) return;
+  if (budget->maximum == user_maximum_) raised_.push_back(budget);
+  budget->maximum = JustAbove(*budget);
+}
+
 void QueueBudgets::SetUserMaximum(uint64_t bytes) {
   user_maximum_ = bytes;
-  for (const auto& [user, known] : users_) {
-    if (const std::shared_ptr<session::QueueBudget> budget = known.lock()) budget->maximum = bytes;
-  }
+  raised_.clear();
+  for (const auto& [user, known] : users_)
+    raised_.push_back(known);
+}
+
+void QueueBudgets::LowerRaised() {
+  std::erase_if(raised_, [this](const std::weak_ptr<session::QueueBudget>& known) {
+    const std::shared_ptr<session::QueueBudget> budget = known.lock();
+    if (budget == nullptr) return true;
+    budget->maximum = std::max(user_maximum_, std::min(budget->maximum, JustAbove(*budget)));
+    return budget->maximum == user_maximum_;
+  });
 }
 
 // The margin is for what is under way when publishers begin to be refused. The ceiling is never
@@ -94,6 +112,8 @@ void QueueBudgets::Judge() {
   }
   if (std::exchange(borrowed_, borrowed) != borrowed && own_user_maximum_ != UINT64_MAX)
     SetUserMaximum(own_user_maximum_ * (1 + (borrowed / own_quota_)));
+  if (!raised_.empty()) [[unlikely]]
+    LowerRaised();
   const uint64_t extra = node_.extra();
   quota_ = own_quota_ + extra;
   level_ = own_level + extra;

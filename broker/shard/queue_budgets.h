@@ -12,6 +12,7 @@
 #include <memory>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "absl/container/flat_hash_map.h"
 #include "broker/session/outbound.h"
@@ -47,6 +48,8 @@ class QueueBudgets {
   void Borrow(size_t nodes) { node_.Borrow(nodes * own_quota_); }
   // Queues of so many bytes were just loaded with a partition: nothing gives way for them.
   void Inherit(uint64_t bytes);
+  // The same for the bound of a user, one of whose sessions was just loaded.
+  void InheritFor(const std::string& user);
 
   uint64_t quota() const { return quota_; }
   // Bytes of the whole node.
@@ -69,6 +72,12 @@ class QueueBudgets {
   NodeQueues::Usage Tell();
   void Judge();
   void SetUserMaximum(uint64_t bytes);
+  // The maximum that leaves the user a little room above its queues.
+  uint64_t JustAbove(const session::QueueBudget& user) const {
+    return user.counted() + (own_user_maximum_ / 16);
+  }
+  // A raised maximum falls as the user's queues shrink.
+  void LowerRaised();
 
   static constexpr size_t kFew = 1'024;
 
@@ -83,6 +92,7 @@ class QueueBudgets {
   uint64_t borrowed_ = 0;  // as user_maximum_ has it
   const std::shared_ptr<session::QueueBudget> all_ = std::make_shared<session::QueueBudget>();
   absl::flat_hash_map<std::string, std::weak_ptr<session::QueueBudget>> users_;
+  std::vector<std::weak_ptr<session::QueueBudget>> raised_;  // above user_maximum_
   size_t look_at_ = kFew;
   uint64_t message_bytes_ = 0;
   uint64_t told_used_ = 0;

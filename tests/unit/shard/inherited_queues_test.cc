@@ -91,6 +91,34 @@ TEST_P(InheritedQueuesTest, TheQuotaBoundsAgainOnceTheyHaveShrunk) {
   EXPECT_LE(scene_.Used(), kQuota);
 }
 
+// One user has both queues, each 80 % of the user's bound on its shard.
+TEST(InheritedUserQueuesTest, AfterALeaveAllStaysAndALittleMoreFits) {
+  NodeOptions options = ThreeNodes();
+  options.copies = 2;
+  options.limits.max_total_queued_bytes = 4'000'000;
+  options.limits.max_user_queued_percent = 50;
+  options.limits.queue_drop = QueueDrop::kOldest;
+  QueueScene scene(options);
+  const auto publish = [&](const char* topic, int count) {
+    return scene.Publish({topic, count, 0, std::nullopt, 9'800});
+  };
+  scene.Away({"b", "b", 2, "ann"});
+  scene.Away({"c", "c", 4, "ann"});
+  std::vector<int> b = publish("b", 80);
+  publish("c", 80);
+  const session::PartitionId partition = scene.node().PartitionOf(scene.IdOf("b"));
+  scene.node().SetHome(partition, kNoNode);
+  scene.node().Give(partition, 2);
+  for (int i = 0; i < 30; ++i)
+    scene.node().Advance(1'000);
+  for (const int number : publish("b", 4))
+    b.push_back(number);
+  EXPECT_EQ(scene.Drain("b"), b);
+  scene.Leave("b");
+  publish("b", 100);
+  EXPECT_LE(scene.Used(), 1'000'000U) << "the bound holds again";
+}
+
 INSTANTIATE_TEST_SUITE_P(Modes, InheritedQueuesTest,
                          testing::Values(WhenNodeFull::kDrop, WhenNodeFull::kRefuse));
 
