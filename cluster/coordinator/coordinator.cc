@@ -76,6 +76,9 @@ absl::Status Coordinator::AwaitClusterOrRightToForm(const std::function<bool()>&
 absl::StatusOr<Membership> Coordinator::Join(const std::function<bool()>& give_up) {
   if (absl::Status status = LeaveState1(give_up); !status.ok()) return status;
   if (absl::Status status = shared_.Load(); !status.ok()) return status;
+  if (const auto self = state_.nodes.find(options_.node);
+      self != state_.nodes.end() && shared_.file().restored)
+    damaged_backup_ = JudgeStore(options_.node, self->second.store, 0, /*damaged=*/true, state_);
   if (absl::Status status = AwaitClusterOrRightToForm(give_up); !status.ok()) return status;
   for (;;) {
     const absl::Status status = JoinThroughStore();
@@ -110,8 +113,7 @@ absl::StatusOr<Membership> Coordinator::Join(const std::function<bool()>& give_u
 }
 
 absl::Status Coordinator::JoinThroughStore() {
-  const bool restored = shared_.file().restored;
-  if (restored) {
+  if (shared_.file().restored) {
     if (absl::Status status = shared_.FormFromBackup(options_.wall_clock()); !status.ok())
       return status;
   }
@@ -129,15 +131,16 @@ absl::Status Coordinator::JoinThroughStore() {
   if (absl::Status status = shared_.file().Save(); !status.ok()) return status;
   return shared_.Commit([&](ClusterState* state) {
     const absl::StatusOr<size_t> lost =
-        Register(options_.node, Self(), state, restored || shared_.file().has_data);
+        Register(options_.node, Self(), state, shared_.file().restored || shared_.file().has_data);
     lost_ = std::max(lost_, lost.value_or(0));
     return lost.status();
   });
 }
 
 StoreVerdict Coordinator::JudgeOwnStore() const {
-  return JudgeStore(options_.node, shared_.file().store, shared_.file().life + 1,
-                    options_.set_damaged_aside != nullptr, state_);
+  const bool damaged = options_.set_damaged_aside != nullptr;
+  if (damaged && damaged_backup_ && state_.nodes.contains(options_.node)) return *damaged_backup_;
+  return JudgeStore(options_.node, shared_.file().store, shared_.file().life + 1, damaged, state_);
 }
 
 void Coordinator::BeginLife() {

@@ -185,6 +185,9 @@ class Coordinator final : public shard::Placement {
   std::optional<WriteFailure> write_failure_;
   size_t lost_ = 0;
   bool life_begun_ = false;
+  // The verdict on a restored store if it is damaged. Only the state in the backup tells whether
+  // other nodes' backups have its partitions.
+  std::optional<StoreVerdict> damaged_backup_;
 };
 
 }  // namespace skein::cluster

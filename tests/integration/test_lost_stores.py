@@ -73,6 +73,23 @@ def test_backups_with_one_copy_of_each_partition_restore_all(cluster, tmp_path):
         restored.stop()
 
 
+def test_a_repaired_backup_learns_from_the_other_backups(cluster, tmp_path):
+    payloads = [os.urandom(2_000) for _ in range(20)]
+    for payload in payloads:
+        publish(cluster, "a", payload)
+    status, answer = ask(cluster.nodes["a"], "/api/v1/backup", "POST", '{"name": "all"}')
+    assert status == 200, answer
+    folder = shutil.copytree(tmp_path / "backups" / "all", tmp_path / "restored")
+    damage([max((folder / "a" / "db").glob("*.sst"), key=os.path.getsize)])
+    subprocess.run([program(), "--repair", "--data-dir", folder / "a"], timeout=2 * DEADLINE, capture_output=True, check=True)
+    restored = EtcdCluster(folder, names=NAMES, settings=DEFAULTS)
+    try:
+        expect_everywhere(restored, "c", [b"first", *payloads])
+        assert "store.damaged_set_aside" in restored.nodes["a"].log()
+    finally:
+        restored.stop()
+
+
 @pytest.mark.parametrize("repair", [False, True])
 def test_a_damaged_store_is_set_aside_and_learns_from_the_other_copies(cluster, tmp_path, repair):
     command = cluster.nodes["c"].command
