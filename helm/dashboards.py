@@ -132,7 +132,9 @@ BOARDS = {
         [graph("Connections that were refused", [(total("skeinmq_connections_refused_total", "reason", rate=True), "{{reason}}")], "ops"),
          graph("Packets", [(total("skeinmq_packets_total", "direction, packet", rate=True), "{{direction}} {{packet}}")], "ops")],
         [graph("Messages that wait", [(total("skeinmq_queued_messages", "instance"), "{{instance}}")]),
-         graph("Oldest message that waits", [(f"skeinmq_queue_oldest_age_seconds{{{NODE}}}", "{{instance}}")], "s")],
+         graph("Oldest message that waits", [(f"skeinmq_queue_oldest_age_seconds{{{NODE}}}", "{{instance}}")], "s"),
+         graph("Quota of queues in use",
+               [(f"skeinmq_queue_quota_used_bytes{{{NODE}}} / skeinmq_queue_quota_bytes{{{NODE}}}", "{{instance}}")], "percentunit")],
     ]),
     "connectors": ("SkeinMQ: connectors", [
         [alarm("Connectors that do not deliver", CONNECTORS_DOWN),
