@@ -16,6 +16,7 @@
 #include "cmd/skeinmqctl/admin_command.h"
 #include "cmd/skeinmqctl/archive.h"
 #include "cmd/skeinmqd/cluster_peers.h"
+#include "storage/rocksdb/verify.h"
 
 namespace skein::ctl {
 namespace {
@@ -175,6 +176,18 @@ absl::StatusOr<Manifest> ReadManifest(Archive* archive) {
   return absl::DataLossError("manifest.json is damaged, or of a newer version");
 }
 
+// A node's tables are copied as they are, also if the node has not noticed their damage yet.
+absl::Status CheckTables(const std::string& folder, const std::map<std::string, uint64_t>& nodes) {
+  for (const auto& [node, bytes] : nodes) {
+    const storage::VerifyReport report = storage::VerifyTables(absl::StrCat(folder, "/", node));
+    if (report.problems.empty()) continue;
+    return absl::DataLossError(absl::StrCat(
+        "the backup is damaged, and no older one was removed: ", report.problems.front(),
+        ". Run `skeinmqctl store verify` on node ", node));
+  }
+  return absl::OkStatus();
+}
+
 // Those that were never completed do not count.
 absl::Status Prune(const std::string& folder, size_t keep) {
   std::set<fs::path, std::greater<>> newest_first;
@@ -267,6 +280,9 @@ int MakeBackup(AskedNode& node, BackupOptions options) {
   try {
     const auto sizes = BackupCopier(node.server, archive->get()).Run();
     if (!sizes.ok()) return node.Fail(absl::StrCat("no backup: ", sizes.status().message()));
+    const absl::Status sound =
+        place.starts_with("s3://") ? absl::OkStatus() : CheckTables(place, *sizes);
+    if (!sound.ok()) return node.Fail(std::string(sound.message()));
     std::string text;
     for (const auto& [name, bytes] : *sizes)
       absl::StrAppend(&text, name, ": ", bytes, " bytes\n");

@@ -2,11 +2,24 @@
 #include <ostream>
 
 #include "broker/base/json_text.h"
+#include "cluster/coordinator/cluster_state.h"
+#include "cluster/coordinator/node_file.h"
 #include "cmd/skeinmqctl/commands.h"
 #include "storage/rocksdb/verify.h"
 
 namespace skein::ctl {
 namespace {
+
+void VerifyNodeFile(const std::string& data_dir, storage::VerifyReport* report) {
+  cluster::NodeFile file{data_dir};
+  if (const absl::Status loaded = file.Load(); !loaded.ok())
+    return report->Problem(std::string(loaded.message()));
+  if (file.state.empty()) return;
+  if (const absl::Status parsed = cluster::ParseState(file.state).status(); !parsed.ok()) {
+    report->Problem(data_dir + (file.restored ? "/cluster.backup: " : "/cluster: ") +
+                    std::string(parsed.message()));
+  }
+}
 
 void PrintJson(const storage::VerifyReport& report, std::ostream& out) {
   nlohmann::ordered_json json;
@@ -52,7 +65,8 @@ void PrintText(const storage::VerifyReport& report, std::ostream& out) {
 }  // namespace
 
 int VerifyStore(const VerifyOptions& options, std::ostream& out, std::ostream& /*err*/) {
-  const storage::VerifyReport report = storage::VerifyStore(options.data_dir);
+  storage::VerifyReport report = storage::VerifyStore(options.data_dir);
+  VerifyNodeFile(options.data_dir, &report);
   if (options.json) {
     PrintJson(report, out);
   } else {

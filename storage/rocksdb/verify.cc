@@ -27,9 +27,10 @@ void VerifyWal(const std::string& data_dir, VerifyReport* report) {
                /*dry_run=*/true);
   if (!wal.ok()) return report->Problem(std::string(wal.status().message()));
   if (wal->dropped_bytes == 0) return;
-  report->notes.push_back(
-      absl::StrCat("the tail of ", wal->file, " is torn: the last ", wal->dropped_bytes,
-                   " bytes were never acknowledged, the next start cuts them off"));
+  report->notes.push_back(absl::StrCat(
+      "the tail of ", wal->file, " is torn: the last ", wal->dropped_bytes,
+      " bytes are no whole record, and the next start cuts them off. A crash leaves that of a "
+      "write that was never acknowledged; a wrong byte in the last record looks the same"));
 }
 
 // Every block, also those that no scan needs: filters, and what was deleted.
@@ -100,6 +101,16 @@ void VerifyCatalog(Database* database, VerifyReport* report) {
     report->notes.emplace_back("the catalog was being replaced; the next start repeats that");
 }
 
+// Partitions beyond the number in FORMAT would not be checked.
+void VerifyPartitionCount(Database* database, VerifyReport* report) {
+  const std::unique_ptr<rocksdb::Iterator> each(
+      database->db()->NewIterator(rocksdb::ReadOptions(), database->family(Family::kState)));
+  each->Seek(AsSlice(Key().AddU16(static_cast<uint16_t>(database->partitions()))));
+  if (!each->Valid() || each->key().starts_with(AsSlice(Key().AddU16(kNoPartition)))) return;
+  report->Problem(absl::StrCat("FORMAT names ", database->partitions(),
+                               " partitions, but the database has more"));
+}
+
 VerifyReport VerifyOnce(const std::string& data_dir) {
   VerifyReport report;
   if (const absl::StatusOr<Format> format = ReadFormat(data_dir); !format.ok()) {
@@ -117,6 +128,7 @@ VerifyReport VerifyOnce(const std::string& data_dir) {
   }
   if ((*database)->partitions() == 0)
     report.Problem(data_dir + "/FORMAT has no number of partitions");
+  VerifyPartitionCount(database->get(), &report);
   VerifyLiveTables(database->get(), running, &report);
   PayloadVerifier payloads(database->get(), &report);
   for (session::PartitionId partition = 0; partition < (*database)->partitions(); ++partition)
@@ -128,6 +140,12 @@ VerifyReport VerifyOnce(const std::string& data_dir) {
 }
 
 }  // namespace
+
+VerifyReport VerifyTables(const std::string& data_dir) {
+  VerifyReport report;
+  VerifyTablesIn(data_dir + "/db", /*running=*/false, &report);
+  return report;
+}
 
 VerifyReport VerifyStore(const std::string& data_dir) {
   const bool running = StoreInUse(data_dir);

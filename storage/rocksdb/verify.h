@@ -37,5 +37,7 @@ struct VerifyReport {
 };
 
 VerifyReport VerifyStore(const std::string& data_dir);
+// Only the checksums of the table files, of a store that is not in use. It needs little memory.
+VerifyReport VerifyTables(const std::string& data_dir);
 
 }  // namespace skein::storage

@@ -98,6 +98,17 @@ def test_only_old_ones_that_are_named_by_their_time_are_removed(original, tmp_pa
     assert {path.parent.name for path in tmp_path.glob("*/manifest.json")} == {"before-upgrade", "20200102T000000Z", newest}
 
 
+def test_a_backup_of_a_damaged_table_fails_and_removes_no_older_one(node, tmp_path):
+    node.guest().publish("state", os.urandom(100_000), qos=1, retain=True)
+    command = ("backup", "--server", node.running.admin_url(), "--to", tmp_path / "backups")
+    ctl(*command, "20200101T000000Z")
+    with open(max((tmp_path / "data" / "db").glob("*.sst"), key=os.path.getsize), "r+b") as table:
+        table.seek(50_000)
+        table.write(b"damaged!")
+    assert "the backup is damaged" in ctl(*command, "--keep", "1", code=1)
+    assert (tmp_path / "backups" / "20200101T000000Z" / "manifest.json").exists()
+
+
 def test_without_one_node_there_is_no_backup(original, tmp_path):
     original.kill("mq-2")
     original.wait_balanced()

@@ -123,6 +123,17 @@ def test_a_damaged_file_is_told(store, state):
     assert "problem: " in store.run("verify", code=1)
 
 
+@pytest.mark.parametrize("state", ["stopped"])
+def test_damage_beside_the_database_is_told(store, state):
+    cluster_file, format_file = pathlib.Path(store.data_dir, "cluster"), pathlib.Path(store.data_dir, "FORMAT")
+    for text in ('X"life":1,"state":"","store":"1f"}', '{"life":1,"state":"X}","store":"1f"}'):
+        cluster_file.write_text(text)
+        assert f"problem: {cluster_file}" in store.run("verify", code=1)
+    cluster_file.unlink()
+    format_file.write_text(format_file.read_text().replace("256", "001"))
+    assert "FORMAT names 1 partitions" in store.run("verify", code=1)
+
+
 @pytest.mark.parametrize("state", ["running"])
 def test_a_broker_goes_on_beside_the_tool(store, state, node):
     for _ in range(3):
