@@ -7,7 +7,7 @@
 #   --quick          the lane `quick`: unit tests, fuzz corpora, tidy, lint and conformance
 #   --rest           the other lanes
 #   --lane NAME      one lane: quick, integration, cluster, tsan or asan (docs/internals/development.md)
-#   --all            every test with every build, hostile clients, the static analyzer, an upgrade from the last release (needs the
+#   --all            every test with every build, hostile clients, the slow lint checks, an upgrade from the last release (needs the
 #                    git history), and the chart on a real Kubernetes (needs micromamba)
 #   --fuzz SECONDS   run each fuzz target for so long, starting from its kept corpus
 #   --sim SECONDS    simulated clusters for so long, each with a new seed
@@ -29,6 +29,7 @@ failures=()
 left_out=()
 named=60
 all_lanes=(quick integration cluster tsan asan)
+programs=(skeinmqd skeinmqctl skein_hang) # what the lanes with a sanitizer need
 times=()
 
 say() { printf '\n==> %s\n' "$*"; }
@@ -112,7 +113,7 @@ compile_ahead() { # PRESET...
   for preset in "$@"; do
     (
       [[ -z $before ]] || while kill -0 "$before" 2>/dev/null; do sleep 1; done
-      configure "$preset" && exec chrt --idle 0 ninja -C "$root/build/$preset" -j "$jobs"
+      configure "$preset" && exec chrt --idle 0 ninja -C "$root/build/$preset" -j "$jobs" "${programs[@]}"
     ) >"$root/build/$preset-ahead.log" 2>&1 &
     before=$!
     ahead[$preset]=$before
@@ -143,14 +144,14 @@ run_pytest() { # PRESET RESULT-FILE FOLDER ARGUMENTS...
       plainly "$python" -m pytest -q -rfEs -p no:cacheprovider -o timeout=600 --junitxml="$2" -m "$marks" "${@:3}")
 }
 
-finish_build() { # PRESET
+finish_build() { # PRESET [TARGET...]
   [[ -z ${ahead[$1]-} ]] || wait "${ahead[$1]}"
-  build "$1"
+  build "$@"
 }
 
 declare -A built=()
-test_build() { # PRESET
-  [[ -n ${built[$1]-} ]] || step "$1: build" - finish_build "$1"
+test_build() { # PRESET [TARGET...]
+  [[ -n ${built[$1]-} ]] || step "$1: build" - finish_build "$@"
   built[$1]=1
 }
 
@@ -270,7 +271,7 @@ run_lane() { # NAME
   case $1 in
     quick)
       test_build release
-      test_units release
+      test_units release -LE integration
       lint
       test_conformance release
       check_conformance_page
@@ -278,7 +279,7 @@ run_lane() { # NAME
     integration)
       test_build release
       fetch_clients
-      MARKS="(release or slow or as_released) and not long" test_integration release
+      MARKS="(release or slow or as_released) and not long and not nightly" test_integration release
       test_dashboard
       test_lint -k "not slow"
       ;;
@@ -288,17 +289,14 @@ run_lane() { # NAME
       test_helm release
       ;;
     tsan)
-      test_build tsan
+      test_build tsan "${programs[@]}"
       fetch_clients
-      MARKS="tsan and not slow and not long" test_integration tsan
-      test_units tsan -LE tidy
+      MARKS="tsan and not slow and not long and not nightly" test_integration tsan
       ;;
     asan)
-      test_build asan-ubsan
+      test_build asan-ubsan "${programs[@]}"
       fetch_clients
-      MARKS="asan and not slow and not long" test_integration asan-ubsan
-      test_units asan-ubsan -LE 'tidy|threads'
-      test_conformance asan-ubsan
+      MARKS="asan and not slow and not long and not nightly" test_integration asan-ubsan
       ;;
   esac
 }

@@ -35,7 +35,8 @@ def pytest_configure(config):
     for mark, build in BUILDS.items():
         config.addinivalue_line("markers", f"{mark}: before a merge this file runs with {build}")
     config.addinivalue_line("markers", "servers: needs what tests/helm/setup.sh --servers fetches")
-    config.addinivalue_line("markers", "slow: made of numbers that a sanitizer's build should not be asked for")
+    config.addinivalue_line("markers", "slow: takes a sanitizer's build long; before a merge the release build runs it")
+    config.addinivalue_line("markers", "nightly: left out before a merge; tests/run.sh --all runs it with every build")
     config.addinivalue_line("markers", "long: slow and rarely decisive; tests/run.sh runs it with --all only, and on the release build")
     config.addinivalue_line("markers", "tls_between_nodes: left out with ThreadSanitizer, which cannot see gRPC's locks around OpenSSL")
     config.addinivalue_line("markers", "as_released: asks for something that a sanitizer's build does not have; left out there")

@@ -105,6 +105,7 @@ def denies_the_end(acl):
     return re.search(r"^topic deny (\+/){0,3}#$|^topic deny \+/\+/\+$", acl, re.M)
 
 
+@pytest.mark.slow
 def test_the_same_questions(tmp_path):
     dice, acl_file = random.Random(SEED), tmp_path / "acl"
     acl_file.write_text("")

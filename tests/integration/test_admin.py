@@ -98,6 +98,7 @@ def test_routes(start_broker, shards):
     wait_until(lambda: ask(broker, "/api/v1/routes")[1]["routes"] == [], DEADLINE, "the routes go with their clients")
 
 
+@pytest.mark.slow
 def test_many_ask_at_once(start_broker):
     broker = ready(start_broker(shards=2))
     with contextlib.closing(subscribe(broker, *[f"many/{i}" for i in range(500)])):

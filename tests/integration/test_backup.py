@@ -10,7 +10,7 @@ from s3 import KEYS, SeaweedFs, SmallS3
 from support.broker import program
 from test_cluster_recovery import IDS, expect_everywhere, publish, resume
 
-pytestmark = pytest.mark.tsan
+pytestmark = pytest.mark.release
 
 NODES = ("mq-0", "mq-1", "mq-2")
 PAYLOADS = [os.urandom(600_000) for _ in range(3)]  # files of several pieces

@@ -285,6 +285,7 @@ def test_topics_of_30000_levels(join, guard, version, shape):
     guard.check(growth_mib=16)
 
 
+@pytest.mark.slow
 def test_filters_hostile_to_matching(join, guard, name):
     """All 4,096 mixtures of `a` and `+` on twelve levels, with and without `#`: matching stays cheap, one copy arrives."""
     subscriber, publisher = join(5), join(5)

@@ -125,6 +125,7 @@ def test_subscriber_that_never_acknowledges(broker, guard, name):
     guard.finish(growth_mib=32)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("packet", ["PINGREQ", *(pytest.param(each, marks=pytest.mark.slow) for each in ("PUBLISH", "SUBSCRIBE"))])
 def test_client_that_never_reads_its_answers(broker, guard, name, packet):
     """The broker stops reading from it, or closes it; what it has to say does not pile up."""
@@ -202,6 +203,7 @@ def test_takeover_chain(broker, guard, name, version):
     guard.finish(growth_mib=16)
 
 
+@pytest.mark.slow
 def test_subscribe_and_leave(broker, guard, name):
     """Subscriptions of transient sessions go with them: no growth over thousands of them."""
     for number in range(scaled(1000)):

@@ -173,6 +173,7 @@ def test_a_remote_broker_that_refuses_every_device_makes_messages_wait(tmp_path,
         assert remote.taken == numbered(31)[3:]
 
 
+@pytest.mark.nightly
 @pytest.mark.parametrize(("refusal", "qos"), [(CLOSE, 1), (CLOSE, 2), (None, 1)])
 def test_a_topic_that_is_refused_without_a_word_holds_up_no_other(tmp_path, remote, refusal, qos):
     remote.on_publish = lambda topic: refusal if topic == "t/bad" else 0

@@ -93,6 +93,7 @@ def test_the_same_with_deletions_at_a_remote_skeinmq(tmp_path, version):
         assert retained_after_all(far, near) == STATES
 
 
+@pytest.mark.slow
 def test_a_bridge_of_a_cluster(tmp_path, remote):
     cluster = EtcdCluster(tmp_path, arguments=["--config", write_config(tmp_path, [bridge(remote, "state/# out 2")])])
     try:
@@ -152,6 +153,7 @@ def test_a_both_pattern_ends_with_the_newer_value_of_each_side(tmp_path, remote)
             wait_retained(broker, {"state/here": b"new", "state/there": b"new"})
 
 
+@pytest.mark.nightly
 @pytest.mark.parametrize("qos", [1, 2])
 @pytest.mark.parametrize("restart", [False, True])
 def test_both_sides_change_a_topic_during_one_outage(tmp_path, remote, qos, restart):

@@ -136,6 +136,7 @@ def test_the_first_entries_that_were_stored_still_open(tmp_path):
         assert refused(node, "pump")
 
 
+@pytest.mark.slow
 def test_bans_work_without_the_owner_and_a_lost_catalog_is_filled_again(make, tmp_path):
     cluster = make("fixed")
     ban(cluster.nodes["a"], "first")

@@ -104,6 +104,7 @@ class CertifiedCluster(EtcdCluster):
         self.wait_balanced()
 
 
+@pytest.mark.nightly
 @pytest.mark.tls_between_nodes
 def test_the_authority_is_replaced_under_load(tmp_path):
     """Nodes a and c never restart: a dials b, and c is dialed by it."""

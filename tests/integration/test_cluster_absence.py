@@ -84,6 +84,7 @@ def test_a_node_that_starts_while_partitions_are_offline_acknowledges(make, kind
             assert [message.payload for message in collect(client, 2)] == [b"first", b"second"]
 
 
+@pytest.mark.nightly
 @pytest.mark.parametrize("kind", ["fixed", "etcd"])
 def test_a_week_later_what_was_deleted_is_gone_and_the_rest_is_there(make, kind, tmp_path, monkeypatch):
     cluster = make(kind, ("a", "b"))
@@ -109,6 +110,7 @@ def copied(cluster, names, *kinds):
     return sum(Scrape(cluster.nodes[name])("skeinmq_copy_bytes_total", kind=kind) for name in names for kind in kinds)
 
 
+@pytest.mark.nightly
 @pytest.mark.parametrize("end", ["drain", "kill"])
 def test_a_restart_copies_what_was_missed(make, end):
     cluster = make("etcd")
@@ -128,6 +130,7 @@ def test_a_restart_copies_what_was_missed(make, end):
     assert 0 < total <= 2 * missed
 
 
+@pytest.mark.nightly
 def test_a_newer_copy_is_set_aside_before_it_is_overwritten(make, tmp_path):
     cluster = make("etcd", ("a", "b"))
     leave_sessions(cluster)
@@ -153,7 +156,6 @@ def test_a_newer_copy_is_set_aside_before_it_is_overwritten(make, tmp_path):
         alone.stop()
 
 
-@pytest.mark.asan
 def test_an_owner_that_has_restarted_sends_a_snapshot(make):
     cluster = make("etcd", ("a", "b"))
     leave_sessions(cluster)

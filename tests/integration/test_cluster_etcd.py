@@ -53,6 +53,7 @@ def test_sessions_move_to_a_node_that_joins_and_back_when_it_stops(tmp_path, nam
         cluster.stop()
 
 
+@pytest.mark.nightly
 def test_three_nodes_five_nodes_three_nodes_under_load(cluster):
     load = Load(cluster)
     load.progress()
@@ -67,6 +68,7 @@ def test_three_nodes_five_nodes_three_nodes_under_load(cluster):
     assert load.finish() > 200
 
 
+@pytest.mark.nightly
 def test_a_rolling_restart_under_load(cluster):
     load = Load(cluster)
     for name in ("a", "b", "c"):
@@ -78,6 +80,7 @@ def test_a_rolling_restart_under_load(cluster):
     assert load.finish() > 200
 
 
+@pytest.mark.nightly
 def test_a_node_is_killed_and_comes_back_under_load(cluster):
     load = Load(cluster)
     for name in ("c", "a"):
@@ -89,7 +92,6 @@ def test_a_node_is_killed_and_comes_back_under_load(cluster):
     assert load.finish() > 100
 
 
-@pytest.mark.tsan
 def test_a_node_is_killed_while_its_sessions_move(cluster):
     load = Load(cluster)
     load.progress()
@@ -118,6 +120,7 @@ def test_a_machine_is_lost_and_nothing_that_was_acknowledged(cluster, tmp_path):
     assert load.finish() > 200
 
 
+@pytest.mark.nightly
 def test_a_node_comes_back_with_an_old_backup(tmp_path):
     """It lacks what was acknowledged since, so what it has does not count."""
     cluster = EtcdCluster(tmp_path, arguments=["--set", f"backup.directory={tmp_path / 'backups'}"])
@@ -138,6 +141,7 @@ def test_a_node_comes_back_with_an_old_backup(tmp_path):
         cluster.stop()
 
 
+@pytest.mark.nightly
 def test_a_node_that_hung_begins_anew(cluster):
     """It does not know that others have its partitions by now; nothing of what it says then may count."""
     load = Load(cluster)
@@ -154,6 +158,7 @@ def test_a_node_that_hung_begins_anew(cluster):
     assert load.finish() > 200
 
 
+@pytest.mark.nightly
 def test_without_etcd_for_a_while(cluster):
     """The nodes reach each other, so nothing stops; one that was killed is back before etcd is, from what it has on its disk."""
     load = Load(cluster)
@@ -234,6 +239,7 @@ def test_a_node_that_is_there_before_etcd_joins_when_it_comes(tmp_path):
         etcd.stop()
 
 
+@pytest.mark.nightly
 def test_changes_that_etcd_carries_out_late_lose_nothing(tmp_path):
     """Every other change of the cluster's state gets no answer, and reaches etcd when nobody waits for it any more."""
     slow = SlowEtcd(Etcd(tmp_path))

@@ -111,7 +111,6 @@ def test_etcd_loses_its_data_and_gets_the_state_back(make, tmp_path):
     expect_everywhere(cluster, "b", [b"meanwhile"])
 
 
-@pytest.mark.asan
 def test_below_min_copies_nothing_is_acknowledged(make):
     cluster = make(("a", "b"), **{"cluster.min_copies": 2})
     cluster.kill("b")

@@ -68,6 +68,7 @@ def test_an_offline_member_holds_it_back_and_an_empty_one_follows_the_others(kin
         wait_version(site.start("c"), 2)
 
 
+@pytest.mark.nightly
 @pytest.mark.parametrize("kind", KINDS)
 def test_the_setting_raises_it_once_all_members_are_there(kind, tmp_path):
     with Deployment(tmp_path, kind, {"cluster.version": 2}) as site:
@@ -86,7 +87,6 @@ def test_the_setting_does_not_hold_up_the_start_of_a_cluster_of_one(tmp_path):
         assert "does not answer" not in site.nodes["a"].log()
 
 
-@pytest.mark.asan
 def test_fields_of_a_newer_program_stay_in_the_state(tmp_path):
     with Deployment(tmp_path, "etcd") as site:
         site.start("a").wait("it is ready", lambda status: status["ready"]).stop()

@@ -47,6 +47,7 @@ def both_ways(here, there, duplicates, remote_window=200):
         yield (going, lambda: far.got, duplicates), (coming, lambda: near.got, duplicates)
 
 
+@pytest.mark.nightly
 @pytest.mark.parametrize("version, qos", [("5", 2), ("3.1.1", 1)])
 def test_mosquitto(tmp_path, version, qos, timeouts):  # noqa: F811
     # With its default of 20, mosquitto itself repeats QoS 2 messages after a restart: see docs/bridge.md.
@@ -81,6 +82,7 @@ def test_a_second_cluster(tmp_path, timeouts):  # noqa: F811
                     "killed": between(lambda: remote.kill(owner), lambda: remote.start(owner))}, *streams)
 
 
+@pytest.mark.nightly
 def test_a_web_server_behind_haproxy(tmp_path, timeouts):  # noqa: F811
     certificates = Certificates(tmp_path / "tls")
     (pem := tmp_path / "both.pem").write_text("".join(pathlib.Path(file).read_text() for file in certificates.files("server")))

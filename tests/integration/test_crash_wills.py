@@ -101,6 +101,7 @@ def kill_and_come_back_at_once(site):
     assert dict(heard(watch(nodes[0]), nodes[0])) == wanted
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("kind", ["single", "fixed", "etcd"])
 def test_wills_come_once_after_all_nodes_were_killed_and_never_after_a_newer_status(kind, tmp_path):
     with Deployment(tmp_path, kind) as site:

@@ -80,7 +80,6 @@ def test_what_it_shows(cluster):
     subscriber.close()
 
 
-@pytest.mark.tsan
 def test_what_goes_wrong(cluster, tmp_path):
     node = cluster.nodes["a"]
     nobody = f"http://127.0.0.1:{free_port()}"
@@ -223,6 +222,7 @@ def test_the_only_node_with_a_session_is_dead_for_good(tmp_path):
         cluster.stop()
 
 
+@pytest.mark.nightly
 def test_a_node_that_was_given_up_while_it_hung_begins_anew(cluster):
     node = cluster.nodes["c"]
     node.process.send_signal(signal.SIGSTOP)

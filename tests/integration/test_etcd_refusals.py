@@ -58,6 +58,7 @@ def full(tmp_path):
         cluster.stop()
 
 
+@pytest.mark.nightly
 def test_a_full_etcd_raises_the_alert_and_lets_a_node_restart(full):
     full.kill("b")
     wait_until(lambda: metrics.value(full.nodes["a"], SILENT) > 2, DEADLINE, "the reads between the writes do not end the silence")

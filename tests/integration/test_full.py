@@ -74,6 +74,7 @@ class Queues:
             promised.clear()
 
 
+@pytest.mark.nightly
 @pytest.mark.slow
 def test_a_fast_writer_fills_the_disk(disk, start_broker):
     """What compaction needs is left to it, and the room of what was delivered comes back, however fast the disk fills."""

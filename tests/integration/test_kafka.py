@@ -270,6 +270,7 @@ def test_faults_under_load(tmp_path, kafka, request, timeouts):  # noqa: F811
                (going, lambda: [int(record.value()) for record in kafka.records(out)], WINDOW), (coming, lambda: near.got, WINDOW))
 
 
+@pytest.mark.nightly
 @pytest.mark.slow
 @pytest.mark.parametrize("ends", ["kill", pytest.param("kill drain kill", marks=pytest.mark.long)])
 def test_connectors_move_to_another_node_under_load(tmp_path, kafka, request, ends):

@@ -80,6 +80,7 @@ def test_connections_follow_their_sessions_with_user_will_and_terms(pods, tmp_pa
         assert sorted(will.topic for will in wills) == sorted(f"plant/gone/{number}" for number in range(30))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("replicas", [2, 3], ids=["to the client's node", "to any node"])
 def test_packets_that_cross_the_move_reach_the_session(pods, replicas):
     leaver = f"mq-{replicas - 1}"

@@ -16,6 +16,7 @@ pytestmark = pytest.mark.asan
 EVICT_SECONDS = 8
 
 
+@pytest.mark.slow
 def test_evict_after_is_how_long_a_silent_node_stays_a_member(tmp_path):
     cluster = EtcdCluster(tmp_path, settings={"cluster.evict_after": f"{EVICT_SECONDS}s"})
     try:

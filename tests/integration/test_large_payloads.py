@@ -79,6 +79,7 @@ def test_the_quota_counts_a_payload_once(small, name):  # noqa: F811
     assert "queue.dropped" not in small.log()
 
 
+@pytest.mark.nightly
 def test_all_devices_get_it_after_a_node_was_lost_with_its_disk(tmp_path):
     count, size = (5_000, 3_000_000) if FULL_SIZE else (400, 500_000)
     names, payload = devices("device", count), os.urandom(size)

@@ -147,6 +147,7 @@ def test_shared_subscriptions_of_durable_sessions_stay(node, how):
 # --- queues ---------------------------------------------------------------------------------------------------------------
 
 
+@pytest.mark.slow
 @both
 @all_versions
 def test_waiting_messages_come_in_order(node, how, version):

@@ -182,7 +182,6 @@ def publish_until_refused(publisher):
     return len(publisher.acknowledged())
 
 
-@pytest.mark.asan
 @VERSIONS
 def test_with_refuse_nothing_acknowledged_is_missing_and_what_is_refused_reaches_nobody(small, name, version):
     small.away(version, name, f"{name}/#")

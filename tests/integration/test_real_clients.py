@@ -67,6 +67,7 @@ def test_wildcards(new_client, name, kind, version):
     assert payloads(got) == [b"a/end", b"deep", b"deep/1/2/3", b"/end", b"last"]
 
 
+@pytest.mark.nightly
 def test_retained(new_client, name, kind, version):
     """Kept with its QoS, sent to new subscribers with the flag, to present ones without it, deleted by an empty payload."""
     client = new_client(kind, version)
@@ -91,6 +92,7 @@ def test_retained(new_client, name, kind, version):
     assert later.expect_one().payload == b"end"
 
 
+@pytest.mark.nightly
 def test_will(new_client, name, kind, version):
     """Published when the process dies, not after DISCONNECT."""
     witness = new_client(kind, version)
@@ -144,6 +146,7 @@ def test_session_keeps_subscriptions_and_queue(new_client, name, kind, version):
     assert fresh.expect_one().payload == b"probe"
 
 
+@pytest.mark.nightly
 @pytest.mark.parametrize("size", [256 * KIB, 10 * MIB])
 def test_large_payloads(new_client, name, tmp_path, kind, version, size):
     path = tmp_path / "payload"
@@ -159,6 +162,7 @@ def test_large_payloads(new_client, name, tmp_path, kind, version, size):
         assert hashlib.sha256(message.payload).hexdigest() == wanted
 
 
+@pytest.mark.nightly
 @pytest.mark.parametrize("qos", [0, 1, 2])
 def test_a_thousand_messages_in_order(new_client, name, kind, version, qos):
     subscriber, publisher = new_client(kind, version), new_client(kind, version)

@@ -17,6 +17,7 @@ def test_each_release_has_each_kind_of_fixture():
     assert {f"{release}/{kind}" for release in VERSIONS for kind in kinds} <= set(ALL)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("fixture", ALL)
 def test_everything_is_there(fixture, tmp_path):
     site, facts = unpack(fixture, tmp_path)

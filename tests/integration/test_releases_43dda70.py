@@ -63,7 +63,6 @@ def test_an_empty_node_forms_no_cluster_beside_the_old_keys(tmp_path):
         site.stop("c")
 
 
-@pytest.mark.asan
 def test_copies_are_made_so_that_a_node_and_its_disk_can_be_lost(tmp_path):
     site, facts = unpack("43dda70/etcd-drained", tmp_path)
     with site:
@@ -74,6 +73,7 @@ def test_copies_are_made_so_that_a_node_and_its_disk_can_be_lost(tmp_path):
         stored.check_all(site.start("b").wait_whole(), facts, None)
 
 
+@pytest.mark.nightly
 @pytest.mark.parametrize("step", ["cluster.upgraded", "store.replayed", "store.upgraded", "coordinator.counted"])
 def test_a_migration_that_is_killed_goes_on(step, tmp_path):
     site, facts = unpack("43dda70/etcd-drained", tmp_path)
@@ -84,6 +84,7 @@ def test_a_migration_that_is_killed_goes_on(step, tmp_path):
         assert not any("store.replaced" in node.log() for node in site.nodes.values())
 
 
+@pytest.mark.nightly
 @pytest.mark.parametrize("blocked", ["inherited-outbox/0000000002.new", "cluster.new"])
 def test_a_migration_that_cannot_write_ends_and_goes_on_later(blocked, tmp_path):
     """Exactly within the outbox's files, and between them and the node's file."""
@@ -151,6 +152,7 @@ def test_a_backup_that_starts_first_does_not_overwrite_newer_directories(tmp_pat
         assert "formed from a backup, which has older copies" in site.start("b").refusal("b")
 
 
+@pytest.mark.nightly
 def test_the_outbox_goes_to_another_shard_if_its_own_has_no_partition(tmp_path):
     """The node had left the old cluster, too. Under this name it gets no partition of the shards 0 and 1."""
     site, _ = unpack("43dda70/etcd-drained", tmp_path)

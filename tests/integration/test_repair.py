@@ -9,6 +9,7 @@ from support.broker import program
 pytestmark = pytest.mark.asan
 
 
+@pytest.mark.slow
 def test_each_damaged_table_is_kept_aside_and_the_broker_serves_again(node, tmp_path):
     for name in ("c", "d"):
         client = node.join(name)

@@ -77,6 +77,7 @@ def restore(cluster, backups):
     wait_ready(cluster)
 
 
+@pytest.mark.slow
 def test_a_whole_cluster(cluster):
     for number, client_id in enumerate(SESSIONS):
         client = cluster.join(NAMES[number % 3], client_id, lasting=True)

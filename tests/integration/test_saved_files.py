@@ -78,6 +78,7 @@ def test_a_node_serves_with_them(tmp_path, tls, form):
         assert "config.warning" not in broker.running.log()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("form", FORMS)
 def test_skeinmqctl_reads_them(tmp_path, form):
     conf, users, password = tmp_path / "mosquitto.conf", tmp_path / "users", tmp_path / "password"

@@ -71,6 +71,7 @@ def test_what_a_member_leaves_is_given_to_others(cluster, name, unsubscribes):
         other.barrier()
 
 
+@pytest.mark.slow
 def test_a_queue_on_disk_goes_to_others_when_its_session_ends(cluster, name):
     """A durable member leaves a queue; its node is killed and comes back; a clean start ends the session."""
     group, topic = f"$share/{name}/{name}/t", f"{name}/t"

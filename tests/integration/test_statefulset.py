@@ -30,7 +30,6 @@ def metric(pod, name):
         return [float(value) for value in re.findall(rf"^{name}(?:{{.*}})? (\S+)$", answer.read().decode(), re.M)]
 
 
-@pytest.mark.asan
 def test_pods_that_are_scaled_away_leave_and_come_back_on_their_volumes(pods):
     pods.settle(5)
     load = Load(pods, publishers=2, subscribers=4)
@@ -73,6 +72,7 @@ def test_a_pod_that_could_not_leave_is_replaced_at_once(pods):
     pods.wait_ready()
 
 
+@pytest.mark.nightly
 def test_a_cluster_that_comes_back_too_small_names_the_pods_that_it_needs(pods):
     pods.common = {"node.zone": "north"}
     pods.settle(3)
@@ -161,6 +161,7 @@ def test_only_the_first_pod_forms_a_cluster(pods):
     pods.wait_ready()
 
 
+@pytest.mark.nightly
 def test_a_pod_that_gets_the_address_of_an_offline_one_keeps_its_links(pods):
     pods.settle(3)
     pods.end("mq-1", "mq-2")

@@ -126,6 +126,7 @@ def test_overwriting_a_role_says_whose_rights_change(node, name):
     assert "1 users with that role; they get" in ctl(node, "users", "import", "-", "--overwrite", "--dry-run", given=role).stderr
 
 
+@pytest.mark.slow
 def test_generated_users_and_an_export_that_another_cluster_takes(tmp_path):
     for name in ("old", "new"):
         (tmp_path / name).mkdir()

@@ -26,6 +26,7 @@ def commands_below(*path):
         yield from commands_below(*path, name)
 
 
+@pytest.mark.slow
 def test_each_command_has_an_example_with_options_that_it_knows():
     commands = dict(commands_below())
     assert len(commands) > 40

@@ -24,6 +24,10 @@ CONFIG = ROOT / ".clang-tidy"
 # Files below the folders of one name are joined across targets. Elsewhere most targets are programs, each with its own main().
 JOINED_FOLDERS = {"broker": "core", "cmd/skeinmqd": "core", "cmd/skeinmqctl": "core", "cluster": "adapters", "storage": "adapters",
                   "tests/unit": "tests", "tests/sim": "tests"}
+# Only with --all. Besides the analyzer they take two fifths of the time, and the compilers warn of most of what they find.
+SLOW_CHECKS = ("clang-analyzer-*", "bugprone-assert-side-effect", "bugprone-infinite-loop", "bugprone-multiple-statement-macro",
+               "bugprone-reserved-identifier", "bugprone-sizeof-expression", "bugprone-stringview-nullptr",
+               "bugprone-suspicious-semicolon", "bugprone-suspicious-string-compare", "bugprone-undelegated-constructor")
 COMPILE_ERROR = "[clang-diagnostic-error]"
 FINDING = re.compile(r"^(?=(?:\S.*:\d+:\d+: )?(?:warning|error): )", re.M)
 INCLUDED = re.compile(r"^\.+ (.*)\n", re.M)  # what -H prints
@@ -88,7 +92,7 @@ def lint(paths: list[pathlib.Path], build: pathlib.Path | None, analyzer: bool) 
     started = time.time()
     known = {path: command for path in paths if (command := command_for(path, commands))}
     findings = [f"{path}: is in no target of {build or 'the build'}: add it to a CMakeLists.txt" for path in paths if path not in known]
-    options = ["--quiet", f"--config-file={CONFIG}", "--header-filter=.*", *([] if analyzer else ["--checks=-clang-analyzer-*"])]
+    options = ["--quiet", f"--config-file={CONFIG}", "--header-filter=.*", *([] if analyzer else [f"--checks=-{',-'.join(SLOW_CHECKS)}"])]
     units = sorted(split(known, lambda path: joined_name(path, known[path])), key=len, reverse=True)
     with concurrent.futures.ThreadPoolExecutor(len(os.sched_getaffinity(0))) as pool:
         for found in pool.map(lambda unit: lint_unit(unit, options, version, started), units):

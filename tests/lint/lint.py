@@ -60,7 +60,7 @@ def parse_arguments() -> argparse.Namespace:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("paths", nargs="*", metavar="PATH", type=pathlib.Path, help="only the new files among these files and folders")
     parser.add_argument("--build", metavar="FOLDER", type=pathlib.Path, help="a built CMake folder; default: configure build/lint/cmake")
-    parser.add_argument("--all", action="store_true", help="also run clang's static analyzer")
+    parser.add_argument("--all", action="store_true", help="also run the static analyzer and the other slow checks of clang-tidy")
     arguments = parser.parse_args()
     for path in arguments.paths:
         if not path.exists() or not path.resolve().is_relative_to(ROOT):

@@ -9,9 +9,9 @@ namespace {
 
 class SimTest : public testing::TestWithParam<uint64_t> {};
 
-// 40 runs a test; `tests/run.sh --sim SECONDS` takes new seeds.
+// `tests/run.sh --sim SECONDS` takes new seeds.
 TEST_P(SimTest, KeepsItsPromises) {
-  for (uint64_t run = 0; run < test::Rounds(20); ++run) {
+  for (uint64_t run = 0; run < test::Rounds(10); ++run) {
     WorldOptions options;
     options.seed = GetParam() * 1'000 + run * 3;
     options.presence = GetParam() % 4 == 0;

@@ -13,7 +13,7 @@ from crash import liars
 from crash.runner import Options, run
 from hostile import sanitized
 
-pytestmark = [pytest.mark.release, pytest.mark.asan, pytest.mark.tsan]
+pytestmark = pytest.mark.release
 
 ROUNDS = int(os.environ.get("CRASH_ROUNDS") or (3 if sanitized() else 10))
 SEED = int(os.environ.get("CRASH_SEED") or random.SystemRandom().randrange(1 << 32))

@@ -9,7 +9,6 @@ skein_test(storage_test
     rocksdb/state_crash_test.cc rocksdb/state_node.cc rocksdb/store_node.cc rocksdb/store_test.cc rocksdb/wal_check_test.cc
   DEPS skein::routing skein::storage_log skein::storage_memory skein::storage_tools absl::time)
 set_tests_properties(storage_test PROPERTIES COST 100) # ctest begins with those that take longest
-set_property(TEST storage_test APPEND PROPERTY LABELS threads) # of the sanitizers only ThreadSanitizer runs it before a merge
 
 # By itself: it opens databases in forked processes, which would lack the threads that RocksDB has started before.
 skein_test(storage_power_cut_test
