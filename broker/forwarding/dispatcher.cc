@@ -230,6 +230,7 @@ mqtt::MessagePtr Dispatcher::RetainHere(const mqtt::MessagePtr& message, Gate* g
   if (result == RetainedStore::PutResult::kFull) {
     state_.stats.Drop(DropReason::kRetainedFull);
     state_.stats.Hit(LimitHit::kMaxRetained);
+    LogNotRetained(*message);
     if (state_.tracer.on()) [[unlikely]]
       TraceDropped(*message, DropReason::kRetainedFull);
     return {};
@@ -244,6 +245,16 @@ mqtt::MessagePtr Dispatcher::RetainHere(const mqtt::MessagePtr& message, Gate* g
   state_.AppendRetained(kept);
   if (gate != nullptr) gate->lsn = state_.last_lsn;
   return kept;
+}
+
+// A publisher of MQTT 3.x or of QoS 0 is not told.
+void Dispatcher::LogNotRetained(const mqtt::Message& message) {
+  const mqtt::Origin origin = message.origin();
+  if (!state_.ports.log->Enabled(LogLevel::kWarn) ||
+      !state_.client_log.Admits(ClientLog::Kind::kPublish, {{}, origin.user_name, origin.client_id}, state_.now))
+    return;
+  state_.ports.log->Log(LogLevel::kWarn, "retained.refused",
+                        {{"client_id", origin.client_id}, {"user", origin.user_name}, {"topic", message.topic()}});
 }
 
 void Dispatcher::TraceMatched(const mqtt::Message& message, const Forwarder::Plan* plan) {

@@ -91,6 +91,7 @@ class Dispatcher {
   // False: no member can have it.
   bool SendToGroup(const PausedGroups::Held& held, std::string_view group, Gate* gate);
   Outcome PublishEverywhere(const mqtt::MessagePtr& message, Gate* gate, const Options& options);
+  void LogNotRetained(const mqtt::Message& message);
   void TraceMatched(const mqtt::Message& message, const Forwarder::Plan* plan);
   void TraceDropped(const mqtt::Message& message, DropReason reason);
 

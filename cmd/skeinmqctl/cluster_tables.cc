@@ -214,7 +214,7 @@ bool PrintReady(const Json& json, std::ostream& out) {
   } else if (!Is(json, "ready")) {
     if (!Is(json, "serving")) out << " no clients are served;";
     if (!Is(json, "joined")) out << " it has not joined the other nodes;";
-    if (!Is(json, "lease")) out << " the coordinator does not count on it;";
+    if (!Is(json, "lease")) out << " it cannot reach all nodes, and has no lease;";
     if (Is(json, "draining")) out << " it drains;";
   }
   out << "\n";

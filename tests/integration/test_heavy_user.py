@@ -94,12 +94,13 @@ def test_only_the_hog_is_refused_at_a_bound_of_retained_messages_also_after_a_re
     for start in range(2):
         with nodes(tmp_path, 1, **bound) as brokers:
             door = door_of(brokers[0])
-            hog, ann = login(door, "hog"), login(door, "ann")
+            hog, ann = login(door, "hog", "hog"), login(door, "ann")
             for size in (100_000, 1_000, 1):
                 number = 0
                 while hog.publish(f"hog/{size}/{number}", bytes(size), qos=1, retain=True, ok=(0x10, 0x97)).reason != 0x97:
                     number += 1
             ann.publish(f"ann/{start}", bytes(1_000), qos=1, retain=True)
+            wait_until(lambda node=brokers[0]: "WARN retained.refused client_id=hog user=hog" in node.log(), DEADLINE, "the log names the hog")
 
 
 def test_every_node_keeps_what_another_user_retains_in_the_reserve(tmp_path):
@@ -126,10 +127,11 @@ def test_only_the_hog_is_refused_at_a_bound_of_connections(tmp_path, bound):
             while len(clients) < 400:
                 clients.append(login(door, "hog", f"hog{len(clients)}"))
         assert len(clients) == 64 or bound == "descriptors"
+        for _ in range(60):  # more than the reserve, and the hog leaves them open
+            clients.append(Client(door, 5))
+            clients[-1].send(wire.connect(5, "one-more", user="hog", password="secret"))
+            clients[-1].expect(wire.CONNACK, reason=0x97)
         clients += [login(door, user) for user in ("ann", "bob")]
-        refused = Client(door, 5)
-        refused.send(wire.connect(5, "one-more", user="hog", password="secret"))
-        refused.expect_refused(0x97)
         for client in clients:
             client.close()
         wait_until(lambda: value(broker, "skeinmq_connections") == 0, DEADLINE, "all have left")
