@@ -251,10 +251,12 @@ mqtt::MessagePtr Dispatcher::RetainHere(const mqtt::MessagePtr& message, Gate* g
 void Dispatcher::LogNotRetained(const mqtt::Message& message) {
   const mqtt::Origin origin = message.origin();
   if (!state_.ports.log->Enabled(LogLevel::kWarn) ||
-      !state_.client_log.Admits(ClientLog::Kind::kPublish, {{}, origin.user_name, origin.client_id}, state_.now))
+      !state_.client_log.Admits(ClientLog::Kind::kPublish, {{}, origin.user_name, origin.client_id},
+                                state_.now))
     return;
-  state_.ports.log->Log(LogLevel::kWarn, "retained.refused",
-                        {{"client_id", origin.client_id}, {"user", origin.user_name}, {"topic", message.topic()}});
+  state_.ports.log->Log(
+      LogLevel::kWarn, "retained.refused",
+      {{"client_id", origin.client_id}, {"user", origin.user_name}, {"topic", message.topic()}});
 }
 
 void Dispatcher::TraceMatched(const mqtt::Message& message, const Forwarder::Plan* plan) {

@@ -66,7 +66,8 @@ def run(brokers, hog, is_done, deed=None):
 def test_random_permitted_things_up_to_every_limit(tmp_path, count, seed):
     with nodes(tmp_path, count, **{"limits.max_retained_bytes": 4 * MIB}) as brokers:
         hog = Hog([door_of(broker) for broker in brokers], random.Random(seed))
-        run(brokers, hog, lambda: all(hits(brokers, limit) > 0 for limit in ("max_total_queued_bytes", "max_client_memory", "max_retained")))
+        limits = ("max_total_queued_bytes", "max_client_memory", "max_retained")
+        run(brokers, hog, lambda: all(hits(brokers, limit) > 0 for limit in limits))
         stored = sum(file.stat().st_size for file in tmp_path.glob("[abc]/db/*.sst"))
         assert stored < count * 2 * (QUOTA + OVERDRAFT + MEMORY), "with two copies, wills and filters"
 
@@ -89,7 +90,8 @@ def test_stored_wills_keep_only_their_own_user_out_until_one_command_ends_them(t
         assert value(brokers[0], "skeinmq_sessions") < 10
 
 
-@pytest.mark.parametrize("bound", [{"limits.max_retained_messages": 400}, {"limits.max_retained_bytes": 4 * MIB}], ids=["messages", "bytes"])
+@pytest.mark.parametrize("bound", [{"limits.max_retained_messages": 400}, {"limits.max_retained_bytes": 4 * MIB}],
+                         ids=["messages", "bytes"])
 def test_only_the_hog_is_refused_at_a_bound_of_retained_messages_also_after_a_restart(tmp_path, bound):
     for start in range(2):
         with nodes(tmp_path, 1, **bound) as brokers:
@@ -100,7 +102,7 @@ def test_only_the_hog_is_refused_at_a_bound_of_retained_messages_also_after_a_re
                 while hog.publish(f"hog/{size}/{number}", bytes(size), qos=1, retain=True, ok=(0x10, 0x97)).reason != 0x97:
                     number += 1
             ann.publish(f"ann/{start}", bytes(1_000), qos=1, retain=True)
-            wait_until(lambda node=brokers[0]: "WARN retained.refused client_id=hog user=hog" in node.log(), DEADLINE, "the log names the hog")
+            wait_until(lambda node=brokers[0]: "WARN retained.refused client_id=hog user=hog" in node.log(), DEADLINE, "it is logged")
 
 
 def test_every_node_keeps_what_another_user_retains_in_the_reserve(tmp_path):

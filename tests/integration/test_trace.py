@@ -269,7 +269,8 @@ def test_a_client_comes_and_goes(cluster, name):
         # Only the events of one node have an order: a turn of its event loop has one time, read when the turn begins.
         trace.events.sort(key=lambda event: event["node"])
         assert [(event["node"], event["step"]) for event in trace.events] == [
-            ("a", "connected"), ("a", "subscribed"), ("a", "unsubscribed"), ("a", "disconnected"), ("b", "connected"), ("b", "disconnected")]
+            ("a", "connected"), ("a", "subscribed"), ("a", "unsubscribed"), ("a", "disconnected"),
+            ("b", "connected"), ("b", "disconnected")]
         assert "DISCONNECT" in trace.events[-1]["why"]
 
 

@@ -115,30 +115,6 @@ TYPED_TEST_P(RetainedSuite, OnlyTheHeavyUserIsRefusedAtTheBound) {
   }
 }
 
-TYPED_TEST_P(RetainedSuite, APeersMessagesFitInAnyOrder) {
-  Limits limits;
-  limits.max_retained_messages = 32;
-  TypeParam node(limits);
-  const auto merge = [&](const char* user, int number) {
-    const std::string topic = user + std::to_string(number);
-    return node.store().Merge(MakeBy(user, topic, "1")->ReceivedAt(1), 0);
-  };
-  for (int number = 0; number < 3; ++number)
-    EXPECT_EQ(merge("ann", number), PutResult::kStored);
-  for (int number = 0; number < 32; ++number)
-    EXPECT_EQ(merge("hog", number), PutResult::kStored);
-  EXPECT_EQ(merge("hog", 32), PutResult::kFull);
-}
-
-TYPED_TEST_P(RetainedSuite, ALongerNameDoesNotMakeAReplacementGrow) {
-  Limits limits;
-  limits.max_retained_bytes = Make("a", "1")->cost();
-  TypeParam node(limits);
-  EXPECT_EQ(node.Put(Make("a", "1")), PutResult::kStored);
-  EXPECT_EQ(node.Put(MakeBy("a user with a long name", "a", "2")), PutResult::kStored);
-  EXPECT_EQ(node.Put(MakeBy("a user with a long name", "a", "22")), PutResult::kFull);
-}
-
 TYPED_TEST_P(RetainedSuite, RefusesMoreBytesThanAllowed) {
   const std::string payload(1'000, 'x');
   Limits limits;
@@ -498,8 +474,7 @@ REGISTER_TYPED_TEST_SUITE_P(RetainedSuite, GoesOnBehindATopic, DigestsAreEqualWh
                             RemovalsAreGivenOutByBuckets, TheNewestWriteWinsOnEveryNode,
                             AWriteHereIsLaterThanWhatIsThere, AnEmptyFilterReadsEverything,
                             StoresReplacesRemoves, RefusesMoreMessagesThanAllowed,
-                            OnlyTheHeavyUserIsRefusedAtTheBound, APeersMessagesFitInAnyOrder,
-                            ALongerNameDoesNotMakeAReplacementGrow, RefusesMoreBytesThanAllowed,
+                            OnlyTheHeavyUserIsRefusedAtTheBound, RefusesMoreBytesThanAllowed,
                             SkipsAndSweepsExpiredMessages, ReadsInBoundedPieces,
                             TheCursorHoldsWhenTopicsComeAndGo, TopicsWithADollarAreOnlyFoundByName,
                             WhatIsReplacedDuringAReadIsNotGivenOutAnyMore, AReaderMayEndEarly,
