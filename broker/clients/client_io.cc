@@ -284,7 +284,7 @@ bool ClientIo::Settle(Connection& connection) {
   }
   if (!connection.open()) {
     SettleLingering(connection, transport);
-    return true;
+    return connection.may_linger || !connection.write_shut;
   }
   if (had_output) OnDrained(connection);
   UpdateInterest(connection, transport);

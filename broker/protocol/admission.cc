@@ -47,8 +47,8 @@ bool Admission::CountToUser(const Arrival& arrival) {
   state_.stats.Hit(LimitHit::kMaxConnections);
   Refuse(arrival, ReasonCode::kQuotaExceeded,
          "max_connections or ulimit -n is reached, and this user has most connections");
-  // It does not linger, or the user's refused connections would fill the reserve.
-  state_.wheel.Schedule(&arrival.connection.timer, state_.now + 1);
+  arrival.connection.may_linger =
+      false;  // or the user's refused connections would fill the reserve
   return false;
 }
 

@@ -136,6 +136,7 @@ struct Connection {
   // would send it as a new message, and they would have it twice.
   bool half_delivered = false;
   uint8_t queued_behind = 0;  // messages that had to wait since it was last in Outputs::behind
+  bool may_linger = true;     // false: it is closed as soon as its refusal is written
   bool prompt = false;        // see CommitDelay::OnAcknowledged()
   bool overflowed = false;    // is in Outputs::overflowed
   bool dirty = false;         // is in Outputs::dirty
