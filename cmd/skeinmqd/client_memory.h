@@ -3,7 +3,7 @@
 // Purpose: the figures that broker/shard/memory_watch.h goes by. What clients use is all that the
 // process has in memory, but for files and what the store keeps of the disk. Owner: main. Thread:
 // Measure() on one at a time. Limits: giving memory back to the system takes a twentieth of the
-// time at most, unless the figure leaps.
+// time at most.
 #pragma once
 
 #include <chrono>
@@ -16,8 +16,11 @@ namespace skein {
 
 class ClientMemory {
  public:
-  // limit: see Measure(). store: bytes that are not the clients'.
-  ClientMemory(uint64_t limit, std::function<uint64_t()> store);
+  // limit: see Measure(). store: bytes that are not the clients'. checkpoint: so many more bytes
+  // may be the store's for a moment.
+  ClientMemory(
+      uint64_t limit, std::function<uint64_t()> store,
+      std::function<uint64_t()> checkpoint = [] { return 0; });
   ~ClientMemory();
   ClientMemory(const ClientMemory&) = delete;
 
@@ -27,14 +30,24 @@ class ClientMemory {
  private:
   using Clock = std::chrono::steady_clock;
 
+  // What the store has freed is back at the system within this time.
+  static constexpr std::chrono::seconds kReturnsWithin{1};
+
+  // Returns what the store has now.
+  uint64_t NoteStorePeak();
+  shard::MemoryFigure MeasureAll();
   uint64_t Used() const;
 
   const uint64_t limit_;
   const std::function<uint64_t()> store_;
+  const std::function<uint64_t()> checkpoint_;
   const uint64_t page_bytes_;
   const int statm_;
   Clock::time_point next_trim_;
-  uint64_t trimmed_ = 0;  // bytes in use after the last trim
+  bool frugal_ = false;      // the allocator was told to keep little
+  uint64_t store_peak_ = 0;  // the most that the store has had lately
+  Clock::time_point store_peak_until_;
+  uint64_t last_ = 0;  // what Measure() has returned
 };
 
 }  // namespace skein

@@ -323,7 +323,8 @@ absl::Status Node::Start() {
 Node::Exit Node::Serve() {
   const uint64_t client_memory = broker_options_.limits.max_client_memory;
   client_memory_ = std::make_unique<skein::ClientMemory>(
-      client_memory, [this] { return stores_.memory() + skein::users::BytesOf(catalog_.table()); });
+      client_memory, [this] { return stores_.memory() + skein::users::BytesOf(catalog_.table()); },
+      [this] { return stores_.checkpoint_memory(); });
   log_.Log(LogLevel::kInfo, "memory.limits",
            {{"process", skein::MemoryLimit()}, {"clients", client_memory}});
   log_.Log(LogLevel::kInfo, "cpu.limits",

@@ -32,6 +32,10 @@ class Stores {
   storage::Store* disk() { return disk_.get(); }
   // The memory of the database's block cache and write buffers, in bytes. Any thread, until Stop().
   uint64_t memory() { return disk_ == nullptr ? 0 : disk_->database()->memory(); }
+  // The most that a checkpoint takes now besides that.
+  uint64_t checkpoint_memory() {
+    return disk_ == nullptr ? 0 : disk_->database()->checkpoint_memory();
+  }
 
   void Stop() {
     if (disk_ != nullptr) disk_->Stop();

@@ -11,7 +11,21 @@
 #include "storage/rocksdb/store_stats.h"
 
 namespace skein::storage {
-namespace {}  // namespace
+namespace {
+
+// Made before a batch of rows, so that it ends after the batch is freed.
+class Checkpointing {
+ public:
+  explicit Checkpointing(Database* database) : database_(*database) {
+    database_.set_checkpointing(true);
+  }
+  ~Checkpointing() { database_.set_checkpointing(false); }
+
+ private:
+  Database& database_;
+};
+
+}  // namespace
 
 Checkpointer::Checkpointer(Database* database, PartitionStates* states, const SharedLogs* shared,
                            uint64_t bytes, StoreStats* stats)
@@ -47,6 +61,7 @@ bool Checkpointer::due() const {
 }
 
 void Checkpointer::WriteRows() {
+  const Checkpointing checkpointing(database_);
   rocksdb::WriteBatch batch;
   states_->Checkpoint(&batch);
   Write(&batch);
@@ -63,6 +78,7 @@ void Checkpointer::RunAndWait() {
 }
 
 void Checkpointer::WriteCheckpoint() {
+  const Checkpointing checkpointing(database_);
   rocksdb::WriteBatch batch;
   states_->Checkpoint(&batch);
   if (deletes_payloads_) states_->payloads()->DeleteUnheld(&batch);

@@ -91,6 +91,9 @@ class Database {
   absl::Status RaiseFormat(uint32_t version);
   // On a small disk less than was asked for.
   uint64_t write_buffer_bytes() const { return write_buffer_bytes_; }
+  // The most that the batch of a checkpoint takes now, besides memory(). Any thread.
+  uint64_t checkpoint_memory() const { return checkpointing_ ? write_buffer_bytes_ : 0; }
+  void set_checkpointing(bool on) { checkpointing_ = on; }
 
   // Gives back, in the background, the room of what was deleted. By itself the database does so
   // only while more is written.
@@ -111,6 +114,7 @@ class Database {
   Mutex raising_;
   std::atomic<uint32_t> format_{kFirstClusterVersion};
   uint64_t write_buffer_bytes_ = 0;
+  std::atomic<bool> checkpointing_{false};
   std::shared_ptr<rocksdb::Logger> info_log_;
   ReadsUnderWay reads_;
   std::unique_ptr<rocksdb::Env> env_;
