@@ -187,7 +187,7 @@ check_conformance_page() {
 test_conformance() { # PRESET
   local preset=$1
   step "$preset: conformance" "$results/$preset-conformance.xml" \
-    run_pytest "$preset" "$results/$preset-conformance.xml" tests/conformance -n "$((jobs + 1))"
+    run_pytest "$preset" "$results/$preset-conformance.xml" tests/conformance -n "$((jobs + 2))"
 }
 
 # The same through a node of a cluster that owns none of the client ids.
@@ -286,7 +286,7 @@ run_lane() { # NAME
     cluster)
       test_build release
       MARKS=release test_cluster release -n "$jobs" --dist loadfile
-      test_helm release
+      MARKS="not nightly" test_helm release
       ;;
     tsan)
       test_build tsan "${programs[@]}"

@@ -13,3 +13,4 @@ os.environ.setdefault("CONFORMANCE_DEADLINE", "60")
 
 def pytest_configure(config):
     config.addinivalue_line("markers", "servers: needs what tests/helm/setup.sh --servers fetches")
+    config.addinivalue_line("markers", "nightly: left out before a merge; tests/run.sh --all runs it")

@@ -86,6 +86,7 @@ def cluster(api, tmp_path):
         made.kill(name)
 
 
+@pytest.mark.nightly
 @pytest.mark.parametrize("fail, repair", [("stop", "start"), ("freeze", "thaw")])
 def test_a_broker_is_killed_and_comes_back_while_the_api_is_away(api, cluster, fail, repair):
     load = Load(cluster)
@@ -102,6 +103,7 @@ def test_a_broker_is_killed_and_comes_back_while_the_api_is_away(api, cluster, f
     cluster.fail_over(load)
 
 
+@pytest.mark.nightly
 def test_refusals_are_an_outage_and_the_token_is_read_anew(api, cluster):
     load = Load(cluster)
     renew(api, expired=True)

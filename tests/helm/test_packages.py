@@ -58,6 +58,7 @@ def test_what_is_in_it(package):
     assert all(name in control for name in ("postinst", "prerm", "postrm", "conffiles"))
 
 
+@pytest.mark.nightly
 def test_the_same_programs_give_the_same_package(package, tmp_path):
     assert pack(tmp_path).read_bytes() == package.read_bytes()
 

@@ -37,6 +37,7 @@ def cluster(world):
         assert pod.restarts == 0 and not pod.failures, (pod.name, pod.failures, world.report())
 
 
+@pytest.mark.nightly
 def test_with_etcd_pods_are_ready_when_it_is_there_and_not_before(tmp_path):
     world = Kubernetes(tmp_path, render("--set", "coordinator=etcd"))
     try:

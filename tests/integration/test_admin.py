@@ -57,6 +57,7 @@ def test_a_node_alone(start_broker):
     assert ask(broker, "/api/v1/cluster", "POST", "")[0] == 405
 
 
+@pytest.mark.slow
 def test_a_node_that_hangs_is_not_alive(start_broker, tmp_path):
     """A loop and a disk that really hang, for longer than the 30 seconds that are borne; both come back."""
     broker = ready(start_broker(shards=2, environment=hang(tmp_path)))

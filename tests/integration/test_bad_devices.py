@@ -52,6 +52,7 @@ def test_a_device_that_fills_the_window_holds_up_no_other(tmp_path, web, fields)
         site.wait(sent=2 * len(GOOD))
 
 
+@pytest.mark.nightly
 def test_a_server_that_refuses_every_device_makes_no_more_dead_letters(tmp_path, web):
     with Site(tmp_path, hook(web, concurrency=1)) as site:
         publish(site, GOOD)

@@ -117,7 +117,6 @@ def test_a_store_that_was_repaired_without_the_settings_of_its_cluster_learns_to
     expect_everywhere(cluster, "c", [b"first", *payloads])
 
 
-@pytest.mark.asan
 def test_a_repaired_store_with_an_only_copy_gets_its_other_partitions_anew(cluster, tmp_path):
     command = cluster.nodes["c"].command
     payloads = [os.urandom(2_000) for _ in range(20)]

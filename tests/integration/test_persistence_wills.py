@@ -62,6 +62,7 @@ def test_a_delayed_will_whose_time_came_without_a_broker_fires_at_the_start(node
     watch(node.start()).take(topic="w/c")
 
 
+@pytest.mark.slow
 @both
 def test_a_client_that_is_back_in_time_has_no_will_to_fire(node, how):
     watch(node)

@@ -117,6 +117,7 @@ def test_will(new_client, name, kind, version):
     assert witness.nothing_more()
 
 
+@pytest.mark.nightly
 def test_session_keeps_subscriptions_and_queue(new_client, name, kind, version):
     """While the client is away, after a break or a DISCONNECT, QoS 1 and 2 messages wait for it in order."""
     lasting = {"clean": 0, "expiry": 600} if version == "5" else {"clean": 0}

@@ -99,6 +99,7 @@ def test_a_new_filter_is_on_the_grpc_connection_and_on_no_other(pair, name):
     assert pair.proxy.protocols_that_carried(f"{name} payload") == {"mail"}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("slowed", ["grpc", "mail"])
 def test_no_answer_is_lost_when_one_kind_of_connection_is_slow(pair, name, slowed):
     pair.proxy.delays[slowed] = SLOWED_SECONDS
@@ -114,6 +115,7 @@ def test_suback_means_that_the_other_node_has_the_route(pair, name):
         subscriber.take()
 
 
+@pytest.mark.slow
 def test_a_whole_table_travels_in_pieces_and_apart_from_the_pings(pair, name):
     count = 4_000 if sanitized() else 30_000
     subscriber = subscribe_many(pair, "a", name, count)
@@ -145,6 +147,7 @@ def test_a_link_ends_with_its_route_stream_and_the_next_has_all_routes(pair, nam
         subscriber.take(topic=f"{name}/{when}")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("node", ["a", "b"])
 def test_a_node_stops_while_its_routes_cannot_leave(pair, name, node):
     before, clients = (2_000, 2) if sanitized() else (20_000, 20)

@@ -36,6 +36,7 @@ def drain(client):
     return got
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("unsubscribes", [False, True], ids=["dropped", "unsubscribed"])
 def test_what_a_member_leaves_is_given_to_others(cluster, name, unsubscribes):
     """All that was acknowledged to publishers arrives, whatever the nodes of members and publisher are; each message once."""
