@@ -33,10 +33,15 @@ class ClientMemory {
   // What the store has freed is back at the system within this time.
   static constexpr std::chrono::seconds kReturnsWithin{1};
 
-  // Returns what the store has now.
-  uint64_t NoteStorePeak();
-  shard::MemoryFigure MeasureAll();
-  uint64_t Used() const;
+  struct Reading {
+    uint64_t used = 0;      // resident bytes, without the store's
+    uint64_t doubtful = 0;  // the part of `used` that the store may have freed, or a checkpoint has
+  };
+
+  Reading Read();
+  uint64_t Resident() const;
+  // Returns false if the last trim is too recent.
+  bool TrimIfDue();
 
   const uint64_t limit_;
   const std::function<uint64_t()> store_;
