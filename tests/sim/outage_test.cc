@@ -12,7 +12,7 @@ class OutageTest : public testing::TestWithParam<int> {};
 
 // `tests/run.sh --sim SECONDS` takes new seeds.
 TEST_P(OutageTest, ClientsAreServedWhileItLasts) {
-  for (uint64_t run = 0; run < (test::kSanitized ? 1 : 4); ++run) {
+  for (uint64_t run = 0; run < (test::kSanitized ? 1 : 8); ++run) {
     const uint64_t seed = run * kFaults + static_cast<uint64_t>(GetParam());
     Outage outage({seed});
     EXPECT_EQ(outage.Run(), std::vector<std::string>{})

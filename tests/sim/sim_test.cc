@@ -11,7 +11,7 @@ class SimTest : public testing::TestWithParam<uint64_t> {};
 
 // `tests/run.sh --sim SECONDS` takes new seeds.
 TEST_P(SimTest, KeepsItsPromises) {
-  for (uint64_t run = 0; run < test::Rounds(10); ++run) {
+  for (uint64_t run = 0; run < test::Rounds(20); ++run) {
     WorldOptions options;
     options.seed = GetParam() * 1'000 + run * 3;
     options.presence = GetParam() % 4 == 0;
