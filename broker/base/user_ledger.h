@@ -30,7 +30,7 @@ inline uint64_t ReserveOf(uint64_t bound) {
   return bound / 8;
 }
 
-// No user is heavy unless the largest amount of one user is this much.
+// True if an amount is large enough to make its user heavy.
 inline bool IsMuchOf(uint64_t amount, uint64_t bound) {
   return amount > 1 && amount >= bound / 8;
 }

@@ -89,7 +89,7 @@ class Message {
   }
   bool has_origin() const { return (bits_ & kOriginBit) != 0; }
   Origin origin() const;
-  // Its part of cost(). Needs has_origin().
+  // The origin's part of cost(). Needs has_origin().
   size_t origin_size() const {
     const OriginLengths lengths = origin_lengths();
     return sizeof lengths + lengths[0] + lengths[1];

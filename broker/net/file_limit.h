@@ -17,12 +17,12 @@ inline uint64_t StoreFiles(uint64_t limit) {
   return std::min<uint64_t>(1'024, limit / 4);
 }
 
-// kReserve: the first half of the share for the rest of the process, which it lends to clients
-// while one user has most of the connections.
+// kReserve is half of the descriptors that the process keeps for operators and peers. While a user
+// is heavy, other users' connections may have them (docs/adr/0040).
 enum class FileShare : uint8_t { kClients, kReserve, kProcess };
 
-// Whose the descriptor is that a connection was given. The system gives the lowest number that is
-// free, so the number says how many are open, whoever opened them.
+// Returns the share that a new connection's descriptor falls into. The system gives the lowest
+// number that is free, so the number says how many are open, whoever opened them.
 inline FileShare ShareOf(int fd) {
   rlimit limit{};  // it can be changed from outside at any time
   if (getrlimit(RLIMIT_NOFILE, &limit) != 0) return FileShare::kClients;

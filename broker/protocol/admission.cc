@@ -47,8 +47,8 @@ bool Admission::CountToUser(const Arrival& arrival) {
   state_.stats.Hit(LimitHit::kMaxConnections);
   Refuse(arrival, ReasonCode::kQuotaExceeded,
          "max_connections or ulimit -n is reached, and this user has most connections");
-  arrival.connection.may_linger =
-      false;  // or the user's refused connections would fill the reserve
+  // Refused connections that linger would fill the reserve of the other users.
+  arrival.connection.may_linger = false;
   return false;
 }
 

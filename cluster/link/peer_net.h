@@ -166,8 +166,9 @@ class PeerNet final : public shard::Peers {
   std::vector<std::optional<admin::Response>> Ask(const std::vector<shard::NodeNumber>& nodes,
                                                   const admin::Request& request, int ms) const;
 
-  // Before the shards stop: from now on no question is answered, and no new link is made. A peer
-  // would take that for a link that was broken while this node served clients.
+  // Call it before the shards stop. The node then answers no question and makes no new link. On a
+  // second link to the same process, a peer would close its transient subscribers, since they might
+  // have missed messages in between.
   void BeginStop();
 
   // The peers there are. Any thread.

@@ -3,8 +3,8 @@
 namespace skein::storage {
 namespace {
 
-// A peer's messages come in any order, so a heavy user's may come when the others' are in the
-// reserve already.
+// A peer sends messages in any order. A heavy user's message can arrive after other users' messages
+// have filled the bound, and must still fit.
 bool FitsWithin(uint64_t bound, UserLedger* ledger, UserKey user, uint64_t more,
                 RetainedRoom::Source source) {
   const uint64_t total = ledger->total() + more;
