@@ -14,6 +14,7 @@ ARG BASE_IMAGE=docker.io/library/debian:trixie-slim
 ARG COMPILE_ON=${BUILDPLATFORM:-linux}
 
 # BuildKit and buildah also cross-compile for arm64 on amd64: `docker buildx build --platform linux/arm64 ...`.
+# amd64 on arm64 needs emulation, and was not tried: `--platform linux/amd64 --build-arg COMPILE_ON=linux/amd64`.
 FROM --platform=$COMPILE_ON ${BASE_IMAGE} AS build
 ARG TARGETARCH
 COPY deploy/deps.sh /src/deploy/

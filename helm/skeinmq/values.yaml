@@ -13,6 +13,8 @@ fullnameOverride: ""
 namespaceOverride: ""
 # -- The cluster's DNS domain.
 clusterDomain: cluster.local
+# With two families each listener exists twice, so its limits apply per family.
+# If IPv6 is first, skeinmqctl in a pod needs --server 'http://[::1]:9883'.
 # -- The address families of the cluster's pods, the primary one first: `[IPv4]`, `[IPv6]`, or both.
 ipFamilies: [IPv4]
 
@@ -33,6 +35,8 @@ config:
   # Event loop threads. 0 would be one a core of the machine, whatever the pod's share of it.
   shards: 2
   log: {level: info, format: json}
+# The check skips mounted files if a Secret is still missing, or if the values add volumes, containers, objects or pod annotations.
+# A mistake in a skipped file stops the rollout at the first pod. A rollback to a revision whose Secret is deleted needs --no-hooks.
 configCheck:
   # -- Before an install, an upgrade or a rollback a pod runs the image on the configuration; a mistake fails the command.
   enabled: true
@@ -117,6 +121,7 @@ auth:
   password: ""
   # -- A Secret of yours with key `users.txt`, as `skeinmqctl passwd` makes it, instead. `helm test` also wants `username` and `password` in it.
   existingSecret: ""
+  # A new pod reads these Secrets from the Kubernetes API, so it cannot start while the API is down.
   # -- More users, each with the password in a Secret of yours: `[{name: ann, secret: ann, key: password}]`.
   users: []
   # -- true: their Secrets are mounted instead of read from the API, and a changed list replaces the pods. Always so without `rbac.create` or `serviceAccount.create`.
@@ -127,6 +132,7 @@ auth:
   authenticators: []
   # -- Names of Secrets for their files (`secret_file`, `headers_file`, ...), mounted at /etc/skeinmq/secrets/NAME.
   secrets: []
+  # Quote names such as 0123 or no, or Helm turns them into numbers or booleans.
   # -- Access rules (docs/authentication.md#access-rules), as a map. Empty: authenticated users may do everything.
   rules: {}
 
@@ -173,6 +179,7 @@ etcd:
     pullPolicy: IfNotPresent
   # -- Members when the release is installed: 1, 3 or 5. Not to be changed afterwards.
   members: 3
+  # After a member has lost its volume, first run `etcdctl member remove` and `etcdctl member add`.
   # -- `existing` for a member that has lost its volume and was added again.
   initialClusterState: new
   persistence:
@@ -243,6 +250,7 @@ backup:
     endpoint: ""
     # -- A Secret with AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY.
     secret: ""
+  # For a restore, all pods must be able to mount it at once.
   # -- Instead of S3: a PersistentVolumeClaim of yours.
   claim: ""
   # -- So many backups stay on that volume.
@@ -259,6 +267,8 @@ drain:
   # -- A pod that is scaled away, or has an only copy, uses all of it to copy its sessions: raise it for large queues. At least drain.seconds + 45.
   terminationGracePeriodSeconds: 120
 
+# Under a ResourceQuota, leave room for configCheck.resources (twice) and tests.resources. If the quota covers limits.cpu, set a CPU
+# limit here, in etcd.resources and in backup.resources.
 # Clients may use half of the memory limit; then new ones are refused (docs/sizing.md#memory).
 resources:
   requests: {cpu: 500m, memory: 512Mi}
@@ -269,6 +279,7 @@ probes:
   liveness: {periodSeconds: 10, timeoutSeconds: 5, failureThreshold: 6}
   readiness: {periodSeconds: 3, timeoutSeconds: 5, failureThreshold: 2}
 
+# Keep maxUnavailable at 1: `kubectl drain` then evicts the next pod only after missing copies are rebuilt.
 podDisruptionBudget: {enabled: true, maxUnavailable: 1}
 # -- A pod counts as up when it has been ready for so long; the next one is stopped then.
 minReadySeconds: 10

@@ -5,7 +5,8 @@
 
 One client publishes to a topic that it has subscribed to, in batches of which it awaits all before the next. Counted is the thread
 of the shard alone, between a first batch and the last. With several programs each is compared with the first: the cost of a
-change. Needs valgrind (deploy/deps.sh install bench).
+change. Needs valgrind (deploy/deps.sh install bench). To see what the compiler's hardening costs, build the other program with
+-DSKEIN_HAS_fstack_protector_strong=0 -DSKEIN_HAS_fstack_clash_protection=0.
 
 valgrind sees nothing of the kernel. With --cpu the same is measured without it, as CPU time of the whole process, kernel included:
 medians of ROUNDS rounds in which the programs take turns. That depends on the machine, and on what else it does.
