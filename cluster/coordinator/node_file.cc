@@ -9,6 +9,7 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "broker/base/write_file.h"
+#include "cluster/table/rendezvous.h"
 
 namespace skein::cluster {
 namespace {
@@ -19,6 +20,16 @@ std::string PathIn(const std::string& data_dir) {
 
 bool IsState1Id(const std::string& text) {
   return text.size() == 32 && text.find_first_not_of("0123456789abcdef") == std::string::npos;
+}
+
+uint64_t ChecksumOf(nlohmann::json object) {
+  object.erase("checksum");
+  return DigestOf({object.dump()});
+}
+
+// Older releases write no checksum.
+bool IsIntact(const nlohmann::json& object) {
+  return !object.contains("checksum") || object["checksum"] == ChecksumOf(object);
 }
 
 }  // namespace
@@ -43,7 +54,7 @@ absl::Status NodeFile::Load() {
                     object.contains("life") && object["life"].is_number_unsigned() &&
                     object.contains("state") && object["state"].is_string() &&
                     absl::SimpleHexAtoi(object["store"].get<std::string>(), &store);
-  if (!fine) {
+  if (!fine || !IsIntact(object)) {
     return absl::FailedPreconditionError(
         absl::StrCat(path, " is damaged. ", kKeepDirectory,
                      " If `skeinmqctl cluster copies` on another node shows no offline partition, "
@@ -69,6 +80,7 @@ absl::Status NodeFile::Save() const {
   nlohmann::json object{
       {"store", absl::StrCat(absl::Hex(store))}, {"life", life}, {"state", state}};
   if (evictions > 0) object["evictions"] = evictions;
+  object["checksum"] = ChecksumOf(object);
   return WriteFile(PathIn(data_dir), 0600, object.dump());
 }
 

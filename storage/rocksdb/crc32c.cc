@@ -49,4 +49,16 @@ uint32_t Crc32c(const char* data, size_t size) {
   return ~ByTable(~uint32_t{0}, data, size);
 }
 
+// A CRC is linear: the difference of the checksums is the byte's error, shifted through the bytes
+// behind it. So the register runs backwards until only one byte is left in it.
+std::optional<size_t> FindWrongByte(const char* data, size_t size, uint32_t expected) {
+  uint32_t error = Crc32c(data, size) ^ expected;
+  for (size_t at = size; at > 0 && error != 0; --at) {
+    for (int bit = 0; bit < 8; ++bit)
+      error = (error >> 31) != 0 ? ((error ^ kPolynomial) << 1) | 1 : error << 1;
+    if (error <= 0xff) return at - 1;
+  }
+  return std::nullopt;
+}
+
 }  // namespace skein::storage

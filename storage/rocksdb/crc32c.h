@@ -5,9 +5,14 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 
 namespace skein::storage {
 
 uint32_t Crc32c(const char* data, size_t size);
+
+// Returns the position of a byte that, with another value, gives the data the checksum `expected`.
+// Data that differs in more bytes has such a position by chance, with a probability of size / 2^24.
+std::optional<size_t> FindWrongByte(const char* data, size_t size, uint32_t expected);
 
 }  // namespace skein::storage

@@ -30,7 +30,7 @@ void VerifyWal(const std::string& data_dir, VerifyReport* report) {
   report->notes.push_back(absl::StrCat(
       "the tail of ", wal->file, " is torn: the last ", wal->dropped_bytes,
       " bytes are no whole record, and the next start cuts them off. A crash leaves that of a "
-      "write that was never acknowledged; a wrong byte in the last record looks the same"));
+      "write that was never acknowledged; several wrong bytes in the last record look the same"));
 }
 
 // Every block, also those that no scan needs: filters, and what was deleted.

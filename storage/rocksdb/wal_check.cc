@@ -1,9 +1,11 @@
 #include "storage/rocksdb/wal_check.h"
 
 #include <algorithm>
+#include <bit>
 #include <ctime>
 #include <map>
 #include <memory>
+#include <optional>
 #include <vector>
 
 #include "absl/strings/str_cat.h"
@@ -14,6 +16,7 @@ namespace skein::storage {
 namespace {
 
 constexpr size_t kBlock = 32 * 1024;
+constexpr size_t kSector = 512;
 constexpr size_t kHeader = 7;
 enum Type : uint8_t { kZero = 0, kFull = 1, kFirst = 2, kMiddle = 3, kLast = 4 };
 
@@ -29,6 +32,10 @@ uint64_t Little(const char* at, size_t bytes) {
   return value;
 }
 
+bool IsBlank(const char* begin, const char* end) {
+  return std::all_of(begin, end, [](char c) { return c == '\0'; });
+}
+
 // One fragment at the front of what is left of a block.
 struct Fragment {
   bool valid = false;
@@ -38,9 +45,9 @@ struct Fragment {
   bool begins() const { return type == kFull || type == kFirst; }
 };
 
-// Whether the fragment at `at` has this checksum of its type and payload.
-bool HasChecksum(const char* at, uint32_t crc) {
-  return ((crc >> 15) | (crc << 17)) + 0xa282ead8u == Little(at, 4);
+// The checksum that the fragment at `at` states for its type and payload.
+uint32_t StatedChecksum(const char* at) {
+  return std::rotl(static_cast<uint32_t>(Little(at, 4)) - 0xa282ead8u, 15);
 }
 
 Fragment ReadFragment(const char* at, size_t left) {
@@ -51,20 +58,56 @@ Fragment ReadFragment(const char* at, size_t left) {
   fragment.size = kHeader + length;
   if (type < kFull || type > kLast || fragment.size > left) return fragment;
   fragment.type = static_cast<Type>(type);
-  fragment.valid = HasChecksum(at, Crc32c(at + 6, 1 + length));
+  fragment.valid = StatedChecksum(at) == Crc32c(at + 6, 1 + length);
   return fragment;
 }
 
 // Whether the fragment at the front is valid with another length or type: then it was not torn.
 bool IsWholeButForItsHeader(std::string rest) {
   for (size_t length = 0; kHeader + length <= rest.size(); ++length) {
-    if (HasChecksum(rest.data(), Crc32c(rest.data() + 6, 1 + length))) return true;
+    if (StatedChecksum(rest.data()) == Crc32c(rest.data() + 6, 1 + length)) return true;
   }
   for (const Type type : {kFull, kFirst, kMiddle, kLast}) {
     rest[6] = static_cast<char>(type);
     if (ReadFragment(rest.data(), rest.size()).valid) return true;
   }
   return false;
+}
+
+// A fragment as it was written, before one of its bytes changed.
+struct Altered {
+  Fragment fragment;
+  size_t wrong_at = 0;
+};
+
+// rest: what is left of a block, beginning with an invalid fragment.
+std::optional<Altered> FindAltered(std::string rest) {
+  for (size_t at = 0; at < kHeader; ++at) {
+    const char stored = rest[at];
+    for (int value = 0; value <= 0xff; ++value) {
+      rest[at] = static_cast<char>(value);
+      if (const Fragment fragment = ReadFragment(rest.data(), rest.size()); fragment.valid)
+        return Altered{fragment, at};
+    }
+    rest[at] = stored;
+  }
+  const Fragment fragment = ReadFragment(rest.data(), rest.size());
+  if (fragment.type == kZero) return std::nullopt;
+  const std::optional<size_t> at =
+      FindWrongByte(rest.data() + 6, fragment.size - 6, StatedChecksum(rest.data()));
+  if (!at) return std::nullopt;
+  return Altered{{true, fragment.type, fragment.size}, 6 + *at};
+}
+
+// Returns the fragment at `at` as valid if one of its bytes is wrong, unless a sector that was
+// never written explains that byte.
+Fragment ReadWithWrongByte(const char* block, size_t size, size_t at) {
+  const std::optional<Altered> altered = FindAltered(std::string(block + at, size - at));
+  if (!altered) return {};
+  const size_t sector = (at + altered->wrong_at) / kSector * kSector;
+  const bool blank =
+      IsBlank(block + std::max(sector, at), block + std::min(sector + kSector, size));
+  return blank ? Fragment() : altered->fragment;
 }
 
 // A record is a write batch, which begins with its sequence number and its count.
@@ -79,6 +122,7 @@ struct Scan {
   uint64_t size = 0;
   bool whole = true;          // nothing but zeros after good_end
   bool begins_later = false;  // a record begins after something was wrong
+  bool altered = false;       // the record at good_end is complete, but has a wrong byte
 };
 
 class Scanner {
@@ -86,7 +130,11 @@ class Scanner {
   void Block(const char* block, size_t size, uint64_t offset) {
     size_t at = 0;
     while (size - at >= kHeader) {
-      const Fragment fragment = ReadFragment(block + at, size - at);
+      Fragment fragment = ReadFragment(block + at, size - at);
+      if (!fragment.valid && !broken_ && !wrong_byte_) {
+        fragment = ReadWithWrongByte(block, size, at);
+        wrong_byte_ = fragment.valid;
+      }
       if (!fragment.valid) {
         broken_ = true;
         break;
@@ -94,7 +142,7 @@ class Scanner {
       Take(fragment, block + at, offset + at);
       at += fragment.size;
     }
-    const bool zeros = std::all_of(block + at, block + size, [](char c) { return c == '\0'; });
+    const bool zeros = IsBlank(block + at, block + size);
     if (size - at < kHeader && size == kBlock && zeros) return;  // a block's ordinary end
     if (at == size) return;
     broken_ = true;
@@ -117,10 +165,15 @@ class Scanner {
       if (fragment.begins()) scan_.begins_later = true;
       return;
     }
-    if (fragment.begins() && fragment.size >= kHeader + kBatchHeader)
+    if (!wrong_byte_ && fragment.begins() && fragment.size >= kHeader + kBatchHeader)
       sequence_ = Little(at + kHeader, 8);
     in_record_ = fragment.type == kFirst || fragment.type == kMiddle;
     if (in_record_) return;
+    if (wrong_byte_) {
+      broken_ = scan_.altered = true;
+      scan_.whole = false;
+      return;
+    }
     ++scan_.records;
     scan_.good_end = offset + fragment.size;
   }
@@ -140,6 +193,7 @@ class Scanner {
   Scan scan_;
   uint64_t sequence_ = 0;  // of the last good record
   bool in_record_ = false;
+  bool wrong_byte_ = false;  // in the record at good_end
   bool broken_ = false;
 };
 
@@ -303,14 +357,15 @@ absl::StatusOr<WalReport> CheckWal(rocksdb::FileSystem* files, const std::string
       }
       report.dropped_bytes += scan.size - scan.good_end;
     }
-    if (followed && !repair) {
+    const bool damaged = followed || scan.altered;
+    if (damaged && !repair) {
       return absl::DataLossError(
           absl::StrCat("the write-ahead log ", file->second, " is damaged at byte ", scan.good_end,
-                       " and goes on after that: acknowledged messages may be lost",
-                       DamageAdvice("dropped-*.bin")));
+                       followed ? " and goes on after that" : ", in its last record",
+                       ": acknowledged messages may be lost", DamageAdvice("dropped-*.bin")));
     }
     if (dry_run) continue;
-    if (!followed) {
+    if (!damaged) {
       if (absl::Status cut = Cut(files, db_path, file->second, scan.good_end); !cut.ok())
         return cut;
       continue;

@@ -3,10 +3,10 @@
 // Purpose: RocksDB's own modes either drop an acknowledged tail in silence or refuse a log that a
 // power cut has merely torn. This check tells the two apart. A record that is not whole and has no
 // record after it counts as torn, so as never acknowledged, and is cut off. A record that is not
-// whole and has others after it is damage: the database is not opened. Thread: one, before the
-// database is open. Limits: reads the log once, block by block. Source of the format: RocksDB's
-// "Write Ahead Log File Format" (blocks of 32 KiB; a fragment is masked CRC32C, length, type,
-// payload).
+// whole and has others after it is damage: the database is not opened. So is a last record that is
+// complete but for one wrong byte, which no crash leaves. Thread: one, before the database is open.
+// Limits: reads the log once, block by block. Source of the format: RocksDB's "Write Ahead Log File
+// Format" (blocks of 32 KiB; a fragment is masked CRC32C, length, type, payload).
 #pragma once
 
 #include <cstdint>

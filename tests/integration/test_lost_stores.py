@@ -14,6 +14,7 @@ from hostile import collect
 from mqtt_client import DEADLINE
 from support.broker import program, wait_until
 from test_cluster_recovery import IDS, expect_everywhere, publish, resume
+from test_wrong_bytes import verify
 
 pytestmark = pytest.mark.release
 
@@ -40,6 +41,14 @@ def damage(tables):
         with open(table, "r+b") as file:
             file.seek(10)
             file.write(b"damaged!")
+
+
+def kill_all(cluster):
+    """At once: no node takes over from another."""
+    for name in NAMES:
+        os.kill(cluster.nodes[name].pid, signal.SIGSTOP)
+    for name in NAMES:
+        cluster.kill(name)
 
 
 def test_an_empty_node_does_not_erase_the_older_copies(cluster, tmp_path):
@@ -104,6 +113,37 @@ def test_a_damaged_store_is_set_aside_and_learns_from_the_other_copies(cluster, 
     expect_everywhere(cluster, "c", [b"first"])
 
 
+def test_a_wrong_byte_in_the_last_log_record_does_not_beat_the_sound_copy(cluster, tmp_path):
+    client_id = next(each for each in IDS if ask(cluster.nodes["c"], f"/api/v1/clients/{each}")[1]["owner"] == "c")
+    client = resume(cluster, "c", client_id)
+    client.take()
+    client.subscribe("own", qos=1)
+    client.disconnect()
+    with contextlib.closing(resume(cluster, "c", "writer")) as writer:
+        writer.publish("own", b"the last message", qos=1)
+        command = cluster.nodes["c"].command
+        kill_all(cluster)
+    log = max((tmp_path / "c" / "db").glob("*.log"))
+    log.write_bytes(log.read_bytes().replace(b"the last message", b"the lost message"))
+    refused = subprocess.run(command, timeout=2 * DEADLINE, capture_output=True, text=True, check=False)
+    assert f"{log} is damaged" in refused.stdout + refused.stderr
+    for name in NAMES:
+        cluster.start(name)
+    cluster.wait_balanced()
+    assert resume(cluster, "c", client_id).receive().payload == b"the last message"
+
+
+def test_a_wrong_digit_in_the_cluster_file_is_damage(tmp_path):
+    EtcdCluster(tmp_path, names=("a",), copies=1).stop()
+    file = tmp_path / "a" / "cluster"
+    sound = file.read_text()
+    assert verify(file.parent).returncode == 0
+    for field in ('"store":"', '"life":', r'\"version\":'):
+        at = sound.index(field) + len(field)
+        file.write_text(sound[:at] + ("8" if sound[at] == "9" else "9") + sound[at + 1:])
+        assert f"{file} is damaged" in verify(file.parent).stdout, field
+
+
 def test_a_store_that_was_repaired_without_the_settings_of_its_cluster_learns_too(cluster, tmp_path):
     payloads = [os.urandom(2_000) for _ in range(20)]
     for payload in payloads:
@@ -149,10 +189,7 @@ def test_a_volume_of_an_earlier_life_does_not_win_by_starting_first(cluster, tmp
     cluster.start("c")
     cluster.wait_balanced()
     publish(cluster, "a", b"second")
-    for name in NAMES:
-        os.kill(cluster.nodes[name].pid, signal.SIGSTOP)
-    for name in NAMES:
-        cluster.kill(name)
+    kill_all(cluster)
     shutil.rmtree(tmp_path / "c")
     (tmp_path / "snapshot").rename(tmp_path / "c")
     cluster.start("c")

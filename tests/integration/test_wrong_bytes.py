@@ -44,7 +44,6 @@ def sound(tmp_path_factory):
         publish_all(node.guest(), list(RETAINED.items()), retain=True)
         node.again("stop")
         publish_all(node.guest(), [("queued", payload) for payload in QUEUED[-10:]])
-        node.settle()  # a wrong byte in the very last record looks like a torn one
     finally:
         node.end("kill")
     assert verify(node.data_dir).returncode == 0
@@ -111,6 +110,10 @@ def test_the_first_block_of_a_table(sound, tmp_path, family, tables):
     assert names
     for name in names:
         try_wrong_byte(sound, tmp_path, name, FIRST_BLOCK)
+
+
+def test_the_last_record_of_the_log(sound, tmp_path):
+    assert try_wrong_byte(sound, tmp_path, max(sound.glob("db/*.log")).relative_to(sound), -3)
 
 
 def try_seed(sound, folder, seed):

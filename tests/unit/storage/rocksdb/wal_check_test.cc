@@ -257,6 +257,31 @@ TEST_F(WalTest, EveryFlippedByteBeforeTheLastRecordIsDamage) {
   }
 }
 
+TEST_F(WalTest, AWrongByteInTheLastRecordIsDamage) {
+  Write({"first", Noise(34'000, 11) + std::string(2'000, '\0')});
+  std::vector<uint64_t> places = {20'000, 35'000, file_.ends[1] - 1};
+  for (uint64_t at = 0; at < 10; ++at)  // the headers of both fragments
+    places.insert(places.end(), {file_.ends[0] + at, 32'767 + at});
+  for (const uint64_t at : places) {
+    std::string bytes = file_.bytes;
+    bytes[at] = static_cast<char>(bytes[at] ^ (1 + at % 255));
+    WriteAll(file_.name, bytes);
+    ASSERT_THAT(Text(Check().status()), HasSubstr("in its last record")) << at;
+    EXPECT_EQ(ReadAll(file_.name), bytes);
+  }
+  const auto repaired = Check(/*repair=*/true);
+  ASSERT_TRUE(repaired.ok());
+  EXPECT_EQ(ReadAll(repaired->saved_to).size(), file_.ends[1] - file_.ends[0]);
+  EXPECT_EQ(Opens(), 1);
+}
+
+TEST_F(WalTest, ABlankSectorThatLacksOneByteIsTorn) {
+  Write({"first", std::string(2'000, '\0') + "x"});
+  file_.bytes.back() = '\0';
+  WriteAll(file_.name, file_.bytes);
+  EXPECT_EQ(Opens(), 1);
+}
+
 TEST_F(WalTest, DamageInARecordOfManyBlocksIsDamage) {
   Write({"first", Noise(100'000, 8), "third"});
   const File& file = file_;
