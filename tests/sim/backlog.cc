@@ -14,7 +14,8 @@ constexpr size_t kPayloadBytes = Backlog::kQuota / 100 * 80 / kMessagesANode;
 
 }  // namespace
 
-Backlog::Backlog(shard::Node* node, Books* books, int queues, std::function<void()> pass)
+Backlog::Backlog(shard::Node* node, Books* books, int queues, uint32_t session_expiry_s,
+                 std::function<void()> pass)
     : node_(*node), books_(*books), pass_(std::move(pass)) {
   std::vector<int> owned(node->nodes());
   for (int number = 0; std::cmp_less(clients_.size(), queues * node->nodes()); ++number) {
@@ -22,6 +23,7 @@ Backlog::Backlog(shard::Node* node, Books* books, int queues, std::function<void
     if (owned[node->OwnerOf(node->PartitionOf(id))]++ >= queues) continue;
     clients_.push_back(
         std::make_unique<Client>(node, books, id, kFirstPublisherNumber + number, true));
+    clients_.back()->session_expiry_s = session_expiry_s;
     clients_.back()->Connect(0, /*with_will=*/false);
   }
   const auto all = [this](const auto& condition) {

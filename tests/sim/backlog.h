@@ -19,7 +19,8 @@ class Backlog {
   static constexpr uint64_t kQuota = 2'000'000;  // for Limits::max_total_queued_bytes
 
   // queues: for each node. pass: lets the cluster run for a moment.
-  Backlog(shard::Node* node, Books* books, int queues, std::function<void()> pass);
+  Backlog(shard::Node* node, Books* books, int queues, uint32_t session_expiry_s,
+          std::function<void()> pass);
 
   // Once the cluster is whole: the sessions' clients connect, take what is there, and leave.
   void Collect(ShardId at);

@@ -71,7 +71,7 @@ void Client::Connect(ShardId at, bool with_will) {
   options.keep_alive = 0;
   if (durable_)
     options.properties =
-        PropertyBlock().FourByte(PropertyId::kSessionExpiryInterval, UINT32_MAX).bytes();
+        PropertyBlock().FourByte(PropertyId::kSessionExpiryInterval, session_expiry_s).bytes();
   if (with_will) {
     testing_support::WillOptions will;
     will.topic = "w/" + id_;

@@ -22,6 +22,7 @@ class Client {
  public:
   bool trace = false;
   size_t payload_bytes = 0;  // what it publishes is padded to so many
+  uint32_t session_expiry_s = UINT32_MAX;
   Client(shard::Node* node, Books* books, std::string id, int number, bool durable)
       : node_(*node), books_(*books), id_(std::move(id)), number_(number), durable_(durable) {}
 

@@ -117,7 +117,7 @@ void Machines::Ping(Machine* at, const Machine& peer) {
       link.hears.push_back(end.link.node);
   }
   if (options_.flaw != Flaw::kIgnoresClock)
-    link.clock_ahead_ms = peer.is.clock_ahead_ms - at->is.clock_ahead_ms;
+    link.clock_ahead_ms = node_->ClockAhead(peer.number) - node_->ClockAhead(at->number);
   if (peer.known.version > at->known.version) at->known = peer.known;
 }
 

@@ -207,7 +207,7 @@ void Machines::Boot(Machine* machine) {
     machine->ends[peer] = {{peer}, false, 0};
   MakeCore(machine);
   Place(machine->known);
-  node_->Boot(machine->number, machine->damaged);
+  node_->Boot(machine->number, machine->damaged, machine->is.clock_ahead_ms);
   Place(store_);
 }
 
@@ -326,6 +326,8 @@ void Machines::Tell(Machine* machine, const shard::PeerEvent& event) {
 void Machines::Step(Machine* machine) {
   cluster::Observation observation{
       now(), now(), {}, node_->Serves(machine->number), {}, node_->IsEmptied(machine->number)};
+  // The machine's clock may have been set since the process started.
+  observation.wall += machine->is.clock_ahead_ms - node_->ClockAhead(machine->number);
   observation.lacks_retained = node_->LacksRetained(machine->number);
   for (const Machine::End& end : machine->ends) {
     if (end.link.node != machine->number && end.wanted) observation.links.push_back(end.link);
@@ -333,8 +335,12 @@ void Machines::Step(Machine* machine) {
   if (options_.flaw != Flaw::kIgnoresDisk)
     observation.disk = {std::max<TimeMs>(now() - machine->sync_began, 0), machine->is.full};
   cluster::MembershipEffects effects = machine->core->Step(std::move(observation));
-  for (const shard::PeerEvent& event : effects.for_shards)
+  for (shard::PeerEvent& event : effects.for_shards) {
+    for (TimeMs* const time : {&event.until, &event.confirmed_until}) {
+      if (*time != 0 && *time != kNever) *time += node_->ClockAhead(machine->number);
+    }
     Tell(machine, event);
+  }
   machine->report = std::move(effects.report);
   for (Machine::End& end : machine->ends) {
     if (effects.links) {

@@ -3,8 +3,8 @@
 // Purpose: runs the real cluster::MembershipCore of each node beside its shards, and plays what is
 // I/O in the product: links with their pings and time-outs (cluster/link), the store with its
 // compare-and-swap (Coordinator), disks, and a supervisor. Time passes in even ticks, so that it
-// means something how long a client waits. Thread: confined to the run. Not simulated: a wrong
-// clock shows in pings only, and the shards keep the right one.
+// means something how long a client waits. Thread: confined to the run. A wrong clock shows in
+// pings and in the shards; the membership cores measure their time-outs by the run's clock.
 #pragma once
 
 #include <functional>

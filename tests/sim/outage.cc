@@ -61,11 +61,13 @@ Outage::Outage(const OutageOptions& options)
   machines_->on_link_end = [this] { books_.SetLastFault(books_.Next()); };
   if (IsPlanned(fault_)) books_.SetAllIsPlanned();
   if (HasBacklog(options.seed, fault_)) {
-    backlog_ = std::make_unique<Backlog>(&machines_->node(), &books_, 1 + Chance(3), [this] {
-      machines_->Tick();
-      for (Device& device : devices_)
-        device.client->Turn(SIZE_MAX);
-    });
+    const uint32_t expiry_s = fault_ == Fault::kClockWrong ? 3'600 : UINT32_MAX;
+    backlog_ =
+        std::make_unique<Backlog>(&machines_->node(), &books_, 1 + Chance(3), expiry_s, [this] {
+          machines_->Tick();
+          for (Device& device : devices_)
+            device.client->Turn(SIZE_MAX);
+        });
   }
   machines_->on_death = [this](NodeNumber /*number*/) { books_.NoteDeath(); };
   for (int number = 0; number < kDevices; ++number) {
@@ -222,7 +224,8 @@ void Outage::JudgeTick() {
 
 void Outage::JudgeReadiness(NodeNumber number) {
   const std::string name = NodeName(number);
-  if (machines_->Serves(number) && machines_->condition(number).clock_ahead_ms != 0)
+  const bool shows_harm = options_.flaw == Flaw::kIgnoresClock && backlog_ != nullptr;
+  if (machines_->Serves(number) && machines_->node().ClockAhead(number) != 0 && !shows_harm)
     books_.Broken(name + " serves with a wrong clock");
   const auto entry = machines_->state().nodes.find(name);
   const bool known = entry != machines_->state().nodes.end();
@@ -457,7 +460,7 @@ void Outage::Suffer() {
   is.reaches_store = fault_ != Fault::kCutFromStore;
   if (fault_ == Fault::kDiskHangs) is.sync_ms = kNever;
   if (fault_ == Fault::kDiskSlow) is.sync_ms = 2'500;
-  if (fault_ == Fault::kClockWrong) is.clock_ahead_ms = Chance(2) == 0 ? 7'200'000 : -7'200'000;
+  if (fault_ == Fault::kClockWrong) is.clock_ahead_ms = Chance(2) == 0 ? 7'200'000 : -900'000;
   if (fault_ == Fault::kStopped) machines_->Terminate(victim_);
   if (fault_ == Fault::kLeaves) machines_->Leave(victim_);
   if (fault_ == Fault::kLosesFewPackets) LosePackets(10, /*all_peers=*/true);

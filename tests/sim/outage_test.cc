@@ -65,6 +65,7 @@ std::vector<Planted> AllPlanted() {
       {Flaw::kKeepsSubscribers, Fault::kLinksFlap, "never got"},
       {Flaw::kIgnoresDisk, Fault::kDiskHangs, "has had no"},
       {Flaw::kIgnoresClock, Fault::kClockWrong, "serves with a wrong clock"},
+      {Flaw::kIgnoresClock, Fault::kClockWrong, "its session is gone"},
       {Flaw::kEmptyInherits, Fault::kLastCopyLost, "its session is gone"},
       {Flaw::kReadyWithoutCopies, Fault::kDiskEmptied, "is ready without partition"},
       {Flaw::kTrustsItsStore, Fault::kDiskDamaged, "its session is gone"},

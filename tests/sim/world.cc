@@ -92,10 +92,11 @@ World::World(const WorldOptions& options)
   if (options_.presence) WatchPresence(node_);
   if (options_.route_stream && !options_.faults) requests_ = std::make_unique<Requests>(node_);
   if (HasBacklog(options_)) {
-    backlog_ = std::make_unique<Backlog>(node_, &books_, 1 + Chance(3), [this] {
-      machines_.TickMembership();
-      node_->Settle();
-    });
+    backlog_ = std::make_unique<Backlog>(node_, &books_, 1 + Chance(3),
+                                         /*session_expiry_s=*/UINT32_MAX, [this] {
+                                           machines_.TickMembership();
+                                           node_->Settle();
+                                         });
   }
   node_->disk_runs = node_->mail_runs = false;
   if (options_.mutation != Mutation::kNone)

@@ -61,10 +61,10 @@ auth::Decision ScriptedAuthenticator::Begin(const auth::ConnectRequest& request,
 
 void Node::SetRules(std::shared_ptr<const auth::AccessRules> rules) {
   rules_ = std::move(rules);
-  for (auto& core : cores_) {
-    if (core == nullptr) continue;
-    core->BeginTick(now_);
-    core->SetRules(rules_);
+  for (ShardId index = 0; index < cores_.size(); ++index) {
+    if (!Alive(index)) continue;
+    cores_[index]->BeginTick(ClockOf(index));
+    cores_[index]->SetRules(rules_);
   }
   Settle();
 }
@@ -156,11 +156,11 @@ Ports Node::PortsOf(ShardId index) {
   ports.traces = &traces_;
   ports.log = options_.log != nullptr ? options_.log : &log_;
   ports.stats = stats_[index].get();
-  ports.wall_clock = [this] { return now_ + wall_ahead_; };
+  ports.wall_clock = [this, index] { return ClockOf(index) + wall_ahead_; };
   ports.random = [this] { return random_ = random_ * 6364136223846793005u + 1442695040888963407u; };
   ports.auth_answer = [this, index](ConnectionSlot slot, uint32_t generation,
                                     auth::Decision decision) {
-    cores_[index]->BeginTick(now_);
+    cores_[index]->BeginTick(ClockOf(index));
     cores_[index]->OnAuthDecision(slot, generation, decision);
   };
   return ports;
@@ -172,7 +172,7 @@ void Node::Make(ShardId index, bool damaged) {
   options.damaged = damaged;
   Ports ports = PortsOf(index);
   if (options_.complete) options_.complete(&options, &ports);
-  cores_[index] = std::make_unique<Core>(options, ports, now_);
+  cores_[index] = std::make_unique<Core>(options, ports, ClockOf(index));
   cores_[index]->SetQueueRules(queue_rules_);
 }
 
@@ -216,11 +216,11 @@ void Node::Start() {
 int Node::Open(ShardId at, bool internal) {
   const int id = sockets_.Open(NodeOf(at));
   Clients& clients = cores_[at]->clients();
-  cores_[at]->BeginTick(now_);
+  cores_[at]->BeginTick(ClockOf(at));
   if (internal) {
     clients.OpenConnector(id);
   } else if (clients.shedder().Admit({0, sockets_.PortOf(at)->PeerOf(id), id})) {
-    clients.io().Open(id, nullptr, 0, now_);
+    clients.io().Open(id, nullptr, 0, ClockOf(at));
   } else {
     sockets_.PortOf(at)->Close(id);
   }
@@ -238,7 +238,7 @@ void Node::Poll(int id) {
   if (!events) return;
   const Link& l = link(id);
   sockets_.Touch(id);  // it may last
-  cores_[l.shard]->BeginTick(now_);
+  cores_[l.shard]->BeginTick(ClockOf(l.shard));
   cores_[l.shard]->OnSocket(*l.tag, *events);
 }
 
@@ -282,7 +282,7 @@ void Node::MakeNodeDurable(NodeNumber node) {
 
 void Node::Tick(ShardId shard) {
   Core& core = *cores_[shard];
-  core.BeginTick(now_);
+  core.BeginTick(ClockOf(shard));
   for (const int id : sockets_.TakeTouched(shard)) {
     if (link(id).shard == shard) Poll(id);
   }
@@ -332,12 +332,12 @@ void Node::Enqueue(ShardId from, ShardId to, Mail mail) {
   std::string bytes;
   if (NodeOf(from) != NodeOf(to)) {
     SharedMessages shared;
-    cluster::EncodeRecord(&mail, 0, now_, nullptr, &bytes);
+    cluster::EncodeRecord(&mail, 0, ClockOf(from), nullptr, &bytes);
     ShardId shard = 0;
     std::string why;
     const Decoded verdict =
         cluster::DecodeRecord(std::string_view(bytes).substr(sizeof(uint32_t)), NodeOf(from),
-                              options_.partitions, now_, &shared, &shard, &mail, &why);
+                              options_.partitions, ClockOf(to), &shared, &shard, &mail, &why);
     SKEIN_CHECK(verdict == Decoded::kOk) << why;
   }
   mail_[from][to].push_back({std::move(mail), bytes.size()});
@@ -354,7 +354,7 @@ bool Node::DeliverAll(ShardId from, ShardId to, size_t at_most) {
   std::deque<Letter> box = std::exchange(mail_[from][to], {});
   for (; box.size() > at_most; box.pop_back())
     mail_[from][to].push_front(std::move(box.back()));
-  cores_[to]->BeginTick(now_);
+  cores_[to]->BeginTick(ClockOf(to));
   for (Letter& letter : box) {
     if (!on_mail || on_mail(from, to, &letter.mail)) Hand(from, to, std::move(letter.mail));
   }
@@ -459,7 +459,7 @@ void Node::Stop() {
 
 void Node::Stop(NodeNumber node) {
   for (ShardId index = First(node); index < First(node) + options_.shards; ++index) {
-    cores_[index]->BeginTick(now_);
+    cores_[index]->BeginTick(ClockOf(index));
     cores_[index]->BeginStop();
   }
 }

@@ -170,7 +170,7 @@ class Node : private Placement {
   // For what does not wait for the mail to be delivered (tests/sim):
   // Dies, and nobody notices yet; is started, and reads its disk, but has joined nobody.
   void Die(NodeNumber node);
-  void Boot(NodeNumber node, bool damaged = false);
+  void Boot(NodeNumber node, bool damaged = false, TimeMs clock_ahead_ms = 0);
   bool Joined(NodeNumber node);
   // Admits it, and runs its shards until they serve.
   void FinishBoot(NodeNumber node);
@@ -232,6 +232,8 @@ class Node : private Placement {
   trace::Book& traces() { return traces_; }
   ShardId shards() const { return static_cast<ShardId>(options_.shards * options_.nodes); }
   TimeMs now() const { return now_; }
+  // How far the clock of the node's last process is ahead of now().
+  TimeMs ClockAhead(NodeNumber node) const { return processes_[node]->clock_ahead_ms; }
   // The machine's clock is set: so far ahead of now().
   void SetWallClock(TimeMs ahead) { wall_ahead_ = ahead; }
 
@@ -244,6 +246,7 @@ class Node : private Placement {
     NodeQueues queues;
     Listeners listeners;
     NodeProgress progress;
+    TimeMs clock_ahead_ms = 0;
   };
   struct Letter {
     Mail mail;
@@ -252,6 +255,7 @@ class Node : private Placement {
 
   void Ask(session::PartitionId partition, const replication::Change& change) override;
   void SetRow(session::PartitionId partition, const replication::Row& row);
+  TimeMs ClockOf(ShardId shard) const { return now_ + ClockAhead(NodeOf(shard)); }
   void TellTable();
   void Start();
   void Make(ShardId index, bool damaged = false);

@@ -167,7 +167,7 @@ void Node::Kill(NodeNumber node) {
   Settle();
 }
 
-void Node::Boot(NodeNumber node, bool damaged) {
+void Node::Boot(NodeNumber node, bool damaged, TimeMs clock_ahead_ms) {
   // As cluster::Register(): with another disk it has no copies any more.
   for (const PlacedRow& placed : placed_) {
     replication::Row row = placed.row;
@@ -180,6 +180,7 @@ void Node::Boot(NodeNumber node, bool damaged) {
   }
   decided_[node] = placed_;
   processes_[node] = std::make_unique<Process>(options_.shards);
+  processes_[node]->clock_ahead_ms = clock_ahead_ms;
   for (ShardId index = First(node); index < First(node) + options_.shards; ++index)
     Make(index, damaged);
   Load(node);
@@ -188,7 +189,7 @@ void Node::Boot(NodeNumber node, bool damaged) {
 void Node::Load(NodeNumber node) {
   const auto end = static_cast<ShardId>(First(node) + options_.shards);
   for (ShardId index = First(node); index < end; ++index) {
-    cores_[index]->BeginTick(now_);
+    cores_[index]->BeginTick(ClockOf(index));
     if (rules_ != nullptr) cores_[index]->SetRules(rules_);
     cores_[index]->Start();
   }
@@ -240,7 +241,7 @@ void Node::SetMembers(NodeNumber node, const std::vector<NodeNumber>& members) {
 
 void Node::Beat(NodeNumber node) {
   for (ShardId index = First(node); index < First(node) + options_.shards; ++index) {
-    cores_[index]->BeginTick(now_);
+    cores_[index]->BeginTick(ClockOf(index));
     cores_[index]->Beat();
   }
 }
@@ -248,7 +249,7 @@ void Node::Beat(NodeNumber node) {
 void Node::Tell(NodeNumber node, const PeerEvent& event) {
   for (ShardId index = First(node); index < First(node) + options_.shards; ++index) {
     if (!Alive(index)) continue;
-    cores_[index]->BeginTick(now_);
+    cores_[index]->BeginTick(ClockOf(index));
     cores_[index]->OnPeerEvent(event);
   }
 }
@@ -257,7 +258,7 @@ void Node::Bring(ShardId from, ShardId to, Mail mail) {
   const NodeNumber a = NodeOf(from);
   const NodeNumber b = NodeOf(to);
   if (!Alive(to) || !Alive(from) || (a != b && !(sees_[a][b] && sees_[b][a]))) return;
-  cores_[to]->BeginTick(now_);
+  cores_[to]->BeginTick(ClockOf(to));
   Hand(from, to, std::move(mail));
 }
 
@@ -345,7 +346,7 @@ std::vector<std::string> Node::CompareRoutes() const {
 void Node::SetLease(NodeNumber node, bool held) {
   for (ShardId index = First(node); index < First(node) + options_.shards; ++index) {
     if (!Alive(index)) continue;
-    cores_[index]->BeginTick(now_);
+    cores_[index]->BeginTick(ClockOf(index));
     cores_[index]->state().cluster.SetLease(held, kNever);
   }
 }
