@@ -88,7 +88,8 @@ class Core {
   OperatorDesk& desk() { return desk_; }
   CatalogKeeper& catalog_keeper() { return catalog_; }
   HintQueue& hints() { return hints_; }
-  // Between turns. It takes time in proportion to what is under way: the simulator calls it.
+  // Between turns. It takes time in proportion to what is under way, so a shard calls it once a
+  // beat. The simulator calls it after each turn.
   void CheckInvariants() const {
     tracker_.CheckInvariants();
     if (!copies_.deposed()) copies_.table().CheckInvariants();

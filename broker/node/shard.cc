@@ -96,6 +96,7 @@ void Shard::Turn(int timeout_ms) {
   // Also while the shard stops: no event announces the rest of a peer's routes.
   const auto events = loop_->Wait(peers_.has_unread() ? 0 : timeout_ms);
   const int64_t began = shared_.clock.NowMicros();
+  if (began / 1'000 >= next_beat_) core_.CheckInvariants();
   core_.BeginTurn(began);
   LookAtMemory();
   Dispatch(events);

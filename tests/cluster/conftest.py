@@ -61,6 +61,6 @@ def seed():
 
 @pytest.fixture(scope="module")
 def lives():
-    made = Lives()
+    made = Lives({"cluster.keep_connections": True})  # as the chart; test_lasting.py has the default
     yield made
     made.close()
