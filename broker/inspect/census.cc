@@ -20,6 +20,9 @@ void CensusFigures::Merge(const CensusFigures& other) {
   queued_bytes += other.queued_bytes;
   quota_bytes = std::max(quota_bytes, other.quota_bytes);
   quota_used_bytes += other.quota_used_bytes;
+  partition_bytes.resize(std::max(partition_bytes.size(), other.partition_bytes.size()));
+  for (size_t id = 0; id < other.partition_bytes.size(); ++id)
+    partition_bytes[id] += other.partition_bytes[id];
   inflight_messages += other.inflight_messages;
   queued_since = std::min(queued_since, other.queued_since);
   for (const DroppingClient& client : other.dropping)
@@ -45,6 +48,7 @@ bool Census::Step(const ShardState& state) {
     const session::QueueBudget& all = state.budgets.all();
     figures_.quota_bytes = state.limits.max_total_queued_bytes;
     figures_.quota_used_bytes = state.options.id == 0 ? all.counted() : all.without_payloads();
+    figures_.partition_bytes.resize(state.options.partitions);
   }
   const auto end =
       static_cast<SessionSlot>(std::min<size_t>(state.sessions.slots(), size_t{next_} + kSlice));
@@ -62,6 +66,8 @@ void Census::Count(const Session& session, const ShardState& state) {
     for (const auto& [filter, handle] : session.subscriptions)
       figures_.shared_subscriptions += state.subscriptions.text(filter).starts_with("$share/");
   }
+  if (session.recorded() && session.budgeted())
+    figures_.partition_bytes[session.key.partition] += session.weight();
   uint64_t waiting = session.stored.messages;
   figures_.queued_bytes += session.stored.bytes;
   if (const session::Outbound* outbound = session.outbound_if_any()) {

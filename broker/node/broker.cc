@@ -151,6 +151,7 @@ std::optional<CensusFigures> Broker::TakeCensus(TimeMs patience) const {
     if (!asked.question->Await(std::max<TimeMs>(deadline - Now(), 0))) return std::nullopt;
     sum.Merge(asked.census->figures());
   }
+  shared_.queues->NotePartitions(sum.partition_bytes);
   return sum;
 }
 

@@ -133,7 +133,7 @@ class Broker {
   // A PeerEvent::Kind::kRetire by plan is carried out.
   bool emptied() const { return shared_.progress.emptied.load() >= options_.shards; }
   // What counts towards Limits::max_total_queued_bytes.
-  uint64_t queued_bytes() const { return shared_.queues->used(); }
+  const NodeQueues& queues() const { return *shared_.queues; }
   // Any thread: see NodeProgress.
   bool lacks_retained() const { return shared_.progress.lacks_retained.load(); }
   const Limits& limits() const { return options_.limits; }

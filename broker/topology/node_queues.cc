@@ -1,5 +1,6 @@
 #include "broker/topology/node_queues.h"
 
+#include <algorithm>
 #include <utility>
 
 namespace skein::shard {
@@ -49,6 +50,22 @@ NodeQueues::Usage NodeQueues::OthersThan(ShardId shard) const {
         std::max(sum.message_bytes, seat.message_bytes.load(std::memory_order_relaxed));
   }
   return sum;
+}
+
+std::map<uint32_t, uint64_t> NodeQueues::largest_partitions() const {
+  const MutexLock lock(mutex_);
+  return largest_partitions_;
+}
+
+void NodeQueues::NotePartitions(std::vector<uint64_t> bytes_by_partition) {
+  std::map<uint32_t, uint64_t> largest;
+  while (largest.size() < kLargestPartitions) {
+    const auto most = std::max_element(bytes_by_partition.begin(), bytes_by_partition.end());
+    if (most == bytes_by_partition.end() || *most == 0) break;
+    largest[static_cast<uint32_t>(most - bytes_by_partition.begin())] = std::exchange(*most, 0);
+  }
+  const MutexLock lock(mutex_);
+  largest_partitions_ = std::move(largest);
 }
 
 void NodeQueues::Borrow(uint64_t bytes) {

@@ -12,6 +12,7 @@
 #include <cstdint>
 #include <functional>
 #include <limits>
+#include <map>
 #include <memory>
 #include <vector>
 
@@ -31,6 +32,8 @@ class NodeQueues {
     uint64_t message_bytes = 0;  // of the last message that came for a queue; of several the most
   };
 
+  static constexpr size_t kLargestPartitions = 32;
+
   explicit NodeQueues(ShardId shards);
 
   // wake: any thread; the shard takes a turn.
@@ -41,6 +44,10 @@ class NodeQueues {
   // Bytes of the whole node, as its shards have published them.
   uint64_t used() const { return OthersThan(kNoSeat).bytes + payloads_->bytes(); }
   const std::shared_ptr<session::NodePayloads>& payloads() const { return payloads_; }
+
+  // The bytes of the kLargestPartitions largest partitions, as the last census has found them.
+  std::map<uint32_t, uint64_t> largest_partitions() const;
+  void NotePartitions(std::vector<uint64_t> bytes_by_partition);
 
   // Bytes by which the node's quota is raised. Read it after the usage that it has to cover.
   uint64_t extra() const { return extra_.load(std::memory_order_acquire); }
@@ -83,6 +90,7 @@ class NodeQueues {
   std::atomic<uint64_t> extra_{0};     // likewise
   std::atomic<uint64_t> borrowed_{0};  // likewise
   mutable Mutex mutex_;
+  std::map<uint32_t, uint64_t> largest_partitions_ ABSL_GUARDED_BY(mutex_);
   size_t awaited_ ABSL_GUARDED_BY(mutex_) = 0;
   Holdings sum_ ABSL_GUARDED_BY(mutex_);
   uint64_t closed_ ABSL_GUARDED_BY(mutex_) = 0;

@@ -70,18 +70,18 @@ bool StopPlan::ExpectsPeer(const ClusterState& state) const {
 // Kubernetes ends the pod whatever the node does, so the node only logs an error and still leaves.
 void StopPlan::LogIfQueuesExceedQuota() {
   if (std::exchange(queues_checked_, true)) return;
-  const absl::Status fit = CheckQueuesFit(
-      *queues_, [this](const std::string& node) { return !(*scale_)->Excludes(node); });
-  if (fit.ok()) return;
-  options_.log->Log(LogLevel::kError, "cluster.leave_exceeds_quota",
-                    {{"text", std::string(fit.message())}});
+  const QueueExcess excess =
+      FindQueueExcess(first_view_->state, first_view_->node.queues,
+                      [this](const std::string& node) { return !(*scale_)->Excludes(node); });
+  if (excess.bytes > 0)
+    options_.log->Log(LogLevel::kError, "cluster.leave_exceeds_quota", {{"text", excess.text}});
 }
 
 bool StopPlan::Step(const CoordinatorView& view, TimeMs now) {
   const NodeView& node = view.node;
   Logger& log = *options_.log;
   if (node.phase != NodePhase::kServing) return true;  // it has left, or has nothing to hand over
-  if (!queues_) queues_ = node.queues;
+  if (!first_view_) first_view_ = view;
   if (leaves_ && scale_->ok()) LogIfQueuesExceedQuota();
   if (options_.reads_scale && !scale_) return now >= last_deadline_;
   // Pods that `kubectl delete --cascade=orphan` has left behind stay, and take the only copies.

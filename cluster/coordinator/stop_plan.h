@@ -54,7 +54,7 @@ class StopPlan {
   const TimeMs last_deadline_;
   const TimeMs deadline_;
   std::optional<absl::StatusOr<Scale>> scale_;
-  std::optional<QueueLoads> queues_;  // the queue loads before any partition was handed over
+  std::optional<CoordinatorView> first_view_;  // before any partition was handed over
   bool queues_checked_ = false;
   bool retried_ = false;
   bool leaves_ = false;

@@ -44,7 +44,8 @@ struct Member {
 // Bytes of a node's queues, and its limits.max_total_queued_bytes.
 struct QueueLoad {
   uint64_t used = 0;
-  uint64_t quota = 0;  // 0: not known
+  uint64_t quota = 0;                                    // 0: not known
+  std::map<uint32_t, uint64_t> largest_partitions = {};  // their bytes; may be seconds old
   bool operator==(const QueueLoad&) const = default;
 };
 

@@ -12,6 +12,8 @@ v1::Report ToWire(const NodeReport& report) {
   wire.set_aside(report.aside);
   wire.set_queued_bytes(report.queues.used);
   wire.set_queue_quota(report.queues.quota);
+  wire.mutable_largest_partitions()->insert(report.queues.largest_partitions.begin(),
+                                            report.queues.largest_partitions.end());
   wire.set_copy_problem(report.copy_problem);
   wire.mutable_logs()->insert(report.logs.begin(), report.logs.end());
   for (const auto& [node, clog] : report.clogs)
@@ -25,6 +27,9 @@ NodeReport FromWire(const v1::Report& wire, uint32_t partitions) {
   NodeReport report{std::clamp<TimeMs>(wire.lease_ms(), 0, kLongestLeaseMs), wire.ailing(),
                     wire.ready(), wire.aside()};
   report.queues = {wire.queued_bytes(), wire.queue_quota()};
+  for (const auto& [partition, bytes] : wire.largest_partitions()) {
+    if (partition < partitions) report.queues.largest_partitions[partition] = bytes;
+  }
   if (wire.copy_problem().size() <= kLongestProblem) report.copy_problem = wire.copy_problem();
   for (const auto& [partition, end] : wire.logs()) {
     if (partition < partitions) report.logs[partition] = end;

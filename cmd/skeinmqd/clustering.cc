@@ -259,14 +259,8 @@ cluster::CoordinatorEvents Clustering::Events() {
   events.observe = [this] {
     std::vector<cluster::PeerLink> links = net_->Links();  // no time in them is after `now`
     return cluster::Observation{
-        broker_->Now(),
-        net::Clock::Wall(),
-        std::move(links),
-        broker_->serving(),
-        disk_(),
-        broker_->emptied(),
-        broker_->lacks_retained(),
-        {broker_->queued_bytes(), broker_->limits().max_total_queued_bytes}};
+        broker_->Now(), net::Clock::Wall(), std::move(links),          broker_->serving(),
+        disk_(),        broker_->emptied(), broker_->lacks_retained(), OwnQueues()};
   };
   events.carry_out = [this](cluster::MembershipEffects effects) { CarryOut(std::move(effects)); };
   events.on_state = [this](uint64_t version, const std::string& text) {

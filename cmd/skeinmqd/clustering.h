@@ -121,6 +121,8 @@ class Clustering final : public cluster::VersionPeers {
   // Before the broker stops.
   void BeginStop() { net_->BeginStop(); }
 
+  // The queues for which the other nodes would have no room if this node left.
+  cluster::QueueExcess ExcessOfLeaving() const;
   absl::Status StartDrain();
   absl::Status StartLeave();
   absl::Status Forget(const std::string& node);
@@ -141,6 +143,7 @@ class Clustering final : public cluster::VersionPeers {
   absl::Status AwaitOldPeers(const sigset_t& signals);
   void NoteWaiting(const std::string& text);
   std::vector<cluster::PeerVersions> VersionsOf(const std::vector<cluster::Member>& members) const;
+  cluster::QueueLoad OwnQueues() const;
   cluster::CoordinatorEvents Events();
   void CarryOut(cluster::MembershipEffects effects);
   absl::Status Intend(cluster::Intent intent);

@@ -126,6 +126,20 @@ admin::PeerAnswers Clustering::Ask(const admin::Request& request, const std::str
   return answers;
 }
 
+cluster::QueueLoad Clustering::OwnQueues() const {
+  return {broker_->queues().used(), broker_->limits().max_total_queued_bytes,
+          broker_->queues().largest_partitions()};
+}
+
+cluster::QueueExcess Clustering::ExcessOfLeaving() const {
+  if (coordinator_ == nullptr) return {};
+  cluster::CoordinatorView view = coordinator_->View();
+  if (view.node.queues.contains(config_.node_id)) view.node.queues[config_.node_id] = OwnQueues();
+  return cluster::FindQueueExcess(view.state, view.node.queues, [this](const std::string& node) {
+    return node != config_.node_id;
+  });
+}
+
 absl::Status Clustering::Intend(cluster::Intent intent) {
   if (coordinator_ == nullptr) return absl::FailedPreconditionError(kFixedList);
   if (absl::Status status = storage::CheckNoOutboxPages(config_.data_dir); !status.ok())
@@ -136,10 +150,12 @@ absl::Status Clustering::Intend(cluster::Intent intent) {
         node.not_ready, ". Stop it, and run `cluster leave --dead-node` on another node"));
   if (!node.has_heirs && node.counts.owned > 0)
     return absl::FailedPreconditionError("no other node is there to take this one's partitions");
-  const auto stays = [this](const std::string& each) { return each != config_.node_id; };
-  if (absl::Status fit = cluster::CheckQueuesFit(node.queues, stays);
-      !fit.ok() && intent == cluster::Intent::kLeave)
-    return fit;
+  if (intent == cluster::Intent::kLeave) {
+    constexpr TimeMs kCensusMs = 2'000;
+    broker_->TakeCensus(kCensusMs);  // renews the sizes of the partitions
+    if (const cluster::QueueExcess excess = ExcessOfLeaving(); excess.bytes > 0)
+      return absl::FailedPreconditionError(excess.text);
+  }
   if (node.intent == cluster::Intent::kStay) {
     log_->Log(LogLevel::kInfo, "cluster.draining",
               {{"partitions", node.counts.owned}, {"why", "requested by an operator"}});

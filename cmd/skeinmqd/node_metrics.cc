@@ -177,6 +177,9 @@ void NodeMetrics::AddCluster(const Parts& parts, Sheet* sheet) const {
   sheet->Gauge("skeinmq_partitions_lost",
                "Partitions whose last copy in sync this process has given up.",
                Value(standing.lost));
+  sheet->Gauge("skeinmq_queue_leave_excess_bytes",
+               "Queued bytes for which their next owners would have no room if this node left.",
+               Value(parts.cluster == nullptr ? 0 : parts.cluster->ExcessOfLeaving().bytes));
   sheet->Gauge("skeinmq_coordinator_silent_seconds",
                "For how long the coordinator has not answered; 0 while it does.",
                static_cast<double>(standing.silent_ms) / 1'000);

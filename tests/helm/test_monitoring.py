@@ -31,7 +31,7 @@ CASES = {
     "PartitionsUnavailable": ({"skeinmq_partitions_unavailable{%s}": "0x60"}, {"skeinmq_partitions_unavailable{%s}": "0x9 85x60"}, 15),
     "PartitionsAtRisk": ({"skeinmq_partitions_at_risk{%s}": "85x10 0x50"}, {"skeinmq_partitions_at_risk{%s}": "0x9 85x60"}, 30),
     "CopiesOnOneMachine": ({"skeinmq_partitions_on_one_machine{%s}": "25x20 0x40"}, {"skeinmq_partitions_on_one_machine{%s}": "25x60"}, 30),
-    "QueueHeadroom": (queues(62, 62, 62), queues(63, 63, 63), 10),
+    "QueueHeadroom": ({"skeinmq_queue_leave_excess_bytes{%s}": "9x3 0x60"}, {"skeinmq_queue_leave_excess_bytes{%s}": "9x60"}, 10),
     "OverQuota": (queues(100, 10), queues(120, 10), 5),
     "BelowMinCopies": ({"skeinmq_partitions_below_min_copies{%s}": "0x60"}, {"skeinmq_partitions_below_min_copies{%s}": "0x9 85x60"}, 15),
     "SessionsLost": ({"skeinmq_partitions_lost{%s}": "85x100"}, {"skeinmq_partitions_lost{%s}": "0x60 85x60"}, 90),
@@ -141,10 +141,6 @@ def test_version_skew_fires_for_two_commits_of_one_version(tmp_path, job, commit
               f'skeinmq_build_info{{{second},version="0.1.0"}}': values, f"skeinmq_cluster_version_mismatch{{{WHO}}}": "0x100"}
     firing = 'count(ALERTS{alertname="SkeinMQVersionSkew",alertstate="firing"})'
     promtool_test(tmp_path, series, [(firing, 50, None), (firing, 90, 1 if fires else None)])
-
-
-def test_a_single_node_needs_no_headroom(tmp_path):
-    promtool_test(tmp_path, queues(50), [('count(ALERTS{alertname="SkeinMQQueueHeadroom"})', 10, None)])
 
 
 def test_each_certificate_has_an_alert_of_its_own(tmp_path):

@@ -7,7 +7,7 @@ import threading
 
 import mqtt_wire as wire
 import pytest
-from admin_client import cluster_of, control
+from admin_client import ask, cluster_of, control
 from etcd import EtcdCluster
 from hostile import collect
 from mqtt_client import DEADLINE
@@ -83,7 +83,7 @@ def test_at_80_percent_of_the_quota_a_rolling_restart_and_a_killed_node_lose_not
         assert value(cluster.nodes["a"], "skeinmq_queue_quota_bytes") == QUOTA
         wait_until(lambda: len(cluster_of(cluster.nodes["c"])["members"]) == 3, DEADLINE, "c knows all")
         refusal = control("leave", "--server", cluster.nodes["c"].admin_url(), code=3)
-        assert "2 nodes that stay have room for" in refusal and "max_total_queued_bytes" in refusal
+        assert "queued bytes and has room for" in refusal and "max_total_queued_bytes" in refusal
         for name, other in ("ab", "bc", "ca"):
             assert "queue.dropped" not in cluster.drain(name)
             add_one_each(cluster, other, queues)
@@ -94,6 +94,22 @@ def test_at_80_percent_of_the_quota_a_rolling_restart_and_a_killed_node_lose_not
         add_one_each(cluster, "a", queues)
         assert "partitions wait for b, which is offline" in control("status", "--server", cluster.nodes["a"].admin_url())
         expect_all(cluster, "a", queues)
+
+
+def test_a_node_stays_if_its_one_large_queue_fits_on_no_other_node(tmp_path):
+    """The sum of the queues fits into two quotas."""
+    with running(tmp_path, ("a", "b", "c"), {"limits.max_total_queued_bytes": QUOTA, "limits.when_node_full": "drop"}) as cluster:
+        leaver, by_owner = cluster.nodes["c"], {}
+        for client_id in (f"backend-{number}" for number in range(12)):
+            leave_session(cluster, client_id)
+            by_owner[ask(leaver, f"/api/v1/clients/{client_id}")[1]["owner"]] = client_id
+        writer = resume(cluster, "a", "writer")
+        for client_id in [by_owner[name] for name in "abc"] * 6:
+            send(writer, client_id, [bytes(PAYLOAD_BYTES)] * (QUOTA * 9 // 100 // PAYLOAD_BYTES))
+        wait_until(lambda: value(leaver, "skeinmq_queue_leave_excess_bytes") > 0, DEADLINE, "c knows the queues of the others")
+        assert "queued bytes and has room for" in control("leave", "--server", leaver.admin_url(), code=3)
+        assert ask(leaver, f"/api/v1/clients/{by_owner['c']}/session", "DELETE")[0] == 200
+        wait_until(lambda: value(leaver, "skeinmq_queue_leave_excess_bytes") == 0, DEADLINE, "c has no queue")
 
 
 @pytest.mark.parametrize("megabytes", [30, pytest.param(400, marks=pytest.mark.long)])

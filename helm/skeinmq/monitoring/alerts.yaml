@@ -132,13 +132,11 @@ groups:
           summary: "{{ $value | humanize }} publishes a second are refused, since a queue is full"
           runbook_url: docs/monitoring.md#skeinmqqueuerefuses
       - alert: SkeinMQQueueHeadroom
-        expr: |-
-          sum by (namespace, job) (skeinmq_queue_quota_used_bytes)
-            > 15 / 16 * (sum by (namespace, job) (skeinmq_queue_quota_bytes) - max by (namespace, job) (skeinmq_queue_quota_bytes) > 0)
+        expr: max by (namespace, job) (skeinmq_queue_leave_excess_bytes) > 0
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: The queues have {{ $value | humanize1024 }}B, which would not fit with one node away
+          summary: With one node away, {{ $value | humanize1024 }}B of queued messages would not fit into the quotas of the others
           runbook_url: docs/monitoring.md#skeinmqqueueheadroom
       - alert: SkeinMQOverQuota
         expr: skeinmq_queue_quota_used_bytes > skeinmq_queue_quota_bytes

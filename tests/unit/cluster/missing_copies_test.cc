@@ -2,6 +2,7 @@
 #include "cluster/coordinator/missing_copies.h"
 
 #include "cluster/coordinator/queue_room.h"
+#include "cluster/table/rendezvous.h"
 #include "gmock/gmock.h"
 
 namespace skein::cluster {
@@ -49,20 +50,59 @@ TEST_F(MissingCopiesTest, ASnapshotThatWasGivenUpIsNamedOnEveryNodeUntilItIsMade
   EXPECT_THAT(Causes(), testing::Not(names_it));
 }
 
-TEST(QueueRoomTest, TheQueuesOfAllHaveToFitIntoThoseThatStay) {
-  const auto five_at = [](uint64_t used) {
-    QueueLoads loads;
-    for (const char* node : {"0", "1", "2", "3", "4"})
-      loads[node] = {{used, 1'600}};
-    return loads;
-  };
-  const auto first_three = [](const std::string& node) { return node < "3"; };
-  EXPECT_TRUE(CheckQueuesFit(five_at(880), first_three).ok());
-  QueueLoads loads = five_at(1'280);
-  EXPECT_THAT(std::string(CheckQueuesFit(loads, first_three).message()),
-              testing::ContainsRegex("hold 6400 bytes.* 3 nodes .* room for 4500"));
-  loads["0"] = {};  // of an older release
-  EXPECT_TRUE(CheckQueuesFit(loads, first_three).ok());
+class QueueRoomTest : public testing::Test {
+ protected:
+  static constexpr uint64_t kPercent = 16'000;
+
+  void Fill(const std::vector<std::string>& nodes, uint64_t percent) {
+    shard::NodeNumber number = 0;
+    for (const std::string& node : nodes) {
+      state_.nodes[node] = {.number = number++, .status = NodeStatus::kActive};
+      loads_[node] = {percent * kPercent, 100 * kPercent};
+    }
+    state_.rows.resize(256);
+    for (uint32_t partition = 0; partition < 256; ++partition)
+      state_.rows[partition].row.owner = Rendezvous(partition, nodes);
+  }
+  QueueExcess ExcessWithout(const std::string& first_leaver) {
+    return FindQueueExcess(state_, loads_,
+                           [&](const std::string& node) { return node < first_leaver; });
+  }
+
+  ClusterState state_;
+  QueueLoads loads_;
+};
+
+TEST_F(QueueRoomTest, ManySmallQueuesAreSpreadOverTheNodesThatStay) {
+  Fill({"0", "1", "2", "3", "4"}, 50);
+  EXPECT_EQ(ExcessWithout("3").bytes, 0U);
+  Fill({"0", "1", "2", "3", "4"}, 80);
+  EXPECT_NEAR(static_cast<double>(ExcessWithout("3").bytes), 1'900'000, 256);
+  EXPECT_THAT(ExcessWithout("3").text,
+              testing::ContainsRegex("'0' .*'1' .*'2' .*room for 1500000"));
+  loads_["0"] = {};  // of an older release
+  EXPECT_THAT(ExcessWithout("3").text, testing::StartsWith("node '1'"));
+}
+
+TEST_F(QueueRoomTest, OneLargeQueueGoesToOneNode) {
+  Fill({"0", "1", "2"}, 54);
+  EXPECT_EQ(ExcessWithout("2").bytes, 0U);
+  uint32_t partition = 0;
+  while (state_.rows[partition].row.owner != 2)
+    ++partition;
+  loads_["2"].largest_partitions[partition] = 54 * kPercent;
+  EXPECT_NEAR(static_cast<double>(ExcessWithout("2").bytes), 228'000, 256);
+}
+
+TEST_F(QueueRoomTest, ANodeWithoutQueuesMayLeaveFullNodes) {
+  Fill({"0", "1", "2"}, 99);
+  loads_["2"].used = 0;
+  EXPECT_EQ(ExcessWithout("2").bytes, 0U);
+}
+
+TEST_F(QueueRoomTest, ASingleNodeNeedsNoHeadroom) {
+  Fill({"0"}, 90);
+  EXPECT_EQ(ExcessWithout("0").bytes, 0U);
 }
 
 }  // namespace
