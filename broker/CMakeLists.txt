@@ -17,6 +17,7 @@ skein_library(shard_core UNIT core
     partition/copies.cc partition/copy_table.cc partition/handover.cc partition/log_receiver.cc partition/log_sender.cc
     partition/partition_loader.cc partition/payload_exchange.cc
     clients/client_io.cc clients/clients.cc clients/load_shedder.cc clients/relayed_clients.cc clients/relays.cc
+    shard/incident_log.cc shard/incidents.cc inspect/client_scan.cc inspect/client_search.cc
     node/core.cc
   COLD_SOURCES
     topology/connected_users.cc topology/holdings.cc
@@ -28,7 +29,8 @@ skein_library(shard_core UNIT core
     partition/catalog_feed.cc partition/catalog_keeper.cc partition/catalog_owner.cc partition/catalog_peers.cc
     partition/catalog_proposals.cc partition/catalog_requests.cc partition/cluster_events.cc partition/row_proposer.cc
     partition/snapshot_sender.cc partition/stored_table.cc
-    inspect/census.cc inspect/client_scan.cc inspect/explain.cc inspect/operator_desk.cc inspect/question_queue.cc inspect/route_scan.cc
+    inspect/census.cc inspect/diagnosis.cc inspect/evidence_scan.cc inspect/explain.cc inspect/operator_desk.cc
+    inspect/question_queue.cc inspect/route_scan.cc
     clients/client_drain.cc clients/listeners.cc
     node/startup.cc
   PUBLIC_DEPS skein::auth skein::base skein::mqtt skein::replication skein::routing skein::session skein::trace absl::flat_hash_map

@@ -35,15 +35,17 @@ Api::Api(ApiOptions options)
       connectors_(options_.connectors, options_.clients, options_.node, options_.peers),
       copies_(options_.node, options_.peers),
       messages_(options_.messages),
+      problems_(options_.clients, options_.node, options_.peers),
       settings_(options_.settings, options_.node, options_.peers, options_.log),
       topics_(options_.traces, options_.node, options_.peers),
-      traces_(options_.traces, options_.node, options_.peers),
+      traces_(options_.traces, options_.clients, options_.node, options_.peers),
       users_(options_.users, options_.on_disk, options_.log) {
   AddRoutes();
   clients_.AddTo(&router_);
   connectors_.AddTo(&router_);
   copies_.AddTo(&router_);
   messages_.AddTo(&router_);
+  problems_.AddTo(&router_);
   settings_.AddTo(&router_);
   topics_.AddTo(&router_);
   traces_.AddTo(&router_);

@@ -16,6 +16,7 @@
 #include "broker/admin/api_connectors.h"
 #include "broker/admin/api_copies.h"
 #include "broker/admin/api_messages.h"
+#include "broker/admin/api_problems.h"
 #include "broker/admin/api_settings.h"
 #include "broker/admin/api_topics.h"
 #include "broker/admin/api_traces.h"
@@ -98,6 +99,7 @@ class Api {
   ApiConnectors connectors_;
   ApiCopies copies_;
   ApiMessages messages_;
+  ApiProblems problems_;
   ApiSettings settings_;
   ApiTopics topics_;
   ApiTraces traces_;

@@ -7,9 +7,11 @@
 #include <tuple>
 
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
 #include "broker/admin/answers.h"
 #include "broker/admin/gather.h"
 #include "broker/admin/last_seen_json.h"
+#include "broker/admin/problem_json.h"
 #include "broker/admin/render.h"
 #include "broker/admin/subscription_json.h"
 #include "broker/base/base64.h"
@@ -19,8 +21,18 @@ namespace skein::admin {
 namespace {
 
 constexpr size_t kMostPeeked = 100;
-constexpr std::array<const char*, 4> kEventNames = {"client.connected", "client.disconnected",
-                                                    "client.refused", "queue.dropped"};
+
+// The value of a parameter, which is one of the names of an enumeration.
+template <typename Enum, size_t N>
+absl::StatusOr<std::optional<Enum>> ChoiceOf(const Request& request, const char* parameter,
+                                             const std::array<std::string_view, N>& names) {
+  const auto text = ParameterOf(request, parameter);
+  if (!text) return std::optional<Enum>();
+  const auto found = std::find(names.begin(), names.end(), *text);
+  if (found != names.end()) return std::optional(static_cast<Enum>(found - names.begin()));
+  return absl::InvalidArgumentError(
+      absl::StrCat(parameter, ": one of ", absl::StrJoin(names, ", ", absl::StreamFormatter())));
+}
 
 const char* VersionOf(uint8_t version) {
   return version == 5 ? "5.0" : version == 4 ? "3.1.1" : "3.1";
@@ -45,6 +57,13 @@ Json ClientJson(const shard::ClientRow& row, const ClusterStatus& cluster) {
   json["queued_bytes"] = row.queued_bytes;
   json["inflight"] = row.inflight;
   json["dropped_messages"] = row.dropped_messages;
+  const auto if_connected = [&](uint64_t count) { return row.connected ? Json(count) : Json(); };
+  json["messages_in"] = if_connected(row.traffic.messages_in);
+  json["messages_out"] = if_connected(row.traffic.messages_out);
+  json["bytes_in"] = if_connected(row.traffic.bytes_in);
+  json["bytes_out"] = if_connected(row.traffic.bytes_out);
+  json["last_packet_at"] = TimeOf(row.last_packet_at);
+  json["last_topic"] = OrNull(row.last_topic);
   json["last_seen"] = row.last_seen ? LastSeenJson(*row.last_seen, row.user_name, cluster) : Json();
   return json;
 }
@@ -68,14 +87,6 @@ Json QueuedJson(const session::StoredDelivery& delivery) {
   json["received_at"] = there ? TimeOf(delivery.message->received_at()) : Json();
   json["expires_at"] = there ? TimeOf(delivery.message->expires_at()) : Json();
   return json;
-}
-
-std::string StringOf(const Json& row, const char* name) {
-  return row.contains(name) && row[name].is_string() ? row[name].get<std::string>() : "";
-}
-
-uint64_t CountOf(const Json& row, const char* name) {
-  return row.contains(name) && row[name].is_number_unsigned() ? row[name].get<uint64_t>() : 0;
 }
 
 bool MoreOf(const Parts& parts) {
@@ -112,6 +123,10 @@ absl::StatusOr<shard::ClientQuery> ClientQueryOf(const Request& request,
   shard::ClientQuery query;
   query.prefix = ParameterOf(request, "prefix").value_or("");
   query.user_name = ParameterOf(request, "username");
+  if (const auto search = ParameterOf(request, "search")) query.search.emplace(*search);
+  if (const auto address = ParameterOf(request, "address")) query.address.emplace(*address);
+  if (query.address && !query.address->may_be_address())
+    return absl::InvalidArgumentError("address: such as 192.0.2.7, 192.0.2.0/24 or 192.0.");
   query.listener = ParameterOf(request, "listener");
   const auto connected = FlagOf(request, "connected");
   if (!connected.ok()) return connected.status();
@@ -122,13 +137,11 @@ absl::StatusOr<shard::ClientQuery> ClientQueryOf(const Request& request,
   auto place = PlaceOf(request);
   if (!place.ok()) return place.status();
   query.after = std::move(*place);
-  if (const auto order = ParameterOf(request, "order")) {
-    if (*order != "client_id" && *order != "queued")
-      return absl::InvalidArgumentError("order: client_id or queued");
-    query.longest_queue_first = *order == "queued";
-    if (query.longest_queue_first && !query.after.empty())
-      return absl::InvalidArgumentError("cursor: there is none with order=queued");
-  }
+  const auto order = ChoiceOf<shard::ClientOrder>(request, "order", shard::kClientOrderNames);
+  if (!order.ok()) return order.status();
+  query.order = order->value_or(shard::ClientOrder::kClientId);
+  if (query.order != shard::ClientOrder::kClientId && !query.after.empty())
+    return absl::InvalidArgumentError("cursor: only order=client_id has one");
   if (const auto name = ParameterOf(request, "node")) {
     const auto number = NumberOfNode(*name, cluster);
     if (!number) return absl::NotFoundError(absl::StrCat("node: there is no node '", *name, "'"));
@@ -137,11 +150,36 @@ absl::StatusOr<shard::ClientQuery> ClientQueryOf(const Request& request,
   return query;
 }
 
+// Each node remembers the clients that left it, and the one that left last counts.
+Json NewestLastSeen(const Parts& parts) {
+  Json newest;
+  for (const Part& part : parts.parts) {
+    const Json seen = part.json->value("last_seen", Json());
+    if (StringOf(seen, "disconnected_at") > StringOf(newest, "disconnected_at")) newest = seen;
+  }
+  return newest;
+}
+
+// No node has a session of the client. The error says what is known about it all the same.
+Response MissingClient(const Response& mine, const Parts& parts, const Json& diagnosis) {
+  const Response miss = parts.silent.empty() ? mine : NotAmongAnswers(parts.silent);
+  const Json seen = NewestLastSeen(parts);
+  std::string error = ErrorOf(miss);
+  if (!seen.is_null()) error += "; " + LastSeenText(seen);
+  Json json = {{"error", error},
+               {"username", diagnosis["username"]},
+               {"problems", diagnosis["problems"]},
+               {"silent_nodes", parts.silent}};
+  if (!seen.is_null()) json["last_seen"] = seen;
+  return Ok(json, miss.status);
+}
+
 }  // namespace
 
 void ApiClients::AddTo(Router* router) {
   router->Add("GET", "/api/v1/clients", Role::kRead,
-              {"prefix", "username", "listener", "connected", "node", "order", "limit", "cursor"},
+              {"prefix", "username", "listener", "connected", "node", "order", "limit", "cursor",
+               "search", "address"},
               this, &ApiClients::List);
   router->Add("GET", "/api/v1/clients/{client_id}", Role::kRead, {}, this, &ApiClients::Find);
   router->Add("GET", "/api/v1/clients/{client_id}/queue", Role::kRead, {"limit"}, this,
@@ -175,50 +213,57 @@ Response ApiClients::List(const Request& request) {
   const Response mine = MyList(request);
   if (request.from_node || (mine.status != 200 && mine.status < 500)) return mine;
   Parts parts = Gather(request, peers_, node_.name(), mine);
-  const size_t limit = LimitOf(request).value();
-  if (ParameterOf(request, "order").value_or("") != "queued")
-    return Ok(Merge(&parts, "clients", limit, ClientPlace));
-  Json json = Merge(&parts, "clients", limit, [](const Json& row) {
-    const uint64_t shorter = UINT64_MAX - CountOf(row, "queued_messages");
-    return absl::StrCat(absl::Hex(shorter, absl::kZeroPad16), ClientPlace(row));
+  AddRefusals(&parts);
+  const auto limit = LimitOf(request);
+  const auto named = ChoiceOf<shard::ClientOrder>(request, "order", shard::kClientOrderNames);
+  if (!limit.ok() || !named.ok()) return mine;
+  const shard::ClientOrder order = named->value_or(shard::ClientOrder::kClientId);
+  if (order == shard::ClientOrder::kClientId)
+    return Ok(Merge(&parts, "clients", *limit, ClientPlace));
+  Json json = Merge(&parts, "clients", *limit, [order](const Json& row) {
+    const uint64_t rank =
+        shard::RankIn(order, CountOf(row, "queued_messages"),
+                      {CountOf(row, "messages_in"), CountOf(row, "messages_out")});
+    return absl::StrCat(absl::Hex(rank, absl::kZeroPad16), ClientPlace(row));
   });
   json["next"] = Json();
   return Ok(json);
 }
 
-Response ApiClients::Find(const Request& request, const std::string& client_id) {
+Response ApiClients::FindHere(const std::string& client_id) {
   const auto cluster = node_.Cluster();
   if (!cluster.ok()) return Fail(cluster.status());
   const auto detail = clients_.Find(client_id);
-  if (absl::IsNotFound(detail.status()))
-    return FindElsewhere(request, client_id, Fail(detail.status()), *cluster);
+  if (absl::IsNotFound(detail.status())) {
+    Json miss = {{"error", std::string(detail.status().message())}};
+    if (const auto departed = clients_.FindDeparted(client_id); departed.ok())
+      miss["last_seen"] = LastSeenJson(departed->last_seen, departed->user_name, *cluster);
+    return WithEvidence(std::move(miss), {client_id}, clients_, 404);
+  }
   if (!detail.ok()) return Fail(detail.status());
   Json json = ClientJson(detail->row, *cluster);
   json["subscription_list"] = Json::array();
   for (const shard::SubscriptionRow& row : detail->subscriptions.rows)
     json["subscription_list"].push_back(SubscriptionRow(row.filter, row.options));
-  return Ok(json);
+  return WithEvidence(std::move(json), {client_id}, clients_);
 }
 
-// Without a session on any node the error says when the client was last seen: each node remembers
-// the clients that left it, and the one that left last counts.
-Response ApiClients::FindElsewhere(const Request& request, const std::string& client_id,
-                                   const Response& mine, const ClusterStatus& cluster) {
-  std::vector<Response> misses;
-  Response found = FirstOf(request, peers_, mine, &misses);
-  if (found.status != 404 && found.status != 503) return found;
-  Json newest;
-  if (const auto departed = clients_.FindDeparted(client_id); departed.ok())
-    newest = LastSeenJson(departed->last_seen, departed->user_name, cluster);
-  for (const Response& miss : misses) {
-    const Json json = Json::parse(miss.body, nullptr, false);
-    if (json.contains("last_seen") &&
-        StringOf(json["last_seen"], "disconnected_at") > StringOf(newest, "disconnected_at"))
-      newest = json["last_seen"];
+// Every node is asked, because any of them may have refused or served the client before.
+Response ApiClients::Find(const Request& request, const std::string& client_id) {
+  const Response mine = FindHere(client_id);
+  if (request.from_node || (mine.status != 200 && mine.status != 404)) return mine;
+  Request told = request;
+  if (mine.status == 200) told.patience_ms = kShortPatienceMs;
+  Parts parts = Gather(told, peers_, node_.name(), mine);
+  AddRefusals(&parts);
+  const Json diagnosis = TakeDiagnosis(&parts, client_id);
+  for (const Part& part : parts.parts) {
+    if (part.status != 200) continue;
+    (*part.json)["problems"] = diagnosis["problems"];
+    (*part.json)["silent_nodes"] = parts.silent;
+    return Ok(*part.json);
   }
-  if (newest.is_null()) return found;
-  return Ok({{"error", ErrorOf(found) + "; " + LastSeenText(newest)}, {"last_seen", newest}},
-            found.status);
+  return MissingClient(mine, parts, diagnosis);
 }
 
 Response ApiClients::Queue(const Request& request, const std::string& client_id) {
@@ -276,13 +321,9 @@ Response ApiClients::MyEvents(const Request& request) {
   if (!after.ok()) return Fail(after.status());
   // A node that was not there before begins at its beginning.
   if (!after->empty()) query.after = after->contains(node_.name()) ? after->at(node_.name()) : 0;
-  if (const auto kind = ParameterOf(request, "kind")) {
-    const auto found = std::find(kEventNames.begin(), kEventNames.end(), *kind);
-    if (found == kEventNames.end())
-      return Fail(400,
-                  "kind: client.connected, client.disconnected, client.refused or queue.dropped");
-    query.kind = static_cast<shard::EventKind>(found - kEventNames.begin());
-  }
+  const auto kind = ChoiceOf<shard::EventKind>(request, "kind", shard::kEventNames);
+  if (!kind.ok()) return Fail(kind.status());
+  query.kind = *kind;
   query.client_id = ParameterOf(request, "client_id");
   query.user_name = ParameterOf(request, "username");
   const auto events = clients_.EventsOf(query);
@@ -294,16 +335,18 @@ Response ApiClients::MyEvents(const Request& request) {
     each["id"] = event.number;
     each["time"] = TimeOf(event.time);
     each["node"] = node_.name();
-    each["kind"] = kEventNames[static_cast<size_t>(event.kind)];
+    each["kind"] = shard::kEventNames[static_cast<size_t>(event.kind)];
     each["client_id"] = OrNull(event.client_id);
     each["username"] = OrNull(event.user_name);
     each["listener"] = OrNull(event.listener);
     each["address"] = OrNull(event.address);
     each["reason"] = OrNull(event.reason);
+    each["topic"] = OrNull(event.topic);
+    each["rule"] = OrNull(event.rule);
     json["events"].push_back(std::move(each));
   }
   json["last"] = events->last;
-  return Ok(json);
+  return query.client_id ? WithEvidence(json, {*query.client_id}, clients_) : Ok(json);
 }
 
 Response ApiClients::Events(const Request& request) {
@@ -327,6 +370,8 @@ Response ApiClients::Events(const Request& request) {
     rows.erase(rows.begin(), rows.end() - static_cast<ptrdiff_t>(limit));
   Json json;
   json["events"] = rows;
+  if (const auto client_id = ParameterOf(request, "client_id"))
+    json["problems"] = TakeDiagnosis(&parts, *client_id)["problems"];
   json["last"] = AfterText(last);
   json["silent_nodes"] = parts.silent;
   return Ok(json);

@@ -25,8 +25,7 @@ class ApiClients {
   Response List(const Request& request);
   Response MyList(const Request& request);
   Response Find(const Request& request, const std::string& client_id);
-  Response FindElsewhere(const Request& request, const std::string& client_id, const Response& mine,
-                         const ClusterStatus& cluster);
+  Response FindHere(const std::string& client_id);
   Response Queue(const Request& request, const std::string& client_id);
   Response Subscriptions(const Request& request);
   Response MySubscriptions(const Request& request);

@@ -22,6 +22,9 @@ Json ConnectorJson(const connectors::Status& status, const std::string& node) {
   json["name"] = status.name;
   json["type"] = connectors::kTypeNames[static_cast<size_t>(status.type)];
   json["target"] = status.target;
+  json["topics"] = status.topics;
+  json["sql"] = OrNull(status.sql);
+  json["table"] = OrNull(status.table);
   json["node"] = here ? Json(node) : Json();
   json["state"] = here ? connectors::kStateNames[static_cast<size_t>(status.state)] : "offline";
   json["since"] = TimeOf(status.since);

@@ -6,15 +6,40 @@
 #include "broker/admin/answers.h"
 #include "broker/admin/gather.h"
 #include "broker/base/base64.h"
+#include "broker/mqtt/client_codec.h"
 #include "broker/routing/topic.h"
 
 namespace skein::admin {
 namespace {
 
+// With the names that POST /api/v1/publish takes.
+Json WatchedPropertiesJson(const trace::WatchedMessage& watched) {
+  if (!watched.properties) return {};
+  Json json = Json::object();
+  if (watched.expiry_seconds != mqtt::Message::kNoExpiry)
+    json["expiry_seconds"] = watched.expiry_seconds;
+  if (watched.properties->empty()) return json;
+  mqtt::Message::Init init;
+  init.properties = *watched.properties;
+  const mqtt::MessagePtr message = mqtt::Message::Make(init);
+  const mqtt::Properties properties = mqtt::PropertiesOf(*message);
+  if (properties.payload_format_indicator == 1) json["payload_is_utf8"] = true;
+  if (!properties.content_type.empty()) json["content_type"] = properties.content_type;
+  if (!properties.response_topic.empty()) json["response_topic"] = properties.response_topic;
+  if (!properties.correlation_data.empty())
+    json["correlation_data_base64"] = Base64(properties.correlation_data);
+  mqtt::ForEachUserProperty(properties, [&](std::string_view name, std::string_view value) {
+    json["user_properties"].push_back(Json::array({name, value}));
+  });
+  return json;
+}
+
 Json WatchedTopicJson(const trace::WatchedTopic& topic, const std::string& node) {
   Json messages = Json::array();
   for (const trace::WatchedMessage& message : topic.messages) {
     messages.push_back({{"time", TimeOf(message.time)},
+                        {"client_id", OrNull(message.client_id)},
+                        {"properties", WatchedPropertiesJson(message)},
                         {"qos", static_cast<int>(message.qos)},
                         {"retain", message.retain},
                         {"payload_bytes", message.payload_bytes},

@@ -9,6 +9,7 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "broker/admin/gather.h"
+#include "broker/admin/problem_json.h"
 #include "broker/admin/render.h"
 #include "broker/mqtt/utf8.h"
 #include "broker/routing/topic.h"
@@ -16,11 +17,16 @@
 namespace skein::admin {
 namespace {
 
-// What is wrong with a topic to publish to; empty: nothing.
-std::string CheckTopic(const std::string& topic) {
+// What is wrong with the topic or filter; empty: nothing.
+std::string CheckTopic(const shard::ExplainQuery& query) {
+  const std::string& topic = query.topic;
   if (topic.empty()) return "topic: is needed";
   if (topic.size() > ApiTraces::kMostTopic) return "topic: is too long";
-  if (routing::HasWildcard(topic)) return "topic: is a topic name, without '+' and '#'";
+  if (query.subscribes && query.publisher.empty() && query.user_name.empty())
+    return "topic: a subscription, such as one with '+' or '#', needs client_id or username";
+  if (query.subscribes &&
+      routing::ValidateTopicFilter(topic, UINT32_MAX) != routing::FilterError::kOk)
+    return "topic: is no valid topic filter";
   if (!mqtt::IsUtf8(topic)) return "topic: is no UTF-8 text as MQTT allows it";
   return {};
 }
@@ -41,7 +47,10 @@ absl::StatusOr<shard::ExplainQuery> ExplainQueryOf(const Request& request) {
   query.publisher = ParameterOf(request, "client_id").value_or("");
   query.user_name = ParameterOf(request, "username").value_or("");
   query.as_publisher = !request.from_node;
-  if (std::string wrong = CheckTopic(query.topic); !wrong.empty())
+  const auto subscribe = FlagOf(request, "subscribe");
+  if (!subscribe.ok()) return subscribe.status();
+  query.subscribes = subscribe->value_or(false) || routing::HasWildcard(query.topic);
+  if (std::string wrong = CheckTopic(query); !wrong.empty())
     return absl::InvalidArgumentError(wrong);
   if (query.publisher.size() > ApiTraces::kMostTopic)
     return absl::InvalidArgumentError("client_id: is too long");
@@ -83,15 +92,27 @@ Json RowOf(const shard::ExplainRow& row, const ClusterStatus& cluster) {
   return json;
 }
 
+Json VerdictJson(const shard::ExplainPublisher& client, const ClusterStatus& cluster) {
+  return {{"client_id", client.client_id},
+          {"username", OrNull(client.user_name)},
+          {"node", client.known ? Json(cluster.node) : Json()},
+          {"known", client.known},
+          {"connected", client.connected},
+          {"allowed", client.undecided ? Json() : Json(client.allowed)},
+          {"rule", OrNull(client.rule)},
+          {"why", OrNull(client.why)}};
+}
+
+// role: "publisher" or "subscriber".
 // Of the node that knows most about the client, see shard::ExplainPublisher::rank().
-Json PublisherOf(Parts* parts) {
+Json BestVerdict(Parts* parts, const char* role) {
   const auto rank = [](Json& publisher) {
     return std::tuple(publisher["known"] == true, publisher["username"].is_string(),
                       publisher["allowed"].is_boolean());
   };
   Json best;
   for (Part& part : parts->parts) {
-    Json& publisher = (*part.json)["publisher"];
+    Json& publisher = (*part.json)[role];
     if (publisher.is_object() && (best.is_null() || rank(publisher) > rank(best)))
       best = std::move(publisher);
   }
@@ -145,9 +166,10 @@ Response FailOf(const absl::Status& status) {
 }  // namespace
 
 void ApiTraces::AddTo(Router* router) {
-  router->Add("GET", "/api/v1/explain", Role::kRead,
-              {"topic", "client_id", "username", "qos", "retain", "payload_bytes", "limit"}, this,
-              &ApiTraces::Explain);
+  router->Add(
+      "GET", "/api/v1/explain", Role::kRead,
+      {"topic", "client_id", "username", "qos", "retain", "payload_bytes", "limit", "subscribe"},
+      this, &ApiTraces::Explain);
   router->Add("POST", "/api/v1/traces", Role::kOperate, {}, this, &ApiTraces::Start);
   router->Add("GET", "/api/v1/traces", Role::kOperate, {}, this, &ApiTraces::List);
   router->Add("GET", "/api/v1/traces/{id}", Role::kOperate, {"after"}, this, &ApiTraces::Read);
@@ -160,23 +182,18 @@ Response ApiTraces::ExplainHere(const shard::ExplainQuery& query, const ClusterS
   Json json;
   json["topic"] = query.topic;
   json["publisher"] = nullptr;
+  json["subscriber"] = nullptr;
   if (!query.publisher.empty() || !query.user_name.empty()) {
-    const shard::ExplainPublisher& publisher = told->publisher;
-    json["publisher"] = {{"client_id", publisher.client_id},
-                         {"username", OrNull(publisher.user_name)},
-                         {"node", publisher.known ? Json(cluster.node) : Json()},
-                         {"known", publisher.known},
-                         {"connected", publisher.connected},
-                         {"allowed", publisher.undecided ? Json() : Json(publisher.allowed)},
-                         {"rule", OrNull(publisher.rule)},
-                         {"why", OrNull(publisher.why)}};
+    if (!query.subscribes) json["publisher"] = VerdictJson(told->publisher, cluster);
+    json["subscriber"] = VerdictJson(told->subscriber, cluster);
+    json["subscriber"]["subscribed"] = told->subscriber.subscribed;
   }
   json["retained"] = told->retained;
   json["receivers"] = Json::array();
   for (const shard::ExplainRow& row : told->rows)
     json["receivers"].push_back(RowOf(row, cluster));
   json["truncated"] = told->truncated;
-  return Ok(json);
+  return query.publisher.empty() ? Ok(json) : WithEvidence(json, {query.publisher}, clients_);
 }
 
 Response ApiTraces::Explain(const Request& request) {
@@ -188,12 +205,15 @@ Response ApiTraces::Explain(const Request& request) {
   if (request.from_node || mine.status != 200) return mine;
   // Any node can judge a user, and older releases do not know the parameter.
   Request told = request;
-  told.query.erase("username");
+  if (!query->subscribes) told.query.erase("username");
   Parts parts = Gather(told, peers_, cluster->node, mine);
+  AddRefusals(&parts);
   Json json;
   json["topic"] = query->topic;
-  json["publisher"] =
-      query->user_name.empty() ? PublisherOf(&parts) : (*parts.parts[0].json)["publisher"];
+  const bool judged_here = !query->user_name.empty() && !query->subscribes;
+  for (const char* const role : {"publisher", "subscriber"})
+    json[role] = judged_here ? (*parts.parts[0].json)[role] : BestVerdict(&parts, role);
+  json["problems"] = TakeDiagnosis(&parts, query->publisher)["problems"];
   json["retained"] = (*parts.parts[0].json)["retained"];
   bool truncated = false;
   for (const Part& part : parts.parts)

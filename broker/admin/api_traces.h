@@ -11,6 +11,7 @@
 
 #include "absl/status/statusor.h"
 #include "broker/admin/answers.h"
+#include "broker/admin/clients.h"
 #include "broker/admin/node.h"
 #include "broker/admin/peers.h"
 #include "broker/admin/router.h"
@@ -25,8 +26,8 @@ class ApiTraces {
   static constexpr size_t kMostEvents = 1'000;  // of a node, in one answer
 
   // peers: null if the node is alone.
-  ApiTraces(Traces* traces, Node* node, Peers* peers)
-      : traces_(*traces), node_(*node), peers_(peers) {}
+  ApiTraces(Traces* traces, Clients* clients, Node* node, Peers* peers)
+      : traces_(*traces), clients_(*clients), node_(*node), peers_(peers) {}
 
   void AddTo(Router* router);
 
@@ -46,6 +47,7 @@ class ApiTraces {
   absl::StatusOr<trace::Spec> SpecOf(const Json& body, bool from_node);
 
   Traces& traces_;
+  Clients& clients_;
   Node& node_;
   Peers* const peers_;
 };

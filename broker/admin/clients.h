@@ -12,6 +12,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "broker/inspect/client_scan.h"
+#include "broker/inspect/evidence_scan.h"
 #include "broker/session/store.h"
 #include "broker/shard/event_log.h"
 
@@ -58,6 +59,9 @@ class Clients {
   virtual absl::StatusOr<shard::SubscriptionList> Subscriptions(
       const shard::SubscriptionQuery& query) = 0;
   virtual absl::StatusOr<Events> EventsOf(const EventQuery& query) = 0;
+  virtual absl::StatusOr<shard::ClientIds> Suspects(const shard::SuspectQuery& query) = 0;
+  virtual absl::StatusOr<shard::EvidenceByClient> EvidenceOn(
+      const shard::ClientIds& client_ids) = 0;
   // NotFound: it is not connected, or its session is not here.
   virtual absl::Status Kick(const std::string& client_id) = 0;
   // Returns when it is gone for good.

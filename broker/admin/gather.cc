@@ -47,17 +47,26 @@ std::vector<Json> RowsOf(Parts* parts, const char* list) {
   return rows;
 }
 
-Response FirstOf(const Request& request, Peers* peers, const Response& mine,
-                 std::vector<Response>* misses) {
+std::string StringOf(const Json& row, const char* name) {
+  return row.contains(name) && row[name].is_string() ? row[name].get<std::string>() : "";
+}
+
+uint64_t CountOf(const Json& row, const char* name) {
+  return row.contains(name) && row[name].is_number_unsigned() ? row[name].get<uint64_t>() : 0;
+}
+
+Response FirstOf(const Request& request, Peers* peers, const Response& mine) {
   if (mine.status != 404 || request.from_node || peers == nullptr) return mine;
   const PeerAnswers others = peers->Ask(request);
   std::vector<std::string> silent = others.silent;
   for (const PeerAnswer& each : others.answers) {
-    if (each.response.status == 404 && misses != nullptr) misses->push_back(each.response);
     if (each.response.status >= 500) silent.push_back(each.node);
     if (each.response.status != 404 && each.response.status < 500) return each.response;
   }
-  if (silent.empty()) return mine;
+  return silent.empty() ? mine : NotAmongAnswers(silent);
+}
+
+Response NotAmongAnswers(const std::vector<std::string>& silent) {
   return Fail(503,
               "no node that answers has it; without an answer: " + absl::StrJoin(silent, ", "));
 }

@@ -14,6 +14,9 @@
 
 namespace skein::admin {
 
+// For a request to the other nodes whose answers only add to what is known.
+inline constexpr int kShortPatienceMs = 750;
+
 struct Part {
   std::string node;
   int status = 200;
@@ -35,10 +38,14 @@ void AddRefusals(Parts* parts);
 // The rows of all parts that have a list of that name, in no order.
 std::vector<Json> RowsOf(Parts* parts, const char* list);
 
+// A field of a row; empty or 0 if it is missing or has another type.
+std::string StringOf(const Json& row, const char* name);
+uint64_t CountOf(const Json& row, const char* name);
+
 // For what one node knows: the first answer that is not a 404, this node's before others. 503 if
 // nobody knows it and somebody is silent.
-// misses: if not null, it gets the answers 404 of the other nodes.
-Response FirstOf(const Request& request, Peers* peers, const Response& mine,
-                 std::vector<Response>* misses = nullptr);
+Response FirstOf(const Request& request, Peers* peers, const Response& mine);
+// That 503.
+Response NotAmongAnswers(const std::vector<std::string>& silent);
 
 }  // namespace skein::admin

@@ -5,6 +5,7 @@
 // InvalidArgument; Unavailable: not now, for example while the node starts (503).
 #pragma once
 
+#include <array>
 #include <cstddef>
 #include <map>
 #include <optional>
@@ -119,9 +120,9 @@ struct NodeFigures {
   uint64_t messages_out = 0;
   uint64_t bytes_in = 0;
   uint64_t bytes_out = 0;
-  uint64_t dropped = 0;
-  uint64_t cpu_ms = 0;        // of all threads
-  uint64_t memory_bytes = 0;  // resident
+  std::array<uint64_t, kDropReasonNames.size()> dropped = {};  // by DropReason
+  uint64_t cpu_ms = 0;                                         // of all threads
+  uint64_t memory_bytes = 0;                                   // resident
   Latency publish_ack, publish_deliver;
 };
 

@@ -18,6 +18,23 @@ Json LatencyJson(const Latency& latency) {
   return {{"p50", NumberOrNull(latency.p50)}, {"p99", NumberOrNull(latency.p99)}};
 }
 
+void AddDrops(const NodeFigures& figures, Json* row) {
+  uint64_t dropped = 0;
+  uint64_t lost = 0;
+  Json by_reason = Json::object();
+  for (size_t reason = 0; reason < figures.dropped.size(); ++reason) {
+    const uint64_t messages = figures.dropped[reason];
+    dropped += messages;
+    if (messages == 0 || !IsLoss(static_cast<DropReason>(reason))) continue;
+    lost += messages;
+    by_reason[std::string(kDropReasonNames[reason])] = messages;
+  }
+  (*row)["dropped_total"] = dropped;
+  (*row)["lost_total"] = lost;
+  (*row)["lost_by_reason"] = by_reason;
+  (*row)["no_subscriber_total"] = figures.dropped[static_cast<size_t>(DropReason::kNoSubscriber)];
+}
+
 void AddFigures(const NodeFigures& figures, Json* row) {
   (*row)["time"] = figures.time;
   (*row)["uptime_seconds"] = figures.uptime_ms / 1'000;
@@ -30,7 +47,7 @@ void AddFigures(const NodeFigures& figures, Json* row) {
   (*row)["messages_out_total"] = figures.messages_out;
   (*row)["bytes_in_total"] = figures.bytes_in;
   (*row)["bytes_out_total"] = figures.bytes_out;
-  (*row)["dropped_total"] = figures.dropped;
+  AddDrops(figures, row);
   (*row)["cpu_seconds_total"] = static_cast<double>(figures.cpu_ms) / 1'000;
   (*row)["memory_bytes"] = figures.memory_bytes;
   (*row)["latency"] = {{"publish_ack", LatencyJson(figures.publish_ack)},

@@ -10,6 +10,7 @@
 #include <array>
 #include <cstddef>
 #include <cstdint>
+#include <string>
 #include <string_view>
 #include <vector>
 
@@ -59,6 +60,12 @@ inline constexpr auto kDropReasonNames = std::to_array<std::string_view>({
     "largest_queue",
     "queue_refuses",
 });
+
+// False: MQTT or the access rules ask for this drop, so a healthy broker has it, too.
+constexpr bool IsLoss(DropReason reason) {
+  return reason != DropReason::kNoSubscriber && reason != DropReason::kOffline &&
+         reason != DropReason::kExpired && reason != DropReason::kNotAuthorized;
+}
 
 // Why the connection of a client ended.
 enum class EndReason : uint8_t {
@@ -192,6 +199,11 @@ inline constexpr auto kLimitNames = std::to_array<std::string_view>({
     "max_property_bytes",
 });
 
+// The configuration key of a limit that is below `limits`.
+inline std::string LimitKey(LimitHit limit) {
+  return std::string("limits.").append(kLimitNames[static_cast<size_t>(limit)]);
+}
+
 inline constexpr std::array<std::string_view, 16> kPacketTypeLabels = {
     "RESERVED", "CONNECT",  "CONNACK",    "PUBLISH", "PUBACK",      "PUBREC",
     "PUBREL",   "PUBCOMP",  "SUBSCRIBE",  "SUBACK",  "UNSUBSCRIBE", "UNSUBACK",
@@ -262,7 +274,7 @@ struct alignas(64) ShardStats {
   Counter sessions_expired;
   CountersBy<EndReason, kEndReasonNames.size()> disconnects;
   std::vector<ListenerStats> listeners;  // made before the shard runs
-  Gauge sessions;
+  Gauge sessions;                        // without those of connectors
   Gauge subscriptions;
   Gauge relays;  // clients of other nodes' sessions that are connected here
 

@@ -315,6 +315,7 @@ bool ClientIo::Write(Connection& connection, net::Transport* transport) {
     if (wrote.status == net::IoStatus::kWouldBlock) return true;
     if (wrote.status != net::IoStatus::kOk) return false;
     state_.stats.bytes_out.Add(wrote.bytes);
+    connection.traffic.bytes_out += wrote.bytes;
     connection.out.Consume(state_.chunks, wrote.bytes);
   }
   return true;

@@ -43,6 +43,10 @@ struct Status {
   std::string notice = {};  // the last one
   TimeMs notice_at = 0;
   std::array<uint64_t, kNoticeNames.size()> notices = {};  // by kind, counted as the tally is
+  // From its Spec.
+  std::vector<std::string> topics = {};
+  std::string sql = {};
+  std::string table = {};
 };
 
 // What a connector that is running has to tell all the same; empty: nothing.

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "broker/shard/incidents.h"
 #include "broker/shard/tracing.h"
 
 namespace skein::shard {
@@ -42,6 +43,8 @@ bool LeavesWithQos0(const Connection& connection, const mqtt::Message& message) 
 
 void Deliverer::Drop(DropReason reason, const Session& session, const mqtt::Message& message) {
   state_.stats.Drop(reason);
+  if (reason == DropReason::kOutputFull || reason == DropReason::kPacketTooLarge)
+    NoteLoss(state_, session, reason, 1);
   if (state_.tracer.on()) [[unlikely]]
     TraceDrop(state_, reason, session, message);
 }
@@ -240,7 +243,9 @@ void Deliverer::SendInFlight(Session& session, Connection& connection, Delivery 
                              ImageCache* images, Gate* gate) {
   const bool queued = delivery.sequence != 0;  // and so recorded before
   if (session.recorded() && !queued) delivery.sequence = session.NextSequence();
-  Outbound::InFlight& sent = session.outbound().Send(std::move(delivery));
+  Outbound& outbound = session.outbound();
+  if (outbound.in_flight() == 0) outbound.NoteMove(state_.now);
+  Outbound::InFlight& sent = outbound.Send(std::move(delivery));
   Delivery& d = sent.delivery;
   if (session.recorded()) {
     session::Lsn lsn;

@@ -1,7 +1,8 @@
 #include "broker/dispatch/drop_report.h"
 
+#include <string>
+
 #include "absl/strings/str_cat.h"
-#include "broker/base/absl_view.h"
 #include "broker/dispatch/delivery_policy.h"
 #include "broker/shard/tracing.h"
 
@@ -59,9 +60,14 @@ void DropReport::Warn(const Loss& loss) {
                          {"dropped", loss.dropped},
                          {"queued_messages", loss.queued_messages},
                          {"queued_bytes", loss.queued_bytes}});
-  state_.events.Add(state_.now, EventKind::kDropped, loss.client_id, {}, {},
-                    absl::StrCat("limits.", AsAbsl(name), ": ", loss.dropped, " dropped so far"),
-                    loss.user_name);
+  const std::string key = LimitKey(loss.limit);
+  ClientEvent& event =
+      state_.events.Add(state_.now, EventKind::kDropped, loss.client_id, {}, {},
+                        absl::StrCat(key, ": ", loss.dropped, " dropped so far"), loss.user_name);
+  event.rule = key;
+  Incident& incident = state_.incidents.Count(state_.now, ProblemKind::kDropped, loss.client_id);
+  incident.count = loss.dropped;
+  incident.event = event;
 }
 
 void DropReport::Refusing(Session& session) {

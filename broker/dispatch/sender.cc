@@ -44,7 +44,7 @@ const mqtt::PublishImage& ImageCache::Get(const mqtt::Message& message,
 }
 
 // Of every message: in place, and what is needed twice is read once, since a counter might be it.
-[[gnu::always_inline]] inline void Sender::CountPublish(const Connection& connection,
+[[gnu::always_inline]] inline void Sender::CountPublish(Connection& connection,
                                                         const Publish& publish) {
   ShardState& state = state_;
   ShardStats& stats = state.stats;
@@ -52,6 +52,7 @@ const mqtt::PublishImage& ImageCache::Get(const mqtt::Message& message,
   stats.packets_out.Add(static_cast<uint8_t>(FirstByte(PacketType::kPublish) |
                                              static_cast<uint8_t>(publish.qos) << 1));
   stats.payload_out.Add(message.payload().size());
+  ++connection.traffic.messages_out;
   // As the last thing, so that nothing has to be kept for after it.
   if (message.timed() || state.tracer.on()) [[unlikely]]
     TracePublish(connection, publish);
@@ -116,7 +117,8 @@ Sender::SendResult Sender::SendImage(Connection& connection, const Publish& publ
   std::string packet;
   mqtt::EncodePublish(*mqtt::Message::Make(init), shape, &packet);
   connection.out.Append(state_.chunks, packet);
-  // Not counted as a message out: the connector counts it when its target has it.
+  ++connection.traffic.messages_out;
+  // Not among the node's messages out: the connector counts it when its target has it.
   TracePublish(connection, publish);
   state_.MarkDirty(connection);
   return SendResult::kSent;

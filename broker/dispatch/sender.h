@@ -58,7 +58,7 @@ class Sender {
   SendResult SendWithReceipt(Connection& connection, const Publish& publish);
   // Decides about an outbound alias: returns it, and whether the topic must be sent with it.
   uint16_t OutboundAlias(Connection& connection, std::string_view topic, bool* send_topic);
-  void CountPublish(const Connection& connection, const Publish& publish);
+  void CountPublish(Connection& connection, const Publish& publish);
   // Apart from it, since most messages need neither.
   void NoteTimed(const Publish& publish);
   void TracePublish(const Connection& connection, const Publish& publish);

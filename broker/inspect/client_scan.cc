@@ -24,7 +24,35 @@ const Connection* ConnectionOf(const Session& session, const ShardState& state) 
   return session.connected() ? &state.connections[session.connection] : nullptr;
 }
 
+bool HasAddress(const ClientSearch& search, const Session& session, const ShardState& state,
+                size_t* cost) {
+  constexpr size_t kSystemCallCost = 4;
+  if (!search.may_be_address()) return false;
+  const Connection* const connection = ConnectionOf(session, state);
+  if (connection == nullptr) return search.MatchesAddress(session.last_seen.address());
+  if (session.principal != nullptr && !search.MayMatchHost(session.principal->address))
+    return false;
+  *cost += kSystemCallCost;
+  return search.MatchesAddress(state.ports.peer(*connection).name);
+}
+
 }  // namespace
+
+uint64_t RankIn(ClientOrder order, uint64_t queued_messages, const Traffic& traffic) {
+  switch (order) {
+    case ClientOrder::kClientId:
+      return 0;
+    case ClientOrder::kQueued:
+      return UINT64_MAX - queued_messages;
+    case ClientOrder::kTraffic:
+      return UINT64_MAX - traffic.messages_in - traffic.messages_out;
+    case ClientOrder::kMessagesIn:
+      return UINT64_MAX - traffic.messages_in;
+    case ClientOrder::kMessagesOut:
+      return UINT64_MAX - traffic.messages_out;
+  }
+  return 0;
+}
 
 ClientRow RowOf(const Session& session, const ShardState& state) {
   ClientRow row;
@@ -49,6 +77,9 @@ ClientRow RowOf(const Session& session, const ShardState& state) {
   row.keep_alive = connection->keep_alive;
   row.connected_at = connection->connected_at;
   row.address = state.ports.peer(*connection).name;
+  row.traffic = connection->traffic;
+  row.last_packet_at = std::max(connection->last_activity, connection->connected_at);
+  if (connection->allowed_publish != nullptr) row.last_topic = connection->allowed_publish->topic;
   return row;
 }
 
@@ -84,10 +115,8 @@ bool SessionWalk::Step(const SessionTable& table, size_t slice, const bool& full
 
 bool ClientScan::Step(const ShardState& state) {
   if (!found_all_) {
-    found_all_ = walk_.Step(state.sessions, kSlice, list_.more, [&](const Session& session) {
-      if (Wanted(session, state)) Add(session);
-      return size_t{0};
-    });
+    found_all_ = walk_.Step(state.sessions, kSlice, list_.more,
+                            [&](const Session& session) { return Visit(session, state); });
     return found_all_ && found_.empty();
   }
   for (size_t i = 0; i < kRowsASlice && !found_.empty(); ++i) {
@@ -101,9 +130,9 @@ bool ClientScan::Step(const ShardState& state) {
 bool ClientScan::Wanted(const Session& session, const ShardState& state) const {
   if (query_.connected && *query_.connected != session.connected()) return false;
   if (!session.client_id().starts_with(query_.prefix)) return false;
-  if (session.of_connector() && query_.prefix.empty() && !query_.longest_queue_first) return false;
+  if (session.of_connector() && query_.prefix.empty() && query_.order != ClientOrder::kQueued)
+    return false;
   if (!query_.after.empty() && session.client_id() <= query_.after) return false;
-  if (query_.longest_queue_first && QueuedOf(session) == 0) return false;
   if (query_.user_name && *query_.user_name != session.user_name()) return false;
   if (!query_.listener && !query_.node) return true;
   const Connection* const connection = ConnectionOf(session, state);
@@ -112,16 +141,35 @@ bool ClientScan::Wanted(const Session& session, const ShardState& state) const {
   return !query_.listener || *query_.listener == state.ListenerName(*connection);
 }
 
-void ClientScan::Add(const Session& session) {
-  const uint64_t order = query_.longest_queue_first ? UINT64_MAX - QueuedOf(session) : 0;
+bool ClientScan::MatchesSearch(const Session& session, const ShardState& state,
+                               size_t* cost) const {
+  if (query_.address && !HasAddress(*query_.address, session, state, cost)) return false;
+  return !query_.search || query_.search->MatchesName(session.client_id()) ||
+         query_.search->MatchesName(session.user_name()) ||
+         HasAddress(*query_.search, session, state, cost);
+}
+
+size_t ClientScan::Visit(const Session& session, const ShardState& state) {
+  size_t cost = 0;
+  if (!Wanted(session, state)) return cost;
+  uint64_t rank = 0;
+  if (query_.order != ClientOrder::kClientId) {
+    const Connection* const connection = ConnectionOf(session, state);
+    rank = RankIn(query_.order, QueuedOf(session),
+                  connection == nullptr ? Traffic() : connection->traffic);
+    if (rank == UINT64_MAX) return cost;
+  }
   if (list_.more) {
     const Key& last = std::prev(found_.end())->first;
-    if (std::tie(last.first, last.second) <= std::tie(order, session.client_id())) return;
+    if (std::tie(last.first, last.second) <= std::tie(rank, session.client_id())) return cost;
   }
-  found_.emplace(Key(order, session.client_id()), SessionRef{session.slot(), session.token()});
-  if (found_.size() <= query_.limit) return;
-  found_.erase(std::prev(found_.end()));
-  list_.more = true;
+  if (!MatchesSearch(session, state, &cost)) return cost;
+  found_.emplace(Key(rank, session.client_id()), SessionRef{session.slot(), session.token()});
+  if (found_.size() > query_.limit) {
+    found_.erase(std::prev(found_.end()));
+    list_.more = true;
+  }
+  return cost;
 }
 
 bool SubscriptionScan::Step(const ShardState& state) {

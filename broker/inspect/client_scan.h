@@ -1,12 +1,13 @@
 // The clients of one shard, for operators.
 //
 // Purpose: goes through the shard's sessions and keeps those that are wanted: the first `limit` by
-// client id, or those with the longest queues. First only who they are, then the rows of those that
+// client id, by queue or by traffic. First only who they are, then the rows of those that
 // are left. Thread: the shard's, slice by slice; the result on any, after the last. Limits: `limit`
 // rows; kSlice sessions or kRowsASlice rows a slice. Who comes or goes meanwhile may be in it or
 // not.
 #pragma once
 
+#include <array>
 #include <cstddef>
 #include <cstdint>
 #include <map>
@@ -18,6 +19,7 @@
 
 #include "absl/functional/function_ref.h"
 #include "broker/base/types.h"
+#include "broker/inspect/client_search.h"
 #include "broker/routing/subscription_table.h"
 #include "broker/session/last_seen.h"
 #include "broker/shard/tables.h"
@@ -27,15 +29,25 @@ namespace skein::shard {
 
 struct ShardState;
 
+// All but kClientId put the largest first, and leave out the clients with 0.
+enum class ClientOrder : uint8_t { kClientId, kQueued, kTraffic, kMessagesIn, kMessagesOut };
+inline constexpr auto kClientOrderNames = std::to_array<std::string_view>(
+    {"client_id", "queued", "traffic", "messages_in", "messages_out"});
+
+// Clients are listed by this number, the smallest first, and then by client id.
+uint64_t RankIn(ClientOrder order, uint64_t queued_messages, const Traffic& traffic);
+
 struct ClientQuery {
   std::string
       prefix;  // of the client id; the sessions of connectors need one, or the order by queue
+  std::optional<ClientSearch> search;  // in client id, user name and address
+  std::optional<ClientSearch> address;
   std::optional<std::string> user_name;
   std::optional<std::string> listener;
   std::optional<bool> connected;
   std::optional<NodeNumber> node;  // only who is connected there
   std::string after;               // only greater client ids
-  bool longest_queue_first = false;
+  ClientOrder order = ClientOrder::kClientId;
   size_t limit = 100;
 };
 
@@ -58,6 +70,11 @@ struct ClientRow {
   uint64_t inflight = 0;
   uint64_t dropped_messages = 0;               // see QueueNotes
   std::optional<session::LastSeen> last_seen;  // of an offline client
+  // Of the current connection.
+  Traffic traffic;
+  TimeMs last_packet_at = 0;
+  std::string
+      last_topic;  // that the access rules let it publish to; empty: none, or no rules apply
 };
 
 struct ClientList {
@@ -105,11 +122,14 @@ class ClientScan {
   ClientList Take() { return std::move(list_); }
 
  private:
-  // How long the queue is, as UINT64_MAX less that, if that is the order; then the client id.
+  // RankIn(), then the client id.
   using Key = std::pair<uint64_t, std::string>;
 
   bool Wanted(const session::Session& session, const ShardState& state) const;
-  void Add(const session::Session& session);
+  // Adds to *cost if it has to ask a socket for its address.
+  bool MatchesSearch(const session::Session& session, const ShardState& state, size_t* cost) const;
+  // Returns its cost, as kSlice counts.
+  size_t Visit(const session::Session& session, const ShardState& state);
 
   const ClientQuery query_;
   SessionWalk walk_;

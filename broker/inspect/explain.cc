@@ -42,6 +42,8 @@ std::string TakeRightsOfUser(const ShardState& state, auth::Principal* client,
 bool Explain::Step(const ShardState& state) {
   if (!began_) {
     began_ = true;
+    if (!query_.publisher.empty() || !query_.user_name.empty()) JudgeClient(state);
+    if (routing::HasWildcard(query_.topic)) return true;
     const std::string payload(query_.payload_bytes, '\0');
     mqtt::Message::Init init;
     init.topic = query_.topic;
@@ -50,7 +52,6 @@ bool Explain::Step(const ShardState& state) {
     init.retain = query_.retain;
     init.received_at = state.now;
     message_ = mqtt::Message::Make(init);
-    if (!query_.publisher.empty() || !query_.user_name.empty()) Publisher(state);
     Receivers(state);
     if (Speaks(state)) OutOfReach(state);
   }
@@ -63,7 +64,7 @@ bool Explain::Speaks(const ShardState& state) const {
   return query_.as_publisher && state.options.id == 0;
 }
 
-void Explain::Publisher(const ShardState& state) {
+void Explain::JudgeClient(const ShardState& state) {
   const Session* const session = state.sessions.Find(query_.publisher);
   const DepartedClients::Entry* const departed = state.departed.Find(query_.publisher);
   ExplainPublisher& publisher = result_.publisher;
@@ -89,19 +90,36 @@ void Explain::Publisher(const ShardState& state) {
   if (client.client_id.empty()) client.client_id = client.user_name;
   publisher.client_id = client.client_id;
   publisher.user_name = client.user_name;
-  if (!refusal.empty()) {
-    publisher.why = refusal;
-    return;
-  }
+  const bool unknown = session == nullptr && departed == nullptr && client.user_name.empty();
+  if (unknown) publisher.why = "the client has no session: judged as an anonymous client";
+  if (!refusal.empty()) publisher.why = refusal;
+  result_.subscriber = publisher;
+  result_.subscriber.subscribed =
+      session != nullptr && session->subscriptions.contains(state.subscriptions.Find(query_.topic));
+  if (!refusal.empty()) return;
+  if (!query_.subscribes) JudgePublish(state, client, unknown);
+  JudgeSubscribe(state, client, unknown);
+}
+
+void Explain::JudgePublish(const ShardState& state, const auth::Principal& client, bool unknown) {
+  ExplainPublisher& publisher = result_.publisher;
   const auto verdict = RuleForPublish(state, client, query_.topic, query_.retain);
   publisher.allowed = verdict.allowed;
   if (state.rules != nullptr || !verdict.source.empty()) publisher.rule = RuleText(verdict);
-  if (session == nullptr && departed == nullptr && client.user_name.empty()) {
-    publisher.why = "the client has no session: judged as an anonymous client";
-    publisher.undecided = !verdict.allowed && auth::ClientMayPublishTo(query_.topic);
-  } else if (!verdict.allowed && publisher.why.empty()) {
-    publisher.why = "the client may not publish it";
-  }
+  publisher.undecided = unknown && !verdict.allowed && auth::ClientMayPublishTo(query_.topic);
+  if (!verdict.allowed && publisher.why.empty()) publisher.why = "the client may not publish it";
+}
+
+void Explain::JudgeSubscribe(const ShardState& state, const auth::Principal& client, bool unknown) {
+  ExplainPublisher& subscriber = result_.subscriber;
+  const auto [access, source] = RuleForFilter(state, client, query_.topic);
+  subscriber.allowed = access != auth::Access::kDeny;
+  if (state.rules != nullptr || !source.empty()) subscriber.rule = RuleText({false, source});
+  subscriber.undecided = unknown && !subscriber.allowed && auth::ClientMayRead(query_.topic);
+  if (access == auth::Access::kAllow || subscriber.undecided) return;
+  if (!subscriber.why.empty()) subscriber.why += "; ";
+  subscriber.why += subscriber.allowed ? "the client gets only the messages that the rules allow it"
+                                       : "the client may not subscribe to it";
 }
 
 void Explain::Receivers(const ShardState& state) {
@@ -126,7 +144,7 @@ void Explain::Receivers(const ShardState& state) {
 }
 
 bool Explain::IsOwn(const ShardState& state, const routing::Subscriber& subscriber) const {
-  return subscriber.no_local() &&
+  return subscriber.no_local() && !query_.subscribes &&
          state.sessions[subscriber.session].client_id() == query_.publisher;
 }
 

@@ -39,6 +39,8 @@ struct ExplainQuery {
   // What only one node of the cluster is to say, by its first shard: what waits for nodes that
   // cannot be reached, and whether something is retained.
   bool as_publisher = false;
+  // The client is judged only as a subscriber, and `topic` may be a filter.
+  bool subscribes = false;
 };
 
 enum class Would : uint8_t { kDeliver, kQueue, kDrop };
@@ -63,6 +65,7 @@ struct ExplainRow {
   bool operator==(const ExplainRow&) const = default;
 };
 
+// Whether the client may publish, or may subscribe.
 struct ExplainPublisher {
   bool known = false;  // it has a session here
   bool connected = false;
@@ -72,6 +75,7 @@ struct ExplainPublisher {
   std::string client_id = {};
   std::string user_name = {};  // that it was judged with; empty: none
   bool undecided = false;      // denied as an anonymous client, and its user is not known
+  bool subscribed = false;     // its session has this very filter
 
   // Of the answers of several shards, the one with the highest rank counts.
   int rank() const { return known ? 3 : !user_name.empty() ? 2 : undecided ? 0 : 1; }
@@ -79,6 +83,7 @@ struct ExplainPublisher {
 
 struct Explanation {
   ExplainPublisher publisher;
+  ExplainPublisher subscriber;
   std::vector<ExplainRow> rows;
   bool truncated = false;  // there are more
   bool retained = false;
@@ -95,7 +100,10 @@ class Explain {
 
  private:
   bool Speaks(const ShardState& state) const;
-  void Publisher(const ShardState& state);
+  void JudgeClient(const ShardState& state);
+  // unknown: nothing is known about the client but its id.
+  void JudgePublish(const ShardState& state, const auth::Principal& client, bool unknown);
+  void JudgeSubscribe(const ShardState& state, const auth::Principal& client, bool unknown);
   void Receivers(const ShardState& state);
   void OutOfReach(const ShardState& state);
   bool Retained(const ShardState& state);

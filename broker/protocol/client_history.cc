@@ -15,6 +15,19 @@ bool IsLoginRefusal(mqtt::ReasonCode code) {
          code == ReasonCode::kBanned || code == ReasonCode::kClientIdentifierNotValid;
 }
 
+// The broker sends the client to another node, which is no problem of the client's.
+bool IsRedirection(mqtt::ReasonCode code) {
+  using mqtt::ReasonCode;
+  return code == ReasonCode::kServerShuttingDown || code == ReasonCode::kUseAnotherServer ||
+         code == ReasonCode::kServerMoved;
+}
+
+ProblemKind ProblemOfRefusal(mqtt::ReasonCode code, bool logged_in) {
+  if (!logged_in) return ProblemKind::kLoginRefused;
+  return code == mqtt::ReasonCode::kSessionTakenOver ? ProblemKind::kTakeover
+                                                     : ProblemKind::kClosed;
+}
+
 }  // namespace
 
 session::LastSeen ClientHistory::Sight(const Connection& connection,
@@ -44,22 +57,43 @@ void ClientHistory::Depart(const Connection& connection, EndReason why, std::str
   session.last_seen = session::PackedLastSeen(seen);
 }
 
-void ClientHistory::Note(EventKind kind, const Connection& connection,
-                         const session::Session& session, std::string_view reason) {
-  Add(kind, connection, session.client_id(), session.user_name(), reason);
+void ClientHistory::NoteConnected(const Connection& connection, const session::Session& session,
+                                  std::string_view reason) {
+  Add(EventKind::kConnected, connection, session.client_id(), session.user_name(), reason);
 }
 
-void ClientHistory::Add(EventKind kind, const Connection& connection, std::string_view client_id,
-                        std::string_view user_name, std::string_view reason) {
-  state_.events.Add(state_.now, kind, client_id, state_.ListenerName(connection),
-                    state_.ports.peer(connection).name, reason, user_name);
-  if (!state_.tracer.on()) return;
+void ClientHistory::NoteLeft(const Connection& connection, const session::Session& session,
+                             bool orderly, std::string_view reason) {
+  const ClientEvent& event =
+      Add(EventKind::kDisconnected, connection, session.client_id(), session.user_name(), reason);
+  CountEnd(session, event, orderly);
+}
+
+void ClientHistory::CountEnd(const session::Session& session, const ClientEvent& event,
+                             bool orderly) {
+  constexpr TimeMs kShortMs = 300'000;
+  if (session.of_connector() || state_.now - session.connected_at > kShortMs) return;
+  Incident& incident =
+      state_.incidents.Count(state_.now, ProblemKind::kReconnectLoop, session.client_id());
+  incident.event = event;
+  if (incident.ends.size() == Incident::kEnds) incident.ends.erase(incident.ends.begin());
+  incident.ends.push_back({state_.now, orderly});
+}
+
+const ClientEvent& ClientHistory::Add(EventKind kind, const Connection& connection,
+                                      std::string_view client_id, std::string_view user_name,
+                                      std::string_view reason) {
+  const ClientEvent& event =
+      state_.events.Add(state_.now, kind, client_id, state_.ListenerName(connection),
+                        state_.ports.peer(connection).name, reason, user_name);
+  if (!state_.tracer.on()) return event;
   const trace::Step step = kind == EventKind::kConnected      ? trace::Step::kConnected
                            : kind == EventKind::kDisconnected ? trace::Step::kDisconnected
                                                               : trace::Step::kRefused;
   std::string why(reason);
   if (kind == EventKind::kRefused && !user_name.empty()) why.append("; user ").append(user_name);
   TraceClient(state_, step, client_id, &connection, why);
+  return event;
 }
 
 void ClientHistory::NoteRefusal(const Connection& connection, mqtt::ReasonCode reason,
@@ -74,7 +108,12 @@ void ClientHistory::NoteRefusal(const Connection& connection, mqtt::ReasonCode r
   }
   std::string text(mqtt::ReasonCodeName(reason));
   if (rule[0] != '\0') text.append(": ").append(rule);
-  Add(in ? EventKind::kDisconnected : EventKind::kRefused, connection, client_id, user_name, text);
+  const ClientEvent& event = Add(in ? EventKind::kDisconnected : EventKind::kRefused, connection,
+                                 client_id, user_name, text);
+  if (!client_id.empty() && !connection.internal && !(in && IsRedirection(reason))) {
+    state_.incidents.Count(state_.now, ProblemOfRefusal(reason, in), client_id).event = event;
+    if (in) CountEnd(state_.sessions[connection.session], event, /*orderly=*/false);
+  }
   state_.stats.refusals[static_cast<uint8_t>(reason)].Add();
   const LogLevel level = state_.draining ? LogLevel::kDebug : LogLevel::kInfo;
   if (!state_.ports.log->Enabled(level)) return;

@@ -2,8 +2,8 @@
 //
 // Purpose: writes the beginning, the refusal and the end of a connection to the event log, to
 // traces and to the log, and keeps when and where its client was last seen. It decides nothing.
-// Owner: Lifecycle. Thread: confined to the shard. Limits: those of EventLog, ClientLog and
-// DepartedClients.
+// Owner: Lifecycle. Thread: confined to the shard. Limits: those of EventLog, IncidentLog,
+// ClientLog and DepartedClients.
 #pragma once
 
 #include <cstddef>
@@ -29,17 +29,21 @@ class ClientHistory {
   // The connection leaves its session, which has Session::last_seen from now on.
   void Depart(const Connection& connection, EndReason why, std::string_view detail);
 
-  // kConnected or kDisconnected.
-  void Note(EventKind kind, const Connection& connection, const session::Session& session,
-            std::string_view reason);
+  void NoteConnected(const Connection& connection, const session::Session& session,
+                     std::string_view reason);
+  // The client or the network has ended the connection. orderly: by DISCONNECT.
+  void NoteLeft(const Connection& connection, const session::Session& session, bool orderly,
+                std::string_view reason);
   // The server ends the connection. client_id, user_name: what its CONNECT said, as far as that is
   // known; not used if the connection has a session.
   void NoteRefusal(const Connection& connection, mqtt::ReasonCode reason, const char* rule,
                    std::string_view client_id = {}, std::string_view user_name = {});
 
  private:
-  void Add(EventKind kind, const Connection& connection, std::string_view client_id,
-           std::string_view user_name, std::string_view reason);
+  // Counts the end of a short connection towards a reconnect loop.
+  void CountEnd(const session::Session& session, const ClientEvent& event, bool orderly);
+  const ClientEvent& Add(EventKind kind, const Connection& connection, std::string_view client_id,
+                         std::string_view user_name, std::string_view reason);
   session::LastSeen Sight(const Connection& connection, const session::Session& session) const;
 
   ShardState& state_;

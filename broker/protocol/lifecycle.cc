@@ -193,7 +193,7 @@ Session* Lifecycle::Create(Connection& connection, const auth::Grant& grant,
   const session::PartitionId partition = PartitionOf(client_id, state_.options.partitions);
   Session& session = state_.sessions.Create(client_id, partition);
   session.key.partition = partition;
-  state_.stats.sessions.Add(1);
+  if (!session.of_connector()) state_.stats.sessions.Add(1);
   return &session;
 }
 
@@ -300,7 +300,7 @@ bool Lifecycle::Establish(Connection& connection, const mqtt::Connect& connect,
     return true;
   }
   connection.connected_at = state_.now;
-  history_.Note(EventKind::kConnected, connection, *session, present ? "session present" : "");
+  history_.NoteConnected(connection, *session, present ? "session present" : "");
   state_.ports.log->Log(
       LogLevel::kDebug, "client.connected",
       {{"client_id", session->client_id()}, {"session_present", present ? 1 : 0}});
@@ -423,8 +423,8 @@ void Lifecycle::OnDisconnect(Connection& connection, const mqtt::Disconnect& pac
     session.expiry_seconds = std::min(wanted, state_.limits.max_session_expiry);
   }
   const bool want_will = packet.reason != ReasonCode::kSuccess;
-  history_.Note(EventKind::kDisconnected, connection, session,
-                want_will ? "DISCONNECT with a will" : "DISCONNECT");
+  history_.NoteLeft(connection, session, /*orderly=*/true,
+                    want_will ? "DISCONNECT with a will" : "DISCONNECT");
   state_.ports.log->Log(LogLevel::kDebug, "client.disconnected",
                         {{"client_id", session.client_id()}});
   Detach(connection, EndReason::kClient, want_will,
@@ -446,8 +446,8 @@ void Lifecycle::OnTransportClosed(Connection& connection, EndReason why) {
   connection.state = Connection::State::kDead;
   connection.session = kNoSession;
   if (slot == kNoSession) return;
-  history_.Note(EventKind::kDisconnected, connection, state_.sessions[slot],
-                "the network connection ended");
+  history_.NoteLeft(connection, state_.sessions[slot], /*orderly=*/false,
+                    "the network connection ended");
   state_.ports.log->Log(LogLevel::kDebug, "client.lost",
                         {{"client_id", state_.sessions[slot].client_id()}});
   sessions_.GoOffline(state_.sessions[slot], true);

@@ -62,6 +62,7 @@ void PacketHandler::OnAck(Connection& connection, const mqtt::Frame& frame) {
                           : outbound->OnPubcomp(ack.packet_id, &finished);
   if (result == Outbound::AckResult::kMismatch) return AckMismatch(connection);
   if (result == Outbound::AckResult::kUnknown) return;
+  outbound->NoteMove(state_.now);
   if (finished.lsn != 0)
     connection.prompt = state_.commit_delay.OnAcknowledged(finished.lsn, state_.now_micros);
   state_.RecordFinished(session, finished);
@@ -100,6 +101,7 @@ void PacketHandler::OnPubrec(Connection& connection, Session& session, const mqt
         connection.v5() ? ReasonCode::kPacketIdentifierNotFound : ReasonCode::kSuccess);
   }
   if (error) {
+    session.outbound().NoteMove(state_.now);
     state_.RecordFinished(session, finished);
     return deliverer_.Pump(session);
   }

@@ -21,6 +21,7 @@ bool IsQos0Publish(std::string_view packet) {
 
 void PacketReader::Receive(Connection& connection, std::string_view bytes) {
   if (!connection.heard()) return;
+  connection.traffic.bytes_in += bytes.size();
   connection.last_activity = state_.now;
   if (connection.read_paused || !connection.partial.empty()) {
     Keep(connection, bytes);

@@ -8,6 +8,7 @@
 #include "broker/auth/topic_rules.h"
 #include "broker/forwarding/room_check.h"
 #include "broker/mqtt/utf8.h"
+#include "broker/shard/incidents.h"
 #include "broker/shard/origins.h"
 #include "broker/shard/tracing.h"
 
@@ -22,6 +23,7 @@ void PublishHandler::OnPublish(Connection& connection, const mqtt::Frame& frame)
   if (const auto error = mqtt::DecodePublish(frame, connection.version, &publish_))
     return Refuse(connection, *error);
   state_.stats.payload_in.Add(publish_.payload.size());
+  ++connection.traffic.messages_in;
   if (connection.v5() && !TakeProperties(connection)) return;
   if (publish_.topic_levels > state_.limits.max_topic_levels) {
     state_.stats.Hit(LimitHit::kMaxTopicLevels);
@@ -52,6 +54,8 @@ void PublishHandler::OnPublish(Connection& connection, const mqtt::Frame& frame)
 // A step before there is a message.
 void PublishHandler::Trace(const Connection& connection, const Session& session, trace::Step step,
                            std::string_view why) {
+  if (step == trace::Step::kReceived)
+    state_.tracer.NamePublisher(session.token(), session.client_id());
   if (!state_.tracer.follows()) return;
   trace::Detail detail;
   detail.client = session.client_id();
@@ -217,6 +221,9 @@ void PublishHandler::RefusePublish(Connection& connection, ReasonCode reason, co
   }
   if (state_.tracer.on()) [[unlikely]]
     Trace(connection, session, trace::Step::kDenied, rule);
+  NoteDenial(state_, &connection,
+             {ProblemKind::kPublishDenied, session.client_id(), session.user_name(), publish_.topic,
+              rule});
   AnswerRefused(connection, reason);
 }
 
@@ -249,6 +256,9 @@ bool PublishHandler::HasRoomFor(Connection& connection, Session& session) {
   if (!room.refused) return true;
   if (state_.tracer.on()) [[unlikely]]
     Trace(connection, session, trace::Step::kDropped, DropText(*room.refused));
+  NoteDenial(state_, &connection,
+             {ProblemKind::kPublishDenied, session.client_id(), session.user_name(), publish_.topic,
+              DropText(*room.refused)});
   if (publish_.qos != Qos::kAtMostOnce) RefuseForNow(connection, session);
   return false;
 }

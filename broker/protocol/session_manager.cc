@@ -5,6 +5,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "broker/dispatch/retained_order.h"
+#include "broker/shard/incidents.h"
 #include "broker/shard/tracing.h"
 
 namespace skein::shard {
@@ -93,6 +94,8 @@ void SessionManager::End(Session& session, std::string_view why) {
                   absl::StrCat("the session ended with ", lost, " messages in its queue"));
     }
     state_.stats.Drop(DropReason::kSessionEnded, lost);
+    if (lost > 0 && (why == "expired" || why == "clean_start") && session.durable())
+      NoteLoss(state_, session, DropReason::kSessionEnded, lost);
     state_.Record(session, session::Ended{}, nullptr);
   }
   Free(session);
@@ -108,7 +111,7 @@ void SessionManager::Forget(Session& session) {
 
 void SessionManager::Free(Session& session) {
   state_.wheel.Cancel(&session.timer());
-  state_.stats.sessions.Add(-1);
+  if (!session.of_connector()) state_.stats.sessions.Add(-1);
   state_.sessions.Erase(session);
 }
 
@@ -125,7 +128,7 @@ void SessionManager::DropSubscriptions(Session& session) {
 
 Session& SessionManager::Restore(session::SessionImage& image) {
   Session& session = state_.sessions.Create(image.client_id, image.key.partition);
-  state_.stats.sessions.Add(1);
+  if (!session.of_connector()) state_.stats.sessions.Add(1);
   session.expiry_seconds = image.expiry_seconds;
   session.version = image.version;
   session.rules_unknown = true;

@@ -4,6 +4,7 @@
 
 #include "broker/routing/topic.h"
 #include "broker/shard/giving_way.h"
+#include "broker/shard/incidents.h"
 
 namespace skein::shard {
 
@@ -64,10 +65,10 @@ ReasonCode SubscribeHandler::Subscribe(Session& session, const mqtt::SubscribeEn
                                        uint32_t identifier, Gate* gate,
                                        std::vector<Granted>* granted) {
   if (routing::ValidateTopicFilter(entry.filter, UINT32_MAX) != routing::FilterError::kOk)
-    return ReasonCode::kTopicFilterInvalid;
+    return Deny(session, entry.filter, ReasonCode::kTopicFilterInvalid, "the filter is not valid");
   if (const std::optional<LimitHit> limit = TooLarge(entry.filter)) {
     state_.stats.Hit(*limit);
-    return ReasonCode::kTopicFilterInvalid;
+    return Deny(session, entry.filter, ReasonCode::kTopicFilterInvalid, LimitKey(*limit));
   }
   if (!access_.MaySubscribe(session, entry.filter)) {
     state_.stats.refusals[static_cast<uint8_t>(ReasonCode::kNotAuthorized)].Add();
@@ -83,7 +84,7 @@ ReasonCode SubscribeHandler::Subscribe(Session& session, const mqtt::SubscribeEn
   if (session.recorded() && state_.ports.store->full() && !session.of_connector()) {
     state_.stats.Hit(LimitHit::kReserveBytes);
     state_.stats.refusals[static_cast<uint8_t>(ReasonCode::kQuotaExceeded)].Add();
-    return ReasonCode::kQuotaExceeded;
+    return Deny(session, entry.filter, ReasonCode::kQuotaExceeded, "the disk is nearly full");
   }
   bool changed = true;
   if (existed) {
@@ -93,7 +94,7 @@ ReasonCode SubscribeHandler::Subscribe(Session& session, const mqtt::SubscribeEn
     if (const std::optional<LimitHit> limit = TooMany(session, entry.filter)) {
       state_.stats.Hit(*limit);
       state_.stats.refusals[static_cast<uint8_t>(ReasonCode::kQuotaExceeded)].Add();
-      return ReasonCode::kQuotaExceeded;
+      return Deny(session, entry.filter, ReasonCode::kQuotaExceeded, LimitKey(*limit));
     }
     const routing::SubscriptionHandle handle =
         state_.subscriptions.Add(entry.filter, session.slot(), options);
@@ -118,8 +119,17 @@ ReasonCode SubscribeHandler::Subscribe(Session& session, const mqtt::SubscribeEn
   } else if (session.recorded()) {
     gate->lsn = state_.last_lsn;
   }
+  state_.incidents.Erase(ProblemKind::kSubscribeDenied, session.client_id(), entry.filter);
   granted->push_back({entry.filter, replay});
   return static_cast<ReasonCode>(entry.qos);
+}
+
+ReasonCode SubscribeHandler::Deny(const Session& session, std::string_view filter,
+                                  ReasonCode reason, std::string_view why) {
+  NoteDenial(
+      state_, &state_.connections[session.connection],
+      {ProblemKind::kSubscribeDenied, session.client_id(), session.user_name(), filter, why});
+  return reason;
 }
 
 std::optional<LimitHit> SubscribeHandler::TooLarge(std::string_view filter) const {
@@ -155,9 +165,9 @@ void SubscribeHandler::TraceSubscribe(const Session& session, const mqtt::Subscr
   std::string why(mqtt::ReasonCodeName(reason));
   if (entry.no_local) why += ", no local";
   detail.why = why;
-  std::string_view source;
   if (reason == ReasonCode::kNotAuthorized) {
-    access_.ExplainFilter(session, entry.filter, &source);
+    const std::string_view source =
+        RuleForFilter(state_, PrincipalOf(state_, session), entry.filter).source;
     detail.rule = source.empty() ? std::string_view("default") : source;
   }
   const auto step = mqtt::IsError(reason) ? trace::Step::kDenied : trace::Step::kSubscribed;

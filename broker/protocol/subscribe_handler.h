@@ -35,6 +35,9 @@ class SubscribeHandler {
   void OnUnsubscribe(Connection& connection, const mqtt::Frame& frame);
 
  private:
+  // Notes for operators that the filter is invalid or meets a limit. Returns `reason`.
+  mqtt::ReasonCode Deny(const session::Session& session, std::string_view filter,
+                        mqtt::ReasonCode reason, std::string_view why);
   // Of a SUBSCRIBE: what was granted.
   struct Granted {
     std::string_view filter;

@@ -74,6 +74,11 @@ LastSeen PackedLastSeen::Unpack() const {
   return seen;
 }
 
+std::string_view PackedLastSeen::address() const {
+  if (empty()) return {};
+  return {bytes_.get() + sizeof(PackedHead), ReadPackedHead(bytes_.get()).sizes[0]};
+}
+
 size_t PackedLastSeen::size() const {
   return ReadPackedHead(bytes_.get()).total_bytes();
 }

@@ -61,6 +61,7 @@ class PackedLastSeen {
   ~PackedLastSeen() = default;
 
   bool empty() const { return bytes_ == nullptr; }
+  std::string_view address() const;  // empty if it is not known
   // Both need !empty().
   LastSeen Unpack() const;
   size_t size() const;

@@ -74,6 +74,10 @@ class Outbound {
   AckResult OnPubrec(PacketId id, bool error, Finished* finished);
   AckResult OnPubcomp(PacketId id, Finished* finished);
 
+  // When the client last completed a handshake, or a message entered the empty window.
+  TimeMs moved_at() const { return moved_at_; }
+  void NoteMove(TimeMs now) { moved_at_ = now; }
+
   // What is in flight with this packet id, null if nothing.
   InFlight* Find(PacketId id);
   // A new connection: nothing of what is in flight has been sent on it yet.
@@ -174,6 +178,7 @@ class Outbound {
   uint64_t first_ = 0;         // ordinal of the window's first entry
   uint64_t next_to_send_ = 0;  // ordinal: entries before it were sent on this connection
   uint64_t unbuffered_ = 0;
+  TimeMs moved_at_ = 0;
   uint32_t qos0_ = 0;
   uint32_t unfinished_ = 0;
   uint32_t outstanding_ = 0;  // unfinished ones before next_to_send_

@@ -4,6 +4,7 @@
 
 #include "broker/auth/topic_rules.h"
 #include "broker/routing/topic.h"
+#include "broker/shard/incidents.h"
 
 namespace skein::shard {
 
@@ -124,6 +125,34 @@ AccessRules::Verdict RuleForPublish(const ShardState& state, const Principal& cl
   return RuleFor(state, client, auth::kRetain, topic);
 }
 
+AccessRules::FilterVerdict RuleForFilter(const ShardState& state, const Principal& client,
+                                         std::string_view filter) {
+  const SplitFilter split = Split(filter);
+  if (!auth::ClientMayRead(split.inner)) return {auth::Access::kDeny, kBrokersTopic};
+  if (client.superuser) return {auth::Access::kAllow, "superuser"};
+  AccessRules::FilterVerdict worst{auth::Access::kAllow, {}};
+  for (const auth::Action action : {auth::kSubscribe, auth::kShare}) {
+    if (action == auth::kShare && !split.shared) continue;
+    AccessRules::FilterVerdict verdict{auth::Access::kAllow, {}};
+    if (client.own_rules != nullptr) {
+      verdict = client.own_rules->CheckFilter(client, action, split.inner);
+      // Rules of its own that do not cover the filter leave it to the node's, and may deny a part.
+      if (verdict.access == auth::Access::kDeny && verdict.source.empty() &&
+          state.rules != nullptr) {
+        verdict = state.rules->CheckFilter(client, action, split.inner);
+        if (verdict.access == auth::Access::kAllow) verdict.access = auth::Access::kCheckEach;
+      }
+    } else if (state.rules != nullptr) {
+      verdict = state.rules->CheckFilter(client, action, split.inner);
+    }
+    if (verdict.access == auth::Access::kDeny) return verdict;
+    if (worst.access == auth::Access::kAllow) worst = verdict;
+  }
+  if (client.own_rules != nullptr && client.own_rules->summary().denies_receive)
+    worst.access = auth::Access::kCheckEach;
+  return worst;
+}
+
 static const char* WhyOutdated(uint64_t proof) {
   if (auth::IsOfStoredCredential(proof)) return "the user has been removed or has another password";
   return proof == auth::kAnonymousProof ? "the listener no longer allows anonymous clients"
@@ -229,15 +258,17 @@ void Access::Judge(Session& session) {
   bool check = session.has_queued() || session.held_bytes() > 0 ||
                (session.outbound_if_any() != nullptr && session.outbound_if_any()->has_qos0());
   for (const auto& [filter, handle] : session.subscriptions) {
-    std::string_view source;
     const std::string_view text = state_.subscriptions.text(filter);
-    const auth::Access access = CheckFilter(client, text, &source);
+    const auto [access, source] = RuleForFilter(state_, client, text);
     if (access == auth::Access::kAllow) continue;
     check = true;
     if (access != auth::Access::kDeny) continue;
     state_.stats.access_refused.Add();
     Audit(ClientLog::Kind::kWithheld, "access.subscription_lost", client, nullptr, "subscribe",
           text, source);
+    NoteDenial(state_, nullptr,
+               {ProblemKind::kSubscribeDenied, client.client_id, client.user_name, text, source,
+                DeniedAction::kSubscribe});
   }
   session.check_each = check;
 }
@@ -255,50 +286,17 @@ const Principal& Access::Of(const Session& session) const {
   return unknown_;
 }
 
-auth::Access Access::CheckFilter(const Principal& client, std::string_view filter,
-                                 std::string_view* source) const {
-  const SplitFilter split = Split(filter);
-  if (!auth::ClientMayRead(split.inner)) {
-    *source = kBrokersTopic;
-    return auth::Access::kDeny;
-  }
-  if (client.superuser) return auth::Access::kAllow;
-  auth::Access worst = auth::Access::kAllow;
-  for (const auth::Action action : {auth::kSubscribe, auth::kShare}) {
-    if (action == auth::kShare && !split.shared) continue;
-    AccessRules::FilterVerdict verdict{auth::Access::kAllow, {}};
-    if (client.own_rules != nullptr) {
-      verdict = client.own_rules->CheckFilter(client, action, split.inner);
-      // Rules of its own that do not cover the filter leave it to the node's, and may deny a part.
-      if (verdict.access == auth::Access::kDeny && verdict.source.empty() &&
-          state_.rules != nullptr) {
-        verdict = state_.rules->CheckFilter(client, action, split.inner);
-        if (verdict.access == auth::Access::kAllow) verdict.access = auth::Access::kCheckEach;
-      }
-    } else if (state_.rules != nullptr) {
-      verdict = state_.rules->CheckFilter(client, action, split.inner);
-    }
-    if (verdict.access == auth::Access::kAllow || worst == auth::Access::kDeny) continue;
-    worst = verdict.access;
-    *source = verdict.source;
-  }
-  const bool by_topic = client.own_rules != nullptr && client.own_rules->summary().denies_receive;
-  return worst == auth::Access::kAllow && by_topic ? auth::Access::kCheckEach : worst;
-}
-
 bool Access::CheckPublish(const Principal& client, uint8_t actions, std::string_view topic,
                           const Connection* connection) {
   for (const auth::Action action : {auth::kPublish, auth::kRetain, auth::kWill}) {
     if ((actions & action) == 0) continue;
     const AccessRules::Verdict verdict = RuleFor(state_, client, action, topic);
     if (verdict.allowed) continue;
-    const std::string_view word = (actions & auth::kWill) != 0 ? "will"
-                                  : action == auth::kRetain    ? "retain"
-                                                               : "publish";
+    const DeniedAction denied = (actions & auth::kWill) != 0 ? DeniedAction::kWill
+                                : action == auth::kRetain    ? DeniedAction::kRetain
+                                                             : DeniedAction::kPublish;
     state_.stats.publish_allowed[0].Add();
-    state_.stats.access_refused.Add();
-    Audit(ClientLog::Kind::kDenied, "access.refused", client, connection, word, topic,
-          verdict.source);
+    Deny(client, connection, denied, topic, verdict.source);
     return false;
   }
   state_.stats.publish_allowed[1].Add();
@@ -372,8 +370,7 @@ const char* Access::WhyVoid(const Session& session, const mqtt::Message& will) c
 }
 
 bool Access::RefuseWill(const Principal& client, const mqtt::Message& will, const char* why) {
-  state_.stats.access_refused.Add();
-  Audit(ClientLog::Kind::kDenied, "access.refused", client, nullptr, "will", will.topic(), why);
+  Deny(client, nullptr, DeniedAction::kWill, will.topic(), why);
   return false;
 }
 
@@ -428,16 +425,13 @@ bool Access::MaySubscribe(Session& session, std::string_view filter) {
   if (session.of_connector() && auth::IsDeadLetterTopic(filter)) return true;
   if (IsFree(state_, session.principal.get()) && auth::ClientMayRead(Split(filter).inner))
     return true;
-  std::string_view source;
   const Principal& client = Of(session);
-  const auth::Access access = CheckFilter(client, filter, &source);
+  const auto [access, source] = RuleForFilter(state_, client, filter);
   if (access == auth::Access::kDeny) {
     const Connection* connection =
         session.connected() ? &state_.connections[session.connection] : nullptr;
     state_.stats.subscribe_allowed[0].Add();
-    state_.stats.access_refused.Add();
-    Audit(ClientLog::Kind::kDenied, "access.refused", client, connection, "subscribe", filter,
-          source);
+    Deny(client, connection, DeniedAction::kSubscribe, filter, source);
     return false;
   }
   session.check_each |= access == auth::Access::kCheckEach;
@@ -450,6 +444,16 @@ void Access::NoteWithheld(const Session& session, const session::Delivery& deliv
   Audit(ClientLog::Kind::kWithheld, "access.withheld", Of(session), nullptr,
         delivery.share ? "share" : "subscribe", topic,
         RuleForDelivery(state_, session, topic, delivery.share.text()).source);
+}
+
+void Access::Deny(const Principal& client, const Connection* connection, DeniedAction action,
+                  std::string_view topic, std::string_view source) {
+  state_.stats.access_refused.Add();
+  Audit(ClientLog::Kind::kDenied, "access.refused", client, connection,
+        kDeniedActionNames[static_cast<size_t>(action)], topic, source);
+  const ProblemKind kind = action == DeniedAction::kSubscribe ? ProblemKind::kSubscribeDenied
+                                                              : ProblemKind::kPublishDenied;
+  NoteDenial(state_, connection, {kind, client.client_id, client.user_name, topic, source, action});
 }
 
 void Access::Audit(ClientLog::Kind kind, std::string_view event, const Principal& client,

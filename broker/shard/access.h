@@ -36,6 +36,10 @@ bool MayDeliver(const ShardState& state, const session::Session& session, std::s
 // The rule that decides a PUBLISH, with RETAIN or without: what denies it, or what allows it.
 auth::AccessRules::Verdict RuleForPublish(const ShardState& state, const auth::Principal& client,
                                           std::string_view topic, bool retain);
+// The rule that decides a SUBSCRIBE; `filter` is as in the packet.
+auth::AccessRules::FilterVerdict RuleForFilter(const ShardState& state,
+                                               const auth::Principal& client,
+                                               std::string_view filter);
 
 // It has one of the broker's topics, and no node has made it: it goes no further. Asked about all
 // that is published here or forwarded to here; whoever takes a client's message has asked before.
@@ -94,12 +98,6 @@ class Access {
   // SUBSCRIBE, `filter` as in the packet. False: SUBACK 0x87.
   bool MaySubscribe(session::Session& session, std::string_view filter);
 
-  // What MaySubscribe() goes by: *source names the rule that denies or restricts it.
-  auth::Access ExplainFilter(const session::Session& session, std::string_view filter,
-                             std::string_view* source) const {
-    return CheckFilter(Of(session), filter, source);
-  }
-
   // A message with this topic may be given to the session; group: that it comes through, or null.
   bool MayReceive(const session::Session& session, std::string_view topic,
                   const routing::ShareRef* group) const {
@@ -133,12 +131,13 @@ class Access {
   bool RefuseWill(const auth::Principal& client, const mqtt::Message& will, const char* why);
   bool MayPublishWillWith(auth::Principal client, const auth::Rights& rights,
                           const mqtt::Message& will);
+  // Counts and logs a denial, and keeps it for the client's diagnosis.
+  void Deny(const auth::Principal& client, const Connection* connection, DeniedAction action,
+            std::string_view topic, std::string_view source);
   // A log line about a refusal, unless there were too many this second.
   void Audit(ClientLog::Kind kind, std::string_view event, const auth::Principal& client,
              const Connection* connection, std::string_view action, std::string_view topic,
              std::string_view source);
-  auth::Access CheckFilter(const auth::Principal& client, std::string_view filter,
-                           std::string_view* source) const;
   bool CheckPublish(const auth::Principal& client, uint8_t actions, std::string_view topic,
                     const Connection* connection);
   void CheckClient(const session::Session& session);

@@ -63,6 +63,14 @@ struct PublishRates {
   TimeMs even_at() const { return std::max(messages.even_at(), bytes.even_at()); }
 };
 
+// What has passed through one connection; "in" is from the client. Bytes are those of MQTT packets.
+struct Traffic {
+  uint64_t messages_in = 0;
+  uint64_t messages_out = 0;
+  uint64_t bytes_in = 0;
+  uint64_t bytes_out = 0;
+};
+
 struct Connection {
   enum class State : uint8_t {
     kFree,
@@ -88,15 +96,15 @@ struct Connection {
   bool hears_refusals() const { return v5() && !bridge && !half_delivered; }
 
   mqtt::OutQueue out;
+  Traffic traffic;
   TimerEntry timer;
   TimeMs last_activity = 0;
   size_t output_left = 0;      // when its keep alive was looked at last; of one that is not read
   TimeMs expires_at = kNever;  // its credentials do
   TimeMs connected_at = 0;     // when its CONNECT was accepted
   ClaimId claim = 0;           // of a transient client in a cluster
-  NodeNumber slow_node = kNoNode;  // that its last packet made mail for
-  std::string partial;             // an incomplete packet
-  TimeMs part_until = kNever;      // when that has to be whole
+  std::string partial;         // an incomplete packet
+  TimeMs part_until = kNever;  // when that has to be whole
   // The same while it counts: a client whose packets wait for the broker's own sake is not late.
   TimeMs part_due() const { return partial.empty() || read_paused ? kNever : part_until; }
   std::unique_ptr<HeldReplies> held;
@@ -113,22 +121,23 @@ struct Connection {
   uint32_t generation = 0;
   SessionSlot session = kNoSession;
   uint32_t maximum_packet_size = mqtt::kMaxPacketBytes;  // towards the client
-  uint32_t partial_size = 0;     // bytes the partial packet will have, 0 = not known yet
-  uint32_t stranger_bytes = 0;   // what it counts in ShardState::stranger_bytes
-  uint16_t keep_alive = 0;       // seconds
-  uint32_t waiting_sends = 0;    // messages in flight that wait for the store before they go out
-  uint16_t receive_maximum = 0;  // towards the client
+  uint32_t partial_size = 0;       // bytes the partial packet will have, 0 = not known yet
+  uint32_t stranger_bytes = 0;     // what it counts in ShardState::stranger_bytes
+  uint16_t keep_alive = 0;         // seconds
+  NodeNumber slow_node = kNoNode;  // that its last packet made mail for
+  uint32_t waiting_sends = 0;      // messages in flight that wait for the store before they go out
+  uint16_t receive_maximum = 0;    // towards the client
   uint16_t topic_alias_maximum_out = 0;
   uint16_t listener = 0;
   ShardAddress edge;  // where the client is connected, if that is another node
   State state = State::kFree;
   mqtt::ProtocolVersion version = mqtt::ProtocolVersion::k311;
-  bool problem_information = true;
-  bool bridge = false;     // see mqtt::Connect
-  bool internal = false;   // of a connector
-  bool anonymous = false;  // let in by allow_anonymous; its session may have no Principal
-  bool edge_lost = false;  // it ends because the link to `edge` has
-  bool resumes = false;    // the client has had its CONNACK, see Resumption
+  bool bridge = false;    // see mqtt::Connect
+  bool internal = false;  // of a connector
+  bool problem_information : 1 = true;
+  bool anonymous : 1 = false;  // let in by allow_anonymous; its session may have no Principal
+  bool edge_lost : 1 = false;  // it ends because the link to `edge` has
+  bool resumes = false;        // the client has had its CONNACK, see Resumption
   // A PUBLISH was refused and the client may not know yet. It would repeat that one after a
   // reconnect, so those that come meanwhile are refused, too. Those under way already are not.
   bool refusing = false;

@@ -1,10 +1,11 @@
-// The last clients that came, went, were refused or lost messages.
+// The last clients that came, went, were refused or denied, or lost messages.
 //
 // Purpose: what an operator looks at first when a client does not get in. Owner and thread:
 // ShardState, confined to the shard; others ask (Question). Limits: kEvents of a shard; an older
 // one goes for each that comes. Texts are cut at kTextBytes.
 #pragma once
 
+#include <array>
 #include <atomic>
 #include <cstdint>
 #include <deque>
@@ -15,7 +16,17 @@
 
 namespace skein::shard {
 
-enum class EventKind : uint8_t { kConnected, kDisconnected, kRefused, kDropped };
+enum class EventKind : uint8_t {
+  kConnected,
+  kDisconnected,
+  kRefused,
+  kDropped,
+  kPublishDenied,
+  kSubscribeDenied
+};
+inline constexpr auto kEventNames =
+    std::to_array<std::string_view>({"client.connected", "client.disconnected", "client.refused",
+                                     "queue.dropped", "publish.denied", "subscribe.denied"});
 
 struct ClientEvent {
   uint64_t number = 0;  // of all shards of the node, in order
@@ -26,6 +37,8 @@ struct ClientEvent {
   std::string address;
   std::string reason;
   std::string user_name = {};  // of a refused client: the one that it claimed
+  std::string topic = {};      // or filter, that was denied
+  std::string rule = {};       // the access rule or the limit that decided
 };
 
 class EventLog {
@@ -36,8 +49,9 @@ class EventLog {
   // Numbers events; of the node, any shard. Null: this shard counts alone.
   explicit EventLog(std::atomic<uint64_t>* numbers) : numbers_(numbers) {}
 
-  void Add(TimeMs time, EventKind kind, std::string_view client_id, std::string_view listener,
-           std::string_view address, std::string_view reason, std::string_view user_name = {}) {
+  ClientEvent& Add(TimeMs time, EventKind kind, std::string_view client_id,
+                   std::string_view listener, std::string_view address, std::string_view reason,
+                   std::string_view user_name = {}) {
     if (events_.size() >= kEvents) events_.pop_front();
     ClientEvent& event = events_.emplace_back();
     event.number = numbers_ == nullptr ? ++own_ : numbers_->fetch_add(1) + 1;
@@ -48,6 +62,7 @@ class EventLog {
     event.address = address;
     event.reason = reason.substr(0, kTextBytes);
     event.user_name = user_name.substr(0, kTextBytes);
+    return event;
   }
 
   const std::deque<ClientEvent>& events() const { return events_; }

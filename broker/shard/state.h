@@ -37,6 +37,7 @@
 #include "broker/shard/drain_pace.h"
 #include "broker/shard/event_log.h"
 #include "broker/shard/heavy_users.h"
+#include "broker/shard/incident_log.h"
 #include "broker/shard/memory_watch.h"
 #include "broker/shard/queue_budgets.h"
 #include "broker/shard/tables.h"
@@ -320,6 +321,7 @@ struct ShardState {
   ShardStats& stats;
   ClusterMap cluster;
   EventLog events;
+  IncidentLog incidents;
   ClientLog client_log;
   DepartedClients departed;
   ConnectorStates connectors;

@@ -10,21 +10,27 @@ namespace {
 // Estimates the topic's size in memory, and as JSON.
 size_t WatchedBytes(const WatchedTopic& topic) {
   constexpr size_t kOverheadBytes = 128;
+  constexpr size_t kEscapedBytes = 6;  // of a control character
   size_t bytes = kOverheadBytes + topic.topic.size();
-  for (const WatchedMessage& message : topic.messages)
-    bytes += kOverheadBytes + message.payload.size();
+  for (const WatchedMessage& message : topic.messages) {
+    bytes += kOverheadBytes + message.payload.size() + message.client_id.size();
+    if (message.properties) bytes += kEscapedBytes * message.properties->size();
+  }
   return bytes;
 }
 
 }  // namespace
 
-void TopicWatch::Add(const mqtt::Message& message, TimeMs now) {
+void TopicWatch::Add(const mqtt::Message& message, TimeMs now, std::string_view client_id) {
   WatchedMessage watched{0,
                          now,
                          message.qos(),
                          message.retain(),
                          message.payload().size(),
                          std::string(message.payload().substr(0, kPayloadBytes))};
+  watched.client_id = client_id;
+  if (message.properties().size() <= kPayloadBytes) watched.properties = message.properties();
+  watched.expiry_seconds = message.expiry_seconds();
   MutexLock lock(mutex_);
   if (const auto found = index_.find(message.topic()); found != index_.end()) {
     bytes_ -= WatchedBytes(*found->second);

@@ -9,6 +9,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <list>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -27,7 +28,11 @@ struct WatchedMessage {
   Qos qos = Qos::kAtMostOnce;
   bool retain = false;
   size_t payload_bytes = 0;
-  std::string payload;  // the first kPayloadBytes
+  std::string payload;         // the first kPayloadBytes
+  std::string client_id = {};  // of the publisher; empty: it is not known
+  // As mqtt::Message has them; nothing: they are larger than kPayloadBytes.
+  std::optional<std::string> properties = {};
+  uint32_t expiry_seconds = mqtt::Message::kNoExpiry;
 };
 
 struct WatchedTopic {
@@ -52,7 +57,7 @@ class TopicWatch {
   // Numbers begin above those of any earlier watch, so a reader's `after` stays valid.
   explicit TopicWatch(TimeMs now) : last_(static_cast<uint64_t>(now) << 16) {}
 
-  void Add(const mqtt::Message& message, TimeMs now);
+  void Add(const mqtt::Message& message, TimeMs now, std::string_view client_id = {});
   // The topics that have messages with a number above `after`, with only those messages.
   TopicChanges Read(uint64_t after) const;
 

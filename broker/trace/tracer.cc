@@ -90,10 +90,12 @@ void Tracer::Client(TimeMs now, Step step, std::string_view filter, const Detail
 
 void Tracer::Published(TimeMs now, const mqtt::Message& message) {
   if (!Runs(now)) return;
+  const std::string* const publisher = publishers_.Find(message.publisher());
   for (const Target& target : *targets_) {
     if (target.watch != nullptr && now < target.ends_at &&
         routing::TopicMatchesFilter(message.topic(), target.filter))
-      target.watch->Add(message, now);
+      target.watch->Add(message, now,
+                        publisher != nullptr ? *publisher : message.origin().client_id);
   }
 }
 

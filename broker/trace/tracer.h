@@ -16,6 +16,7 @@
 #include <string_view>
 #include <vector>
 
+#include "broker/base/recent_map.h"
 #include "broker/base/stats.h"
 #include "broker/base/types.h"
 #include "broker/mqtt/message.h"
@@ -72,10 +73,17 @@ class Tracer {
   void Message(TimeMs now, Step step, const mqtt::Message& message, const Detail& detail);
   void Topic(TimeMs now, Step step, std::string_view topic, const Detail& detail);
   void Client(TimeMs now, Step step, std::string_view filter, const Detail& detail);
+  // Needs on(). A message knows its publisher only by Session::token(); watches show the client id.
+  void NamePublisher(uint64_t token, std::string_view client_id) {
+    publishers_.Touch(token) = client_id;
+  }
   // Needs on(). The message has been accepted for delivery; once a message in the cluster.
   void Published(TimeMs now, const mqtt::Message& message);
 
  private:
+  // A QoS 2 message may wait for the disk while other clients publish.
+  static constexpr size_t kNamedPublishers = 1'024;
+
   // Forgets the targets when all of them have ended. False: nothing is traced.
   bool Runs(TimeMs now);
   void Write(const Target& target, TimeMs now, Step step, std::string_view topic,
@@ -86,6 +94,7 @@ class Tracer {
   std::shared_ptr<const Targets> targets_;
   TimeMs ends_at_ = 0;
   bool follows_ = false;
+  RecentMap<uint64_t, std::string> publishers_{kNamedPublishers};
 };
 
 // Names a message, the same on all nodes: by its publisher (Session::token()), topic and payload;

@@ -12,6 +12,7 @@
 #include "cmd/skeinmqctl/json.h"
 #include "cmd/skeinmqctl/table.h"
 #include "cmd/skeinmqctl/terminal_text.h"
+#include "cmd/skeinmqctl/trace_tables.h"
 
 namespace skein::ctl {
 namespace {
@@ -32,7 +33,9 @@ const std::vector<Column> kClientColumns = {{"CLIENT", "client_id"},
                                             {"QUEUED", "queued_messages"},
                                             {"INFLIGHT", "inflight"},
                                             {"LAST-SEEN", "last_seen.at"},
-                                            {"LEFT", "last_seen.reason"}};
+                                            {"LEFT", "last_seen.reason"},
+                                            {"IN", "messages_in"},
+                                            {"OUT", "messages_out"}};
 const std::vector<Column> kSubscriptionColumns = {
     {"CLIENT", "client_id"}, {"NODE", "node"}, {"QOS", "qos"}, {"FILTER", "filter"}};
 const std::vector<Column> kRetainedColumns = {
@@ -132,16 +135,47 @@ int ListClients(AskedNode& node, const ListOptions& list) {
   return ShowList(node, "/api/v1/clients", "clients", list, kClientColumns);
 }
 
-int ShowClient(AskedNode& node, const std::string& client_id) {
-  return node.Show({"GET", PathOf(client_id), {}, {}}, [&](const Json& client) {
-    PrintFields(WithFlatLastSeen(client), node.out);
-    if (client.contains("subscription_list") && !client["subscription_list"].empty()) {
-      node.out << "\n";
-      PrintTable({{"QOS", "qos"}, {"SHARE", "share"}, {"FILTER", "filter"}},
-                 client["subscription_list"], node.out);
+int ListProblems(AskedNode& node, const ListOptions& list) {
+  return node.Show({"GET", "/api/v1/problems", list.query, {}}, [&](const Json& answer) {
+    if (!answer.contains("clients")) return false;
+    std::vector<TextRow> rows = {{"CLIENT", "KIND", "COUNT", "PROBLEM"}};
+    for (const Json& client : answer["clients"]) {
+      if (!client.contains("problems")) return false;
+      for (const Json& problem : client["problems"]) {
+        rows.push_back({TextOf(client, "client_id"), TextOf(problem, "kind"),
+                        TextOf(problem, "count"), TextOf(problem, "text")});
+      }
     }
+    PrintRows(rows, node.out);
+    TellSilent(answer, node.err);
+    if (TextOf(answer, "truncated") == "yes")
+      node.err << "skeinmqctl: there are more (--limit, --kind, --search)\n";
     return true;
   });
+}
+
+int ShowClient(AskedNode& node, const std::string& client_id) {
+  const auto answer = HttpClient(node.server).Ask({"GET", PathOf(client_id), {}, {}});
+  if (!answer.ok()) return node.Fail(std::string(answer.status().message()));
+  const Json client = Json::parse(answer->body, nullptr, false);
+  if (answer->status != 200) {
+    PrintProblems(client, node.err);  // of a client without a session
+    return node.Refuse(*answer);
+  }
+  if (!client.is_object()) return node.NotUnderstood();
+  if (node.json) {
+    node.out << EscapeControlsInJson(answer->body);
+    return kExitOk;
+  }
+  if (PrintProblems(client, node.out)) node.out << "\n";
+  PrintFields(WithFlatLastSeen(client), node.out);
+  if (client.contains("subscription_list") && !client["subscription_list"].empty()) {
+    node.out << "\n";
+    PrintTable({{"QOS", "qos"}, {"SHARE", "share"}, {"FILTER", "filter"}},
+               client["subscription_list"], node.out);
+  }
+  TellSilent(client, node.err);
+  return kExitOk;
 }
 
 int KickClient(AskedNode& node, const std::string& client_id) {
@@ -269,6 +303,7 @@ int ShowEvents(AskedNode& node, const ListOptions& list, bool follow) {
       node.out << JsonLine(*json);
     } else if (after.empty() || !(*json)["events"].empty()) {
       PrintTable(kEventColumns, Json((*json)["events"]), node.out);
+      if (after.empty()) PrintProblems(*json, node.out);
     }
     node.out.flush();
     if (!follow) TellSilent(*json, node.err);

@@ -24,6 +24,7 @@ struct ListOptions {
 };
 
 int ListClients(AskedNode& node, const ListOptions& list);
+int ListProblems(AskedNode& node, const ListOptions& list);
 int ShowClient(AskedNode& node, const std::string& client_id);
 int KickClient(AskedNode& node, const std::string& client_id);
 int DeleteClient(AskedNode& node, const std::string& client_id);

@@ -1,7 +1,12 @@
 // Commands about clients, messages, bans and settings, see node_commands.h.
 #include <CLI/CLI.hpp>
+#include <array>
 #include <memory>
+#include <string>
+#include <string_view>
+#include <vector>
 
+#include "broker/shard/incident_log.h"
 #include "cmd/skeinmqctl/admin_command.h"
 #include "cmd/skeinmqctl/backup_command.h"
 #include "cmd/skeinmqctl/node_commands.h"
@@ -58,10 +63,14 @@ void AddBackup(CLI::App* app, NodeCommands* commands) {
       ->needs(to);
 }
 
-void AddClients(CLI::App* app, NodeCommands* commands) {
+template <size_t N>
+CLI::IsMember IsOneOf(const std::array<std::string_view, N>& names) {
+  return CLI::IsMember(std::vector<std::string>(names.begin(), names.end()));
+}
+
+void AddClientLists(CLI::App* clients, NodeCommands* commands) {
+  constexpr const char* kSearchHelp = "A part of the client id or user name, or an address";
   const auto line = std::make_shared<AdminLine>();
-  CLI::App* const clients = app->add_subcommand("clients", "Clients of the whole cluster");
-  clients->require_subcommand(1);
   CLI::App* const list =
       commands->Add(clients, "list", "Show clients, by client id", [line](AskedNode& node) {
         if (line->connected) line->list.query.emplace_back("connected", "true");
@@ -69,14 +78,34 @@ void AddClients(CLI::App* app, NodeCommands* commands) {
         if (line->by_queue) line->list.query.emplace_back("order", "queued");
         return ListClients(node, line->list);
       });
+  line->AddQuery(list, "--search", "search", "TEXT", kSearchHelp);
+  line->AddQuery(list, "--address", "address", "ADDRESS", "Only this IP address or CIDR range");
   line->AddQuery(list, "--prefix", "prefix", "TEXT", "Only client ids that begin with it");
   line->AddQuery(list, "--username", "username", "NAME", "Only this user's");
   line->AddQuery(list, "--listener", "listener", "NAME", "Only clients of this listener");
   line->AddQuery(list, "--node", "node", "ID", "Only clients connected to this node");
   auto* const connected = list->add_flag("--connected", line->connected, "Only connected clients");
   list->add_flag("--offline", line->offline, "Only offline clients")->excludes(connected);
-  list->add_flag("--slow", line->by_queue, "Longest queues first");
+  auto* const slow = list->add_flag("--slow", line->by_queue, "Longest queues first");
+  line->AddQuery(list, "--sort", "order", "ORDER",
+                 "queued, traffic, messages_in or messages_out: largest first")
+      ->excludes(slow);
   line->AddRows(list);
+  CLI::App* const problems =
+      commands->Add(clients, "problems", "Show the clients that have a problem, and what it is",
+                    [line](AskedNode& node) { return ListProblems(node, line->list); });
+  line->AddQuery(problems, "--kind", "kind", "KIND", "Only clients with a problem of this kind")
+      ->check(IsOneOf(shard::kProblemNames));
+  line->AddQuery(problems, "--search", "search", "TEXT", kSearchHelp);
+  line->AddQuery(problems, "--limit", "limit", "N", "Show at most N clients (default: 100)")
+      ->check(CLI::Range(1, 1'000));
+}
+
+void AddClients(CLI::App* app, NodeCommands* commands) {
+  const auto line = std::make_shared<AdminLine>();
+  CLI::App* const clients = app->add_subcommand("clients", "Clients of the whole cluster");
+  clients->require_subcommand(1);
+  AddClientLists(clients, commands);
   const auto add = [&](const char* name, const char* help,
                        int (*command)(AskedNode&, const std::string&)) {
     commands
@@ -85,7 +114,7 @@ void AddClients(CLI::App* app, NodeCommands* commands) {
         ->add_option("CLIENT", line->subject, "Its client id")
         ->required();
   };
-  add("show", "Show one client and its subscriptions", &ShowClient);
+  add("show", "Show one client, its problems and its subscriptions", &ShowClient);
   add("kick", "Disconnect a client; it may reconnect", &KickClient);
   add("delete", "End a client's session, with subscriptions and queue", &DeleteClient);
   commands
@@ -107,12 +136,11 @@ void AddClients(CLI::App* app, NodeCommands* commands) {
   line->AddQuery(subscriptions, "--filter", "filter", "FILTER", "Only this very filter");
   line->AddQuery(subscriptions, "--client", "client_id", "ID", "Only this client's");
   line->AddRows(subscriptions);
-  CLI::App* const events = commands->Add(
-      app, "events", "Show clients that connected, disconnected, were refused or lost messages",
-      [line](AskedNode& node) { return ShowEvents(node, line->list, line->follow); });
+  CLI::App* const events =
+      commands->Add(app, "events", "Show connects, disconnects, refused logins, denials and drops",
+                    [line](AskedNode& node) { return ShowEvents(node, line->list, line->follow); });
   line->AddQuery(events, "--kind", "kind", "KIND", "Only events of this kind")
-      ->check(CLI::IsMember(
-          {"client.connected", "client.disconnected", "client.refused", "queue.dropped"}));
+      ->check(IsOneOf(shard::kEventNames));
   line->AddQuery(events, "--client", "client_id", "ID", "Only this client's");
   line->AddQuery(events, "--user,--username", "username", "NAME", "Only this user's");
   events->add_option("--limit", line->list.rows, "The newest so many (default: 100)")

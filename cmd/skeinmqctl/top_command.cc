@@ -21,6 +21,7 @@ struct Totals {
   double in = 0;
   double out = 0;
   double dropped = 0;
+  double lost = 0;
 };
 
 double NumberOf(const Json& row, const char* key) {
@@ -47,12 +48,13 @@ std::string Milliseconds(const Json& row, const char* what) {
 void PrintNodes(const Json& json, std::map<std::string, Totals>* before, std::ostream& out) {
   std::vector<TextRow> rows = {{"NODE", "STATE", "LINKED", "PARTITIONS", "CONNECTIONS", "SESSIONS",
                                 "IN/S", "OUT/S", "DROPPED/S", "QUEUED", "OUTBOX", "ACK P99 MS",
-                                "DELIVER P99 MS"}};
+                                "DELIVER P99 MS", "LOST/S"}};
   for (const Json& row : json["nodes"]) {
     if (!row.is_object()) continue;
     const std::string node = TextOf(row, "node");
     const Totals now{NumberOf(json, "time") / 1'000, NumberOf(row, "messages_in_total"),
-                     NumberOf(row, "messages_out_total"), NumberOf(row, "dropped_total")};
+                     NumberOf(row, "messages_out_total"), NumberOf(row, "dropped_total"),
+                     NumberOf(row, "lost_total")};
     const bool known = before->contains(node);
     const Totals last = known ? (*before)[node] : now;
     const double seconds = now.time - last.time;
@@ -61,7 +63,7 @@ void PrintNodes(const Json& json, std::map<std::string, Totals>* before, std::os
                     Rate(now.in, last.in, seconds), Rate(now.out, last.out, seconds),
                     Rate(now.dropped, last.dropped, seconds), TextOf(row, "queued_messages"),
                     TextOf(row, "outbox_messages"), Milliseconds(row, "publish_ack"),
-                    Milliseconds(row, "publish_deliver")});
+                    Milliseconds(row, "publish_deliver"), Rate(now.lost, last.lost, seconds)});
     (*before)[node] = now;
   }
   PrintRows(rows, out);

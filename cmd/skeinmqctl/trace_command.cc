@@ -73,6 +73,7 @@ int ExplainTopic(AskedNode& node, const ExplainOptions& options) {
   if (!options.client_id.empty()) request.query.emplace_back("client_id", options.client_id);
   if (!options.user_name.empty()) request.query.emplace_back("username", options.user_name);
   request.query.emplace_back("qos", std::to_string(options.qos));
+  if (options.subscribe) request.query.emplace_back("subscribe", "true");
   if (options.retain) request.query.emplace_back("retain", "true");
   if (options.payload_bytes > 0)
     request.query.emplace_back("payload_bytes", std::to_string(options.payload_bytes));

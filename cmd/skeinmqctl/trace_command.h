@@ -19,6 +19,7 @@ struct ExplainOptions {
   std::string user_name;  // of the publisher; empty: that of its session
   uint32_t qos = 1;
   bool retain = false;
+  bool subscribe = false;  // the client is judged only as a subscriber
   uint32_t payload_bytes = 0;
   std::optional<uint32_t> limit;
 };

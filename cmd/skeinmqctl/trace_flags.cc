@@ -13,11 +13,14 @@ void AddTraceCommands(CLI::App* app, NodeCommands* commands) {
       app, "explain",
       "Show which clients would get a message published now, and why others would not",
       [explain](AskedNode& node) { return ExplainTopic(node, *explain); });
-  who->add_option("TOPIC", explain->topic, "The topic it would be published to")->required();
-  who->add_option("--client", explain->client_id, "The client id of the publisher")
+  who->add_option("TOPIC", explain->topic, "The topic of the message, or a filter to subscribe to")
+      ->required();
+  who->add_option("--client", explain->client_id,
+                  "Say whether this client may publish and subscribe")
       ->type_name("ID");
-  who->add_option("--user,--username", explain->user_name, "The user that the publisher logs in as")
+  who->add_option("--user,--username", explain->user_name, "The user that the client logs in as")
       ->type_name("NAME");
+  who->add_flag("--subscribe", explain->subscribe, "Judge the client only as a subscriber");
   who->add_option("--qos", explain->qos, "Of the message (default: 1)")->check(CLI::Range(0, 2));
   who->add_flag("--retain", explain->retain, "It would have RETAIN set");
   who->add_option("--payload-bytes", explain->payload_bytes, "How large it would be (default: 0)");

@@ -41,16 +41,16 @@ std::string WhyOf(const Json& row) {
   return why + (worded ? " [" : " [rule ") + rule + "]";
 }
 
-void PrintPublisher(const Json& publisher, std::ostream& out) {
-  if (!publisher.is_object()) return;
-  out << "publisher  " << TextOf(publisher, "client_id");
-  if (Has(publisher, "username")) out << " as user " << TextOf(publisher, "username");
-  if (publisher.value("known", false)) {
-    out << (publisher.value("connected", false) ? " (connected" : " (offline")
-        << ", its session on node " << TextOf(publisher, "node") << ")";
+void PrintVerdict(const char* title, const Json& client, std::ostream& out) {
+  if (!client.is_object()) return;
+  out << title << TextOf(client, "client_id");
+  if (Has(client, "username")) out << " as user " << TextOf(client, "username");
+  if (client.value("known", false)) {
+    out << (client.value("connected", false) ? " (connected" : " (offline")
+        << ", its session on node " << TextOf(client, "node") << ")";
   }
-  const std::string why = WhyOf(publisher);
-  const Json allowed = publisher.value("allowed", Json(false));
+  const std::string why = WhyOf(client);
+  const Json allowed = client.value("allowed", Json(false));
   out << (allowed.is_null() ? ": depends on its user (--user)"
           : allowed == true ? ": allowed"
                             : ": DENIED")
@@ -59,10 +59,22 @@ void PrintPublisher(const Json& publisher, std::ostream& out) {
 
 }  // namespace
 
+bool PrintProblems(const Json& answer, std::ostream& out) {
+  if (!answer.contains("problems")) return false;
+  for (const Json& problem : answer["problems"])
+    out << "problem    " << TextOf(problem, "text") << " [" << TextOf(problem, "at") << "]\n";
+  return !answer["problems"].empty();
+}
+
 bool PrintExplanation(const Json& json, std::ostream& out, std::ostream& err) {
   if (!json.contains("receivers") || !json["receivers"].is_array()) return false;
   out << "topic      " << TextOf(json, "topic") << "\n";
-  PrintPublisher(json.value("publisher", Json()), out);
+  PrintVerdict("publisher  ", json.value("publisher", Json()), out);
+  PrintVerdict("subscriber ", json.value("subscriber", Json()), out);
+  PrintProblems(json, out);
+  for (const Json& node : json.value("silent_nodes", Json::array()))
+    err << "node " << node << " has not answered: its receivers are missing here\n";
+  if (TextOf(json, "topic").find_first_of("+#") != std::string::npos) return true;
   out << "retained   " << (json.value("retained", false) ? "a message is retained" : "nothing")
       << "\n";
   std::vector<TextRow> rows = {{"CLIENT", "NODE", "FILTER", "QOS", "STATE", "WOULD", "WHY"}};
@@ -82,8 +94,6 @@ bool PrintExplanation(const Json& json, std::ostream& out, std::ostream& err) {
     PrintRows(rows, out);
   }
   if (json.value("truncated", false)) err << "there are more receivers; --limit shows more\n";
-  for (const Json& node : json.value("silent_nodes", Json::array()))
-    err << "node " << node << " has not answered: its receivers are missing here\n";
   return true;
 }
 

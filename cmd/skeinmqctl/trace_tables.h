@@ -12,4 +12,7 @@ bool PrintExplanation(const nlohmann::json& json, std::ostream& out, std::ostrea
 // One line.
 void PrintEvent(const nlohmann::json& event, std::ostream& out);
 
+// A line for each of the answer's "problems". Returns false if there is none.
+bool PrintProblems(const nlohmann::json& answer, std::ostream& out);
+
 }  // namespace skein::ctl

@@ -38,6 +38,8 @@ constexpr std::string_view kExamples[] = {
     "cluster leave --dead-node mq-2 --lose-sessions",
     "backup --to /mnt/backups --keep 7",
     "clients list --offline --slow",
+    "clients list --search pump --sort traffic",
+    "clients problems",
     "clients show pump-7",
     "clients kick pump-7",
     "clients delete pump-7",
@@ -86,6 +88,7 @@ constexpr std::string_view kExamples[] = {
     "log-level debug",
     "top --once",
     "explain plant/1/temperature --client pump-7",
+    "explain 'commands/#' --client pump-7",
     "trace --topic 'plant/#' --seconds 30",
     "completion bash"};
 

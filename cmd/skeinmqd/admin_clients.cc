@@ -102,13 +102,20 @@ struct EventScan {
   explicit EventScan(admin::EventQuery q) : query(std::move(q)) {}
 
   bool Step(const shard::ShardState& state) {
-    for (const shard::ClientEvent& event : state.events.events()) {
-      const bool wanted =
-          (!query.kind || event.kind == *query.kind) && Names(query.client_id, event.client_id) &&
-          Names(query.user_name, event.user_name) && (!query.after || event.number > *query.after);
-      if (wanted) events.push_back(event);
-    }
+    for (const shard::ClientEvent& event : state.events.events())
+      AddIfWanted(event);
+    if (!query.kind && !query.client_id && !query.user_name) return true;
+    // An incident keeps its event when other clients have pushed that out of the log.
+    for (const shard::IncidentLog::Entry& entry : state.incidents.All())
+      AddIfWanted(entry.incident->event);
     return true;
+  }
+
+  void AddIfWanted(const shard::ClientEvent& event) {
+    const bool wanted =
+        (!query.kind || event.kind == *query.kind) && Names(query.client_id, event.client_id) &&
+        Names(query.user_name, event.user_name) && (!query.after || event.number > *query.after);
+    if (wanted) events.push_back(event);
   }
 
   // The log has only the beginning of a long name.
@@ -126,7 +133,7 @@ absl::StatusOr<shard::ClientList> AdminClients::List(const shard::ClientQuery& q
   const auto scans = ScanShards<shard::ClientScan>(node_.broker(), query);
   if (!scans.ok()) return scans.status();
   const auto key = [&](const shard::ClientRow& row) {
-    const uint64_t order = query.longest_queue_first ? UINT64_MAX - row.queued_messages : 0;
+    const uint64_t order = shard::RankIn(query.order, row.queued_messages, row.traffic);
     return std::tuple(order, std::string_view(row.client_id));
   };
   return MergeRows<shard::ClientList>(
@@ -190,12 +197,35 @@ absl::StatusOr<admin::Events> AdminClients::EventsOf(const admin::EventQuery& qu
   }
   std::sort(all.events.begin(), all.events.end(),
             [](const auto& a, const auto& b) { return a.number < b.number; });
+  const auto same = [](const auto& a, const auto& b) { return a.number == b.number; };
+  all.events.erase(std::unique(all.events.begin(), all.events.end(), same), all.events.end());
   if (all.events.size() <= query.limit) return all;
   if (query.after) {  // the rest comes the next time
     all.events.resize(query.limit);
     all.last = all.events.back().number;
   } else {
     all.events.erase(all.events.begin(), all.events.end() - static_cast<ptrdiff_t>(query.limit));
+  }
+  return all;
+}
+
+absl::StatusOr<shard::ClientIds> AdminClients::Suspects(const shard::SuspectQuery& query) {
+  const auto scans = ScanShards<shard::SuspectScan>(node_.broker(), query);
+  if (!scans.ok()) return scans.status();
+  std::vector<shard::ClientIds> lists;
+  for (const auto& scan : *scans)
+    lists.push_back(scan->Take());
+  return shard::MergeSuspects(lists);
+}
+
+absl::StatusOr<shard::EvidenceByClient> AdminClients::EvidenceOn(
+    const shard::ClientIds& client_ids) {
+  const auto scans = ScanShards<shard::EvidenceScan>(node_.broker(), client_ids);
+  if (!scans.ok()) return scans.status();
+  shard::EvidenceByClient all;
+  for (const auto& scan : *scans) {
+    for (auto& [client_id, evidence] : scan->Take())
+      all[client_id].Merge(std::move(evidence));
   }
   return all;
 }

@@ -24,6 +24,8 @@ class AdminClients final : public admin::Clients {
   absl::StatusOr<shard::SubscriptionList> Subscriptions(
       const shard::SubscriptionQuery& query) override;
   absl::StatusOr<admin::Events> EventsOf(const admin::EventQuery& query) override;
+  absl::StatusOr<shard::ClientIds> Suspects(const shard::SuspectQuery& query) override;
+  absl::StatusOr<shard::EvidenceByClient> EvidenceOn(const shard::ClientIds& client_ids) override;
   absl::Status Kick(const std::string& client_id) override;
   absl::Status EndSession(const std::string& client_id) override;
 

@@ -146,8 +146,8 @@ NodeHistory::Sample AdminNode::Measure(const shard::Broker& broker,
   figures.memory_bytes = metrics::ReadMemory().resident_bytes;
   figures.bytes_in = totals.bytes_in.value();
   figures.bytes_out = totals.bytes_out.value();
-  for (const Counter& dropped : totals.messages_dropped)
-    figures.dropped += dropped.value();
+  for (size_t reason = 0; reason < figures.dropped.size(); ++reason)
+    figures.dropped[reason] = totals.messages_dropped[reason].value();
   for (size_t qos = 0; qos < totals.publish_ack.size(); ++qos) {
     sample.ack.Merge(totals.publish_ack[qos]);
     sample.deliver.Merge(totals.publish_deliver[qos]);

@@ -21,8 +21,10 @@ struct Order {
 
 void Merge(shard::Explanation part, shard::Explanation* whole) {
   const bool first = whole->publisher.client_id.empty();
-  if (first || part.publisher.rank() > whole->publisher.rank())
+  if (first || part.publisher.rank() > whole->publisher.rank()) {
     whole->publisher = std::move(part.publisher);
+    whole->subscriber = std::move(part.subscriber);
+  }
   whole->retained |= part.retained;
   whole->truncated |= part.truncated;
   for (shard::ExplainRow& row : part.rows)

@@ -43,7 +43,7 @@ def test_each_command_has_an_example_with_options_that_it_knows():
 @pytest.mark.parametrize(("typed", "said"), [
     ("client list", "unknown command 'client'; did you mean 'clients'?"),
     ("clients lsit", "skeinmqctl clients: unknown command 'lsit'; did you mean 'list'?"),
-    ("clients", "a command is missing; allowed: list, show, kick, delete"),
+    ("clients", "a command is missing; allowed: list, problems, show, kick, delete"),
     ("clients list --ofline", "unknown option '--ofline'; did you mean '--offline'?"),
     ("reload now", "unexpected argument 'now'"),
     ("clients show", "See 'skeinmqctl clients show --help'")])

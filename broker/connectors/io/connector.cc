@@ -22,6 +22,14 @@ State StateOf(const Worker::Standing& standing) {
   return standing.trouble.verdict == Verdict::kBadTarget ? State::kFailing : State::kRetrying;
 }
 
+Status FirstStatus(const Spec& spec, std::string target, TimeMs now) {
+  Status status{spec.name, spec.type, std::move(target), State::kElsewhere, now};
+  status.topics = spec.from.empty() ? spec.topics : spec.from;
+  status.sql = spec.sql;
+  status.table = spec.table;
+  return status;
+}
+
 }  // namespace
 
 // What lasts as long as one pair of connections to the broker.
@@ -75,7 +83,7 @@ Connector::Connector(Spec spec, std::string target, Host* host, Logger* log,
       host_(*host),
       log_(*log),
       loop_(std::move(loop)),
-      status_{spec_.name, spec_.type, std::move(target), State::kElsewhere, host->Now()},
+      status_(FirstStatus(spec_, std::move(target), host->Now())),
       thread_([this] { Run(); }) {}
 
 void Connector::Stop(bool removed) {

@@ -34,7 +34,8 @@ class ApiTracesTest : public testing::Test {
   FakeNode node_;
   FakeTraces traces_;
   FakePeers peers_;
-  ApiTraces api_{&traces_, &node_, &peers_};
+  FakeClients clients_;
+  ApiTraces api_{&traces_, &clients_, &node_, &peers_};
   Router router_;
   Request request_;
 };

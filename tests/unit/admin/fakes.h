@@ -74,6 +74,12 @@ class FakeClients final : public Clients {
     events_asked = query;
     return Events{{}, 7};
   }
+  absl::StatusOr<shard::ClientIds> Suspects(const shard::SuspectQuery&) override {
+    return shard::ClientIds();
+  }
+  absl::StatusOr<shard::EvidenceByClient> EvidenceOn(const shard::ClientIds&) override {
+    return shard::EvidenceByClient();
+  }
   absl::Status Kick(const std::string& client_id) override {
     kicked = client_id;
     return answer;

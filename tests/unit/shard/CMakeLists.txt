@@ -14,6 +14,7 @@ skein_test(shard_test
     connection_life_test.cc
     counts_test.cc
     delivery_test.cc
+    diagnosis_test.cc
     digest_test.cc
     edge_test.cc
     explain_test.cc

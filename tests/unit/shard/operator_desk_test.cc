@@ -86,7 +86,7 @@ TEST(ClientScanTest, TheLongestQueuesFirst) {
     p< puback 3
   )");
   ClientQuery query;
-  query.longest_queue_first = true;
+  query.order = ClientOrder::kQueued;
   EXPECT_THAT(Ids(&t, query), ElementsAre("c", "a"));
   query.limit = 1;
   EXPECT_THAT(Ids(&t, query), ElementsAre("c"));

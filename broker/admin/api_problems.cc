@@ -1,0 +1,140 @@
+#include "broker/admin/api_problems.h"
+
+#include <algorithm>
+#include <nlohmann/json.hpp>
+#include <set>
+#include <string>
+#include <tuple>
+#include <utility>
+#include <vector>
+
+#include "absl/algorithm/container.h"
+#include "absl/strings/str_join.h"
+#include "broker/admin/problem_json.h"
+#include "broker/base/take_turns.h"
+
+namespace skein::admin {
+namespace {
+
+struct FaultyClient {
+  std::string client_id;
+  shard::LastLogin login;
+  std::vector<shard::Problem> problems;  // not empty
+};
+
+absl::StatusOr<shard::SuspectQuery> SuspectQueryOf(const Request& request) {
+  shard::SuspectQuery query;
+  query.search = ParameterOf(request, "search").value_or("");
+  const auto kind = ParameterOf(request, "kind");
+  if (!kind) return query;
+  query.kind = ProblemKindOf(*kind);
+  if (query.kind) return query;
+  return absl::InvalidArgumentError(
+      "kind: one of " + absl::StrJoin(shard::kProblemNames, ", ", absl::StreamFormatter()));
+}
+
+shard::ClientIds SuspectsIn(const Json& object) {
+  shard::ClientIds client_ids;
+  for (const Json& client_id : object.value("suspects", Json())) {
+    if (client_id.is_string()) client_ids.push_back(client_id.get<std::string>());
+  }
+  return client_ids;
+}
+
+// In the order of the suspects.
+std::vector<FaultyClient> FaultyAmong(const shard::ClientIds& suspects,
+                                      shard::EvidenceByClient evidence,
+                                      const shard::SuspectQuery& query) {
+  const auto wanted = [&](const shard::Problem& problem) {
+    return !query.kind || problem.kind == *query.kind;
+  };
+  std::vector<FaultyClient> faulty;
+  for (const std::string& client_id : suspects) {
+    std::vector<shard::Problem> problems = shard::Diagnose(evidence[client_id]);
+    if (absl::c_any_of(problems, wanted))
+      faulty.push_back({client_id, evidence[client_id].login, std::move(problems)});
+  }
+  return faulty;
+}
+
+// The first `limit` clients, sorted so that a row keeps its place from one answer to the next.
+Json FaultyJson(std::vector<FaultyClient> faulty, size_t limit) {
+  const auto kind_of = [](const FaultyClient& client) {
+    return static_cast<size_t>(client.problems.front().kind);
+  };
+  TakeTurns(&faulty, kind_of);
+  faulty.resize(std::min(faulty.size(), limit));
+  absl::c_sort(faulty, [](const FaultyClient& a, const FaultyClient& b) {
+    return std::tie(a.problems.front().kind, a.client_id) <
+           std::tie(b.problems.front().kind, b.client_id);
+  });
+  TakeTurns(&faulty, kind_of);
+  Json rows = Json::array();
+  for (const FaultyClient& client : faulty) {
+    Json& row = rows.emplace_back();
+    row["client_id"] = client.client_id;
+    row.update(DiagnosisJson(client.login, client.problems));
+  }
+  return rows;
+}
+
+// A node of an older release does not know the route.
+void AddUnanswered(const Parts& parts, std::set<std::string>* nodes) {
+  nodes->insert(parts.silent.begin(), parts.silent.end());
+  for (const Part& part : parts.parts) {
+    if (part.status != 200) nodes->insert(part.node);
+  }
+}
+
+}  // namespace
+
+void ApiProblems::AddTo(Router* router) {
+  router->Add("GET", "/api/v1/problems", Role::kRead, {"kind", "search", "limit"}, this,
+              &ApiProblems::List);
+}
+
+Response ApiProblems::MySuspects(const shard::SuspectQuery& query) {
+  const absl::StatusOr<shard::ClientIds> suspects = clients_.Suspects(query);
+  return suspects.ok() ? Ok({{"suspects", *suspects}}) : Fail(suspects.status());
+}
+
+Response ApiProblems::MyEvidence(const Request& request) {
+  const absl::StatusOr<Json> body = BodyOf(request);
+  if (!body.ok()) return Fail(body.status());
+  return WithEvidence(Json::object(), SuspectsIn(*body), clients_);
+}
+
+Parts ApiProblems::GatherEvidence(Request request, const shard::ClientIds& suspects) {
+  if (suspects.empty()) return {};
+  request.body = TextOf({{"suspects", suspects}});
+  return Gather(request, peers_, node_.name(), MyEvidence(request));
+}
+
+Response ApiProblems::List(const Request& request) {
+  const auto query = SuspectQueryOf(request);
+  if (!query.ok()) return Fail(query.status());
+  const auto limit = LimitOf(request);
+  if (!limit.ok()) return Fail(limit.status());
+  if (request.from_node) return request.body.empty() ? MySuspects(*query) : MyEvidence(request);
+
+  Request told = request;
+  told.body.clear();
+  const Parts named = Gather(told, peers_, node_.name(), MySuspects(*query));
+  std::vector<shard::ClientIds> lists;
+  for (const Part& part : named.parts)
+    lists.push_back(SuspectsIn(*part.json));
+  const shard::ClientIds suspects = shard::MergeSuspects(lists);
+  if (!named.silent.empty()) told.patience_ms = kShortPatienceMs;
+  Parts examined = GatherEvidence(told, suspects);
+  const std::vector<FaultyClient> faulty = FaultyAmong(suspects, TakeEvidence(&examined), *query);
+
+  std::set<std::string> silent;
+  AddUnanswered(named, &silent);
+  AddUnanswered(examined, &silent);
+  return Ok({{"clients", FaultyJson(faulty, *limit)},
+             {"total", faulty.size()},
+             {"truncated", faulty.size() > *limit || suspects.size() > shard::kMaxSuspects},
+             {"silent_nodes", silent}});
+}
+
+}  // namespace skein::admin

@@ -1,0 +1,127 @@
+#include "broker/admin/problem_json.h"
+
+#include <algorithm>
+#include <nlohmann/json.hpp>
+#include <utility>
+
+namespace skein::admin {
+namespace {
+
+Json IncidentJson(const shard::Incident& incident) {
+  Json json;
+  json["kind"] = shard::kProblemNames[static_cast<size_t>(incident.kind)];
+  json["count"] = incident.count;
+  json["since"] = incident.since;
+  json["at"] = incident.at;
+  json["username"] = incident.event.user_name;
+  json["address"] = incident.event.address;
+  json["reason"] = incident.event.reason;
+  json["topic"] = incident.event.topic;
+  json["rule"] = incident.event.rule;
+  for (const shard::ConnectionEnd& end : incident.ends)
+    json["ends"].push_back({{"at", end.at}, {"orderly", end.orderly}});
+  return json;
+}
+
+Json EvidenceJson(const std::string& client_id, const shard::Evidence& evidence) {
+  Json json;
+  json["client_id"] = client_id;
+  json["now"] = evidence.now;
+  json["login_at"] = evidence.login.at;
+  json["connected"] = evidence.login.connected;
+  json["durable"] = evidence.login.durable;
+  json["username"] = evidence.login.user_name;
+  json["address"] = evidence.login.address;
+  for (const shard::Incident& incident : evidence.incidents)
+    json["incidents"].push_back(IncidentJson(incident));
+  return json;
+}
+
+TimeMs MillisecondsOf(const Json& row, const char* name) {
+  return static_cast<TimeMs>(std::min<uint64_t>(CountOf(row, name), kNever / 2));
+}
+
+bool IsTrueIn(const Json& row, const char* name) {
+  return row.contains(name) && row[name] == true;
+}
+
+shard::Incident ReadIncident(shard::ProblemKind kind, const Json& json) {
+  shard::Incident incident{kind, CountOf(json, "count"), MillisecondsOf(json, "since"),
+                           MillisecondsOf(json, "at")};
+  incident.event.user_name = StringOf(json, "username");
+  incident.event.address = StringOf(json, "address");
+  incident.event.reason = StringOf(json, "reason");
+  incident.event.topic = StringOf(json, "topic");
+  incident.event.rule = StringOf(json, "rule");
+  for (const Json& end : json.value("ends", Json()))
+    incident.ends.push_back({MillisecondsOf(end, "at"), IsTrueIn(end, "orderly")});
+  return incident;
+}
+
+shard::Evidence ReadEvidence(const Json& json) {
+  shard::Evidence evidence{
+      MillisecondsOf(json, "now"),
+      {MillisecondsOf(json, "login_at"), IsTrueIn(json, "connected"), IsTrueIn(json, "durable"),
+       StringOf(json, "username"), StringOf(json, "address")}};
+  for (const Json& incident : json.value("incidents", Json())) {
+    if (const auto kind = ProblemKindOf(StringOf(incident, "kind")))
+      evidence.incidents.push_back(ReadIncident(*kind, incident));
+  }
+  return evidence;
+}
+
+Json ProblemJson(const shard::Problem& problem) {
+  Json json;
+  json["kind"] = shard::kProblemNames[static_cast<size_t>(problem.kind)];
+  json["text"] = problem.text;
+  json["count"] = problem.count;
+  json["since"] = TimeOf(problem.since);
+  json["at"] = TimeOf(problem.at);
+  json["topic"] = OrNull(problem.event.topic);
+  json["rule"] = OrNull(problem.event.rule);
+  return json;
+}
+
+}  // namespace
+
+std::optional<shard::ProblemKind> ProblemKindOf(std::string_view name) {
+  const auto found = std::find(shard::kProblemNames.begin(), shard::kProblemNames.end(), name);
+  if (found == shard::kProblemNames.end()) return std::nullopt;
+  return static_cast<shard::ProblemKind>(found - shard::kProblemNames.begin());
+}
+
+Response WithEvidence(Json part, const shard::ClientIds& client_ids, Clients& clients, int status) {
+  const absl::StatusOr<shard::EvidenceByClient> found = clients.EvidenceOn(client_ids);
+  if (!found.ok()) return Fail(found.status());
+  for (const auto& [client_id, evidence] : *found)
+    part["evidence"].push_back(EvidenceJson(client_id, evidence));
+  return Ok(part, status);
+}
+
+shard::EvidenceByClient TakeEvidence(Parts* parts) {
+  shard::EvidenceByClient all;
+  for (const Json& row : RowsOf(parts, "evidence"))
+    all[StringOf(row, "client_id")].Merge(ReadEvidence(row));
+  for (Part& part : parts->parts)
+    part.json->erase("evidence");
+  return all;
+}
+
+Json DiagnosisJson(const shard::LastLogin& login, const std::vector<shard::Problem>& problems) {
+  const bool of_login = login.connected || login.durable || problems.empty();
+  Json json;
+  json["username"] = OrNull(of_login ? login.user_name : problems.front().event.user_name);
+  json["address"] = OrNull(of_login ? login.address : problems.front().event.address);
+  json["connected"] = login.connected;
+  json["problems"] = Json::array();
+  for (const shard::Problem& problem : problems)
+    json["problems"].push_back(ProblemJson(problem));
+  return json;
+}
+
+Json TakeDiagnosis(Parts* parts, const std::string& client_id) {
+  const shard::Evidence evidence = TakeEvidence(parts)[client_id];
+  return DiagnosisJson(evidence.login, shard::Diagnose(evidence));
+}
+
+}  // namespace skein::admin

@@ -1,0 +1,55 @@
+// What is wrong with a client now.
+//
+// Purpose: the one decision behind every answer about a client's problems. It takes the evidence of
+// all nodes, because a client can be refused by one node and served by another. Thread: pure.
+// Limits: one problem of each kind.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <string>
+#include <vector>
+
+#include "broker/base/types.h"
+#include "broker/shard/incident_log.h"
+
+namespace skein::shard {
+
+// A window is stalled when no message in flight has been acknowledged for so long.
+inline constexpr TimeMs kStalledMs = 10'000;
+
+// The newest accepted connection of a client.
+struct LastLogin {
+  TimeMs at = 0;  // 0: none is known
+  bool connected = false;
+  bool durable = false;
+  std::string user_name = {};
+  std::string address = {};
+};
+
+struct Evidence {
+  // Adds what another shard or node knows about the same client.
+  void Merge(Evidence other);
+
+  TimeMs now = 0;  // when it was collected
+  LastLogin login = {};
+  std::vector<Incident> incidents = {};
+};
+using EvidenceByClient = std::map<std::string, Evidence>;
+
+struct Problem {
+  ProblemKind kind = ProblemKind::kLoginRefused;
+  uint64_t count = 0;
+  TimeMs since = 0;
+  TimeMs at = 0;
+  ClientEvent event = {};  // the newest one
+  std::string text = {};   // sentences for operators
+};
+
+// In the order of ProblemKind. A problem that is over is left out.
+std::vector<Problem> Diagnose(const Evidence& evidence);
+
+// The evidence of other nodes could make this a reconnect loop.
+bool MayBeLooping(const Evidence& evidence);
+
+}  // namespace skein::shard

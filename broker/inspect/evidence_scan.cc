@@ -1,0 +1,185 @@
+#include "broker/inspect/evidence_scan.h"
+
+#include <algorithm>
+#include <string_view>
+
+#include "absl/algorithm/container.h"
+#include "absl/container/flat_hash_set.h"
+#include "absl/strings/str_cat.h"
+#include "broker/shard/access.h"
+#include "broker/shard/state.h"
+
+namespace skein::shard {
+namespace {
+
+using session::Session;
+
+// Since when the client has acknowledged none of its messages in flight; kNever: it has none.
+// A connector holds its window on purpose, and reports its own state.
+TimeMs UnacknowledgedSince(const Session& session) {
+  const session::Outbound* const outbound = session.outbound_if_any();
+  if (!session.connected() || outbound == nullptr || outbound->in_flight() == 0 ||
+      session.of_connector())
+    return kNever;
+  return std::max(outbound->moved_at(), session.connected_at);
+}
+
+// Returns null if no bound has cost the queue a message.
+const session::QueueNotes* DropsOf(const Session& session) {
+  const session::QueueNotes* const notes = session.notes_if_any();
+  return notes != nullptr && notes->dropped > 0 ? notes : nullptr;
+}
+
+// The rules have changed, and would now allow what they denied.
+bool IsAllowedNow(const ShardState& state, const Session& session, const Incident& incident) {
+  const std::string& topic = incident.subject;
+  const bool cut = topic.size() == EventLog::kTextBytes;
+  if (cut || session.rules_unknown) return false;
+  if (incident.action == DeniedAction::kSubscribe)
+    return RuleForFilter(state, PrincipalOf(state, session), topic).access != auth::Access::kDeny;
+  const bool retain = incident.action == DeniedAction::kRetain;
+  return (retain || incident.action == DeniedAction::kPublish) &&
+         RuleForPublish(state, PrincipalOf(state, session), topic, retain).allowed;
+}
+
+// Adds a logged incident as far as the session still bears it out.
+void AddIfStanding(const ShardState& state, const Session& session, Incident incident,
+                   Evidence* evidence) {
+  if (IsAllowedNow(state, session, incident)) {
+    if (incident.kind == ProblemKind::kPublishDenied ||
+        session.subscriptions.contains(state.subscriptions.Find(incident.subject)))
+      return;
+    incident.event.reason += ". The rules allow it now, but the client has to subscribe again";
+  }
+  evidence->incidents.push_back(std::move(incident));
+}
+
+// Drops at a bound are logged only now and then. The session has the exact count.
+void AddDrops(const session::QueueNotes& notes, std::vector<Incident>* incidents) {
+  auto drops = absl::c_find_if(*incidents, [](const Incident& incident) {
+    return incident.kind == ProblemKind::kDropped && incident.subject.empty();
+  });
+  if (drops == incidents->end())
+    drops = incidents->insert(drops, {.kind = ProblemKind::kDropped, .since = notes.dropped_at});
+  drops->count = notes.dropped;
+  drops->at = notes.dropped_at;
+  drops->event.rule = LimitKey(notes.dropped_by);
+}
+
+Evidence EvidenceOnSession(const ShardState& state, const Session& session) {
+  Evidence evidence{state.now,
+                    {session.connected_at, session.connected(), session.durable(),
+                     std::string(session.user_name()), std::string(session.last_seen.address())}};
+  if (session.connected())
+    evidence.login.address = state.ports.peer(state.connections[session.connection]).name;
+  for (const Incident& incident : state.incidents.Of(session.client_id()))
+    AddIfStanding(state, session, incident, &evidence);
+  if (const session::QueueNotes* const notes = DropsOf(session))
+    AddDrops(*notes, &evidence.incidents);
+  if (const TimeMs since = UnacknowledgedSince(session); since != kNever) {
+    Incident window{.kind = ProblemKind::kStalled, .count = 1, .since = since, .at = state.now};
+    window.event.reason = absl::StrCat(session.outbound_if_any()->in_flight(), " in flight, ",
+                                       session.waiting_messages(), " queued");
+    evidence.incidents.push_back(std::move(window));
+  }
+  return evidence;
+}
+
+Evidence EvidenceOnClient(const ShardState& state, const std::string& client_id) {
+  if (const Session* const session = state.sessions.Find(client_id))
+    return EvidenceOnSession(state, *session);
+  const auto incidents = state.incidents.Of(client_id);
+  Evidence evidence{.now = state.now, .incidents = {incidents.begin(), incidents.end()}};
+  if (const DepartedClients::Entry* const departed = state.departed.Find(client_id)) {
+    const session::LastSeen seen = departed->last_seen.Unpack();
+    evidence.login = {
+        .at = seen.connected_at, .user_name = departed->user_name, .address = seen.address};
+  }
+  return evidence;
+}
+
+ClientIds ClientsWithIncidents(const IncidentLog& log) {
+  ClientIds client_ids;
+  absl::flat_hash_set<const std::string*> seen;
+  for (const IncidentLog::Entry& entry : log.InFairOrder()) {
+    if (seen.insert(entry.client_id).second) client_ids.push_back(*entry.client_id);
+  }
+  return client_ids;
+}
+
+}  // namespace
+
+ClientIds MergeSuspects(const std::vector<ClientIds>& lists) {
+  ClientIds merged;
+  absl::flat_hash_set<std::string_view> seen;
+  for (size_t turn = 0; turn <= kMaxSuspects; ++turn) {
+    for (const ClientIds& list : lists) {
+      if (merged.size() > kMaxSuspects) return merged;
+      if (turn < list.size() && seen.insert(list[turn]).second) merged.push_back(list[turn]);
+    }
+  }
+  return merged;
+}
+
+bool EvidenceScan::Step(const ShardState& state) {
+  for (size_t i = 0; i < kClientsASlice && !left_.empty(); ++i, left_.pop_back()) {
+    Evidence evidence = EvidenceOnClient(state, left_.back());
+    if (evidence.login.at != 0 || !evidence.incidents.empty())
+      found_[left_.back()] = std::move(evidence);
+  }
+  return left_.empty();
+}
+
+bool SuspectScan::Step(const ShardState& state) {
+  if (!with_incidents_) with_incidents_ = ClientsWithIncidents(state.incidents);
+  const size_t end = std::min(with_incidents_->size(), next_client_ + EvidenceScan::kClientsASlice);
+  if (next_client_ == end) return StepThroughSessions(state);
+  for (; next_client_ < end; ++next_client_)
+    Examine(state, (*with_incidents_)[next_client_], &logged_);
+  return false;
+}
+
+bool SuspectScan::StepThroughSessions(const ShardState& state) {
+  size_t examined = 0;
+  const auto examine = [&](const Session& session, ProblemKind kind, ClientIds* list) {
+    if (!Wants(kind) || list->size() > kMaxSuspects) return;
+    if (!search_.may_be_address() && !search_.MatchesName(session.client_id()) &&
+        !search_.MatchesName(session.user_name()))
+      return;
+    Examine(state, session.client_id(), list);
+    ++examined;
+  };
+  const size_t end = std::min(state.sessions.slots(), next_slot_ + kSessionsASlice);
+  for (; next_slot_ < end && examined < EvidenceScan::kClientsASlice; ++next_slot_) {
+    const Session* const session = state.sessions.At(next_slot_);
+    if (session == nullptr) continue;
+    if (UnacknowledgedSince(*session) <= state.now - kStalledMs)
+      examine(*session, ProblemKind::kStalled, &stalled_);
+    const session::QueueNotes* const drops = DropsOf(*session);
+    if (drops != nullptr && state.now - drops->dropped_at <= Incident::kLifeMs)
+      examine(*session, ProblemKind::kDropped, &dropping_);
+  }
+  return next_slot_ >= state.sessions.slots();
+}
+
+void SuspectScan::Examine(const ShardState& state, const std::string& client_id, ClientIds* list) {
+  const Evidence evidence = EvidenceOnClient(state, client_id);
+  if (!Matches(client_id, evidence)) return;
+  const auto wanted = [this](const Problem& problem) { return Wants(problem.kind); };
+  if (absl::c_any_of(Diagnose(evidence), wanted)) {
+    list->push_back(client_id);
+  } else if (Wants(ProblemKind::kReconnectLoop) && MayBeLooping(evidence)) {
+    may_be_looping_.push_back(client_id);
+  }
+}
+
+bool SuspectScan::Matches(const std::string& client_id, const Evidence& evidence) const {
+  const auto matches = [this](const auto& seen) {
+    return search_.MatchesName(seen.user_name) || search_.MatchesAddress(seen.address);
+  };
+  return search_.MatchesName(client_id) || matches(evidence.login) ||
+         absl::c_any_of(evidence.incidents,
+                        [&](const Incident& incident) { return matches(incident.event); });
+}
+
+}  // namespace skein::shard

@@ -1,0 +1,55 @@
+#include "broker/shard/incidents.h"
+
+#include <string>
+
+#include "absl/strings/str_cat.h"
+#include "broker/base/absl_view.h"
+#include "broker/shard/tracing.h"
+
+namespace skein::shard {
+namespace {
+
+// "publish to 'plant/1' was denied (role sensor, rule 2)". A long topic leaves room for the rule.
+std::string DenialText(const Denial& denial) {
+  constexpr size_t kShownBytes = 100;
+  const char* what = denial.kind == ProblemKind::kSubscribeDenied ? "subscription" : "publish";
+  if (denial.action == DeniedAction::kRetain) what = "retained publish";
+  if (denial.action == DeniedAction::kWill) what = "will";
+  return absl::StrCat(what, " to '", AsAbsl(denial.topic.substr(0, kShownBytes)),
+                      denial.topic.size() > kShownBytes ? "..." : "", "' was denied (",
+                      denial.rule.empty() ? "by default: no rule allows it" : AsAbsl(denial.rule),
+                      ")");
+}
+
+}  // namespace
+
+void NoteDenial(ShardState& state, const Connection* connection, const Denial& denial) {
+  if (denial.client_id.empty()) return;
+  Incident& incident =
+      state.incidents.Count(state.now, denial.kind, denial.client_id, denial.topic);
+  if (!incident.NeedsEvent()) return;
+  const EventKind kind = denial.kind == ProblemKind::kSubscribeDenied ? EventKind::kSubscribeDenied
+                                                                      : EventKind::kPublishDenied;
+  ClientEvent& event = state.events.Add(state.now, kind, denial.client_id, {}, {},
+                                        DenialText(denial), denial.user_name);
+  if (connection != nullptr) {
+    event.listener = state.ListenerName(*connection);
+    event.address = state.ports.peer(*connection).name;
+  }
+  event.topic = incident.subject;
+  event.rule = RuleText({false, denial.rule}).substr(0, EventLog::kTextBytes);
+  incident.event = event;
+  incident.action = denial.action;
+}
+
+void NoteLoss(ShardState& state, const session::Session& session, DropReason reason,
+              uint64_t messages) {
+  Incident& incident =
+      state.incidents.Count(state.now, ProblemKind::kDropped, session.client_id(),
+                            kDropReasonNames[static_cast<size_t>(reason)], messages);
+  if (!incident.NeedsEvent()) return;
+  incident.event = state.events.Add(state.now, EventKind::kDropped, session.client_id(), {}, {},
+                                    DropText(reason), session.user_name());
+}
+
+}  // namespace skein::shard
