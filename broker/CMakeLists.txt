@@ -30,7 +30,7 @@ skein_library(shard_core UNIT core
     partition/catalog_proposals.cc partition/catalog_requests.cc partition/cluster_events.cc partition/row_proposer.cc
     partition/snapshot_sender.cc partition/stored_table.cc
     inspect/census.cc inspect/diagnosis.cc inspect/evidence_scan.cc inspect/explain.cc inspect/operator_desk.cc
-    inspect/question_queue.cc inspect/route_scan.cc
+    inspect/password_scan.cc inspect/question_queue.cc inspect/route_scan.cc
     clients/client_drain.cc clients/listeners.cc
     node/startup.cc
   PUBLIC_DEPS skein::auth skein::base skein::mqtt skein::replication skein::routing skein::session skein::trace absl::flat_hash_map

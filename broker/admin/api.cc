@@ -39,7 +39,7 @@ Api::Api(ApiOptions options)
       settings_(options_.settings, options_.node, options_.peers, options_.log),
       topics_(options_.traces, options_.node, options_.peers),
       traces_(options_.traces, options_.clients, options_.node, options_.peers),
-      users_(options_.users, options_.on_disk, options_.log) {
+      users_(options_.users, options_.clients, options_.peers, options_.on_disk, options_.log) {
   AddRoutes();
   clients_.AddTo(&router_);
   connectors_.AddTo(&router_);

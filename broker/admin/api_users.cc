@@ -67,10 +67,8 @@ Response PageOfEntries(const Request& request, const catalog::Table& table, cata
 }
 
 Json RoomJson(const catalog::Table& table, const users::UserLimits& limits) {
-  const auto left = [](uint64_t most, uint64_t used) { return most - std::min(most, used); };
-  return {{"users", left(limits.max_users, table.count(EntryKind::kUser))},
-          {"roles", left(limits.max_users, table.count(EntryKind::kRole))},
-          {"bytes", left(limits.max_bytes, users::BytesOf(table))}};
+  const users::UserRoom room = users::RoomOf(table, limits);
+  return {{"users", room.users}, {"roles", room.roles}, {"bytes", room.bytes}};
 }
 
 void AddWarning(const std::string& warning, Json* answer) {
@@ -124,10 +122,13 @@ absl::Status CheckRotation(const Json& body) {
 
 }  // namespace
 
-ApiUsers::ApiUsers(users::Directory* directory, bool on_disk, Logger* log)
+ApiUsers::ApiUsers(users::Directory* directory, Clients* clients, Peers* peers, bool on_disk,
+                   Logger* log)
     : directory_(directory),
       log_(log),
-      writer_(directory == nullptr ? nullptr : &directory->catalog(), on_disk, log) {}
+      writer_(directory == nullptr ? nullptr : &directory->catalog(), on_disk, log),
+      import_(directory, &writer_),
+      rotations_(directory, &writer_, clients, peers) {}
 
 void ApiUsers::AddTo(Router* router) {
   Router own;
@@ -144,6 +145,10 @@ void ApiUsers::AddTo(Router* router) {
   own.Add("PUT", "/api/v1/roles/{name}", Role::kAdmin, {}, this, &ApiUsers::SetRole);
   own.Add("DELETE", "/api/v1/roles/{name}", Role::kAdmin, {}, this, &ApiUsers::DeleteRole);
   own.Add("POST", "/api/v1/user-changes", Role::kAdmin, {}, this, &ApiUsers::ChangeMany);
+  own.Add("POST", "/api/v1/user-import", Role::kAdmin, {}, &import_, &ApiUserImport::Import);
+  own.Add("GET", kRotationsPath, Role::kRead, {"prefix", "role", "limit", "cursor"}, &rotations_,
+          &ApiRotations::List);
+  own.Add("POST", kRotationsPath, Role::kAdmin, {}, &rotations_, &ApiRotations::Change);
   constexpr char kExport[] = "/api/v1/user-export";
   own.Add("GET", kExport, Role::kAdmin, {"cursor"}, this, &ApiUsers::Export);
   for (Route route : own.routes()) {

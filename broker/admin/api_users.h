@@ -8,6 +8,8 @@
 
 #include <string>
 
+#include "broker/admin/api_rotations.h"
+#include "broker/admin/api_user_import.h"
 #include "broker/admin/http.h"
 #include "broker/admin/router.h"
 #include "broker/admin/user_writer.h"
@@ -24,7 +26,7 @@ class ApiUsers {
   static constexpr size_t kExportPageBytes = 1 << 20;
 
   // If `directory` is null, the node has no built-in users, and every route answers 409.
-  ApiUsers(users::Directory* directory, bool on_disk, Logger* log);
+  ApiUsers(users::Directory* directory, Clients* clients, Peers* peers, bool on_disk, Logger* log);
 
   void AddTo(Router* router);
 
@@ -45,6 +47,8 @@ class ApiUsers {
   users::Directory* const directory_;
   Logger* const log_;
   UserWriter writer_;
+  ApiUserImport import_;
+  ApiRotations rotations_;
 };
 
 }  // namespace skein::admin

@@ -11,6 +11,7 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "broker/auth/password_use.h"
 #include "broker/inspect/client_scan.h"
 #include "broker/inspect/evidence_scan.h"
 #include "broker/session/store.h"
@@ -66,6 +67,8 @@ class Clients {
   virtual absl::Status Kick(const std::string& client_id) = 0;
   // Returns when it is gone for good.
   virtual absl::Status EndSession(const std::string& client_id) = 0;
+  // Adds this node's sessions to the passwords that *uses names.
+  virtual absl::Status CountPasswords(auth::PasswordUses* uses) = 0;
 };
 
 }  // namespace skein::admin

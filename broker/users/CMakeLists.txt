@@ -1,11 +1,11 @@
 skein_library(users UNIT adapters
   SOURCES compiled_rules.cc directory.cc ties.cc user.cc
-  COLD_SOURCES authenticators.cc census.cc review.cc validators.cc
+  COLD_SOURCES authenticators.cc census.cc review.cc rotation.cc validators.cc
   PUBLIC_DEPS skein::auth skein::base skein::catalog absl::status absl::statusor
   DEPS skein::mqtt skein::users_proto absl::strings)
 
 skein_library(user_json UNIT core
-  COLD_SOURCES user_json.cc
+  COLD_SOURCES field_reader.cc user_json.cc
   PUBLIC_DEPS skein::users absl::status
   DEPS absl::strings nlohmann_json::nlohmann_json)
 

@@ -83,12 +83,16 @@ class PasswordLogin final : public CatalogLogin {
     request.user_name = attempt.name;
     request.password = attempt.password;
     request.address = attempt.address;
-    const auto verdict = [directory = &directory_, known = std::move(found)](uint64_t digest) {
+    const bool rotating = stored.size() > 1;
+    const auto verdict = [directory = &directory_, rotating,
+                          known = std::move(found)](uint64_t digest) {
       if (!known) return Decision::Deny(ReasonCode::kBadUserNameOrPassword, auth::kUnknownUser);
       if (digest == 0)
         return Decision::Deny(ReasonCode::kBadUserNameOrPassword, "built-in user: wrong password");
       if (known->user.disabled)
         return Decision::Deny(ReasonCode::kNotAuthorized, auth::kUserDisabled);
+      if (rotating)
+        directory->rotation_logins().Record({known->user.name, digest}, directory->catalog().Now());
       auth::Grant grant = directory->GrantFor(*known);
       grant.account.password = digest;
       return Decision::Allow(std::move(grant));

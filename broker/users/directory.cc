@@ -94,12 +94,17 @@ void Directory::OnUpdate(const catalog::Update& update) {
   if (recheck_) recheck_();
 }
 
-// Records when a password was set. A node that is catching up records nothing, because it cannot
-// tell how old the change is.
+// Forgets the logins of a rotation that has ended, and records when a password was set. A node that
+// is catching up records nothing, because it cannot tell how old the change is.
 void Directory::NoteNewPasswords(const catalog::Entry& before, std::string_view after) {
   const std::optional<User> old = DecodeUser(before.key, before.value);
   const std::optional<User> user = DecodeUser(before.key, after);
-  if (!old.has_value() || !user.has_value() || !catalog_.IsCurrent()) return;
+  if (!old.has_value() || !user.has_value()) return;
+  if (user->passwords.size() < old->passwords.size()) {
+    for (const auth::PasswordHash& hash : old->passwords)
+      rotation_logins_.Forget({old->name, DigestOf(hash)});
+  }
+  if (!catalog_.IsCurrent()) return;
   const TimeMs now = catalog_.Now();
   const MutexLock lock(mutex_);
   for (const auth::PasswordHash& hash : user->passwords) {

@@ -27,6 +27,7 @@
 #include "broker/users/census.h"
 #include "broker/users/compiled_rules.h"
 #include "broker/users/review.h"
+#include "broker/users/rotation.h"
 #include "broker/users/ties.h"
 #include "broker/users/user.h"
 #include "broker/users/validators.h"
@@ -56,6 +57,8 @@ class Directory final : public auth::Authenticator {
   const UserLimits& limits() const { return limits_; }
   catalog::Catalog& catalog() { return catalog_; }
   Census& census() { return census_; }
+  const Ties& ties() const { return ties_; }
+  RotationLogins& rotation_logins() { return rotation_logins_; }
 
   // A user as the table has it now.
   struct Found {
@@ -100,6 +103,7 @@ class Directory final : public auth::Authenticator {
   const UserLimits limits_;
   Census census_;
   Ties ties_;
+  RotationLogins rotation_logins_;
   CompiledRules compiled_;
   std::atomic<bool> unreviewed_{false};
   std::atomic<bool> serves_when_unsure_{false};

@@ -11,63 +11,10 @@
 #include "absl/strings/str_replace.h"
 #include "broker/auth/rule_text.h"
 #include "broker/auth/rules_file.h"
+#include "broker/users/field_reader.h"
 
 namespace skein::users {
 namespace {
-
-// Reads the fields that an object has, and keeps the first mistake.
-class FieldReader {
- public:
-  explicit FieldReader(const Json& json) : json_(json) {}
-
-  void Read(const char* field, std::string* value) {
-    const Json* const given = Find(field);
-    if (given == nullptr) return;
-    if (!given->is_string() && !given->is_null()) return Refuse(field, "allowed: a text");
-    *value = given->is_null() ? "" : given->get<std::string>();
-  }
-
-  void Read(const char* field, bool* value) {
-    const Json* const given = Find(field);
-    if (given == nullptr) return;
-    if (!given->is_boolean()) return Refuse(field, "allowed: true or false");
-    *value = given->get<bool>();
-  }
-
-  // One text stands for a list of one.
-  void Read(const char* field, std::vector<std::string>* value) {
-    const Json* const given = Find(field);
-    if (given == nullptr) return;
-    value->clear();
-    const auto is_text = [](const Json& item) { return item.is_string(); };
-    if (given->is_object() || !std::all_of(given->begin(), given->end(), is_text))
-      return Refuse(field, "allowed: a list of texts");
-    for (const Json& item : *given)
-      value->push_back(item.get<std::string>());
-  }
-
-  // Refuses an empty list: it would match everything, which its author hardly intends.
-  void ReadCondition(const char* field, std::vector<std::string>* value) {
-    Read(field, value);
-    if (Find(field) != nullptr && value->empty()) Refuse(field, "is empty; leave it out for any");
-  }
-
-  void ReadRules(std::vector<auth::Rule>* rules);
-
-  void Refuse(const char* field, const std::string& what) {
-    status_.Update(absl::InvalidArgumentError(absl::StrCat(field, ": ", what)));
-  }
-  const absl::Status& status() const { return status_; }
-
- private:
-  const Json* Find(const char* field) const {
-    const auto found = json_.find(field);
-    return found == json_.end() ? nullptr : &*found;
-  }
-
-  const Json& json_;
-  absl::Status status_;
-};
 
 // Expands the ambiguous entries of a deny rule, as the YAML reader does. Duplicates are dropped, so
 // an exported rule is imported unchanged.
@@ -115,23 +62,25 @@ absl::Status ReadJsonRule(const Json& json, auth::Rule* rule) {
   return fields.status();
 }
 
-void FieldReader::ReadRules(std::vector<auth::Rule>* rules) {
-  const Json* const given = Find("rules");
+void ReadRulesField(FieldReader* fields, std::vector<auth::Rule>* rules) {
+  const Json* const given = fields->Find("rules");
   if (given == nullptr) return;
   rules->clear();
   if (given->is_string()) {
     auto parsed = auth::ParseRuleList("rules", given->get<std::string>());
-    status_.Update(parsed.status());
+    fields->Update(parsed.status());
     if (parsed.ok()) *rules = *std::move(parsed);
     return;
   }
-  if (!given->is_array()) return Refuse("rules", "allowed: a list of rules, or YAML as a text");
+  if (!given->is_array())
+    return fields->Refuse("rules", "allowed: a list of rules, or YAML as a text");
   if (given->size() > kMaxRules)
-    return Refuse("rules", absl::StrCat("there are ", given->size(), "; allowed: ", kMaxRules));
+    return fields->Refuse("rules",
+                          absl::StrCat("there are ", given->size(), "; allowed: ", kMaxRules));
   for (const Json& item : *given) {
     const absl::Status read = ReadJsonRule(item, &rules->emplace_back());
     if (read.ok()) continue;
-    return status_.Update(
+    return fields->Update(
         absl::InvalidArgumentError(absl::StrCat("rule ", rules->size(), ": ", read.message())));
   }
 }
@@ -226,7 +175,7 @@ absl::Status ReadUser(const Json& json, std::initializer_list<std::string_view> 
   fields.Read("name", &user->name);
   fields.Read("client_id", &user->client_id);
   fields.Read("roles", &user->roles);
-  fields.ReadRules(&user->rules);
+  ReadRulesField(&fields, &user->rules);
   fields.Read("superuser", &user->superuser);
   fields.Read("disabled", &user->disabled);
   fields.Read("note", &user->note);
@@ -252,7 +201,7 @@ absl::Status ReadRole(const Json& json, std::initializer_list<std::string_view> 
   FieldReader fields(json);
   if (!json.contains("rules")) fields.Refuse("rules", "is missing; [] allows nothing");
   fields.Read("name", &role->name);
-  fields.ReadRules(&role->rules);
+  ReadRulesField(&fields, &role->rules);
   fields.Read("note", &role->note);
   return fields.status().ok() ? Check(*role) : fields.status();
 }

@@ -1,5 +1,6 @@
 #include "broker/users/validators.h"
 
+#include <algorithm>
 #include <optional>
 
 #include "absl/strings/str_cat.h"
@@ -25,6 +26,13 @@ absl::Status CheckUserRoom(const catalog::Change& change, const std::optional<ca
 
 uint64_t BytesOf(const catalog::Table& table) {
   return table.bytes(EntryKind::kUser) + table.bytes(EntryKind::kRole);
+}
+
+UserRoom RoomOf(const catalog::Table& table, const UserLimits& limits) {
+  const auto left = [](uint64_t most, uint64_t used) { return most - std::min(most, used); };
+  return {left(limits.max_users, table.count(EntryKind::kUser)),
+          left(limits.max_users, table.count(EntryKind::kRole)),
+          left(limits.max_bytes, BytesOf(table))};
 }
 
 catalog::Validator UserValidator(UserLimits limits, const Ties* ties) {

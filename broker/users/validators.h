@@ -22,6 +22,14 @@ struct UserLimits {
 // The memory that users and roles take, as UserLimits::max_bytes counts it.
 uint64_t BytesOf(const catalog::Table& table);
 
+// What can still be added within the limits.
+struct UserRoom {
+  uint64_t users = UINT64_MAX;
+  uint64_t roles = UINT64_MAX;
+  uint64_t bytes = UINT64_MAX;
+};
+UserRoom RoomOf(const catalog::Table& table, const UserLimits& limits);
+
 catalog::Validator UserValidator(UserLimits limits, const Ties* ties);
 catalog::Validator RoleValidator(UserLimits limits);
 

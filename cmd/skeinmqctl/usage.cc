@@ -61,6 +61,8 @@ constexpr std::string_view kExamples[] = {
     "users set pump-7 --role sensor --role valve",
     "users rotate pump-7 --keep-old",
     "users rotate pump-7 --finish",
+    "users rotate --role sensor --keep-old --output secrets.csv",
+    "users rotations --role sensor",
     "users disable pump-7",
     "users enable pump-7",
     "users delete pump-7",

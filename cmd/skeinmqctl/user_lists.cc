@@ -1,7 +1,6 @@
 #include "cmd/skeinmqctl/user_lists.h"
 
 #include <CLI/CLI.hpp>
-#include <algorithm>
 #include <filesystem>
 #include <ostream>
 
@@ -15,9 +14,6 @@
 
 namespace skein::ctl {
 namespace {
-
-// By users::ImportFormat.
-const std::vector<std::string> kUserFormats = {"passwd", "dynsec", "emqx", "csv", "jsonl"};
 
 std::optional<users::SourceFile> ReadSource(const std::string& file, std::ostream& err) {
   absl::StatusOr<std::string> text =
@@ -43,23 +39,24 @@ users::Import NumberedUsers(const UserList& list) {
 
 std::vector<CLI::Option*> AddImportFlags(CLI::App* command, UserList* list) {
   users::ImportSettings& settings = list->settings;
-  const std::vector<std::string> digests = {"md5", "sha", "sha224", "sha256", "sha384", "sha512"};
   return {
       command
           ->add_option("--format", list->format,
                        "mosquitto's password file or dynamic security, EMQX's users, CSV or JSON "
                        "Lines (default: as the file looks)")
-          ->check(CLI::IsMember(kUserFormats)),
+          ->check(CLI::IsMember(users::kImportFormats)),
       command->add_flag(
           "--device-secrets", settings.device_secrets,
           "Passwords in the clear are random: those of 16 bytes or more get the quick "
           "hash, not argon2id"),
-      command->add_option("--hash", settings.hash, "EMQX: the name of its password_hash_algorithm")
-          ->check(CLI::IsMember({"plain", "md5", "sha", "sha256", "sha512", "pbkdf2", "bcrypt"})),
+      command
+          ->add_option("--hash", settings.hash,
+                       "How a table's passwords were hashed (EMQX: password_hash_algorithm)")
+          ->check(CLI::IsMember(users::kImportHashes)),
       command->add_option("--salt-position", settings.salt_position, "EMQX: its salt_position")
-          ->check(CLI::IsMember({"prefix", "suffix", "disable"})),
+          ->check(CLI::IsMember(users::kSaltPositions)),
       command->add_option("--mac", settings.mac, "EMQX with pbkdf2: its mac_fun")
-          ->check(CLI::IsMember(digests)),
+          ->check(CLI::IsMember(users::kImportMacs)),
       command->add_option("--pbkdf2-iterations", settings.iterations, "EMQX: its iterations")
           ->check(CLI::Range(1u, auth::PasswordHash::kMaxIterations))};
 }
@@ -84,7 +81,7 @@ std::vector<CLI::Option*> AddGenerateFlags(CLI::App* command, UserList* list) {
 void AddColumnFlag(CLI::App* command, UserList* list) {
   command
       ->add_option("--ignore-column", list->settings.ignored_columns,
-                   "CSV: leave out this unknown column, which restricts no user")
+                   "Leave out this column of a table, which restricts no user")
       ->type_name("TITLE")
       ->allow_extra_args(false);
 }
@@ -107,9 +104,7 @@ std::optional<users::Import> ReadUserList(const UserList& list, std::ostream& er
     import = NumberedUsers(list);
   } else {
     users::ImportSettings settings = list.settings;
-    if (const auto found = std::ranges::find(kUserFormats, list.format);
-        found != kUserFormats.end())
-      settings.format = static_cast<users::ImportFormat>(found - kUserFormats.begin());
+    settings.format = users::ParseImportFormat(list.format);
     for (const std::string& file : list.emqx_rule_files) {
       std::optional<users::SourceFile> rules = ReadSource(file, err);
       if (!rules.has_value()) return std::nullopt;
@@ -122,10 +117,7 @@ std::optional<users::Import> ReadUserList(const UserList& list, std::ostream& er
   if (!ReportErrors(*import, err)) return std::nullopt;
   for (const std::string& note : import->notes())
     err << "skeinmqctl: note: " << note << "\n";
-  const auto slow = std::ranges::count_if(import->users(), [&](const users::ImportedUser& user) {
-    return import->NeedsSlowHash(user);
-  });
-  if (slow > 100) {
+  if (const size_t slow = import->CountSlowHashes(); slow > 100) {
     err << "skeinmqctl: note: " << slow
         << " passwords in the clear get argon2id, which is slow now "
         << "and at each login; if they are random, use --device-secrets\n";

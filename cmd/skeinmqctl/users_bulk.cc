@@ -28,21 +28,16 @@ namespace {
 using BulkJson = nlohmann::ordered_json;
 
 bool TryPassword(AskedNode& node, const users::Import& import, const std::string& name) {
-  const users::ImportedUser* const found = import.Find(name);
-  if (found == nullptr)
-    return node.Fail("--try: the file has no user " + auth::Quoted(name)), false;
-  const std::optional<std::string> password = AskPassword(node.err);
+  const std::optional<std::string> password =
+      import.Find(name) == nullptr ? "" : AskPassword(node.err);
   if (!password) return node.Fail("--try needs the password on standard input"), false;
-  const std::optional<users::User> user = import.Complete(*found);
-  const auto matches = [&](const auth::PasswordHash& hash) { return hash.Verify(*password); };
-  if (user && std::ranges::any_of(user->passwords, matches)) {
-    node.err << "skeinmqctl: the password of " << auth::Quoted(name) << " matches\n";
-    return true;
+  const absl::StatusOr<std::string> login = import.TryLogin(name, *password);
+  if (login.ok()) {
+    node.err << "skeinmqctl: " << *login << "\n";
+  } else {
+    node.Fail(absl::StrCat("--try: ", login.status().message(), "; nothing was written"));
   }
-  node.Fail(absl::StrCat("--try: the password of ", auth::Quoted(name), " does not match; ",
-                         import.settings().hash.empty() ? "" : "check --hash and --salt-position; ",
-                         "nothing was written"));
-  return false;
+  return login.ok();
 }
 
 // An imported hash stays as slow as it was. One of each kind is timed.
@@ -147,7 +142,7 @@ bool SendAll(AskedNode& node, const users::Import& import, BatchSender* sender) 
   return sender->Flush();
 }
 
-int PrintDryRun(AskedNode& node, const users::Import& import, const Preview& preview) {
+int PrintDryRun(AskedNode& node, const users::Import& import, const users::Preview& preview) {
   if (node.json) {
     node.out << JsonLine({{"users", import.users().size()},
                           {"existing", preview.existing.size()},
@@ -170,8 +165,10 @@ int ImportUsers(AskedNode& node, const BulkOptions& options) {
   PrintLoginCost(*import, node.err);
   BatchSender sender(node, options.overwrite);
   if (!options.dry_run && !sender.AwaitCurrent()) return node.code;
-  const std::optional<Preview> preview = PreviewImport(node, options.overwrite, &*import);
+  const std::optional<users::Preview> preview = PreviewImport(node, options.overwrite, &*import);
   if (!preview) return node.code;
+  if (!options.overwrite && preview->Has(options.try_user))
+    node.err << "skeinmqctl: warning: " << users::kTriedUserIsKept << "\n";
   const uint64_t total = preview->total;
   if (total > 0 && !options.merge && !options.overwrite) {
     const std::string why = absl::StrCat(
@@ -205,7 +202,7 @@ int GenerateUsers(AskedNode& node, BulkOptions options) {
   list.settings.passwords = users::ImportSettings::Passwords::kGenerated;
   std::optional<users::Import> import = ReadUserList(list, node.err);
   if (!import) return kExitProblem;
-  const std::optional<Preview> preview = PreviewImport(node, false, &*import);
+  const std::optional<users::Preview> preview = PreviewImport(node, false, &*import);
   if (!preview) return node.code;
   if (const std::vector<std::string>& existing = preview->existing; !existing.empty()) {
     return node.Fail(

@@ -6,6 +6,7 @@
 #include "cmd/skeinmqctl/node_commands.h"
 #include "cmd/skeinmqctl/users_bulk.h"
 #include "cmd/skeinmqctl/users_command.h"
+#include "cmd/skeinmqctl/users_rotation.h"
 
 namespace skein::ctl {
 namespace {
@@ -59,6 +60,56 @@ void AddListFlags(CLI::App* command, ListOptions* list, bool by_role) {
   command->add_flag("--all", list->all, "Show all rows")->excludes(limit);
 }
 
+CLI::Option* AddPasswordFlag(CLI::App* command, UserOptions* user) {
+  return command->add_flag("--password-stdin", user->password_stdin,
+                           "Take the password from standard input; it gets the slow hash argon2id");
+}
+
+void AddRotationCommands(CLI::App* users, NodeCommands* commands) {
+  const auto user = std::make_shared<UserOptions>();
+  const auto many = std::make_shared<RotationOptions>();
+  const auto run = [user, many](AskedNode& node) {
+    if (!user->name.empty()) return RotatePassword(node, *user);
+    if (many->role.empty()) return node.Fail("give a USER or --role", kExitUsage);
+    if (user->keep_old) many->action = "start";
+    if (user->finish) many->action = "finish";
+    if (many->action.empty())
+      return node.Fail("--role needs --keep-old, --finish or --cancel", kExitUsage);
+    return RotateRole(node, *many);
+  };
+  CLI::App* const rotate = commands->Add(
+      users, "rotate", "Give a user, or each user of a role, a new password, and print it", run);
+  auto* const name = rotate->add_option("USER", user->name, "The user name");
+  auto* const chosen = AddPasswordFlag(rotate, user.get());
+  auto* const role =
+      rotate->add_option("--role", many->role, "All users with this role")->excludes(name, chosen);
+  auto* const keep =
+      rotate->add_flag("--keep-old", user->keep_old, "The old password holds, too, until --finish");
+  auto* const finish =
+      rotate
+          ->add_flag("--finish", user->finish,
+                     "Revoke the old password; with --role, of users that use the new one")
+          ->excludes(keep, chosen);
+  rotate
+      ->add_flag_callback(
+          "--cancel", [many] { many->action = "cancel"; },
+          "Revoke the new password of users that use only the old one")
+      ->needs(role)
+      ->excludes(keep, finish);
+  rotate
+      ->add_flag("--force", many->force,
+                 "Finish or cancel for all users, even if that locks devices out")
+      ->needs(role)
+      ->excludes(keep);
+  rotate->add_option("--output", many->output, "Write names and passwords to this new file")
+      ->type_name("FILE")
+      ->needs(role, keep);
+  commands
+      ->Add(users, "rotations", "Show who has two passwords and may still use the old one",
+            [many](AskedNode& node) { return ListRotations(node, *many); })
+      ->add_option("--role", many->role, "Only users with this role");
+}
+
 void AddSingleUserCommands(CLI::App* users, NodeCommands* commands) {
   const auto user = std::make_shared<UserOptions>();
   const auto add = [&](const char* name, const char* help, const NodeCommands::Command& command) {
@@ -66,28 +117,17 @@ void AddSingleUserCommands(CLI::App* users, NodeCommands* commands) {
     sub->add_option("USER", user->name, "The user name")->required();
     return sub;
   };
-  const auto add_stdin = [&](CLI::App* to) {
-    return to->add_flag("--password-stdin", user->password_stdin,
-                        "Take the password from standard input; it gets the slow hash argon2id");
-  };
   CLI::App* const create = add("add", "Add a user, and print its generated password",
                                [user](AskedNode& node) { return AddUser(node, *user); });
   AddUserFlags(create, user.get());
   create->add_flag("--no-password", user->no_password, "It logs in by its certificate")
-      ->excludes(add_stdin(create));
+      ->excludes(AddPasswordFlag(create, user.get()));
   add("show", "Show a user and its own rules",
       [user](AskedNode& node) { return ShowUser(node, user->name); });
   CLI::App* const set = add("set", "Replace what is given of a user; connected clients follow",
                             [user](AskedNode& node) { return ChangeUser(node, *user); });
   set->add_flag("--no-roles", user->no_roles, "Remove all roles")
       ->excludes(AddUserFlags(set, user.get()));
-  CLI::App* const rotate = add("rotate", "Give a user a new password, and print it",
-                               [user](AskedNode& node) { return RotatePassword(node, *user); });
-  auto* const keep =
-      rotate->add_flag("--keep-old", user->keep_old, "The old password holds, too, until --finish");
-  rotate->add_flag("--finish", user->finish, "Revoke the old password")
-      ->excludes(keep)
-      ->excludes(add_stdin(rotate));
   for (const bool disabled : {true, false}) {
     add(disabled ? "disable" : "enable",
         disabled ? "Disconnect a user and refuse it; its sessions stay" : "Let a user in again",
@@ -131,7 +171,7 @@ void AddBulkUserCommands(CLI::App* users, NodeCommands* commands) {
   importer->add_flag("--dry-run", bulk->dry_run, "Check everything, and write nothing");
   importer
       ->add_option("--try", bulk->try_user,
-                   "First check this user's password, which is read from standard input")
+                   "First try this user's login; the password is read from standard input")
       ->type_name("USER");
   auto* const merge = importer->add_flag("--merge", bulk->merge,
                                          "The cluster may have users; they stay as they are");
@@ -177,6 +217,7 @@ void AddUserCommands(CLI::App* app, NodeCommands* commands) {
                              [list](AskedNode& node) { return ListUsers(node, *list); }),
                list.get(), true);
   AddSingleUserCommands(users, commands);
+  AddRotationCommands(users, commands);
   AddBulkUserCommands(users, commands);
   AddRoleCommands(app, commands);
 }

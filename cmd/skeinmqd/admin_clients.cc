@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "broker/inspect/password_scan.h"
 #include "cmd/skeinmqd/admin_shards.h"
 
 namespace skein {
@@ -256,6 +257,16 @@ absl::Status AdminClients::EndSession(const std::string& client_id) {
     if (order->result == Result::kDone) status = absl::OkStatus();
   }
   return status;
+}
+
+absl::Status AdminClients::CountPasswords(auth::PasswordUses* uses) {
+  const auto scans = ScanShards<shard::PasswordScan>(node_.broker(), *uses);
+  if (!scans.ok()) return scans.status();
+  for (const auto& scan : *scans) {
+    for (const auto& [password, use] : scan->uses())
+      (*uses)[password].Merge(use);
+  }
+  return absl::OkStatus();
 }
 
 }  // namespace skein

@@ -28,6 +28,7 @@ class AdminClients final : public admin::Clients {
   absl::StatusOr<shard::EvidenceByClient> EvidenceOn(const shard::ClientIds& client_ids) override;
   absl::Status Kick(const std::string& client_id) override;
   absl::Status EndSession(const std::string& client_id) override;
+  absl::Status CountPasswords(auth::PasswordUses* uses) override;
 
  private:
   AdminNode& node_;

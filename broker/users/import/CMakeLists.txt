@@ -1,4 +1,5 @@
-skein_library(user_import
-  COLD_SOURCES csv.cc dynsec.cc emqx_rules.cc foreign_rules.cc import.cc row_lines.cc read.cc table.cc
+skein_library(user_import UNIT core
+  COLD_SOURCES
+    cells.cc columns.cc csv.cc dynsec.cc emqx_rules.cc foreign_rules.cc import.cc passwords.cc preview.cc read.cc row_lines.cc table.cc
   PUBLIC_DEPS skein::users absl::status absl::statusor
   DEPS skein::json skein::mqtt skein::user_json absl::strings nlohmann_json::nlohmann_json)

@@ -39,7 +39,8 @@ void CsvReader::ReadCell(Row* row) {
   const std::string_view raw = rest_.substr(0, rest_.find_first_of({ends, 2}));
   const std::string_view plain = WithoutBlanks(raw);
   rest_.remove_prefix(raw.size());
-  row->trimmed.push_back(!quoted && (indented || plain.size() != raw.size()));
+  const bool trimmed = indented || plain.size() != raw.size();
+  row->forms.push_back(quoted ? Form::kQuoted : trimmed ? Form::kTrimmed : Form::kPlain);
   if (!quoted) row->cells.back() = plain;
   if (quoted && !plain.empty()) row->flaw = "text follows a closing quote; write a quote as \"\"";
 }
@@ -57,7 +58,7 @@ std::optional<CsvReader::Row> CsvReader::Next() {
       if (row.cells.size() > kMostCells) {
         row.flaw = "the row has more than 16384 cells";
         row.cells.pop_back();
-        row.trimmed.pop_back();
+        row.forms.pop_back();
       }
       more = rest_.starts_with(separator_);
       rest_.remove_prefix(rest_.empty() ? 0 : 1);

@@ -6,6 +6,7 @@
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -18,10 +19,13 @@ class CsvReader {
   static constexpr size_t kMostCells = 16'384;  // as a spreadsheet has
   static constexpr size_t kMostCellBytes = 65'535;
 
+  // How a cell was written. kTrimmed: blanks around it were removed.
+  enum class Form : uint8_t { kPlain, kTrimmed, kQuoted };
+
   struct Row {
     size_t line = 0;  // where it begins
     std::vector<std::string> cells;
-    std::vector<bool> trimmed;   // for each cell: blanks around it were removed
+    std::vector<Form> forms;     // of each cell
     const char* flaw = nullptr;  // null: none
   };
 
@@ -29,6 +33,7 @@ class CsvReader {
 
   // Returns nullopt at the end of the text.
   std::optional<Row> Next();
+  char separator() const { return separator_; }
 
  private:
   void SkipBlanks();

@@ -68,6 +68,9 @@ void EmqxRules::ReadFile(const SourceFile& file) {
 std::vector<auth::Rule> EmqxRules::ReadRules(const std::string& place,
                                              const nlohmann::json& holder) {
   std::vector<auth::Rule> rules;
+  if (!TextMember(holder, "namespace").empty())
+    import_.RefuseAt(place,
+                     "the rules belong to a namespace, but all users share one topic tree here");
   if (!holder.contains("rules") || !holder["rules"].is_array() ||
       holder["rules"].size() > kMaxRules) {
     import_.RefuseAt(place, absl::StrCat("rules: a list is expected, of at most ", kMaxRules));

@@ -9,6 +9,12 @@
 
 namespace skein::users {
 
+std::optional<ImportFormat> ParseImportFormat(const std::string& word) {
+  const auto found = std::ranges::find(kImportFormats, word);
+  if (found == kImportFormats.end()) return std::nullopt;
+  return static_cast<ImportFormat>(found - kImportFormats.begin());
+}
+
 std::string Import::PlaceOf(size_t line) const {
   return line == 0 ? file_ : absl::StrCat(file_, ":", line);
 }
@@ -18,10 +24,12 @@ void Import::RefuseAt(const std::string& place, const std::string& why) {
 }
 
 void Import::NoteAt(const std::string& place, const std::string& what) {
-  notes_.push_back(absl::StrCat(place, ": ", what));
+  if (notes_.size() < kMostNotes) notes_.push_back(absl::StrCat(place, ": ", what));
+  if (notes_.size() == kMostNotes) notes_.push_back(file_ + ": further notes are left out");
 }
 
 void Import::AddUser(size_t line, User user, std::string password) {
+  if (user_bytes_ > settings_.max_bytes) return;  // the file is refused already
   for (const std::string& role : settings_.roles) {
     if (std::ranges::count(user.roles, role) == 0) user.roles.push_back(role);
   }
@@ -38,6 +46,10 @@ void Import::AddUser(size_t line, User user, std::string password) {
   for (const std::string& role : user.roles)
     named_roles_.try_emplace(role, line);
   std::string value = Encode(user);
+  user_bytes_ += sizeof(ImportedUser) + user.name.size() + value.size();
+  if (user_bytes_ > settings_.max_bytes)
+    return Refuse(line, absl::StrCat("the users take more than ", settings_.max_bytes,
+                                     " bytes; use `skeinmqctl users import`"));
   users_.push_back({std::move(user.name), std::move(value), std::move(password), line});
 }
 
@@ -76,6 +88,11 @@ bool Import::NeedsSlowHash(const ImportedUser& user) const {
   return !user.password.empty() && !random;
 }
 
+size_t Import::CountSlowHashes() const {
+  return static_cast<size_t>(std::ranges::count_if(
+      users_, [this](const ImportedUser& user) { return NeedsSlowHash(user); }));
+}
+
 std::optional<User> Import::Complete(const ImportedUser& user) const {
   std::optional<User> whole = DecodeUser(user.name, user.value);
   if (!whole.has_value() || user.password.empty()) return whole;
@@ -91,6 +108,24 @@ std::optional<User> Import::Complete(const ImportedUser& user) const {
 const ImportedUser* Import::Find(const std::string& name) const {
   const auto found = std::ranges::lower_bound(users_, name, {}, &ImportedUser::name);
   return found != users_.end() && found->name == name ? &*found : nullptr;
+}
+
+absl::StatusOr<std::string> Import::TryLogin(const std::string& name,
+                                             const std::string& password) const {
+  const ImportedUser* const found = Find(name);
+  if (found == nullptr) return absl::NotFoundError("the file has no user " + auth::Quoted(name));
+  const std::optional<User> user = Complete(*found);
+  const std::string subject = "the password of " + auth::Quoted(name);
+  const auto matches = [&](const auth::PasswordHash& hash) { return hash.Verify(password); };
+  if (!user || std::ranges::none_of(user->passwords, matches)) {
+    return absl::PermissionDeniedError(
+        subject + " does not match" +
+        (settings_.hash.empty() ? "" : "; check --hash and --salt-position"));
+  }
+  if (user->disabled)
+    return absl::PermissionDeniedError(subject + " is right, but the user is disabled");
+  if (user->client_id.empty()) return subject + " matches";
+  return subject + " matches; the user needs the client id " + auth::Quoted(user->client_id);
 }
 
 }  // namespace skein::users

@@ -14,11 +14,22 @@
 #include <utility>
 #include <vector>
 
+#include "absl/status/statusor.h"
 #include "broker/users/user.h"
 
 namespace skein::users {
 
 enum class ImportFormat : uint8_t { kPasswd, kDynsec, kEmqx, kCsv, kJsonl };
+
+// The words that the settings accept. The formats are in the order of ImportFormat.
+inline const std::vector<std::string> kImportFormats = {"passwd", "dynsec", "emqx", "csv", "jsonl"};
+inline const std::vector<std::string> kImportHashes = {"plain",  "md5",    "sha",   "sha256",
+                                                       "sha512", "pbkdf2", "bcrypt"};
+inline const std::vector<std::string> kImportMacs = {"md5",    "sha",    "sha224",
+                                                     "sha256", "sha384", "sha512"};
+inline const std::vector<std::string> kSaltPositions = {"prefix", "suffix", "disable"};
+
+std::optional<ImportFormat> ParseImportFormat(const std::string& word);
 
 struct SourceFile {
   std::string name;
@@ -36,13 +47,14 @@ struct ImportSettings {
   bool device_secrets = false;     // passwords in the clear are random: a quick hash is enough
   std::vector<std::string> roles;  // for all users, after their own
   bool tie_client_id = false;      // a user without a client id is tied to its name
-  std::vector<std::string> ignored_columns;  // unknown table columns that may be ignored
+  std::vector<std::string> ignored_columns;  // titles of table columns that are left out
   // EMQX's password_hash_algorithm, which its rows do not name.
   std::string hash;
   std::string salt_position;
   std::string mac;
   uint32_t iterations = 0;
   std::vector<SourceFile> emqx_rules;
+  size_t max_bytes = SIZE_MAX;  // of memory for the users
 };
 
 struct ImportedUser {
@@ -55,6 +67,7 @@ struct ImportedUser {
 class Import {
  public:
   static constexpr size_t kMostErrors = 50;
+  static constexpr size_t kMostNotes = 10'000;
 
   Import(std::string file, ImportSettings settings)
       : file_(std::move(file)), settings_(std::move(settings)) {}
@@ -76,7 +89,10 @@ class Import {
   // slow. Returns nullopt if hashing fails.
   std::optional<User> Complete(const ImportedUser& user) const;
   bool NeedsSlowHash(const ImportedUser& user) const;
+  size_t CountSlowHashes() const;
   const ImportedUser* Find(const std::string& name) const;
+  // Tries a login against the imported users. Both the result and the error are a sentence.
+  absl::StatusOr<std::string> TryLogin(const std::string& name, const std::string& password) const;
 
   const std::vector<ImportedUser>& users() const { return users_; }
   const std::map<std::string, Role>& roles() const { return roles_; }
@@ -92,6 +108,7 @@ class Import {
   std::string file_;
   ImportSettings settings_;
   std::vector<ImportedUser> users_;
+  size_t user_bytes_ = 0;
   std::map<std::string, Role> roles_;
   std::map<std::string, size_t> named_roles_;
   std::vector<std::string> errors_;

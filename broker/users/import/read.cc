@@ -9,6 +9,7 @@
 #include "broker/auth/user_lines.h"
 #include "broker/base/json_reader.h"
 #include "broker/base/typed_text.h"
+#include "broker/users/import/passwords.h"
 #include "broker/users/user_json.h"
 
 namespace skein::users {
@@ -59,7 +60,13 @@ void ReadUserLine(size_t number, const Json& json, Import* import) {
   }
   if (!password->is_string() || password->get<std::string>().empty() || !user.passwords.empty())
     return import->Refuse(number, "password: allowed: a text, and then no password_hashes");
-  import->AddUser(number, std::move(user), password->get<std::string>());
+  TableRow row;
+  row[kPasswordColumn] = password->get<std::string>();
+  std::string clear;
+  const std::string flaw =
+      ReadPassword(row, /*has_hash_column=*/false, import->settings(), &user, &clear);
+  flaw.empty() ? import->AddUser(number, std::move(user), std::move(clear))
+               : import->Refuse(number, flaw);
 }
 
 void ReadJsonLines(std::string_view text, Import* import) {
@@ -80,9 +87,13 @@ void ReadJsonLines(std::string_view text, Import* import) {
   });
 }
 
+bool IsForTables(const ImportSettings& settings) {
+  return (!settings.hash.empty() && settings.hash != "plain") || !settings.emqx_rules.empty();
+}
+
 ImportFormat FormatOf(std::string_view text, const ImportSettings& settings) {
   if (settings.format.has_value()) return *settings.format;
-  if (!settings.hash.empty() || !settings.emqx_rules.empty()) return ImportFormat::kEmqx;
+  if (IsForTables(settings)) return ImportFormat::kEmqx;
   std::string_view first;
   while ((first.empty() || first.starts_with('#')) && !text.empty())
     first = WithoutBlanks(TakeLine(&text));
@@ -103,8 +114,11 @@ ImportFormat FormatOf(std::string_view text, const ImportSettings& settings) {
 Import ReadUsers(const SourceFile& file, const ImportSettings& settings) {
   Import import(file.name, settings);
   const ImportFormat format = FormatOf(file.text, settings);
-  if (format != ImportFormat::kEmqx && (!settings.hash.empty() || !settings.emqx_rules.empty())) {
-    import.Refuse(0, "--hash and --rules are for --format emqx");
+  if (const std::string flaw = FlawOfHashSettings(settings); !flaw.empty()) {
+    import.Refuse(0, flaw);
+  } else if (format != ImportFormat::kEmqx && format != ImportFormat::kCsv &&
+             IsForTables(settings)) {
+    import.Refuse(0, "--hash and --rules are for --format emqx or csv");
   } else if (format == ImportFormat::kPasswd) {
     ReadPasswordLines(file.text, &import);
   } else if (format == ImportFormat::kDynsec) {

@@ -14,7 +14,7 @@ Import ReadUsers(const SourceFile& file, const ImportSettings& settings);
 
 // mosquitto's dynamic-security.json.
 void ReadDynsec(std::string_view text, Import* import);
-// CSV with a header, or a JSON list of objects with the same names. Also reads EMQX's tables of
+// CSV with a header, or JSON objects with the same names. Also reads EMQX's tables of
 // users.
 void ReadTable(std::string_view text, Import* import);
 

@@ -1,133 +1,53 @@
 // Users as a table, see read.h: our own columns, and those of EMQX.
 #include <algorithm>
-#include <array>
 #include <nlohmann/json.hpp>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
 
 #include "absl/strings/ascii.h"
-#include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "broker/auth/rule_text.h"
 #include "broker/base/json_reader.h"
 #include "broker/base/typed_text.h"
-#include "broker/mqtt/utf8.h"
+#include "broker/users/import/cells.h"
+#include "broker/users/import/columns.h"
 #include "broker/users/import/csv.h"
 #include "broker/users/import/emqx_rules.h"
+#include "broker/users/import/passwords.h"
 #include "broker/users/import/read.h"
 #include "broker/users/import/row_lines.h"
 
 namespace skein::users {
 namespace {
 
-enum TableColumn : uint8_t {
-  kNameColumn,
-  kPasswordColumn,
-  kHashColumn,
-  kSaltColumn,
-  kSuperuserColumn,
-  kClientIdColumn,
-  kRolesColumn,
-  kDisabledColumn,
-  kEnabledColumn,
-  kNoteColumn,
-  kNoColumn,
-};
-using TableRow = std::array<std::string, kNoColumn>;
-
-// Titles in lower case, without what is neither letter nor digit.
-constexpr std::pair<std::string_view, TableColumn> kColumnTitles[] = {
-    {"name", kNameColumn},           {"userid", kNameColumn},
-    {"username", kNameColumn},       {"user", kNameColumn},
-    {"password", kPasswordColumn},   {"passwordhash", kHashColumn},
-    {"salt", kSaltColumn},           {"issuperuser", kSuperuserColumn},
-    {"superuser", kSuperuserColumn}, {"clientid", kClientIdColumn},
-    {"roles", kRolesColumn},         {"role", kRolesColumn},
-    {"disabled", kDisabledColumn},   {"note", kNoteColumn},
-    {"enabled", kEnabledColumn},     {"active", kEnabledColumn}};
-constexpr char kKnownColumns[] =
-    "name (or user_id), password, password_hash, salt, superuser (or is_superuser), client_id, "
-    "roles, disabled, enabled (or active), note";
-// Unknown columns that only describe a device or a person. Any other may be meant to restrict.
-constexpr std::string_view kDescriptiveTitles[] = {
-    "building",   "city",         "comment",     "comments",     "company",    "contact",
-    "country",    "created",      "createdat",   "customer",     "department", "description",
-    "devicename", "devicetype",   "displayname", "email",        "firmware",   "firstname",
-    "floor",      "fullname",     "iccid",       "imei",         "label",      "lastname",
-    "latitude",   "location",     "longitude",   "manufacturer", "model",      "notes",
-    "owner",      "phone",        "place",       "remark",       "remarks",    "room",
-    "serial",     "serialnumber", "site",        "vendor"};
 constexpr size_t kRowsAboveHeader = 20;
 
-std::string PlainTitle(std::string title) {
-  absl::AsciiStrToLower(&title);
-  std::erase_if(title, [](unsigned char c) { return !absl::ascii_isalnum(c); });
-  return title;
+// Returns why the value cannot be used, or an empty string.
+std::string ReadJsonCell(TableColumn column, const nlohmann::json& value, std::string* cell) {
+  if (value.is_null()) return {};
+  // A number does not keep its spelling: 1234.50 is 1234.5.
+  const bool exact = value.is_string() || (value.is_number_integer() && column != kPasswordColumn);
+  if (value.is_structured() || (IsCredential(column) && !exact))
+    return "allowed: a text in quotes, not a number or another value";
+  *cell = value.is_string() ? value.get<std::string>() : value.dump();
+  return CleanCell(column, /*quoted=*/true, cell);
 }
 
-TableColumn ColumnOf(const std::string& written) {
-  const std::string title = PlainTitle(written);
-  for (const auto& [known, column] : kColumnTitles) {
-    if (title == known) return column;
+// Checks the columns that have no counterpart in a user.
+std::string FlawOfUnusedCells(const TableRow& row) {
+  if (!row[kTenantColumn].empty()) {
+    return "the user belongs to the namespace or mountpoint " + auth::Quoted(row[kTenantColumn]) +
+           ", but all users share one topic tree here; keep tenants apart with roles, and empty "
+           "that column";
   }
-  return kNoColumn;
-}
-
-// Also accepts the true and false of spreadsheets in other languages.
-std::optional<bool> ParseCellFlag(const std::string& cell) {
-  const std::string word = absl::AsciiStrToLower(cell);
-  for (const char* const yes : {"wahr", "vrai", "verdadero", "vero", "waar", "t"}) {
-    if (word == yes) return true;
-  }
-  for (const char* const no : {"falsch", "faux", "falso", "onwaar", "f", ""}) {
-    if (word == no) return false;
-  }
-  return ParseBool(cell);
-}
-
-// "8.60123E+14": a spreadsheet has taken a serial number for a quantity, and rounded it.
-bool IsRoundedNumber(const std::string& cell) {
-  const size_t mark = cell.find("E+");
-  return mark != cell.npos && mark > 0 && cell.find_first_not_of("0123456789.,") == mark &&
-         cell.find_first_not_of("0123456789", mark + 2) == cell.npos;
-}
-
-std::optional<auth::PasswordHash::Digest> EmqxDigest(const std::string& name) {
-  return auth::ParseDigest(name == "sha" ? "sha1" : name);
-}
-
-// Returns what the settings lack to describe EMQX's hash algorithm, or an empty string.
-std::string FlawOfHashSettings(const ImportSettings& settings) {
-  const std::string& hash = settings.hash;
-  if (hash.empty()) {
-    return "the rows do not say how they were hashed; give --hash and --salt-position as in EMQX's "
-           "password_hash_algorithm";
-  }
-  if (hash == "pbkdf2" && (!EmqxDigest(settings.mac) || settings.iterations == 0))
-    return "--hash pbkdf2 needs --mac and --pbkdf2-iterations, as EMQX's mac_fun and iterations";
-  if (hash != "pbkdf2" && hash != "bcrypt" && settings.salt_position.empty())
-    return "--salt-position is missing: prefix, suffix or disable, as EMQX's salt_position";
-  if (hash == "plain" && settings.salt_position != "disable")
-    return "--hash plain needs --salt-position disable";
+  if (!std::ranges::all_of(row[kRowNumberColumn], absl::ascii_isdigit))
+    return "the column 'id' holds no row number; rename it to client_id, or leave it out with "
+           "--ignore-column";
   return {};
-}
-
-// The salt is used as literal text, even if it looks hexadecimal.
-std::optional<auth::PasswordHash> EmqxHash(const TableRow& row, const ImportSettings& settings) {
-  using Hash = auth::PasswordHash;
-  const std::string& hex = row[kHashColumn];
-  const bool pbkdf2 = settings.hash == "pbkdf2";
-  const std::optional<Hash::Digest> digest = EmqxDigest(pbkdf2 ? settings.mac : settings.hash);
-  if (!digest || hex.size() % 2 != 0 || !std::all_of(hex.begin(), hex.end(), absl::ascii_isxdigit))
-    return std::nullopt;
-  const bool salted = pbkdf2 || settings.salt_position != "disable";
-  return Hash::FromParts({pbkdf2 ? Hash::Kind::kPbkdf2 : Hash::Kind::kSalted, *digest,
-                          pbkdf2 ? settings.iterations : 0,
-                          !pbkdf2 && settings.salt_position == "prefix",
-                          salted ? row[kSaltColumn] : "", absl::HexStringToBytes(hex)});
 }
 
 class TableReader {
@@ -141,8 +61,8 @@ class TableReader {
     while (const std::optional<CsvReader::Row> row = reader->Next()) {
       if (row->flaw != nullptr) {
         import_.Refuse(row->line, row->flaw);
-      } else if (row->cells != titles_ && !IsComment(*row)) {
-        ReadCells(*row);
+      } else if (row->cells != titles_ && !IsDecoration(row->cells)) {
+        ReadCells(*row, reader->separator());
       }
     }
   }
@@ -151,34 +71,46 @@ class TableReader {
     const absl::StatusOr<nlohmann::json> rows = ReadJson(text);
     if (!rows.ok()) return import_.Refuse(0, std::string(rows.status().message()));
     const RowLines lines(text, "");
-    for (size_t i = 0; i < rows->size(); ++i) {
-      const nlohmann::json& object = (*rows)[i];
-      TableRow row;
-      std::string flaw = object.is_object() ? "" : "a JSON object is expected";
-      columns_.clear();
-      for (auto field = object.begin(); flaw.empty() && field != object.end(); ++field) {
-        const TableColumn column = ColumnOf(field.key());
-        if (column == kNoColumn || field->is_structured()) {
-          flaw = absl::StrCat(auth::Quoted(field.key()), ": allowed: a text in ", kKnownColumns);
-        } else if (std::ranges::count(columns_, column) > 0) {
-          flaw = "the field " + auth::Quoted(field.key()) + " and another one mean the same";
-        } else if (!field->is_null()) {
-          row[column] = field->is_string() ? field->get<std::string>() : field->dump();
-        }
-        columns_.push_back(column);
-      }
-      has_enabled_ = std::ranges::count(columns_, kEnabledColumn) > 0;
-      flaw.empty() ? AddRow(lines[i], row) : import_.Refuse(lines[i], flaw);
+    for (size_t i = 0; i < rows->size(); ++i)
+      ReadObject(lines[i], (*rows)[i]);
+  }
+
+  void ReadObjectLines(std::string_view text) {
+    for (size_t number = 1; !text.empty(); ++number) {
+      const std::string_view line = WithoutBlanks(TakeLine(&text));
+      if (line.empty()) continue;
+      const absl::StatusOr<nlohmann::json> object = ReadJson(line, {.subject = "the line"});
+      object.ok() ? ReadObject(number, *object)
+                  : import_.Refuse(number, std::string(object.status().message()));
     }
   }
 
   void Finish() { rules_.ReportUnused(); }
 
  private:
-  static bool IsComment(const CsvReader::Row& row) {
-    const auto is_empty = [](const std::string& cell) { return cell.empty(); };
-    return row.cells[0].starts_with('#') &&
-           std::all_of(row.cells.begin() + 1, row.cells.end(), is_empty);
+  bool Has(TableColumn column) const { return std::ranges::count(columns_, column) > 0; }
+
+  TableColumn UsedColumnOf(const std::string& title) const {
+    return IsIgnored(title) ? kNoColumn : ColumnOf(title);
+  }
+
+  void ReadObject(size_t line, const nlohmann::json& object) {
+    if (!object.is_object()) return import_.Refuse(line, "a JSON object is expected");
+    TableRow row;
+    columns_.clear();
+    for (auto field = object.begin(); field != object.end(); ++field) {
+      const TableColumn column = UsedColumnOf(field.key());
+      if (column == kNoColumn) {
+        LeaveOut(line, field.key());
+        continue;
+      }
+      const std::string title = "the field " + auth::Quoted(field.key());
+      if (Has(column)) return import_.Refuse(line, title + " and another one mean the same");
+      columns_.push_back(column);
+      if (const std::string flaw = ReadJsonCell(column, *field, &row[column]); !flaw.empty())
+        return import_.Refuse(line, absl::StrCat(title, ": ", flaw));
+    }
+    AddRow(line, row);
   }
 
   // True if the row follows the line "sep=;", or a title and an empty row.
@@ -200,7 +132,7 @@ class TableReader {
     const auto has_digit = [](const CsvReader::Row& row) {
       return std::ranges::any_of(row.cells[0], absl::ascii_isdigit);
     };
-    if (second && !IsComment(*first) && !has_digit(*first) && has_digit(*second)) {
+    if (second && !IsDecoration(first->cells) && !has_digit(*first) && has_digit(*second)) {
       import_.Note(first->line, auth::Quoted(first->cells[0]) +
                                     " is taken as a user; a header has to be 'name'");
     }
@@ -218,7 +150,8 @@ class TableReader {
       std::optional<CsvReader::Row> row;
       for (size_t i = 0; i < kRowsAboveHeader && (row = reader.Next()); ++i) {
         std::vector<TableColumn> columns(row->cells.size());
-        std::transform(row->cells.begin(), row->cells.end(), columns.begin(), ColumnOf);
+        std::ranges::transform(row->cells, columns.begin(),
+                               [this](const std::string& title) { return UsedColumnOf(title); });
         const ptrdiff_t known = std::ssize(columns) - std::ranges::count(columns, kNoColumn);
         // In a plain list of names, one called "user" is no header.
         const bool may_be_user = columns.size() == 1 && i > 0 && !IsBelowTitle(text, *row);
@@ -240,18 +173,18 @@ class TableReader {
 
   bool CheckHeader(const CsvReader::Row& header) {
     titles_ = header.cells;
-    has_enabled_ = std::ranges::count(columns_, kEnabledColumn) > 0;
     if (header.flaw != nullptr) return import_.Refuse(header.line, header.flaw), false;
     for (size_t i = 0; i < columns_.size(); ++i) {
       const std::string title = auth::Quoted(titles_[i]);
       if (columns_[i] != kNoColumn && std::ranges::count(columns_, columns_[i]) > 1) {
-        import_.Refuse(header.line, "the column " + title + " and another one mean the same");
+        import_.Refuse(header.line,
+                       "the column " + title +
+                           " and another one mean the same; leave one out with --ignore-column");
         return false;
       }
       if (columns_[i] == kNoColumn && !titles_[i].empty()) LeaveOut(header.line, titles_[i]);
     }
-    const bool has_passwords = std::ranges::count(columns_, kPasswordColumn) > 0 ||
-                               std::ranges::count(columns_, kHashColumn) > 0;
+    const bool has_passwords = Has(kPasswordColumn) || Has(kHashColumn);
     if (has_passwords || settings_.passwords != ImportSettings::Passwords::kInFile) return true;
     import_.Refuse(header.line,
                    "there is no column password or password_hash; `users generate --names` makes "
@@ -264,9 +197,9 @@ class TableReader {
   }
 
   void LeaveOut(size_t line, const std::string& title) {
-    if (IsIgnored(title)) return;
+    if (IsIgnored(title) || !left_out_.insert(title).second) return;
     const std::string column = "the column " + auth::Quoted(title);
-    if (std::ranges::count(kDescriptiveTitles, PlainTitle(title)) > 0)
+    if (IsDescriptive(title))
       return import_.Note(line, column + " is left out; known: " + kKnownColumns);
     import_.Refuse(line, absl::StrCat(column,
                                       " is unknown, and may be meant to restrict users; if "
@@ -274,8 +207,8 @@ class TableReader {
                                       auth::Quoted(title), "; known: ", kKnownColumns));
   }
 
-  void ReadCells(const CsvReader::Row& cells) {
-    if (cells.cells[0].starts_with('#')) {
+  void ReadCells(const CsvReader::Row& cells, char separator) {
+    if (cells.cells[0].starts_with('#') && !IsSpreadsheetError(cells.cells[0])) {
       return import_.Refuse(cells.line,
                             "the row begins with '#' and has more cells; remove the separator "
                             "from a comment, or put another column first");
@@ -295,59 +228,39 @@ class TableReader {
                                                        "title; add one, or --ignore-column ''"));
       }
       if (i >= columns_.size() || columns_[i] == kNoColumn) continue;
-      row[columns_[i]] = cells.cells[i];
-      if (columns_[i] == kPasswordColumn && cells.trimmed[i])
+      std::string& cell = row[columns_[i]] = cells.cells[i];
+      const bool quoted = cells.forms[i] == CsvReader::Form::kQuoted;
+      if (const std::string flaw = CleanCell(columns_[i], quoted, &cell); !flaw.empty())
+        return import_.Refuse(cells.line, flaw);
+      if (separator == '\t' && !quoted && IsCredential(columns_[i]) && HasBackslashEscape(cell))
+        return import_.Refuse(cells.line,
+                              "a backslash may be a database's escape; export the table as CSV, or "
+                              "put the exact text in quotes");
+      if (columns_[i] == kPasswordColumn && cells.forms[i] == CsvReader::Form::kTrimmed)
         import_.Note(cells.line, "blanks around the password are left out; quotes keep them");
     }
     AddRow(cells.line, row);
   }
 
-  // Puts a hash into *user, or a password in the clear into *password. Returns an error text, or an
-  // empty string on success.
-  std::string ReadPassword(const TableRow& row, User* user, std::string* password) {
-    const std::string& text = row[kHashColumn];
-    *password = settings_.hash == "plain" && !text.empty() ? text : row[kPasswordColumn];
-    if (!text.empty() && !row[kPasswordColumn].empty())
-      return "the row has both a password and a password_hash";
-    if (!mqtt::IsUtf8(*password)) return "the password is not UTF-8; save the file as CSV UTF-8";
-    if (!password->empty()) return {};
-    if (text.empty())
-      return settings_.passwords == ImportSettings::Passwords::kInFile ? "the password is empty"
-                                                                       : "";
-    const bool whole = text.starts_with('$');
-    if (std::string flaw = FlawOfHashSettings(settings_); !whole && !flaw.empty()) return flaw;
-    std::optional<auth::PasswordHash> hash =
-        whole ? auth::PasswordHash::Parse(text) : EmqxHash(row, settings_);
-    if (!hash.has_value() && whole) return absl::StrCat("password_hash: ", auth::kNoKnownHash);
-    if (!hash.has_value()) {
-      return absl::StrCat("password_hash: its ", text.size(), " characters are no ", settings_.hash,
-                          " hash; check --hash");
-    }
-    user->passwords.push_back(*std::move(hash));
-    return {};
-  }
-
   void AddRow(size_t line, const TableRow& row) {
-    for (const TableColumn column : {kNameColumn, kPasswordColumn, kSaltColumn, kClientIdColumn}) {
-      if (!IsRoundedNumber(row[column])) continue;
-      return import_.Refuse(line,
-                            "a spreadsheet has rounded a long number to the form 1.23E+14; format "
-                            "that column as text, and fill it again");
-    }
     User user{row[kNameColumn]};
     std::string password;
-    if (const std::string flaw = ReadPassword(row, &user, &password); !flaw.empty())
-      return import_.Refuse(line, flaw);
+    std::string flaw = FlawOfUnusedCells(row);
+    if (flaw.empty()) flaw = ReadPassword(row, Has(kHashColumn), settings_, &user, &password);
+    if (!flaw.empty()) return import_.Refuse(line, flaw);
     bool enabled = false;
+    bool locked = false;
     for (const auto& [column, flag] :
          {std::pair(kSuperuserColumn, &user.superuser), std::pair(kEnabledColumn, &enabled),
-          std::pair(kDisabledColumn, &user.disabled)}) {
+          std::pair(kDisabledColumn, &user.disabled), std::pair(kLockedColumn, &locked)}) {
       const std::optional<bool> value = ParseCellFlag(row[column]);
       if (!value.has_value())
         return import_.Refuse(line, auth::Quoted(row[column]) + " is neither true nor false");
       *flag = *value;
     }
-    user.disabled |= has_enabled_ && !enabled;
+    if (Has(kEnabledColumn) && row[kEnabledColumn].empty())
+      import_.Note(line, "the cell for 'enabled' is empty, so the user is disabled");
+    user.disabled |= locked || (Has(kEnabledColumn) && !enabled);
     user.client_id = row[kClientIdColumn];
     user.note = row[kNoteColumn];
     user.roles = absl::StrSplit(row[kRolesColumn], absl::ByAnyChar(",;|"), absl::SkipWhitespace());
@@ -362,18 +275,22 @@ class TableReader {
   EmqxRules rules_;
   std::vector<std::string> titles_;
   std::vector<TableColumn> columns_;  // by the place in a row
-  bool has_enabled_ = false;
+  std::set<std::string> left_out_;    // titles that have been reported
 };
 
 }  // namespace
 
 void ReadTable(std::string_view text, Import* import) {
-  if (const std::string flaw = FlawOfHashSettings(import->settings());
-      !import->settings().hash.empty() && !flaw.empty())
-    return import->Refuse(0, flaw);
   TableReader reader(import);
-  const size_t first = text.find_first_not_of(" \t\n");
-  first != text.npos&& text[first] == '[' ? reader.ReadList(text) : reader.ReadCsv(text);
+  const std::string_view content =
+      text.substr(std::min(text.size(), text.find_first_not_of(" \t\n")));
+  if (content.starts_with('[')) {
+    reader.ReadList(text);
+  } else if (content.starts_with('{')) {
+    reader.ReadObjectLines(text);
+  } else {
+    reader.ReadCsv(text);
+  }
   reader.Finish();
 }
 

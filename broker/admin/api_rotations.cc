@@ -1,0 +1,194 @@
+#include "broker/admin/api_rotations.h"
+
+#include <algorithm>
+#include <nlohmann/json.hpp>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/strings/escaping.h"
+#include "absl/strings/str_join.h"
+#include "broker/admin/answers.h"
+#include "broker/users/directory.h"
+#include "broker/users/field_reader.h"
+
+namespace skein::admin {
+namespace {
+
+using users::PasswordInUse;
+
+// Indexes into User::passwords during a rotation.
+constexpr size_t kNewPassword = 0;
+constexpr size_t kOldPassword = 1;
+
+struct RotationQuery {
+  std::string role = {};  // empty: any
+  std::string prefix = {};
+  std::string from = {};
+  size_t limit = kMostRows;
+  bool only_open = true;  // only users with two passwords
+};
+
+struct RotationPage {
+  std::vector<users::User> users;
+  std::string next;  // a cursor; empty on the last page
+};
+
+// A page fits into one batch of the catalog.
+absl::StatusOr<RotationPage> FindRotationPage(const catalog::Table& table,
+                                              const RotationQuery& query) {
+  if (!query.role.empty() && !table.Find(EntryKind::kRole, query.role))
+    return NoSuchEntry(EntryKind::kRole, query.role);
+  RotationPage page;
+  size_t bytes = 0;
+  table.Scan(EntryKind::kUser, query.prefix, query.from, [&](const catalog::Entry& entry) {
+    if (entry.value.find(query.role) == entry.value.npos) return true;  // saves decoding
+    std::optional<users::User> user = users::DecodeUser(entry.key, entry.value);
+    if (!user || (query.only_open && user->passwords.size() != users::kMaxPasswords)) return true;
+    if (!query.role.empty() && std::ranges::count(user->roles, query.role) == 0) return true;
+    if (page.users.size() == query.limit || bytes > catalog::kMaxBatchBytes / 4) {
+      page.next = CursorOf(entry.key);
+      return false;
+    }
+    bytes += entry.key.size() + entry.value.size();
+    page.users.push_back(*std::move(user));
+    return true;
+  });
+  return page;
+}
+
+Json RotationRow(const users::User& user, const PasswordSurvey::Result& survey) {
+  constexpr const char* kWords[] = {"unknown", "old", "new"};  // by PasswordInUse
+  const auth::PasswordUse old_use = survey.UseOf(user, kOldPassword);
+  const auth::PasswordUse new_use = survey.UseOf(user, kNewPassword);
+  const PasswordInUse in_use = users::JudgeRotation(old_use, new_use, survey.silent_nodes.empty());
+  return {{"name", user.name},
+          {"uses", kWords[static_cast<size_t>(in_use)]},
+          {"old_sessions", old_use.sessions},
+          {"new_sessions", new_use.sessions},
+          {"old_client_id", OrNull(old_use.client_id)},
+          {"old_login_at", TimeOf(old_use.login_at)},
+          {"new_login_at", TimeOf(new_use.login_at)}};
+}
+
+struct RotationOrder {
+  RotationQuery query;
+  std::string action;
+  bool force = false;
+};
+
+absl::StatusOr<RotationOrder> ReadRotationOrder(const Request& request) {
+  const absl::StatusOr<Json> body = BodyOf(request);
+  if (!body.ok()) return body.status();
+  users::FieldReader fields(*body);
+  fields.Update(users::CheckFields(*body, {"role", "action", "force", "cursor"}));
+  RotationOrder order;
+  fields.Read("role", &order.query.role);
+  if (order.query.role.empty()) fields.Refuse("role", "is missing");
+  fields.ReadWord("action", {"start", "finish", "cancel"}, &order.action);
+  if (order.action.empty()) fields.Refuse("action", "is missing");
+  order.query.only_open = order.action != "start";
+  fields.Read("force", &order.force);
+  if (order.force && order.action == "start") fields.Refuse("force", "goes with finish or cancel");
+  std::string cursor;
+  fields.Read("cursor", &cursor);
+  if (!absl::WebSafeBase64Unescape(cursor, &order.query.from))
+    fields.Refuse("cursor", "not one of this API's");
+  if (!fields.status().ok()) return fields.status();
+  return order;
+}
+
+// Gives each user with one password a second one, and removes the other users from *changed.
+absl::Status StartRotations(std::vector<users::User>* changed, Json* passwords) {
+  std::erase_if(*changed, [](const users::User& user) { return user.passwords.size() != 1; });
+  for (users::User& user : *changed) {
+    std::optional<auth::GeneratedPassword> made = auth::GeneratePassword();
+    if (!made.has_value()) return absl::UnavailableError("there are no random numbers");
+    user.passwords.insert(user.passwords.begin(), made->hash);
+    passwords->push_back({{"name", user.name}, {"password", made->password}});
+  }
+  return absl::OkStatus();
+}
+
+// Leaves each user one password. Unless forced, first removes from *changed the users whose devices
+// might be locked out by that.
+absl::Status EndRotations(const RotationOrder& order, const std::string& who,
+                          PasswordSurvey* survey, std::vector<users::User>* changed) {
+  const bool finish = order.action == "finish";
+  if (!order.force) {
+    const absl::StatusOr<PasswordSurvey::Result> result = survey->Run(who, *changed);
+    if (!result.ok()) return result.status();
+    if (!result->silent_nodes.empty()) {
+      return absl::UnavailableError("these nodes do not say which passwords their clients use: " +
+                                    absl::StrJoin(result->silent_nodes, ", ") +
+                                    "; nothing has changed; try again, or force it");
+    }
+    std::erase_if(*changed, [&](const users::User& user) {
+      const auth::PasswordUse old_use = result->UseOf(user, kOldPassword);
+      const auth::PasswordUse new_use = result->UseOf(user, kNewPassword);
+      if (!finish) return new_use.seen() || !old_use.seen();
+      return users::JudgeRotation(old_use, new_use, /*all_nodes=*/true) != PasswordInUse::kNew;
+    });
+  }
+  for (users::User& user : *changed)
+    user.passwords = {user.passwords[finish ? kNewPassword : kOldPassword]};
+  return absl::OkStatus();
+}
+
+const char* AuditActionOf(const RotationOrder& order) {
+  if (order.action == "start") return "user.rotate";
+  return order.action == "finish" ? "user.finish_rotation" : "user.cancel_rotation";
+}
+
+}  // namespace
+
+Response ApiRotations::List(const Request& request) {
+  if (request.from_node) return survey_.AnswerNode(request);
+  const absl::StatusOr<size_t> limit = LimitOf(request, kMostRows);
+  if (!limit.ok()) return Fail(limit.status());
+  const absl::StatusOr<std::string> from = PlaceOf(request);
+  if (!from.ok()) return Fail(from.status());
+  if (!directory_->catalog().IsCurrent()) return Fail(503, auth::kUsersUnsure);
+  const RotationQuery query{ParameterOf(request, "role").value_or(""),
+                            ParameterOf(request, "prefix").value_or(""), *from, *limit};
+  const absl::StatusOr<RotationPage> page = FindRotationPage(directory_->catalog().table(), query);
+  if (!page.ok()) return Fail(page.status());
+  const absl::StatusOr<PasswordSurvey::Result> survey = survey_.Run(request.who, page->users);
+  if (!survey.ok()) return Fail(survey.status());
+  Json rows = Json::array();
+  for (const users::User& user : page->users)
+    rows.push_back(RotationRow(user, *survey));
+  return Ok({{"users", std::move(rows)},
+             {"next", OrNull(page->next)},
+             {"silent_nodes", survey->silent_nodes}});
+}
+
+Response ApiRotations::Change(const Request& request) {
+  const absl::StatusOr<RotationOrder> order = ReadRotationOrder(request);
+  if (!order.ok()) return Fail(order.status());
+  const bool start = order->action == "start";
+  return writer_->Write(
+      request, [&](const catalog::Table& table, UserWriter::Plan* plan, Json* answer) {
+        const absl::StatusOr<RotationPage> page = FindRotationPage(table, order->query);
+        if (!page.ok()) return page.status();
+        std::vector<users::User> changed = page->users;
+        Json passwords = Json::array();
+        absl::Status planned = start ? StartRotations(&changed, &passwords)
+                                     : EndRotations(*order, request.who, &survey_, &changed);
+        if (!planned.ok()) return planned;
+        for (const users::User& user : changed) {
+          plan->batch.changes.push_back({EntryKind::kUser, user.name, users::Encode(user),
+                                         table.Find(EntryKind::kUser, user.name)->revision});
+          plan->notes.push_back({AuditActionOf(*order), user.name, DescribeUser(user)});
+        }
+        plan->batch.revokes = !start;
+        *answer = {{"changed", changed.size()},
+                   {"skipped", page->users.size() - changed.size()},
+                   {"passwords", std::move(passwords)},
+                   {"next", OrNull(page->next)}};
+        return absl::OkStatus();
+      });
+}
+
+}  // namespace skein::admin
