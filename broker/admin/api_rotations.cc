@@ -149,7 +149,7 @@ Response ApiRotations::List(const Request& request) {
   if (!limit.ok()) return Fail(limit.status());
   const absl::StatusOr<std::string> from = PlaceOf(request);
   if (!from.ok()) return Fail(from.status());
-  if (!directory_->catalog().IsCurrent()) return Fail(503, auth::kUsersUnsure);
+  if (!directory_->WaitUntilCurrent()) return Fail(503, auth::kUsersUnsure);
   const RotationQuery query{ParameterOf(request, "role").value_or(""),
                             ParameterOf(request, "prefix").value_or(""), *from, *limit};
   const absl::StatusOr<RotationPage> page = FindRotationPage(directory_->catalog().table(), query);

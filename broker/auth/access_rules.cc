@@ -1,17 +1,14 @@
 #include "broker/auth/access_rules.h"
 
-#include <arpa/inet.h>
-
 #include <algorithm>
 #include <array>
-#include <charconv>
-#include <cstring>
 #include <span>
 #include <utility>
 
 #include "absl/container/flat_hash_map.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
+#include "broker/auth/address_block.h"
 #include "broker/auth/principal.h"
 #include "broker/auth/topic_rules.h"
 
@@ -36,43 +33,6 @@ std::string_view NextLevel(std::string_view* rest, bool* more) {
 
 bool IsOneLevel(std::string_view name) {
   return !name.empty() && name.find_first_of("+#/") == std::string_view::npos;
-}
-
-// An IPv4 address as the IPv6 one it is mapped to.
-bool ParseAddress(const std::string& text, std::array<uint8_t, 16>* bytes, bool* ipv4) {
-  *ipv4 = text.find(':') == std::string::npos;
-  if (!*ipv4) return inet_pton(AF_INET6, text.c_str(), bytes->data()) == 1;
-  *bytes = {0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0xff, 0xff};
-  return inet_pton(AF_INET, text.c_str(), bytes->data() + 12) == 1;
-}
-
-struct AddressBlock {
-  std::array<uint8_t, 16> bytes{};
-  int bits = 128;
-
-  bool Contains(const std::array<uint8_t, 16>& other) const {
-    const size_t whole = static_cast<size_t>(bits) / 8;
-    if (std::memcmp(bytes.data(), other.data(), whole) != 0) return false;
-    const int rest = bits % 8;
-    return rest == 0 || (bytes[whole] >> (8 - rest)) == (other[whole] >> (8 - rest));
-  }
-};
-
-absl::StatusOr<AddressBlock> ParseBlock(std::string_view text) {
-  const size_t slash = text.find('/');
-  AddressBlock block;
-  bool ipv4 = false;
-  bool good = ParseAddress(std::string(text.substr(0, slash)), &block.bytes, &ipv4);
-  if (good && slash != std::string_view::npos) {
-    const std::string_view digits = text.substr(slash + 1);
-    const auto parsed = std::from_chars(digits.data(), digits.data() + digits.size(), block.bits);
-    good = parsed.ec == std::errc() && parsed.ptr == digits.data() + digits.size() &&
-           !digits.empty() && block.bits >= 0 && block.bits <= (ipv4 ? 32 : 128);
-    if (ipv4) block.bits += 96;
-  }
-  if (good) return block;
-  return absl::InvalidArgumentError(absl::StrCat(
-      "'", std::string(text), "' is no address; allowed: 192.0.2.7, 192.0.2.0/24, 2001:db8::/32"));
 }
 
 absl::StatusOr<Levels> ParseFilter(std::string_view filter, Rule::Syntax syntax) {
@@ -282,12 +242,17 @@ bool Names(const Compiled& compiled, const Principal& client) {
                      [&](const AddressBlock& block) { return block.Contains(bytes); });
 }
 
+bool HasWildcard(std::string_view filter) {
+  return filter.find_first_of("+#") != std::string_view::npos;
+}
+
 // Whether any of the rule's filters passes `test`; or, of a literal rule, is the text `filter`. A
 // literal filter without wildcards is a topic name, and so passes both ways.
 template <typename Test>
 bool AnyFilter(const Compiled& compiled, const Principal& client, std::string_view filter,
                Test test) {
   const Rule& rule = compiled.rule;
+  if (rule.wildcards_only && !HasWildcard(filter)) return false;
   if (!rule.literal && compiled.filters.empty()) return true;
   return std::find(rule.filters.begin(), rule.filters.end(), filter) != rule.filters.end() ||
          std::any_of(compiled.filters.begin(), compiled.filters.end(),
@@ -297,10 +262,6 @@ bool AnyFilter(const Compiled& compiled, const Principal& client, std::string_vi
 bool IsPlainText(const Levels& levels) {
   return std::all_of(levels.begin(), levels.end(),
                      [](const Level& level) { return level.kind == Level::Kind::kText; });
-}
-
-bool HasWildcard(std::string_view filter) {
-  return filter.find_first_of("+#") != std::string_view::npos;
 }
 
 }  // namespace
@@ -359,6 +320,8 @@ AccessRules::AccessRules(bool default_allow, Grants grants)
 AccessRules::~AccessRules() = default;
 
 absl::Status AccessRules::Add(const Rule& rule) {
+  if (rule.wildcards_only && (rule.allow || (rule.actions & ~(kSubscribe | kShare)) != 0))
+    return absl::InvalidArgumentError("'wildcards_only' is for a denial of subscribe or share");
   Compiled compiled;
   compiled.rule = rule;
   for (const std::string& filter : rule.filters) {
@@ -410,13 +373,17 @@ void AccessRules::SetRulesOf(const std::string& listener,
   impl_->by_listener[listener] = std::move(rules);
 }
 
-bool AccessRules::IsAclFileFor(const Principal& client) const {
+bool AccessRules::AreForeignFor(const Principal& client) const {
   const AccessRules* const own = impl_->RulesOf(client);
-  return (own == nullptr ? grants_ : own->grants_) == Grants::kOverlapping;
+  return own == nullptr ? foreign_ : own->foreign_;
 }
 
 void AccessRules::Summarize(const Rule& rule) {
   summary_.denies_receive |= !rule.allow && (rule.actions & kReceive) != 0;
+  summary_.literal_wildcards |= rule.wildcards_only;
+  const bool anonymous_topic = rule.anonymous_only && rule.syntax == Rule::Syntax::kAclTopic;
+  if (rule.allow && anonymous_topic && summary_.anonymous_topic.empty())
+    summary_.anonymous_topic = rule.source;
   for (const std::string& filter : rule.filters) {
     summary_.literal_wildcards |= rule.literal && HasWildcard(filter);
     summary_.names_events |= IsEventTopic(filter);
@@ -455,6 +422,10 @@ AccessRules::Verdict AccessRules::Check(const Principal& client, Action action,
         return verdict;
     }
   }
+  if (action == kSubscribe && summary_.denies_receive) {
+    const std::optional<Verdict> receive = Find(client, kReceive, topic);
+    if (receive.has_value() && !receive->allowed) return *receive;
+  }
   return Find(client, action, topic, filter).value_or(Verdict{DefaultFor(topic), {}});
 }
 
@@ -463,7 +434,7 @@ AccessRules::FilterVerdict AccessRules::CheckFilter(const Principal& client, Act
   if (const AccessRules* own = impl_->RulesOf(client))
     return own->CheckFilter(client, action, filter);
   FilterVerdict verdict{DefaultFor(filter) ? Access::kAllow : Access::kDeny, {}};
-  bool partly_denied = false;
+  bool partly_denied = summary_.denies_receive;
   bool partly_allowed = false;
   impl_->Each(client, action, [&](const Compiled& compiled) {
     const Rule& rule = compiled.rule;

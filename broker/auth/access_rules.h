@@ -42,8 +42,8 @@ enum Action : uint8_t {
   kSubscribe = 8,  // also: to be given a message with this topic
   kShare = 16,     // a shared subscription; asked besides kSubscribe
   kAllActions = 31,
-  // To be given a message, whatever the subscription; asked besides kSubscribe. Only roles and
-  // built-in users have such rules, and where none applies it is allowed.
+  // To be given a message, whatever the subscription; asked besides kSubscribe. Only roles,
+  // built-in users and dynamic security have such rules, and where none applies it is allowed.
   kReceive = 32,
 };
 
@@ -71,6 +71,7 @@ struct Rule {
   bool literal = false;                 // filters are compared as text: '+', '#' are no wildcards
   std::string source;                   // "acl.yaml:12", for the audit log
   Syntax syntax = Syntax::kOurs;
+  bool wildcards_only = false;  // a denial that applies only to filters with + or #
 };
 
 class AccessRules {
@@ -114,8 +115,9 @@ class AccessRules {
 
   size_t size() const;
   bool default_allow() const { return default_allow_; }
-  // Those that judge this client are of a mosquitto acl_file.
-  bool IsAclFileFor(const Principal& client) const;
+  // True if the rules that judge this client are from another broker's file.
+  bool AreForeignFor(const Principal& client) const;
+  void set_foreign() { foreign_ = true; }
 
   // What the rules have in them, whomever they name.
   struct Summary {
@@ -123,6 +125,7 @@ class AccessRules {
     bool denies_receive = false;     // some rule denies kReceive
     bool names_events = false;       // a filter below $events
     std::string trusts_client_id;    // source of the first rule that allows by %c alone
+    std::string anonymous_topic;  // source of the first acl_file grant for anonymous clients only
   };
   const Summary& summary() const { return summary_; }
 
@@ -135,6 +138,7 @@ class AccessRules {
   std::unique_ptr<Impl> impl_;
   std::string claim_;
   Summary summary_;
+  bool foreign_ = false;
   const bool default_allow_;
   const Grants grants_;
 };

@@ -55,6 +55,7 @@ class AclFile {
   absl::StatusOr<RulesPtr> Finish() {
     NoteChangedPatterns();
     auto made = std::make_shared<AccessRules>(false, Grants::kOverlapping);
+    made->set_foreign();
     for (const std::vector<Rule>& rules : stages_) {
       for (const Rule& rule : rules) {
         if (const absl::Status added = made->Add(rule); !added.ok())
@@ -156,20 +157,29 @@ class AclFile {
 
 }  // namespace
 
-absl::StatusOr<RulesPtr> ParseMosquittoRules(const std::string& file, std::string_view bytes,
-                                             Remarks* remarks) {
+absl::Status ReadAclLines(const std::string& file, std::string_view bytes,
+                          const AclLineReader& read) {
   const absl::StatusOr<std::string> text = DecodeText(file, std::string(bytes));
   if (!text.ok()) return text.status();
-  Remarks unheard;
-  AclFile acl(remarks == nullptr ? &unheard : remarks);
   std::string_view rest = *text;
   for (size_t number = 1; !rest.empty(); ++number) {
     const std::string_view line = WithoutBlanks(TakeLine(&rest));
     if (line.empty() || line.front() == '#') continue;
     const std::string where = absl::StrCat(file, ":", number);
-    if (const std::string wrong = acl.Read(line, where); !wrong.empty())
+    if (const std::string wrong = read(line, where); !wrong.empty())
       return absl::InvalidArgumentError(absl::StrCat(where, ": ", wrong));
   }
+  return absl::OkStatus();
+}
+
+absl::StatusOr<RulesPtr> ParseMosquittoRules(const std::string& file, std::string_view bytes,
+                                             Remarks* remarks) {
+  Remarks unheard;
+  AclFile acl(remarks == nullptr ? &unheard : remarks);
+  const absl::Status read = ReadAclLines(
+      file, bytes,
+      [&](std::string_view line, const std::string& where) { return acl.Read(line, where); });
+  if (!read.ok()) return read;
   return acl.Finish();
 }
 

@@ -123,12 +123,14 @@ class YamlRules {
       Refuse(node, "a rule is a map");
       return rule;
     }
-    CheckKeys(node, "allow, deny, users, clients, from, anonymous, topics, literal");
+    CheckKeys(node,
+              "allow, deny, users, clients, from, anonymous, topics, literal, wildcards_only");
     rule.allow = node["allow"].IsDefined();
     if (rule.allow == node["deny"].IsDefined()) Refuse(node, "a rule has either 'allow' or 'deny'");
     rule.source = LineOf(node);
     rule.actions = ReadActions(node, rule.allow ? "allow" : "deny");
     rule.literal = ReadFlag(node, "literal").value_or(false);
+    rule.wildcards_only = ReadFlag(node, "wildcards_only").value_or(false);
     rule.users = ReadNames(rule, node, "users");
     rule.client_ids = ReadNames(rule, node, "clients");
     rule.filters = ReadFilters(rule, node);
@@ -283,12 +285,12 @@ absl::StatusOr<std::vector<Rule>> ParseRuleList(const std::string& file, const s
   return ReadYamlRules(file, yaml, remarks, &YamlRules::ReadList, kRuleListLimits);
 }
 
-absl::StatusOr<RulesPtr> LoadRules(const std::string& file, Remarks* remarks) {
+absl::StatusOr<RulesPtr> LoadRules(const std::string& file, Remarks* remarks, AclParser parse_acl) {
   const absl::StatusOr<std::string> bytes = ReadFile(file);
   if (!bytes.ok()) return bytes.status();
   const std::string name = absl::AsciiStrToLower(file);
   if (name.ends_with(".yaml") || name.ends_with(".yml")) return ParseRules(file, *bytes, remarks);
-  return ParseMosquittoRules(file, *bytes, remarks);
+  return parse_acl(file, *bytes, remarks);
 }
 
 }  // namespace skein::auth

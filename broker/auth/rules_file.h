@@ -1,6 +1,6 @@
 // Access rules from files.
 //
-// Purpose: reads our own form (YAML) and mosquitto's acl_file. Thread: any, at start and reload.
+// Purpose: reads our own form (YAML) and other brokers' ACLs. Thread: any, at start and reload.
 // Limits: 16 MiB and 100,000 rules a file. Errors: INVALID_ARGUMENT with "file:line: what"; nothing
 // of a file with an error is used. A file without rules allows nothing. `remarks` may be null.
 //
@@ -14,8 +14,10 @@
 //       anonymous: true           # clients without a user name; false: those with one
 //       topics: ["devices/%c/#"]  # none: every topic
 //       literal: false            # true: topics are filters as text, '#' means '#'
+//       wildcards_only: false     # true: denies only subscriptions whose filter has + or #
 #pragma once
 
+#include <functional>
 #include <memory>
 #include <string>
 #include <string_view>
@@ -28,9 +30,6 @@
 namespace skein::auth {
 
 using RulesPtr = std::shared_ptr<const AccessRules>;
-
-// By its name: .yaml and .yml are ours, everything else is mosquitto's.
-absl::StatusOr<RulesPtr> LoadRules(const std::string& file, Remarks* remarks = nullptr);
 
 // An entry that cannot match what it seems to (rule_text.h) is an error in a denial, and a warning
 // in a grant.
@@ -52,5 +51,23 @@ inline constexpr std::string_view kActionWords[] = {"publish",   "retain", "will
 // may be read is granted, and only that is delivered. What mosquitto loads is no error.
 absl::StatusOr<RulesPtr> ParseMosquittoRules(const std::string& file, std::string_view bytes,
                                              Remarks* remarks = nullptr);
+
+// VerneMQ's vmq.acl has mosquitto's syntax and another meaning. Lines before the first `user` hold
+// for all clients, there are no denials, and one rule has to cover a subscription whole.
+absl::StatusOr<RulesPtr> ParseVerneMqRules(const std::string& file, std::string_view bytes,
+                                           Remarks* remarks = nullptr);
+
+// For both: calls `read` with each line that is neither empty nor a comment, and its "FILE:LINE".
+// `read` returns what is wrong with the line, or an empty string.
+using AclLineReader = std::function<std::string(std::string_view line, const std::string& where)>;
+absl::Status ReadAclLines(const std::string& file, std::string_view bytes,
+                          const AclLineReader& read);
+
+using AclParser = absl::StatusOr<RulesPtr> (*)(const std::string& file, std::string_view bytes,
+                                               Remarks* remarks);
+
+// By its name: .yaml and .yml are ours, everything else goes to `parse_acl`.
+absl::StatusOr<RulesPtr> LoadRules(const std::string& file, Remarks* remarks = nullptr,
+                                   AclParser parse_acl = &ParseMosquittoRules);
 
 }  // namespace skein::auth

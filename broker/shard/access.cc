@@ -330,8 +330,8 @@ Access::WillFate Access::JudgeWill(const Principal* client, std::string_view top
   if (RuleForPublish(state_, *client, topic, retain).allowed &&
       RuleFor(state_, *client, auth::kWill, topic).allowed)
     return WillFate::kKept;
-  const bool by_acl_file = client->own_rules == nullptr && state_.rules->IsAclFileFor(*client);
-  return by_acl_file ? WillFate::kDropped : WillFate::kRefused;
+  const bool foreign = client->own_rules == nullptr && state_.rules->AreForeignFor(*client);
+  return foreign || client->account ? WillFate::kDropped : WillFate::kRefused;
 }
 
 void Access::NoteRefusedWill(const Principal& client, std::string_view topic, bool retain,

@@ -32,13 +32,23 @@ class CatalogLogin : public auth::Authenticator, public std::enable_shared_from_
 
   Decision DecideWhenCurrent(Attempt attempt, const Done& done) {
     catalog::Catalog& catalog = directory_.catalog();
-    if (options_.serves_when_unsure || catalog.IsCurrent()) return Decide(attempt, done);
-    catalog.Await(0, [self = shared_from_this(), kept = std::move(attempt), done](bool current) {
-      if (!current) return done(Decision::Deny(ReasonCode::kServerUnavailable, auth::kUsersUnsure));
-      Decision decision = self->Decide(kept, done);
-      if (decision.kind != Decision::Kind::kPending) done(std::move(decision));
-    });
+    const catalog::Revision needed = directory_.awaits_import() ? 1 : 0;  // its first batch
+    if ((options_.serves_when_unsure || catalog.IsCurrent()) && catalog.revision() >= needed)
+      return DecideIfImported(attempt, done);
+    catalog.Await(
+        needed, [self = shared_from_this(), kept = std::move(attempt), done](bool current) {
+          if (!current)
+            return done(Decision::Deny(ReasonCode::kServerUnavailable, auth::kUsersUnsure));
+          Decision decision = self->DecideIfImported(kept, done);
+          if (decision.kind != Decision::Kind::kPending) done(std::move(decision));
+        });
     return Decision::Pending();
+  }
+
+  Decision DecideIfImported(const Attempt& attempt, const Done& done) {
+    if (directory_.awaits_import() && !directory_.Find(attempt.name).has_value())
+      return Decision::Deny(ReasonCode::kServerUnavailable, auth::kUsersUnsure);
+    return Decide(attempt, done);
   }
 
   virtual Decision Decide(const Attempt& attempt, const Done& done) = 0;

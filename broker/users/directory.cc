@@ -4,6 +4,7 @@
 #include <xxhash.h>
 
 #include <algorithm>
+#include <future>
 #include <utility>
 #include <vector>
 
@@ -53,6 +54,13 @@ void Directory::set_access_config(AccessConfig access_config) {
 AccessConfig Directory::access_config() const {
   const MutexLock lock(mutex_);
   return access_config_;
+}
+
+bool Directory::WaitUntilCurrent() {
+  const auto promise = std::make_shared<std::promise<bool>>();
+  std::future<bool> current = promise->get_future();
+  catalog_.Await(0, [promise](bool reached) { promise->set_value(reached); });
+  return current.get();
 }
 
 std::string Directory::WarningAbout(const User& user) {

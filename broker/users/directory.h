@@ -50,6 +50,9 @@ class Directory final : public auth::Authenticator {
   // Set if some authenticator has `when_unsure: serve`. Logins then stay valid while the node's
   // table is not current.
   void set_serves_when_unsure(bool serves) { serves_when_unsure_ = serves; }
+  // Set while the initial users may still be missing. An unknown user is then told to try again.
+  void set_awaits_import(bool awaits) { awaits_import_ = awaits; }
+  bool awaits_import() const { return awaits_import_; }
 
   void set_access_config(AccessConfig access_config);
   AccessConfig access_config() const;
@@ -59,6 +62,9 @@ class Directory final : public auth::Authenticator {
   Census& census() { return census_; }
   const Ties& ties() const { return ties_; }
   RotationLogins& rotation_logins() { return rotation_logins_; }
+
+  // Blocks for up to Catalog::kAwaitMs, so no shard may call it. Returns Catalog::IsCurrent().
+  bool WaitUntilCurrent();
 
   // A user as the table has it now.
   struct Found {
@@ -107,6 +113,7 @@ class Directory final : public auth::Authenticator {
   CompiledRules compiled_;
   std::atomic<bool> unreviewed_{false};
   std::atomic<bool> serves_when_unsure_{false};
+  std::atomic<bool> awaits_import_{false};
   // Counts the updates that concern connected clients. After each update the shards recheck all
   // sessions, but read only the users whose bucket has changed since Account::checked.
   std::atomic<uint64_t> updates_{1};

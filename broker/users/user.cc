@@ -22,6 +22,7 @@ void PutRules(const std::vector<auth::Rule>& rules, StoredRules* out) {
     each->set_allow(rule.allow);
     each->set_actions(rule.actions);
     each->set_literal(rule.literal);
+    each->set_wildcards_only(rule.wildcards_only);
     each->mutable_topics()->Add(rule.filters.begin(), rule.filters.end());
     each->mutable_users()->Add(rule.users.begin(), rule.users.end());
     each->mutable_client_ids()->Add(rule.client_ids.begin(), rule.client_ids.end());
@@ -36,6 +37,7 @@ std::vector<auth::Rule> RulesFrom(const StoredRules& in) {
     rule.allow = each.allow();
     rule.actions = static_cast<uint8_t>(each.actions());
     rule.literal = each.literal();
+    rule.wildcards_only = each.wildcards_only();
     rule.filters.assign(each.topics().begin(), each.topics().end());
     rule.users.assign(each.users().begin(), each.users().end());
     rule.client_ids.assign(each.client_ids().begin(), each.client_ids().end());

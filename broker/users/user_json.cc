@@ -28,8 +28,8 @@ void AddReadingsOfDenied(bool topic, std::vector<std::string>* entries) {
 }
 
 absl::Status ReadJsonRule(const Json& json, auth::Rule* rule) {
-  const absl::Status known =
-      CheckFields(json, {"allow", "deny", "topics", "literal", "users", "clients", "from"});
+  const absl::Status known = CheckFields(
+      json, {"allow", "deny", "topics", "literal", "wildcards_only", "users", "clients", "from"});
   if (!known.ok()) return known;
   rule->allow = json.contains("allow");
   if (rule->allow == json.contains("deny"))
@@ -56,6 +56,7 @@ absl::Status ReadJsonRule(const Json& json, auth::Rule* rule) {
   fields.ReadCondition("clients", &rule->client_ids);
   fields.ReadCondition("from", &rule->addresses);
   fields.Read("literal", &rule->literal);
+  fields.Read("wildcards_only", &rule->wildcards_only);
   for (auto* const entries : {&rule->filters, &rule->users, &rule->client_ids}) {
     if (!rule->allow) AddReadingsOfDenied(entries == &rule->filters, entries);
   }
@@ -119,6 +120,7 @@ Json RulesJson(const std::vector<auth::Rule>& rules) {
     json[rule.allow ? "allow" : "deny"] = ActionsJson(rule.actions);
     if (!rule.filters.empty()) json["topics"] = rule.filters;
     if (rule.literal) json["literal"] = true;
+    if (rule.wildcards_only) json["wildcards_only"] = true;
     if (!rule.users.empty()) json["users"] = rule.users;
     if (!rule.client_ids.empty()) json["clients"] = rule.client_ids;
     if (!rule.addresses.empty()) json["from"] = rule.addresses;

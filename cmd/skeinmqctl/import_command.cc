@@ -11,9 +11,11 @@
 #include "broker/auth/password_file.h"
 #include "broker/base/read_file.h"
 #include "broker/base/write_file.h"
+#include "broker/users/import/initial_users.h"
 #include "cmd/skeinmqctl/ask.h"
 #include "cmd/skeinmqctl/commands.h"
 #include "cmd/skeinmqctl/mosquitto_import.h"
+#include "cmd/skeinmqctl/user_lists.h"
 #include "cmd/skeinmqd/node_rules.h"
 
 namespace skein::ctl {
@@ -70,6 +72,24 @@ std::vector<std::string> WarningsOfFiles(const config::Config& config) {
   return remarks.warnings;
 }
 
+// Says now what the node will make of the file at its first start. Returns false if it has errors.
+bool ReviewInitialUsers(const std::string& file, std::ostream& err) {
+  if (file.empty()) return true;
+  if (access(file.c_str(), R_OK) != 0) {
+    err << "skeinmqctl: warning: " << file
+        << ": cannot be read here, so its users are not checked; skeinmqd needs it at its first "
+           "start\n";
+    return true;
+  }
+  const users::Import import = users::ReadInitialUsers(file);
+  if (!ReportErrors(import, err)) return false;
+  for (const std::string& note : import.notes())
+    err << note << "\n";
+  err << file << ": " << import.users().size() << " users and " << import.roles().size()
+      << " roles will be imported\n";
+  return true;
+}
+
 }  // namespace
 
 int ImportConfiguration(const ImportOptions& options, std::ostream& out, std::ostream& err) {
@@ -84,6 +104,7 @@ int ImportConfiguration(const ImportOptions& options, std::ostream& out, std::os
   for (const std::string& error : import.errors)
     err << "skeinmqctl: error: " << error << "\n";
   if (!import.errors.empty()) return Fail("nothing is written", err);
+  if (!ReviewInitialUsers(import.config.initial_users_file, err)) return kExitProblem;
   for (const std::string& warning : WarningsOfFiles(import.config))
     err << "skeinmqctl: warning: " << warning << "\n";
   if (options.output.empty()) {

@@ -20,6 +20,19 @@ const MosquittoSetting* FileOf(const MosquittoPlugin& plugin, std::string_view k
   return ours && found != plugin.options.end() ? &found->second : nullptr;
 }
 
+// Returns the file of a dynamic security plugin, or null. A node has one set of built-in users, so
+// only the first such file is imported.
+const MosquittoSetting* DynsecFileOf(const MosquittoPlugin& plugin, const MosquittoConf& conf) {
+  const auto has_file = [](const MosquittoPlugin& each) {
+    return IsPlugin(each, "dynamic_security") && each.options.contains("config_file");
+  };
+  if (!has_file(plugin)) return nullptr;
+  const MosquittoSetting& file = plugin.options.at("config_file");
+  return std::ranges::find_if(conf.plugins, has_file)->options.at("config_file").is(file.value)
+             ? &file
+             : nullptr;
+}
+
 bool IsImported(const MosquittoPlugin& plugin) {
   return FileOf(plugin, "password_file") != nullptr || FileOf(plugin, "acl_file") != nullptr;
 }
@@ -62,20 +75,36 @@ MosquittoAccess AccessOf(const MosquittoConf& conf, const MosquittoListener& lis
                          MosquittoResult* result) {
   const MosquittoSettings& security = conf.SecurityOf(listener);
   MosquittoAccess access{security.Find("password_file"), security.Find("acl_file")};
+  bool first = true;  // no earlier plugin judges clients
   for (const MosquittoPlugin& plugin : conf.plugins) {
     if (!Applies(plugin, conf, listener)) continue;
+    // An earlier plugin may have denied what dynamic security allows.
+    const MosquittoSetting* const dynsec = DynsecFileOf(plugin, conf);
+    if (dynsec != nullptr && first &&
+        (Names(listener.settings, plugin) || Names(conf.node, plugin))) {
+      access.dynsec = dynsec;
+      continue;
+    }
+    first = first && !IsImported(plugin) && !IsForeignGuard(plugin);
     SetFile(FileOf(plugin, "password_file"), &access.passwords, result);
     SetFile(FileOf(plugin, "acl_file"), &access.rules, result);
     access.foreign_plugin |= IsForeignGuard(plugin);
   }
+  if (access.foreign_plugin) access.dynsec = nullptr;
   return access;
 }
 
 void NotePlugins(const MosquittoConf& conf, MosquittoResult* result) {
   for (const MosquittoPlugin& plugin : conf.plugins) {
-    if (IsPlugin(plugin, "dynamic_security")) {
+    if (DynsecFileOf(plugin, conf) != nullptr && result->keys.contains(kInitialUsersKey)) {
+      result->Differs(plugin.place,
+                      "its users and roles become built-in users at the first start, and are kept "
+                      "in data_dir; after that, change them with `skeinmqctl users` and `roles`");
+    } else if (IsPlugin(plugin, "dynamic_security")) {
       result->Missing(plugin.place,
-                      Concat(kNoDynamicSecurity, "; until then its clients are refused"));
+                      Concat("only one config_file is converted, and only if no other plugin "
+                             "guards its listeners; ",
+                             kNoDynamicSecurity, "; until then its clients are refused"));
     } else if (!IsImported(plugin)) {
       result->Missing(plugin.place,
                       "there are no plugins, and what it may have guarded is closed; see "

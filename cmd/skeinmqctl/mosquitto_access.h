@@ -8,18 +8,22 @@
 
 namespace skein::ctl {
 
+inline constexpr char kInitialUsersKey[] = "initial_users_file";
+
 // The pointers point into the MosquittoConf.
 struct MosquittoAccess {
   const MosquittoSetting* passwords = nullptr;  // the setting that names the password file
   const MosquittoSetting* rules = nullptr;      // the setting that names the ACL file
   bool foreign_plugin = false;                  // a plugin that is not imported judges clients
+  const MosquittoSetting* dynsec = nullptr;     // the setting that names dynamic-security.json
 };
 
 // Two different files of one kind are an error in `result`.
 MosquittoAccess AccessOf(const MosquittoConf& conf, const MosquittoListener& listener,
                          MosquittoResult* result);
 
-// Notes each plugin that is not imported.
+// Notes each plugin that is not imported, or not with all its functions. Call it after the
+// listeners are imported.
 void NotePlugins(const MosquittoConf& conf, MosquittoResult* result);
 
 }  // namespace skein::ctl

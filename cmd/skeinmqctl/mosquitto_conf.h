@@ -56,9 +56,8 @@ struct MosquittoPlugin {
 };
 
 inline constexpr std::string_view kNoDynamicSecurity =
-    "the users and roles of the dynamic security plugin are imported into a running node: give its "
-    "listeners an authenticator of type builtin, and run `skeinmqctl users import` on the JSON "
-    "file";
+    "to import a file of the dynamic security plugin by itself, give its listeners an "
+    "authenticator of type builtin, and run `skeinmqctl users import` on the file";
 
 struct MosquittoConf {
   // Where its allow_anonymous, password_file and acl_file are.

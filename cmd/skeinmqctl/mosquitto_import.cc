@@ -90,8 +90,8 @@ MosquittoImport ImportMosquitto(const SourceFile& file, const ReadFolder& read_f
     for (const MosquittoSetting& setting : listener.settings.all())
       Carry(setting, &result);
   }
-  NotePlugins(conf, &result);
   const ImportedListeners imported = ImportListeners(conf, &result);
+  NotePlugins(conf, &result);
   const std::vector<YamlRecord> bridges = ImportBridges(conf, host, &result);
 
   MosquittoImport import;

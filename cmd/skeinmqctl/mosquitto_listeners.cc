@@ -118,6 +118,14 @@ class ListenerImport {
       result_.Missing(*interface, "the listener is on 127.0.0.1 until you name an address of it");
       return "127.0.0.1";
     }
+    if (host == "lo" || host == "lo0") {
+      result_.Differs(listener.place, Concat("the interface ", host, " becomes 127.0.0.1"));
+      return "127.0.0.1";
+    }
+    if (!host.empty() && host != "localhost" && host.find_first_of(".:") == host.npos)
+      result_.Differs(listener.place, Concat("'", host,
+                                             "' is taken as a host name; if it is a network "
+                                             "interface, put its address into the listener's url"));
     if (!host.empty()) return host.find(':') == host.npos ? host : Concat("[", host, "]");
     const std::string_view domain = listener.settings.Value("socket_domain");
     if (domain == "ipv6") return "[::]";
@@ -212,13 +220,14 @@ class ListenerImport {
 
   void SetAccess(const MosquittoListener& listener, YamlRecord* record) {
     const MosquittoSettings& settings = listener.settings;
-    const MosquittoAccess& access = access_.emplace_back(UsableAccess(listener));
+    MosquittoAccess& access = access_.emplace_back(UsableAccess(listener));
     RequireClientId(listener);
     if (conf_.node.Find("clientid_prefixes") != nullptr)
       return SetText("allow_anonymous", "false", record);
     const MosquittoSetting* anonymous = settings.Find("listener_allow_anonymous");
     if (anonymous == nullptr) anonymous = conf_.SecurityOf(listener).Find("allow_anonymous");
     bool allowed = anonymous == nullptr ? conf_.local_only : anonymous->is("true");
+    if (access.dynsec != nullptr) return SetDynsecAccess(settings, allowed, &access, record);
     std::string who;
     if (HasTls(settings) && settings.IsTrue("use_identity_as_username")) {
       who = Certificates("certificates", "cn");
@@ -252,6 +261,39 @@ class ListenerImport {
     if (!who.empty()) SetList("authentication", {who}, record);
   }
 
+  // mosquitto asks the plugin first, and then the password file and the ACL file.
+  void SetDynsecAccess(const MosquittoSettings& settings, bool anonymous, MosquittoAccess* access,
+                       YamlRecord* record) {
+    result_.keys[kInitialUsersKey] = access->dynsec->value;
+    result_.keys.emplace("data_dir", "/var/lib/skeinmq");
+    const bool by_name = settings.IsTrue("use_identity_as_username");
+    std::vector<std::string> chain;
+    if (HasTls(settings) && (by_name || settings.IsTrue("use_subject_as_username"))) {
+      chain = {Authenticator(by_name ? "registered-certificates" : "registered-subjects",
+                             {{"type", {"certificate"}},
+                              {"from", {by_name ? "cn" : "subject"}},
+                              {"registered", {"true"}}})};
+      anonymous = false;
+    } else if (access->passwords != nullptr) {
+      chain = {Authenticator("dynamic-security-first",
+                             {{"type", {"builtin"}}, {"unknown_user", {"ignore"}}}),
+               PasswordFile(access->passwords->value)};
+    } else {
+      chain = {Authenticator("dynamic-security", {{"type", {"builtin"}}})};
+    }
+    if (access->rules != nullptr) {
+      result_.Differs(
+          *access->rules,
+          "beside dynamic security, this file applies only to the users of the password_file; add "
+          "its grants to the roles of the other users; anonymous clients are refused");
+    }
+    anonymous =
+        anonymous && access->rules == nullptr && !settings.IsTrue("use_username_as_clientid");
+    if (anonymous) access->rules = access->dynsec;  // which has the rules of anonymous clients
+    SetText("allow_anonymous", anonymous ? "true" : "false", record);
+    SetList("authentication", std::move(chain), record);
+  }
+
   // A plugin may have denied what the rules allow.
   MosquittoAccess UsableAccess(const MosquittoListener& listener) {
     MosquittoAccess access = AccessOf(conf_, listener, &result_);
@@ -273,15 +315,15 @@ class ListenerImport {
       result_.Differs(*allow, "security.require_client_id holds on all listeners");
   }
 
-  std::string Certificates(const std::string& name, std::string_view from) {
-    if (names_.emplace(name, name).second) {
-      YamlRecord record;
-      SetText("name", name, &record);
-      SetText("type", "certificate", &record);
-      SetText("from", from, &record);
-      imported_.authentication.push_back(std::move(record));
-    }
+  // Adds the authenticator unless one has that name. Returns the name.
+  std::string Authenticator(const std::string& name, YamlRecord fields) {
+    fields.insert(fields.begin(), YamlField{"name", {name}});
+    if (names_.emplace(name, name).second) imported_.authentication.push_back(std::move(fields));
     return name;
+  }
+
+  std::string Certificates(const std::string& name, const std::string& from) {
+    return Authenticator(name, {{"type", {"certificate"}}, {"from", {from}}});
   }
 
   std::string PasswordFile(const std::string& file) {
@@ -306,7 +348,7 @@ class ListenerImport {
       return file_of(each) == file_of(access_.front());
     });
     const bool open = std::any_of(access_.begin(), access_.end(), [](const auto& each) {
-      return each.rules == nullptr && !each.foreign_plugin;
+      return each.rules == nullptr && !each.foreign_plugin && each.dynsec == nullptr;
     });
     if (open && !imported_.authentication.empty())
       result_.keys["authorization.allow_without_rules"] = "true";
@@ -315,8 +357,8 @@ class ListenerImport {
         result_.keys["authorization.file"] = file_of(access_[i]);
       } else if (access_[i].rules != nullptr) {
         SetText("authorization_file", file_of(access_[i]), &imported_.listeners[i]);
-      } else if (access_[i].foreign_plugin && open) {
-        // Its clients must not share the freedom of the others.
+      } else if ((access_[i].foreign_plugin && open) || access_[i].dynsec != nullptr) {
+        // Its clients without rules of their own may do nothing, whatever other listeners allow.
         SetText("authorization_file", kEmptyFile, &imported_.listeners[i]);
       }
     }

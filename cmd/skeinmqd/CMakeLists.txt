@@ -15,7 +15,8 @@ skein_library(config UNIT core
     record_lists.cc
     values.cc
     yaml_reader.cc
-  DEPS absl::strings absl::time skein::auth skein::routing CLI11::CLI11 nlohmann_json::nlohmann_json spdlog::spdlog yaml-cpp
+  DEPS absl::strings absl::time skein::auth skein::routing skein::user_import CLI11::CLI11 nlohmann_json::nlohmann_json spdlog::spdlog
+    yaml-cpp
   PUBLIC_DEPS absl::flat_hash_map skein::base skein::commit skein::connectors_core Threads::Threads)
 
 skein_library(skeinmqd_run UNIT core
@@ -30,7 +31,7 @@ skein_library(skeinmqd_run UNIT core
     absl::time skein::admin skein::admin_dashboard skein::auth skein::cluster_coordinator skein::cluster_link skein::cluster_table
     skein::cluster_version
     skein::config skein::connectors skein::metrics skein::net skein::shard skein::storage_memory skein::storage_rocksdb
-    skein::users)
+    skein::user_import skein::users)
 
 add_executable(skeinmqd main.cc)
 target_link_libraries(skeinmqd PRIVATE skein_flags skein::skeinmqd_run)

@@ -26,6 +26,7 @@ enum class Durability : uint8_t {
   kMemory,  // at once: survives a clean stop only
 };
 
+enum class AclFormat : uint8_t { kMosquitto, kVerneMq };
 enum class LogFormat : uint8_t { kText, kJson };
 
 // Who may read /metrics.
@@ -275,6 +276,9 @@ struct Config {
   std::vector<Authenticator> authentication;
   // Empty: no rules.
   std::string authorization_file;
+  AclFormat acl_format = AclFormat::kMosquitto;
+  // The built-in users that a new cluster starts with. Empty: none.
+  std::string initial_users_file;
   // What clients may do where there are authenticators but no rules.
   bool allow_without_rules = false;
   // A proven user name must be the client id.

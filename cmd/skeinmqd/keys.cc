@@ -16,11 +16,11 @@ constexpr uint64_t kMiB = 1 << 20;
 constexpr uint64_t kGiB = 1 << 30;
 constexpr uint64_t kTiB = uint64_t{1} << 40;
 constexpr uint64_t kMany = 1'000'000'000'000;
-// The largest packet the format can express: a remaining length of 268,435,455 and five bytes of
-// header.
+// The largest packet that MQTT can express: a remaining length of 268,435,455 and a 5-byte header.
 constexpr uint64_t kLargestPacket = 268'435'460;
 
 constexpr std::string_view kLevels[] = {"trace", "debug", "info", "warn", "error"};
+constexpr std::string_view kAclFormats[] = {"mosquitto", "vernemq"};
 constexpr std::string_view kFormats[] = {"text", "json"};
 constexpr std::string_view kDurabilities[] = {"fsync", "os", "memory"};
 constexpr std::string_view kMetricsAccess[] = {"open", "token", "off"};
@@ -258,6 +258,9 @@ constexpr Field kKeys[] = {
         "authorization.file", kPath,
         "File with access rules. Without it, and without authentication, everything is allowed.")
         .Reloads(),
+    Word<&Config::acl_format>("authorization.acl_format", kAclFormats,
+                              "The broker whose meaning a rule file has, unless it is YAML.")
+        .Reloads(),
     Flag<&Config::allow_without_rules>(
         "authorization.allow_without_rules",
         "Whether clients may do everything when authentication is configured and there is no file "
@@ -270,6 +273,8 @@ constexpr Field kKeys[] = {
             "Bounds of the queues of some users or clients, see below. The first rule that matches "
             "a session applies.")
         .Reloads(),
+    Text<&Config::initial_users_file>("initial_users_file", kPath,
+                                      "Built-in users that a new cluster imports once."),
     Flag<&Config::require_client_id>(
         "security.require_client_id",
         "A client with an empty client id is not given one, but CONNACK 0x85.")

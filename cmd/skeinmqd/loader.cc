@@ -330,6 +330,9 @@ void CheckAdmin(const Config& config, Problems* problems) {
 }
 
 void CheckAuthorization(const Config& config, Problems* problems) {
+  if (!config.initial_users_file.empty() &&
+      std::ranges::none_of(config.authentication, &Authenticator::uses_builtin_users))
+    problems->errors.push_back("initial_users_file: needs an authenticator of type builtin");
   const bool own_rules =
       std::none_of(config.listeners.begin(), config.listeners.end(),
                    [](const Listener& listener) { return listener.authorization_file.empty(); });

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "broker/base/check.h"
+#include "broker/users/import/read.h"
 
 namespace skein::config {
 namespace {
@@ -19,14 +20,26 @@ auth::RulesPtr RulesThatAllowEverything() {
   return rules;
 }
 
+// mosquitto keeps rules in an acl_file, or in the JSON of its dynamic security plugin.
+absl::StatusOr<auth::RulesPtr> ParseAnyMosquittoRules(const std::string& file,
+                                                      std::string_view bytes, Remarks* remarks) {
+  const std::string text = DecodeText(file, std::string(bytes)).value_or("");
+  const size_t first = text.find_first_not_of(" \t\n");
+  if (first != text.npos && text[first] == '{' && text.find("\"roles\"") != text.npos)
+    return users::AnonymousRulesOfDynsec({file, text});
+  return auth::ParseMosquittoRules(file, bytes, remarks);
+}
+
 }  // namespace
 
 NodeRules LoadNodeRules(const Config& config, const RuleFiles& previous, Remarks* remarks) {
   NodeRules loaded;
   const auth::RulesPtr nothing = std::make_shared<auth::AccessRules>(false);
+  const auth::AclParser parse_acl =
+      config.acl_format == AclFormat::kVerneMq ? &auth::ParseVerneMqRules : &ParseAnyMosquittoRules;
   const auto rules_of = [&](const std::string& file) {
     if (loaded.files.contains(file)) return loaded.files.at(file);
-    const absl::StatusOr<auth::RulesPtr> read = auth::LoadRules(file, remarks);
+    const absl::StatusOr<auth::RulesPtr> read = auth::LoadRules(file, remarks, parse_acl);
     if (!read.ok()) loaded.mistakes.push_back(read.status());
     return loaded.files[file] =
                read.value_or(previous.contains(file) ? previous.at(file) : nothing);

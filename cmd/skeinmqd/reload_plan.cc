@@ -84,6 +84,7 @@ void PlanListeners(const Config& running, const Config& next, ReloadPlan* plan) 
   // The old listeners keep their rules: running without rules may be meant for the new ones only.
   if (next.authorization_file.empty()) {
     plan->config.authorization_file = running.authorization_file;
+    plan->config.acl_format = running.acl_format;
     plan->config.allow_without_rules = running.allow_without_rules && next.allow_without_rules;
   }
 }

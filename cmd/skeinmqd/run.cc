@@ -19,6 +19,7 @@
 #include "broker/net/file_limit.h"
 #include "broker/net/socket.h"
 #include "broker/node/broker.h"
+#include "broker/users/import/initial_users.h"
 #include "cluster/coordinator/user_secrets.h"
 #include "cmd/commit.h"
 #include "cmd/skeinmqd/admin_door.h"
@@ -150,6 +151,8 @@ int Check(const Options& options) {
   absl::Status status = security.Load(options.config);
   skein::config::Tell("warning", security.remarks().warnings, std::cerr);
   skein::config::Tell("note", security.remarks().notes, std::cerr);
+  if (const std::string& file = options.config.initial_users_file; !file.empty())
+    skein::config::Tell("warning", skein::users::ReadInitialUsers(file).errors(), std::cerr);
   status.Update(skein::CheckAdminFiles(options.config));
   status.Update(skein::ClusterCertificates::Check(options.config));
   status.Update(
@@ -172,6 +175,7 @@ class Node {
         log_(*log),
         reloader_(options, log),
         security_(options.config, &catalog_, log),
+        initial_users_(options.config.initial_users_file, security_.users(), log),
         connectors_(log),
         admin_(options.config, &connectors_, security_.users(), log),
         versions_(VersionOptions(options.config, &stores_, log)),
@@ -212,6 +216,7 @@ class Node {
   std::unique_ptr<skein::cluster::UserSecrets> user_secrets_;  // null: no user has a Secret
   skein::catalog::Catalog catalog_;
   skein::Security security_;
+  skein::users::InitialUsers initial_users_;
   std::vector<skein::PreparedConnector> prepared_;  // until the broker runs
   skein::ConnectorSet connectors_;
   skein::AdminDoor admin_;
@@ -337,6 +342,7 @@ Node::Exit Node::Serve() {
                 [this](const auto& message) { return admin_.messages().Keep(message); }});
   security_.users()->OnChange([this] { broker_->RecheckUsers(); });
   broker_->RecheckUsers();
+  initial_users_.Start();
   connectors_.SetBroker(broker_.get());
   connectors_.Apply(std::move(prepared_));
   ShowExpiries();
@@ -376,6 +382,7 @@ int Node::WaitForStop() {
     const bool asked = signal_number == SIGHUP;
     if (signal_number > 0 && !asked) return signal_number;
     security_.Tick();
+    initial_users_.Tick();
     sys.Tick();
     admin_.node().Tick();
     versions_.Tick();

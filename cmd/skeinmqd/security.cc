@@ -84,6 +84,17 @@ void WarnOfRules(const config::Config& config, const std::string& file,
                         ": %c allows by the client id, and a user can connect with another "
                         "device's; use %u, or set security.user_name_is_client_id: true");
   }
+  const bool admits_anonymous = absl::c_any_of(config.listeners, [&](const config::Listener& each) {
+    const std::string& own = each.authorization_file;
+    return each.allow_anonymous && (own.empty() ? config.authorization_file : own) == file;
+  });
+  if (!summary.anonymous_topic.empty() && (!admits_anonymous || file.ends_with("vmq.acl"))) {
+    warnings->push_back(
+        absl::StrCat(summary.anonymous_topic,
+                     ": 'topic' lines before the first 'user' are for anonymous clients only",
+                     admits_anonymous ? "" : ", and no listener with these rules admits any",
+                     "; for a file of VerneMQ, set authorization.acl_format: vernemq"));
+  }
   if (config.presence_events && rules.default_allow() && !summary.names_events) {
     warnings->push_back(file +
                         ": 'default: allow' does not reach $events; add a rule for the clients "

@@ -90,6 +90,7 @@ def fleet(reader):
 def test_the_example_fleet_is_listed_extended_exported_and_banned(fleet):
     fleet.second.paste("until skeinmqctl clients list --offline | grep -c backend-1; do sleep 0.1; done\n", PATIENCE)
     fleet.follow((DOCS / "admin-api.md").read_text().split("\n## ")[0])
+    fleet.follow(chapter(DOCS / "users.md", "Rotate passwords"))
     fleet.follow(chapter(DOCS / "users.md", "API"))
     fleet.second.wait(r'"password": ?"\w+"', PATIENCE)
     fleet.follow(chapter(DOCS / "users.md", "Import"))

@@ -83,7 +83,7 @@ FILES = {
     "a deep list": (DEEP, "line 1 is nested more than 32 levels"),
     "deep dynsec": ('{"clients":\n' + DEEP + "}", "line 2 is nested more than 32 levels"),
     "a repeated key": ('{"name":"a","password":"x","disabled":true,"disabled":false}\n', "stdin:1: the line has the key 'disabled' twice"),
-    "a column that may lock": ("name,password,locked\na,x,true\n", "the column 'locked' is unknown"),
+    "a column that may lock": ("name,password,expired\na,x,true\n", "the column 'expired' is unknown"),
     "a misspelt column": ("name,password,rols\na,x,sensor\n", "the column 'rols' is unknown"),
 }
 

@@ -4,6 +4,7 @@
 // that becomes the order of a user's roles, with the defaults as the last one.
 #include <algorithm>
 #include <map>
+#include <memory>
 #include <nlohmann/json.hpp>
 #include <set>
 #include <string>
@@ -87,8 +88,7 @@ class PluginRole {
         line_(line),
         placeholders_(placeholders),
         import_(*import),
-        role_{TextMember(json, "rolename"), {}, NoteOf(json)},
-        wildcards_(MemberOf(json, "allowwildcardsubs") != false) {}
+        role_{TextMember(json, "rolename"), {}, NoteOf(json)} {}
 
   Role Read() {
     std::vector<const PluginJson*> acls;
@@ -99,12 +99,10 @@ class PluginRole {
       return std::pair(TypeOf(*a) == "subscribeliteral", PriorityOf(*a, 0)) >
              std::pair(TypeOf(*b) == "subscribeliteral", PriorityOf(*b, 0));
     });
+    if (MemberOf(json_, "allowwildcardsubs") == false)
+      role_.rules.emplace_back(RuleOf(false, kAnySubscribe)).wildcards_only = true;
     for (const PluginJson* const acl : acls)
       ReadAcl(*acl);
-    if (!wildcards_) {
-      role_.rules.push_back(RuleOf(false, auth::kSubscribe));
-      Note("allowwildcardsubs is false, so subscriptions that it does not name are denied");
-    }
     return std::move(role_);
   }
 
@@ -149,7 +147,6 @@ class PluginRole {
 
   // The plugin matches "$share/group/filter" as a whole; here the filter inside is judged.
   void ReadSubscribe(bool allow, const std::string& topic, bool literal) {
-    if (allow && !wildcards_ && topic.find_first_of("+#") != topic.npos) return;
     if (topic.starts_with("$share/")) return ReadShared(allow, topic, literal);
     const bool all = !literal && (topic == "#" || topic == "+/#");
     if (all && allow) return role_.rules.push_back(RuleOf(true, kAnySubscribe, {"#", "$SYS/#"}));
@@ -178,7 +175,6 @@ class PluginRole {
   const Placeholders placeholders_;
   Import& import_;
   Role role_;
-  const bool wildcards_;
 };
 
 Role DefaultsOf(const PluginJson& root) {
@@ -189,6 +185,22 @@ Role DefaultsOf(const PluginJson& root) {
     role.rules.push_back(RuleOf(true, kAnySubscribe, {"#", "$SYS/#"}));
   if (!IsTrue(access, "publishClientReceive")) role.rules.push_back(RuleOf(false, auth::kReceive));
   return role;
+}
+
+void ReadPluginRoles(std::string_view text, const PluginJson& root, Import* import) {
+  const PluginJson& clients = MemberOf(root, "clients");
+  // Version 2.1 began to replace %u and %c, and to write these fields.
+  const auto is_new = [](const PluginJson& client) { return client.contains("encoded_password"); };
+  const bool replaces =
+      root.contains("changeIndex") || std::any_of(clients.begin(), clients.end(), is_new);
+  const Placeholders placeholders = replaces ? Placeholders{"%u", "%c"} : Placeholders{};
+  const RowLines role_lines(text, "roles");
+  size_t index = 0;
+  for (const PluginJson& role : MemberOf(root, "roles")) {
+    const size_t line = role_lines[index++];
+    import->AddRole(line, PluginRole(role, line, placeholders, import).Read());
+  }
+  import->AddRole(0, DefaultsOf(root));
 }
 
 class PluginUsers {
@@ -218,8 +230,10 @@ class PluginUsers {
     std::string hash = TextMember(client, "encoded_password");
     if (hash.empty() && client.contains("password")) {
       const PluginJson& iterations = MemberOf(client, "iterations");
-      hash = absl::StrCat("$7$", iterations.is_number_unsigned() ? iterations.get<uint64_t>() : 0,
-                          "$", TextMember(client, "salt"), "$", TextMember(client, "password"));
+      if (!iterations.is_number_unsigned())
+        return import_.Refuse(line, "iterations: allowed: a whole number, without quotes");
+      hash = absl::StrCat("$7$", iterations.get<uint64_t>(), "$", TextMember(client, "salt"), "$",
+                          TextMember(client, "password"));
     }
     if (std::optional<auth::PasswordHash> parsed = auth::PasswordHash::Parse(hash)) {
       user.passwords.push_back(*std::move(parsed));
@@ -278,29 +292,47 @@ void ReadDynsec(std::string_view text, Import* import) {
   const PluginJson& clients = MemberOf(root, "clients");
   if (!clients.is_array())
     return import->Refuse(0, "it has no list 'clients', as dynamic-security.json has");
-  // Version 2.1 began to replace %u and %c, and to write these fields.
-  const auto is_new = [](const PluginJson& client) { return client.contains("encoded_password"); };
-  const bool replaces =
-      root.contains("changeIndex") || std::any_of(clients.begin(), clients.end(), is_new);
-  const Placeholders placeholders = replaces ? Placeholders{"%u", "%c"} : Placeholders{};
-  const RowLines role_lines(text, "roles");
-  size_t index = 0;
-  for (const PluginJson& role : MemberOf(root, "roles")) {
-    const size_t line = role_lines[index++];
-    import->AddRole(line, PluginRole(role, line, placeholders, import).Read());
-  }
-  import->AddRole(0, DefaultsOf(root));
+  ReadPluginRoles(text, root, import);
   PluginUsers reader(root, import);
   const RowLines client_lines(text, "clients");
   for (size_t i = 0; i < clients.size(); ++i)
     reader.Read(clients[i], client_lines[i]);
   if (const std::string group = TextMember(root, "anonymousGroup"); !group.empty()) {
     import->Note(0, "the anonymous group " + auth::Quoted(group) +
-                        " is left out; give anonymous clients their rules in authorization.file");
+                        " becomes no user; it applies on listeners that have this file as their "
+                        "authorization_file");
   }
   import->Note(0,
                "topics that begin with $ are granted only by a rule that names them, and denied by "
                "any wildcard that denies; a grant to subscribe to # includes $SYS/#");
+}
+
+absl::StatusOr<auth::RulesPtr> AnonymousRulesOfDynsec(const SourceFile& file) {
+  const absl::StatusOr<PluginJson> root = ReadJson(file.text);
+  if (!root.ok())
+    return absl::InvalidArgumentError(absl::StrCat(file.name, ": ", root.status().message()));
+  Import import(file.name, {});
+  ReadPluginRoles(file.text, *root, &import);
+  if (import.error_count() > 0) return absl::InvalidArgumentError(import.errors().front());
+  const std::string anonymous = TextMember(*root, "anonymousGroup");
+  std::vector<std::string> names;
+  for (const PluginJson& group : MemberOf(*root, "groups")) {
+    if (!anonymous.empty() && TextMember(group, "groupname") == anonymous)
+      names = RoleNamesOf(group);
+  }
+  names.emplace_back(kDefaultsRole);
+  auto rules = std::make_shared<auth::AccessRules>(false);
+  rules->set_foreign();
+  std::set<std::string> seen;
+  for (const std::string& name : names) {
+    if (!import.roles().contains(name) || !seen.insert(name).second) continue;
+    for (auth::Rule rule : import.roles().at(name).rules) {
+      rule.anonymous_only = true;
+      rule.source = absl::StrCat(file.name, ", role ", name);
+      if (absl::Status added = rules->Add(rule); !added.ok()) return added;
+    }
+  }
+  return auth::RulesPtr(std::move(rules));
 }
 
 }  // namespace skein::users

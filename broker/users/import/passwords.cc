@@ -53,20 +53,6 @@ bool NamesHashScheme(const std::string& text) {
                              [&](std::string_view scheme) { return lower.starts_with(scheme); });
 }
 
-// True if the text is hexadecimal or padded base64, and has the size of a digest.
-bool HasFormOfDigest(std::string_view text) {
-  for (const std::string_view prefix : {"0x", "*", "md5"}) {
-    if (text.starts_with(prefix)) text.remove_prefix(prefix.size());
-  }
-  size_t bytes = 0;
-  if (text.size() % 2 == 0 && std::ranges::all_of(text, absl::ascii_isxdigit)) {
-    bytes = text.size() / 2;
-  } else if (text.ends_with('=')) {
-    bytes = StrictBase64(text).value_or("").size();
-  }
-  return std::ranges::count(kDigestSizes, bytes) > 0;
-}
-
 std::string ReadStoredHash(const std::string& text, const std::string& salt,
                            const ImportSettings& settings, User* user) {
   const bool whole = text.starts_with('$') || NamesHashScheme(text);
@@ -94,6 +80,19 @@ std::string FlawOfClearPassword(const std::string& text, const std::string& salt
 }
 
 }  // namespace
+
+bool HasFormOfDigest(std::string_view text) {
+  for (const std::string_view prefix : {"0x", "*", "md5"}) {
+    if (text.starts_with(prefix)) text.remove_prefix(prefix.size());
+  }
+  size_t bytes = 0;
+  if (text.size() % 2 == 0 && std::ranges::all_of(text, absl::ascii_isxdigit)) {
+    bytes = text.size() / 2;
+  } else if (text.ends_with('=')) {
+    bytes = StrictBase64(text).value_or("").size();
+  }
+  return std::ranges::count(kDigestSizes, bytes) > 0;
+}
 
 std::string FlawOfHashSettings(const ImportSettings& settings) {
   const std::string& hash = settings.hash;

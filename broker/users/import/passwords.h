@@ -7,11 +7,15 @@
 #pragma once
 
 #include <string>
+#include <string_view>
 
 #include "broker/users/import/columns.h"
 #include "broker/users/import/import.h"
 
 namespace skein::users {
+
+// True if the text is hexadecimal or padded base64, and has the size of a digest.
+bool HasFormOfDigest(std::string_view text);
 
 // Returns what the settings lack to describe a hash algorithm.
 std::string FlawOfHashSettings(const ImportSettings& settings);

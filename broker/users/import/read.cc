@@ -95,7 +95,7 @@ ImportFormat FormatOf(std::string_view text, const ImportSettings& settings) {
   if (settings.format.has_value()) return *settings.format;
   if (IsForTables(settings)) return ImportFormat::kEmqx;
   std::string_view first;
-  while ((first.empty() || first.starts_with('#')) && !text.empty())
+  while ((first.empty() || first.starts_with('#') || first.starts_with("//")) && !text.empty())
     first = WithoutBlanks(TakeLine(&text));
   if (first.starts_with('{')) {
     const absl::StatusOr<nlohmann::json> json = ReadJson(first, kLineJson);
@@ -116,6 +116,8 @@ Import ReadUsers(const SourceFile& file, const ImportSettings& settings) {
   const ImportFormat format = FormatOf(file.text, settings);
   if (const std::string flaw = FlawOfHashSettings(settings); !flaw.empty()) {
     import.Refuse(0, flaw);
+  } else if (file.text.starts_with("```")) {
+    import.Refuse(1, "the file has Markdown's fences (```); remove those lines");
   } else if (format != ImportFormat::kEmqx && format != ImportFormat::kCsv &&
              IsForTables(settings)) {
     import.Refuse(0, "--hash and --rules are for --format emqx or csv");

@@ -6,6 +6,7 @@
 
 #include <string_view>
 
+#include "broker/auth/rules_file.h"
 #include "broker/users/import/import.h"
 
 namespace skein::users {
@@ -14,6 +15,8 @@ Import ReadUsers(const SourceFile& file, const ImportSettings& settings);
 
 // mosquitto's dynamic-security.json.
 void ReadDynsec(std::string_view text, Import* import);
+// What that file allows to anonymous clients: the roles of its anonymous group, then its defaults.
+absl::StatusOr<auth::RulesPtr> AnonymousRulesOfDynsec(const SourceFile& file);
 // CSV with a header, or JSON objects with the same names. Also reads EMQX's tables of
 // users.
 void ReadTable(std::string_view text, Import* import);

@@ -166,14 +166,22 @@ class TableReader {
     }
     if (best.has_value()) return CheckHeader(header) ? best : std::nullopt;
     if (settings_.passwords != ImportSettings::Passwords::kInFile) return ReadWithoutHeader(text);
-    import_.Refuse(1, absl::StrCat("there is no header with a column 'name'; known columns: ",
-                                   kKnownColumns, "; for another kind of file give --format"));
+    import_.Refuse(
+        1, absl::StrCat(
+               "there is no header with a column 'name'; known columns: ", kKnownColumns,
+               "; separators: comma, semicolon, tab or |; for another kind of file give --format"));
     return std::nullopt;
   }
 
   bool CheckHeader(const CsvReader::Row& header) {
     titles_ = header.cells;
     if (header.flaw != nullptr) return import_.Refuse(header.line, header.flaw), false;
+    const auto in_single_quotes = [](const std::string& title) { return title.starts_with('\''); };
+    if (std::ranges::any_of(titles_, in_single_quotes)) {
+      import_.Refuse(header.line,
+                     "the cells have single quotes; export the table as CSV, with double quotes");
+      return false;
+    }
     for (size_t i = 0; i < columns_.size(); ++i) {
       const std::string title = auth::Quoted(titles_[i]);
       if (columns_[i] != kNoColumn && std::ranges::count(columns_, columns_[i]) > 1) {
@@ -248,6 +256,11 @@ class TableReader {
     std::string flaw = FlawOfUnusedCells(row);
     if (flaw.empty()) flaw = ReadPassword(row, Has(kHashColumn), settings_, &user, &password);
     if (!flaw.empty()) return import_.Refuse(line, flaw);
+    if (settings_.hash != "plain" && HasFormOfDigest(password) &&
+        !std::exchange(noted_digest_, true))
+      import_.Note(line,
+                   "the password looks like a hash, but --device-secrets says that it is in the "
+                   "clear; if it is a hash, give --hash");
     bool enabled = false;
     bool locked = false;
     for (const auto& [column, flag] :
@@ -276,6 +289,7 @@ class TableReader {
   std::vector<std::string> titles_;
   std::vector<TableColumn> columns_;  // by the place in a row
   std::set<std::string> left_out_;    // titles that have been reported
+  bool noted_digest_ = false;
 };
 
 }  // namespace

@@ -248,6 +248,20 @@ TEST(MosquittoImportTest, AnOpenListenerDoesNotOpenAGuardedOne) {
   EXPECT_TRUE(!prefixed.allow_anonymous && prefixed.authentication.empty());
 }
 
+TEST(MosquittoImportTest, DynamicSecurityGuardsOnlyTheListenersOfItsFile) {
+  const std::string plugin = "plugin /mosquitto_dynamic_security.so\nplugin_opt_config_file ";
+  const config::Config config = Loaded(
+      "per_listener_settings true\nlistener 1 ::1\ncertfile /c\nkeyfile /k\ncafile /a\n"
+      "require_certificate true\nuse_identity_as_username true\n" +
+      plugin + "/one\nlistener 2 ::1\nallow_anonymous true\n" + plugin + "/two\nlistener 3 ::1\n" +
+      plugin + "/one\nplugin /other.so\n");
+  EXPECT_EQ(config.initial_users_file, "/one");
+  ASSERT_EQ(config.authentication.size(), 1u);
+  EXPECT_TRUE(config.authentication[0].registered);
+  for (const config::Listener& closed : {config.listeners.at(1), config.listeners.at(2)})
+    EXPECT_TRUE(!closed.allow_anonymous && closed.authentication.empty());
+}
+
 // What guarded a listener and is not there any more does not leave it open.
 TEST(MosquittoImportTest, ClosedRatherThanOpen) {
   for (const char* plugin : {"auth_plugin /a.so\nauth_opt_x y", "plugin /a.so\nplugin_opt_x y",
