@@ -6,7 +6,7 @@ import { createRequire } from "node:module";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
-import { PATIENCE, startBrowser, Visit } from "./browser.mjs";
+import { startBrowser, until, Visit } from "./browser.mjs";
 
 const { default: mqtt } = createRequire(join(process.env.DASHBOARD_MODULES, "package.json"))("mqtt");
 const TOKEN = "0123456789abcdef0123456789abcdef";
@@ -15,16 +15,6 @@ const USERS_TOKEN = "users-0123456789abcdef0123456789abcdef";
 
 let browser;
 let broker;
-
-async function until(condition, what) {
-  const end = Date.now() + PATIENCE;
-  for (;;) {
-    const value = await condition();
-    if (value) return value;
-    if (Date.now() > end) throw new Error(`not in time: ${what}`);
-    await new Promise((resolve) => setTimeout(resolve, 20));
-  }
-}
 
 class Broker {
   constructor() {
@@ -127,7 +117,7 @@ test("the files are served with their headers, and are not sent twice", async ()
 test("a client comes, is disconnected, and goes; a refused one is in the log", async () => {
   const visit = await signedIn("#/overview");
   const { page } = visit;
-  await visit.text("The node serves clients, nothing is wrong.");
+  await visit.text("The node serves clients.");
   const client = broker.client(0, "pump-7");
   await connected(client);
   await page.locator(".tile", { hasText: "Connections" }).getByText("1", { exact: true }).waitFor();
@@ -141,7 +131,7 @@ test("a client comes, is disconnected, and goes; a refused one is in the log", a
   assert.equal(await reason, 0x98);
   visit.expect(/404/);
   await visit.go("#/clients", "Clients");
-  await visit.text("No client matches.");
+  await visit.text("No session matches.");
   const stranger = broker.client(2, "stranger");
   await new Promise((resolve) => stranger.once("error", resolve));
   stranger.end(true);
@@ -190,7 +180,7 @@ test("explain says what would become of a message, and publishes nothing", async
   const visit = await signedIn("#/explain");
   const { page } = visit;
   await page.getByLabel("Topic", { exact: true }).fill("line/3/alarm");
-  await page.getByLabel("Published by").fill("here");
+  await page.getByLabel("Client id").fill("here");
   await page.getByRole("button", { name: "Explain" }).click();
   await visit.text("here may publish here.");
   await visit.text("1 client would be sent it, 1 would find it in their queue, 0 would not get it.");
@@ -243,8 +233,9 @@ test("an offline device says when it was last seen and why; it is banned, and le
   await visit.text("Session ends");
   await visit.submit("Ban", { Note: "floods" });
   const seen = page.getByRole("region", { name: "Last seen" });
-  await seen.getByText(/^banned/).waitFor();
+  await seen.getByText("It was banned", { exact: true }).waitFor();
   assert.match(await seen.innerText(), /\ds ago[\s\S]*127\.0\.0\.1:\d+[\s\S]*mq-0[\s\S]*devices/);
+  await page.getByRole("button", { name: "Lift ban" }).waitFor();
   await assert.rejects(connected(broker.client(0, "..")));
   await page.getByRole("row", { name: /refused .*banned/i }).waitFor();
   await visit.go("#/bans", "Bans");
@@ -270,9 +261,11 @@ test("live topics come without a WebSocket, and a trace follows one", async () =
   await visit.text("Watching hall/#: no message yet.");
   const publisher = broker.client(0, "gauge");
   await connected(publisher);
-  for (const value of [1, 2, 3]) await publisher.publishAsync("hall/3/<b>", `{"bar": ${value}}`, { qos: 1 });
+  const properties = { contentType: "application/json", userProperties: { unit: "bar" } };
+  for (const value of [1, 2, 3]) await publisher.publishAsync("hall/3/<b>", `{"bar": ${value}}`, { qos: 1, properties });
   await page.getByRole("button", { name: "<b>" }).click();
   await visit.text("The last 3 of 3 messages");
+  assert.match(await page.locator(".detail").innerText(), /from gauge.*application\/json.*unit: bar/s);
   assert.match(await page.getByLabel("Payload", { exact: true }).innerText(), /"bar": 3/);
   await page.getByRole("button", { name: /"bar": 1/ }).click();
   await page.locator("pre", { hasText: '"bar": 1' }).waitFor();
@@ -314,8 +307,12 @@ test("a role and a user are added; the device logs in, is given a new password, 
   await form.getByRole("button", { name: "sensor" }).click();
   await form.getByText("any topic").waitFor({ state: "detached" });
   await form.getByRole("button", { name: "Add", exact: true }).click();
+  await visit.context.grantPermissions(["clipboard-read", "clipboard-write"]);
   const logIn = async () => {
-    const client = broker.client(3, "pump-17", { username: "pump-17", password: await page.locator(".secret").innerText() });
+    await page.getByRole("button", { name: "Copy" }).click();
+    const password = await page.locator(".secret").innerText();
+    await until(async () => (await page.evaluate(() => navigator.clipboard.readText())) === password, "the password is copied");
+    const client = broker.client(3, "pump-17", { username: "pump-17", password });
     await connected(client);
     await page.getByRole("button", { name: "Hide" }).click();
     return { ended: new Promise((resolve) => client.once("close", resolve)) };
@@ -329,6 +326,7 @@ test("a role and a user are added; the device logs in, is given a new password, 
   await visit.submit("Edit", { Note: "by the compressor" }, "Save");
   await visit.text("by the compressor");
   await visit.submit("Rotate password", {}, "Rotate");
+  await visit.text("uses the old password");
   await visit.submit("Finish rotation");
   await first.ended;
   const second = await logIn();
@@ -362,7 +360,7 @@ test("the node says what a token may do: one reads, one manages users only", asy
   const provisioning = await signedIn("", USERS_TOKEN);
   await provisioning.text("built-in users.");
   assert.deepEqual(await provisioning.page.getByRole("navigation").getByRole("link").allInnerTexts(), ["Users", "Roles"]);
-  assert.deepEqual(await provisioning.buttons(), ["Add a user"]);
+  assert.deepEqual(await provisioning.buttons(), ["Import", "Add a user"]);
   await provisioning.close();
 });
 
@@ -384,10 +382,11 @@ test("a connector in trouble, and its dead letters", async () => {
     await page.getByRole("button", { name, exact: true }).click();
     await page.getByRole("dialog").getByRole("button", { name }).click();
   };
-  await order("Skip");
+  await order("Skip failing messages");
   await page.getByRole("button", { name: /^crm\/alarm.*skipped by an operator/ }).click();
   await visit.text("level 3");
-  await order("Drop");
+  await visit.text("crm/#");
+  await order("Drop 1 dead letter");
   await visit.text("There are no dead letters.");
   await order("Pause");
   await page.getByRole("button", { name: "Resume" }).waitFor();

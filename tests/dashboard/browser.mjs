@@ -13,6 +13,16 @@ export const WIDE = { width: 1440, height: 900 };
 export const LAPTOP = { width: 1366, height: 657 }; // what a browser leaves of 1366 by 768
 export const PHONE = { width: 360, height: 780 };
 
+export async function until(condition, what) {
+  const end = Date.now() + PATIENCE;
+  for (;;) {
+    const value = await condition();
+    if (value) return value;
+    if (Date.now() > end) throw new Error(`not in time: ${what}`);
+    await new Promise((resolve) => setTimeout(resolve, 20));
+  }
+}
+
 export async function startBrowser() {
   return chromium.launch({
     executablePath: process.env.CHROMIUM || "/usr/bin/chromium",
@@ -25,13 +35,15 @@ export async function startBrowser() {
 
 // A page and what went wrong in it. `expect(pattern)`: an error that the test provokes.
 export class Visit {
-  static async open(browser, url, { hash = "", viewport = WIDE, scheme = "light", scale = 1 } = {}) {
+  static async open(browser, url, { hash = "", viewport = WIDE, scheme = "light", scale = 1, zone = "UTC" } = {}) {
     const visit = new Visit();
     visit.base = url;
     visit.wrong = [];
     visit.expected = [];
     visit.hosts = [new URL(url).host];
-    visit.context = await browser.newContext({ viewport, colorScheme: scheme, reducedMotion: "reduce", deviceScaleFactor: scale });
+    visit.context = await browser.newContext({
+      viewport, colorScheme: scheme, reducedMotion: "reduce", deviceScaleFactor: scale, timezoneId: zone,
+    });
     visit.page = await visit.context.newPage();
     visit.page.setDefaultTimeout(PATIENCE);
     visit.watch();
@@ -111,6 +123,27 @@ export class Visit {
     const dialog = this.page.getByRole("dialog");
     for (const [label, value] of Object.entries(fields)) await dialog.getByLabel(label).fill(value);
     await dialog.getByRole("button", { name: action, exact: true }).click();
+  }
+
+  // The name and the text of the file that an action downloads.
+  async downloaded(action) {
+    const [file] = await Promise.all([this.page.waitForEvent("download"), action()]);
+    return { name: file.suggestedFilename(), text: readFileSync(await file.path(), "utf8") };
+  }
+
+  // If DASHBOARD_PICTURES names a folder, saves the screen there: on a laptop and a phone, light and dark.
+  async pictures(name) {
+    if (!process.env.DASHBOARD_PICTURES) return;
+    const before = this.page.viewportSize();
+    for (const viewport of [LAPTOP, PHONE]) {
+      await this.page.setViewportSize(viewport);
+      for (const colorScheme of ["dark", "light"]) {
+        await this.page.emulateMedia({ colorScheme });
+        const path = join(process.env.DASHBOARD_PICTURES, `${name}-${viewport.width}-${colorScheme}.png`);
+        await this.page.screenshot({ path, fullPage: true });
+      }
+    }
+    await this.page.setViewportSize(before);
   }
 
   async close() {

@@ -22,6 +22,11 @@ const START = Date.now();
 const base64 = (text) => Buffer.from(text).toString("base64");
 const ago = (seconds) => new Date(Date.now() - seconds * 1000).toISOString();
 
+const DENIED = {
+  kind: "subscribe_denied", text: `The access rules denied its subscription to 'commands/${UUID}/#' (role sensor, rule 2).`, count: 3,
+  since: ago(300), at: ago(20), topic: `commands/${UUID}/#`, rule: "role sensor, rule 2",
+};
+
 function makeClients() {
   const clients = [];
   for (let i = 0; i < 130; i += 1) {
@@ -34,6 +39,8 @@ function makeClients() {
       address: connected ? `10.4.${i % 200}.17:${40000 + i}` : null, connected_at: connected ? ago(120 + i * 61) : null,
       durable: i % 5 !== 0, session_expiry_seconds: i % 5 ? 86400 : 0, keep_alive_seconds: 60,
       subscriptions: 1 + (i % 4), queued_messages: queued, queued_bytes: queued * 210, inflight: i % 3,
+      ...(connected && { messages_in: i * 12_345, messages_out: i * 17, bytes_in: i * 2e6, bytes_out: i * 900, last_packet_at: ago(2) }),
+      problems: i === 1 || i === 10 ? [DENIED] : [],
       last_seen: connected ? null : {
         at: ago(90_090), connected_at: ago(99_000), disconnected_at: ago(90_000), node: NODES[i % 3], listener: "tls://0.0.0.0:8883",
         address: "[2001:db8:85a3:8d3:1319:8a2e:370:7348]:51234", username: "edge", reason: "keep_alive",
@@ -65,6 +72,8 @@ export class Mock {
     this.lost = []; // nodes whose copies are behind
     this.connectors = [];
     this.silent = [];
+    this.held = null; // answers about clients wait for this promise
+    this.published = []; // more live topics, as [topic, payload]
     this.asked = []; // paths, in order
     this.clients = makeClients();
     this.retained = makeRetained();
@@ -95,10 +104,11 @@ export class Mock {
     await new Promise((resolve) => this.server.close(resolve));
   }
 
-  answer(request, response) {
+  async answer(request, response) {
     const url = new URL(request.url, "http://mock");
     this.asked.push(`${request.method} ${url.pathname}`);
     if (url.pathname.startsWith("/dashboard/")) return this.file(url.pathname.slice("/dashboard/".length) || "index.html", response);
+    if (url.pathname.startsWith("/api/v1/clients")) await this.held;
     const [status, body] = this.judge(request, url);
     response.writeHead(status, { "Content-Type": "application/json", "Cache-Control": "no-store" });
     response.end(JSON.stringify(body));
@@ -135,6 +145,7 @@ export class Mock {
       queued_messages: Math.round(420 * wave) + i,
       messages_in_total: Math.round(t * 2100 + 300 * (wave - 1) * 40), messages_out_total: Math.round(t * 6300 + 900 * (wave - 1) * 40),
       bytes_in_total: Math.round(t * 2100 * 190), bytes_out_total: Math.round(t * 6300 * 190), dropped_total: 0,
+      lost_total: 0, lost_by_reason: {}, no_subscriber_total: 12,
       cpu_seconds_total: t * 0.4 + wave, memory_bytes: 6e8 * wave,
       latency: {
         publish_ack: { p50: 0.0011 * wave, p99: 0.0043 * wave * wave },
@@ -224,6 +235,7 @@ export class Mock {
       messages: [{ time: ago(0), qos: 1, retain: false, payload_bytes: payload.length, payload_base64: base64(payload) }],
     });
     const topics = [rowOf("plant/pressure", JSON.stringify({ bar: count, note: "x".repeat(200) })), rowOf(`devices/${UUID}/state`, "on")];
+    topics.push(...this.published.splice(0).map((message) => rowOf(...message)));
     return [200, { topics, last: String(count), evicted: 0, silent_nodes: [] }];
   }
 
@@ -245,8 +257,18 @@ export class Mock {
     return [200, name ? user : { users: [user], next: null, total: 1 }];
   }
 
-  on_roles() {
+  on_problems(path, query) {
+    const clients = this.clients.filter((client) => client.problems.length > 0 && client.client_id.includes(query.get("search") ?? ""));
+    return [200, { clients, total: clients.length, truncated: false, silent_nodes: this.silent }];
+  }
+
+  on_user_rotations() {
+    return [200, { users: [{ name: UUID, uses: "old", old_client_id: UUID, old_login_at: ago(60) }], next: null, silent_nodes: [] }];
+  }
+
+  on_roles([, name]) {
     const role = { rules: [{ allow: ["publish"], topics: ["devices/%u/#"] }], note: "", revision: 3 };
+    if (name) return [200, { ...role, name, users: 1 }];
     return [200, { roles: [{ ...role, name: "sensor", users: 1 }, { ...role, name: "spare", users: 0 }] }];
   }
 
@@ -254,7 +276,7 @@ export class Mock {
     if (path[1] !== undefined) return this.client(path, method);
     const wanted = (name) => query.get(name) ?? "";
     let found = this.clients.filter((client) =>
-      client.client_id.startsWith(wanted("prefix")) &&
+      client.client_id.includes(wanted("search")) &&
       (!wanted("username") || client.username === wanted("username")) &&
       (!wanted("listener") || client.listener === wanted("listener")) &&
       (!wanted("connected") || String(client.connected) === wanted("connected")) &&

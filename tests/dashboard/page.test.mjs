@@ -1,12 +1,13 @@
 // The page against a cluster that does not exist (mock_server.mjs): every screen, and what it does when something is refused.
 import assert from "node:assert/strict";
 import { after, before, beforeEach, test } from "node:test";
-import { LAPTOP, PHONE, startBrowser, Visit } from "./browser.mjs";
+import { LAPTOP, PHONE, startBrowser, until, Visit } from "./browser.mjs";
 import { Mock, UUID } from "./mock_server.mjs";
 
 const SCREENS = [
   ["#/overview", "Overview", "All 3 nodes serve"], ["#/clients", "Clients", "sensor-0001"],
-  ["#/clients/sensor-0003", "sensor-0003", "plant/+/alarm"], ["#/slow", "Slow consumers", "sensor-0008"],
+  ["#/clients/sensor-0003", "sensor-0003", "plant/+/alarm"], ["#/clients/sensor-0001", "sensor-0001", "rule 2"],
+  ["#/problems", "Problems", "rule 2"], ["#/roles/sensor", "Passwords of the role", "uses the old password"],
   ["#/events", "Events", "bad_credentials"],
   ["#/retained", "Retained messages", "6 messages"], ["#/retained?view=tree", "Retained messages", "firmware"],
   ["#/subscriptions", "Subscriptions", "commands"], ["#/live", "Live topics", "pressure"], ["#/bans", "Bans", "192.0.2.0/24"],
@@ -66,9 +67,7 @@ test("at 1366 pixels nothing is cut off", async () => {
   const look = async (hash, title, content) => {
     await visit.go(hash, title);
     await visit.text(content);
-    if (process.env.DASHBOARD_PICTURES) {
-      await visit.page.screenshot({ path: `${process.env.DASHBOARD_PICTURES}/${hash.replace(/\W+/g, "-").slice(1)}.png`, fullPage: true });
-    }
+    await visit.pictures(hash.replace(/\W+/g, "-").slice(1));
     assert.deepEqual(await visit.cutOff(), [], hash);
   };
   for (const screen of SCREENS) await look(...screen);
@@ -84,10 +83,10 @@ test("a role is shown only the buttons and screens that it may use", async () =>
   const screens = [
     // Address, what shows that it is loaded, and the buttons of read, and those that operate and admin have in addition.
     ["#/clients/sensor-0001", "Session ends", [], ["Trace", "Ban", "Disconnect"], ["Delete session"]],
-    ["#/connectors/crm", "Runs on", [], ["Pause", "Skip", "Replay"], ["Drop"]],
+    ["#/connectors/crm", "Runs on", [], ["Pause", "Skip failing messages", "Replay 3 dead letters"], ["Drop 3 dead letters"]],
     ["#/bans", "192.0.2.0/24", [], ["Add a ban", "Lift"], []],
     ["#/live", "firmware", ["Show"], ["Pause", "Publish"], []],
-    ["#/users", "hall 3", [], [], ["Add a user"]],
+    ["#/users", "hall 3", [], [], ["Import", "Add a user"]],
     [`#/users/${UUID}`, "sha512", [], [], ["Edit", "Rotate password", "Disable", "Delete"]],
     ["#/roles", "spare", [], [], ["Add a role", "Edit", "Edit", "Delete"]],
   ];
@@ -100,7 +99,9 @@ test("a role is shown only the buttons and screens that it may use", async () =>
     for (const [hash, content, ...buttons] of screens) {
       await visit.go(hash);
       await visit.text(content);
-      assert.deepEqual((await visit.buttons()).sort(), buttons.slice(0, rank + 1).flat().sort(), `${role} at ${hash}`);
+      const allowed = buttons.slice(0, rank + 1).flat().sort();
+      await until(async () => (await visit.buttons()).length >= allowed.length, `the buttons of ${role} at ${hash}`);
+      assert.deepEqual((await visit.buttons()).sort(), allowed, `${role} at ${hash}`);
     }
     assert.equal(await visit.page.getByRole("navigation").getByRole("link", { name: "Trace" }).count(), rank > 0 ? 1 : 0);
     await visit.go("#/trace", rank > 0 ? "Trace" : "Not allowed");
@@ -176,7 +177,7 @@ test("a node that is silent is named, and the figures say when they are old", as
   await visit.page.getByRole("row", { name: "mq-2 silent no answer" }).waitFor();
   visit.expect(/ERR_CONNECTION_REFUSED|ERR_EMPTY_RESPONSE|ERR_CONNECTION_RESET/);
   await mock.close();
-  await visit.text("The node does not answer. What is shown is old.");
+  await visit.text(/The last refresh failed. This data is \d+s old/);
   await visit.close();
   mock = null;
 });
@@ -188,13 +189,13 @@ test("clients are filtered and paged, and the address keeps the filter", async (
   await page.getByRole("link", { name: "sensor-0050" }).waitFor();
   await page.getByRole("button", { name: "Previous" }).click();
   await page.getByRole("link", { name: "sensor-0001" }).waitFor();
-  await page.getByLabel("Client id begins with").fill("sensor-012");
+  await page.getByLabel("Id, user or address").fill("sensor-012");
   await page.getByLabel("State").selectOption("Offline");
   await page.getByRole("link", { name: "sensor-0122" }).waitFor();
   await page.waitForFunction(() => document.querySelectorAll("tbody tr").length === 2);
   await page.reload();
   await page.getByRole("link", { name: "sensor-0122" }).waitFor();
-  assert.equal(await page.getByLabel("Client id begins with").inputValue(), "sensor-012");
+  assert.equal(await page.getByLabel("Id, user or address").inputValue(), "sensor-012");
   await visit.close();
 });
 
@@ -208,7 +209,7 @@ test("a client of a strange name is shown, disconnected, and gone from the list"
   await visit.text("pump/7 <main> is disconnected.");
   assert.ok(mock.asked.includes("DELETE /api/v1/clients/pump%2F7%20%3Cmain%3E/connection"));
   visit.expect(/404/);
-  await visit.text("There is no session of this client any more.");
+  await visit.text("The cluster has no session and no recent record of this client id.");
   await page.getByRole("link", { name: "All clients" }).click();
   await page.getByRole("link", { name: "sensor-0001" }).waitFor();
   assert.equal(await page.getByRole("link", { name: "pump/7 <main>" }).count(), 0);
@@ -351,5 +352,60 @@ test("the theme follows the system until one is chosen; on a phone the menu open
   await page.getByRole("link", { name: "Events" }).click();
   await visit.title("Events");
   await page.getByLabel("Theme").waitFor({ state: "hidden" }); // choosing a screen closes the menu
+  await visit.close();
+});
+
+test("a screen whose answer is late shows the age of its data", async () => {
+  const visit = await open("#/clients/sensor-0002");
+  await visit.text("Session ends");
+  let release;
+  mock.held = new Promise((resolve) => (release = resolve));
+  await visit.text(/This data is \d+s old/);
+  release();
+  await visit.page.getByText(/This data is/).waitFor({ state: "detached" });
+  await visit.close();
+});
+
+test("the tree shows activity in closed branches, and a topic shows changes and a plot", async () => {
+  const visit = await open("#/live?filter=plant/%23");
+  const { page } = visit;
+  await page.getByRole("button", { name: "pressure" }).click();
+  await page.getByRole("img", { name: /^bar: \d+/ }).waitFor();
+  assert.match((await page.locator("mark").allInnerTexts()).join(), /^ +"bar": \d+,$/);
+  await visit.pictures("plot");
+  await page.locator("summary", { hasText: "plant" }).click();
+  await page.locator("details:not([open]) > summary .badge-active").getByText(/\d+ messages/).waitFor();
+  await page.getByRole("link", { name: "Live topics" }).click();
+  await until(async () => (await page.getByLabel("Topic filter").inputValue()) === "", "the field follows the address");
+  await visit.close();
+});
+
+test("a topic and its payload are shown as sent, and on a phone within sight", async () => {
+  mock.published = [["a\u202egnp", '{"iccid":8949000000012345678}'], ...Array.from({ length: 80 }, (_, i) => [`z${i}`, "1"])];
+  const visit = await open("#/live", { viewport: PHONE });
+  await visit.page.getByRole("button", { name: "a‹U+202E›gnp" }).click();
+  const payload = visit.page.getByLabel("Payload", { exact: true });
+  assert.match(await payload.innerText(), /"iccid": 8949000000012345678/);
+  assert.ok((await payload.boundingBox()).y < PHONE.height);
+  assert.match(await visit.page.getByRole("link", { name: "Who gets it?" }).getAttribute("href"), /topic=a%E2%80%AEgnp$/);
+  await visit.close();
+});
+
+test("on a phone, client ids and errors need no scrolling", async () => {
+  mock.failConnector();
+  const visit = await open("", { viewport: PHONE });
+  for (const [hash, title, text] of [["#/events", "Events", UUID], ["#/connectors", "Connectors", "HTTP 401"]]) {
+    await visit.go(hash, title);
+    await visit.text(text);
+    assert.equal(await visit.page.locator(".scroll").evaluate((table) => table.scrollWidth - table.clientWidth), 0, hash);
+  }
+  await visit.close();
+});
+
+test("a trace is downloaded, and its times name their zone", async () => {
+  const visit = await open("#/trace/t1", { zone: "Asia/Kolkata" });
+  await visit.text(/:\d\d\.\d{3} UTC\+5:30/);
+  const file = await visit.downloaded(() => visit.page.getByRole("button", { name: "Download" }).click());
+  assert.deepEqual([file.name, ...JSON.parse(file.text).events.map((event) => event.step)], ["trace-t1.json", "received", "dead_letter"]);
   await visit.close();
 });

@@ -114,7 +114,8 @@ def test_the_dashboard_has_the_command_that_waits_for_a_device(fleet):
 
 def test_the_dashboard_has_the_screens_that_its_page_names():
     rows = re.findall(r"^\| (.+?) \|", chapter(DOCS / "dashboard.md", "Screens"), re.M)[2:]
-    menu = re.findall(r'^  \["\w+", "(.+?)", "GET \w+"\],$', (ROOT / "broker/admin/dashboard/src/main.tsx").read_text(), re.M)
+    source = (ROOT / "broker/admin/dashboard/src/ui/navigation.tsx").read_text()
+    menu = re.findall(r'^ +\["\w+", "(.+?)", "GET \w+"\],$', source, re.M)
     assert "Overview" in menu
     assert [name for row in rows for name in row.split(", ")] == menu
 

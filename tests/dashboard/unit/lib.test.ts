@@ -3,17 +3,22 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { pathOf, segment } from "../../../broker/admin/dashboard/src/lib/api";
 import { reachable } from "../../../broker/admin/dashboard/src/lib/broker";
+import { jsonFile, passwordFile } from "../../../broker/admin/dashboard/src/lib/download";
 import { bytes, count, duration, expiry, latency, moment, plural, rate, short } from "../../../broker/admin/dashboard/src/lib/format";
+import { overdue, pauseAfter } from "../../../broker/admin/dashboard/src/lib/freshness";
 import { NO_HISTORY, remember, SAMPLES, samplesOfDay } from "../../../broker/admin/dashboard/src/lib/history";
 import { addRows, MAX_MESSAGES, MAX_TOPICS } from "../../../broker/admin/dashboard/src/lib/live";
 import { asHex, asJson, asText, bestView, decodeBase64, preview } from "../../../broker/admin/dashboard/src/lib/payload";
+import { linesOf, rangeOf } from "../../../broker/admin/dashboard/src/lib/plot";
 import { rateOf, ratesOfAll, ratesOfNode, worstLatency } from "../../../broker/admin/dashboard/src/lib/rates";
 import { hashOf, parseRoute } from "../../../broker/admin/dashboard/src/lib/route";
 import { rulesText } from "../../../broker/admin/dashboard/src/lib/rules";
 import { ceiling, nearest, positionOf, runs } from "../../../broker/admin/dashboard/src/lib/scale";
 import { treeOf } from "../../../broker/admin/dashboard/src/lib/tree";
 import type { NodeOverview, Overview } from "../../../broker/admin/dashboard/src/lib/types";
+import { visible } from "../../../broker/admin/dashboard/src/lib/visible";
 import { merge } from "../../../broker/admin/dashboard/src/screens/events";
+import { recentLosses } from "../../../broker/admin/dashboard/src/screens/loss";
 import { troubles } from "../../../broker/admin/dashboard/src/screens/overview";
 import { ledBy, ranges } from "../../../broker/admin/dashboard/src/screens/partitions";
 
@@ -92,9 +97,10 @@ test("figures as people read them", () => {
 });
 
 test("a moment has its date when that is not today's", () => {
+  process.env.TZ = "America/New_York";
   const now = new Date(2026, 4, 7, 12, 0, 0);
-  assert.equal(moment(new Date(2026, 4, 7, 9, 5, 3).toISOString(), now), "09:05:03");
-  assert.equal(moment(new Date(2026, 3, 30, 9, 5, 3).toISOString(), now), "2026-04-30 09:05:03");
+  assert.equal(moment(new Date(2026, 4, 7, 9, 5, 3).toISOString(), now), "09:05:03 UTC−4");
+  assert.equal(moment(new Date(2026, 3, 30, 9, 5, 3).toISOString(), now), "2026-04-30 09:05:03 UTC−4");
   assert.equal(moment(null), "–");
   assert.equal(moment("soon"), "soon");
 });
@@ -119,8 +125,8 @@ test("payloads: text, JSON, hexadecimal", () => {
 
 test("topics as a tree keep empty levels and messages of inner topics", () => {
   const tree = treeOf(["a", "a/b", "a//b", "/a"].map((topic) => ({ topic })));
-  assert.equal(tree.count, 4);
-  assert.deepEqual(tree.branches.map((branch) => [branch.level, branch.count, branch.leaf?.topic]), [["a", 3, "a"], ["", 1, undefined]]);
+  assert.equal(tree.leaves.length, 4);
+  assert.deepEqual(tree.branches.map((it) => [it.level, it.leaves.length, it.leaf?.topic]), [["a", 3, "a"], ["", 1, undefined]]);
   assert.deepEqual(tree.branches[0]?.branches.map((branch) => branch.topic), ["a/b", "a/"]);
   assert.equal(tree.branches[1]?.branches[0]?.leaf?.topic, "/a");
 });
@@ -202,12 +208,12 @@ test("a listener's address as the browser reaches it", () => {
 test("a live topic counts on over nodes and their restarts, within bounds", () => {
   const message = { time: "2027-01-01T00:00:00.000Z", qos: 0, retain: false, payload_bytes: 0, payload_base64: "" };
   const row = (topic: string, at: string, many: number) => ({ topic, node: at, count: many, messages: [message] });
-  let topics = addRows(new Map(), [row("t", "a", 10), row("t", "b", 5)]);
-  topics = addRows(topics, [row("t", "a", 12), row("t", "b", 1)]);
+  let topics = addRows(new Map(), [row("t", "a", 10), row("t", "b", 5)], 1);
+  topics = addRows(topics, [row("t", "a", 12), row("t", "b", 1)], 2);
   assert.equal(topics.get("t")?.count, 18);
-  topics = addRows(topics, Array.from({ length: 100 }, (_, i) => row("t", "a", 13 + i)));
+  topics = addRows(topics, Array.from({ length: 100 }, (_, i) => row("t", "a", 13 + i)), 3);
   assert.equal(topics.get("t")?.messages.length, MAX_MESSAGES);
-  topics = addRows(topics, Array.from({ length: MAX_TOPICS }, (_, i) => row(`other/${i}`, "a", 1)));
+  topics = addRows(topics, Array.from({ length: MAX_TOPICS }, (_, i) => row(`other/${i}`, "a", 1)), 4);
   assert.deepEqual([topics.size, topics.has("t")], [MAX_TOPICS, false]);
 });
 
@@ -221,4 +227,51 @@ test("rules are shown as YAML in which a client's text stays text", () => {
   const rules = [{ allow: ["publish", "retain"], topics: ["#", 'a": {b'], literal: true }];
   assert.equal(rulesText(rules), 'rules:\n  - {allow: [publish, retain], topics: ["#", "a\\": {b"], literal: true}\n');
   assert.deepEqual([".", "..", "...", "a/b"].map(segment), ["%00.", "%00..", "...", "a%2Fb"]);
+});
+
+test("the JSON view changes nothing but white space", () => {
+  const sent = String.raw`{"b":8949000000012345678,"2":[1.10,-0,1e400,{},[]],"b":"\u00e4\\","\",:{":null}`;
+  assert.equal(asJson(utf8(sent))?.replace(/\s/g, ""), sent);
+  const plain = { a: [1, { "b c": " d, " }, []], e: {} };
+  assert.equal(asJson(utf8(JSON.stringify(plain, null, "\t"))), JSON.stringify(plain, null, 2));
+  assert.ok(asJson(utf8("[".repeat(2000) + "]".repeat(2000)))!.length < 200_000);
+});
+
+test("invisible characters are shown by their code", () => {
+  assert.equal(visible(asText(utf8("\ufeffa\u202e\u200b\u001b"))!), "‹U+FEFF›a‹U+202E›‹U+200B›‹U+001B›");
+  assert.equal(visible("größe\t👩\u200d🔧\n"), "größe\t👩\u200d🔧\n");
+});
+
+test("one slow answer delays no refresh, and late data has an age", () => {
+  assert.deepEqual([pauseAfter(4000, 5, 1000), pauseAfter(300, 300, 1000), pauseAfter(4000, 4000, 1000)], [1000, 3000, 5000]);
+  const polls = [{ answeredAt: 0, everyMs: 30_000, failed: false }, { answeredAt: 10_000, everyMs: 1000, failed: false }];
+  assert.deepEqual([overdue(polls, 12_000), overdue(polls, 16_000)], [null, { seconds: 6, failed: false }]);
+});
+
+test("downloads are exact, and control neither a terminal nor a spreadsheet", () => {
+  const topic = "\u009b2J\u001b\u202e\u{e0041}\\\n";
+  assert.match(jsonFile({ topic }), /^[ -~\n]+$/);
+  assert.deepEqual(JSON.parse(jsonFile({ topic })), { topic });
+  assert.deepEqual(passwordFile([{ name: "süd-1", password: "p" }]), ["csv", "name,password\nsüd-1,p\n"]);
+  for (const name of ["=1+1", "+1", "-1", "@a", "a;=1", "a,b", "a\n", '"a']) {
+    const [extension, text] = passwordFile([{ name, password: "p" }]);
+    assert.deepEqual([extension, JSON.parse(text)], ["json", [{ name, password: "p" }]]);
+  }
+});
+
+test("plots take plain numbers and the numeric fields of JSON", () => {
+  const plotted = (...payloads: string[]) => [...linesOf(payloads.map((payload) => ({
+    time: "2027-01-01T00:00:00Z", qos: 0, retain: false, payload_bytes: utf8(payload).length,
+    payload_base64: Buffer.from(payload).toString("base64"),
+  })))].map(([field, line]) => [field, line.values]);
+  assert.deepEqual(plotted("-2.5", "", "on", "1.2.3", "21 °C", "0"), [["value", [0, 21, -2.5]]]);
+  assert.deepEqual(plotted('{"a":{"b":[7]},"c":"8","d":null,"iccid":8949000000012345678}'), [["a.b.0", [7]], ["c", [8]]]);
+  assert.deepEqual([rangeOf([-3, 4]), rangeOf([5, 5])], [[-3, 4], [4, 6]]);
+});
+
+test("recent loss is counted by reason, and old loss is not", () => {
+  const at = (time: number, lost_by_reason: Record<string, number>) => overview(time, node("a", { lost_by_reason }));
+  const history = [at(0, { disk_full: 9 }), at(1000, { disk_full: 9, queue_full: 4 })].reduce(remember, NO_HISTORY);
+  assert.deepEqual(recentLosses(history.samples), [["queue_full", 4]]);
+  assert.deepEqual(recentLosses(remember(history, at(200_000, {})).samples), []);
 });

@@ -15,7 +15,8 @@ export class ApiError extends Error {
 type Parameters = Record<string, string | number | boolean | null | undefined>;
 
 const TOKEN = "skeinmq.token";
-const PATIENCE_MS = 10_000;
+const READ_PATIENCE_MS = 10_000;
+const CHANGE_PATIENCE_MS = 120_000; // an import hashes passwords, and generated passwords are sent only once
 
 let unauthorized: (why: string) => void = () => {};
 
@@ -67,7 +68,7 @@ export async function ask<T>(
   if (shown) headers.Authorization = `Bearer ${shown}`;
   if (options.body !== undefined) headers["Content-Type"] = "application/json";
   if (options.revision !== undefined) headers["If-Match"] = `"${options.revision}"`;
-  const timeout = AbortSignal.timeout(PATIENCE_MS);
+  const timeout = AbortSignal.timeout(options.method ? CHANGE_PATIENCE_MS : READ_PATIENCE_MS);
   const stop = new AbortController();
   const abort = () => stop.abort();
   timeout.addEventListener("abort", abort);

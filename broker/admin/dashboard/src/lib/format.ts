@@ -70,12 +70,20 @@ export function expiry(seconds: number | null | undefined): string {
 
 const two = (value: number) => String(value).padStart(2, "0");
 
-// As the reader's clock has it; with the date when that is not today.
-export function moment(text: string | null | undefined, now = new Date()): string {
+function zoneOf(time: Date): string {
+  const east = -time.getTimezoneOffset();
+  if (east === 0) return "UTC";
+  const minutes = Math.abs(east) % 60;
+  return `UTC${east > 0 ? "+" : "−"}${Math.floor(Math.abs(east) / 60)}${minutes ? `:${two(minutes)}` : ""}`;
+}
+
+// As the reader's clock has it, with its zone; with the date when that is not today.
+export function moment(text: string | null | undefined, now = new Date(), milliseconds = false): string {
   if (!text) return NOTHING;
   const time = new Date(text);
   if (Number.isNaN(time.getTime())) return text;
-  const clock = `${two(time.getHours())}:${two(time.getMinutes())}:${two(time.getSeconds())}`;
+  const fraction = milliseconds ? time.toISOString().slice(19, 23) : "";
+  const clock = `${two(time.getHours())}:${two(time.getMinutes())}:${two(time.getSeconds())}${fraction} ${zoneOf(time)}`;
   if (time.toDateString() === now.toDateString()) return clock;
   return `${time.getFullYear()}-${two(time.getMonth() + 1)}-${two(time.getDate())} ${clock}`;
 }

@@ -1,5 +1,5 @@
 // The last minutes of the cluster: what the nodes remember, then a sample for each answer of /overview. Pure.
-import { COUNTERS, ratesOfAll, retained, total, worstLatency, type Rates } from "./rates";
+import { COUNTERS, lossesOf, ratesOfAll, retained, total, worstLatency, type Rates } from "./rates";
 import { WINDOW_MS } from "./scale";
 import type { Moment, NodeFigures, NodeOverview, Overview, Percentiles } from "./types";
 
@@ -13,6 +13,7 @@ export interface Sample extends Rates {
   retained: number;
   queued: number;
   memory: number;
+  losses: [reason: string, messages: number][];
   ack: Percentiles;
   deliver: Percentiles;
 }
@@ -84,6 +85,7 @@ function sampleOf(before: Moment | null, overview: Moment): Sample {
     retained: retained(overview),
     queued: total(overview, "queued_messages"),
     memory: total(overview, "memory_bytes"),
+    losses: lossesOf(before, overview),
     ack: worstLatency(overview.nodes, "publish_ack"),
     deliver: worstLatency(overview.nodes, "publish_deliver"),
   };

@@ -3,17 +3,19 @@ import type { LiveMessage, RetainedMessage, TopicRow } from "./types";
 
 export const MAX_TOPICS = 20_000; // beyond: the topic that has been quiet longest goes
 export const MAX_MESSAGES = 50; // of a topic
+export const MAX_PLOTTED = 1_000; // messages of the topic that is picked
 
 export interface LiveTopic {
   topic: string;
   messages: LiveMessage[]; // the newest first; never empty
   count: number; // published since the watch began
+  changedAt: number; // when the browser learned of its last message; 0: it is only retained
   countByNode: Record<string, number>; // as each node last reported it
 }
 
 export type LiveTopics = ReadonlyMap<string, LiveTopic>; // in the order of their last change
 
-export function addRows(old: LiveTopics, rows: TopicRow[]): LiveTopics {
+export function addRows(old: LiveTopics, rows: TopicRow[], now: number, picked: string | null = null): LiveTopics {
   if (rows.length === 0) return old;
   const topics = new Map(old);
   for (const row of rows) {
@@ -22,10 +24,11 @@ export function addRows(old: LiveTopics, rows: TopicRow[]): LiveTopics {
     // A node counts from 1 again after it has restarted, or has evicted the topic.
     const gained = row.count > before ? row.count - before : row.count;
     const all = [...row.messages].reverse().concat(known?.messages ?? []);
-    const messages = all.sort((a, b) => b.time.localeCompare(a.time)).slice(0, MAX_MESSAGES);
+    const messages = all.sort((a, b) => b.time.localeCompare(a.time)).slice(0, row.topic === picked ? MAX_PLOTTED : MAX_MESSAGES);
     topics.delete(row.topic);
     topics.set(row.topic, {
       topic: row.topic, messages, count: (known?.count ?? 0) + gained, countByNode: { ...known?.countByNode, [row.node]: row.count },
+      changedAt: now,
     });
   }
   for (const topic of topics.keys()) {
@@ -38,7 +41,7 @@ export function addRows(old: LiveTopics, rows: TopicRow[]): LiveTopics {
 // Retained messages fill in the topics that nothing has been published to yet.
 export function withRetained(topics: LiveTopics, retained: RetainedMessage[]): LiveTopic[] {
   const quiet = retained.filter((message) => !topics.has(message.topic)).map((message) => ({
-    topic: message.topic, count: 0, countByNode: {}, messages: [{ ...message, time: message.stored_at ?? "", retain: true }],
+    topic: message.topic, count: 0, changedAt: 0, countByNode: {}, messages: [{ ...message, time: message.stored_at ?? "", retain: true }],
   }));
   return [...quiet, ...topics.values()];
 }

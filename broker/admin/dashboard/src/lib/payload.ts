@@ -10,21 +10,45 @@ export function decodeBase64(text: string): Uint8Array {
 // Null when it is no UTF-8. `cut`: the last character may be incomplete.
 export function asText(data: Uint8Array, cut = false): string | null {
   try {
-    return new TextDecoder("utf-8", { fatal: true }).decode(data, { stream: cut });
+    return new TextDecoder("utf-8", { fatal: true, ignoreBOM: true }).decode(data, { stream: cut });
   } catch {
     return null;
   }
 }
 
-// Indented; null when it is none.
+// A string, an empty object or array, a punctuation mark, or a number or literal.
+const JSON_TOKEN = /"[^"\\]*(?:\\.[^"\\]*)*"|\{\s*\}|\[\s*\]|[{}[\],:]|[^\s{}[\],:]+/g;
+const MAX_INDENT = 20; // levels; without a bound the text would grow with the square of the depth
+
+function indented(json: string): string {
+  let depth = 0;
+  const newLine = (change: number) => {
+    depth += change;
+    return `\n${"  ".repeat(Math.min(depth, MAX_INDENT))}`;
+  };
+  return (json.match(JSON_TOKEN) ?? []).map((token) => {
+    if (token === "{" || token === "[") return token + newLine(1);
+    if (token === "}" || token === "]") return newLine(-1) + token;
+    if (token === ",") return token + newLine(0);
+    return token === ":" ? ": " : token;
+  }).join("");
+}
+
+// Changes only white space: numbers, escapes and keys stay as they were sent. Returns null if the payload is not JSON.
 export function asJson(data: Uint8Array): string | null {
-  const text = asText(data);
-  if (text === null) return null;
+  const text = asText(data) ?? "";
   try {
-    return JSON.stringify(JSON.parse(text), null, 2);
+    JSON.parse(text);
   } catch {
     return null;
   }
+  return indented(text);
+}
+
+// For each line, whether it differs from an earlier payload. If lines were added or removed, only unknown lines count.
+export function changedLines(lines: string[], before: string[]): boolean[] {
+  const known = new Set(before);
+  return lines.map((line, index) => (lines.length === before.length ? line !== before[index] : !known.has(line)));
 }
 
 const CONTROL = /[\u0000-\u0008\u000b\u000c\u000e-\u001f\u007f]/;

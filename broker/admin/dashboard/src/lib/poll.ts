@@ -1,9 +1,9 @@
 // Asks again and again while the page is looked at.
 //
-// An answer that takes long is asked for less often, so that a page that somebody left open costs a node at most a tenth of its
-// time; a page in the background asks nothing. One question is under way at a time, and a new key gives up the old one.
+// A page in the background asks nothing. One question is under way at a time, and a new key gives up the old one.
 import { useCallback, useEffect, useRef, useState } from "preact/hooks";
 import { ApiError } from "./api";
+import { pauseAfter, type Freshness } from "./freshness";
 
 export interface Poll<T> {
   data: T | null; // of this key; the last one that came
@@ -13,8 +13,13 @@ export interface Poll<T> {
 
 export const EVERY_MS = 1_000;
 
-export function usePoll<T>(key: string, ask: (signal: AbortSignal) => Promise<T>, everyMs = EVERY_MS): Poll<T> {
-  const [state, setState] = useState<{ key: string; data: T | null; error: unknown }>({ key, data: null, error: null });
+// The polls whose data is on the screen.
+export const shownPolls = new Set<Freshness>();
+
+// everyMs: 0 asks only once. shown: the data is on the screen, so the page says when it is old.
+export function usePoll<T>(key: string, ask: (signal: AbortSignal) => Promise<T>, everyMs = EVERY_MS, shown = true): Poll<T> {
+  const nothing = { key, data: null, error: null, answeredAt: 0 };
+  const [state, setState] = useState<{ key: string; data: T | null; error: unknown; answeredAt: number }>(nothing);
   const [round, setRound] = useState(0);
   const question = useRef(ask);
   question.current = ask;
@@ -23,6 +28,7 @@ export function usePoll<T>(key: string, ask: (signal: AbortSignal) => Promise<T>
     const stop = new AbortController();
     let timer = 0;
     let asking = false;
+    let tookBefore = 0;
     const later = (wait: number) => {
       timer = window.setTimeout(turn, wait);
     };
@@ -32,15 +38,17 @@ export function usePoll<T>(key: string, ask: (signal: AbortSignal) => Promise<T>
       const begin = performance.now();
       try {
         const data = await question.current(stop.signal);
-        if (!stop.signal.aborted) setState({ key, data, error: null });
+        if (!stop.signal.aborted) setState({ key, data, error: null, answeredAt: Date.now() });
       } catch (error) {
         if (stop.signal.aborted) return;
-        setState((old) => ({ key, data: old.key === key ? old.data : null, error }));
+        setState((old) => ({ ...(old.key === key ? old : nothing), error }));
         if (error instanceof ApiError && error.status === 401) return; // the form takes over
       } finally {
         asking = false;
       }
-      if (!stop.signal.aborted && everyMs > 0) later(Math.max(everyMs, 10 * (performance.now() - begin)));
+      const took = performance.now() - begin;
+      if (!stop.signal.aborted && everyMs > 0) later(pauseAfter(took, tookBefore, everyMs));
+      tookBefore = took;
     };
     const seen = () => {
       if (asking || everyMs <= 0) return;
@@ -56,9 +64,15 @@ export function usePoll<T>(key: string, ask: (signal: AbortSignal) => Promise<T>
     };
   }, [key, everyMs, round]);
 
+  const { data, error, answeredAt } = state.key === key ? state : nothing;
+  useEffect(() => {
+    const poll = { answeredAt, everyMs, failed: error !== null };
+    if (shown && everyMs > 0 && answeredAt > 0) shownPolls.add(poll);
+    return () => void shownPolls.delete(poll);
+  }, [answeredAt, error, everyMs, shown]);
+
   const refresh = useCallback(() => setRound((old) => old + 1), []);
-  const mine = state.key === key;
-  return { data: mine ? state.data : null, error: mine ? state.error : null, refresh };
+  return { data, error, refresh };
 }
 
 // The cursors of a list's pages, up to the one that is shown. Other filters begin at the first page.

@@ -6,7 +6,7 @@ export interface Rates {
   messagesOut: number | null;
   bytesIn: number | null;
   bytesOut: number | null;
-  dropped: number | null;
+  lost: number | null;
   cpu: number | null; // cores
 }
 
@@ -15,14 +15,14 @@ export const COUNTERS = {
   messagesOut: "messages_out_total",
   bytesIn: "bytes_in_total",
   bytesOut: "bytes_out_total",
-  dropped: "dropped_total",
+  lost: "lost_total",
   cpu: "cpu_seconds_total",
 } as const;
 
 type Name = keyof Rates;
 const NAMES = Object.keys(COUNTERS) as Name[];
 
-const UNKNOWN: Rates = { messagesIn: null, messagesOut: null, bytesIn: null, bytesOut: null, dropped: null, cpu: null };
+const UNKNOWN: Rates = { messagesIn: null, messagesOut: null, bytesIn: null, bytesOut: null, lost: null, cpu: null };
 
 // A counter that went down belongs to a node that was restarted: nothing is known about the time between.
 export function rateOf(before: number | undefined, after: number | undefined, milliseconds: number): number | null {
@@ -52,7 +52,18 @@ export function ratesOfAll(before: Moment | null, after: Moment): Rates {
   return sums;
 }
 
-type Sum = "connections" | "sessions" | "subscriptions" | "queued_messages" | "memory_bytes";
+// The messages that were lost between two answers, by reason. A reason comes once for each node.
+export function lossesOf(before: Moment | null, after: Moment): [string, number][] {
+  return after.nodes.flatMap((now) => {
+    const old = before?.nodes.find((each) => each.node === now.node)?.lost_by_reason;
+    if (!old) return [];
+    return Object.entries(now.lost_by_reason ?? {})
+      .map(([reason, many]): [string, number] => [reason, many - (old[reason] ?? 0)])
+      .filter(([, many]) => many > 0);
+  });
+}
+
+type Sum = "no_subscriber_total" | "connections" | "sessions" | "subscriptions" | "queued_messages" | "memory_bytes";
 
 export function total(overview: Moment, field: Sum): number {
   return overview.nodes.reduce((sum, node) => sum + (node[field] ?? 0), 0);

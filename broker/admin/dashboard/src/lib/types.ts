@@ -19,6 +19,9 @@ export interface NodeFigures {
   bytes_in_total: number;
   bytes_out_total: number;
   dropped_total: number;
+  lost_total?: number; // a node of an older release does not count these three
+  lost_by_reason?: Record<string, number>;
+  no_subscriber_total?: number;
   cpu_seconds_total?: number;
   memory_bytes?: number;
   latency?: { publish_ack?: Percentiles | null; publish_deliver?: Percentiles | null } | null;
@@ -123,6 +126,44 @@ export interface Client {
   inflight: number;
   dropped_messages?: number;
   last_seen?: LastSeen | null;
+  messages_in?: number | null; // from the client, on its current connection
+  messages_out?: number | null;
+  bytes_in?: number | null;
+  bytes_out?: number | null;
+  last_packet_at?: string | null;
+  last_topic?: string | null;
+}
+
+export interface ClientProblem {
+  kind: string;
+  text: string;
+  count: number;
+  since: string | null;
+  at: string | null;
+  topic: string | null;
+}
+
+export interface TroubledClient {
+  client_id: string;
+  username: string | null;
+  address: string | null;
+  connected: boolean;
+  problems: ClientProblem[];
+}
+
+export interface ProblemList {
+  clients: TroubledClient[];
+  total: number;
+  truncated: boolean;
+  silent_nodes: string[];
+}
+
+// What the cluster knows of a client id, with or without a session.
+export interface Diagnosis {
+  username?: string | null;
+  last_seen?: LastSeen | null;
+  problems?: ClientProblem[];
+  silent_nodes?: string[];
 }
 
 export interface Subscription {
@@ -198,9 +239,20 @@ export interface Receiver {
   connector?: { state: Connector["state"]; dead_letters: number } | null;
 }
 
+export interface Permission {
+  client_id?: string;
+  username?: string | null;
+  allowed?: boolean | null;
+  rule?: string | null;
+  why?: string | null;
+  subscribed?: boolean;
+}
+
 export interface Explanation {
   topic: string;
-  publisher?: { client_id?: string; username?: string | null; allowed?: boolean | null; rule?: string | null; why?: string | null } | null;
+  publisher?: Permission | null;
+  subscriber?: Permission | null;
+  problems?: ClientProblem[];
   retained: boolean;
   receivers: Receiver[];
   silent_nodes?: string[];
@@ -225,6 +277,9 @@ export interface Connector {
   dropped: number;
   expired: number;
   rows?: number | null; // of a database
+  topics?: string[];
+  sql?: string | null;
+  table?: string | null;
   warning?: string | null;
   last_notice?: string | null;
   last_notice_at?: string | null;
@@ -255,7 +310,18 @@ export interface Ban {
   node: string | null; // null: all nodes
 }
 
+export interface MessageProperties {
+  content_type?: string;
+  response_topic?: string;
+  correlation_data_base64?: string;
+  expiry_seconds?: number;
+  payload_is_utf8?: boolean;
+  user_properties?: [string, string][];
+}
+
 export interface LiveMessage {
+  client_id?: string | null;
+  properties?: MessageProperties | null; // null: too large to be kept
   time: string;
   qos: number;
   retain: boolean;
@@ -302,6 +368,19 @@ export interface User {
   note: string;
   passwords: string[]; // their kinds of hash, the newest first
   revision: number;
+}
+
+// A user with two passwords.
+export interface Rotation {
+  name: string;
+  uses: "old" | "new" | "unknown";
+  old_client_id: string | null;
+  old_login_at: string | null;
+}
+
+export interface Secret {
+  name: string;
+  password: string;
 }
 
 export interface Role {

@@ -46,17 +46,17 @@ function BanForm({ clientId, close, done }: { clientId: string; close: () => voi
   );
 }
 
-export function BanButton({ label, clientId = "", done }: { label: string; clientId?: string; done?: () => void }) {
+function BanButton({ label, clientId = "", done }: { label: string; clientId?: string; done?: () => void }) {
   const form = (close: () => void) => <BanForm clientId={clientId} close={close} done={done} />;
   return <FormButton needs="POST bans" label={label} primary={!clientId} form={form} />;
 }
 
-function Lift({ ban, done }: { ban: Ban; done: () => void }) {
-  if (ban.source === "configuration") return <span class="quiet small">in the file</span>;
+function Lift({ ban, done, label }: { ban: Ban; done: () => void; label?: string }) {
+  if (ban.source === "configuration") return <span class="quiet small">banned in the configuration</span>;
   return (
     <ConfirmButton
-      needs="DELETE bans" label="Lift" question={`Lift the ban of ${nameOf(ban)}?`} text="It can connect again at once."
-      danger={false} small
+      needs="DELETE bans" label={label ?? "Lift"} question={`Lift the ban of ${nameOf(ban)}?`} text="It can connect again at once."
+      danger={false} small={!label}
       act={async () => {
         await ask("bans", { method: "DELETE", parameters: { [kindOf(ban)]: nameOf(ban) } });
         return `${nameOf(ban)} is no longer banned.`;
@@ -64,6 +64,17 @@ function Lift({ ban, done }: { ban: Ban; done: () => void }) {
       done={done}
     />
   );
+}
+
+const useBans = () => usePoll("bans", (signal) => ask<{ bans: Ban[]; silent_nodes: string[] }>("bans", { signal }), 2_000);
+
+// For a client's page: lifts the ban of its id or user if there is one, and else bans it.
+export function BanOrLift({ clientId, username }: { clientId: string; username?: string | null }) {
+  const { data, error, refresh } = useBans();
+  if (!data && !error) return null;
+  const ban = data?.bans.find((each) => each.client_id === clientId || (username && each.user_name === username));
+  if (!ban) return <BanButton label="Ban" clientId={clientId} done={refresh} />;
+  return <Lift ban={ban} done={refresh} label={ban.client_id ? "Lift ban" : "Lift ban of its user"} />;
 }
 
 const COLUMNS: Column<Ban>[] = [
@@ -75,7 +86,7 @@ const COLUMNS: Column<Ban>[] = [
 ];
 
 export function BansScreen({ route }: { route: Route }) {
-  const { data, error, refresh } = usePoll("bans", (signal) => ask<{ bans: Ban[]; silent_nodes: string[] }>("bans", { signal }), 2_000);
+  const { data, error, refresh } = useBans();
   const text = route.query.text ?? "";
   const bans = data?.bans.filter((ban) => nameOf(ban).includes(text) || ban.note.includes(text));
   const lift: Column<Ban> = { title: "Action", cell: (ban) => <Lift ban={ban} done={refresh} /> };

@@ -1,4 +1,4 @@
-// One session: what it is, what it subscribes to, what waits for it, and how to end it.
+// One client: what is wrong with it, its traffic, what it subscribes to, what waits for it, and how to end it.
 import type { ComponentChildren } from "preact";
 import { useState } from "preact/hooks";
 import { ApiError, ask, segment } from "../lib/api";
@@ -6,14 +6,17 @@ import { useAllowed } from "../lib/caller";
 import { ago, bytes, count, duration, expiry, moment, plural } from "../lib/format";
 import { decodeBase64 } from "../lib/payload";
 import { usePoll } from "../lib/poll";
+import { endReason } from "../lib/reasons";
 import { hashOf } from "../lib/route";
-import type { BrokerEvent, ClientDetail, LastSeen, QueuedMessage, Subscription } from "../lib/types";
+import type { BrokerEvent, ClientDetail, Diagnosis, LastSeen, QueuedMessage, Subscription, User } from "../lib/types";
 import { ConfirmButton } from "../ui/confirm";
-import { Empty, Facts, Loading, Pill, Problem, Scroll, Title } from "../ui/parts";
+import { Empty, Facts, Loading, Pill, Problem, Scroll, Silent, Title } from "../ui/parts";
 import { Payload } from "../ui/payload";
 import { Below } from "../ui/table";
-import { BanButton } from "./bans";
+import { BanOrLift } from "./bans";
+import { Traffic } from "./client_traffic";
 import { EventTable } from "./events";
+import { ProblemSentences } from "./problems";
 
 const PEEK = 20;
 
@@ -25,7 +28,7 @@ function LastSeenPanel({ seen }: { seen: LastSeen }) {
       <Facts
         rows={[
           ["Last seen", seen.reason === "node_lost" ? `before ${moment(seen.disconnected_at)}` : exact],
-          ["Why it left", <>{seen.reason}<Below>{seen.detail}</Below></>],
+          ["Why it left", <>{endReason(seen.reason)}<Below>{seen.detail !== seen.reason && seen.detail}</Below></>],
           ["Last address", <span key="address" class="mono">{seen.address ?? "–"}</span>],
           ["Last node", seen.node ?? "–"],
           ["Last listener", seen.listener ?? "–"],
@@ -73,6 +76,8 @@ function optionsOf(row: Subscription): string {
   return found.join(", ") || "–";
 }
 
+const liveHash = (filter: string) => hashOf("live", null, { filter: filter.replace(/^\$share\/[^/]+\//, "") });
+
 function Subscriptions({ rows }: { rows: Subscription[] }) {
   if (rows.length === 0) return <Empty>It subscribes to nothing.</Empty>;
   return (
@@ -87,7 +92,7 @@ function Subscriptions({ rows }: { rows: Subscription[] }) {
         <tbody>
           {rows.map((row) => (
             <tr key={`${row.share ?? ""} ${row.filter}`}>
-              <th scope="row" class="mono">{row.filter}</th>
+              <th scope="row" class="mono"><a href={liveHash(row.filter)}>{row.filter}</a></th>
               <td class="number">{row.qos}</td>
               <td>{row.share || "–"}</td>
               <td class="wide">{optionsOf(row)}</td>
@@ -180,17 +185,60 @@ function RecentEvents({ id }: { id: string }) {
   return <EventTable events={[...data.events].reverse()} ofOneClient />;
 }
 
+// Only a built-in user has a page.
+function UserLink({ name }: { name: string }) {
+  const { data } = usePoll(`user ${name}`, (signal) =>
+    ask<{ users: User[] }>("users", { parameters: { prefix: name, limit: 1 }, signal }), 0);
+  return data?.users[0]?.name === name ? <a class="break" href={hashOf("users", name)}>User {name}</a> : null;
+}
+
+function Related({ id, username }: { id: string; username?: string | null }) {
+  const mayWatch = useAllowed("GET topics");
+  return (
+    <p class="row links">
+      {username && <UserLink name={username} />}
+      {username && <a href={hashOf("clients", null, { username })}>Clients of this user</a>}
+      {mayWatch && <a href={hashOf("live", null, { client: id })}>Watch what it publishes</a>}
+      <a href={hashOf("explain", null, { client: id, username: username ?? "" })}>May it publish or subscribe?</a>
+    </p>
+  );
+}
+
+type Reading = Diagnosis & { client: ClientDetail | null };
+
+async function readClient(id: string, signal: AbortSignal): Promise<Reading> {
+  try {
+    const client = await ask<ClientDetail & Diagnosis>(`clients/${segment(id)}`, { signal });
+    return { ...client, client };
+  } catch (error) {
+    // Without a session, the error has what is known.
+    if (error instanceof ApiError && (error.status === 404 || error.body.problems)) return { ...error.body, client: null };
+    throw error;
+  }
+}
+
+function Summary({ id, reading: { client, username, last_seen, problems = [], silent_nodes } }: { id: string; reading: Reading }) {
+  if (problems.length > 0) return <ProblemSentences id={id} username={username} problems={problems} />;
+  if (silent_nodes?.length) return null;
+  if (client?.connected) return <p class="notice notice-good">This client is connected, and no problem is known.</p>;
+  if (!client && !last_seen) return <Empty>The cluster has no session and no recent record of this client id.</Empty>;
+  return (
+    <p class="notice notice-warn">
+      This client is offline{client ? `, with ${plural(client.queued_messages, "message")} queued` : " and has no session"}.
+      {last_seen && ` ${endReason(last_seen.reason)}.`}
+    </p>
+  );
+}
+
 export function ClientScreen({ id }: { id: string }) {
-  const { data, error, refresh } = usePoll(`client ${id}`, (signal) => ask<ClientDetail>(`clients/${segment(id)}`, { signal }));
-  const gone = error instanceof ApiError && error.status === 404;
-  const client = gone ? null : data;
-  // Without a session the error has it.
-  const seen = (error instanceof ApiError ? (error.body.last_seen as LastSeen | undefined) : null) ?? client?.last_seen;
+  const { data, error, refresh } = usePoll(`client ${id}`, (signal) => readClient(id, signal));
+  const client = data?.client;
+  const username = data?.username ?? data?.last_seen?.username;
   const mayTrace = useAllowed("POST traces");
   const actions = (
     <div class="row">
       {mayTrace && <a class="button" href={hashOf("trace", null, { client: id })}>Trace</a>}
-      <BanButton label="Ban" clientId={id} />
+      <BanOrLift clientId={id} username={username} />
       {client && <Actions client={client} changed={refresh} />}
     </div>
   );
@@ -198,12 +246,16 @@ export function ClientScreen({ id }: { id: string }) {
     <>
       <a class="back" href={hashOf("clients")}>All clients</a>
       <Title aside={actions}><span class="mono break">{id}</span></Title>
-      {gone ? <Empty>There is no session of this client any more.</Empty> : <Problem error={error} />}
+      <Problem error={error} />
       {!data && !error && <Loading />}
-      {seen && <LastSeenPanel seen={seen} />}
+      {data && <Summary id={id} reading={data} />}
+      <Silent nodes={data?.silent_nodes} />
+      {data && <Related id={id} username={username} />}
+      {data?.last_seen && <LastSeenPanel seen={data.last_seen} />}
       {client && (
         <>
           <div class="panel"><FactsOf client={client} /></div>
+          {client.connected && <Traffic key={client.connected_at} client={client} />}
           <h2>Subscriptions</h2>
           <Subscriptions rows={client.subscription_list ?? []} />
           <h2>Queue</h2>

@@ -1,36 +1,59 @@
 // Sessions and connections of the whole cluster: filters, pages, and the way to one of them.
 import { ask } from "../lib/api";
-import { bytes, count, moment } from "../lib/format";
+import { ago, bytes, count } from "../lib/format";
 import { useCursors, usePoll, useSettled } from "../lib/poll";
+import { endReason } from "../lib/reasons";
 import { hashOf, replaceQuery, type Route } from "../lib/route";
 import type { Client, ClientList } from "../lib/types";
 import { Choice, Empty, Field, Loading, Pill, Problem, Silent, Title } from "../ui/parts";
 import { Below, ClientLink, Pages, Table, type Column } from "../ui/table";
+import { ProblemTable, useProblems } from "./problems";
 
 const PAGE = 50;
 
 // An offline client's row has what was last known of it.
 const COLUMNS: Column<Client>[] = [
   { title: "Client id", head: true, cell: (row) => <ClientLink id={row.client_id} /> },
-  { title: "State", cell: (row) => <><Pill>{row.connected ? "connected" : "offline"}</Pill><Below>{row.last_seen?.reason}</Below></> },
-  { title: "Since", wide: true, cell: (row) => moment(row.connected_at ?? row.last_seen?.disconnected_at) },
+  {
+    title: "State", class: "words",
+    cell: (row) => (
+      <>
+        <Pill>{row.connected ? "connected" : "offline"}</Pill>
+        <Below>{ago(row.connected_at ?? row.last_seen?.disconnected_at)}</Below>
+        <Below>{row.last_seen && endReason(row.last_seen.reason)}</Below>
+      </>
+    ),
+  },
   { title: "User", wide: true, class: "name", cell: (row) => row.username },
   {
     title: "Address", wide: true, class: "address",
     cell: (row) => (
       <>
         <span class="mono">{row.address ?? row.last_seen?.address ?? "–"}</span>
-        <Below>{row.listener ?? row.last_seen?.listener}</Below>
+        <Below>{[row.node ?? row.last_seen?.node, row.listener ?? row.last_seen?.listener].filter(Boolean).join(", ")}</Below>
       </>
     ),
   },
-  { title: "Node", class: "name", cell: (row) => row.node ?? row.last_seen?.node },
-  { title: "Subs", number: true, wide: true, cell: (row) => count(row.subscriptions) },
+  { title: "Published", number: true, cell: (row) => <span title={bytes(row.bytes_in)}>{count(row.messages_in)}</span> },
+  { title: "Received", number: true, cell: (row) => <span title={bytes(row.bytes_out)}>{count(row.messages_out)}</span> },
   { title: "Queued", number: true, cell: (row) => <span title={bytes(row.queued_bytes)}>{count(row.queued_messages)}</span> },
 ];
 
-function ClientTable({ clients, label }: { clients: Client[]; label: string }) {
-  return <Table label={label} columns={COLUMNS} rows={clients} keyOf={(row) => row.client_id} />;
+const ORDERS: [string, string][] = [
+  ["", "Client id"], ["queued", "Longest queue"], ["traffic", "Most traffic"], ["messages_in", "Most published"],
+  ["messages_out", "Most received"],
+];
+
+// A device whose login is refused has no session, so the list of sessions cannot find it.
+function MatchingProblems({ search }: { search: string }) {
+  const { data } = useProblems({ search, limit: 5 });
+  if (!data?.clients.length) return null;
+  return (
+    <>
+      <h2>Matches with problems{data.truncated && <> (<a href={hashOf("problems", null, { search })}>show all</a>)</>}</h2>
+      <ProblemTable clients={data.clients} />
+    </>
+  );
 }
 
 function Filters({ route, nodes }: { route: Route; nodes: string[] }) {
@@ -38,8 +61,9 @@ function Filters({ route, nodes }: { route: Route; nodes: string[] }) {
   const set = (name: string) => (value: string) => replaceQuery(route, { ...query, [name]: value });
   return (
     <form class="filters" role="search" aria-label="Clients" onSubmit={(event) => event.preventDefault()}>
-      <Field id="prefix" label="Client id begins with" value={query.prefix ?? ""} onInput={set("prefix")} mono />
-      <Field id="username" label="User" value={query.username ?? ""} onInput={set("username")} />
+      <Field id="search" label="Id, user or address" value={query.search ?? ""} onInput={set("search")} mono />
+      {query.prefix && <Field id="prefix" label="Client id begins with" value={query.prefix} onInput={set("prefix")} mono />}
+      {query.username && <Field id="username" label="Exactly this user" value={query.username} onInput={set("username")} />}
       <Field id="listener" label="Listener" value={query.listener ?? ""} onInput={set("listener")} />
       <Choice
         id="connected" label="State" value={query.connected ?? ""} onInput={set("connected")}
@@ -49,6 +73,7 @@ function Filters({ route, nodes }: { route: Route; nodes: string[] }) {
         id="node" label="Node" value={query.node ?? ""} onInput={set("node")}
         options={[["", "All"], ...nodes.map((node): [string, string] => [node, node])]}
       />
+      <Choice id="order" label="Sort by" value={query.order ?? ""} onInput={set("order")} options={ORDERS} />
     </form>
   );
 }
@@ -57,10 +82,10 @@ export function ClientsScreen({ route, nodes }: { route: Route; nodes: string[] 
   const filters = useSettled(JSON.stringify(route.query));
   const [cursors, setCursors] = useCursors(filters);
   const cursor = cursors[cursors.length - 1] ?? "";
-  const { prefix, username, listener, connected, node } = JSON.parse(filters) as Record<string, string>;
-  const { data, error } = usePoll(`clients ${filters} ${cursor}`, (signal) =>
-    ask<ClientList>("clients", { parameters: { prefix, username, listener, connected, node, limit: PAGE, cursor }, signal }),
-  );
+  const { search: typed, order, prefix, username, listener, connected, node } = JSON.parse(filters) as Record<string, string>;
+  const search = typed?.trim();
+  const parameters = { search, order, prefix, username, listener, connected, node, limit: PAGE, cursor };
+  const { data, error } = usePoll(`clients ${filters} ${cursor}`, (signal) => ask<ClientList>("clients", { parameters, signal }), 2_000);
   return (
     <>
       <Title>Clients</Title>
@@ -69,28 +94,14 @@ export function ClientsScreen({ route, nodes }: { route: Route; nodes: string[] 
       <Silent nodes={data?.silent_nodes} />
       {!data && !error && <Loading />}
       {data && data.clients.length === 0 && (
-        <Empty>No client matches.{prefix && <> <a href={hashOf("clients", prefix)}>When was {prefix} last seen?</a></>}</Empty>
+        <Empty>No session matches.{search && <> <a href={hashOf("clients", search)}>When was {search} last seen?</a></>}</Empty>
       )}
-      {data && data.clients.length > 0 && <ClientTable clients={data.clients} label="Clients" />}
+      {data && data.clients.length > 0 && (
+        <Table cards label="Clients" columns={COLUMNS} rows={data.clients} keyOf={(row) => row.client_id} />
+      )}
+      {data && order && <p class="quiet">A sorted list shows the top {PAGE}, and leaves out clients whose count is 0.</p>}
       {data && <Pages cursors={cursors} next={data.next} turn={setCursors} />}
-    </>
-  );
-}
-
-// The longest queues of the cluster: who does not keep up.
-export function SlowScreen() {
-  const { data, error } = usePoll(
-    "slow", (signal) => ask<ClientList>("clients", { parameters: { order: "queued", limit: PAGE }, signal }), 2_000);
-  const slow = data?.clients.filter((client) => client.queued_messages > 0);
-  return (
-    <>
-      <Title>Slow consumers</Title>
-      <p class="quiet">Sessions with the longest queues first. A connected client here takes messages more slowly than they come.</p>
-      <Problem error={error} />
-      <Silent nodes={data?.silent_nodes} />
-      {!data && !error && <Loading />}
-      {slow && slow.length === 0 && <Empty>Every queue is empty.</Empty>}
-      {slow && slow.length > 0 && <ClientTable clients={slow} label="Slow consumers" />}
+      {search && <MatchingProblems search={search} />}
     </>
   );
 }

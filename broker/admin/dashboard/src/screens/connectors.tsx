@@ -7,9 +7,9 @@ import { usePoll } from "../lib/poll";
 import { hashOf } from "../lib/route";
 import type { Connector, DeadLetter } from "../lib/types";
 import { ConfirmButton } from "../ui/confirm";
-import { Empty, Facts, Loading, Pill, Problem, Scroll, Silent, Title, type Tone } from "../ui/parts";
+import { Empty, Facts, Loading, Pill, Problem, Silent, Title, type Tone } from "../ui/parts";
 import { Payload } from "../ui/payload";
-import { NameLink } from "../ui/table";
+import { NameLink, Table, type Column } from "../ui/table";
 
 const TONES: Record<Connector["state"], Tone> = {
   offline: "bad", starting: "plain", running: "good", retrying: "warn", failing: "bad", paused: "plain",
@@ -19,21 +19,18 @@ const pathOf = (name: string) => `connectors/${encodeURIComponent(name)}`;
 const isStuck = (row: Connector) => row.state === "retrying" || row.state === "failing";
 const oldestOf = (row: Connector) => (row.oldest_seconds ? duration(row.oldest_seconds) : "–");
 
-function Row({ row }: { row: Connector }) {
-  return (
-    <tr>
-      <th scope="row"><NameLink href={hashOf("connectors", row.name)} name={row.name} /></th>
-      <td>{row.type}</td>
-      <td><Pill tone={TONES[row.state]}>{row.state}</Pill></td>
-      <td class="number">{count(row.sent)}</td>
-      <td class="number">{count(row.received)}</td>
-      <td class="number">{count(row.queued_messages)}</td>
-      <td class="number">{oldestOf(row)}</td>
-      <td class="number">{count(row.dead_letters)}</td>
-      <td class="wide words">{(isStuck(row) ? row.last_error : row.warning) ?? "–"}</td>
-    </tr>
-  );
-}
+const COLUMNS: Column<Connector>[] = [
+  { title: "Name", head: true, cell: (row) => <NameLink href={hashOf("connectors", row.name)} name={row.name} /> },
+  { title: "Type", cell: (row) => row.type },
+  { title: "State", cell: (row) => <Pill tone={TONES[row.state]}>{row.state}</Pill> },
+  { title: "Sent", number: true, cell: (row) => count(row.sent) },
+  { title: "Rows", number: true, wide: true, cell: (row) => count(row.rows) },
+  { title: "Received", number: true, wide: true, cell: (row) => count(row.received) },
+  { title: "Queued", number: true, cell: (row) => count(row.queued_messages) },
+  { title: "Oldest", number: true, wide: true, cell: oldestOf },
+  { title: "Dead letters", number: true, cell: (row) => count(row.dead_letters) },
+  { title: "Error", class: "words", cell: (row) => (isStuck(row) ? row.last_error : row.warning) },
+];
 
 export function ConnectorsScreen() {
   const { data, error } = usePoll("connectors", (signal) =>
@@ -47,18 +44,7 @@ export function ConnectorsScreen() {
       {!data && !error && <Loading />}
       {data?.connectors.length === 0 && <Empty>The configuration has no bridges, webhooks or Kafka connectors.</Empty>}
       {data && data.connectors.length > 0 && (
-        <Scroll label="Connectors">
-          <table>
-            <thead>
-              <tr>
-                <th scope="col">Name</th><th scope="col">Type</th><th scope="col">State</th>
-                {["Sent", "Received", "Queued", "Oldest", "Dead letters"].map((it) => <th key={it} scope="col" class="number">{it}</th>)}
-                <th scope="col" class="wide">Error</th>
-              </tr>
-            </thead>
-            <tbody>{data.connectors.map((row) => <Row key={row.name} row={row} />)}</tbody>
-          </table>
-        </Scroll>
+        <Table cards label="Connectors" columns={COLUMNS} rows={data.connectors} keyOf={(row) => row.name} />
       )}
     </>
   );
@@ -66,13 +52,14 @@ export function ConnectorsScreen() {
 
 function Actions({ row, changed }: { row: Connector; changed: () => void }) {
   const letters = plural(row.dead_letters, "dead letter");
-  const button = (label: string, what: string, text: string, path: string, method: "POST" | "DELETE" = "POST") => (
+  const button = (verb: string, what: string, text: string, path: string, method: "POST" | "DELETE" = "POST") => (
     <ConfirmButton
-      key={label} needs={`${method} connectors/{name}/${path}`}
-      label={label} question={`${label} ${what}?`} text={text} danger={method === "DELETE"} done={changed}
+      key={verb} needs={`${method} connectors/{name}/${path}`}
+      label={what === row.name ? verb : `${verb} ${what}`} question={`${verb} ${what}?`} text={text}
+      danger={method === "DELETE"} done={changed}
       act={async () => {
         await ask(`${pathOf(row.name)}/${path}`, { method });
-        return `${label} ${what}: done.`;
+        return `${verb} ${what}: done.`;
       }}
     />
   );
@@ -81,8 +68,8 @@ function Actions({ row, changed }: { row: Connector; changed: () => void }) {
       {row.state === "paused"
         ? button("Resume", row.name, "It sends what has been queued meanwhile.", "resume")
         : button("Pause", row.name, "Its queue grows until it is resumed, also after a restart.", "pause")}
-      {row.type === "mqtt" && button("Copy", "the retained messages again", "The bridge fetches and sends them anew.", "copy")}
-      {isStuck(row) && button("Skip", "what is being retried", "These messages become dead letters.", "skip")}
+      {row.type === "mqtt" && button("Copy", "retained messages again", "The bridge fetches and sends them anew.", "copy")}
+      {isStuck(row) && button("Skip", "failing messages", "These messages become dead letters.", "skip")}
       {row.dead_letters > 0 && button("Replay", letters, "They go to the end of the queue, behind newer messages.", "dead/replay")}
       {row.dead_letters > 0 && button("Drop", letters, "They are lost. This cannot be undone.", "dead", "DELETE")}
     </div>
@@ -134,6 +121,8 @@ export function ConnectorScreen({ name }: { name: string }) {
                 ["Since", moment(data.since)],
                 ["Runs on", data.node ?? "–"],
                 ["Target", <span key="target" class="mono break">{data.target}</span>],
+                ["Topics", data.topics?.map((topic) => <p key={topic} class="mono">{topic}</p>) ?? "–"],
+                ...(data.table ? [["Table", data.table] as [string, string]] : []),
                 ["Queued", `${count(data.queued_messages)} (${bytes(data.queued_bytes)})`],
                 ["Oldest", oldestOf(data)],
                 ["Sent", count(data.sent)],
@@ -146,6 +135,7 @@ export function ConnectorScreen({ name }: { name: string }) {
               ]}
             />
           </div>
+          {data.sql && <><h2>SQL</h2><pre class="panel rules">{data.sql}</pre></>}
           <h2>Dead letters</h2>
           <DeadLetters name={name} />
         </>

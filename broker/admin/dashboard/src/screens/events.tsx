@@ -5,6 +5,7 @@ import { moment } from "../lib/format";
 import { usePoll, useSettled } from "../lib/poll";
 import { replaceQuery, type Route } from "../lib/route";
 import type { BrokerEvent } from "../lib/types";
+import { PauseButton } from "../ui/age";
 import { Choice, Empty, Field, Loading, Pill, Problem, Silent, Title, type Tone } from "../ui/parts";
 import { Below, ClientLink, Table, type Column } from "../ui/table";
 
@@ -12,9 +13,11 @@ const MOST = 500; // the oldest go
 
 const KINDS: [string, string][] = [
   ["", "All"], ["client.refused", "Refused"], ["client.connected", "Connected"], ["client.disconnected", "Disconnected"],
-  ["queue.dropped", "Dropped"],
+  ["queue.dropped", "Dropped"], ["publish.denied", "Publish denied"], ["subscribe.denied", "Subscribe denied"],
 ];
-const TONES: Record<string, Tone> = { refused: "bad", dropped: "bad", connected: "good" };
+const TONES: Record<string, Tone> = {
+  refused: "bad", dropped: "bad", "publish denied": "bad", "subscribe denied": "bad", connected: "good",
+};
 
 interface Answer {
   events: BrokerEvent[];
@@ -33,21 +36,16 @@ export function merge(old: BrokerEvent[], fresh: BrokerEvent[]): BrokerEvent[] {
 }
 
 function KindOf({ event }: { event: BrokerEvent }) {
-  const kind = event.kind.replace(/^(client|queue)\./, "");
-  return (
-    <>
-      <Pill tone={TONES[kind] ?? "plain"}>{kind}</Pill>
-      {event.reason && <span class="narrow small quiet">{event.reason}</span>}
-    </>
-  );
+  const kind = event.kind.replace(/^(client|queue)\./, "").replace(".", " ");
+  return <Pill tone={TONES[kind] ?? "plain"}>{kind}</Pill>;
 }
 
 const COLUMNS: Column<BrokerEvent>[] = [
-  { title: "Time", cell: (event) => moment(event.time) },
+  { title: "Time", class: "nowrap", cell: (event) => moment(event.time) },
   { title: "What", cell: (event) => <KindOf event={event} /> },
   { title: "Client id", head: true, cell: (event) => <ClientLink id={event.client_id} /> },
   { title: "User", wide: true, class: "name", cell: (event) => event.username },
-  { title: "Why", wide: true, class: "words", cell: (event) => event.reason || "–" },
+  { title: "Why", class: "words", cell: (event) => event.reason || "–" },
   {
     title: "Address", wide: true, class: "address",
     cell: (event) => (
@@ -60,14 +58,14 @@ const COLUMNS: Column<BrokerEvent>[] = [
 ];
 
 export function EventTable({ events, ofOneClient }: { events: BrokerEvent[]; ofOneClient?: boolean }) {
-  return <Table label="Events" columns={COLUMNS.filter((column) => !(ofOneClient && column.head))} rows={events} keyOf={keyOf} />;
+  return <Table cards label="Events" columns={COLUMNS.filter((column) => !(ofOneClient && column.head))} rows={events} keyOf={keyOf} />;
 }
 
 export function EventsScreen({ route }: { route: Route }) {
   const filters = useSettled(JSON.stringify(route.query));
   const { kind, client, username } = JSON.parse(filters) as Record<string, string>;
   const set = (name: string) => (value: string) => replaceQuery(route, { ...route.query, [name]: value });
-  const [paused, setPaused] = useState(false);
+  const [paused, setPaused] = useState<string | null>(null);
   const [events, setEvents] = useState<BrokerEvent[]>([]);
   const after = useRef("");
   useEffect(() => {
@@ -84,9 +82,7 @@ export function EventsScreen({ route }: { route: Route }) {
   });
   return (
     <>
-      <Title aside={<button type="button" class="button" onClick={() => setPaused(!paused)}>{paused ? "Go on" : "Pause"}</button>}>
-        Events
-      </Title>
+      <Title aside={<PauseButton since={paused} change={setPaused} />}>Events</Title>
       <form class="filters" onSubmit={(event) => event.preventDefault()}>
         <Field id="client" label="Client id" value={route.query.client ?? ""} onInput={set("client")} mono />
         <Field id="username" label="User" value={route.query.username ?? ""} onInput={set("username")} />

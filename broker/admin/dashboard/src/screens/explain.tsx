@@ -4,9 +4,10 @@ import { ask } from "../lib/api";
 import { plural } from "../lib/format";
 import { usePoll } from "../lib/poll";
 import { hashOf, type Route } from "../lib/route";
-import type { Explanation, Receiver } from "../lib/types";
-import { Empty, Field, Loading, Pill, Problem, Silent, Title } from "../ui/parts";
+import type { Explanation, Permission, Receiver } from "../lib/types";
+import { Choice, Empty, Field, Loading, Pill, Problem, Silent, Title } from "../ui/parts";
 import { Below, ClientLink, Table, type Column } from "../ui/table";
+import { ProblemSentences } from "./problems";
 
 const COLUMNS: Column<Receiver>[] = [
   { title: "Client id", head: true, cell: (row) => (row.client_id ? <ClientLink id={row.client_id} /> : "(any)") },
@@ -23,12 +24,22 @@ const COLUMNS: Column<Receiver>[] = [
   },
 ];
 
-function publisherText({ publisher }: Explanation): string {
-  if (!publisher) return "";
-  const who = `${publisher.client_id}${publisher.username ? ` as user ${publisher.username}` : ""}`;
-  if (publisher.allowed === null) return `Whether ${who} may publish here depends on its user, which is not known: enter it. `;
-  const reasons = [publisher.rule && `Rule: ${publisher.rule}. `, publisher.why && `(${publisher.why}) `].filter(Boolean).join("");
-  return `${who} ${publisher.allowed ? "may" : "may not"} publish here. ${reasons}`;
+const ACTIONS: [string, string][] = [["", "Publish"], ["true", "Subscribe"]];
+
+function permissionText({ client_id, username, allowed, rule, why }: Permission, action: string): string {
+  const who = `${client_id}${username ? ` as user ${username}` : ""}`;
+  if (allowed === null) return `Whether ${who} may ${action} here depends on its user, which is not known: enter it. `;
+  const reasons = [rule && `Rule: ${rule}. `, why && `(${why}) `].filter(Boolean).join("");
+  return `${who} ${allowed ? "may" : "may not"} ${action} here. ${reasons}`;
+}
+
+function SubscriberVerdict({ subscriber }: { subscriber: Permission }) {
+  const tone = subscriber.allowed === false ? "bad" : subscriber.allowed ? "good" : "warn";
+  return (
+    <div class={`notice notice-${tone}`} role="status">
+      {permissionText(subscriber, "subscribe")}It is {subscriber.subscribed ? "subscribed" : "not subscribed"}.
+    </div>
+  );
 }
 
 function Verdict({ answer }: { answer: Explanation }) {
@@ -37,27 +48,37 @@ function Verdict({ answer }: { answer: Explanation }) {
   const doubtful = answer.publisher?.allowed === null || stuck.length > 0 || (counts[2] ?? 0) > 0;
   return (
     <div class={`notice notice-${answer.publisher?.allowed === false ? "bad" : doubtful ? "warn" : "good"}`} role="status">
-      {publisherText(answer)}
+      {answer.publisher && permissionText(answer.publisher, "publish")}
       {`${plural(counts[0] ?? 0, "client")} would be sent it, ${counts[1]} would find it in their queue, ${counts[2]} would not get it. `}
       {answer.retained ? "The topic has a retained message." : "The topic has no retained message."}
     </div>
   );
 }
 
-function Result({ query: { topic, client, username } }: { query: Route["query"] }) {
+function Result({ query: { topic, client, username, subscribe } }: { query: Route["query"] }) {
   const { data, error } = usePoll(
-    "explain", (signal) => ask<Explanation>("explain", { parameters: { topic, client_id: client, username }, signal }), 2_000);
+    "explain", (signal) => ask<Explanation>("explain", { parameters: { topic, client_id: client, username, subscribe }, signal }), 2_000);
   if (error) return <Problem error={error} />;
   if (!data) return <Loading />;
   const keyOf = (row: Receiver) => `${row.client_id} ${row.node} ${row.share} ${row.filter}`;
   return (
     <>
       <Silent nodes={data.silent_nodes} />
-      <Verdict answer={data} />
-      <h2>Receivers</h2>
-      {data.receivers.length === 0
-        ? <Empty>No client would get it.</Empty>
-        : <Table label="Receivers" columns={COLUMNS} rows={data.receivers} keyOf={keyOf} />}
+      {data.subscriber && !data.publisher ? <SubscriberVerdict subscriber={data.subscriber} /> : (
+        <>
+          <Verdict answer={data} />
+          <h2>Receivers</h2>
+          {data.receivers.length === 0
+            ? <Empty>No client would get it.</Empty>
+            : <Table cards label="Receivers" columns={COLUMNS} rows={data.receivers} keyOf={keyOf} />}
+        </>
+      )}
+      {client && data.problems?.length ? (
+        <>
+          <h2>Recent problems of <ClientLink id={client} /></h2>
+          <ProblemSentences id={client} username={username} problems={data.problems} />
+        </>
+      ) : null}
     </>
   );
 }
@@ -66,19 +87,21 @@ export function ExplainScreen({ route }: { route: Route }) {
   const [topic, setTopic] = useState(route.query.topic ?? "");
   const [client, setClient] = useState(route.query.client ?? "");
   const [username, setUsername] = useState(route.query.username ?? "");
+  const [subscribe, setSubscribe] = useState(route.query.subscribe ?? "");
   return (
     <>
       <Title>Explain a topic</Title>
-      <p class="quiet">Which clients would get a message of this topic now, and why others would not. Nothing is published.</p>
+      <p class="quiet">Whether a client may publish or subscribe, and who would get a message now. Nothing is published.</p>
       <form
         class="filters"
         onSubmit={(event) => {
           event.preventDefault();
-          location.hash = hashOf("explain", null, { topic, client, username });
+          location.hash = hashOf("explain", null, { topic, client, username, subscribe });
         }}
       >
+        <Choice id="action" label="Action" value={subscribe} onInput={setSubscribe} options={ACTIONS} />
         <Field id="topic" label="Topic" value={topic} onInput={setTopic} mono required placeholder="plant/3/temperature" />
-        <Field id="client" label="Published by (client id, optional)" value={client} onInput={setClient} mono />
+        <Field id="client" label="Client id (optional)" value={client} onInput={setClient} mono />
         <Field id="username" label="As user (optional)" value={username} onInput={setUsername} />
         <button type="submit" class="button button-full">Explain</button>
       </form>

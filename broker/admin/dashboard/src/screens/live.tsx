@@ -1,19 +1,21 @@
 // The topics that are being published to, as a tree, with the latest messages of each. It needs no MQTT listener.
-import { useMemo, useRef, useState } from "preact/hooks";
+import { useLayoutEffect, useMemo, useRef, useState } from "preact/hooks";
 import { ask } from "../lib/api";
 import { useAllowed } from "../lib/caller";
-import { bytes, count, moment, plural } from "../lib/format";
+import { count, duration, plural } from "../lib/format";
 import { addRows, MAX_TOPICS, withRetained, type LiveTopic, type LiveTopics } from "../lib/live";
-import { decodeBase64, previewOf } from "../lib/payload";
+import { previewOf } from "../lib/payload";
 import { usePoll } from "../lib/poll";
-import { hashOf, replaceQuery, type Route } from "../lib/route";
-import type { LiveMessage, RetainedMessage, TopicRow } from "../lib/types";
+import { replaceQuery, type Route } from "../lib/route";
+import type { RetainedMessage, TopicRow } from "../lib/types";
+import { PauseButton } from "../ui/age";
 import { FormButton, FormDialog } from "../ui/form_dialog";
 import { Check, Choice, Empty, Field, Loading, Problem, Silent, TextArea, Title } from "../ui/parts";
-import { Payload } from "../ui/payload";
 import { TopicTree } from "../ui/topic_tree";
+import { LiveTopicPanel } from "./live_topic";
 
 const RETAINED = 1_000; // that the tree begins with
+const ACTIVE_MS = 3_000;
 const QOS: [string, string][] = [["0", "0"], ["1", "1"], ["2", "2"]];
 
 interface Changes {
@@ -42,68 +44,46 @@ function PublishForm({ to, close }: { to: string; close: () => void }) {
   );
 }
 
-const factsOf = (message: LiveMessage) =>
-  `${moment(message.time)} · QoS ${message.qos}${message.retain ? ", retained" : ""} · ${bytes(message.payload_bytes)}`;
-
-function Detail({ topic }: { topic: LiveTopic }) {
-  const [chosen, setChosen] = useState<LiveMessage | null>(null); // null: the newest, as it changes
-  const mayTrace = useAllowed("POST traces");
-  const message = chosen ?? topic.messages[0];
-  if (!message) return null;
-  return (
-    <section class="panel detail" aria-label={`Messages of ${topic.topic}`}>
-      <h2 class="mono break">{topic.topic}</h2>
-      <p class="row small">
-        <span class="quiet">{factsOf(message)}</span>
-        <a href={hashOf("explain", null, { topic: topic.topic })}>Who gets it?</a>
-        {mayTrace && <a href={hashOf("trace", null, { topic: topic.topic })}>Trace it</a>}
-      </p>
-      <Payload data={decodeBase64(message.payload_base64)} size={message.payload_bytes} />
-      {topic.count > 0 && <p class="quiet small">The last {topic.messages.length} of {plural(topic.count, "message")}</p>}
-      <ul class="messages history" aria-label="History">
-        {topic.count > 0 && topic.messages.map((each, index) => (
-          <li key={index}>
-            <button
-              type="button" class="message-head" aria-pressed={each === chosen} onClick={() => setChosen(each === chosen ? null : each)}
-            >
-              <span class="mono clip">{previewOf(each)}</span>
-              <span class="quiet">{moment(each.time)}</span>
-            </button>
-          </li>
-        ))}
-      </ul>
-    </section>
-  );
+// The messages of a topic or a branch. The badge is lit while messages arrive.
+function activity(topics: LiveTopic[]) {
+  const messages = topics.reduce((sum, topic) => sum + topic.count, 0);
+  if (messages === 0) return null;
+  const quietMs = Date.now() - topics.reduce((last, topic) => Math.max(last, topic.changedAt), 0);
+  if (quietMs < ACTIVE_MS) return <span class="badge badge-active">{plural(messages, "message")}</span>;
+  return <span class="badge">{plural(messages, "message")}, {duration(quietMs / 1000)} ago</span>;
 }
 
-function describe({ messages: [newest], count: many }: LiveTopic) {
+function describe(topic: LiveTopic) {
   return (
     <>
-      <span class="badge">{many > 0 ? plural(many, "message") : "retained"}</span>
-      {newest && <span class="quiet mono clip">{previewOf(newest)}</span>}
+      {activity([topic]) ?? <span class="badge">retained</span>}
+      {topic.messages[0] && <span class="quiet mono clip">{previewOf(topic.messages[0])}</span>}
     </>
   );
 }
 
-function useLiveTopics(filter: string, watching: boolean) {
+function useLiveTopics(filter: string, watching: boolean, picked: string | null) {
   const read = useRef({ after: "", topics: new Map() as LiveTopics, evicted: 0, silent: [] as string[] });
   const { error } = usePoll(`topics ${watching}`, async (signal) => {
     if (!watching) return;
     const answer = await ask<Changes>("topics", { parameters: { filter, after: read.current.after }, signal });
     if (signal.aborted) return;
-    const topics = addRows(read.current.topics, answer.topics);
+    const topics = addRows(read.current.topics, answer.topics, Date.now(), picked);
     read.current = { after: answer.last, topics, evicted: answer.evicted, silent: answer.silent_nodes };
   });
   return { ...read.current, error };
 }
 
-function Watch({ filter, watching, picked, pick }: {
-  filter: string; watching: boolean; picked: string | null; pick: (topic: string) => void;
+function Watch({ filter, client, watching, picked, pick }: {
+  filter: string; client: string; watching: boolean; picked: string | null; pick: (topic: string | null) => void;
 }) {
-  const live = useLiveTopics(filter, watching);
+  const live = useLiveTopics(filter, watching, picked);
   const { data: retained, error } = usePoll("retained", (signal) =>
     ask<{ messages: RetainedMessage[]; next: string | null }>("retained", { parameters: { filter, limit: RETAINED }, signal }), 10_000);
-  const topics = useMemo(() => withRetained(live.topics, retained?.messages ?? []), [live.topics, retained]);
+  const topics = useMemo(() => {
+    const all = withRetained(live.topics, retained?.messages ?? []);
+    return client ? all.filter((topic) => topic.messages.some((message) => message.client_id === client)) : all;
+  }, [live.topics, retained, client]);
   const shown = topics.find((each) => each.topic === picked);
   const ready = retained && (!watching || live.after);
   return (
@@ -118,12 +98,12 @@ function Watch({ filter, watching, picked, pick }: {
       {topics.length > 0 && (
         <div class={shown ? "split" : ""}>
           <div>
-            <TopicTree items={topics} picked={picked} pick={pick} describe={describe} />
+            <TopicTree items={topics} picked={picked} pick={pick} describe={describe} summarize={activity} />
             <p class="quiet">
-              {plural(topics.length, "topic")}{retained?.next && `; of the retained messages only the first ${count(RETAINED)}`}
+              {plural(topics.length, "topic")}{!client && retained?.next && `; of the retained messages only the first ${count(RETAINED)}`}
             </p>
           </div>
-          {shown && <Detail key={shown.topic} topic={shown} />}
+          {shown && <LiveTopicPanel key={shown.topic} topic={shown} close={() => pick(null)} />}
         </div>
       )}
     </>
@@ -134,19 +114,21 @@ export function LiveScreen({ route }: { route: Route }) {
   const typed = route.query.filter ?? "";
   // Each filter that is asked for is watched for a while, so not every keystroke may be one.
   const [draft, setDraft] = useState(typed);
+  useLayoutEffect(() => setDraft(typed), [typed]);
   const filter = typed || "#";
+  const client = route.query.client ?? "";
   const mayWatch = useAllowed("GET topics");
-  const [paused, setPaused] = useState(false);
+  const [paused, setPaused] = useState<string | null>(null);
   const [picked, setPicked] = useState<string | null>(null);
   const actions = (
     <div class="row">
-      {mayWatch && <button type="button" class="button" onClick={() => setPaused(!paused)}>{paused ? "Go on" : "Pause"}</button>}
+      {mayWatch && <PauseButton since={paused} change={setPaused} />}
       <FormButton needs="POST publish" label="Publish" primary form={(close) => <PublishForm to={picked ?? ""} close={close} />} />
     </div>
   );
   const apply = (event: Event) => {
     event.preventDefault();
-    replaceQuery(route, { filter: draft });
+    replaceQuery(route, { filter: draft, client });
   };
   return (
     <>
@@ -155,8 +137,12 @@ export function LiveScreen({ route }: { route: Route }) {
       <form class="filters" role="search" aria-label="Live topics" onSubmit={apply}>
         <Field id="filter" label="Topic filter" value={draft} onInput={setDraft} mono placeholder="#" />
         <button type="submit" class="button">Show</button>
+        <Field
+          id="client" label="Only topics of this client id" value={client} mono
+          onInput={(value) => replaceQuery(route, { filter: typed, client: value })}
+        />
       </form>
-      <Watch key={filter} filter={filter} watching={mayWatch && !paused} picked={picked} pick={setPicked} />
+      <Watch key={filter} filter={filter} client={client} watching={mayWatch && !paused} picked={picked} pick={setPicked} />
     </>
   );
 }

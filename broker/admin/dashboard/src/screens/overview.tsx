@@ -10,7 +10,9 @@ import type { Cluster, Connector, NodeFigures, Overview } from "../lib/types";
 import { Chart, Spark } from "../ui/chart";
 import { ClusterMap } from "../ui/cluster_map";
 import { Loading, Problem, Segments, Title } from "../ui/parts";
+import { LossNotice, LossTotals, recentLosses } from "./loss";
 import { NodeTables } from "./nodes";
+import { ProblemsNotice } from "./problems";
 
 // What an operator should look at, in words; empty when all is well.
 export function troubles(cluster: Cluster | null, overview: Overview): string[] {
@@ -36,7 +38,10 @@ export function troubles(cluster: Cluster | null, overview: Overview): string[] 
   if (waiting) found.push(`${plural(waiting, "message")} wait${waiting === 1 ? "s" : ""} in outboxes for offline nodes.`);
   for (const node of overview.nodes.filter((each) => each.reload_refused))
     found.push(`${node.node} has not applied all changes of its configuration; config.refused in its log says why.`);
-  for (const client of overview.nodes.flatMap((node) => node.dropping_clients ?? []))
+  // The list of problems has all other clients that lose messages, but not connectors or the clients of an older release.
+  const unlisted = overview.nodes.flatMap(({ lost_total, dropping_clients = [] }) =>
+    dropping_clients.filter((client) => lost_total === undefined || client.client_id.startsWith("$connector/")));
+  for (const client of unlisted)
     found.push(`${client.client_id} has lost ${plural(client.dropped_messages, "message")} at limits.${client.limit}.`);
   return found;
 }
@@ -57,7 +62,7 @@ function Health({ cluster, overview, connectors }: { cluster: Cluster; overview:
   const found = troubles(cluster, overview);
   const stuck = connectors.filter(connectorTrouble);
   const nodes = cluster.members.length;
-  const good = nodes === 1 ? "The node serves clients, nothing is wrong." : `All ${nodes} nodes serve clients and are linked.`;
+  const good = nodes === 1 ? "The node serves clients." : `All ${nodes} nodes serve clients and are linked.`;
   if (found.length === 0 && stuck.length === 0) return <div class="notice notice-good" role="status">{good}</div>;
   return (
     <div class="notice notice-warn" role="status">
@@ -79,7 +84,7 @@ function Tile({ name, value, unit, values, times, tone }: {
   );
 }
 
-type Drawn = "connections" | "sessions" | "subscriptions" | "retained" | "queued" | "messagesIn" | "messagesOut" | "dropped";
+type Drawn = "connections" | "sessions" | "subscriptions" | "retained" | "queued" | "messagesIn" | "messagesOut" | "lost";
 
 function Tiles({ samples }: { samples: Sample[] }) {
   const last = samples[samples.length - 1];
@@ -94,7 +99,7 @@ function Tiles({ samples }: { samples: Sample[] }) {
       <Tile name="Messages in" value={rate(last?.messagesIn)} unit="/s" {...line("messagesIn")} />
       <Tile name="Messages out" value={rate(last?.messagesOut)} unit="/s" {...line("messagesOut")} tone={2} />
       <Tile name="Queued" value={short(last?.queued)} {...line("queued")} tone={3} />
-      <Tile name="Dropped" value={rate(last?.dropped)} unit="/s" {...line("dropped")} tone={4} />
+      <Tile name="Lost" value={rate(last?.lost)} unit="/s" {...line("lost")} tone={recentLosses(samples).length > 0 ? 4 : 1} />
     </div>
   );
 }
@@ -164,13 +169,16 @@ export function OverviewScreen({ history, error }: { history: History; error: un
           {cluster && (connectors || noConnectors) && (
             <Health cluster={cluster} overview={overview} connectors={connectors?.connectors ?? []} />
           )}
+          <LossNotice losses={recentLosses(samples)} />
+          <ProblemsNotice />
           <Tiles samples={samples} />
           <div class="overview">
             <Charts samples={drawn} span={span} />
-            {cluster && <ClusterMap cluster={cluster} overview={overview} />}
+            {cluster && cluster.members.length > 1 && <ClusterMap cluster={cluster} overview={overview} />}
           </div>
           <Resources samples={drawn} span={span} />
           <NodeTables overview={overview} before={history.before} />
+          <LossTotals overview={overview} />
         </>
       )}
     </>

@@ -9,7 +9,7 @@ import type { RetainedMessage } from "../lib/types";
 import { ConfirmButton } from "../ui/confirm";
 import { Empty, Facts, Field, Loading, Problem, Scroll, Title } from "../ui/parts";
 import { Payload } from "../ui/payload";
-import { TopicTree } from "../ui/topic_tree";
+import { TopicPanel, TopicTree } from "../ui/topic_tree";
 
 const PAGE = 500;
 
@@ -55,11 +55,10 @@ function List({ messages, picked, pick }: { messages: RetainedMessage[] } & Pick
 
 const describe = (message: RetainedMessage) => <span class="quiet mono clip">{previewOf(message)}</span>;
 
-function Detail({ message, changed }: { message: RetainedMessage; changed: () => void }) {
+function Detail({ message, changed, close }: { message: RetainedMessage; changed: () => void; close: () => void }) {
   const data = useMemo(() => decodeBase64(message.payload_base64), [message.payload_base64]);
   return (
-    <section class="panel detail" aria-label={`Message of ${message.topic}`}>
-      <h2 class="mono break">{message.topic}</h2>
+    <TopicPanel topic={message.topic} close={close}>
       <Facts
         rows={[
           ["Stored", moment(message.stored_at)],
@@ -77,7 +76,7 @@ function Detail({ message, changed }: { message: RetainedMessage; changed: () =>
         }}
         done={changed}
       />
-    </section>
+    </TopicPanel>
   );
 }
 
@@ -115,7 +114,7 @@ export function RetainedScreen({ route }: { route: Route }) {
               {data.next ? `The first ${data.messages.length}; a narrower filter shows others.` : plural(data.messages.length, "message")}
             </p>
           </div>
-          {message && <Detail message={message} changed={refresh} />}
+          {message && <Detail message={message} changed={refresh} close={() => setPicked(null)} />}
         </div>
       )}
     </>

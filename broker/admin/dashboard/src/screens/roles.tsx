@@ -47,6 +47,7 @@ function RolePanel({ role, done }: { role: Role; done: () => void }) {
       <div class="row">
         <h2 class="mono break">{role.name}</h2>
         <a href={hashOf("users", null, { role: role.name })}>{plural(role.users, "user")}</a>
+        {role.users > 0 && <a href={hashOf("roles", role.name)}>Password rotation</a>}
         <span class="quiet break role-note">{role.note}</span>
         <FormButton needs="PUT roles/{name}" label="Edit" small form={(close) => <RoleForm role={role} close={close} done={done} />} />
         {role.users === 0 && (

@@ -2,6 +2,7 @@
 import { useEffect, useRef, useState } from "preact/hooks";
 import { reachable, TryClient, type ConnectFields, type Incoming } from "../lib/broker";
 import { moment, plural } from "../lib/format";
+import { preview } from "../lib/payload";
 import { hashOf } from "../lib/route";
 import type { Overview } from "../lib/types";
 import { Choice, Empty, Field, Pill, Title } from "../ui/parts";
@@ -149,7 +150,7 @@ function Messages({ messages, clear }: { messages: Incoming[]; clear: () => void
               >
                 <span class="mono">{message.topic}</span>
                 <span class="quiet">
-                  {new TextDecoder().decode(message.payload.subarray(0, 80))} · QoS {message.qos}{message.retain ? ", retained" : ""} ·{" "}
+                  {preview(message.payload.subarray(0, 512), true)} · QoS {message.qos}{message.retain ? ", retained" : ""} ·{" "}
                   {moment(message.time.toISOString())}
                 </span>
               </button>

@@ -1,6 +1,7 @@
 // Follows a client or a topic through all nodes: starting a trace, the traces that are on, and the steps of one.
 import { useRef, useState } from "preact/hooks";
 import { ask, segment } from "../lib/api";
+import { download, jsonFile } from "../lib/download";
 import { duration, moment, plural } from "../lib/format";
 import { usePoll } from "../lib/poll";
 import { hashOf, type Route } from "../lib/route";
@@ -78,13 +79,14 @@ interface Reading extends TraceSpec {
   silent_nodes: string[];
 }
 
-// All steps so far, and how many the nodes had to drop before they were read.
+// All steps so far, and how many the nodes or the page had no room for.
 function useTrace(id: string) {
   const read = useRef({ after: "", events: [] as TraceEvent[], lost: 0 });
   return usePoll(`trace ${id}`, async (signal) => {
     const answer = await ask<Reading>(`traces/${segment(id)}`, { parameters: { after: read.current.after }, signal });
-    const { events, lost } = read.current;
-    read.current = { after: answer.last, events: [...events, ...answer.events].slice(-KEPT), lost: lost + answer.lost };
+    const events = [...read.current.events, ...answer.events];
+    const lost = read.current.lost + answer.lost + Math.max(0, events.length - KEPT);
+    read.current = { after: answer.last, events: events.slice(-KEPT), lost };
     return { ...answer, ...read.current };
   });
 }
@@ -92,7 +94,7 @@ function useTrace(id: string) {
 function stepColumns(select: (message: string) => void): Column<TraceEvent>[] {
   const others = (event: TraceEvent) => (event.nodes.length > 0 ? ` (node ${event.nodes.join(", ")})` : "");
   return [
-    { title: "Time", cell: (event) => <>{moment(event.time)}{event.time.slice(19, 23)}<Below>{event.node}</Below></> },
+    { title: "Time", cell: (event) => <>{moment(event.time, new Date(), true)}<Below>{event.node}</Below></> },
     { title: "Step", cell: (event) => <Pill tone={TONES[event.step] ?? "plain"}>{event.step.replace("_", " ")}</Pill> },
     {
       title: "Message", wide: true, class: "nowrap",
@@ -103,6 +105,11 @@ function stepColumns(select: (message: string) => void): Column<TraceEvent>[] {
     { title: "Topic", class: "mono words", cell: (event) => event.topic },
     { title: "Why", class: "words", cell: (event) => <>{event.why}{others(event)}<Below>{event.rule && `Rule: ${event.rule}`}</Below></> },
   ];
+}
+
+function DownloadButton({ trace: { id, client_id, topic, lost, silent_nodes, events } }: { trace: Reading }) {
+  const save = () => download(`trace-${id}.json`, jsonFile({ client_id, topic, lost, silent_nodes, events }));
+  return <button type="button" class="button" onClick={save}>Download</button>;
 }
 
 export function TraceScreen({ id }: { id: string }) {
@@ -124,13 +131,15 @@ export function TraceScreen({ id }: { id: string }) {
   return (
     <>
       <a class="back" href={hashOf("trace")}>All traces</a>
-      <Title aside={data && remove}><span class="break">Trace{data && ` of ${subjectOf(data)}`}</span></Title>
+      <Title aside={data && <div class="row"><DownloadButton trace={data} />{remove}</div>}>
+        <span class="break">Trace{data && ` of ${subjectOf(data)}`}</span>
+      </Title>
       <Problem error={error} />
       {!data && !error && <Loading />}
       {data && (
         <>
           <Silent nodes={data.silent_nodes} />
-          {data.lost > 0 && <div class="notice notice-warn" role="status">{plural(data.lost, "step")} came too fast and are missing.</div>}
+          {data.lost > 0 && <div class="notice notice-warn" role="status">There was no room for {plural(data.lost, "older step")}.</div>}
           <form class="filters" role="search" aria-label="Steps" onSubmit={(event) => event.preventDefault()}>
             <Field id="text" label="Only steps that contain" value={text} onInput={setText} mono />
           </form>
@@ -139,7 +148,7 @@ export function TraceScreen({ id }: { id: string }) {
           </p>
           {events.length === 0
             ? <Empty>No step so far.</Empty>
-            : <Table label="Steps" columns={stepColumns(setText)} rows={events.slice(-SHOWN)} keyOf={keyOf} />}
+            : <Table cards label="Steps" columns={stepColumns(setText)} rows={events.slice(-SHOWN)} keyOf={keyOf} />}
         </>
       )}
     </>

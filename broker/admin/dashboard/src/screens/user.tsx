@@ -1,21 +1,17 @@
 // One built-in user: its rights, and changing, rotating, disabling and deleting it.
-import { useState } from "preact/hooks";
+import { useRef, useState } from "preact/hooks";
 import { ask, doneText, segment } from "../lib/api";
 import { useAllowed } from "../lib/caller";
 import { plural } from "../lib/format";
 import { usePoll, useSettled } from "../lib/poll";
 import { hashOf } from "../lib/route";
 import { rulesOfText, rulesText } from "../lib/rules";
-import type { Changed, Role, User } from "../lib/types";
+import type { Changed, Role, Secret, User } from "../lib/types";
 import { ConfirmButton } from "../ui/confirm";
 import { FormButton, FormDialog } from "../ui/form_dialog";
 import { Check, Facts, Field, Loading, Pill, Problem, TextArea, Title } from "../ui/parts";
-import { complain } from "../ui/toast";
-
-export interface Secret {
-  name: string;
-  password: string;
-}
+import { complain, tell } from "../ui/toast";
+import { PasswordInUse } from "./rotation";
 
 interface Changing {
   done: () => void;
@@ -30,15 +26,30 @@ export function rightsOf(user: User): string {
   return [...own, ...user.roles].join(", ") || "by authorization.file";
 }
 
+async function copyText(element: HTMLElement): Promise<void> {
+  getSelection()?.selectAllChildren(element);
+  try {
+    await navigator.clipboard.writeText(element.textContent ?? "");
+  } catch {
+    // A page that comes over plain HTTP from another machine has no navigator.clipboard.
+    if (!document.execCommand("copy")) return complain("The browser does not allow copying. Copy the selected text yourself.");
+  }
+  tell("Copied.");
+}
+
 // The node keeps only a hash, and the page keeps the password only while this is shown.
 export function NewPassword({ secret, hide }: { secret: Secret | null; hide: () => void }) {
+  const password = useRef<HTMLElement>(null);
   if (!secret) return null;
   return (
     <div class="notice notice-warn row row-apart" role="status">
       <span>
-        The password of {secret.name} is <code class="secret">{secret.password}</code>. Copy it now: it cannot be shown again.
+        The password of {secret.name} is <code ref={password} class="secret">{secret.password}</code>. It cannot be shown again.
       </span>
-      <button type="button" class="button button-small" onClick={hide}>Hide</button>
+      <span class="row">
+        <button type="button" class="button button-small" onClick={() => password.current && copyText(password.current)}>Copy</button>
+        <button type="button" class="button button-small" onClick={hide}>Hide</button>
+      </span>
     </div>
   );
 }
@@ -54,7 +65,7 @@ function PasswordField({ value, onInput }: { value: string; onInput: (value: str
 const OFFERED_ROLES = 12;
 
 // Offers the roles that begin with what follows the last comma.
-function RolePicker({ typed, onInput }: { typed: string; onInput: (value: string) => void }) {
+export function RolePicker({ typed, onInput }: { typed: string; onInput: (value: string) => void }) {
   const chosen = typed.split(",").map((each) => each.trim());
   const prefix = useSettled(chosen.pop() ?? "");
   const { data } = usePoll(`roles ${prefix}`, (signal) =>
@@ -176,10 +187,10 @@ function Actions({ user, ...changing }: { user: User } & Changing) {
 function Related({ name }: { name: string }) {
   if (!useAllowed("GET clients")) return null;
   return (
-    <p class="row">
+    <p class="row links">
       <a href={hashOf("clients", null, { username: name })}>Its clients</a>
       <a href={hashOf("events", null, { username: name })}>Its logins</a>
-      <a href={hashOf("explain", null, { username: name })}>May it publish to a topic?</a>
+      <a href={hashOf("explain", null, { username: name })}>May it publish or subscribe?</a>
     </p>
   );
 }
@@ -205,6 +216,7 @@ export function UserScreen({ name }: { name: string }) {
                 ["Superuser", user.superuser ? "yes" : "no"],
                 ["Client id", user.client_id ?? "any"],
                 ["Password hashes", user.passwords.join(", ") || "none: it logs in by certificate"],
+                ["Password rotation", user.passwords.length > 1 ? <PasswordInUse name={name} /> : "none"],
                 ["Note", user.note || "–"],
               ]}
             />

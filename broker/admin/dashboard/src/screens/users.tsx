@@ -4,17 +4,21 @@ import { ask } from "../lib/api";
 import { plural } from "../lib/format";
 import { useCursors, usePoll, useSettled } from "../lib/poll";
 import { hashOf, replaceQuery, type Route } from "../lib/route";
-import type { User } from "../lib/types";
+import type { Secret, User } from "../lib/types";
 import { FormButton } from "../ui/form_dialog";
 import { Empty, Field, Loading, Pill, Problem, Title } from "../ui/parts";
-import { NameLink, Pages, Table, type Column } from "../ui/table";
-import { NewPassword, rightsOf, UserForm, type Secret } from "./user";
+import { Below, NameLink, Pages, Table, type Column } from "../ui/table";
+import { NewPassword, rightsOf, UserForm } from "./user";
+import { ImportForm } from "./user_import";
 
 const PAGE = 50;
 
 const COLUMNS: Column<User>[] = [
   { title: "User", head: true, cell: (user) => <NameLink href={hashOf("users", user.name)} name={user.name} /> },
-  { title: "State", cell: (user) => <Pill>{user.disabled ? "disabled" : "enabled"}</Pill> },
+  {
+    title: "State",
+    cell: (user) => <><Pill>{user.disabled ? "disabled" : "enabled"}</Pill><Below>{user.passwords.length > 1 && "in rotation"}</Below></>,
+  },
   { title: "Rights", class: "words", cell: rightsOf },
   { title: "Client id", wide: true, class: "mono words", cell: (user) => user.client_id ?? "any" },
   { title: "Note", wide: true, class: "words", cell: (user) => user.note || "–" },
@@ -31,9 +35,15 @@ export function UsersScreen({ route }: { route: Route }) {
   const [secret, setSecret] = useState<Secret | null>(null);
   const set = (name: string) => (value: string) => replaceQuery(route, { ...route.query, [name]: value });
   const form = (close: () => void) => <UserForm close={close} done={refresh} generated={setSecret} />;
+  const actions = (
+    <div class="row">
+      <FormButton needs="POST user-import" label="Import" form={(close) => <ImportForm close={close} done={refresh} />} />
+      <FormButton needs="POST users" label="Add a user" primary form={form} />
+    </div>
+  );
   return (
     <>
-      <Title aside={<FormButton needs="POST users" label="Add a user" primary form={form} />}>Users</Title>
+      <Title aside={actions}>Users</Title>
       <p class="quiet">
         {data && `${plural(data.total, "built-in user")}. `}
         They log in at listeners that have an authenticator of type <code>builtin</code>.
@@ -45,7 +55,7 @@ export function UsersScreen({ route }: { route: Route }) {
       </form>
       <Problem error={error} />
       {!data && !error && <Loading />}
-      {data?.users.length === 0 && <Empty>No user matches. <code>skeinmqctl users import</code> adds many at once.</Empty>}
+      {data?.users.length === 0 && <Empty>No user matches.</Empty>}
       {data && data.users.length > 0 && <Table label="Users" columns={COLUMNS} rows={data.users} keyOf={(user) => user.name} />}
       {data && <Pages cursors={cursors} next={data.next} turn={setCursors} />}
     </>

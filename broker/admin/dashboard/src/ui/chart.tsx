@@ -18,14 +18,15 @@ interface Area {
   height: number;
   from: number; // the upper edge
   top: number; // the value there
+  bottom?: number; // the value at the lower edge
 }
 
 // The pieces between gaps, newest at the right edge.
-function pieces(values: (number | null)[], times: number[], { width, height, from, top }: Area, span = LIVE_SPAN) {
+function pieces(values: (number | null)[], times: number[], { width, height, from, top, bottom = 0 }: Area, span = LIVE_SPAN) {
   return runs(values, times, span).map((run) =>
     run.map((index): [number, number] => [
       positionOf(times, index, span) * width,
-      from + (height - from) * (1 - (values[index] ?? 0) / top),
+      from + (height - from) * (1 - ((values[index] ?? 0) - bottom) / (top - bottom)),
     ]),
   );
 }
@@ -41,11 +42,14 @@ interface ChartProps {
   times: number[];
   base?: 1000 | 1024; // of the unit's prefixes
   span: Span;
+  range?: [number, number]; // of the axis; without it, from 0 to a round number
+  clock?: (time: number) => string; // labels the time axis if the last value is not of now
 }
 
-export function Chart({ title, series, format, times, base, span }: ChartProps) {
+export function Chart({ title, series, format, times, base, span, range, clock }: ChartProps) {
   const [under, setUnder] = useState<number | null>(null);
-  const top = ceiling(series.flatMap((each) => each.values.filter((_, at) => positionOf(times, at, span) >= 0)), base);
+  const drawn = series.flatMap((each) => each.values.filter((_, at) => positionOf(times, at, span) >= 0));
+  const [bottom, top] = range ?? [0, ceiling(drawn, base)];
   const last = times.length - 1;
   const index = under === null ? last : Math.min(under, last);
   const move = (event: PointerEvent) => {
@@ -77,7 +81,7 @@ export function Chart({ title, series, format, times, base, span }: ChartProps) 
             <line key={part} class="grid" x1="0" x2={WIDTH} y1={TOP + (HEIGHT - TOP) * part} y2={TOP + (HEIGHT - TOP) * part} />
           ))}
           {series.map((each) =>
-            pieces(each.values, times, { width: WIDTH, height: HEIGHT, from: TOP, top }, span).map((points, piece) => (
+            pieces(each.values, times, { width: WIDTH, height: HEIGHT, from: TOP, top, bottom }, span).map((points, piece) => (
               <g key={`${each.name}${piece}`} class={`tone-${each.tone}`}>
                 {each.tone === 1 && points.length > 1 && (
                   <path class="area" d={`${path(points)}L${points[points.length - 1]?.[0]} ${HEIGHT}L${points[0]?.[0]} ${HEIGHT}Z`} />
@@ -89,11 +93,11 @@ export function Chart({ title, series, format, times, base, span }: ChartProps) 
           {under !== null && <line class="cursor" x1={cursor} x2={cursor} y1="0" y2={HEIGHT} />}
         </svg>
         <span class="axis axis-top" aria-hidden="true">{format(top)}</span>
-        <span class="axis axis-bottom" aria-hidden="true">0</span>
+        <span class="axis axis-bottom" aria-hidden="true">{range ? format(bottom) : 0}</span>
       </div>
       <div class="chart-foot" aria-hidden="true">
-        <span>{span.name} ago</span>
-        <span>{under === null ? "now" : `${duration(ago)} ago`}</span>
+        <span>{clock?.(times[0] ?? 0) ?? `${span.name} ago`}</span>
+        <span>{clock?.(times[index] ?? 0) ?? (under === null ? "now" : `${duration(ago)} ago`)}</span>
       </div>
     </figure>
   );

@@ -1,15 +1,19 @@
-// The nodes in a circle: rings for their share of the partitions, lines for links.
+// The nodes in a column: rings for their share of the partitions, links to the left of them, names to the right.
 import type { Cluster, Member, Overview } from "../lib/types";
 
 const WIDTH = 360;
-const HEIGHT = 330;
-const RING = 32;
+const ROW = 92;
+const RING = 30;
+const X = 140; // of the rings
+const NAME_X = X + RING + 16;
 
-function placeOf(index: number, many: number): [number, number] {
-  if (many === 1) return [WIDTH / 2, HEIGHT / 2 - 8];
-  if (many === 2) return [WIDTH / 2 + (index ? 95 : -95), HEIGHT / 2 - 8];
-  const angle = -Math.PI / 2 + (index * 2 * Math.PI) / many;
-  return [WIDTH / 2 + Math.cos(angle) * 118, HEIGHT / 2 - 14 + Math.sin(angle) * 104];
+const yOf = (index: number) => (index + 0.5) * ROW;
+
+// The further apart two nodes are, the wider their arc.
+function arcOf({ from, to }: Link, many: number): string {
+  const edge = X - RING;
+  const bulge = (0.8 * edge * (to - from)) / Math.max(2, many - 1);
+  return `M${edge} ${yOf(from)}A${bulge} ${((to - from) * ROW) / 2} 0 0 0 ${edge} ${yOf(to)}`;
 }
 
 function stateOf(member: Member, silent: string[]): string {
@@ -40,11 +44,8 @@ export function linksOf(members: Member[], overview: Overview): Link[] {
 
 export function ClusterMap({ cluster: { members, partitions }, overview }: { cluster: Cluster; overview: Overview }) {
   const silent = overview.silent_nodes;
-  const places = members.map((_, index) => placeOf(index, members.length));
   const around = 2 * Math.PI * RING;
-  const heights = places.map(([, y]) => y);
-  const top = Math.min(...heights) - RING - 6;
-  const bottom = Math.max(...heights) + RING + 40; // below the names
+  const width = Math.max(WIDTH, ...members.map((member) => NAME_X + 9 * member.node.length));
   const text = members
     .map((member) => `${member.node} is ${stateOf(member, silent)}, owns ${member.partitions} partitions` +
       (member.self ? "" : member.linked ? ", linked" : ", not linked"))
@@ -52,13 +53,12 @@ export function ClusterMap({ cluster: { members, partitions }, overview }: { clu
   return (
     <figure class="map panel">
       <figcaption><span class="chart-title">Cluster</span></figcaption>
-      <svg viewBox={`0 ${top} ${WIDTH} ${bottom - top}`} role="img" aria-label={`Cluster map: ${text}`}>
-        {linksOf(members, overview).map(({ from, to, up }) => {
-          const [[x1, y1], [x2, y2]] = [places[from] ?? [0, 0], places[to] ?? [0, 0]];
-          return <line key={`${from}-${to}`} class={up ? "peer" : "peer peer-down"} x1={x1} y1={y1} x2={x2} y2={y2} />;
-        })}
+      <svg viewBox={`0 0 ${width} ${members.length * ROW}`} role="img" aria-label={`Cluster map: ${text}`}>
+        {linksOf(members, overview).map((link) => (
+          <path key={`${link.from}-${link.to}`} class={link.up ? "peer" : "peer peer-down"} d={arcOf(link, members.length)} />
+        ))}
         {members.map((member, index) => {
-          const [x, y] = places[index] ?? [0, 0];
+          const [x, y] = [X, yOf(index)];
           const state = stateOf(member, silent);
           const share = partitions ? member.partitions / partitions : 0;
           return (
@@ -69,8 +69,8 @@ export function ClusterMap({ cluster: { members, partitions }, overview }: { clu
                 stroke-dasharray={`${share * around} ${around}`}
               />
               <text class="map-count" x={x} y={y + 5}>{member.partitions}</text>
-              <text class="map-name" x={x} y={y + RING + 19}>{member.node}{member.self ? " (this node)" : ""}</text>
-              <text class="map-state" x={x} y={y + RING + 33}>{state}</text>
+              <text class="map-name" x={NAME_X} y={y - 3}>{member.node}</text>
+              <text class="map-state" x={NAME_X} y={y + 14}>{state}{member.self ? ", this node" : ""}</text>
             </g>
           );
         })}

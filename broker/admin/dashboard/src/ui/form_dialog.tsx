@@ -8,7 +8,7 @@ import { tell } from "./toast";
 interface FormProps {
   title: string;
   action: string; // on the button that submits
-  submit: () => Promise<string>; // returns what was done, in words
+  submit: () => Promise<string | null>; // returns what was done, in words; null keeps the dialog open
   close: () => void;
   children: ComponentChildren;
 }
@@ -21,9 +21,13 @@ export function FormDialog({ title, action, submit, close, children }: FormProps
   const run = async (event: Event) => {
     event.preventDefault();
     setBusy(true);
+    setError(null);
     try {
-      tell(await submit());
-      dialog.current?.close();
+      const done = await submit();
+      if (done !== null) {
+        tell(done);
+        dialog.current?.close();
+      }
     } catch (refused) {
       setError(refused);
     }

@@ -12,20 +12,35 @@ export interface Column<T> {
   class?: string; // of its cells
 }
 
-export function Table<T>({ label, columns, rows, keyOf }: { label: string; columns: Column<T>[]; rows: T[]; keyOf: (row: T) => string }) {
-  const classOf = (column: Column<T>, more?: string) => [column.number && "number", column.wide && "wide", more].filter(Boolean).join(" ");
+interface TableProps<T> {
+  label: string;
+  columns: Column<T>[];
+  rows: T[];
+  keyOf: (row: T) => string;
+  cards?: boolean; // on a phone each row is a block, so that long texts need no scrolling
+}
+
+function classOf<T>(column: Column<T>, more?: string): string {
+  return [column.number && "number", column.wide && "wide", more].filter(Boolean).join(" ");
+}
+
+function Cell<T>({ column, row }: { column: Column<T>; row: T }) {
+  const content = column.cell(row) ?? "–";
+  if (column.head) return <th scope="row" class={classOf(column, column.class)}>{content}</th>;
+  return <td data-title={column.title} class={classOf(column, content === "–" ? "nothing" : column.class)}>{content}</td>;
+}
+
+export function Table<T>({ label, columns, rows, keyOf, cards }: TableProps<T>) {
   return (
     <Scroll label={label}>
-      <table>
+      <table class={cards ? "cards" : undefined}>
         <thead>
           <tr>{columns.map((column) => <th key={column.title} scope="col" class={classOf(column)}>{column.title}</th>)}</tr>
         </thead>
         <tbody>
           {rows.map((row) => (
             <tr key={keyOf(row)}>
-              {columns.map((column) => column.head
-                ? <th key={column.title} scope="row" class={classOf(column, column.class)}>{column.cell(row)}</th>
-                : <td key={column.title} class={classOf(column, column.class)}>{column.cell(row) ?? "–"}</td>)}
+              {columns.map((column) => <Cell key={column.title} column={column} row={row} />)}
             </tr>
           ))}
         </tbody>

@@ -10,6 +10,7 @@ interface Picking<T> {
   picked: string | null;
   pick: (topic: string) => void;
   describe: (item: T) => ComponentChildren; // beside a topic's name
+  summarize?: (items: T[]) => ComponentChildren; // beside a branch's name
 }
 
 const collator = new Intl.Collator("en", { numeric: true });
@@ -17,7 +18,7 @@ const collator = new Intl.Collator("en", { numeric: true });
 function Branches<T>({ branches, depth, ...picking }: { branches: Branch<T>[]; depth: number } & Picking<T>) {
   const [shown, setShown] = useState(STEP);
   const sorted = useMemo(() => [...branches].sort((a, b) => collator.compare(a.level, b.level)), [branches]);
-  const opens = depth < 2 && branches.length <= 10;
+  const opens = branches.length === 1 ? depth < 8 : depth < 2 && branches.length <= 10;
   return (
     <>
       {sorted.slice(0, shown).map((each) => <Twig key={each.level} branch={each} depth={depth} opens={opens} {...picking} />)}
@@ -45,7 +46,10 @@ function Twig<T>({ branch, depth, opens, ...picking }: { branch: Branch<T>; dept
   return (
     <li>
       <details open={open} onToggle={(event) => setOpen(event.currentTarget.open)}>
-        <summary><span class="mono break">{name}</span> <span class="badge">{plural(branch.count, "topic")}</span></summary>
+        <summary>
+          <span class="mono break">{name}</span> <span class="badge">{plural(branch.leaves.length, "topic")}</span>
+          {picking.summarize?.(branch.leaves)}
+        </summary>
         {open && <ul>{leaf}<Branches branches={branch.branches} depth={depth + 1} {...picking} /></ul>}
       </details>
     </li>
@@ -55,4 +59,17 @@ function Twig<T>({ branch, depth, opens, ...picking }: { branch: Branch<T>; dept
 export function TopicTree<T extends { topic: string }>({ items, ...picking }: { items: T[] } & Picking<T>) {
   const root = useMemo(() => treeOf(items), [items]);
   return <div class="panel tree"><ul><Branches branches={root.branches} depth={0} {...picking} /></ul></div>;
+}
+
+// The topic that is picked: beside the tree, or on a phone in front of it.
+export function TopicPanel({ topic, close, children }: { topic: string; close: () => void; children: ComponentChildren }) {
+  return (
+    <section class="panel detail" aria-label={`Topic ${topic}`}>
+      <div class="detail-head">
+        <h2 class="mono break">{topic}</h2>
+        <button type="button" class="link" onClick={close}>Close</button>
+      </div>
+      {children}
+    </section>
+  );
 }

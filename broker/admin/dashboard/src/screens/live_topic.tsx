@@ -1,0 +1,87 @@
+// One live topic: its newest message, a plot of a number in it, and the messages before.
+import type { ComponentChildren } from "preact";
+import { useMemo, useState } from "preact/hooks";
+import { useAllowed } from "../lib/caller";
+import { duration, moment, plural } from "../lib/format";
+import { MAX_MESSAGES, type LiveTopic } from "../lib/live";
+import { decodeBase64, preview, previewOf } from "../lib/payload";
+import { linesOf, rangeOf } from "../lib/plot";
+import { hashOf } from "../lib/route";
+import type { LiveMessage, MessageProperties } from "../lib/types";
+import { Chart } from "../ui/chart";
+import { Choice, Facts } from "../ui/parts";
+import { Payload } from "../ui/payload";
+import { ClientLink } from "../ui/table";
+import { TopicPanel } from "../ui/topic_tree";
+
+function Plot({ messages }: { messages: LiveMessage[] }) {
+  const lines = useMemo(() => [...linesOf(messages)].filter(([, line]) => line.values.length > 1), [messages]);
+  const [chosen, setChosen] = useState("");
+  const shown = lines.find(([name]) => name === chosen) ?? lines[0];
+  if (!shown) return null;
+  const [field, { times, values }] = shown;
+  const span = { name: "", ms: Math.max(...times) - Math.min(...times) || 1, gapMs: Infinity };
+  return (
+    <>
+      {lines.length > 1 && (
+        <Choice id="plotted" label="Field to plot" value={field} onInput={setChosen} options={lines.map(([name]) => [name, name])} />
+      )}
+      <Chart
+        title={field} series={[{ name: "", tone: 1, values }]} format={String} times={times} span={span} range={rangeOf(values)}
+        clock={(time) => moment(new Date(time).toISOString())}
+      />
+    </>
+  );
+}
+
+function Properties({ properties }: { properties: MessageProperties | null }) {
+  if (!properties) return <p class="quiet small">The properties of this message are too large to show.</p>;
+  const { correlation_data_base64: correlation, expiry_seconds: expiry } = properties;
+  const all: [string, ComponentChildren][] = [
+    ["Content type", properties.content_type],
+    ["Payload format", properties.payload_is_utf8 && "UTF-8"],
+    ["Response topic", properties.response_topic],
+    ["Correlation data", correlation && preview(decodeBase64(correlation))],
+    ["Expires after", expiry !== undefined && duration(expiry)],
+    ["User properties", properties.user_properties?.map(([name, value], index) => <p key={index}>{name}: {value}</p>)],
+  ];
+  const rows = all.filter(([, value]) => value);
+  return rows.length > 0 ? <Facts rows={rows} /> : null;
+}
+
+export function LiveTopicPanel({ topic, close }: { topic: LiveTopic; close: () => void }) {
+  const [chosen, setChosen] = useState<LiveMessage | null>(null); // null: the newest, as it changes
+  const mayTrace = useAllowed("POST traces");
+  const message = chosen ?? topic.messages[0];
+  if (!message) return null;
+  const before = topic.messages.find((_, index) => topic.messages[index - 1] === message);
+  const listed = topic.count > 0 ? topic.messages.slice(0, MAX_MESSAGES) : [];
+  return (
+    <TopicPanel topic={topic.topic} close={close}>
+      <p class="row small">
+        <span class="quiet">{moment(message.time)} · QoS {message.qos}{message.retain && ", retained"}</span>
+        {message.client_id && <span class="quiet break">from <ClientLink id={message.client_id} /></span>}
+        <a href={hashOf("explain", null, { topic: topic.topic })}>Who gets it?</a>
+        {mayTrace && <a href={hashOf("trace", null, { topic: topic.topic })}>Trace it</a>}
+      </p>
+      <Payload
+        data={decodeBase64(message.payload_base64)} size={message.payload_bytes} before={before && decodeBase64(before.payload_base64)}
+      />
+      {message.properties !== undefined && <Properties properties={message.properties} />}
+      <Plot messages={topic.messages} />
+      {listed.length > 0 && <p class="quiet small">The last {listed.length} of {plural(topic.count, "message")}</p>}
+      <ul class="messages history" aria-label="History">
+        {listed.map((each, index) => (
+          <li key={index}>
+            <button
+              type="button" class="message-head" aria-pressed={each === chosen} onClick={() => setChosen(each === chosen ? null : each)}
+            >
+              <span class="mono clip">{previewOf(each)}</span>
+              <span class="quiet nowrap">{moment(each.time)}</span>
+            </button>
+          </li>
+        ))}
+      </ul>
+    </TopicPanel>
+  );
+}

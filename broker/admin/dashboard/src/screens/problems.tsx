@@ -1,0 +1,88 @@
+// What is wrong with clients: the list of the whole cluster, and the sentences about one client.
+import { ask } from "../lib/api";
+import { count, moment, plural } from "../lib/format";
+import { usePoll, useSettled } from "../lib/poll";
+import { PROBLEM_KINDS } from "../lib/reasons";
+import { hashOf, replaceQuery, type Route } from "../lib/route";
+import type { ClientProblem, ProblemList, TroubledClient } from "../lib/types";
+import { Choice, Empty, Field, Loading, Pill, Problem, Silent, Title } from "../ui/parts";
+import { Below, ClientLink, Table, type Column } from "../ui/table";
+
+const SHOWN = 100;
+
+const kindOf = (problem: ClientProblem) => PROBLEM_KINDS.get(problem.kind) ?? problem.kind;
+
+export function useProblems(filters: { search?: string; kind?: string; limit?: number }) {
+  const parameters = { limit: SHOWN, ...filters };
+  return usePoll(`problems ${JSON.stringify(filters)}`, (signal) => ask<ProblemList>("problems", { parameters, signal }), 5_000);
+}
+
+function explainHash(client: string, username: string, { kind, topic }: ClientProblem): string | null {
+  if (!topic || !kind.endsWith("_denied")) return null;
+  return hashOf("explain", null, { topic, client, username, subscribe: kind === "subscribe_denied" ? "true" : "" });
+}
+
+export function ProblemSentences({ id, username, problems }: { id: string; username?: string | null; problems: ClientProblem[] }) {
+  if (problems.length === 0) return null;
+  return (
+    <ul class="notice notice-bad diagnosis" aria-label="What is wrong">
+      {problems.map((problem) => {
+        const explain = explainHash(id, username ?? "", problem);
+        return (
+          <li key={problem.kind}>
+            <p>{problem.text}</p>
+            <p class="small">
+              {kindOf(problem)}{problem.since && moment(problem.since) !== moment(problem.at) && ` · since ${moment(problem.since)}`}
+              {problem.at && ` · last at ${moment(problem.at)}`}
+              {explain && <> · <a href={explain}>Is it allowed now?</a></>}
+            </p>
+          </li>
+        );
+      })}
+    </ul>
+  );
+}
+
+export function ProblemsNotice() {
+  const { data, error } = useProblems({});
+  if (!data) return <Problem error={error} />;
+  if (data.total === 0) return null;
+  return (
+    <div class="notice notice-warn" role="status">
+      {data.truncated && "At least "}
+      <a href={hashOf("problems")}>{plural(data.total, "client has a problem", "clients have problems")}</a>.
+    </div>
+  );
+}
+
+const COLUMNS: Column<TroubledClient>[] = [
+  { title: "Client id", head: true, class: "address", cell: (row) => <><ClientLink id={row.client_id} /><Below>{row.address}</Below></> },
+  { title: "Problem", cell: (row) => row.problems.map((each) => <p key={each.kind}><Pill tone="bad">{kindOf(each)}</Pill></p>) },
+  { title: "What happened", class: "words", cell: (row) => row.problems.map((each) => <p key={each.kind}>{each.text}</p>) },
+  { title: "Last time", wide: true, class: "nowrap", cell: (row) => moment(row.problems[0]?.at) },
+];
+
+export function ProblemTable({ clients }: { clients: TroubledClient[] }) {
+  return <Table cards label="Clients with problems" columns={COLUMNS} rows={clients} keyOf={(row) => row.client_id} />;
+}
+
+export function ProblemsScreen({ route }: { route: Route }) {
+  const { search = "", kind = "" } = route.query;
+  const { data, error } = useProblems({ search: useSettled(search.trim()), kind });
+  const set = (name: string) => (value: string) => replaceQuery(route, { ...route.query, [name]: value });
+  return (
+    <>
+      <Title>Problems</Title>
+      <form class="filters" role="search" aria-label="Problems" onSubmit={(event) => event.preventDefault()}>
+        <Field id="search" label="Id, user or address" value={search} onInput={set("search")} mono />
+        <Choice id="kind" label="Kind" value={kind} onInput={set("kind")} options={[["", "All"], ...PROBLEM_KINDS]} />
+      </form>
+      <Problem error={error} />
+      <Silent nodes={data?.silent_nodes} />
+      {!data && !error && <Loading />}
+      {data?.clients.length === 0 && <Empty>{search || kind ? "No problem matches." : "No client has a known problem."}</Empty>}
+      {data && data.clients.length > 0 && <ProblemTable clients={data.clients} />}
+      {data?.truncated && <p class="quiet">{data.clients.length} of at least {count(data.total)} clients. The filters find the others.</p>}
+    </>
+  );
+}
