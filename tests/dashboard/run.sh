@@ -4,6 +4,7 @@
 #   tests/dashboard/run.sh BUILD-FOLDER RESULT-FILE [node --test arguments...]
 #
 # BUILD-FOLDER: a CMake build folder with skeinmqd in it, such as build/release. What npm brings for the tests is kept beside it.
+# DASHBOARD_DEVICES sets the size of the fleet in fleet.test.mjs. DASHBOARD_PICTURES names a folder for screenshots.
 set -euo pipefail
 
 here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
@@ -35,4 +36,4 @@ NODE_PATH=$modules "$modules/.bin/esbuild" "$here/unit/lib.test.ts" --bundle --p
 
 node --test --test-reporter=spec --test-reporter-destination=stdout \
   --test-reporter="$here/junit.mjs" --test-reporter-destination="$result" "$@" \
-  "$tools/lib.test.mjs" "$here/page.test.mjs" "$here/broker.test.mjs"
+  "$tools/lib.test.mjs" "$here/page.test.mjs" "$here/broker.test.mjs" "$here/fleet.test.mjs"
