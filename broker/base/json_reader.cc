@@ -86,9 +86,10 @@ class JsonBuilder final : public nlohmann::json_sax<nlohmann::json> {
   bool parse_error(size_t /*position*/, const std::string& /*token*/,
                    const nlohmann::json::exception& error) override {
     constexpr int kNumberOverflow = 406;
-    return Refuse(error.id == kNumberOverflow
-                      ? "has a number that is out of range"
-                      : "is not JSON, which has no comments and no comma before } or ]",
+    const char* const not_json =
+        options_.payload ? "is not JSON"
+                         : "is not JSON, which has no comments and no comma before } or ]";
+    return Refuse(error.id == kNumberOverflow ? "has a number that is out of range" : not_json,
                   absl::StatusCode::kInvalidArgument);
   }
 
@@ -136,9 +137,13 @@ absl::StatusOr<nlohmann::json> ReadJson(std::string_view text, const JsonOptions
   return read;
 }
 
+absl::Status CheckJson(std::string_view text, const JsonOptions& options) {
+  return JsonBuilder(options, nullptr).Read(text);
+}
+
 // The parser skips a byte order mark.
 bool IsJson(std::string_view text) {
-  return !text.starts_with('\xEF') && JsonBuilder({.subject = "it"}, nullptr).Read(text).ok();
+  return !text.starts_with('\xEF') && CheckJson(text, {.subject = "it"}).ok();
 }
 
 std::string TextMember(const nlohmann::json& object, const std::string& name) {

@@ -28,6 +28,8 @@ struct JsonOptions {
 };
 
 absl::StatusOr<nlohmann::json> ReadJson(std::string_view text, const JsonOptions& options = {});
+// Checks the syntax and the depth of the text, and keeps none of its values in memory.
+absl::Status CheckJson(std::string_view text, const JsonOptions& options);
 
 // True if the text is exactly one JSON value of at most kMaxJsonDepth levels, so that it can be
 // embedded in other JSON unchanged.

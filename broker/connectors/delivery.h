@@ -17,8 +17,10 @@ struct Delivery {
   uint64_t sequence = 0;     // with the time of receipt it names the message, also in a repetition
   bool inbound = false;      // it is for this broker
   bool replayed = false;     // it has been a dead letter
-  bool singled_out = false;  // the target has refused it, and taken others that were sent with it
+  bool singled_out = false;  // it has failed, and the target has taken others meanwhile
   uint64_t id_salt = 0;      // sets its id apart from those of other connectors, see IdOf()
+
+  uint64_t doubted_since = 0;  // the number of a request, see Blame::Doubt(); 0: not in doubt
 };
 
 // In the order of how much an operator has to care.
@@ -35,10 +37,15 @@ struct Result {
   std::string why = {};  // for operators; no secrets
   TimeMs retry_after_ms = 0;
   uint64_t rows = 0;       // that a database has written for the whole batch; in one of its results
-  bool ambiguous = false;  // kLater, but a message may be the cause: HTTP 500
+  bool ambiguous = false;  // kLater or kBadTarget, but a message may be the cause: see Blame
+  bool no_effect = false;  // kDone, but nothing was written, so the target may still be broken
 
   bool ok() const { return verdict == Verdict::kDone; }
 };
+
+inline bool MayBeCausedByMessage(const Result& result) {
+  return result.verdict == Verdict::kRefused || result.ambiguous;
+}
 
 enum class Outcome : uint8_t {
   kSent,      // the target has it

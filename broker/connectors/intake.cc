@@ -12,14 +12,14 @@ Intake::Intake(const Spec& spec, LocalSessions* local, std::unique_ptr<Source> s
       payload_(Template::Parse(spec.payload).value()) {}
 
 absl::StatusOr<mqtt::MessagePtr> Intake::Render(const Delivery& record) const {
-  Values values(record);
+  const bool tombstone = UserProperty(*record.message, kTombstoneProperty).has_value();
+  Values values(record, tombstone);
   const absl::StatusOr<std::string> topic = topic_.Render(&values);
   if (!topic.ok()) return topic.status();
   if (const char* const objection = ObjectionToTopic(*topic))
     return absl::InvalidArgumentError(objection);
   absl::StatusOr<std::string> payload = payload_.Render(&values);
-  if ((spec_.retain || !payload.ok()) && UserProperty(*record.message, kTombstoneProperty))
-    payload = std::string();
+  if ((spec_.retain || !payload.ok()) && tombstone) payload = std::string();
   if (!payload.ok()) return payload.status();
   return mqtt::Message::Make(
       {*topic, record.message->properties(), *payload, spec_.qos, spec_.retain});

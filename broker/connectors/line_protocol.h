@@ -19,6 +19,19 @@ absl::StatusOr<std::string> LineTag(std::string_view text);
 absl::StatusOr<std::string> LineString(std::string_view text);
 absl::StatusOr<std::string> LineNumber(std::string_view text);
 absl::StatusOr<std::string> LineBool(std::string_view text);
+// Line protocol that a client has written, without its comments and empty lines. Each line must be
+// complete, so that it cannot run into a line of another client.
+absl::StatusOr<std::string> WholeLines(std::string_view text);
+
+// Adds the timestamp to each line that has none.
+std::string WithTimestamps(std::string_view lines, std::string_view timestamp);
+bool HasTimestamps(std::string_view lines);
+
+// Stands for a value that the message lacks. No encoding above writes this character.
+inline constexpr char kAbsentValue = '\0';
+// Leaves out the tags, fields and timestamps whose value is absent, and then the lines that have no
+// field left.
+std::string WithoutAbsentValues(std::string_view lines);
 
 // Tracks which part of a line a parser of line protocol is in after the text given to Pass().
 class LinePlace {
@@ -28,6 +41,9 @@ class LinePlace {
   bool escaped() const { return escaped_; }
   bool takes_name() const { return part_ <= Part::kFieldKey; }
   bool begins_field_value() const { return part_ == Part::kBeforeValue; }
+  bool in_string() const { return part_ == Part::kString; }
+  bool in_series() const { return part_ <= Part::kSeries; }
+  bool in_timestamp() const { return part_ == Part::kTime; }
 
  private:
   enum class Part : uint8_t {

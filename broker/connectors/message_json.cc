@@ -1,7 +1,6 @@
 #include "broker/connectors/message_json.h"
 
 #include "absl/strings/str_cat.h"
-#include "broker/base/absl_view.h"
 #include "broker/base/base64.h"
 #include "broker/base/time_text.h"
 #include "broker/connectors/template.h"
@@ -9,18 +8,8 @@
 #include "broker/mqtt/utf8.h"
 
 namespace skein::connectors {
-namespace {
 
-bool HasEscapedNull(std::string_view json) {
-  for (size_t at = json.find('\\'); at != json.npos; at = json.find('\\', at + 2)) {
-    if (json.substr(at + 1).starts_with("u0000")) return true;
-  }
-  return false;
-}
-
-}  // namespace
-
-void MessageArray::Add(const Delivery& delivery, std::string_view payload) {
+void MessageArray::Add(const Delivery& delivery, const Payload& payload) {
   const mqtt::Message& message = *delivery.message;
   absl::StrAppend(&text_, text_.size() == 1 ? "" : ",", "{\"id\":\"", IdOf(delivery),
                   "\",\"topic\":", JsonString(message.topic()), ",\"time\":\"",
@@ -35,16 +24,21 @@ void MessageArray::Add(const Delivery& delivery, std::string_view payload) {
   text_ += '}';
 }
 
-void MessageArray::AddPayload(std::string_view payload) {
-  const bool json = IsJson(payload);
-  if (json && !(options_.for_jsonb && HasEscapedNull(payload))) {
-    absl::StrAppend(&text_, ",\"payload\":", AsAbsl(payload));
-  } else if (!json && mqtt::IsUtf8(payload)) {
-    absl::StrAppend(&text_, ",\"payload\":", JsonString(payload));
-  } else {
-    absl::StrAppend(&text_, ",\"payload_base64\":\"", Base64(payload), "\"");
+void MessageArray::AddPayload(const Payload& payload) {
+  const std::string_view text = payload.text;
+  const bool readable = payload.is_json || mqtt::IsUtf8(text);
+  if (readable) text_ += ",\"payload\":";
+  if (payload.is_json && options_.for_jsonb && text.find("\\u") != text.npos) {
+    text_ += JsonForDatabase(text);
+  } else if (payload.is_json) {
+    text_ += text;
+  } else if (readable) {
+    text_ += JsonString(text);
   }
-  if (options_.bytes) absl::StrAppend(&text_, ",\"bytes\":\"", Base64(payload), "\"");
+  // What looks like text with a closing NUL may be binary, so no byte may be lost.
+  if (!readable || text.size() != payload.bytes.size())
+    absl::StrAppend(&text_, ",\"payload_base64\":\"", Base64(payload.bytes), "\"");
+  if (options_.bytes) absl::StrAppend(&text_, ",\"bytes\":\"", Base64(payload.bytes), "\"");
 }
 
 void MessageArray::AddProperties(const mqtt::Message& message) {

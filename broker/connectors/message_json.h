@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "broker/connectors/delivery.h"
+#include "broker/connectors/payload.h"
 
 namespace skein::connectors {
 
@@ -16,18 +17,18 @@ class MessageArray {
  public:
   struct Options {
     bool origin = false;     // client_id and username
-    bool for_jsonb = false;  // JSON with U+0000, which jsonb refuses, goes as payload_base64
+    bool for_jsonb = false;  // see JsonForDatabase()
     bool bytes = false;      // adds the field `bytes` with the payload in base64
   };
 
   explicit MessageArray(const Options& options) : options_(options) {}
 
   // `payload` is used instead of the message's own payload.
-  void Add(const Delivery& delivery, std::string_view payload);
+  void Add(const Delivery& delivery, const Payload& payload);
   std::string Finish() && { return std::move(text_ += ']'); }
 
  private:
-  void AddPayload(std::string_view payload);
+  void AddPayload(const Payload& payload);
   void AddProperties(const mqtt::Message& message);
   // Adds nothing if the value is empty.
   void AddText(const char* name, std::string_view value);

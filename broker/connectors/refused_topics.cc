@@ -44,7 +44,11 @@ void RefusedTopics::OnRefused(std::string_view topic) {
 // The last quarter of the window lets other messages in while room is being made.
 bool RefusedTopics::CrowdOutOthers(size_t waiting) const {
   if (one_topic_only_ || !refused_ || waiting < window_ - window_ / 4) return false;
-  return !several_refused_ || (accepted_ && !accepted_->starts_with(*refused_));
+  return !several_refused_ || OthersWereAccepted();
+}
+
+bool RefusedTopics::OthersWereAccepted() const {
+  return accepted_ && refused_ && !accepted_->starts_with(*refused_);
 }
 
 }  // namespace skein::connectors

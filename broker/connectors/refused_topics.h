@@ -26,6 +26,8 @@ class RefusedTopics {
   // True if so many messages wait behind one device's refused messages that other devices may soon
   // be blocked.
   bool CrowdOutOthers(size_t waiting) const;
+  // True if the target has accepted a topic outside the common prefix of the refused ones.
+  bool OthersWereAccepted() const;
 
  private:
   const bool one_topic_only_;  // the connector subscribes to a single topic

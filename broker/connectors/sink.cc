@@ -2,12 +2,20 @@
 
 #include <algorithm>
 #include <functional>
-#include <iterator>
 #include <utility>
 
 #include "broker/base/check.h"
 
 namespace skein::connectors {
+namespace {
+
+void PopFirst(Suspect* suspect) {
+  suspect->waiting.pop_front();
+  suspect->trouble = {};
+  if (suspect->failed > 0) --suspect->failed;
+}
+
+}  // namespace
 
 Sink::Sink(const Spec& spec, LocalSessions* local, std::vector<std::unique_ptr<Channel>> channels,
            size_t batch)
@@ -15,8 +23,7 @@ Sink::Sink(const Spec& spec, LocalSessions* local, std::vector<std::unique_ptr<C
       local_(*local),
       batch_(batch),
       lanes_(channels.size()),
-      refusals_(spec.max_refusals),
-      refused_topics_(Sink::Subscriptions(), spec.window) {
+      blame_(spec, Sink::Subscriptions()) {
   for (size_t i = 0; i < lanes_.size(); ++i) {
     lanes_[i].channel = std::move(channels[i]);
     lanes_[i].batch = batch;
@@ -43,12 +50,15 @@ void Sink::OnDelivery(Delivery delivery) {
   bytes_ += delivery.message->cost();
   const std::string_view topic = delivery.message->topic();
   Lane& lane = lanes_[std::hash<std::string_view>()(topic) % lanes_.size()];
+  if (const auto watched = lane.watched.find(topic); watched != lane.watched.end())
+    lane.suspects.try_emplace(std::move(lane.watched.extract(watched).value()));
   const auto suspect = lane.suspects.find(topic);
-  (suspect == lane.suspects.end() ? lane.waiting : suspect->second.waiting)
-      .push_back(std::move(delivery));
+  if (suspect == lane.suspects.end()) return lane.waiting.push_back(std::move(delivery));
+  blame_.Doubt(&suspect->second.waiting.emplace_back(std::move(delivery)));
 }
 
 bool Sink::Run(TimeMs now, bool sending) {
+  sending_ = sending;
   for (Lane& lane : lanes_) {
     if (lane.under_way.empty()) continue;
     if (auto results = lane.channel->TakeResults()) OnResults(&lane, *std::move(results), now);
@@ -62,173 +72,261 @@ bool Sink::Run(TimeMs now, bool sending) {
 
 // --- sending ---
 
+// Suspects and batches take turns. A turn lasts as long as the request before it took, so slow
+// answers to one side do not starve the other.
 void Sink::Send(Lane* lane, TimeMs now) {
   if (lane->waiting.empty()) lane->trouble = {};
-  if (!std::exchange(lane->probing, false) || lane->waiting.empty()) SendProbe(lane, now);
-  if (!lane->probing) Begin(lane, &lane->waiting, lane->batch, now);
-}
-
-void Sink::SendProbe(Lane* lane, TimeMs now) {
-  Suspects& suspects = lane->suspects;
-  auto next = suspects.upper_bound(lane->probed);
-  for (size_t left = suspects.size(); left > 0 && !lane->probing; --left) {
-    if (next == suspects.end()) next = suspects.begin();
-    const auto suspect = next++;
-    if (!suspect->second.trouble.ok() && !lane->suspects_backoff.Over(now)) continue;
-    lane->probed = suspect->first;
-    Begin(lane, &suspect->second.waiting, 1, now);
-    lane->probing = !lane->under_way.empty();
-    if (!lane->probing) suspects.erase(suspect);
+  if (now >= lane->turn_ends_at) {
+    lane->suspects_turn = !lane->probing;
+    lane->turn_ends_at = now + lane->took_ms;
   }
+  lane->probing = false;
+  if (lane->suspects_turn || lane->waiting.empty()) ProbeNextSuspect(lane, now);
+  if (!lane->probing) SendBatch(lane, now);
 }
 
-void Sink::Begin(Lane* lane, std::deque<Delivery>* from, size_t most, TimeMs now) {
+void Sink::SendBatch(Lane* lane, TimeMs now) {
+  const size_t most_bytes = spec_.format == Format::kLines ? kLinesBatchBytes : kBatchBytes;
   Batch& batch = lane->under_way;
-  for (size_t bytes = 0; !from->empty() && batch.size() < most; from->pop_front()) {
-    Delivery& next = from->front();
-    if (next.message->expired(now)) {
-      local_.tally().Add(Outcome::kExpired);
-      Finish(next);
-      continue;
-    }
+  std::deque<Delivery>& waiting = lane->waiting;
+  for (size_t bytes = 0; !waiting.empty() && batch.size() < lane->batch; waiting.pop_front()) {
+    Delivery& next = waiting.front();
+    if (FinishIfExpired(next, now)) continue;
     bytes += next.message->cost();
-    if (bytes > kBatchBytes && !batch.empty()) break;
+    if (bytes > most_bytes && !batch.empty()) break;
+    next.singled_out = blame_.HasEvidence(next);
     batch.push_back(std::move(next));
   }
-  lane->sent_at = now;
-  if (!batch.empty()) lane->channel->Begin(batch);
+  if (!batch.empty()) Begin(lane, now);
 }
 
-// --- what the target answers ---
+void Sink::ProbeNextSuspect(Lane* lane, TimeMs now) {
+  Suspects& suspects = lane->suspects;
+  auto next = suspects.upper_bound(lane->probed);
+  for (size_t left = suspects.size(); left > 0; --left) {
+    if (next == suspects.end()) next = suspects.begin();
+    const auto suspect = next++;
+    if (!IsDue(*lane, suspect->second, now)) continue;
+    const std::deque<Delivery>& waiting = suspect->second.waiting;
+    while (!waiting.empty() && FinishIfExpired(waiting.front(), now))
+      PopFirst(&suspect->second);
+    if (!waiting.empty()) return Probe(lane, suspect, 0, now);
+    suspects.erase(suspect);
+  }
+}
+
+bool Sink::IsDue(const Lane& lane, const Suspect& suspect, TimeMs now) const {
+  if (suspect.trouble.ok()) return true;
+  const bool evidence = blame_.HasEvidence(suspect.waiting.front());
+  return (evidence ? suspect.backoff : lane.suspects_backoff).Over(now);
+}
+
+void Sink::Probe(Lane* lane, Suspects::iterator suspect, size_t index, TimeMs now) {
+  Delivery& delivery = suspect->second.waiting[index];
+  delivery.singled_out = blame_.HasEvidence(delivery);
+  lane->probing = true;
+  lane->probed = suspect->first;
+  lane->probed_index = index;
+  lane->under_way = {delivery};
+  Begin(lane, now);
+}
+
+void Sink::Begin(Lane* lane, TimeMs now) {
+  lane->request = blame_.BeginRequest();
+  lane->sent_at = now;
+  lane->channel->Begin(lane->under_way);
+}
+
+bool Sink::FinishIfExpired(const Delivery& delivery, TimeMs now) {
+  if (!delivery.message->expired(now)) return false;
+  local_.tally().Add(Outcome::kExpired);
+  Finish(delivery);
+  return true;
+}
+
+// --- what the target answers to a batch ---
 
 void Sink::OnResults(Lane* lane, std::vector<Result> results, TimeMs now) {
-  const Batch batch = std::exchange(lane->under_way, {});
+  Batch batch = std::exchange(lane->under_way, {});
+  lane->took_ms = now - lane->sent_at;
   for (const Result& result : results) {
     if (result.retry_after_ms > 0)
       paused_until_ = std::max(paused_until_, now + result.retry_after_ms);
   }
-  if (batch.size() == 1 &&
-      (results[0].verdict == Verdict::kRefused || (results[0].ambiguous && lane->probing)))
-    return OnMessageFailed(lane, batch[0], std::move(results[0]), now);
-  if (lane->probing) PutBack(lane, lane->probed);
+  if (lane->probing) {
+    OnProbeResult(lane, results[0], now);
+  } else {
+    OnBatchResults(lane, std::move(batch), std::move(results), now);
+  }
+  lane->skipping = false;
+}
+
+bool Sink::Settle(const Lane& lane, const Delivery& delivery, const Result& result, TimeMs now) {
+  if (result.verdict == Verdict::kInvalid) {
+    Bury(delivery, result.why);
+    return true;
+  }
+  if (!result.ok()) return false;
+  if (!result.no_effect) blame_.OnTaken(delivery, lane.request, now);
+  local_.tally().Add(Outcome::kSent);
+  local_.tally().AddRows(result.rows);
+  Finish(delivery);
+  return true;
+}
+
+void Sink::OnBatchResults(Lane* lane, Batch batch, std::vector<Result> results, TimeMs now) {
+  const bool some_taken = std::any_of(results.begin(), results.end(), [](const Result& result) {
+    return result.ok() && !result.no_effect;
+  });
   Batch again;
   Result worst;
-  const bool some_taken = std::any_of(results.begin(), results.end(), std::mem_fn(&Result::ok));
   for (size_t i = 0; i < batch.size(); ++i) {
     Result& result = results[i];
-    if (result.ok()) {
-      refused_topics_.OnAccepted(batch[i].message->topic());
-      local_.tally().Add(Outcome::kSent);
-      local_.tally().AddRows(result.rows);
-      Finish(batch[i]);
-    } else if (result.verdict == Verdict::kInvalid) {
-      Bury(batch[i], result.why);
-    } else {
-      again.emplace_back(batch[i]).singled_out |= some_taken && result.verdict == Verdict::kRefused;
-      if (result.verdict > worst.verdict) worst = std::move(result);
-    }
+    if (Settle(*lane, batch[i], result, now)) continue;
+    Delivery& failed = again.emplace_back(std::move(batch[i]));
+    if (MayBeCausedByMessage(result)) blame_.Doubt(&failed);
+    failed.singled_out |= some_taken && result.verdict == Verdict::kRefused;
+    if (result.verdict > worst.verdict) worst = std::move(result);
   }
-  if (some_taken) OnTargetWorks();
-  local_.tally().Add(Outcome::kRetried, again.size());
   lane->waiting.insert(lane->waiting.begin(), again.begin(), again.end());
-  if (worst.verdict >= Verdict::kLater) return OnBatchFailed(lane, again, std::move(worst), now);
-  if (lane->probing) lane->suspects_backoff.Reset();
-  lane->skipping = false;
-  lane->batch = again.empty() ? std::min(batch_, 2 * lane->batch) : (again.size() + 1) / 2;
-  lane->ambiguous_failures = 0;
+  if (!again.empty())
+    return OnBatchFailed(lane, again.size(), batch.size() == 1, std::move(worst), now);
+  if (lane->batch == batch_) lane->whole_tries = 0;
+  lane->batch = std::min(batch_, 2 * lane->batch);
   lane->backoff.Reset();
   lane->trouble = {};
 }
 
-void Sink::OnBatchFailed(Lane* lane, const Batch& again, Result why, TimeMs now) {
-  lane->batch = again.size();
-  lane->ambiguous_failures = why.ambiguous ? lane->ambiguous_failures + 1 : 0;
-  lane->backoff.Fail(now);
-  lane->trouble = std::move(why);
-  if (lane->skipping) return SkipBatch(lane);
-  if (lane->ambiguous_failures < kAmbiguousTries) return;
-  lane->ambiguous_failures = 0;
-  lane->batch = 1;
-  for (const Delivery& delivery : again)
-    SetAside(lane, delivery.message->topic());
-}
-
-// The message was alone in its batch. It becomes a dead letter, or is held with its topic.
-void Sink::OnMessageFailed(Lane* lane, Delivery delivery, Result why, TimeMs now) {
-  refused_topics_.OnRefused(delivery.message->topic());
-  const auto found = SetAside(lane, delivery.message->topic());
-  Suspect& suspect = found->second;
-  Delivery& first = suspect.waiting.emplace_front(std::move(delivery));
-  first.singled_out |= suspect.outlasted > 0;
-  if (std::exchange(lane->skipping, false)) return BuryFirst(lane, found, kSkipped);
-  bool crowds = false;
-  if (why.ambiguous) {
-    suspect.failures += first.singled_out ? 1 : 0;
-    // An overloaded server fails on many topics, so only this one's messages count.
-    crowds = suspect.failures >= kAmbiguousTries &&
-             refused_topics_.CrowdOutOthers(suspect.waiting.size());
-    suspect.trouble = why;
-  } else {
-    lane->backoff.Reset();
+void Sink::OnBatchFailed(Lane* lane, size_t count, bool alone, Result error, TimeMs now) {
+  const bool overloaded = error.verdict == Verdict::kLater;
+  if (overloaded && error.ambiguous && lane->whole_tries < kWholeTries) ++lane->whole_tries;
+  const bool repeats = !MayBeCausedByMessage(error) ||
+                       (overloaded && (lane->whole_tries < kWholeTries || lane->skipping));
+  if (alone && !repeats) {
     lane->trouble = {};
-    suspect.trouble = refusals_.Judge(first, why);
-    if (suspect.trouble.verdict == Verdict::kRefused) return BuryFirst(lane, found, why.why);
-    crowds = SuspectsCrowdOutOthers();
+    overloaded&& blame_.TakesNothing(now) ? lane->backoff.Fail(now) : lane->backoff.Reset();
+    const std::string topic(lane->waiting.front().message->topic());
+    return OnFirstFailed(lane, SetAside(lane, topic), error, now);
   }
-  if (crowds && spec_.max_refusals > 0) return BuryFirst(lane, found, why.why);
-  local_.tally().Add(Outcome::kRetried);
-  lane->suspects_backoff.Fail(now);
+  local_.tally().Add(Outcome::kRetried, count);
+  if (repeats) {
+    lane->batch = count;
+    lane->backoff.Fail(now);
+    lane->trouble = std::move(error);
+    if (lane->skipping) SkipBatch(lane);
+    return;
+  }
+  // After a time-out each halving would take as long again.
+  lane->batch = lane->took_ms >= spec_.timeout_ms ? 1 : (count + 1) / 2;
+  if (!overloaded) lane->trouble = {};
 }
 
-// What the target goes on refusing is the fault of those messages.
-void Sink::OnTargetWorks() {
-  refusals_.Reset();
-  if (spec_.max_refusals == 0) return;
-  for (Lane& lane : lanes_) {
-    for (auto& [topic, suspect] : lane.suspects) {
-      suspect.outlasted = suspect.waiting.size() + (lane.Probes(topic) ? 1 : 0);
-      if (!suspect.trouble.ambiguous) suspect.trouble = {};
-    }
+// --- what it answers to a suspect's message ---
+
+void Sink::OnProbeResult(Lane* lane, const Result& result, TimeMs now) {
+  const auto suspect = lane->suspects.find(lane->probed);
+  SKEIN_CHECK(suspect != lane->suspects.end());
+  if (lane->probed_index > 0) return OnOvertakeResult(lane, suspect, result, now);
+  if (MayBeCausedByMessage(result)) return OnFirstFailed(lane, suspect, result, now);
+  const bool recovered = result.ok() && !suspect->second.trouble.ok();
+  Batch batch = {suspect->second.waiting.front()};
+  PopFirst(&suspect->second);
+  PutBack(lane, suspect);
+  OnBatchResults(lane, std::move(batch), {result}, now);
+  if (recovered) PutAllBack();
+}
+
+void Sink::OnFirstFailed(Lane* lane, Suspects::iterator suspect, const Result& error, TimeMs now) {
+  if (lane->skipping) return BuryFirst(lane, suspect, kSkipped);
+  if (blame_.Convicts(&suspect->second, error, CountSuspected(), now)) {
+    if (suspect->second.waiting.size() == 1 && lane->watched.size() < kMaxWatchedTopics &&
+        !blame_.TakesNothing(now))
+      lane->watched.insert(suspect->first);
+    return BuryFirst(lane, suspect, error.why);
+  }
+  local_.tally().Add(Outcome::kRetried);
+  if (lane->suspects_backoff.Over(now)) lane->suspects_backoff.Fail(now);
+  suspect->second.failed = std::max<size_t>(suspect->second.failed, 1);
+  TryOvertake(lane, suspect, now);
+}
+
+// Only directly after a failure: a target that was repaired meanwhile would take any message.
+void Sink::TryOvertake(Lane* lane, Suspects::iterator suspect, TimeMs now) {
+  if (!sending_ || now < paused_until_ || !blame_.GrantOvertake(suspect->second, now)) return;
+  const size_t index = suspect->second.failed;
+  if (!suspect->second.waiting[index].message->expired(now)) Probe(lane, suspect, index, now);
+}
+
+// Messages that were overtaken become dead letters without another try, which would break order.
+void Sink::OnOvertakeResult(Lane* lane, Suspects::iterator suspect, const Result& result,
+                            TimeMs now) {
+  Suspect& held = suspect->second;
+  const auto sent = held.waiting.begin() + static_cast<ptrdiff_t>(lane->probed_index);
+  if (Settle(*lane, *sent, result, now)) {
+    held.waiting.erase(sent);
+  } else if (MayBeCausedByMessage(result)) {
+    ++held.failed;
+  }
+  if (result.ok() && !result.no_effect) {
+    const std::string why = held.trouble.why;
+    for (size_t left = held.failed; left > 0; --left)
+      BuryFirst(lane, suspect, why);
+  } else if (lane->skipping) {
+    BuryFirst(lane, suspect, kSkipped);
+  } else if (result.verdict != Verdict::kLater) {
+    TryOvertake(lane, suspect, now);
   }
 }
 
 // --- topics that are set aside ---
 
-bool Sink::SuspectsCrowdOutOthers() const {
+size_t Sink::CountSuspected() const {
   size_t waiting = 0;
   for (const Lane& lane : lanes_) {
     for (const auto& [topic, suspect] : lane.suspects)
       waiting += suspect.waiting.size();
   }
-  return refused_topics_.CrowdOutOthers(waiting);
+  return waiting;
 }
 
-Sink::Suspects::iterator Sink::SetAside(Lane* lane, std::string_view topic) {
-  const auto [suspect, added] = lane->suspects.try_emplace(std::string(topic));
-  if (!added) return suspect;
-  const auto of_topic = [topic](const Delivery& each) { return each.message->topic() == topic; };
-  std::copy_if(lane->waiting.begin(), lane->waiting.end(),
-               std::back_inserter(suspect->second.waiting), of_topic);
+Sink::Suspects::iterator Sink::SetAside(Lane* lane, const std::string& topic) const {
+  const auto suspect = lane->suspects.try_emplace(topic).first;
+  const auto of_topic = [&topic](const Delivery& each) { return each.message->topic() == topic; };
+  for (const Delivery& delivery : lane->waiting) {
+    if (of_topic(delivery)) blame_.Doubt(&suspect->second.waiting.emplace_back(delivery));
+  }
   std::erase_if(lane->waiting, of_topic);
   return suspect;
 }
 
-void Sink::PutBack(Lane* lane, std::string_view topic) {
-  const auto suspect = lane->suspects.find(topic);
-  SKEIN_CHECK(suspect != lane->suspects.end());
+void Sink::PutBack(Lane* lane, Suspects::iterator suspect) {
   const std::deque<Delivery>& waiting = suspect->second.waiting;
   lane->waiting.insert(lane->waiting.begin(), waiting.begin(), waiting.end());
   lane->suspects.erase(suspect);
 }
 
+// The target has taken a message that had failed alone, so the errors were the target's.
+void Sink::PutAllBack() {
+  for (Lane& lane : lanes_) {
+    for (auto next = lane.suspects.begin(); next != lane.suspects.end();) {
+      if (const auto suspect = next++; !lane.Probes(suspect->first)) PutBack(&lane, suspect);
+    }
+    for (Delivery& delivery : lane.waiting) {
+      delivery.doubted_since = 0;
+      delivery.singled_out = false;
+    }
+    lane.suspects_backoff.Reset();
+    if (!lane.trouble.ok()) continue;
+    lane.batch = batch_;
+    lane.backoff.Reset();
+  }
+}
+
 void Sink::BuryFirst(Lane* lane, Suspects::iterator suspect, std::string_view why) {
-  std::deque<Delivery>& waiting = suspect->second.waiting;
-  Bury(waiting.front(), why);
-  waiting.pop_front();
-  suspect->second.trouble = {};
-  suspect->second.failures = 0;
-  if (suspect->second.outlasted > 0) --suspect->second.outlasted;
-  if (waiting.empty()) lane->suspects.erase(suspect);
+  Bury(suspect->second.waiting.front(), why);
+  PopFirst(&suspect->second);
+  suspect->second.backoff.Reset();
+  if (suspect->second.waiting.empty()) lane->suspects.erase(suspect);
   lane->suspects_backoff.Reset();
 }
 
@@ -245,7 +343,8 @@ void Sink::Finish(const Delivery& delivery) {
 // --- for operators ---
 
 // Of each lane that is stuck, the batch: a server that fails on it does not say which message it
-// is. Of each topic that is held, the first message.
+// is. Of each topic that is held, the first message; for the messages behind it, the order takes
+// the place of evidence.
 bool Sink::Skip() {
   bool skipped = false;
   for (Lane& lane : lanes_) {
@@ -254,6 +353,8 @@ bool Sink::Skip() {
       const auto suspect = next++;
       if (suspect->second.trouble.ok()) continue;
       skipped = true;
+      for (Delivery& delivery : suspect->second.waiting)
+        delivery.singled_out |= suspect->second.trouble.ambiguous;
       if (lane.Probes(suspect->first)) {
         lane.skipping = true;
       } else {
@@ -265,7 +366,7 @@ bool Sink::Skip() {
     if (!busy) SkipBatch(&lane);
   }
   if (!skipped) return false;
-  refusals_.Reset();
+  blame_.OnSkipped();
   paused_until_ = 0;
   return true;
 }
@@ -284,7 +385,7 @@ uint64_t Sink::CountHeldQos0() const {
   };
   for (const Lane& lane : lanes_) {
     add(lane.waiting);
-    add(lane.under_way);
+    if (!lane.probing) add(lane.under_way);
     for (const auto& [topic, suspect] : lane.suspects)
       add(suspect.waiting);
   }
@@ -300,16 +401,18 @@ Worker::Standing Sink::Look(TimeMs now) const {
   };
   for (const Lane& lane : lanes_) {
     for (const auto& [topic, suspect] : lane.suspects)
-      note(suspect.waiting, suspect.trouble);
+      note(suspect.waiting, blame_.Trouble(suspect, now));
     const bool busy = !lane.under_way.empty();
     if (!busy && lane.waiting.empty() && lane.suspects.empty()) continue;
-    Result trouble = lane.trouble.ok() && busy ? lane.channel->Trouble() : lane.trouble;
+    Result trouble = busy ? lane.channel->Trouble() : Result();
+    if (trouble.ok()) trouble = lane.trouble;
     if (trouble.ok() && busy && now - lane.sent_at > kSlowMs)
       trouble = {Verdict::kLater, "the target does not answer"};
     note(lane.under_way, trouble);
     note(lane.waiting, {});
     standing.busy |= busy;
   }
+  note(Batch(), blame_.Trouble(now));
   return standing;
 }
 

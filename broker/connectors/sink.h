@@ -1,22 +1,23 @@
-// From the connector's queue to Kafka or a web server, in batches.
+// From the connector's queue to Kafka, a web server or a database, in batches.
 //
 // Purpose: a message is acknowledged when the target has it, or when it is a dead letter. The
 // messages of a topic share a lane; a lane has one batch under way, and what comes meanwhile is its
-// next one. A batch that fails goes again as it was; one that is refused is halved until the wrong
-// message is alone. Its topic is then set aside: those messages go one at a time, in turns with the
-// lane's batches, until the target takes one. So a bad device holds up only itself.
-// Thread: pure. Limits: the connector's window; kBatchBytes.
+// next one. A batch without an answer goes again as it was. A batch that gets an error is halved
+// until a message fails alone, and Blame decides about that message. Its topic is set aside: those
+// messages go one at a time, in turns with the lane's batches, until the target takes one.
+// Thread: pure. Limits: the connector's window, and the constants below.
 #pragma once
 
 #include <deque>
 #include <map>
 #include <memory>
+#include <set>
 #include <string>
 #include <vector>
 
 #include "broker/connectors/backoff.h"
+#include "broker/connectors/blame.h"
 #include "broker/connectors/local_sessions.h"
-#include "broker/connectors/refused_topics.h"
 #include "broker/connectors/target.h"
 #include "broker/connectors/worker.h"
 
@@ -25,10 +26,12 @@ namespace skein::connectors {
 class Sink final : public Worker {
  public:
   static constexpr size_t kBatchBytes = 768u << 10;
+  static constexpr size_t kLinesBatchBytes = 4u << 20;
   // A batch that is under way for longer counts as trouble.
   static constexpr TimeMs kSlowMs = 5'000;
-  // After so many ambiguous failures in a row the messages are suspected, not the target.
-  static constexpr int kAmbiguousTries = 3;
+  // A batch whose error may be an overload is sent so often before it is halved.
+  static constexpr int kWholeTries = 3;
+  static constexpr size_t kMaxWatchedTopics = 256;  // of a lane
 
   // A lane for each channel. batch: messages at most.
   Sink(const Spec& spec, LocalSessions* local, std::vector<std::unique_ptr<Channel>> channels,
@@ -43,29 +46,30 @@ class Sink final : public Worker {
   Standing Look(TimeMs now) const override;
 
  private:
-  // A topic that is set aside.
-  struct Suspect {
-    std::deque<Delivery> waiting;
-    Result trouble;        // why the first message is held; ok: it is due
-    size_t outlasted = 0;  // so many of the first waited while the target took another topic
-    int failures = 0;      // ambiguous ones, since the target first did that
-  };
   using Suspects = std::map<std::string, Suspect, std::less<>>;
 
   struct Lane {
     std::unique_ptr<Channel> channel;
     std::deque<Delivery> waiting;  // of no topic that is in `suspects`
     Batch under_way;
+    uint64_t request = 0;  // the number of the last one
     TimeMs sent_at = 0;
+    TimeMs took_ms = 0;
     size_t batch = 0;  // of the next one, at most
     Backoff backoff;
     Result trouble;
-    int ambiguous_failures = 0;
+    int whole_tries = 0;
     bool skipping = false;  // if what is under way fails again
+
     Suspects suspects;
-    Backoff suspects_backoff;  // of those that are held
+    // Topics whose last message became a dead letter. Their next message spoils no batch.
+    std::set<std::string, std::less<>> watched;
+    Backoff suspects_backoff;  // of those that are held without evidence
     std::string probed;        // the suspect that had the last turn
     bool probing = false;      // the last batch was its message
+    size_t probed_index = 0;   // of that message; above 0 it overtakes messages that have failed
+    bool suspects_turn = false;
+    TimeMs turn_ends_at = 0;
 
     bool Probes(std::string_view topic) const {
       return probing && !under_way.empty() && probed == topic;
@@ -73,16 +77,28 @@ class Sink final : public Worker {
   };
 
   void Send(Lane* lane, TimeMs now);
-  void SendProbe(Lane* lane, TimeMs now);
-  // Begins a batch of up to `most` messages, unless all have expired.
-  void Begin(Lane* lane, std::deque<Delivery>* from, size_t most, TimeMs now);
+  void SendBatch(Lane* lane, TimeMs now);
+  void ProbeNextSuspect(Lane* lane, TimeMs now);
+  bool IsDue(const Lane& lane, const Suspect& suspect, TimeMs now) const;
+  void Probe(Lane* lane, Suspects::iterator suspect, size_t index, TimeMs now);
+  void Begin(Lane* lane, TimeMs now);
+  bool FinishIfExpired(const Delivery& delivery, TimeMs now);
+
   void OnResults(Lane* lane, std::vector<Result> results, TimeMs now);
-  void OnBatchFailed(Lane* lane, const Batch& again, Result why, TimeMs now);
-  void OnMessageFailed(Lane* lane, Delivery delivery, Result why, TimeMs now);
-  void OnTargetWorks();
-  bool SuspectsCrowdOutOthers() const;
-  static Suspects::iterator SetAside(Lane* lane, std::string_view topic);
-  static void PutBack(Lane* lane, std::string_view topic);
+  // Finishes a message that was taken or is invalid. Returns false for any other result.
+  bool Settle(const Lane& lane, const Delivery& delivery, const Result& result, TimeMs now);
+  void OnBatchResults(Lane* lane, Batch batch, std::vector<Result> results, TimeMs now);
+  // The `count` messages that have failed are the first of the lane again.
+  void OnBatchFailed(Lane* lane, size_t count, bool alone, Result error, TimeMs now);
+  void OnProbeResult(Lane* lane, const Result& result, TimeMs now);
+  void OnOvertakeResult(Lane* lane, Suspects::iterator suspect, const Result& result, TimeMs now);
+  void OnFirstFailed(Lane* lane, Suspects::iterator suspect, const Result& error, TimeMs now);
+  void TryOvertake(Lane* lane, Suspects::iterator suspect, TimeMs now);
+
+  size_t CountSuspected() const;
+  Suspects::iterator SetAside(Lane* lane, const std::string& topic) const;
+  static void PutBack(Lane* lane, Suspects::iterator suspect);
+  void PutAllBack();
   void BuryFirst(Lane* lane, Suspects::iterator suspect, std::string_view why);
   void SkipBatch(Lane* lane);
   void Bury(const Delivery& delivery, std::string_view why);
@@ -92,8 +108,8 @@ class Sink final : public Worker {
   LocalSessions& local_;
   const size_t batch_;
   std::vector<Lane> lanes_;
-  Refusals refusals_;
-  RefusedTopics refused_topics_;
+  Blame blame_;
+  bool sending_ = false;
   TimeMs paused_until_ = 0;  // by the target's Retry-After
   size_t bytes_ = 0;
 };

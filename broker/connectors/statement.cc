@@ -108,12 +108,11 @@ Verdict VerdictOfSqlState(std::string_view state) {
   // A message causes this error if its text is cast to jsonpath or tsquery. A syntax error in the
   // statement itself also shows in the run without messages.
   constexpr std::string_view kSyntaxError = "42601";
-  // Connection, rollback, resources, locks, intervention, system.
-  constexpr std::string_view kPassing[] = {"08", "40", "53", "55", "57", "58"};
-  constexpr std::string_view kReadOnly = "25006";  // a standby, or a former primary
+  // Connection, rollback, resources, locks, intervention, system, internal.
+  constexpr std::string_view kPassing[] = {"08", "40", "53", "55", "57", "58", "XX"};
   if (absl::c_linear_search(kOfTheMessage, state.substr(0, 2)) || state == kSyntaxError)
     return Verdict::kRefused;
-  const bool later = absl::c_linear_search(kPassing, state.substr(0, 2)) || state == kReadOnly;
+  const bool later = absl::c_linear_search(kPassing, state.substr(0, 2)) || state == kReadOnlyState;
   return later ? Verdict::kLater : Verdict::kBadTarget;
 }
 
@@ -145,6 +144,7 @@ Statement::Statement(const Spec& spec) {
     sql = absl::StrCat("INSERT INTO ", spec.table, " (", kArchiveColumns, ") SELECT ",
                        kArchiveColumns, " FROM messages ON CONFLICT DO NOTHING");
   fields_ = {.origin = true, .for_jsonb = true, .bytes = Mentions(sql, "payload_bytes")};
+  reads_keys_ = absl::StrContains(sql, "->") || absl::StrContains(sql, "#>");
   const bool with = BlankOutKeyword("with", &sql);
   const bool recursive = with && BlankOutKeyword("recursive", &sql);
   text_ = absl::StrCat(recursive ? "WITH RECURSIVE " : "WITH ", kMessagesColumns,
@@ -177,9 +177,7 @@ Result Statement::Judge(const SqlError& error) const {
   if (error.function == "exec_bind_message") verdict = Verdict::kBadTarget;
   Result result{verdict, absl::StrCat(PrintableError(error.state), ": ",
                                       PrintableError(error.message), PlaceOf(error.position))};
-  // The statement's time-out, and an extension's internal error: one message may be the cause.
-  result.ambiguous = error.state == "57014" || error.state == "XX000";
-  if (result.ambiguous) result.verdict = Verdict::kLater;
+  result.ambiguous = verdict != Verdict::kRefused && error.state != kReadOnlyState;
   return result;
 }
 

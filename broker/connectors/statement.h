@@ -17,6 +17,8 @@
 namespace skein::connectors {
 
 inline constexpr size_t kMaxSqlBytes = 64u << 10;
+// The SQLSTATE of a standby, or of a former primary.
+inline constexpr std::string_view kReadOnlyState = "25006";
 
 // An error as the server reports it.
 struct SqlError {
@@ -37,6 +39,8 @@ class Statement {
   const std::string& text() const { return text_; }
   // The fields that the statement's MessageArray has to include.
   const MessageArray::Options& fields() const { return fields_; }
+  // True if the statement looks values up in JSON.
+  bool reads_keys() const { return reads_keys_; }
   // Turns an error into a verdict. The reason names the line and column in the operator's SQL.
   Result Judge(const SqlError& error) const;
 
@@ -46,8 +50,10 @@ class Statement {
   std::string text_;
   size_t own_bytes_ = 0;  // length of the generated prefix of text_; npos: all is generated
   MessageArray::Options fields_;
+  bool reads_keys_ = false;
 };
 
+// What the error suggests until Blame has evidence.
 Verdict VerdictOfSqlState(std::string_view state);
 
 // Whether `name` occurs in the SQL, ignoring case. A quoted key, as in payload->>'name', does not

@@ -4,27 +4,16 @@
 #include <nlohmann/json.hpp>
 
 #include "absl/algorithm/container.h"
-#include "absl/strings/escaping.h"
+#include "absl/strings/ascii.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
-#include "absl/strings/str_split.h"
-#include "broker/base/base64.h"
-#include "broker/base/json_text.h"
 #include "broker/base/time_text.h"
+#include "broker/connectors/payload.h"
 #include "broker/mqtt/client_codec.h"
 #include "broker/routing/topic.h"
 
 namespace skein::connectors {
 namespace {
-
-// No client chooses what these are made of.
-constexpr std::string_view kBrokersValues[] = {"id", "time", "time_ms", "time_ns", "qos", "retain"};
-constexpr std::string_view kClientsValues[] = {
-    "topic", "payload", "content_type", "response_topic", "correlation", "client_id", "username"};
-// By Template::Encoding.
-constexpr std::string_view kEncodings[] = {"",    "json",   "base64", "hex",
-                                           "tag", "quoted", "number", "bool"};
-constexpr std::string_view kKafkaValues[] = {"key", "partition", "offset"};
 
 std::optional<std::string> LevelOf(std::string_view topic, size_t level) {
   routing::LevelIterator it(topic);
@@ -50,6 +39,27 @@ bool EndsInJsonString(std::string_view text, bool in_string) {
   return in_string;
 }
 
+// If `*json` ends with the key of a member and `*next` has no value for it, removes the key and
+// one comma.
+void LeaveOutMember(std::string* json, std::string_view* next) {
+  constexpr const char* kSpace = " \t\r\n";
+  const size_t colon = json->find_last_not_of(kSpace);
+  const size_t after = next->find_first_not_of(kSpace);
+  if (colon == json->npos || (*json)[colon] != ':' || after == next->npos ||
+      next->find_first_of(",}") != after)
+    return;
+  size_t before = 0;
+  bool in_string = false;
+  for (size_t i = 0; i < colon; i += (*json)[i] == '\\' ? 2u : 1u) {
+    in_string ^= (*json)[i] == '"';
+    if (!in_string && ((*json)[i] == ',' || (*json)[i] == '{')) before = i;
+  }
+  if (in_string) return;
+  const bool first_member = (*json)[before] == '{';
+  json->resize(first_member ? before + 1 : before);
+  if (first_member && (*next)[after] == ',') next->remove_prefix(after + 1);
+}
+
 }  // namespace
 
 // 44 bits of time, 20 of the salt, and the sequence counted from the salt.
@@ -73,21 +83,20 @@ std::optional<std::string_view> UserProperty(const mqtt::Message& message, std::
   return std::nullopt;
 }
 
-std::string JsonString(std::string_view text) {
-  if (absl::c_all_of(text, [](char c) { return c >= ' ' && c <= '~' && c != '"' && c != '\\'; }))
-    return '"' + std::string(text) + '"';
-  return JsonText(nlohmann::json(text));
-}
-
-const nlohmann::json* Values::Find(const std::vector<std::string>& path) {
+absl::StatusOr<const nlohmann::json*> Values::Find(const std::vector<std::string>& path) {
+  if (tombstone_) return nullptr;
   if (json_ == nullptr) {
     absl::StatusOr<nlohmann::json> read =
-        ReadJson(delivery_.message->payload(),
+        ReadJson(PayloadText(delivery_.message->payload()),
                  {.subject = "the payload", .max_bytes = kMaxJsonBytes, .payload = true});
-    if (absl::IsOutOfRange(read.status())) limit_ = std::string(read.status().message());
-    json_ = std::make_shared<nlohmann::json>(std::move(read).value_or(nlohmann::json()));
+    if (!read.ok()) return read.status();
+    json_ = std::make_shared<nlohmann::json>(*std::move(read));
   }
   const nlohmann::json* at = json_.get();
+  const bool by_index = absl::c_all_of(path.front(), absl::ascii_isdigit);
+  if (!at->is_object() && !(by_index && at->is_array()))
+    return absl::InvalidArgumentError(
+        absl::StrCat("the payload is not a JSON ", by_index ? "array" : "object"));
   for (const std::string& step : path) {
     if (size_t index = 0; at->is_array() && absl::SimpleAtoi(step, &index) && index < at->size()) {
       at = &(*at)[index];
@@ -100,64 +109,43 @@ const nlohmann::json* Values::Find(const std::vector<std::string>& path) {
   return at;
 }
 
-bool Template::ParseSlot(std::string_view text, Slot* slot) {
-  if (const size_t bar = text.rfind('|'); bar != text.npos) {
-    const auto* const found = absl::c_find(kEncodings, text.substr(bar + 1));
-    if (found == std::end(kEncodings)) return false;
-    slot->encoding = static_cast<Encoding>(found - kEncodings);
-    text = text.substr(0, bar);
-  }
-  if (const size_t dash = text.find(":-"); dash != text.npos) {
-    slot->fallback = text.substr(dash + 2);
-    text = text.substr(0, dash);
-  }
-  slot->text = text;
-  slot->name = text.substr(0, text.find_first_of(".["));
-  const std::string rest(text.substr(slot->name.size()));
-  if (rest.empty() && absl::c_linear_search(kKafkaValues, text)) {
-    slot->path = {"kafka." + std::exchange(slot->name, "user")};
-    return true;
-  }
-  if (rest.empty())
-    return absl::c_linear_search(kBrokersValues, text) ||
-           absl::c_linear_search(kClientsValues, text);
-  if (slot->name == "user") {
-    slot->path = {rest.substr(1)};
-    return rest[0] == '.' && rest.size() > 1;
-  }
-  slot->path = absl::StrSplit(rest, absl::ByAnyChar(".[]"), absl::SkipEmpty());
-  if (slot->name == "payload") return !slot->path.empty();
-  return slot->name == "topic" && slot->path.size() == 1 &&
-         absl::SimpleAtoi(slot->path[0], &slot->level) && slot->level > 0;
-}
-
 absl::StatusOr<Template> Template::Parse(std::string_view text) {
   Template parsed;
-  size_t done = 0;
-  for (size_t at; (at = text.find("${", done)) != text.npos;) {
-    const size_t end = text.find('}', at);
-    Slot& slot = parsed.slots_.emplace_back();
-    slot.before = text.substr(done, at - done);
-    if (end == text.npos || !ParseSlot(text.substr(at + 2, end - at - 2), &slot)) {
-      const std::string cause =
-          end == text.npos
-              ? "'${' is not closed"
-              : "unknown variable '" + std::string(text.substr(at + 2, end - at - 2)) + "'";
+  std::string_view rest = text;
+  for (size_t at; (at = rest.find("${")) != rest.npos;) {
+    const size_t column = text.size() - rest.size() + at + 1;
+    std::string before(rest.substr(0, at));
+    rest.remove_prefix(at + 2);
+    absl::StatusOr<Placeholder> placeholder = Placeholder::Parse(&rest);
+    if (!placeholder.ok()) {
       return absl::InvalidArgumentError(
-          absl::StrCat("column ", at + 1, ": ", cause,
+          absl::StrCat("column ", column, ": ", placeholder.status().message(),
                        "; there are, for example, ${topic}, ${topic[1]}, ${payload.a.b}, "
                        "${client_id}, ${username}, ${user.NAME:-default} or ${payload|json}"));
     }
-    done = end + 1;
+    parsed.slots_.push_back({*std::move(placeholder), std::move(before)});
   }
-  parsed.rest_ = text.substr(done);
+  parsed.rest_ = rest;
+  parsed.line_protocol_ = !parsed.IsJsonObject() && WholeLines(parsed.Sample()).ok();
   return parsed;
+}
+
+bool Template::IsJsonObject() const {
+  return !slots_.empty() && slots_.front().before.starts_with('{');
+}
+
+std::string Template::Sample() const {
+  std::string text;
+  for (const Slot& slot : slots_)
+    text.append(slot.before).append(slot.encoding == Encoding::kLines ? "m v=0 0" : "0");
+  return text + rest_;
 }
 
 std::optional<std::string> Template::TextOf(const Slot& slot, const Delivery& delivery) {
   const mqtt::Message& message = *delivery.message;
   const std::string_view name = slot.name;
-  if (name == "payload") return std::string(message.payload());
+  if (name == "payload")
+    return std::string(slot.EncodesBytes() ? message.payload() : PayloadText(message.payload()));
   if (slot.level > 0) return LevelOf(message.topic(), slot.level);
   if (name == "topic") return std::string(message.topic());
   if (name == "user") return std::optional<std::string>(UserProperty(message, slot.path[0]));
@@ -176,57 +164,68 @@ std::optional<std::string> Template::TextOf(const Slot& slot, const Delivery& de
   return value.empty() ? std::nullopt : std::optional<std::string>(value);
 }
 
-absl::StatusOr<std::string> Template::Encode(const Slot& slot, std::string text) {
-  switch (slot.encoding) {
-    case Encoding::kJson:
-      return JsonString(text);
-    case Encoding::kBase64:
-      return Base64(text);
-    case Encoding::kHex:
-      return absl::BytesToHexString(text);
-    case Encoding::kTag:
-      return LineTag(text);
-    case Encoding::kQuoted:
-      return LineString(text);
-    case Encoding::kNumber:
-      return LineNumber(text);
-    case Encoding::kBool:
-      return LineBool(text);
-    case Encoding::kNone:
-      break;
-  }
-  return text;
-}
-
 absl::StatusOr<std::string> Template::Fill(const Slot& slot, Values* values) {
   std::optional<std::string> text;
   if (slot.name != "payload" || slot.path.empty()) {
     text = TextOf(slot, values->delivery());
-  } else if (const nlohmann::json* const json = values->Find(slot.path)) {
+  } else if (const auto found = values->Find(slot.path); !found.ok()) {
+    // The default would be an invented value: the payload may well contain the real one.
+    return absl::NotFoundError(
+        absl::StrCat("the message has no ${", slot.text, "}: ", found.status().message()));
+  } else if (const nlohmann::json* const json = *found) {
     if (slot.encoding == Encoding::kJson) return json->dump();
     if (!json->is_null()) text = json->is_string() ? json->get<std::string>() : json->dump();
+    if (json->is_string() && !slot.EncodesBytes()) text = WithNulReplaced(*text);
   }
   // Line protocol has no empty tags.
   if (!text || (text->empty() && slot.encoding == Encoding::kTag)) {
     if (slot.fallback) return *slot.fallback;
-    const bool at_limit = slot.name == "payload" && !values->limit().empty();
-    return absl::NotFoundError("the message has no ${" + slot.text + "}" +
-                               (at_limit ? ": " + values->limit() : ""));
+    return absl::NotFoundError("the message has no ${" + slot.text + "}");
   }
-  absl::StatusOr<std::string> encoded = Encode(slot, *std::move(text));
-  if (encoded.ok()) return encoded;
-  return absl::InvalidArgumentError(
-      absl::StrCat("${", slot.text, "} ", encoded.status().message()));
+  absl::StatusOr<std::string> encoded = slot.Encode(*std::move(text));
+  if (!encoded.ok())
+    return absl::InvalidArgumentError(
+        absl::StrCat("${", slot.text, "} ", encoded.status().message()));
+  if (slot.encoding != Encoding::kLines) return encoded;
+  return WithTimestamps(*encoded, std::to_string(NanosOf(values->delivery())));
 }
 
 absl::StatusOr<std::string> Template::Render(Values* values) const {
   std::string text;
+  bool absent = false;  // the value of the previous slot
+  const auto append_literal = [&](std::string_view literal) {
+    if (absent && IsJsonObject()) LeaveOutMember(&text, &literal);
+    text.append(literal);
+  };
+  for (const Slot& slot : slots_) {
+    const absl::StatusOr<std::string> value = Fill(slot, values);
+    if (!value.ok()) return value.status();
+    append_literal(slot.before);
+    text.append(*value);
+    absent = value->empty() && slot.fallback.has_value();
+  }
+  append_literal(rest_);
+  return text;
+}
+
+absl::StatusOr<std::string> Template::RenderLines(Values* values) const {
+  if (!line_protocol_) return Render(values);
+  std::string text;
+  const Slot* absent = nullptr;
   for (const Slot& slot : slots_) {
     const absl::StatusOr<std::string> value = Fill(slot, values);
     if (!value.ok()) return value.status();
     text.append(slot.before).append(*value);
+    if (!value->empty() || !slot.fallback) continue;
+    text += kAbsentValue;
+    absent = &slot;
   }
-  return text += rest_;
+  text += rest_;
+  if (absent == nullptr) return text;
+  text = WithoutAbsentValues(text);
+  if (!text.empty()) return text;
+  return absl::NotFoundError("the message has no ${" + absent->text +
+                             "} and no other field of the line");
 }
 
 bool Template::names_origin() const {
@@ -238,8 +237,9 @@ const char* Template::ObjectionInLine(const Slot& slot, const LinePlace& place) 
   if (place.escaped()) return "must not follow a backslash";
   switch (slot.encoding) {
     case Encoding::kNone:
-      if (absl::c_linear_search(kBrokersValues, slot.name)) return nullptr;
-      return "comes from a client and needs an encoding: |tag, |number, |quoted, |bool or |hex";
+      if (!slot.ComesFromClient()) return nullptr;
+      return "comes from a client and needs an encoding: |tag, |number, |quoted, |bool or |hex; "
+             "or |lines, if devices may write any line protocol";
     case Encoding::kJson:
     case Encoding::kBase64:
       return "needs an encoding of line protocol: |tag, |number, |quoted, |bool or |hex";
@@ -251,6 +251,7 @@ const char* Template::ObjectionInLine(const Slot& slot, const LinePlace& place) 
     case Encoding::kHex:
     case Encoding::kNumber:
     case Encoding::kBool:
+    case Encoding::kLines:
       break;
   }
   return nullptr;
@@ -260,26 +261,46 @@ const char* Template::ObjectionInJson(const Slot& slot, bool in_quotes) {
   if (slot.encoding == Encoding::kJson)
     return in_quotes ? "with |json writes its quotes itself: remove those around it" : nullptr;
   const bool plain = slot.encoding == Encoding::kNone
-                         ? absl::c_linear_search(kBrokersValues, slot.name)
+                         ? !slot.ComesFromClient()
                          : slot.encoding != Encoding::kTag && slot.encoding != Encoding::kQuoted;
   return plain ? nullptr : "comes from a client and needs an encoding: |json, |number or |base64";
 }
 
 absl::Status Template::CheckForLines() const {
-  const bool json = !slots_.empty() && slots_.front().before.starts_with('{');
+  const bool json = IsJsonObject();
+  const bool one_value = slots_.size() == 1 && slots_.front().before.empty() &&
+                         absl::StripAsciiWhitespace(rest_).empty();
   LinePlace place;
   bool in_quotes = false;
   for (const Slot& slot : slots_) {
     place.Pass(slot.before);
     in_quotes = EndsInJsonString(slot.before, in_quotes);
-    const char* const objection =
-        json ? ObjectionInJson(slot, in_quotes) : ObjectionInLine(slot, place);
+    const char* objection = json ? ObjectionInJson(slot, in_quotes) : ObjectionInLine(slot, place);
+    if (slot.encoding == Encoding::kLines && !one_value)
+      objection = "with |lines has to be the whole template";
     if (objection != nullptr)
       return absl::InvalidArgumentError(
           absl::StrCat("with format: lines, ${", slot.text, "} ", objection));
     place.Pass("0");
   }
   return absl::OkStatus();
+}
+
+std::vector<std::string> Template::WarningsForLines() const {
+  std::vector<std::string> warnings;
+  if (!line_protocol_) return warnings;
+  if (!HasTimestamps(Sample()))
+    warnings.emplace_back(
+        "a line has no timestamp, so InfluxDB keeps only one point of each series in a request; "
+        "end the line with ${time_ns}");
+  for (const Slot& slot : slots_) {
+    const bool typed = slot.encoding == Encoding::kNumber || slot.encoding == Encoding::kBool;
+    if (!typed || slot.fallback.value_or("").empty()) continue;
+    if (const absl::Status fits = slot.Encode(*slot.fallback).status(); !fits.ok())
+      warnings.push_back(absl::StrCat("the default of ${", slot.text, "} ", fits.message(),
+                                      "; an empty default leaves the field out"));
+  }
+  return warnings;
 }
 
 }  // namespace skein::connectors

@@ -2,7 +2,7 @@
 //
 // Purpose: topics, keys, headers and payloads; docs/connectors.md lists the values. A value that is
 // missing and has no default is an error, never an empty text. Thread: a Template on any; Values on
-// one. Limits: JSON nested deeper than kMaxJsonDepth counts as text.
+// one. Limits: values are looked up in JSON of up to kMaxJsonBytes and kMaxJsonDepth.
 #pragma once
 
 #include <memory>
@@ -16,6 +16,7 @@
 #include "broker/base/json_reader.h"
 #include "broker/connectors/delivery.h"
 #include "broker/connectors/line_protocol.h"
+#include "broker/connectors/placeholder.h"
 
 namespace skein::connectors {
 
@@ -27,24 +28,23 @@ inline constexpr size_t kMaxJsonBytes = 1u << 20;
 std::string IdOf(const Delivery& delivery);
 // The first one of that name.
 std::optional<std::string_view> UserProperty(const mqtt::Message& message, std::string_view name);
-// In quotes; bytes that are no UTF-8 are replaced.
-std::string JsonString(std::string_view text);
 
 // What templates ask of one message. The payload is parsed once, if at all.
 class Values {
  public:
-  explicit Values(const Delivery& delivery) : delivery_(delivery) {}
+  // A tombstone has no payload to read, so it lacks each value of the payload.
+  explicit Values(const Delivery& delivery, bool tombstone = false)
+      : delivery_(delivery), tombstone_(tombstone) {}
 
   const Delivery& delivery() const { return delivery_; }
-  // path: names and indexes. Null: there is nothing.
-  const nlohmann::json* Find(const std::vector<std::string>& path);
-  // After Find(): the limit that has kept the payload from being read; empty: none.
-  const std::string& limit() const { return limit_; }
+  // path: names and indexes. Returns null if the payload lacks that value, and an error if the
+  // payload cannot be read.
+  absl::StatusOr<const nlohmann::json*> Find(const std::vector<std::string>& path);
 
  private:
   const Delivery& delivery_;
+  const bool tombstone_;
   std::shared_ptr<nlohmann::json> json_;
-  std::string limit_;
 };
 
 class Template {
@@ -55,34 +55,35 @@ class Template {
   // NOT_FOUND names the value that the message lacks, INVALID_ARGUMENT one that does not fit its
   // encoding.
   absl::StatusOr<std::string> Render(Values* values) const;
+  // For `format: lines`. In line protocol, an empty default leaves its tag or field out.
+  absl::StatusOr<std::string> RenderLines(Values* values) const;
+  bool is_line_protocol() const { return line_protocol_; }
   bool constant() const { return slots_.empty(); }
   bool names_origin() const;
   // For `format: lines`: no message can change what the lines of this template consist of. They are
   // JSON if it begins with '{', else line protocol. INVALID_ARGUMENT names value and remedy.
   absl::Status CheckForLines() const;
+  // What passes CheckForLines(), but loses points.
+  std::vector<std::string> WarningsForLines() const;
 
  private:
-  enum class Encoding : uint8_t { kNone, kJson, kBase64, kHex, kTag, kQuoted, kNumber, kBool };
-  struct Slot {
+  using Encoding = Placeholder::Encoding;
+  struct Slot : Placeholder {
     std::string before;
-    std::string text;  // "payload.a[0]"
-    std::string name;  // "payload"
-    std::vector<std::string> path;
-    size_t level = 0;  // of the topic, from 1
-    std::optional<std::string> fallback;
-    Encoding encoding = Encoding::kNone;
   };
 
-  static bool ParseSlot(std::string_view text, Slot* slot);
+  bool IsJsonObject() const;
+  // The template's text with a harmless value in each slot.
+  std::string Sample() const;
   static std::optional<std::string> TextOf(const Slot& slot, const Delivery& delivery);
   static absl::StatusOr<std::string> Fill(const Slot& slot, Values* values);
-  static absl::StatusOr<std::string> Encode(const Slot& slot, std::string text);
   // What is wrong with the slot at that place of a line; null: nothing.
   static const char* ObjectionInLine(const Slot& slot, const LinePlace& place);
   static const char* ObjectionInJson(const Slot& slot, bool in_quotes);
 
   std::vector<Slot> slots_;
   std::string rest_;
+  bool line_protocol_ = false;
 };
 
 }  // namespace skein::connectors

@@ -52,7 +52,8 @@ constexpr Field kConnectorFields[] = {
         "http, kafka, postgres: of the subscriptions; with 0 nothing is queued on disk. "
         "kafka_consumer: of what it publishes."),
     Number<&Spec::window>("window", Unit::kCount, {1, 60'000},
-                          "Messages under way, and so the most that a failure repeats."),
+                          "Messages under way, and so the most that a failure repeats. With "
+                          "`format: lines` the default is 60000."),
     Number<&Spec::max_refusals>(
         "max_refusals", Unit::kCount, {0, UINT32_MAX},
         "When the target refuses more messages in a row, they wait until it takes another one. "
@@ -104,14 +105,14 @@ constexpr Field kConnectorFields[] = {
         "http: a JSON array of messages, one payload as it is, or payloads joined by line breaks."),
     Number<&Spec::batch>("batch", Unit::kCount, {1, 10'000},
                          "http, postgres: messages in one request or statement, at most. With "
-                         "postgres the default is 500."),
+                         "postgres the default is 500, with `format: lines` 5000."),
     Number<&Spec::concurrency>("concurrency", Unit::kCount, {1, 64},
                                "http, postgres: requests or statements at a time; never two with "
                                "the same topic. With postgres the default is 2."),
     Number<&Spec::timeout_ms>(
-        "timeout", Unit::kMilliseconds, {10, 60'000},
+        "timeout", Unit::kMilliseconds, {10, 3'600'000},
         "http, postgres: then the request or statement is repeated. mqtt: for "
-        "an acknowledgement."),
+        "an acknowledgement. kafka: then a new producer repeats the batch; the default is 5m."),
     Text<&Spec::brokers>("brokers", "a list of HOST:PORT",
                          "kafka, kafka_consumer: bootstrap servers.", IsGiven)
         .Usually("required for Kafka"),
@@ -148,7 +149,7 @@ constexpr FieldNames kFieldsOfType[] = {
      "clean_session outgoing_retain max_rate timeout"},
     {"url from",
      "max_refusals qos headers signing_secret format batch concurrency timeout payload publisher"},
-    {"brokers from topic", "max_refusals qos headers properties key payload publisher"},
+    {"brokers from topic", "max_refusals qos headers properties key payload publisher timeout"},
     {"brokers from topic group", "qos properties payload retain"},
     {"url from",
      "max_refusals qos username password batch concurrency timeout sql table publisher"},
@@ -166,12 +167,16 @@ RecordList::Use UseOf(const Field& field, const void* record) {
                                                       : RecordList::Use::kNone;
 }
 
-// Databases take telemetry of many devices, of which one must not stop the others.
+// Databases take telemetry of many devices, of which one must not stop the others. InfluxDB 3
+// answers once a second, so the window has to hold the points of two seconds.
 std::string_view DefaultOfType(const Field& field, const void* record) {
   const Spec& spec = *static_cast<const Spec*>(record);
   const bool postgres = spec.type == connectors::Type::kPostgres;
-  if (field.name == "max_refusals" && (postgres || spec.format == connectors::Format::kLines))
-    return "unlimited";
+  const bool lines = spec.format == connectors::Format::kLines;
+  if (field.name == "max_refusals" && (postgres || lines)) return "unlimited";
+  if (field.name == "timeout" && spec.type == connectors::Type::kKafka) return "5m";
+  if (field.name == "window" && lines) return "60000";
+  if (field.name == "batch" && lines) return "5000";
   if (field.name == "batch" && postgres) return "500";
   return field.name == "concurrency" && postgres ? "2" : "";
 }

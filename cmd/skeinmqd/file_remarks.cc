@@ -5,7 +5,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "broker/base/read_file.h"
-#include "broker/connectors/io/http_target.h"
+#include "broker/connectors/io/workers.h"
 
 namespace skein {
 namespace {
@@ -19,9 +19,8 @@ void ReviewSecrets(const config::Config& config, Remarks* remarks) {
     return read(config.secrets_dir + "/" + name);
   };
   for (connectors::Spec spec : config.connectors) {
-    if (!connectors::ResolveSecrets(read_named, &spec).ok() || spec.type != connectors::Type::kHttp)
-      continue;
-    for (const std::string& warning : connectors::HttpTarget::Warnings(spec))
+    if (!connectors::ResolveSecrets(read_named, &spec).ok()) continue;
+    for (const std::string& warning : connectors::SpecWarnings(spec))
       remarks->Warn("connector '" + spec.name + "'", warning);
   }
 }

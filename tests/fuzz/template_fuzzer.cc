@@ -64,12 +64,14 @@ void CheckLine(std::string_view text, std::string_view rendered) {
 
 void CheckArray(const Delivery& delivery) {
   MessageArray array({.origin = true, .for_jsonb = true});
-  array.Add(delivery, delivery.message->payload());
+  const Payload payload = Payload::Read(delivery.message->payload());
+  array.Add(delivery, payload);
   const nlohmann::json parsed = nlohmann::json::parse(std::move(array).Finish(), nullptr, false);
   SKEIN_CHECK(parsed.is_array() && parsed.size() == 1);
   SKEIN_CHECK(parsed[0]["topic"] == delivery.message->topic() && parsed[0]["id"] == IdOf(delivery));
   SKEIN_CHECK(parsed[0].value("client_id", "") == delivery.message->origin().client_id);
-  SKEIN_CHECK(parsed[0].contains("payload") != parsed[0].contains("payload_base64"));
+  const bool whole = parsed[0].contains("payload") && payload.text == payload.bytes;
+  SKEIN_CHECK(whole != parsed[0].contains("payload_base64"));
 }
 
 void CheckStatement(std::string_view text, std::string_view error) {
@@ -103,8 +105,12 @@ void Fuzz(std::string_view input) {
   const absl::StatusOr<Template> parsed = Template::Parse(text);
   if (!parsed.ok()) return;
   Values values(delivery);
-  const absl::StatusOr<std::string> rendered = parsed->Render(&values);
+  const absl::StatusOr<std::string> rendered = parsed->RenderLines(&values);
   if (!rendered.ok() || !parsed->CheckForLines().ok()) return;
+  if (text.find("|lines}") != text.npos) {
+    SKEIN_CHECK(text != "${payload|lines}" || HasTimestamps(*rendered)) << *rendered;
+    return;
+  }
   SKEIN_CHECK(rendered->find('\n') == rendered->npos);
   CheckLine(text, *rendered);
 }

@@ -79,6 +79,13 @@ def test_a_message_that_the_server_fails_on_holds_up_its_own_topic_only(tmp_path
         assert "HTTP 500" in site.control("connectors", "dead", "h")
 
 
+def test_a_status_that_one_device_causes_makes_its_message_a_dead_letter(tmp_path, web):
+    web.answer = failing_on(b"t/unknown", 404)
+    with Site(tmp_path, hook(web, concurrency=1)) as site:
+        publish(site, ["t/unknown", *GOOD])
+        site.wait(state="running", sent=len(GOOD), dead_letters=1)
+
+
 def test_retry_after_pauses_all_lanes(tmp_path, web):
     times = []
 

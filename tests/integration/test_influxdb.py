@@ -28,7 +28,7 @@ def reading(device, celsius, state):
 def test_1000_messages_of_one_topic_at_once_are_1000_points(tmp_path, influx):
     with Site(tmp_path, example("influxdb.md", url=influx.write_url("many")), secrets=SECRETS) as site:
         shown = site.control("connectors", "try", "influx", "--topic", "fleet/hall 7/telemetry", "--message", '{"temperature": 21.5}')
-        assert shown.startswith('readings,device=hall\\ 7 celsius=21.5,state="ok" 1') and shown.count("\n") == 1
+        assert shown.startswith("readings,device=hall\\ 7 celsius=21.5 1") and shown.count("\n") == 1
         publish_all(site, (reading(7, number, "ok") for number in range(1000)))
         site.wait(state="failing", last_error="HTTP 404", dead=0)
         influx.ask("CREATE DATABASE many")

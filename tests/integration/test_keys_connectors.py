@@ -77,3 +77,11 @@ def test_qos_0_queues_nothing_on_disk_for_a_webhook_that_is_down(tmp_path):
         site.again("stop")
         site.wait("default", queued_messages=1)
         assert site.wait("set")["queued_messages"] == 0
+
+
+def test_timeout_ends_the_wait_for_a_silent_kafka(tmp_path):
+    with socket.create_server(("127.0.0.1", 0)) as silent:
+        kafka = {"name": "k", "type": "kafka", "brokers": [f"127.0.0.1:{silent.getsockname()[1]}"], "from": ["t"], "topic": "t"}
+        with Site(tmp_path, {**kafka, "timeout": "200ms"}) as site:
+            site.guest().publish("t", b"x", qos=1)
+            site.wait(state="retrying", retried=bool, last_error="no answer within the timeout of 200 ms", dead=0)

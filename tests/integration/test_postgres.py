@@ -67,9 +67,11 @@ def in_one_batch(site):
     site.control("connectors", "resume", site.connectors[0]["name"])
 
 
-def test_the_first_example_and_what_a_device_sends_stays_data(tmp_path, db):
+def test_the_first_example_with_a_filter_and_what_a_device_sends_stays_data(tmp_path, db):
     good, attack = '{"temperature": 21.5}', "7'); DROP TABLE readings; --\\\"$1"
-    with Site(tmp_path, {**recipe(db, 0), "password": "${secret:db}"}, secrets={"db": PASSWORD}) as site:
+    connector = {**recipe(db, 0), "password": "${secret:db}"}
+    connector["sql"] = connector["sql"].replace("ON CONFLICT", "WHERE jsonb_typeof(payload->'temperature') = 'number' ON CONFLICT")
+    with Site(tmp_path, connector, secrets={"db": PASSWORD}) as site:
         attempt = ["connectors", "try", "readings", "--topic", "fleet/7/telemetry", "--message"]
         assert site.control(*attempt, good) == "rows: 1 (rolled back)\n"
         assert "writes no row" in site.control(*attempt, '{"temp": 21.5}')
@@ -102,8 +104,9 @@ def test_the_role_of_the_manual_has_the_rights_for_each_recipe(tmp_path, server)
 
 
 def test_the_archive_has_every_payload_exactly(tmp_path, db):
-    payloads = {b'{"b": 1,  "a": 2}': {"a": 2, "b": 1}, b'{"a": "\\u0000"}': None, b'"\\\\u0000"': "\\u0000", b"\xff\x00": None, b"": "",
-                b"a\x00": None, 'ä"'.encode(): 'ä"', b'"\\ud800"': '"\\ud800"', b"1e999999": "1e999999", b"[" * 9000: "[" * 9000,
+    payloads = {b'{"b": 1,  "a": 2}': {"a": 2, "b": 1}, b'{"a": "\\u0000"}': {"a": "\ufffd"},
+                b'"\\\\u0000"': "\\u0000", b"\xff\x00": None, b"": "",
+                b"a\x00": "a", 'ä"'.encode(): 'ä"', b'"\\ud800"': '"\\ud800"', b"1e999999": "1e999999", b"[" * 9000: "[" * 9000,
                 b"x" * 900_000: "x" * 900_000}
     with Site(tmp_path, recipe(db, 1)) as site:
         device = site.join("pump")
@@ -306,7 +309,7 @@ def test_tls_and_where_a_login_comes_from(tmp_path, db, certificates):
     with site:
         answers = {name: trial(site, "1", name) for name in connectors}
         assert [answers[name]["rows"] for name in ("verified", "named", "socket", "in-url")] == [1] * 4, answers
-        errors = {"stranger": "certificate", "remote": "certificate", "no-password": "no password", "no-database": "3D000"}
+        errors = {"stranger": "set ca_file", "remote": "certificate", "no-password": "no password", "no-database": "3D000"}
         for name, word in errors.items():
             assert answers[name]["result"] == "failing" and word in answers[name]["error"], answers[name]
         assert "hush" not in site.control("config") + site.control("connectors", "show", "in-url") + site.running.log()

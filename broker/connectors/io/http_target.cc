@@ -4,6 +4,7 @@
 #include <openssl/sha.h>
 #include <algorithm>
 #include <functional>
+#include <utility>
 
 #include "absl/strings/escaping.h"
 #include "absl/strings/match.h"
@@ -88,9 +89,12 @@ Result ResultOf(const absl::StatusOr<net::HttpReply>& reply, const Spec& spec) {
                 : why + ": " + HeaderValue(WithoutSecrets(reply->body, kShown, spec))};
   }
   const bool later = status == 408 || status == 425 || status == 429 || status >= 500;
+  // By their definition these are about the URL, the login or the server's load.
+  const bool not_about_body = status / 100 == 3 || status == 401 || status == 407 ||
+                              status == 429 || status == 503 || reply->retry_after_ms > 0;
   return {later ? Verdict::kLater : Verdict::kBadTarget, why,
           std::min(reply->retry_after_ms, kLongestRetryAfterMs), /*rows=*/0,
-          /*ambiguous=*/status == 500};
+          /*ambiguous=*/!not_about_body};
 }
 
 }  // namespace
@@ -132,6 +136,11 @@ std::vector<std::string> HttpTarget::Warnings(const Spec& spec) {
       warnings.push_back("headers: the value of " + SplitLine(header).first +
                          " is sent as it is; a webhook's headers are no templates");
   }
+  if (const auto parsed = Template::Parse(spec.payload);
+      parsed.ok() && spec.format == Format::kLines) {
+    for (const std::string& warning : parsed->WarningsForLines())
+      warnings.push_back("payload: " + warning);
+  }
   return warnings;
 }
 
@@ -160,7 +169,8 @@ std::string HttpTarget::BodyOf(const Batch& batch, Batch* sent,
   std::string text;
   for (size_t i = 0; i < batch.size(); ++i) {
     Values values(batch[i]);
-    absl::StatusOr<std::string> payload = payload_.Render(&values);
+    absl::StatusOr<std::string> payload =
+        spec_.format == Format::kLines ? payload_.RenderLines(&values) : payload_.Render(&values);
     if (payload.ok() && spec_.format == Format::kLines && HasCommentLine(*payload))
       payload = absl::InvalidArgumentError("the line would begin with #, which makes it a comment");
     if (!payload.ok()) {
@@ -169,7 +179,7 @@ std::string HttpTarget::BodyOf(const Batch& batch, Batch* sent,
     }
     sent->push_back(batch[i]);
     if (spec_.format == Format::kJson) {
-      array.Add(batch[i], *payload);
+      array.Add(batch[i], Payload::Read(*payload));
     } else if (spec_.format == Format::kLines) {
       absl::StrAppend(&text, *payload, payload->ends_with('\n') ? "" : "\n");
     } else {
@@ -188,7 +198,7 @@ Trial HttpTarget::Try(const Delivery& delivery) const {
   return {.result = {}, .body = std::move(body)};
 }
 
-std::vector<Result> HttpTarget::Send(const Batch& batch) {
+Result HttpTarget::Post(const Batch& sent, std::string body) {
   net::HttpCall call{.method = "POST",
                      .url = spec_.url[0],
                      .headers = spec_.headers,
@@ -196,10 +206,7 @@ std::vector<Result> HttpTarget::Send(const Batch& batch) {
                      .cert_file = spec_.cert_file,
                      .key_file = spec_.key_file,
                      .total_ms = spec_.timeout_ms};
-  std::vector<Result> results(batch.size());
-  Batch sent;
-  call.body = BodyOf(batch, &sent, &results);
-  if (sent.empty()) return results;
+  call.body = std::move(body);
   if (spec_.format == Format::kRaw) AddRawHeaders(*sent[0].message, spec_.publisher, &call);
   if (spec_.format == Format::kLines)
     AddDefaultHeader("Content-Type", "text/plain; charset=utf-8", &call);
@@ -207,8 +214,32 @@ std::vector<Result> HttpTarget::Send(const Batch& batch) {
   AddDefaultHeader("User-Agent", "skeinmqd", &call);
   call.headers.push_back("Expect:");  // libcurl would wait for 100 Continue
   Sign(RequestId(sent), &call);
-  std::replace_if(results.begin(), results.end(), std::mem_fn(&Result::ok),
-                  ResultOf(session_.Perform(call), spec_));
+  return ResultOf(session_.Perform(call), spec_);
+}
+
+// Only the same answer counts, because some versions of InfluxDB refuse every empty request.
+Result HttpTarget::CompareWithEmptyRequest(Result error) {
+  if (!empty_answer_) empty_answer_ = Post({}, "").why;
+  if (*empty_answer_ != error.why) return error;
+  // A server that gives no reasons may answer 400 both to an empty request and to a bad line.
+  return {.verdict = Verdict::kBadTarget,
+          .why = std::move(error.why),
+          .ambiguous = error.verdict == Verdict::kRefused};
+}
+
+std::vector<Result> HttpTarget::Send(const Batch& batch) {
+  std::vector<Result> results(batch.size());
+  Batch sent;
+  std::string body = BodyOf(batch, &sent, &results);
+  if (sent.empty()) return results;
+  Result result = Post(sent, std::move(body));
+  const bool refused = result.verdict == Verdict::kRefused ||
+                       (result.verdict == Verdict::kBadTarget && result.ambiguous);
+  if (refused && spec_.format == Format::kLines && payload_.is_line_protocol())
+    result = CompareWithEmptyRequest(std::move(result));
+  // A run of refusals needs only one empty request.
+  if (!MayBeCausedByMessage(result)) empty_answer_.reset();
+  std::replace_if(results.begin(), results.end(), std::mem_fn(&Result::ok), result);
   return results;
 }
 

@@ -4,6 +4,7 @@
 // what a status means. Thread: see Target.
 #pragma once
 
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -34,10 +35,14 @@ class HttpTarget final : public Target {
   // *sent: the messages that are in it; the others have their reason in *results.
   std::string BodyOf(const Batch& batch, Batch* sent, std::vector<Result>* results) const;
   void Sign(const std::string& id, net::HttpCall* call) const;
+  Result Post(const Batch& sent, std::string body);
+  // If a request without points gets the same error, the points are not its cause.
+  Result CompareWithEmptyRequest(Result error);
 
   const Spec& spec_;
   const Template payload_;
   net::HttpSession session_;
+  std::optional<std::string> empty_answer_;
 };
 
 }  // namespace skein::connectors

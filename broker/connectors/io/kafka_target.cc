@@ -1,6 +1,7 @@
 #include "broker/connectors/io/kafka_target.h"
 
 #include <algorithm>
+#include <chrono>
 
 #include "absl/algorithm/container.h"
 #include "absl/strings/ascii.h"
@@ -62,10 +63,10 @@ absl::Status KafkaTarget::AddHeaders(Values* values, rd_kafka_headers_t* headers
 }
 
 absl::Status KafkaTarget::Produce(const Delivery& delivery, rd_kafka_resp_err_t* report) {
-  Values values(delivery);
+  const bool tombstone = delivery.message->retain() && delivery.message->payload().empty();
+  Values values(delivery, tombstone);
   absl::StatusOr<std::string> topic = topic_.Render(&values);
   absl::StatusOr<std::string> key = key_.Render(&values);
-  const bool tombstone = delivery.message->retain() && delivery.message->payload().empty();
   absl::StatusOr<std::string> payload = tombstone ? std::string() : payload_.Render(&values);
   for (const auto* each : {&topic, &key, &payload}) {
     if (!each->ok()) return each->status();
@@ -118,8 +119,23 @@ Result KafkaTarget::Judge(rd_kafka_resp_err_t report) const {
     case RD_KAFKA_RESP_ERR_INVALID_TIMESTAMP:
       return {Verdict::kRefused, rd_kafka_err2str(report)};
     default:
-      return KafkaTrouble(report, rd_kafka_err2str(report));
+      break;
   }
+  Result result = KafkaTrouble(report, rd_kafka_err2str(report));
+  // The lower codes are librdkafka's own; the others are Kafka's answer to these records.
+  result.ambiguous = result.verdict == Verdict::kLater && report > RD_KAFKA_RESP_ERR__END;
+  return result;
+}
+
+Result KafkaTarget::Flush() {
+  using std::chrono::steady_clock;
+  const auto deadline = steady_clock::now() + std::chrono::milliseconds(spec_.timeout_ms);
+  while (!cancelled_ && !client_.broken() && steady_clock::now() < deadline) {
+    if (rd_kafka_flush(client_.get(), kFlushMs) == RD_KAFKA_RESP_ERR_NO_ERROR) return {};
+  }
+  if (Result known = client_.trouble(); !known.ok()) return known;
+  return {Verdict::kLater,
+          "no answer within the timeout of " + std::to_string(spec_.timeout_ms) + " ms"};
 }
 
 std::vector<Result> KafkaTarget::Send(const Batch& batch) {
@@ -137,12 +153,11 @@ std::vector<Result> KafkaTarget::Send(const Batch& batch) {
       results[i] = {Verdict::kInvalid, std::string(status.message())};
     if (reports[i] == RD_KAFKA_RESP_ERR__QUEUE_FULL) break;  // nothing may overtake it
   }
-  bool flushed = false;
-  while (!flushed && !cancelled_ && !client_.broken())
-    flushed = rd_kafka_flush(client_.get(), kFlushMs) == RD_KAFKA_RESP_ERR_NO_ERROR;
-  bool replace = !flushed || topics_.size() > kMaxTopics;
+  const Result flushed = Flush();
+  bool replace = !flushed.ok() || topics_.size() > kMaxTopics;
   for (size_t i = 0; i < batch.size(); ++i) {
-    if (results[i].ok()) results[i] = Judge(reports[i]);
+    const bool unanswered = !flushed.ok() && reports[i] == RD_KAFKA_RESP_ERR__IN_PROGRESS;
+    if (results[i].ok()) results[i] = unanswered ? flushed : Judge(reports[i]);
     if (char why[256] = ""; results[i].verdict >= Verdict::kLater &&
                             rd_kafka_fatal_error(client_.get(), why, sizeof why))
       results[i] = {Verdict::kBadTarget, why};

@@ -1,9 +1,8 @@
 // An idempotent Kafka producer: a message is one record.
 //
 // Purpose: topic, key, value and headers as docs/kafka.md describes them. librdkafka retries
-// without end and without duplicates, so Send() returns only when Kafka has the batch or refuses
-// it. Thread: see Target. Limits: librdkafka forgets no topic, so after kMaxTopics the producer is
-// replaced.
+// without duplicates until the connector's timeout; then the producer is replaced. Thread: see
+// Target. Limits: librdkafka forgets no topic, so the producer is also replaced after kMaxTopics.
 #pragma once
 
 #include <atomic>
@@ -33,6 +32,8 @@ class KafkaTarget final : public Target {
   absl::Status Produce(const Delivery& delivery, rd_kafka_resp_err_t* report);
   absl::Status AddHeaders(Values* values, rd_kafka_headers_t* headers) const;
   Result Judge(rd_kafka_resp_err_t report) const;
+  // Waits until Kafka has answered each record.
+  Result Flush();
 
   const Spec& spec_;
   const Template topic_;

@@ -4,6 +4,7 @@
 #include <netdb.h>
 #include <poll.h>
 
+#include <algorithm>
 #include <optional>
 #include <thread>
 #include <utility>
@@ -22,8 +23,21 @@ using std::chrono::steady_clock;
 using PgResult = std::unique_ptr<PGresult, Deleter<PGresult, PQclear>>;
 
 // The server ends a statement that waits for a lock; closing the connection would not.
-constexpr const char* kSetTimeout = "SELECT set_config('statement_timeout', $1, true)";
-constexpr const char* kHasWritten = "SELECT txid_current_if_assigned() IS NOT NULL";
+// NoteCancelledWait() needs the server's warnings.
+constexpr const char* kSetTimeout =
+    "SELECT set_config('statement_timeout', $1, true), "
+    "set_config('client_min_messages', 'warning', true)";
+constexpr const char* kHasWritten =
+    "SELECT txid_current_if_assigned() IS NOT NULL, "
+    "current_setting('synchronous_standby_names', true) <> ''";
+constexpr const char* kWriteToLog = "SELECT pg_logical_emit_message(true, $1, '')";
+
+// If an administrator cancels the wait for a standby, the commit succeeds with only a warning.
+void NoteCancelledWait(void* cancelled, const PGresult* notice) {
+  const char* const function = PQresultErrorField(notice, PG_DIAG_SOURCE_FUNCTION);
+  if (function != nullptr && std::string_view(function) == "SyncRepWaitForLSN")
+    *static_cast<bool*>(cancelled) = true;
+}
 
 absl::StatusOr<std::vector<std::string>> LookUpHost(const std::string& host) {
   addrinfo hints{};
@@ -56,7 +70,10 @@ Result JudgeFailedConnect(const std::string& words) {
   const bool lasting =
       (has_state && VerdictOfSqlState(line.substr(0, 5)) != Verdict::kLater) ||
       absl::c_any_of(kLasting, [&](const char* word) { return absl::StrContains(line, word); });
-  return {lasting ? Verdict::kBadTarget : Verdict::kLater, PrintableError(line)};
+  const char* const advice = absl::StrContains(line, "certificate verify failed")
+                                 ? "; if the database has a CA of its own, set ca_file"
+                                 : "";
+  return {lasting ? Verdict::kBadTarget : Verdict::kLater, PrintableError(line) + advice};
 }
 
 SqlError ErrorOfResult(const PGresult* result) {
@@ -86,19 +103,27 @@ struct PostgresConnection::Answers {
     }
   }
 
+  bool Executed() const { return !error && good.size() >= 3; }
+  // The next four need Executed().
+  bool IsTrue(int column) const {
+    const char* const value = PQgetvalue(good[2].get(), 0, column);
+    return value != nullptr && *value == 't';
+  }
+  bool HasWritten() const { return IsTrue(0); }
+  bool HasSynchronousStandbys() const { return IsTrue(1); }
   // The rows of a SELECT count only if the transaction has written, as when the SELECT calls a
   // function that inserts.
   uint64_t Rows() const {
     uint64_t rows = 0;
     const bool select = std::string_view(PQcmdStatus(good[1].get())).starts_with("SELECT");
-    const char* const written = PQgetvalue(good[2].get(), 0, 0);
-    if (select && (written == nullptr || *written != 't')) return 0;
+    if (select && !HasWritten()) return 0;
     return absl::SimpleAtoi(PQcmdTuples(good[1].get()), &rows) ? rows : 0;
   }
 
   std::vector<PgResult> good;
   std::optional<SqlError> error;  // the first error; a commit's error arrives after all results
   bool complete = false;
+  Result failure;  // ok: the transaction has ended as it was meant to
 };
 
 void PostgresConnection::Finish::operator()(pg_conn* connection) const {
@@ -142,6 +167,9 @@ absl::StatusOr<std::vector<std::string>> PostgresConnection::Resolve(
 Result PostgresConnection::Open(PostgresSettings server, const std::string& address) {
   const Deadline deadline = steady_clock::now() + milliseconds(timeout_ms_);
   server["hostaddr"] = address;
+  server_ = server;
+  renew_at_ = steady_clock::now() + milliseconds(kRenewAfterMs);
+  refused_by_server_ = false;
   std::vector<const char*> keywords;
   std::vector<const char*> values;
   for (const auto& [keyword, value] : server) {
@@ -153,8 +181,7 @@ Result PostgresConnection::Open(PostgresSettings server, const std::string& addr
   connection_.reset(PQconnectStartParams(keywords.data(), values.data(), /*expand_dbname=*/0));
   PGconn* const connection = connection_.get();
   PQsetErrorVerbosity(connection, PQERRORS_VERBOSE);
-  PQsetNoticeProcessor(
-      connection, [](void*, const char*) {}, nullptr);  // else notices go to standard error
+  PQsetNoticeReceiver(connection, NoteCancelledWait, &standby_wait_cancelled_);
   PostgresPollingStatusType status =
       PQstatus(connection) == CONNECTION_BAD ? PGRES_POLLING_FAILED : PGRES_POLLING_WRITING;
   while (status == PGRES_POLLING_READING || status == PGRES_POLLING_WRITING) {
@@ -168,6 +195,7 @@ Result PostgresConnection::Open(PostgresSettings server, const std::string& addr
   if (status == PGRES_POLLING_OK && PQsetnonblocking(connection, 1) == 0 &&
       PQenterPipelineMode(connection) == 1)
     return {};
+  refused_by_server_ = absl::StrContains(PQerrorMessage(connection), "FATAL:  ");
   Result failure = JudgeFailedConnect(PQerrorMessage(connection));
   Close();
   return failure;
@@ -182,19 +210,19 @@ bool PostgresConnection::IsOpen() {
 }
 
 // All statements up to the sync form one transaction. The server commits it at the sync, unless it
-// began with BEGIN.
-bool PostgresConnection::Send(const Statement& statement, const std::string& messages, End end) {
-  const auto send = [this](const char* sql, const char* parameter = nullptr) {
-    return PQsendQueryParams(connection_.get(), sql, parameter == nullptr ? 0 : 1, nullptr,
-                             &parameter, nullptr, nullptr, 0) == 1;
+// began with BEGIN. The flush request makes it send the results before it commits.
+bool PostgresConnection::Send(const char* sql, const std::string& parameter, End end) {
+  const auto send = [this](const char* text, const char* value = nullptr) {
+    return PQsendQueryParams(connection_.get(), text, value == nullptr ? 0 : 1, nullptr, &value,
+                             nullptr, nullptr, 0) == 1;
   };
   if (end == End::kRollback && !send("BEGIN")) return false;
-  if (!send(kSetTimeout, std::to_string(timeout_ms_).c_str()) ||
-      !send(statement.text().c_str(), messages.c_str()) || !send(kHasWritten))
+  if (!send(kSetTimeout, std::to_string(timeout_ms_).c_str()) || !send(sql, parameter.c_str()) ||
+      !send(kHasWritten))
     return false;
   if (end == End::kRollback && !(send("SET CONSTRAINTS ALL IMMEDIATE") && send("ROLLBACK")))
     return false;
-  return PQpipelineSync(connection_.get()) == 1;
+  return PQsendFlushRequest(connection_.get()) == 1 && PQpipelineSync(connection_.get()) == 1;
 }
 
 bool PostgresConnection::Receive(Deadline deadline, Answers* answers) {
@@ -218,16 +246,79 @@ bool PostgresConnection::Receive(Deadline deadline, Answers* answers) {
   }
 }
 
-Result PostgresConnection::Run(const Statement& statement, const std::string& messages, End end) {
+bool PostgresConnection::IsServerAlive(TimeMs patience_ms) const {
+  PostgresConnection second(patience_ms, &cancelled_);
+  return second.Open(server_, server_.at("hostaddr")).ok() || second.refused_by_server_;
+}
+
+// A backend that waits for a standby has no time-out, and does not notice that its client has left.
+// Each repetition on a new connection would leave one more of them behind.
+void PostgresConnection::AwaitCommit(Answers* answers) {
+  const TimeMs patience_ms = std::max(timeout_ms_, kSignOfLifeMs);
+  awaits_commit_ = true;
+  for (bool waits = true; waits;) {
+    const Deadline deadline = steady_clock::now() + milliseconds(patience_ms);
+    waits =
+        !Receive(deadline, answers) && Over(deadline) && !cancelled_ && IsServerAlive(patience_ms);
+  }
+  awaits_commit_ = false;
+}
+
+// In a thread of its own: PQcancel() blocks. A pooler needs the connection to stay open meanwhile.
+void PostgresConnection::CancelOnServer() const {
+  std::packaged_task<void()> task([request = PQgetCancel(connection_.get())] {
+    char ignored[256];
+    PQcancel(request, ignored, sizeof ignored);
+    PQfreeCancel(request);
+  });
+  const std::future<void> done = task.get_future();
+  std::thread(std::move(task)).detach();
+  done.wait_for(milliseconds(kGraceMs));
+}
+
+Result PostgresConnection::Trouble() const {
+  if (!awaits_commit_) return {};
+  return {Verdict::kLater,
+          "the database has not finished a commit; check its synchronous standbys"};
+}
+
+PostgresConnection::Answers PostgresConnection::Transact(const char* sql,
+                                                         const std::string& parameter, End end) {
   const Deadline deadline = steady_clock::now() + milliseconds(timeout_ms_ + kGraceMs);
   Answers answers;
-  const bool answered = Send(statement, messages, end) && Receive(deadline, &answers);
-  if (answered && !answers.error && answers.good.size() >= 3) return {.rows = answers.Rows()};
-  Result result = Over(deadline) ? NoAnswer() : Result{Verdict::kLater, "the connection was lost"};
-  if (answers.error) result = statement.Judge(*answers.error);
-  if (!answered || result.verdict != Verdict::kRefused ||
-      PQtransactionStatus(connection_.get()) != PQTRANS_IDLE)
-    Close();
+  standby_wait_cancelled_ = false;
+  const bool late = Send(sql, parameter, end) && !Receive(deadline, &answers) && Over(deadline);
+  if (late && end == End::kCommit && answers.Executed()) AwaitCommit(&answers);
+  const bool abandoned = late && !answers.complete && PQstatus(connection_.get()) == CONNECTION_OK;
+  if (abandoned && end == End::kCommit) CancelOnServer();
+  if (!answers.complete || !answers.Executed()) {
+    answers.failure = abandoned ? NoAnswer() : Result{Verdict::kLater, "the connection was lost"};
+  } else if (standby_wait_cancelled_) {
+    answers.failure = {Verdict::kLater, "the wait for a synchronous standby was cancelled"};
+  }
+  return answers;
+}
+
+// A transaction that writes nothing waits for no standby. But it may repeat a batch whose rows only
+// the primary has. A standby that confirms a later record of the log has those rows, too.
+Result PostgresConnection::AwaitStandbys() {
+  const Answers answers = Transact(kWriteToLog, "skeinmq", End::kCommit);
+  if (!answers.error) return answers.failure;
+  return {std::max(VerdictOfSqlState(answers.error->state), Verdict::kLater),
+          "cannot wait for the synchronous standbys: " + PrintableError(answers.error->message)};
+}
+
+Result PostgresConnection::Run(const Statement& statement, const std::string& messages, End end) {
+  const Answers answers = Transact(statement.text().c_str(), messages, end);
+  Result result = answers.error ? statement.Judge(*answers.error) : answers.failure;
+  if (result.ok() && end == End::kCommit && !answers.HasWritten() &&
+      answers.HasSynchronousStandbys())
+    result = AwaitStandbys();
+  if (result.ok())
+    return {.rows = answers.Rows(), .no_effect = answers.Rows() == 0 && !answers.HasWritten()};
+  result.ambiguous = result.ambiguous && answers.complete;
+  const bool usable = answers.complete && PQtransactionStatus(connection_.get()) == PQTRANS_IDLE;
+  if (!usable || !MayBeCausedByMessage(result) || (result.ambiguous && Over(renew_at_))) Close();
   return result;
 }
 

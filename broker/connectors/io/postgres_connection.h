@@ -2,7 +2,8 @@
 //
 // Purpose: a transaction is one round trip of unnamed statements, and leaves no state in the
 // session, so a pooler may stand in between. Thread: one, which waits; `cancelled` is set by any.
-// Limits: each call ends within the timeout and kGraceMs, and within kSliceMs of `cancelled`.
+// Limits: each call ends within the timeout and kGraceMs, and within kSliceMs of `cancelled`. Only
+// a commit is awaited for as long as the server is alive (docs/adr/0036).
 #pragma once
 
 #include <atomic>
@@ -26,6 +27,10 @@ class PostgresConnection {
   static constexpr int kSliceMs = 100;
   // Extra time in which the server's own timeout error can arrive.
   static constexpr TimeMs kGraceMs = 500;
+  // While a commit waits, the server has at least this long to answer a second connection.
+  static constexpr TimeMs kSignOfLifeMs = 5'000;
+  // A connection of this age is replaced after an ambiguous error, in case a new one does better.
+  static constexpr TimeMs kRenewAfterMs = 10'000;
 
   enum class End : uint8_t { kCommit, kRollback };
 
@@ -40,8 +45,11 @@ class PostgresConnection {
   void Close() { connection_.reset(); }
 
   // Needs IsOpen(). Closes the connection after any failure that a new connection might fix. With
-  // kCommit the result is ok() only when the server has committed.
+  // kCommit the result is ok() only when the server has committed, and its synchronous standbys
+  // have the rows.
   Result Run(const Statement& statement, const std::string& messages, End end);
+  // Any thread: why Run() has not returned, if that is known.
+  Result Trouble() const;
 
  private:
   using Deadline = std::chrono::steady_clock::time_point;
@@ -54,14 +62,24 @@ class PostgresConnection {
   bool Over(Deadline deadline) const;
   // Returns false if the deadline has passed or the call was cancelled.
   bool AwaitSocket(int events, Deadline deadline) const;
-  bool Send(const Statement& statement, const std::string& messages, End end);
+  Answers Transact(const char* sql, const std::string& parameter, End end);
+  bool Send(const char* sql, const std::string& parameter, End end);
   // False: the connection is lost, or the time is over.
   bool Receive(Deadline deadline, Answers* answers);
+  void AwaitCommit(Answers* answers);
+  bool IsServerAlive(TimeMs patience_ms) const;
+  void CancelOnServer() const;
+  Result AwaitStandbys();
   Result NoAnswer() const;
 
   const TimeMs timeout_ms_;
   const std::atomic<bool>& cancelled_;
   std::unique_ptr<pg_conn, Finish> connection_;
+  PostgresSettings server_;  // of the last Open()
+  Deadline renew_at_;
+  bool refused_by_server_ = false;  // the last Open() failed, but the server answered
+  bool standby_wait_cancelled_ = false;
+  std::atomic<bool> awaits_commit_ = false;
   // By host. A lookup that outlasts the timeout is awaited again, so threads do not pile up.
   std::map<std::string, std::future<Addresses>> lookups_;
 };

@@ -16,15 +16,11 @@ PostgresTarget::PostgresTarget(const Spec& spec)
       connection_(spec.timeout_ms, &cancelled_) {}
 
 std::vector<Result> PostgresTarget::Send(const Batch& batch) {
-  Result result = Write(batch, End::kCommit);
-  const uint64_t rows = std::exchange(result.rows, 0);
-  std::vector<Result> results(batch.size(), result);
-  results.back().rows = rows;
-  return results;
+  return Write(batch, End::kCommit);
 }
 
 Trial PostgresTarget::Try(const Delivery& delivery) {
-  Trial trial{Write({delivery}, End::kRollback)};
+  Trial trial{Write({delivery}, End::kRollback).front()};
   if (!trial.result.ok()) return trial;
   trial.rows = trial.result.rows;
   if (trial.result.rows == 0)
@@ -34,18 +30,51 @@ Trial PostgresTarget::Try(const Delivery& delivery) {
   return trial;
 }
 
-Result PostgresTarget::Write(const Batch& batch, End end) {
+std::vector<Result> PostgresTarget::Write(const Batch& batch, End end) {
+  std::vector<Result> results;
+  while (results.size() < batch.size()) {
+    WritePart(batch, end, &results);
+    // No message may overtake one that has failed.
+    if (const Result last = results.back(); last.verdict > Verdict::kInvalid)
+      results.resize(batch.size(), last);
+  }
+  return results;
+}
+
+// A statement finds no key in broken JSON, so its WHERE would drop such a reading unnoticed. That
+// message goes alone, which shows whether it has become a row.
+void PostgresTarget::WritePart(const Batch& batch, End end, std::vector<Result>* results) {
+  MessageArray messages(statement_.fields());
+  absl::Status readable;
+  size_t next = results->size();
+  for (; next < batch.size() && readable.ok(); ++next) {
+    const Payload payload = Payload::Read(batch[next].message->payload());
+    absl::Status checked = statement_.reads_keys() ? payload.CheckObject() : absl::OkStatus();
+    if (!checked.ok() && next > results->size()) break;
+    readable = std::move(checked);
+    messages.Add(batch[next], payload);
+  }
+  Result result = Run(std::move(messages).Finish(), end);
+  if (!readable.ok() && result.no_effect)
+    result = {Verdict::kInvalid, "the statement writes no row"};
+  if (!readable.ok() &&
+      (result.verdict == Verdict::kInvalid || result.verdict == Verdict::kRefused))
+    result.why.append(": ").append(std::string(readable.message()));
+  const uint64_t rows = std::exchange(result.rows, 0);
+  results->resize(next, result);
+  results->back().rows = rows;
+}
+
+Result PostgresTarget::Run(const std::string& messages, End end) {
   if (!connection_.IsOpen()) {
     if (Result connected = Connect(); !connected.ok()) return connected;
   }
-  MessageArray messages(statement_.fields());
-  for (const Delivery& delivery : batch)
-    messages.Add(delivery, delivery.message->payload());
-  Result result = connection_.Run(statement_, std::move(messages).Finish(), end);
+  Result result = connection_.Run(statement_, messages, end);
   if (result.ok()) statement_proven_ = false;
-  // 25006 (read-only): this server is a standby, although it passed the run without messages.
-  if (result.why.starts_with("25006")) server_ = (server_ + 1) % servers_.size();
-  if (result.verdict != Verdict::kRefused || statement_proven_) return result;
+  // This server is a standby, although it passed the run without messages.
+  if (result.why.starts_with(kReadOnlyState)) server_ = (server_ + 1) % servers_.size();
+  if (!result.ambiguous && (result.verdict != Verdict::kRefused || statement_proven_))
+    return result;
   Result without = connection_.IsOpen() ? RunWithoutMessages() : Connect();
   return without.ok() ? result : without;
 }
@@ -78,8 +107,10 @@ Result PostgresTarget::ConnectTo(const PostgresSettings& server) {
 Result PostgresTarget::RunWithoutMessages() {
   Result result = connection_.Run(statement_, "[]", End::kRollback);
   statement_proven_ = result.ok();
-  if (result.verdict != Verdict::kRefused) return result;
+  if (result.ok()) return result;
   connection_.Close();
+  result.ambiguous = false;
+  if (result.verdict != Verdict::kRefused) return result;
   return {Verdict::kBadTarget, "the statement fails without any message: " + result.why};
 }
 

@@ -6,6 +6,7 @@
 #pragma once
 
 #include <atomic>
+#include <string>
 #include <vector>
 
 #include "absl/status/status.h"
@@ -24,13 +25,18 @@ class PostgresTarget final : public Target {
 
   std::vector<Result> Send(const Batch& batch) override;
   void Cancel() override { cancelled_ = true; }
+  Result Trouble() const override { return connection_.Trouble(); }
   // Runs the statement and rolls back.
   Trial Try(const Delivery& delivery);
 
  private:
   using End = PostgresConnection::End;
 
-  Result Write(const Batch& batch, End end);
+  std::vector<Result> Write(const Batch& batch, End end);
+  // Writes one transaction, which begins with the first message that has no result yet. Appends
+  // the results of its messages.
+  void WritePart(const Batch& batch, End end, std::vector<Result>* results);
+  Result Run(const std::string& messages, End end);
   Result Connect();
   Result ConnectTo(const PostgresSettings& server);
   Result RunWithoutMessages();

@@ -90,6 +90,10 @@ void AddDefaults(PostgresSettings* settings) {
   for (const char* file : {"passfile", "sslrootcert", "sslcert", "sslkey", "sslcrl"})
     settings->emplace(file, kNoSuchFile);
   settings->emplace("gssencmode", "disable");  // the search for a ticket may block
+  // A NAT or a load balancer drops an idle connection after a few minutes, and tells neither end.
+  settings->emplace("keepalives_idle", "60");
+  settings->emplace("keepalives_interval", "10");
+  settings->emplace("keepalives_count", "3");
   settings->emplace("client_encoding", "UTF8");
   settings->emplace("application_name", "skeinmq");
 }
@@ -117,6 +121,16 @@ absl::StatusOr<std::vector<PostgresSettings>> PostgresServersOf(const Spec& spec
     AddDefaults(&server);
   }
   return servers;
+}
+
+std::vector<std::string> PostgresUrlWarnings(const Spec& spec) {
+  PostgresSettings settings = ParsePostgresUrl(spec.url).value_or(PostgresSettings());
+  if (settings["sslmode"] != "verify-ca" || settings.contains("sslrootcert") ||
+      !spec.ca_file.empty())
+    return {};
+  return {
+      "url: sslmode=verify-ca without ca_file accepts any public certificate of any host; set "
+      "ca_file to the CA of the database, or use sslmode=verify-full"};
 }
 
 void RemoveLibpqVariables() {

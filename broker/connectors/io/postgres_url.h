@@ -20,6 +20,8 @@ using PostgresSettings = std::map<std::string, std::string>;
 
 // Returns the settings for each host, in the URL's order.
 absl::StatusOr<std::vector<PostgresSettings>> PostgresServersOf(const Spec& spec);
+// Settings that protect less than they seem to.
+std::vector<std::string> PostgresUrlWarnings(const Spec& spec);
 
 // Removes the PG* variables from the environment, because libpq's parameters cannot override all of
 // them. Call it before a second thread exists.

@@ -87,6 +87,12 @@ absl::Status CheckSpec(const Spec& spec) {
   return status;
 }
 
+std::vector<std::string> SpecWarnings(const Spec& spec) {
+  if (spec.type == Type::kHttp) return HttpTarget::Warnings(spec);
+  if (spec.type == Type::kPostgres) return PostgresUrlWarnings(spec);
+  return {};
+}
+
 std::unique_ptr<Worker> MakeWorker(const Spec& spec, LocalSessions* local, net::EventLoop* loop) {
   const auto wake = [loop] { loop->Wake(); };
   if (spec.type == Type::kMqtt)

@@ -2,6 +2,8 @@
 #pragma once
 
 #include <memory>
+#include <string>
+#include <vector>
 
 #include "absl/status/status.h"
 #include "broker/connectors/control.h"
@@ -13,6 +15,8 @@ namespace skein::connectors {
 // Of a spec whose fields are each valid, with its secrets in it: what does not fit together, or
 // cannot be read. The error begins with the field.
 absl::Status CheckSpec(const Spec& spec);
+// What is allowed, but hardly works as it was meant. No text has a secret in it.
+std::vector<std::string> SpecWarnings(const Spec& spec);
 
 // Needs a spec that has passed. All three outlive the worker.
 std::unique_ptr<Worker> MakeWorker(const Spec& spec, LocalSessions* local, net::EventLoop* loop);

@@ -40,9 +40,10 @@ TEST(TemplateTest, WhatIsMissingIsAnErrorOrItsDefault) {
     EXPECT_EQ(Rendered("${" + name + "}"), "! the message has no ${" + name + "}");
     EXPECT_EQ(Rendered("${" + name + ":-none}"), "none");
   }
-  EXPECT_EQ(Rendered("${payload.a:-0}", "no JSON"), "0");
+  EXPECT_EQ(Rendered("${payload.a:-0}", "no JSON"),
+            "! the message has no ${payload.a}: the payload is not JSON");
   EXPECT_EQ(Rendered("${payload[0]:-0}", std::string(100'000, '[') + std::string(100'000, ']')),
-            "0");
+            "! the message has no ${payload[0]}: the payload is nested more than 32 levels deep");
   EXPECT_EQ(Rendered("${payload[0]}", std::string(33, '[')),
             "! the message has no ${payload[0]}: the payload is nested more than 32 levels deep");
 }

@@ -1,0 +1,102 @@
+#include "broker/connectors/blame.h"
+
+#include <algorithm>
+
+namespace skein::connectors {
+
+Blame::Blame(const Spec& spec, const std::vector<mqtt::SubscribeEntry>& subscriptions)
+    : makes_dead_letters_(spec.max_refusals > 0),
+      refusals_(spec.max_refusals),
+      refused_topics_(subscriptions, spec.window) {}
+
+void Blame::Doubt(Delivery* delivery) const {
+  if (delivery->doubted_since == 0) delivery->doubted_since = requests_;
+}
+
+void Blame::OnTaken(const Delivery& delivery, uint64_t request, TimeMs now) {
+  refused_topics_.OnAccepted(delivery.message->topic());
+  refusals_.Reset();
+  if (!streak_.topics.empty()) streak_ = {};
+  last_taken_request_ = std::max(last_taken_request_, request);
+  works_until_ = now + kLongMs;
+}
+
+bool Blame::HasEvidence(const Delivery& delivery) const {
+  const bool outlasted =
+      delivery.doubted_since != 0 && delivery.doubted_since < last_taken_request_;
+  return makes_dead_letters_ && (delivery.singled_out || outlasted);
+}
+
+bool Blame::Convicts(Suspect* suspect, const Result& error, size_t held, TimeMs now) {
+  const Delivery& first = suspect->waiting.front();
+  CountFailure(first, error, now);
+  // While held messages fill the window, no evidence can arrive.
+  const bool one_device_blocks = makes_dead_letters_ && refused_topics_.CrowdOutOthers(held);
+  if (!error.ambiguous) {
+    suspect->trouble = refusals_.Judge(first, error);
+    return suspect->trouble.verdict == Verdict::kRefused || one_device_blocks;
+  }
+  suspect->trouble = error;
+  if (!first.singled_out) return one_device_blocks && OnlyOneDeviceFails(error, now);
+  suspect->failures_with_evidence =
+      std::min(suspect->failures_with_evidence + 1, kTriesIfOverloaded);
+  suspect->backoff.Fail(now);
+  return HasFailedEnough(*suspect);
+}
+
+void Blame::CountFailure(const Delivery& delivery, const Result& error, TimeMs now) {
+  refused_topics_.OnRefused(delivery.message->topic());
+  if (streak_.topics.empty()) streak_.since = now;
+  if (streak_.topics.size() < kManyTopics) streak_.topics.emplace(delivery.message->topic());
+  if (delivery.singled_out || delivery.replayed) return;
+  ++streak_.failures;
+  streak_.error = error;
+}
+
+bool Blame::HasFailedEnough(const Suspect& suspect) const {
+  if (suspect.trouble.verdict != Verdict::kLater ||
+      refused_topics_.CrowdOutOthers(suspect.waiting.size()))
+    return suspect.failures_with_evidence >= kTries;
+  // An overloaded server may have broken down since it gave the evidence.
+  return suspect.failures_with_evidence >= kTriesIfOverloaded &&
+         streak_.topics.size() < kManyTopics;
+}
+
+bool Blame::OnlyOneDeviceFails(const Result& error, TimeMs now) const {
+  if (!refused_topics_.OthersWereAccepted()) return false;
+  if (error.verdict == Verdict::kLater)
+    return streak_.topics.size() == 1 && now - streak_.since >= kPatienceIfOverloadedMs;
+  return streak_.topics.size() < kManyTopics && now - streak_.since >= kPatienceMs;
+}
+
+bool Blame::GrantOvertake(const Suspect& suspect, TimeMs now) {
+  // An overload can end at any moment, so a later message that passes would prove nothing.
+  if (!suspect.trouble.ambiguous || suspect.trouble.verdict == Verdict::kLater) return false;
+  if (!makes_dead_letters_ || suspect.failed == suspect.waiting.size() ||
+      HasEvidence(suspect.waiting.front()))
+    return false;
+  if (streak_.topics.empty() || now - streak_.since < kPatienceMs ||
+      streak_.overtakes == kMaxOvertakes)
+    return false;
+  ++streak_.overtakes;
+  return true;
+}
+
+bool Blame::TakesNothing(TimeMs now) const {
+  if (streak_.failures <= kManyFailures) return false;
+  return streak_.topics.size() == kManyTopics ||
+         (now - streak_.since >= kLongMs && !refused_topics_.OthersWereAccepted());
+}
+
+Result Blame::Trouble(TimeMs now) const {
+  if (!TakesNothing(now) || streak_.error.verdict == Verdict::kLater) return {};
+  return {Verdict::kBadTarget, "the target takes no message: " + streak_.error.why};
+}
+
+Result Blame::Trouble(const Suspect& suspect, TimeMs now) const {
+  const bool settles_itself =
+      suspect.trouble.ambiguous && makes_dead_letters_ && now < works_until_;
+  return {settles_itself ? Verdict::kLater : suspect.trouble.verdict, suspect.trouble.why};
+}
+
+}  // namespace skein::connectors

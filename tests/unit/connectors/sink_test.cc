@@ -1,0 +1,333 @@
+// Whom a sink blames for an error, with a target that is a function and a clock that is a number.
+#include "broker/connectors/sink.h"
+
+#include <algorithm>
+#include <deque>
+#include <functional>
+#include <map>
+#include <memory>
+#include <optional>
+#include <random>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+namespace skein::connectors {
+namespace {
+
+Result BadData() {
+  return {Verdict::kRefused, "22P02"};
+}
+Result UnknownError() {
+  return {.verdict = Verdict::kBadTarget, .why = "20000", .ambiguous = true};
+}
+Result ServerError() {
+  return {.verdict = Verdict::kLater, .why = "53400", .ambiguous = true};
+}
+
+bool HasPayload(const Batch& batch, std::string_view payload) {
+  return std::any_of(batch.begin(), batch.end(), [payload](const Delivery& each) {
+    return each.message->payload() == payload;
+  });
+}
+
+struct FakeTarget {
+  std::function<Result(const Batch&)> answer = [](const Batch&) { return Result(); };
+  // When the answer to a request of this moment arrives.
+  std::function<TimeMs(const Batch&)> ready_at = [this](const Batch&) { return now; };
+  TimeMs now = 1'000'000;
+  size_t requests = 0;
+  std::map<std::string, uint64_t> last_taken;  // the sequence, by topic
+};
+
+class FakeChannel final : public Channel {
+ public:
+  explicit FakeChannel(FakeTarget* target) : target_(*target) {}
+
+  void Begin(Batch batch) override {
+    ++target_.requests;
+    ready_at_ = target_.ready_at(batch);
+    results_.assign(batch.size(), target_.answer(batch));
+    if (!results_[0].ok() || results_[0].no_effect) return;
+    for (const Delivery& each : batch) {
+      uint64_t& last = target_.last_taken[std::string(each.message->topic())];
+      EXPECT_LT(std::exchange(last, each.sequence), each.sequence) << "order within a topic";
+    }
+  }
+  std::optional<std::vector<Result>> TakeResults() override {
+    if (target_.now < ready_at_) return std::nullopt;
+    return results_;
+  }
+  void Cancel() override {}
+  Result Trouble() const override { return {}; }
+
+ private:
+  FakeTarget& target_;
+  TimeMs ready_at_ = 0;
+  std::vector<Result> results_;
+};
+
+class SinkTest : public testing::Test {
+ protected:
+  // The defaults of a PostgreSQL connector.
+  SinkTest() {
+    spec_.name = "db";
+    spec_.from = {"t/#"};
+    spec_.max_refusals = UINT32_MAX;
+    spec_.batch = 500;
+    spec_.concurrency = 2;
+  }
+
+  void Publish(const std::string& device, const char* payload, int count = 1) {
+    const mqtt::MessagePtr message = mqtt::Message::Make({"t/" + device, {}, payload});
+    for (int i = 0; i < count; ++i)
+      queue_.push_back({.message = message, .packet_id = 1, .sequence = ++published_});
+  }
+  void PublishFleet(int count, int devices = 50, const char* payload = "good") {
+    for (int i = 0; i < count; ++i)
+      Publish(std::to_string(i % devices), payload);
+  }
+  void FailBad(const Result& error) {
+    target_.answer = [error](const Batch& batch) {
+      return HasPayload(batch, "bad") ? error : Result();
+    };
+  }
+  void AnswerAll(const Result& result) {
+    target_.answer = [result](const Batch&) { return result; };
+  }
+
+  // Delivers as the broker does: never more than the window.
+  void RunFor(TimeMs duration) {
+    if (sink_ == nullptr) Start();
+    for (const TimeMs end = target_.now + duration; target_.now < end; target_.now += 5) {
+      for (; !queue_.empty() && Unfinished() - queue_.size() < spec_.window; queue_.pop_front())
+        sink_->OnDelivery(queue_.front());
+      sink_->Run(target_.now, /*sending=*/true);
+    }
+  }
+  void Start() {
+    std::vector<std::unique_ptr<Channel>> channels;
+    while (channels.size() < spec_.concurrency)
+      channels.push_back(std::make_unique<FakeChannel>(&target_));
+    sink_ = std::make_unique<Sink>(spec_, &local_, std::move(channels), spec_.batch);
+  }
+
+  uint64_t Sent() const { return tally_.Of(Outcome::kSent); }
+  uint64_t Dead() const { return tally_.Of(Outcome::kDead); }
+  uint64_t Unfinished() const { return published_ - Sent() - Dead(); }
+  Result Trouble() const { return sink_->Look(target_.now).trouble; }
+  std::string Summary() const {
+    const char* const stuck = Trouble().verdict == Verdict::kBadTarget ? "failing" : "retrying";
+    return std::to_string(Sent()) + " sent, " + std::to_string(Dead()) + " dead, " +
+           (Trouble().ok() ? "running" : stuck);
+  }
+
+  Spec spec_;
+  const Limits limits_{};
+  Tally tally_{};
+  LocalSessions local_{spec_, limits_, &tally_};
+  FakeTarget target_;
+  std::unique_ptr<Sink> sink_;
+  std::deque<Delivery> queue_;
+  uint64_t published_ = 0;
+};
+
+class SinkErrorTest : public SinkTest, public testing::WithParamInterface<int> {
+ protected:
+  static Result Error() {
+    return std::vector{BadData(), UnknownError(), ServerError()}[static_cast<size_t>(GetParam())];
+  }
+};
+INSTANTIATE_TEST_SUITE_P(AnyCode, SinkErrorTest, testing::Range(0, 3));
+
+TEST_P(SinkErrorTest, OneBadMessageHoldsUpNoOther) {
+  FailBad(Error());
+  Publish("odd", "bad");
+  Publish("odd", "good");
+  PublishFleet(3'000);
+  RunFor(1'000);
+  EXPECT_GE(Sent(), 3'000U);
+  RunFor(15'000);
+  EXPECT_EQ(Summary(), "3001 sent, 1 dead, running");
+}
+
+TEST_P(SinkErrorTest, TheLastMessageIsJudgedByTheOthersOfItsBatch) {
+  FailBad(Error());
+  PublishFleet(100);
+  Publish("odd", "bad");
+  RunFor(15'000);
+  EXPECT_EQ(Summary(), "100 sent, 1 dead, running");
+}
+
+TEST_P(SinkErrorTest, DevicesThatKeepSendingBadMessagesHoldUpNoOther) {
+  FailBad(Error());
+  for (int turn = 0; turn < 300; ++turn) {
+    Publish("odd" + std::to_string(turn % 30), "bad", 5);
+    PublishFleet(10);
+    RunFor(100);
+    ASSERT_NE(Trouble().verdict, Verdict::kBadTarget) << turn;
+  }
+  EXPECT_EQ(Sent(), 3'000U);
+  EXPECT_GT(Dead(), 750U);
+}
+
+TEST_P(SinkErrorTest, ABatchThatIsTooLargeIsDivided) {
+  target_.answer = [](const Batch& batch) { return batch.size() > 100 ? Error() : Result(); };
+  PublishFleet(3'000, 1'000);
+  RunFor(2'000);
+  EXPECT_EQ(Summary(), "3000 sent, 0 dead, running");
+  EXPECT_LT(target_.requests, 150U);
+}
+
+TEST_P(SinkErrorTest, WithMaxRefusalsZeroNothingBecomesADeadLetter) {
+  spec_.max_refusals = 0;
+  FailBad(Error());
+  Publish("odd", "bad");
+  Publish("odd", "good", 900);
+  PublishFleet(100);
+  RunFor(60'000);
+  EXPECT_EQ(Sent(), 100U);
+  EXPECT_EQ(Dead(), 0U);
+  EXPECT_LT(target_.requests, 100U);
+}
+
+TEST_F(SinkTest, ATargetThatRefusesManyTopicsIsFailingUntilItTakesAMessage) {
+  AnswerAll(BadData());
+  PublishFleet(1'000);
+  RunFor(5'000);
+  EXPECT_EQ(Summary(), "0 sent, 1000 dead, failing");
+  EXPECT_THAT(Trouble().why, testing::HasSubstr("22P02"));
+  AnswerAll({});
+  PublishFleet(1);
+  RunFor(100);
+  EXPECT_EQ(Summary(), "1 sent, 1000 dead, running");
+}
+
+TEST_F(SinkTest, ATargetThatRefusesItsOnlyTopicIsFailing) {
+  AnswerAll(BadData());
+  Publish("gateway", "good", 30);
+  RunFor(11'000);
+  EXPECT_EQ(Summary(), "0 sent, 30 dead, failing");
+}
+
+TEST_F(SinkTest, OneBadDeviceInAQuietFleetIsNoFailure) {
+  FailBad(BadData());
+  PublishFleet(5);
+  RunFor(100);
+  Publish("odd", "bad", 30);
+  RunFor(11'000);
+  EXPECT_EQ(Summary(), "5 sent, 30 dead, running");
+}
+
+TEST_F(SinkTest, AnOutageMakesNoDeadLetterAndFewRequests) {
+  for (const Result& error : {UnknownError(), ServerError()}) {
+    for (const int devices : {1, 50}) {
+      Start();
+      PublishFleet(50, devices);
+      RunFor(1'000);
+      AnswerAll(error);
+      target_.requests = 0;
+      PublishFleet(2'000, devices);
+      RunFor(60'000);
+      EXPECT_EQ(Trouble().verdict, error.verdict);
+      EXPECT_LT(target_.requests, 150U);
+      AnswerAll({});
+      RunFor(11'000);
+      EXPECT_EQ(Sent(), published_) << error.why << " " << devices;
+    }
+  }
+}
+
+TEST_F(SinkTest, AMessageThatWritesNothingIsNoEvidence) {
+  target_.answer = [](const Batch& batch) {
+    return HasPayload(batch, "good") ? UnknownError() : Result{.no_effect = true};
+  };
+  PublishFleet(5);
+  Publish("status", "filtered", 10);
+  RunFor(30'000);
+  EXPECT_EQ(Summary(), "10 sent, 0 dead, failing");
+}
+
+TEST_F(SinkTest, ALateAnswerFromBeforeTheOutageIsNoEvidence) {
+  target_.ready_at = [this](const Batch& batch) {
+    return target_.now + (HasPayload(batch, "slow") ? 1'000 : 0);
+  };
+  Publish("first", "slow");
+  RunFor(100);
+  AnswerAll(UnknownError());
+  PublishFleet(100);
+  RunFor(30'000);
+  EXPECT_EQ(Summary(), "1 sent, 0 dead, failing");
+}
+
+TEST_F(SinkTest, AServerThatFailsAtRandomMakesNoDeadLetter) {
+  std::mt19937 random(1);  // NOLINT(cert-msc32-c,cert-msc51-cpp): the test has to be repeatable
+  target_.answer = [&random](const Batch&) { return random() % 2 == 0 ? ServerError() : Result(); };
+  for (int turn = 0; turn < 600; ++turn) {
+    PublishFleet(10);
+    RunFor(100);
+  }
+  AnswerAll({});
+  RunFor(11'000);
+  EXPECT_EQ(Summary(), "6000 sent, 0 dead, running");
+}
+
+TEST_F(SinkTest, WithoutOtherTopicsALaterMessageIsTheEvidence) {
+  FailBad(UnknownError());
+  Publish("gateway", "bad", 3);
+  Publish("gateway", "good", 2'000);
+  RunFor(6'000);
+  EXPECT_EQ(Summary(), "2000 sent, 3 dead, running");
+}
+
+TEST_P(SinkErrorTest, ADeviceThatFillsTheWindowHoldsUpNoOther) {
+  FailBad(Error());
+  PublishFleet(5);
+  RunFor(100);
+  Publish("odd", "bad", 1'500);
+  PublishFleet(100);
+  RunFor(60'000);
+  EXPECT_EQ(Summary(), "105 sent, 1500 dead, running");
+}
+
+TEST_F(SinkTest, AFleetWithACommonPrefixIsNotOneDevice) {
+  Publish("status", "good");
+  RunFor(100);
+  AnswerAll(UnknownError());
+  for (int i = 0; i < 2'000; ++i)
+    Publish("fleet/" + std::to_string(i % 50), "good");
+  RunFor(60'000);
+  EXPECT_EQ(Summary(), "1 sent, 0 dead, failing");
+}
+
+TEST_F(SinkTest, SkipBuriesOnlyMessagesThatFail) {
+  FailBad(ServerError());
+  Publish("gateway", "bad", 5);
+  Publish("gateway", "good", 300);
+  RunFor(30'000);
+  EXPECT_EQ(Summary(), "0 sent, 0 dead, retrying");
+  EXPECT_TRUE(sink_->Skip());
+  RunFor(15'000);
+  EXPECT_EQ(Summary(), "300 sent, 5 dead, running");
+}
+
+// As InfluxDB 3, which answers at the next flush of its log.
+TEST_F(SinkTest, ABadDeviceSpoilsNoFurtherBatchOfASlowTarget) {
+  spec_.window = 6'000;
+  spec_.concurrency = 8;
+  FailBad(BadData());
+  target_.ready_at = [this](const Batch&) { return target_.now / 1'000 * 1'000 + 1'000; };
+  for (int second = 0; second < 60; ++second) {
+    PublishFleet(1'000, 1'000);
+    if (second % 5 == 0) Publish("odd", "bad");
+    RunFor(1'000);
+  }
+  RunFor(2'000);
+  EXPECT_EQ(Summary(), "60000 sent, 12 dead, running");
+}
+
+}  // namespace
+}  // namespace skein::connectors
