@@ -213,6 +213,9 @@ Response ApiTraces::Explain(const Request& request) {
   const bool judged_here = !query->user_name.empty() && !query->subscribes;
   for (const char* const role : {"publisher", "subscriber"})
     json[role] = judged_here ? (*parts.parts[0].json)[role] : BestVerdict(&parts, role);
+  // The node that knows the client may be of an older release, which judges no subscriber.
+  if (json["publisher"].is_object() && json["publisher"]["known"] != json["subscriber"]["known"])
+    json["subscriber"] = nullptr;
   json["problems"] = TakeDiagnosis(&parts, query->publisher)["problems"];
   json["retained"] = (*parts.parts[0].json)["retained"];
   bool truncated = false;

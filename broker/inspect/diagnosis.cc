@@ -65,7 +65,7 @@ std::string Counted(uint64_t count, const char* noun) {
 }
 
 std::string SpanText(TimeMs span) {
-  const auto seconds = static_cast<uint64_t>(std::max<TimeMs>((span + 999) / 1'000, 1));
+  const auto seconds = static_cast<uint64_t>(std::max<TimeMs>((span + 500) / 1'000, 1));
   return seconds < 120 ? Counted(seconds, "second") : Counted(seconds / 60, "minute");
 }
 

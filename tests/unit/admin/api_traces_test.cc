@@ -55,6 +55,7 @@ TEST_F(ApiTracesTest, AnExplanationCoversAllNodes) {
   const Json told = Ask("GET", "/api/v1/explain");
   EXPECT_TRUE(traces_.asked.as_publisher);
   EXPECT_EQ(told["publisher"]["known"], true);
+  EXPECT_EQ(told["subscriber"], nullptr) << "the node with the session has not judged one";
   ASSERT_EQ(told["receivers"].size(), 2u);
   EXPECT_EQ(told["receivers"][0]["client_id"], "c");
   EXPECT_EQ(told["receivers"][1]["would"], "queue");
