@@ -32,7 +32,8 @@ std::optional<std::string> ParseQuotedKey(std::string_view* rest) {
   size_t end = 1;
   while (end < rest->size() && (*rest)[end] != rest->front())
     end += json && (*rest)[end] == '\\' ? 2U : 1U;
-  if (rest->find_first_of(".[]:|}", end) != end + 1) return std::nullopt;
+  if (rest->find_first_of(".[]|}", end) != end + 1 && rest->find(":-", end) != end + 1)
+    return std::nullopt;
   std::string key(rest->substr(1, end - 1));
   if (json) {
     const absl::StatusOr<nlohmann::json> read = ReadJson(rest->substr(0, end + 1));

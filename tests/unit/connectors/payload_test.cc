@@ -96,6 +96,10 @@ TEST(PayloadTest, QuotesReachAnyKey) {
     EXPECT_EQ(LinesOf("m v=${payload" + path + ":-1|number}", payload), "m v=7.5") << path;
 }
 
+TEST(PayloadTest, QuotesAroundAPartOfAKeyBelongToTheKey) {
+  EXPECT_EQ(LinesOf(R"(m v=${payload."a":0|number})", R"({"\"a\":0": 1})"), "m v=1");
+}
+
 TEST(PayloadTest, ADefaultIsEncodedOnce) {
   EXPECT_EQ(LinesOf(R"(m,a=${payload.x:-a b|tag},b=${payload.x:-a\ b|tag} v=1)", "{}"),
             R"(m,a=a\ b,b=a\ b v=1)");
