@@ -2,7 +2,11 @@
 #include <grpc/grpc.h>
 #include <grpc/grpc_security.h>
 #include <grpcpp/security/server_credentials.h>
+#if __has_include(<grpc/credentials.h>)
+#include <grpc/credentials.h>
+#endif
 
+#include <type_traits>
 #include <utility>
 
 #include "cluster/link/grpc_parts.h"
@@ -10,9 +14,18 @@
 namespace skein::cluster {
 namespace {
 
+// In older releases of gRPC the base class is abstract. In newer ones it wraps the C credentials,
+// which AddPortToServer() below does not need.
+template <class Base, bool = std::is_abstract_v<Base>>
+struct EmptyCredentials : Base {};
+template <class Base>
+struct EmptyCredentials<Base, false> : Base {
+  EmptyCredentials() : Base(nullptr) {}
+};
+
 // gRPC's C++ API takes certificates that are fixed, or files that it reads by itself without
 // reporting mistakes. Its C API asks a callback before each handshake.
-class RenewedServerCredentials final : public grpc::ServerCredentials {
+class RenewedServerCredentials final : public EmptyCredentials<grpc::ServerCredentials> {
  public:
   explicit RenewedServerCredentials(Credentials credentials)
       : credentials_(std::move(credentials)) {}
