@@ -51,7 +51,7 @@ struct Limits {
   // session's queue.
   uint32_t max_output_bytes = 1u << 20;
   // QoS 1/2 PUBLISH a client may have unacknowledged towards us (Receive Maximum in CONNACK).
-  // Beyond: 0x93.
+  // Beyond: 0x93 if so many QoS 2 handshakes are open. A burst of QoS 1 is slowed instead.
   uint16_t receive_maximum = 1024;
   // QoS 1/2 PUBLISH in flight towards a client, or its Receive Maximum if smaller. Beyond: wait in
   // the queue.

@@ -116,15 +116,16 @@ bool PublishHandler::ResolveAlias(Connection& connection) {
 // Whether the message is to be delivered; if not, it has been answered.
 bool PublishHandler::Accept(Connection& connection, Session& session) {
   const size_t maximum = connection.v5() ? state_.limits.receive_maximum : UINT16_MAX;
-  const size_t held = connection.held == nullptr ? 0 : connection.held->publishes();
+  // A PUBACK that waits is the broker's own delay and does not count. A client with too many of
+  // those is slowed, see Promises::TooMany().
   if (publish_.qos == Qos::kAtLeastOnce) {
     const session::Inbound* inbound = session.inbound_if_any();
-    if (held + (inbound == nullptr ? 0 : inbound->unreleased()) >= maximum) {
+    if (inbound != nullptr && inbound->unreleased() >= maximum) {
       RefuseFlood(connection);
       return false;
     }
   } else if (publish_.qos == Qos::kExactlyOnce) {
-    switch (session.inbound().OnPublish(publish_.packet_id, held, maximum, publish_.dup)) {
+    switch (session.inbound().OnPublish(publish_.packet_id, maximum, publish_.dup)) {
       case session::Inbound::PublishResult::kNew:
         if (publish_.dup && session.inbound().OnceOf(publish_.packet_id) != 0) [[unlikely]]
           session.inbound().Unmix(publish_.packet_id,

@@ -30,11 +30,10 @@ class Inbound {
   // More refusals that the client may not have heard of are forgotten.
   static constexpr size_t kMaxRefused = 256;
 
-  // A QoS 2 PUBLISH came. kNew: deliver it and remember the id. held: QoS 1 messages taken and not
-  // yet acknowledged. dup: the client has sent it before.
-  PublishResult OnPublish(PacketId id, size_t held, size_t receive_maximum, bool dup = false) {
+  // A QoS 2 PUBLISH came. kNew: deliver it and remember the id. dup: the client has sent it before.
+  PublishResult OnPublish(PacketId id, size_t receive_maximum, bool dup = false) {
     if (taken_.contains(id)) return PublishResult::kDuplicate;
-    if (taken_.size() + held >= receive_maximum) return PublishResult::kReceiveMaximumExceeded;
+    if (taken_.size() >= receive_maximum) return PublishResult::kReceiveMaximumExceeded;
     const auto refused = refused_.find(id);
     const bool again = dup && refused != refused_.end();
     taken_.emplace(id, again ? Taken{kUnsettled, refused->second} : Taken{});

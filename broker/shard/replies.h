@@ -45,14 +45,10 @@ class HeldReplies {
     bool connack = false;
     int64_t since = 0;  // when that PUBLISH came, microseconds; 0: it is not timed
     std::string bytes;
-
-    // A QoS 1 PUBLISH not yet acknowledged, for the Receive Maximum.
-    bool counts_as_publish() const { return publish_id != 0 && qos == Qos::kAtLeastOnce; }
   };
 
   // Returns the reply's ordinal, by which Answered() finds it.
   uint64_t Push(Reply reply) {
-    if (reply.counts_as_publish()) ++publishes_;
     if (reply.repeats) ++repeats_;
     replies_.push_back(std::move(reply));
     return first_ + replies_.size() - 1;
@@ -99,10 +95,8 @@ class HeldReplies {
 
   bool empty() const { return replies_.empty(); }
   size_t size() const { return replies_.size(); }
-  size_t publishes() const { return publishes_; }
   Reply& front() { return replies_.front(); }
   void PopFront() {
-    if (replies_.front().counts_as_publish()) --publishes_;
     if (replies_.front().repeats) --repeats_;
     replies_.pop_front();
     ++first_;
@@ -111,7 +105,6 @@ class HeldReplies {
  private:
   Ring<Reply> replies_;
   uint64_t first_ = 1;
-  size_t publishes_ = 0;
   size_t repeats_ = 0;
 };
 

@@ -341,7 +341,8 @@ constexpr Field kKeys[] = {
                                       "much in messages above 64 KiB; the rest is dropped."),
     Number<&Limits::receive_maximum>(
         "limits.receive_maximum", Unit::kCount, {1, UINT16_MAX},
-        "Unacknowledged QoS 1 and 2 PUBLISH from one client. Beyond: DISCONNECT 0x93."),
+        "The Receive Maximum that MQTT 5 clients are told. Beyond: DISCONNECT 0x93 for QoS 2. A "
+        "burst of QoS 1 is throttled once 4,096 acknowledgements wait."),
     Number<&Limits::max_inflight>("limits.max_inflight", Unit::kCount, {1, UINT16_MAX},
                                   "QoS 1 and 2 PUBLISH in flight to one client, or its Receive "
                                   "Maximum if smaller. Beyond: they wait in the queue."),

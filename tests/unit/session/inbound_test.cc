@@ -11,35 +11,35 @@ using ::testing::UnorderedElementsAre;
 
 TEST(InboundTest, ARepeatedIdIsADuplicateUntilItIsReleased) {
   Inbound inbound;
-  EXPECT_EQ(inbound.OnPublish(7, 0, 10), Result::kNew);
-  EXPECT_EQ(inbound.OnPublish(7, 0, 10), Result::kDuplicate);
+  EXPECT_EQ(inbound.OnPublish(7, 10), Result::kNew);
+  EXPECT_EQ(inbound.OnPublish(7, 10), Result::kDuplicate);
   EXPECT_TRUE(inbound.OnPubrel(7));
   EXPECT_FALSE(inbound.OnPubrel(7));
-  EXPECT_EQ(inbound.OnPublish(7, 0, 10), Result::kNew);
+  EXPECT_EQ(inbound.OnPublish(7, 10), Result::kNew);
 }
 
-TEST(InboundTest, TheReceiveMaximumCountsBothQualities) {
+TEST(InboundTest, TheReceiveMaximumBoundsTheUnreleased) {
   Inbound inbound;
-  EXPECT_EQ(inbound.OnPublish(1, 1, 3), Result::kNew);
-  EXPECT_EQ(inbound.OnPublish(2, 1, 3), Result::kNew);
-  EXPECT_EQ(inbound.OnPublish(3, 1, 3), Result::kReceiveMaximumExceeded);
-  EXPECT_EQ(inbound.OnPublish(2, 1, 3), Result::kDuplicate) << "a repeat is not one more";
-  EXPECT_EQ(inbound.OnPublish(3, 0, 3), Result::kNew);
+  EXPECT_EQ(inbound.OnPublish(1, 2), Result::kNew);
+  EXPECT_EQ(inbound.OnPublish(2, 2), Result::kNew);
+  EXPECT_EQ(inbound.OnPublish(3, 2), Result::kReceiveMaximumExceeded);
+  EXPECT_EQ(inbound.OnPublish(2, 2), Result::kDuplicate) << "a repeat is not one more";
+  EXPECT_EQ(inbound.OnPublish(3, 3), Result::kNew);
   EXPECT_EQ(inbound.unreleased(), 3u);
 }
 
 TEST(InboundTest, AForgottenIdIsFree) {
   Inbound inbound;
-  inbound.OnPublish(1, 0, 1);
+  inbound.OnPublish(1, 1);
   inbound.Forget(1);
-  EXPECT_EQ(inbound.OnPublish(1, 0, 1), Result::kNew);
+  EXPECT_EQ(inbound.OnPublish(1, 1), Result::kNew);
 }
 
 TEST(InboundTest, KnowsWhetherAMessageHasArrived) {
   Inbound inbound;
-  inbound.OnPublish(1, 0, 10);
-  inbound.OnPublish(2, 0, 10);
-  inbound.OnPublish(3, 0, 10);
+  inbound.OnPublish(1, 10);
+  inbound.OnPublish(2, 10);
+  inbound.OnPublish(3, 10);
   EXPECT_EQ(inbound.StateOf(1), Inbound::kArrived);
   inbound.Await(1, 77, 7);
   inbound.Await(2, 78, 8);
@@ -59,15 +59,15 @@ TEST(InboundTest, KnowsWhetherAMessageHasArrived) {
 
 TEST(InboundTest, ARefusedMessageIsKnownWhenItComesAgain) {
   Inbound inbound;
-  inbound.OnPublish(1, 0, 10);
+  inbound.OnPublish(1, 10);
   inbound.Await(1, 77, 7);
   inbound.Unsettle(1, 7);
   EXPECT_TRUE(inbound.Refuse(1));
-  EXPECT_EQ(inbound.OnPublish(1, 0, 10, true), Result::kNew);
+  EXPECT_EQ(inbound.OnPublish(1, 10, true), Result::kNew);
   EXPECT_EQ(inbound.StateOf(1), Inbound::kUnsettled);
   EXPECT_EQ(inbound.OnceOf(1), 7u);
   EXPECT_TRUE(inbound.Refuse(1));
-  EXPECT_EQ(inbound.OnPublish(1, 0, 10, false), Result::kNew);
+  EXPECT_EQ(inbound.OnPublish(1, 10, false), Result::kNew);
   EXPECT_EQ(inbound.StateOf(1), Inbound::kArrived) << "another message";
 }
 
@@ -78,7 +78,7 @@ TEST(InboundTest, RestoredIdsAreDuplicates) {
   EXPECT_EQ(inbound.OnceOf(9), 77u);
   EXPECT_EQ(inbound.StateOf(9), Inbound::kUnsettled);
   EXPECT_EQ(inbound.StateOf(10), Inbound::kArrived);
-  EXPECT_EQ(inbound.OnPublish(9, 0, 10), Result::kDuplicate);
+  EXPECT_EQ(inbound.OnPublish(9, 10), Result::kDuplicate);
 }
 
 }  // namespace

@@ -132,10 +132,14 @@ TEST(DeliveryTest, OurReceiveMaximum) {
     hold disk
     p> connect
     p< connack
-    p> publish 1 t m q1 + publish 2 t m q1 + publish 3 t m q1
-    p< disconnect 0x93
-    p< closed
+    p> publish 1 t m q1 + publish 2 t m q1 + publish 3 t m q1 + publish 4 t m q2
+    p> ping
+    p< pingresp
     disk
+    p< puback 1
+    p< puback 2
+    p< puback 3
+    p< pubrec 4
   )");
 }
 
