@@ -175,14 +175,21 @@ void Deliverer::NoteWhyQueued(const Session& session, Connection* connection) {
 }
 
 // The oldest go until the message fits. More than a few only go when a large one takes the place of
-// small ones.
+// small ones, or when the queue is above its bound.
 bool Deliverer::MakeRoom(Session& session, const Delivery& delivery, Room room) {
+  constexpr int kMostAtOnce = 64;
+  const uint64_t held_before = session.held_bytes();
   for (int dropped = 0; room != Room::kFree; ++dropped) {
     if (room == Room::kFullMemory) {
       Overflow(session);
       break;
     }
-    const bool made = dropped < 64 && stored_.DropOldest(&session);
+    const bool made = dropped < kMostAtOnce && stored_.DropOldest(&session);
+    if (!made && session.held_bytes() + delivery.cost <= held_before) break;  // nothing grows
+    if (dropped == kMostAtOnce && session::IsOwnBound(room)) {
+      trimmer_.Cut(session, std::max(held_before, session.Bounds(state_.limits).bytes), room);
+      break;
+    }
     report_.Dropped(session, room);  // that one, or else the new one
     if (!made) return false;
     room = session.RoomFor(delivery.cost, state_.limits, delivery.message.get());
@@ -368,7 +375,7 @@ void Deliverer::Pump(Session& session) {
 
 [[gnu::noinline]] size_t Deliverer::PumpQos0(Session& session, Connection& connection) {
   Outbound& outbound = session.outbound();
-  for (session::Finished finished; outbound.FinishQos0(connection.waiting_sends, &finished);)
+  for (const session::Finished& finished : outbound.FinishQos0(connection.waiting_sends))
     state_.RecordFinished(session, finished);
   if (!HasRoom(connection, state_.limits)) return 0;
   const size_t before = connection.out.bytes();

@@ -74,7 +74,7 @@ void DropReport::Refusing(Session& session) {
   if (!MayWarn(session.client_id(), session.user_name(), &session.notes().next_warning)) return;
   const session::QueueBounds bounds = session.Bounds(state_.limits);
   const session::Room bound =
-      session.waiting_messages() >= bounds.messages ? session::Room::kFull : bounds.bytes_bound;
+      session.unsent_messages() >= bounds.messages ? session::Room::kFull : bounds.bytes_bound;
   state_.ports.log->Log(LogLevel::kWarn, "queue.refusing",
                         {{"client_id", session.client_id()},
                          {"user", session.user_name()},

@@ -23,7 +23,7 @@ inline bool Reaches(const session::Session& session, const session::QueueBounds&
   const auto most = [parts](uint64_t bound) {
     return parts == 0 ? bound : bound - (bound / parts);
   };
-  return session.waiting_messages() >= most(bounds.messages) ||
+  return session.unsent_messages() >= most(bounds.messages) ||
          session.held_bytes() >= most(bounds.bytes);
 }
 

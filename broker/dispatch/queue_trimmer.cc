@@ -76,7 +76,7 @@ bool QueueTrimmer::Defer(Session& session, Room bound) {
   if (job.bound != Room::kFree) return true;
   job.bound = bound;
   // What it had before the bound was lowered stays.
-  job.keep_messages = std::max(bounds.messages, session.waiting_messages());
+  job.keep_messages = std::max(bounds.messages, session.unsent_messages());
   job.keep_bytes = std::max(bounds.bytes, session.held_bytes());
   return true;
 }
@@ -88,9 +88,9 @@ void QueueTrimmer::Sweep(Session& session, bool thorough) {
   Await(&job);
 }
 
-void QueueTrimmer::Cut(Session& session, uint64_t keep_bytes) {
+void QueueTrimmer::Cut(Session& session, uint64_t keep_bytes, Room bound) {
   Job& job = JobOf(session);
-  job.bound = Room::kGivesWay;
+  if (job.bound != Room::kGivesWay) job.bound = bound;
   job.keep_bytes = std::min(job.keep_bytes, keep_bytes);
   Await(&job);
 }
@@ -267,8 +267,11 @@ void QueueTrimmer::ReportExpired(const Session& session, const mqtt::Message& me
 
 // --- what is over a bound ---
 
-bool QueueTrimmer::IsOver(const Job& job, const Session& session) {
-  return session.waiting_messages() > job.keep_messages || session.held_bytes() > job.keep_bytes;
+bool QueueTrimmer::IsOver(const Job& job, const Session& session) const {
+  if (session.unsent_messages() <= 1 && session::IsOwnBound(job.bound) &&
+      session.Bounds(state_.limits).keeps_newest())
+    return false;
+  return session.unsent_messages() > job.keep_messages || session.held_bytes() > job.keep_bytes;
 }
 
 bool QueueTrimmer::ReadForCut(Job* job, Session& session) {
@@ -285,7 +288,7 @@ bool QueueTrimmer::ReadForCut(Job* job, Session& session) {
     const uint64_t each = std::max<uint64_t>(stored.bytes / stored.messages, 1);
     const uint64_t bytes = session.held_bytes() - std::min(job->keep_bytes, session.held_bytes());
     const uint64_t messages =
-        session.waiting_messages() - std::min(job->keep_messages, session.waiting_messages());
+        session.unsent_messages() - std::min(job->keep_messages, session.unsent_messages());
     job->span = std::min({std::max(messages, bytes / each), kPageBytes / each / 2,
                           uint64_t{kPageMessages} - 1}) +
                 1;

@@ -43,8 +43,9 @@ class QueueTrimmer {
   // thorough: else a queue that was not read since it was loaded is left after a page in which no
   // message expires.
   void Sweep(session::Session& session, bool thorough);
-  // The queue gives way at the node's quota.
-  void Cut(session::Session& session, uint64_t keep_bytes);
+  // The queue gives way at the node's quota, or at another bound in bytes.
+  void Cut(session::Session& session, uint64_t keep_bytes,
+           session::Room bound = session::Room::kGivesWay);
   size_t awaited() const { return awaited_; }
 
   // Begins jobs. True: more can begin at once.
@@ -92,7 +93,7 @@ class QueueTrimmer {
   void SweepPage(Job* job, session::Session& session, const session::QueuePage& page);
   void EndSweep(Job* job, session::Session& session, TimeMs rest_ms = 0);
 
-  static bool IsOver(const Job& job, const session::Session& session);
+  bool IsOver(const Job& job, const session::Session& session) const;
   // False: nothing more can go.
   bool ReadForCut(Job* job, session::Session& session);
   void CutMemory(const Job& job, session::Session& session, bool oldest);

@@ -46,7 +46,7 @@ bool StoredQueues::DropOldest(Session* session) {
     return true;
   }
   StoredQueue& stored = session->stored;
-  if (stored.messages == 0 || stored.oldest > session->last_sequence()) return false;
+  if (stored.messages <= stored.sent || stored.oldest > session->last_sequence()) return false;
   // What the message costs only the store knows; the sum is exact again once the queue was read.
   const uint64_t cost = session->OldestStoredCost();
   if (state_.tracer.on()) [[unlikely]] {
@@ -68,6 +68,7 @@ void StoredQueues::Remove(Session* session, const session::StoredDelivery& entry
   stored.read = 0;  // the client's page may have it
   ++stored.unloads;
   Uncount(session, stored.messages == 1 ? stored.bytes : entry.cost);
+  if (entry.packet_id != 0 && stored.sent > 0) --stored.sent;
   if (entry.packet_id != 0 || entry.sequence > std::max(stored.next, stored.oldest)) return;
   SkipTo(session, std::max(entry.sequence + 1, stored.oldest));
   stored.since = std::max(stored.since, entry.message->received_at());
@@ -101,10 +102,11 @@ void StoredQueues::Unload(Session* session) {
     if (contents.first_waiting != 0) {
       stored.oldest = contents.first_waiting;
     } else if (stored.messages == 0) {
-      stored.oldest = contents.last_sequence + 1;
+      stored.oldest = session->last_sequence() + 1;
     }
     stored.next = contents.first_sequence;
     stored.messages += contents.messages;
+    stored.sent += static_cast<uint32_t>(outbound->in_flight());
     session->CountStored(contents.bytes);
   }
   stored.removed_lsn = stored.last_lsn = state_.last_lsn;
@@ -161,7 +163,7 @@ Session* StoredQueues::Take(session::QueuePage* page) {
   if (page->end && stored.last_lsn <= read.after) {
     // What is still counted was an estimate.
     session->UncountStored(stored.bytes);
-    stored.messages = 0;
+    stored.messages = stored.sent = 0;
   } else if (stored.messages == 0) {
     stored.messages = 1;  // there is more, whatever the count says
   }
@@ -181,6 +183,7 @@ void StoredQueues::TakeEntry(Session* session, session::StoredDelivery* entry) {
   delivery.sequence = entry->sequence;
   delivery.share = std::move(entry->share);
   if (entry->packet_id != 0) {
+    if (session->stored.sent > 0) --session->stored.sent;
     session->outbound().Restore(
         std::move(delivery), entry->packet_id,
         entry->released ? Outbound::State::kReleased : Outbound::State::kPublished);

@@ -218,7 +218,7 @@ bool RetainedReplay::HasTurn(Waiting* waiting, const Session& session) const {
   if (SentTo(session) < waiting->spent + kSentAReplayTurn) return false;
   const session::QueueBounds bounds = session.Bounds(limits);
   const uint64_t allowance = limits.max_output_bytes / 2;
-  return session.waiting_messages() < bounds.messages / 2 &&
+  return session.unsent_messages() < bounds.messages / 2 &&
          session.held_bytes() < bounds.bytes / 2 &&
          session.RoomFor(limits.max_output_bytes, limits) != session::Room::kFullTotal &&
          MayBuffer(session, connection, 0, allowance) &&

@@ -157,8 +157,9 @@ Session& SessionManager::Restore(session::SessionImage& image) {
                     state_.now};
   if (image.queued_messages > 0) {
     session.stored.expiries = session::StoredQueue::Expiries::kUnknown;
+    session.stored.sent = image.sent_messages;
     session.stored.holes =
-        image.last_sequence + 1 > session.stored.oldest + image.queued_messages ? 1 : 0;
+        image.last_sequence + 1 > session.stored.oldest + session.unsent_messages() ? 1 : 0;
     state_.NoteSweep(0, 0);
     session.notes().retained.AddAll();
   }

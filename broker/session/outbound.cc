@@ -21,7 +21,10 @@ size_t Distance(PacketId first, PacketId id) {
 
 Outbound::InFlight& Outbound::Send(Delivery delivery) {
   Count(delivery.cost);
-  InFlight& entry = window_.emplace_back(std::move(delivery), next_id_, State::kPublished);
+  if (ordinals_ != nullptr || gaps() >= kMostGaps) [[unlikely]]
+    ReserveFreeId();
+  InFlight& entry =
+      window_.emplace_back(std::move(delivery), next_id_, State::kPublished, /*outstanding=*/true);
   next_id_ = After(next_id_);
   ++unfinished_;
   ++outstanding_;
@@ -29,7 +32,45 @@ Outbound::InFlight& Outbound::Send(Delivery delivery) {
   return entry;
 }
 
+[[gnu::noinline]] void Outbound::ReserveFreeId() {
+  if (ordinals_ == nullptr || gaps() >= kMostGaps + unfinished_) {
+    CloseGaps();
+    BuildOrdinals();
+  }
+  while (!ordinals_->try_emplace(next_id_, End()).second)
+    next_id_ = After(next_id_);
+}
+
+// End() stays as it is.
+void Outbound::CloseGaps() {
+  first_ += gaps();
+  for (size_t left = window_.size(); left > 0; --left) {
+    InFlight entry = std::move(window_.front());
+    window_.pop_front();
+    if (entry.state != State::kDone) window_.push_back(std::move(entry));
+  }
+}
+
+void Outbound::BuildOrdinals() {
+  ordinals_ = std::make_unique<Ordinals>();
+  for (size_t i = 0; i < window_.size(); ++i) {
+    if (window_[i].state != State::kDone) ordinals_->emplace(window_[i].id, first_ + i);
+  }
+}
+
+[[gnu::noinline]] size_t Outbound::LookUp(PacketId id) const {
+  const auto found = ordinals_->find(id);
+  return found == ordinals_->end() ? window_.size() : found->second - first_;
+}
+
+[[gnu::noinline]] void Outbound::ReleaseId(PacketId id) {
+  ordinals_->erase(id);
+  if (unfinished_ == 0) ordinals_.reset();
+}
+
 void Outbound::Rewind() {
+  for (size_t i = 0; i < window_.size(); ++i)
+    window_[i].outstanding = false;
   next_to_send_ = first_;
   outstanding_ = 0;
 }
@@ -38,6 +79,7 @@ Outbound::InFlight* Outbound::NextToResend(size_t window) {
   while (next_to_send_ < End() && outstanding_ < window) {
     InFlight& entry = window_[next_to_send_++ - first_];
     if (entry.state == State::kDone) continue;
+    entry.outstanding = true;
     ++outstanding_;
     return &entry;
   }
@@ -49,10 +91,8 @@ Finished Outbound::Discard(InFlight* entry) {
 }
 
 void Outbound::Restore(Delivery delivery, PacketId id, State state) {
-  while (!window_.empty() && next_id_ != id && window_.size() < kMaxSpan) {
-    window_.emplace_back(Delivery(), next_id_);
-    next_id_ = After(next_id_);
-  }
+  if (ordinals_ == nullptr && !window_.empty() && (id != next_id_ || gaps() > 0)) BuildOrdinals();
+  if (ordinals_ != nullptr) ordinals_->emplace(id, End());
   Count(delivery.cost);
   window_.emplace_back(std::move(delivery), id, state);
   next_id_ = After(id);
@@ -61,7 +101,7 @@ void Outbound::Restore(Delivery delivery, PacketId id, State state) {
 
 Outbound::InFlight* Outbound::Find(PacketId id) {
   if (window_.empty() || id == 0) return nullptr;
-  const size_t index = Distance(window_.front().id, id);
+  const size_t index = ordinals_ == nullptr ? Distance(window_.front().id, id) : LookUp(id);
   if (index >= window_.size()) return nullptr;
   InFlight* entry = &window_[index];
   return entry->state == State::kDone ? nullptr : entry;
@@ -70,11 +110,14 @@ Outbound::InFlight* Outbound::Find(PacketId id) {
 Finished Outbound::Finish(InFlight* entry) {
   const Finished finished{entry->delivery.sequence, entry->delivery.lsn, entry->delivery.cost};
   Uncount(finished.cost);
+  if (qos0_ > 0 && entry != &window_.front()) [[unlikely]]
+    review_qos0_ |= entry->delivery.message && entry->delivery.message->retain();
   entry->state = State::kDone;
   entry->delivery = Delivery();
   --unfinished_;
-  const auto ordinal = first_ + Distance(window_.front().id, entry->id);
-  if (ordinal < next_to_send_) --outstanding_;
+  if (entry->outstanding) --outstanding_;
+  if (ordinals_ != nullptr) [[unlikely]]
+    ReleaseId(entry->id);
   while (!window_.empty() && window_.front().state == State::kDone) {
     window_.pop_front();
     ++first_;
@@ -152,15 +195,45 @@ std::unique_ptr<Qos0Buffer> Outbound::TakeBuffer() {
 
 void Outbound::LowerToQos0(Delivery* delivery) {
   if (std::exchange(delivery->qos, Qos::kAtMostOnce) != Qos::kAtMostOnce) ++qos0_;
+  review_qos0_ = true;
 }
 
-bool Outbound::FinishQos0(size_t unwritten, Finished* finished) {
-  if (window_.size() <= unwritten || next_to_send_ == first_ ||
-      window_.front().delivery.qos != Qos::kAtMostOnce)
-    return false;
-  --qos0_;
-  *finished = Finish(&window_.front());
-  return true;
+std::vector<Finished> Outbound::FinishQos0(size_t unwritten) {
+  const uint64_t written_end = std::min(next_to_send_, End() - std::min(unwritten, window_.size()));
+  std::vector<Finished> finished;
+  while (first_ < written_end && window_.front().delivery.qos == Qos::kAtMostOnce)
+    finished.push_back(Finish(&window_.front()));
+  if (review_qos0_ && first_ < written_end) {
+    for (InFlight* const entry : ReviewQos0(written_end - first_))
+      finished.push_back(Finish(entry));
+    review_qos0_ = written_end < End();
+  }
+  qos0_ -= static_cast<uint32_t>(finished.size());
+  return finished;
+}
+
+// Only the newest entry behind an unacknowledged message of its topic stays. It gives up its place
+// in the client's window, because that message may never be acknowledged.
+std::vector<Outbound::InFlight*> Outbound::ReviewQos0(size_t written) {
+  std::vector<InFlight*> needless;
+  absl::flat_hash_map<std::string_view, InFlight*> followers;  // by unacknowledged topic
+  for (size_t i = 0; i < written; ++i) {
+    InFlight& entry = window_[i];
+    const mqtt::MessagePtr& message = entry.delivery.message;
+    if (!message || !message->retain()) continue;
+    if (entry.delivery.qos != Qos::kAtMostOnce) {
+      followers.try_emplace(message->topic(), nullptr);
+      continue;
+    }
+    if (std::exchange(entry.outstanding, false)) --outstanding_;
+    const auto follower = followers.find(message->topic());
+    if (follower == followers.end()) {
+      needless.push_back(&entry);
+    } else if (InFlight* const older = std::exchange(follower->second, &entry)) {
+      needless.push_back(older);
+    }
+  }
+  return needless;
 }
 
 void Outbound::Enqueue(Delivery delivery) {
@@ -191,7 +264,6 @@ Outbound::Contents Outbound::contents() const {
     ++sum.messages;
     sum.bytes += delivery.cost;
     if (sum.first_sequence == 0) sum.first_sequence = delivery.sequence;
-    sum.last_sequence = delivery.sequence;
   };
   for (size_t i = 0; i < window_.size(); ++i) {
     if (window_[i].state != State::kDone) count(window_[i].delivery);

@@ -4,7 +4,8 @@
 // packet id until the handshake is over, and are sent again in the same order when the client
 // returns [MQTT-4.4.0-1] [MQTT-4.6.0-1]. Owner and thread: its session, confined to the session's
 // shard. Pure: no clock, no output; the caller sends what it returns. Limits: Session::Room(); the
-// window is what the client and the operator allow, whichever is smaller.
+// window is what the client and the operator allow, whichever is smaller. A message that is never
+// acknowledged takes one place of the window and one packet id, and holds up no other message.
 #pragma once
 
 #include <cstdint>
@@ -12,6 +13,7 @@
 #include <string_view>
 #include <vector>
 
+#include "absl/container/flat_hash_map.h"
 #include "broker/base/ring.h"
 #include "broker/base/types.h"
 #include "broker/session/delivery.h"
@@ -30,7 +32,7 @@ struct Finished {
 class Outbound {
  public:
   enum class State : uint8_t {
-    kDone,       // handshake over; stays until the ones before it are over too
+    kDone,       // handshake over; a gap in the window
     kPublished,  // PUBLISH sent, PUBACK or PUBREC awaited
     kReleased,   // PUBREL sent, PUBCOMP awaited; the message itself is no longer needed
   };
@@ -38,6 +40,7 @@ class Outbound {
     Delivery delivery;
     PacketId id = 0;
     State state = State::kDone;
+    bool outstanding = false;     // it counts against the Receive Maximum of this connection
     uint32_t retained_topic = 0;  // kReleased: the TopicHash() of a message that was retained
   };
   enum class AckResult : uint8_t {
@@ -63,7 +66,7 @@ class Outbound {
   size_t in_flight() const { return unfinished_; }
   // A new message may be sent: all older ones have been, and the window has room.
   bool WindowOpen(size_t window) const {
-    return outstanding_ < window && next_to_send_ == End() && window_.size() < kMaxSpan;
+    return outstanding_ < window && next_to_send_ == End() && unfinished_ < kMostInFlight;
   }
   // Assigns a packet id and puts the message in flight. Needs WindowOpen().
   InFlight& Send(Delivery delivery);
@@ -108,11 +111,11 @@ class Outbound {
   // Null: it is empty.
   std::unique_ptr<Qos0Buffer> TakeBuffer();
   // A delivery that is in the window, or about to be, goes out with QoS 0. Nobody acknowledges it:
-  // it stays while an older one may have to be sent again, and then follows that one again.
+  // it stays while an older message of its topic may be sent again, and then follows that message.
   void LowerToQos0(Delivery* delivery);
-  // Finishes such an entry if it is the oldest. unwritten: so many of the newest entries are not in
-  // the output yet.
-  bool FinishQos0(size_t unwritten, Finished* finished);
+  // Finishes the QoS 0 entries that need not stay. unwritten: so many of the newest entries are not
+  // in the output yet.
+  std::vector<Finished> FinishQos0(size_t unwritten);
 
   // --- the queue behind it ---
   bool queue_empty() const { return queue_.empty(); }
@@ -148,15 +151,27 @@ class Outbound {
     uint64_t bytes = 0;
     uint64_t first_sequence = 0;  // 0 = there is nothing
     uint64_t first_waiting = 0;   // the queue's first, 0 = it is empty
-    uint64_t last_sequence = 0;
   };
   Contents contents() const;
 
  private:
-  // Packet ids in the window are consecutive, so the window spans fewer than all of them.
-  static constexpr size_t kMaxSpan = 65'000;
+  using Ordinals = absl::flat_hash_map<PacketId, uint64_t>;
+
+  // Together they are fewer than all packet ids, so consecutive ids in the window are distinct.
+  static constexpr size_t kMostInFlight = 65'000;
+  static constexpr size_t kMostGaps = 512;
 
   uint64_t End() const { return first_ + window_.size(); }
+  size_t gaps() const { return window_.size() - unfinished_; }
+  // Moves next_id_ to an id that is not in flight, and enters it into ordinals_.
+  void ReserveFreeId();
+  void ReleaseId(PacketId id);
+  // Returns the index in window_ by ordinals_, or the window's size if the id is not in flight.
+  size_t LookUp(PacketId id) const;
+  void CloseGaps();
+  void BuildOrdinals();
+  // Of the first `written` entries, returns those of QoS 0 that need not stay.
+  std::vector<InFlight*> ReviewQos0(size_t written);
   Finished Finish(InFlight* entry);
   void Count(uint64_t bytes) {
     bytes_ += bytes;
@@ -169,7 +184,9 @@ class Outbound {
   template <typename Pick>
   void TakeQueued(Pick pick, std::vector<Delivery>* taken);
 
-  Ring<InFlight> window_;  // consecutive ids; the first one is not kDone
+  Ring<InFlight> window_;  // in the order of sending; the first one is not kDone
+  // Of the unfinished entries. Null while the ids in the window are consecutive, as is usual.
+  std::unique_ptr<Ordinals> ordinals_;
   Ring<Delivery> queue_;
   std::unique_ptr<Qos0Buffer> buffer_;
   QueueBudget* budget_;
@@ -181,8 +198,9 @@ class Outbound {
   TimeMs moved_at_ = 0;
   uint32_t qos0_ = 0;
   uint32_t unfinished_ = 0;
-  uint32_t outstanding_ = 0;  // unfinished ones before next_to_send_
+  uint32_t outstanding_ = 0;  // see InFlight
   PacketId next_id_ = 1;
+  bool review_qos0_ = false;  // ReviewQos0() may have a new result
 };
 
 }  // namespace skein::session

@@ -79,10 +79,10 @@ bool Session::Refuses(Room bound, const Limits& limits) const {
 
 Room Session::RoomFor(uint64_t cost, const Limits& limits, const mqtt::Message* message) const {
   const QueueBounds bounds = Bounds(limits);
-  if (waiting_messages() >= bounds.messages + (bounds.refuses ? kUnderWayMessages : 0))
+  if (unsent_messages() >= bounds.messages + (bounds.refuses ? kUnderWayMessages : 0))
     return Room::kFull;
-  if (bounds.refuses ? held_bytes() >= bounds.bytes + kUnderWayBytes
-                     : held_bytes() + cost > bounds.bytes)
+  const uint64_t held = bounds.keeps_newest() && unsent_messages() == 0 ? 0 : held_bytes();
+  if (bounds.refuses ? held >= bounds.bytes + kUnderWayBytes : held + cost > bounds.bytes)
     return bounds.bytes_bound;
   for (const QueueBudget* each = budget_.get(); each != nullptr; each = each->whole) {
     const uint64_t needed = each->counted() + cost;

@@ -63,7 +63,8 @@ struct StoredQueue {
   enum class Expiries : uint8_t { kKnown, kUnknown, kNoneAtHead };
   Expiries expiries = Expiries::kKnown;
   uint16_t moving =
-      0;  // groups whose messages leave it in order: its client is given none meanwhile
+      0;              // groups whose messages leave it in order: its client is given none meanwhile
+  uint32_t sent = 0;  // of `messages`, those that are in flight
 };
 
 // Whether a session may hold one more message; else the bound that says no.
@@ -78,6 +79,11 @@ enum class Room : uint8_t {
   kFullMemory,     // max_session_memory: the connection is to be closed
 };
 
+// The bound is set for this queue, and is no quota that other queues share.
+inline bool IsOwnBound(Room bound) {
+  return bound == Room::kFull || bound == Room::kFullBytes || bound == Room::kFullConnector;
+}
+
 // The bounds of one queue, and what happens at them.
 struct QueueBounds {
   uint64_t messages = 0;
@@ -85,6 +91,9 @@ struct QueueBounds {
   Room bytes_bound = Room::kFullBytes;  // which one that is
   bool drops_oldest = false;
   bool refuses = false;  // nothing is dropped
+
+  // The newest message may wait even if messages in flight, which cannot be dropped, fill `bytes`.
+  bool keeps_newest() const { return drops_oldest && !refuses && IsOwnBound(bytes_bound); }
 };
 
 // Queues with this rule, which may be null, lose nothing at the node's quota.
@@ -146,6 +155,10 @@ class Session {
   // Of what waits; the bytes also of what is in flight.
   uint64_t waiting_messages() const {
     return stored.messages + (outbound_ == nullptr ? 0 : outbound_->queued());
+  }
+  // Without the stored messages that are in flight. QueueBounds::messages bounds this number.
+  uint64_t unsent_messages() const {
+    return waiting_messages() - std::min<uint64_t>(stored.sent, stored.messages);
   }
   uint64_t held_bytes() const {
     return stored.bytes + (outbound_ == nullptr ? 0 : outbound_->bytes());

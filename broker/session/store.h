@@ -191,6 +191,7 @@ struct SessionImage {
   uint64_t last_sent = 0;
   uint64_t queued_messages = 0;
   uint64_t queued_bytes = 0;
+  uint32_t sent_messages = 0;           // of queued_messages
   std::vector<QueuedPayload> payloads;  // those that the store keeps once, in order
 };
 

@@ -128,7 +128,10 @@ SessionImage Describe(const MemorySession& session) {
   for (const auto& [sequence, stored] : session.queue) {
     ++image.queued_messages;
     image.queued_bytes += stored.cost;
-    if (stored.packet_id != 0) image.last_sent = sequence;
+    if (stored.packet_id != 0) {
+      image.last_sent = sequence;
+      ++image.sent_messages;
+    }
     if (stored.message && stored.message->has_large_payload())
       image.payloads.push_back(session::PayloadOf(sequence, *stored.message));
   }

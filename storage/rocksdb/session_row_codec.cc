@@ -141,6 +141,7 @@ bool RowToImage(const SessionRow& row, session::SessionImage* image) {
   image->last_sent = row.last_sent;
   image->queued_messages = row.queued_messages;
   image->queued_bytes = row.queued_bytes;
+  image->sent_messages = static_cast<uint32_t>(row.queue.sent.size());
   return true;
 }
 

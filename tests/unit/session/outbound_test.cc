@@ -66,19 +66,48 @@ TEST_F(OutboundTest, TheWindowOpensOnlyWhenAnAcknowledgementCame) {
   EXPECT_TRUE(outbound_.WindowOpen(2));
 }
 
-TEST_F(OutboundTest, AnIdIsNotUsedAgainWhileAnOlderHandshakeIsOpen) {
+TEST_F(OutboundTest, TheIdsOfOpenHandshakesAreSkipped) {
   const PacketId first = Send("first");
-  for (int i = 0; i < 64'000; ++i)
-    ASSERT_EQ(Puback(Send("x")), AckResult::kOk);
-  EXPECT_EQ(outbound_.in_flight(), 1u);
-  for (int i = 0; i < 2'000 && outbound_.WindowOpen(10); ++i) {
-    const PacketId id = Send("y");
-    ASSERT_NE(id, first);
-    Puback(id);
+  const PacketId second = Send("second", Qos::kExactlyOnce);
+  Pubrec(second);
+  for (int i = 0; i < 140'000; ++i) {
+    ASSERT_TRUE(outbound_.WindowOpen(3)) << i;
+    const PacketId id = Send("x");
+    ASSERT_GT(id, second);
+    ASSERT_EQ(Puback(id), AckResult::kOk);
   }
-  EXPECT_FALSE(outbound_.WindowOpen(10));  // the span of ids is used up
+  EXPECT_EQ(outbound_.sent(), 140'002u);
+  const PacketId last = Send("last");
+  outbound_.Rewind();
+  EXPECT_EQ(Resend(3), (std::vector<std::string>{"first", "PUBREL 2", "last"}));
   EXPECT_EQ(Puback(first), AckResult::kOk);
-  EXPECT_TRUE(outbound_.WindowOpen(10));
+  EXPECT_EQ(Puback(last), AckResult::kOk);
+  EXPECT_EQ(Pubcomp(second), AckResult::kOk);
+  EXPECT_EQ(budget_.used, 0u);
+}
+
+TEST_F(OutboundTest, TheLargestWindowHasDistinctIds) {
+  std::vector<bool> open(65'536);
+  for (int i = 0; outbound_.WindowOpen(65'535); ++i) {
+    const PacketId id = Send("x");
+    ASSERT_FALSE(open[id]);
+    open[id] = i % 2 == 0 || Puback(id) != AckResult::kOk;
+  }
+  EXPECT_EQ(outbound_.in_flight(), 65'000u);
+  for (PacketId id = 1; id != 0; ++id)
+    ASSERT_EQ(Puback(id) == AckResult::kOk, open[id]);
+}
+
+TEST_F(OutboundTest, RestoredIdsMayHaveWrappedAround) {
+  const std::vector<PacketId> ids = {7, 65'535, 8, 6};
+  for (const PacketId id : ids)
+    outbound_.Restore(Make(std::to_string(id), Qos::kAtLeastOnce, id), id, State::kPublished);
+  EXPECT_EQ(Resend(10), (std::vector<std::string>{"7", "65535", "8", "6"}));
+  EXPECT_EQ(Send("new"), 9);
+  for (const PacketId id : ids) {
+    ASSERT_EQ(Puback(id), AckResult::kOk);
+    EXPECT_EQ(finished_.sequence, id);
+  }
 }
 
 TEST_F(OutboundTest, IdsWrapPastZero) {

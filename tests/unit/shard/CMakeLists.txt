@@ -56,6 +56,7 @@ skein_test(shard_test
     takeover_test.cc
     trace_test.cc
     transcript.cc
+    unacknowledged_test.cc
     work_test.cc
     catch_up_test.cc
     unrouted_test.cc
