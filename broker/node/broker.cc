@@ -101,6 +101,15 @@ absl::Status Broker::Start() {
   return absl::OkStatus();
 }
 
+std::shared_ptr<void> Broker::HoldListeners() {
+  shared_.listeners_held = true;
+  return {&shared_, [](BrokerShared* shared) {
+            shared->listeners_held = false;
+            for (auto& shard : shared->shards)
+              shard->Wake();
+          }};
+}
+
 void Broker::SetRules(const std::shared_ptr<const auth::AccessRules>& rules) {
   for (auto& shard : shared_.shards)
     shard->inbox().SetRules(rules);

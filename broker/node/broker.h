@@ -84,6 +84,11 @@ class Broker {
   absl::Status Start();
   void Stop();
 
+  // Before Start(). Clients wait at the listeners until the last copy of the result is gone, on any
+  // thread. No copy may outlive the broker.
+  std::shared_ptr<void> HoldListeners();
+  bool listeners_held() const { return shared_.listeners_held.load(); }
+
   // Other access rules; they hold on every shard on return. The thread that starts and stops.
   void SetRules(const std::shared_ptr<const auth::AccessRules>& rules);
 

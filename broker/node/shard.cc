@@ -247,7 +247,8 @@ void Shard::PassOnHeard() {
 void Shard::CarryOut() {
   core_.CarryOut();
   SendMail();
-  acceptor_.Listen(core_.listens());
+  const bool held = shared_.listeners_held.load() && core_.serving();
+  acceptor_.Listen(core_.listens() && !held);
   more_work_ |= core_.more_work() || peers_.has_unread();
 }
 

@@ -44,6 +44,7 @@ struct BrokerShared {
   std::unique_ptr<NodeQueues> queues;
   std::atomic<uint64_t> event_numbers{0};
   NodeProgress progress;
+  std::atomic<bool> listeners_held{false};  // see Broker::HoldListeners()
   net::Clock clock;
 };
 

@@ -200,8 +200,8 @@ admin::Readiness AdminNode::Ready() {
   readiness.draining = now.stopping;
   readiness.waiting = now.waiting;
   if (now.broker == nullptr) return readiness;
-  readiness.serving = now.broker->serving();
-  readiness.joined = readiness.serving || (now.cluster == nullptr && now.broker->recovered());
+  readiness.serving = now.broker->serving() && !now.broker->listeners_held();
+  readiness.joined = now.broker->serving() || (now.cluster == nullptr && now.broker->recovered());
   readiness.lease = true;
   if (now.cluster == nullptr) return readiness;
   const Standing standing = now.cluster->View();

@@ -102,7 +102,7 @@ ConnectorSet::ByName ConnectorSet::all() const {
   return all_;
 }
 
-void ConnectorSet::Apply(std::vector<PreparedConnector> wanted) {
+void ConnectorSet::Apply(std::vector<PreparedConnector> wanted, const std::shared_ptr<void>& hold) {
   ByName old = all();
   ByName next;
   expiries_.clear();
@@ -122,7 +122,7 @@ void ConnectorSet::Apply(std::vector<PreparedConnector> wanted) {
     if (auto loop = net::EventLoop::Create(); loop.ok()) {
       next[name] = std::make_shared<connectors::Connector>(
           std::move(each.spec), std::move(each.target), static_cast<Host*>(this), &log_,
-          *std::move(loop));
+          *std::move(loop), hold);
     } else {
       log_.Log(LogLevel::kError, "connector.not_started",
                {{"connector", name}, {"error", std::string(loop.status().message())}});

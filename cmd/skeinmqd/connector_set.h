@@ -42,7 +42,8 @@ class ConnectorSet final : public connectors::Control, private connectors::Host 
   // Before the first Apply().
   void SetBroker(shard::Broker* broker) { broker_ = broker; }
   // One that is as it was goes on undisturbed; one that has changed keeps its queue.
-  void Apply(std::vector<PreparedConnector> wanted);
+  // hold: see connectors::Connector.
+  void Apply(std::vector<PreparedConnector> wanted, const std::shared_ptr<void>& hold = nullptr);
   void Stop();
   // Of their certificates. On main.
   const Expiries& expiries() const { return expiries_; }
@@ -56,6 +57,7 @@ class ConnectorSet final : public connectors::Control, private connectors::Host 
   using ByName = std::map<std::string, std::shared_ptr<connectors::Connector>>;
 
   TimeMs Now() const override { return broker_->Now(); }
+  bool serving() const override { return broker_->serving(); }
   const Limits& limits() const override { return broker_->limits(); }
   std::optional<connectors::ConnectorFacts> Look(const std::string& connector) override;
   absl::StatusOr<net::Fd> Attach(const std::string& connector) override;

@@ -335,6 +335,7 @@ Node::Exit Node::Serve() {
   log_.Log(LogLevel::kInfo, "cpu.limits",
            {{"cores", uint64_t{skein::CpuLimit()}}, {"shards", uint64_t{broker_options_.shards}}});
   broker_ = std::make_unique<skein::shard::Broker>(broker_options_, Ports());
+  std::shared_ptr<void> hold = broker_->HoldListeners();
   if (const absl::Status started = Start(); !started.ok())
     return Fail("broker.failed", started, ExitCode::kExitRuntime);
   bans_.Attach({broker_.get(), &catalog_bans_,
@@ -344,7 +345,8 @@ Node::Exit Node::Serve() {
   broker_->RecheckUsers();
   initial_users_.Start();
   connectors_.SetBroker(broker_.get());
-  connectors_.Apply(std::move(prepared_));
+  connectors_.Apply(std::move(prepared_), hold);
+  hold.reset();
   ShowExpiries();
   admin_.settings().Attach({security_.bans(), &bans_, stores_.backup()});
   admin_.node().Attach(broker_.get(), cluster_.get(), stores_.disk(), &versions_);

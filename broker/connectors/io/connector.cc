@@ -12,6 +12,7 @@ namespace skein::connectors {
 namespace {
 
 constexpr const char* kPausedNote = "paused";
+constexpr int kAwaitBrokerMs = 10;
 constexpr TimeMs kLookEveryMs = 500;
 constexpr TimeMs kLogEveryMs = 1'000;
 constexpr TimeMs kWarnEveryMs = 3'600'000;
@@ -28,6 +29,13 @@ Status FirstStatus(const Spec& spec, std::string target, TimeMs now) {
   status.sql = spec.sql;
   status.table = spec.table;
   return status;
+}
+
+bool IsSubscribed(const Worker& worker, const SessionFacts& queue) {
+  return std::ranges::all_of(worker.Subscriptions(), [&](const mqtt::SubscribeEntry& entry) {
+    return std::find(queue.filters.begin(), queue.filters.end(), entry.filter) !=
+           queue.filters.end();
+  });
 }
 
 }  // namespace
@@ -78,11 +86,12 @@ class Connector::Life {
 };
 
 Connector::Connector(Spec spec, std::string target, Host* host, Logger* log,
-                     std::unique_ptr<net::EventLoop> loop)
+                     std::unique_ptr<net::EventLoop> loop, std::shared_ptr<void> hold)
     : spec_(std::move(spec)),
       host_(*host),
       log_(*log),
       loop_(std::move(loop)),
+      hold_(std::move(hold)),
       status_(FirstStatus(spec_, std::move(target), host->Now())),
       thread_([this] { Run(); }) {}
 
@@ -93,6 +102,8 @@ void Connector::Stop(bool removed) {
 }
 
 void Connector::Run() {
+  while (stop_by_ == kNever && !host_.serving())
+    loop_->Wait(kAwaitBrokerMs);
   for (Backoff backoff; stop_by_ == kNever; loop_->Wait(kTickMs)) {
     const std::optional<ConnectorFacts> facts = host_.Look(spec_.name);
     Post(facts.value_or(ConnectorFacts()));
@@ -106,7 +117,9 @@ void Connector::Run() {
       standing.trouble.why.insert(0, "this broker: ");
       if (!standing.trouble.ok() && host_.Look(spec_.name)) Post(StateOf(standing), standing);
     }
+    hold_.reset();
   }
+  hold_.reset();
 }
 
 Result Connector::Serve(const ConnectorFacts& facts) {
@@ -116,11 +129,14 @@ Result Connector::Serve(const ConnectorFacts& facts) {
   Life life(this, *std::move(queue), *std::move(dead));
   life.local.Open(life.worker.get(), facts, host_.Now());
   if (refused_) life.local.set_receives_from(host_.Now() + Backoff::kLongestMs);
+  const TimeMs hold_until =
+      IsSubscribed(*life.worker, facts.queue) ? 0 : host_.Now() + kLongestHoldMs;
   bool leaving = false;
   for (TimeMs post_at = 0, look_at = 0;;) {
     const TimeMs now = host_.Now();
     const TimeMs stop_by = stop_by_;
     const bool more = life.Turn(now, stop_by != kNever);
+    if (life.begun() || now >= hold_until) hold_.reset();
     refused_ = life.local.refused();
     for (const Notice& notice : life.worker->TakeNotices())
       Post(notice);

@@ -25,6 +25,8 @@ class Host {
   virtual ~Host() = default;
 
   virtual TimeMs Now() const = 0;
+  // False while the broker starts.
+  virtual bool serving() const = 0;
   virtual const Limits& limits() const = 0;
   // Waits for the shard. Nothing: this node does not serve the connector's sessions now.
   virtual std::optional<ConnectorFacts> Look(const std::string& connector) = 0;
@@ -38,10 +40,12 @@ class Connector {
   // For the target's last answers, so that nothing is repeated after a planned stop.
   static constexpr TimeMs kStopMs = 2'000;
   static constexpr TimeMs kOrderMs = 1'500;
+  static constexpr TimeMs kLongestHoldMs = 5'000;
 
-  // target: see Status.
+  // target: see Status. hold: keeps clients from publishing before the connector has subscribed.
+  // It is released then, or when another node runs the connector, or after kLongestHoldMs.
   Connector(Spec spec, std::string target, Host* host, Logger* log,
-            std::unique_ptr<net::EventLoop> loop);
+            std::unique_ptr<net::EventLoop> loop, std::shared_ptr<void> hold);
 
   // removed: it is no longer configured. Join() has to follow.
   void Stop(bool removed);
@@ -73,6 +77,7 @@ class Connector {
   Host& host_;
   Logger& log_;
   const std::unique_ptr<net::EventLoop> loop_;
+  std::shared_ptr<void> hold_;
   Tally tally_ = {};
   State logged_ = State::kElsewhere;
   TimeMs log_at_ = 0;
