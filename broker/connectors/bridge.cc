@@ -124,26 +124,20 @@ void Bridge::NoteRemoteSession() {
                       "waited there; turn on its persistence, or set `clean_session: true`"});
 }
 
-// Also when the session is present: it may be a new one, whose first CONNACK was lost.
 void Bridge::Subscribe() {
   phase_ = Phase::kSubscribing;
   NoteRemoteSession();
   out_.OnDestinationConnected();
-  routes_.ExpectRetained(/*postponed=*/false);
   for (const std::string& note : StaleNotes()) {
     unsubscribing_ = true;
     if (remote_.terms().session_present) remote_.Unsubscribe(note.substr(kRemoteNote.size()));
   }
-  std::vector<mqtt::SubscribeEntry> postponed;
-  for (mqtt::SubscribeEntry entry : routes_.Subscriptions(/*inbound=*/true)) {
-    if (local_.notes().contains(NoteOf(entry)) && routes_.FetchesAfterBacklog(entry.filter)) {
-      entry.retain_handling = 2;
-      postponed.push_back(entry);
-    }
+  std::set<std::string_view> known;
+  for (const mqtt::SubscribeEntry& entry : routes_.Subscriptions(/*inbound=*/true)) {
+    if (local_.notes().contains(NoteOf(entry))) known.insert(entry.filter);
     local_.SetNote(NoteOf(entry), true);
-    subscriptions_.Subscribe(entry, now_);
   }
-  retained_.OnSubscribed(std::move(postponed), now_);
+  retained_.Subscribe(known, out_, now_);
   local_.Fence();
 }
 
@@ -214,7 +208,7 @@ void Bridge::OnFailure() {
                                      out_.rate(), " messages a second for a while; if it has a ",
                                      "rate limit, set `max_rate`")});
   }
-  if (flowed && !out_.overloaded() && out_.MayHaveLostRetained()) retained_.OnRemoteMayLack();
+  if (flowed && !out_.overloaded() && out_.MayHaveLostRetained()) retained_.OnChangeMayBeLost();
   if (out_.decided() != decided_before_) backoff_.Reset();  // this attempt has not failed
   backoff_.Fail(now_);
 }

@@ -46,7 +46,8 @@ mqtt::MessagePtr WithTopic(const mqtt::Message& message, std::string_view topic)
 BridgeRoutes::BridgeRoutes(const Spec& spec)
     : spec_(spec),
       identity_(
-          HashOf(absl::StrCat(spec.name, " ", spec.client_id, " ", absl::StrJoin(spec.url, " ")))) {
+          HashOf(absl::StrCat(spec.name, " ", spec.client_id, " ", absl::StrJoin(spec.url, " ")))),
+      crossed_(/*fetches_own=*/!spec.v5) {
   for (const std::string& line : spec.topics)
     patterns_.push_back(TopicPattern::Parse(line).value());
 }
@@ -67,12 +68,14 @@ std::vector<mqtt::SubscribeEntry> BridgeRoutes::Subscriptions(bool inbound) cons
 // The remote broker keeps no QoS 0 for a bridge that is away. With a `both` pattern its value might
 // replace a newer local one.
 bool BridgeRoutes::FetchesAgain(const TopicPattern& pattern) const {
+  if (!spec_.v5) return pattern.remote.sends && !IsTwoWay(pattern);
   return pattern.remote.sends && !pattern.both() && spec_.retained_from != RetainedFrom::kNone;
 }
 
-// With MQTT 3.1.1 a SUBSCRIBE always brings them at once.
+// MQTT 3.1.1 has no kVia, so an `in` pattern also fetches what an `out` pattern has sent.
 bool BridgeRoutes::FetchesAfterBacklog(const TopicPattern& pattern) const {
-  return spec_.v5 && pattern.both() && spec_.retained_from == RetainedFrom::kRemote;
+  if (!spec_.v5) return IsTwoWay(pattern);
+  return pattern.both() && spec_.retained_from == RetainedFrom::kRemote;
 }
 
 bool BridgeRoutes::FetchesAfterBacklog(std::string_view filter) const {
@@ -90,12 +93,14 @@ std::vector<mqtt::SubscribeEntry> BridgeRoutes::LocalCopies(bool both) const {
   return entries;
 }
 
+bool BridgeRoutes::IsTwoWay(const TopicPattern& in) const {
+  return in.remote.sends && absl::c_any_of(patterns_, [&](const TopicPattern& out) {
+           return out.local.sends && Overlap(out.remote.filter, in.remote.filter);
+         });
+}
+
 bool BridgeRoutes::NeedsNoLocal() const {
-  return absl::c_any_of(patterns_, [this](const TopicPattern& out) {
-    return out.local.sends && absl::c_any_of(patterns_, [&](const TopicPattern& in) {
-             return in.remote.sends && Overlap(out.remote.filter, in.remote.filter);
-           });
-  });
+  return absl::c_any_of(patterns_, [this](const TopicPattern& in) { return IsTwoWay(in); });
 }
 
 absl::StatusOr<mqtt::MessagePtr> BridgeRoutes::Map(const Delivery& delivery) {
@@ -106,7 +111,8 @@ absl::StatusOr<mqtt::MessagePtr> BridgeRoutes::Map(const Delivery& delivery) {
   // It was queued, and so promised, under other patterns.
   if (!topic && (!delivery.inbound || delivery.replayed))
     return absl::NotFoundError("no line of topics fits any more");
-  if (!topic || (delivery.inbound && IsRepeated(message))) return mqtt::MessagePtr();
+  if (!topic || (delivery.inbound && (IsOutdated(message) || IsRepeated(message))))
+    return mqtt::MessagePtr();
   if (const char* const objection = ObjectionToTopic(*topic))
     return absl::InvalidArgumentError(objection);
   const std::string via = absl::StrCat(
@@ -128,10 +134,10 @@ void BridgeRoutes::OnPassed(const Delivery& delivery, const mqtt::Message& mappe
   const bool inbound = delivery.inbound;
   const mqtt::Message& as_remote_has_it = inbound ? *delivery.message : mapped;
   if (!as_remote_has_it.retain()) return;
-  bool again = !spec_.v5;
+  bool again = false;
   bool postponed = false;
   for (const TopicPattern& pattern : patterns_) {
-    if (!spec_.v5 || !pattern.Map(as_remote_has_it.topic(), /*inbound=*/true)) continue;
+    if (!pattern.Map(as_remote_has_it.topic(), /*inbound=*/true)) continue;
     again |= FetchesAgain(pattern);
     postponed |= FetchesAfterBacklog(pattern);
   }
@@ -141,26 +147,49 @@ void BridgeRoutes::OnPassed(const Delivery& delivery, const mqtt::Message& mappe
     inbound ? crossed_.OnIncoming(topic)
             : crossed_.OnSent(topic, WithTopic(mapped, delivery.message->topic()));
   }
-  retained_.erase(topic);
-  // What has gone out over a `both` pattern is known by its kVia.
-  if ((again || inbound) && !as_remote_has_it.payload().empty() && retained_.size() < kMaxRetained)
-    retained_[topic] = {HashOf(as_remote_has_it.payload()), !again};
+  const auto old = retained_.extract(topic);
+  const bool known_by_via = spec_.v5 && !again && !inbound;
+  if (known_by_via || as_remote_has_it.payload().empty() || retained_.size() >= kMaxRetained)
+    return;
+  // A fetch that is under way may still bring the value that this one has replaced.
+  const bool overtakes = old && !inbound && crossed_.collecting();
+  retained_[topic] = {HashOf(as_remote_has_it.payload()), !again, !inbound,
+                      overtakes ? old.mapped().expected : std::nullopt};
 }
 
 void BridgeRoutes::ExpectRetained(bool postponed) {
   for (auto& [topic, retained] : retained_) {
-    if (retained.postponed == postponed) retained.expected = true;
+    if (retained.postponed == postponed) retained.expected = retained.payload;
   }
 }
 
 bool BridgeRoutes::IsRepeated(const mqtt::Message& message) {
   if (!message.retain()) return false;
   const auto found = retained_.find(HashOf(message.topic()));
-  if (found == retained_.end() || !std::exchange(found->second.expected, false) ||
-      found->second.payload != HashOf(message.payload()))
-    return false;
-  if (found->second.postponed && crossed_.collecting()) crossed_.OnIncoming(found->first);
+  if (found == retained_.end()) return false;
+  Retained& known = found->second;
+  const std::optional<uint64_t> expected = std::exchange(known.expected, std::nullopt);
+  if (!expected) return false;
+  const uint64_t payload = HashOf(message.payload());
+  if (payload != *expected && payload != known.payload) return false;
+  if (known.postponed && !known.outgoing && crossed_.collecting())
+    crossed_.OnIncoming(found->first);
   return true;
+}
+
+bool BridgeRoutes::SetOutdated(const std::vector<std::string_view>& topics) {
+  outdated_.clear();
+  for (const std::string_view topic : topics)
+    outdated_.insert(HashOf(topic));
+  return std::exchange(held_back_outdated_, false);
+}
+
+// A deletion is no stored value, so it is new.
+bool BridgeRoutes::IsOutdated(const mqtt::Message& message) {
+  const bool outdated = message.retain() && outdated_.erase(HashOf(message.topic())) > 0 &&
+                        !message.payload().empty();
+  held_back_outdated_ |= outdated;
+  return outdated;
 }
 
 }  // namespace skein::connectors

@@ -6,10 +6,12 @@
 // passes kMaxHops bridges.
 #pragma once
 
+#include <optional>
 #include <string>
 #include <vector>
 
 #include "absl/container/flat_hash_map.h"
+#include "absl/container/flat_hash_set.h"
 #include "absl/status/statusor.h"
 #include "broker/connectors/crossed_topics.h"
 #include "broker/connectors/delivery.h"
@@ -46,22 +48,31 @@ class BridgeRoutes {
   // They are about to come: those of the patterns that fetch after the backlog, or the others.
   void ExpectRetained(bool postponed);
   void ForgetRetained() { retained_.clear(); }
+  // Newer values of these remote topics wait to go out, so the next retained message of each does
+  // not pass. Returns whether the previous list has held a message back.
+  bool SetOutdated(const std::vector<std::string_view>& topics);
   CrossedTopics& crossed() { return crossed_; }
 
  private:
   struct Retained {
     uint64_t payload = 0;
     bool postponed = false;
-    bool expected = false;
+    bool outgoing = false;
+    std::optional<uint64_t> expected;  // the payload when the remote broker was asked
   };
+  // Some of the topics that it brings in also go out.
+  bool IsTwoWay(const TopicPattern& in) const;
   bool FetchesAgain(const TopicPattern& pattern) const;
   bool FetchesAfterBacklog(const TopicPattern& pattern) const;
   bool IsRepeated(const mqtt::Message& message);
+  bool IsOutdated(const mqtt::Message& message);
 
   const Spec& spec_;
   const uint64_t identity_;
   std::vector<TopicPattern> patterns_;
   absl::flat_hash_map<uint64_t, Retained> retained_;  // hashes of topic and payload
+  absl::flat_hash_set<uint64_t> outdated_;            // hashes of topics
+  bool held_back_outdated_ = false;
   CrossedTopics crossed_;
   std::string properties_;
 };

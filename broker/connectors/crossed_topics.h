@@ -22,8 +22,11 @@ class CrossedTopics {
   static constexpr size_t kMaxTopics = 1'000'000;
   static constexpr size_t kMaxSentBytes = 16u << 20;
 
-  void OnConnected() { step_ = Step::kBacklog; }
-  void OnFetching() { step_ = Step::kFetching; }
+  // fetches_own: a fetch also brings in the values that have gone out, as with MQTT 3.1.1.
+  explicit CrossedTopics(bool fetches_own) : fetches_own_(fetches_own) {}
+
+  void OnConnected();
+  void OnFetching();
   // Returns the local messages that the remote broker now retains, but that an incoming message has
   // replaced on this broker. fetched_all: the fetch has brought every remote value.
   std::vector<mqtt::MessagePtr> TakeReplaced(bool fetched_all);
@@ -34,19 +37,22 @@ class CrossedTopics {
   void OnIncoming(uint64_t topic);
   void OnSent(uint64_t topic, const mqtt::MessagePtr& local);
 
-  bool collecting() const { return step_ != Step::kInStep; }
+  bool collecting() const { return collecting_; }
   bool any_sent() const { return !sent_.empty(); }
+  // Only another fetch can tell whether an incoming value was older than the one that went out.
+  bool NeedsFetch() const;
 
  private:
-  enum class Step : uint8_t { kInStep, kBacklog, kFetching };
   struct Sent {
     mqtt::MessagePtr message;
     bool followed = false;  // an incoming message, older or newer, arrived after this one was sent
+    bool fetched = false;   // a fetch began after this one was sent
   };
 
   void Forget(uint64_t topic);
 
-  Step step_ = Step::kInStep;
+  bool fetches_own_;
+  bool collecting_ = false;
   absl::flat_hash_set<uint64_t> incoming_;
   absl::flat_hash_map<uint64_t, Sent> sent_;
   size_t sent_bytes_ = 0;

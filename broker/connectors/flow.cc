@@ -249,6 +249,15 @@ uint64_t Flow::CountHeldQos0() const {
   }));
 }
 
+std::vector<std::string_view> Flow::WaitingRetained() const {
+  std::vector<std::string_view> topics;
+  for (const Entry& entry : entries_) {
+    if (entry.state != State::kWaiting || !entry.mapped.ok() || !*entry.mapped) continue;
+    if (passes_retain_ && (*entry.mapped)->retain()) topics.push_back((*entry.mapped)->topic());
+  }
+  return topics;
+}
+
 void Flow::Pass(uint64_t ordinal) {
   const Entry& entry = At(ordinal);
   routes_.OnPassed(entry.delivery, **entry.mapped);

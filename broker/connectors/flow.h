@@ -12,6 +12,8 @@
 #include <deque>
 #include <set>
 #include <string>
+#include <string_view>
+#include <vector>
 
 #include "absl/container/flat_hash_map.h"
 #include "broker/connectors/bridge_routes.h"
@@ -85,6 +87,8 @@ class Flow {
   bool stuck() const { return probing_ && !entries_.empty(); }
   size_t bytes() const { return bytes_; }
   uint64_t CountHeldQos0() const;
+  // The destination's topics of the retained messages that wait here. Valid until the next change.
+  std::vector<std::string_view> WaitingRetained() const;
   TimeMs oldest() const {
     return entries_.empty() ? kNever : entries_.front().delivery.message->received_at();
   }

@@ -23,6 +23,7 @@ void RemoteSubscriptions::Ask(Filter* filter) {
   mqtt::SubscribeEntry entry = filter->entry;
   entry.qos = std::min(entry.qos, remote_.terms().maximum_qos);
   filter->state = State::kAsked;
+  filter->confirmed = false;
   filter->request = ++requests_;
   filter->packet_id = remote_.Subscribe(
       entry, 0, [this, filter](mqtt::ReasonCode reason) { OnAnswer(filter, reason); });
@@ -33,6 +34,7 @@ void RemoteSubscriptions::OnAnswer(Filter* filter, mqtt::ReasonCode reason) {
   if (mqtt::IsError(reason))
     return Postpone(filter, "is refused: " + std::string(mqtt::ReasonCodeName(reason)));
   filter->state = State::kIdle;
+  filter->confirmed = true;
   filter->failure.clear();
   const Qos granted = std::min(static_cast<Qos>(reason), filter->entry.qos);
   if (std::exchange(filter->granted, granted) == granted || granted == filter->entry.qos) return;
@@ -74,6 +76,11 @@ bool RemoteSubscriptions::settled() const {
   return std::none_of(filters_.begin(), filters_.end(), [](const auto& each) {
     return each.second.state == State::kAsked && each.second.failure.empty();
   });
+}
+
+bool RemoteSubscriptions::MayLack(std::string_view text) const {
+  const auto found = filters_.find(text);
+  return found != filters_.end() && !found->second.confirmed;
 }
 
 Result RemoteSubscriptions::trouble() const {

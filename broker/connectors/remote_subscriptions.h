@@ -34,6 +34,8 @@ class RemoteSubscriptions {
 
   // True if each filter is granted or has failed.
   bool settled() const;
+  // True if the filter was asked for, and the last request was not granted.
+  bool MayLack(std::string_view text) const;
   // Returns the failure of the first failed filter, if there is one.
   Result trouble() const;
 
@@ -47,6 +49,7 @@ class RemoteSubscriptions {
     PacketId packet_id = 0;
     TimeMs retry_at = 0;
     int losses = 0;
+    bool confirmed = false;  // its last request was granted
     Qos granted = Qos::kExactlyOnce;
     std::string failure = {};  // stays until the filter is granted
   };

@@ -9,6 +9,8 @@
 #pragma once
 
 #include <cstdint>
+#include <set>
+#include <string_view>
 #include <vector>
 
 #include "broker/connectors/bridge_routes.h"
@@ -29,7 +31,8 @@ class RetainedSync {
 
   RetainedSync(const Spec& spec, LocalSessions* local, Client* remote, BridgeRoutes* routes,
                RemoteSubscriptions* subscriptions, Notices* notices)
-      : enabled_(spec.retained_from != RetainedFrom::kNone),
+      : v5_(spec.v5),
+        enabled_(spec.retained_from != RetainedFrom::kNone),
         copies_(enabled_ && spec.outgoing_retain),
         local_(*local),
         remote_(*remote),
@@ -44,12 +47,14 @@ class RetainedSync {
   // The local retained messages are copied on this connection if it is being set up, else on the
   // next one.
   void OnRemoteMayLack();
+  // The same because a QoS 0 message may be lost, so the remote broker may have an older value.
+  void OnChangeMayBeLost();
   // For an operator: the next connection copies both ways, and holds nothing back. False:
   // `retained_from` is none.
   bool CopyAll();
 
-  // postponed: the `both` patterns that were subscribed to without their retained messages.
-  void OnSubscribed(std::vector<mqtt::SubscribeEntry> postponed, TimeMs now);
+  // Subscribes on a new connection. known: the filters that an earlier connection has asked for.
+  void Subscribe(const std::set<std::string_view>& known, const Flow& out, TimeMs now);
   // Call it regularly while messages flow.
   void Run(const Flow& out, const Flow& in, TimeMs now);
 
@@ -57,12 +62,17 @@ class RetainedSync {
   enum class Step : uint8_t { kInStep, kSendingBacklog, kFetching, kCatchingUp };
 
   bool AwaitsRemoteQueue(TimeMs now) const;
-  void BeginFetching(TimeMs now);
+  bool BacklogIsOver(const Flow& out, const Flow& in, TimeMs now);
+  void Begin(Step step, TimeMs now);
+  void EndBacklog(TimeMs now);
+  void Fetch(const std::vector<mqtt::SubscribeEntry>& entries, TimeMs now);
+  void EndFetch(TimeMs now);
   bool FetchIsOver(const Flow& in, TimeMs now);
   void Finish(TimeMs now);
   void RestoreCrossed();
   void CopyLocal(bool both);
 
+  const bool v5_;
   const bool enabled_;
   const bool copies_;  // local retained messages are copied to the remote broker
   LocalSessions& local_;
@@ -75,7 +85,10 @@ class RetainedSync {
   bool copied_one_way_ = false;  // one-way patterns were copied since OnRemoteMayLack()
   bool told_short_ = false;
   bool fetched_all_ = false;
-  std::vector<mqtt::SubscribeEntry> postponed_;
+  bool copies_first_ = false;  // the fetch waits for the copy of the local values
+  bool fetched_twice_ = false;
+  std::vector<mqtt::SubscribeEntry> two_way_;    // the filters that sync in four steps
+  std::vector<mqtt::SubscribeEntry> postponed_;  // those of them that are not fetched at once
   TimeMs step_began_ = 0;
   TimeMs active_at_ = 0;  // when the step last had something to wait for
   uint64_t ping_ = 0;     // the PINGREQ that was sent after active_at_

@@ -156,9 +156,10 @@ def test_a_both_pattern_ends_with_the_newer_value_of_each_side(tmp_path, remote)
 @pytest.mark.nightly
 @pytest.mark.parametrize("qos", [1, 2])
 @pytest.mark.parametrize("restart", [False, True])
-def test_both_sides_change_a_topic_during_one_outage(tmp_path, remote, qos, restart):
+@both_versions
+def test_both_sides_change_a_topic_during_one_outage(tmp_path, remote, qos, restart, version):
     """The remote broker's queue and the bridge's backlog cross, as does a value that was under way when the outage began."""
-    with Site(tmp_path, bridge(remote, f"state/# both {qos}")) as site:
+    with Site(tmp_path, bridge(remote, f"state/# both {qos}", version=version)) as site:
         site.wait(state="running")
         site.control("connectors", "pause", "b")
         site.wait(state="paused")
