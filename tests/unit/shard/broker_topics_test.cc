@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 
 #include "broker/auth/access_rules.h"
+#include "broker/auth/rules_file.h"
 #include "tests/unit/shard/three_nodes.h"
 #include "tests/unit/shard/transcript.h"
 
@@ -130,12 +131,9 @@ TEST(BrokerTopicsTest, WhatTheBrokerSaysIsReadAsTheRulesAllowAlsoByGroups) {
 // It stays dropped, also where nobody asks again: at the owner of its client id, after a crash.
 TEST(BrokerTopicsTest, UnderAnAclFileTheClientComesInWithoutItsWill) {
   Transcript t(ThreeNodes());
-  auto acl_file = std::make_shared<auth::AccessRules>(false, auth::Grants::kOverlapping);
-  auth::Rule rule;
-  rule.allow = true;
-  rule.filters = {"ok/#"};
-  ASSERT_TRUE(acl_file->Add(rule).ok());
-  t.node().SetRules(acl_file);
+  const auto acl_file = auth::ParseMosquittoRules("acl", "pattern readwrite ok/#\n");
+  ASSERT_TRUE(acl_file.ok()) << acl_file.status();
+  t.node().SetRules(*acl_file);
   t.Play(Script(R"(
     w> connect user=root id=@w0 at=0
     w< connack
