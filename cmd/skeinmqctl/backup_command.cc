@@ -13,9 +13,9 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/time/clock.h"
+#include "broker/config/cluster_peers.h"
 #include "cmd/skeinmqctl/admin_command.h"
 #include "cmd/skeinmqctl/archive.h"
-#include "cmd/skeinmqd/cluster_peers.h"
 #include "storage/rocksdb/verify.h"
 
 namespace skein::ctl {

@@ -11,12 +11,12 @@
 #include "broker/auth/password_file.h"
 #include "broker/base/read_file.h"
 #include "broker/base/write_file.h"
+#include "broker/config/node_rules.h"
 #include "broker/users/import/initial_users.h"
 #include "cmd/skeinmqctl/ask.h"
 #include "cmd/skeinmqctl/commands.h"
 #include "cmd/skeinmqctl/mosquitto_import.h"
 #include "cmd/skeinmqctl/user_lists.h"
-#include "cmd/skeinmqd/node_rules.h"
 
 namespace skein::ctl {
 namespace {

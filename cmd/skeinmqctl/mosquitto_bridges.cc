@@ -3,10 +3,10 @@
 #include <algorithm>
 
 #include "absl/strings/str_split.h"
+#include "broker/config/cluster_peers.h"
 #include "broker/connectors/bridge_routes.h"
 #include "broker/connectors/topic_pattern.h"
 #include "cmd/skeinmqctl/text.h"
-#include "cmd/skeinmqd/cluster_peers.h"
 
 namespace skein::ctl {
 namespace {

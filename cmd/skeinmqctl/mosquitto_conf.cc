@@ -5,8 +5,8 @@
 
 #include "absl/strings/escaping.h"
 #include "broker/base/typed_text.h"
+#include "broker/config/values.h"
 #include "cmd/skeinmqctl/text.h"
-#include "cmd/skeinmqd/values.h"
 
 namespace skein::ctl {
 namespace {

@@ -4,12 +4,12 @@
 #include <set>
 #include <utility>
 
+#include "broker/config/loader.h"
+#include "broker/config/yaml_reader.h"
 #include "broker/connectors/io/workers.h"
 #include "cmd/skeinmqctl/mosquitto_access.h"
 #include "cmd/skeinmqctl/mosquitto_bridges.h"
 #include "cmd/skeinmqctl/mosquitto_listeners.h"
-#include "cmd/skeinmqd/loader.h"
-#include "cmd/skeinmqd/yaml_reader.h"
 #include "yaml-cpp/yaml.h"
 
 namespace skein::ctl {

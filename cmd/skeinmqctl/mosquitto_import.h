@@ -7,8 +7,8 @@
 #include <string>
 #include <vector>
 
+#include "broker/config/config.h"
 #include "cmd/skeinmqctl/mosquitto_conf.h"
-#include "cmd/skeinmqd/config.h"
 
 namespace skein::ctl {
 

@@ -8,8 +8,8 @@
 #include <vector>
 
 #include "absl/strings/str_join.h"
+#include "broker/config/values.h"
 #include "cmd/skeinmqctl/text.h"
-#include "cmd/skeinmqd/values.h"
 
 namespace skein::ctl {
 namespace {

@@ -1,23 +1,7 @@
-skein_library(config UNIT core
-  COLD_SOURCES
-    cluster_peers.cc
-    connector_fields.cc
-    fields.cc
-    flags.cc
-    key_names.cc
-    keys.cc
-    keys_print.cc
-    listener_url.cc
-    loader.cc
-    log_format.cc
-    logging.cc
-    node_rules.cc
-    record_lists.cc
-    values.cc
-    yaml_reader.cc
-  DEPS absl::strings absl::time skein::auth skein::routing skein::user_import CLI11::CLI11 nlohmann_json::nlohmann_json spdlog::spdlog
-    yaml-cpp
-  PUBLIC_DEPS absl::flat_hash_map skein::base skein::commit skein::connectors_core Threads::Threads)
+skein_library(skeinmqd_flags UNIT core
+  COLD_SOURCES flags.cc
+  PUBLIC_DEPS skein::config
+  DEPS absl::strings skein::commit CLI11::CLI11)
 
 skein_library(skeinmqd_run UNIT core
   COLD_SOURCES
@@ -29,7 +13,7 @@ skein_library(skeinmqd_run UNIT core
   DEPS
     nlohmann_json::nlohmann_json
     absl::time skein::admin skein::admin_dashboard skein::auth skein::cluster_coordinator skein::cluster_link skein::cluster_table
-    skein::cluster_version
+    skein::cluster_version skein::commit skein::skeinmqd_flags
     skein::config skein::connectors skein::metrics skein::net skein::shard skein::storage_memory skein::storage_rocksdb
     skein::user_import skein::users)
 

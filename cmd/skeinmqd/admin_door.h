@@ -9,12 +9,12 @@
 #include "broker/admin/api.h"
 #include "broker/admin/http_server.h"
 #include "broker/admin/static_files.h"
+#include "broker/config/config.h"
 #include "cmd/skeinmqd/admin_clients.h"
 #include "cmd/skeinmqd/admin_messages.h"
 #include "cmd/skeinmqd/admin_node.h"
 #include "cmd/skeinmqd/admin_settings.h"
 #include "cmd/skeinmqd/admin_traces.h"
-#include "cmd/skeinmqd/config.h"
 #include "cmd/skeinmqd/node_metrics.h"
 
 namespace skein {

@@ -9,12 +9,12 @@
 #include "absl/strings/str_cat.h"
 #include "absl/time/clock.h"
 #include "absl/time/time.h"
+#include "broker/config/listener_url.h"
 #include "broker/inspect/client_scan.h"
 #include "broker/inspect/route_scan.h"
 #include "broker/metrics/process.h"
 #include "cmd/skeinmqd/admin_shards.h"
 #include "cmd/skeinmqd/flags.h"
-#include "cmd/skeinmqd/listener_url.h"
 
 namespace skein {
 namespace {

@@ -15,10 +15,10 @@
 #include "broker/admin/node.h"
 #include "broker/admin/peers.h"
 #include "broker/base/mutex.h"
+#include "broker/config/config.h"
 #include "broker/connectors/control.h"
 #include "broker/node/broker.h"
 #include "cmd/skeinmqd/clustering.h"
-#include "cmd/skeinmqd/config.h"
 #include "cmd/skeinmqd/node_history.h"
 #include "storage/rocksdb/store.h"
 

@@ -5,8 +5,8 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "broker/config/cluster_peers.h"
 #include "cmd/skeinmqd/admin_node.h"
-#include "cmd/skeinmqd/cluster_peers.h"
 
 namespace skein {
 namespace {

@@ -8,9 +8,9 @@
 
 #include "absl/status/status.h"
 #include "broker/base/log.h"
+#include "broker/config/config.h"
 #include "broker/net/clock.h"
 #include "cluster/link/credentials.h"
-#include "cmd/skeinmqd/config.h"
 #include "cmd/skeinmqd/expiries.h"
 
 namespace skein {

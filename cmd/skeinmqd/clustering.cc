@@ -12,6 +12,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "broker/base/read_file.h"
+#include "broker/config/listener_url.h"
 #include "broker/net/connect.h"
 #include "cluster/coordinator/etcd_store.h"
 #include "cluster/coordinator/kubernetes_api.h"
@@ -19,7 +20,6 @@
 #include "cluster/link/old_peers.h"
 #include "cluster/table/rendezvous.h"
 #include "cmd/skeinmqd/flags.h"
-#include "cmd/skeinmqd/listener_url.h"
 #include "cmd/skeinmqd/node_drain.h"
 #include "storage/rocksdb/damage.h"
 

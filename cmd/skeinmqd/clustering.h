@@ -18,6 +18,7 @@
 #include "absl/status/status.h"
 #include "broker/admin/node.h"
 #include "broker/admin/peers.h"
+#include "broker/config/config.h"
 #include "broker/node/broker.h"
 #include "cluster/coordinator/coordinator.h"
 #include "cluster/coordinator/formation_guard.h"
@@ -26,7 +27,6 @@
 #include "cluster/link/peer_net.h"
 #include "cluster/version/version_keeper.h"
 #include "cmd/skeinmqd/cluster_certificates.h"
-#include "cmd/skeinmqd/config.h"
 #include "cmd/skeinmqd/outbox_feeder.h"
 
 namespace skein {

@@ -6,8 +6,8 @@
 #include <chrono>
 
 #include "absl/strings/str_cat.h"
-#include "cmd/skeinmqd/keys.h"
-#include "cmd/skeinmqd/problems.h"
+#include "broker/config/keys.h"
+#include "broker/config/problems.h"
 
 namespace skein {
 std::vector<admin::ConfigValue> ValuesOf(const config::Config& config,

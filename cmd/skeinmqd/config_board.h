@@ -12,8 +12,8 @@
 
 #include "absl/status/status.h"
 #include "broker/admin/settings.h"
-#include "cmd/skeinmqd/config.h"
-#include "cmd/skeinmqd/loader.h"
+#include "broker/config/config.h"
+#include "broker/config/loader.h"
 
 namespace skein {
 

@@ -11,11 +11,11 @@
 #include <string>
 #include <vector>
 
+#include "broker/config/loader.h"
 #include "broker/connectors/io/connector.h"
 #include "broker/metrics/sheet.h"
 #include "broker/node/broker.h"
 #include "cmd/skeinmqd/expiries.h"
-#include "cmd/skeinmqd/loader.h"
 
 namespace skein {
 

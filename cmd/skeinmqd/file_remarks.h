@@ -5,7 +5,7 @@
 #pragma once
 
 #include "broker/base/typed_text.h"
-#include "cmd/skeinmqd/config.h"
+#include "broker/config/config.h"
 
 namespace skein {
 

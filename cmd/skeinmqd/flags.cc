@@ -4,10 +4,10 @@
 #include <CLI/CLI.hpp>
 #include <ostream>
 
+#include "broker/config/keys.h"
+#include "broker/config/loader.h"
+#include "broker/config/values.h"
 #include "cmd/commit.h"
-#include "cmd/skeinmqd/keys.h"
-#include "cmd/skeinmqd/loader.h"
-#include "cmd/skeinmqd/values.h"
 
 namespace skein::config {
 namespace {

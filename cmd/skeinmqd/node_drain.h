@@ -6,11 +6,11 @@
 
 #include <csignal>
 
+#include "broker/config/config.h"
 #include "broker/node/broker.h"
 #include "cluster/coordinator/coordinator.h"
 #include "cluster/coordinator/scale_watch.h"
 #include "cluster/link/peer_net.h"
-#include "cmd/skeinmqd/config.h"
 
 namespace skein {
 

@@ -4,8 +4,8 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "cmd/skeinmqd/keys.h"
-#include "cmd/skeinmqd/listener_url.h"
+#include "broker/config/keys.h"
+#include "broker/config/listener_url.h"
 
 namespace skein {
 namespace {

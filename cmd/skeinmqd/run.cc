@@ -15,6 +15,8 @@
 #include <thread>
 
 #include "broker/base/read_file.h"
+#include "broker/config/listener_url.h"
+#include "broker/config/logging.h"
 #include "broker/connectors/io/postgres_url.h"
 #include "broker/net/file_limit.h"
 #include "broker/net/socket.h"
@@ -27,8 +29,6 @@
 #include "cmd/skeinmqd/clustering.h"
 #include "cmd/skeinmqd/execute_self.h"
 #include "cmd/skeinmqd/flags.h"
-#include "cmd/skeinmqd/listener_url.h"
-#include "cmd/skeinmqd/logging.h"
 #include "cmd/skeinmqd/process_limits.h"
 #include "cmd/skeinmqd/random.h"
 #include "cmd/skeinmqd/reload.h"

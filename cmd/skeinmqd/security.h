@@ -26,15 +26,15 @@
 #include "broker/base/clocks.h"
 #include "broker/base/log.h"
 #include "broker/clients/listeners.h"
+#include "broker/config/config.h"
+#include "broker/config/node_rules.h"
 #include "broker/net/clock.h"
 #include "broker/net/clock_watch.h"
 #include "broker/net/proxy_header.h"
 #include "broker/net/tls_context.h"
 #include "broker/net/websocket.h"
 #include "broker/users/directory.h"
-#include "cmd/skeinmqd/config.h"
 #include "cmd/skeinmqd/expiries.h"
-#include "cmd/skeinmqd/node_rules.h"
 
 namespace skein {
 

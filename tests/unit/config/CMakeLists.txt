@@ -10,5 +10,5 @@ skein_test(config_test
     queues_test.cc
     typed_forms_test.cc
     values_test.cc
-  DEPS skein::config nlohmann_json::nlohmann_json)
+  DEPS skein::config skein::skeinmqd_flags nlohmann_json::nlohmann_json)
 target_compile_definitions(config_test PRIVATE SKEIN_SOURCE_DIR="${PROJECT_SOURCE_DIR}")

@@ -2,7 +2,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "cmd/skeinmqd/loader.h"
+#include "broker/config/loader.h"
 
 namespace skein::config {
 namespace {

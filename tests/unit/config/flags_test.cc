@@ -6,8 +6,8 @@
 
 #include <sstream>
 
+#include "broker/config/keys.h"
 #include "cmd/commit.h"
-#include "cmd/skeinmqd/keys.h"
 
 namespace skein::config {
 namespace {

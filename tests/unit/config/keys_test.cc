@@ -1,5 +1,5 @@
 // The key table: complete, consistent with the documentation, readable and writable.
-#include "cmd/skeinmqd/keys.h"
+#include "broker/config/keys.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -9,8 +9,8 @@
 #include <set>
 #include <sstream>
 
-#include "cmd/skeinmqd/loader.h"
-#include "cmd/skeinmqd/yaml_reader.h"
+#include "broker/config/loader.h"
+#include "broker/config/yaml_reader.h"
 
 namespace skein::config {
 namespace {

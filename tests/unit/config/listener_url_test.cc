@@ -1,5 +1,5 @@
 // Listener URLs: what is read, what is refused, who may come without credentials.
-#include "cmd/skeinmqd/listener_url.h"
+#include "broker/config/listener_url.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

@@ -1,5 +1,5 @@
 // Files with mistakes, and which source wins.
-#include "cmd/skeinmqd/loader.h"
+#include "broker/config/loader.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -7,8 +7,8 @@
 
 #include <fstream>
 
-#include "cmd/skeinmqd/keys.h"
-#include "cmd/skeinmqd/yaml_reader.h"
+#include "broker/config/keys.h"
+#include "broker/config/yaml_reader.h"
 
 namespace skein::config {
 namespace {

@@ -1,5 +1,5 @@
 // Log lines: rendered, escaped, written by another thread, dropped when nobody reads.
-#include "cmd/skeinmqd/logging.h"
+#include "broker/config/logging.h"
 
 #include <fcntl.h>
 #include <gmock/gmock.h>
@@ -12,7 +12,7 @@
 #include <vector>
 
 #include "broker/base/check.h"
-#include "cmd/skeinmqd/log_format.h"
+#include "broker/config/log_format.h"
 
 namespace skein::config {
 namespace {

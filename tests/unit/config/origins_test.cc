@@ -6,7 +6,7 @@
 #include <cstdio>
 #include <fstream>
 
-#include "cmd/skeinmqd/loader.h"
+#include "broker/config/loader.h"
 
 namespace skein::config {
 namespace {

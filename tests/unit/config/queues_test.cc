@@ -4,8 +4,8 @@
 
 #include <fstream>
 
-#include "cmd/skeinmqd/keys.h"
-#include "cmd/skeinmqd/loader.h"
+#include "broker/config/keys.h"
+#include "broker/config/loader.h"
 #include "tests/support/temp_folder.h"
 
 namespace skein::config {

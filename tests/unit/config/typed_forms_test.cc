@@ -2,9 +2,9 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "cmd/skeinmqd/keys.h"
-#include "cmd/skeinmqd/loader.h"
-#include "cmd/skeinmqd/yaml_reader.h"
+#include "broker/config/keys.h"
+#include "broker/config/loader.h"
+#include "broker/config/yaml_reader.h"
 
 namespace skein::config {
 namespace {

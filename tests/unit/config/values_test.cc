@@ -1,5 +1,5 @@
 // Units of configuration values.
-#include "cmd/skeinmqd/values.h"
+#include "broker/config/values.h"
 
 #include <gtest/gtest.h>
 

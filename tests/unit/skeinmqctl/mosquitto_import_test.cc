@@ -7,7 +7,7 @@
 #include <map>
 #include <set>
 
-#include "cmd/skeinmqd/yaml_reader.h"
+#include "broker/config/yaml_reader.h"
 
 namespace skein::ctl {
 namespace {

@@ -9,8 +9,8 @@
 #include <filesystem>
 #include <fstream>
 
-#include "cmd/skeinmqd/keys.h"
-#include "cmd/skeinmqd/loader.h"
+#include "broker/config/keys.h"
+#include "broker/config/loader.h"
 
 namespace skein {
 namespace {

@@ -8,7 +8,7 @@
 #include <string>
 #include <string_view>
 
-#include "cmd/skeinmqd/config.h"
+#include "broker/config/config.h"
 
 namespace skein::config {
 

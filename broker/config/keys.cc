@@ -1,12 +1,12 @@
 // See keys.h: the table.
-#include "cmd/skeinmqd/keys.h"
+#include "broker/config/keys.h"
 #include "broker/base/cluster_version.h"
 
 #include <algorithm>
 
-#include "cmd/skeinmqd/cluster_peers.h"
-#include "cmd/skeinmqd/listener_url.h"
-#include "cmd/skeinmqd/record_lists.h"
+#include "broker/config/cluster_peers.h"
+#include "broker/config/listener_url.h"
+#include "broker/config/record_lists.h"
 
 namespace skein::config {
 namespace {

@@ -1,12 +1,12 @@
 // See listener_url.h.
-#include "cmd/skeinmqd/listener_url.h"
+#include "broker/config/listener_url.h"
 
 #include <arpa/inet.h>
 
 #include <algorithm>
 #include <map>
 
-#include "cmd/skeinmqd/record_lists.h"
+#include "broker/config/record_lists.h"
 
 namespace skein::config {
 namespace {

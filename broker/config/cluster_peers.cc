@@ -1,12 +1,12 @@
 // See cluster_peers.h.
-#include "cmd/skeinmqd/cluster_peers.h"
+#include "broker/config/cluster_peers.h"
 
 #include <algorithm>
 #include <set>
 #include <utility>
 
-#include "cmd/skeinmqd/fields.h"
-#include "cmd/skeinmqd/listener_url.h"
+#include "broker/config/fields.h"
+#include "broker/config/listener_url.h"
 
 namespace skein::config {
 

@@ -1,7 +1,7 @@
 // See keys.h: keys by their names.
 #include <algorithm>
 
-#include "cmd/skeinmqd/keys.h"
+#include "broker/config/keys.h"
 
 namespace skein::config {
 

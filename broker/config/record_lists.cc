@@ -1,12 +1,12 @@
-#include "cmd/skeinmqd/record_lists.h"
+#include "broker/config/record_lists.h"
 
 #include <algorithm>
 
 #include "absl/time/time.h"
 #include "broker/auth/token_keys.h"
 #include "broker/base/address_range.h"
+#include "broker/config/cluster_peers.h"
 #include "broker/routing/topic.h"
-#include "cmd/skeinmqd/cluster_peers.h"
 
 namespace skein::config {
 namespace {

@@ -1,7 +1,7 @@
 // The printed forms of the key table, see keys.h.
 #include <string>
 
-#include "cmd/skeinmqd/keys.h"
+#include "broker/config/keys.h"
 #include "yaml-cpp/yaml.h"
 
 namespace skein::config {

@@ -1,9 +1,9 @@
 // The fields of an entry of `connectors`, see record_lists.h.
 #include "absl/algorithm/container.h"
 #include "absl/strings/str_split.h"
+#include "broker/config/cluster_peers.h"
+#include "broker/config/record_lists.h"
 #include "broker/connectors/topic_pattern.h"
-#include "cmd/skeinmqd/cluster_peers.h"
-#include "cmd/skeinmqd/record_lists.h"
 
 namespace skein::config {
 namespace {

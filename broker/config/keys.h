@@ -9,8 +9,8 @@
 #include <string>
 #include <string_view>
 
-#include "cmd/skeinmqd/config.h"
-#include "cmd/skeinmqd/fields.h"
+#include "broker/config/config.h"
+#include "broker/config/fields.h"
 
 namespace skein::config {
 

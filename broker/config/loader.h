@@ -9,8 +9,8 @@
 #include <string>
 #include <vector>
 
-#include "cmd/skeinmqd/config.h"
-#include "cmd/skeinmqd/problems.h"
+#include "broker/config/config.h"
+#include "broker/config/problems.h"
 
 namespace skein::config {
 

@@ -7,7 +7,7 @@
 #include <array>
 #include <string_view>
 
-#include "cmd/skeinmqd/fields.h"
+#include "broker/config/fields.h"
 
 namespace skein::config {
 

@@ -1,5 +1,5 @@
 // See logging.h. spdlog is slow to compile and stays in this file.
-#include "cmd/skeinmqd/logging.h"
+#include "broker/config/logging.h"
 
 #include <spdlog/async.h>
 #include <spdlog/sinks/base_sink.h>
@@ -7,7 +7,7 @@
 
 #include <mutex>
 
-#include "cmd/skeinmqd/log_format.h"
+#include "broker/config/log_format.h"
 
 namespace skein::config {
 namespace {

@@ -15,8 +15,8 @@
 #include <utility>
 #include <vector>
 
-#include "cmd/skeinmqd/config.h"
-#include "cmd/skeinmqd/values.h"
+#include "broker/config/config.h"
+#include "broker/config/values.h"
 
 namespace skein::config {
 

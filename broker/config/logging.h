@@ -11,7 +11,7 @@
 #include <memory>
 
 #include "broker/base/log.h"
-#include "cmd/skeinmqd/config.h"
+#include "broker/config/config.h"
 
 namespace skein::config {
 

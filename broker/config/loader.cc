@@ -1,15 +1,15 @@
 // See loader.h.
-#include "cmd/skeinmqd/loader.h"
+#include "broker/config/loader.h"
 
 #include <algorithm>
 #include <set>
 
 #include "broker/base/mask_url.h"
 #include "broker/base/read_file.h"
-#include "cmd/skeinmqd/cluster_peers.h"
-#include "cmd/skeinmqd/keys.h"
-#include "cmd/skeinmqd/listener_url.h"
-#include "cmd/skeinmqd/yaml_reader.h"
+#include "broker/config/cluster_peers.h"
+#include "broker/config/keys.h"
+#include "broker/config/listener_url.h"
+#include "broker/config/yaml_reader.h"
 
 namespace skein::config {
 namespace {

@@ -1,5 +1,5 @@
 // See values.h.
-#include "cmd/skeinmqd/values.h"
+#include "broker/config/values.h"
 
 #include <algorithm>
 #include <charconv>

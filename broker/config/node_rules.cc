@@ -1,4 +1,4 @@
-#include "cmd/skeinmqd/node_rules.h"
+#include "broker/config/node_rules.h"
 
 #include <algorithm>
 #include <memory>

@@ -1,12 +1,12 @@
-#include "cmd/skeinmqd/fields.h"
+#include "broker/config/fields.h"
 
 #include <algorithm>
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
-#include "cmd/skeinmqd/cluster_peers.h"
-#include "cmd/skeinmqd/listener_url.h"
+#include "broker/config/cluster_peers.h"
+#include "broker/config/listener_url.h"
 
 #include "broker/base/address_range.h"
 

@@ -1,5 +1,5 @@
 // See yaml_reader.h. yaml-cpp throws; nothing of that leaves this file.
-#include "cmd/skeinmqd/yaml_reader.h"
+#include "broker/config/yaml_reader.h"
 
 #include <algorithm>
 #include <set>
@@ -9,7 +9,7 @@
 #include "absl/strings/str_split.h"
 #include "broker/auth/rule_text.h"
 #include "broker/auth/yaml_document.h"
-#include "cmd/skeinmqd/keys.h"
+#include "broker/config/keys.h"
 #include "yaml-cpp/yaml.h"
 
 namespace skein::config {

@@ -1,5 +1,5 @@
 // See log_format.h.
-#include "cmd/skeinmqd/log_format.h"
+#include "broker/config/log_format.h"
 
 #include <algorithm>
 #include <cstdio>

@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "broker/auth/rules_file.h"
-#include "cmd/skeinmqd/config.h"
+#include "broker/config/config.h"
 
 namespace skein::config {
 
