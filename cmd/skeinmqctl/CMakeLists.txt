@@ -1,14 +1,14 @@
 skein_library(skeinmqctl_run
   COLD_SOURCES
     admin_command.cc admin_flags.cc archive.cc ask.cc backup_command.cc cluster_command.cc cluster_flags.cc cluster_tables.cc completion.cc
-    export_command.cc flags.cc http_client.cc import_command.cc inspect_command.cc json.cc mosquitto_conf.cc mosquitto_import.cc
-    mosquitto_listeners.cc mosquitto_options.cc node_commands.cc passwd_command.cc settings_command.cc table.cc terminal_text.cc
-    mosquitto_access.cc mosquitto_bridges.cc top_command.cc trace_command.cc trace_flags.cc trace_tables.cc usage.cc verify_command.cc
+    export_command.cc flags.cc http_client.cc import_command.cc inspect_command.cc json.cc
+    node_commands.cc passwd_command.cc settings_command.cc table.cc terminal_text.cc
+    top_command.cc trace_command.cc trace_flags.cc trace_tables.cc usage.cc verify_command.cc
     password_prompt.cc user_lists.cc users_bulk.cc users_command.cc users_preview.cc users_flags.cc users_rotation.cc
   DEPS
     CLI11::CLI11 nlohmann_json::nlohmann_json absl::status absl::statusor absl::strings skein::admin skein::auth
     absl::time skein::cluster_coordinator skein::commit skein::config skein::connectors skein::entries_proto skein::net_http
-    skein::session skein::storage_tools skein::user_import skein::user_json yaml-cpp OpenSSL::Crypto)
+    skein::mosquitto skein::session skein::storage_tools skein::user_import skein::user_json yaml-cpp OpenSSL::Crypto)
 
 add_executable(skeinmqctl main.cc)
 target_link_libraries(skeinmqctl PRIVATE skein_flags skein::skeinmqctl_run)

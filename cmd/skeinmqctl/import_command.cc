@@ -1,4 +1,4 @@
-// `skeinmqctl import`: the files around mosquitto_import.h.
+// `skeinmqctl import`: the files around broker/mosquitto/import.h.
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -12,14 +12,16 @@
 #include "broker/base/read_file.h"
 #include "broker/base/write_file.h"
 #include "broker/config/node_rules.h"
+#include "broker/mosquitto/import.h"
 #include "broker/users/import/initial_users.h"
 #include "cmd/skeinmqctl/ask.h"
 #include "cmd/skeinmqctl/commands.h"
-#include "cmd/skeinmqctl/mosquitto_import.h"
 #include "cmd/skeinmqctl/user_lists.h"
 
 namespace skein::ctl {
 namespace {
+
+using mosquitto::SourceFile;
 
 namespace fs = std::filesystem;
 
@@ -97,8 +99,8 @@ int ImportConfiguration(const ImportOptions& options, std::ostream& out, std::os
   if (!text.ok()) return Fail(std::string(text.status().message()), err);
   char host[256] = "";
   gethostname(host, sizeof host - 1);
-  const MosquittoImport import =
-      ImportMosquitto({options.file, std::move(*text)}, &ReadConfFolder, host);
+  const mosquitto::MosquittoImport import =
+      mosquitto::ImportMosquitto({options.file, std::move(*text)}, &ReadConfFolder, host);
   for (const std::string& note : import.notes)
     err << note << "\n";
   for (const std::string& error : import.errors)

@@ -7,9 +7,9 @@
 #include <string>
 #include <vector>
 
+#include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "broker/config/values.h"
-#include "cmd/skeinmqctl/text.h"
 
 namespace skein::ctl {
 namespace {
@@ -152,12 +152,12 @@ std::string DescribeUnknownWord(CLI::App* command) {
     for (const CLI::App* const each : CommandsOf(command))
       known.push_back(each->get_name());
   }
-  if (known.empty()) return Concat("unexpected argument '", rest[0], "'");
+  if (known.empty()) return absl::StrCat("unexpected argument '", rest[0], "'");
   const std::string word = rest[0].substr(0, rest[0].find('='));
   const std::string nearest = NearestWord(word, known);
-  return Concat("unknown ", option ? "option '" : "command '", word, "'; ",
-                nearest.empty() ? Concat("allowed: ", absl::StrJoin(known, ", "))
-                                : Concat("did you mean '", nearest, "'?"));
+  return absl::StrCat("unknown ", option ? "option '" : "command '", word, "'; ",
+                      nearest.empty() ? absl::StrCat("allowed: ", absl::StrJoin(known, ", "))
+                                      : absl::StrCat("did you mean '", nearest, "'?"));
 }
 
 std::string DescribeFailure(CLI::App* app, const CLI::Error& error) {
@@ -175,15 +175,16 @@ std::string DescribeFailure(CLI::App* app, const CLI::Error& error) {
              text->append(each->get_name());
            });
   }
-  return Concat(path, ": ", what.empty() ? error.what() : what, "\nSee '", path, " --help'.\n");
+  return absl::StrCat(path, ": ", what.empty() ? error.what() : what, "\nSee '", path,
+                      " --help'.\n");
 }
 
 std::string ExamplesOf(const std::string& path, CLI::App* command) {
   std::string text = "Examples:";
   const auto add = [&](const std::string& prefix, size_t most) {
     for (const std::string_view example : kExamples) {
-      if (!Concat(example, " ").starts_with(prefix) || most == 0) continue;
-      text += Concat("\n  skeinmqctl ", example);
+      if (!(std::string(example) + " ").starts_with(prefix) || most == 0) continue;
+      text.append("\n  skeinmqctl ").append(example);
       --most;
     }
   };

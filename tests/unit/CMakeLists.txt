@@ -1,4 +1,4 @@
-skein_subdirectories(base catalog auth users trace net topology storage admin metrics skeinmqd skeinmqctl)
+skein_subdirectories(base catalog auth users trace net topology storage admin metrics mosquitto skeinmqd)
 if(SKEIN_PURE_TESTS)
   skein_subdirectories(mqtt session routing replication shard cluster config connectors)
 endif()

@@ -1,5 +1,5 @@
 // From mosquitto.conf to a configuration that a node takes.
-#include "cmd/skeinmqctl/mosquitto_import.h"
+#include "broker/mosquitto/import.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -9,7 +9,7 @@
 
 #include "broker/config/yaml_reader.h"
 
-namespace skein::ctl {
+namespace skein::mosquitto {
 namespace {
 
 using ::testing::AllOf;
@@ -387,4 +387,4 @@ TEST(MosquittoImportTest, TheLastFlagCounts) {
 }
 
 }  // namespace
-}  // namespace skein::ctl
+}  // namespace skein::mosquitto

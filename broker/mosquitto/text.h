@@ -8,7 +8,7 @@
 #include <string>
 #include <string_view>
 
-namespace skein::ctl {
+namespace skein::mosquitto {
 
 template <typename... Parts>
 std::string Concat(const Parts&... parts) {
@@ -40,4 +40,4 @@ inline std::optional<int64_t> ReadInteger(std::string_view text) {
   return number;
 }
 
-}  // namespace skein::ctl
+}  // namespace skein::mosquitto

@@ -1,10 +1,10 @@
-#include "cmd/skeinmqctl/mosquitto_access.h"
+#include "broker/mosquitto/access.h"
 
 #include <algorithm>
 
-#include "cmd/skeinmqctl/text.h"
+#include "broker/mosquitto/text.h"
 
-namespace skein::ctl {
+namespace skein::mosquitto {
 namespace {
 
 // Recognizes a plugin by its file name, without the folder.
@@ -113,4 +113,4 @@ void NotePlugins(const MosquittoConf& conf, MosquittoResult* result) {
   }
 }
 
-}  // namespace skein::ctl
+}  // namespace skein::mosquitto

@@ -12,9 +12,9 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
-#include "cmd/skeinmqctl/mosquitto_options.h"
+#include "broker/mosquitto/options.h"
 
-namespace skein::ctl {
+namespace skein::mosquitto {
 
 struct SourceFile {
   std::string name;
@@ -79,4 +79,4 @@ struct MosquittoConf {
 MosquittoConf ReadMosquittoConf(const SourceFile& file, const ReadFolder& read_folder,
                                 MosquittoResult* result);
 
-}  // namespace skein::ctl
+}  // namespace skein::mosquitto

@@ -1,13 +1,13 @@
-// See mosquitto_options.h. The table first, then what is done with it.
-#include "cmd/skeinmqctl/mosquitto_options.h"
+// See options.h. The table first, then what is done with it.
+#include "broker/mosquitto/options.h"
 
 #include <algorithm>
 #include <iterator>
 
 #include "absl/strings/escaping.h"
-#include "cmd/skeinmqctl/text.h"
+#include "broker/mosquitto/text.h"
 
-namespace skein::ctl {
+namespace skein::mosquitto {
 namespace {
 
 using enum OptionOf;
@@ -294,7 +294,7 @@ constexpr Option kOptions[] = {
     Missing(Text("log_timestamp_format", kNode), "times are UTC, as in 2030-12-31T23:59:59Z"),
     Needless(Flag("connection_messages", kNode), "log.level: debug shows them"),
 
-    // --- bridges, see mosquitto_bridges.cc
+    // --- bridges, see bridges.cc
     Name("connection", kBridge),
     Text("address", kBridge),
     Text("addresses", kBridge),
@@ -401,4 +401,4 @@ void Carry(const MosquittoSetting& setting, MosquittoResult* result) {
   if (option.fate == Fate::kDiffers) result->Differs(setting, option.remark);
 }
 
-}  // namespace skein::ctl
+}  // namespace skein::mosquitto

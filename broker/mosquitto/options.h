@@ -2,7 +2,7 @@
 //
 // Purpose: one row an option of mosquitto 1.4 to 2.1. A row says what the option belongs to, what
 // it takes, and its counterpart: a key of ours, or why there is none. Where the counterpart depends
-// on other options, mosquitto_listeners.cc puts it together. Thread: constant data; the functions
+// on other options, listeners.cc puts it together. Thread: constant data; the functions
 // are pure.
 #pragma once
 
@@ -15,7 +15,7 @@
 #include <utility>
 #include <vector>
 
-namespace skein::ctl {
+namespace skein::mosquitto {
 
 struct MosquittoOption;
 
@@ -57,7 +57,7 @@ enum class Fate : uint8_t {
   kDiffers,   // `key` is the nearest; `remark` says what is different
   kMissing,   // `remark` says so
   kNeedless,  // there is nothing to set, for the reason in `remark`
-  kBuilt,     // by `build`, or together with others by mosquitto_listeners.cc
+  kBuilt,     // by `build`, or together with others by listeners.cc
 };
 
 struct MosquittoOption {
@@ -88,4 +88,4 @@ std::string AllowedFor(const MosquittoOption& option);
 // Does what the row of the option says.
 void Carry(const MosquittoSetting& setting, MosquittoResult* result);
 
-}  // namespace skein::ctl
+}  // namespace skein::mosquitto

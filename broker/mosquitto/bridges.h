@@ -4,12 +4,12 @@
 #include <string_view>
 #include <vector>
 
-#include "cmd/skeinmqctl/mosquitto_listeners.h"
+#include "broker/mosquitto/listeners.h"
 
-namespace skein::ctl {
+namespace skein::mosquitto {
 
 // host: this machine's name, which mosquitto puts into a client id that is not given.
 std::vector<YamlRecord> ImportBridges(const MosquittoConf& conf, std::string_view host,
                                       MosquittoResult* result);
 
-}  // namespace skein::ctl
+}  // namespace skein::mosquitto

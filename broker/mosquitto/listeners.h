@@ -8,9 +8,9 @@
 #include <string>
 #include <vector>
 
-#include "cmd/skeinmqctl/mosquitto_conf.h"
+#include "broker/mosquitto/conf.h"
 
-namespace skein::ctl {
+namespace skein::mosquitto {
 
 // An entry of `listeners`, `authentication` or `connectors`.
 struct YamlField {
@@ -28,4 +28,4 @@ struct ImportedListeners {
 // Sets the keys of `authorization`, too.
 ImportedListeners ImportListeners(const MosquittoConf& conf, MosquittoResult* result);
 
-}  // namespace skein::ctl
+}  // namespace skein::mosquitto

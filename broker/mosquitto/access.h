@@ -4,9 +4,9 @@
 // Thread: pure.
 #pragma once
 
-#include "cmd/skeinmqctl/mosquitto_conf.h"
+#include "broker/mosquitto/conf.h"
 
-namespace skein::ctl {
+namespace skein::mosquitto {
 
 inline constexpr char kInitialUsersKey[] = "initial_users_file";
 
@@ -26,4 +26,4 @@ MosquittoAccess AccessOf(const MosquittoConf& conf, const MosquittoListener& lis
 // listeners are imported.
 void NotePlugins(const MosquittoConf& conf, MosquittoResult* result);
 
-}  // namespace skein::ctl
+}  // namespace skein::mosquitto

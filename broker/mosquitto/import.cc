@@ -1,4 +1,4 @@
-#include "cmd/skeinmqctl/mosquitto_import.h"
+#include "broker/mosquitto/import.h"
 
 #include <algorithm>
 #include <set>
@@ -7,12 +7,12 @@
 #include "broker/config/loader.h"
 #include "broker/config/yaml_reader.h"
 #include "broker/connectors/io/workers.h"
-#include "cmd/skeinmqctl/mosquitto_access.h"
-#include "cmd/skeinmqctl/mosquitto_bridges.h"
-#include "cmd/skeinmqctl/mosquitto_listeners.h"
+#include "broker/mosquitto/access.h"
+#include "broker/mosquitto/bridges.h"
+#include "broker/mosquitto/listeners.h"
 #include "yaml-cpp/yaml.h"
 
-namespace skein::ctl {
+namespace skein::mosquitto {
 namespace {
 
 void EmitRecords(const char* key, const std::vector<YamlRecord>& records, YAML::Emitter* out) {
@@ -108,4 +108,4 @@ MosquittoImport ImportMosquitto(const SourceFile& file, const ReadFolder& read_f
   return import;
 }
 
-}  // namespace skein::ctl
+}  // namespace skein::mosquitto

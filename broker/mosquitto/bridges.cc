@@ -1,4 +1,4 @@
-#include "cmd/skeinmqctl/mosquitto_bridges.h"
+#include "broker/mosquitto/bridges.h"
 
 #include <algorithm>
 
@@ -6,9 +6,9 @@
 #include "broker/config/cluster_peers.h"
 #include "broker/connectors/bridge_routes.h"
 #include "broker/connectors/topic_pattern.h"
-#include "cmd/skeinmqctl/text.h"
+#include "broker/mosquitto/text.h"
 
-namespace skein::ctl {
+namespace skein::mosquitto {
 namespace {
 
 constexpr const char* kSecretsDir = "/etc/skeinmq/secrets";
@@ -141,4 +141,4 @@ std::vector<YamlRecord> ImportBridges(const MosquittoConf& conf, std::string_vie
   return records;
 }
 
-}  // namespace skein::ctl
+}  // namespace skein::mosquitto

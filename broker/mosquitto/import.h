@@ -8,9 +8,9 @@
 #include <vector>
 
 #include "broker/config/config.h"
-#include "cmd/skeinmqctl/mosquitto_conf.h"
+#include "broker/mosquitto/conf.h"
 
-namespace skein::ctl {
+namespace skein::mosquitto {
 
 struct MosquittoImport {
   std::string yaml;                 // a node takes it; empty if there are errors
@@ -23,4 +23,4 @@ struct MosquittoImport {
 MosquittoImport ImportMosquitto(const SourceFile& file, const ReadFolder& read_folder,
                                 std::string_view host);
 
-}  // namespace skein::ctl
+}  // namespace skein::mosquitto

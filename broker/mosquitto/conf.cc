@@ -1,4 +1,4 @@
-#include "cmd/skeinmqctl/mosquitto_conf.h"
+#include "broker/mosquitto/conf.h"
 
 #include <algorithm>
 #include <utility>
@@ -6,9 +6,9 @@
 #include "absl/strings/escaping.h"
 #include "broker/base/typed_text.h"
 #include "broker/config/values.h"
-#include "cmd/skeinmqctl/text.h"
+#include "broker/mosquitto/text.h"
 
-namespace skein::ctl {
+namespace skein::mosquitto {
 namespace {
 
 std::string_view TakeWord(std::string_view* text) {
@@ -282,4 +282,4 @@ MosquittoConf ReadMosquittoConf(const SourceFile& file, const ReadFolder& read_f
   return conf;
 }
 
-}  // namespace skein::ctl
+}  // namespace skein::mosquitto

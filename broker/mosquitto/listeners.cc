@@ -1,14 +1,14 @@
-#include "cmd/skeinmqctl/mosquitto_listeners.h"
+#include "broker/mosquitto/listeners.h"
 
 #include <algorithm>
 #include <map>
 #include <set>
 #include <utility>
 
-#include "cmd/skeinmqctl/mosquitto_access.h"
-#include "cmd/skeinmqctl/text.h"
+#include "broker/mosquitto/access.h"
+#include "broker/mosquitto/text.h"
 
-namespace skein::ctl {
+namespace skein::mosquitto {
 namespace {
 
 void SetText(std::string_view name, std::string_view value, YamlRecord* record) {
@@ -379,4 +379,4 @@ ImportedListeners ImportListeners(const MosquittoConf& conf, MosquittoResult* re
   return ListenerImport(conf, result).Run();
 }
 
-}  // namespace skein::ctl
+}  // namespace skein::mosquitto
