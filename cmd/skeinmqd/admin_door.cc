@@ -95,7 +95,7 @@ absl::Status AdminDoor::LoadTls() {
   auto loaded = TlsOf(config_);
   if (!loaded.ok()) return loaded.status();
   if (*loaded != nullptr)
-    AddExpiry((*loaded)->expiry(), "admin.tls.", &expiries_, "client_ca_file");
+    security::AddExpiry((*loaded)->expiry(), "admin.tls.", &expiries_, "client_ca_file");
   server_.SetTls(*std::move(loaded));
   return absl::OkStatus();
 }

@@ -31,7 +31,7 @@ class AdminDoor {
   absl::Status Open();
   // Certificates, once more. An error: the old ones stay.
   absl::Status LoadTls();
-  const Expiries& expiries() const { return expiries_; }
+  const security::Expiries& expiries() const { return expiries_; }
   // After a reload: its tokens and the roles of certificates.
   void SetOperators(const config::Config& config);
   void Stop() { server_.Stop(); }
@@ -50,7 +50,7 @@ class AdminDoor {
   const config::Config& config_;
   Logger* const log_;
   ConfigBoard board_;
-  Expiries expiries_;
+  security::Expiries expiries_;
   AdminNode node_;
   AdminClients clients_;
   AdminMessages messages_;

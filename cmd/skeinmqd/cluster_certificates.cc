@@ -71,10 +71,10 @@ void ClusterCertificates::RenewWhileJoining() {
   Renew();  // the first reload reports a mistake
 }
 
-Expiries ClusterCertificates::expiries() const {
-  Expiries all;
-  AddExpiry(nodes_.current()->pem.expiry, "cluster.", &all);
-  AddExpiry(etcd_.current()->pem.expiry, "cluster.etcd_", &all);
+security::Expiries ClusterCertificates::expiries() const {
+  security::Expiries all;
+  security::AddExpiry(nodes_.current()->pem.expiry, "cluster.", &all);
+  security::AddExpiry(etcd_.current()->pem.expiry, "cluster.etcd_", &all);
   return all;
 }
 

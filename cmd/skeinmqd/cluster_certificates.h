@@ -10,8 +10,8 @@
 #include "broker/base/log.h"
 #include "broker/config/config.h"
 #include "broker/net/clock.h"
+#include "broker/security/expiries.h"
 #include "cluster/link/credentials.h"
-#include "cmd/skeinmqd/expiries.h"
 
 namespace skein {
 
@@ -33,7 +33,7 @@ class ClusterCertificates {
 
   const cluster::Credentials& nodes() const { return nodes_; }
   const cluster::Credentials& etcd() const { return etcd_; }
-  Expiries expiries() const;
+  security::Expiries expiries() const;
 
  private:
   absl::Status RenewOne(const char* towards, cluster::Credentials* credentials);

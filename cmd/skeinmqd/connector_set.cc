@@ -107,7 +107,7 @@ void ConnectorSet::Apply(std::vector<PreparedConnector> wanted, const std::share
   ByName next;
   expiries_.clear();
   for (const PreparedConnector& each : wanted) {
-    AddExpiry(each.expiry, "connectors[" + each.spec.name + "].", &expiries_);
+    security::AddExpiry(each.expiry, "connectors[" + each.spec.name + "].", &expiries_);
     const auto known = old.find(each.spec.name);
     if (known != old.end() && known->second->spec() == each.spec) next.insert(old.extract(known));
   }

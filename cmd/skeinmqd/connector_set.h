@@ -15,7 +15,7 @@
 #include "broker/connectors/io/connector.h"
 #include "broker/metrics/sheet.h"
 #include "broker/node/broker.h"
-#include "cmd/skeinmqd/expiries.h"
+#include "broker/security/expiries.h"
 
 namespace skein {
 
@@ -46,7 +46,7 @@ class ConnectorSet final : public connectors::Control, private connectors::Host 
   void Apply(std::vector<PreparedConnector> wanted, const std::shared_ptr<void>& hold = nullptr);
   void Stop();
   // Of their certificates. On main.
-  const Expiries& expiries() const { return expiries_; }
+  const security::Expiries& expiries() const { return expiries_; }
 
   std::vector<connectors::Status> List() const override;
   absl::StatusOr<uint64_t> Carry(const std::string& name, connectors::Order order) override;
@@ -67,7 +67,7 @@ class ConnectorSet final : public connectors::Control, private connectors::Host 
 
   Logger& log_;
   shard::Broker* broker_ = nullptr;
-  Expiries expiries_;
+  security::Expiries expiries_;
   std::atomic<bool> trying_ = false;  // a trial holds one of the few threads of the admin API
   mutable Mutex mutex_;
   ByName all_ ABSL_GUARDED_BY(mutex_);

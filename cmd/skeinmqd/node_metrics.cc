@@ -46,7 +46,7 @@ void NodeMetrics::Attach(const Parts& parts) {
   parts_ = parts;
 }
 
-void NodeMetrics::SetExpiries(Expiries expiries) {
+void NodeMetrics::SetExpiries(security::Expiries expiries) {
   MutexLock lock(mutex_);
   expiries_ = std::move(expiries);
 }

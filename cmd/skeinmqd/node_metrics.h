@@ -17,9 +17,9 @@
 #include "broker/config/logging.h"
 #include "broker/metrics/sheet.h"
 #include "broker/node/broker.h"
+#include "broker/security/security.h"
 #include "cmd/skeinmqd/clustering.h"
 #include "cmd/skeinmqd/connector_set.h"
-#include "cmd/skeinmqd/security.h"
 #include "prometheus/collectable.h"
 #include "storage/rocksdb/store.h"
 
@@ -34,7 +34,7 @@ class NodeMetrics final : public prometheus::Collectable {
     shard::Broker* broker = nullptr;
     Clustering* cluster = nullptr;    // null: the node is alone
     storage::Store* store = nullptr;  // null: nothing is written to disk
-    const Security* security = nullptr;
+    const security::Security* security = nullptr;
     const config::ProcessLogger* log = nullptr;
     const ConnectorSet* connectors = nullptr;
     const catalog::Catalog* catalog = nullptr;
@@ -45,7 +45,7 @@ class NodeMetrics final : public prometheus::Collectable {
   void SetAdmin(const admin::HttpServer* admin) { admin_ = admin; }
   void Attach(const Parts& parts);
   void NoteReload(bool done);
-  void SetExpiries(Expiries expiries);
+  void SetExpiries(security::Expiries expiries);
 
   std::vector<prometheus::MetricFamily> Collect() const override;
   std::string Text() const { return metrics::TextOf(Collect()); }
@@ -63,7 +63,7 @@ class NodeMetrics final : public prometheus::Collectable {
   const admin::HttpServer* admin_ = nullptr;
   mutable Mutex mutex_;
   Parts parts_ ABSL_GUARDED_BY(mutex_);
-  Expiries expiries_ ABSL_GUARDED_BY(mutex_);
+  security::Expiries expiries_ ABSL_GUARDED_BY(mutex_);
   std::atomic<uint64_t> reloads_{0};
   std::atomic<uint64_t> failed_reloads_{0};
   std::atomic<bool> last_reload_done_{true};

@@ -87,7 +87,7 @@ absl::Status Reloader::RefuseEmptied(const std::set<std::string>& emptied) const
   return absl::OkStatus();
 }
 
-absl::Status Reloader::Take(ReloadPlan plan, Security* security, const Apply& apply) {
+absl::Status Reloader::Take(ReloadPlan plan, security::Security* security, const Apply& apply) {
   auto connectors = PrepareConnectors(plan.config, sources_.file, plan.origins);
   if (!connectors.ok()) return connectors.status();
   if (absl::Status loaded = security->Load(plan.config); !loaded.ok()) return loaded;
@@ -98,14 +98,14 @@ absl::Status Reloader::Take(ReloadPlan plan, Security* security, const Apply& ap
   return absl::OkStatus();
 }
 
-void Reloader::TakeRevocations(const ReloadPlan& whole, Security* security) {
+void Reloader::TakeRevocations(const ReloadPlan& whole, security::Security* security) {
   ReloadPlan plan = PlanRevocations(running_, origins_, whole);
   if (!security->LoadBans(plan.config).ok()) plan.config.bans = running_.bans;
   running_ = std::move(plan.config);
   origins_ = std::move(plan.origins);
 }
 
-bool Reloader::Reload(std::string_view why, Security* security, const Apply& apply,
+bool Reloader::Reload(std::string_view why, security::Security* security, const Apply& apply,
                       const Renew& renew) {
   config::Problems problems;
   config::Origins origins;

@@ -16,10 +16,10 @@
 #include <vector>
 
 #include "broker/base/log.h"
+#include "broker/security/security.h"
 #include "cmd/skeinmqd/connector_set.h"
 #include "cmd/skeinmqd/flags.h"
 #include "cmd/skeinmqd/reload_plan.h"
-#include "cmd/skeinmqd/security.h"
 
 namespace skein {
 
@@ -36,7 +36,7 @@ class Reloader {
   // Reads the certificates of the admin API and the cluster again. Returns how it went for each.
   using Renew = std::function<std::vector<absl::Status>()>;
   // Both are called once, before the log says how it went. False: not all was taken, see error().
-  bool Reload(std::string_view why, Security* security, const Apply& apply,
+  bool Reload(std::string_view why, security::Security* security, const Apply& apply,
               const Renew& renew = {});
 
   // To be called about once a second. True: files have changed and have been quiet since the last
@@ -57,9 +57,9 @@ class Reloader {
   // A restriction that a reload would lift by an empty value.
   absl::Status RefuseEmptied(const std::set<std::string>& emptied) const;
   // All of it, or nothing.
-  absl::Status Take(ReloadPlan plan, Security* security, const Apply& apply);
+  absl::Status Take(ReloadPlan plan, security::Security* security, const Apply& apply);
   // After Take() has failed; Security::Refresh() has to follow.
-  void TakeRevocations(const ReloadPlan& whole, Security* security);
+  void TakeRevocations(const ReloadPlan& whole, security::Security* security);
 
   const config::Sources sources_;
   config::Config running_;

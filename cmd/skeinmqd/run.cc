@@ -21,6 +21,7 @@
 #include "broker/net/file_limit.h"
 #include "broker/net/socket.h"
 #include "broker/node/broker.h"
+#include "broker/security/security.h"
 #include "broker/users/import/initial_users.h"
 #include "cluster/coordinator/user_secrets.h"
 #include "cmd/commit.h"
@@ -32,7 +33,6 @@
 #include "cmd/skeinmqd/process_limits.h"
 #include "cmd/skeinmqd/random.h"
 #include "cmd/skeinmqd/reload.h"
-#include "cmd/skeinmqd/security.h"
 #include "cmd/skeinmqd/stores.h"
 #include "cmd/skeinmqd/sys_publisher.h"
 #include "cmd/skeinmqd/watchdog.h"
@@ -99,7 +99,7 @@ void FitToMemory(bool on_disk, skein::Limits* limits) {
 }
 
 skein::shard::BrokerOptions MakeBrokerOptions(const skein::config::Config& config,
-                                              skein::Security* security) {
+                                              skein::security::Security* security) {
   skein::shard::BrokerOptions options;
   const unsigned cores = skein::CpuLimit();
   options.shards = static_cast<skein::ShardId>(config.shards != 0 ? config.shards : cores);
@@ -147,7 +147,7 @@ skein::cluster::VersionKeeper::Options VersionOptions(const skein::config::Confi
 // --check-config: the configuration was read without a mistake; now the files that it names.
 int Check(const Options& options) {
   skein::catalog::Catalog catalog;
-  skein::Security security(options.config, &catalog, nullptr);
+  skein::security::Security security(options.config, &catalog, nullptr);
   absl::Status status = security.Load(options.config);
   skein::config::Tell("warning", security.remarks().warnings, std::cerr);
   skein::config::Tell("note", security.remarks().notes, std::cerr);
@@ -215,7 +215,7 @@ class Node {
   skein::Reloader reloader_;
   std::unique_ptr<skein::cluster::UserSecrets> user_secrets_;  // null: no user has a Secret
   skein::catalog::Catalog catalog_;
-  skein::Security security_;
+  skein::security::Security security_;
   skein::users::InitialUsers initial_users_;
   std::vector<skein::PreparedConnector> prepared_;  // until the broker runs
   skein::ConnectorSet connectors_;
@@ -425,9 +425,9 @@ void Node::Reload(std::string_view why, bool by_operator) {
 }
 
 void Node::ShowExpiries() {
-  skein::Expiries all = security_.expiries();
-  all.merge(skein::Expiries(admin_.expiries()));
-  all.merge(skein::Expiries(connectors_.expiries()));
+  skein::security::Expiries all = security_.expiries();
+  all.merge(skein::security::Expiries(admin_.expiries()));
+  all.merge(skein::security::Expiries(connectors_.expiries()));
   if (cluster_ != nullptr) all.merge(cluster_->certificates().expiries());
   admin_.metrics().SetExpiries(std::move(all));
 }

@@ -169,7 +169,7 @@ TEST_F(ReloadTest, AMistakeLeavesTheKeysAsTheyAre) {
   const config::Options options = Load();
   Reloader reloader(options, &log_);
   catalog::Catalog catalog;
-  Security security(options.config, &catalog, &log_);
+  security::Security security(options.config, &catalog, &log_);
   ASSERT_TRUE(security.Load(options.config).ok());
   const auth::RulesPtr before = security.rules();
   int applied = 0;

@@ -33,10 +33,10 @@
 #include "broker/net/proxy_header.h"
 #include "broker/net/tls_context.h"
 #include "broker/net/websocket.h"
+#include "broker/security/expiries.h"
 #include "broker/users/directory.h"
-#include "cmd/skeinmqd/expiries.h"
 
-namespace skein {
+namespace skein::security {
 
 class Security final : public shard::Gatekeeper {
  public:
@@ -150,4 +150,4 @@ class Security final : public shard::Gatekeeper {
   std::vector<std::shared_ptr<const Door>> doors_ ABSL_GUARDED_BY(mutex_);
 };
 
-}  // namespace skein
+}  // namespace skein::security

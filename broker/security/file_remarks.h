@@ -7,8 +7,8 @@
 #include "broker/base/typed_text.h"
 #include "broker/config/config.h"
 
-namespace skein {
+namespace skein::security {
 
 Remarks RemarksOnFiles(const config::Config& config);
 
-}  // namespace skein
+}  // namespace skein::security

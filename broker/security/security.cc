@@ -1,4 +1,4 @@
-#include "cmd/skeinmqd/security.h"
+#include "broker/security/security.h"
 
 #include <algorithm>
 #include <map>
@@ -14,10 +14,10 @@
 #include "broker/base/read_file.h"
 #include "broker/net/pem_files.h"
 #include "broker/net/tls_transport.h"
+#include "broker/security/file_remarks.h"
 #include "broker/users/authenticators.h"
-#include "cmd/skeinmqd/file_remarks.h"
 
-namespace skein {
+namespace skein::security {
 namespace {
 
 absl::Status At(const std::string& what, const absl::Status& status) {
@@ -473,4 +473,4 @@ bool Security::Revoked(uint16_t listener, const net::Transport& client) {
   return door != nullptr && door->tls != nullptr && client.RevokedBy(*door->tls);
 }
 
-}  // namespace skein
+}  // namespace skein::security

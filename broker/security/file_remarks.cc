@@ -1,4 +1,4 @@
-#include "cmd/skeinmqd/file_remarks.h"
+#include "broker/security/file_remarks.h"
 
 #include <set>
 #include <string>
@@ -7,7 +7,7 @@
 #include "broker/base/read_file.h"
 #include "broker/connectors/io/workers.h"
 
-namespace skein {
+namespace skein::security {
 namespace {
 
 void ReviewSecrets(const config::Config& config, Remarks* remarks) {
@@ -59,4 +59,4 @@ Remarks RemarksOnFiles(const config::Config& config) {
   return remarks;
 }
 
-}  // namespace skein
+}  // namespace skein::security

@@ -9,7 +9,7 @@
 
 #include "broker/base/pem_texts.h"
 
-namespace skein {
+namespace skein::security {
 
 // Seconds since 1970, by the key that names the file. A listener's own certificates are under the
 // listener's name.
@@ -23,4 +23,4 @@ inline void AddExpiry(const TlsExpiry& expiry, const std::string& prefix, Expiri
   if (expiry.revocation_lists) (*all)[prefix + "crl_file"] = *expiry.revocation_lists;
 }
 
-}  // namespace skein
+}  // namespace skein::security
