@@ -21,4 +21,5 @@ skein_library(admin UNIT core
   DEPS skein::connectors_core skein::json skein::user_json absl::strings absl::time nlohmann_json::nlohmann_json OpenSSL::Crypto
     skein::user_import Threads::Threads ZLIB::ZLIB)
 
+add_subdirectory(backend)
 add_subdirectory(dashboard)

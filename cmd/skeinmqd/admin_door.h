@@ -7,14 +7,14 @@
 
 #include "absl/status/status.h"
 #include "broker/admin/api.h"
+#include "broker/admin/backend/clients.h"
+#include "broker/admin/backend/messages.h"
+#include "broker/admin/backend/settings.h"
+#include "broker/admin/backend/traces.h"
 #include "broker/admin/http_server.h"
 #include "broker/admin/static_files.h"
 #include "broker/config/config.h"
-#include "cmd/skeinmqd/admin_clients.h"
-#include "cmd/skeinmqd/admin_messages.h"
 #include "cmd/skeinmqd/admin_node.h"
-#include "cmd/skeinmqd/admin_settings.h"
-#include "cmd/skeinmqd/admin_traces.h"
 #include "cmd/skeinmqd/node_metrics.h"
 
 namespace skein {
@@ -40,22 +40,22 @@ class AdminDoor {
   admin::Response Answer(const admin::Request& request) { return api_.Handle(request); }
 
   AdminNode& node() { return node_; }
-  AdminMessages& messages() { return messages_; }
-  AdminSettings& settings() { return settings_; }
-  AdminTraces& traces() { return traces_; }
-  ConfigBoard& board() { return board_; }
+  admin::AdminMessages& messages() { return messages_; }
+  admin::AdminSettings& settings() { return settings_; }
+  admin::AdminTraces& traces() { return traces_; }
+  admin::ConfigBoard& board() { return board_; }
   NodeMetrics& metrics() { return metrics_; }
 
  private:
   const config::Config& config_;
   Logger* const log_;
-  ConfigBoard board_;
+  admin::ConfigBoard board_;
   security::Expiries expiries_;
   AdminNode node_;
-  AdminClients clients_;
-  AdminMessages messages_;
-  AdminSettings settings_;
-  AdminTraces traces_;
+  admin::AdminClients clients_;
+  admin::AdminMessages messages_;
+  admin::AdminSettings settings_;
+  admin::AdminTraces traces_;
   NodeMetrics metrics_;
   admin::Api api_;
   const admin::StaticFiles dashboard_;

@@ -9,11 +9,11 @@
 #include "absl/strings/str_cat.h"
 #include "absl/time/clock.h"
 #include "absl/time/time.h"
+#include "broker/admin/backend/shards.h"
 #include "broker/config/listener_url.h"
 #include "broker/inspect/client_scan.h"
 #include "broker/inspect/route_scan.h"
 #include "broker/metrics/process.h"
-#include "cmd/skeinmqd/admin_shards.h"
 #include "cmd/skeinmqd/flags.h"
 
 namespace skein {
@@ -112,21 +112,21 @@ AdminNode::Parts AdminNode::parts() {
 
 absl::StatusOr<shard::Broker*> AdminNode::broker() {
   const Parts now = parts();
-  if (now.broker == nullptr) return Starting();
+  if (now.broker == nullptr) return admin::Starting();
   if (now.stopping) return absl::UnavailableError("the node stops");
   return now.broker;
 }
 
 absl::StatusOr<shard::Broker*> AdminNode::serving() {
   const absl::StatusOr<shard::Broker*> now = broker();
-  if (now.ok() && !(*now)->serving()) return Starting();
+  if (now.ok() && !(*now)->serving()) return admin::Starting();
   return now;
 }
 
 // Figures of a moment; those of shards are not of the same one.
-NodeHistory::Sample AdminNode::Measure(const shard::Broker& broker,
-                                       const ShardStats& totals) const {
-  NodeHistory::Sample sample;
+admin::NodeHistory::Sample AdminNode::Measure(const shard::Broker& broker,
+                                              const ShardStats& totals) const {
+  admin::NodeHistory::Sample sample;
   admin::NodeFigures& figures = sample.figures;
   figures.time = absl::ToUnixMillis(absl::Now());
   figures.uptime_ms = std::chrono::duration_cast<std::chrono::milliseconds>(
@@ -164,7 +164,7 @@ void AdminNode::Tick() {
     // Counting many sessions takes long: at most a hundredth of the time goes into it.
     next_census_ = begin + 100 * (broker.Now() - begin);
   }
-  NodeHistory::Sample sample = Measure(broker, broker.Totals());
+  admin::NodeHistory::Sample sample = Measure(broker, broker.Totals());
   sample.figures.queued_messages = queued_;
   history_.Add(std::move(sample));
 }
@@ -173,7 +173,7 @@ absl::StatusOr<admin::NodeOverview> AdminNode::Overview() {
   const absl::StatusOr<shard::Broker*> now = broker();
   if (!now.ok()) return now.status();
   shard::Broker& broker = **now;
-  const auto census = broker.TakeCensus(kShardsMs);
+  const auto census = broker.TakeCensus(admin::kShardsMs);
   if (!census) return absl::UnavailableError("the shards do not answer; try again");
   const ShardStats totals = broker.Totals();
   admin::NodeOverview overview;
@@ -258,7 +258,7 @@ admin::ClusterStatus AdminNode::Single(const Parts& now) const {
 absl::StatusOr<admin::ClusterStatus> AdminNode::Cluster() {
   const Parts now = parts();
   if (!now.waiting.empty()) return absl::UnavailableError(now.waiting);
-  if (now.broker == nullptr) return Starting();
+  if (now.broker == nullptr) return admin::Starting();
   admin::ClusterStatus status = Single(now);
   if (now.cluster == nullptr) return status;
   const Standing standing = now.cluster->View();
@@ -285,7 +285,7 @@ absl::StatusOr<admin::ClusterStatus> AdminNode::Cluster() {
 
 absl::StatusOr<std::vector<admin::PlacedPartition>> AdminNode::Table() {
   const Parts now = parts();
-  if (now.broker == nullptr) return Starting();
+  if (now.broker == nullptr) return admin::Starting();
   if (now.cluster == nullptr)
     return std::vector<admin::PlacedPartition>(now.broker->partitions(), {{1, 0}, {0}});
   const Standing standing = now.cluster->View();
@@ -298,7 +298,7 @@ absl::StatusOr<std::vector<admin::PlacedPartition>> AdminNode::Table() {
 // Any shard knows what all have said; the first is asked.
 absl::StatusOr<shard::RouteList> AdminNode::Routes(const shard::RouteQuery& query) {
   const Parts now = parts();
-  if (now.broker == nullptr) return Starting();
+  if (now.broker == nullptr) return admin::Starting();
   const auto scan = std::make_shared<shard::RouteScan>(query);
   const auto question = std::make_shared<shard::Question>(
       [scan](const shard::ShardState& state) { return scan->Step(state); });
@@ -311,13 +311,13 @@ absl::StatusOr<shard::RouteList> AdminNode::Routes(const shard::RouteQuery& quer
 
 absl::StatusOr<ShardStats> AdminNode::Totals() {
   const Parts now = parts();
-  if (now.broker == nullptr) return Starting();
+  if (now.broker == nullptr) return admin::Starting();
   return now.broker->Totals();
 }
 
 absl::StatusOr<Clustering*> AdminNode::Changeable() {
   const Parts now = parts();
-  if (now.broker == nullptr) return Starting();
+  if (now.broker == nullptr) return admin::Starting();
   if (now.cluster == nullptr)
     return absl::FailedPreconditionError("this node is alone: no other one can take its sessions");
   return now.cluster;
@@ -341,7 +341,7 @@ absl::Status AdminNode::Forget(const std::string& node) {
 absl::StatusOr<std::vector<admin::LocalLog>> AdminNode::Logs() {
   using Rows = std::vector<admin::LocalLog>;
   const auto parts =
-      AskShards<Rows, shard::Core*>(broker(), Rows(), [](Rows* rows, shard::Core* core) {
+      admin::AskShards<Rows, shard::Core*>(broker(), Rows(), [](Rows* rows, shard::Core* core) {
         for (const shard::LocalCopy& copy : core->copies().table().all()) {
           if (copy.replica.end() > 0) rows->push_back({copy.id, copy.replica.end()});
         }

@@ -12,6 +12,8 @@
 #include <vector>
 
 #include "absl/base/thread_annotations.h"
+#include "broker/admin/backend/broker_source.h"
+#include "broker/admin/backend/node_history.h"
 #include "broker/admin/node.h"
 #include "broker/admin/peers.h"
 #include "broker/base/mutex.h"
@@ -19,17 +21,11 @@
 #include "broker/connectors/control.h"
 #include "broker/node/broker.h"
 #include "cmd/skeinmqd/clustering.h"
-#include "cmd/skeinmqd/node_history.h"
 #include "storage/rocksdb/store.h"
 
 namespace skein {
 
-// The answer to what needs a part that is not there yet.
-inline absl::Status Starting() {
-  return absl::UnavailableError("the node starts; try again");
-}
-
-class AdminNode final : public admin::Node, public admin::Peers {
+class AdminNode final : public admin::Node, public admin::Peers, public admin::BrokerSource {
  public:
   static constexpr TimeMs kAnswerMs = 5'000;
   // An event loop that has not turned, or a disk that has not answered, for so long is stuck.
@@ -40,9 +36,8 @@ class AdminNode final : public admin::Node, public admin::Peers {
   AdminNode(const config::Config& config, const connectors::Control* connectors)
       : config_(config), connectors_(connectors) {}
 
-  // Unavailable while there is none, or while it does not serve clients.
-  absl::StatusOr<shard::Broker*> broker();
-  absl::StatusOr<shard::Broker*> serving();
+  absl::StatusOr<shard::Broker*> broker() override;
+  absl::StatusOr<shard::Broker*> serving() override;
 
   // All run; cluster: null if the node is alone; store: null if nothing is written to disk.
   void Attach(shard::Broker* broker, Clustering* cluster, const storage::Store* store,
@@ -85,7 +80,7 @@ class AdminNode final : public admin::Node, public admin::Peers {
   };
   Parts parts();
   // All but what a census knows, and latencies.
-  NodeHistory::Sample Measure(const shard::Broker& broker, const ShardStats& totals) const;
+  admin::NodeHistory::Sample Measure(const shard::Broker& broker, const ShardStats& totals) const;
   // The node alone.
   admin::ClusterStatus Single(const Parts& parts) const;
   // The cluster, or why there is none that could be changed.
@@ -94,7 +89,7 @@ class AdminNode final : public admin::Node, public admin::Peers {
   const config::Config& config_;
   const connectors::Control* const connectors_;  // null: there are none
   const std::chrono::steady_clock::time_point began_ = std::chrono::steady_clock::now();
-  NodeHistory history_;
+  admin::NodeHistory history_;
   std::atomic<bool> reload_refused_{false};
   // Of the last census for history_; main's only.
   uint64_t queued_ = 0;

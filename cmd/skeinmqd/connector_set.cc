@@ -8,13 +8,13 @@
 #include "absl/algorithm/container.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "broker/admin/backend/shards.h"
 #include "broker/base/mask_url.h"
 #include "broker/base/read_file.h"
 #include "broker/connectors/io/kafka_files.h"
 #include "broker/connectors/io/workers.h"
 #include "broker/node/core.h"
 #include "broker/shard/connector_tracing.h"
-#include "cmd/skeinmqd/admin_shards.h"
 
 namespace skein {
 namespace {
@@ -170,7 +170,7 @@ std::optional<connectors::ConnectorFacts> ConnectorSet::Look(const std::string& 
     return shard::Question::Left::kNothing;
   });
   const bool answered =
-      broker_->Ask(partition % broker_->shards(), question) && question->Await(kShardsMs);
+      broker_->Ask(partition % broker_->shards(), question) && question->Await(admin::kShardsMs);
   return answered ? *facts : std::nullopt;
 }
 

@@ -2,7 +2,7 @@
 
 #include <optional>
 
-#include "cmd/skeinmqd/admin_shards.h"
+#include "broker/admin/backend/shards.h"
 #include "storage/rocksdb/inherited_outbox.h"
 
 namespace skein {
@@ -24,7 +24,7 @@ bool OutboxFeeder::Offer(shard::Broker* broker) {
   for (ShardId left = broker->shards(); left > 0; --left) {
     const auto question = std::make_shared<shard::Question>(
         [order = order_](shard::Core* core) { return order->Step(core); });
-    if (!broker->Ask(shard_, question) || !question->Await(kShardsMs)) return false;
+    if (!broker->Ask(shard_, question) || !question->Await(admin::kShardsMs)) return false;
     if (order_->lsn) return true;
     shard_ = static_cast<ShardId>((shard_ + 1) % broker->shards());
   }

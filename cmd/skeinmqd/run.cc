@@ -14,6 +14,7 @@
 #include <optional>
 #include <thread>
 
+#include "broker/base/random.h"
 #include "broker/base/read_file.h"
 #include "broker/config/listener_url.h"
 #include "broker/config/logging.h"
@@ -31,7 +32,6 @@
 #include "cmd/skeinmqd/execute_self.h"
 #include "cmd/skeinmqd/flags.h"
 #include "cmd/skeinmqd/process_limits.h"
-#include "cmd/skeinmqd/random.h"
 #include "cmd/skeinmqd/reload.h"
 #include "cmd/skeinmqd/stores.h"
 #include "cmd/skeinmqd/sys_publisher.h"
@@ -227,7 +227,7 @@ class Node {
   std::unique_ptr<skein::ClientMemory> client_memory_;
   skein::shard::SysTopics sys_topics_;
   skein::auth::CatalogBans catalog_bans_;
-  skein::BanBook bans_;
+  skein::admin::BanBook bans_;
   std::unique_ptr<skein::shard::Broker> broker_;
   std::unique_ptr<skein::Watchdog> watchdog_;
 };

@@ -9,8 +9,8 @@
 #include <string>
 
 #include "absl/status/status.h"
+#include "broker/admin/backend/settings.h"
 #include "broker/node/broker.h"
-#include "cmd/skeinmqd/admin_settings.h"
 #include "cmd/skeinmqd/flags.h"
 #include "storage/memory/retained_store.h"
 #include "storage/rocksdb/store.h"
@@ -24,7 +24,7 @@ class Stores {
   void Connect(shard::BrokerPorts* ports);
 
   // Returns an empty function if there is no data directory.
-  AdminSettings::MakeBackup backup() {
+  admin::AdminSettings::MakeBackup backup() {
     if (disk_ == nullptr) return {};
     return [disk = disk_.get()](const std::string& path) { return disk->Backup(path); };
   }

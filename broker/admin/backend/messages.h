@@ -1,23 +1,23 @@
 // Messages as the admin API sees them.
 //
-// Purpose: reads retained messages, publishes and removes by way of a shard. Owner and thread: as
-// AdminNode. Limits: kReadMs for a page; a slow disk makes it short. Errors: as admin::Messages has
-// them.
+// Purpose: reads retained messages, publishes and removes by way of a shard. Thread: any of the
+// admin API's. Limits: kReadMs for a page; a slow disk makes it short. Errors: as admin::Messages
+// has them.
 #pragma once
 
 #include <string>
 #include <vector>
 
+#include "broker/admin/backend/broker_source.h"
 #include "broker/admin/messages.h"
-#include "cmd/skeinmqd/admin_node.h"
 
-namespace skein {
+namespace skein::admin {
 
 class AdminMessages final : public admin::Messages {
  public:
   static constexpr TimeMs kReadMs = 1'000;
 
-  explicit AdminMessages(AdminNode* node) : node_(*node) {}
+  explicit AdminMessages(BrokerSource* node) : node_(*node) {}
 
   absl::StatusOr<admin::RetainedPage> Retained(const std::string& filter, const std::string& after,
                                                size_t limit) override;
@@ -28,7 +28,7 @@ class AdminMessages final : public admin::Messages {
   absl::Status Keep(const mqtt::Message::Init& message);
 
  private:
-  AdminNode& node_;
+  BrokerSource& node_;
 };
 
-}  // namespace skein
+}  // namespace skein::admin

@@ -1,4 +1,4 @@
-#include "cmd/skeinmqd/config_board.h"
+#include "broker/admin/backend/config_board.h"
 
 #include <signal.h>
 #include <unistd.h>
@@ -9,7 +9,7 @@
 #include "broker/config/keys.h"
 #include "broker/config/problems.h"
 
-namespace skein {
+namespace skein::admin {
 std::vector<admin::ConfigValue> ValuesOf(const config::Config& config,
                                          const config::Origins& origins) {
   std::vector<admin::ConfigValue> values;
@@ -66,4 +66,4 @@ absl::Status ConfigBoard::Reload() {
   return answered ? last_ : absl::UnavailableError("the node has not answered; see its log");
 }
 
-}  // namespace skein
+}  // namespace skein::admin

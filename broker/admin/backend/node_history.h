@@ -1,8 +1,8 @@
 // The figures of the node's last minutes, and of its last day.
 //
 // Purpose: a dashboard opens with curves, and latencies are those of the last seconds, not of all
-// since the start. Owner: AdminNode. Thread: any. Limits: kSamples, one a second, and kMinutes, one
-// a minute; then the oldest goes.
+// since the start. Thread: any. Limits: kSamples, one a second, and kMinutes, one a minute; then
+// the oldest goes.
 #pragma once
 
 #include <cstddef>
@@ -14,7 +14,7 @@
 #include "broker/base/counter.h"
 #include "broker/base/mutex.h"
 
-namespace skein {
+namespace skein::admin {
 
 class NodeHistory {
  public:
@@ -47,4 +47,4 @@ class NodeHistory {
   Sample last_minute_ ABSL_GUARDED_BY(mutex_);
 };
 
-}  // namespace skein
+}  // namespace skein::admin

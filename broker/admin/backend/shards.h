@@ -16,7 +16,7 @@
 #include "absl/status/statusor.h"
 #include "broker/node/broker.h"
 
-namespace skein {
+namespace skein::admin {
 
 inline constexpr TimeMs kShardsMs = 1'500;
 
@@ -34,7 +34,7 @@ inline absl::Status AwaitAll(const std::vector<std::shared_ptr<shard::Question>>
 }
 
 // One Scan a shard, made from the query; `step(scan, what)` runs until it is done: what is a const
-// ShardState& or, with Left as its result, a Core*. running: as AdminNode has it.
+// ShardState& or, with Left as its result, a Core*. running: as BrokerSource has it.
 template <typename Scan, typename What, typename Query, typename Step>
 absl::StatusOr<std::vector<std::shared_ptr<Scan>>> AskShards(
     const absl::StatusOr<shard::Broker*>& running, const Query& query, Step step) {
@@ -80,4 +80,4 @@ List MergeRows(const Scans& scans, size_t limit, Less less) {
   return all;
 }
 
-}  // namespace skein
+}  // namespace skein::admin

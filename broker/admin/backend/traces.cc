@@ -1,21 +1,21 @@
-#include "cmd/skeinmqd/admin_traces.h"
+#include "broker/admin/backend/traces.h"
 
 #include <memory>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "broker/admin/backend/shards.h"
+#include "broker/base/random.h"
 #include "broker/node/core.h"
-#include "cmd/skeinmqd/admin_shards.h"
-#include "cmd/skeinmqd/random.h"
 
-namespace skein {
+namespace skein::admin {
 namespace {
 
 using TargetsPtr = std::shared_ptr<const trace::Targets>;
 
 // One shard's copy of what is to be traced.
-struct Order {
-  explicit Order(TargetsPtr what) : targets(std::move(what)) {}
+struct TraceOrder {
+  explicit TraceOrder(TargetsPtr what) : targets(std::move(what)) {}
   TargetsPtr targets;
 };
 
@@ -53,11 +53,11 @@ absl::Status AdminTraces::TellShards(shard::Broker* broker) {
   if (const TargetsPtr traces = book_.Running(broker->Now())) all = *traces;
   watches_.AddTargets(broker->Now(), &all);
   const auto targets = std::make_shared<const trace::Targets>(std::move(all));
-  return AskShards<Order, shard::Core*>(broker, targets,
-                                        [](Order* order, shard::Core* core) {
-                                          core->state().tracer.Set(order->targets);
-                                          return shard::Question::Left::kNothing;
-                                        })
+  return AskShards<TraceOrder, shard::Core*>(broker, targets,
+                                             [](TraceOrder* order, shard::Core* core) {
+                                               core->state().tracer.Set(order->targets);
+                                               return shard::Question::Left::kNothing;
+                                             })
       .status();
 }
 
@@ -109,4 +109,4 @@ std::string AdminTraces::NewTraceId() {
   return absl::StrCat(absl::Hex(RandomUint64(), absl::kZeroPad16));
 }
 
-}  // namespace skein
+}  // namespace skein::admin

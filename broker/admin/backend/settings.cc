@@ -1,14 +1,14 @@
-#include "cmd/skeinmqd/admin_settings.h"
+#include "broker/admin/backend/settings.h"
 
 #include <filesystem>
 #include <fstream>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "broker/admin/backend/broker_source.h"
 #include "broker/config/cluster_peers.h"
-#include "cmd/skeinmqd/admin_node.h"
 
-namespace skein {
+namespace skein::admin {
 namespace {
 
 constexpr const char* kTemporaryBackups = "/temporary-backup/";
@@ -113,4 +113,4 @@ absl::Status AdminSettings::RemoveBackup(const std::string& name) {
   return error ? absl::UnavailableError(error.message()) : absl::OkStatus();
 }
 
-}  // namespace skein
+}  // namespace skein::admin

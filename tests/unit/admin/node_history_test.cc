@@ -1,9 +1,9 @@
 // What a node remembers of its last minutes.
-#include "cmd/skeinmqd/node_history.h"
+#include "broker/admin/backend/node_history.h"
 
 #include <gtest/gtest.h>
 
-namespace skein {
+namespace skein::admin {
 namespace {
 
 NodeHistory::Sample At(TimeMs time, const LatencyHistogram& ack) {
@@ -40,4 +40,4 @@ TEST(NodeHistory, TheOldestGoes) {
 }
 
 }  // namespace
-}  // namespace skein
+}  // namespace skein::admin

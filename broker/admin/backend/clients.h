@@ -1,21 +1,21 @@
 // This node's clients as the admin API sees them.
 //
-// Purpose: asks the shards, and puts their parts together. Owner and thread: as AdminNode. Limits:
-// see admin_shards.h. Errors: as admin::Clients has them.
+// Purpose: asks the shards, and puts their parts together. Thread: any of the admin API's. Limits:
+// see shards.h. Errors: as admin::Clients has them.
 #pragma once
 
 #include <string>
 
+#include "broker/admin/backend/broker_source.h"
 #include "broker/admin/clients.h"
-#include "cmd/skeinmqd/admin_node.h"
 
-namespace skein {
+namespace skein::admin {
 
 class AdminClients final : public admin::Clients {
  public:
   static constexpr size_t kShownSubscriptions = 1'000;
 
-  explicit AdminClients(AdminNode* node) : node_(*node) {}
+  explicit AdminClients(BrokerSource* node) : node_(*node) {}
 
   absl::StatusOr<shard::ClientList> List(const shard::ClientQuery& query) override;
   absl::StatusOr<admin::ClientDetail> Find(const std::string& client_id) override;
@@ -31,7 +31,7 @@ class AdminClients final : public admin::Clients {
   absl::Status CountPasswords(auth::PasswordUses* uses) override;
 
  private:
-  AdminNode& node_;
+  BrokerSource& node_;
 };
 
-}  // namespace skein
+}  // namespace skein::admin

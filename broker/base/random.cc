@@ -1,4 +1,4 @@
-#include "cmd/skeinmqd/random.h"
+#include "broker/base/random.h"
 
 #include <sys/random.h>
 

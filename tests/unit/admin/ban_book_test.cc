@@ -1,5 +1,5 @@
 // What of the retained messages is a ban.
-#include "cmd/skeinmqd/ban_book.h"
+#include "broker/admin/backend/ban_book.h"
 
 #include <set>
 #include <string>
@@ -9,7 +9,7 @@
 
 #include "storage/memory/retained_store.h"
 
-namespace skein {
+namespace skein::admin {
 namespace {
 
 mqtt::MessagePtr BanOf(const std::string& client_id, std::string_view payload, bool from_broker) {
@@ -95,4 +95,4 @@ TEST(BanBookTest, WhatIsNoLongerRetainedIsNone) {
 }
 
 }  // namespace
-}  // namespace skein
+}  // namespace skein::admin

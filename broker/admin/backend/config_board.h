@@ -15,7 +15,7 @@
 #include "broker/config/config.h"
 #include "broker/config/loader.h"
 
-namespace skein {
+namespace skein::admin {
 
 // Each key with its value; lists of maps as a key a field, `listeners[0].url`.
 std::vector<admin::ConfigValue> ValuesOf(const config::Config& config,
@@ -41,4 +41,4 @@ class ConfigBoard {
   absl::Status last_;
 };
 
-}  // namespace skein
+}  // namespace skein::admin

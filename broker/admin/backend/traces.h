@@ -1,8 +1,8 @@
 // Explain and trace on this node.
 //
-// Purpose: asks the node's shards and keeps what they see (broker/trace/book.h). Owner and thread:
-// as AdminNode; the shards write to sink(). Limits: those of admin_shards.h and of the book.
-// Errors: as admin::Traces has them.
+// Purpose: asks the node's shards and keeps what they see (broker/trace/book.h). Thread: any of the
+// admin API's; the shards write to sink(). Limits: those of shards.h and of the book. Errors: as
+// admin::Traces has them.
 #pragma once
 
 #include <atomic>
@@ -10,17 +10,17 @@
 #include <string>
 #include <vector>
 
+#include "broker/admin/backend/broker_source.h"
 #include "broker/admin/traces.h"
 #include "broker/base/mutex.h"
 #include "broker/node/broker.h"
 #include "broker/trace/topic_watches.h"
-#include "cmd/skeinmqd/admin_node.h"
 
-namespace skein {
+namespace skein::admin {
 
 class AdminTraces final : public admin::Traces {
  public:
-  explicit AdminTraces(AdminNode* node) : node_(*node) {}
+  explicit AdminTraces(BrokerSource* node) : node_(*node) {}
 
   trace::Sink* sink() { return &book_; }
 
@@ -39,11 +39,11 @@ class AdminTraces final : public admin::Traces {
   // The shards follow the traces of the book, and the watches.
   absl::Status TellShards(shard::Broker* broker);
 
-  AdminNode& node_;
+  BrokerSource& node_;
   trace::Book book_;
   trace::TopicWatches watches_;
   std::atomic<bool> shards_behind_{false};  // some shard has not heard of the last watch
   Mutex telling_;                           // one change after the other
 };
 
-}  // namespace skein
+}  // namespace skein::admin

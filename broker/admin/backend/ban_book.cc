@@ -1,4 +1,4 @@
-#include "cmd/skeinmqd/ban_book.h"
+#include "broker/admin/backend/ban_book.h"
 
 #define XXH_INLINE_ALL
 #include <xxhash.h>
@@ -21,10 +21,8 @@
 #include "broker/net/clock.h"
 #include "broker/node/broker.h"
 
-namespace skein {
+namespace skein::admin {
 namespace {
-
-using Json = nlohmann::json;
 
 constexpr std::string_view kBans = "$skeinmq/bans/";
 constexpr std::array<std::string_view, 3> kKinds = {"client_id", "user_name", "address"};
@@ -112,7 +110,7 @@ Topics BansOfEverybody(const std::vector<mqtt::MessagePtr>& bans) {
 }
 
 auth::Ban BanOf(const Name& name, const mqtt::Message& message) {
-  const Json json = ReadJson(message.payload()).value_or(Json());
+  const nlohmann::json json = ReadJson(message.payload()).value_or(nlohmann::json());
   auth::Ban ban;
   ban.kind = name.kind;
   ban.who = name.who;
@@ -264,7 +262,9 @@ absl::Status BanBook::Lift(const auth::Ban& ban) {
 
 absl::Status BanBook::Retain(const auth::Ban& ban, bool lifted) {
   const std::string topic = TopicOf(ban.kind, ban.who);
-  const Json json = {{"until", ban.until == kNever ? Json() : Json(ban.until)}, {"note", ban.note}};
+  const nlohmann::json json = {
+      {"until", ban.until == kNever ? nlohmann::json() : nlohmann::json(ban.until)},
+      {"note", ban.note}};
   const std::string payload = lifted ? "" : JsonText(json);
   mqtt::Message::Init init;
   init.topic = topic;
@@ -336,4 +336,4 @@ absl::Status BanBook::MoveToCatalog() {
   return absl::OkStatus();
 }
 
-}  // namespace skein
+}  // namespace skein::admin

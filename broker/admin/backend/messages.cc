@@ -1,13 +1,13 @@
-#include "cmd/skeinmqd/admin_messages.h"
+#include "broker/admin/backend/messages.h"
 
 #include <chrono>
 #include <memory>
 #include <semaphore>
 
+#include "broker/admin/backend/shards.h"
 #include "broker/node/broker.h"
-#include "cmd/skeinmqd/admin_shards.h"
 
-namespace skein {
+namespace skein::admin {
 namespace {
 
 using Left = shard::Question::Left;
@@ -144,4 +144,4 @@ absl::Status AdminMessages::Keep(const mqtt::Message::Init& message) {
   return Run(*broker, order);
 }
 
-}  // namespace skein
+}  // namespace skein::admin

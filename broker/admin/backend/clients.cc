@@ -1,4 +1,4 @@
-#include "cmd/skeinmqd/admin_clients.h"
+#include "broker/admin/backend/clients.h"
 
 #include <algorithm>
 #include <iterator>
@@ -7,10 +7,10 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "broker/admin/backend/shards.h"
 #include "broker/inspect/password_scan.h"
-#include "cmd/skeinmqd/admin_shards.h"
 
-namespace skein {
+namespace skein::admin {
 namespace {
 
 using Left = shard::Question::Left;
@@ -269,4 +269,4 @@ absl::Status AdminClients::CountPasswords(auth::PasswordUses* uses) {
   return absl::OkStatus();
 }
 
-}  // namespace skein
+}  // namespace skein::admin

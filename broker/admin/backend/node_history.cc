@@ -1,9 +1,9 @@
-#include "cmd/skeinmqd/node_history.h"
+#include "broker/admin/backend/node_history.h"
 
 #include <algorithm>
 #include <utility>
 
-namespace skein {
+namespace skein::admin {
 namespace {
 
 // What was observed between two readings of a histogram.
@@ -67,4 +67,4 @@ admin::NodeFigures NodeHistory::WithLatencies(const Sample& sample) const {
   return figures;
 }
 
-}  // namespace skein
+}  // namespace skein::admin

@@ -20,10 +20,11 @@
 #include "broker/mqtt/message.h"
 #include "broker/retained/retained_store.h"
 
-namespace skein {
-namespace shard {
+namespace skein::shard {
 class Broker;
 }
+
+namespace skein::admin {
 
 class BanBook {
  public:
@@ -78,4 +79,4 @@ class BanBook {
   std::vector<auth::Ban> again_ ABSL_GUARDED_BY(mutex_);
 };
 
-}  // namespace skein
+}  // namespace skein::admin

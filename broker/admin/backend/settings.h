@@ -1,8 +1,8 @@
 // How the node is set up, as the admin API sees it.
 //
-// Purpose: bans, configuration, log level and backup, over the parts that have them. Owner and
-// thread: as AdminNode. Life: Attach() when the broker runs; what it names outlives the API.
-// Errors: as admin::Settings has them.
+// Purpose: bans, configuration, log level and backup, over the parts that have them. Thread: any of
+// the admin API's. Life: Attach() when the broker runs; what it names outlives the API. Errors: as
+// admin::Settings has them.
 #pragma once
 
 #include <functional>
@@ -10,12 +10,12 @@
 #include <vector>
 
 #include "absl/base/thread_annotations.h"
+#include "broker/admin/backend/ban_book.h"
+#include "broker/admin/backend/config_board.h"
 #include "broker/admin/settings.h"
 #include "broker/base/mutex.h"
-#include "cmd/skeinmqd/ban_book.h"
-#include "cmd/skeinmqd/config_board.h"
 
-namespace skein {
+namespace skein::admin {
 
 class AdminSettings final : public admin::Settings {
  public:
@@ -54,4 +54,4 @@ class AdminSettings final : public admin::Settings {
   Parts parts_ ABSL_GUARDED_BY(mutex_);
 };
 
-}  // namespace skein
+}  // namespace skein::admin
