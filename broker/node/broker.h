@@ -113,6 +113,11 @@ class Broker {
   void OnPeer(ShardId shard, PeerEvent event) {
     shared_.shards[shard]->inbox().AddPeerEvent(std::move(event));
   }
+  // The same for every shard.
+  void OnCluster(const ClusterEvent& event) {
+    for (ShardId shard = 0; shard < shards(); ++shard)
+      OnPeer(shard, event);
+  }
 
   // Any thread, after Start(). False: too many questions wait for the shard.
   bool Ask(ShardId shard, std::shared_ptr<Question> question) {
@@ -135,7 +140,7 @@ class Broker {
   // What is on disk is in memory; clients are let in. Any thread, after Start().
   bool recovered() const { return shared_.progress.loaded.load() >= options_.shards; }
   bool serving() const { return shared_.progress.serving.load() >= options_.shards; }
-  // A PeerEvent::Kind::kRetire by plan is carried out.
+  // A planned NodeRetired is carried out.
   bool emptied() const { return shared_.progress.emptied.load() >= options_.shards; }
   // What counts towards Limits::max_total_queued_bytes.
   const NodeQueues& queues() const { return *shared_.queues; }

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "broker/base/check.h"
+#include "broker/base/overloaded.h"
 
 namespace skein::shard {
 
@@ -137,28 +138,28 @@ void Core::BeginStop() {
   drain_.SendAllAway();
 }
 
-void Core::OnPeerEvent(const PeerEvent& event) {
-  switch (event.kind) {
-    case PeerEvent::Kind::kUp:
-      return cluster_events_.OnPeerUp(event.node, event.shard, event.yes);
-    case PeerEvent::Kind::kDown:
-      clients_.OnPeerDown(event.node);
-      return cluster_events_.OnPeerDown(event.node);
-    case PeerEvent::Kind::kAdmit:
-      startup_.Admit();
-      clients_.shedder().set_retired(false);
-      [[fallthrough]];
-    case PeerEvent::Kind::kClocks:
-      state_.trusts_clock = !event.yes;
-      return;
-    case PeerEvent::Kind::kRetire:
-      return Retire(event.yes);
-    case PeerEvent::Kind::kDrain:
-      if (event.yes) clients_.shedder().set_retired(true);
-      return state_.drain_pace.Fit(clients_.size(), event.until - state_.now);
-    default:
-      return cluster_events_.OnDecision(event);
-  }
+void Core::OnClusterEvent(const ClusterEvent& event) {
+  std::visit(Overloaded{
+                 [&](const LinkDown& down) {
+                   clients_.OnPeerDown(down.node);
+                   cluster_events_.On(down);
+                 },
+                 [](const LinkProbe&) {},  // the links send the padding
+                 [&](const ClockDispute& dispute) { state_.trusts_clock = !dispute.disputed; },
+                 [&](const NodeAdmitted& admitted) {
+                   startup_.Admit();
+                   clients_.shedder().set_retired(false);
+                   state_.trusts_clock = !admitted.clock_disputed;
+                 },
+                 [&](const NodeRetired& retired) { Retire(retired.planned); },
+                 [&](const DrainBegun& drain) {
+                   if (drain.refuse_clients) clients_.shedder().set_retired(true);
+                   state_.drain_pace.Fit(clients_.size(), drain.until - state_.now);
+                 },
+                 [&](const LinkUp& up) { cluster_events_.On(up); },
+                 [&](const auto& decision) { cluster_events_.OnDecision(decision); },
+             },
+             event);
 }
 
 // As when the node stops, but the shard goes on running.
@@ -205,17 +206,6 @@ void Core::SetQueueRules(const QueueRules& rules) {
   TakePages();
   clients_.ServeBehind();
 }
-
-namespace {
-
-template <class... Handlers>
-struct Overloaded : Handlers... {
-  using Handlers::operator()...;
-};
-template <class... Handlers>
-Overloaded(Handlers...) -> Overloaded<Handlers...>;
-
-}  // namespace
 
 // One handler a kind: a kind without one does not compile.
 void Core::HandleMail(ShardAddress from, Mail&& mail) {

@@ -136,8 +136,7 @@ class Core {
     HandleMail(from, std::move(mail));
     ServeBehind();
   }
-  // All kinds but kConnection, kRoutes and kMail, which are the links' own.
-  void OnPeerEvent(const PeerEvent& event);
+  void OnClusterEvent(const ClusterEvent& event);
   void OnAuthDecision(ConnectionSlot slot, uint32_t generation, const auth::Decision& decision);
 
   // Timers, waiting fan-outs, retained replays, paused readers.

@@ -5,7 +5,7 @@
 namespace skein::shard {
 
 void Inbox::AddPeerEvent(PeerEvent event) {
-  peer_backlog_.fetch_add(event.bytes, std::memory_order_relaxed);
+  peer_backlog_.fetch_add(BytesOf(event), std::memory_order_relaxed);
   Put([&](Contents* contents) { contents->peer_events.push_back(std::move(event)); });
 }
 

@@ -69,12 +69,16 @@ class Inbox {
   Contents Take(bool peer_events);
   // An event that was taken does not count any more.
   void OnHandled(const PeerEvent& event) {
-    peer_backlog_.fetch_sub(event.bytes, std::memory_order_relaxed);
+    peer_backlog_.fetch_sub(BytesOf(event), std::memory_order_relaxed);
   }
   // The shard goes by the rules that it took.
   void OnRulesApplied();
 
  private:
+  static size_t BytesOf(const PeerEvent& event) {
+    const auto* const passed = std::get_if<PassedMail>(&event);
+    return passed == nullptr ? 0 : passed->bytes;
+  }
   // Notes under the lock that there is something, then wakes the shard.
   template <class Change>
   void Put(Change change) {

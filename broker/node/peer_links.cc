@@ -159,8 +159,8 @@ std::optional<size_t> PeerLinks::Take(Connection* connection, std::string_view b
 
 void PeerLinks::Deliver(ShardAddress from, ShardId to, Mail* mail, size_t bytes) {
   if (to == state_.options.id) return hooks_.take(from, mail);
-  PeerEvent& event = onward_[to];
-  event.shard = from.shard();
+  PassedMail& event = onward_[to];
+  event.from = from;
   event.bytes += bytes;
   event.mail.push_back(std::move(*mail));
 }
@@ -190,8 +190,7 @@ void PeerLinks::Abandon(Connection* connection) {
 void PeerLinks::PassOn(NodeNumber node) {
   for (ShardId to = 0; to < onward_.size(); ++to) {
     if (onward_[to].mail.empty()) continue;
-    PeerEvent event = std::exchange(onward_[to], {});
-    event.node = node;
+    PassedMail event = std::exchange(onward_[to], {});
     event.epoch = links_[node].epoch;
     hooks_.pass_on(to, std::move(event));
   }

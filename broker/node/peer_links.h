@@ -4,7 +4,7 @@
 // written as those of clients are: what a turn has for a node leaves at its end, in one write. A
 // shard sends over the connection with its own number; who reads one passes on what is for other
 // shards of its node, in order. Routes travel on the link's RouteStream, in one order with the rest
-// (route_order.h). Each life of a link has a number (PeerEvent::epoch), so that nothing of one
+// (route_order.h). Each life of a link has a number (LinkUp::epoch), so that nothing of one
 // reaches the next. Owner: Shard. Thread: confined to the shard. Limits: a node that has not taken
 // kSlowBytes is slow, which holds up those who publish to it (ClusterMap::IsSlow()); at
 // kMostWaiting, or kMostUnsentRoutes, the shard reads no client until there is room. While a shard
@@ -41,7 +41,7 @@ class PeerLinks {
     // Mail for this shard.
     std::function<void(ShardAddress from, Mail* mail)> take;
     // For another one of this node.
-    std::function<void(ShardId to, PeerEvent event)> pass_on;
+    std::function<void(ShardId to, PassedMail mail)> pass_on;
     // One of them is behind with that.
     std::function<bool()> behind;
   };
@@ -76,7 +76,7 @@ class PeerLinks {
   // Once a second: an empty record on each idle connection, so that a dead one is noticed; and
   // Peers hears how many segments the connections have lost.
   void Beat();
-  // Not between Send() and Flush(). See PeerEvent::Kind::kProbe. The first shard does it.
+  // Not between Send() and Flush(). See LinkProbe. The first shard does it.
   void Probe(NodeNumber node);
   // This shard has nothing more to say. True: its peers have said all, too, and the links are over.
   bool Finish();
@@ -146,7 +146,7 @@ class PeerLinks {
   TimeMs measure_at_ = 0;
   std::vector<uint64_t> unread_;
   std::vector<NodeNumber> flushing_;
-  std::vector<PeerEvent> onward_;  // by shard: what was just read for others
+  std::vector<PassedMail> onward_;  // by shard: what was just read for others
   std::unique_ptr<char[]> buffer_;
 };
 

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "broker/base/overloaded.h"
 #include "broker/clients/event_tag.h"
 #include "broker/mqtt/message_cache.h"
 #include "broker/topology/route_order.h"
@@ -43,7 +44,7 @@ Ports Shard::Complete(Ports ports) {
 
 PeerLinks::Hooks Shard::PeerHooks() {
   return {[this](ShardAddress from, Mail* mail) { OnPeerMail(from, mail); },
-          [this](ShardId to, PeerEvent event) {
+          [this](ShardId to, PassedMail event) {
             shared_.shards[to]->inbox().AddPeerEvent(std::move(event));
           },
           [this] {
@@ -59,7 +60,7 @@ void Shard::Run() {
   mqtt::MessageCache message_cache;
   core_.BeginTick(shared_.clock.Now());
   TakeInbox();  // the rules, before any will
-  if (state_.ports.placement == nullptr) core_.OnPeerEvent({.kind = PeerEvent::Kind::kAdmit});
+  if (state_.ports.placement == nullptr) core_.OnClusterEvent(NodeAdmitted{});
   core_.Start();
   CarryOut();
   turn_ended_ = shared_.clock.NowMicros();
@@ -200,28 +201,26 @@ void Shard::TakeInbox() {
 }
 
 void Shard::OnPeerEvent(PeerEvent* event) {
-  switch (event->kind) {
-    case PeerEvent::Kind::kConnection:
-      return peers_.OnConnection(event->node, event->epoch, std::move(*event->connection));
-    case PeerEvent::Kind::kRoutes:
-      return peers_.OnRoutes(event->node);
-    case PeerEvent::Kind::kProbe:
-      return peers_.Probe(event->node);
-    case PeerEvent::Kind::kMail:
-      if (!peers_.IsCurrent(event->node, event->epoch)) return;
-      for (Mail& mail : event->mail)
-        OnPeerMail({event->node, event->shard}, &mail);
-      return;
-    case PeerEvent::Kind::kUp:
-      peers_.OnUp(event->node, event->epoch, std::move(event->routes));
-      break;
-    case PeerEvent::Kind::kDown:
-      peers_.OnDown(event->node);
-      break;
-    default:
-      break;
-  }
-  core_.OnPeerEvent(*event);
+  std::visit(Overloaded{
+                 [&](const ClusterEvent& of_cluster) { OnClusterEvent(of_cluster); },
+                 [&](LinkConnection& link) {
+                   peers_.OnConnection(link.node, link.epoch, std::move(link.connection));
+                 },
+                 [&](const RoutesArrived& routes) { peers_.OnRoutes(routes.node); },
+                 [&](PassedMail& passed) {
+                   if (!peers_.IsCurrent(passed.from.node(), passed.epoch)) return;
+                   for (Mail& mail : passed.mail)
+                     OnPeerMail(passed.from, &mail);
+                 },
+             },
+             *event);
+}
+
+void Shard::OnClusterEvent(const ClusterEvent& event) {
+  if (const auto* up = std::get_if<LinkUp>(&event)) peers_.OnUp(up->node, up->epoch, up->routes);
+  if (const auto* down = std::get_if<LinkDown>(&event)) peers_.OnDown(down->node);
+  if (const auto* probe = std::get_if<LinkProbe>(&event)) peers_.Probe(probe->node);
+  core_.OnClusterEvent(event);
 }
 
 void Shard::OnPeerMail(ShardAddress from, Mail* mail) {
@@ -231,11 +230,7 @@ void Shard::OnPeerMail(ShardAddress from, Mail* mail) {
 
 void Shard::PassOnHeard() {
   for (Outputs::Heard& heard : state_.out.heard) {
-    PeerEvent event;
-    event.kind = PeerEvent::Kind::kMail;
-    event.node = heard.from.node();
-    event.shard = heard.from.shard();
-    event.epoch = peers_.EpochOf(event.node);
+    PassedMail event{.from = heard.from, .epoch = peers_.EpochOf(heard.from.node())};
     event.mail.push_back(std::move(heard.mail));
     shared_.shards[heard.to]->inbox().AddPeerEvent(std::move(event));
   }

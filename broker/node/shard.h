@@ -95,6 +95,7 @@ class Shard {
   void TakeMail();
   void TakeInbox();
   void OnPeerEvent(PeerEvent* event);
+  void OnClusterEvent(const ClusterEvent& event);
   void OnPeerMail(ShardAddress from, Mail* mail);
   void PassOnHeard();
 

@@ -5,9 +5,10 @@
 
 namespace skein::shard {
 
-void ClusterEvents::OnPeerUp(NodeNumber peer, ShardId shards, bool same_process) {
-  if (same_process && !state_.cluster.IsEvicted(peer)) CloseTransientSubscribers();
-  state_.cluster.PeerUp(peer, shards);
+void ClusterEvents::On(const LinkUp& up) {
+  const NodeNumber peer = up.node;
+  if (up.same_process && !state_.cluster.IsEvicted(peer)) CloseTransientSubscribers();
+  state_.cluster.PeerUp(peer, up.shards);
   check_.Forget(peer);
   routes_.TellAll(state_.cluster.PartnerAt(peer));
   feed_.Start(peer);
@@ -40,19 +41,8 @@ void ClusterEvents::Beat() {
     state_.ports.placement->ReportRefusing();
 }
 
-void ClusterEvents::OnDecision(const PeerEvent& event) {
-  using Kind = PeerEvent::Kind;
-  catalog_.Check();
-  if (event.kind == Kind::kGone) OnPeerGone(event.node, event.yes);
-  if (event.kind == Kind::kRows) OnRows(event.rows);
-  if (event.kind == Kind::kMembers) state_.cluster.SetMembers(event.members, event.yes);
-  if (event.kind == Kind::kLease)
-    state_.cluster.SetLease(event.yes, event.until, event.confirmed_until);
-  if (event.kind == Kind::kExcused) state_.cluster.SetExcused(event.members);
-  forwarder_.doubtful().Check();
-}
-
-void ClusterEvents::OnPeerDown(NodeNumber peer) {
+void ClusterEvents::On(const LinkDown& down) {
+  const NodeNumber peer = down.node;
   feed_.Stop(peer);
   for (ShardId shard = 0; shard < state_.cluster.ShardsOf(peer); ++shard)
     state_.MailTo({peer, shard}).clear();
@@ -67,14 +57,13 @@ void ClusterEvents::OnPeerDown(NodeNumber peer) {
   forwarder_.doubtful().Check();
 }
 
-void ClusterEvents::OnPeerGone(NodeNumber peer, bool gone) {
-  state_.cluster.SetRefused(peer, gone);
+void ClusterEvents::Apply(const EvictionChanged& change) {
+  state_.cluster.SetRefused(change.node, change.evicted);
   copies_.CheckWithin(0);
-  forwarder_.doubtful().Check();
 }
 
-void ClusterEvents::OnRows(const std::vector<PlacedRow>& rows) {
-  for (const PlacedRow& placed : rows) {
+void ClusterEvents::Apply(const RowsChanged& change) {
+  for (const PlacedRow& placed : change.rows) {
     if (placed.partition >= state_.cluster.partitions()) continue;
     copies_.OnRow(placed);
     if (copies_.deposed()) return;

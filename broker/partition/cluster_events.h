@@ -38,20 +38,29 @@ class ClusterEvents {
         lifecycle_(*lifecycle),
         catalog_(*catalog) {}
 
-  // same_process: the last link was to this process, too; it has served clients meanwhile.
-  void OnPeerUp(NodeNumber peer, ShardId shards, bool same_process = false);
-  // What the coordinator has decided: kGone, kRows, kMembers, kLease or kExcused.
-  void OnDecision(const PeerEvent& event);
+  void On(const LinkUp& up);
+  void On(const LinkDown& down);
+  // A decision of the membership core: an event that Apply() takes.
+  template <class Decision>
+  void OnDecision(const Decision& decision) {
+    catalog_.Check();
+    Apply(decision);
+    forwarder_.doubtful().Check();
+  }
   // Once a second.
   void Beat();
-  void OnPeerDown(NodeNumber peer);
-  void OnPeerGone(NodeNumber peer, bool gone);
-  // Rows as the coordinator has them; older ones are ignored.
-  void OnRows(const std::vector<PlacedRow>& rows);
-  // The same from another shard, which also says whether it serves the partition.
+  // A row from another shard, which also says whether it serves the partition.
   void On(ShardAddress from, const RowChange& change);
 
  private:
+  void Apply(const EvictionChanged& change);
+  // Rows that are older than the known ones are ignored.
+  void Apply(const RowsChanged& change);
+  void Apply(const MembersChanged& change) { state_.cluster.SetMembers(change.members, true); }
+  void Apply(const MembersExcused& excused) { state_.cluster.SetExcused(excused.members); }
+  void Apply(const LeaseChanged& lease) {
+    state_.cluster.SetLease(lease.counted, lease.until, lease.confirmed_until);
+  }
   void CloseTransientSubscribers();
   void BorrowQuotas();
   void SetRow(session::PartitionId partition, const PartitionRow& row);

@@ -257,7 +257,7 @@ class ClusterMap {
   bool counted_ = true;
   bool keeps_unrouted_ = false;
   TimeMs counted_until_ = kNever;
-  TimeMs confirmed_until_ = kNever;    // see PeerEvent
+  TimeMs confirmed_until_ = kNever;    // see LeaseChanged
   std::vector<Partition> partitions_;  // empty: there is no cluster
   PartitionSet unserved_;
   PartitionSet starved_;

@@ -11,16 +11,16 @@
 #include <memory>
 #include <string>
 #include <string_view>
+#include <variant>
 #include <vector>
 
 #include "broker/net/socket.h"
 #include "broker/net/transport.h"
+#include "broker/topology/cluster_event.h"
 #include "broker/topology/mail.h"
 #include "broker/topology/shared_messages.h"
 
 namespace skein::shard {
-
-class RouteStream;  // route_stream.h
 
 // Of a link to a peer: the shard with that number sends its mail over it, on either side. Where a
 // node has fewer shards than the other, some of them read several.
@@ -30,54 +30,28 @@ struct PeerConnection {
   ShardId number = 0;
 };
 
-// A row of the partition table as the coordinator has it.
-struct PlacedRow {
-  session::PartitionId partition = 0;
-  replication::Row row;
-  uint32_t since = 0;              // the epoch in which its owner became it
-  std::vector<NodeNumber> wanted;  // who should have a copy, the owner-to-be first
-  bool starved = false;            // it is on living nodes, but on fewer than cluster.min_copies
-  NodeNumber home = kNoNode;       // who would own it if all nodes were active
-};
-
-inline constexpr size_t kProbeBytes = 250'000;
-
-// What happens with a peer or the cluster, for one shard.
-struct PeerEvent {
-  enum class Kind : uint8_t {
-    kUp,  // all of its connections are there, and come as kConnection
-    kConnection,
-    kDown,
-    kGone,     // its process has ended, or it is counted out: `node` is that peer; no: it is back
-    kMail,     // that another shard of this node has read
-    kRoutes,   // have arrived that this shard waits for
-    kRows,     // of the partition table have changed, or what is wanted of them
-    kMembers,  // who belongs to the cluster and is alive
-    kLease,    // whether the others count on us
-    kRetire,   // the node is drained, out of service or waits to join: clients go elsewhere
-    kExcused,  // `members` are unlinked, and no acknowledgement waits for their eviction
-    kAdmit,    // the node may let clients in, once it knows the members' routes
-    kDrain,    // a drain begins, whose clients have to be gone at `until`
-    kClocks,   // the nodes' clocks have begun or ceased to disagree
-    kProbe,    // kProbeBytes of padding go to `node`, to show whether that link is clogged
-  };
-  Kind kind = Kind::kMail;
+// A connection of a link, for the one shard that uses it.
+struct LinkConnection {
   NodeNumber node = 0;
-  ShardId shard = 0;   // kUp: how many the peer has; kMail: the one it comes from
-  uint32_t epoch = 0;  // names this life of the link; not of kDown
-  std::unique_ptr<PeerConnection> connection;
-  std::shared_ptr<RouteStream> routes;  // kUp; null: the peer has none, routes travel as mail
-  std::vector<Mail> mail;
-  size_t bytes = 0;  // about, of the mail
-  std::vector<PlacedRow> rows;
-  std::vector<NodeNumber> members;
-  // kLease: it does; kMembers: wait for those that cannot be reached; kUp: the last link was to the
-  // same process; kRetire: by plan, so at the pace of a drain; kDrain: let no more clients in;
-  // kAdmit, kClocks: the clocks disagree.
-  bool yes = false;
-  TimeMs until = 0;            // kLease: at least
-  TimeMs confirmed_until = 0;  // kLease: every member waits for this node with its SUBACKs
+  uint32_t epoch = 0;  // see LinkUp
+  PeerConnection connection;
 };
+
+// A batch of a peer's routes has arrived, and this shard holds mail back for it.
+struct RoutesArrived {
+  NodeNumber node = 0;
+};
+
+// Mail of a peer's shard that another shard of this node has read.
+struct PassedMail {
+  ShardAddress from;
+  uint32_t epoch = 0;  // see LinkUp
+  std::vector<Mail> mail;
+  size_t bytes = 0;  // approximate size of the mail
+};
+
+// What reaches one shard from the cluster. Only a ClusterEvent goes on to Core.
+using PeerEvent = std::variant<ClusterEvent, LinkConnection, RoutesArrived, PassedMail>;
 
 // What a peer's bytes are. kUnknown: of a newer version; they are left out. kBad: no node that
 // works says this; the link to it has to end.
@@ -99,7 +73,7 @@ class Peers {
   virtual Decoded Decode(std::string_view record, NodeNumber from, TimeMs now,
                          SharedMessages* shared, ShardId* to, Mail* mail, std::string* why) = 0;
 
-  // epoch: as kUp had it; what is said of another life of the link is ignored.
+  // epoch: as LinkUp had it; what is said of another life of the link is ignored.
   //
   // A connection has ended: the link follows. orderly: the peer has said all that it had to say;
   // then the other connections may still do so.
@@ -120,7 +94,7 @@ class Placement {
  public:
   virtual ~Placement() = default;
   // To be written if the row is what it was made from. Whatever becomes of it, a row of a later
-  // epoch comes as kRows: if nobody knows, or it was refused, the present owner has taken the
+  // epoch comes as RowsChanged: if nobody knows, or it was refused, the present owner has taken the
   // partition once more, and the change can never be made.
   virtual void Ask(session::PartitionId partition, const replication::Change& change) = 0;
   // Acknowledgements have waited so long for a copy on the node. Repeated while it lasts.

@@ -53,7 +53,7 @@ class RouteStream {
   virtual void Send(std::vector<RouteBatch>* batches) = 0;
   // Bytes of this node's shard that have not left yet.
   virtual size_t Unsent(ShardId from) const = 0;
-  // The next batch of the peer's shard. Nothing: it has not arrived; PeerEvent::Kind::kRoutes says
+  // The next batch of the peer's shard. Nothing: it has not arrived; RoutesArrived says
   // when it has.
   virtual std::optional<RouteBatch> Take(ShardId from) = 0;
 };

@@ -7,7 +7,7 @@
 
 #include <optional>
 
-#include "broker/topology/peers.h"
+#include "broker/topology/cluster_event.h"
 
 namespace skein::cluster {
 
@@ -18,7 +18,7 @@ class AckLease {
 
   // read_at: when the last answered read of the state began. confirmed_at: see
   // FailureDetector::ConfirmedByAll(). Returns the event for the shards if they need a new one.
-  std::optional<shard::PeerEvent> Extend(bool counted, TimeMs read_at, TimeMs confirmed_at);
+  std::optional<shard::LeaseChanged> Extend(bool counted, TimeMs read_at, TimeMs confirmed_at);
   // When the lease ends; 0 if the node is not a member.
   TimeMs until() const { return until_; }
 

@@ -8,26 +8,8 @@
 namespace skein::cluster {
 namespace {
 
-using ShardEvent = shard::PeerEvent::Kind;
-
 // The default lease of the older release, whose nodes do not report their lease.
 constexpr TimeMs kUnreportedLeaseMs = 10'000;
-
-shard::PeerEvent Gone(shard::NodeNumber node, bool gone) {
-  shard::PeerEvent event;
-  event.kind = ShardEvent::kGone;
-  event.node = node;
-  event.yes = gone;
-  return event;
-}
-
-shard::PeerEvent ListOf(ShardEvent kind, std::vector<shard::NodeNumber> nodes) {
-  shard::PeerEvent event;
-  event.kind = kind;
-  event.members = std::move(nodes);
-  event.yes = true;
-  return event;
-}
 
 // SUBACKs and retained publishes wait for each linked node, member or not.
 bool IsClogged(const PeerLink& link, shard::NodeNumber self, TimeMs now) {
@@ -75,13 +57,14 @@ MemberFeed::News MemberFeed::Update(const ClusterState& state, const FailureDete
     nodes.push_back({name, node.address, node.number});
     const PeerLink& link = detector.LinkTo(node.number);
     if (node.number == self_ || node.counted()) {
-      if (out_since_.erase(node.number) > 0) news.for_shards.push_back(Gone(node.number, false));
+      if (out_since_.erase(node.number) > 0)
+        news.for_shards.emplace_back(shard::EvictionChanged{node.number, false});
       lives_[node.number] = node.life;
       members.push_back(node.number);
       continue;
     }
     const auto [out, evicted_now] = out_since_.emplace(node.number, now);
-    if (evicted_now) news.for_shards.push_back(Gone(node.number, true));
+    if (evicted_now) news.for_shards.emplace_back(shard::EvictionChanged{node.number, true});
     const bool of_its_membership = WasMember(node) && link.up_since <= out->second;
     if (link.up &&
         (of_its_membership ? now - out->second >= 2 * kLastWordMs : IsClogged(link, self_, now)))
@@ -91,10 +74,8 @@ MemberFeed::News MemberFeed::Update(const ClusterState& state, const FailureDete
       members.push_back(node.number);
   }
   if (nodes != nodes_) news.links = nodes_ = std::move(nodes);
-  if (members != members_)
-    news.for_shards.push_back(ListOf(ShardEvent::kMembers, members_ = members));
-  if (excused != excused_)
-    news.for_shards.push_back(ListOf(ShardEvent::kExcused, excused_ = excused));
+  if (members != members_) news.for_shards.emplace_back(shard::MembersChanged{members_ = members});
+  if (excused != excused_) news.for_shards.emplace_back(shard::MembersExcused{excused_ = excused});
   return news;
 }
 

@@ -22,7 +22,7 @@ class MemberFeed {
   static constexpr TimeMs kLastWordMs = PeerLink::kPingMs + 50;
 
   struct News {
-    std::vector<shard::PeerEvent> for_shards;
+    std::vector<shard::ClusterEvent> for_shards;
     std::optional<std::vector<Member>> links;
     std::vector<shard::NodeNumber> end_links;
   };

@@ -11,7 +11,6 @@
 namespace skein::cluster {
 namespace {
 
-using ShardEvent = shard::PeerEvent::Kind;
 using shard::NodeNumber;
 
 constexpr TimeMs kForgetMs = 60'000;  // a replaced node without copies is forgotten after this
@@ -68,10 +67,7 @@ MembershipEffects MembershipCore::Step(Observation observation) {
     absl::c_move(news.for_shards, std::back_inserter(effects_.for_shards));
     effects_.links = std::move(news.links);
     effects_.end_links = std::move(news.end_links);
-    if (!rows.empty()) {
-      NotifyShards(ShardEvent::kRows);
-      effects_.for_shards.back().rows = std::move(rows);
-    }
+    if (!rows.empty()) NotifyShards(shard::RowsChanged{std::move(rows)});
     StepDrain();
   }
   if (phase_ == NodePhase::kStarting) StepStarting();
@@ -94,13 +90,8 @@ MembershipEffects MembershipCore::TakeEffects() {
   return std::exchange(effects_, {});
 }
 
-void MembershipCore::NotifyShards(ShardEvent kind, bool yes) {
-  effects_.for_shards.emplace_back().kind = kind;
-  effects_.for_shards.back().yes = yes;
-}
-
 void MembershipCore::End(Fate fate) {
-  if (fate != Fate::kLeft) NotifyShards(ShardEvent::kLease);
+  if (fate != Fate::kLeft) NotifyShards(shard::LeaseChanged{.counted = false});
   counted_ = false;
   phase_ = NodePhase::kEnded;
   effects_.fate = fate;
@@ -132,8 +123,8 @@ void MembershipCore::FollowIdentity() {
 
 void MembershipCore::FollowLease() {
   const bool counted = own().counted() && phase_ != NodePhase::kAside;
-  if (auto event = lease_.Extend(counted, read_at_, detector_.ConfirmedByAll(state_)))
-    effects_.for_shards.push_back(*std::move(event));
+  if (const auto event = lease_.Extend(counted, read_at_, detector_.ConfirmedByAll(state_)))
+    NotifyShards(*event);
   if (std::exchange(counted_, counted) == counted) return;
   log_.Log(counted ? LogLevel::kInfo : LogLevel::kError,
            counted ? "coordinator.counted" : "coordinator.counted_out",
@@ -154,7 +145,7 @@ void MembershipCore::FollowClocks() {
   if (std::exchange(clock_disputed_, disputed) == disputed) return;
   log_.Log(disputed ? LogLevel::kError : LogLevel::kInfo,
            disputed ? "cluster.clocks_disagree" : "cluster.clocks_agree");
-  if (phase_ == NodePhase::kServing) NotifyShards(ShardEvent::kClocks, disputed);
+  if (phase_ == NodePhase::kServing) NotifyShards(shard::ClockDispute{disputed});
 }
 
 void MembershipCore::StepStarting() {
@@ -166,13 +157,13 @@ void MembershipCore::StepStarting() {
     phase_ = NodePhase::kServing;
     phase_since_ = member_at_ = now_;
     was_counted_ = counted_;
-    return NotifyShards(ShardEvent::kAdmit, clock_disputed_);
+    return NotifyShards(shard::NodeAdmitted{clock_disputed_});
   }
   if (now_ - started_at_ >= options_.evict_ms && !why.empty()) {
     if (now_ >= remind_at_) {
       log_.Log(LogLevel::kWarn, "cluster.join_waits", {{"why", why}});
       remind_at_ = now_ + 6 * kRemindMs;
-      NotifyShards(ShardEvent::kRetire);
+      NotifyShards(shard::NodeRetired{});
     }
     // A member takes no partition from a node that it is linked with.
     if (!has_role && rows_.counts().takeable > 0 && detector_.HearsAnyMember(state_))
@@ -214,8 +205,7 @@ void MembershipCore::StepServing() {
 void MembershipCore::ProbeLinks() {
   for (const NodeNumber peer :
        LinkLosses(self_, detector_.links(), state_).FindPeersToProbe(self_)) {
-    NotifyShards(ShardEvent::kProbe);
-    effects_.for_shards.back().node = peer;
+    NotifyShards(shard::LinkProbe{peer});
     probe_at_ = now_ + options_.evict_ms;
   }
 }
@@ -233,7 +223,7 @@ void MembershipCore::EnterAside(std::string why) {
 
 void MembershipCore::StepAside() {
   if (now_ >= retire_at_) {  // again and again: a client may have been between two shards
-    NotifyShards(ShardEvent::kRetire);
+    NotifyShards(shard::NodeRetired{});
     retire_at_ = now_ + kSecondMs;
   }
   const TimeMs waited = now_ - phase_since_;
@@ -254,7 +244,7 @@ void MembershipCore::StepDrain() {
   if (intent_ != Intent::kStay) stop_asked_at_ = std::min(stop_asked_at_, now_);
   if (intent_ < Intent::kDrain || rows_.counts().owned > 0) return;
   if (now_ >= retire_at_) {
-    NotifyShards(ShardEvent::kRetire, /*yes=*/true);
+    NotifyShards(shard::NodeRetired{.planned = true});
     retire_at_ = now_ + kSecondMs;
   }
   if (!emptied_ && serving_) return;

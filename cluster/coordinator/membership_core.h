@@ -75,8 +75,8 @@ struct Observation {
 };
 
 struct MembershipEffects {
-  std::vector<shard::PeerEvent> for_shards;  // send each to all shards, in order, first
-  std::optional<std::vector<Member>> links;  // the nodes to link to, and this node itself
+  std::vector<shard::ClusterEvent> for_shards;  // send each to all shards, in order, first
+  std::optional<std::vector<Member>> links;     // the nodes to link to, and this node itself
   std::vector<shard::NodeNumber> end_links;
   NodeReport report;        // for the peers
   bool probe_disk = false;  // make a synced write, so that DiskHealth says something
@@ -160,7 +160,7 @@ class MembershipCore {
   void ProbeLinks();
   void EnterAside(std::string why);
   void End(Fate fate);
-  void NotifyShards(shard::PeerEvent::Kind kind, bool yes = false);
+  void NotifyShards(shard::ClusterEvent event) { effects_.for_shards.push_back(std::move(event)); }
   void CheckInvariants() const;
   MembershipEffects TakeEffects();
 

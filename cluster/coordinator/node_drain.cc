@@ -10,13 +10,11 @@ bool OthersServe(const NodeDrain::Seen& seen) {
 
 }  // namespace
 
-shard::PeerEvent DrainPaceEvent(TimeMs now, TimeMs deadline, bool refuse_clients) {
-  return {.kind = shard::PeerEvent::Kind::kDrain,
-          .yes = refuse_clients,
-          .until = now + ((deadline - now) / 2)};
+shard::DrainBegun DrainPaceEvent(TimeMs now, TimeMs deadline, bool refuse_clients) {
+  return {.until = now + ((deadline - now) / 2), .refuse_clients = refuse_clients};
 }
 
-std::optional<shard::PeerEvent> NodeDrain::Step(const Seen& seen, TimeMs now) {
+std::optional<shard::ClusterEvent> NodeDrain::Step(const Seen& seen, TimeMs now) {
   switch (phase_) {
     case Phase::kBegin:
       if (const NodeView* const node = seen.view ? &seen.view->node : nullptr) {
@@ -32,7 +30,7 @@ std::optional<shard::PeerEvent> NodeDrain::Step(const Seen& seen, TimeMs now) {
       phase_ = Phase::kOver;
       if (!plan_.others_stay() || !seen.serving || !OthersServe(seen)) break;
       phase_ = Phase::kClients;
-      return shard::PeerEvent{.kind = shard::PeerEvent::Kind::kRetire, .yes = true};
+      return shard::NodeRetired{.planned = true};
     case Phase::kClients:
       if (seen.emptied || now >= plan_.deadline() || !OthersServe(seen)) phase_ = Phase::kOver;
       break;

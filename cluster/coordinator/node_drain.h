@@ -16,7 +16,7 @@
 namespace skein::cluster {
 
 // Fits the rate at which clients are disconnected into half of the time until `deadline`.
-shard::PeerEvent DrainPaceEvent(TimeMs now, TimeMs deadline, bool refuse_clients);
+shard::DrainBegun DrainPaceEvent(TimeMs now, TimeMs deadline, bool refuse_clients);
 
 class NodeDrain {
  public:
@@ -31,7 +31,7 @@ class NodeDrain {
   NodeDrain(const StopOptions& options, TimeMs now) : log_(*options.log), plan_(options, now) {}
 
   void OnScale(const absl::StatusOr<Scale>& scale, TimeMs now) { plan_.OnScale(scale, now); }
-  std::optional<shard::PeerEvent> Step(const Seen& seen, TimeMs now);
+  std::optional<shard::ClusterEvent> Step(const Seen& seen, TimeMs now);
   // A second signal has come. Does nothing if the drain is over.
   void Abort(const Seen& seen);
 

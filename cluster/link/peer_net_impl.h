@@ -35,7 +35,6 @@ namespace skein::cluster {
 
 using shard::NodeNumber;
 using shard::PeerConnection;
-using shard::PeerEvent;
 
 constexpr TimeMs kFirstPauseMs = 100;
 constexpr TimeMs kLongestPauseMs = 1'500;
@@ -271,7 +270,7 @@ class PeerNet::Impl {
   // Whether the peer has closed the witness, and was not heard afterwards.
   static bool HasHungUp(Peer* peer, TimeMs now);
   void TakeReport(const v1::Report& report, bool timely, Peer* peer);
-  void DeliverToAll(const PeerEvent& event);
+  void DeliverToAll(const shard::ClusterEvent& event);
 
   const PeerNetOptions options_;
   uint64_t digest_ = 0;

@@ -169,10 +169,7 @@ void PeerNet::Impl::OpenRoutes(const Stream& stream, StreamState* state) {
     wake_.notify_one();
   };
   link.wake_reader = [this, node](ShardId from) {
-    PeerEvent event;
-    event.kind = PeerEvent::Kind::kRoutes;
-    event.node = node;
-    options_.deliver(static_cast<ShardId>(from % options_.shards), std::move(event));
+    options_.deliver(static_cast<ShardId>(from % options_.shards), shard::RoutesArrived{node});
   };
   link.count_bytes = [this, node](uint64_t in, uint64_t out) { CountBytes(node, in, out); };
   state->routes = server_->routes().Open(std::move(link));
@@ -416,12 +413,12 @@ void PeerNet::Impl::SetUp(StreamState* state) {
   peer.witness_closed_at = kNever;
   state->has_witness = false;
   peer.finish_by = kNever;
-  PeerEvent event;
-  event.kind = PeerEvent::Kind::kUp;
+  shard::LinkUp event;
   event.node = node;
-  event.shard = static_cast<ShardId>(state->shards);
+  event.shards = static_cast<ShardId>(state->shards);
   event.routes = state->routes;
-  event.yes = std::exchange(peer.process, state->process) == state->process && peer.process != 0;
+  event.same_process =
+      std::exchange(peer.process, state->process) == state->process && peer.process != 0;
   state->ping_sent_at = state->pinging ? state->ping_sent_at : 0;  // the next one at once
   {
     std::lock_guard lock(mutex_);
@@ -439,13 +436,8 @@ void PeerNet::Impl::SetUp(StreamState* state) {
   DeliverToAll(event);
   // After all have heard of the peer: from now on each may pass on what is for another.
   for (PeerConnection& each : state->connections) {
-    PeerEvent connection;
-    connection.kind = PeerEvent::Kind::kConnection;
-    connection.node = node;
-    connection.epoch = event.epoch;
     const auto shard = static_cast<ShardId>(each.number % options_.shards);
-    connection.connection = std::make_unique<PeerConnection>(std::move(each));
-    options_.deliver(shard, std::move(connection));
+    options_.deliver(shard, shard::LinkConnection{node, event.epoch, std::move(each)});
   }
 }
 
@@ -460,25 +452,14 @@ void PeerNet::Impl::SetDown(NodeNumber node) {
     if (!std::exchange(peer.up, false)) return;
   }
   options_.log->Log(LogLevel::kWarn, "peer.down", {{"node", peers_[node].member.node}});
-  PeerEvent event;
-  event.kind = PeerEvent::Kind::kDown;
-  event.node = node;
-  DeliverToAll(event);
+  DeliverToAll(shard::LinkDown{node});
   peer.knock_at = 0;
   if (options_.on_links) options_.on_links();
 }
 
-void PeerNet::Impl::DeliverToAll(const PeerEvent& event) {
-  for (ShardId to = 0; to < options_.shards; ++to) {
-    PeerEvent copy;
-    copy.kind = event.kind;
-    copy.node = event.node;
-    copy.shard = event.shard;
-    copy.epoch = event.epoch;
-    copy.routes = event.routes;
-    copy.yes = event.yes;
-    options_.deliver(to, std::move(copy));
-  }
+void PeerNet::Impl::DeliverToAll(const shard::ClusterEvent& event) {
+  for (ShardId to = 0; to < options_.shards; ++to)
+    options_.deliver(to, event);
 }
 
 }  // namespace skein::cluster

@@ -228,7 +228,8 @@ void Clustering::Connect(shard::Broker* broker, std::function<cluster::DiskHealt
   net_options_.clock_micros = [broker] { return broker->NowMicros(); };
   net_options_.deliver = [this, broker](ShardId shard, shard::PeerEvent event) {
     // A new fixed list has its cluster version before its first client.
-    if (event.kind == shard::PeerEvent::Kind::kUp && coordinator_ == nullptr &&
+    const auto* const of_cluster = std::get_if<shard::ClusterEvent>(&event);
+    if (std::get_if<shard::LinkUp>(of_cluster) != nullptr && coordinator_ == nullptr &&
         ports_.versions->initial() > ports_.versions->current())
       ports_.versions->Tick();
     broker->OnPeer(shard, std::move(event));
@@ -270,19 +271,8 @@ cluster::CoordinatorEvents Clustering::Events() {
 }
 
 void Clustering::CarryOut(cluster::MembershipEffects effects) {
-  for (const shard::PeerEvent& event : effects.for_shards) {
-    for (ShardId shard = 0; shard < broker_->shards(); ++shard) {
-      shard::PeerEvent copy;
-      copy.kind = event.kind;
-      copy.node = event.node;
-      copy.until = event.until;
-      copy.confirmed_until = event.confirmed_until;
-      copy.rows = event.rows;
-      copy.members = event.members;
-      copy.yes = event.yes;
-      broker_->OnPeer(shard, std::move(copy));
-    }
-  }
+  for (const shard::ClusterEvent& event : effects.for_shards)
+    broker_->OnCluster(event);
   net_->SetReport(std::move(effects.report));
   if (effects.links) net_->SetMembers(*std::move(effects.links));
   for (const shard::NodeNumber node : effects.end_links)

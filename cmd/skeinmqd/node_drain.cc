@@ -8,11 +8,6 @@
 namespace skein {
 namespace {
 
-void NotifyShards(shard::Broker* broker, const shard::PeerEvent& event) {
-  for (ShardId shard = 0; shard < broker->shards(); ++shard)
-    broker->OnPeer(shard, {.kind = event.kind, .yes = event.yes, .until = event.until});
-}
-
 // Waits a moment. False: a signal ends the drain.
 bool PauseDrain(const sigset_t& signals) {
   constexpr timespec kLook{0, 10'000'000};
@@ -30,7 +25,7 @@ cluster::NodeDrain::Seen See(const DrainParts& parts) {
 }  // namespace
 
 void PaceDrain(shard::Broker* broker, TimeMs deadline) {
-  NotifyShards(broker, cluster::DrainPaceEvent(broker->Now(), deadline, /*refuse_clients=*/false));
+  broker->OnCluster(cluster::DrainPaceEvent(broker->Now(), deadline, /*refuse_clients=*/false));
 }
 
 void DrainNode(const DrainParts& parts, const sigset_t& signals, TimeMs signalled_at) {
@@ -46,7 +41,7 @@ void DrainNode(const DrainParts& parts, const sigset_t& signals, TimeMs signalle
     if (const auto scale = parts.scale == nullptr ? std::nullopt : parts.scale->TakeAnswer())
       drain.OnScale(*scale, parts.broker.Now());
     if (const auto event = drain.Step(See(parts), parts.broker.Now()))
-      NotifyShards(&parts.broker, *event);
+      parts.broker.OnCluster(*event);
     if (parts.coordinator != nullptr) parts.coordinator->Intend(drain.intent());
   } while (!drain.over() && PauseDrain(signals));
   drain.Abort(See(parts));

@@ -311,11 +311,11 @@ void Machines::RunShards() {
   }
 }
 
-void Machines::Tell(Machine* machine, const shard::PeerEvent& event) {
-  using Kind = shard::PeerEvent::Kind;
-  if (event.kind == Kind::kProbe) machine->ends[event.node].padding = shard::kProbeBytes;
-  if (event.kind == Kind::kAdmit) machine->retired = false;
-  if (event.kind == Kind::kRetire && node_->Serves(machine->number) &&
+void Machines::Tell(Machine* machine, const shard::ClusterEvent& event) {
+  if (const auto* probe = std::get_if<shard::LinkProbe>(&event))
+    machine->ends[probe->node].padding = shard::kProbeBytes;
+  if (std::holds_alternative<shard::NodeAdmitted>(event)) machine->retired = false;
+  if (std::holds_alternative<shard::NodeRetired>(event) && node_->Serves(machine->number) &&
       !std::exchange(machine->retired, true))
     on_death(machine->number);
   if (!on_decision || on_decision(machine->number, event)) node_->Tell(machine->number, event);
@@ -335,9 +335,11 @@ void Machines::Step(Machine* machine) {
   if (options_.flaw != Flaw::kIgnoresDisk)
     observation.disk = {std::max<TimeMs>(now() - machine->sync_began, 0), machine->is.full};
   cluster::MembershipEffects effects = machine->core->Step(std::move(observation));
-  for (shard::PeerEvent& event : effects.for_shards) {
-    for (TimeMs* const time : {&event.until, &event.confirmed_until}) {
-      if (*time != 0 && *time != kNever) *time += node_->ClockAhead(machine->number);
+  for (shard::ClusterEvent& event : effects.for_shards) {
+    if (auto* const lease = std::get_if<shard::LeaseChanged>(&event)) {
+      for (TimeMs* const time : {&lease->until, &lease->confirmed_until}) {
+        if (*time != 0 && *time != kNever) *time += node_->ClockAhead(machine->number);
+      }
     }
     Tell(machine, event);
   }

@@ -121,7 +121,7 @@ class Machines {
   std::function<void()> on_link_end = [] {};
   std::function<void()> on_round = [] {};  // of mail
   // False: the node's shards do not hear of it.
-  std::function<bool(shard::NodeNumber, const shard::PeerEvent&)> on_decision;
+  std::function<bool(shard::NodeNumber, const shard::ClusterEvent&)> on_decision;
 
  private:
   class Machine;
@@ -139,7 +139,7 @@ class Machines {
   void RunShards();
   void Carry(Machine* from, const Machine& to);
   void Step(Machine* machine);
-  void Tell(Machine* machine, const shard::PeerEvent& event);
+  void Tell(Machine* machine, const shard::ClusterEvent& event);
   void StepStop(Machine* machine);
   void AskStore(Machine* machine);
   void Tamper(const Machine& machine, cluster::ClusterState* next) const;

@@ -77,8 +77,8 @@ World::World(const WorldOptions& options)
   machines_.on_death = [this](NodeNumber node) { OnDeath(node); };
   machines_.on_link_end = [this] { CountFault("a link ends"); };
   if (options_.mutation == Mutation::kTwoOwners) {
-    machines_.on_decision = [](NodeNumber node, const shard::PeerEvent& event) {
-      return node != 0 || event.kind != shard::PeerEvent::Kind::kRows;
+    machines_.on_decision = [](NodeNumber node, const shard::ClusterEvent& event) {
+      return node != 0 || !std::holds_alternative<shard::RowsChanged>(event);
     };
   }
   for (int number = 0; number < options_.clients; ++number) {

@@ -31,21 +31,20 @@ struct Heard {
   std::optional<Fate> fate;
 
   void Take(const MembershipEffects& effects, TimeMs now) {
-    using Kind = shard::PeerEvent::Kind;
     if (effects.fate) fate = effects.fate;
-    for (const shard::PeerEvent& event : effects.for_shards) {
-      for (const shard::PlacedRow& row : event.rows)
-        rows[row.partition] = row;
-      if (event.kind == Kind::kMembers) {
-        members = event.members;
+    for (const shard::ClusterEvent& event : effects.for_shards) {
+      if (const auto* placed = std::get_if<shard::RowsChanged>(&event)) {
+        for (const shard::PlacedRow& row : placed->rows)
+          rows[row.partition] = row;
+      } else if (const auto* change = std::get_if<shard::MembersChanged>(&event)) {
+        members = change->members;
         members_at = now;
-      } else if (event.kind == Kind::kLease) {
-        counted = event.yes;
-        until = event.until;
-      } else if (event.kind == Kind::kGone && event.yes) {
-        gone[event.node] = now;
-      } else if (event.kind == Kind::kGone) {
-        gone.erase(event.node);
+      } else if (const auto* lease = std::get_if<shard::LeaseChanged>(&event)) {
+        counted = lease->counted;
+        until = lease->until;
+      } else if (const auto* eviction = std::get_if<shard::EvictionChanged>(&event)) {
+        gone.erase(eviction->node);
+        if (eviction->evicted) gone[eviction->node] = now;
       }
     }
   }

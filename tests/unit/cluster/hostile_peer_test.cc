@@ -132,8 +132,8 @@ class HostilePeerTest : public testing::Test {
     options.log = log;
     options.clock = [this] { return clock_.Now(); };
     options.deliver = [this, self](ShardId, shard::PeerEvent event) {
-      if (self == 2 && event.kind == shard::PeerEvent::Kind::kUp && event.node == 0)
-        epoch_ = event.epoch;
+      const auto* up = std::get_if<shard::LinkUp>(std::get_if<shard::ClusterEvent>(&event));
+      if (self == 2 && up != nullptr && up->node == 0) epoch_ = up->epoch;
     };
     options.answer = [this](const admin::Request&) {
       ++questions_;

@@ -44,8 +44,9 @@ class MembershipCoreTest : public ::testing::Test {
       const MembershipEffects effects =
           core_->Step({now_, now_ + wall_ahead_, links_, true, disk, emptied_, lacks_retained_});
       fate_ = effects.fate;
-      for (const shard::PeerEvent& event : effects.for_shards) {
-        if (event.kind == shard::PeerEvent::Kind::kMembers) awaited_ = event.members;
+      for (const shard::ClusterEvent& event : effects.for_shards) {
+        if (const auto* change = std::get_if<shard::MembersChanged>(&event))
+          awaited_ = change->members;
       }
       if (lagging_since_ != kNever) core_->OnLag(1, now_ - lagging_since_);
       core_->OnRead(now_);

@@ -119,7 +119,7 @@ TEST_F(FailoverTest, WhatWasDeliveredInDoubtIsNotRefusedButRepeated) {
   )");
   t_.node().SetMembers(0, {0, 1, 2});
   Play("p> publish 1 t m q2\ns< publish t m q2 #1");
-  t_.node().Tell(0, {.kind = PeerEvent::Kind::kLease, .yes = true});  // it has run out
+  t_.node().Tell(0, LeaseChanged{.counted = true});  // it has run out
   Play(R"(
     wait 100
     p< disconnect 0x9c
@@ -156,7 +156,7 @@ TEST_F(FailoverTest, NothingExpiresWhileTheClocksDisagree) {
     p< puback 1
     p> publish - r kept retain expiry=5
   )");
-  t_.node().Tell(0, {.kind = PeerEvent::Kind::kClocks, .yes = true});
+  t_.node().Tell(0, ClockDispute{.disputed = true});
   Play("wait 100000\nwait 100000");
   t_.node().Beat(0);
   Play(R"(
@@ -168,7 +168,7 @@ TEST_F(FailoverTest, NothingExpiresWhileTheClocksDisagree) {
     s< publish r kept retain expiry=1
   )");
   EXPECT_NE(t_.node().session(IdOf(0, "other")), nullptr);
-  t_.node().Tell(0, {.kind = PeerEvent::Kind::kClocks});
+  t_.node().Tell(0, ClockDispute{.disputed = false});
   Play("wait 11000");
   EXPECT_EQ(t_.node().session(IdOf(0, "other")), nullptr);
 }

@@ -191,7 +191,7 @@ class Node : private Placement {
   void SetMembers(NodeNumber node, const std::vector<NodeNumber>& members);
   void SetLease(NodeNumber node, bool held);
   // With NodeOptions::placement: a decision for all shards of a node; the row as the store has it.
-  void Tell(NodeNumber node, const PeerEvent& event);
+  void Tell(NodeNumber node, const ClusterEvent& event);
   void Beat(NodeNumber node);  // as the shards do once a second
   void Place(const PlacedRow& placed) { placed_[placed.partition] = placed; }
   // Looks at each mail before it is delivered and may change it; false: it is lost.

@@ -8,15 +8,13 @@
 
 namespace skein::shard {
 
-using Kind = PeerEvent::Kind;
-
 void Node::Join(NodeNumber a, NodeNumber b, bool same_processes) {
   if (sees_[a][b]) Lose(a, b);
   if (sees_[b][a]) Lose(b, a);
   sees_[a][b] = sees_[b][a] = true;
   for (const auto& [at, peer] : {std::pair{a, b}, std::pair{b, a}}) {
-    Tell(at, {.kind = Kind::kUp, .node = peer, .shard = options_.shards, .yes = same_processes});
-    if (!options_.placement) Tell(at, {.kind = Kind::kGone, .node = peer, .yes = false});
+    Tell(at, LinkUp{.node = peer, .shards = options_.shards, .same_process = same_processes});
+    if (!options_.placement) Tell(at, EvictionChanged{.node = peer, .evicted = false});
   }
 }
 
@@ -58,7 +56,7 @@ void Node::Hear(NodeNumber node) {
     return outdated;
   });
   std::reverse(rows.begin(), rows.end());
-  if (!rows.empty()) Tell(node, {.kind = Kind::kRows, .rows = std::move(rows)});
+  if (!rows.empty()) Tell(node, RowsChanged{std::move(rows)});
 }
 
 void Node::TellTable() {
@@ -119,7 +117,7 @@ bool Node::MayLoseDisk(NodeNumber node) const {
 
 void Node::Refuse(NodeNumber node) {
   for (NodeNumber at = 0; at < options_.nodes; ++at) {
-    if (at != node) Tell(at, {.kind = Kind::kGone, .node = node, .yes = true});
+    if (at != node) Tell(at, EvictionChanged{.node = node, .evicted = true});
   }
 }
 
@@ -138,7 +136,7 @@ void Node::Lose(NodeNumber at, NodeNumber peer) {
       LoseMail(j, i);
     }
   }
-  Tell(at, {.kind = Kind::kDown, .node = peer});
+  Tell(at, LinkDown{peer});
 }
 
 void Node::Part(NodeNumber a, NodeNumber b) {
@@ -226,7 +224,7 @@ bool Node::Joined(NodeNumber node) {
 }
 
 void Node::FinishBoot(NodeNumber node) {
-  Tell(node, {.kind = Kind::kAdmit});
+  Tell(node, NodeAdmitted{});
   for (int rounds = 0; !Serves(node); ++rounds) {
     SKEIN_CHECK(rounds < kMaxRounds);
     for (ShardId index = First(node); index < First(node) + options_.shards; ++index)
@@ -235,7 +233,7 @@ void Node::FinishBoot(NodeNumber node) {
 }
 
 void Node::SetMembers(NodeNumber node, const std::vector<NodeNumber>& members) {
-  Tell(node, {.kind = Kind::kMembers, .members = members, .yes = true});
+  Tell(node, MembersChanged{members});
   Beat(node);
 }
 
@@ -246,11 +244,11 @@ void Node::Beat(NodeNumber node) {
   }
 }
 
-void Node::Tell(NodeNumber node, const PeerEvent& event) {
+void Node::Tell(NodeNumber node, const ClusterEvent& event) {
   for (ShardId index = First(node); index < First(node) + options_.shards; ++index) {
     if (!Alive(index)) continue;
     cores_[index]->BeginTick(ClockOf(index));
-    cores_[index]->OnPeerEvent(event);
+    cores_[index]->OnClusterEvent(event);
   }
 }
 

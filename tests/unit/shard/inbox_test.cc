@@ -10,9 +10,7 @@ namespace skein::shard {
 namespace {
 
 PeerEvent MailOf(size_t bytes) {
-  PeerEvent event;
-  event.bytes = bytes;
-  return event;
+  return PassedMail{.bytes = bytes};
 }
 
 class InboxTest : public testing::Test {

@@ -63,7 +63,7 @@ class Side {
         loop_(std::move(*net::EventLoop::Create())),
         links_(&state_, loop_.get(), &notes,
                {[this](ShardAddress from, Mail* mail) { Take(from, mail); },
-                [this](ShardId to, PeerEvent event) { Pass(to, std::move(event)); },
+                [this](ShardId to, PassedMail event) { Pass(to, std::move(event)); },
                 [this] { return behind; }}) {
     links_.OnUp(Other(), kEpoch, routes);
     state_.cluster.PeerUp(Other(), 2);
@@ -119,7 +119,7 @@ class Side {
     if (const auto* route = std::get_if<RouteChange>(mail)) return got.push_back(route->filter);
     got.emplace_back(std::get<ForwardedPublish>(*mail).message->payload());
   }
-  void Pass(ShardId to, PeerEvent event) {
+  void Pass(ShardId to, PassedMail event) {
     EXPECT_EQ(event.epoch, kEpoch);
     for (const Mail& mail : event.mail) {
       passed.push_back(std::to_string(to) + ":" +

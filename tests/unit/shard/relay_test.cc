@@ -95,14 +95,7 @@ class RelayTest : public testing::Test {
   RelayTest() : broker_(Options(), PortsOf()) {
     broker_.SetPeers(&ear_, nullptr);
     EXPECT_TRUE(broker_.Start().ok());
-    for (ShardId shard = 0; shard < 2; ++shard) {
-      PeerEvent up;
-      up.kind = PeerEvent::Kind::kUp;
-      up.node = kEdge;
-      up.shard = 1;
-      up.epoch = 1;
-      broker_.OnPeer(shard, std::move(up));
-    }
+    broker_.OnCluster(LinkUp{.node = kEdge, .shards = 1, .epoch = 1});
   }
 
   static BrokerOptions Options() {
@@ -128,9 +121,7 @@ class RelayTest : public testing::Test {
   }
 
   void Bring(ShardId shard, Mail mail) {
-    PeerEvent event;
-    event.node = kEdge;
-    event.epoch = 1;
+    PassedMail event{.from = {kEdge, 0}, .epoch = 1};
     event.mail.push_back(std::move(mail));
     broker_.OnPeer(shard, std::move(event));
   }
@@ -172,10 +163,7 @@ TEST_F(RelayTest, WhoseOwnerDiesInTheTurnThatRelaysItIsNotLeftWaiting) {
   const auto died = std::make_shared<std::atomic<bool>>(false);
   authenticator_.on_far_login = [this, died] {
     *died = true;
-    PeerEvent down;
-    down.kind = PeerEvent::Kind::kDown;
-    down.node = kEdge;
-    broker_.OnPeer(0, std::move(down));
+    broker_.OnPeer(0, LinkDown{kEdge});
   };
   Bring(0, RowChange{PartitionOf(id, 256), {1, kEdge}, true});
   Open(IdOfShard(0));
