@@ -17,7 +17,7 @@ skein_library(shard_core UNIT core
     partition/copies.cc partition/copy_table.cc partition/handover.cc partition/log_receiver.cc partition/log_sender.cc
     partition/partition_loader.cc partition/payload_exchange.cc
     clients/client_io.cc clients/clients.cc clients/load_shedder.cc clients/relayed_clients.cc clients/relays.cc
-    shard/incident_log.cc shard/incidents.cc inspect/client_scan.cc inspect/client_search.cc
+    shard/incident_log.cc shard/queue_reader.cc shard/incidents.cc inspect/client_scan.cc inspect/client_search.cc
     node/core.cc
   COLD_SOURCES
     topology/connected_users.cc topology/holdings.cc

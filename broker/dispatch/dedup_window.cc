@@ -54,21 +54,20 @@ void DedupWindow::Restore(const session::SessionImage& image) {
   window.first_sequence = image.first_sequence;
   window.last_sequence = image.last_sequence;
   window.loaded = image.queued_messages == 0;
-  if (!window.loaded) Ask(partition, window, window.first_sequence);
+  if (!window.loaded) Ask(window, window.first_sequence);
 }
 
-void DedupWindow::Ask(PartitionId partition, const Window& window, uint64_t from) {
+void DedupWindow::Ask(const Window& window, uint64_t from) {
   session::QueueRead read;
   read.key = window.key;
-  read.token = kPageBit | partition;
   read.from = from;
   read.max_messages = kMaxAPartition;
   read.max_bytes = UINT64_MAX;
-  state_.ports.store->ReadQueue(read);
+  state_.queue_reader.Read(read, [this](session::QueuePage* page) { OnPage(page); });
 }
 
 void DedupWindow::OnPage(session::QueuePage* page) {
-  const auto partition = static_cast<PartitionId>(page->token & ~kPageBit);
+  const PartitionId partition = page->key.partition;
   const auto found = windows_.find(partition);
   if (found == windows_.end() || found->second.loaded || found->second.key != page->key) return;
   Window& window = found->second;
@@ -77,7 +76,7 @@ void DedupWindow::OnPage(session::QueuePage* page) {
     window.ids.Add(JoinDedupId(entry.subscription_ids), kMaxAPartition + kDroppedAtOnce);
   }
   window.loaded = page->end;
-  if (!page->end) Ask(partition, window, page->next);
+  if (!page->end) Ask(window, page->next);
 }
 
 bool DedupWindow::IsLoaded(PartitionId partition) const {

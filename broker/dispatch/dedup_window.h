@@ -31,15 +31,12 @@ class DedupWindow {
  public:
   static constexpr size_t kMaxAPartition = 4'096;
   static constexpr size_t kMaxTransient = 16'384;
-  // Marks the tokens of its reads, so that pages find their way.
-  static constexpr uint64_t kPageBit = uint64_t{1} << 61;
 
   explicit DedupWindow(ShardState* state);
 
   // A session that the store holds is a window of ours. Restore() begins to read it.
   static bool IsWindow(const session::SessionImage& image);
   void Restore(const session::SessionImage& image);
-  void OnPage(session::QueuePage* page);
   // All of it is known: until then nobody may be given a message that came before.
   bool IsLoaded(session::PartitionId partition) const;
 
@@ -72,7 +69,8 @@ class DedupWindow {
   };
 
   Window& Open(session::PartitionId partition);
-  void Ask(session::PartitionId partition, const Window& window, uint64_t from);
+  void Ask(const Window& window, uint64_t from);
+  void OnPage(session::QueuePage* page);
 
   ShardState& state_;
   const mqtt::MessagePtr entry_;  // stands for each message

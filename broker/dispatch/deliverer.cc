@@ -306,10 +306,6 @@ void Deliverer::SendWaiting(const WaitingSend& waiting) {
                       nullptr);
 }
 
-void Deliverer::OnPage(session::QueuePage* page) {
-  if (Session* session = stored_.Take(page)) Pump(*session);
-}
-
 void Deliverer::Resume(Session& session) {
   const session::QueueNotes* const notes = session.notes_if_any();
   if (notes != nullptr && !notes->replays.empty())

@@ -59,9 +59,6 @@ class Deliverer {
   bool any_resumed() const { return !resumed_.empty(); }
   std::vector<SessionRef> TakeResumed() { return std::exchange(resumed_, {}); }
 
-  // Messages that were asked for from the store.
-  void OnPage(session::QueuePage* page);
-
   // Sends QoS 2 messages to durable sessions: a message must not reach a client before it is
   // certain that neither it nor its packet id can be forgotten, or the client would be given it
   // twice.

@@ -96,7 +96,7 @@ void QueueTrimmer::Cut(Session& session, uint64_t keep_bytes, Room bound) {
 }
 
 bool QueueTrimmer::RunSome() {
-  for (size_t left = kJobsATurn; !waiting_.empty() && reads_.size() < kReads; --left) {
+  for (size_t left = kJobsATurn; !waiting_.empty() && reads_ < kReads; --left) {
     if (left == 0) return true;
     Job& job = jobs_.at(waiting_.front());
     waiting_.pop_front();
@@ -133,16 +133,19 @@ void QueueTrimmer::GoOn(Job* job, Session* session) {
 void QueueTrimmer::Read(Job* job, const Session& session, uint64_t from) {
   job->from = from;
   job->unloads = session.stored.unloads;
-  const uint64_t token = kPageBit | ++last_read_;
-  reads_[token] = session.token();
-  state_.ports.store->ReadQueue(
-      {session.key, token, from, kPageMessages, kPageBytes, session.stored.last_lsn});
+  ++reads_;
+  state_.queue_reader.Read(
+      {.key = session.key,
+       .from = from,
+       .max_messages = kPageMessages,
+       .max_bytes = kPageBytes,
+       .after = session.stored.last_lsn},
+      [this, token = session.token()](const QueuePage* page) { OnPage(token, *page); });
 }
 
-void QueueTrimmer::OnPage(const QueuePage& page) {
-  const auto read = reads_.extract(page.token);
-  if (read.empty()) return;
-  Job& job = jobs_.at(read.mapped());
+void QueueTrimmer::OnPage(uint64_t session_token, const QueuePage& page) {
+  --reads_;
+  Job& job = jobs_.at(session_token);
   Session* const session = state_.sessions.Find(job.session);
   // Of a client that has come and gone meanwhile the page may show what it has acknowledged.
   if (session != nullptr && state_.Serves(*session) && session->stored.unloads == job.unloads) {

@@ -20,7 +20,6 @@ namespace skein::shard {
 
 class QueueTrimmer {
  public:
-  static constexpr uint64_t kPageBit = uint64_t{1} << 58;  // in the tokens of its pages
   static constexpr size_t kReads = 16;
   static constexpr uint32_t kPageMessages = 2'048;
   static constexpr uint64_t kPageBytes = uint64_t{1} << 20;
@@ -50,7 +49,6 @@ class QueueTrimmer {
 
   // Begins jobs. True: more can begin at once.
   bool Run() { return !waiting_.empty() && RunSome(); }
-  void OnPage(const session::QueuePage& page);
 
  private:
   struct Job {
@@ -100,14 +98,14 @@ class QueueTrimmer {
   void CutOldest(Job* job, session::Session& session, const session::QueuePage& page);
   void CutNewest(Job* job, session::Session& session, const session::QueuePage& page);
   void ReportExpired(const session::Session& session, const mqtt::Message& message);
+  void OnPage(uint64_t session_token, const session::QueuePage& page);
 
   ShardState& state_;
   StoredQueues& stored_;
   DropReport& report_;
-  absl::node_hash_map<uint64_t, Job> jobs_;        // by the session's token
-  std::deque<uint64_t> waiting_;                   // those that have not begun
-  absl::flat_hash_map<uint64_t, uint64_t> reads_;  // the job of each page that was asked for
-  uint64_t last_read_ = 0;
+  absl::node_hash_map<uint64_t, Job> jobs_;  // by the session's token
+  std::deque<uint64_t> waiting_;             // those that have not begun
+  size_t reads_ = 0;                         // pages that are on their way
   size_t awaited_ = 0;
 };
 

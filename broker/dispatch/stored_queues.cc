@@ -132,7 +132,6 @@ void StoredQueues::Fetch(Session* session) {
     return;
   session::QueueRead request;
   request.key = session->key;
-  request.token = next_read_++;
   request.from = stored.next;
   request.max_messages = state_.limits.queue_page_messages;
   request.max_bytes = state_.limits.queue_page_bytes;
@@ -143,31 +142,28 @@ void StoredQueues::Fetch(Session* session) {
   request.after = durable_page
                       ? std::max(stored.removed_lsn, std::min(state_.durable, stored.last_lsn))
                       : stored.last_lsn;
-  stored.read = request.token;
-  reads_[request.token] = {SessionRef{session->slot(), session->token()}, request.after};
-  state_.ports.store->ReadQueue(request);
+  const SessionRef ref{session->slot(), session->token()};
+  stored.read = state_.queue_reader.Read(
+      request,
+      [this, ref, after = request.after](session::QueuePage* page) { OnPage(ref, after, page); });
 }
 
-Session* StoredQueues::Take(session::QueuePage* page) {
-  const auto found = reads_.find(page->token);
-  if (found == reads_.end()) return nullptr;
-  const Read read = found->second;
-  reads_.erase(found);
-  Session* session = state_.sessions.Find(read.session);
-  if (session == nullptr || session->stored.read != page->token) return nullptr;
+void StoredQueues::OnPage(const SessionRef& ref, session::Lsn after, session::QueuePage* page) {
+  Session* session = state_.sessions.Find(ref);
+  if (session == nullptr || session->stored.read != page->token) return;
   StoredQueue& stored = session->stored;
   stored.read = 0;
   for (session::StoredDelivery& entry : page->entries)
     TakeEntry(session, &entry);
   stored.next = page->next;
-  if (page->end && stored.last_lsn <= read.after) {
+  if (page->end && stored.last_lsn <= after) {
     // What is still counted was an estimate.
     session->UncountStored(stored.bytes);
     stored.messages = stored.sent = 0;
   } else if (stored.messages == 0) {
     stored.messages = 1;  // there is more, whatever the count says
   }
-  return session;
+  on_loaded_(*session);
 }
 
 void StoredQueues::TakeEntry(Session* session, session::StoredDelivery* entry) {

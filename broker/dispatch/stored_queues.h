@@ -7,14 +7,20 @@
 // session.
 #pragma once
 
-#include "absl/container/flat_hash_map.h"
+#include <functional>
+#include <utility>
+
 #include "broker/shard/state.h"
 
 namespace skein::shard {
 
 class StoredQueues {
  public:
-  explicit StoredQueues(ShardState* state) : state_(*state) {}
+  // Called when a page of the session's queue has been put into memory.
+  using OnLoaded = std::function<void(session::Session& session)>;
+
+  StoredQueues(ShardState* state, OnLoaded on_loaded)
+      : state_(*state), on_loaded_(std::move(on_loaded)) {}
 
   // Whether a recorded delivery has to stay in the store only.
   bool MustStore(const session::Session& session) const;
@@ -40,21 +46,14 @@ class StoredQueues {
   // Asks for the next page when memory runs low.
   void Fetch(session::Session* session);
 
-  // Puts a page into memory. Returns the session, to be pumped; null if nobody waits for it now.
-  session::Session* Take(session::QueuePage* page);
-
  private:
-  struct Read {
-    SessionRef session;
-    session::Lsn after = 0;
-  };
-
+  // after: the page shows all records up to this one.
+  void OnPage(const SessionRef& ref, session::Lsn after, session::QueuePage* page);
   void TakeEntry(session::Session* session, session::StoredDelivery* entry);
   void Uncount(session::Session* session, uint64_t cost);
 
   ShardState& state_;
-  uint64_t next_read_ = 1;
-  absl::flat_hash_map<uint64_t, Read> reads_;
+  const OnLoaded on_loaded_;
 };
 
 }  // namespace skein::shard

@@ -335,16 +335,16 @@ void HintQueue::Fetch(Queue* queue) {
   queue->asked_for = queue->last_sequence;
   session::QueueRead read;
   read.key = queue->key;
-  read.token = kPageBit | queue->id;
   read.from = queue->read_from;
   read.max_messages = state_.limits.queue_page_messages;
   read.max_bytes = state_.limits.queue_page_bytes;
   read.after = state_.last_lsn;
-  state_.ports.store->ReadQueue(read);
+  state_.queue_reader.Read(read,
+                           [this, id = queue->id](session::QueuePage* page) { OnPage(id, page); });
 }
 
-void HintQueue::OnPage(session::QueuePage* page) {
-  Queue* const queue = Find(page->token & ~kPageBit);
+void HintQueue::OnPage(uint64_t queue_id, session::QueuePage* page) {
+  Queue* const queue = Find(queue_id);
   if (queue == nullptr) return;
   queue->page_waits = false;
   for (session::StoredDelivery& entry : page->entries) {

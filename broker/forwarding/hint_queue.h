@@ -42,8 +42,6 @@ namespace skein::shard {
 class HintQueue {
  public:
   static constexpr size_t kWindow = 256;
-  // Marks the tokens of its reads, so that pages find their way.
-  static constexpr uint64_t kPageBit = uint64_t{1} << 62;
   // After a refusal a queue rests.
   static constexpr TimeMs kRestMs = 500;
 
@@ -97,7 +95,6 @@ class HintQueue {
   void NoteGroup(const Ticket& ticket, GroupHash group);
   // refused: it was not taken, or nobody knows. It is sent again.
   void OnAnswer(const Ticket& ticket, bool refused);
-  void OnPage(session::QueuePage* page);
 
  private:
   // For which partition and group; then by age, and in which partition it is kept.
@@ -165,6 +162,7 @@ class HintQueue {
   void Count(Queue* queue, int messages, int64_t bytes);
   void NoteSince();
   void Trace(const Queue& queue, const mqtt::Message& message);
+  void OnPage(uint64_t queue_id, session::QueuePage* page);
 
   ShardState& state_;
   session::QueueBudget budget_;  // outlives the queues

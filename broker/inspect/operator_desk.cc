@@ -90,28 +90,23 @@ std::shared_ptr<OperatorDesk::Peek> OperatorDesk::Look(std::string_view client_i
     });
     return peek;
   }
-  *busy = peeks_.size() >= kPeeks;
+  *busy = peeks_ >= kPeeks;
   if (*busy) return nullptr;
   session::QueueRead read;
   read.key = session->key;
-  read.token = kPageBit | ++next_peek_;
   read.from = session->stored.next;
   if (outbound != nullptr && outbound->contents().first_sequence != 0)
     read.from = outbound->contents().first_sequence;
   read.max_messages = static_cast<uint32_t>(limit);
   read.max_bytes = kMostPeekedBytes;
   read.after = state_.last_lsn;
-  peeks_[read.token] = peek;
-  state_.ports.store->ReadQueue(read);
+  ++peeks_;
+  state_.queue_reader.Read(read, [this, peek](session::QueuePage* page) {
+    --peeks_;
+    peek->messages = std::move(page->entries);
+    peek->done = true;
+  });
   return peek;
-}
-
-void OperatorDesk::OnPage(session::QueuePage* page) {
-  const auto found = peeks_.find(page->token);
-  if (found == peeks_.end()) return;
-  found->second->messages = std::move(page->entries);
-  found->second->done = true;
-  peeks_.erase(found);
 }
 
 }  // namespace skein::shard

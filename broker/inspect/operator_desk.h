@@ -11,7 +11,6 @@
 #include <string_view>
 #include <vector>
 
-#include "absl/container/flat_hash_map.h"
 #include "broker/forwarding/dispatcher.h"
 #include "broker/mqtt/message.h"
 #include "broker/protocol/lifecycle.h"
@@ -22,7 +21,6 @@ namespace skein::shard {
 
 class OperatorDesk {
  public:
-  static constexpr uint64_t kPageBit = uint64_t{1} << 59;
   static constexpr size_t kPeeks = 16;
 
   OperatorDesk(ShardState* state, Dispatcher* dispatcher, AckTracker* tracker, Lifecycle* lifecycle,
@@ -62,7 +60,6 @@ class OperatorDesk {
   };
   // Null: there is no such session, or too many look already (*busy).
   std::shared_ptr<Peek> Look(std::string_view client_id, size_t limit, bool* busy);
-  void OnPage(session::QueuePage* page);
 
  private:
   // The bounds of a client's topic.
@@ -76,8 +73,7 @@ class OperatorDesk {
   AckTracker& tracker_;
   Lifecycle& lifecycle_;
   SessionManager& sessions_;
-  uint64_t next_peek_ = 0;
-  absl::flat_hash_map<uint64_t, std::shared_ptr<Peek>> peeks_;
+  size_t peeks_ = 0;  // whose page is on its way
 };
 
 }  // namespace skein::shard

@@ -14,7 +14,7 @@ Core::Core(const ShardOptions& options, const Ports& ports, TimeMs now)
     : state_(options, Complete(ports), now),
       access_(&state_),
       sender_(&state_),
-      stored_(&state_),
+      stored_(&state_, [this](session::Session& session) { deliverer_.Pump(session); }),
       window_(&state_),
       report_(&state_),
       trimmer_(&state_, &stored_, &report_),
@@ -203,7 +203,7 @@ void Core::SetQueueRules(const QueueRules& rules) {
 }
 
 [[gnu::noinline]] void Core::ServeSomeBehind() {
-  TakePages();
+  more_work_ |= state_.queue_reader.Deliver();
   clients_.ServeBehind();
 }
 
@@ -366,38 +366,9 @@ void Core::Commit() {
       state_.durable != before;  // the store does not wake the shard for cancelled records
 }
 
-// Out of line, so that a turn without pages pays nothing for them.
-[[gnu::noinline]] void Core::OnPage(session::QueuePage* page) {
-  if ((page->token & HintQueue::kPageBit) != 0) {
-    hints_.OnPage(page);
-    more_work_ = true;
-  } else if ((page->token & DedupWindow::kPageBit) != 0) {
-    window_.OnPage(page);
-    more_work_ = true;
-  } else if ((page->token & EndedSessions::kPageBit) != 0) {
-    ended_.OnPage(page);
-  } else if ((page->token & GroupBacklogs::kPageBit) != 0) {
-    group_backlogs_.OnPage(page);
-  } else if ((page->token & OperatorDesk::kPageBit) != 0) {
-    desk_.OnPage(page);
-  } else if ((page->token & QueueTrimmer::kPageBit) != 0) {
-    trimmer_.OnPage(*page);
-    more_work_ = true;
-  } else {
-    deliverer_.OnPage(page);
-  }
-}
-
-void Core::TakePages() {
-  state_.ports.store->TakePages(&pages_);
-  for (session::QueuePage& page : pages_)
-    OnPage(&page);
-  pages_.clear();
-}
-
 void Core::OnStore() {
   more_work_ |= loader_.OnStore();
-  TakePages();
+  more_work_ |= state_.queue_reader.Deliver();
   OnDurable();
 }
 

@@ -209,7 +209,6 @@ class Core {
   void ServeSomeBehind();
   // Ends the batch of records; releases the replies whose promise is kept.
   void Commit();
-  void TakePages();
   void LookForRoom();
   void ChangePressure(Pressure pressure);
   // To the other shards of the node, what a peer's shard has told this one only.
@@ -223,7 +222,6 @@ class Core {
   void DeliverOwnMail();
   // Connections that waited for a record, or that a refusal ends.
   void EndClosing();
-  void OnPage(session::QueuePage* page);
 
   // In the order in which they use each other.
   ShardState state_;
@@ -282,7 +280,6 @@ class Core {
   Clients clients_;
   ClientDrain drain_;
   Startup startup_;
-  std::vector<session::QueuePage> pages_;
   uint64_t room_signal_ = 0;  // see NodeQueues::signal()
   bool rules_refuse_ = false;
   bool more_work_ = false;

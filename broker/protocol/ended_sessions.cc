@@ -254,8 +254,12 @@ void EndedSessions::Run() {
 void EndedSessions::ReadPage(uint64_t id, Queue* queue) {
   ++pages_;
   queue->page_since = state_.now;
-  state_.ports.store->ReadQueue(
-      {queue->key, kPageBit | id, queue->next, kPageMessages, kPageBytes, queue->after});
+  state_.queue_reader.Read({.key = queue->key,
+                            .from = queue->next,
+                            .max_messages = kPageMessages,
+                            .max_bytes = kPageBytes,
+                            .after = queue->after},
+                           [this, id](session::QueuePage* page) { OnPage(id, page); });
 }
 
 void EndedSessions::GoOn(uint64_t id, Queue* queue) {
@@ -289,8 +293,7 @@ void EndedSessions::GoOn(uint64_t id, Queue* queue) {
   }
 }
 
-void EndedSessions::OnPage(session::QueuePage* page) {
-  const uint64_t id = page->token & ~kPageBit;
+void EndedSessions::OnPage(uint64_t id, session::QueuePage* page) {
   const auto found = queues_.find(id);
   if (found == queues_.end()) return;
   Queue& queue = found->second;

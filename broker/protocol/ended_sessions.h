@@ -47,8 +47,6 @@ class EndedSessions {
   static constexpr TimeMs kMostRestMs = 128;
   // After so long without progress an offer is not paced: new messages cannot starve a backlog.
   static constexpr TimeMs kPatienceMs = 2'000;
-  // Marks the pages that are for this class.
-  static constexpr uint64_t kPageBit = uint64_t{1} << 60;
 
   // What the queues of one backlog, which come one after the other, have in common.
   struct Pace {
@@ -89,8 +87,6 @@ class EndedSessions {
     alarm_.SetNow();
   }
   bool begun() const { return begun_; }
-
-  void OnPage(session::QueuePage* page);
 
   // Gives what there is to give, and hears what became of it.
   void Run();
@@ -171,6 +167,7 @@ class EndedSessions {
   void Drop(Queue& queue, const Item& item, DropReason reason);
   void FreePage(Queue* queue);
   void Erase(uint64_t id);
+  void OnPage(uint64_t id, session::QueuePage* page);
 
   ShardState& state_;
   Dispatcher& dispatcher_;

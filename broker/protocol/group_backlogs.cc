@@ -17,7 +17,7 @@ void GroupBacklogs::Run() {
   for (const std::string& group : groups)
     Look(group);
   if (state_.now >= look_at_) LookAround();
-  while (!queued_.empty() && reads_.size() < kReads) {
+  while (!queued_.empty() && reads_ < kReads) {
     const std::string group = std::move(queued_.front());
     queued_.pop_front();
     const auto found = moves_.find(group);
@@ -191,7 +191,7 @@ void GroupBacklogs::End(const std::string& group, State next) {
 // --- a page ---
 
 void GroupBacklogs::Read(const std::string& group, Move* move) {
-  if (reads_.size() >= kReads) {
+  if (reads_ >= kReads) {
     move->phase = Move::Phase::kQueued;
     queued_.push_back(group);
     return;
@@ -202,19 +202,21 @@ void GroupBacklogs::Read(const std::string& group, Move* move) {
   move->phase = Move::Phase::kReading;
   move->unloads = session.stored.unloads;
   move->last = holder.last;
-  reads_[move->id] = group;
-  state_.ports.store->ReadQueue({session.key, kPageBit | move->id, holder.from,
-                                 EndedSessions::kPageMessages, EndedSessions::kPageBytes,
-                                 session.stored.last_lsn});
+  ++reads_;
+  state_.queue_reader.Read(
+      {.key = session.key,
+       .from = holder.from,
+       .max_messages = EndedSessions::kPageMessages,
+       .max_bytes = EndedSessions::kPageBytes,
+       .after = session.stored.last_lsn},
+      [this, group, id = move->id](session::QueuePage* page) { OnPage(group, id, page); });
 }
 
-void GroupBacklogs::OnPage(session::QueuePage* page) {
-  const auto read = reads_.extract(page->token & ~kPageBit);
-  if (read.empty()) return;
+void GroupBacklogs::OnPage(const std::string& group, uint64_t move_id, session::QueuePage* page) {
+  --reads_;
   alarm_.SetNow();
-  const std::string& group = read.mapped();
   const auto found = moves_.find(group);
-  if (found == moves_.end() || found->second.id != read.key()) return;
+  if (found == moves_.end() || found->second.id != move_id) return;
   Move& move = found->second;
   move.phase = Move::Phase::kReady;
   holders_.Touch(group);

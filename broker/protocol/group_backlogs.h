@@ -29,7 +29,6 @@ namespace skein::shard {
 
 class GroupBacklogs {
  public:
-  static constexpr uint64_t kPageBit = uint64_t{1} << 57;  // in the tokens of its pages
   static constexpr size_t kReads = 16;
   static constexpr TimeMs kLookMs = 50;
   static constexpr size_t kGroupsATurn = 1'000;
@@ -52,7 +51,6 @@ class GroupBacklogs {
         alarm_(*alarm) {}
 
   void Run();
-  void OnPage(session::QueuePage* page);
 
  private:
   using Holder = GroupHolders::Holder;
@@ -91,6 +89,7 @@ class GroupBacklogs {
   void TakePage(const std::string& group, Move* move, session::QueuePage* page);
   void End(const std::string& group, State next);
   void Announce();
+  void OnPage(const std::string& group, uint64_t move_id, session::QueuePage* page);
 
   ShardState& state_;
   GroupHolders& holders_;
@@ -100,10 +99,10 @@ class GroupBacklogs {
   RouteReplica& routes_;
   EndedSessions& ended_;
   Alarm& alarm_;
-  std::map<std::string, Move> moves_;      // by group
-  std::map<uint64_t, std::string> reads_;  // their groups, by Move::id
-  std::deque<std::string> queued_;         // groups whose move waits for one of the kReads
-  std::set<std::string> ending_;           // groups whose move waits until its pause is known
+  std::map<std::string, Move> moves_;  // by group
+  size_t reads_ = 0;                   // pages that are on their way
+  std::deque<std::string> queued_;     // groups whose move waits for one of the kReads
+  std::set<std::string> ending_;       // groups whose move waits until its pause is known
   uint64_t last_id_ = 0;
   TimeMs look_at_ = 0;
   std::string looked_up_to_;  // empty: no round through the groups is under way

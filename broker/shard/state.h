@@ -40,6 +40,7 @@
 #include "broker/shard/incident_log.h"
 #include "broker/shard/memory_watch.h"
 #include "broker/shard/queue_budgets.h"
+#include "broker/shard/queue_reader.h"
 #include "broker/shard/tables.h"
 #include "broker/shard/waiting_bytes.h"
 #include "broker/topology/cluster_map.h"
@@ -166,6 +167,7 @@ struct ShardState {
         client_log(p.log),
         departed(PartOf(LastSeenBytes(o.limits))),
         budgets(o, p.queues, p.wake),
+        queue_reader(p.store),
         waiting_bytes(o.limits.max_waiting_bytes),
         commit_delay(o.limits.ack_wait_ms),
         sessions(cluster.self().index()),
@@ -328,6 +330,7 @@ struct ShardState {
 
   QueueBudgets budgets;    // outlives the sessions
   QueueRules queue_rules;  // the same; changed by SessionManager::SetQueueRules()
+  QueueReader queue_reader;
   WaitingBytes waiting_bytes;
   CommitDelay commit_delay;
   uint64_t forwarded_bytes = 0;  // of payloads that other shards and nodes have not answered for
