@@ -13,7 +13,7 @@ skein_library(shard_core UNIT core
     protocol/client_registry.cc protocol/connect_handler.cc protocol/ended_sessions.cc protocol/group_backlogs.cc protocol/insured_wills.cc
     protocol/lifecycle.cc protocol/packet_handler.cc protocol/packet_reader.cc protocol/promises.cc protocol/publish_handler.cc
     protocol/queue_keeper.cc protocol/rate_limiter.cc protocol/retained_replay.cc protocol/session_manager.cc protocol/subscribe_handler.cc
-    protocol/timers.cc protocol/wills.cc
+    protocol/forced_closes.cc protocol/timers.cc protocol/wills.cc
     partition/copies.cc partition/copy_table.cc partition/handover.cc partition/log_receiver.cc partition/log_sender.cc
     partition/partition_loader.cc partition/payload_exchange.cc
     clients/client_io.cc clients/clients.cc clients/load_shedder.cc clients/relayed_clients.cc clients/relays.cc

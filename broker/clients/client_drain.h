@@ -11,11 +11,12 @@
 
 #include "broker/clients/relays.h"
 #include "broker/protocol/lifecycle.h"
+#include "broker/shard/module.h"
 #include "broker/shard/state.h"
 
 namespace skein::shard {
 
-class ClientDrain {
+class ClientDrain final : public Module {
  public:
   // The longest wait for connections that follow their sessions, when all others have had their
   // turn.
@@ -28,13 +29,16 @@ class ClientDrain {
   // May be repeated, for a client that was between two shards.
   void BeginPaced();
 
-  // When Run() is due.
-  TimeMs next_at() const { return next_at_; }
-  void Run();
+  TimeMs NextWake() const override { return next_at_; }
+  bool OnTurn() override {
+    if (next_at_ <= state_.now) Run();
+    return false;
+  }
 
  private:
   enum class Phase : uint8_t { kNo, kUnderWay, kSettling, kDone };
 
+  void Run();
   // True: every client has had its turn.
   bool SendSomeAway();
   // False: it is none to be sent away.

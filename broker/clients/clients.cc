@@ -19,7 +19,7 @@ void Clients::OnRelayMail(ShardAddress from, Mail* mail) {
   relays_.OnMail(from, *mail);
 }
 
-void Clients::OnPeerDown(NodeNumber peer) {
+void Clients::EndRelays(NodeNumber peer) {
   relays_.EndOf(peer);
   relayed_.EndOf(peer);
 }

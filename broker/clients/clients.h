@@ -16,10 +16,11 @@
 #include "broker/clients/load_shedder.h"
 #include "broker/clients/relayed_clients.h"
 #include "broker/clients/relays.h"
+#include "broker/shard/module.h"
 
 namespace skein::shard {
 
-class Clients {
+class Clients final : public Module {
  public:
   static constexpr size_t kRecheckSlice = 500;
 
@@ -47,14 +48,15 @@ class Clients {
   }
   // RelayOpen, RelayData, RelayCredit or RelayEnd.
   void OnRelayMail(ShardAddress from, Mail* mail);
-  void OnPeerDown(NodeNumber peer);
+  // Ends the connections that are relayed to or from the peer.
+  void EndRelays(NodeNumber peer);
   // See Outputs::behind.
   void ServeBehind();
 
   // After a reload: closes the connections whose certificates are revoked, over the next turns.
   void RecheckCertificates() { recheck_next_ = 0; }
   // True: the next turn has more to check.
-  bool Run() { return recheck_next_ != kAllChecked && RecheckSome(); }
+  bool OnTurn() override { return recheck_next_ != kAllChecked && RecheckSome(); }
 
   // --- what leaves
   // Carries out Outputs::moves.

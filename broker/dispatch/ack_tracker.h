@@ -18,6 +18,7 @@
 #include "absl/container/inlined_vector.h"
 #include "broker/base/ticket_table.h"
 #include "broker/dispatch/hold_queue.h"
+#include "broker/shard/module.h"
 #include "broker/shard/state.h"
 
 namespace skein::shard {
@@ -28,7 +29,7 @@ struct Asker {
   uint64_t token = 0;  // 0: nobody
 };
 
-class AckTracker {
+class AckTracker final : public Module {
  public:
   // What one shard was sent, until it answers.
   struct Part {
@@ -92,8 +93,9 @@ class AckTracker {
 
   // Tells the asker, once the record is durable.
   void Answer(const Asker& asker, session::Lsn lsn, bool refused, PartitionSet unserved = {});
-  void OnDurable(session::Lsn durable) {
+  bool OnDurable(session::Lsn durable) override {
     if (!waiting_.empty()) TellWaiting(durable);
+    return false;
   }
   // What a shard says of its part. What it did not serve is held.
   void OnDone(ShardAddress from, PublishDone done);
@@ -107,7 +109,7 @@ class AckTracker {
 
   size_t size() const { return publications_.size(); }
   // What the shard counts for each partition is what the publications say. Looks at all of them.
-  void CheckInvariants() const;
+  void CheckInvariants() const override;
 
  private:
   struct Waiting {

@@ -116,7 +116,7 @@ void DedupWindow::Remember(uint64_t id, PartitionId partition) {
                                                    kDroppedAtOnce * entry_->cost()});
 }
 
-void DedupWindow::Forget(PartitionId partition) {
+void DedupWindow::OnPartitionLeft(PartitionId partition) {
   windows_.erase(partition);
 }
 

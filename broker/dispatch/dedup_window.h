@@ -18,6 +18,7 @@
 
 #include "absl/container/flat_hash_map.h"
 #include "absl/container/flat_hash_set.h"
+#include "broker/shard/module.h"
 #include "broker/shard/state.h"
 
 namespace skein::shard {
@@ -27,7 +28,7 @@ uint64_t GroupDedupId(uint64_t id, std::string_view group);
 // Tells a refused message from another one with its packet id, see session::Inbound::Refuse().
 uint64_t ContentHash(std::string_view topic, std::string_view payload);
 
-class DedupWindow {
+class DedupWindow final : public Module {
  public:
   static constexpr size_t kMaxAPartition = 4'096;
   static constexpr size_t kMaxTransient = 16'384;
@@ -49,8 +50,7 @@ class DedupWindow {
   void Remember(uint64_t id, session::PartitionId partition);
   void RememberTransient(uint64_t id) { transient_.Add(id, kMaxTransient); }
 
-  // The partition is not here any more.
-  void Forget(session::PartitionId partition);
+  void OnPartitionLeft(session::PartitionId partition) override;
 
  private:
   // The last ones, in order.

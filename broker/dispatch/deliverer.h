@@ -21,11 +21,12 @@
 #include "broker/dispatch/sender.h"
 #include "broker/dispatch/stored_queues.h"
 #include "broker/shard/access.h"
+#include "broker/shard/module.h"
 #include "broker/shard/state.h"
 
 namespace skein::shard {
 
-class Deliverer {
+class Deliverer final : public Module {
  public:
   // Takes a message that the session may not have any more, for the other members of its shared
   // group. It gives nothing to anybody during the call. False: there are none.
@@ -62,8 +63,9 @@ class Deliverer {
   // Sends QoS 2 messages to durable sessions: a message must not reach a client before it is
   // certain that neither it nor its packet id can be forgotten, or the client would be given it
   // twice.
-  void OnDurable(session::Lsn durable) {
+  bool OnDurable(session::Lsn durable) override {
     if (!waiting_sends_.empty()) SendAllWaiting(durable);
+    return false;
   }
 
   // Those whom the publication was given to are remembered by its id.

@@ -21,11 +21,12 @@
 #include "broker/dispatch/group_holders.h"
 #include "broker/dispatch/publication.h"
 #include "broker/dispatch/share_picker.h"
+#include "broker/shard/module.h"
 #include "broker/shard/state.h"
 
 namespace skein::shard {
 
-class Fanout {
+class Fanout final : public Module {
  public:
   static constexpr size_t kMaxJobs = 1024;
   // A message with so many bytes of properties has smaller slices, which wait for the disk.
@@ -54,8 +55,9 @@ class Fanout {
   }
 
   // One slice of the waiting fan-outs.
-  void RunJobs() {
+  bool OnTurn() override {
     if (!jobs_.empty()) RunSomeJobs();
+    return false;
   }
   bool can_run() const { return !jobs_.empty() && !AwaitsDisk(); }
   bool congested() const { return jobs_.size() >= kMaxJobs; }

@@ -14,11 +14,12 @@
 #include "absl/container/node_hash_map.h"
 #include "broker/dispatch/drop_report.h"
 #include "broker/dispatch/stored_queues.h"
+#include "broker/shard/module.h"
 #include "broker/shard/state.h"
 
 namespace skein::shard {
 
-class QueueTrimmer {
+class QueueTrimmer final : public Module {
  public:
   static constexpr size_t kReads = 16;
   static constexpr uint32_t kPageMessages = 2'048;
@@ -48,7 +49,7 @@ class QueueTrimmer {
   size_t awaited() const { return awaited_; }
 
   // Begins jobs. True: more can begin at once.
-  bool Run() { return !waiting_.empty() && RunSome(); }
+  bool OnTurn() override { return !waiting_.empty() && RunSome(); }
 
  private:
   struct Job {

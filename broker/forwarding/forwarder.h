@@ -21,11 +21,12 @@
 #include "broker/forwarding/hint_queue.h"
 #include "broker/forwarding/paused_groups.h"
 #include "broker/forwarding/retained_feed.h"
+#include "broker/shard/module.h"
 #include "broker/shard/state.h"
 
 namespace skein::shard {
 
-class Forwarder {
+class Forwarder final : public Module {
  public:
   Forwarder(ShardState* state, Fanout* fanout, AckTracker* tracker, HoldQueue* hold,
             HintQueue* hints, DedupWindow* window, SharePicker* picker, RetainedFeed* feed,
@@ -110,10 +111,10 @@ class Forwarder {
   // A publish that another shard matched to this one.
   void OnForwarded(ShardAddress from, ForwardedPublish mail);
   // Nobody knows whether what its shards have not answered is safe.
-  void OnPeerDown(NodeNumber peer);
+  void OnPeerDown(NodeNumber peer) override;
   // Sends what was held and can go, and puts on the disk what has waited for too long; then what is
   // on the disk and can go. True: more can go at once.
-  bool Run() {
+  bool OnTurn() override {
     return (!hold_.empty() || !hints_.empty() || !state_.cluster.routes_missing().empty()) &&
            RunWaiting();
   }

@@ -11,19 +11,21 @@
 
 #include "broker/dispatch/drop_report.h"
 #include "broker/forwarding/route_replica.h"
+#include "broker/shard/module.h"
 #include "broker/shard/state.h"
 
 namespace skein::shard {
 
-class FullQueues {
+class FullQueues final : public Module {
  public:
   static constexpr size_t kSlice = 2'000;
 
   FullQueues(ShardState* state, RouteReplica* routes, DropReport* report)
       : state_(*state), routes_(*routes), report_(*report) {}
 
-  // True: there is more to do.
-  bool Run() { return (state_.tight || busy_ || !state_.out.reviews.empty()) && RunSome(); }
+  bool OnTurn() override {
+    return (state_.tight || busy_ || !state_.out.reviews.empty()) && RunSome();
+  }
   // Other rules hold.
   void ReviewAll() {
     next_ = 0;

@@ -17,6 +17,7 @@
 #include "broker/dispatch/offer_taker.h"
 #include "broker/dispatch/share_picker.h"
 #include "broker/forwarding/dispatcher.h"
+#include "broker/shard/module.h"
 #include "broker/shard/state.h"
 
 namespace skein::shard {
@@ -28,7 +29,7 @@ struct FirstMembers {
   TimeMs since = 0;
 };
 
-class GroupOffers {
+class GroupOffers final : public Module {
  public:
   // A QoS 2 message that may have been taken waits so long for members that cannot be asked.
   static constexpr TimeMs kDoubtMs = 10'000;
@@ -63,7 +64,7 @@ class GroupOffers {
 
   void Give(std::string group, std::vector<GroupOffer::Entry> entries, Terms terms, Done done);
   void On(ShardAddress from, const GroupAnswer& answer);
-  void OnPeerDown(NodeNumber peer);
+  void OnPeerDown(NodeNumber peer) override;
 
  private:
   enum class Stage : uint8_t { kAsk, kFirstMembers, kConnected, kIdle, kAnybody, kOver };

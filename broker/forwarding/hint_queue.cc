@@ -82,13 +82,13 @@ PartitionId HintQueue::Home() const {
   return kNoPartition;
 }
 
-bool HintQueue::IsHome(PartitionId partition) const {
+bool HintQueue::KeepsPartition(PartitionId partition) {
   return std::any_of(queues_.begin(), queues_.end(), [partition](const auto& each) {
     return each.second->key.partition == partition;
   });
 }
 
-void HintQueue::Forget(PartitionId home) {
+void HintQueue::OnPartitionLeft(PartitionId home) {
   std::vector<Queue*> gone;
   for (const auto& [key, queue] : queues_) {
     if (queue->key.partition == home) gone.push_back(queue.get());

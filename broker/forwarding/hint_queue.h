@@ -35,11 +35,12 @@
 #include "absl/container/flat_hash_map.h"
 #include "broker/forwarding/hint_target.h"
 #include "broker/session/queue_payloads.h"
+#include "broker/shard/module.h"
 #include "broker/shard/state.h"
 
 namespace skein::shard {
 
-class HintQueue {
+class HintQueue final : public Module {
  public:
   static constexpr size_t kWindow = 256;
   // After a refusal a queue rests.
@@ -72,9 +73,9 @@ class HintQueue {
   // This shard serves a partition that queues can be kept in.
   bool CanKeep() const { return Home() != kNoPartition; }
   // Messages are kept in that partition.
-  bool IsHome(session::PartitionId partition) const;
+  bool KeepsPartition(session::PartitionId partition) override;
   // The partition has another owner, and what is kept there goes along.
-  void Forget(session::PartitionId home);
+  void OnPartitionLeft(session::PartitionId home) override;
   // For the partition's sessions that match, or for one member of a group. Returns the record that
   // has to be durable.
   session::Lsn Put(session::PartitionId partition, std::string_view group,

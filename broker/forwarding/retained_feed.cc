@@ -12,8 +12,8 @@
 
 namespace skein::shard {
 
-void RetainedFeed::Start(NodeNumber peer) {
-  Stop(peer);
+void RetainedFeed::OnPeerUp(NodeNumber peer) {
+  OnPeerDown(peer);
   if (state_.options.id != 0) return;
   if (comparisons_.size() <= peer) comparisons_.resize(peer + size_t{1});
   comparisons_[peer] = std::make_unique<Comparison>();
@@ -21,7 +21,7 @@ void RetainedFeed::Start(NodeNumber peer) {
   TellDigest(peer);
 }
 
-void RetainedFeed::Stop(NodeNumber peer) {
+void RetainedFeed::OnPeerDown(NodeNumber peer) {
   std::erase_if(snapshots_, [peer](const Snapshot& each) { return each.peer == peer; });
   if (peer < comparisons_.size()) comparisons_[peer].reset();
   links_changed_at_ = state_.now;
@@ -111,7 +111,7 @@ void RetainedFeed::Send(NodeNumber peer, const RetainedBuckets& buckets, bool re
   snapshots_.push_back(std::move(snapshot));
 }
 
-bool RetainedFeed::Run() {
+bool RetainedFeed::OnTurn() {
   if (state_.now >= tell_at_) TellDigests();
   if (snapshots_.empty()) return false;
   bool more = false;

@@ -20,11 +20,12 @@
 #include <memory>
 #include <vector>
 
+#include "broker/shard/module.h"
 #include "broker/shard/state.h"
 
 namespace skein::shard {
 
-class RetainedFeed {
+class RetainedFeed final : public Module {
  public:
   static constexpr size_t kSlice = 64;
   static constexpr size_t kWaiting = 512;
@@ -43,13 +44,12 @@ class RetainedFeed {
   // What was published at another node and is retained there as written at that time. Returns the
   // number of the record that has to be durable.
   session::Lsn Retain(const mqtt::Message& message, TimeMs retained_at);
-  // A peer came up, or went.
-  void Start(NodeNumber peer);
-  void Stop(NodeNumber peer);
+  void OnPeerUp(NodeNumber peer) override;
+  void OnPeerDown(NodeNumber peer) override;
 
   // One slice for each peer, and digests when it is time. True if there is more that need not wait.
-  bool Run();
-  TimeMs next_at() const { return tell_at_; }
+  bool OnTurn() override;
+  TimeMs NextWake() const override { return tell_at_; }
 
   // What a peer says.
   void OnChange(const RetainedChange& change);

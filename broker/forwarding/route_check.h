@@ -13,11 +13,12 @@
 
 #include "absl/container/flat_hash_map.h"
 #include "broker/forwarding/route_replica.h"
+#include "broker/shard/module.h"
 #include "broker/shard/state.h"
 
 namespace skein::shard {
 
-class RouteCheck {
+class RouteCheck final : public Module {
  public:
   // Between two repairs of a shard's routes; also when nothing has come of the first.
   // The peer's SUBACKs wait for a repair that is put off, so this is well below their 10 s.
@@ -30,16 +31,21 @@ class RouteCheck {
       : state_(*state), replica_(*replica), tell_at_(NextTelling()) {}
 
   // Sends digests, and asks again, when it is time for it.
-  void Tick();
-  TimeMs next_at() const { return std::min({tell_at_, settled_at_, ask_at_}); }
+  bool OnTurn() override {
+    if (state_.cluster.has_others()) Tick();
+    return false;
+  }
+  TimeMs NextWake() const override { return std::min({tell_at_, settled_at_, ask_at_}); }
 
   void OnDigest(ShardAddress from, const RouteDigest& digest);
   // A change of the shard's routes with this number is about to be applied.
   void OnSequence(ShardAddress from, uint64_t sequence);
-  // Its link is new, or gone.
-  void Forget(NodeNumber peer);
+  void OnPeerUp(NodeNumber peer) override { Forget(peer); }
+  void OnPeerDown(NodeNumber peer) override { Forget(peer); }
 
  private:
+  void Tick();
+  void Forget(NodeNumber peer);
   TimeMs NextTelling() const {
     const bool checks = state_.cluster.clustered() && state_.options.digest_interval_ms > 0;
     return checks ? state_.now + state_.options.digest_interval_ms : kNever;

@@ -21,11 +21,12 @@
 #include "broker/dispatch/group_holders.h"
 #include "broker/forwarding/route_counts.h"
 #include "broker/routing/fullness.h"
+#include "broker/shard/module.h"
 #include "broker/shard/state.h"
 
 namespace skein::shard {
 
-class RouteReplica {
+class RouteReplica final : public Module {
  public:
   RouteReplica(ShardState* state, GroupHolders* holders) : state_(*state), holders_(*holders) {}
 
@@ -54,8 +55,9 @@ class RouteReplica {
   void TellAll(ShardAddress to);
   // Some peer was linked since the start, and may have told routes.
   bool had_partners() const { return had_partners_; }
+  void OnPeerUp(NodeNumber peer) override { TellAll(state_.cluster.PartnerAt(peer)); }
   // The peer is gone, and with it its transient sessions.
-  void OnPeerDown(NodeNumber peer);
+  void OnPeerDown(NodeNumber peer) override;
 
   void On(ShardAddress from, const RouteReset& reset);
   void On(ShardAddress from, RouteChange* change);

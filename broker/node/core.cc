@@ -8,7 +8,31 @@
 
 namespace skein::shard {
 
-using mqtt::ReasonCode;
+// The shard's modules (broker/shard/module.h). Each event reaches them in this order.
+template <class Self, class Visit>
+[[gnu::always_inline]] inline void Core::ForEachModule(Self* core, Visit visit) {
+  const auto each = [&](auto&... modules) __attribute__((always_inline)) {
+    (visit(modules), ...);
+  };
+  // A peer that comes up hears of the routes before any other mail.
+  each(core->routes_);
+  // Work that is already under way.
+  each(core->timers_, core->fanout_, core->replay_, core->feed_);
+  // Partitions arrive and leave before the modules run that have waited for them.
+  each(core->copies_, core->handover_, core->window_, core->hints_, core->ended_);
+  // These publish. After a restart, stored wills go out before presence and sessions act.
+  each(core->publish_handler_, core->wills_, core->presence_, core->sessions_, core->groups_);
+  // Messages go on to other shards and nodes.
+  each(core->forwarder_, core->offers_, core->check_);
+  // The way back: these find out what is complete, and Promises then releases the replies.
+  each(core->tracker_, core->deliverer_, core->claims_, core->registry_, core->catalog_,
+       core->promises_);
+  // Connections end before waiting clients are admitted and paused clients are read again.
+  each(core->closes_, core->own_mail_, core->admission_, core->reader_);
+  // Queues are measured after this turn's deliveries.
+  each(core->keeper_, core->trimmer_, core->full_queues_);
+  each(core->clients_, core->drain_);
+}
 
 Core::Core(const ShardOptions& options, const Ports& ports, TimeMs now)
     : state_(options, Complete(ports), now),
@@ -56,7 +80,8 @@ Core::Core(const ShardOptions& options, const Ports& ports, TimeMs now)
                ended_.WeighUnstored(memory);
                clients_.relays().Weigh(memory);
              }),
-      keeper_(&state_, &trimmer_, &ended_, &report_, &lifecycle_, &scale_),
+      keeper_(&state_, &trimmer_, &ended_, &report_, &lifecycle_, &scale_,
+              [this] { return !loader_.idle(); }),
       admission_(&state_, &lifecycle_, &backlogs_, &claims_, &registry_),
       replay_(&state_, &deliverer_),
       rates_(&state_),
@@ -73,16 +98,22 @@ Core::Core(const ShardOptions& options, const Ports& ports, TimeMs now)
       loader_(&state_, &hints_, &window_, &ended_, &wills_, &presence_, &sessions_, &lifecycle_,
               &entries_),
       resumption_(&state_, &lifecycle_, &sessions_),
-      handover_(&state_, &fanout_, &lifecycle_, &sessions_, &routes_, &window_, &hints_, &ended_,
-                &wills_, &presence_, &registry_, &copies_, &loader_, &resumption_),
+      handover_(&state_, &fanout_, &lifecycle_, &sessions_, &routes_, &registry_, &copies_,
+                &loader_, &resumption_, &modules_),
       desk_(&state_, &dispatcher_, &tracker_, &lifecycle_, &sessions_),
       check_(&state_, &routes_),
       catalog_(&state_),
-      cluster_events_(&state_, &routes_, &check_, &feed_, &forwarder_, &offers_, &registry_,
-                      &copies_, &handover_, &lifecycle_, &catalog_),
+      cluster_events_(&state_, &routes_, &forwarder_, &copies_, &handover_, &lifecycle_, &catalog_,
+                      &modules_),
       clients_(&state_, &reader_, &lifecycle_, &deliverer_, &backlogs_),
       drain_(&state_, &lifecycle_, &clients_.relays()),
-      startup_(&state_) {}
+      closes_(&state_, &access_, &promises_, &lifecycle_, &report_),
+      groups_(&state_.now, &groups_alarm_, &group_backlogs_, &ended_, &dispatcher_),
+      own_mail_(&state_.out.own,
+                [this](Mail&& mail) { HandleMail(state_.cluster.self(), std::move(mail)); }),
+      startup_(&state_) {
+  ForEachModule(this, [this](Module& module) { modules_.push_back(&module); });
+}
 
 Ports Core::Complete(Ports ports) {
   ports.peer = [this](const Connection& connection) { return clients_.io().PeerOf(connection); };
@@ -121,15 +152,9 @@ void Core::Start() {
 }
 
 void Core::FinishRecovery() {
-  forwarder_.Begin();
-  ended_.Begin();
-  wills_.Begin();
-  wills_.Run();
-  presence_.Begin();
-  sessions_.BeginRestored();
-  handover_.Begin();
-  registry_.Begin();
-  catalog_.Begin();
+  forwarder_.Begin();  // first, because the modules may publish
+  for (Module* const module : modules_)
+    module->OnRecovered();
 }
 
 void Core::BeginStop() {
@@ -141,7 +166,7 @@ void Core::BeginStop() {
 void Core::OnClusterEvent(const ClusterEvent& event) {
   std::visit(Overloaded{
                  [&](const LinkDown& down) {
-                   clients_.OnPeerDown(down.node);
+                   clients_.EndRelays(down.node);
                    cluster_events_.On(down);
                  },
                  [](const LinkProbe&) {},  // the links send the padding
@@ -275,44 +300,16 @@ void Core::OnAuthDecision(ConnectionSlot slot, uint32_t generation,
 }
 
 void Core::Tick() {
-  more_work_ = timers_.Run();
-  fanout_.RunJobs();
-  replay_.BeginTurn();
-  more_work_ |= replay_.Run();
-  more_work_ |= feed_.Run();
-  copies_.Run();
-  if (!handover_.idle()) handover_.Run();
-  wills_.Run();
-  presence_.Run();
-  if (groups_alarm_.at() <= state_.now) RunGroups();
-  more_work_ |= forwarder_.Run();
-  if (state_.cluster.has_others()) check_.Tick();
-  more_work_ |= access_.Recheck();
-  CloseUnwelcome();
-  if (!state_.out.overflowed.empty()) CloseOverflowed();
-  if (!state_.out.own.empty()) DeliverOwnMail();
-  admission_.Run();
-  reader_.ResumePaused();
-  more_work_ |= keeper_.Run(!loader_.idle());
-  more_work_ |= trimmer_.Run();
-  more_work_ |= full_queues_.Run();
-  more_work_ |= clients_.Run();
-  if (drain_.next_at() <= state_.now) drain_.Run();
+  more_work_ = false;
+  ForEachModule(this, [this](auto& module) { more_work_ |= module.OnTurn(); });
   if (!serving()) RunStartup();
 }
 
-[[gnu::noinline]] void Core::RunGroups() {
-  groups_alarm_.Clear();
-  group_backlogs_.Run();
-  ended_.Run();
-  dispatcher_.ResumeGroups();
-}
-
-void Core::DeliverOwnMail() {
-  while (!state_.out.own.empty()) {
-    for (Mail& mail : std::exchange(state_.out.own, {}))
-      HandleMail(state_.cluster.self(), std::move(mail));
-  }
+TimeMs Core::NextWake() const {
+  TimeMs at = std::min({state_.wheel.NextWake(state_.now), state_.commit_delay.next_at(),
+                        serving() ? kNever : state_.now + Startup::kLookMs});
+  ForEachModule(this, [&at](const auto& module) { at = std::min(at, module.NextWake()); });
+  return at;
 }
 
 void Core::PublishOwn(const OwnMessage& own) {
@@ -322,23 +319,6 @@ void Core::PublishOwn(const OwnMessage& own) {
   Dispatcher::Options options;
   options.node_only = !own.everywhere;
   dispatcher_.Publish(own.message, nullptr, options);
-}
-
-void Core::CloseUnwelcome() {
-  for (const Access::Unwelcome& each : access_.TakeUnwelcome()) {
-    Connection* connection = state_.connections.Find(each.client.slot, each.client.generation);
-    if (connection != nullptr) lifecycle_.Close(*connection, each.reason, each.why);
-  }
-}
-
-[[gnu::noinline]] void Core::CloseOverflowed() {
-  for (const SlotAndGeneration& each : std::exchange(state_.out.overflowed, {})) {
-    Connection* const connection = state_.connections.Find(each.slot, each.generation);
-    if (connection == nullptr || !connection->open()) continue;
-    report_.Overflowed(state_.sessions[connection->session]);
-    lifecycle_.Close(*connection, ReasonCode::kQuotaExceeded,
-                     "limits.max_session_memory: too many messages wait for this client");
-  }
 }
 
 // Writing may free room for queued messages, which make connections dirty again. These are written
@@ -375,44 +355,9 @@ void Core::OnStore() {
 void Core::OnDurable() {
   const session::Lsn durable = state_.durable = copies_.OnStore();
   const session::Lsn last = state_.last_lsn;
-  publish_handler_.OnDurable(durable);
-  wills_.OnDurable();
-  tracker_.OnDurable(durable);
-  deliverer_.OnDurable(durable);
-  if (state_.cluster.clustered()) {
-    claims_.Run();
-    more_work_ |= registry_.Run();
-  }
-  if (catalog_.due()) [[unlikely]]
-    more_work_ |= catalog_.Run();
-  promises_.ReleaseWaiting();
-  if (!state_.closing.empty() || promises_.any_refused()) EndClosing();
+  ForEachModule(this, [&](auto& module) { more_work_ |= module.OnDurable(durable); });
   if (!replay_.idle()) more_work_ |= replay_.Run();  // those that waited for their SUBACK
   more_work_ |= reader_.CanResume() || state_.last_lsn != last || copies_.any_whole();
-}
-
-void Core::EndClosing() {
-  std::erase_if(state_.closing, [this](const SlotAndGeneration& closing) {
-    Connection* connection = state_.connections.Find(closing.slot, closing.generation);
-    if (connection == nullptr) return true;
-    if (connection->linger_until > state_.durable) return false;
-    state_.MarkDirty(*connection);
-    return true;
-  });
-  for (const SlotAndGeneration& refused : promises_.TakeRefused()) {
-    Connection* connection = state_.connections.Find(refused.slot, refused.generation);
-    if (connection == nullptr) continue;
-    if (connection->half_delivered) {
-      lifecycle_.Close(
-          *connection, ReasonCode::kUseAnotherServer,
-          "this node is cut off, and cannot tell whether a message has reached everybody");
-      continue;
-    }
-    lifecycle_.Close(*connection, ReasonCode::kQuotaExceeded,
-                     connection->v5()
-                         ? "a message was refused, and a bridge has to repeat it in order"
-                         : "a message was refused, and MQTT 3.x has no reason code for it");
-  }
 }
 
 }  // namespace skein::shard

@@ -35,6 +35,7 @@
 #include "broker/forwarding/route_check.h"
 #include "broker/forwarding/route_replica.h"
 #include "broker/inspect/operator_desk.h"
+#include "broker/node/own_mail.h"
 #include "broker/node/startup.h"
 #include "broker/partition/catalog_keeper.h"
 #include "broker/partition/cluster_events.h"
@@ -44,7 +45,9 @@
 #include "broker/protocol/backlogs.h"
 #include "broker/protocol/connect_handler.h"
 #include "broker/protocol/ended_sessions.h"
+#include "broker/protocol/forced_closes.h"
 #include "broker/protocol/group_backlogs.h"
+#include "broker/protocol/group_turns.h"
 #include "broker/protocol/lifecycle.h"
 #include "broker/protocol/packet_handler.h"
 #include "broker/protocol/packet_reader.h"
@@ -91,8 +94,8 @@ class Core {
   // Between turns. It takes time in proportion to what is under way, so a shard calls it once a
   // beat. The simulator calls it after each turn.
   void CheckInvariants() const {
-    tracker_.CheckInvariants();
-    if (!copies_.deposed()) copies_.table().CheckInvariants();
+    for (const Module* const module : modules_)
+      module->CheckInvariants();
   }
 
   void BeginTick(TimeMs now) { BeginTurn(now * 1'000); }
@@ -139,7 +142,7 @@ class Core {
   void OnClusterEvent(const ClusterEvent& event);
   void OnAuthDecision(ConnectionSlot slot, uint32_t generation, const auth::Decision& decision);
 
-  // Timers, waiting fan-outs, retained replays, paused readers.
+  // Gives each module its turn.
   void Tick();
 
   // Once a second.
@@ -182,15 +185,14 @@ class Core {
     AskForOrigins(std::move(filters), &state_);
   }
 
-  TimeMs NextWake() const {
-    return std::min({state_.wheel.NextWake(state_.now), reader_.next_ready(), check_.next_at(),
-                     feed_.next_at(), copies_.next_at(), admission_.next_at(), keeper_.next_at(),
-                     groups_alarm_.at(), catalog_.next_at(), state_.commit_delay.next_at(),
-                     drain_.next_at(), serving() ? kNever : state_.now + Startup::kLookMs});
-  }
+  TimeMs NextWake() const;
   ShardState& state() { return state_; }
 
  private:
+  // Self is Core or const Core.
+  template <class Self, class Visit>
+  static void ForEachModule(Self* core, Visit visit);
+
   Ports Complete(Ports ports);
   // All is loaded, and the other shards know the routes of it.
   bool IsLoaded() {
@@ -214,17 +216,11 @@ class Core {
   // To the other shards of the node, what a peer's shard has told this one only.
   template <class T>
   void PassOn(ShardAddress from, const T& mail);
-  // Clients that would not be let in any more.
-  void CloseUnwelcome();
-  void CloseOverflowed();
-  void RunGroups();
   void OnDurable();
-  void DeliverOwnMail();
-  // Connections that waited for a record, or that a refusal ends.
-  void EndClosing();
 
   // In the order in which they use each other.
   ShardState state_;
+  Modules modules_;
   Access access_;
   Sender sender_;
   StoredQueues stored_;
@@ -235,7 +231,7 @@ class Core {
   HoldQueue hold_;
   AckTracker tracker_;
   SharePicker picker_;
-  Alarm groups_alarm_;  // of RunGroups()
+  Alarm groups_alarm_;  // of GroupTurns
   GroupHolders holders_;
   OfferTaker taker_;
   PausedGroups paused_;
@@ -279,6 +275,9 @@ class Core {
   ClusterEvents cluster_events_;
   Clients clients_;
   ClientDrain drain_;
+  ForcedCloses closes_;
+  GroupTurns groups_;
+  OwnMail own_mail_;
   Startup startup_;
   uint64_t room_signal_ = 0;  // see NodeQueues::signal()
   bool rules_refuse_ = false;

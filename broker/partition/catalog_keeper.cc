@@ -261,7 +261,7 @@ bool CatalogKeeper::loaded() const {
   return parts_ == nullptr || parts_->loaded();
 }
 
-void CatalogKeeper::Begin() {
+void CatalogKeeper::OnRecovered() {
   if (parts_ != nullptr) parts_->Begin();
   Check();
 }

@@ -10,11 +10,12 @@
 #include <atomic>
 #include <memory>
 
+#include "broker/shard/module.h"
 #include "broker/shard/state.h"
 
 namespace skein::shard {
 
-class CatalogKeeper {
+class CatalogKeeper final : public Module {
  public:
   explicit CatalogKeeper(ShardState* state);
   ~CatalogKeeper();
@@ -22,27 +23,32 @@ class CatalogKeeper {
   // Begins to read this node's table. No client may come before loaded().
   void Load();
   bool loaded() const;
-  // The node has joined its cluster, as far as it can.
-  void Begin();
+  void OnRecovered() override;
   // The gate is closed, and a linked node has a newer table or has not said which it has.
   bool IsBehind() const;
   // After the shard's last turn: answers the batches that are still open.
   void Stop();
 
-  // The link to the node has ended or is new.
-  void OnLink(NodeNumber peer);
+  void OnPeerUp(NodeNumber peer) override { OnLink(peer); }
+  void OnPeerDown(NodeNumber peer) override { OnLink(peer); }
   void On(NodeNumber from, const CatalogMail& mail);
   // Something has changed in the cluster, or a second has passed.
   void Check() {
     if (parts_ != nullptr) run_at_ = next_at_ = 0;
   }
 
-  bool due() const { return state_.now >= run_at_ || asked_->load(std::memory_order_relaxed); }
-  // When ShardState::durable is up to date. True: there is more to do that needs no event.
-  bool Run();
-  TimeMs next_at() const { return next_at_; }
+  bool OnDurable(session::Lsn /*durable*/) override {
+    if (state_.now >= run_at_ || asked_->load(std::memory_order_relaxed)) [[unlikely]]
+      return Run();
+    return false;
+  }
+  TimeMs NextWake() const override { return next_at_; }
 
  private:
+  // The link to the node has ended or is new.
+  void OnLink(NodeNumber peer);
+  // Returns true if there is more to do that needs no event.
+  bool Run();
   class Parts;
 
   ShardState& state_;

@@ -9,11 +9,8 @@ void ClusterEvents::On(const LinkUp& up) {
   const NodeNumber peer = up.node;
   if (up.same_process && !state_.cluster.IsEvicted(peer)) CloseTransientSubscribers();
   state_.cluster.PeerUp(peer, up.shards);
-  check_.Forget(peer);
-  routes_.TellAll(state_.cluster.PartnerAt(peer));
-  feed_.Start(peer);
-  copies_.OnLink(peer);
-  catalog_.OnLink(peer);
+  for (Module* const module : modules_)
+    module->OnPeerUp(peer);
   forwarder_.doubtful().Check();
 }
 
@@ -43,17 +40,11 @@ void ClusterEvents::Beat() {
 
 void ClusterEvents::On(const LinkDown& down) {
   const NodeNumber peer = down.node;
-  feed_.Stop(peer);
   for (ShardId shard = 0; shard < state_.cluster.ShardsOf(peer); ++shard)
     state_.MailTo({peer, shard}).clear();
   state_.cluster.PeerDown(peer);
-  routes_.OnPeerDown(peer);
-  check_.Forget(peer);
-  forwarder_.OnPeerDown(peer);
-  offers_.OnPeerDown(peer);
-  registry_.OnPeerDown(peer);
-  copies_.OnLink(peer);
-  catalog_.OnLink(peer);
+  for (Module* const module : modules_)
+    module->OnPeerDown(peer);
   forwarder_.doubtful().Check();
 }
 

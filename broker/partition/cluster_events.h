@@ -8,35 +8,29 @@
 #include <vector>
 
 #include "broker/forwarding/forwarder.h"
-#include "broker/forwarding/group_offers.h"
-#include "broker/forwarding/retained_feed.h"
-#include "broker/forwarding/route_check.h"
 #include "broker/forwarding/route_replica.h"
 #include "broker/partition/catalog_keeper.h"
 #include "broker/partition/copies.h"
 #include "broker/partition/handover.h"
-#include "broker/protocol/client_registry.h"
 #include "broker/protocol/lifecycle.h"
+#include "broker/shard/module.h"
 #include "broker/shard/state.h"
 
 namespace skein::shard {
 
 class ClusterEvents {
  public:
-  ClusterEvents(ShardState* state, RouteReplica* routes, RouteCheck* check, RetainedFeed* feed,
-                Forwarder* forwarder, GroupOffers* offers, ClientRegistry* registry, Copies* copies,
-                Handover* handover, Lifecycle* lifecycle, CatalogKeeper* catalog)
+  ClusterEvents(ShardState* state, RouteReplica* routes, Forwarder* forwarder, Copies* copies,
+                Handover* handover, Lifecycle* lifecycle, CatalogKeeper* catalog,
+                const Modules* modules)
       : state_(*state),
         routes_(*routes),
-        check_(*check),
-        feed_(*feed),
         forwarder_(*forwarder),
-        offers_(*offers),
-        registry_(*registry),
         copies_(*copies),
         handover_(*handover),
         lifecycle_(*lifecycle),
-        catalog_(*catalog) {}
+        catalog_(*catalog),
+        modules_(*modules) {}
 
   void On(const LinkUp& up);
   void On(const LinkDown& down);
@@ -68,15 +62,12 @@ class ClusterEvents {
 
   ShardState& state_;
   RouteReplica& routes_;
-  RouteCheck& check_;
-  RetainedFeed& feed_;
   Forwarder& forwarder_;
-  GroupOffers& offers_;
-  ClientRegistry& registry_;
   Copies& copies_;
   Handover& handover_;
   Lifecycle& lifecycle_;
   CatalogKeeper& catalog_;
+  const Modules& modules_;
   std::vector<NodeNumber> homes_;  // by partition, see PlacedRow::home
 };
 

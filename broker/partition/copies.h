@@ -17,10 +17,11 @@
 #include "broker/partition/row_proposer.h"
 #include "broker/partition/snapshot_sender.h"
 #include "broker/replication/commit_queue.h"
+#include "broker/shard/module.h"
 
 namespace skein::shard {
 
-class Copies {
+class Copies final : public Module {
  public:
   static constexpr TimeMs kLookMs = 50;
 
@@ -42,8 +43,8 @@ class Copies {
   const CopyTable& table() const { return table_; }
 
   void OnRow(const PlacedRow& placed);
-  // The link to the node has ended or is new.
-  void OnLink(NodeNumber peer);
+  void OnPeerUp(NodeNumber peer) override { OnLink(peer); }
+  void OnPeerDown(NodeNumber peer) override { OnLink(peer); }
   void On(ShardAddress from, CopiedFrame copied);
   void On(ShardAddress from, CopiedState copied);
   void On(ShardAddress from, const PayloadWanted& wanted) { exchange_.On(from, wanted); }
@@ -52,10 +53,14 @@ class Copies {
 
   // Takes what the store has done. Returns the last record that is durable wherever it has to be.
   session::Lsn OnStore() { return used() ? Release() : state_.ports.store->durable(); }
-  void Run() {
+  bool OnTurn() override {
     if (state_.now >= look_at_) CheckAll();
+    return false;
   }
-  TimeMs next_at() const { return look_at_; }
+  TimeMs NextWake() const override { return look_at_; }
+  void CheckInvariants() const override {
+    if (!deposed()) table_.CheckInvariants();
+  }
   // Something may have to be done about a partition.
   void CheckWithin(TimeMs ms) {
     if (used()) look_at_ = std::min(look_at_, state_.now + ms);
@@ -85,6 +90,8 @@ class Copies {
   bool deposed() const { return deposed_; }
 
  private:
+  // The link to the node has ended or is new.
+  void OnLink(NodeNumber peer);
   // Null: it is not this shard's business.
   LocalCopy* Find(session::PartitionId partition);
   void Receive(PayloadExchange::Copied copied);

@@ -2,6 +2,8 @@
 
 #include <utility>
 
+#include "absl/algorithm/container.h"
+
 namespace skein::shard {
 
 using session::PartitionId;
@@ -28,7 +30,8 @@ std::vector<SessionRef> Handover::SessionsOf(PartitionId partition) {
 void Handover::Begin(PartitionId partition, NodeNumber to) {
   if (!state_.cluster.IsServedHere(partition)) return;
   SetServing(partition, false);
-  registry_.Forget(partition);
+  for (Module* const module : modules_)
+    module->OnPartitionLeaving(partition);
   leaving_[partition] = {Phase::kEnding, to, state_.now, fanout_.jobs_begun(), 0};
   std::vector<SessionRef>& connected = leaving_[partition].connected;
   for (const SessionRef& ref : SessionsOf(partition)) {
@@ -78,12 +81,8 @@ void Handover::LetGo(PartitionId partition) {
     if (Connection* const connection = ConnectionOf(ref))
       lifecycle_.Close(*connection, mqtt::ReasonCode::kUseAnotherServer, kSessionMoves);
   }
-  window_.Forget(partition);
-  hints_.Forget(partition);
-  ended_.Forget(partition);
-  wills_.Forget(partition);
-  presence_.Forget(partition);
-  registry_.Forget(partition);
+  for (Module* const module : modules_)
+    module->OnPartitionLeft(partition);
   const std::vector<SessionRef> sessions = SessionsOf(partition);
   const auto leaving = leaving_.find(partition);
   if (leaving != leaving_.end()) {
@@ -154,10 +153,10 @@ void Handover::Run() {
   if (begun_ && !registry_.busy()) {
     copies_.heirs().ForEach([this](PartitionId partition) {
       if (!state_.drain_pace.Allows(state_.now)) return copies_.CheckWithin(DrainPace::kStepMs);
+      const auto keeps = [partition](Module* module) { return module->KeepsPartition(partition); };
       const NodeNumber heir = copies_.HeirOf(partition);
       if (heir != kNoNode && leaving_.size() < kAtOnce && !leaving_.contains(partition) &&
-          !hints_.IsHome(partition) && !wills_.IsSending(partition) &&
-          !registry_.AwaitsRollCall(partition))
+          absl::c_none_of(modules_, keeps))
         Begin(partition, heir);
     });
   }

@@ -14,41 +14,34 @@
 #include <vector>
 
 #include "absl/container/flat_hash_map.h"
-#include "broker/dispatch/dedup_window.h"
 #include "broker/dispatch/fanout.h"
-#include "broker/forwarding/hint_queue.h"
 #include "broker/partition/copies.h"
 #include "broker/partition/partition_loader.h"
 #include "broker/protocol/client_registry.h"
 #include "broker/protocol/lifecycle.h"
-#include "broker/protocol/presence.h"
 #include "broker/protocol/resumption.h"
+#include "broker/shard/module.h"
 #include "broker/shard/state.h"
 
 namespace skein::shard {
 
-class Handover {
+class Handover final : public Module {
  public:
   static constexpr size_t kAtOnce = 8;
 
   Handover(ShardState* state, Fanout* fanout, Lifecycle* lifecycle, SessionManager* sessions,
-           RouteReplica* routes, DedupWindow* window, HintQueue* hints, EndedSessions* ended,
-           Wills* wills, Presence* presence, ClientRegistry* registry, Copies* copies,
-           PartitionLoader* loader, Resumption* resumption)
+           RouteReplica* routes, ClientRegistry* registry, Copies* copies, PartitionLoader* loader,
+           Resumption* resumption, const Modules* modules)
       : state_(*state),
         fanout_(*fanout),
         lifecycle_(*lifecycle),
         sessions_(*sessions),
         routes_(*routes),
-        window_(*window),
-        hints_(*hints),
-        ended_(*ended),
-        wills_(*wills),
-        presence_(*presence),
         registry_(*registry),
         copies_(*copies),
         loader_(*loader),
-        resumption_(*resumption) {}
+        resumption_(*resumption),
+        modules_(*modules) {}
 
   // A new row of a partition of this shard. left: it has had another owner since it was ours.
   void OnRow(session::PartitionId partition, bool left);
@@ -57,9 +50,12 @@ class Handover {
     const auto found = leaving_.find(partition);
     return found != leaving_.end() && found->second.to == to;
   }
-  void Run();
+  bool OnTurn() override {
+    if (!idle()) Run();
+    return false;
+  }
   // Clients may come from now on: what is loaded later serves them at once.
-  void Begin() { begun_ = true; }
+  void OnRecovered() override { begun_ = true; }
   bool idle() const {
     return leaving_.empty() && loader_.idle() && !copies_.any_whole() && copies_.heirs().empty();
   }
@@ -76,6 +72,7 @@ class Handover {
         {};  // whose clients were sent away, and may still say DISCONNECT
   };
 
+  void Run();
   void Begin(session::PartitionId partition, NodeNumber to);
   void GoOn(session::PartitionId partition, Leaving* leaving);
   void ServeAgain(session::PartitionId partition);
@@ -95,15 +92,11 @@ class Handover {
   Lifecycle& lifecycle_;
   SessionManager& sessions_;
   RouteReplica& routes_;
-  DedupWindow& window_;
-  HintQueue& hints_;
-  EndedSessions& ended_;
-  Wills& wills_;
-  Presence& presence_;
   ClientRegistry& registry_;
   Copies& copies_;
   PartitionLoader& loader_;
   Resumption& resumption_;
+  const Modules& modules_;
   bool begun_ = false;
   absl::flat_hash_map<session::PartitionId, Leaving> leaving_;
   PartitionSet unclaimed_;  // loaded, see RouteReplica::Claim()

@@ -16,6 +16,7 @@
 #include "broker/protocol/claims.h"
 #include "broker/protocol/client_registry.h"
 #include "broker/protocol/lifecycle.h"
+#include "broker/shard/module.h"
 
 namespace skein::shard {
 
@@ -28,7 +29,7 @@ struct KeptConnect {
   mqtt::Connect packet;  // looks into them
 };
 
-class Admission {
+class Admission final : public Module {
  public:
   // Limits::connect_timeout_ms is made for slow networks; a client that waits so long for its
   // partition does better to try another node.
@@ -51,10 +52,11 @@ class Admission {
 
   void OnAnswer(ShardAddress from, const ClaimAnswer& answer);
   // Goes on with those that need not wait any more.
-  void Run() {
+  bool OnTurn() override {
     if (!waiting_.empty()) RunWaiting();
+    return false;
   }
-  TimeMs next_at() const { return next_at_; }
+  TimeMs NextWake() const override { return next_at_; }
 
  private:
   struct Waiting {

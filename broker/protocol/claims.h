@@ -15,6 +15,7 @@
 #include "broker/dispatch/ack_tracker.h"
 #include "broker/dispatch/sender.h"
 #include "broker/protocol/wills.h"
+#include "broker/shard/module.h"
 #include "broker/shard/state.h"
 
 namespace skein::shard {
@@ -22,7 +23,7 @@ namespace skein::shard {
 // Nobody waits longer for another node's word about a client id.
 inline constexpr TimeMs kClaimPatienceMs = 1'000;
 
-class Claims {
+class Claims final : public Module {
  public:
   static constexpr uint64_t kMostUnansweredBytes = 32 << 20;
   // Further connections that no owner has heard of are not told afterwards.
@@ -48,10 +49,12 @@ class Claims {
   // No end of a connection waits for an owner that is up.
   bool idle() const;
 
-  void Run() {
+  bool OnDurable(session::Lsn /*durable*/) override {
+    if (!state_.cluster.clustered()) return false;
     if (seen_version_ != state_.cluster.version()) AnswerRollCalls();
     if (!ending_.empty()) ReleaseEnded();
     if (state_.now >= expire_at_) ExpireUnanswered();
+    return false;
   }
 
  private:

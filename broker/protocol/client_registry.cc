@@ -7,7 +7,7 @@ namespace skein::shard {
 
 using session::PartitionId;
 
-void ClientRegistry::Begin() {
+void ClientRegistry::OnRecovered() {
   begun_ = true;
   for (auto& [from, request] : std::exchange(early_, {}))
     On(from, std::move(request));
@@ -367,7 +367,7 @@ bool ClientRegistry::busy() const {
   });
 }
 
-void ClientRegistry::Forget(PartitionId partition) {
+void ClientRegistry::OnPartitionLeft(PartitionId partition) {
   for (auto& [client_id, entry] : Of(partition).entries)
     EndInsurance(partition, &entry);
   Of(partition) = {};

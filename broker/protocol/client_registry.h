@@ -20,11 +20,12 @@
 #include "broker/protocol/lifecycle.h"
 #include "broker/protocol/presence.h"
 #include "broker/protocol/wills.h"
+#include "broker/shard/module.h"
 #include "broker/shard/state.h"
 
 namespace skein::shard {
 
-class ClientRegistry {
+class ClientRegistry final : public Module {
  public:
   static constexpr TimeMs kLinkGraceMs = InsuredWills::kLinkGraceMs;
   // A node that was thought to be gone may return with clients whose wills have been published.
@@ -42,15 +43,15 @@ class ClientRegistry {
         parts_(state->cluster.partitions() / state->options.count + 1) {}
 
   // Sessions may be touched from now on; what came before is handled.
-  void Begin();
+  void OnRecovered() override;
   void On(ShardAddress from, Request request);
-  void OnPeerDown(NodeNumber peer);
+  void OnPeerDown(NodeNumber peer) override;
   // Wills are due that the next owner of a partition would not know of, or would publish again.
   bool busy() const;
   // A node that is back has yet to say which of its clients are.
-  bool AwaitsRollCall(session::PartitionId partition) { return !AllCalled(Of(partition)); }
-  // The partition is not served any more.
-  void Forget(session::PartitionId partition);
+  bool KeepsPartition(session::PartitionId partition) override { return !AllCalled(Of(partition)); }
+  void OnPartitionLeaving(session::PartitionId partition) override { OnPartitionLeft(partition); }
+  void OnPartitionLeft(session::PartitionId partition) override;
 
   // For a durable client: evicts who has the id. False: that is another user, who stays.
   bool Evict(session::PartitionId partition, const std::string& client_id,
@@ -59,7 +60,9 @@ class ClientRegistry {
   bool IsFree(session::PartitionId partition, const std::string& client_id);
 
   // True: an id may have become free, or there is more to do.
-  bool Run() { return waits_ && RunWaiting(); }
+  bool OnDurable(session::Lsn /*durable*/) override {
+    return state_.cluster.clustered() && waits_ && RunWaiting();
+  }
 
  private:
   enum class State : uint8_t {

@@ -165,7 +165,7 @@ bool EndedSessions::HasUnstored(std::string_view group) const {
   });
 }
 
-void EndedSessions::Forget(session::PartitionId partition) {
+void EndedSessions::OnPartitionLeft(session::PartitionId partition) {
   std::vector<uint64_t> ids;
   for (const auto& [id, queue] : queues_) {
     if (queue.stored() && queue.key.partition == partition) ids.push_back(id);

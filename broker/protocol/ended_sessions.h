@@ -32,11 +32,12 @@
 #include "broker/forwarding/dispatcher.h"
 #include "broker/forwarding/group_offers.h"
 #include "broker/session/queue_charge.h"
+#include "broker/shard/module.h"
 #include "broker/shard/state.h"
 
 namespace skein::shard {
 
-class EndedSessions {
+class EndedSessions final : public Module {
  public:
   static constexpr size_t kPages = 32;
   static constexpr uint32_t kPageMessages = 1'024;
@@ -80,9 +81,8 @@ class EndedSessions {
   // What the store holds may be such a queue. True: it is, and no session.
   bool Restore(const session::SessionImage& image);
   // The partition has another owner, who goes on with what is stored.
-  void Forget(session::PartitionId partition);
-  // The other shards and nodes are there.
-  void Begin() {
+  void OnPartitionLeft(session::PartitionId partition) override;
+  void OnRecovered() override {
     begun_ = true;
     alarm_.SetNow();
   }

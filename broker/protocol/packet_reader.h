@@ -17,11 +17,12 @@
 #include "broker/protocol/packet_handler.h"
 #include "broker/protocol/publish_handler.h"
 #include "broker/protocol/rate_limiter.h"
+#include "broker/shard/module.h"
 #include "broker/shard/state.h"
 
 namespace skein::shard {
 
-class PacketReader {
+class PacketReader final : public Module {
  public:
   PacketReader(ShardState* state, const Fanout* fanout, Lifecycle* lifecycle, Backlogs* backlogs,
                ConnectHandler* connect, const PublishHandler* publish, PacketHandler* packets,
@@ -38,12 +39,13 @@ class PacketReader {
   // All bytes are taken: what cannot be handled now is kept.
   void Receive(Connection& connection, std::string_view bytes);
   // Goes on with those for whom the reason to pause is over.
-  void ResumePaused() {
+  bool OnTurn() override {
     if (!paused_.empty()) ResumeSome();
+    return false;
   }
   bool CanResume() const { return !paused_.empty() && CanResumeSome(); }
   // When the first may go on that is over its rate; of anything else an event tells.
-  TimeMs next_ready() const { return next_ready_; }
+  TimeMs NextWake() const override { return next_ready_; }
   // Until when a client that is not read has not been silent: one whose packets wait here for the
   // broker's own sake never is; one that does not take what it is sent has to take some of it
   // within its keep alive.

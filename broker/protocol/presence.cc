@@ -198,7 +198,7 @@ void Presence::Settle(PartitionId partition) {
   }
 }
 
-void Presence::Begin() {
+void Presence::OnRecovered() {
   if (state_.cluster.clustered()) return;
   for (const auto& [partition, clients] : online_)
     Settle(partition);

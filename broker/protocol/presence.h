@@ -16,11 +16,12 @@
 #include <string_view>
 
 #include "broker/protocol/wills.h"
+#include "broker/shard/module.h"
 #include "broker/shard/state.h"
 
 namespace skein::shard {
 
-class Presence {
+class Presence final : public Module {
  public:
   static constexpr size_t kMaxPending = 100'000;
   // A connection that was taken over is reported if its successor has not come by then.
@@ -50,15 +51,16 @@ class Presence {
   // All nodes have named their clients: those still in doubt are lost.
   void Settle(session::PartitionId partition);
   // Without a cluster there is no roll call.
-  void Begin();
-  void Forget(session::PartitionId partition) {
+  void OnRecovered() override;
+  void OnPartitionLeft(session::PartitionId partition) override {
     online_.erase(partition);
     reserved_.erase(partition);
     deferred_.erase(partition);
   }
-  void Run() {
+  bool OnTurn() override {
     if (!taken_.empty()) ReportTaken();
     if (!deferred_.empty()) ReportDeferred();
+    return false;
   }
 
  private:

@@ -13,11 +13,12 @@
 #include "broker/dispatch/ack_tracker.h"
 #include "broker/dispatch/deliverer.h"
 #include "broker/dispatch/sender.h"
+#include "broker/shard/module.h"
 #include "broker/shard/state.h"
 
 namespace skein::shard {
 
-class Promises {
+class Promises final : public Module {
  public:
   Promises(ShardState* state, Sender* sender, Deliverer* deliverer, AckTracker* tracker)
       : state_(*state), sender_(*sender), deliverer_(*deliverer), tracker_(*tracker) {}
@@ -36,8 +37,9 @@ class Promises {
 
   // Lets go whatever no longer has to wait. A connection whose first reply waits for the disk or
   // for a publication is not looked at until that has moved.
-  void ReleaseWaiting() {
+  bool OnDurable(session::Lsn /*durable*/) override {
     if (!state_.waiting.empty() || DiskWaitersAreDue()) ReleaseSome();
+    return false;
   }
 
   // Connections that are to be closed for such a refusal, since last asked.

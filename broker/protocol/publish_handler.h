@@ -19,10 +19,11 @@
 #include "broker/protocol/lifecycle.h"
 #include "broker/protocol/promises.h"
 #include "broker/protocol/rate_limiter.h"
+#include "broker/shard/module.h"
 
 namespace skein::shard {
 
-class PublishHandler {
+class PublishHandler final : public Module {
  public:
   static constexpr size_t kMaxDelayed = 16'384;
 
@@ -40,8 +41,9 @@ class PublishHandler {
   void OnPubrel(Connection& connection, const mqtt::Ack& ack);
 
   // What waited for that goes on.
-  void OnDurable(session::Lsn durable) {
+  bool OnDurable(session::Lsn durable) override {
     if (!delayed_.empty()) ReleaseDelayed(durable);
+    return false;
   }
   bool congested() const { return delayed_.size() >= kMaxDelayed; }
 

@@ -13,18 +13,20 @@
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <vector>
 
 #include "broker/dispatch/queue_trimmer.h"
 #include "broker/protocol/ended_sessions.h"
 #include "broker/protocol/lifecycle.h"
 #include "broker/protocol/user_scale.h"
+#include "broker/shard/module.h"
 #include "broker/shard/state.h"
 #include "broker/topology/node_queues.h"
 
 namespace skein::shard {
 
-class QueueKeeper {
+class QueueKeeper final : public Module {
  public:
   static constexpr size_t kSlice = 2'000;
   static constexpr TimeMs kSweepEveryMs = 20'000;
@@ -32,24 +34,23 @@ class QueueKeeper {
   static constexpr TimeMs kReviseMs = 10'000;
 
   QueueKeeper(ShardState* state, QueueTrimmer* trimmer, EndedSessions* ended, DropReport* report,
-              Lifecycle* lifecycle, UserScale* scale)
+              Lifecycle* lifecycle, UserScale* scale, std::function<bool()> is_loading)
       : state_(*state),
         trimmer_(*trimmer),
         ended_(*ended),
         report_(*report),
         lifecycle_(*lifecycle),
         scale_(*scale),
+        is_loading_(std::move(is_loading)),
         next_sweep_(state->now + kSweepEveryMs) {}
 
-  // loading: sessions are being read, the largest perhaps among them; nothing begins meanwhile.
-  // True: there is more to do.
-  bool Run(bool loading) {
+  bool OnTurn() override {
     const bool quiet = phase_ == Phase::kIdle && state_.now < look_at_ &&
                        !state_.budgets.untold() && signal_ == state_.budgets.node().signal();
-    return !quiet && RunSome(loading);
+    return !quiet && RunSome(is_loading_());
   }
   // When it has something to do without an event.
-  TimeMs next_at() const { return next_at_; }
+  TimeMs NextWake() const override { return next_at_; }
 
  private:
   enum class Phase : uint8_t {
@@ -110,6 +111,8 @@ class QueueKeeper {
   DropReport& report_;
   Lifecycle& lifecycle_;
   UserScale& scale_;
+  // No round begins while sessions are being loaded, because the largest may be among them.
+  const std::function<bool()> is_loading_;
   Phase phase_ = Phase::kIdle;
   size_t slot_ = 0;
   uint64_t signal_ = 0;

@@ -23,11 +23,12 @@
 
 #include "absl/container/flat_hash_map.h"
 #include "broker/dispatch/deliverer.h"
+#include "broker/shard/module.h"
 #include "broker/shard/state.h"
 
 namespace skein::shard {
 
-class RetainedReplay {
+class RetainedReplay final : public Module {
  public:
   static constexpr size_t kSlice = 256;
   static constexpr size_t kFilters = 1'024;      // that may be asked for in vain, see Start()
@@ -48,8 +49,10 @@ class RetainedReplay {
   // suback: the ordinal of the SUBACK if it is held: nothing is sent before it.
   void Start(session::Session& session, std::string_view filter, Plan plan, uint64_t suback);
 
-  // What a turn of the shard may take begins anew.
-  void BeginTurn() { left_ = state_.limits.retained_slice; }
+  bool OnTurn() override {
+    left_ = state_.limits.retained_slice;
+    return Run();
+  }
   // Goes on while the turn has something left. True if there is more that need not wait.
   bool Run() { return !idle() && RunSome(); }
   bool idle() const { return waiting_.empty() && !deliverer_.any_resumed(); }

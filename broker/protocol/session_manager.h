@@ -13,11 +13,12 @@
 #include "broker/protocol/ended_sessions.h"
 #include "broker/protocol/presence.h"
 #include "broker/protocol/wills.h"
+#include "broker/shard/module.h"
 #include "broker/shard/state.h"
 
 namespace skein::shard {
 
-class SessionManager {
+class SessionManager final : public Module {
  public:
   // Between looks at a session whose partition is not served here now.
   static constexpr TimeMs kPauseMs = 50;
@@ -49,6 +50,7 @@ class SessionManager {
   session::Session& Restore(session::SessionImage& image);
   // What was restored may act: those whose connection died with their process are seen off.
   void BeginRestored();
+  void OnRecovered() override { BeginRestored(); }
 
   // What a durable session has on the disk counts for its user, whose rule it gets.
   void CountForUser(session::Session* session);

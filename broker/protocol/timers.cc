@@ -16,7 +16,7 @@ void Timers::OnTimer(const TimerEntry& entry) {
   due_.push_back(due);
 }
 
-bool Timers::Run() {
+bool Timers::OnTurn() {
   state_.wheel.Advance(state_.now, [this](TimerEntry* entry) { OnTimer(*entry); });
   for (size_t left = kATurn; left > 0 && !due_.empty(); --left) {
     const Due due = due_.front();

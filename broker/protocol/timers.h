@@ -13,11 +13,12 @@
 #include "broker/protocol/lifecycle.h"
 #include "broker/protocol/packet_reader.h"
 #include "broker/protocol/session_manager.h"
+#include "broker/shard/module.h"
 #include "broker/shard/state.h"
 
 namespace skein::shard {
 
-class Timers {
+class Timers final : public Module {
  public:
   static constexpr size_t kATurn = 1'000;
 
@@ -30,7 +31,7 @@ class Timers {
         reader_(*reader) {}
 
   // True: more is due.
-  bool Run();
+  bool OnTurn() override;
 
  private:
   struct Due {

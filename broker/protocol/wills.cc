@@ -202,7 +202,7 @@ void Wills::RunWaiting() {
   waits_ = !parked_.empty() || insured_.any_deferred();
 }
 
-void Wills::Forget(session::PartitionId partition) {
+void Wills::OnPartitionLeft(session::PartitionId partition) {
   parked_.erase(partition);
   insured_.Forget(partition);
   entries_.Forget(partition);

@@ -21,6 +21,7 @@
 #include "broker/mqtt/packets.h"
 #include "broker/protocol/insured_wills.h"
 #include "broker/shard/access.h"
+#include "broker/shard/module.h"
 #include "broker/shard/state.h"
 
 namespace skein::shard {
@@ -28,7 +29,7 @@ namespace skein::shard {
 // Null: the CONNECT has none.
 mqtt::MessagePtr WillOf(const mqtt::Connect& connect, TimeMs now);
 
-class Wills {
+class Wills final : public Module {
  public:
   struct Due {
     session::SessionKey key;  // under which it is kept; number 0: it is not
@@ -92,23 +93,28 @@ class Wills {
   // An entry of the kind kWill.
   void Restore(const session::ClientEntry& entry);
   // The other shards and nodes are there: what was on its way goes again.
-  void Begin() { begun_ = true; }
+  void OnRecovered() override {
+    begun_ = true;
+    OnTurn();
+  }
   // Sends those that had to wait for their partition, or until all subscribers were known.
-  void Run() {
+  bool OnTurn() override {
     if (waits_) RunWaiting();
+    return false;
   }
   // The partition has left: its new owner finds them in the store.
-  void Forget(session::PartitionId partition);
+  void OnPartitionLeft(session::PartitionId partition) override;
   // A will of the partition waits for answers; another owner would send it again, or never.
-  bool IsSending(session::PartitionId partition) const {
+  bool KeepsPartition(session::PartitionId partition) override {
     const auto parked = parked_.find(partition);
     return sending_.contains(partition) ||
            (parked != parked_.end() &&
             absl::c_any_of(parked->second, [](const Due& due) { return due.key.number == 0; }));
   }
   // Sends those that have waited for the copies.
-  void OnDurable() {
+  bool OnDurable(session::Lsn /*durable*/) override {
     if (!waiting_.empty()) SendDurable();
+    return false;
   }
 
  private:

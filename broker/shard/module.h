@@ -1,0 +1,54 @@
+// The contract between a shard and each of its parts that has work of its own or keeps state for a
+// peer or a partition.
+//
+// Purpose: a module overrides the events that concern it, and is named once in
+// Core::ForEachModule(). Every event reaches the modules in the order of that list. Thread:
+// confined to the shard. Cost: declare a module `final` and define its frequent events in its
+// header. Core then calls them directly, and an event that the module does not override costs
+// nothing.
+#pragma once
+
+#include <vector>
+
+#include "broker/base/types.h"
+#include "broker/session/store.h"
+#include "broker/topology/shard_address.h"
+
+namespace skein::shard {
+
+class Module {
+ public:
+  // --- frequent events. Returning true asks for another turn without waiting.
+
+  // Once a turn, after the events of sockets and mail.
+  virtual bool OnTurn() { return false; }
+  // Several times a turn. The records up to `durable` are on every disk where they have to be.
+  virtual bool OnDurable(session::Lsn /*durable*/) { return false; }
+  // The time at which the module needs a turn, even if no event comes.
+  virtual TimeMs NextWake() const { return kNever; }
+
+  // --- rare events
+
+  // Called once. The stored sessions are loaded and the other shards' routes are known, so the
+  // module may publish. No client is served yet.
+  virtual void OnRecovered() {}
+  // ClusterMap already shows the change. Mail that was under way on a link that ended is lost.
+  virtual void OnPeerUp(NodeNumber /*peer*/) {}
+  virtual void OnPeerDown(NodeNumber /*peer*/) {}
+  // Returning true delays a planned hand-over of the partition. A failover does not ask.
+  virtual bool KeepsPartition(session::PartitionId /*partition*/) { return false; }
+  // A planned hand-over has begun. If it fails, this shard serves the partition again.
+  virtual void OnPartitionLeaving(session::PartitionId /*partition*/) {}
+  // Another node owns the partition, by plan or not. The module drops what it has in memory for it.
+  virtual void OnPartitionLeft(session::PartitionId /*partition*/) {}
+  // Between turns. Aborts if the module's state contradicts itself.
+  virtual void CheckInvariants() const {}
+
+ protected:
+  ~Module() = default;
+};
+
+// A shard's modules in their order, for the parts that announce rare events.
+using Modules = std::vector<Module*>;
+
+}  // namespace skein::shard
