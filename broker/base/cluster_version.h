@@ -36,6 +36,13 @@ inline constexpr uint32_t kEntriesVersion = 2;
 // From this version on, the records of a session say where its client was connected and why it
 // left.
 inline constexpr uint32_t kLastSeenVersion = 2;
+// From this version on, the progress of a retained replay is stored with its session.
+inline constexpr uint32_t kReplayMarksVersion = 2;
+// From this version on, the backlog of a shared group moves to connected members on other nodes.
+inline constexpr uint32_t kMovingBacklogsVersion = 2;
+// From this version on, an owner stores the wills of other nodes' clients. An older owner would
+// publish such a will while its client is still connected.
+inline constexpr uint32_t kOtherEdgesVersion = 2;
 
 // A feature that needs a cluster version, named for operators.
 struct VersionedFeature {
@@ -45,9 +52,10 @@ struct VersionedFeature {
 inline constexpr std::array kVersionedFeatures = {
     VersionedFeature{2, "data directory format 2"},
     VersionedFeature{2, "cluster state format 3"},
-    VersionedFeature{2, "retained replays that outlive a restart or failover"},
-    VersionedFeature{2, "backlogs of shared groups that move to connected members"},
-    VersionedFeature{2, "wills on disk for clients of other nodes"},
+    VersionedFeature{kReplayMarksVersion, "retained replays that outlive a restart or failover"},
+    VersionedFeature{kMovingBacklogsVersion,
+                     "backlogs of shared groups that move to connected members"},
+    VersionedFeature{kOtherEdgesVersion, "wills on disk for clients of other nodes"},
     VersionedFeature{kLargePayloadVersion, "large payloads stored once"},
     VersionedFeature{kUnroutedHintsVersion, "publishing on a node that starts during an outage"},
     VersionedFeature{kStagedSnapshotVersion, "old copies kept until their snapshot is whole"},

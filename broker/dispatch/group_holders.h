@@ -79,7 +79,9 @@ class GroupHolders {
   GroupHolders(ShardState* state, Alarm* alarm) : state_(*state), alarm_(*alarm) {}
 
   // False: the cluster may have nodes that know nothing of it.
-  bool BacklogsMove() const { return !state_.cluster.clustered() || state_.ClusterVersion() >= 2; }
+  bool BacklogsMove() const {
+    return !state_.cluster.clustered() || state_.ClusterVersion() >= kMovingBacklogsVersion;
+  }
   bool KeepsOrder(std::string_view group) const;
 
   // The caller announces the group's route after these three.

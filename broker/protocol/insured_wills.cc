@@ -8,9 +8,6 @@ namespace {
 
 using session::PartitionId;
 
-// An owner of an earlier version would publish the will of a client that is still connected.
-constexpr uint32_t kOtherEdgesVersion = 2;
-
 }  // namespace
 
 // --- connections that exist ---

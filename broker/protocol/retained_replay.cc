@@ -13,7 +13,6 @@ using session::Session;
 
 namespace {
 
-constexpr uint32_t kMarksFromVersion = 2;
 // So many messages leave for each one that a replay adds to those that wait.
 constexpr uint64_t kSentAReplayTurn = 2;
 
@@ -38,7 +37,7 @@ RetainedReplay::Plan RetainedReplay::PlanFor(const Session& session, std::string
 }
 
 bool RetainedReplay::Stores(const Session& session) const {
-  return session.recorded() && state_.ClusterVersion() >= kMarksFromVersion;
+  return session.recorded() && state_.ClusterVersion() >= kReplayMarksVersion;
 }
 
 bool RetainedReplay::IsUnderWay(const Session& session, std::string_view filter) const {
