@@ -143,10 +143,6 @@ replication::StoredFrames ReadStoredFrames(Database* database,
   return frames;
 }
 
-bool IsStatePart(const replication::StatePart& part) {
-  return ForEachEntry(part, [](Family, std::string_view, std::string_view) {});
-}
-
 std::vector<PayloadId> PayloadsOf(const replication::StatePart& part) {
   Named named;
   ForEachEntry(part, [&named](Family family, std::string_view key, std::string_view value) {

@@ -32,9 +32,7 @@ replication::StatePart ReadStatePart(Database* database, const rocksdb::Snapshot
 replication::StoredFrames ReadStoredFrames(Database* database,
                                            const replication::FramesRead& request);
 
-// False: it is no such part.
-bool IsStatePart(const replication::StatePart& part);
-// The large payloads that it names, each once.
+// The large payloads that the part names, each once.
 std::vector<PayloadId> PayloadsOf(const replication::StatePart& part);
 // Appends the deletes of all that there is of the partition.
 void DeletePartition(Database* database, session::PartitionId partition,

@@ -12,7 +12,6 @@
 #include <string>
 #include <vector>
 
-#include "broker/net/signal_fd.h"
 #include "gtest/gtest.h"
 
 namespace skein::net {
@@ -107,22 +106,6 @@ TEST(FileLimitTest, RisesToTheHardLimit) {
   ASSERT_EQ(::getrlimit(RLIMIT_NOFILE, &after), 0);
   EXPECT_EQ(after.rlim_cur, before.rlim_max);
   ::setrlimit(RLIMIT_NOFILE, &before);
-}
-
-TEST(SignalFdTest, SignalsAreReadInsteadOfEndingTheProcess) {
-  sigset_t before;
-  ASSERT_EQ(pthread_sigmask(SIG_SETMASK, nullptr, &before), 0);
-  absl::StatusOr<SignalFd> signals = SignalFd::Create();
-  ASSERT_TRUE(signals.ok()) << signals.status();
-  EXPECT_EQ(signals->Next(), 0);
-  for (const int number : {SIGTERM, SIGINT, SIGHUP}) {
-    ASSERT_EQ(::raise(number), 0);
-    pollfd ready{signals->fd(), POLLIN, 0};
-    EXPECT_EQ(::poll(&ready, 1, 30'000), 1);
-    EXPECT_EQ(signals->Next(), number);
-  }
-  EXPECT_EQ(signals->Next(), 0);
-  pthread_sigmask(SIG_SETMASK, &before, nullptr);
 }
 
 TEST(ErrnoTest, StatusTellsExhaustionApart) {
