@@ -60,6 +60,14 @@ def trial(site, payload, name="db", **fields):
     return api(site.running, f"/api/v1/connectors/{name}/try", "POST", {"topic": "t/a", "payload": payload, **fields})
 
 
+def answered_trial(site, name):
+    """A trial gives up after 2 s, which a TLS login can exceed on a busy machine."""
+    def answer():
+        result = trial(site, "1", name)
+        return result if "no answer within" not in (result.get("error") or "") else None
+    return wait_until(answer, DEADLINE, f"the server answers the trial of {name}")
+
+
 @contextlib.contextmanager
 def in_one_batch(site):
     site.control("connectors", "pause", site.connectors[0]["name"])
@@ -262,6 +270,7 @@ def test_a_statement_that_waits_for_a_lock_does_not_outlive_the_timeout(tmp_path
         site.control("connectors", "pause", "db")
         wait_until(lambda: not db.server.ask("SELECT 1 FROM pg_locks WHERE NOT granted"), DEADLINE, "no statement waits any more")
         holder.rollback()
+        site.reconfigure(db.connector(INSERT))  # on a busy machine a login takes longer than 300 ms
         site.control("connectors", "resume", "db")
         site.wait(rows=1, dead=0)
 
@@ -307,7 +316,7 @@ def test_tls_and_where_a_login_comes_from(tmp_path, db, certificates):
     site.arguments["environment"] = {"HOME": str(tmp_path), "PGPASSWORD": PASSWORD, "PGPASSFILE": str(passwords), "PGSERVICE": "none",
                                      "PGSSLMODE": "disable", "PGOPTIONS": "-c default_transaction_read_only=on"}
     with site:
-        answers = {name: trial(site, "1", name) for name in connectors}
+        answers = {name: answered_trial(site, name) for name in connectors}
         assert [answers[name]["rows"] for name in ("verified", "named", "socket", "in-url")] == [1] * 4, answers
         errors = {"stranger": "set ca_file", "remote": "certificate", "no-password": "no password", "no-database": "3D000"}
         for name, word in errors.items():
