@@ -25,7 +25,7 @@ void CopyTable::Open() {
     copy.frames.assign(found.tail.begin(), found.tail.end());
     copy.applied = found.end.complete;
     state_.ports.logs->SetComplete(id, copy.applied);
-    state_.cluster.partition(id).writable = false;
+    state_.cluster.partition(id).phase.Enter(PartitionPhase::kRemote);
   }
 }
 

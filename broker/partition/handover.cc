@@ -29,10 +29,11 @@ std::vector<SessionRef> Handover::SessionsOf(PartitionId partition) {
 
 void Handover::Begin(PartitionId partition, NodeNumber to) {
   if (!state_.cluster.IsServedHere(partition)) return;
+  PhaseOf(partition).Enter(PartitionPhase::kEnding);
   SetServing(partition, false);
   for (Module* const module : modules_)
     module->OnPartitionLeaving(partition);
-  leaving_[partition] = {Phase::kEnding, to, state_.now, fanout_.jobs_begun(), 0};
+  leaving_[partition] = {to, state_.now, fanout_.jobs_begun(), 0};
   std::vector<SessionRef>& connected = leaving_[partition].connected;
   for (const SessionRef& ref : SessionsOf(partition)) {
     Connection* const connection = ConnectionOf(ref);
@@ -55,27 +56,27 @@ Connection* Handover::ConnectionOf(const SessionRef& ref) {
 void Handover::GoOn(PartitionId partition, Leaving* leaving) {
   while (!leaving->connected.empty() && ConnectionOf(leaving->connected.back()) == nullptr)
     leaving->connected.pop_back();
-  if (leaving->phase == Phase::kEnding && leaving->connected.empty() &&
+  PartitionPhase& phase = PhaseOf(partition);
+  if (phase.Is(PartitionPhase::kEnding) && leaving->connected.empty() &&
       fanout_.jobs_done() >= leaving->jobs) {
-    leaving->phase = Phase::kWriting;
+    phase.Enter(PartitionPhase::kSealed);
     leaving->last = state_.last_lsn;
-    state_.cluster.partition(partition).writable = false;
   }
-  if (leaving->phase != Phase::kWriting) return;
+  if (!phase.Is(PartitionPhase::kSealed)) return;
   if (copies_.HeirOf(partition) != leaving->to) return ServeAgain(partition);
-  if (copies_.Give(partition, leaving->to, leaving->last)) leaving->phase = Phase::kAsked;
+  if (copies_.Give(partition, leaving->to, leaving->last)) phase.Enter(PartitionPhase::kOffered);
 }
 
 void Handover::ServeAgain(PartitionId partition) {
   state_.ports.log->Log(LogLevel::kWarn, "partition.stays", {{"partition", partition}});
   state_.stats.handovers_failed.Add();
   leaving_.erase(partition);
-  state_.cluster.partition(partition).writable = true;
+  PhaseOf(partition).Enter(PartitionPhase::kServing);
   SetServing(partition, true);
 }
 
 void Handover::LetGo(PartitionId partition) {
-  state_.cluster.partition(partition).writable = false;
+  PhaseOf(partition).Enter(PartitionPhase::kRemote);
   // One may have come since it stopped to be served.
   for (const SessionRef& ref : SessionsOf(partition)) {
     if (Connection* const connection = ConnectionOf(ref))
@@ -104,10 +105,8 @@ void Handover::LetGo(PartitionId partition) {
 
 void Handover::OnRow(PartitionId partition, bool left) {
   if (left) return LetGo(partition);
-  const auto leaving = leaving_.find(partition);
-  const bool settled = leaving != leaving_.end() && leaving->second.phase == Phase::kAsked &&
-                       !copies_.IsGiven(partition);
-  if (settled) ServeAgain(partition);
+  if (PhaseOf(partition).Is(PartitionPhase::kOffered) && !copies_.IsGiven(partition))
+    ServeAgain(partition);
 }
 
 // --- in ---
@@ -115,7 +114,7 @@ void Handover::OnRow(PartitionId partition, bool left) {
 void Handover::LoadWhole() {
   copies_.TakeWhole().ForEach([this](PartitionId partition) {
     if (!state_.cluster.IsMine(partition)) return;  // another node says that it has it by now
-    state_.cluster.partition(partition).writable = true;
+    PhaseOf(partition).Enter(PartitionPhase::kLoading);
     if (begun_) {
       state_.stats.handovers_in.Add();
       routes_.BeginLoading(partition);
@@ -131,6 +130,7 @@ void Handover::ServeLoaded() {
     if (state_.cluster.clustered() && state_.cluster.IsMine(partition)) loaded.Add(partition);
   }
   loaded.ForEach([this](PartitionId partition) {
+    if (copies_.used()) PhaseOf(partition).Enter(PartitionPhase::kServing);
     if (routes_.EndLoading(partition)) unclaimed_.Add(partition);
     SetServing(partition, true);
     if (!begun_ || !state_.ports.log->Enabled(LogLevel::kDebug)) return;

@@ -61,9 +61,7 @@ class Handover final : public Module {
   }
 
  private:
-  enum class Phase : uint8_t { kEnding, kWriting, kAsked };
   struct Leaving {
-    Phase phase = Phase::kEnding;
     NodeNumber to = kNoNode;
     TimeMs began = 0;
     uint64_t jobs = 0;      // that have to be done before
@@ -72,6 +70,9 @@ class Handover final : public Module {
         {};  // whose clients were sent away, and may still say DISCONNECT
   };
 
+  PartitionPhase& PhaseOf(session::PartitionId partition) {
+    return state_.cluster.partition(partition).phase;
+  }
   void Run();
   void Begin(session::PartitionId partition, NodeNumber to);
   void GoOn(session::PartitionId partition, Leaving* leaving);

@@ -18,6 +18,7 @@
 #include "broker/session/store.h"
 #include "broker/topology/mail.h"
 #include "broker/topology/options.h"
+#include "broker/topology/partition_phase.h"
 #include "broker/topology/partition_set.h"
 #include "broker/topology/shard_address.h"
 
@@ -33,8 +34,7 @@ struct Partition {
   uint32_t servings = 0;  // how often an owner has said so: each time it has to hear all claims
   // What its durable sessions subscribe to is in the route table, though its owner may be offline.
   bool routes_known = false;
-  // This shard may append to its log: it serves it or is about to.
-  bool writable = true;
+  PartitionPhase phase;  // in this shard
 
   // What this shard has on its way to its durable sessions:
   uint32_t unanswered = 0;  // publications that were sent
@@ -160,7 +160,9 @@ class ClusterMap {
   // This node owns it; this shard does.
   bool IsMine(session::PartitionId id) const { return OwnerOf(id) == node_; }
   bool IsHere(session::PartitionId id) const { return id % shards_ == shard_ && IsMine(id); }
-  bool MayWrite(session::PartitionId id) const { return !clustered() || partitions_[id].writable; }
+  bool MayWrite(session::PartitionId id) const {
+    return !clustered() || partitions_[id].phase.MayWrite();
+  }
   bool IsOwnerUp(session::PartitionId id) const {
     return OwnerOf(id) != kNoNode && IsUp(OwnerOf(id));
   }
