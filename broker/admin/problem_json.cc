@@ -7,6 +7,18 @@
 namespace skein::admin {
 namespace {
 
+// Null for kNone.
+Json DeniedActionJson(shard::DeniedAction action) {
+  return OrNull(std::string(shard::kDeniedActionNames[static_cast<size_t>(action)]));
+}
+
+shard::DeniedAction DeniedActionOf(std::string_view name) {
+  const auto& names = shard::kDeniedActionNames;
+  const auto found = std::find(names.begin(), names.end(), name);
+  if (found == names.end()) return shard::DeniedAction::kNone;
+  return static_cast<shard::DeniedAction>(found - names.begin());
+}
+
 Json IncidentJson(const shard::Incident& incident) {
   Json json;
   json["kind"] = shard::kProblemNames[static_cast<size_t>(incident.kind)];
@@ -18,6 +30,7 @@ Json IncidentJson(const shard::Incident& incident) {
   json["reason"] = incident.event.reason;
   json["topic"] = incident.event.topic;
   json["rule"] = incident.event.rule;
+  json["action"] = DeniedActionJson(incident.action);
   for (const shard::ConnectionEnd& end : incident.ends)
     json["ends"].push_back({{"at", end.at}, {"orderly", end.orderly}});
   return json;
@@ -53,6 +66,7 @@ shard::Incident ReadIncident(shard::ProblemKind kind, const Json& json) {
   incident.event.reason = StringOf(json, "reason");
   incident.event.topic = StringOf(json, "topic");
   incident.event.rule = StringOf(json, "rule");
+  incident.action = DeniedActionOf(StringOf(json, "action"));
   for (const Json& end : json.value("ends", Json()))
     incident.ends.push_back({MillisecondsOf(end, "at"), IsTrueIn(end, "orderly")});
   return incident;
@@ -79,6 +93,7 @@ Json ProblemJson(const shard::Problem& problem) {
   json["at"] = TimeOf(problem.at);
   json["topic"] = OrNull(problem.event.topic);
   json["rule"] = OrNull(problem.event.rule);
+  json["action"] = DeniedActionJson(problem.action);
   return json;
 }
 

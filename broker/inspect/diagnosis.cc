@@ -142,6 +142,7 @@ std::vector<Problem> Diagnose(const Evidence& evidence) {
     });
     const Incident& newest = *incidents.front();
     Problem problem{.kind = kind, .since = newest.since, .at = newest.at, .event = newest.event};
+    problem.action = newest.action;
     for (const Incident* incident : incidents) {
       problem.count += incident->count;
       problem.since = std::min(problem.since, incident->since);

@@ -44,6 +44,8 @@ struct Problem {
   TimeMs at = 0;
   ClientEvent event = {};  // the newest one
   std::string text = {};   // sentences for operators
+
+  DeniedAction action = DeniedAction::kNone;  // of `event`
 };
 
 // In the order of ProblemKind. A problem that is over is left out.

@@ -340,6 +340,30 @@ test("a role and a user are added; the device logs in, is given a new password, 
   await visit.close();
 });
 
+test("a denial links to the question that the rules were asked, or to none", async () => {
+  const rules = [{ allow: ["publish"], topics: ["readings/#"] }];
+  const { password } = await (await broker.ask("users", "POST", JSON.stringify({ name: "meter", rules }))).json();
+  const login = { username: "meter", password };
+  const keeper = broker.client(3, "keeper", login);
+  await connected(keeper);
+  await assert.rejects(keeper.publishAsync("readings/1", "21", { qos: 1, retain: true }));
+  const mortal = broker.client(3, "mortal", { ...login, will: { topic: "readings/1", payload: "gone" } });
+  await connected(mortal);
+  const visit = await signedIn("#/clients/keeper");
+  const link = visit.page.getByRole("link", { name: "Is it allowed now?" });
+  await link.click();
+  assert.match(await visit.page.getByText(/^keeper as user meter may/).innerText(), /may not publish a retained message here/);
+  await visit.page.getByLabel("Action").selectOption("publish");
+  await visit.page.getByRole("button", { name: "Explain" }).click();
+  await visit.text("keeper as user meter may publish here.");
+  await visit.go("#/clients/mortal", "mortal");
+  await visit.text("Its will to 'readings/1' was denied");
+  assert.equal(await link.count(), 0);
+  await Promise.all([keeper.endAsync(), mortal.endAsync()]);
+  await broker.ask("users/meter", "DELETE");
+  await visit.close();
+});
+
 test("roles have pages, and a new one replaces none of another page", async () => {
   const roles = Array.from({ length: 60 }, (_, number) => ({ name: `line-${100 + number}`, rules: [] }));
   await broker.ask("user-changes", "POST", JSON.stringify({ roles }));

@@ -24,7 +24,7 @@ const ago = (seconds) => new Date(Date.now() - seconds * 1000).toISOString();
 
 const DENIED = {
   kind: "subscribe_denied", text: `The access rules denied its subscription to 'commands/${UUID}/#' (role sensor, rule 2).`, count: 3,
-  since: ago(300), at: ago(20), topic: `commands/${UUID}/#`, rule: "role sensor, rule 2",
+  since: ago(300), at: ago(20), topic: `commands/${UUID}/#`, rule: "role sensor, rule 2", action: "subscribe",
 };
 
 function makeClients() {

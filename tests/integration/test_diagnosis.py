@@ -15,7 +15,12 @@ from test_cluster import LASTING, NAMES, Cluster
 
 pytestmark = pytest.mark.release
 
-RULES = "default: deny\nrules:\n  - {deny: all, topics: ['secret/#']}\n  - {allow: all, topics: ['plant/#']}\n"
+RULES = """default: deny
+rules:
+  - {deny: all, topics: ['secret/#']}
+  - {allow: all, topics: ['plant/#']}
+  - {allow: publish, topics: ['readings/#']}
+"""
 
 
 class Fleet(Cluster):
@@ -90,6 +95,13 @@ def test_denials_of_a_relayed_client_have_their_rule(fleet):
         assert subscription["text"] in fleet.control(*command)
 
 
+def test_a_denial_names_the_action_that_the_rules_were_asked(fleet):
+    fleet.device("a", "keeper").publish("readings/1", b"x", qos=1, retain=True, ok=(0x87,))
+    fleet.device("b", "stranger").publish("other/1", qos=1, ok=(0x87,))
+    assert fleet.diagnosis("keeper", "publish_denied")[0]["action"] == "retain"
+    assert fleet.diagnosis("stranger", "publish_denied")[0]["action"] == "publish"
+
+
 def test_a_refused_device_is_known_until_it_logs_in_on_any_node(fleet):
     fleet.refuse("a", "locked-out")
     fleet.refuse("b", "locked-out")
@@ -120,7 +132,7 @@ def test_drops_and_protocol_errors(fleet):
     for topic in ["plant/sleeper"] * 5 + ["plant/nobody"]:
         sender.publish(topic, b"x", qos=1)
     closed, dropped = fleet.diagnosis("sleeper", "closed", "dropped")
-    assert "a second CONNECT" in closed["text"]
+    assert "a second CONNECT" in closed["text"] and closed["action"] is None
     assert (dropped["count"], dropped["rule"]) == (3, "limits.max_queued_messages")
     nodes = api(fleet.nodes["a"], "/api/v1/overview")["nodes"]
     assert [(node["lost_total"], node["lost_by_reason"]) for node in nodes if node["lost_total"]] == [(3, {"queue_full": 3})]

@@ -141,6 +141,7 @@ export interface ClientProblem {
   since: string | null;
   at: string | null;
   topic: string | null;
+  action: "publish" | "retain" | "will" | "subscribe" | null; // that the access rules denied
 }
 
 export interface TroubledClient {

@@ -24,7 +24,7 @@ const COLUMNS: Column<Receiver>[] = [
   },
 ];
 
-const ACTIONS: [string, string][] = [["", "Publish"], ["true", "Subscribe"]];
+const ACTIONS: [string, string][] = [["publish", "Publish"], ["retain", "Publish retained"], ["subscribe", "Subscribe"]];
 
 function permissionText({ client_id, username, allowed, rule, why }: Permission, action: string): string {
   const who = `${client_id}${username ? ` as user ${username}` : ""}`;
@@ -42,22 +42,23 @@ function SubscriberVerdict({ subscriber }: { subscriber: Permission }) {
   );
 }
 
-function Verdict({ answer }: { answer: Explanation }) {
+function Verdict({ answer, retain }: { answer: Explanation; retain: boolean }) {
   const counts = ["deliver", "queue", "drop"].map((would) => answer.receivers.filter((each) => each.would === would).length);
   const stuck = answer.receivers.filter(({ connector }) => connector && (connector.state !== "running" || connector.dead_letters > 0));
   const doubtful = answer.publisher?.allowed === null || stuck.length > 0 || (counts[2] ?? 0) > 0;
   return (
     <div class={`notice notice-${answer.publisher?.allowed === false ? "bad" : doubtful ? "warn" : "good"}`} role="status">
-      {answer.publisher && permissionText(answer.publisher, "publish")}
+      {answer.publisher && permissionText(answer.publisher, retain ? "publish a retained message" : "publish")}
       {`${plural(counts[0] ?? 0, "client")} would be sent it, ${counts[1]} would find it in their queue, ${counts[2]} would not get it. `}
       {answer.retained ? "The topic has a retained message." : "The topic has no retained message."}
     </div>
   );
 }
 
-function Result({ query: { topic, client, username, subscribe } }: { query: Route["query"] }) {
-  const { data, error } = usePoll(
-    "explain", (signal) => ask<Explanation>("explain", { parameters: { topic, client_id: client, username, subscribe }, signal }), 2_000);
+function Result({ query: { topic, client, username, action } }: { query: Route["query"] }) {
+  const flag = (name: string) => (action === name ? "true" : "");
+  const parameters = { topic, client_id: client, username, subscribe: flag("subscribe"), retain: flag("retain") };
+  const { data, error } = usePoll("explain", (signal) => ask<Explanation>("explain", { parameters, signal }), 2_000);
   if (error) return <Problem error={error} />;
   if (!data) return <Loading />;
   const keyOf = (row: Receiver) => `${row.client_id} ${row.node} ${row.share} ${row.filter}`;
@@ -66,7 +67,7 @@ function Result({ query: { topic, client, username, subscribe } }: { query: Rout
       <Silent nodes={data.silent_nodes} />
       {data.subscriber && !data.publisher ? <SubscriberVerdict subscriber={data.subscriber} /> : (
         <>
-          <Verdict answer={data} />
+          <Verdict answer={data} retain={action === "retain"} />
           <h2>Receivers</h2>
           {data.receivers.length === 0
             ? <Empty>No client would get it.</Empty>
@@ -87,7 +88,7 @@ export function ExplainScreen({ route }: { route: Route }) {
   const [topic, setTopic] = useState(route.query.topic ?? "");
   const [client, setClient] = useState(route.query.client ?? "");
   const [username, setUsername] = useState(route.query.username ?? "");
-  const [subscribe, setSubscribe] = useState(route.query.subscribe ?? "");
+  const [action, setAction] = useState(route.query.action ?? "publish");
   return (
     <>
       <Title>Explain a topic</Title>
@@ -96,10 +97,10 @@ export function ExplainScreen({ route }: { route: Route }) {
         class="filters"
         onSubmit={(event) => {
           event.preventDefault();
-          location.hash = hashOf("explain", null, { topic, client, username, subscribe });
+          location.hash = hashOf("explain", null, { topic, client, username, action });
         }}
       >
-        <Choice id="action" label="Action" value={subscribe} onInput={setSubscribe} options={ACTIONS} />
+        <Choice id="action" label="Action" value={action} onInput={setAction} options={ACTIONS} />
         <Field id="topic" label="Topic" value={topic} onInput={setTopic} mono required placeholder="plant/3/temperature" />
         <Field id="client" label="Client id (optional)" value={client} onInput={setClient} mono />
         <Field id="username" label="As user (optional)" value={username} onInput={setUsername} />

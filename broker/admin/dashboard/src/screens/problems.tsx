@@ -17,9 +17,10 @@ export function useProblems(filters: { search?: string; kind?: string; limit?: n
   return usePoll(`problems ${JSON.stringify(filters)}`, (signal) => ask<ProblemList>("problems", { parameters, signal }), 5_000);
 }
 
-function explainHash(client: string, username: string, { kind, topic }: ClientProblem): string | null {
-  if (!topic || !kind.endsWith("_denied")) return null;
-  return hashOf("explain", null, { topic, client, username, subscribe: kind === "subscribe_denied" ? "true" : "" });
+// Explain judges neither wills nor limits, so it could call such a request allowed.
+function explainHash(client: string, username: string, { action, topic }: ClientProblem): string | null {
+  if (!topic || !action || action === "will") return null;
+  return hashOf("explain", null, { topic, client, username, action });
 }
 
 export function ProblemSentences({ id, username, problems }: { id: string; username?: string | null; problems: ClientProblem[] }) {
