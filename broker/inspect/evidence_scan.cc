@@ -6,6 +6,7 @@
 #include "absl/algorithm/container.h"
 #include "absl/container/flat_hash_set.h"
 #include "absl/strings/str_cat.h"
+#include "broker/base/queue_rule.h"
 #include "broker/shard/access.h"
 #include "broker/shard/state.h"
 
@@ -54,8 +55,18 @@ void AddIfStanding(const ShardState& state, const Session& session, Incident inc
   evidence->incidents.push_back(std::move(incident));
 }
 
+// The configuration key that sets this bound for a session. rule: the session's, or null.
+std::string KeyOfQueueBound(LimitHit bound, const QueueRule* rule) {
+  if (rule != nullptr && bound == LimitHit::kMaxQueuedMessages && rule->max_queued_messages != 0)
+    return "queue_rules[].max_queued_messages";
+  if (rule != nullptr && bound == LimitHit::kMaxQueuedBytes && rule->max_queued_bytes != 0)
+    return "queue_rules[].max_queued_bytes";
+  return LimitKey(bound);
+}
+
 // Drops at a bound are logged only now and then. The session has the exact count.
-void AddDrops(const session::QueueNotes& notes, std::vector<Incident>* incidents) {
+void AddDrops(const session::QueueNotes& notes, const QueueRule* rule,
+              std::vector<Incident>* incidents) {
   auto drops = absl::c_find_if(*incidents, [](const Incident& incident) {
     return incident.kind == ProblemKind::kDropped && incident.subject.empty();
   });
@@ -63,7 +74,7 @@ void AddDrops(const session::QueueNotes& notes, std::vector<Incident>* incidents
     drops = incidents->insert(drops, {.kind = ProblemKind::kDropped, .since = notes.dropped_at});
   drops->count = notes.dropped;
   drops->at = notes.dropped_at;
-  drops->event.rule = LimitKey(notes.dropped_by);
+  drops->event.rule = KeyOfQueueBound(notes.dropped_by, rule);
 }
 
 Evidence EvidenceOnSession(const ShardState& state, const Session& session) {
@@ -75,7 +86,7 @@ Evidence EvidenceOnSession(const ShardState& state, const Session& session) {
   for (const Incident& incident : state.incidents.Of(session.client_id()))
     AddIfStanding(state, session, incident, &evidence);
   if (const session::QueueNotes* const notes = DropsOf(session))
-    AddDrops(*notes, &evidence.incidents);
+    AddDrops(*notes, session.rule, &evidence.incidents);
   if (const TimeMs since = UnacknowledgedSince(session); since != kNever) {
     Incident window{.kind = ProblemKind::kStalled, .count = 1, .since = since, .at = state.now};
     window.event.reason = absl::StrCat(session.outbound_if_any()->in_flight(), " in flight, ",

@@ -55,7 +55,7 @@ export const FAULTS = [
     },
   },
   {
-    name: nameOf(23), says: /max_queued_messages.*Messages dropped/s,
+    name: nameOf(23), says: /queue_rules.*max_queued_messages.*Messages dropped/s,
     async cause(fleet, name) {
       await (await fleet.join(name, DURABLE)).endAsync();
       await fleet.command(name, 14);

@@ -21,6 +21,11 @@ rules:
   - {allow: all, topics: ['plant/#']}
   - {allow: publish, topics: ['readings/#']}
 """
+QUEUE_RULES = """queue_rules:
+  - {client_id: few, max_queued_messages: 1}
+  - {client_id: small, max_queued_bytes: 1KiB}
+  - {client_id: newest, queue_drop: oldest}
+"""
 
 
 class Fleet(Cluster):
@@ -31,7 +36,7 @@ class Fleet(Cluster):
         (self.folder / "acl.yaml").write_text(RULES)
         config = self.folder / "fleet.yaml"
         config.write_text(f"authentication: [{{name: users, type: password_file, file: {self.folder}/users.txt}}]\n"
-                          f"authorization: {{file: {self.folder}/acl.yaml}}\nlimits: {{max_queued_messages: 2}}\n")
+                          f"authorization: {{file: {self.folder}/acl.yaml}}\nlimits: {{max_queued_messages: 2}}\n{QUEUE_RULES}")
         port = free_port()
         super().start(name, ["--config", str(config), "--listen", f"tcp://127.0.0.1:{port}?authentication=users"])
         self.nodes[name].address = ("127.0.0.1", port)
@@ -137,6 +142,20 @@ def test_drops_and_protocol_errors(fleet):
     nodes = api(fleet.nodes["a"], "/api/v1/overview")["nodes"]
     assert [(node["lost_total"], node["lost_by_reason"]) for node in nodes if node["lost_total"]] == [(3, {"queue_full": 3})]
     assert sum(node["no_subscriber_total"] for node in nodes) > 0
+
+
+@pytest.mark.parametrize(("name", "key"), [("few", "queue_rules[].max_queued_messages"), ("small", "queue_rules[].max_queued_bytes"),
+                                           ("newest", "limits.max_queued_messages")])
+def test_a_drop_names_the_key_that_sets_the_bound(fleet, name, key):
+    sleeper = fleet.device("a", name, lasting=True)
+    sleeper.subscribe(f"plant/{name}", qos=1)
+    sleeper.disconnect()
+    wait_until(lambda: not api(fleet.nodes["a"], f"/api/v1/clients/{name}")["connected"], DEADLINE, "it is offline")
+    sender = fleet.device("b", f"to-{name}")
+    for _ in range(3):
+        sender.publish(f"plant/{name}", b"x" * 600, qos=1)
+    [dropped] = fleet.diagnosis(name, "dropped")
+    assert dropped["rule"] == key and key in dropped["text"]
 
 
 def test_explain_says_whether_a_client_may_subscribe(fleet):
