@@ -59,7 +59,7 @@ std::string LastSeenText(const Json& seen) {
   add(", listener ", "listener");
   add("; offline since ", "disconnected_at");
   add(", reason ", "reason");
-  add(": ", "detail");
+  if (seen.value("detail", Json()) != seen.value("reason", Json())) add(": ", "detail");
   return text;
 }
 

@@ -158,6 +158,13 @@ def test_a_drop_names_the_key_that_sets_the_bound(fleet, name, key):
     assert dropped["rule"] == key and key in dropped["text"]
 
 
+def test_the_reason_of_a_departure_is_said_once(fleet):
+    fleet.device("a", "outlaw")
+    fleet.control("bans", "add", "--client-id", "outlaw")
+    wait_until(lambda: "last seen" in fleet.control("clients", "show", "outlaw"), DEADLINE, "it has no session")
+    assert fleet.control("clients", "show", "outlaw").endswith(", reason banned\n")
+
+
 def test_explain_says_whether_a_client_may_subscribe(fleet):
     fleet.device("a", "reader").subscribe("plant/r/+")
 
