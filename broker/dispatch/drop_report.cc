@@ -10,6 +10,14 @@ namespace skein::shard {
 
 using session::Session;
 
+std::string KeyOfQueueBound(LimitHit bound, const QueueRule* rule) {
+  if (rule != nullptr && bound == LimitHit::kMaxQueuedMessages && rule->max_queued_messages != 0)
+    return "queue_rules[].max_queued_messages";
+  if (rule != nullptr && bound == LimitHit::kMaxQueuedBytes && rule->max_queued_bytes != 0)
+    return "queue_rules[].max_queued_bytes";
+  return LimitKey(bound);
+}
+
 void DropReport::Dropped(Session& session, session::Room bound, const mqtt::Message& message) {
   if (state_.tracer.on()) [[unlikely]]
     TraceDrop(state_, WhyFull(bound).reason, session, message);
@@ -43,7 +51,7 @@ void DropReport::Lost(Session& session, LimitHit limit, uint64_t messages) {
   notes.dropped_by = limit;
   if (!MayWarn(session.client_id(), session.user_name(), &notes.next_warning)) return;
   Warn({session.client_id(), session.user_name(), limit, notes.dropped, session.waiting_messages(),
-        session.held_bytes()});
+        session.held_bytes(), session.rule});
 }
 
 void DropReport::LostWithoutSession(const Loss& loss, TimeMs* next_warning) {
@@ -60,7 +68,7 @@ void DropReport::Warn(const Loss& loss) {
                          {"dropped", loss.dropped},
                          {"queued_messages", loss.queued_messages},
                          {"queued_bytes", loss.queued_bytes}});
-  const std::string key = LimitKey(loss.limit);
+  const std::string key = KeyOfQueueBound(loss.limit, loss.rule);
   ClientEvent& event =
       state_.events.Add(state_.now, EventKind::kDropped, loss.client_id, {}, {},
                         absl::StrCat(key, ": ", loss.dropped, " dropped so far"), loss.user_name);

@@ -11,6 +11,9 @@
 
 namespace skein::shard {
 
+// The configuration key that sets this bound for a session. rule: the session's, or null.
+std::string KeyOfQueueBound(LimitHit bound, const QueueRule* rule);
+
 class DropReport {
  public:
   static constexpr TimeMs kWarnEveryMs = 10'000;
@@ -32,6 +35,7 @@ class DropReport {
     uint64_t dropped = 0;
     uint64_t queued_messages = 0;
     uint64_t queued_bytes = 0;
+    const QueueRule* rule = nullptr;  // the session's
   };
   // Of a queue that its session has left behind. *next_warning: not before then.
   void LostWithoutSession(const Loss& loss, TimeMs* next_warning);

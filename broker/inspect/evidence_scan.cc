@@ -7,6 +7,7 @@
 #include "absl/container/flat_hash_set.h"
 #include "absl/strings/str_cat.h"
 #include "broker/base/queue_rule.h"
+#include "broker/dispatch/drop_report.h"
 #include "broker/shard/access.h"
 #include "broker/shard/state.h"
 
@@ -53,15 +54,6 @@ void AddIfStanding(const ShardState& state, const Session& session, Incident inc
     incident.event.reason += ". The rules allow it now, but the client has to subscribe again";
   }
   evidence->incidents.push_back(std::move(incident));
-}
-
-// The configuration key that sets this bound for a session. rule: the session's, or null.
-std::string KeyOfQueueBound(LimitHit bound, const QueueRule* rule) {
-  if (rule != nullptr && bound == LimitHit::kMaxQueuedMessages && rule->max_queued_messages != 0)
-    return "queue_rules[].max_queued_messages";
-  if (rule != nullptr && bound == LimitHit::kMaxQueuedBytes && rule->max_queued_bytes != 0)
-    return "queue_rules[].max_queued_bytes";
-  return LimitKey(bound);
 }
 
 // Drops at a bound are logged only now and then. The session has the exact count.

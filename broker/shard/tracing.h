@@ -15,8 +15,9 @@ namespace skein::shard {
 // Why a message was dropped, for people; the key that sets a limit is named.
 inline constexpr std::array<std::string_view, kDropReasonNames.size()> kDropTexts = {
     "QoS 0, and the client does not read fast enough: limits.max_output_bytes waits for it",
-    "the queue is full: limits.max_queued_messages",
-    "the queue is full: limits.max_queued_bytes, or max_connector_queued_bytes",
+    "the queue is full: limits.max_queued_messages, or that bound in queue_rules",
+    "the queue is full: limits.max_queued_bytes, that bound in queue_rules, or "
+    "max_connector_queued_bytes",
     "the node's queues are full: limits.max_total_queued_bytes; the publish is refused",
     "it expired while it waited: the publisher's Message Expiry Interval",
     "it is larger than the client's Maximum Packet Size",

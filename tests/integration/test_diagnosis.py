@@ -156,6 +156,7 @@ def test_a_drop_names_the_key_that_sets_the_bound(fleet, name, key):
         sender.publish(f"plant/{name}", b"x" * 600, qos=1)
     [dropped] = fleet.diagnosis(name, "dropped")
     assert dropped["rule"] == key and key in dropped["text"]
+    assert f"{key}: 1 dropped so far" in fleet.control("events", "--client", name)
 
 
 def test_the_reason_of_a_departure_is_said_once(fleet):
