@@ -57,7 +57,13 @@ class JsonBuilder final : public nlohmann::json_sax<nlohmann::json> {
   bool boolean(bool value) override { return Add(value); }
   bool number_integer(int64_t value) override { return Add(value); }
   bool number_unsigned(uint64_t value) override { return Add(value); }
-  bool number_float(double value, const std::string& /*text*/) override { return Add(value); }
+  bool number_float(double value, const std::string& text) override {
+    // The library would round such an integer, which is often an id, as of a SIM card.
+    const bool long_integer =
+        options_.payload && text.find_first_not_of("-0123456789") == text.npos;
+    if (!long_integer) return Add(value);
+    return Add(nlohmann::json::binary(std::vector<uint8_t>(text.begin(), text.end())));
+  }
   bool string(std::string& value) override { return Add(value); }
   bool binary(binary_t& /*value*/) override { return false; }
   bool start_object(size_t /*size*/) override { return Open(nlohmann::json::value_t::object); }
@@ -135,6 +141,19 @@ absl::StatusOr<nlohmann::json> ReadJson(std::string_view text, const JsonOptions
   absl::StatusOr<nlohmann::json> read(absl::in_place);
   if (absl::Status status = JsonBuilder(options, &*read).Read(text); !status.ok()) return status;
   return read;
+}
+
+std::string ExactJsonText(const nlohmann::json& value) {
+  if (value.is_binary()) return {value.get_binary().begin(), value.get_binary().end()};
+  if (!value.is_structured()) return value.dump();
+  std::string text = value.is_object() ? "{" : "[";
+  for (auto member = value.begin(); member != value.end(); ++member) {
+    if (member != value.begin()) text += ',';
+    if (value.is_object()) text += nlohmann::json(member.key()).dump() + ':';
+    text += ExactJsonText(*member);
+  }
+  text += value.is_object() ? '}' : ']';
+  return text;
 }
 
 absl::Status CheckJson(std::string_view text, const JsonOptions& options) {

@@ -23,11 +23,14 @@ struct JsonOptions {
   size_t max_bytes = SIZE_MAX;
   size_t max_values = SIZE_MAX;  // each takes up to 100 bytes of memory
   // Relaxes the checks for a device's payload, which decides no access rights. An object may have
-  // any number of keys, the last of duplicate keys counts, and U+0000 ends the text.
+  // any number of keys, the last of duplicate keys counts, and U+0000 ends the text. An integer
+  // beyond 64 bits becomes a binary value that holds its digits; print it with ExactJsonText().
   bool payload = false;
 };
 
 absl::StatusOr<nlohmann::json> ReadJson(std::string_view text, const JsonOptions& options = {});
+// Like dump(), for a value that was read with JsonOptions::payload.
+std::string ExactJsonText(const nlohmann::json& value);
 // Checks the syntax and the depth of the text, and keeps none of its values in memory.
 absl::Status CheckJson(std::string_view text, const JsonOptions& options);
 

@@ -121,6 +121,11 @@ bool IsAbsentNumber(std::string_view text) {
   return !text.starts_with('"') && text.find(kAbsentValue) != text.npos;
 }
 
+// The template has written the quotes itself, as it must for |hex.
+bool IsAbsentString(std::string_view text) {
+  return text.size() > 2 && text.starts_with('"') && IsAbsentText(text.substr(1, text.size() - 2));
+}
+
 }  // namespace
 
 absl::StatusOr<std::string> LineTag(std::string_view text) {
@@ -153,6 +158,16 @@ absl::StatusOr<std::string> LineString(std::string_view text) {
 absl::StatusOr<std::string> LineNumber(std::string_view text) {
   std::string number = WithoutSpaceAround(text);
   if (!IsDecimalNumber(number)) return absl::InvalidArgumentError("is not a number");
+  return number;
+}
+
+absl::StatusOr<std::string> LineInteger(std::string_view text) {
+  absl::StatusOr<std::string> number = LineNumber(text);
+  if (!number.ok()) return number;
+  const size_t end = std::min(number->find_first_of(".eE"), number->size());
+  if (number->find_first_not_of(".0", end) != std::string::npos)
+    return absl::InvalidArgumentError("is not an integer");
+  number->resize(end);
   return number;
 }
 
@@ -201,7 +216,7 @@ std::string WithoutAbsentValues(std::string_view lines) {
       return IsAbsentText(tag.key) || IsAbsentText(tag.value);
     });
     std::erase_if(point.fields, [](const LinePoint::Pair& field) {
-      return IsAbsentText(field.key) || IsAbsentNumber(field.value);
+      return IsAbsentText(field.key) || IsAbsentNumber(field.value) || IsAbsentString(field.value);
     });
     if (IsAbsentNumber(point.timestamp)) point.timestamp.clear();
     if (!point.fields.empty()) AppendPoint(point, &kept);

@@ -18,6 +18,8 @@ absl::StatusOr<std::string> LineTag(std::string_view text);
 // The value of a field; a string with its quotes.
 absl::StatusOr<std::string> LineString(std::string_view text);
 absl::StatusOr<std::string> LineNumber(std::string_view text);
+// Without its suffix. Firmware often writes a whole number as 21.0.
+absl::StatusOr<std::string> LineInteger(std::string_view text);
 absl::StatusOr<std::string> LineBool(std::string_view text);
 // Line protocol that a client has written, without its comments and empty lines. Each line must be
 // complete, so that it cannot run into a line of another client.

@@ -127,7 +127,20 @@ absl::StatusOr<Template> Template::Parse(std::string_view text) {
   }
   parsed.rest_ = rest;
   parsed.line_protocol_ = !parsed.IsJsonObject() && WholeLines(parsed.Sample()).ok();
+  if (parsed.line_protocol_) parsed.MarkIntegerFields();
   return parsed;
+}
+
+void Template::MarkIntegerFields() {
+  LinePlace place;
+  for (size_t i = 0; i < slots_.size(); ++i) {
+    Slot& slot = slots_[i];
+    const std::string& after = i + 1 < slots_.size() ? slots_[i + 1].before : rest_;
+    place.Pass(slot.before);
+    slot.integer_field = slot.encoding == Encoding::kNumber && place.begins_field_value() &&
+                         (after.starts_with('i') || after.starts_with('u'));
+    place.Pass("0");
+  }
 }
 
 bool Template::IsJsonObject() const {
@@ -173,8 +186,9 @@ absl::StatusOr<std::string> Template::Fill(const Slot& slot, Values* values) {
     return absl::NotFoundError(
         absl::StrCat("the message has no ${", slot.text, "}: ", found.status().message()));
   } else if (const nlohmann::json* const json = *found) {
-    if (slot.encoding == Encoding::kJson) return json->dump();
-    if (!json->is_null()) text = json->is_string() ? json->get<std::string>() : json->dump();
+    if (slot.encoding == Encoding::kJson) return ExactJsonText(*json);
+    if (!json->is_null())
+      text = json->is_string() ? json->get<std::string>() : ExactJsonText(*json);
     if (json->is_string() && !slot.EncodesBytes()) text = WithNulReplaced(*text);
   }
   // Line protocol has no empty tags.
@@ -182,7 +196,8 @@ absl::StatusOr<std::string> Template::Fill(const Slot& slot, Values* values) {
     if (slot.fallback) return *slot.fallback;
     return absl::NotFoundError("the message has no ${" + slot.text + "}");
   }
-  absl::StatusOr<std::string> encoded = slot.Encode(*std::move(text));
+  absl::StatusOr<std::string> encoded =
+      slot.integer_field ? LineInteger(*text) : slot.Encode(*std::move(text));
   if (!encoded.ok())
     return absl::InvalidArgumentError(
         absl::StrCat("${", slot.text, "} ", encoded.status().message()));

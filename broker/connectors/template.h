@@ -70,8 +70,10 @@ class Template {
   using Encoding = Placeholder::Encoding;
   struct Slot : Placeholder {
     std::string before;
+    bool integer_field = false;  // of line protocol: the suffix `i` or `u` follows
   };
 
+  void MarkIntegerFields();
   bool IsJsonObject() const;
   // The template's text with a harmless value in each slot.
   std::string Sample() const;

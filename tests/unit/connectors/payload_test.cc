@@ -82,6 +82,25 @@ TEST(PayloadTest, NoDefaultStandsInForAPayloadThatCannotBeRead) {
   }
 }
 
+TEST(PayloadTest, ALongIntegerKeepsItsDigits) {
+  const char* const payload =
+      R"({"sim": {"iccid": 89882280666027595366, "more": [-9223372036854775809, "\"", 1e20, {}]}})";
+  EXPECT_EQ(LinesOf("m,sim=${payload.sim.iccid|tag} v=1", payload),
+            "m,sim=89882280666027595366 v=1");
+  EXPECT_EQ(LinesOf(R"({"s":${payload.sim|json}})", payload),
+            R"({"s":{"iccid":89882280666027595366,"more":[-9223372036854775809,"\"",1e+20,{}]}})");
+}
+
+TEST(PayloadTest, AnIntegerFieldTakesOnlyWholeNumbers) {
+  const char* const line = "m a=${payload.v|number}i,b=${payload.v|number}u,c=${payload.v|number}";
+  EXPECT_EQ(LinesOf(line, R"({"v": 20.0})"), "m a=20i,b=20u,c=20.0");
+  EXPECT_EQ(LinesOf(line, R"({"v": "100.00"})"), "m a=100i,b=100u,c=100.00");
+  for (const char* const payload : {R"({"v": 20.5})", R"({"v": 1e20})", R"({"v": "1.0e10"})"})
+    EXPECT_EQ(LinesOf(line, payload), "! ${payload.v} is not an integer") << payload;
+  EXPECT_EQ(LinesOf(R"(m,d=${payload|number}in s="${payload|number}in")", "1.5"),
+            R"(m,d=1.5in s="1.5in")");
+}
+
 TEST(PayloadTest, ATombstoneGetsTheDefaults) {
   const Delivery delivery = Carrying("");
   Values values(delivery, /*tombstone=*/true);
@@ -121,6 +140,7 @@ TEST(PayloadTest, AnEmptyDefaultLeavesATagOrFieldOut) {
             "! the message has no ${payload.b} and no other field of the line");
   EXPECT_EQ(LinesOf("a v=${payload.a:-|number}\nb v=${payload.b:-|number}\n", R"({"b": 2})"),
             "b v=2");
+  EXPECT_EQ(LinesOf(R"(m v=1,raw="${payload.raw:-|hex}")", "{}"), "m v=1");
   EXPECT_EQ(LinesOf("${payload.a:-|number},${payload.b|number}", R"({"b": 2})"), ",2") << "CSV";
 }
 
