@@ -80,6 +80,14 @@ bool IsTableName(std::string_view name) {
   return false;
 }
 
+// Looks for the operators, subscripts and functions of jsonb.
+bool ReadsJsonKeys(std::string_view sql) {
+  constexpr const char* kSigns[] = {"->", "#>", "@>",       "<@",    "@@",
+                                    "?",  "['", "payload[", "json_", "jsonb_"};
+  const std::string lower = absl::AsciiStrToLower(AsAbsl(sql));
+  return absl::c_any_of(kSigns, [&](const char* sign) { return absl::StrContains(lower, sign); });
+}
+
 }  // namespace
 
 bool Mentions(std::string_view sql, std::string_view name) {
@@ -144,7 +152,7 @@ Statement::Statement(const Spec& spec) {
     sql = absl::StrCat("INSERT INTO ", spec.table, " (", kArchiveColumns, ") SELECT ",
                        kArchiveColumns, " FROM messages ON CONFLICT DO NOTHING");
   fields_ = {.origin = true, .for_jsonb = true, .bytes = Mentions(sql, "payload_bytes")};
-  reads_keys_ = absl::StrContains(sql, "->") || absl::StrContains(sql, "#>");
+  reads_keys_ = ReadsJsonKeys(spec.sql);
   const bool with = BlankOutKeyword("with", &sql);
   const bool recursive = with && BlankOutKeyword("recursive", &sql);
   text_ = absl::StrCat(recursive ? "WITH RECURSIVE " : "WITH ", kMessagesColumns,

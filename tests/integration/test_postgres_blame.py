@@ -79,6 +79,19 @@ def test_a_filter_drops_no_reading_because_of_its_firmware(tmp_path, db):
         assert {each["reason"] for each in letters(site)} == {"the statement writes no row: the payload is not JSON"}
 
 
+@pytest.mark.parametrize("source", [
+    "payload['t']::int FROM messages WHERE payload['t'] IS NOT NULL",
+    "1 FROM messages WHERE payload ? 't'",
+    """1 FROM messages WHERE payload @> '{"t": 1}'""",
+    "JSONB_PATH_QUERY(payload, '$.t')::int FROM messages",
+], ids=["subscript", "exists", "contains", "function"])
+def test_broken_json_is_a_dead_letter_however_the_statement_reads_keys(tmp_path, db, source):
+    with Site(tmp_path, db.connector(f"INSERT INTO numbers SELECT id, {source}")) as site:
+        publish_all(site, [("t/a", '{"t": 1, "h": nan}'), ("t/a", '{"t": 1}')])
+        site.wait(rows=1)
+        site.wait(sent=1, dead_letters=1)
+
+
 def test_the_first_example_drops_no_message(tmp_path, db):
     with Site(tmp_path, recipe(db, 0)) as site:
         publish_all(site, [("fleet/7/telemetry", payload) for payload in ("offline", '{"temp": 1}', '{"temperature": "21.5"}')])
