@@ -189,10 +189,11 @@ void Sink::OnBatchResults(Lane* lane, Batch batch, std::vector<Result> results, 
     if (result.verdict > worst.verdict) worst = std::move(result);
   }
   lane->waiting.insert(lane->waiting.begin(), again.begin(), again.end());
+  lane->taken += batch.size() - again.size();
   if (!again.empty())
     return OnBatchFailed(lane, again.size(), batch.size() == 1, std::move(worst), now);
   if (lane->batch == batch_) lane->whole_tries = 0;
-  lane->batch = std::min(batch_, 2 * lane->batch);
+  lane->batch = std::min(batch_, std::max(2 * lane->batch, std::exchange(lane->resumed_batch, 0)));
   lane->backoff.Reset();
   lane->trouble = {};
 }
@@ -205,6 +206,8 @@ void Sink::OnBatchFailed(Lane* lane, size_t count, bool alone, Result error, Tim
   if (alone && !repeats) {
     lane->trouble = {};
     overloaded&& blame_.TakesNothing(now) ? lane->backoff.Fail(now) : lane->backoff.Reset();
+    const size_t distance = std::exchange(lane->taken, 0);
+    lane->resumed_batch = overloaded ? 0 : distance;
     const std::string topic(lane->waiting.front().message->topic());
     return OnFirstFailed(lane, SetAside(lane, topic), error, now);
   }

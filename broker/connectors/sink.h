@@ -56,6 +56,9 @@ class Sink final : public Worker {
     TimeMs sent_at = 0;
     TimeMs took_ms = 0;
     size_t batch = 0;  // of the next one, at most
+    size_t taken = 0;  // messages since a topic was last set aside
+    // What `batch` returns to after the next success: the distance between the last bad messages.
+    size_t resumed_batch = 0;
     Backoff backoff;
     Result trouble;
     int whole_tries = 0;

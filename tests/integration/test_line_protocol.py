@@ -50,3 +50,16 @@ def test_one_request_on_each_connection_carries_20000_points_of_1000_topics(tmp_
             wait_until(lambda: in_flight() == 25_000, DEADLINE, "the window holds them all")
         site.wait(sent=25_000)
         assert sum(sorted(each.body.count(b"\n") for each in web.requests)[-8:]) >= 20_000
+
+
+def test_batches_are_large_again_once_a_refused_point_is_found(tmp_path):
+    """Against a server that answers once a second, each small request delays all other points."""
+    with WebServer() as web, Site(tmp_path, example("influxdb.md", url=web.url, concurrency=1), secrets=SECRETS) as site:
+        web.answer = lambda request: 400 if b"bad" in request.body else 204
+        good = [reading(number % 50, 1, None) for number in range(1000)]
+        with in_one_batch(site):
+            publish_all(site, [*good, reading("bad", 1, None), *good])
+        site.wait(sent=2000, dead_letters=1)
+        bodies = [each.body for each in web.requests if each.body]
+        found = next(place for place, body in enumerate(bodies) if b"bad" in body and body.count(b"\n") == 1)
+        assert len(bodies[found + 1:]) <= 3
