@@ -163,3 +163,15 @@ def test_passwd_makes_and_imports_device_secrets(tmp_path):
     with start_node(tmp_path, f"authentication: [{{name: fleet, type: password_file, file: {file}}}]\n") as node:
         secrets.update(fan="0123456789abcdef", ann="short")
         assert [answer_to(node.devices, user, secrets[user]) for user in ("pump-1000", "valve", "fan", "ann")] == [0] * 4
+
+
+@pytest.mark.parametrize("value", [
+    f"{SALT}:salt", f"salt${SALT}", f"sha1:1000:{SALT}:salt",
+    "MMlS+rEiw/l1nwKm2Vw3WLJGtP7iOZV7LU/uRuJhcMQ", "MMlS-rEiw_l1nwKm2Vw3WLJGtP7iOZV7LU_uRuJhcMQ=",
+    "AQAAAAEAACcQAAAAEMMlS+rEiw/l1nwKm2Vw3WLJGtP7iOZV7LU/uRuJhcMQABA=",
+], ids=["salt behind", "salt in front", "with scheme", "no padding", "URL-safe", "ASP.NET Identity"])
+def test_a_hash_with_its_salt_or_in_another_encoding_is_no_password(node, value):
+    table = f"name,password\nhashed,{value}\nclear,a:b$c\n"
+    said = ctl(node, "users", "import", "-", "--dry-run", given=table, code=1).stderr
+    assert ":2: the password looks like a hash" in said and ":3:" not in said
+    ctl(node, "users", "import", "-", "--dry-run", "--hash", "plain", given=table)

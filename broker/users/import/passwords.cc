@@ -79,19 +79,34 @@ std::string FlawOfClearPassword(const std::string& text, const std::string& salt
   return {};
 }
 
-}  // namespace
+// Many passwords are valid base64 without padding, so that form counts only for long digests.
+size_t BytesOfBase64Digest(std::string_view text) {
+  constexpr size_t kShortestUnpadded = 43;  // SHA-256
+  if (!text.ends_with('=') && text.size() < kShortestUnpadded) return 0;
+  std::string padded(text);
+  std::ranges::replace(padded, '-', '+');
+  std::ranges::replace(padded, '_', '/');
+  padded.append((4 - padded.size() % 4) % 4, '=');
+  return StrictBase64(padded).value_or("").size();
+}
 
-bool HasFormOfDigest(std::string_view text) {
+bool IsEncodedDigest(std::string_view text) {
   for (const std::string_view prefix : {"0x", "*", "md5"}) {
     if (text.starts_with(prefix)) text.remove_prefix(prefix.size());
   }
-  size_t bytes = 0;
-  if (text.size() % 2 == 0 && std::ranges::all_of(text, absl::ascii_isxdigit)) {
-    bytes = text.size() / 2;
-  } else if (text.ends_with('=')) {
-    bytes = StrictBase64(text).value_or("").size();
+  const bool hex = text.size() % 2 == 0 && std::ranges::all_of(text, absl::ascii_isxdigit);
+  return std::ranges::count(kDigestSizes, hex ? text.size() / 2 : BytesOfBase64Digest(text)) > 0;
+}
+
+}  // namespace
+
+bool HasFormOfDigest(std::string_view text) {
+  constexpr std::string_view kAspNetIdentity = "AQAAAA";  // its version, in base64
+  if (text.starts_with(kAspNetIdentity) && BytesOfBase64Digest(text) > 0) return true;
+  for (size_t end; (end = text.find_first_of(":$")) != text.npos; text.remove_prefix(end + 1)) {
+    if (IsEncodedDigest(text.substr(0, end))) return true;
   }
-  return std::ranges::count(kDigestSizes, bytes) > 0;
+  return IsEncodedDigest(text);
 }
 
 std::string FlawOfHashSettings(const ImportSettings& settings) {

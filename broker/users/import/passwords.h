@@ -14,7 +14,8 @@
 
 namespace skein::users {
 
-// True if the text is hexadecimal or padded base64, and has the size of a digest.
+// True if the text is hexadecimal or base64, and has the size of a digest. A ':' or a '$' may join
+// that digest to other parts, such as its salt.
 bool HasFormOfDigest(std::string_view text);
 
 // Returns what the settings lack to describe a hash algorithm.
