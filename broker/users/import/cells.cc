@@ -14,8 +14,9 @@ constexpr std::string_view kDecimalDigits = "0123456789";
 constexpr std::string_view kNullMarks[] = {"null", "\\n", "(null)", "[null]", "<null>"};
 constexpr std::string_view kDoubtfulMarks[] = {"none", "nil",  "nan",       "na",
                                                "n/a",  "<na>", "undefined", "-"};
-constexpr std::string_view kNotAvailableMarks[] = {"#N/A", "#NV",  "#N/D",
-                                                   "#N/B", "#Н/Д", "#GETTING_DATA"};
+// The errors that end with neither '!' nor '?'.
+constexpr std::string_view kPlainErrorMarks[] = {"#N/A", "#NV",           "#N/D",   "#N/B",
+                                                 "#Н/Д", "#GETTING_DATA", "#Error", "#Deleted"};
 constexpr char kUseJsonLines[] = "; if that text is meant, import this user from JSON Lines";
 
 bool ConsistsOf(std::string_view text, std::string_view characters) {
@@ -27,6 +28,17 @@ bool IsRoundedNumber(std::string_view lower_case) {
   const size_t mark = lower_case.find("e+");
   return mark != lower_case.npos && ConsistsOf(lower_case.substr(0, mark), "0123456789.,") &&
          ConsistsOf(lower_case.substr(mark + 2), kDecimalDigits);
+}
+
+// What a database's client shows instead of a value: "****", "BLOB", "[BLOB - 64 B]", "<hidden>".
+bool StandsForHiddenValue(std::string_view lower_case) {
+  if (ConsistsOf(lower_case, "*#!") || lower_case == "blob") return true;
+  if (lower_case.find_first_of("[(<") != 0 ||
+      lower_case.find_last_of("])>") != lower_case.size() - 1)
+    return false;
+  constexpr std::string_view kWords[] = {"blob", "clob", "binary", "hidden", "redacted"};
+  return std::ranges::any_of(
+      kWords, [&](std::string_view word) { return lower_case.substr(1).starts_with(word); });
 }
 
 // "(2 rows)" of psql in any language, or "2 rows in set" of mysql.
@@ -42,7 +54,7 @@ bool IsRowCount(std::string_view line) {
 
 bool IsSpreadsheetError(std::string_view cell) {
   if (cell.starts_with("Err:")) return ConsistsOf(cell.substr(4), kDecimalDigits);
-  if (std::ranges::count(kNotAvailableMarks, cell) > 0) return true;
+  if (std::ranges::count(kPlainErrorMarks, cell) > 0) return true;
   if (cell.size() < 4 || cell[0] != '#' || !(cell.ends_with('!') || cell.ends_with('?')))
     return false;
   return std::ranges::all_of(cell.substr(1, cell.size() - 2), [](unsigned char c) {
@@ -66,7 +78,7 @@ std::string CleanCell(TableColumn column, bool quoted, std::string* cell) {
   if (null || (column != kNameColumn && std::ranges::count(kDoubtfulMarks, word) > 0))
     return auth::Quoted(*cell) + " may stand for an empty cell; empty or fill the cell" +
            kUseJsonLines;
-  if (ConsistsOf(word, "*#!"))
+  if (StandsForHiddenValue(word))
     return auth::Quoted(*cell) + " stands for a hidden or locked value; export the value itself" +
            kUseJsonLines;
   if (word.starts_with("\\x") && ConsistsOf(word.substr(2), "0123456789abcdef"))
