@@ -3,6 +3,7 @@
 import collections
 import datetime
 import json
+import re
 import time
 
 import faults
@@ -33,9 +34,9 @@ def test_5_to_3_spends_no_time_on_one_copy(release):
     assert len(copies) > 1 and min(copies) == 2 and figures["seconds_on_one_copy"] == 0 and figures["alerts"] == []
 
 
-@pytest.mark.parametrize("percent", [55, 80], ids=["55_percent", "80_percent"])
+@pytest.mark.parametrize("percent", [45, 55, 80], ids=["45_percent", "55_percent", "80_percent"])
 def test_a_scale_down_with_full_queues_drops_nothing(release, percent):
-    """From 5 pods to 3: queues of 55 % of every pod's quota fit, those of 80 % do not."""
+    """From 5 pods to 3. At 45 % of every pod's quota the queues fit. At 55 % their sum fits, but the pods get unequal shares."""
     quota, sessions = 16 << 20, 2000
 
     def same_for_each_pod():
@@ -43,16 +44,30 @@ def test_a_scale_down_with_full_queues_drops_nothing(release, percent):
         clients = json.loads(release.skeinmqctl(0, "--json", "clients", "list", "--prefix=offline-", "--all"))["clients"]
         owned = collections.Counter(client["owner"] for client in clients)
         return {client["client_id"]: quota * percent // 100 // (owned[client["owner"]] * QUEUED_EACH) for client in clients}
+
+    def shares_of_three():
+        whole = release.monitor.value('sum(skeinmq_partitions_led{instance=~".*-[012]"})') == 256
+        found = release.monitor.query(f'skeinmq_queue_quota_used_bytes{{instance=~".*-[012]"}} / {quota}')
+        return whole and {each["metric"]["instance"]: float(each["value"][1]) for each in found}
     release.start(f"replicaCount=5,config.limits.max_total_queued_bytes={quota >> 20}MiB", offline=sessions, queued_bytes=same_for_each_pod)
     used = until(lambda: (share := release.monitor.value("min(skeinmq_queue_quota_used_bytes)") / quota) >= percent / 100 and share,
                  f"the queues have {percent} % of the quota", 60)
+    if percent == 80:
+        until(lambda: "SkeinMQQueueHeadroom" in release.monitor.alerts(), "the alert about the room with one pod away is pending", 60)
     lines = release.follow_logs()
     release.upgrade("replicaCount=3")
     release.settle()
     told = [line for line in lines if '"cluster.leave_exceeds_quota"' in line]
-    figures = release.finish(percent_of_quota=round(100 * used), leaves_over_quota=len(told))
+    shares = until(shares_of_three, "Prometheus sees all queues on the three pods", 60)
+    figures = release.finish(percent_of_quota=round(100 * used), fullest_afterwards=round(100 * max(shares.values())),
+                             leaves_over_quota=len(told))
+    without_room = {pod for pod, share in shares.items() if share > 15 / 16}
+    assert len(without_room) == {45: 0, 55: 1, 80: 3}[percent], shares
+    assert {pod for line in told for pod in re.findall(r"node '(.+?)' would hold", line)} == without_room, told
+    assert all("max_total_queued_bytes" in line for line in told)
+    if percent == 45:
+        assert figures["alerts"] == []
     if percent == 80:
-        assert told and all("max_total_queued_bytes" in line for line in told)
         assert "SkeinMQOverQuota" in figures["alerts"]
 
 
