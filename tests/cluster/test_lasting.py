@@ -86,7 +86,8 @@ def test_a_node_whose_disk_hangs_steps_aside(lives):
 
 @pytest.mark.parametrize("backlog", [hung_reads.Retained, hung_reads.Queues])
 def test_a_node_whose_reads_hang_steps_aside(backlog):
-    suffer_alone(lasting(hung_reads.harm(VICTIM, backlog), f"the reads of {VICTIM} hang", 0, [VICTIM]))
+    fault = lasting(hung_reads.harm(VICTIM, backlog), f"the reads of {VICTIM} hang", 0, [VICTIM])
+    suffer_alone(fault, {"storage.block_cache_bytes": 0})
 
 
 @pytest.mark.release

@@ -9,11 +9,13 @@
 // FOLDER/clock has the seconds by which the wall clock is ahead of the machine's, FOLDER/delay the
 // milliseconds that each sync takes longer. While FOLDER/full exists, no disk has free space.
 // FOLDER/errno has the error with which each sync fails. While FOLDER/read exists, whoever calls
-// pread() does not come back.
+// pread() does not come back, except for a file of /proc, which is on no disk.
 #include <dlfcn.h>
 #include <fcntl.h>
+#include <linux/magic.h>
 #include <pthread.h>
 #include <sys/epoll.h>
+#include <sys/statfs.h>
 #include <sys/statvfs.h>
 #include <sys/syscall.h>
 #include <unistd.h>
@@ -44,6 +46,11 @@ void HoldWhile(const std::string& file) {
 std::string FileOf(const char* name) {
   const char* const folder = std::getenv("SKEIN_HANG");
   return folder == nullptr ? std::string() : std::string(folder) + "/" + name;
+}
+
+bool IsOfProc(int fd) {
+  struct statfs system {};
+  return fstatfs(fd, &system) == 0 && system.f_type == PROC_SUPER_MAGIC;
 }
 
 bool IsAdmin() {
@@ -94,7 +101,7 @@ int fdatasync(int fd) {
 ssize_t pread(int fd, void* to, size_t size, off_t offset) {
   static const auto real = Real("pread", &pread);
   static const std::string file = FileOf("read");
-  if (!file.empty() && Exists(file)) HoldWhile(file);
+  if (!file.empty() && Exists(file) && !IsOfProc(fd)) HoldWhile(file);
   return real(fd, to, size, offset);
 }
 
