@@ -4,7 +4,8 @@ skein_subdirectories(base catalog mqtt session routing replication auth users tr
 skein_library(shard_core UNIT core
   SOURCES
     topology/cluster_map.cc topology/node_queues.cc topology/node_routes.cc topology/route_order.cc
-    shard/access.cc shard/commit_delay.cc shard/departed_clients.cc shard/queue_budgets.cc shard/state.cc shard/tables.cc shard/tracing.cc
+    shard/access.cc shard/commit_delay.cc shard/departed_clients.cc shard/queue_budgets.cc shard/journal.cc
+    shard/connection_table.cc shard/permissions.cc shard/quota.cc shard/session_table.cc
     dispatch/ack_tracker.cc dispatch/dedup_window.cc dispatch/deliverer.cc dispatch/fanout.cc dispatch/group_holders.cc
     dispatch/offer_taker.cc dispatch/queue_trimmer.cc dispatch/sender.cc dispatch/share_picker.cc dispatch/stored_queues.cc
     forwarding/dispatcher.cc forwarding/forwarder.cc forwarding/full_queues.cc forwarding/group_offers.cc forwarding/hint_queue.cc
@@ -17,12 +18,12 @@ skein_library(shard_core UNIT core
     partition/copies.cc partition/copy_table.cc partition/handover.cc partition/log_receiver.cc partition/log_sender.cc
     partition/partition_loader.cc partition/payload_exchange.cc
     clients/client_io.cc clients/clients.cc clients/load_shedder.cc clients/relayed_clients.cc clients/relays.cc
-    shard/incident_log.cc shard/queue_reader.cc shard/incidents.cc inspect/client_scan.cc inspect/client_search.cc
+    shard/incident_log.cc shard/queue_reader.cc inspect/client_scan.cc inspect/client_search.cc
     node/core.cc
   COLD_SOURCES
     topology/connected_users.cc topology/holdings.cc
     retained/sys_topics.cc
-    shard/client_log.cc shard/connector_tracing.cc shard/heavy_users.cc
+    shard/client_log.cc shard/diagnostics.cc shard/tracing.cc shard/heavy_users.cc
     dispatch/drop_report.cc
     forwarding/forwarder_traces.cc forwarding/route_check.cc
     protocol/client_events.cc protocol/presence.cc protocol/resumption.cc protocol/user_scale.cc

@@ -13,29 +13,29 @@ void ClientDrain::SendAllAway() {
 void ClientDrain::BeginPaced() {
   if (phase_ == Phase::kDone) return SendAllAway();
   if (phase_ == Phase::kNo) phase_ = Phase::kUnderWay;
-  state_.draining = true;
-  next_at_ = state_.now;
+  connections_.draining = true;
+  next_at_ = env_.now;
 }
 
 void ClientDrain::Run() {
-  next_at_ = state_.now + DrainPace::kStepMs;
+  next_at_ = env_.now + DrainPace::kStepMs;
   if (phase_ == Phase::kUnderWay) {
     if (!SendSomeAway()) return;
     phase_ = Phase::kSettling;
-    last_told_at_ = state_.now;
-    settle_until_ = state_.now + kSettleMs;
+    last_told_at_ = env_.now;
+    settle_until_ = env_.now + kSettleMs;
   }
   if (!Settle()) return;
   SendAllAway();
   phase_ = Phase::kDone;
   next_at_ = kNever;
-  state_.ports.progress->emptied.fetch_add(1);
+  env_.ports.progress->emptied.fetch_add(1);
 }
 
 // The client of a durable session that is still here would only be relayed back.
 bool ClientDrain::SendAway(Connection& connection) {
   if (!connection.open() || connection.session == kNoSession ||
-      state_.sessions[connection.session].recorded())
+      sessions_[connection.session].recorded())
     return false;
   lifecycle_.SendAway(connection, mqtt::ReasonCode::kServerShuttingDown, "the server stops");
   return true;
@@ -43,28 +43,28 @@ bool ClientDrain::SendAway(Connection& connection) {
 
 bool ClientDrain::Settle() {
   bool any_left = relays_.size() > 0;
-  for (ConnectionSlot slot = 0; slot < state_.connections.slots(); ++slot) {
-    Connection& connection = state_.connections[slot];
+  for (ConnectionSlot slot = 0; slot < connections_.slots(); ++slot) {
+    Connection& connection = connections_[slot];
     const bool follows =
         connection.open() && connection.resumes && connection.session == kNoSession;
-    if (follows || SendAway(connection)) last_told_at_ = state_.now;
+    if (follows || SendAway(connection)) last_told_at_ = env_.now;
     any_left |= follows || connection.state == Connection::State::kSentAway;
   }
   for (size_t slot = 0; slot < relays_.slots(); ++slot) {
-    if (relays_.SendAway(slot)) last_told_at_ = state_.now;
+    if (relays_.SendAway(slot)) last_told_at_ = env_.now;
   }
-  return !any_left || state_.now >= std::min(settle_until_, last_told_at_ + Lifecycle::kCrossingMs);
+  return !any_left || env_.now >= std::min(settle_until_, last_told_at_ + Lifecycle::kCrossingMs);
 }
 
 bool ClientDrain::SendSomeAway() {
-  DrainPace& pace = state_.drain_pace;
-  while (next_client_ < state_.connections.slots()) {
-    if (!pace.Allows(state_.now)) return false;
-    if (SendAway(state_.connections[next_client_++])) pace.Take(1, state_.now);
+  DrainPace& pace = connections_.drain_pace;
+  while (next_client_ < connections_.slots()) {
+    if (!pace.Allows(env_.now)) return false;
+    if (SendAway(connections_[next_client_++])) pace.Take(1, env_.now);
   }
   while (next_relay_ < relays_.slots()) {
-    if (!pace.Allows(state_.now)) return false;
-    if (relays_.SendAway(next_relay_++)) pace.Take(1, state_.now);
+    if (!pace.Allows(env_.now)) return false;
+    if (relays_.SendAway(next_relay_++)) pace.Take(1, env_.now);
   }
   return true;
 }

@@ -11,19 +11,18 @@
 
 #include "broker/clients/relays.h"
 #include "broker/protocol/lifecycle.h"
-#include "broker/shard/module.h"
-#include "broker/shard/state.h"
+#include "broker/shard/services.h"
 
 namespace skein::shard {
 
-class ClientDrain final : public Module {
+class ClientDrain final : public Module, private Uses<Env, ConnectionTable, SessionTable> {
  public:
   // The longest wait for connections that follow their sessions, when all others have had their
   // turn.
   static constexpr TimeMs kSettleMs = 3'000;
 
-  ClientDrain(ShardState* state, Lifecycle* lifecycle, Relays* relays)
-      : state_(*state), lifecycle_(*lifecycle), relays_(*relays) {}
+  ClientDrain(Uses uses, Lifecycle* lifecycle, Relays* relays)
+      : Uses(uses), lifecycle_(*lifecycle), relays_(*relays) {}
 
   void SendAllAway();
   // May be repeated, for a client that was between two shards.
@@ -31,7 +30,7 @@ class ClientDrain final : public Module {
 
   TimeMs NextWake() const override { return next_at_; }
   bool OnTurn() override {
-    if (next_at_ <= state_.now) Run();
+    if (next_at_ <= env_.now) Run();
     return false;
   }
 
@@ -46,7 +45,6 @@ class ClientDrain final : public Module {
   // Sends those away that have come since their turn. True: nobody is waited for any more.
   bool Settle();
 
-  ShardState& state_;
   Lifecycle& lifecycle_;
   Relays& relays_;
   Phase phase_ = Phase::kNo;

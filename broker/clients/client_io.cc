@@ -23,40 +23,42 @@ uint64_t TagOf(const Connection& connection) {
 
 }  // namespace
 
-ClientIo::ClientIo(ShardState* state, PacketReader* reader, Lifecycle* lifecycle,
-                   Deliverer* deliverer, Backlogs* backlogs)
-    : state_(*state),
+ClientIo::ClientIo(Uses uses, PacketReader* reader, Lifecycle* lifecycle, Deliverer* deliverer,
+                   Backlogs* backlogs)
+    : Uses(uses),
       reader_(*reader),
       lifecycle_(*lifecycle),
       deliverer_(*deliverer),
       backlogs_(*backlogs),
-      sockets_(*state->ports.sockets),
-      listeners_(*state->ports.listeners),
-      read_buffer_(new char[kReadBytes]) {}
+      sockets_(*env_.ports.sockets),
+      listeners_(*env_.ports.listeners),
+      read_buffer_(new char[kReadBytes]) {
+  connections_.peer = [this](const Connection& connection) { return PeerOf(connection); };
+}
 
 // --- how connections come and go -----------------------------------------------------------------
 
 Connection& ClientIo::Accept(int fd, uint16_t listener, TimeMs accepted_at,
                              std::unique_ptr<auth::Decision> login) {
-  Connection& connection = state_.connections.Open();
+  Connection& connection = connections_.Open();
   connection.fd = fd;
   connection.listener = listener;
-  connection.internal = state_.options.listeners[listener].internal;
-  connection.last_activity = state_.now;
+  connection.internal = env_.options.listeners[listener].internal;
+  connection.last_activity = env_.now;
   if (login != nullptr) {
     connection.resumes = login->resume_hops > 0;
     connection.auth = std::make_unique<AuthState>();
     connection.auth->login = std::move(login);
   }
-  state_.wheel.Schedule(&connection.timer, accepted_at + state_.limits.connect_timeout_ms);
+  wheel_.Schedule(&connection.timer, accepted_at + env_.limits.connect_timeout_ms);
   return connection;
 }
 
 void ClientIo::Release(Connection& connection) {
   backlogs_.Forget(connection);
-  connection.out.Clear(state_.chunks);
-  state_.wheel.Cancel(&connection.timer);
-  state_.connections.Free(connection);
+  connection.out.Clear(connections_.chunks);
+  wheel_.Cancel(&connection.timer);
+  connections_.Free(connection);
 }
 
 Connection& ClientIo::Open(int fd, std::unique_ptr<net::Transport> transport, uint16_t listener,
@@ -64,7 +66,7 @@ Connection& ClientIo::Open(int fd, std::unique_ptr<net::Transport> transport, ui
   Connection& connection = Accept(fd, listener, accepted_at, std::move(login));
   connection.handshaking = !connection.internal;
   if (connection.handshaking && fd >= 0) {
-    const OpenHandshakes::Entry entry{listener, accepted_at, state_.options.id, connection.slot,
+    const OpenHandshakes::Entry entry{listener, accepted_at, env_.options.id, connection.slot,
                                       connection.generation};
     open_handshakes_[connection.slot] = entry;
     listeners_.open_handshakes().Add(entry);
@@ -85,28 +87,28 @@ void ClientIo::Adopt(std::unique_ptr<MovedConnection> moved) {
   reader_.Receive(connection, moved->unread);
   if (transport == nullptr) return;
   if (transport->has_input()) ReadLater(connection);
-  state_.MarkDirty(connection);  // it may have something to write
+  connections_.MarkDirty(connection);  // it may have something to write
 }
 
 void ClientIo::Readmit(std::unique_ptr<MovedConnection> client) {
   if (client == nullptr) return;
-  listeners_.BeginHandshake(client->listener, UINT32_MAX, state_.now);
+  listeners_.BeginHandshake(client->listener, UINT32_MAX, env_.now);
   Adopt(std::move(client));
 }
 
-void ClientIo::Readmit(Outputs::Move* move) {
-  Connection& connection = state_.connections[move->slot];
+void ClientIo::Readmit(ConnectionTable::Departure* move) {
+  Connection& connection = connections_[move->slot];
   if (connection.handshaking) EndHandshake(connection);
   Readmit(std::make_unique<MovedConnection>(Detach(move)));
 }
 
-MovedConnection ClientIo::Detach(Outputs::Move* move) {
-  Connection& connection = state_.connections[move->slot];
+MovedConnection ClientIo::Detach(ConnectionTable::Departure* move) {
+  Connection& connection = connections_[move->slot];
   MovedConnection moved;
   moved.fd = connection.fd;
   if (TransportOf(connection) != nullptr) moved.transport = std::move(transports_[connection.slot]);
   moved.listener = connection.listener;
-  moved.accepted_at = state_.now;
+  moved.accepted_at = env_.now;
   moved.unread = std::move(move->unread);
   moved.login = std::move(move->login);
   ForgetHandshake(connection);
@@ -123,14 +125,14 @@ void ClientIo::Close(Connection& connection) {
   if (fd >= 0) {
     if (!connection.internal) listeners_.CountClosed(fd, connection.listener);
     sockets_.Close(fd);
-    state_.stats.connections_closed.Add();
+    env_.stats.connections_closed.Add();
   }
   Release(connection);
 }
 
 void ClientIo::OnGone(Connection& connection, EndReason why) {
   lifecycle_.OnTransportClosed(connection, why);
-  state_.MarkDirty(connection);
+  connections_.MarkDirty(connection);
 }
 
 void ClientIo::EndHandshake(Connection& connection) {
@@ -145,10 +147,10 @@ void ClientIo::ForgetHandshake(const Connection& connection) {
 }
 
 void ClientIo::CloseDisplaced() {
-  for (const auto& entry : listeners_.open_handshakes().TakeDisplaced(state_.options.id)) {
-    Connection* const connection = state_.connections.Find(entry.slot, entry.generation);
+  for (const auto& entry : listeners_.open_handshakes().TakeDisplaced(env_.options.id)) {
+    Connection* const connection = connections_.Find(entry.slot, entry.generation);
     if (connection == nullptr || connection->state >= Connection::State::kConnecting) continue;
-    state_.stats.connect_timeouts.Add();
+    env_.stats.connect_timeouts.Add();
     lifecycle_.Close(*connection, mqtt::ReasonCode::kServerBusy,
                      "not logged in after 10 s, and the listener is full (max_handshakes or "
                      "max_connections)");
@@ -180,10 +182,10 @@ Peer ClientIo::PeerOf(const Connection& connection) const {
 // --- what clients send ---------------------------------------------------------------------------
 
 void ClientIo::OnEvent(uint64_t id, SocketEvents events) {
-  Connection& connection = state_.connections[static_cast<ConnectionSlot>(id & UINT32_MAX)];
+  Connection& connection = connections_[static_cast<ConnectionSlot>(id & UINT32_MAX)];
   // Closed earlier in this turn.
   if (connection.state == Connection::State::kFree || EventId(connection) != id) return;
-  if (events.writable) state_.MarkDirty(connection);
+  if (events.writable) connections_.MarkDirty(connection);
   // A hang-up is reported whether asked for or not: nothing can be answered any more, so the rest
   // is not read.
   if (connection.read_paused && events.hung_up) {
@@ -194,7 +196,7 @@ void ClientIo::OnEvent(uint64_t id, SocketEvents events) {
 }
 
 void ClientIo::Read(Connection& connection) {
-  size_t left = std::max<size_t>(state_.limits.read_slice_bytes, 1);
+  size_t left = std::max<size_t>(env_.limits.read_slice_bytes, 1);
   net::Transport* const transport = TransportOf(connection);
   const uint32_t generation = connection.generation;
   while (!connection.read_paused && left > 0) {
@@ -203,7 +205,7 @@ void ClientIo::Read(Connection& connection) {
   if (transport == nullptr || connection.generation != generation) return;
   if (connection.state == Connection::State::kDead || connection.state == Connection::State::kMoved)
     return;
-  if (transport->wants_write() != connection.write_armed) state_.MarkDirty(connection);
+  if (transport->wants_write() != connection.write_armed) connections_.MarkDirty(connection);
   if (transport->has_input() && !connection.read_again) ReadLater(connection);
 }
 
@@ -230,7 +232,7 @@ void ClientIo::ReadLater(Connection& connection) {
 void ClientIo::ReadAgain() {
   const std::vector<SlotAndGeneration> waiting = std::exchange(read_again_, {});
   for (const SlotAndGeneration& entry : waiting) {
-    Connection* connection = state_.connections.Find(entry.slot, entry.generation);
+    Connection* connection = connections_.Find(entry.slot, entry.generation);
     if (connection == nullptr) continue;
     connection->read_again = false;
     if (!connection->read_paused) Read(*connection);
@@ -248,19 +250,18 @@ void ClientIo::OnReadFailed(Connection& connection, const net::IoResult& result)
 void ClientIo::LogTransportFailure(const Connection& connection) {
   const net::Transport* const transport = TransportOf(connection);
   if (transport == nullptr || transport->failure().empty()) return;
-  state_.stats.transport_failures.Add();
-  const std::string& listener = state_.options.listeners[connection.listener].name;
+  env_.stats.transport_failures.Add();
+  const std::string& listener = env_.options.listeners[connection.listener].name;
   const Peer peer = PeerOf(connection);
   if (connection.session == kNoSession) {
-    state_.events.Add(state_.now, EventKind::kRefused, {}, listener, peer.name,
-                      transport->failure());
+    diagnostics_.events.Add(env_.now, EventKind::kRefused, {}, listener, peer.name,
+                            transport->failure());
   }
-  if (!state_.ports.log->Enabled(LogLevel::kInfo) ||
-      !state_.client_log.Admits(ClientLog::Kind::kStranger, {peer.address, {}, {}}, state_.now))
+  if (!env_.ports.log->Enabled(LogLevel::kInfo) ||
+      !env_.client_log.Admits(ClientLog::Kind::kStranger, {peer.address, {}, {}}, env_.now))
     return;
-  state_.ports.log->Log(
-      LogLevel::kInfo, "client.refused",
-      {{"peer", peer.name}, {"listener", listener}, {"rule", transport->failure()}});
+  env_.Log(LogLevel::kInfo, "client.refused",
+           {{"peer", peer.name}, {"listener", listener}, {"rule", transport->failure()}});
 }
 
 // --- what they get -------------------------------------------------------------------------------
@@ -273,7 +274,7 @@ bool ClientIo::Settle(Connection& connection) {
     EndHandshake(connection);
     CloseIfRevoked(connection);  // there may have been a reload since it came
   }
-  if (connection.write_shut) connection.out.Clear(state_.chunks);
+  if (connection.write_shut) connection.out.Clear(connections_.chunks);
   const bool had_output = !connection.out.empty();
   const bool flushed = transport == nullptr || !transport->wants_write() ||
                        transport->Flush().status != net::IoStatus::kError;
@@ -303,7 +304,7 @@ void ClientIo::Exchange(Connection& connection) {
 
 void ClientIo::OnDrained(Connection& connection) {
   if (connection.state != Connection::State::kServing) return;
-  session::Session& session = state_.sessions[connection.session];
+  session::Session& session = sessions_[connection.session];
   if (session.outbound_if_any() != nullptr || session.stored.messages > 0) deliverer_.Pump(session);
 }
 
@@ -314,9 +315,9 @@ bool ClientIo::Write(Connection& connection, net::Transport* transport) {
     const net::IoResult wrote = SocketOf(connection, transport).Write(parts, count);
     if (wrote.status == net::IoStatus::kWouldBlock) return true;
     if (wrote.status != net::IoStatus::kOk) return false;
-    state_.stats.bytes_out.Add(wrote.bytes);
+    env_.stats.bytes_out.Add(wrote.bytes);
     connection.traffic.bytes_out += wrote.bytes;
-    connection.out.Consume(state_.chunks, wrote.bytes);
+    connection.out.Consume(connections_.chunks, wrote.bytes);
   }
   return true;
 }
@@ -324,7 +325,7 @@ bool ClientIo::Write(Connection& connection, net::Transport* transport) {
 // Our last bytes first; then the write side is shut and the client's end awaited, so that unread
 // input does not make the kernel reset the connection before the client has read why it ends.
 void ClientIo::SettleLingering(Connection& connection, net::Transport* transport) {
-  if (connection.linger_until > state_.durable) return;
+  if (connection.linger_until > journal_.durable()) return;
   const bool written =
       connection.out.empty() && (transport == nullptr || !transport->wants_write());
   if (written && !connection.write_shut) {

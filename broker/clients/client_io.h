@@ -24,9 +24,10 @@
 
 namespace skein::shard {
 
-class ClientIo {
+class ClientIo
+    : private Uses<Env, Journal, ConnectionTable, SessionTable, TimerWheel, Diagnostics> {
  public:
-  ClientIo(ShardState* state, PacketReader* reader, Lifecycle* lifecycle, Deliverer* deliverer,
+  ClientIo(Uses uses, PacketReader* reader, Lifecycle* lifecycle, Deliverer* deliverer,
            Backlogs* backlogs);
 
   // A client that counts at its listener already. transport: null for plain TCP. The result is free
@@ -37,9 +38,9 @@ class ClientIo {
   void Adopt(std::unique_ptr<MovedConnection> moved);
   // The same for a client that has been served, and resumes. Null: nothing is done.
   void Readmit(std::unique_ptr<MovedConnection> client);
-  void Readmit(Outputs::Move* move);
+  void Readmit(ConnectionTable::Departure* move);
   // The client leaves this shard, and its connection is free. It goes on counting.
-  MovedConnection Detach(Outputs::Move* move);
+  MovedConnection Detach(ConnectionTable::Departure* move);
 
   // id: of its EventTag.
   void OnEvent(uint64_t id, SocketEvents events);
@@ -93,7 +94,6 @@ class ClientIo {
   void OnReadFailed(Connection& connection, const net::IoResult& result);
   void LogTransportFailure(const Connection& connection);
 
-  ShardState& state_;
   PacketReader& reader_;
   Lifecycle& lifecycle_;
   Deliverer& deliverer_;

@@ -6,8 +6,8 @@
 namespace skein::shard {
 
 void Clients::OpenConnector(int fd) {
-  state_.stats.connections_accepted.Add();
-  io_.Open(fd, nullptr, static_cast<uint16_t>(state_.ports.listeners->size()), state_.now,
+  env_.stats.connections_accepted.Add();
+  io_.Open(fd, nullptr, static_cast<uint16_t>(env_.ports.listeners->size()), env_.now,
            std::make_unique<auth::Decision>(
                auth::Decision::Allow({.superuser = true, .any_session = true})));
 }
@@ -25,8 +25,8 @@ void Clients::EndRelays(NodeNumber peer) {
 }
 
 void Clients::ServeBehind() {
-  for (const SlotAndGeneration& each : std::exchange(state_.out.behind, {})) {
-    Connection* const connection = state_.connections.Find(each.slot, each.generation);
+  for (const SlotAndGeneration& each : std::exchange(connections_.behind, {})) {
+    Connection* const connection = connections_.Find(each.slot, each.generation);
     if (connection == nullptr) continue;
     connection->queued_behind = 0;
     if (connection->state == Connection::State::kServing && !RelayedClients::Has(*connection))
@@ -40,7 +40,7 @@ bool Clients::RecheckSome() {
   const size_t end = std::min(all, recheck_next_ + kRecheckSlice);
   for (; recheck_next_ < end; ++recheck_next_) {
     if (recheck_next_ < own) {
-      io_.CloseIfRevoked(state_.connections[static_cast<ConnectionSlot>(recheck_next_)]);
+      io_.CloseIfRevoked(connections_[static_cast<ConnectionSlot>(recheck_next_)]);
     } else {
       relays_.CloseIfRevoked(recheck_next_ - own);
     }
@@ -50,16 +50,16 @@ bool Clients::RecheckSome() {
 }
 
 void Clients::Move() {
-  auto& moves = state_.out.moves;
+  auto& moves = connections_.departures;
   // NOLINTNEXTLINE(modernize-loop-convert): Readmit() may add moves
   for (size_t i = 0; i < moves.size(); ++i) {
-    Outputs::Move move = std::move(moves[i]);
-    if (RelayedClients::Has(state_.connections[move.slot])) {
+    ConnectionTable::Departure move = std::move(moves[i]);
+    if (RelayedClients::Has(connections_[move.slot])) {
       relayed_.Return(&move);
-    } else if (move.target == state_.cluster.self()) {
+    } else if (move.target == cluster_.self()) {
       io_.Readmit(&move);
-    } else if (move.target.node() == state_.options.node) {
-      state_.MailTo(move.target).emplace_back(std::make_unique<MovedConnection>(io_.Detach(&move)));
+    } else if (move.target.node() == env_.options.node) {
+      mail_.To(move.target).emplace_back(std::make_unique<MovedConnection>(io_.Detach(&move)));
     } else {
       relays_.Start(io_.Detach(&move), move.target);
     }
@@ -68,9 +68,9 @@ void Clients::Move() {
 }
 
 void Clients::Flush() {
-  std::swap(flushing_, state_.out.dirty);
+  std::swap(flushing_, connections_.dirty);
   for (const ConnectionSlot slot : flushing_) {
-    Connection& connection = state_.connections[slot];
+    Connection& connection = connections_[slot];
     connection.dirty = false;
     if (connection.state == Connection::State::kFree) continue;
     if (!io_.Settle(connection)) {
@@ -84,8 +84,8 @@ void Clients::Flush() {
 
 void Clients::CloseAll() {
   relays_.CloseAll();
-  for (ConnectionSlot slot = 0; slot < state_.connections.slots(); ++slot) {
-    Connection& connection = state_.connections[slot];
+  for (ConnectionSlot slot = 0; slot < connections_.slots(); ++slot) {
+    Connection& connection = connections_[slot];
     if (connection.state != Connection::State::kFree) Close(connection);
   }
 }

@@ -16,28 +16,29 @@
 #include "broker/clients/load_shedder.h"
 #include "broker/clients/relayed_clients.h"
 #include "broker/clients/relays.h"
-#include "broker/shard/module.h"
 
 namespace skein::shard {
 
-class Clients final : public Module {
+class Clients final : public Module,
+                      private Uses<Env, ClusterMap, Journal, Postbox, ConnectionTable, SessionTable,
+                                   TimerWheel, Quota, Diagnostics> {
  public:
   static constexpr size_t kRecheckSlice = 500;
 
-  Clients(ShardState* state, PacketReader* reader, Lifecycle* lifecycle, Deliverer* deliverer,
+  Clients(Uses uses, PacketReader* reader, Lifecycle* lifecycle, Deliverer* deliverer,
           Backlogs* backlogs)
-      : state_(*state),
-        shedder_(state),
-        io_(state, reader, lifecycle, deliverer, backlogs),
-        relays_(state),
-        relayed_(state, lifecycle, &io_, &shedder_) {}
+      : Uses(uses),
+        shedder_(uses),
+        io_(uses, reader, lifecycle, deliverer, backlogs),
+        relays_(uses),
+        relayed_(uses, lifecycle, &io_, &shedder_) {}
 
   LoadShedder& shedder() { return shedder_; }
   ClientIo& io() { return io_; }
   Relays& relays() { return relays_; }
   RelayedClients& relayed() { return relayed_; }
   // Of all three kinds.
-  size_t size() const { return state_.connections.size() + relays_.size(); }
+  size_t size() const { return connections_.size() + relays_.size(); }
 
   // --- what comes
   void OpenConnector(int fd);
@@ -50,7 +51,7 @@ class Clients final : public Module {
   void OnRelayMail(ShardAddress from, Mail* mail);
   // Ends the connections that are relayed to or from the peer.
   void EndRelays(NodeNumber peer);
-  // See Outputs::behind.
+  // See ConnectionTable::behind.
   void ServeBehind();
 
   // After a reload: closes the connections whose certificates are revoked, over the next turns.
@@ -59,9 +60,10 @@ class Clients final : public Module {
   bool OnTurn() override { return recheck_next_ != kAllChecked && RecheckSome(); }
 
   // --- what leaves
-  // Carries out Outputs::moves.
+  // Carries out ConnectionTable::departures.
   void Move();
-  // Writes or closes the connections of Outputs::dirty. That may make some of them dirty again.
+  // Writes or closes the connections of ConnectionTable::dirty. That may make some of them dirty
+  // again.
   void Flush();
   // The process ends: closes what is left, without a word to the clients.
   void CloseAll();
@@ -72,7 +74,6 @@ class Clients final : public Module {
   bool RecheckSome();
   void Close(Connection& connection);
 
-  ShardState& state_;
   LoadShedder shedder_;
   ClientIo io_;
   Relays relays_;

@@ -2,26 +2,25 @@
 
 #include <utility>
 
-#include "broker/shard/giving_way.h"
-
 namespace skein::shard {
 
 bool LoadShedder::Admit(const Accepted& accepted) {
   const uint16_t listener = accepted.listener;
   if (const Refusal refusal = Judge(accepted)) {
-    state_.events.Add(state_.now, EventKind::kRefused, {}, state_.options.listeners[listener].name,
-                      accepted.peer.ToString(), refusal.why);
+    diagnostics_.events.Add(env_.now, EventKind::kRefused, {},
+                            env_.options.listeners[listener].name, accepted.peer.ToString(),
+                            refusal.why);
     Shed(listener, refusal);
     return false;
   }
-  state_.stats.connections_accepted.Add();
-  state_.stats.listeners[listener].accepted.Add();
+  env_.stats.connections_accepted.Add();
+  env_.stats.listeners[listener].accepted.Add();
   return true;
 }
 
 bool LoadShedder::AdmitRelayed(uint16_t listener) {
-  if (listeners_.BeginHandshake(listener, state_.options.listeners[listener].max_handshakes,
-                                state_.now))
+  if (listeners_.BeginHandshake(listener, env_.options.listeners[listener].max_handshakes,
+                                env_.now))
     return true;
   Shed(listener, {"the listener's max_handshakes", ShedReason::kMaxHandshakes});
   return false;
@@ -31,26 +30,26 @@ Refusal LoadShedder::Judge(const Accepted& accepted) {
   if (retired_) return {"the node is drained or out of service", ShedReason::kDrained};
   if (overloaded_)
     return {"the node is overloaded (limits.max_loop_lag_ms)", ShedReason::kOverloaded};
-  if (MemoryAdmitsNobody(state_))
+  if (quota_.MemoryAdmitsNobody())
     return {"clients use too much memory (limits.max_client_memory)", ShedReason::kClientMemory};
-  return listeners_.Admit(accepted, state_.options, state_.now);
+  return listeners_.Admit(accepted, env_.options, env_.now);
 }
 
 void LoadShedder::Shed(uint16_t listener, const Refusal& refusal) {
   constexpr TimeMs kLogEveryMs = 1'000;
-  ShardStats& stats = state_.stats;
+  ShardStats& stats = env_.stats;
   stats.connections_refused.Add();
   stats.listeners[listener].shed.Add(refusal.reason);
   if (refusal.reason == ShedReason::kOverloaded) stats.Hit(LimitHit::kMaxLoopLag);
   if (refusal.reason == ShedReason::kMaxConnections) stats.Hit(LimitHit::kMaxConnections);
   if (refusal.reason == ShedReason::kClientMemory) stats.Hit(LimitHit::kMaxClientMemory);
   ++shed_;
-  if (state_.now - logged_at_ < kLogEveryMs) return;
-  logged_at_ = state_.now;
-  state_.ports.log->Log(LogLevel::kWarn, "listener.refusing",
-                        {{"listener", state_.options.listeners[listener].name},
-                         {"why", refusal.why},
-                         {"connections", std::exchange(shed_, 0)}});
+  if (env_.now - logged_at_ < kLogEveryMs) return;
+  logged_at_ = env_.now;
+  env_.Log(LogLevel::kWarn, "listener.refusing",
+           {{"listener", env_.options.listeners[listener].name},
+            {"why", refusal.why},
+            {"connections", std::exchange(shed_, 0)}});
 }
 
 }  // namespace skein::shard

@@ -8,13 +8,13 @@
 #include <cstdint>
 
 #include "broker/clients/listeners.h"
-#include "broker/shard/state.h"
+#include "broker/shard/services.h"
 
 namespace skein::shard {
 
-class LoadShedder {
+class LoadShedder : private Uses<Env, Quota, Diagnostics> {
  public:
-  explicit LoadShedder(ShardState* state) : state_(*state), listeners_(*state->ports.listeners) {}
+  explicit LoadShedder(Uses uses) : Uses(uses), listeners_(*env_.ports.listeners) {}
 
   // True: the connection counts at its listener.
   bool Admit(const Accepted& accepted);
@@ -31,7 +31,6 @@ class LoadShedder {
   Refusal Judge(const Accepted& accepted);
   void Shed(uint16_t listener, const Refusal& refusal);
 
-  ShardState& state_;
   Listeners& listeners_;
   bool retired_ = false;
   bool overloaded_ = false;

@@ -27,7 +27,7 @@ void RelayedClients::OnMail(ShardAddress from, Mail* mail) {
 }
 
 uint16_t RelayedClients::ListenerFor(const RelayOpen& open) const {
-  const std::vector<ListenerInfo>& all = state_.options.listeners;
+  const std::vector<ListenerInfo>& all = env_.options.listeners;
   const auto found = std::find_if(all.begin(), all.end(), [&](const ListenerInfo& info) {
     return !info.internal && info.name == open.listener;
   });
@@ -40,16 +40,16 @@ uint16_t RelayedClients::ListenerFor(const RelayOpen& open) const {
 
 void RelayedClients::OnOpen(ShardAddress from, RelayOpen* open) {
   const uint64_t id = open->relay;
-  if (relayed_.contains({from, id})) return state_.ports.refuse_peer(from, "a client came twice");
+  if (relayed_.contains({from, id})) return env_.ports.refuse_peer(from, "a client came twice");
   const uint16_t listener = ListenerFor(*open);
   if (!shedder_.AdmitRelayed(listener)) {
-    if (state_.ports.log->Enabled(LogLevel::kWarn) &&
-        state_.client_log.Admits(ClientLog::Kind::kStranger, {}, state_.now)) {
-      state_.ports.log->Log(LogLevel::kWarn, "relay.refused",
-                            {{"listener", state_.options.listeners[listener].name},
-                             {"why", "the listener's max_handshakes"}});
+    if (env_.ports.log->Enabled(LogLevel::kWarn) &&
+        env_.client_log.Admits(ClientLog::Kind::kStranger, {}, env_.now)) {
+      env_.Log(LogLevel::kWarn, "relay.refused",
+               {{"listener", env_.options.listeners[listener].name},
+                {"why", "the listener's max_handshakes"}});
     }
-    state_.MailTo(from).emplace_back(RelayEnd{id, false, true});
+    mail_.To(from).emplace_back(RelayEnd{id, false, true});
     return;
   }
   auto transport = std::make_unique<RelayTransport>(open, from, edges_[from.node()].room);
@@ -58,13 +58,13 @@ void RelayedClients::OnOpen(ShardAddress from, RelayOpen* open) {
   connection.edge = from;
   relayed_[{from, id}] = {connection.slot, connection.generation};
   clients_.Read(connection);
-  state_.MarkDirty(connection);
+  connections_.MarkDirty(connection);
 }
 
 Connection* RelayedClients::Find(ShardAddress from, uint64_t relay) {
   const auto found = relayed_.find({from, relay});
   if (found == relayed_.end()) return nullptr;
-  return state_.connections.Find(found->second.slot, found->second.generation);
+  return connections_.Find(found->second.slot, found->second.generation);
 }
 
 void RelayedClients::OnData(ShardAddress from, const RelayData& data) {
@@ -75,24 +75,24 @@ void RelayedClients::OnData(ShardAddress from, const RelayData& data) {
     Returned& client = found->second;
     client.received += data.bytes.size();
     if (client.received > client.most_received)
-      return state_.ports.refuse_peer(from, "bytes of a client without credit");
+      return env_.ports.refuse_peer(from, "bytes of a client without credit");
     client.unread += data.bytes;
     if (!std::exchange(client.grown, true)) grown_.push_back(found->first);
     spent_ = true;
     return;
   }
   if (!TransportOf(*connection).Feed(data.bytes))
-    return state_.ports.refuse_peer(from, "bytes of a client without credit");
+    return env_.ports.refuse_peer(from, "bytes of a client without credit");
   if (!connection->read_paused) clients_.Read(*connection);
-  state_.MarkDirty(*connection);
+  connections_.MarkDirty(*connection);
 }
 
 void RelayedClients::OnCredit(ShardAddress from, const RelayCredit& credit) {
   Connection* const connection = Find(from, credit.relay);
   if (connection == nullptr) return;
   if (!TransportOf(*connection).AddCredit(credit.bytes))
-    return state_.ports.refuse_peer(from, "credit beyond the window");
-  state_.MarkDirty(*connection);
+    return env_.ports.refuse_peer(from, "credit beyond the window");
+  connections_.MarkDirty(*connection);
 }
 
 void RelayedClients::OnEnd(ShardAddress from, const RelayEnd& end) {
@@ -117,7 +117,7 @@ void RelayedClients::OnEnd(ShardAddress from, const RelayEnd& end) {
   } else {
     clients_.OnGone(*connection);
   }
-  state_.MarkDirty(*connection);
+  connections_.MarkDirty(*connection);
 }
 
 void RelayedClients::EndOf(NodeNumber node) {
@@ -128,7 +128,7 @@ void RelayedClients::EndOf(NodeNumber node) {
     if (key.first.node() == node) gone.push_back(entry);
   }
   for (const SlotAndGeneration& entry : gone) {
-    Connection* const connection = state_.connections.Find(entry.slot, entry.generation);
+    Connection* const connection = connections_.Find(entry.slot, entry.generation);
     if (connection == nullptr) continue;
     connection->edge_lost = true;
     clients_.OnGone(*connection);
@@ -141,8 +141,8 @@ void RelayedClients::Settle(const Connection& connection) {
   if (transport.BeginWait())
     edges_[transport.edge().node()].waiting.push_back({connection.slot, connection.generation});
   spent_ = true;
-  if (!state_.cluster.IsUp(transport.edge())) return;
-  std::vector<Mail>& mail = state_.MailTo(transport.edge());
+  if (!cluster_.IsUp(transport.edge())) return;
+  std::vector<Mail>& mail = mail_.To(transport.edge());
   std::string output = transport.TakeOutput();
   if (!output.empty()) mail.emplace_back(RelayData{transport.relay(), false, std::move(output)});
   const uint64_t consumed = transport.TakeConsumed();
@@ -160,7 +160,7 @@ bool RelayedClients::ResumeSome() {
   }
   spent_ = false;
   for (auto& [node, edge] : edges_) {
-    if (state_.cluster.IsSlow(node)) {
+    if (cluster_.IsSlow(node)) {
       edge.room->turn = 0;
       spent_ = true;
       continue;
@@ -169,10 +169,10 @@ bool RelayedClients::ResumeSome() {
     for (uint64_t given = 0; given < RelayRoom::kTurnBytes && !edge.waiting.empty();) {
       const SlotAndGeneration next = edge.waiting.front();
       edge.waiting.pop_front();
-      Connection* const connection = state_.connections.Find(next.slot, next.generation);
+      Connection* const connection = connections_.Find(next.slot, next.generation);
       if (connection == nullptr) continue;
       TransportOf(*connection).EndWait();
-      state_.MarkDirty(*connection);
+      connections_.MarkDirty(*connection);
       given += std::clamp<uint64_t>(connection->out.bytes(), RelayRoom::kSmallWrite, kRelayStep);
       any = true;
     }
@@ -181,8 +181,8 @@ bool RelayedClients::ResumeSome() {
   return any;
 }
 
-void RelayedClients::Return(Outputs::Move* move) {
-  Connection& connection = state_.connections[move->slot];
+void RelayedClients::Return(ConnectionTable::Departure* move) {
+  Connection& connection = connections_[move->slot];
   if (connection.state != Connection::State::kMoved) return;  // it has ended in this turn
   Settle(connection);
   RelayTransport& transport = TransportOf(connection);
@@ -198,11 +198,11 @@ void RelayedClients::Return(Outputs::Move* move) {
 void RelayedClients::GiveBack(const RelayKey& key, const Returned& client) {
   RelayOpen open;
   open.relay = key.second;
-  open.accepted_at = state_.now;
+  open.accepted_at = env_.now;
   open.unread = client.unread;
   open.login = std::make_unique<auth::Decision>(client.login);
   open.returned_after = client.received;
-  state_.Post(key.first, std::move(open));
+  mail_.Post(key.first, std::move(open));
 }
 
 void RelayedClients::Close(Connection& connection) {
@@ -210,7 +210,7 @@ void RelayedClients::Close(Connection& connection) {
   const RelayTransport& transport = TransportOf(connection);
   const ShardAddress edge = transport.edge();
   const uint64_t relay = transport.relay();
-  if (state_.cluster.IsUp(edge)) state_.MailTo(edge).emplace_back(RelayEnd{relay, false, true});
+  if (cluster_.IsUp(edge)) mail_.To(edge).emplace_back(RelayEnd{relay, false, true});
   relayed_.erase({edge, relay});
   clients_.Close(connection);
 }

@@ -22,10 +22,10 @@
 
 namespace skein::shard {
 
-class RelayedClients {
+class RelayedClients : private Uses<Env, ClusterMap, Postbox, ConnectionTable> {
  public:
-  RelayedClients(ShardState* state, Lifecycle* lifecycle, ClientIo* clients, LoadShedder* shedder)
-      : state_(*state), lifecycle_(*lifecycle), clients_(*clients), shedder_(*shedder) {}
+  RelayedClients(Uses uses, Lifecycle* lifecycle, ClientIo* clients, LoadShedder* shedder)
+      : Uses(uses), lifecycle_(*lifecycle), clients_(*clients), shedder_(*shedder) {}
 
   static bool Has(const Connection& connection) { return connection.fd < 0; }
 
@@ -39,7 +39,7 @@ class RelayedClients {
   void Settle(const Connection& connection);
   void Close(Connection& connection);
   // Gives a client back to its node, see Resumption; and again with any bytes that cross that.
-  void Return(Outputs::Move* move);
+  void Return(ConnectionTable::Departure* move);
 
   // Once a turn, when its mail is sent: there is new room, and connections that have waited for it
   // are written in the next turn, in order. True: there are some.
@@ -76,7 +76,6 @@ class RelayedClients {
     return static_cast<RelayTransport&>(*clients_.TransportOf(connection));
   }
 
-  ShardState& state_;
   Lifecycle& lifecycle_;
   ClientIo& clients_;
   LoadShedder& shedder_;

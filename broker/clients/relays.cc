@@ -4,7 +4,6 @@
 #include <utility>
 
 #include "broker/clients/event_tag.h"
-#include "broker/shard/giving_way.h"
 
 namespace skein::shard {
 namespace {
@@ -15,7 +14,7 @@ constexpr uint32_t kGenerations = (1u << 29) - 1;
 }  // namespace
 
 RelayOpen Relays::Introduce(MovedConnection* client) const {
-  const ListenerInfo& listener = state_.options.listeners[client->listener];
+  const ListenerInfo& listener = env_.options.listeners[client->listener];
   net::Transport* const transport = client->transport.get();
   RelayOpen open;
   open.listener = listener.name;
@@ -41,7 +40,7 @@ Relay& Relays::Add() {
   relays_[slot] = std::make_unique<Relay>();
   relays_[slot]->id = uint64_t{generation_} << 32 | slot;
   ++count_;
-  state_.stats.relays.Add(1);
+  env_.stats.relays.Add(1);
   return *relays_[slot];
 }
 
@@ -64,8 +63,8 @@ void Relays::Start(MovedConnection client, ShardAddress owner) {
   relay.credit = std::max(kRelayLoginWindow, opening) - opening;
   listeners_.EndHandshake(relay.listener);  // the owner counts it
   // The link may have ended in the turn that chose the owner: EndOf() has not seen this client.
-  if (!state_.cluster.IsUp(owner)) return Close(&relay, false);
-  state_.MailTo(owner).emplace_back(std::move(open));
+  if (!cluster_.IsUp(owner)) return Close(&relay, false);
+  mail_.To(owner).emplace_back(std::move(open));
   if (!sockets_.Watch(relay.fd, EventTag(EventSource::kRelay, relay.id)))
     return Close(&relay, true);
   CloseIfRevoked(relay.id & kSlotMask);  // there may have been a reload since it came
@@ -74,7 +73,7 @@ void Relays::Start(MovedConnection client, ShardAddress owner) {
 void Relays::CloseIfRevoked(size_t slot) {
   Relay* const relay = relays_[slot].get();
   if (relay == nullptr) return;
-  if (state_.IsOutdated(relay->listener, relay->user_name, relay->proof) ||
+  if (env_.IsOutdated(relay->listener, relay->user_name, relay->proof) ||
       listeners_.Revokes(relay->listener, relay->transport.get()))
     Close(relay, true);
 }
@@ -106,7 +105,7 @@ void Relays::Read(Relay* relay) {
     if (got.status != net::IoStatus::kOk) return OnClientEnd(relay);
     relay->credit -= got.bytes;
     relay->sent += got.bytes;
-    state_.MailTo(relay->owner)
+    mail_.To(relay->owner)
         .emplace_back(RelayData{relay->id, true, std::string(buffer_.data(), got.bytes)});
     if (!net::ShouldReadAgain(relay->transport.get(), got.bytes, wanted)) break;
   }
@@ -116,9 +115,9 @@ void Relays::Read(Relay* relay) {
 // The owner may be giving the client back: its last packets, DISCONNECT among them, then need the
 // connection to reach the session.
 void Relays::OnClientEnd(Relay* relay) {
-  if (!state_.options.keep_connections || relay->ending || !state_.cluster.IsUp(relay->owner))
+  if (!env_.options.keep_connections || relay->ending || !cluster_.IsUp(relay->owner))
     return Close(relay, true);
-  state_.MailTo(relay->owner).emplace_back(RelayEnd{relay->id, true, true});
+  mail_.To(relay->owner).emplace_back(RelayEnd{relay->id, true, true});
   relay->left = true;
   sockets_.Unwatch(relay->fd);
 }
@@ -142,7 +141,7 @@ bool Relays::Write(Relay* relay) {
     relay->earned += wrote.bytes;
   }
   if (relay->earned >= kRelayStep) {
-    state_.MailTo(relay->owner)
+    mail_.To(relay->owner)
         .emplace_back(RelayCredit{relay->id, true, std::exchange(relay->earned, 0)});
   }
   const bool flushed = transport == nullptr || !transport->wants_write();
@@ -163,19 +162,19 @@ void Relays::Watch(Relay* relay) {
 }
 
 void Relays::Close(Relay* relay, bool tell) {
-  if (tell && state_.cluster.IsUp(relay->owner))
-    state_.MailTo(relay->owner).emplace_back(RelayEnd{relay->id, true, true});
+  if (tell && cluster_.IsUp(relay->owner))
+    mail_.To(relay->owner).emplace_back(RelayEnd{relay->id, true, true});
   if (!relay->left) sockets_.Unwatch(relay->fd);
   relay->transport.reset();
   listeners_.CountClosed(relay->fd, relay->listener);
   sockets_.Close(relay->fd);
-  state_.stats.connections_closed.Add();
+  env_.stats.connections_closed.Add();
   Free(relay);
 }
 
 void Relays::Free(Relay* relay) {
   --count_;
-  state_.stats.relays.Add(-1);
+  env_.stats.relays.Add(-1);
   const auto slot = static_cast<uint32_t>(relay->id & kSlotMask);
   relays_[slot].reset();
   free_.push_back(slot);
@@ -198,7 +197,7 @@ std::unique_ptr<MovedConnection> Relays::OnReturn(ShardAddress from, RelayOpen* 
     if (!relay->left) Watch(relay);
     return nullptr;
   }
-  state_.MailTo(from).emplace_back(RelayEnd{open->relay, true, true});
+  mail_.To(from).emplace_back(RelayEnd{open->relay, true, true});
   if (relay == nullptr) return nullptr;
   if (relay->sent != open->returned_after || relay->write_armed || relay->ending) {
     Close(relay, false);
@@ -207,7 +206,7 @@ std::unique_ptr<MovedConnection> Relays::OnReturn(ShardAddress from, RelayOpen* 
   open->login->grant.proof = relay->proof;
   if (!relay->left) sockets_.Unwatch(relay->fd);
   auto client = std::make_unique<MovedConnection>(
-      MovedConnection{relay->fd, std::move(relay->transport), relay->listener, state_.now,
+      MovedConnection{relay->fd, std::move(relay->transport), relay->listener, env_.now,
                       std::move(open->unread), std::move(open->login)});
   Free(relay);
   return client;
@@ -217,7 +216,7 @@ void Relays::OnData(ShardAddress from, const RelayData& data) {
   Relay* const relay = Find(from, data.relay);
   if (relay == nullptr || relay->left) return;
   if (data.bytes.size() > kRelayWindow - std::min<uint64_t>(kRelayWindow, relay->out.size()))
-    return state_.ports.refuse_peer(from, "bytes for a client without credit");
+    return env_.ports.refuse_peer(from, "bytes for a client without credit");
   relay->out.Append(data.bytes);
   Write(relay);
 }
@@ -226,7 +225,7 @@ void Relays::OnCredit(ShardAddress from, const RelayCredit& credit) {
   Relay* const relay = Find(from, credit.relay);
   if (relay == nullptr || relay->left) return;
   if (credit.bytes > relay->window - relay->credit)
-    return state_.ports.refuse_peer(from, "credit beyond the window");
+    return env_.ports.refuse_peer(from, "credit beyond the window");
   relay->credit += credit.bytes;
   Read(relay);
 }
@@ -250,7 +249,7 @@ void Relays::EndOf(NodeNumber node) {
 void Relays::EndSlow(uint64_t least) {
   for (size_t slot = 0; slot < relays_.size(); ++slot) {
     Relay* const relay = relays_[slot].get();
-    if (relay != nullptr && relay->out.size() >= least && LosesBacklogs(state_, relay->user_name))
+    if (relay != nullptr && relay->out.size() >= least && quota_.LosesBacklogs(relay->user_name))
       Close(relay, true);
   }
 }
@@ -264,8 +263,8 @@ void Relays::Weigh(Tally* memory) const {
 
 bool Relays::SendAway(size_t slot) {
   const Relay* const relay = relays_[slot].get();
-  if (relay == nullptr || relay->ending || !state_.cluster.IsUp(relay->owner)) return false;
-  state_.MailTo(relay->owner).emplace_back(RelayEnd{relay->id, true, false});
+  if (relay == nullptr || relay->ending || !cluster_.IsUp(relay->owner)) return false;
+  mail_.To(relay->owner).emplace_back(RelayEnd{relay->id, true, false});
   return true;
 }
 

@@ -14,14 +14,14 @@
 #include "broker/clients/listeners.h"
 #include "broker/clients/relay.h"
 #include "broker/clients/sockets.h"
-#include "broker/shard/state.h"
+#include "broker/shard/services.h"
 
 namespace skein::shard {
 
-class Relays {
+class Relays : private Uses<Env, ClusterMap, Postbox, Quota> {
  public:
-  explicit Relays(ShardState* state)
-      : state_(*state), sockets_(*state->ports.sockets), listeners_(*state->ports.listeners) {}
+  explicit Relays(Uses uses)
+      : Uses(uses), sockets_(*env_.ports.sockets), listeners_(*env_.ports.listeners) {}
 
   // A client that has sent its CONNECT, with all bytes from there on.
   void Start(MovedConnection client, ShardAddress owner);
@@ -71,7 +71,6 @@ class Relays {
   void Close(Relay* relay, bool tell);
   void Free(Relay* relay);
 
-  ShardState& state_;
   Sockets& sockets_;
   Listeners& listeners_;
   std::vector<std::unique_ptr<Relay>> relays_;  // by slot

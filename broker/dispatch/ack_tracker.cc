@@ -3,23 +3,21 @@
 #include <algorithm>
 #include <utility>
 
-#include "broker/dispatch/dedup_window.h"
-
 #include "broker/base/check.h"
 
 namespace skein::shard {
 
-AckTracker::AckTracker(ShardState* state, HoldQueue* hold)
-    : state_(*state),
+AckTracker::AckTracker(Uses uses, HoldQueue* hold)
+    : Uses(uses),
       hold_(*hold),
-      publications_(1 + (state->cluster.clustered() ? state->ports.random() & UINT32_MAX : 0)) {}
+      publications_(1 + (cluster_.clustered() ? env_.ports.random() & UINT32_MAX : 0)) {}
 
 uint64_t AckTracker::Open(const mqtt::MessagePtr& message, uint64_t dedup_id) {
   const auto [number, publication] = publications_.Add();
   publication->message = message;
   publication->dedup_id = dedup_id;
   if (message) publication->bytes = static_cast<uint32_t>(message->payload().size());
-  state_.forwarded_bytes += publication->bytes;
+  mail_.unanswered_bytes += publication->bytes;
   return number;
 }
 
@@ -30,7 +28,7 @@ AckTracker::Publication& AckTracker::At(uint64_t number) {
 }
 
 void AckTracker::Erase(uint64_t number) {
-  state_.forwarded_bytes -= At(number).bytes;
+  mail_.unanswered_bytes -= At(number).bytes;
   publications_.Erase(number);
 }
 
@@ -38,7 +36,7 @@ uint64_t AckTracker::AddPart(uint64_t number, ShardAddress to, const PartitionSe
                              const std::vector<std::string>& groups) {
   Publication& publication = At(number);
   ++publication.open;
-  partitions.ForEach([this](session::PartitionId id) { state_.cluster.CountSent(id); });
+  partitions.ForEach([this](session::PartitionId id) { cluster_.CountSent(id); });
   // Those that have answered make room.
   const auto answered = std::find_if(publication.parts.begin(), publication.parts.end(),
                                      [](const Part& each) { return !each.at && !each.abandoned; });
@@ -46,7 +44,7 @@ uint64_t AckTracker::AddPart(uint64_t number, ShardAddress to, const PartitionSe
   if (answered == publication.parts.end()) publication.parts.emplace_back();
   Part& part = publication.parts[index];
   part.at = to;
-  part.sent_at = state_.cluster.moves();
+  part.sent_at = cluster_.moves();
   part.partitions = partitions;
   if (!groups.empty() || !part.groups.empty()) part.groups = groups;
   return number * PublishDone::kStep + index + 1;
@@ -54,7 +52,7 @@ uint64_t AckTracker::AddPart(uint64_t number, ShardAddress to, const PartitionSe
 
 void AckTracker::Close(Part* part) {
   part->partitions.ForEach(
-      [&](session::PartitionId id) { state_.cluster.CountAnswered(id, part->sent_at); });
+      [&](session::PartitionId id) { cluster_.CountAnswered(id, part->sent_at); });
   part->at = ShardAddress();
 }
 
@@ -93,7 +91,7 @@ void AckTracker::OnPartDone(ShardAddress from, const PublishDone& done) {
     if (part.at != from) return;  // it was taken back when the link broke
     Close(&part);
   }
-  done.unserved.ForEach([this](session::PartitionId id) { state_.cluster.NoteStopped(id); });
+  done.unserved.ForEach([this](session::PartitionId id) { cluster_.NoteStopped(id); });
   const bool again = publication->stored && !done.unserved.empty();
   if (!again && !done.unserved.empty()) {
     HoldQueue::Entry& entry = Hold(number);
@@ -107,10 +105,10 @@ HoldQueue::Entry& AckTracker::Hold(uint64_t number) {
   if (added) {
     Publication& publication = At(number);
     ++publication.open;
-    found->second.since = state_.now;
-    found->second.shared = state_.SharedBytes(*publication.message);
+    found->second.since = env_.now;
+    found->second.shared = journal_.SharedBytes(*publication.message);
     found->second.cost = publication.message->cost() - found->second.shared;
-    state_.forwarded_bytes -= std::exchange(publication.bytes, 0);  // HoldQueue has its own bound
+    mail_.unanswered_bytes -= std::exchange(publication.bytes, 0);  // HoldQueue has its own bound
   }
   return found->second;
 }
@@ -143,7 +141,7 @@ bool AckTracker::AwaitsGroup(std::string_view group) const {
 void AckTracker::Answer(const Asker& asker, session::Lsn lsn, bool refused, PartitionSet unserved) {
   if (asker.token == 0) return;
   PublishDone done{asker.token, refused, std::move(unserved), 0};
-  if (lsn > state_.durable) {
+  if (lsn > journal_.durable()) {
     waiting_.push_back({lsn, asker, std::move(done)});
   } else {
     Tell(asker, std::move(done));
@@ -151,10 +149,10 @@ void AckTracker::Answer(const Asker& asker, session::Lsn lsn, bool refused, Part
 }
 
 void AckTracker::Tell(const Asker& asker, PublishDone done) {
-  if (asker.at == state_.cluster.self()) {
+  if (asker.at == cluster_.self()) {
     OnDone(asker.at, done);
-  } else if (state_.cluster.IsUp(asker.at)) {
-    std::vector<Mail>& mail = state_.MailTo(asker.at);
+  } else if (cluster_.IsUp(asker.at)) {
+    std::vector<Mail>& mail = mail_.To(asker.at);
     auto* const last = mail.empty() ? nullptr : std::get_if<PublishDone>(&mail.back());
     if (last != nullptr && last->more < UINT16_MAX && last->refused == done.refused &&
         last->unserved == done.unserved &&
@@ -176,25 +174,7 @@ void AckTracker::TellWaiting(session::Lsn durable) {
 
 void AckTracker::Finish(uint64_t number) {
   Publication& over = At(number);
-  Connection* const connection = state_.connections.Find(over.reply.slot, over.reply.generation);
-  if (connection != nullptr && connection->held != nullptr) {
-    connection->held->Answered(over.reply.ordinal, over.refused, over.unwanted);
-    connection->refusing |= over.refused;
-    connection->half_delivered |= over.half_delivered;
-    if (!connection->waiting) {
-      connection->waiting = true;
-      state_.waiting.push_back(connection->slot);
-    }
-  }
-  if (over.packet_id != 0) {
-    session::Session* const publisher = state_.sessions.Find(over.publisher);
-    if (publisher != nullptr && over.refused) {
-      publisher->inbound().Unsettle(over.packet_id, over.dedup_id,
-                                    ContentHash(over.message->topic(), over.message->payload()));
-    } else if (publisher != nullptr) {
-      publisher->inbound().Arrived(over.packet_id);
-    }
-  }
+  if (over.reply.slot != UINT32_MAX || over.packet_id != 0) on_client_answer_(over);
   const std::function<void(bool refused)> done = std::move(over.done);
   const bool refused = over.refused;
   Erase(number);
@@ -202,7 +182,7 @@ void AckTracker::Finish(uint64_t number) {
 }
 
 void AckTracker::CheckInvariants() const {
-  const ClusterMap& cluster = state_.cluster;
+  const ClusterMap& cluster = cluster_;
   std::vector<Partition> counts(cluster.partitions());
   publications_.ForEach([&](uint64_t number, const Publication& publication) {
     uint32_t unanswered = 0;

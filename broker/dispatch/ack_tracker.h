@@ -18,8 +18,7 @@
 #include "absl/container/inlined_vector.h"
 #include "broker/base/ticket_table.h"
 #include "broker/dispatch/hold_queue.h"
-#include "broker/shard/module.h"
-#include "broker/shard/state.h"
+#include "broker/shard/services.h"
 
 namespace skein::shard {
 
@@ -29,7 +28,7 @@ struct Asker {
   uint64_t token = 0;  // 0: nobody
 };
 
-class AckTracker final : public Module {
+class AckTracker final : public Module, private Uses<Env, ClusterMap, Journal, Postbox> {
  public:
   // What one shard was sent, until it answers.
   struct Part {
@@ -50,7 +49,7 @@ class AckTracker final : public Module {
     mqtt::MessagePtr message;
     uint64_t dedup_id = 0;
     uint32_t open = 1;   // answers to come
-    uint32_t bytes = 0;  // its part of ShardState::forwarded_bytes
+    uint32_t bytes = 0;  // its part of Postbox::unanswered_bytes
     bool refused = false;
     bool half_delivered = false;  // see Connection
     bool unwanted = false;        // nobody has subscribed to it
@@ -65,15 +64,18 @@ class AckTracker final : public Module {
     PacketId packet_id = 0;
   };
 
-  AckTracker(ShardState* state, HoldQueue* hold);
+  AckTracker(Uses uses, HoldQueue* hold);
+
+  // `handler` is called when all have answered for a publication that a client waits for.
+  void OnClientAnswer(std::function<void(const Publication&)> handler) {
+    on_client_answer_ = std::move(handler);
+  }
 
   // The opener answers, too: by Leave() or Answered(), or later, as Asked().
   uint64_t Open(const mqtt::MessagePtr& message, uint64_t dedup_id);
   // Null: it is over.
   Publication* Find(uint64_t number) { return publications_.Find(number); }
-  Asker Asked(uint64_t number) const {
-    return {state_.cluster.self(), number * PublishDone::kStep};
-  }
+  Asker Asked(uint64_t number) const { return {cluster_.self(), number * PublishDone::kStep}; }
   // One answer more to come, from this shard.
   Asker Await(uint64_t number) {
     ++At(number).open;
@@ -126,8 +128,8 @@ class AckTracker final : public Module {
   void Close(Part* part);
   void Finish(uint64_t number);
 
-  ShardState& state_;
   HoldQueue& hold_;
+  std::function<void(const Publication&)> on_client_answer_;
   // The numbers begin anywhere: an answer meant for the process before this one finds nothing.
   TicketTable<Publication> publications_;
   std::deque<Waiting> waiting_;  // by lsn

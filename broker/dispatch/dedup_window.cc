@@ -39,14 +39,14 @@ uint64_t ContentHash(std::string_view topic, std::string_view payload) {
   return XXH3_64bits_withSeed(payload.data(), payload.size(), seed) << 1;
 }
 
-DedupWindow::DedupWindow(ShardState* state) : state_(*state), entry_(MakeEntry()) {}
+DedupWindow::DedupWindow(Uses uses) : Uses(uses), entry_(MakeEntry()) {}
 
 bool DedupWindow::IsWindow(const session::SessionImage& image) {
   return image.client_id == kClientId;
 }
 
 void DedupWindow::Restore(const session::SessionImage& image) {
-  state_.last_session_number = std::max(state_.last_session_number, image.key.number);
+  journal_.SkipKeyNumbers(image.key.number);
   const PartitionId partition = image.key.partition;
   if (windows_.contains(partition)) return;
   Window& window = windows_[partition];
@@ -63,7 +63,7 @@ void DedupWindow::Ask(const Window& window, uint64_t from) {
   read.from = from;
   read.max_messages = kMaxAPartition;
   read.max_bytes = UINT64_MAX;
-  state_.queue_reader.Read(read, [this](session::QueuePage* page) { OnPage(page); });
+  journal_.queues().Read(read, [this](session::QueuePage* page) { OnPage(page); });
 }
 
 void DedupWindow::OnPage(session::QueuePage* page) {
@@ -98,8 +98,8 @@ bool DedupWindow::AnybodyHas(uint64_t id) const {
 DedupWindow::Window& DedupWindow::Open(PartitionId partition) {
   Window& window = windows_[partition];
   if (window.key.number != 0) return window;
-  window.key = {partition, ++state_.last_session_number};
-  state_.Append(window.key, session::Connected{kClientId, UINT32_MAX, 5, {}});
+  window.key = {partition, journal_.NewKeyNumber()};
+  journal_.Append(window.key, session::Connected{kClientId, UINT32_MAX, 5, {}});
   return window;
 }
 
@@ -107,13 +107,13 @@ void DedupWindow::Remember(uint64_t id, PartitionId partition) {
   Window& window = Open(partition);
   if (window.ids.ids.contains(id)) return;
   const std::array<uint32_t, 2> halves = SplitDedupId(id);
-  state_.Append(window.key, session::Enqueued{++window.last_sequence, entry_, halves,
-                                              Qos::kAtLeastOnce, false, 0});
+  journal_.Append(window.key, session::Enqueued{++window.last_sequence, entry_, halves,
+                                                Qos::kAtLeastOnce, false, 0});
   window.ids.Add(id, kMaxAPartition + kDroppedAtOnce);
   if (window.last_sequence - window.first_sequence + 1 < kMaxAPartition + kDroppedAtOnce) return;
   window.first_sequence += kDroppedAtOnce;
-  state_.Append(window.key, session::DroppedOldest{window.first_sequence, kDroppedAtOnce,
-                                                   kDroppedAtOnce * entry_->cost()});
+  journal_.Append(window.key, session::DroppedOldest{window.first_sequence, kDroppedAtOnce,
+                                                     kDroppedAtOnce * entry_->cost()});
 }
 
 void DedupWindow::OnPartitionLeft(PartitionId partition) {

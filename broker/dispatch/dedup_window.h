@@ -18,8 +18,7 @@
 
 #include "absl/container/flat_hash_map.h"
 #include "absl/container/flat_hash_set.h"
-#include "broker/shard/module.h"
-#include "broker/shard/state.h"
+#include "broker/shard/services.h"
 
 namespace skein::shard {
 
@@ -28,12 +27,12 @@ uint64_t GroupDedupId(uint64_t id, std::string_view group);
 // Tells a refused message from another one with its packet id, see session::Inbound::Refuse().
 uint64_t ContentHash(std::string_view topic, std::string_view payload);
 
-class DedupWindow final : public Module {
+class DedupWindow final : public Module, private Uses<Journal> {
  public:
   static constexpr size_t kMaxAPartition = 4'096;
   static constexpr size_t kMaxTransient = 16'384;
 
-  explicit DedupWindow(ShardState* state);
+  explicit DedupWindow(Uses uses);
 
   // A session that the store holds is a window of ours. Restore() begins to read it.
   static bool IsWindow(const session::SessionImage& image);
@@ -72,7 +71,6 @@ class DedupWindow final : public Module {
   void Ask(const Window& window, uint64_t from);
   void OnPage(session::QueuePage* page);
 
-  ShardState& state_;
   const mqtt::MessagePtr entry_;  // stands for each message
   absl::flat_hash_map<session::PartitionId, Window> windows_;
   Ids transient_;

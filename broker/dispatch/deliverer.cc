@@ -3,9 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "broker/shard/incidents.h"
-#include "broker/shard/tracing.h"
-
 namespace skein::shard {
 
 using session::Delivery;
@@ -42,11 +39,11 @@ bool LeavesWithQos0(const Connection& connection, const mqtt::Message& message) 
 }  // namespace
 
 void Deliverer::Drop(DropReason reason, const Session& session, const mqtt::Message& message) {
-  state_.stats.Drop(reason);
+  env_.stats.Drop(reason);
   if (reason == DropReason::kOutputFull || reason == DropReason::kPacketTooLarge)
-    NoteLoss(state_, session, reason, 1);
-  if (state_.tracer.on()) [[unlikely]]
-    TraceDrop(state_, reason, session, message);
+    diagnostics_.NoteLoss(session, reason, 1);
+  if (tracing_.on()) [[unlikely]]
+    tracing_.NoteDrop(reason, session, message);
 }
 
 bool Deliverer::Admits(Publication* publication, const Session& session) {
@@ -64,7 +61,7 @@ bool Deliverer::Admits(Publication* publication, const Session& session) {
   // Not only what is sent for a second time is looked up: its first copy may be on the way still.
   if (window_.Has(id, partition)) {
     if (publication->gate != nullptr)
-      publication->gate->lsn = state_.last_lsn;  // the copy that it has must be durable
+      publication->gate->lsn = journal_.last();  // the copy that it has must be durable
     return false;
   }
   publication->given.Add(partition);
@@ -73,7 +70,7 @@ bool Deliverer::Admits(Publication* publication, const Session& session) {
 
 void Deliverer::Remember(Publication* publication) {
   // With a full disk nobody knows who has it and who was refused.
-  if (publication->dedup.id == 0 || state_.ports.store->full()) return;
+  if (publication->dedup.id == 0 || journal_.disk_full()) return;
   publication->given.ForEach([&](session::PartitionId partition) {
     if (!publication->refused.Has(partition)) window_.Remember(publication->dedup.id, partition);
   });
@@ -90,10 +87,10 @@ void Deliverer::Offer(Publication* publication, Session& session, Qos granted, b
       !Admits(publication, session))
     return;
   const Qos qos = std::min(message->qos(), granted);
-  Connection* const connection = ServingConnection(state_.connections, session);
-  const bool disk_full = session.recorded() && state_.ports.store->full();
+  Connection* const connection = ServingConnection(connections_, session);
+  const bool disk_full = session.recorded() && journal_.disk_full();
   Judgement judgement =
-      JudgeDelivery(session, connection, *message, granted, ids, state_.limits, disk_full);
+      JudgeDelivery(session, connection, *message, granted, ids, env_.limits, disk_full);
   if (judgement.room != Room::kFree) [[unlikely]]
     judgement = JudgeAgain(session, *message, granted, ids, disk_full, judgement);
   if (judgement.verdict == Verdict::kDrop) return Refuse(publication, session, judgement);
@@ -122,8 +119,8 @@ void Deliverer::Offer(Publication* publication, Session& session, Qos granted, b
   Delivery delivery =
       MakeDelivery(publication, buffered ? Qos::kAtMostOnce : Qos::kAtLeastOnce, retain, ids);
   if (buffered) {
-    if (state_.tracer.on()) TraceQueued(session, *publication.message);
-    NoteWhyQueued(session, &state_.connections[session.connection]);
+    if (tracing_.on()) TraceQueued(session, *publication.message);
+    NoteWhyQueued(session, &connections_[session.connection]);
     return session.outbound().Buffer(std::move(delivery));
   }
   if (judgement.room != Room::kFree && !MakeRoom(session, delivery, judgement.room)) return;
@@ -135,11 +132,11 @@ void Deliverer::Offer(Publication* publication, Session& session, Qos granted, b
                                                   Qos granted, std::span<const uint32_t> ids,
                                                   bool disk_full, const Judgement& first) {
   if (trimmer_.SweepMemory(session)) {
-    return JudgeDelivery(session, ServingConnection(state_.connections, session), message, granted,
-                         ids, state_.limits, disk_full);
+    return JudgeDelivery(session, ServingConnection(connections_, session), message, granted, ids,
+                         env_.limits, disk_full);
   }
   const bool own = first.room != Room::kFullUser && first.room != Room::kFullTotal;
-  if (own && !disk_full && !session.Refuses(first.room, state_.limits) &&
+  if (own && !disk_full && !session.Refuses(first.room, env_.limits) &&
       trimmer_.Defer(session, first.room))
     return {Verdict::kQueue};
   return first;
@@ -148,12 +145,12 @@ void Deliverer::Offer(Publication* publication, Session& session, Qos granted, b
 void Deliverer::Refuse(Publication* publication, Session& session, const Judgement& judgement) {
   const mqtt::Message& message = *publication->message;
   const bool bound = judgement.room != Room::kFree;
-  if (bound && !session.Refuses(judgement.room, state_.limits))
+  if (bound && !session.Refuses(judgement.room, env_.limits))
     return report_.Dropped(session, judgement.room, message);
-  if (judgement.reason == DropReason::kOutputFull) state_.stats.Hit(LimitHit::kMaxOutputBytes);
-  if (judgement.reason == DropReason::kDiskFull) state_.stats.Hit(LimitHit::kReserveBytes);
-  if (bound) state_.stats.Hit(WhyFull(judgement.room).limit);
-  if (judgement.room == Room::kFullTotal) state_.budgets.NoteMessage(message.cost());
+  if (judgement.reason == DropReason::kOutputFull) env_.stats.Hit(LimitHit::kMaxOutputBytes);
+  if (judgement.reason == DropReason::kDiskFull) env_.stats.Hit(LimitHit::kReserveBytes);
+  if (bound) env_.stats.Hit(WhyFull(judgement.room).limit);
+  if (judgement.room == Room::kFullTotal) quota_.budgets.NoteMessage(message.cost());
   const bool told = bound || judgement.reason == DropReason::kDiskFull;
   if (told && publication->gate != nullptr) publication->gate->refused = true;
   if (told && session.recorded()) publication->refused.Add(session.key.partition);
@@ -164,13 +161,13 @@ void Deliverer::Refuse(Publication* publication, Session& session, const Judgeme
 // What comes behind other messages waits for the same reason as they do.
 void Deliverer::NoteWhyQueued(const Session& session, Connection* connection) {
   if (connection == nullptr) return;
-  if (connection->queued_behind < Outputs::kBehind &&
-      ++connection->queued_behind == Outputs::kBehind)
-    state_.out.behind.push_back({connection->slot, connection->generation});
-  if (!HasRoom(*connection, state_.limits)) {
-    state_.stats.Hit(LimitHit::kMaxOutputBytes);
+  if (connection->queued_behind < ConnectionTable::kBehind &&
+      ++connection->queued_behind == ConnectionTable::kBehind)
+    connections_.behind.push_back({connection->slot, connection->generation});
+  if (!HasRoom(*connection, env_.limits)) {
+    env_.stats.Hit(LimitHit::kMaxOutputBytes);
   } else if (!session.has_queued()) {
-    state_.stats.Hit(LimitHit::kMaxInflight);
+    env_.stats.Hit(LimitHit::kMaxInflight);
   }
 }
 
@@ -187,14 +184,14 @@ bool Deliverer::MakeRoom(Session& session, const Delivery& delivery, Room room) 
     const bool made = dropped < kMostAtOnce && stored_.DropOldest(&session);
     if (!made && session.held_bytes() + delivery.cost <= held_before) break;  // nothing grows
     if (dropped == kMostAtOnce && session::IsOwnBound(room)) {
-      trimmer_.Cut(session, std::max(held_before, session.Bounds(state_.limits).bytes), room);
+      trimmer_.Cut(session, std::max(held_before, session.Bounds(env_.limits).bytes), room);
       break;
     }
     report_.Dropped(session, room);  // that one, or else the new one
     if (!made) return false;
-    room = session.RoomFor(delivery.cost, state_.limits, delivery.message.get());
+    room = session.RoomFor(delivery.cost, env_.limits, delivery.message.get());
     // It takes the room that its own queue has made: the node has no more than before.
-    if (room == Room::kFullTotal && session.Refuses(room, state_.limits)) break;
+    if (room == Room::kFullTotal && session.Refuses(room, env_.limits)) break;
   }
   return true;
 }
@@ -202,25 +199,25 @@ bool Deliverer::MakeRoom(Session& session, const Delivery& delivery, Room room) 
 // The message is queued, so that another member gets it if it is a shared group's.
 void Deliverer::Overflow(const Session& session) {
   if (!session.connected()) return;
-  Connection& connection = state_.connections[session.connection];
+  Connection& connection = connections_[session.connection];
   if (!std::exchange(connection.overflowed, true))
-    state_.out.overflowed.push_back({connection.slot, connection.generation});
+    connections_.overflowed.push_back({connection.slot, connection.generation});
 }
 
 void Deliverer::Queue(Session& session, Delivery delivery, Gate* gate) {
-  if (state_.tracer.on()) [[unlikely]]
+  if (tracing_.on()) [[unlikely]]
     TraceQueued(session, *delivery.message);
   NoteQueued(session, *delivery.message);
   if (session.recorded()) delivery.sequence = session.NextSequence();
   if (delivery.message->has_expiry()) {
     const TimeMs at = delivery.message->expires_at();
     session.notes().expiry.Append(at, delivery.sequence);
-    state_.NoteSweep(at, at);
+    quota_.NoteSweep(at, at);
   }
-  state_.Review(session);
+  quota_.Review(session);
   if (!session.recorded()) return session.outbound().Enqueue(std::move(delivery));
-  if (session.budgeted()) state_.budgets.NoteMessage(delivery.cost);
-  delivery.lsn = state_.Record(
+  if (session.budgeted()) quota_.budgets.NoteMessage(delivery.cost);
+  delivery.lsn = journal_.Record(
       session,
       session::Enqueued{delivery.sequence, delivery.message, delivery.ids.view(), delivery.qos,
                         delivery.retain, 0, delivery.share, delivery.cost},
@@ -234,16 +231,16 @@ void Deliverer::Queue(Session& session, Delivery delivery, Gate* gate) {
 
 void Deliverer::TraceQueued(const Session& session, const mqtt::Message& message) {
   std::string_view why = "the client is offline";
-  if (const Connection* const connection = ServingConnection(state_.connections, session)) {
-    why = !HasRoom(*connection, state_.limits) ? "the client does not read fast enough"
-          : session.has_queued()               ? "others wait before it"
-                                               : "the client's Receive Maximum is in flight";
+  if (const Connection* const connection = ServingConnection(connections_, session)) {
+    why = !HasRoom(*connection, env_.limits) ? "the client does not read fast enough"
+          : session.has_queued()             ? "others wait before it"
+                                             : "the client's Receive Maximum is in flight";
     if (message.retain() && FollowsRetained(session, message, Qos::kExactlyOnce))
       why = "an older retained message of its topic may be on its way";
   } else if (session.connected()) {
     why = "the client's CONNACK is on its way";
   }
-  Trace(state_, trace::Step::kQueued, session, message, why);
+  tracing_.Note(trace::Step::kQueued, session, message, why);
 }
 
 void Deliverer::SendInFlight(Session& session, Connection& connection, Delivery delivery,
@@ -251,18 +248,18 @@ void Deliverer::SendInFlight(Session& session, Connection& connection, Delivery 
   const bool queued = delivery.sequence != 0;  // and so recorded before
   if (session.recorded() && !queued) delivery.sequence = session.NextSequence();
   Outbound& outbound = session.outbound();
-  if (outbound.in_flight() == 0) outbound.NoteMove(state_.now);
+  if (outbound.in_flight() == 0) outbound.NoteMove(env_.now);
   Outbound::InFlight& sent = outbound.Send(std::move(delivery));
   Delivery& d = sent.delivery;
   if (session.recorded()) {
     session::Lsn lsn;
     if (queued) {
-      lsn = state_.Record(session, session::Sent{d.sequence, sent.id}, nullptr);
+      lsn = journal_.Record(session, session::Sent{d.sequence, sent.id}, nullptr);
     } else {
-      lsn = d.lsn = state_.Record(session,
-                                  session::Enqueued{d.sequence, d.message, d.ids.view(), d.qos,
-                                                    d.retain, sent.id, d.share, d.cost},
-                                  gate);
+      lsn = d.lsn = journal_.Record(session,
+                                    session::Enqueued{d.sequence, d.message, d.ids.view(), d.qos,
+                                                      d.retain, sent.id, d.share, d.cost},
+                                    gate);
     }
     // What follows such a message waits behind it, so that order holds. A connector's
     // messages wait, too: after a crash they have the same receipt, and only its window is
@@ -274,7 +271,7 @@ void Deliverer::SendInFlight(Session& session, Connection& connection, Delivery 
       return;
     }
     if (!queued && lsn != 0)
-      state_.commit_delay.OnSent(lsn, connection.prompt, d.message->payload().size());
+      journal_.commit_delay().OnSent(lsn, connection.prompt, d.message->payload().size());
   }
   sender_.SendPublish(connection, {d.message, d.qos, d.retain, false, sent.id, d.ids.view()},
                       images);
@@ -289,9 +286,9 @@ void Deliverer::SendAllWaiting(session::Lsn durable) {
 }
 
 void Deliverer::SendWaiting(const WaitingSend& waiting) {
-  Session* session = state_.sessions.Find(waiting.session);
+  Session* session = sessions_.Find(waiting.session);
   if (session == nullptr || session->connection != waiting.slot) return;
-  Connection& connection = state_.connections[waiting.slot];
+  Connection& connection = connections_[waiting.slot];
   // On a newer connection it is sent with what else is in flight.
   if (connection.generation != waiting.generation || !connection.open()) return;
   --connection.waiting_sends;
@@ -316,7 +313,7 @@ void Deliverer::Resume(Session& session) {
 [[gnu::always_inline]] inline std::optional<DropReason> Deliverer::WhyNotSent(
     Session& session, const Connection& connection, const Delivery& delivery) {
   const mqtt::Message& message = *delivery.message;
-  if (message.expired(state_.ExpiryNow())) return DropReason::kExpired;
+  if (message.expired(env_.ExpiryNow())) return DropReason::kExpired;
   if (!access_.MayReceive(session, message.topic(), &delivery.share))
     return DropReason::kNotAuthorized;
   if (TooLarge(connection, message, delivery.qos, delivery.ids.view()))
@@ -328,23 +325,22 @@ void Deliverer::Resume(Session& session) {
                                           const Delivery& delivery) {
   if (reason != DropReason::kNotAuthorized) return Drop(reason, session, *delivery.message);
   access_.NoteWithheld(session, delivery);
-  if (state_.tracer.on())
-    TraceDrop(state_, reason, session, *delivery.message, delivery.share.text());
+  if (tracing_.on()) tracing_.NoteDrop(reason, session, *delivery.message, delivery.share.text());
   const bool acknowledged = std::min(delivery.qos, delivery.message->qos()) != Qos::kAtMostOnce;
   if (!delivery.share || !acknowledged || !return_to_group_(session, delivery))
-    state_.stats.Drop(reason);
+    env_.stats.Drop(reason);
 }
 
 void Deliverer::Pump(Session& session) {
-  Connection* connection = ServingConnection(state_.connections, session);
+  Connection* connection = ServingConnection(connections_, session);
   if (connection == nullptr) return;
   if (session.fullness != routing::Fullness::kNone) [[unlikely]]
-    state_.Review(session);
+    quota_.Review(session);
   if (session.stored.messages > 0) stored_.Fetch(&session);
   Outbound* outbound = session.outbound_if_any();
   if (outbound == nullptr) return;
   // What was buffered does not take the queue's room, so neither keeps the other out.
-  size_t full_at = state_.limits.max_output_bytes;
+  size_t full_at = env_.limits.max_output_bytes;
   if (outbound->has_qos0()) [[unlikely]]
     full_at += PumpQos0(session, *connection);
   while (connection->out.bytes() < full_at) {
@@ -354,13 +350,13 @@ void Deliverer::Pump(Session& session) {
   }
   while (!outbound->queue_empty() && outbound->WindowOpen(connection->receive_maximum) &&
          connection->out.bytes() < full_at) {
-    if (outbound->bytes() - outbound->queued_bytes() >= session.WindowBytes(state_.limits)) break;
+    if (outbound->bytes() - outbound->queued_bytes() >= session.WindowBytes(env_.limits)) break;
     const mqtt::Message& message = *outbound->front().message;
     if (message.retain() && AwaitsQos2(*outbound, message, outbound->front().qos)) break;
     Delivery delivery = outbound->TakeFront();
     if (const std::optional<DropReason> reason = WhyNotSent(session, *connection, delivery)) {
       Abandon(*reason, session, delivery);
-      state_.RecordFinished(session, {delivery.sequence, delivery.lsn, delivery.cost});
+      journal_.RecordFinished(session, {delivery.sequence, delivery.lsn, delivery.cost});
       continue;
     }
     if (LeavesWithQos0(*connection, message)) outbound->LowerToQos0(&delivery);
@@ -372,8 +368,8 @@ void Deliverer::Pump(Session& session) {
 [[gnu::noinline]] size_t Deliverer::PumpQos0(Session& session, Connection& connection) {
   Outbound& outbound = session.outbound();
   for (const session::Finished& finished : outbound.FinishQos0(connection.waiting_sends))
-    state_.RecordFinished(session, finished);
-  if (!HasRoom(connection, state_.limits)) return 0;
+    journal_.RecordFinished(session, finished);
+  if (!HasRoom(connection, env_.limits)) return 0;
   const size_t before = connection.out.bytes();
   const std::unique_ptr<session::Qos0Buffer> buffer = outbound.TakeBuffer();
   for (size_t i = 0; buffer != nullptr && i < buffer->size(); ++i) {
@@ -407,13 +403,13 @@ void Deliverer::Resend(Session& session, Connection& connection, Outbound::InFli
     return;
   }
   Drop(DropReason::kPacketTooLarge, session, *d.message);
-  state_.RecordFinished(session, session.outbound().Discard(sent));
+  journal_.RecordFinished(session, session.outbound().Discard(sent));
 }
 
 void Deliverer::Withhold(Session& session, Connection& connection, Outbound::InFlight* sent) {
   if (sent->delivery.qos != Qos::kExactlyOnce) {
     Abandon(DropReason::kNotAuthorized, session, sent->delivery);
-    return state_.RecordFinished(session, session.outbound().Discard(sent));
+    return journal_.RecordFinished(session, session.outbound().Discard(sent));
   }
   // The client may have the message: no other member gets it [MQTT-4.8.2-5], and PUBREL frees its
   // packet id there.
@@ -422,7 +418,7 @@ void Deliverer::Withhold(Session& session, Connection& connection, Outbound::InF
   session::Finished unfinished;
   session.outbound().OnPubrec(sent->id, /*error=*/false, &unfinished);
   const session::Lsn lsn =
-      state_.Record(session, session::Released{sent->delivery.sequence}, nullptr);
+      journal_.Record(session, session::Released{sent->delivery.sequence}, nullptr);
   ++connection.waiting_sends;
   waiting_sends_.push_back({lsn, SessionRef{session.slot(), session.token()}, connection.slot,
                             connection.generation, sent->id, /*release=*/true});

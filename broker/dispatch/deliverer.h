@@ -21,21 +21,21 @@
 #include "broker/dispatch/sender.h"
 #include "broker/dispatch/stored_queues.h"
 #include "broker/shard/access.h"
-#include "broker/shard/module.h"
-#include "broker/shard/state.h"
+#include "broker/shard/services.h"
 
 namespace skein::shard {
 
-class Deliverer final : public Module {
+class Deliverer final
+    : public Module,
+      private Uses<Env, Journal, ConnectionTable, SessionTable, Quota, Tracing, Diagnostics> {
  public:
   // Takes a message that the session may not have any more, for the other members of its shared
   // group. It gives nothing to anybody during the call. False: there are none.
   using ReturnToGroup = std::function<bool(const session::Session&, const session::Delivery&)>;
 
-  Deliverer(ShardState* state, Access* access, Sender* sender, StoredQueues* stored,
-            DedupWindow* window, QueueTrimmer* trimmer, DropReport* report,
-            ReturnToGroup return_to_group)
-      : state_(*state),
+  Deliverer(Uses uses, Access* access, Sender* sender, StoredQueues* stored, DedupWindow* window,
+            QueueTrimmer* trimmer, DropReport* report, ReturnToGroup return_to_group)
+      : Uses(uses),
         access_(*access),
         sender_(*sender),
         stored_(*stored),
@@ -120,7 +120,6 @@ class Deliverer final : public Module {
   void Resend(session::Session& session, Connection& connection, session::Outbound::InFlight* sent);
   void TraceQueued(const session::Session& session, const mqtt::Message& message);
 
-  ShardState& state_;
   Access& access_;
   Sender& sender_;
   StoredQueues& stored_;

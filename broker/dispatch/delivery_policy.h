@@ -8,8 +8,9 @@
 #include "broker/base/stats.h"
 #include "broker/dispatch/retained_order.h"
 #include "broker/mqtt/encode.h"
+#include "broker/routing/fullness.h"
 #include "broker/session/session.h"
-#include "broker/shard/tables.h"
+#include "broker/shard/session_table.h"
 
 namespace skein::shard {
 
@@ -47,6 +48,18 @@ inline FullQueue WhyFull(session::Room room) {  // not of kFree
       return {DropReason::kQueueBytes, LimitHit::kMaxSessionMemory};
     default:
       return {DropReason::kTotalQueueBytes, LimitHit::kMaxTotalQueuedBytes};
+  }
+}
+
+// Of a fullness that refuses.
+inline FullQueue WhyRefused(routing::Fullness fullness) {
+  switch (fullness) {
+    case routing::Fullness::kDisk:
+      return {DropReason::kDiskFull, LimitHit::kReserveBytes};
+    case routing::Fullness::kNode:
+      return WhyFull(session::Room::kFullTotal);
+    default:
+      return {DropReason::kQueueRefuses, LimitHit::kQueueRules};
   }
 }
 

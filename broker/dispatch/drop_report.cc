@@ -4,7 +4,6 @@
 
 #include "absl/strings/str_cat.h"
 #include "broker/dispatch/delivery_policy.h"
-#include "broker/shard/tracing.h"
 
 namespace skein::shard {
 
@@ -19,14 +18,14 @@ std::string KeyOfQueueBound(LimitHit bound, const QueueRule* rule) {
 }
 
 void DropReport::Dropped(Session& session, session::Room bound, const mqtt::Message& message) {
-  if (state_.tracer.on()) [[unlikely]]
-    TraceDrop(state_, WhyFull(bound).reason, session, message);
+  if (tracing_.on()) [[unlikely]]
+    tracing_.NoteDrop(WhyFull(bound).reason, session, message);
   Dropped(session, bound);
 }
 
 void DropReport::Dropped(Session& session, session::Room bound) {
   const FullQueue full = WhyFull(bound);
-  state_.stats.Drop(full.reason);
+  env_.stats.Drop(full.reason);
   Lost(session, full.limit, 1);
 }
 
@@ -44,10 +43,10 @@ void DropReport::Evicted(Session& session) {
 }
 
 void DropReport::Lost(Session& session, LimitHit limit, uint64_t messages) {
-  state_.stats.Hit(limit);
+  env_.stats.Hit(limit);
   session::QueueNotes& notes = session.notes();
   notes.dropped += messages;
-  notes.dropped_at = state_.now;
+  notes.dropped_at = env_.now;
   notes.dropped_by = limit;
   if (!MayWarn(session.client_id(), session.user_name(), &notes.next_warning)) return;
   Warn({session.client_id(), session.user_name(), limit, notes.dropped, session.waiting_messages(),
@@ -55,47 +54,48 @@ void DropReport::Lost(Session& session, LimitHit limit, uint64_t messages) {
 }
 
 void DropReport::LostWithoutSession(const Loss& loss, TimeMs* next_warning) {
-  state_.stats.Hit(loss.limit);
+  env_.stats.Hit(loss.limit);
   if (MayWarn(loss.client_id, loss.user_name, next_warning)) Warn(loss);
 }
 
 void DropReport::Warn(const Loss& loss) {
   const std::string_view name = kLimitNames[static_cast<size_t>(loss.limit)];
-  state_.ports.log->Log(LogLevel::kWarn, "queue.dropped",
-                        {{"client_id", loss.client_id},
-                         {"user", loss.user_name},
-                         {"limit", name},
-                         {"dropped", loss.dropped},
-                         {"queued_messages", loss.queued_messages},
-                         {"queued_bytes", loss.queued_bytes}});
+  env_.Log(LogLevel::kWarn, "queue.dropped",
+           {{"client_id", loss.client_id},
+            {"user", loss.user_name},
+            {"limit", name},
+            {"dropped", loss.dropped},
+            {"queued_messages", loss.queued_messages},
+            {"queued_bytes", loss.queued_bytes}});
   const std::string key = KeyOfQueueBound(loss.limit, loss.rule);
-  ClientEvent& event =
-      state_.events.Add(state_.now, EventKind::kDropped, loss.client_id, {}, {},
-                        absl::StrCat(key, ": ", loss.dropped, " dropped so far"), loss.user_name);
+  ClientEvent& event = diagnostics_.events.Add(
+      env_.now, EventKind::kDropped, loss.client_id, {}, {},
+      absl::StrCat(key, ": ", loss.dropped, " dropped so far"), loss.user_name);
   event.rule = key;
-  Incident& incident = state_.incidents.Count(state_.now, ProblemKind::kDropped, loss.client_id);
+  Incident& incident =
+      diagnostics_.incidents.Count(env_.now, ProblemKind::kDropped, loss.client_id);
   incident.count = loss.dropped;
   incident.event = event;
 }
 
 void DropReport::Refusing(Session& session) {
   if (!MayWarn(session.client_id(), session.user_name(), &session.notes().next_warning)) return;
-  const session::QueueBounds bounds = session.Bounds(state_.limits);
+  const session::QueueBounds bounds = session.Bounds(env_.limits);
   const session::Room bound =
       session.unsent_messages() >= bounds.messages ? session::Room::kFull : bounds.bytes_bound;
-  state_.ports.log->Log(LogLevel::kWarn, "queue.refusing",
-                        {{"client_id", session.client_id()},
-                         {"user", session.user_name()},
-                         {"limit", kLimitNames[static_cast<size_t>(WhyFull(bound).limit)]},
-                         {"queued_messages", session.waiting_messages()},
-                         {"queued_bytes", session.held_bytes()}});
+  env_.Log(LogLevel::kWarn, "queue.refusing",
+           {{"client_id", session.client_id()},
+            {"user", session.user_name()},
+            {"limit", kLimitNames[static_cast<size_t>(WhyFull(bound).limit)]},
+            {"queued_messages", session.waiting_messages()},
+            {"queued_bytes", session.held_bytes()}});
 }
 
 bool DropReport::MayWarn(std::string_view client_id, std::string_view user_name,
                          TimeMs* next_warning) {
-  if (state_.now < *next_warning) return false;
-  *next_warning = state_.now + kWarnEveryMs;
-  return state_.client_log.Admits(ClientLog::Kind::kQueue, {{}, user_name, client_id}, state_.now);
+  if (env_.now < *next_warning) return false;
+  *next_warning = env_.now + kWarnEveryMs;
+  return env_.client_log.Admits(ClientLog::Kind::kQueue, {{}, user_name, client_id}, env_.now);
 }
 
 }  // namespace skein::shard

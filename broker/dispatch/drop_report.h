@@ -7,18 +7,18 @@
 
 #include <string_view>
 
-#include "broker/shard/state.h"
+#include "broker/shard/services.h"
 
 namespace skein::shard {
 
 // The configuration key that sets this bound for a session. rule: the session's, or null.
 std::string KeyOfQueueBound(LimitHit bound, const QueueRule* rule);
 
-class DropReport {
+class DropReport : private Uses<Env, Tracing, Diagnostics> {
  public:
   static constexpr TimeMs kWarnEveryMs = 10'000;
 
-  explicit DropReport(ShardState* state) : state_(*state) {}
+  explicit DropReport(Uses uses) : Uses(uses) {}
 
   // The session has lost a message to that bound. The first also tells traces which one.
   void Dropped(session::Session& session, session::Room bound, const mqtt::Message& message);
@@ -46,8 +46,6 @@ class DropReport {
   void Lost(session::Session& session, LimitHit limit, uint64_t messages);
   void Warn(const Loss& loss);
   bool MayWarn(std::string_view client_id, std::string_view user_name, TimeMs* next_warning);
-
-  ShardState& state_;
 };
 
 }  // namespace skein::shard

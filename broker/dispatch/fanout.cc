@@ -5,13 +5,11 @@
 
 #include "absl/strings/str_cat.h"
 #include "broker/base/absl_view.h"
-#include "broker/dispatch/queue_fullness.h"
-#include "broker/shard/tracing.h"
 
 namespace skein::shard {
 namespace {
 
-// What one of them costs against ShardState::steps.
+// What one of them costs against Env::steps.
 constexpr size_t kReceiversAStep = 8;
 
 std::span<const uint32_t> IdsOf(const uint32_t& identifier) {
@@ -26,27 +24,26 @@ using session::Session;
 // Each receiver's record may have a copy of the properties, until it is durable.
 size_t Fanout::SliceOf(const mqtt::Message& message) const {
   const size_t properties = message.properties().size();
-  if (properties < kBulkyBytes) return state_.limits.fanout_slice;
-  return std::clamp<size_t>(state_.limits.max_waiting_bytes / 8 / properties, 1,
-                            state_.limits.fanout_slice);
+  if (properties < kBulkyBytes) return env_.limits.fanout_slice;
+  return std::clamp<size_t>(env_.limits.max_waiting_bytes / 8 / properties, 1,
+                            env_.limits.fanout_slice);
 }
 
 bool Fanout::AwaitsDisk() const {
-  return jobs_.front().message->properties().size() >= kBulkyBytes &&
-         state_.waiting_bytes.Exceeded(state_.durable);
+  return jobs_.front().message->properties().size() >= kBulkyBytes && journal_.too_many_bytes();
 }
 
 bool Fanout::Match(const mqtt::Message& message) {
   const std::string_view topic = message.topic();
-  state_.steps += state_.subscriptions.Match(topic, &matches_);
+  env_.steps += subscriptions_.Match(topic, &matches_);
   receivers_ = 0;
   for (const auto* list : matches_.plain)
     receivers_ += list->size();
   if (receivers_ == 0) return sliced_ = false;
-  state_.steps += receivers_ / kReceiversAStep;
+  env_.steps += receivers_ / kReceiversAStep;
   const bool topic_busy = !job_topics_.empty() && job_topics_.contains(AsAbsl(topic));
   sliced_ = (receivers_ > 1 && receivers_ > SliceOf(message)) || topic_busy;
-  if (sliced_ && !topic_busy) state_.stats.Hit(LimitHit::kFanoutSlice);
+  if (sliced_ && !topic_busy) env_.stats.Hit(LimitHit::kFanoutSlice);
   return sliced_;
 }
 
@@ -73,15 +70,15 @@ bool Fanout::DeliverToSomeGroups(Publication* publication, std::vector<std::stri
   images_.Begin(true);
   publication->images = &images_;
   if (groups == nullptr) {
-    state_.steps += matches_.shared.size();
+    env_.steps += matches_.shared.size();
     for (routing::SharedGroup* group : matches_.shared)
       DeliverToGroup(publication, group);
     return true;
   }
   bool matched = false;
-  state_.steps += groups->size();
+  env_.steps += groups->size();
   std::erase_if(*groups, [&](const std::string& text) {
-    routing::SharedGroup* const group = state_.subscriptions.FindShared(text);
+    routing::SharedGroup* const group = subscriptions_.FindShared(text);
     matched |= group != nullptr;
     return group != nullptr && DeliverToGroup(publication, group);
   });
@@ -103,12 +100,12 @@ bool Fanout::DeliverToGroup(Publication* publication, routing::SharedGroup* grou
   };
   const routing::Subscriber* member = picker_.PickMember(group, message, look, backlog);
   if (member == nullptr) {
-    if (state_.tracer.on()) [[unlikely]]
+    if (tracing_.on()) [[unlikely]]
       TraceNoMember(message, *group);
     return false;
   }
-  Session& session = state_.sessions[member->session];
-  if (state_.tracer.on()) [[unlikely]]
+  Session& session = sessions_[member->session];
+  if (tracing_.on()) [[unlikely]]
     TracePicked(message, *group, session);
   // The group has its own copy, whoever of its members has one by a subscription of its own.
   Publication own{publication->message, publication->gate, publication->images, &group->name};
@@ -122,18 +119,18 @@ bool Fanout::DeliverToGroup(Publication* publication, routing::SharedGroup* grou
 
 Member Fanout::Look(const routing::SharedGroup& group, const routing::Subscriber& subscriber,
                     std::string_view topic, bool waits) {
-  Session& session = state_.sessions[subscriber.session];
+  Session& session = sessions_[subscriber.session];
   Member member{MemberState::kUnfit, session.client_hash()};
   if (!access_.MayReceive(session, topic, &group.name)) return member;
   // It is about to be somewhere else, or not all here yet.
-  if (session.recorded() && !state_.cluster.IsServedHere(session.key.partition)) return member;
-  const Connection* connection = ServingConnection(state_.connections, session);
+  if (!cluster_.Serves(session.key)) return member;
+  const Connection* connection = ServingConnection(connections_, session);
   if (waits && routing::Refuses(session.fullness) && subscriber.qos() != Qos::kAtMostOnce) {
     member.state = MemberState::kFull;
   } else if (connection == nullptr) {
     if (waits) member.state = MemberState::kAway;
   } else {
-    const bool at_once = HasRoom(*connection, state_.limits) && !session.has_queued();
+    const bool at_once = HasRoom(*connection, env_.limits) && !session.has_queued();
     member.state = at_once ? MemberState::kReady : MemberState::kBusy;
   }
   return member;
@@ -146,30 +143,30 @@ void Fanout::TraceNoMember(const mqtt::Message& message, const routing::SharedGr
   detail.why = why;
   detail.qos = message.qos();
   detail.retain = message.retain();
-  state_.tracer.Message(state_.now, trace::Step::kDropped, message, detail);
+  tracing_.Message(env_.now, trace::Step::kDropped, message, detail);
 }
 
 void Fanout::TracePicked(const mqtt::Message& message, const routing::SharedGroup& group,
                          const Session& member) {
-  const ShareStrategy strategy = state_.options.shares.Of(group.share_name());
+  const ShareStrategy strategy = env_.options.shares.Of(group.share_name());
   const std::string why =
       absl::StrCat("one of ", group.members.size(), " members of ", std::string(group.text()),
                    " here, by ", std::string(kShareStrategyNames[static_cast<size_t>(strategy)]));
-  Trace(state_, trace::Step::kPicked, member, message, why);
+  tracing_.Note(trace::Step::kPicked, member, message, why);
 }
 
 bool Fanout::IsOwn(const routing::Subscriber& subscriber, const Session& session,
                    const mqtt::Message& message) {
   if (!subscriber.no_local() || session.token() != message.publisher()) return false;
-  if (state_.tracer.on()) [[unlikely]]
-    Trace(state_, trace::Step::kDropped, session, message, kNoLocalText);
+  if (tracing_.on()) [[unlikely]]
+    tracing_.Note(trace::Step::kDropped, session, message, kNoLocalText);
   return true;
 }
 
 void Fanout::DeliverList(Publication* publication, const routing::Subscribers& list) {
   const mqtt::Message& message = *publication->message;
   for (const routing::Subscriber& subscriber : list) {
-    Session& session = state_.sessions[subscriber.session];
+    Session& session = sessions_[subscriber.session];
     if (IsOwn(subscriber, session, message)) continue;
     deliverer_.Offer(publication, session, subscriber.qos(),
                      message.retain() && subscriber.retain_as_published(),
@@ -184,7 +181,7 @@ void Fanout::Collect(const mqtt::Message& message, TargetList* list) {
   ++stamp_;
   for (const auto* subscribers : matches_.plain) {
     for (const routing::Subscriber& subscriber : *subscribers) {
-      Session& session = state_.sessions[subscriber.session];
+      Session& session = sessions_[subscriber.session];
       if (IsOwn(subscriber, session, message)) continue;
       if (session.match_stamp == stamp_) {
         Merge(subscriber, list, &list->targets[session.match_position]);
@@ -215,7 +212,7 @@ void Fanout::Merge(const routing::Subscriber& subscriber, TargetList* list, Targ
 }
 
 void Fanout::DeliverTarget(Publication* publication, const TargetList& list, const Target& target) {
-  Session* session = state_.sessions.Find(SessionRef{target.session, target.token});
+  Session* session = sessions_.Find(SessionRef{target.session, target.token});
   if (session == nullptr) return;
   const std::span<const uint32_t> ids =
       target.more_ids >= 0 ? std::span(list.ids[static_cast<size_t>(target.more_ids)])
@@ -225,7 +222,7 @@ void Fanout::DeliverTarget(Publication* publication, const TargetList& list, con
 }
 
 session::PartitionId Fanout::PartitionOf(const Target& target) const {
-  const Session* const session = state_.sessions.Find(SessionRef{target.session, target.token});
+  const Session* const session = sessions_.Find(SessionRef{target.session, target.token});
   return session == nullptr || !session->recorded() ? kNoPartition : session->key.partition;
 }
 
@@ -234,7 +231,7 @@ std::shared_ptr<const Fanout::TargetList> Fanout::ListFor(const Publication& pub
   const mqtt::Message& message = *publication.message;
   // What a partition has of a QoS 2 message is remembered for all of its sessions at once.
   const bool by_partition = publication.dedup.id != 0;
-  const bool reusable = last_list_ != nullptr && last_epoch_ == state_.subscription_epoch &&
+  const bool reusable = last_list_ != nullptr && last_epoch_ == subscriptions_.version() &&
                         last_topic_ == message.topic() && last_publisher_ == message.publisher() &&
                         (last_list_->by_partition || !by_partition);
   if (reusable) return last_list_;
@@ -248,7 +245,7 @@ std::shared_ptr<const Fanout::TargetList> Fanout::ListFor(const Publication& pub
     list->by_partition = true;
   }
   last_list_ = std::move(list);
-  last_epoch_ = state_.subscription_epoch;
+  last_epoch_ = subscriptions_.version();
   last_topic_ = std::string(message.topic());
   last_publisher_ = message.publisher();
   return last_list_;
@@ -284,7 +281,7 @@ void Fanout::RunSlice(Job* job, size_t end) {
 }
 
 void Fanout::RunSomeJobs() {
-  size_t left = state_.limits.fanout_slice;
+  size_t left = env_.limits.fanout_slice;
   while (can_run() && left > 0) {
     Job& job = jobs_.front();
     const size_t end =
@@ -303,19 +300,19 @@ void Fanout::RunSomeJobs() {
 
 Fullness Fanout::FullnessFor(const routing::Subscriber& subscriber, uint64_t cost) {
   if (subscriber.qos() == Qos::kAtMostOnce) return Fullness::kNone;
-  const Session& session = state_.sessions[subscriber.session];
-  const Fullness fullness = FullnessOf(state_, session);
+  const Session& session = sessions_[subscriber.session];
+  const Fullness fullness = quota_.FullnessOf(session);
   if (routing::Refuses(fullness) || !session.budgeted()) return fullness;
-  const Connection* connection = ServingConnection(state_.connections, session);
-  const bool at_once = connection != nullptr && HasRoom(*connection, state_.limits) &&
-                       session.SendsAtOnce(connection->receive_maximum, state_.limits);
-  const bool fits = at_once || session.RoomFor(cost, state_.limits) != session::Room::kFullTotal;
-  return fits || !session.Refuses(session::Room::kFullTotal, state_.limits) ? fullness
-                                                                            : Fullness::kNode;
+  const Connection* connection = ServingConnection(connections_, session);
+  const bool at_once = connection != nullptr && HasRoom(*connection, env_.limits) &&
+                       session.SendsAtOnce(connection->receive_maximum, env_.limits);
+  const bool fits = at_once || session.RoomFor(cost, env_.limits) != session::Room::kFullTotal;
+  return fits || !session.Refuses(session::Room::kFullTotal, env_.limits) ? fullness
+                                                                          : Fullness::kNode;
 }
 
 Fullness Fanout::FullnessFor(std::string_view topic, uint64_t cost) {
-  state_.subscriptions.Match(topic, &matches_);
+  subscriptions_.Match(topic, &matches_);
   Fullness fullest = Fullness::kNone;
   for (const auto* subscribers : matches_.plain) {
     for (const routing::Subscriber& subscriber : *subscribers) {
@@ -323,7 +320,7 @@ Fullness Fanout::FullnessFor(std::string_view topic, uint64_t cost) {
       if (routing::Refuses(fullest)) return fullest;
     }
   }
-  if (state_.cluster.has_others()) return fullest;
+  if (cluster_.has_others()) return fullest;
   for (const routing::SharedGroup* group : matches_.shared) {
     Fullness least = Fullness::kDisk;
     const bool backlog = holders_.HasBacklog(group->text());

@@ -21,20 +21,21 @@
 #include "broker/dispatch/group_holders.h"
 #include "broker/dispatch/publication.h"
 #include "broker/dispatch/share_picker.h"
-#include "broker/shard/module.h"
-#include "broker/shard/state.h"
+#include "broker/shard/services.h"
 
 namespace skein::shard {
 
-class Fanout final : public Module {
+class Fanout final : public Module,
+                     private Uses<Env, ClusterMap, Journal, ConnectionTable, SessionTable,
+                                  SubscriptionTable, Quota, Tracing> {
  public:
   static constexpr size_t kMaxJobs = 1024;
   // A message with so many bytes of properties has smaller slices, which wait for the disk.
   static constexpr size_t kBulkyBytes = size_t{4} << 10;
 
-  Fanout(ShardState* state, Access* access, Deliverer* deliverer, AckTracker* tracker,
-         SharePicker* picker, GroupHolders* holders)
-      : state_(*state),
+  Fanout(Uses uses, Access* access, Deliverer* deliverer, AckTracker* tracker, SharePicker* picker,
+         GroupHolders* holders)
+      : Uses(uses),
         access_(*access),
         deliverer_(*deliverer),
         tracker_(*tracker),
@@ -124,7 +125,6 @@ class Fanout final : public Module {
   void TracePicked(const mqtt::Message& message, const routing::SharedGroup& group,
                    const session::Session& member);
 
-  ShardState& state_;
   Access& access_;
   Deliverer& deliverer_;
   AckTracker& tracker_;

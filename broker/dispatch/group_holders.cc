@@ -12,13 +12,13 @@ using routing::GroupWeight;
 using session::Session;
 
 bool GroupHolders::KeepsOrder(std::string_view group) const {
-  return IsHash(state_.options.shares.Of(routing::ParseFilter(group).share_name)) && BacklogsMove();
+  return IsHash(env_.options.shares.Of(routing::ParseFilter(group).share_name)) && BacklogsMove();
 }
 
 // --- what happens to members ---
 
 void GroupHolders::OnSubscribed(const Session& session, FilterId group) {
-  if (session.connected()) return Touch(state_.subscriptions.text(group));
+  if (session.connected()) return Touch(subscriptions_.text(group));
   const Handle member = session.subscriptions.at(group);
   HolderOf(member, session);
   Enter(member, State::kRestored);
@@ -26,11 +26,11 @@ void GroupHolders::OnSubscribed(const Session& session, FilterId group) {
 
 void GroupHolders::OnUnsubscribing(const Session& session, FilterId group) {
   const Handle member = session.subscriptions.at(group);
-  const std::string_view text = state_.subscriptions.text(group);
-  if (!session.recorded() && state_.subscriptions.options(member).qos != Qos::kAtMostOnce &&
+  const std::string_view text = subscriptions_.text(group);
+  if (!session.recorded() && subscriptions_.options(member).qos != Qos::kAtMostOnce &&
       KeepsOrder(text) &&
-      (state_.subscriptions.subscribers(group) > 1 || Survey(text).places.size() > 1)) {
-    departures_[std::string(text)] = {state_.now};
+      (subscriptions_.subscribers(group) > 1 || Survey(text).places.size() > 1)) {
+    departures_[std::string(text)] = {env_.now};
     alarm_.SetNow();
   }
   if (Find(member) == nullptr) return;
@@ -41,14 +41,14 @@ void GroupHolders::OnUnsubscribing(const Session& session, FilterId group) {
 
 void GroupHolders::OnPresence(const Session& session, FilterId group) {
   const Handle member = session.subscriptions.at(group);
-  const std::string_view text = state_.subscriptions.text(group);
+  const std::string_view text = subscriptions_.text(group);
   Touch(text);
   const State before = StateOf(member);
   if (session.connected()) {
     if (before != State::kIdle && before != State::kMoving) Enter(member, State::kIdle);
     return;
   }
-  if (state_.subscriptions.options(member).qos == Qos::kAtMostOnce) return;
+  if (subscriptions_.options(member).qos == Qos::kAtMostOnce) return;
   Holder& holder = HolderOf(member, session);
   holder.last = session.last_sequence();
   holder.unwanted = false;
@@ -77,7 +77,7 @@ void GroupHolders::OnQueued(const routing::Subscriber& member, const Session& se
   }
   if (holder.state != State::kIdle) return;
   Set(member.handle, as);
-  if (as == State::kReceiving) holder.present_since = state_.now;
+  if (as == State::kReceiving) holder.present_since = env_.now;
 }
 
 // --- states ---
@@ -99,7 +99,7 @@ GroupHolders::Holder& GroupHolders::HolderOf(Handle member, const Session& sessi
 }
 
 std::string_view GroupHolders::GroupOf(Handle member) const {
-  return state_.subscriptions.text(state_.subscriptions.filter(member));
+  return subscriptions_.text(subscriptions_.filter(member));
 }
 
 void GroupHolders::Set(Handle member, State state, bool pausing) {
@@ -123,7 +123,7 @@ void GroupHolders::Enter(Handle member, State state) {
   if (before != State::kIdle) by_state[static_cast<size_t>(before)].erase(member);
   if (state != State::kIdle) by_state[static_cast<size_t>(state)].insert(member);
   if (state == State::kUnwanted)
-    group->second.unwanted_by = Survey(text).connected_digest + state_.access_epoch;
+    group->second.unwanted_by = Survey(text).connected_digest + permissions_.epoch();
   Touch(text);
   if (std::all_of(by_state.begin(), by_state.end(), [](const auto& set) { return set.empty(); }))
     groups_.erase(group);
@@ -161,14 +161,14 @@ uint8_t GroupHolders::SeniorityOf(Handle member, const Session& session, TimeMs 
 uint32_t GroupHolders::WeightOf(std::string_view group, routing::Destination to,
                                 const Session* without) const {
   const bool backlog = HasBacklog(group);
-  bool any = to == ClusterMap::ToRoute(state_.cluster.self()) && departures_.contains(group);
+  bool any = to == ClusterMap::ToRoute(cluster_.self()) && departures_.contains(group);
   GroupWeight weight{0, 0, 0, false, false, routing::Fullness::kDisk};
   if (any) weight = {0, 1, 0, true, true};
-  const FilterId id = state_.subscriptions.Find(group);
+  const FilterId id = subscriptions_.Find(group);
   if (id == routing::kNoFilter) return any ? weight.Encode() : 0;
-  for (const routing::Subscriber& member : state_.subscriptions.members(id)) {
-    const Session& session = state_.sessions[member.session];
-    if (&session == without || state_.cluster.RouteTo(session.key) != to) continue;
+  for (const routing::Subscriber& member : subscriptions_.members(id)) {
+    const Session& session = sessions_[member.session];
+    if (&session == without || cluster_.RouteTo(session.key) != to) continue;
     any = true;
     const bool queues = member.qos() != Qos::kAtMostOnce;
     weight.fullness =
@@ -188,7 +188,7 @@ uint32_t GroupHolders::WeightOf(std::string_view group, routing::Destination to,
 }
 
 GroupSurvey GroupHolders::Survey(std::string_view group) const {
-  const ClusterMap& cluster = state_.cluster;
+  const ClusterMap& cluster = cluster_;
   GroupSurvey survey;
   const auto add = [&](routing::Destination to, uint32_t encoded) {
     const GroupWeight weight = GroupWeight::Decode(encoded);
@@ -211,7 +211,7 @@ GroupSurvey GroupHolders::Survey(std::string_view group) const {
     if (const uint32_t weight = WeightOf(group, here, nullptr); weight != 0) add(here, weight);
     return survey;
   }
-  const NodeRoutes::View routes = state_.Routes();
+  const NodeRoutes::View routes = env_.Routes();
   if (const routing::RouteTable::SharedRoute* const route = routes->FindShared(group)) {
     survey.number = route->number;
     for (const routing::RouteTable::Share& share : route->shares)

@@ -18,7 +18,7 @@
 #include "absl/container/node_hash_map.h"
 #include "broker/dispatch/alarm.h"
 #include "broker/routing/group_weight.h"
-#include "broker/shard/state.h"
+#include "broker/shard/services.h"
 
 namespace skein::shard {
 
@@ -37,7 +37,7 @@ struct GroupSurvey {
   uint64_t connected_digest = 0;
 };
 
-class GroupHolders {
+class GroupHolders : private Uses<Env, ClusterMap, SessionTable, SubscriptionTable, Permissions> {
  public:
   using Handle = routing::SubscriptionHandle;
 
@@ -76,11 +76,11 @@ class GroupHolders {
   // By group: a transient member has left, and what it had goes to the others first.
   using Departures = std::map<std::string, Pause, std::less<>>;
 
-  GroupHolders(ShardState* state, Alarm* alarm) : state_(*state), alarm_(*alarm) {}
+  GroupHolders(Uses uses, Alarm* alarm) : Uses(uses), alarm_(*alarm) {}
 
   // False: the cluster may have nodes that know nothing of it.
   bool BacklogsMove() const {
-    return !state_.cluster.clustered() || state_.ClusterVersion() >= kMovingBacklogsVersion;
+    return !cluster_.clustered() || env_.ClusterVersion() >= kMovingBacklogsVersion;
   }
   bool KeepsOrder(std::string_view group) const;
 
@@ -128,7 +128,6 @@ class GroupHolders {
   std::string_view GroupOf(Handle member) const;
   void Enter(Handle member, State state);
 
-  ShardState& state_;
   Alarm& alarm_;
   absl::node_hash_map<Handle, Holder> holders_;
   Groups groups_;

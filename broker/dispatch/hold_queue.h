@@ -12,11 +12,11 @@
 #include <string>
 #include <vector>
 
-#include "broker/shard/state.h"
+#include "broker/shard/services.h"
 
 namespace skein::shard {
 
-class HoldQueue {
+class HoldQueue : private Uses<Env, ClusterMap> {
  public:
   // One member of a shared group is to have it; those that there are belong to this partition.
   struct Group {
@@ -35,7 +35,7 @@ class HoldQueue {
     bool empty() const { return partitions.empty() && groups.empty(); }
   };
 
-  explicit HoldQueue(ShardState* state) : state_(*state) {}
+  explicit HoldQueue(Uses uses) : Uses(uses) {}
 
   // By number of the publication (AckTracker), and so in the order in which they came.
   std::map<uint64_t, Entry>& entries() { return entries_; }
@@ -59,12 +59,11 @@ class HoldQueue {
     if (entry.holders == 0) bytes_ += entry.shared;
     entry.holders += static_cast<uint32_t>(by);
     if (entry.holders == 0) bytes_ -= entry.shared;
-    state_.cluster.partition(partition).held += static_cast<uint32_t>(by);
+    cluster_.partition(partition).held += static_cast<uint32_t>(by);
     bytes_ += static_cast<uint64_t>(by) * entry.cost;
-    state_.stats.held_publishes.Add(by);
+    env_.stats.held_publishes.Add(by);
   }
 
-  ShardState& state_;
   std::map<uint64_t, Entry> entries_;
   uint64_t bytes_ = 0;
 };

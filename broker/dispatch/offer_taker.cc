@@ -30,21 +30,21 @@ void OfferTaker::On(ShardAddress from, const GroupOffer& offer) {
   const bool taken = std::count(answer.verdicts.begin(), answer.verdicts.end(), Answer::kTaken) > 0;
   const uint64_t number = tracker_.Open({}, 0);
   tracker_.Find(number)->done = [this, from, answer = std::move(answer)](bool) {
-    state_.Post(from, answer);
+    mail_.Post(from, answer);
   };
-  tracker_.Answer(tracker_.Asked(number), taken ? state_.last_lsn : 0, false);
+  tracker_.Answer(tracker_.Asked(number), taken ? journal_.last() : 0, false);
 }
 
 OfferTaker::Candidates OfferTaker::CandidatesFor(const GroupOffer& offer) const {
   Candidates candidates;
-  const routing::SharedGroup* const group = state_.subscriptions.FindShared(offer.group);
+  const routing::SharedGroup* const group = subscriptions_.FindShared(offer.group);
   if (group == nullptr || offer.kind == GroupOffer::Kind::kAsk) return candidates;
   candidates.ordered = holders_.KeepsOrder(offer.group);
   candidates.group = *group;
   candidates.group.next = turn_;
   const auto is_out = [&](const routing::Subscriber& member) {
-    const session::Session& session = state_.sessions[member.session];
-    if (!state_.Serves(session)) return true;
+    const session::Session& session = sessions_[member.session];
+    if (!cluster_.Serves(session.key)) return true;
     if (offer.paced && session.connected() && session.has_queued())
       candidates.behind.insert(member.session);
     if (offer.kind == GroupOffer::Kind::kAnybody) return false;
@@ -62,7 +62,7 @@ GroupAnswer::Verdict OfferTaker::Take(const GroupOffer& offer, const GroupOffer:
                                       Candidates* candidates) {
   const mqtt::Message& message = *entry.message;
   if (candidates->group.members.empty()) return GroupAnswer::Verdict::kAbsent;
-  if (IsForged(state_, message)) return GroupAnswer::Verdict::kUnwanted;
+  if (IsForged(env_, message)) return GroupAnswer::Verdict::kUnwanted;
   const auto look = [&](const routing::Subscriber& each) {
     return Look(offer, *candidates, each, message);
   };
@@ -71,7 +71,7 @@ GroupAnswer::Verdict OfferTaker::Take(const GroupOffer& offer, const GroupOffer:
   if (member == nullptr) return GroupAnswer::Verdict::kUnwanted;
   if (candidates->behind.contains(member->session) || !HasRoomFor(*member, message))
     return GroupAnswer::Verdict::kBusy;
-  session::Session& session = state_.sessions[member->session];
+  session::Session& session = sessions_[member->session];
   Publication publication{entry.message, nullptr, nullptr, &candidates->group.name};
   publication.dedup.id = entry.dedup_id;
   deliverer_.Offer(&publication, session, member->qos(),
@@ -85,11 +85,11 @@ GroupAnswer::Verdict OfferTaker::Take(const GroupOffer& offer, const GroupOffer:
 
 Member OfferTaker::Look(const GroupOffer& offer, const Candidates& candidates,
                         const routing::Subscriber& subscriber, const mqtt::Message& message) {
-  const session::Session& session = state_.sessions[subscriber.session];
+  const session::Session& session = sessions_[subscriber.session];
   const Qos qos = std::min(message.qos(), subscriber.qos());
   Member member{MemberState::kUnfit, session.client_hash()};
-  const bool fit = session.connected() ? !TooLarge(state_.connections[session.connection], message,
-                                                   qos, IdentifiersOf(subscriber))
+  const bool fit = session.connected() ? !TooLarge(connections_[session.connection], message, qos,
+                                                   IdentifiersOf(subscriber))
                                        : qos != Qos::kAtMostOnce;
   if (!fit || !access_.MayReceive(session, message.topic(), &candidates.group.name)) return member;
   member.state = session.connected() ? MemberState::kReady : MemberState::kAway;
@@ -106,16 +106,16 @@ Member OfferTaker::Look(const GroupOffer& offer, const Candidates& candidates,
 
 bool OfferTaker::HasRoomFor(const routing::Subscriber& subscriber,
                             const mqtt::Message& message) const {
-  const session::Session& session = state_.sessions[subscriber.session];
+  const session::Session& session = sessions_[subscriber.session];
   const Judgement judgement =
-      JudgeDelivery(session, ServingConnection(state_.connections, session), message,
+      JudgeDelivery(session, ServingConnection(connections_, session), message,
                     std::min(message.qos(), subscriber.qos()), IdentifiersOf(subscriber),
-                    state_.limits, session.recorded() && state_.ports.store->full());
+                    env_.limits, session.recorded() && journal_.disk_full());
   if (judgement.verdict != Verdict::kQueue) return judgement.verdict == Verdict::kSend;
   if (judgement.room != session::Room::kFree || routing::Refuses(session.fullness)) return false;
-  if (session.budgeted()) return state_.budgets.used() + message.cost() <= state_.budgets.level();
+  if (session.budgeted()) return quota_.budgets.used() + message.cost() <= quota_.budgets.level();
   return session.recorded() ||
-         session.held_bytes() < session.Bounds(state_.limits).bytes / kMemoryParts;
+         session.held_bytes() < session.Bounds(env_.limits).bytes / kMemoryParts;
 }
 
 }  // namespace skein::shard

@@ -14,17 +14,18 @@
 #include "broker/dispatch/group_holders.h"
 #include "broker/dispatch/share_picker.h"
 #include "broker/shard/access.h"
-#include "broker/shard/state.h"
+#include "broker/shard/services.h"
 
 namespace skein::shard {
 
-class OfferTaker {
+class OfferTaker : private Uses<Env, ClusterMap, Journal, Postbox, ConnectionTable, SessionTable,
+                                SubscriptionTable, Quota> {
  public:
   static constexpr uint64_t kMemoryParts = 2;
 
-  OfferTaker(ShardState* state, Access* access, Deliverer* deliverer, AckTracker* tracker,
+  OfferTaker(Uses uses, Access* access, Deliverer* deliverer, AckTracker* tracker,
              SharePicker* picker, GroupHolders* holders)
-      : state_(*state),
+      : Uses(uses),
         access_(*access),
         deliverer_(*deliverer),
         tracker_(*tracker),
@@ -48,7 +49,6 @@ class OfferTaker {
               const routing::Subscriber& subscriber, const mqtt::Message& message);
   bool HasRoomFor(const routing::Subscriber& subscriber, const mqtt::Message& message) const;
 
-  ShardState& state_;
   Access& access_;
   Deliverer& deliverer_;
   AckTracker& tracker_;

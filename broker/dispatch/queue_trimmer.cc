@@ -4,7 +4,6 @@
 #include <utility>
 
 #include "broker/dispatch/delivery_policy.h"
-#include "broker/shard/tracing.h"
 
 namespace skein::shard {
 namespace {
@@ -63,13 +62,13 @@ void QueueTrimmer::Await(Job* job) {
 
 bool QueueTrimmer::Defer(Session& session, Room bound) {
   if (session.stored.messages == 0) return false;
-  const session::QueueBounds bounds = session.Bounds(state_.limits);
+  const session::QueueBounds bounds = session.Bounds(env_.limits);
   const auto found = jobs_.find(session.token());
   // A queue that was just loaded keeps its bound strictly: most have no message that expires.
   const bool known = session.stored.expiries == StoredQueue::Expiries::kKnown;
   const bool makes_room = found != jobs_.end()
                               ? bounds.drops_oldest || found->second.phase != Job::Phase::kCut
-                              : SweepDue(session, false) <= state_.now;
+                              : SweepDue(session, false) <= env_.now;
   if (!(known && makes_room) && !(bounds.drops_oldest && session.stored.holes > 0)) return false;
   Job& job = JobOf(session);
   job.thorough = true;
@@ -100,19 +99,19 @@ bool QueueTrimmer::RunSome() {
     if (left == 0) return true;
     Job& job = jobs_.at(waiting_.front());
     waiting_.pop_front();
-    GoOn(&job, state_.sessions.Find(job.session));
+    GoOn(&job, sessions_.Find(job.session));
   }
   return false;
 }
 
 void QueueTrimmer::GoOn(Job* job, Session* session) {
   if (session == nullptr) return Finish(*job);
-  if (!state_.Serves(*session)) {
+  if (!cluster_.Serves(session->key)) {
     if (job->phase == Job::Phase::kSweep) {
       job->left.Append(job->known);
       EndSweep(job, *session);
     }
-    state_.NoteSweep(SweepDue(*session, false), SweepDue(*session, true));
+    quota_.NoteSweep(SweepDue(*session, false), SweepDue(*session, true));
     return Finish(*job);
   }
   if (job->phase == Job::Phase::kWaiting) BeginSweep(job, *session);
@@ -125,8 +124,8 @@ void QueueTrimmer::GoOn(Job* job, Session* session) {
   if (ReadForCut(job, *session)) return;
   if (job->bound == Room::kGivesWay && IsOver(*job, *session))
     session->notes().uncut = session->held_bytes();
-  state_.NoteSweep(SweepDue(*session, false), SweepDue(*session, true));
-  state_.Review(*session);
+  quota_.NoteSweep(SweepDue(*session, false), SweepDue(*session, true));
+  quota_.Review(*session);
   Finish(*job);
 }
 
@@ -134,7 +133,7 @@ void QueueTrimmer::Read(Job* job, const Session& session, uint64_t from) {
   job->from = from;
   job->unloads = session.stored.unloads;
   ++reads_;
-  state_.queue_reader.Read(
+  journal_.queues().Read(
       {.key = session.key,
        .from = from,
        .max_messages = kPageMessages,
@@ -146,12 +145,13 @@ void QueueTrimmer::Read(Job* job, const Session& session, uint64_t from) {
 void QueueTrimmer::OnPage(uint64_t session_token, const QueuePage& page) {
   --reads_;
   Job& job = jobs_.at(session_token);
-  Session* const session = state_.sessions.Find(job.session);
+  Session* const session = sessions_.Find(job.session);
   // Of a client that has come and gone meanwhile the page may show what it has acknowledged.
-  if (session != nullptr && state_.Serves(*session) && session->stored.unloads == job.unloads) {
+  if (session != nullptr && cluster_.Serves(session->key) &&
+      session->stored.unloads == job.unloads) {
     if (job.phase == Job::Phase::kSweep) {
       SweepPage(&job, *session, page);
-    } else if (session->Bounds(state_.limits).drops_oldest) {
+    } else if (session->Bounds(env_.limits).drops_oldest) {
       CutOldest(&job, *session, page);
     } else {
       CutNewest(&job, *session, page);
@@ -170,13 +170,13 @@ void QueueTrimmer::Finish(const Job& job) {
 // --- what has expired ---
 
 bool QueueTrimmer::SweepMemory(Session& session) {
-  if (session.stored.messages > 0 || SweepDue(session, true) > state_.now ||
+  if (session.stored.messages > 0 || SweepDue(session, true) > env_.now ||
       jobs_.contains(session.token()))
     return false;
   const uint64_t before = session.waiting_messages();
   session.stored.expiries = StoredQueue::Expiries::kKnown;
   session.notes().expiry = RemoveExpired(session);
-  session.notes().next_sweep = state_.now + static_cast<TimeMs>(before / kMessagesAMs);
+  session.notes().next_sweep = env_.now + static_cast<TimeMs>(before / kMessagesAMs);
   return session.waiting_messages() < before;
 }
 
@@ -186,7 +186,7 @@ QueueExpiry QueueTrimmer::RemoveExpired(Session& session) {
   if (outbound == nullptr) return left;
   for (size_t count = outbound->queued(); count > 0; --count) {
     Delivery delivery = outbound->TakeFront();
-    if (delivery.message->expired(state_.ExpiryNow())) {
+    if (delivery.message->expired(env_.ExpiryNow())) {
       ReportExpired(session, *delivery.message);
       stored_.RemoveLoaded(&session, delivery);
     } else {
@@ -202,7 +202,7 @@ void QueueTrimmer::BeginSweep(Job* job, Session& session) {
   job->last = session.last_sequence();
   job->below = job->last + 1;
   job->phase = Job::Phase::kCut;
-  if (SweepDue(session, job->thorough) > state_.now) return;
+  if (SweepDue(session, job->thorough) > env_.now) return;
   job->phase = Job::Phase::kSweep;
   if (session.notes_if_any() != nullptr) job->known = std::exchange(session.notes().expiry, {});
   job->left = RemoveExpired(session);
@@ -220,7 +220,7 @@ void QueueTrimmer::SweepPage(Job* job, Session& session, const QueuePage& page) 
     if (entry.packet_id != 0 || entry.sequence > job->last) continue;
     const TimeMs at = entry.message->expires_at();
     const bool waits = StillWaits(session, entry);
-    const bool expired = waits && at <= state_.ExpiryNow();
+    const bool expired = waits && at <= env_.ExpiryNow();
     const bool makes_hole = expired && !at_head && !job->in_run;
     any_expires |= at != kNever;
     if (waits && at_head) stored_.SkipTo(&session, entry.sequence);
@@ -229,7 +229,7 @@ void QueueTrimmer::SweepPage(Job* job, Session& session, const QueuePage& page) 
       return EndSweep(job, session, kRestAtMostHolesMs);
     }
     if (known && at != kNever &&
-        at - job->known.disorder > state_.ExpiryNow()) {  // and all behind it live
+        at - job->known.disorder > env_.ExpiryNow()) {  // and all behind it live
       job->left.Append(
           {at - job->known.disorder, job->known.latest, job->known.disorder, entry.sequence});
       return EndSweep(job, session);
@@ -258,28 +258,28 @@ void QueueTrimmer::EndSweep(Job* job, Session& session, TimeMs rest_ms) {
   job->left.Append(notes.expiry);
   notes.expiry = job->left;
   const uint64_t in_memory = session.waiting_messages() - session.stored.messages;
-  notes.next_sweep = state_.now + rest_ms + static_cast<TimeMs>(in_memory / kMessagesAMs) +
+  notes.next_sweep = env_.now + rest_ms + static_cast<TimeMs>(in_memory / kMessagesAMs) +
                      (kRestAPageMs * (std::max(job->pages, 1U) - 1));
 }
 
 void QueueTrimmer::ReportExpired(const Session& session, const mqtt::Message& message) {
-  state_.stats.Drop(DropReason::kExpired);
-  if (state_.tracer.on()) [[unlikely]]
-    TraceDrop(state_, DropReason::kExpired, session, message);
+  env_.stats.Drop(DropReason::kExpired);
+  if (tracing_.on()) [[unlikely]]
+    tracing_.NoteDrop(DropReason::kExpired, session, message);
 }
 
 // --- what is over a bound ---
 
 bool QueueTrimmer::IsOver(const Job& job, const Session& session) const {
   if (session.unsent_messages() <= 1 && session::IsOwnBound(job.bound) &&
-      session.Bounds(state_.limits).keeps_newest())
+      session.Bounds(env_.limits).keeps_newest())
     return false;
   return session.unsent_messages() > job.keep_messages || session.held_bytes() > job.keep_bytes;
 }
 
 bool QueueTrimmer::ReadForCut(Job* job, Session& session) {
   if (!IsOver(*job, session)) return false;
-  const session::QueueBounds bounds = session.Bounds(state_.limits);
+  const session::QueueBounds bounds = session.Bounds(env_.limits);
   if (bounds.refuses) return false;  // its rule has changed
   const StoredQueue& stored = session.stored;
   const uint64_t first = FirstStored(session);

@@ -14,20 +14,20 @@
 #include "absl/container/node_hash_map.h"
 #include "broker/dispatch/drop_report.h"
 #include "broker/dispatch/stored_queues.h"
-#include "broker/shard/module.h"
-#include "broker/shard/state.h"
+#include "broker/shard/services.h"
 
 namespace skein::shard {
 
-class QueueTrimmer final : public Module {
+class QueueTrimmer final : public Module,
+                           private Uses<Env, ClusterMap, Journal, SessionTable, Quota, Tracing> {
  public:
   static constexpr size_t kReads = 16;
   static constexpr uint32_t kPageMessages = 2'048;
   static constexpr uint64_t kPageBytes = uint64_t{1} << 20;
   static constexpr uint32_t kMostHoles = 65'536;
 
-  QueueTrimmer(ShardState* state, StoredQueues* stored, DropReport* report)
-      : state_(*state), stored_(*stored), report_(*report) {}
+  QueueTrimmer(Uses uses, StoredQueues* stored, DropReport* report)
+      : Uses(uses), stored_(*stored), report_(*report) {}
 
   // When a sweep may find something; kNever: no message expires. thorough: also where that is not
   // known.
@@ -101,7 +101,6 @@ class QueueTrimmer final : public Module {
   void ReportExpired(const session::Session& session, const mqtt::Message& message);
   void OnPage(uint64_t session_token, const session::QueuePage& page);
 
-  ShardState& state_;
   StoredQueues& stored_;
   DropReport& report_;
   absl::node_hash_map<uint64_t, Job> jobs_;  // by the session's token

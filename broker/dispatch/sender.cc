@@ -5,7 +5,6 @@
 #include "absl/strings/str_cat.h"
 #include "broker/base/absl_view.h"
 #include "broker/mqtt/client_codec.h"
-#include "broker/shard/tracing.h"
 
 namespace skein::shard {
 
@@ -46,62 +45,62 @@ const mqtt::PublishImage& ImageCache::Get(const mqtt::Message& message,
 // Of every message: in place, and what is needed twice is read once, since a counter might be it.
 [[gnu::always_inline]] inline void Sender::CountPublish(Connection& connection,
                                                         const Publish& publish) {
-  ShardState& state = state_;
-  ShardStats& stats = state.stats;
+  ShardStats& stats = env_.stats;
   const mqtt::Message& message = *publish.message;
   stats.packets_out.Add(static_cast<uint8_t>(FirstByte(PacketType::kPublish) |
                                              static_cast<uint8_t>(publish.qos) << 1));
   stats.payload_out.Add(message.payload().size());
   ++connection.traffic.messages_out;
   // As the last thing, so that nothing has to be kept for after it.
-  if (message.timed() || state.tracer.on()) [[unlikely]]
+  if (message.timed() || tracing_.on()) [[unlikely]]
     TracePublish(connection, publish);
 }
 
 // What is retained, or sent again, came at another time than it is given to this client.
 [[gnu::noinline]] void Sender::NoteTimed(const Publish& publish) {
   if (publish.retain || publish.dup) return;
-  state_.timed.Note(ShardState::kSentOf + static_cast<uint8_t>(publish.qos),
-                    publish.message->received_micros());
+  env_.timing.book.Note(Timing::kSentOf + static_cast<uint8_t>(publish.qos),
+                        publish.message->received_micros());
 }
 
 [[gnu::noinline]] void Sender::TracePublish(const Connection& connection, const Publish& publish) {
   if (publish.message->timed()) NoteTimed(publish);
-  if (!state_.tracer.on()) return;
+  if (!tracing_.on()) return;
   trace::Detail detail;
   detail.qos = publish.qos;
   detail.dup = publish.dup;
   detail.retain = publish.retain;
   detail.packet_id = publish.packet_id;
-  TraceSent(state_, connection, *publish.message, detail);
+  tracing_.NoteSent(connection, *publish.message, detail);
 }
 
 Sender::SendResult Sender::SendImage(Connection& connection, const Publish& publish,
                                      ImageCache* images) {
   const mqtt::Message& message = *publish.message;
   const bool with_id = publish.qos != Qos::kAtMostOnce;
-  const mqtt::PublishImage& image = images->Get(message, connection.version, with_id, state_.now);
+  const mqtt::PublishImage& image = images->Get(message, connection.version, with_id, env_.now);
   const bool copied = message.payload().size() <= kCopyPayloadBytes;
   const size_t total = image.size() + (copied ? 0 : message.payload().size());
   if (total > connection.maximum_packet_size) return SendResult::kTooLarge;
   if (image.size() <= mqtt::OutQueue::kMaxReserve) {
-    char* dst = connection.out.Reserve(state_.chunks, image.size());
+    char* dst = connection.out.Reserve(connections_.chunks, image.size());
     image.CopyTo(dst, publish.dup, publish.qos, publish.retain, publish.packet_id);
   } else {
     std::string head(image.size(), '\0');
     image.CopyTo(head.data(), publish.dup, publish.qos, publish.retain, publish.packet_id);
-    connection.out.Append(state_.chunks, head);
+    connection.out.Append(connections_.chunks, head);
   }
-  if (!copied) connection.out.AppendPayload(state_.chunks, publish.message, message.payload());
+  if (!copied)
+    connection.out.AppendPayload(connections_.chunks, publish.message, message.payload());
   CountPublish(connection, publish);
-  state_.MarkDirty(connection);
+  connections_.MarkDirty(connection);
   return SendResult::kSent;
 }
 
 [[gnu::noinline]] Sender::SendResult Sender::SendWithReceipt(Connection& connection,
                                                              const Publish& publish) {
   const mqtt::Message& message = *publish.message;
-  const auto* const sent = state_.sessions[connection.session].outbound().Find(publish.packet_id);
+  const auto* const sent = sessions_[connection.session].outbound().Find(publish.packet_id);
   // QoS 0 has no place in the queue, and is never repeated.
   const uint64_t sequence = sent != nullptr ? sent->delivery.sequence : --unqueued_;
   std::string properties;
@@ -116,11 +115,11 @@ Sender::SendResult Sender::SendImage(Connection& connection, const Publish& publ
   shape.expiry_left = message.expiry_seconds();  // from the time in the receipt
   std::string packet;
   mqtt::EncodePublish(*mqtt::Message::Make(init), shape, &packet);
-  connection.out.Append(state_.chunks, packet);
+  connection.out.Append(connections_.chunks, packet);
   ++connection.traffic.messages_out;
   // Not among the node's messages out: the connector counts it when its target has it.
   TracePublish(connection, publish);
-  state_.MarkDirty(connection);
+  connections_.MarkDirty(connection);
   return SendResult::kSent;
 }
 
@@ -140,7 +139,7 @@ Sender::SendResult Sender::SendPublish(Connection& connection, const Publish& pu
     if (connection.internal) [[unlikely]]
       return SendWithReceipt(connection, publish);
     shape.subscription_identifiers = publish.ids;
-    if (message.has_expiry()) shape.expiry_left = message.expiry_left(state_.now);
+    if (message.has_expiry()) shape.expiry_left = message.expiry_left(env_.now);
   }
   mqtt::PublishSize size = MeasurePublish(message, shape);
   if (connection.topic_alias_maximum_out > 0) {
@@ -155,19 +154,19 @@ Sender::SendResult Sender::SendPublish(Connection& connection, const Publish& pu
   if (size.total > connection.maximum_packet_size) return SendResult::kTooLarge;
   const bool copied = message.payload().size() <= kCopyPayloadBytes;
   if (size.head <= mqtt::OutQueue::kMaxReserve) {
-    EncodePublishHead(message, shape, size, connection.out.Reserve(state_.chunks, size.head));
+    EncodePublishHead(message, shape, size, connection.out.Reserve(connections_.chunks, size.head));
   } else {
     std::string head(size.head, '\0');
     EncodePublishHead(message, shape, size, head.data());
-    connection.out.Append(state_.chunks, head);
+    connection.out.Append(connections_.chunks, head);
   }
   if (copied) {
-    if (!message.payload().empty()) connection.out.Append(state_.chunks, message.payload());
+    if (!message.payload().empty()) connection.out.Append(connections_.chunks, message.payload());
   } else {
-    connection.out.AppendPayload(state_.chunks, publish.message, message.payload());
+    connection.out.AppendPayload(connections_.chunks, publish.message, message.payload());
   }
   CountPublish(connection, publish);
-  state_.MarkDirty(connection);
+  connections_.MarkDirty(connection);
   return SendResult::kSent;
 }
 
@@ -189,15 +188,15 @@ void Sender::SendAck(Connection& connection, PacketType type, PacketId id,
                      mqtt::ReasonCode reason) {
   char packet[mqtt::kMaxAckSize];
   const size_t size = mqtt::EncodeAck(type, id, reason, connection.version, packet);
-  connection.out.Append(state_.chunks, std::string_view(packet, size));
-  state_.stats.packets_out.Add(FirstByte(type));
-  state_.MarkDirty(connection);
+  connection.out.Append(connections_.chunks, std::string_view(packet, size));
+  env_.stats.packets_out.Add(FirstByte(type));
+  connections_.MarkDirty(connection);
 }
 
 void Sender::SendBytes(Connection& connection, std::string_view packet) {
-  connection.out.Append(state_.chunks, packet);
-  state_.stats.packets_out.Add(static_cast<uint8_t>(packet[0]));
-  state_.MarkDirty(connection);
+  connection.out.Append(connections_.chunks, packet);
+  env_.stats.packets_out.Add(static_cast<uint8_t>(packet[0]));
+  connections_.MarkDirty(connection);
 }
 
 }  // namespace skein::shard

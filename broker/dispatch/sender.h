@@ -10,7 +10,7 @@
 
 #include "broker/mqtt/encode.h"
 #include "broker/session/delivery.h"
-#include "broker/shard/state.h"
+#include "broker/shard/services.h"
 
 namespace skein::shard {
 
@@ -32,9 +32,9 @@ class ImageCache {
 // Payloads above this many bytes are referenced in the output, not copied.
 inline constexpr size_t kCopyPayloadBytes = 2048;
 
-class Sender {
+class Sender : private Uses<Env, ConnectionTable, SessionTable, Tracing> {
  public:
-  explicit Sender(ShardState* state) : state_(*state) {}
+  explicit Sender(Uses uses) : Uses(uses) {}
 
   enum class SendResult : uint8_t { kSent, kTooLarge };
 
@@ -63,7 +63,6 @@ class Sender {
   void NoteTimed(const Publish& publish);
   void TracePublish(const Connection& connection, const Publish& publish);
 
-  ShardState& state_;
   uint64_t unqueued_ = 0;  // counts down, see SendWithReceipt()
 };
 

@@ -3,8 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "broker/shard/tracing.h"
-
 namespace skein::shard {
 
 using session::Outbound;
@@ -14,8 +12,8 @@ using session::StoredQueue;
 bool StoredQueues::MustStore(const Session& session) const {
   if (!session.connected() || session.stored.messages > 0) return true;
   const Outbound* outbound = session.outbound_if_any();
-  return outbound != nullptr && (outbound->queued() >= state_.limits.queue_page_messages ||
-                                 outbound->queued_bytes() >= state_.limits.queue_page_bytes);
+  return outbound != nullptr && (outbound->queued() >= env_.limits.queue_page_messages ||
+                                 outbound->queued_bytes() >= env_.limits.queue_page_bytes);
 }
 
 void StoredQueues::Add(Session* session, const session::Delivery& delivery, session::Lsn lsn) {
@@ -23,7 +21,7 @@ void StoredQueues::Add(Session* session, const session::Delivery& delivery, sess
   if (stored.messages == 0) {
     stored.next = delivery.sequence;
     stored.oldest = delivery.sequence;
-    stored.since = state_.now;
+    stored.since = env_.now;
     if (!session->has_queued()) stored.holes = 0;
   }
   ++stored.messages;
@@ -40,23 +38,24 @@ bool StoredQueues::DropOldest(Session* session) {
   Outbound* outbound = session->outbound_if_any();
   if (outbound != nullptr && !outbound->queue_empty()) {
     const session::Delivery oldest = outbound->TakeFront();
-    if (state_.tracer.on()) [[unlikely]]
-      TraceDrop(state_, DropReason::kQueueFull, *session, *oldest.message);
-    state_.RecordFinished(*session, {oldest.sequence, oldest.lsn, oldest.cost});
+    if (tracing_.on()) [[unlikely]]
+      tracing_.NoteDrop(DropReason::kQueueFull, *session, *oldest.message);
+    journal_.RecordFinished(*session, {oldest.sequence, oldest.lsn, oldest.cost});
     return true;
   }
   StoredQueue& stored = session->stored;
   if (stored.messages <= stored.sent || stored.oldest > session->last_sequence()) return false;
   // What the message costs only the store knows; the sum is exact again once the queue was read.
   const uint64_t cost = session->OldestStoredCost();
-  if (state_.tracer.on()) [[unlikely]] {
-    TraceClient(state_, trace::Step::kDropped, session->client_id(), nullptr,
-                "the oldest message of the queue, which is full: limits.queue_drop is oldest");
+  if (tracing_.on()) [[unlikely]] {
+    tracing_.NoteClient(
+        trace::Step::kDropped, session->client_id(), nullptr,
+        "the oldest message of the queue, which is full: limits.queue_drop is oldest");
   }
   if (stored.next == stored.oldest) ++stored.next;
   ++stored.oldest;
   stored.removed_lsn = stored.last_lsn =
-      state_.Record(*session, session::DroppedOldest{stored.oldest, 1, cost}, nullptr);
+      journal_.Record(*session, session::DroppedOldest{stored.oldest, 1, cost}, nullptr);
   Uncount(session, cost);
   return true;
 }
@@ -64,7 +63,7 @@ bool StoredQueues::DropOldest(Session* session) {
 void StoredQueues::Remove(Session* session, const session::StoredDelivery& entry) {
   StoredQueue& stored = session->stored;
   stored.removed_lsn = stored.last_lsn =
-      state_.Record(*session, session::Completed{entry.sequence, entry.cost}, nullptr);
+      journal_.Record(*session, session::Completed{entry.sequence, entry.cost}, nullptr);
   stored.read = 0;  // the client's page may have it
   ++stored.unloads;
   Uncount(session, stored.messages == 1 ? stored.bytes : entry.cost);
@@ -77,7 +76,7 @@ void StoredQueues::Remove(Session* session, const session::StoredDelivery& entry
 }
 
 void StoredQueues::RemoveLoaded(Session* session, const session::Delivery& delivery) {
-  state_.RecordFinished(*session, {delivery.sequence, delivery.lsn, delivery.cost});
+  journal_.RecordFinished(*session, {delivery.sequence, delivery.lsn, delivery.cost});
   session->stored.holes = std::max(session->stored.holes, 1U);
 }
 
@@ -96,7 +95,7 @@ void StoredQueues::Unload(Session* session) {
   if (outbound == nullptr) return;
   const Outbound::Contents contents = outbound->contents();
   if (contents.messages > 0) {
-    if (stored.messages == 0) stored.since = state_.now;
+    if (stored.messages == 0) stored.since = env_.now;
     if (!outbound->queue_empty())
       stored.since = std::min(stored.since, outbound->front().message->received_at());
     if (contents.first_waiting != 0) {
@@ -109,7 +108,7 @@ void StoredQueues::Unload(Session* session) {
     stored.sent += static_cast<uint32_t>(outbound->in_flight());
     session->CountStored(contents.bytes);
   }
-  stored.removed_lsn = stored.last_lsn = state_.last_lsn;
+  stored.removed_lsn = stored.last_lsn = journal_.last();
   session->DropOutbound();
 }
 
@@ -127,29 +126,29 @@ void StoredQueues::Fetch(Session* session) {
   StoredQueue& stored = session->stored;
   if (stored.messages == 0 || stored.read != 0 || stored.moving > 0) return;
   const Outbound* outbound = session->outbound_if_any();
-  if (outbound != nullptr && (outbound->queued() > state_.limits.queue_page_messages / 2 ||
-                              outbound->queued_bytes() > state_.limits.queue_page_bytes))
+  if (outbound != nullptr && (outbound->queued() > env_.limits.queue_page_messages / 2 ||
+                              outbound->queued_bytes() > env_.limits.queue_page_bytes))
     return;
   session::QueueRead request;
   request.key = session->key;
   request.from = stored.next;
-  request.max_messages = state_.limits.queue_page_messages;
-  request.max_bytes = state_.limits.queue_page_bytes;
+  request.max_messages = env_.limits.queue_page_messages;
+  request.max_bytes = env_.limits.queue_page_bytes;
   // A page of a long queue is durable already: it need not wait for the newest messages.
-  const bool durable_page = stored.messages > state_.last_lsn -
-                                                  std::min(state_.durable, state_.last_lsn) +
+  const bool durable_page = stored.messages > journal_.last() -
+                                                  std::min(journal_.durable(), journal_.last()) +
                                                   request.max_messages;
   request.after = durable_page
-                      ? std::max(stored.removed_lsn, std::min(state_.durable, stored.last_lsn))
+                      ? std::max(stored.removed_lsn, std::min(journal_.durable(), stored.last_lsn))
                       : stored.last_lsn;
   const SessionRef ref{session->slot(), session->token()};
-  stored.read = state_.queue_reader.Read(
+  stored.read = journal_.queues().Read(
       request,
       [this, ref, after = request.after](session::QueuePage* page) { OnPage(ref, after, page); });
 }
 
 void StoredQueues::OnPage(const SessionRef& ref, session::Lsn after, session::QueuePage* page) {
-  Session* session = state_.sessions.Find(ref);
+  Session* session = sessions_.Find(ref);
   if (session == nullptr || session->stored.read != page->token) return;
   StoredQueue& stored = session->stored;
   stored.read = 0;

@@ -10,17 +10,16 @@
 #include <functional>
 #include <utility>
 
-#include "broker/shard/state.h"
+#include "broker/shard/services.h"
 
 namespace skein::shard {
 
-class StoredQueues {
+class StoredQueues : private Uses<Env, Journal, SessionTable, Tracing> {
  public:
   // Called when a page of the session's queue has been put into memory.
   using OnLoaded = std::function<void(session::Session& session)>;
 
-  StoredQueues(ShardState* state, OnLoaded on_loaded)
-      : state_(*state), on_loaded_(std::move(on_loaded)) {}
+  StoredQueues(Uses uses, OnLoaded on_loaded) : Uses(uses), on_loaded_(std::move(on_loaded)) {}
 
   // Whether a recorded delivery has to stay in the store only.
   bool MustStore(const session::Session& session) const;
@@ -52,7 +51,6 @@ class StoredQueues {
   void TakeEntry(session::Session* session, session::StoredDelivery* entry);
   void Uncount(session::Session* session, uint64_t cost);
 
-  ShardState& state_;
   const OnLoaded on_loaded_;
 };
 

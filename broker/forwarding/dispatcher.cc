@@ -5,35 +5,32 @@
 #include <utility>
 #include <vector>
 
-#include "broker/shard/connector_tracing.h"
-#include "broker/shard/tracing.h"
-
 namespace skein::shard {
 
 Dispatcher::Outcome Dispatcher::Publish(const mqtt::MessagePtr& message, Gate* gate,
                                         const Options& options) {
-  if (IsForged(state_, *message)) return {};
-  if (message->retain() && gate != nullptr && !options.anyhow && state_.ports.store->full())
+  if (IsForged(env_, *message)) return {};
+  if (message->retain() && gate != nullptr && !options.anyhow && journal_.disk_full())
     return Refuse(*message, DropReason::kDiskFull, gate);
-  const Outcome outcome = state_.cluster.has_others() ? PublishEverywhere(message, gate, options)
-                                                      : PublishHere(message, gate, options);
-  if (!outcome.matched && !outcome.refused && state_.tracer.on()) [[unlikely]] {
+  const Outcome outcome = cluster_.has_others() ? PublishEverywhere(message, gate, options)
+                                                : PublishHere(message, gate, options);
+  if (!outcome.matched && !outcome.refused && tracing_.on()) [[unlikely]] {
     trace::Detail detail;
     detail.why = "no subscription on any node matches";
     detail.qos = message->qos();
-    state_.tracer.Message(state_.now, trace::Step::kNoRoute, *message, detail);
+    tracing_.Message(env_.now, trace::Step::kNoRoute, *message, detail);
   }
   return outcome;
 }
 
 Dispatcher::Outcome Dispatcher::Refuse(const mqtt::Message& message, DropReason reason,
                                        Gate* gate) {
-  state_.stats.Drop(reason);
+  env_.stats.Drop(reason);
   if (reason != DropReason::kPeerDown) {
-    state_.stats.Hit(reason == DropReason::kDiskFull ? LimitHit::kReserveBytes
-                                                     : LimitHit::kMaxOutboxBytes);
+    env_.stats.Hit(reason == DropReason::kDiskFull ? LimitHit::kReserveBytes
+                                                   : LimitHit::kMaxOutboxBytes);
   }
-  if (state_.tracer.on()) [[unlikely]]
+  if (tracing_.on()) [[unlikely]]
     TraceDropped(message, reason);
   gate->refused = true;
   Outcome outcome;
@@ -48,7 +45,7 @@ Dispatcher::Outcome Dispatcher::PublishHere(const mqtt::MessagePtr& message, Gat
   if (message->retain() && !options.retained) outcome.retained_full = !RetainHere(message, gate);
   Publication publication{message, gate};
   const bool sliced = fanout_.Match(*message);
-  if (state_.tracer.on()) [[unlikely]]
+  if (tracing_.on()) [[unlikely]]
     TraceMatched(*message, nullptr);
   // What takes several commits needs a name, so that a crash in between doubles nothing.
   if (sliced && gate != nullptr) publication.dedup = options.dedup;
@@ -95,7 +92,7 @@ Dispatcher::Outcome Dispatcher::PublishEverywhere(const mqtt::MessagePtr& messag
     if (reason) return Refuse(*message, *reason, gate);
   }
   const bool sliced = fanout_.Match(*message);
-  if (state_.tracer.on()) [[unlikely]]
+  if (tracing_.on()) [[unlikely]]
     TraceMatched(*message, &plan);
   outcome.matched = plan.leaves();
   std::optional<Gate> unanswered;  // of QoS 0 that is held behind older messages
@@ -106,7 +103,7 @@ Dispatcher::Outcome Dispatcher::PublishEverywhere(const mqtt::MessagePtr& messag
     if (kept) forwarder_.PlanRetained(kept->received_at());
   }
   uint64_t number = options.number;
-  const bool doubt = gate != nullptr && !options.anyhow && state_.cluster.InDoubt(state_.now);
+  const bool doubt = gate != nullptr && !options.anyhow && cluster_.InDoubt(env_.now);
   const bool waits =
       doubt || (gate != nullptr && (plan.leaves() || sliced || !plan.here.groups.empty()));
   if (waits && number == 0) number = tracker_.Open(message, options.dedup.id);
@@ -141,9 +138,22 @@ Dispatcher::Outcome Dispatcher::Publish(const mqtt::MessagePtr& message, const O
   return outcome;
 }
 
+Dispatcher::RoomVerdict Dispatcher::CheckRoom(std::string_view topic, Qos qos, uint64_t cost) {
+  FullQueue full{DropReason::kClientMemory, LimitHit::kMaxClientMemory};
+  if (quota_.pressure != Pressure::kNoPublishes) {
+    if (qos == Qos::kAtMostOnce) return {};
+    const routing::Fullness fullness = FullnessFor(topic, cost);
+    if (!routing::Refuses(fullness)) return {std::nullopt, fullness == routing::Fullness::kNearly};
+    full = WhyRefused(fullness);
+  }
+  env_.stats.Drop(full.reason);
+  env_.stats.Hit(full.limit);
+  return {full.reason};
+}
+
 routing::Fullness Dispatcher::FullnessFor(std::string_view topic, uint64_t cost) {
   using routing::Fullness;
-  const ClusterMap& cluster = state_.cluster;
+  const ClusterMap& cluster = cluster_;
   Fullness fullest = fanout_.FullnessFor(topic, cost);
   if (!cluster.has_others() || routing::Refuses(fullest)) return fullest;
   // The mark of an owner that has failed says nothing any more: the message waits for the next one.
@@ -153,7 +163,7 @@ routing::Fullness Dispatcher::FullnessFor(std::string_view topic, uint64_t cost)
                        !cluster.IsServed(ClusterMap::PartitionOf(share.destination));
     return stale ? Fullness::kNone : mark;
   };
-  state_.Routes()->ForEachMatch(topic, [&](std::string_view filter, auto shares) {
+  env_.Routes()->ForEachMatch(topic, [&](std::string_view filter, auto shares) {
     const bool any_will_do = filter.starts_with("$share/");
     // In a group that keeps its order, only members with the backlog will do.
     const auto has_backlog = [](const routing::RouteTable::Share& share) {
@@ -172,8 +182,8 @@ routing::Fullness Dispatcher::FullnessFor(std::string_view topic, uint64_t cost)
 }
 
 bool Dispatcher::HasMembers(std::string_view group) const {
-  return state_.cluster.has_others() ? state_.Routes()->FindShared(group) != nullptr
-                                     : state_.subscriptions.Find(group) != routing::kNoFilter;
+  return cluster_.has_others() ? env_.Routes()->FindShared(group) != nullptr
+                               : subscriptions_.Find(group) != routing::kNoFilter;
 }
 
 bool Dispatcher::GiveToGroup(const mqtt::MessagePtr& message, std::string_view group,
@@ -189,7 +199,7 @@ bool Dispatcher::GiveToGroup(const mqtt::MessagePtr& message, std::string_view g
 }
 
 bool Dispatcher::SendToGroup(const PausedGroups::Held& held, std::string_view group, Gate* gate) {
-  if (state_.cluster.has_others())
+  if (cluster_.has_others())
     return forwarder_.SendToGroup(held.message, held.dedup, held.number, group, {});
   Publication publication{held.message, gate};
   publication.dedup = held.dedup;
@@ -201,74 +211,73 @@ void Dispatcher::ResumeGroups() {
   for (const auto& [group, messages] : paused_.TakeDue()) {
     for (const PausedGroups::Held& held : messages) {
       Gate gate;
-      if (!SendToGroup(held, group, &gate)) state_.stats.Drop(DropReason::kNoSubscriber);
+      if (!SendToGroup(held, group, &gate)) env_.stats.Drop(DropReason::kNoSubscriber);
       tracker_.Answer(tracker_.Asked(held.number), gate.lsn, gate.refused);
     }
   }
 }
 
 bool Dispatcher::CostsTooMuch(std::string_view topic) {
-  const size_t most = state_.limits.max_match_steps + size_t{1};
-  const size_t steps = state_.cluster.has_others() ? state_.Routes()->Steps(topic, most)
-                                                   : state_.subscriptions.Steps(topic, most);
-  state_.steps += steps;
+  const size_t most = env_.limits.max_match_steps + size_t{1};
+  const size_t steps =
+      cluster_.has_others() ? env_.Routes()->Steps(topic, most) : subscriptions_.Steps(topic, most);
+  env_.steps += steps;
   if (steps < most) return false;
-  state_.stats.Hit(LimitHit::kMaxMatchSteps);
+  env_.stats.Hit(LimitHit::kMaxMatchSteps);
   return true;
 }
 
 mqtt::MessagePtr Dispatcher::RetainHere(const mqtt::MessagePtr& message, Gate* gate) {
-  if (state_.ports.store->full()) {
+  if (journal_.disk_full()) {
     Gate nobody;
     Refuse(*message, DropReason::kDiskFull, gate == nullptr ? &nobody : gate);
     return {};
   }
   mqtt::MessagePtr kept = message;
-  const RetainedStore::PutResult result = state_.cluster.clustered()
-                                              ? state_.ports.retained->PutLatest(&kept)
-                                              : state_.ports.retained->Put(kept);
+  const RetainedStore::PutResult result =
+      cluster_.clustered() ? env_.ports.retained->PutLatest(&kept) : env_.ports.retained->Put(kept);
   if (result == RetainedStore::PutResult::kFull) {
-    state_.stats.Drop(DropReason::kRetainedFull);
-    state_.stats.Hit(LimitHit::kMaxRetained);
+    env_.stats.Drop(DropReason::kRetainedFull);
+    env_.stats.Hit(LimitHit::kMaxRetained);
     LogNotRetained(*message);
-    if (state_.tracer.on()) [[unlikely]]
+    if (tracing_.on()) [[unlikely]]
       TraceDropped(*message, DropReason::kRetainedFull);
     return {};
   }
-  if (state_.tracer.on()) [[unlikely]] {
+  if (tracing_.on()) [[unlikely]] {
     trace::Detail detail;
     if (message->payload().empty()) detail.why = "what was retained is removed";
     detail.qos = message->qos();
     detail.retain = true;
-    state_.tracer.Message(state_.now, trace::Step::kRetained, *message, detail);
+    tracing_.Message(env_.now, trace::Step::kRetained, *message, detail);
   }
-  state_.AppendRetained(kept);
-  if (gate != nullptr) gate->lsn = state_.last_lsn;
+  journal_.AppendRetained(kept);
+  if (gate != nullptr) gate->lsn = journal_.last();
   return kept;
 }
 
 // A publisher of MQTT 3.x or of QoS 0 is not told.
 void Dispatcher::LogNotRetained(const mqtt::Message& message) {
   const mqtt::Origin origin = message.origin();
-  if (!state_.ports.log->Enabled(LogLevel::kWarn) ||
-      !state_.client_log.Admits(ClientLog::Kind::kPublish, {{}, origin.user_name, origin.client_id},
-                                state_.now))
+  if (!env_.ports.log->Enabled(LogLevel::kWarn) ||
+      !env_.client_log.Admits(ClientLog::Kind::kPublish, {{}, origin.user_name, origin.client_id},
+                              env_.now))
     return;
-  state_.ports.log->Log(
+  env_.Log(
       LogLevel::kWarn, "retained.refused",
       {{"client_id", origin.client_id}, {"user", origin.user_name}, {"topic", message.topic()}});
 }
 
 void Dispatcher::TraceMatched(const mqtt::Message& message, const Forwarder::Plan* plan) {
-  state_.tracer.Published(state_.now, message);
-  if (!state_.tracer.follows()) return;
-  if (auth::IsDeadLetterTopic(message.topic())) TraceDeadLetter(state_, message);
+  tracing_.Published(env_.now, message);
+  if (!tracing_.follows()) return;
+  if (auth::IsDeadLetterTopic(message.topic())) tracing_.NoteDeadLetter(message);
   std::vector<ShardAddress> others;
   if (plan != nullptr) {
     for (const Forwarder::Part& part : plan->parts)
       others.push_back(part.to);
   }
-  TraceMatch(state_, trace::Step::kMatched, message, fanout_.matches(), others);
+  tracing_.NoteMatch(trace::Step::kMatched, message, fanout_.matches(), others);
 }
 
 void Dispatcher::TraceDropped(const mqtt::Message& message, DropReason reason) {
@@ -276,7 +285,7 @@ void Dispatcher::TraceDropped(const mqtt::Message& message, DropReason reason) {
   detail.why = DropText(reason);
   detail.qos = message.qos();
   detail.retain = message.retain();
-  state_.tracer.Message(state_.now, trace::Step::kDropped, message, detail);
+  tracing_.Message(env_.now, trace::Step::kDropped, message, detail);
 }
 
 }  // namespace skein::shard

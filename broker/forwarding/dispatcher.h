@@ -6,6 +6,7 @@
 // confined to the shard. Limits: those of the parts.
 #pragma once
 
+#include <bit>
 #include <cstdint>
 #include <functional>
 #include <string_view>
@@ -15,21 +16,21 @@
 #include "broker/forwarding/forwarder.h"
 #include "broker/forwarding/paused_groups.h"
 #include "broker/forwarding/retained_feed.h"
-#include "broker/shard/state.h"
+#include "broker/shard/services.h"
 
 namespace skein::shard {
 
-class Dispatcher {
+class Dispatcher : private Uses<Env, ClusterMap, Journal, SubscriptionTable, Quota, Tracing> {
  public:
-  Dispatcher(ShardState* state, Fanout* fanout, Forwarder* forwarder, AckTracker* tracker,
+  Dispatcher(Uses uses, Fanout* fanout, Forwarder* forwarder, AckTracker* tracker,
              RetainedFeed* feed, PausedGroups* paused)
-      : state_(*state),
+      : Uses(uses),
         fanout_(*fanout),
         forwarder_(*forwarder),
         tracker_(*tracker),
         feed_(*feed),
         paused_(*paused),
-        dedup_salt_(state->ports.random()) {}
+        dedup_salt_(env_.ports.random()) {}
 
   struct Options {
     DedupId dedup = {};
@@ -53,10 +54,12 @@ class Dispatcher {
   Outcome Publish(const mqtt::MessagePtr& message, const Options& options,
                   std::function<void(bool refused)> done);
 
-  // Of the fullest queue, on any shard or node, that a message with QoS 1 or 2 would have to enter.
-  // To be asked before Publish() while ShardState::tight: if it refuses, nobody is given the
-  // message.
-  routing::Fullness FullnessFor(std::string_view topic, uint64_t cost);
+  struct RoomVerdict {
+    std::optional<DropReason> refused;
+    bool nearly_full = false;  // the client should be throttled
+  };
+  // To be asked before Publish() while Quota::tight. It counts a refusal.
+  RoomVerdict CheckRoom(std::string_view topic, Qos qos, uint64_t cost);
 
   // Gives one message to a member of a shared group, wherever it is; done as above. False: the
   // group has no members, and done is not called.
@@ -69,7 +72,7 @@ class Dispatcher {
   // Retains a message that is delivered to nobody. False: there is no room.
   bool Retain(const mqtt::MessagePtr& message, Gate* gate) {
     const mqtt::MessagePtr kept = RetainHere(message, gate);
-    if (kept && state_.cluster.clustered()) feed_.Announce(kept);
+    if (kept && cluster_.clustered()) feed_.Announce(kept);
     return static_cast<bool>(kept);
   }
 
@@ -78,10 +81,13 @@ class Dispatcher {
 
   // Finding out who gets a message to the topic takes more than limits.max_match_steps: somebody
   // has made wildcard filters for that. To be asked before Publish() if the topic has more than
-  // ShardState::shallow_levels; counted.
+  // shallow_levels(); counted.
   bool CostsTooMuch(std::string_view topic);
+  uint32_t shallow_levels() const { return shallow_levels_; }
 
  private:
+  // Of the fullest queue, on any shard or node, that a message with QoS 1 or 2 would have to enter.
+  routing::Fullness FullnessFor(std::string_view topic, uint64_t cost);
   Outcome Refuse(const mqtt::Message& message, DropReason reason, Gate* gate);
   // As it is retained, perhaps at a later time; null: there is no room.
   mqtt::MessagePtr RetainHere(const mqtt::MessagePtr& message, Gate* gate);
@@ -95,13 +101,14 @@ class Dispatcher {
   void TraceMatched(const mqtt::Message& message, const Forwarder::Plan* plan);
   void TraceDropped(const mqtt::Message& message, DropReason reason);
 
-  ShardState& state_;
   Fanout& fanout_;
   Forwarder& forwarder_;
   AckTracker& tracker_;
   RetainedFeed& feed_;
   PausedGroups& paused_;
   uint64_t dedup_salt_;
+  const uint32_t shallow_levels_ =
+      static_cast<uint32_t>(std::bit_width(env_.limits.max_match_steps + 1u)) - 2;
 };
 
 }  // namespace skein::shard

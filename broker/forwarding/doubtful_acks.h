@@ -12,13 +12,13 @@
 #include <vector>
 
 #include "broker/dispatch/ack_tracker.h"
-#include "broker/shard/state.h"
+#include "broker/shard/services.h"
 
 namespace skein::shard {
 
-class DoubtfulAcks {
+class DoubtfulAcks : private Uses<Env, ClusterMap> {
  public:
-  DoubtfulAcks(ShardState* state, AckTracker* tracker) : state_(*state), tracker_(*tracker) {}
+  DoubtfulAcks(Uses uses, AckTracker* tracker) : Uses(uses), tracker_(*tracker) {}
 
   // The publication has one more answer to wait for.
   void Add(uint64_t number) {
@@ -28,8 +28,8 @@ class DoubtfulAcks {
   // After a change of links, members or lease, and once a second.
   void Check() {
     if (numbers_.empty()) return;
-    const bool refused = !state_.cluster.MayPromise(state_.now);
-    if (state_.cluster.InDoubt(state_.now) && !refused) return;
+    const bool refused = !cluster_.MayPromise(env_.now);
+    if (cluster_.InDoubt(env_.now) && !refused) return;
     for (const uint64_t number : std::exchange(numbers_, {})) {
       tracker_.Find(number)->half_delivered |= refused;
       tracker_.Answered(number, refused);
@@ -37,7 +37,6 @@ class DoubtfulAcks {
   }
 
  private:
-  ShardState& state_;
   AckTracker& tracker_;
   std::vector<uint64_t> numbers_;
 };

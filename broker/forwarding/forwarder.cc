@@ -18,73 +18,72 @@ constexpr TimeMs kLookMs = 250;
 // --- where it goes ---
 
 Forwarder::Part& Forwarder::PartFor(ShardAddress to) {
-  if (to == state_.cluster.self()) return plan_.here;
+  if (to == cluster_.self()) return plan_.here;
   const auto found = std::find_if(plan_.parts.begin(), plan_.parts.end(),
                                   [to](const Part& part) { return part.to == to; });
   if (found != plan_.parts.end()) return *found;
   Part& part = plan_.parts.emplace_back();
   part.to = to;
-  part.scope.all = !state_.cluster.clustered();
+  part.scope.all = !cluster_.clustered();
   return part;
 }
 
 Forwarder::Plan& Forwarder::MakePlan(const mqtt::Message& message, bool node_only) {
   plan_.Clear();
-  const NodeNumber node = state_.cluster.self().node();
-  const NodeRoutes::View routes = state_.Routes();
-  state_.steps += routes->Match(message.topic(), &matches_);
+  const NodeNumber node = cluster_.self().node();
+  const NodeRoutes::View routes = env_.Routes();
+  env_.steps += routes->Match(message.topic(), &matches_);
   for (const routing::Destination to : matches_.destinations) {
     if (ClusterMap::IsPartition(to)) {
       const PartitionId partition = ClusterMap::PartitionOf(to);
-      if (!node_only || state_.cluster.IsMine(partition)) PlanPartition(partition, message);
+      if (!node_only || cluster_.IsMine(partition)) PlanPartition(partition, message);
     } else if (const ShardAddress shard = ClusterMap::AddressOf(to);
-               node_only ? shard.node() == node : state_.cluster.IsUp(shard)) {
+               node_only ? shard.node() == node : cluster_.IsUp(shard)) {
       PartFor(shard).scope.transient = true;
     }
   }
   for (const routing::RouteTable::SharedRoute* route : matches_.shared)
     PlanGroup(*route, message);
-  if (state_.cluster.keeps_unrouted() && !node_only && message.qos() != Qos::kAtMostOnce)
-    PlanUnrouted();
+  if (cluster_.keeps_unrouted() && !node_only && message.qos() != Qos::kAtMostOnce) PlanUnrouted();
   return plan_;
 }
 
 void Forwarder::PlanUnrouted() {
-  state_.cluster.routes_missing().ForEach([this](PartitionId partition) {
+  cluster_.routes_missing().ForEach([this](PartitionId partition) {
     plan_.unrouted = true;
     plan_.held.Remove(partition);  // by a route that is known, though not all are
-    plan_.all_here &= !state_.cluster.IsHere(partition);
+    plan_.all_here &= !cluster_.IsHere(partition);
   });
 }
 
 // Once it has begun it goes on, also while an owner that returns is still loading.
 void Forwarder::CheckUnrouted() {
-  ClusterMap& cluster = state_.cluster;
+  ClusterMap& cluster = cluster_;
   if (cluster.routes_missing().empty()) return;
   bool older = false;  // messages that would be overtaken
   cluster.routes_missing().ForEach([&](PartitionId id) {
     older |= cluster.partition(id).held > 0 || cluster.partition(id).unanswered > 0;
   });
   const bool may_begin =
-      begun_ && !older && cluster.Settled() && state_.ClusterVersion() >= kUnroutedHintsVersion;
+      begun_ && !older && cluster.Settled() && env_.ClusterVersion() >= kUnroutedHintsVersion;
   cluster.SetKeepsUnrouted((cluster.keeps_unrouted() || may_begin) && hints_.CanKeep());
 }
 
 void Forwarder::PlanPartition(PartitionId partition, const mqtt::Message& message) {
-  plan_.starved |= state_.cluster.starved().Has(partition);
-  if (state_.cluster.IsOpen(partition)) {
-    PartFor(state_.cluster.OwnerShard(partition)).scope.partitions.Add(partition);
+  plan_.starved |= cluster_.starved().Has(partition);
+  if (cluster_.IsOpen(partition)) {
+    PartFor(cluster_.OwnerShard(partition)).scope.partitions.Add(partition);
     return;
   }
-  plan_.all_here &= !state_.cluster.IsHere(partition);
+  plan_.all_here &= !cluster_.IsHere(partition);
   // An older retained message of the topic may be among those that wait.
-  const Partition& each = state_.cluster.partition(partition);
+  const Partition& each = cluster_.partition(partition);
   const bool follows = message.retain() && (each.held > 0 || each.hinted || each.unanswered > 0);
   if (message.qos() != Qos::kAtMostOnce || follows) plan_.held.Add(partition);
 }
 
 bool Forwarder::MayHoldQos0() const {
-  return hints_.HasRoom(hold_.bytes() + state_.PartOf(state_.limits.max_outbox_bytes) / 2);
+  return hints_.HasRoom(hold_.bytes() + env_.PartOf(env_.limits.max_outbox_bytes) / 2);
 }
 
 void Forwarder::PlanGroup(const routing::RouteTable::SharedRoute& route,
@@ -96,9 +95,9 @@ void Forwarder::PlanGroup(const routing::RouteTable::SharedRoute& route,
     return;
   }
   plan_.starved |=
-      ClusterMap::IsPartition(*to) && state_.cluster.starved().Has(ClusterMap::PartitionOf(*to));
-  if (state_.cluster.IsReady(*to)) {
-    PartFor(state_.cluster.ShardOf(*to)).groups.emplace_back(route.text);
+      ClusterMap::IsPartition(*to) && cluster_.starved().Has(ClusterMap::PartitionOf(*to));
+  if (cluster_.IsReady(*to)) {
+    PartFor(cluster_.ShardOf(*to)).groups.emplace_back(route.text);
   } else if (message.qos() != Qos::kAtMostOnce) {
     plan_.held_groups.push_back({ClusterMap::PartitionOf(*to), std::string(route.text)});
   }
@@ -106,28 +105,28 @@ void Forwarder::PlanGroup(const routing::RouteTable::SharedRoute& route,
 
 std::optional<DropReason> Forwarder::WhyNoPromise(const Plan& plan,
                                                   const mqtt::Message& message) const {
-  if (!state_.cluster.clustered()) return std::nullopt;
-  if (!state_.cluster.MayPromise(state_.now)) return DropReason::kPeerDown;
-  const size_t disks = state_.cluster.partners().size() + 1;
-  if (plan.starved || (message.retain() && disks < state_.options.min_copies))
+  if (!cluster_.clustered()) return std::nullopt;
+  if (!cluster_.MayPromise(env_.now)) return DropReason::kPeerDown;
+  const size_t disks = cluster_.partners().size() + 1;
+  if (plan.starved || (message.retain() && disks < env_.options.min_copies))
     return DropReason::kPeerDown;
   if (!plan.waits() && !plan.unrouted) return std::nullopt;
   const uint64_t copies = plan.held.size() + plan.held_groups.size() + (plan.unrouted ? 1 : 0);
-  const uint64_t shared = state_.SharedBytes(message);
+  const uint64_t shared = journal_.SharedBytes(message);
   if (hints_.HasRoom(hold_.bytes() + shared + copies * (message.cost() - shared)))
     return std::nullopt;
-  return state_.ports.store->full() ? DropReason::kDiskFull : DropReason::kOutboxFull;
+  return journal_.disk_full() ? DropReason::kDiskFull : DropReason::kOutboxFull;
 }
 
 // --- to others ---
 
 void Forwarder::SendPart(const Part& part, const mqtt::MessagePtr& message, const DedupId& dedup,
                          uint64_t number, std::vector<ShardAddress> tried) {
-  if (state_.tracer.on()) [[unlikely]]
+  if (tracing_.on()) [[unlikely]]
     TraceForward(part, *message);
-  if (part.to.node() != state_.cluster.self().node()) {
-    state_.stats.forwarded_out[static_cast<size_t>(message->qos())].Add();
-    if (state_.cluster.IsSlow(part.to.node())) state_.out.slow_node = part.to.node();
+  if (part.to.node() != cluster_.self().node()) {
+    env_.stats.forwarded_out[static_cast<size_t>(message->qos())].Add();
+    if (cluster_.IsSlow(part.to.node())) mail_.slow_node = part.to.node();
   }
   const auto fill = [&](ForwardedPublish& mail) {
     mail.message = message;
@@ -136,12 +135,12 @@ void Forwarder::SendPart(const Part& part, const mqtt::MessagePtr& message, cons
     if (number != 0)
       mail.token = tracker_.AddPart(number, part.to, part.scope.partitions, part.groups);
     mail.scope = part.scope;
-    mail.scope.resumed = state_.cluster.Resume(part.scope.partitions);
+    mail.scope.resumed = cluster_.Resume(part.scope.partitions);
     if (!part.groups.empty()) mail.groups = part.groups;
     mail.retained_at = part.retained_at;
   };
-  if (part.to != state_.cluster.self()) {
-    Mail& mail = state_.MailTo(part.to).emplace_back(std::in_place_type<ForwardedPublish>);
+  if (part.to != cluster_.self()) {
+    Mail& mail = mail_.To(part.to).emplace_back(std::in_place_type<ForwardedPublish>);
     return fill(std::get<ForwardedPublish>(mail));
   }
   ForwardedPublish mail;
@@ -156,12 +155,12 @@ void Forwarder::Send(const Plan& plan, const mqtt::MessagePtr& message, const De
   if (plan.unrouted && number != 0 && hints_.CanKeep())
     gate->lsn = KeepUnrouted(plan, message, dedup.id);
   if (number == 0 || !plan.waits()) return;
-  if (state_.tracer.on()) [[unlikely]]
+  if (tracing_.on()) [[unlikely]]
     TraceHeld(*message);
   HoldQueue::Entry& entry = tracker_.Hold(number);
   plan.held.ForEach([&](PartitionId partition) {
     // Hints that a failed node has left may be there while older messages of ours are not.
-    const Partition& each = state_.cluster.partition(partition);
+    const Partition& each = cluster_.partition(partition);
     if (each.hinted && each.held == 0 && each.settling == 0) {
       gate->lsn = hints_.Put(partition, {}, message, dedup.id);
     } else {
@@ -190,15 +189,15 @@ bool Forwarder::SendToGroup(const mqtt::MessagePtr& message, const DedupId& dedu
                             std::string_view group, std::vector<ShardAddress> tried) {
   std::optional<routing::Destination> to;
   {
-    const NodeRoutes::View routes = state_.Routes();
+    const NodeRoutes::View routes = env_.Routes();
     const routing::RouteTable::SharedRoute* const route = routes->FindShared(group);
     if (route != nullptr) to = picker_.PickDestination(*route, *message, tried);
   }
   if (!to) return false;
   // Not behind what is held: it may come from there, and two would wait for each other for ever.
-  if (!ClusterMap::IsPartition(*to) || state_.cluster.TakesHeld(ClusterMap::PartitionOf(*to))) {
+  if (!ClusterMap::IsPartition(*to) || cluster_.TakesHeld(ClusterMap::PartitionOf(*to))) {
     Part part;
-    part.to = state_.cluster.ShardOf(*to);
+    part.to = cluster_.ShardOf(*to);
     part.groups.emplace_back(group);
     SendPart(part, message, dedup, number, std::move(tried));
   } else if (number != 0 && message->qos() != Qos::kAtMostOnce) {
@@ -209,7 +208,7 @@ bool Forwarder::SendToGroup(const mqtt::MessagePtr& message, const DedupId& dedu
 
 bool Forwarder::PassToGroup(const mqtt::MessagePtr& message, const DedupId& dedup, uint64_t number,
                             std::string_view group, std::vector<ShardAddress> tried) {
-  const ClusterMap& cluster = state_.cluster;
+  const ClusterMap& cluster = cluster_;
   tried.push_back(cluster.self());
   if (!dedup.repeated) return SendToGroup(message, dedup, number, group, std::move(tried));
   if (window_.AnybodyHas(GroupDedupId(dedup.id, group))) return true;
@@ -225,12 +224,12 @@ bool Forwarder::PassToGroup(const mqtt::MessagePtr& message, const DedupId& dedu
 
 std::optional<ShardAddress> Forwarder::NextOf(std::string_view group,
                                               const std::vector<ShardAddress>& tried) const {
-  const NodeRoutes::View routes = state_.Routes();
+  const NodeRoutes::View routes = env_.Routes();
   const routing::RouteTable::SharedRoute* const route = routes->FindShared(group);
   if (route == nullptr) return std::nullopt;
   for (const routing::RouteTable::Share& share : route->shares) {
-    const ShardAddress to = state_.cluster.ShardOf(share.destination);
-    if (state_.cluster.IsReady(share.destination) && state_.cluster.IsUp(to) &&
+    const ShardAddress to = cluster_.ShardOf(share.destination);
+    if (cluster_.IsReady(share.destination) && cluster_.IsUp(to) &&
         std::find(tried.begin(), tried.end(), to) == tried.end())
       return to;
   }
@@ -243,10 +242,10 @@ PartitionSet Forwarder::TakeUnserved(ShardAddress from, ForwardedPublish* mail) 
   PartitionSet unserved;
   PartitionSet& partitions = mail->scope.partitions;
   if (partitions.empty()) return unserved;
-  PartitionSet& stopped = state_.cluster.other(from).stopped;
+  PartitionSet& stopped = cluster_.other(from).stopped;
   mail->scope.resumed.ForEach([&](PartitionId partition) { stopped.Remove(partition); });
   partitions.ForEach([&](PartitionId partition) {
-    if (!state_.cluster.IsServedHere(partition) || stopped.Has(partition)) unserved.Add(partition);
+    if (!cluster_.IsServedHere(partition) || stopped.Has(partition)) unserved.Add(partition);
   });
   unserved.ForEach([&](PartitionId partition) {
     partitions.Remove(partition);
@@ -256,17 +255,17 @@ PartitionSet Forwarder::TakeUnserved(ShardAddress from, ForwardedPublish* mail) 
 }
 
 void Forwarder::OnForwarded(ShardAddress from, ForwardedPublish mail) {
-  if (from.node() != state_.cluster.self().node())
-    state_.stats.forwarded_in[static_cast<size_t>(mail.message->qos())].Add();
+  if (from.node() != cluster_.self().node())
+    env_.stats.forwarded_in[static_cast<size_t>(mail.message->qos())].Add();
   Asker asker{from, mail.token};
-  if (IsForged(state_, *mail.message)) return tracker_.Answer(asker, 0, false);
+  if (IsForged(env_, *mail.message)) return tracker_.Answer(asker, 0, false);
   Gate gate;
   // What it was given before has to be durable, too.
-  if (mail.dedup.repeated) gate.lsn = state_.last_lsn;
+  if (mail.dedup.repeated) gate.lsn = journal_.last();
   if (mail.retained_at != 0) gate.lsn = feed_.Retain(*mail.message, mail.retained_at);
   PartitionSet unserved = TakeUnserved(from, &mail);
   const bool sliced = fanout_.Match(*mail.message);
-  if (state_.tracer.on()) [[unlikely]]
+  if (tracing_.on()) [[unlikely]]
     TraceTaken(from, mail);
   Publication publication{mail.message, &gate};
   publication.dedup = mail.dedup;
@@ -291,7 +290,7 @@ Asker Forwarder::PassOn(ForwardedPublish* mail, const Asker& asker, const Partit
   for (const std::string& group : mail->groups) {
     const bool passed = PassToGroup(mail->message, mail->dedup, number, group, mail->tried);
     // There may be members whose nodes have not said so yet, as when this one has just started.
-    if (!passed && number != 0 && !state_.cluster.KnowsAllRoutes(state_.now))
+    if (!passed && number != 0 && !cluster_.KnowsAllRoutes(env_.now))
       tracker_.Find(number)->refused = true;
   }
   return number == 0 ? asker : tracker_.Asked(number);
@@ -312,8 +311,7 @@ void Forwarder::OnPeerDown(NodeNumber peer) {
       for (const std::string& group : part.groups)
         SendToGroup(message, dedup, number, group, {});
     }
-    if (!stored && (state_.cluster.InDoubt(state_.now) || !state_.cluster.counted()))
-      doubtful_.Add(number);
+    if (!stored && (cluster_.InDoubt(env_.now) || !cluster_.counted())) doubtful_.Add(number);
     tracker_.Answered(number, stored);
   }
 }
@@ -322,11 +320,10 @@ void Forwarder::OnPeerDown(NodeNumber peer) {
 
 bool Forwarder::RunWaiting() {
   CheckUnrouted();
-  if (!hold_.empty() && (seen_version_ != state_.cluster.version() || state_.now >= look_at_))
-    RunHeld();
+  if (!hold_.empty() && (seen_version_ != cluster_.version() || env_.now >= look_at_)) RunHeld();
   if (hints_.empty()) return false;
   HintQueue::Hint hint;
-  for (uint32_t left = state_.limits.fanout_slice; left > 0; --left) {
+  for (uint32_t left = env_.limits.fanout_slice; left > 0; --left) {
     if (!hints_.Next(&hint)) return false;
     SendHint(hint);
   }
@@ -337,13 +334,13 @@ bool Forwarder::RunWaiting() {
 // older publication may still come back from an owner before.
 PartitionSet Forwarder::LatePartitions() const {
   PartitionSet late;
-  if (state_.ports.store->full() || !hints_.CanKeep()) return late;
-  const bool too_much = hold_.bytes() > state_.PartOf(state_.limits.max_held_bytes);
+  if (journal_.disk_full() || !hints_.CanKeep()) return late;
+  const bool too_much = hold_.bytes() > env_.PartOf(env_.limits.max_held_bytes);
   const auto check = [&](const HoldQueue::Entry& entry, PartitionId partition) {
-    const Partition& each = state_.cluster.partition(partition);
+    const Partition& each = cluster_.partition(partition);
     const bool due =
-        too_much || !each.routes_known || state_.now - entry.since >= state_.limits.hold_ms;
-    if (due && each.unanswered == 0 && !state_.cluster.TakesHeld(partition)) late.Add(partition);
+        too_much || !each.routes_known || env_.now - entry.since >= env_.limits.hold_ms;
+    if (due && each.unanswered == 0 && !cluster_.TakesHeld(partition)) late.Add(partition);
   };
   for (const auto& held : hold_.entries()) {
     const HoldQueue::Entry& entry = held.second;
@@ -355,8 +352,8 @@ PartitionSet Forwarder::LatePartitions() const {
 }
 
 void Forwarder::RunHeld() {
-  seen_version_ = state_.cluster.version();
-  look_at_ = state_.now + kLookMs;
+  seen_version_ = cluster_.version();
+  look_at_ = env_.now + kLookMs;
   const PartitionSet late = LatePartitions();
   std::vector<uint64_t> numbers;
   for (const auto& [number, entry] : hold_.entries())
@@ -375,12 +372,12 @@ void Forwarder::RunEntry(uint64_t number, HoldQueue::Entry* entry, const Partiti
   const PartitionSet partitions = entry->partitions;
   partitions.ForEach([&](PartitionId partition) {
     // Behind what is on the disk already.
-    const bool hinted = state_.cluster.partition(partition).hinted;
-    if (hinted && (!hints_.CanKeep() || state_.cluster.partition(partition).settling > 0)) return;
+    const bool hinted = cluster_.partition(partition).hinted;
+    if (hinted && (!hints_.CanKeep() || cluster_.partition(partition).settling > 0)) return;
     if (hinted || late.Has(partition)) {
       entry->lsn = hints_.Put(partition, {}, message, dedup.id);
-    } else if (state_.cluster.TakesHeld(partition)) {
-      PartFor(state_.cluster.OwnerShard(partition)).scope.partitions.Add(partition);
+    } else if (cluster_.TakesHeld(partition)) {
+      PartFor(cluster_.OwnerShard(partition)).scope.partitions.Add(partition);
     } else {
       return;
     }
@@ -388,8 +385,8 @@ void Forwarder::RunEntry(uint64_t number, HoldQueue::Entry* entry, const Partiti
     hold_.Release(*entry, partition);
   });
   std::erase_if(entry->groups, [&](const HoldQueue::Group& group) {
-    if (state_.cluster.TakesHeld(group.partition)) {
-      PartFor(state_.cluster.OwnerShard(group.partition)).groups.push_back(group.text);
+    if (cluster_.TakesHeld(group.partition)) {
+      PartFor(cluster_.OwnerShard(group.partition)).groups.push_back(group.text);
     } else if (late.Has(group.partition)) {
       entry->lsn = hints_.Put(group.partition, group.text, message, dedup.id);
     } else {
@@ -410,7 +407,7 @@ void Forwarder::SendPlanned(const mqtt::MessagePtr& message, const DedupId& dedu
                             uint64_t number) {
   Plan plan = std::exchange(plan_, {});
   if (!plan.here.scope.partitions.empty() || !plan.here.groups.empty()) {
-    plan.here.to = state_.cluster.self();
+    plan.here.to = cluster_.self();
     plan.parts.push_back(std::move(plan.here));
   }
   for (Part& part : plan.parts)
@@ -429,9 +426,9 @@ void Forwarder::SendHint(const HintQueue::Hint& hint) {
   if (target.is_unrouted()) {
     RouteHint(hint);
   } else if (target.group.empty()) {
-    PartFor(state_.cluster.OwnerShard(target.partition)).scope.partitions.Add(target.partition);
+    PartFor(cluster_.OwnerShard(target.partition)).scope.partitions.Add(target.partition);
   } else {
-    PartFor(state_.cluster.OwnerShard(target.partition)).groups.push_back(target.group);
+    PartFor(cluster_.OwnerShard(target.partition)).groups.push_back(target.group);
   }
   SendPlanned(hint.message, hint.dedup, number);
   tracker_.Answered(number, false);
@@ -441,11 +438,11 @@ void Forwarder::RouteHint(const HintQueue::Hint& hint) {
   const auto is_in_pass = [&hint](routing::Destination to) {
     return ClusterMap::IsPartition(to) && hint.target.unrouted.Has(ClusterMap::PartitionOf(to));
   };
-  const NodeRoutes::View routes = state_.Routes();
+  const NodeRoutes::View routes = env_.Routes();
   routes->Match(hint.message->topic(), &matches_);
   for (const routing::Destination to : matches_.destinations) {
     if (is_in_pass(to))
-      PartFor(state_.cluster.ShardOf(to)).scope.partitions.Add(ClusterMap::PartitionOf(to));
+      PartFor(cluster_.ShardOf(to)).scope.partitions.Add(ClusterMap::PartitionOf(to));
   }
   for (const routing::RouteTable::SharedRoute* route : matches_.shared) {
     const auto share = absl::c_find_if(
@@ -453,7 +450,7 @@ void Forwarder::RouteHint(const HintQueue::Hint& hint) {
     const GroupHash group = HashOfGroup(route->text);
     if (share == route->shares.end() || absl::c_linear_search(hint.target.served_groups, group))
       continue;
-    PartFor(state_.cluster.ShardOf(share->destination)).groups.emplace_back(route->text);
+    PartFor(cluster_.ShardOf(share->destination)).groups.emplace_back(route->text);
     hints_.NoteGroup(hint.ticket, group);
   }
 }

@@ -21,17 +21,15 @@
 #include "broker/forwarding/hint_queue.h"
 #include "broker/forwarding/paused_groups.h"
 #include "broker/forwarding/retained_feed.h"
-#include "broker/shard/module.h"
-#include "broker/shard/state.h"
+#include "broker/shard/services.h"
 
 namespace skein::shard {
 
-class Forwarder final : public Module {
+class Forwarder final : public Module, private Uses<Env, ClusterMap, Journal, Postbox, Tracing> {
  public:
-  Forwarder(ShardState* state, Fanout* fanout, AckTracker* tracker, HoldQueue* hold,
-            HintQueue* hints, DedupWindow* window, SharePicker* picker, RetainedFeed* feed,
-            PausedGroups* paused)
-      : state_(*state),
+  Forwarder(Uses uses, Fanout* fanout, AckTracker* tracker, HoldQueue* hold, HintQueue* hints,
+            DedupWindow* window, SharePicker* picker, RetainedFeed* feed, PausedGroups* paused)
+      : Uses(uses),
         fanout_(*fanout),
         tracker_(*tracker),
         hold_(*hold),
@@ -85,11 +83,11 @@ class Forwarder final : public Module {
   std::optional<DropReason> WhyNoPromise(const Plan& plan, const mqtt::Message& message) const;
   // Every peer is to retain it, as this node has at that time.
   void PlanRetained(TimeMs retained_at) {
-    for (const ShardAddress partner : state_.cluster.partners())
+    for (const ShardAddress partner : cluster_.partners())
       PartFor(partner);
     // Whichever shard there comes first: no replay may give the older value behind this one.
     for (Part& part : plan_.parts) {
-      if (part.to.node() != state_.cluster.self().node()) part.retained_at = retained_at;
+      if (part.to.node() != cluster_.self().node()) part.retained_at = retained_at;
     }
   }
   // Half of the outbox is left to messages that are acknowledged.
@@ -115,7 +113,7 @@ class Forwarder final : public Module {
   // Sends what was held and can go, and puts on the disk what has waited for too long; then what is
   // on the disk and can go. True: more can go at once.
   bool OnTurn() override {
-    return (!hold_.empty() || !hints_.empty() || !state_.cluster.routes_missing().empty()) &&
+    return (!hold_.empty() || !hints_.empty() || !cluster_.routes_missing().empty()) &&
            RunWaiting();
   }
 
@@ -154,7 +152,6 @@ class Forwarder final : public Module {
   void TraceForward(const Part& part, const mqtt::Message& message);
   void TraceTaken(ShardAddress from, const ForwardedPublish& mail);
 
-  ShardState& state_;
   Fanout& fanout_;
   AckTracker& tracker_;
   HoldQueue& hold_;
@@ -164,7 +161,7 @@ class Forwarder final : public Module {
   RetainedFeed& feed_;
   PausedGroups& paused_;
   Plan plan_;
-  DoubtfulAcks doubtful_{&state_, &tracker_};
+  DoubtfulAcks doubtful_{*this, &tracker_};
   routing::RouteTable::Matches matches_;
   uint64_t seen_version_ = 0;  // ClusterMap::version() when what is held was looked at
   TimeMs look_at_ = 0;         // when that is due whatever the map says

@@ -3,7 +3,6 @@
 
 #include "absl/strings/str_cat.h"
 #include "broker/forwarding/forwarder.h"
-#include "broker/shard/tracing.h"
 
 namespace skein::shard {
 
@@ -11,11 +10,11 @@ void Forwarder::TraceHeld(const mqtt::Message& message) {
   trace::Detail detail;
   detail.why = "a partition with subscribers moves, or its node cannot be reached";
   detail.qos = message.qos();
-  state_.tracer.Message(state_.now, trace::Step::kHeld, message, detail);
+  tracing_.Message(env_.now, trace::Step::kHeld, message, detail);
 }
 
 void Forwarder::TraceForward(const Part& part, const mqtt::Message& message) {
-  if (part.to.node() == state_.cluster.self().node()) return;
+  if (part.to.node() == cluster_.self().node()) return;
   std::string why = absl::StrCat("to shard ", part.to.shard());
   for (const std::string& group : part.groups)
     absl::StrAppend(&why, ", for ", group);
@@ -23,15 +22,14 @@ void Forwarder::TraceForward(const Part& part, const mqtt::Message& message) {
   detail.why = why;
   detail.qos = message.qos();
   detail.nodes = {part.to.node()};
-  state_.tracer.Message(state_.now, trace::Step::kForwarded, message, detail);
+  tracing_.Message(env_.now, trace::Step::kForwarded, message, detail);
 }
 
 void Forwarder::TraceTaken(ShardAddress from, const ForwardedPublish& mail) {
   size_t here = 0;
   for (const auto* list : fanout_.matches().plain)
     here += list->size();
-  std::string why =
-      absl::StrCat("by shard ", state_.options.id, " from shard ", from.shard(), "; ");
+  std::string why = absl::StrCat("by shard ", env_.options.id, " from shard ", from.shard(), "; ");
   if (!mail.scope.all && !mail.scope.transient && mail.scope.partitions.empty()) {
     absl::StrAppend(&why, "only for shared groups");
   } else {
@@ -42,8 +40,8 @@ void Forwarder::TraceTaken(ShardAddress from, const ForwardedPublish& mail) {
   detail.why = why;
   detail.qos = mail.message->qos();
   detail.retain = mail.message->retain();
-  if (from.node() != state_.cluster.self().node()) detail.nodes = {from.node()};
-  state_.tracer.Message(state_.now, trace::Step::kTaken, *mail.message, detail);
+  if (from.node() != cluster_.self().node()) detail.nodes = {from.node()};
+  tracing_.Message(env_.now, trace::Step::kTaken, *mail.message, detail);
 }
 
 }  // namespace skein::shard

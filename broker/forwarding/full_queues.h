@@ -2,7 +2,7 @@
 //
 // Purpose: keeps Session::fullness true to FullnessOf(), and with it the marks on the session's
 // routes (routing/fullness.h). So a publish is refused where it enters, before anybody has it.
-// Sessions are looked at when their queue has changed (ShardState::Review()), and all of them when
+// Sessions are looked at when their queue has changed (Quota::Review()), and all of them when
 // the node or its disk has become full or has room again. Thread: confined to the shard. Limits:
 // kSlice sessions a turn for the latter.
 #pragma once
@@ -11,21 +11,18 @@
 
 #include "broker/dispatch/drop_report.h"
 #include "broker/forwarding/route_replica.h"
-#include "broker/shard/module.h"
-#include "broker/shard/state.h"
+#include "broker/shard/services.h"
 
 namespace skein::shard {
 
-class FullQueues final : public Module {
+class FullQueues final : public Module, private Uses<Env, Journal, SessionTable, Quota> {
  public:
   static constexpr size_t kSlice = 2'000;
 
-  FullQueues(ShardState* state, RouteReplica* routes, DropReport* report)
-      : state_(*state), routes_(*routes), report_(*report) {}
+  FullQueues(Uses uses, RouteReplica* routes, DropReport* report)
+      : Uses(uses), routes_(*routes), report_(*report) {}
 
-  bool OnTurn() override {
-    return (state_.tight || busy_ || !state_.out.reviews.empty()) && RunSome();
-  }
+  bool OnTurn() override { return (quota_.tight || busy_ || !quota_.reviews.empty()) && RunSome(); }
   // Other rules hold.
   void ReviewAll() {
     next_ = 0;
@@ -37,7 +34,6 @@ class FullQueues final : public Module {
   void Review(session::Session& session);
   void WarnNodeFull();
 
-  ShardState& state_;
   RouteReplica& routes_;
   DropReport& report_;
   bool node_full_ = false;

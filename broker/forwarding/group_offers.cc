@@ -8,7 +8,7 @@ namespace skein::shard {
 void GroupOffers::Give(std::string group, std::vector<GroupOffer::Entry> entries, Terms terms,
                        Done done) {
   // It begins anywhere: an answer meant for the process before this one finds nothing.
-  if (last_number_ == 0) last_number_ = state_.ports.random() >> 1;
+  if (last_number_ == 0) last_number_ = env_.ports.random() >> 1;
   const uint64_t number = ++last_number_;
   Round& round = rounds_[number];
   round.group = std::move(group);
@@ -45,12 +45,12 @@ GroupOffers::Wave GroupOffers::PlanAsking(Round* round, const GroupSurvey& surve
   }
   if (round->terms.doubt_since == kNever || entries.empty()) return {};
   Wave wave;
-  bool all = state_.cluster.KnowsAllRoutes(state_.now);
+  bool all = cluster_.KnowsAllRoutes(env_.now);
   for (const GroupSurvey::Place& place : survey.places) {
     all &= place.served;
-    if (place.served) wave[state_.cluster.ShardOf(place.to).index()] = entries;
+    if (place.served) wave[cluster_.ShardOf(place.to).index()] = entries;
   }
-  if (all || state_.now >= round->terms.doubt_since + kDoubtMs) return wave;
+  if (all || env_.now >= round->terms.doubt_since + kDoubtMs) return wave;
   round->outcome.fates.assign(round->entries.size(), Fate::kLater);
   return {};
 }
@@ -62,7 +62,7 @@ GroupOffers::Wave GroupOffers::PlanGiving(const Round& round, const GroupSurvey&
     if (round.outcome.fates[i] != Fate::kOpen) continue;
     const std::optional<routing::Destination> to =
         picker_.PickDestination(route, *round.entries[i].message, round.progress[i].tried);
-    if (to) wave[state_.cluster.ShardOf(*to).index()].push_back(i);
+    if (to) wave[cluster_.ShardOf(*to).index()].push_back(i);
   }
   return wave;
 }
@@ -112,7 +112,7 @@ GroupOffer::Kind GroupOffers::KindOf(Stage stage) {
 void GroupOffers::EndStage(Round* round, const GroupSurvey& survey) const {
   const Stage ended = round->stage;
   round->stage = static_cast<Stage>(static_cast<uint8_t>(ended) + 1);
-  const bool asked_all = state_.cluster.KnowsAllRoutes(state_.now) &&
+  const bool asked_all = cluster_.KnowsAllRoutes(env_.now) &&
                          std::all_of(survey.places.begin(), survey.places.end(),
                                      [](const auto& place) { return place.served; });
   for (size_t i = 0; i < round->entries.size(); ++i) {
@@ -142,8 +142,8 @@ void GroupOffers::Send(uint64_t number, Round* round, ShardAddress to,
   }
   ++round->unanswered;
   sent_[offer.token] = {number, to, std::move(entries)};
-  if (to == state_.cluster.self()) return taker_.On(to, offer);  // it answers by mail
-  state_.Post(to, std::move(offer));
+  if (to == cluster_.self()) return taker_.On(to, offer);  // it answers by mail
+  mail_.Post(to, std::move(offer));
 }
 
 void GroupOffers::On(ShardAddress from, const GroupAnswer& answer) {

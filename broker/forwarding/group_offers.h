@@ -17,8 +17,7 @@
 #include "broker/dispatch/offer_taker.h"
 #include "broker/dispatch/share_picker.h"
 #include "broker/forwarding/dispatcher.h"
-#include "broker/shard/module.h"
-#include "broker/shard/state.h"
+#include "broker/shard/services.h"
 
 namespace skein::shard {
 
@@ -29,7 +28,7 @@ struct FirstMembers {
   TimeMs since = 0;
 };
 
-class GroupOffers final : public Module {
+class GroupOffers final : public Module, private Uses<Env, ClusterMap, Postbox> {
  public:
   // A QoS 2 message that may have been taken waits so long for members that cannot be asked.
   static constexpr TimeMs kDoubtMs = 10'000;
@@ -54,9 +53,9 @@ class GroupOffers final : public Module {
   // Called once, maybe before Give() returns.
   using Done = std::function<void(Outcome)>;
 
-  GroupOffers(ShardState* state, GroupHolders* holders, SharePicker* picker, OfferTaker* taker,
+  GroupOffers(Uses uses, GroupHolders* holders, SharePicker* picker, OfferTaker* taker,
               Dispatcher* dispatcher)
-      : state_(*state),
+      : Uses(uses),
         holders_(*holders),
         picker_(*picker),
         taker_(*taker),
@@ -105,7 +104,6 @@ class GroupOffers final : public Module {
   void Publish(uint64_t number);
   void Finish(uint64_t number);
 
-  ShardState& state_;
   GroupHolders& holders_;
   SharePicker& picker_;
   OfferTaker& taker_;

@@ -14,9 +14,8 @@ bool HintQueue::IsQueue(const session::SessionImage& image) {
 }
 
 void HintQueue::Restore(const session::SessionImage& image) {
-  state_.last_session_number = std::max(state_.last_session_number, image.key.number);
-  std::optional<HintTarget> target =
-      HintTarget::Parse(image.client_id, state_.cluster.partitions());
+  journal_.SkipKeyNumbers(image.key.number);
+  std::optional<HintTarget> target = HintTarget::Parse(image.client_id, cluster_.partitions());
   if (!target) return;
   auto queue = std::make_unique<Queue>();
   queue->target = std::move(*target);
@@ -26,8 +25,8 @@ void HintQueue::Restore(const session::SessionImage& image) {
   queue->last_sequence = image.last_sequence;
   queue->read_from = image.first_sequence;
   // What is under way may come back, and goes first.
-  if (!queue->target.is_unrouted()) state_.cluster.NoteStopped(queue->target.partition);
-  queue->target.unrouted.ForEach([this](PartitionId id) { state_.cluster.NoteStopped(id); });
+  if (!queue->target.is_unrouted()) cluster_.NoteStopped(queue->target.partition);
+  queue->target.unrouted.ForEach([this](PartitionId id) { cluster_.NoteStopped(id); });
   Queue& added = Add(std::move(queue));
   for (const session::QueuedPayload& payload : image.payloads)
     added.payloads.Add(payload);
@@ -39,7 +38,7 @@ HintQueue::Queue& HintQueue::Add(std::unique_ptr<Queue> queue) {
   queue->id = next_id_++;
   queue->payloads.SetBudget(&budget_);
   const PartitionSet ordered = queue->target.Ordered();
-  ordered.ForEach([this](PartitionId id) { state_.cluster.partition(id).hinted = true; });
+  ordered.ForEach([this](PartitionId id) { cluster_.partition(id).hinted = true; });
   for (const auto& [key, other] : queues_) {
     if (other->target.Ordered().Intersects(ordered))
       (other->key.number < queue->key.number ? other : queue)->sealed = true;
@@ -58,26 +57,25 @@ HintQueue::Queue& HintQueue::Open(HintTarget target) {
     if (last.target.partition == target.partition && last.target.group == target.group &&
         last.target.unrouted == target.unrouted && !last.sealed &&
         (last.key.partition == home_ ||
-         (home_ == kNoPartition && state_.cluster.MayWrite(last.key.partition))))
+         (home_ == kNoPartition && journal_.MayWrite(last.key.partition))))
       return last;
   }
   auto queue = std::make_unique<Queue>();
   queue->target = std::move(target);
-  queue->key = {home_, ++state_.last_session_number};
+  queue->key = {home_, journal_.NewKeyNumber()};
   AppendName(*queue);
   return Add(std::move(queue));
 }
 
 void HintQueue::AppendName(const Queue& queue) {
-  state_.Append(queue.key, session::Connected{queue.target.ClientId(), UINT32_MAX, 5, {}});
+  journal_.Append(queue.key, session::Connected{queue.target.ClientId(), UINT32_MAX, 5, {}});
 }
 
 PartitionId HintQueue::Home() const {
-  if (home_ != kNoPartition && state_.cluster.IsServedHere(home_)) return home_;
-  for (PartitionId id = state_.options.id; id < state_.options.partitions;
-       id += state_.options.count) {
+  if (home_ != kNoPartition && cluster_.IsServedHere(home_)) return home_;
+  for (PartitionId id = env_.options.id; id < env_.options.partitions; id += env_.options.count) {
     // Before a partition is loaded nobody knows which numbers its sessions have.
-    if (state_.ports.logs == nullptr || state_.cluster.IsServedHere(id)) return id;
+    if (env_.ports.logs == nullptr || cluster_.IsServedHere(id)) return id;
   }
   return kNoPartition;
 }
@@ -101,7 +99,7 @@ void HintQueue::OnPartitionLeft(PartitionId home) {
 }
 
 void HintQueue::Close(Queue* queue) {
-  state_.Append(queue->key, session::Ended{});
+  journal_.Append(queue->key, session::Ended{});
   Erase(queue);
 }
 
@@ -115,12 +113,12 @@ void HintQueue::Erase(Queue* queue) {
 
 void HintQueue::NoteHinted(const PartitionSet& partitions) {
   if (partitions.empty()) return;
-  partitions.ForEach([this](PartitionId id) { state_.cluster.partition(id).hinted = false; });
+  partitions.ForEach([this](PartitionId id) { cluster_.partition(id).hinted = false; });
   for (const auto& [key, queue] : queues_) {
     queue->target.Ordered().ForEach(
-        [this](PartitionId id) { state_.cluster.partition(id).hinted = true; });
+        [this](PartitionId id) { cluster_.partition(id).hinted = true; });
   }
-  state_.cluster.NoteOpened();
+  cluster_.NoteOpened();
 }
 
 bool HintQueue::IsBehindAnother(const Queue& queue, PartitionId partition) const {
@@ -138,7 +136,7 @@ void HintQueue::NoteSince() {
   for (const auto& [key, queue] : queues_) {
     if (queue->since != 0 && (since == 0 || queue->since < since)) since = queue->since;
   }
-  state_.stats.outbox_since.Set(since);
+  env_.stats.outbox_since.Set(since);
 }
 
 HintQueue::Queue* HintQueue::Find(uint64_t id) {
@@ -151,11 +149,11 @@ void HintQueue::Count(Queue* queue, int messages, int64_t bytes) {
   queue->bytes += bytes;
   budget_.used += static_cast<uint64_t>(bytes);
   if (messages > 0 && queue->since == 0) {
-    queue->since = state_.now;
+    queue->since = env_.now;
     NoteSince();
   }
-  state_.stats.outbox_messages.Add(messages);
-  state_.stats.outbox_bytes.Set(static_cast<int64_t>(budget_.counted()));
+  env_.stats.outbox_messages.Add(messages);
+  env_.stats.outbox_bytes.Set(static_cast<int64_t>(budget_.counted()));
 }
 
 session::Lsn HintQueue::Put(PartitionId partition, std::string_view group,
@@ -169,30 +167,30 @@ session::Lsn HintQueue::PutUnrouted(const mqtt::MessagePtr& message, uint64_t de
   const auto add = [&ids](uint64_t id) { absl::c_copy(SplitDedupId(id), std::back_inserter(ids)); };
   add(dedup_id);
   absl::c_for_each(served_groups, add);
-  return Append(&Open({kNoPartition, {}, state_.cluster.routes_missing()}), message, ids);
+  return Append(&Open({kNoPartition, {}, cluster_.routes_missing()}), message, ids);
 }
 
 session::Lsn HintQueue::Append(Queue* queue, const mqtt::MessagePtr& message,
                                std::span<const uint32_t> ids) {
-  state_.Append(queue->key, session::Enqueued{++queue->last_sequence, message, ids, message->qos(),
-                                              message->retain(), 0});
-  if (state_.SharedBytes(*message) > 0)
+  journal_.Append(queue->key, session::Enqueued{++queue->last_sequence, message, ids,
+                                                message->qos(), message->retain(), 0});
+  if (journal_.SharedBytes(*message) > 0)
     queue->payloads.Add(session::PayloadOf(queue->last_sequence, *message));
   Count(queue, 1, static_cast<int64_t>(message->cost()));
-  state_.stats.outbox_stored.Add();
-  if (state_.tracer.on()) [[unlikely]]
+  env_.stats.outbox_stored.Add();
+  if (tracing_.on()) [[unlikely]]
     Trace(*queue, *message);
-  return state_.last_lsn;
+  return journal_.last();
 }
 
 std::optional<session::Lsn> HintQueue::Adopt(std::string_view client_id,
                                              std::span<const session::StoredDelivery> messages) {
   if (!CanKeep()) return std::nullopt;
-  if (const auto target = HintTarget::Parse(client_id, state_.cluster.partitions())) {
+  if (const auto target = HintTarget::Parse(client_id, cluster_.partitions())) {
     for (const session::StoredDelivery& each : messages)
       Append(&Open(*target), each.message, SplitDedupId(JoinDedupId(each.subscription_ids)));
   }
-  return state_.last_lsn;
+  return journal_.last();
 }
 
 void HintQueue::Trace(const Queue& queue, const mqtt::Message& message) {
@@ -204,23 +202,21 @@ void HintQueue::Trace(const Queue& queue, const mqtt::Message& message) {
     detail.why = queue.target.group.empty()
                      ? "durable sessions of a node that cannot be reached want it"
                      : "all members of a shared group are on nodes that cannot be reached";
-    const NodeNumber owner = state_.cluster.OwnerOf(queue.target.partition);
+    const NodeNumber owner = cluster_.OwnerOf(queue.target.partition);
     if (owner != kNoNode) detail.nodes = {owner};
   }
-  state_.tracer.Message(state_.now, trace::Step::kOutbox, message, detail);
+  tracing_.Message(env_.now, trace::Step::kOutbox, message, detail);
 }
 
 bool HintQueue::MayGo(Queue* queue) {
   const HintTarget& target = queue->target;
   if (target.is_unrouted()) {
     if (!(queue->pass.partitions.empty() ? BeginPass(queue) : ContinuePass(queue))) return false;
-  } else if (!state_.cluster.TakesHeld(target.partition) ||
-             IsBehindAnother(*queue, target.partition)) {
+  } else if (!cluster_.TakesHeld(target.partition) || IsBehindAnother(*queue, target.partition)) {
     return false;
   }
   if (queue->rewind_to == 0) return true;
-  if (!queue->under_way.empty() || queue->page_waits || state_.now < queue->rests_until)
-    return false;
+  if (!queue->under_way.empty() || queue->page_waits || env_.now < queue->rests_until) return false;
   queue->read_from = std::exchange(queue->rewind_to, 0);
   queue->page.clear();
   return true;
@@ -229,8 +225,7 @@ bool HintQueue::MayGo(Queue* queue) {
 bool HintQueue::BeginPass(Queue* queue) {
   if (queue->page_waits) return false;
   queue->target.unrouted.ForEach([&](PartitionId id) {
-    if (state_.cluster.TakesHeld(id) && !IsBehindAnother(*queue, id))
-      queue->pass.partitions.Add(id);
+    if (cluster_.TakesHeld(id) && !IsBehindAnother(*queue, id)) queue->pass.partitions.Add(id);
   });
   if (queue->pass.partitions.empty()) return false;
   queue->sealed = true;
@@ -244,13 +239,13 @@ bool HintQueue::BeginPass(Queue* queue) {
 bool HintQueue::ContinuePass(Queue* queue) {
   Pass& pass = queue->pass;
   PartitionSet served;
-  pass.partitions.ForEach([&](PartitionId id) { served.Set(id, state_.cluster.TakesHeld(id)); });
+  pass.partitions.ForEach([&](PartitionId id) { served.Set(id, cluster_.TakesHeld(id)); });
   if (served == pass.partitions) {
     pass.stalled_since = kNever;
     return true;
   }
-  pass.stalled_since = std::min(pass.stalled_since, state_.now);
-  if (!queue->under_way.empty() || state_.now - pass.stalled_since < state_.limits.hold_ms)
+  pass.stalled_since = std::min(pass.stalled_since, env_.now);
+  if (!queue->under_way.empty() || env_.now - pass.stalled_since < env_.limits.hold_ms)
     return false;
   // Groups that were served so far may have no member left in this pass.
   pass = {served};
@@ -301,7 +296,7 @@ bool HintQueue::Take(Queue* queue, Hint* hint) {
   }
   // A large payload crosses the link once for each partition; not for all of them at once.
   if (queue->page.front().message->has_large_payload() &&
-      state_.forwarded_bytes > state_.limits.max_waiting_bytes / 2)
+      mail_.unanswered_bytes > env_.limits.max_waiting_bytes / 2)
     return false;
   session::StoredDelivery entry = std::move(queue->page.front());
   queue->page.pop_front();
@@ -320,9 +315,9 @@ bool HintQueue::Take(Queue* queue, Hint* hint) {
 }
 
 void HintQueue::DropExpired(Queue* queue) {
-  while (!queue->page.empty() && queue->page.front().message->expired(state_.ExpiryNow())) {
+  while (!queue->page.empty() && queue->page.front().message->expired(env_.ExpiryNow())) {
     const session::StoredDelivery& entry = queue->page.front();
-    state_.stats.Drop(DropReason::kExpired);
+    env_.stats.Drop(DropReason::kExpired);
     queue->read_from = entry.sequence + 1;
     Finish(queue, entry.sequence, entry.message->cost());
     queue->page.pop_front();
@@ -336,11 +331,11 @@ void HintQueue::Fetch(Queue* queue) {
   session::QueueRead read;
   read.key = queue->key;
   read.from = queue->read_from;
-  read.max_messages = state_.limits.queue_page_messages;
-  read.max_bytes = state_.limits.queue_page_bytes;
-  read.after = state_.last_lsn;
-  state_.queue_reader.Read(read,
-                           [this, id = queue->id](session::QueuePage* page) { OnPage(id, page); });
+  read.max_messages = env_.limits.queue_page_messages;
+  read.max_bytes = env_.limits.queue_page_bytes;
+  read.after = journal_.last();
+  journal_.queues().Read(read,
+                         [this, id = queue->id](session::QueuePage* page) { OnPage(id, page); });
 }
 
 void HintQueue::OnPage(uint64_t queue_id, session::QueuePage* page) {
@@ -355,10 +350,10 @@ void HintQueue::OnPage(uint64_t queue_id, session::QueuePage* page) {
 }
 
 void HintQueue::Finish(Queue* queue, uint64_t sequence, uint64_t cost) {
-  state_.Append(queue->key, session::Completed{sequence, cost});
+  journal_.Append(queue->key, session::Completed{sequence, cost});
   queue->payloads.Remove(sequence);
   Count(queue, -1, -static_cast<int64_t>(cost));
-  state_.stats.outbox_sent.Add();
+  env_.stats.outbox_sent.Add();
 }
 
 void HintQueue::OnAnswer(const Ticket& ticket, bool refused) {
@@ -373,7 +368,7 @@ void HintQueue::OnAnswer(const Ticket& ticket, bool refused) {
   if (refused) {
     if (queue->rewind_to == 0 || answered.sequence < queue->rewind_to)
       queue->rewind_to = answered.sequence;
-    queue->rests_until = state_.now + kRestMs;
+    queue->rests_until = env_.now + kRestMs;
     return;
   }
   if (!queue->is_last_pass()) return;

@@ -35,12 +35,11 @@
 #include "absl/container/flat_hash_map.h"
 #include "broker/forwarding/hint_target.h"
 #include "broker/session/queue_payloads.h"
-#include "broker/shard/module.h"
-#include "broker/shard/state.h"
+#include "broker/shard/services.h"
 
 namespace skein::shard {
 
-class HintQueue final : public Module {
+class HintQueue final : public Module, private Uses<Env, ClusterMap, Journal, Postbox, Tracing> {
  public:
   static constexpr size_t kWindow = 256;
   // After a refusal a queue rests.
@@ -59,7 +58,7 @@ class HintQueue final : public Module {
     Ticket ticket;
   };
 
-  explicit HintQueue(ShardState* state) : state_(*state) {}
+  explicit HintQueue(Uses uses) : Uses(uses) {}
 
   // A session that the store holds is a queue of ours.
   static bool IsQueue(const session::SessionImage& image);
@@ -67,8 +66,8 @@ class HintQueue final : public Module {
 
   // So many bytes more could be kept.
   bool HasRoom(uint64_t bytes) const {
-    return !state_.ports.store->full() && CanKeep() &&
-           budget_.counted() + bytes <= state_.PartOf(state_.limits.max_outbox_bytes);
+    return !journal_.disk_full() && CanKeep() &&
+           budget_.counted() + bytes <= env_.PartOf(env_.limits.max_outbox_bytes);
   }
   // This shard serves a partition that queues can be kept in.
   bool CanKeep() const { return Home() != kNoPartition; }
@@ -165,7 +164,6 @@ class HintQueue final : public Module {
   void Trace(const Queue& queue, const mqtt::Message& message);
   void OnPage(uint64_t queue_id, session::QueuePage* page);
 
-  ShardState& state_;
   session::QueueBudget budget_;  // outlives the queues
   std::map<Key, std::unique_ptr<Queue>> queues_;
   absl::flat_hash_map<uint64_t, Queue*> by_id_;

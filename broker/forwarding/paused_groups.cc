@@ -7,14 +7,14 @@ namespace skein::shard {
 
 void PausedGroups::Pause(std::string_view group) {
   groups_.try_emplace(std::string(group));
-  alarm_.SetAt(state_.now + kLookMs);
+  alarm_.SetAt(env_.now + kLookMs);
 }
 
 bool PausedGroups::IsPaused(const routing::RouteTable::SharedRoute& route) {
   if (any() && groups_.contains(route.text)) return true;
   const bool paused = std::any_of(route.shares.begin(), route.shares.end(), [&](const auto& share) {
     return routing::GroupWeight::Decode(share.weight).pausing &&
-           state_.cluster.IsReady(share.destination);
+           cluster_.IsReady(share.destination);
   });
   if (paused) Pause(route.text);
   return paused;
@@ -25,7 +25,7 @@ bool PausedGroups::Hold(const Held& held, std::vector<std::string>* groups) {
   const size_t paused = std::erase_if(*groups, [&](const std::string& group) {
     const auto found = groups_.find(group);
     if (found == groups_.end()) return false;
-    found->second.emplace_back(held).since = state_.now;
+    found->second.emplace_back(held).since = env_.now;
     if (held.number != 0) tracker_.Await(held.number);
     return true;
   });
@@ -36,7 +36,7 @@ bool PausedGroups::Hold(const Held& held, std::vector<std::string>* groups) {
 }
 
 bool PausedGroups::IsOverBound() const {
-  return messages_ >= kMostMessages || bytes_ > state_.PartOf(state_.limits.max_held_bytes);
+  return messages_ >= kMostMessages || bytes_ > env_.PartOf(env_.limits.max_held_bytes);
 }
 
 PausedGroups::Messages PausedGroups::TakeDue() {
@@ -45,7 +45,7 @@ PausedGroups::Messages PausedGroups::TakeDue() {
   for (auto each = groups_.begin(); each != groups_.end();) {
     auto& [group, messages] = *each;
     const bool over = !holders_.Survey(group).sum.pausing && !tracker_.AwaitsGroup(group);
-    const bool late = !messages.empty() && state_.now - messages.front().since >= kMostMs;
+    const bool late = !messages.empty() && env_.now - messages.front().since >= kMostMs;
     if (over || all || late) {
       messages_ -= messages.size();
       for (const Held& held : messages)
@@ -54,7 +54,7 @@ PausedGroups::Messages PausedGroups::TakeDue() {
     }
     each = over ? groups_.erase(each) : std::next(each);
   }
-  if (any()) alarm_.SetAt(state_.now + kLookMs);
+  if (any()) alarm_.SetAt(env_.now + kLookMs);
   return due;
 }
 

@@ -18,11 +18,11 @@
 #include "broker/dispatch/ack_tracker.h"
 #include "broker/dispatch/alarm.h"
 #include "broker/dispatch/group_holders.h"
-#include "broker/shard/state.h"
+#include "broker/shard/services.h"
 
 namespace skein::shard {
 
-class PausedGroups {
+class PausedGroups : private Uses<Env, ClusterMap> {
  public:
   static constexpr size_t kMostMessages = 16'384;
   static constexpr TimeMs kMostMs = 3'000;
@@ -36,8 +36,8 @@ class PausedGroups {
   };
   using Messages = std::map<std::string, std::vector<Held>, std::less<>>;  // by group
 
-  PausedGroups(ShardState* state, GroupHolders* holders, AckTracker* tracker, Alarm* alarm)
-      : state_(*state), holders_(*holders), tracker_(*tracker), alarm_(*alarm) {}
+  PausedGroups(Uses uses, GroupHolders* holders, AckTracker* tracker, Alarm* alarm)
+      : Uses(uses), holders_(*holders), tracker_(*tracker), alarm_(*alarm) {}
 
   bool any() const { return !groups_.empty(); }
   void Pause(std::string_view group);
@@ -52,7 +52,6 @@ class PausedGroups {
  private:
   bool IsOverBound() const;
 
-  ShardState& state_;
   GroupHolders& holders_;
   AckTracker& tracker_;
   Alarm& alarm_;

@@ -14,7 +14,7 @@ namespace skein::shard {
 
 void RetainedFeed::OnPeerUp(NodeNumber peer) {
   OnPeerDown(peer);
-  if (state_.options.id != 0) return;
+  if (env_.options.id != 0) return;
   if (comparisons_.size() <= peer) comparisons_.resize(peer + size_t{1});
   comparisons_[peer] = std::make_unique<Comparison>();
   NoteAwaited();
@@ -24,19 +24,19 @@ void RetainedFeed::OnPeerUp(NodeNumber peer) {
 void RetainedFeed::OnPeerDown(NodeNumber peer) {
   std::erase_if(snapshots_, [peer](const Snapshot& each) { return each.peer == peer; });
   if (peer < comparisons_.size()) comparisons_[peer].reset();
-  links_changed_at_ = state_.now;
-  if (state_.options.id == 0) NoteAwaited();
+  links_changed_at_ = env_.now;
+  if (env_.options.id == 0) NoteAwaited();
 }
 
 void RetainedFeed::NoteAwaited() {
-  state_.ports.progress->lacks_retained =
+  env_.ports.progress->lacks_retained =
       absl::c_any_of(comparisons_, [](const auto& each) { return each && each->awaited; });
 }
 
 void RetainedFeed::TellDigest(NodeNumber peer) {
-  state_.MailTo(state_.cluster.PartnerAt(peer))
+  mail_.To(cluster_.PartnerAt(peer))
       .emplace_back(RetainedDigestMail{
-          std::make_unique<RetainedDigest>(state_.ports.retained->Digest(state_.now))});
+          std::make_unique<RetainedDigest>(env_.ports.retained->Digest(env_.now))});
 }
 
 bool RetainedFeed::Sends(NodeNumber peer) const {
@@ -51,15 +51,14 @@ void RetainedFeed::TellDigests() {
     if (comparisons_[peer] != nullptr && !comparisons_[peer]->first && !Sends(peer))
       TellDigest(peer);
   }
-  if (state_.now >= warn_at_) WarnOfForgotten();
+  if (env_.now >= warn_at_) WarnOfForgotten();
 }
 
 void RetainedFeed::WarnOfForgotten() {
-  const TimeMs until = state_.ports.retained->stats().removals_forgotten_until;
+  const TimeMs until = env_.ports.retained->stats().removals_forgotten_until;
   if (std::exchange(forgotten_until_, until) == until) return;
-  warn_at_ = state_.now + kWarnMs;
-  state_.ports.log->Log(LogLevel::kWarn, "retained.deletions_forgotten",
-                        {{"until", TimeText(until)}});
+  warn_at_ = env_.now + kWarnMs;
+  env_.Log(LogLevel::kWarn, "retained.deletions_forgotten", {{"until", TimeText(until)}});
 }
 
 void RetainedFeed::OnDigest(ShardAddress from, const RetainedDigest& theirs) {
@@ -70,9 +69,9 @@ void RetainedFeed::OnDigest(ShardAddress from, const RetainedDigest& theirs) {
   if (!first && std::exchange(comparison.awaited, false)) return NoteAwaited();
   if (Sends(peer)) return;
   // To the later of the two times, if that is not far ahead of our clock.
-  const bool ahead = theirs.as_of > state_.now + kClockSkewMs;
+  const bool ahead = theirs.as_of > env_.now + kClockSkewMs;
   const RetainedDigest ours =
-      state_.ports.retained->Digest(ahead ? state_.now : std::max(state_.now, theirs.as_of));
+      env_.ports.retained->Digest(ahead ? env_.now : std::max(env_.now, theirs.as_of));
   if (!first && ours.as_of != theirs.as_of) return;
   RetainedBuckets differ;
   for (size_t bucket = 0; bucket < ours.buckets.size(); ++bucket) {
@@ -99,20 +98,19 @@ void RetainedFeed::OnDigest(ShardAddress from, const RetainedDigest& theirs) {
 
 void RetainedFeed::Send(NodeNumber peer, const RetainedBuckets& buckets, bool repair) {
   if (repair) {
-    state_.ports.log->Log(LogLevel::kInfo, "retained.repair",
-                          {{"node", peer}, {"buckets", buckets.count()}});
+    env_.Log(LogLevel::kInfo, "retained.repair", {{"node", peer}, {"buckets", buckets.count()}});
   }
   Snapshot snapshot;
   snapshot.peer = peer;
   snapshot.buckets = buckets;
   snapshot.repair = repair;
-  snapshot.removed = state_.ports.retained->Removed(buckets);
-  snapshot.reader = state_.ports.retained->Open({}, state_.ports.wake);
+  snapshot.removed = env_.ports.retained->Removed(buckets);
+  snapshot.reader = env_.ports.retained->Open({}, env_.ports.wake);
   snapshots_.push_back(std::move(snapshot));
 }
 
 bool RetainedFeed::OnTurn() {
-  if (state_.now >= tell_at_) TellDigests();
+  if (env_.now >= tell_at_) TellDigests();
   if (snapshots_.empty()) return false;
   bool more = false;
   std::erase_if(snapshots_, [&](Snapshot& snapshot) {
@@ -124,7 +122,7 @@ bool RetainedFeed::OnTurn() {
 }
 
 bool RetainedFeed::Slice(Snapshot* snapshot, bool* more) {
-  auto& box = state_.MailTo(state_.cluster.PartnerAt(snapshot->peer));
+  auto& box = mail_.To(cluster_.PartnerAt(snapshot->peer));
   if (box.size() >= kWaiting) {
     *more = true;
     return true;
@@ -138,7 +136,7 @@ bool RetainedFeed::Slice(Snapshot* snapshot, bool* more) {
     return true;
   }
   found_.clear();
-  const RetainedReader::Result result = snapshot->reader->Read(state_.ExpiryNow(), kSlice, &found_);
+  const RetainedReader::Result result = snapshot->reader->Read(env_.ExpiryNow(), kSlice, &found_);
   for (mqtt::MessagePtr& message : found_) {
     const std::string key = routing::EncodeRetainedKey(message->topic());
     if (snapshot->buckets[routing::RetainedBucket(key)])
@@ -150,13 +148,13 @@ bool RetainedFeed::Slice(Snapshot* snapshot, bool* more) {
 
 bool RetainedFeed::IsLate(const mqtt::Message& message) const {
   const TimeMs written = message.received_at();
-  return written + state_.options.digest_interval_ms <= state_.now &&
-         written >= links_changed_at_ && state_.cluster.AllMembersUp();
+  return written + env_.options.digest_interval_ms <= env_.now && written >= links_changed_at_ &&
+         cluster_.AllMembersUp();
 }
 
 void RetainedFeed::OnChange(const RetainedChange& change) {
   if (SysTopics::Holds(change.message->topic()) && change.message->from_broker()) {
-    if (state_.ports.sys != nullptr) state_.ports.sys->Set(change.message, state_.now);
+    if (env_.ports.sys != nullptr) env_.ports.sys->Set(change.message, env_.now);
     return;
   }
   Merge(change.message, change.repair);
@@ -164,24 +162,24 @@ void RetainedFeed::OnChange(const RetainedChange& change) {
 
 session::Lsn RetainedFeed::Retain(const mqtt::Message& message, TimeMs retained_at) {
   const mqtt::MessagePtr stamped = message.ReceivedAt(retained_at);
-  const session::Lsn before = state_.last_lsn;
+  const session::Lsn before = journal_.last();
   Merge(stamped, false);
   // Another shard may have merged this message or a newer one, and not have synced it yet.
-  return state_.last_lsn == before ? state_.AppendRetained(stamped) : state_.last_lsn;
+  return journal_.last() == before ? journal_.AppendRetained(stamped) : journal_.last();
 }
 
 void RetainedFeed::Merge(const mqtt::MessagePtr& message, bool repair) {
-  switch (state_.ports.retained->Merge(message, state_.ExpiryNow())) {
+  switch (env_.ports.retained->Merge(message, env_.ExpiryNow())) {
     case RetainedStore::PutResult::kStored:
     case RetainedStore::PutResult::kRemoved:
-      if (repair && IsLate(*message)) state_.stats.retained_divergence.Add();
-      state_.AppendRetained(message);
-      if (state_.ports.on_kept != nullptr && auth::IsOwnTopic(message->topic()))
-        state_.ports.on_kept(*message);
+      if (repair && IsLate(*message)) env_.stats.retained_divergence.Add();
+      journal_.AppendRetained(message);
+      if (env_.ports.on_kept != nullptr && auth::IsOwnTopic(message->topic()))
+        env_.ports.on_kept(*message);
       return;
     case RetainedStore::PutResult::kFull:
-      state_.stats.Drop(DropReason::kRetainedFull);
-      state_.stats.Hit(LimitHit::kMaxRetained);
+      env_.stats.Drop(DropReason::kRetainedFull);
+      env_.stats.Hit(LimitHit::kMaxRetained);
       return;
     case RetainedStore::PutResult::kOlder:
       return;

@@ -20,12 +20,11 @@
 #include <memory>
 #include <vector>
 
-#include "broker/shard/module.h"
-#include "broker/shard/state.h"
+#include "broker/shard/services.h"
 
 namespace skein::shard {
 
-class RetainedFeed final : public Module {
+class RetainedFeed final : public Module, private Uses<Env, ClusterMap, Journal, Postbox> {
  public:
   static constexpr size_t kSlice = 64;
   static constexpr size_t kWaiting = 512;
@@ -35,12 +34,12 @@ class RetainedFeed final : public Module {
   static constexpr TimeMs kClockSkewMs = 300'000;
   static constexpr TimeMs kWarnMs = 3'600'000;
 
-  explicit RetainedFeed(ShardState* state) : state_(*state), tell_at_(NextTelling()) {
-    if (state_.cluster.clustered()) state_.ports.retained->RememberExpired();
+  explicit RetainedFeed(Uses uses) : Uses(uses), tell_at_(NextTelling()) {
+    if (cluster_.clustered()) env_.ports.retained->RememberExpired();
   }
 
   // What is retained, or removed, here without being published.
-  void Announce(const mqtt::MessagePtr& message) { state_.TellPeers(RetainedChange{message}); }
+  void Announce(const mqtt::MessagePtr& message) { mail_.TellPeers(RetainedChange{message}); }
   // What was published at another node and is retained there as written at that time. Returns the
   // number of the record that has to be durable.
   session::Lsn Retain(const mqtt::Message& message, TimeMs retained_at);
@@ -72,9 +71,9 @@ class RetainedFeed final : public Module {
   };
 
   TimeMs NextTelling() const {
-    const bool tells = state_.cluster.clustered() && state_.options.id == 0 &&
-                       state_.options.digest_interval_ms > 0;
-    return tells ? state_.now + state_.options.digest_interval_ms : kNever;
+    const bool tells =
+        cluster_.clustered() && env_.options.id == 0 && env_.options.digest_interval_ms > 0;
+    return tells ? env_.now + env_.options.digest_interval_ms : kNever;
   }
   bool Sends(NodeNumber peer) const;
   // It should have come by itself: long ago, and no link was down or broke since it was written.
@@ -88,7 +87,6 @@ class RetainedFeed final : public Module {
   // False: it is done.
   bool Slice(Snapshot* snapshot, bool* more);
 
-  ShardState& state_;
   TimeMs tell_at_;
   std::deque<Snapshot> snapshots_;
   std::vector<std::unique_ptr<Comparison>> comparisons_;  // by NodeNumber; null: it is not up

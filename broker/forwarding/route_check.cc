@@ -11,10 +11,10 @@ namespace skein::shard {
 using session::PartitionId;
 
 RouteDigest RouteCheck::DigestOf(ShardAddress shard, uint64_t sequence) const {
-  const ClusterMap& cluster = state_.cluster;
+  const ClusterMap& cluster = cluster_;
   RouteDigest digest;
   digest.sequence = sequence;
-  const NodeRoutes::View known = state_.Routes();
+  const NodeRoutes::View known = env_.Routes();
   digest.transient = known->DigestOf(ClusterMap::ToRoute(shard));
   for (PartitionId id = 0; id < cluster.partitions(); ++id) {
     if (cluster.OwnerShard(id) != shard) continue;
@@ -27,38 +27,38 @@ RouteDigest RouteCheck::DigestOf(ShardAddress shard, uint64_t sequence) const {
 }
 
 void RouteCheck::Tick() {
-  if (state_.cluster.moves() != moves_ && tell_at_ != kNever) {
-    moves_ = state_.cluster.moves();
-    settled_at_ = state_.now + kSettleMs;
+  if (cluster_.moves() != moves_ && tell_at_ != kNever) {
+    moves_ = cluster_.moves();
+    settled_at_ = env_.now + kSettleMs;
   }
-  if (state_.now >= std::min(tell_at_, settled_at_)) {
+  if (env_.now >= std::min(tell_at_, settled_at_)) {
     settled_at_ = kNever;
     tell_at_ = NextTelling();
-    state_.TellPeers(DigestOf(state_.cluster.self(), state_.route_sequence));
+    mail_.TellPeers(DigestOf(cluster_.self(), cluster_.route_sequence()));
   }
-  if (state_.now >= ask_at_) AskAgain();
-  if (state_.now >= note_lag_at_) NoteLag();
+  if (env_.now >= ask_at_) AskAgain();
+  if (env_.now >= note_lag_at_) NoteLag();
 }
 
 void RouteCheck::AskAgain() {
   ask_at_ = kNever;
   for (const auto& [shard, at] : repairs_) {
-    if (!state_.cluster.IsUp(shard) || !state_.cluster.other(shard).resyncing) continue;
-    if (at <= state_.now) Ask(shard);
+    if (!cluster_.IsUp(shard) || !cluster_.other(shard).resyncing) continue;
+    if (at <= env_.now) Ask(shard);
     ask_at_ = std::min(ask_at_, at);
   }
 }
 
 void RouteCheck::NoteLag() {
-  note_lag_at_ = state_.now + kLagMs;
+  note_lag_at_ = env_.now + kLagMs;
   uint64_t most = 0;
-  for (const ShardAddress other : state_.cluster.partners())
-    most = std::max(most, state_.route_sequence - state_.cluster.other(other).routes_applied);
-  state_.stats.route_lag.Set(static_cast<int64_t>(most));
+  for (const ShardAddress other : cluster_.partners())
+    most = std::max(most, cluster_.route_sequence() - cluster_.other(other).routes_applied);
+  env_.stats.route_lag.Set(static_cast<int64_t>(most));
 }
 
 void RouteCheck::OnDigest(ShardAddress from, const RouteDigest& digest) {
-  const ClusterMap::Other& other = state_.cluster.other(from);
+  const ClusterMap::Other& other = cluster_.other(from);
   if (other.resyncing) return;
   const RouteDigest known = DigestOf(from, other.routes_told);
   if (!other.routes_known || digest.sequence != known.sequence) {
@@ -78,7 +78,7 @@ void RouteCheck::OnDigest(ShardAddress from, const RouteDigest& digest) {
 
 // A shard knows the routes of a partition only when it has loaded its sessions.
 bool RouteCheck::ServesAll(ShardAddress shard) const {
-  const ClusterMap& cluster = state_.cluster;
+  const ClusterMap& cluster = cluster_;
   for (PartitionId id = 0; id < cluster.partitions(); ++id) {
     if (cluster.OwnerShard(id) == shard && !cluster.partition(id).serving()) return false;
   }
@@ -86,27 +86,27 @@ bool RouteCheck::ServesAll(ShardAddress shard) const {
 }
 
 void RouteCheck::OnSequence(ShardAddress from, uint64_t sequence) {
-  const ClusterMap::Other& other = state_.cluster.other(from);
+  const ClusterMap::Other& other = cluster_.other(from);
   if (!other.routes_known || other.resyncing) return;
   if (sequence != other.routes_told + 1) Diverged(from, "sequence");
 }
 
 void RouteCheck::Diverged(ShardAddress shard, std::string_view what) {
-  state_.stats.route_divergence.Add();
-  state_.ports.log->Log(LogLevel::kWarn, "routes.diverged",
-                        {{"node", shard.node()}, {"shard", shard.shard()}, {"what", what}});
+  env_.stats.route_divergence.Add();
+  env_.Log(LogLevel::kWarn, "routes.diverged",
+           {{"node", shard.node()}, {"shard", shard.shard()}, {"what", what}});
   Repair(shard);
 }
 
 void RouteCheck::Repair(ShardAddress shard) {
   replica_.BeginResync(shard);
-  if (repairs_[shard] <= state_.now) Ask(shard);
+  if (repairs_[shard] <= env_.now) Ask(shard);
   ask_at_ = std::min(ask_at_, repairs_[shard]);
 }
 
 void RouteCheck::Ask(ShardAddress shard) {
-  repairs_[shard] = state_.now + kPauseMs;
-  state_.MailTo(shard).emplace_back(RouteAsk{});
+  repairs_[shard] = env_.now + kPauseMs;
+  mail_.To(shard).emplace_back(RouteAsk{});
 }
 
 void RouteCheck::Forget(NodeNumber peer) {

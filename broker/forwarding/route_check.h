@@ -13,12 +13,11 @@
 
 #include "absl/container/flat_hash_map.h"
 #include "broker/forwarding/route_replica.h"
-#include "broker/shard/module.h"
-#include "broker/shard/state.h"
+#include "broker/shard/services.h"
 
 namespace skein::shard {
 
-class RouteCheck final : public Module {
+class RouteCheck final : public Module, private Uses<Env, ClusterMap, Postbox> {
  public:
   // Between two repairs of a shard's routes; also when nothing has come of the first.
   // The peer's SUBACKs wait for a repair that is put off, so this is well below their 10 s.
@@ -27,12 +26,12 @@ class RouteCheck final : public Module {
   static constexpr TimeMs kSettleMs = 2'000;
   static constexpr TimeMs kLagMs = 1'000;  // how old ShardStats::route_lag may be
 
-  RouteCheck(ShardState* state, RouteReplica* replica)
-      : state_(*state), replica_(*replica), tell_at_(NextTelling()) {}
+  RouteCheck(Uses uses, RouteReplica* replica)
+      : Uses(uses), replica_(*replica), tell_at_(NextTelling()) {}
 
   // Sends digests, and asks again, when it is time for it.
   bool OnTurn() override {
-    if (state_.cluster.has_others()) Tick();
+    if (cluster_.has_others()) Tick();
     return false;
   }
   TimeMs NextWake() const override { return std::min({tell_at_, settled_at_, ask_at_}); }
@@ -47,8 +46,8 @@ class RouteCheck final : public Module {
   void Tick();
   void Forget(NodeNumber peer);
   TimeMs NextTelling() const {
-    const bool checks = state_.cluster.clustered() && state_.options.digest_interval_ms > 0;
-    return checks ? state_.now + state_.options.digest_interval_ms : kNever;
+    const bool checks = cluster_.clustered() && env_.options.digest_interval_ms > 0;
+    return checks ? env_.now + env_.options.digest_interval_ms : kNever;
   }
   void AskAgain();
   void NoteLag();
@@ -59,7 +58,6 @@ class RouteCheck final : public Module {
   void Repair(ShardAddress shard);
   void Ask(ShardAddress shard);
 
-  ShardState& state_;
   RouteReplica& replica_;
   TimeMs tell_at_;
   uint64_t moves_ = 0;          // ClusterMap::moves(), as last seen

@@ -9,13 +9,13 @@
 #include <utility>
 
 #include "absl/container/flat_hash_map.h"
-#include "broker/shard/state.h"
+#include "broker/shard/services.h"
 
 namespace skein::shard {
 
-class RouteCounts {
+class RouteCounts : private Uses<ClusterMap, SessionTable, SubscriptionTable> {
  public:
-  explicit RouteCounts(const ShardState* state) : state_(*state) {}
+  explicit RouteCounts(Uses uses) : Uses(uses) {}
 
   // The subscription is in the table. True: it is the first of its route, or the last.
   bool OnSubscribed(const session::Session& session, routing::FilterId filter);
@@ -31,7 +31,6 @@ class RouteCounts {
   // Of a filter with two subscribers.
   Key KeyOfOther(const session::Session& session, routing::FilterId filter) const;
 
-  const ShardState& state_;
   absl::flat_hash_map<Key, uint32_t> counts_;
 };
 

@@ -42,7 +42,7 @@ uint32_t RouteReplica::PlainWeightOf(const Key& route) const {
 bool RouteReplica::Mark(const Session& session, FilterId filter, Fullness fullness) {
   const auto old = marks_.extract(std::pair(session.slot(), filter));
   if (old.empty() && fullness == Fullness::kNone) return false;
-  const Key route(filter, state_.cluster.RouteTo(session.key));
+  const Key route(filter, cluster_.RouteTo(session.key));
   const uint32_t before = PlainWeightOf(route);
   if (!old.empty()) --marked_routes_[route][static_cast<size_t>(old.mapped())];
   if (fullness != Fullness::kNone) {
@@ -60,29 +60,29 @@ void RouteReplica::OnFullness(const Session& session) {
 }
 
 void RouteReplica::OnFullness(const Session& session, FilterId filter) {
-  if (!state_.cluster.has_others()) return;
-  const std::string_view text = state_.subscriptions.text(filter);
-  const Destination to = state_.cluster.RouteTo(session.key);
+  if (!cluster_.has_others()) return;
+  const std::string_view text = subscriptions_.text(filter);
+  const Destination to = cluster_.RouteTo(session.key);
   if (IsShared(text)) return OnGroup(text, to);
   const bool queues =
-      state_.subscriptions.options(session.subscriptions.at(filter)).qos != Qos::kAtMostOnce;
+      subscriptions_.options(session.subscriptions.at(filter)).qos != Qos::kAtMostOnce;
   if (Mark(session, filter, queues ? session.fullness : Fullness::kNone))
     Announce(text, to, PlainWeightOf({filter, to}));
 }
 
 // No publish passes a new mark: not here, and not on the node's other shards in their next turn.
 void RouteReplica::Set(std::string_view filter, Destination to, uint32_t weight) {
-  state_.ports.routes->Set(filter, to, weight, VersionOf(to));
+  env_.ports.routes->Set(filter, to, weight, VersionOf(to));
   if (routing::FullnessOf(weight) == Fullness::kNone) return;
-  state_.tight = true;
-  state_.budgets.node().Signal();
+  quota_.tight = true;
+  quota_.budgets.node().Signal();
 }
 
 void RouteReplica::OnSubscribed(const Session& session, FilterId filter) {
-  const std::string_view text = state_.subscriptions.text(filter);
+  const std::string_view text = subscriptions_.text(filter);
   if (IsShared(text)) holders_.OnSubscribed(session, filter);
-  if (!state_.cluster.has_others()) return;
-  const Destination to = state_.cluster.RouteTo(session.key);
+  if (!cluster_.has_others()) return;
+  const Destination to = cluster_.RouteTo(session.key);
   if (IsShared(text)) return OnGroup(text, to);
   if (!counts_.OnSubscribed(session, filter)) return;
   const auto loading = loading_.find(to);
@@ -92,10 +92,10 @@ void RouteReplica::OnSubscribed(const Session& session, FilterId filter) {
 }
 
 void RouteReplica::OnUnsubscribing(const Session& session, FilterId filter) {
-  const std::string_view text = state_.subscriptions.text(filter);
+  const std::string_view text = subscriptions_.text(filter);
   if (IsShared(text)) holders_.OnUnsubscribing(session, filter);
-  if (!state_.cluster.has_others()) return;
-  const Destination to = state_.cluster.RouteTo(session.key);
+  if (!cluster_.has_others()) return;
+  const Destination to = cluster_.RouteTo(session.key);
   if (IsShared(text)) return Announce(text, to, holders_.WeightOf(text, to, &session));
   if (session.fullness != Fullness::kNone && Mark(session, filter, Fullness::kNone))
     Announce(text, to, PlainWeightOf({filter, to}));
@@ -105,15 +105,15 @@ void RouteReplica::OnUnsubscribing(const Session& session, FilterId filter) {
 void RouteReplica::OnPresence(const Session& session) {
   if (!session.shares) return;
   for (const auto& [filter, handle] : session.subscriptions) {
-    const std::string_view text = state_.subscriptions.text(filter);
+    const std::string_view text = subscriptions_.text(filter);
     if (!IsShared(text)) continue;
     holders_.OnPresence(session, filter);
-    OnGroup(text, state_.cluster.RouteTo(session.key));
+    OnGroup(text, cluster_.RouteTo(session.key));
   }
 }
 
 void RouteReplica::OnGroup(std::string_view group, Destination to) {
-  if (state_.cluster.has_others()) Announce(group, to, holders_.WeightOf(group, to, nullptr));
+  if (cluster_.has_others()) Announce(group, to, holders_.WeightOf(group, to, nullptr));
 }
 
 void RouteReplica::Announce(std::string_view filter, Destination to, uint32_t weight) {
@@ -121,22 +121,22 @@ void RouteReplica::Announce(std::string_view filter, Destination to, uint32_t we
   if (ClusterMap::IsPartition(to)) {
     change.partition = ClusterMap::PartitionOf(to);
     // Of a partition that has left us its new owner speaks.
-    if (!state_.cluster.IsMine(change.partition)) return;
+    if (!cluster_.IsMine(change.partition)) return;
     if (const auto loading = loading_.find(to); loading != loading_.end())
       loading->second.told = true;
   }
   Set(filter, to, weight);
-  change.sequence = ++state_.route_sequence;
+  change.sequence = cluster_.NextRouteSequence();
   change.weight = weight;
   change.filter = filter;
-  state_.TellPeers(change);
+  mail_.TellPeers(change);
 }
 
 std::vector<NodeRoutes::Route> RouteReplica::Find(
     absl::FunctionRef<bool(std::string_view filter, Destination to)> wanted) const {
   std::vector<NodeRoutes::Route> found;
   for (size_t part = 0; part < routing::RouteTable::kParts; ++part) {
-    state_.Routes()->ForEachIn(part, [&](std::string_view filter, Destination to, uint32_t) {
+    env_.Routes()->ForEachIn(part, [&](std::string_view filter, Destination to, uint32_t) {
       if (wanted(filter, to)) found.push_back({std::string(filter), to, VersionOf(to)});
     });
   }
@@ -144,19 +144,18 @@ std::vector<NodeRoutes::Route> RouteReplica::Find(
 }
 
 bool RouteReplica::IsWanted(std::string_view filter, Destination to) const {
-  const FilterId id = state_.subscriptions.Find(filter);
+  const FilterId id = subscriptions_.Find(filter);
   if (id == routing::kNoFilter) return false;
   return IsShared(filter) ? holders_.WeightOf(filter, to, nullptr) > 0 : counts_.IsWanted(id, to);
 }
 
 void RouteReplica::TellKnown(ShardAddress owner, PartitionId partition) {
-  const Partition& known = state_.cluster.partition(partition);
-  if (!known.routes_known || !state_.cluster.IsPartnerOf(owner) ||
-      state_.cluster.other(owner).resyncing)
+  const Partition& known = cluster_.partition(partition);
+  if (!known.routes_known || !cluster_.IsPartnerOf(owner) || cluster_.other(owner).resyncing)
     return;
-  state_.MailTo(owner).emplace_back(
+  mail_.To(owner).emplace_back(
       RoutesKnown{partition, known.row.epoch,
-                  state_.ports.routes->Seal(ClusterMap::ToRoute(partition), known.row.epoch)});
+                  env_.ports.routes->Seal(ClusterMap::ToRoute(partition), known.row.epoch)});
 }
 
 void RouteReplica::On(ShardAddress from, const RoutesKnown& known) {
@@ -175,13 +174,13 @@ bool RouteReplica::EndLoading(PartitionId partition) {
     const auto known = loading.known.find(partner.node());
     return known != loading.known.end() && known->second == loading.digest;
   };
-  const std::vector<ShardAddress>& partners = state_.cluster.partners();
-  if (!loading.told && state_.ports.routes->Seal(to, VersionOf(to)) == loading.digest &&
+  const std::vector<ShardAddress>& partners = cluster_.partners();
+  if (!loading.told && env_.ports.routes->Seal(to, VersionOf(to)) == loading.digest &&
       std::all_of(partners.begin(), partners.end(), has_them))
     return false;
   for (const FilterId filter : loading.untold) {
     if (counts_.IsWanted(filter, to))
-      Announce(state_.subscriptions.text(filter), to, PlainWeightOf({filter, to}));
+      Announce(subscriptions_.text(filter), to, PlainWeightOf({filter, to}));
   }
   return true;
 }
@@ -194,38 +193,38 @@ void RouteReplica::Claim(const PartitionSet& partitions) {
 }
 
 bool RouteReplica::Tells(Destination to) const {
-  const ClusterMap& cluster = state_.cluster;
+  const ClusterMap& cluster = cluster_;
   if (!ClusterMap::IsPartition(to)) return to == ClusterMap::ToRoute(cluster.self());
   const PartitionId partition = ClusterMap::PartitionOf(to);
   // Of one that is not loaded yet it may know nothing. No SUBACK has waited for a node that is no
   // member, so what it knows of other nodes' partitions may be old.
   return cluster.IsOurPart(partition) && cluster.partition(partition).routes_known &&
-         (cluster.IsMine(partition) || (cluster.counted() && cluster.MayPromise(state_.now) &&
+         (cluster.IsMine(partition) || (cluster.counted() && cluster.MayPromise(env_.now) &&
                                         !cluster.IsUp(cluster.OwnerOf(partition))));
 }
 
 void RouteReplica::TellAll(ShardAddress to) {
   had_partners_ = true;
-  std::vector<Mail>& box = state_.MailTo(to);
-  const ClusterMap& cluster = state_.cluster;
-  for (PartitionId id = state_.options.id; id < cluster.partitions(); id += state_.options.count) {
+  std::vector<Mail>& box = mail_.To(to);
+  const ClusterMap& cluster = cluster_;
+  for (PartitionId id = env_.options.id; id < cluster.partitions(); id += env_.options.count) {
     if (cluster.IsMine(id))
       box.emplace_back(RowChange{id, cluster.partition(id).row, cluster.partition(id).serving()});
   }
-  box.emplace_back(RouteReset{state_.route_sequence});
+  box.emplace_back(RouteReset{cluster_.route_sequence()});
   const auto tell = [&](std::string_view filter, Destination destination, uint32_t weight) {
     const bool durable = ClusterMap::IsPartition(destination);
     // Of a partition that is being loaded only the rest will follow.
     const bool here = durable && cluster.IsHere(ClusterMap::PartitionOf(destination));
     if (!here && !Tells(destination)) return;
-    box.emplace_back(RouteChange{state_.route_sequence,
+    box.emplace_back(RouteChange{cluster_.route_sequence(),
                                  durable ? ClusterMap::PartitionOf(destination) : kNoPartition,
                                  weight, std::string(filter)});
   };
   for (size_t part = 0; part < routing::RouteTable::kParts; ++part)
-    state_.Routes()->ForEachIn(part, tell);
+    env_.Routes()->ForEachIn(part, tell);
   RouteReady ready;
-  for (PartitionId id = state_.options.id; id < cluster.partitions(); id += state_.options.count) {
+  for (PartitionId id = env_.options.id; id < cluster.partitions(); id += env_.options.count) {
     if (Tells(ClusterMap::ToRoute(id))) ready.partitions.Add(id);
   }
   box.emplace_back(std::move(ready));
@@ -237,15 +236,15 @@ void RouteReplica::OnPeerDown(NodeNumber peer) {
   for (auto& [to, loading] : loading_)
     loading.known.erase(peer);
   size_t routes = 0;
-  for (ShardId shard = state_.options.id; shard < state_.cluster.ShardsOf(peer);
-       shard += state_.options.count)
-    routes += state_.Routes()->CountOf(ClusterMap::ToRoute(ShardAddress(peer, shard)));
+  for (ShardId shard = env_.options.id; shard < cluster_.ShardsOf(peer);
+       shard += env_.options.count)
+    routes += env_.Routes()->CountOf(ClusterMap::ToRoute(ShardAddress(peer, shard)));
   if (routes == 0) return;
   const auto is_gone = [&](std::string_view, Destination to) {
     return !ClusterMap::IsPartition(to) && ClusterMap::AddressOf(to).node() == peer &&
-           state_.cluster.IsPartnerOf(ClusterMap::AddressOf(to));
+           cluster_.IsPartnerOf(ClusterMap::AddressOf(to));
   };
-  state_.ports.routes->Withdraw(Find(is_gone));
+  env_.ports.routes->Withdraw(Find(is_gone));
 }
 
 void RouteReplica::On(ShardAddress from, const RouteReset& reset) {
@@ -266,7 +265,7 @@ void RouteReplica::On(ShardAddress from, RouteChange* change) {
 }
 
 bool RouteReplica::Believes(ShardAddress from, PartitionId partition, bool added) const {
-  const ClusterMap& cluster = state_.cluster;
+  const ClusterMap& cluster = cluster_;
   if (partition >= cluster.partitions()) return false;
   const Partition& known = cluster.partition(partition);
   // While nobody serves it, a route too many costs less than one that is missed.
@@ -281,16 +280,16 @@ bool RouteReplica::Believes(ShardAddress from, PartitionId partition, bool added
 
 // A partition that we think it has may have left it: of that it has told nothing.
 void RouteReplica::On(ShardAddress from, const RouteReady& ready) {
-  ClusterMap& cluster = state_.cluster;
+  ClusterMap& cluster = cluster_;
   if (!cluster.IsPartnerOf(from)) {  // who is has passed it on
     cluster.SetRoutesKnown(from, ready.partitions);
-    state_.MailTo(from).emplace_back(RouteApplied{UINT64_MAX});
+    mail_.To(from).emplace_back(RouteApplied{UINT64_MAX});
     return;
   }
   const auto telling = telling_.find(from);
   if (telling != telling_.end()) {
     const absl::flat_hash_set<uint64_t>& told = telling->second;
-    state_.ports.routes->Withdraw(Find([&](std::string_view filter, Destination to) {
+    env_.ports.routes->Withdraw(Find([&](std::string_view filter, Destination to) {
       return cluster.ShardOf(to) == from &&
              (!ClusterMap::IsPartition(to) || IsIn(ready.partitions, to)) &&
              !told.contains(HashOf(filter, to));
@@ -304,11 +303,11 @@ void RouteReplica::On(ShardAddress from, const RouteReady& ready) {
 
 // What is told at the start counts when all of it is there.
 void RouteReplica::Applied(ShardAddress from, uint64_t sequence) {
-  ClusterMap::Other& other = state_.cluster.other(from);
+  ClusterMap::Other& other = cluster_.other(from);
   other.routes_told = sequence;
   if (!other.routes_known || other.resyncing) return;
   // One answer a batch is enough: a later one covers the earlier.
-  std::vector<Mail>& box = state_.MailTo(from);
+  std::vector<Mail>& box = mail_.To(from);
   if (!box.empty()) {
     if (auto* last = std::get_if<RouteApplied>(&box.back())) {
       last->sequence = sequence;

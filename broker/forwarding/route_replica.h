@@ -21,14 +21,15 @@
 #include "broker/dispatch/group_holders.h"
 #include "broker/forwarding/route_counts.h"
 #include "broker/routing/fullness.h"
-#include "broker/shard/module.h"
-#include "broker/shard/state.h"
+#include "broker/shard/services.h"
 
 namespace skein::shard {
 
-class RouteReplica final : public Module {
+class RouteReplica final
+    : public Module,
+      private Uses<Env, ClusterMap, Postbox, SessionTable, SubscriptionTable, Quota> {
  public:
-  RouteReplica(ShardState* state, GroupHolders* holders) : state_(*state), holders_(*holders) {}
+  RouteReplica(Uses uses, GroupHolders* holders) : Uses(uses), holders_(*holders) {}
 
   // A session of this shard has subscribed; or is about to unsubscribe, or to end.
   void OnSubscribed(const session::Session& session, routing::FilterId filter);
@@ -55,7 +56,7 @@ class RouteReplica final : public Module {
   void TellAll(ShardAddress to);
   // Some peer was linked since the start, and may have told routes.
   bool had_partners() const { return had_partners_; }
-  void OnPeerUp(NodeNumber peer) override { TellAll(state_.cluster.PartnerAt(peer)); }
+  void OnPeerUp(NodeNumber peer) override { TellAll(cluster_.PartnerAt(peer)); }
   // The peer is gone, and with it its transient sessions.
   void OnPeerDown(NodeNumber peer) override;
 
@@ -64,7 +65,7 @@ class RouteReplica final : public Module {
   void On(ShardAddress from, const RouteReady& ready);
   void On(ShardAddress from, const RoutesKnown& known);
   // What the shard told is known to be wrong here: until it has told all again nothing is applied.
-  void BeginResync(ShardAddress from) { state_.cluster.other(from).resyncing = true; }
+  void BeginResync(ShardAddress from) { cluster_.other(from).resyncing = true; }
 
  private:
   using Key = std::pair<routing::FilterId, routing::Destination>;
@@ -86,9 +87,8 @@ class RouteReplica final : public Module {
   bool IsWanted(std::string_view filter, routing::Destination to) const;
   // 0: nobody else ever speaks of the destination.
   NodeRoutes::Version VersionOf(routing::Destination to) const {
-    return ClusterMap::IsPartition(to)
-               ? state_.cluster.partition(ClusterMap::PartitionOf(to)).row.epoch
-               : 0;
+    return ClusterMap::IsPartition(to) ? cluster_.partition(ClusterMap::PartitionOf(to)).row.epoch
+                                       : 0;
   }
   // The node's routes for which it is true. They are looked at part by part, so that nobody who
   // changes routes waits for long.
@@ -99,10 +99,9 @@ class RouteReplica final : public Module {
   bool Tells(routing::Destination to) const;
   void Applied(ShardAddress from, uint64_t sequence);
 
-  ShardState& state_;
   GroupHolders& holders_;
   bool had_partners_ = false;
-  RouteCounts counts_{&state_};
+  RouteCounts counts_{*this};
   // Plain subscriptions of sessions that are full, and how many of each fullness a route has.
   absl::flat_hash_map<std::pair<SessionSlot, routing::FilterId>, routing::Fullness> marks_;
   absl::flat_hash_map<Key, std::array<uint32_t, routing::kFullnessCount>> marked_routes_;

@@ -45,10 +45,10 @@ void CensusFigures::Add(DroppingClient client) {
 bool Census::Step(const ShardState& state) {
   if (next_ == 0) {
     CountRoutes(state);
-    const session::QueueBudget& all = state.budgets.all();
-    figures_.quota_bytes = state.limits.max_total_queued_bytes;
-    figures_.quota_used_bytes = state.options.id == 0 ? all.counted() : all.without_payloads();
-    figures_.partition_bytes.resize(state.options.partitions);
+    const session::QueueBudget& all = state.quota.budgets.all();
+    figures_.quota_bytes = state.env.limits.max_total_queued_bytes;
+    figures_.quota_used_bytes = state.env.options.id == 0 ? all.counted() : all.without_payloads();
+    figures_.partition_bytes.resize(state.env.options.partitions);
   }
   const auto end =
       static_cast<SessionSlot>(std::min<size_t>(state.sessions.slots(), size_t{next_} + kSlice));
@@ -80,18 +80,18 @@ void Census::Count(const Session& session, const ShardState& state) {
   figures_.queued_since = std::min(figures_.queued_since, session.queued_since());
   const session::QueueNotes* const notes = session.notes_if_any();
   if (notes != nullptr && notes->dropped > 0 &&
-      state.now < notes->dropped_at + DroppingClient::kLatelyMs)
+      state.env.now < notes->dropped_at + DroppingClient::kLatelyMs)
     figures_.Add(
         {session.client_id(), kLimitNames[static_cast<size_t>(notes->dropped_by)], notes->dropped});
 }
 
 void Census::CountRoutes(const ShardState& state) {
   const ClusterMap& cluster = state.cluster;
-  uint64_t& own = figures_.routes[state.options.node];
+  uint64_t& own = figures_.routes[state.env.options.node];
   if (!cluster.has_others()) {
     own = figures_.filters = state.subscriptions.filters();
-  } else if (state.options.id == 0) {
-    const NodeRoutes::View routes = state.Routes();
+  } else if (state.env.options.id == 0) {
+    const NodeRoutes::View routes = state.env.Routes();
     figures_.filters = routes->size();
     own += routes->CountOf(ClusterMap::ToRoute(cluster.self()));
     for (const ShardAddress other : cluster.others())
@@ -103,7 +103,7 @@ void Census::CountRoutes(const ShardState& state) {
   }
   for (const ShardAddress other : cluster.partners()) {
     uint64_t& most = figures_.lag[other.node()];
-    most = std::max(most, state.route_sequence - cluster.other(other).routes_applied);
+    most = std::max(most, state.cluster.route_sequence() - cluster.other(other).routes_applied);
   }
 }
 

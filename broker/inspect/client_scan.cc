@@ -33,7 +33,7 @@ bool HasAddress(const ClientSearch& search, const Session& session, const ShardS
   if (session.principal != nullptr && !search.MayMatchHost(session.principal->address))
     return false;
   *cost += kSystemCallCost;
-  return search.MatchesAddress(state.ports.peer(*connection).name);
+  return search.MatchesAddress(state.connections.peer(*connection).name);
 }
 
 }  // namespace
@@ -72,11 +72,11 @@ ClientRow RowOf(const Session& session, const ShardState& state) {
     row.last_seen = session.last_seen.Unpack();
   if (connection == nullptr) return row;
   row.connected = true;
-  row.node = state.EdgeOf(*connection);
-  row.listener = state.ListenerName(*connection);
+  row.node = state.connections.EdgeOf(*connection);
+  row.listener = state.connections.ListenerName(*connection);
   row.keep_alive = connection->keep_alive;
   row.connected_at = connection->connected_at;
-  row.address = state.ports.peer(*connection).name;
+  row.address = state.connections.peer(*connection).name;
   row.traffic = connection->traffic;
   row.last_packet_at = std::max(connection->last_activity, connection->connected_at);
   if (connection->allowed_publish != nullptr) row.last_topic = connection->allowed_publish->topic;
@@ -137,8 +137,8 @@ bool ClientScan::Wanted(const Session& session, const ShardState& state) const {
   if (!query_.listener && !query_.node) return true;
   const Connection* const connection = ConnectionOf(session, state);
   if (connection == nullptr) return false;
-  if (query_.node && *query_.node != state.EdgeOf(*connection)) return false;
-  return !query_.listener || *query_.listener == state.ListenerName(*connection);
+  if (query_.node && *query_.node != state.connections.EdgeOf(*connection)) return false;
+  return !query_.listener || *query_.listener == state.connections.ListenerName(*connection);
 }
 
 bool ClientScan::MatchesSearch(const Session& session, const ShardState& state,

@@ -38,10 +38,12 @@ bool IsAllowedNow(const ShardState& state, const Session& session, const Inciden
   const bool cut = topic.size() == EventLog::kTextBytes;
   if (cut || session.rules_unknown) return false;
   if (incident.action == DeniedAction::kSubscribe)
-    return RuleForFilter(state, PrincipalOf(state, session), topic).access != auth::Access::kDeny;
+    return state.permissions.RuleForFilter(state.permissions.PrincipalOf(session), topic).access !=
+           auth::Access::kDeny;
   const bool retain = incident.action == DeniedAction::kRetain;
   return (retain || incident.action == DeniedAction::kPublish) &&
-         RuleForPublish(state, PrincipalOf(state, session), topic, retain).allowed;
+         state.permissions.RuleForPublish(state.permissions.PrincipalOf(session), topic, retain)
+             .allowed;
 }
 
 // Adds a logged incident as far as the session still bears it out.
@@ -70,17 +72,17 @@ void AddDrops(const session::QueueNotes& notes, const QueueRule* rule,
 }
 
 Evidence EvidenceOnSession(const ShardState& state, const Session& session) {
-  Evidence evidence{state.now,
+  Evidence evidence{state.env.now,
                     {session.connected_at, session.connected(), session.durable(),
                      std::string(session.user_name()), std::string(session.last_seen.address())}};
   if (session.connected())
-    evidence.login.address = state.ports.peer(state.connections[session.connection]).name;
-  for (const Incident& incident : state.incidents.Of(session.client_id()))
+    evidence.login.address = state.connections.peer(state.connections[session.connection]).name;
+  for (const Incident& incident : state.diagnostics.incidents.Of(session.client_id()))
     AddIfStanding(state, session, incident, &evidence);
   if (const session::QueueNotes* const notes = DropsOf(session))
     AddDrops(*notes, session.rule, &evidence.incidents);
   if (const TimeMs since = UnacknowledgedSince(session); since != kNever) {
-    Incident window{.kind = ProblemKind::kStalled, .count = 1, .since = since, .at = state.now};
+    Incident window{.kind = ProblemKind::kStalled, .count = 1, .since = since, .at = state.env.now};
     window.event.reason = absl::StrCat(session.outbound_if_any()->in_flight(), " in flight, ",
                                        session.waiting_messages(), " queued");
     evidence.incidents.push_back(std::move(window));
@@ -91,9 +93,9 @@ Evidence EvidenceOnSession(const ShardState& state, const Session& session) {
 Evidence EvidenceOnClient(const ShardState& state, const std::string& client_id) {
   if (const Session* const session = state.sessions.Find(client_id))
     return EvidenceOnSession(state, *session);
-  const auto incidents = state.incidents.Of(client_id);
-  Evidence evidence{.now = state.now, .incidents = {incidents.begin(), incidents.end()}};
-  if (const DepartedClients::Entry* const departed = state.departed.Find(client_id)) {
+  const auto incidents = state.diagnostics.incidents.Of(client_id);
+  Evidence evidence{.now = state.env.now, .incidents = {incidents.begin(), incidents.end()}};
+  if (const DepartedClients::Entry* const departed = state.diagnostics.departed.Find(client_id)) {
     const session::LastSeen seen = departed->last_seen.Unpack();
     evidence.login = {
         .at = seen.connected_at, .user_name = departed->user_name, .address = seen.address};
@@ -134,7 +136,7 @@ bool EvidenceScan::Step(const ShardState& state) {
 }
 
 bool SuspectScan::Step(const ShardState& state) {
-  if (!with_incidents_) with_incidents_ = ClientsWithIncidents(state.incidents);
+  if (!with_incidents_) with_incidents_ = ClientsWithIncidents(state.diagnostics.incidents);
   const size_t end = std::min(with_incidents_->size(), next_client_ + EvidenceScan::kClientsASlice);
   if (next_client_ == end) return StepThroughSessions(state);
   for (; next_client_ < end; ++next_client_)
@@ -156,10 +158,10 @@ bool SuspectScan::StepThroughSessions(const ShardState& state) {
   for (; next_slot_ < end && examined < EvidenceScan::kClientsASlice; ++next_slot_) {
     const Session* const session = state.sessions.At(next_slot_);
     if (session == nullptr) continue;
-    if (UnacknowledgedSince(*session) <= state.now - kStalledMs)
+    if (UnacknowledgedSince(*session) <= state.env.now - kStalledMs)
       examine(*session, ProblemKind::kStalled, &stalled_);
     const session::QueueNotes* const drops = DropsOf(*session);
-    if (drops != nullptr && state.now - drops->dropped_at <= Incident::kLifeMs)
+    if (drops != nullptr && state.env.now - drops->dropped_at <= Incident::kLifeMs)
       examine(*session, ProblemKind::kDropped, &dropping_);
   }
   return next_slot_ >= state.sessions.slots();

@@ -4,11 +4,8 @@
 #include <optional>
 
 #include "broker/dispatch/delivery_policy.h"
-#include "broker/dispatch/queue_fullness.h"
 #include "broker/routing/topic.h"
-#include "broker/shard/connector_tracing.h"
 #include "broker/shard/state.h"
-#include "broker/shard/tracing.h"
 
 namespace skein::shard {
 namespace {
@@ -21,10 +18,11 @@ using session::Session;
 std::string TakeRightsOfUser(const ShardState& state, auth::Principal* client,
                              std::string* remark) {
   if (client->user_name.empty()) return {};
-  const std::optional<auth::Rights> rights = state.ports.authenticator->RightsOf(client->user_name);
+  const std::optional<auth::Rights> rights =
+      state.env.ports.authenticator->RightsOf(client->user_name);
   if (!rights) {
     if (client->account.id != 0) return "the user has been deleted";
-    if (state.ports.authenticator->IsRemoved(client->user_name, /*listed=*/false))
+    if (state.env.ports.authenticator->IsRemoved(client->user_name, /*listed=*/false))
       *remark = "no authenticator knows this user: judged by the name alone";
     return {};
   }
@@ -50,7 +48,7 @@ bool Explain::Step(const ShardState& state) {
     init.payload = payload;
     init.qos = query_.qos;
     init.retain = query_.retain;
-    init.received_at = state.now;
+    init.received_at = state.env.now;
     message_ = mqtt::Message::Make(init);
     Receivers(state);
     if (Speaks(state)) OutOfReach(state);
@@ -61,19 +59,19 @@ bool Explain::Step(const ShardState& state) {
 }
 
 bool Explain::Speaks(const ShardState& state) const {
-  return query_.as_publisher && state.options.id == 0;
+  return query_.as_publisher && state.env.options.id == 0;
 }
 
 void Explain::JudgeClient(const ShardState& state) {
   const Session* const session = state.sessions.Find(query_.publisher);
-  const DepartedClients::Entry* const departed = state.departed.Find(query_.publisher);
+  const DepartedClients::Entry* const departed = state.diagnostics.departed.Find(query_.publisher);
   ExplainPublisher& publisher = result_.publisher;
   publisher.known = session != nullptr;
   publisher.connected = publisher.known && session->connected();
   auth::Principal client;
   client.client_id = query_.publisher;
   if (session != nullptr) {
-    client = PrincipalOf(state, *session);
+    client = state.permissions.PrincipalOf(*session);
   } else if (departed != nullptr) {
     client.user_name = departed->user_name;
     client.listener = departed->last_seen.Unpack().listener;
@@ -103,18 +101,20 @@ void Explain::JudgeClient(const ShardState& state) {
 
 void Explain::JudgePublish(const ShardState& state, const auth::Principal& client, bool unknown) {
   ExplainPublisher& publisher = result_.publisher;
-  const auto verdict = RuleForPublish(state, client, query_.topic, query_.retain);
+  const auto verdict = state.permissions.RuleForPublish(client, query_.topic, query_.retain);
   publisher.allowed = verdict.allowed;
-  if (state.rules != nullptr || !verdict.source.empty()) publisher.rule = RuleText(verdict);
+  if (state.permissions.rules() != nullptr || !verdict.source.empty())
+    publisher.rule = RuleText(verdict);
   publisher.undecided = unknown && !verdict.allowed && auth::ClientMayPublishTo(query_.topic);
   if (!verdict.allowed && publisher.why.empty()) publisher.why = "the client may not publish it";
 }
 
 void Explain::JudgeSubscribe(const ShardState& state, const auth::Principal& client, bool unknown) {
   ExplainPublisher& subscriber = result_.subscriber;
-  const auto [access, source] = RuleForFilter(state, client, query_.topic);
+  const auto [access, source] = state.permissions.RuleForFilter(client, query_.topic);
   subscriber.allowed = access != auth::Access::kDeny;
-  if (state.rules != nullptr || !source.empty()) subscriber.rule = RuleText({false, source});
+  if (state.permissions.rules() != nullptr || !source.empty())
+    subscriber.rule = RuleText({false, source});
   subscriber.undecided = unknown && !subscriber.allowed && auth::ClientMayRead(query_.topic);
   if (access == auth::Access::kAllow || subscriber.undecided) return;
   if (!subscriber.why.empty()) subscriber.why += "; ";
@@ -153,9 +153,10 @@ void Explain::Add(const ShardState& state, const routing::Subscriber& subscriber
   const Session& session = state.sessions[subscriber.session];
   ExplainRow& row = result_.rows.emplace_back();
   row.client_id = session.client_id();
-  row.node = state.options.node;
+  row.node = state.env.options.node;
   row.owner = state.cluster.OwnerOf(session.key.partition);
-  if (session.connected()) row.edge = state.EdgeOf(state.connections[session.connection]);
+  if (session.connected())
+    row.edge = state.connections.EdgeOf(state.connections[session.connection]);
   row.qos = subscriber.qos();
   row.connected = session.connected();
   row.durable = session.durable();
@@ -164,7 +165,7 @@ void Explain::Add(const ShardState& state, const routing::Subscriber& subscriber
   } else {
     row.filter = group->topic_filter();
     row.share = group->share_name();
-    const ShareStrategy strategy = state.options.shares.Of(group->share_name());
+    const ShareStrategy strategy = state.env.options.shares.Of(group->share_name());
     row.strategy = kShareStrategyNames[static_cast<size_t>(strategy)];
   }
   Judge(state, subscriber, &row);
@@ -176,11 +177,12 @@ void Explain::JudgeConnector(const ShardState& state, const Session& queue, Expl
     const Outbound* const outbound = session.outbound_if_any();
     return session.waiting_messages() + (outbound == nullptr ? 0 : outbound->in_flight());
   };
-  const ConnectorReport* const report = state.connectors.Find(queue.client_id(), state.now);
+  const ConnectorReport* const report =
+      state.tracing.connectors.Find(queue.client_id(), state.env.now);
   row->connector_state = report != nullptr ? report->state : "offline";
   if (const Session* const dead = state.sessions.Find(queue.client_id() + "/dead"))
     row->dead_letters = held_by(*dead);
-  const std::string trouble = ConnectorTrouble(state, queue);
+  const std::string trouble = state.tracing.ConnectorTrouble(queue);
   if (row->would == Would::kDrop) {
     if (!trouble.empty()) row->why += "; " + trouble;
   } else if (!trouble.empty()) {
@@ -197,8 +199,9 @@ void Explain::Judge(const ShardState& state, const routing::Subscriber& subscrib
   const Session& session = state.sessions[subscriber.session];
   const Connection* const connection = ServingConnection(state.connections, session);
   const std::string group = row->share.empty() ? "" : "$share/" + row->share + "/" + row->filter;
-  const auto verdict = RuleForDelivery(state, session, query_.topic, group);
-  if (state.rules != nullptr || !verdict.source.empty()) row->rule = RuleText(verdict);
+  const auto verdict = state.permissions.RuleForDelivery(session, query_.topic, group);
+  if (state.permissions.rules() != nullptr || !verdict.source.empty())
+    row->rule = RuleText(verdict);
   Merged merged{subscriber.qos(), 1};
   if (const auto found = merged_.find(subscriber.session);
       found != merged_.end() && row->share.empty())
@@ -208,15 +211,15 @@ void Explain::Judge(const ShardState& state, const routing::Subscriber& subscrib
     row->why = why;
   };
   if (row->share.empty() && IsOwn(state, subscriber)) return say(Would::kDrop, kNoLocalText);
-  if (!MayDeliver(state, session, query_.topic, group))
+  if (!state.permissions.MayDeliver(session, query_.topic, group))
     return say(Would::kDrop, DropText(DropReason::kNotAuthorized));
   if (session.recorded() && !state.cluster.IsServedHere(session.key.partition))
     return say(Would::kQueue, "its partition is moving: the message waits until it has arrived");
   if (routing::Refuses(session.fullness) && std::min(query_.qos, merged.qos) != Qos::kAtMostOnce)
     return say(Would::kDrop, DropText(WhyRefused(session.fullness).reason));
-  const bool disk_full = session.recorded() && state.ports.store->full();
+  const bool disk_full = session.recorded() && state.journal.disk_full();
   const Judgement judgement =
-      JudgeDelivery(session, connection, *message_, merged.qos, {}, state.limits, disk_full);
+      JudgeDelivery(session, connection, *message_, merged.qos, {}, state.env.limits, disk_full);
   if (judgement.verdict == Verdict::kDrop) return say(Would::kDrop, DropText(judgement.reason));
   if (judgement.verdict == Verdict::kBuffer)
     return say(Would::kQueue, "QoS 0: it waits in memory until the client has read its output");
@@ -243,7 +246,7 @@ void Explain::Judge(const ShardState& state, const routing::Subscriber& subscrib
 void Explain::OutOfReach(const ShardState& state) {
   const ClusterMap& cluster = state.cluster;
   if (!cluster.unserved()) return;
-  state.Routes()->ForEachMatch(query_.topic, [&](std::string_view filter, auto shares) {
+  state.env.Routes()->ForEachMatch(query_.topic, [&](std::string_view filter, auto shares) {
     const bool shared = filter.starts_with("$share/");
     const auto away = [&](const auto& share) {
       return ClusterMap::IsPartition(share.destination) &&
@@ -273,12 +276,12 @@ void Explain::Away(const ShardState& state, std::string_view filter, uint32_t pa
   row.filter = parsed.topic_filter;
   row.share = parsed.share_name;
   row.durable = true;
-  const auto waiting = static_cast<uint64_t>(state.stats.outbox_bytes.value());
+  const auto waiting = static_cast<uint64_t>(state.env.stats.outbox_bytes.value());
   if (query_.qos == Qos::kAtMostOnce) {
     row.would = Would::kDrop;
     row.why = "QoS 0, and the node cannot be reached";
     if (query_.retain) row.why += "; it is kept only behind older messages that wait for that node";
-  } else if (waiting + message_->cost() > state.PartOf(state.limits.max_outbox_bytes)) {
+  } else if (waiting + message_->cost() > state.env.PartOf(state.env.limits.max_outbox_bytes)) {
     row.would = Would::kDrop;
     row.why = DropText(DropReason::kOutboxFull);
   } else {
@@ -289,9 +292,10 @@ void Explain::Away(const ShardState& state, std::string_view filter, uint32_t pa
 
 bool Explain::Retained(const ShardState& state) {
   // A topic name is a filter that matches itself only.
-  if (reader_ == nullptr) reader_ = state.ports.retained->Open(query_.topic, state.ports.wake);
+  if (reader_ == nullptr)
+    reader_ = state.env.ports.retained->Open(query_.topic, state.env.ports.wake);
   std::vector<mqtt::MessagePtr> found;
-  const auto result = reader_->Read(state.ExpiryNow(), 1, &found);
+  const auto result = reader_->Read(state.env.ExpiryNow(), 1, &found);
   result_.retained |= !found.empty();
   return result == RetainedReader::Result::kDone || result_.retained;
 }

@@ -3,8 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "broker/forwarding/room_check.h"
-
 namespace skein::shard {
 namespace {
 
@@ -14,27 +12,27 @@ constexpr const char* kWhy = "an operator has ended the connection";
 }  // namespace
 
 OperatorDesk::Result OperatorDesk::Kick(std::string_view client_id) {
-  const session::Session* const session = state_.sessions.Find(client_id);
+  const session::Session* const session = sessions_.Find(client_id);
   if (session == nullptr || !session->connected()) return Result::kUnknown;
-  lifecycle_.Close(state_.connections[session->connection], mqtt::ReasonCode::kAdministrativeAction,
+  lifecycle_.Close(connections_[session->connection], mqtt::ReasonCode::kAdministrativeAction,
                    kWhy);
   return Result::kDone;
 }
 
 bool OperatorDesk::Admits(std::string_view topic) {
   const auto levels = std::count(topic.begin(), topic.end(), '/') + 1;
-  return topic.size() <= state_.limits.max_topic_bytes &&
-         levels <= state_.limits.max_topic_levels && !dispatcher_.CostsTooMuch(topic);
+  return topic.size() <= env_.limits.max_topic_bytes && levels <= env_.limits.max_topic_levels &&
+         !dispatcher_.CostsTooMuch(topic);
 }
 
 OperatorDesk::Result OperatorDesk::EndSession(std::string_view client_id, session::Lsn* lsn) {
-  session::Session* session = state_.sessions.Find(client_id);
+  session::Session* session = sessions_.Find(client_id);
   if (session == nullptr) return Result::kUnknown;
   if (Moves(*session)) return Result::kMoving;
   Kick(client_id);
-  session = state_.sessions.Find(client_id);  // a transient one has ended with its connection
-  if (session != nullptr) sessions_.End(*session, "deleted");
-  *lsn = state_.last_lsn;
+  session = sessions_.Find(client_id);  // a transient one has ended with its connection
+  if (session != nullptr) manager_.End(*session, "deleted");
+  *lsn = journal_.last();
   return Result::kDone;
 }
 
@@ -42,8 +40,8 @@ std::shared_ptr<OperatorDesk::Sent> OperatorDesk::Publish(const mqtt::MessagePtr
   auto sent = std::make_shared<Sent>();
   sent->refused =
       !Admits(message->topic()) ||
-      (state_.tight &&
-       CheckRoom(&state_, &dispatcher_, message->topic(), message->qos(), message->cost()).refused);
+      (quota_.tight &&
+       dispatcher_.CheckRoom(message->topic(), message->qos(), message->cost()).refused);
   if (sent->refused) return sent;
   Gate gate;
   const bool waits = message->qos() > Qos::kAtMostOnce || message->retain();
@@ -73,7 +71,7 @@ std::shared_ptr<OperatorDesk::Sent> OperatorDesk::Keep(const mqtt::MessagePtr& m
 // A durable session's messages are all in the store, also those in memory.
 std::shared_ptr<OperatorDesk::Peek> OperatorDesk::Look(std::string_view client_id, size_t limit,
                                                        bool* busy) {
-  const session::Session* const session = state_.sessions.Find(client_id);
+  const session::Session* const session = sessions_.Find(client_id);
   if (session == nullptr) return nullptr;
   auto peek = std::make_shared<Peek>();
   const session::Outbound* const outbound = session->outbound_if_any();
@@ -99,9 +97,9 @@ std::shared_ptr<OperatorDesk::Peek> OperatorDesk::Look(std::string_view client_i
     read.from = outbound->contents().first_sequence;
   read.max_messages = static_cast<uint32_t>(limit);
   read.max_bytes = kMostPeekedBytes;
-  read.after = state_.last_lsn;
+  read.after = journal_.last();
   ++peeks_;
-  state_.queue_reader.Read(read, [this, peek](session::QueuePage* page) {
+  journal_.queues().Read(read, [this, peek](session::QueuePage* page) {
     --peeks_;
     peek->messages = std::move(page->entries);
     peek->done = true;

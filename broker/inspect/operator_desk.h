@@ -15,21 +15,21 @@
 #include "broker/mqtt/message.h"
 #include "broker/protocol/lifecycle.h"
 #include "broker/session/store.h"
-#include "broker/shard/state.h"
+#include "broker/shard/services.h"
 
 namespace skein::shard {
 
-class OperatorDesk {
+class OperatorDesk : private Uses<Env, ClusterMap, Journal, ConnectionTable, SessionTable, Quota> {
  public:
   static constexpr size_t kPeeks = 16;
 
-  OperatorDesk(ShardState* state, Dispatcher* dispatcher, AckTracker* tracker, Lifecycle* lifecycle,
-               SessionManager* sessions)
-      : state_(*state),
+  OperatorDesk(Uses uses, Dispatcher* dispatcher, AckTracker* tracker, Lifecycle* lifecycle,
+               SessionManager* manager)
+      : Uses(uses),
         dispatcher_(*dispatcher),
         tracker_(*tracker),
         lifecycle_(*lifecycle),
-        sessions_(*sessions) {}
+        manager_(*manager) {}
 
   enum class Result : uint8_t { kDone, kUnknown, kMoving };
 
@@ -51,7 +51,7 @@ class OperatorDesk {
   std::shared_ptr<Sent> Publish(const mqtt::MessagePtr& message);
   // What the broker keeps for itself: retained here and on all nodes, delivered to nobody.
   std::shared_ptr<Sent> Keep(const mqtt::MessagePtr& message);
-  bool Arrived(const Sent& sent) const { return sent.answered && sent.lsn <= state_.durable; }
+  bool Arrived(const Sent& sent) const { return sent.answered && sent.lsn <= journal_.durable(); }
 
   // The first messages of a queue, in flight or waiting.
   struct Peek {
@@ -64,15 +64,12 @@ class OperatorDesk {
  private:
   // The bounds of a client's topic.
   bool Admits(std::string_view topic);
-  bool Moves(const session::Session& session) const {
-    return session.recorded() && !state_.cluster.IsServedHere(session.key.partition);
-  }
+  bool Moves(const session::Session& session) const { return !cluster_.Serves(session.key); }
 
-  ShardState& state_;
   Dispatcher& dispatcher_;
   AckTracker& tracker_;
   Lifecycle& lifecycle_;
-  SessionManager& sessions_;
+  SessionManager& manager_;
   size_t peeks_ = 0;  // whose page is on its way
 };
 

@@ -11,7 +11,7 @@ namespace skein::shard {
 
 bool RouteScan::Step(const ShardState& state) {
   const size_t part = part_++;
-  const ShardOptions& options = state.options;
+  const ShardOptions& options = state.env.options;
   const ClusterMap& cluster = state.cluster;
   if (!cluster.has_others()) {  // then nobody keeps routes
     state.subscriptions.ForEachFilterIn(
@@ -28,7 +28,7 @@ bool RouteScan::Step(const ShardState& state) {
       Add(filter, false, node, node, weight);
     }
   };
-  state.Routes()->ForEachIn(part, add);
+  state.env.Routes()->ForEachIn(part, add);
   return part_ == routing::RouteTable::kParts;
 }
 

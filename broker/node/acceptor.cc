@@ -18,8 +18,8 @@ void Acceptor::Watch(bool on) {
     if (!on) {
       loop_.Remove(fd);
     } else if (!loop_.Add(fd, EPOLLIN | EPOLLEXCLUSIVE, EventTag(EventSource::kListener, i))) {
-      state_.ports.log->Log(LogLevel::kError, "listener.unwatched",
-                            {{"listener", state_.options.listeners[i].name}});
+      env_.Log(LogLevel::kError, "listener.unwatched",
+               {{"listener", env_.options.listeners[i].name}});
     }
   }
 }
@@ -35,16 +35,14 @@ void Acceptor::OnEvent(uint16_t listener) {
                               net::ShareOf(accepted.fd.get())};
     if (!clients_.shedder().Admit(connection)) continue;  // the descriptor closes
     const int fd = accepted.fd.Release();
-    clients_.io().Open(fd, state_.ports.listeners->TransportFor(listener, fd), listener,
-                       state_.now);
+    clients_.io().Open(fd, env_.ports.listeners->TransportFor(listener, fd), listener, env_.now);
   }
 }
 
 void Acceptor::Pause(uint16_t listener, int error) {
-  state_.ports.log->Log(
-      LogLevel::kError, "listener.exhausted",
-      {{"listener", state_.options.listeners[listener].name}, {"error", net::ErrnoText(error)}});
-  paused_until_ = state_.now + kPauseMs;
+  env_.Log(LogLevel::kError, "listener.exhausted",
+           {{"listener", env_.options.listeners[listener].name}, {"error", net::ErrnoText(error)}});
+  paused_until_ = env_.now + kPauseMs;
 }
 
 }  // namespace skein::shard

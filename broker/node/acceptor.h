@@ -10,24 +10,23 @@
 #include "broker/clients/clients.h"
 #include "broker/net/event_loop.h"
 #include "broker/net/listener.h"
-#include "broker/shard/state.h"
+#include "broker/shard/services.h"
 
 namespace skein::shard {
 
-class Acceptor {
+class Acceptor : private Uses<Env> {
  public:
   // sockets: in the order of Listeners.
-  Acceptor(ShardState* state, net::EventLoop* loop, std::vector<net::Listener>* sockets,
-           Clients* clients)
-      : state_(*state), loop_(*loop), sockets_(*sockets), clients_(*clients) {}
+  Acceptor(Uses uses, net::EventLoop* loop, std::vector<net::Listener>* sockets, Clients* clients)
+      : Uses(uses), loop_(*loop), sockets_(*sockets), clients_(*clients) {}
 
   // Once a turn. wanted: see Core::listens().
   void Listen(bool wanted) {
-    const bool on = wanted && state_.now >= paused_until_;
+    const bool on = wanted && env_.now >= paused_until_;
     if (on != watching_) Watch(on);
   }
   // kNever: there is no pause.
-  TimeMs resume_at() const { return paused_until_ > state_.now ? paused_until_ : kNever; }
+  TimeMs resume_at() const { return paused_until_ > env_.now ? paused_until_ : kNever; }
 
   // Somebody waits at the listener.
   void OnEvent(uint16_t listener);
@@ -38,7 +37,6 @@ class Acceptor {
   void Watch(bool on);
   void Pause(uint16_t listener, int error);
 
-  ShardState& state_;
   net::EventLoop& loop_;
   std::vector<net::Listener>& sockets_;
   Clients& clients_;

@@ -21,7 +21,7 @@ template <class Self, class Visit>
   // Partitions arrive and leave before the modules run that have waited for them.
   each(core->copies_, core->handover_, core->window_, core->hints_, core->ended_);
   // These publish. After a restart, stored wills go out before presence and sessions act.
-  each(core->publish_handler_, core->wills_, core->presence_, core->sessions_, core->groups_);
+  each(core->publish_handler_, core->wills_, core->presence_, core->manager_, core->groups_);
   // Messages go on to other shards and nodes.
   each(core->forwarder_, core->offers_, core->check_);
   // The way back: these find out what is complete, and Promises then releases the replies.
@@ -35,94 +35,90 @@ template <class Self, class Visit>
 }
 
 Core::Core(const ShardOptions& options, const Ports& ports, TimeMs now)
-    : state_(options, Complete(ports), now),
-      access_(&state_),
-      sender_(&state_),
-      stored_(&state_, [this](session::Session& session) { deliverer_.Pump(session); }),
-      window_(&state_),
-      report_(&state_),
-      trimmer_(&state_, &stored_, &report_),
-      deliverer_(&state_, &access_, &sender_, &stored_, &window_, &trimmer_, &report_,
+    : state_(options, ports, now),
+      access_(services()),
+      sender_(services()),
+      stored_(services(), [this](session::Session& session) { deliverer_.Pump(session); }),
+      window_(services()),
+      report_(services()),
+      trimmer_(services(), &stored_, &report_),
+      deliverer_(services(), &access_, &sender_, &stored_, &window_, &trimmer_, &report_,
                  [this](const auto& session, const auto& delivery) {
                    return ended_.Return(session, delivery);
                  }),
-      hold_(&state_),
-      tracker_(&state_, &hold_),
+      hold_(services()),
+      tracker_(services(), &hold_),
       picker_(options.shares, &state_.cluster, ports.random,
               [this] { return holders_.BacklogsMove(); }),
-      holders_(&state_, &groups_alarm_),
-      taker_(&state_, &access_, &deliverer_, &tracker_, &picker_, &holders_),
-      paused_(&state_, &holders_, &tracker_, &groups_alarm_),
-      fanout_(&state_, &access_, &deliverer_, &tracker_, &picker_, &holders_),
-      hints_(&state_),
-      feed_(&state_),
-      forwarder_(&state_, &fanout_, &tracker_, &hold_, &hints_, &window_, &picker_, &feed_,
+      holders_(services(), &groups_alarm_),
+      taker_(services(), &access_, &deliverer_, &tracker_, &picker_, &holders_),
+      paused_(services(), &holders_, &tracker_, &groups_alarm_),
+      fanout_(services(), &access_, &deliverer_, &tracker_, &picker_, &holders_),
+      hints_(services()),
+      feed_(services()),
+      forwarder_(services(), &fanout_, &tracker_, &hold_, &hints_, &window_, &picker_, &feed_,
                  &paused_),
-      dispatcher_(&state_, &fanout_, &forwarder_, &tracker_, &feed_, &paused_),
-      promises_(&state_, &sender_, &deliverer_, &tracker_),
-      offers_(&state_, &holders_, &picker_, &taker_, &dispatcher_),
-      ended_(&state_, &dispatcher_, &stored_, &holders_, &offers_, &report_, &groups_alarm_),
-      entries_(&state_),
-      wills_(&state_, &access_, &dispatcher_, &tracker_, &feed_, &entries_),
-      presence_(&state_, &wills_, &entries_),
-      routes_(&state_, &holders_),
-      group_backlogs_(&state_, &holders_, &stored_, &deliverer_, &paused_, &routes_, &ended_,
+      dispatcher_(services(), &fanout_, &forwarder_, &tracker_, &feed_, &paused_),
+      promises_(services(), &sender_, &deliverer_, &tracker_),
+      offers_(services(), &holders_, &picker_, &taker_, &dispatcher_),
+      ended_(services(), &dispatcher_, &stored_, &holders_, &offers_, &report_, &groups_alarm_),
+      entries_(services()),
+      wills_(services(), &access_, &dispatcher_, &tracker_, &feed_, &entries_),
+      presence_(services(), &wills_, &entries_),
+      routes_(services(), &holders_),
+      group_backlogs_(services(), &holders_, &stored_, &deliverer_, &paused_, &routes_, &ended_,
                       &groups_alarm_),
-      full_queues_(&state_, &routes_, &report_),
-      sessions_(&state_, &stored_, &ended_, &routes_, &wills_, &presence_),
-      claims_(&state_, &sender_, &tracker_, &wills_),
-      lifecycle_(&state_, &access_, &sender_, &dispatcher_, &promises_, &sessions_, &wills_,
+      full_queues_(services(), &routes_, &report_),
+      manager_(services(), &stored_, &ended_, &routes_, &wills_, &presence_),
+      claims_(services(), &sender_, &tracker_, &wills_),
+      lifecycle_(services(), &access_, &sender_, &dispatcher_, &promises_, &manager_, &wills_,
                  &routes_, &claims_, &presence_),
-      registry_(&state_, &lifecycle_, &wills_, &presence_),
-      backlogs_(&state_, &lifecycle_),
-      scale_(&state_,
+      registry_(services(), &lifecycle_, &wills_, &presence_),
+      backlogs_(services(), &lifecycle_),
+      scale_(services(),
              [this](Tally* memory) {
                ended_.WeighUnstored(memory);
                clients_.relays().Weigh(memory);
              }),
-      keeper_(&state_, &trimmer_, &ended_, &report_, &lifecycle_, &scale_,
+      keeper_(services(), &trimmer_, &ended_, &report_, &lifecycle_, &scale_,
               [this] { return !loader_.idle(); }),
-      admission_(&state_, &lifecycle_, &backlogs_, &claims_, &registry_),
-      replay_(&state_, &deliverer_),
-      rates_(&state_),
-      connect_handler_(&state_, &access_, &sender_, &lifecycle_, &admission_),
-      publish_handler_(&state_, &access_, &dispatcher_, &tracker_, &promises_, &lifecycle_,
+      admission_(services(), &lifecycle_, &backlogs_, &claims_, &registry_),
+      replay_(services(), &deliverer_),
+      rates_(services()),
+      connect_handler_(services(), &access_, &sender_, &lifecycle_, &admission_),
+      publish_handler_(services(), &access_, &dispatcher_, &tracker_, &promises_, &lifecycle_,
                        &rates_),
-      subscribe_handler_(&state_, &access_, &routes_, &ended_, &promises_, &lifecycle_, &replay_),
-      packet_handler_(&state_, &sender_, &deliverer_, &promises_, &lifecycle_, &publish_handler_,
+      subscribe_handler_(services(), &access_, &routes_, &ended_, &promises_, &lifecycle_,
+                         &replay_),
+      packet_handler_(services(), &sender_, &deliverer_, &promises_, &lifecycle_, &publish_handler_,
                       &subscribe_handler_),
-      reader_(&state_, &fanout_, &lifecycle_, &backlogs_, &connect_handler_, &publish_handler_,
-              &packet_handler_, &rates_),
-      timers_(&state_, &lifecycle_, &sessions_, &backlogs_, &reader_),
-      copies_(&state_),
-      loader_(&state_, &hints_, &window_, &ended_, &wills_, &presence_, &sessions_, &lifecycle_,
+      reader_(services(), &fanout_, &lifecycle_, &backlogs_, &connect_handler_, &publish_handler_,
+              &packet_handler_, &rates_, &wills_),
+      timers_(services(), &lifecycle_, &manager_, &backlogs_, &reader_),
+      copies_(services()),
+      loader_(services(), &hints_, &window_, &ended_, &wills_, &presence_, &manager_, &lifecycle_,
               &entries_),
-      resumption_(&state_, &lifecycle_, &sessions_),
-      handover_(&state_, &fanout_, &lifecycle_, &sessions_, &routes_, &registry_, &copies_,
+      resumption_(services(), &lifecycle_, &manager_),
+      handover_(services(), &fanout_, &lifecycle_, &manager_, &routes_, &registry_, &copies_,
                 &loader_, &resumption_, &modules_),
-      desk_(&state_, &dispatcher_, &tracker_, &lifecycle_, &sessions_),
-      check_(&state_, &routes_),
-      catalog_(&state_),
-      cluster_events_(&state_, &routes_, &forwarder_, &copies_, &handover_, &lifecycle_, &catalog_,
-                      &modules_),
-      clients_(&state_, &reader_, &lifecycle_, &deliverer_, &backlogs_),
-      drain_(&state_, &lifecycle_, &clients_.relays()),
-      closes_(&state_, &access_, &promises_, &lifecycle_, &report_),
-      groups_(&state_.now, &groups_alarm_, &group_backlogs_, &ended_, &dispatcher_),
-      own_mail_(&state_.out.own,
+      desk_(services(), &dispatcher_, &tracker_, &lifecycle_, &manager_),
+      check_(services(), &routes_),
+      catalog_(services()),
+      cluster_events_(services(), &routes_, &forwarder_, &copies_, &handover_, &lifecycle_,
+                      &catalog_, &modules_),
+      clients_(services(), &reader_, &lifecycle_, &deliverer_, &backlogs_),
+      drain_(services(), &lifecycle_, &clients_.relays()),
+      closes_(services(), &access_, &promises_, &lifecycle_, &report_),
+      groups_(&state_.env.now, &groups_alarm_, &group_backlogs_, &ended_, &dispatcher_),
+      own_mail_(&state_.mail.own,
                 [this](Mail&& mail) { HandleMail(state_.cluster.self(), std::move(mail)); }),
-      startup_(&state_) {
+      startup_(services()) {
   ForEachModule(this, [this](Module& module) { modules_.push_back(&module); });
-}
-
-Ports Core::Complete(Ports ports) {
-  ports.peer = [this](const Connection& connection) { return clients_.io().PeerOf(connection); };
-  return ports;
 }
 
 Core::~Core() {
   for (ConnectionSlot slot = 0; slot < state_.connections.slots(); ++slot) {
-    state_.connections[slot].out.Clear(state_.chunks);
+    state_.connections[slot].out.Clear(state_.connections.chunks);
     state_.wheel.Cancel(&state_.connections[slot].timer);
   }
   state_.sessions.ForEach([&](session::Session& session) {
@@ -135,8 +131,8 @@ void Core::Start() {
   catalog_.Load();
   // They come one by one, when all that their logs have is complete.
   if (copies_.used()) return copies_.Open();
-  for (session::PartitionId partition = state_.options.id; partition < state_.options.partitions;
-       partition += state_.options.count)
+  for (session::PartitionId partition = state_.env.options.id;
+       partition < state_.env.options.partitions; partition += state_.env.options.count)
     loader_.Load(partition);
 }
 
@@ -148,7 +144,7 @@ void Core::Start() {
   if (!serving()) return;
   clients_.relayed().Serve();
   cluster_events_.Beat();  // a node that refuses every publish never says that it is ready
-  state_.ports.progress->serving.fetch_add(1);
+  state_.env.ports.progress->serving.fetch_add(1);
 }
 
 void Core::FinishRecovery() {
@@ -159,7 +155,7 @@ void Core::FinishRecovery() {
 
 void Core::BeginStop() {
   stopping_ = true;
-  state_.commit_delay.Disable();
+  state_.journal.commit_delay().Disable();
   drain_.SendAllAway();
 }
 
@@ -170,16 +166,16 @@ void Core::OnClusterEvent(const ClusterEvent& event) {
                    cluster_events_.On(down);
                  },
                  [](const LinkProbe&) {},  // the links send the padding
-                 [&](const ClockDispute& dispute) { state_.trusts_clock = !dispute.disputed; },
+                 [&](const ClockDispute& dispute) { state_.env.trusts_clock = !dispute.disputed; },
                  [&](const NodeAdmitted& admitted) {
                    startup_.Admit();
                    clients_.shedder().set_retired(false);
-                   state_.trusts_clock = !admitted.clock_disputed;
+                   state_.env.trusts_clock = !admitted.clock_disputed;
                  },
                  [&](const NodeRetired& retired) { Retire(retired.planned); },
                  [&](const DrainBegun& drain) {
                    if (drain.refuse_clients) clients_.shedder().set_retired(true);
-                   state_.drain_pace.Fit(clients_.size(), drain.until - state_.now);
+                   state_.connections.drain_pace.Fit(clients_.size(), drain.until - state_.env.now);
                  },
                  [&](const LinkUp& up) { cluster_events_.On(up); },
                  [&](const auto& decision) { cluster_events_.OnDecision(decision); },
@@ -196,30 +192,30 @@ void Core::Retire(bool by_plan) {
 
 void Core::Beat() {
   constexpr size_t kSweepSteps = 1'000;
-  if (state_.options.id == 0 && state_.trusts_clock)
-    state_.ports.retained->Sweep(state_.now, kSweepSteps);
+  if (state_.env.options.id == 0 && state_.env.trusts_clock)
+    state_.env.ports.retained->Sweep(state_.env.now, kSweepSteps);
   clients_.io().CloseDisplaced();
   cluster_events_.Beat();
 }
 
 // Often enough: who is not looked at before is refused by its receivers' queues.
 void Core::LookForRoom() {
-  QueueBudgets& budgets = state_.budgets;
+  QueueBudgets& budgets = state_.quota.budgets;
   room_signal_ = budgets.node().signal();
-  if (state_.options.count > 1) budgets.Exchange();
-  state_.tight = rules_refuse_ || state_.pressure == Pressure::kNoPublishes ||
-                 state_.ports.store->full() || budgets.nearly_full() ||
-                 (state_.cluster.has_others() && state_.Routes()->marked() > 0);
+  if (state_.env.options.count > 1) budgets.Exchange();
+  state_.quota.tight = rules_refuse_ || state_.quota.pressure == Pressure::kNoPublishes ||
+                       state_.journal.disk_full() || budgets.nearly_full() ||
+                       (state_.cluster.has_others() && state_.env.Routes()->marked() > 0);
 }
 
 void Core::ChangePressure(Pressure pressure) {
-  if (std::exchange(state_.pressure, pressure) != Pressure::kNone) return;
-  state_.heavy(Resource::kMemory).AwaitWeighing(state_.now);
-  state_.budgets.node().Signal();
+  if (std::exchange(state_.quota.pressure, pressure) != Pressure::kNone) return;
+  state_.quota.heavy(Resource::kMemory).AwaitWeighing(state_.env.now);
+  state_.quota.budgets.node().Signal();
 }
 
 void Core::SetQueueRules(const QueueRules& rules) {
-  if (!sessions_.SetQueueRules(rules)) return;
+  if (!manager_.SetQueueRules(rules)) return;
   rules_refuse_ = std::any_of(rules.begin(), rules.end(), [](const QueueRule& rule) {
     return rule.when_full == QueueRule::WhenFull::kRefuse;
   });
@@ -228,7 +224,7 @@ void Core::SetQueueRules(const QueueRules& rules) {
 }
 
 [[gnu::noinline]] void Core::ServeSomeBehind() {
-  more_work_ |= state_.queue_reader.Deliver();
+  more_work_ |= state_.journal.queues().Deliver();
   clients_.ServeBehind();
 }
 
@@ -248,7 +244,7 @@ void Core::HandleMail(ShardAddress from, Mail&& mail) {
           [&](const RouteReset& reset) { routes_.On(from, reset); },
           [&](const RouteReady& ready) {
             routes_.On(from, ready);
-            PassOn(from, ready);
+            state_.mail.PassOn(from, ready);
           },
           [&](const RoutesKnown& known) { routes_.On(from, known); },
           [&](const RouteAsk&) { routes_.TellAll(from); },
@@ -260,7 +256,7 @@ void Core::HandleMail(ShardAddress from, Mail&& mail) {
           [&](const RetainedDigestMail& digest) { feed_.OnDigest(from, *digest.digest); },
           [&](const RowChange& change) {
             cluster_events_.On(from, change);
-            PassOn(from, change);
+            state_.mail.PassOn(from, change);
           },
           [&](CopiedFrame& frame) { copies_.On(from, std::move(frame)); },
           [&](CopiedState& part) { copies_.On(from, std::move(part)); },
@@ -282,15 +278,6 @@ void Core::HandleMail(ShardAddress from, Mail&& mail) {
       mail);
 }
 
-template <class T>
-void Core::PassOn(ShardAddress from, const T& mail) {
-  const ClusterMap& cluster = state_.cluster;
-  if (from.node() == cluster.self().node() || !cluster.IsPartnerOf(from)) return;
-  for (ShardId shard = 0; shard < state_.options.count; ++shard) {
-    if (shard != state_.options.id) state_.out.heard.push_back({from, shard, mail});
-  }
-}
-
 void Core::OnAuthDecision(ConnectionSlot slot, uint32_t generation,
                           const auth::Decision& decision) {
   Connection* connection = state_.connections.Find(slot, generation);
@@ -306,15 +293,16 @@ void Core::Tick() {
 }
 
 TimeMs Core::NextWake() const {
-  TimeMs at = std::min({state_.wheel.NextWake(state_.now), state_.commit_delay.next_at(),
-                        serving() ? kNever : state_.now + Startup::kLookMs});
+  TimeMs at =
+      std::min({state_.wheel.NextWake(state_.env.now), state_.journal.commit_delay().next_at(),
+                serving() ? kNever : state_.env.now + Startup::kLookMs});
   ForEachModule(this, [&at](const auto& module) { at = std::min(at, module.NextWake()); });
   return at;
 }
 
 void Core::PublishOwn(const OwnMessage& own) {
-  if (state_.ports.sys == nullptr) return;
-  state_.ports.sys->Set(own.kept, state_.now);
+  if (state_.env.ports.sys == nullptr) return;
+  state_.env.ports.sys->Set(own.kept, state_.env.now);
   if (own.everywhere && state_.cluster.clustered()) feed_.Announce(own.kept);
   Dispatcher::Options options;
   options.node_only = !own.everywhere;
@@ -327,37 +315,39 @@ void Core::PublishOwn(const OwnMessage& own) {
 void Core::CarryOut() {
   constexpr int kRounds = 4;
   Commit();
-  if (!state_.out.moves.empty()) clients_.Move();
-  for (int round = 0; round < kRounds && !state_.out.dirty.empty(); ++round) {
+  if (!state_.connections.departures.empty()) clients_.Move();
+  for (int round = 0; round < kRounds && !state_.connections.dirty.empty(); ++round) {
     clients_.Flush();
     Commit();
   }
 }
 
 void Core::Commit() {
-  if (state_.commit_delay.idle()) {
-    state_.ports.store->Commit();
+  if (state_.journal.commit_delay().idle()) {
+    state_.journal.store().Commit();
     return OnDurable();
   }
-  const session::Lsn before = state_.durable;
-  state_.ports.store->CommitUpTo(state_.commit_delay.Close(state_.last_lsn, state_.now_micros));
+  const session::Lsn before = state_.journal.durable();
+  state_.journal.store().CommitUpTo(
+      state_.journal.commit_delay().Close(state_.journal.last(), state_.env.now_micros));
   OnDurable();
-  more_work_ |=
-      state_.durable != before;  // the store does not wake the shard for cancelled records
+  more_work_ |= state_.journal.durable() !=
+                before;  // the store does not wake the shard for cancelled records
 }
 
 void Core::OnStore() {
   more_work_ |= loader_.OnStore();
-  more_work_ |= state_.queue_reader.Deliver();
+  more_work_ |= state_.journal.queues().Deliver();
   OnDurable();
 }
 
 void Core::OnDurable() {
-  const session::Lsn durable = state_.durable = copies_.OnStore();
-  const session::Lsn last = state_.last_lsn;
+  const session::Lsn durable = copies_.OnStore();
+  state_.journal.set_durable(durable);
+  const session::Lsn last = state_.journal.last();
   ForEachModule(this, [&](auto& module) { more_work_ |= module.OnDurable(durable); });
   if (!replay_.idle()) more_work_ |= replay_.Run();  // those that waited for their SUBACK
-  more_work_ |= reader_.CanResume() || state_.last_lsn != last || copies_.any_whole();
+  more_work_ |= reader_.CanResume() || state_.journal.last() != last || copies_.any_whole();
 }
 
 }  // namespace skein::shard

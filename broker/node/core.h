@@ -1,7 +1,7 @@
 // All decisions of one shard, without I/O.
 //
 // Purpose: events of sockets, mail, events of the cluster and the time go in; bytes, records and
-// mail come out, through ports and ShardState::out. The runner gives it the system's sockets, the
+// mail come out, through ports and the Postbox. The runner gives it the system's sockets, the
 // simulator strings. Thread: confined to the shard. Contract with the runner: Start(), then each
 // turn
 //   BeginTurn(); any events; Tick(); CarryOut(); send the mail; OnMailSent().
@@ -59,7 +59,6 @@
 #include "broker/protocol/subscribe_handler.h"
 #include "broker/protocol/timers.h"
 #include "broker/protocol/wills.h"
-#include "broker/shard/origins.h"
 #include "broker/shard/state.h"
 
 namespace skein::shard {
@@ -87,6 +86,7 @@ class Core {
 
   Clients& clients() { return clients_; }
   const EndedSessions& ended_sessions() const { return ended_; }
+  const Backlogs& backlogs() const { return backlogs_; }
   const Copies& copies() const { return copies_; }
   OperatorDesk& desk() { return desk_; }
   CatalogKeeper& catalog_keeper() { return catalog_; }
@@ -103,20 +103,21 @@ class Core {
   void BeginTurn(int64_t micros) {
     if constexpr (kObserved) {
       // Not all are timed: that would cost more than all else that is counted.
-      const bool paused = micros - state_.now_micros > ShardState::kTimedPauseMicros;
-      if (--state_.turns_to_timed == 0 || paused) [[unlikely]] {
-        state_.turns_to_timed = ShardState::kTimedTurns;
-        state_.message_extras |= ShardState::kTimingDue;
+      const bool paused = micros - state_.env.now_micros > Timing::kPauseMicros;
+      if (--state_.env.timing.turns_left == 0 || paused) [[unlikely]] {
+        state_.env.timing.turns_left = Timing::kTurns;
+        state_.env.timing.next = true;
       }
     }
     const TimeMs now = micros / 1'000;
-    if (now != state_.now || room_signal_ != state_.budgets.node().signal()) LookForRoom();
-    state_.now = now;
-    state_.now_micros = micros;
+    if (now != state_.env.now || room_signal_ != state_.quota.budgets.node().signal())
+      LookForRoom();
+    state_.env.now = now;
+    state_.env.now_micros = micros;
   }
   // How short the node's memory is, from now on.
   void SetPressure(Pressure pressure) {
-    if (pressure != state_.pressure) [[unlikely]]
+    if (pressure != state_.quota.pressure) [[unlikely]]
       ChangePressure(pressure);
   }
   // Ends the connections for which at least so many bytes wait.
@@ -126,8 +127,8 @@ class Core {
   }
   // Time has passed since, in the same turn.
   void SetNow(int64_t micros) {
-    state_.now_micros = std::max(state_.now_micros, micros);
-    state_.now = state_.now_micros / 1'000;
+    state_.env.now_micros = std::max(state_.env.now_micros, micros);
+    state_.env.now = state_.env.now_micros / 1'000;
   }
 
   // See Sockets.
@@ -158,9 +159,9 @@ class Core {
 
   // There is more to do that needs no event.
   bool more_work() {
-    return more_work_ || fanout_.can_run() || groups_alarm_.at() <= state_.now ||
-           !state_.out.own.empty() || !state_.out.reviews.empty() ||
-           !state_.out.overflowed.empty() || !state_.out.dirty.empty() ||
+    return more_work_ || fanout_.can_run() || groups_alarm_.at() <= state_.env.now ||
+           !state_.mail.own.empty() || !state_.quota.reviews.empty() ||
+           !state_.connections.overflowed.empty() || !state_.connections.dirty.empty() ||
            clients_.io().has_unread();
   }
 
@@ -182,7 +183,7 @@ class Core {
   // The rules for queues changed.
   void SetQueueRules(const QueueRules& rules);
   void SetOriginFilters(std::vector<std::string> filters) {
-    AskForOrigins(std::move(filters), &state_);
+    state_.env.origin_filters = std::move(filters);
   }
 
   TimeMs NextWake() const;
@@ -193,29 +194,26 @@ class Core {
   template <class Self, class Visit>
   static void ForEachModule(Self* core, Visit visit);
 
-  Ports Complete(Ports ports);
+  const auto& services() const { return state_.services; }
   // All is loaded, and the other shards know the routes of it.
   bool IsLoaded() {
     return !copies_.opening() && !copies_.any_whole() && loader_.idle() && catalog_.loaded() &&
-           state_.cluster.RoutesApplied(state_.route_sequence);
+           state_.cluster.RoutesApplied(state_.cluster.route_sequence());
   }
   void RunStartup();
   // Wills and expiries of what was loaded.
   void FinishRecovery();
   void Retire(bool by_plan);
   void HandleMail(ShardAddress from, Mail&& mail);
-  // See Outputs::behind.
+  // See ConnectionTable::behind.
   void ServeBehind() {
-    if (!state_.out.behind.empty()) ServeSomeBehind();
+    if (!state_.connections.behind.empty()) ServeSomeBehind();
   }
   void ServeSomeBehind();
   // Ends the batch of records; releases the replies whose promise is kept.
   void Commit();
   void LookForRoom();
   void ChangePressure(Pressure pressure);
-  // To the other shards of the node, what a peer's shard has told this one only.
-  template <class T>
-  void PassOn(ShardAddress from, const T& mail);
   void OnDurable();
 
   // In the order in which they use each other.
@@ -249,7 +247,7 @@ class Core {
   RouteReplica routes_;
   GroupBacklogs group_backlogs_;
   FullQueues full_queues_;
-  SessionManager sessions_;
+  SessionManager manager_;
   Claims claims_;
   Lifecycle lifecycle_;
   ClientRegistry registry_;

@@ -30,7 +30,7 @@ void PeerLinks::OnUp(NodeNumber node, uint32_t epoch, std::shared_ptr<RouteStrea
   links_[node].epoch = epoch;
   links_[node].routes = std::move(routes);
   if (buffer_ == nullptr) buffer_.reset(new char[kReadBytes]);
-  onward_.resize(state_.options.count);
+  onward_.resize(env_.options.count);
 }
 
 void PeerLinks::OnConnection(NodeNumber node, uint32_t epoch, PeerConnection connection) {
@@ -42,7 +42,7 @@ void PeerLinks::OnConnection(NodeNumber node, uint32_t epoch, PeerConnection con
   added.id = id;
   added.node = node;
   added.is = std::move(connection);
-  if (added.is.number == state_.options.id) links_[node].writer = &added;
+  if (added.is.number == env_.options.id) links_[node].writer = &added;
   if (!loop_.Add(added.is.fd.get(), EPOLLIN, EventTag(EventSource::kPeer, id))) {
     added.over = true;
     return peers_->OnEnded(node, epoch, false, "the event loop has no room for its connection");
@@ -53,7 +53,7 @@ void PeerLinks::OnConnection(NodeNumber node, uint32_t epoch, PeerConnection con
 void PeerLinks::OnDown(NodeNumber node) {
   if (node >= links_.size()) return;
   links_[node] = Link();
-  state_.cluster.SetSlow(node, false);
+  cluster_.SetSlow(node, false);
   absl::erase_if(connections_, [&](const auto& entry) {
     Connection& connection = *entry.second;
     if (connection.node != node) return false;
@@ -146,9 +146,9 @@ std::optional<size_t> PeerLinks::Take(Connection* connection, std::string_view b
     Mail mail;
     std::string why;
     const Decoded verdict =
-        peers_->Decode(record, connection->node, state_.now, &connection->shared, &to, &mail, &why);
+        peers_->Decode(record, connection->node, env_.now, &connection->shared, &to, &mail, &why);
     if (verdict == Decoded::kUnknown) continue;
-    if (verdict == Decoded::kBad || to >= state_.options.count) {
+    if (verdict == Decoded::kBad || to >= env_.options.count) {
       Refuse(from, why.empty() ? "mail for a shard that there is not" : std::move(why));
       return std::nullopt;
     }
@@ -158,7 +158,7 @@ std::optional<size_t> PeerLinks::Take(Connection* connection, std::string_view b
 }
 
 void PeerLinks::Deliver(ShardAddress from, ShardId to, Mail* mail, size_t bytes) {
-  if (to == state_.options.id) return hooks_.take(from, mail);
+  if (to == env_.options.id) return hooks_.take(from, mail);
   PassedMail& event = onward_[to];
   event.from = from;
   event.bytes += bytes;
@@ -203,11 +203,10 @@ void PeerLinks::Send(ShardAddress to, std::vector<Mail>* mail) {
   if (link.writer != nullptr && link.writer->shut) return mail->clear();
   if (!std::exchange(link.flushing, true)) flushing_.push_back(to.node());
   if (link.waiting() >= kMostWaiting || link.unsent_routes >= kMostUnsentRoutes)
-    return state_.stats.mailbox_full.Add();
-  if (link.routes != nullptr)
-    link.splitter.Split(state_.options.id, to.shard(), mail, &link.batches);
-  const bool several = state_.cluster.ShardsOf(to.node()) > 1;
-  peers_->Encode(mail, to, state_.now, several ? &link.shared : nullptr, &link.out);
+    return env_.stats.mailbox_full.Add();
+  if (link.routes != nullptr) link.splitter.Split(env_.options.id, to.shard(), mail, &link.batches);
+  const bool several = cluster_.ShardsOf(to.node()) > 1;
+  peers_->Encode(mail, to, env_.now, several ? &link.shared : nullptr, &link.out);
   if (mail->capacity() > kKeptMail) *mail = std::vector<Mail>();
 }
 
@@ -229,7 +228,7 @@ void PeerLinks::Beat() {
 }
 
 void PeerLinks::Probe(NodeNumber node) {
-  if (state_.options.id != 0 || node >= links_.size()) return;
+  if (env_.options.id != 0 || node >= links_.size()) return;
   Link& link = links_[node];
   if (link.writer == nullptr || link.writer->shut) return;
   while (link.waiting() < kProbeBytes)
@@ -244,7 +243,7 @@ void PeerLinks::Flush() {
     if (!std::exchange(link.flushing, false)) continue;
     if (!link.batches.empty() || link.unsent_routes >= kMostUnsentRoutes) {
       if (!link.batches.empty()) link.routes->Send(&link.batches);
-      link.unsent_routes = link.routes->Unsent(state_.options.id);
+      link.unsent_routes = link.routes->Unsent(env_.options.id);
     }
     if (!link.shared.empty()) {
       peers_->EncodeEnd(&link.out);
@@ -253,17 +252,17 @@ void PeerLinks::Flush() {
     if (link.writer != nullptr) Write(link.writer);
   }
   flushing_.clear();
-  if (state_.now >= measure_at_) MeasureSendQueues();
+  if (env_.now >= measure_at_) MeasureSendQueues();
 }
 
 [[gnu::noinline]] void PeerLinks::MeasureSendQueues() {
   constexpr TimeMs kEveryMs = 250;
-  measure_at_ = state_.now + kEveryMs;
+  measure_at_ = env_.now + kEveryMs;
   for (const Link& link : links_) {
     if (link.writer == nullptr || link.writer->over) continue;
     net::SendQueue queue = net::MeasureSendQueue(link.writer->is.fd.get());
     if (queue.waiting > 0) queue.waiting += link.waiting();
-    peers_->NoteSendQueue(link.writer->node, link.epoch, state_.options.id, queue);
+    peers_->NoteSendQueue(link.writer->node, link.epoch, env_.options.id, queue);
   }
 }
 
@@ -292,7 +291,7 @@ void PeerLinks::Write(Connection* connection) {
     } else if (link.sent > link.waiting()) {
       link.out.erase(0, std::exchange(link.sent, 0));
     }
-    state_.cluster.SetSlow(connection->node, link.waiting() > kSlowBytes);
+    cluster_.SetSlow(connection->node, link.waiting() > kSlowBytes);
   }
   Watch(connection);
 }

@@ -23,14 +23,14 @@
 
 #include "absl/container/flat_hash_map.h"
 #include "broker/net/event_loop.h"
-#include "broker/shard/state.h"
+#include "broker/shard/services.h"
 #include "broker/topology/peers.h"
 #include "broker/topology/route_order.h"
 #include "broker/topology/route_stream.h"
 
 namespace skein::shard {
 
-class PeerLinks {
+class PeerLinks : private Uses<Env, ClusterMap> {
  public:
   static constexpr size_t kSlowBytes = 1u << 20;
   static constexpr size_t kMostWaiting = 64u << 20;
@@ -46,8 +46,8 @@ class PeerLinks {
     std::function<bool()> behind;
   };
   // peers: null: there is no cluster.
-  PeerLinks(ShardState* state, net::EventLoop* loop, Peers* peers, Hooks hooks)
-      : state_(*state), loop_(*loop), peers_(peers), hooks_(std::move(hooks)) {}
+  PeerLinks(Uses uses, net::EventLoop* loop, Peers* peers, Hooks hooks)
+      : Uses(uses), loop_(*loop), peers_(peers), hooks_(std::move(hooks)) {}
 
   // routes: null: they travel as mail.
   void OnUp(NodeNumber node, uint32_t epoch, std::shared_ptr<RouteStream> routes = nullptr);
@@ -136,7 +136,6 @@ class PeerLinks {
   void MeasureSendQueues();
   void End(Connection* connection, const net::IoResult& result);
 
-  ShardState& state_;
   net::EventLoop& loop_;
   Peers* const peers_;
   const Hooks hooks_;

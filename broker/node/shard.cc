@@ -23,8 +23,8 @@ Shard::Shard(const ShardOptions& options, Ports ports, BrokerShared* shared,
       inbox_(loop_.get()),
       core_(options, Complete(std::move(ports)), shared->clock.Now()),
       state_(core_.state()),
-      peers_(&state_, loop_.get(), shared->peers, PeerHooks()),
-      acceptor_(&state_, loop_.get(), &shared->bound, &core_.clients()) {}
+      peers_(state_.services, loop_.get(), shared->peers, PeerHooks()),
+      acceptor_(state_.services, loop_.get(), &shared->bound, &core_.clients()) {}
 
 Ports Shard::Complete(Ports ports) {
   ports.stats = &stats_;
@@ -60,7 +60,7 @@ void Shard::Run() {
   mqtt::MessageCache message_cache;
   core_.BeginTick(shared_.clock.Now());
   TakeInbox();  // the rules, before any will
-  if (state_.ports.placement == nullptr) core_.OnClusterEvent(NodeAdmitted{});
+  if (state_.env.ports.placement == nullptr) core_.OnClusterEvent(NodeAdmitted{});
   core_.Start();
   CarryOut();
   turn_ended_ = shared_.clock.NowMicros();
@@ -80,7 +80,7 @@ void Shard::Stop() {
   core_.BeginTick(shared_.clock.Now());
   core_.BeginStop();
   CarryOut();
-  const TimeMs deadline = state_.now + kStopGraceMs;
+  const TimeMs deadline = state_.env.now + kStopGraceMs;
   while (!core_.stopped() && shared_.clock.Now() < deadline)
     Turn(50);
   core_.clients().CloseAll();
@@ -107,8 +107,8 @@ void Shard::Turn(int timeout_ms) {
   core_.OnStore();
   more_work_ = questions_.Run(&core_, state_);
   core_.Tick();
-  if (state_.now >= next_beat_) {
-    next_beat_ = state_.now + kBeatMs;
+  if (state_.env.now >= next_beat_) {
+    next_beat_ = state_.env.now + kBeatMs;
     peers_.Beat();
     core_.Beat();
   }
@@ -118,7 +118,7 @@ void Shard::Turn(int timeout_ms) {
 
 void Shard::LookAtMemory() {
   MemoryWatch& memory = shared_.memory;
-  if (memory.Look(state_.now)) [[unlikely]] {
+  if (memory.Look(state_.env.now)) [[unlikely]] {
     for (auto& shard : shared_.shards)
       shard->Wake();
   }
@@ -132,13 +132,14 @@ void Shard::LookAtMemory() {
 void Shard::EndTurn(int64_t began) {
   turn_ended_ = shared_.clock.NowMicros();
   const int64_t took = turn_ended_ - began;
-  core_.clients().shedder().set_overloaded(took > int64_t{state_.limits.max_loop_lag_ms} * 1'000);
+  core_.clients().shedder().set_overloaded(took >
+                                           int64_t{state_.env.limits.max_loop_lag_ms} * 1'000);
   stats_.loop_lag.Observe(static_cast<uint64_t>(took));
   stats_.heartbeat.Set(turn_ended_);
-  if (state_.timed.empty()) return;
-  state_.timed.Flush(turn_ended_, [this](uint8_t kind) -> LatencyHistogram& {
-    return kind < ShardState::kSentOf ? stats_.publish_ack[kind]
-                                      : stats_.publish_deliver[kind - ShardState::kSentOf];
+  if (state_.env.timing.book.empty()) return;
+  state_.env.timing.book.Flush(turn_ended_, [this](uint8_t kind) -> LatencyHistogram& {
+    return kind < Timing::kSentOf ? stats_.publish_ack[kind]
+                                  : stats_.publish_deliver[kind - Timing::kSentOf];
   });
 }
 
@@ -163,7 +164,7 @@ void Shard::Dispatch(std::span<const net::EventLoop::Event> events) {
 }
 
 void Shard::TakeMail() {
-  const ShardOptions& options = state_.options;
+  const ShardOptions& options = state_.env.options;
   MailBatch batch;
   for (ShardId from = 0; from < options.count; ++from) {
     if (from == options.id) continue;
@@ -229,12 +230,12 @@ void Shard::OnPeerMail(ShardAddress from, Mail* mail) {
 }
 
 void Shard::PassOnHeard() {
-  for (Outputs::Heard& heard : state_.out.heard) {
+  for (Postbox::Heard& heard : state_.mail.heard) {
     PassedMail event{.from = heard.from, .epoch = peers_.EpochOf(heard.from.node())};
     event.mail.push_back(std::move(heard.mail));
     shared_.shards[heard.to]->inbox().AddPeerEvent(std::move(event));
   }
-  state_.out.heard.clear();
+  state_.mail.heard.clear();
 }
 
 // --- what leaves ---------------------------------------------------------------------------------
@@ -249,26 +250,27 @@ void Shard::CarryOut() {
 
 void Shard::SendMail() {
   bool congested = !SendHere();
-  std::vector<ShardAddress>& addressed = state_.out.addressed;
+  std::vector<ShardAddress>& addressed = state_.mail.addressed;
   PutPartnersFirst(state_.cluster, &addressed);
   for (const ShardAddress to : addressed) {
-    MailBatch& mail = state_.out.mail[to.index()];
-    if (to.node() == state_.options.node || mail.empty()) continue;
+    MailBatch& mail = state_.mail.boxes[to.index()];
+    if (to.node() == state_.env.options.node || mail.empty()) continue;
     peers_.Send(to, &mail);
     congested |= !mail.empty();
   }
   peers_.Flush();
-  std::erase_if(addressed, [this](ShardAddress to) { return state_.out.mail[to.index()].empty(); });
+  std::erase_if(addressed,
+                [this](ShardAddress to) { return state_.mail.boxes[to.index()].empty(); });
   core_.OnMailSent(congested);
   if (congested) more_work_ = true;
 }
 
 bool Shard::SendHere() {
   bool sent = true;
-  for (const ShardAddress to : state_.out.addressed) {
-    MailBatch& mail = state_.out.mail[to.index()];
-    if (to.node() != state_.options.node || mail.empty()) continue;
-    if (shared_.mailboxes[state_.options.id][to.shard()]->Push(std::move(mail))) {
+  for (const ShardAddress to : state_.mail.addressed) {
+    MailBatch& mail = state_.mail.boxes[to.index()];
+    if (to.node() != state_.env.options.node || mail.empty()) continue;
+    if (shared_.mailboxes[state_.env.options.id][to.shard()]->Push(std::move(mail))) {
       mail = MailBatch();
       shared_.shards[to.shard()]->Wake();
     } else {

@@ -6,25 +6,25 @@
 namespace skein::shard {
 
 Startup::Stage Startup::Next(bool loaded, bool catalog_behind) const {
-  const NodeProgress& node = *state_.ports.progress;
-  const bool late = state_.now >= deadline_;
+  const NodeProgress& node = *env_.ports.progress;
+  const bool late = env_.now >= deadline_;
   switch (stage_) {
     case Stage::kLoading:
       return loaded ? Stage::kLoaded : stage_;
     case Stage::kLoaded:
-      return node.loaded.load() == state_.options.count ? Stage::kJoining : stage_;
+      return node.loaded.load() == env_.options.count ? Stage::kJoining : stage_;
     case Stage::kJoining:
       if (admitted_ && late) return Stage::kRecovering;
-      return admitted_ && state_.cluster.Joined() ? Stage::kSettling : stage_;
+      return admitted_ && cluster_.Joined() ? Stage::kSettling : stage_;
     case Stage::kSettling:
-      return late || state_.cluster.Settled() ? Stage::kRecovering : stage_;
+      return late || cluster_.Settled() ? Stage::kRecovering : stage_;
     case Stage::kRecovering:
       return Stage::kCatchingUp;
     case Stage::kCatchingUp:
       return late || !catalog_behind ? Stage::kRecovered : stage_;
     case Stage::kRecovered:
     case Stage::kServing:
-      return node.recovered.load() == state_.options.count ? Stage::kServing : stage_;
+      return node.recovered.load() == env_.options.count ? Stage::kServing : stage_;
   }
   return stage_;
 }
@@ -32,18 +32,18 @@ Startup::Stage Startup::Next(bool loaded, bool catalog_behind) const {
 bool Startup::Advance(bool loaded, bool catalog_behind) {
   const Stage next = Next(loaded, catalog_behind);
   if (std::exchange(stage_, next) == next) return false;
-  NodeProgress& node = *state_.ports.progress;
+  NodeProgress& node = *env_.ports.progress;
   if (stage_ == Stage::kLoaded) Arrive(&node.loaded);
-  if (stage_ == Stage::kJoining) deadline_ = state_.now + state_.options.join_timeout_ms;
-  if (stage_ == Stage::kSettling) deadline_ = state_.now + kSettleMs;
+  if (stage_ == Stage::kJoining) deadline_ = env_.now + env_.options.join_timeout_ms;
+  if (stage_ == Stage::kSettling) deadline_ = env_.now + kSettleMs;
   if (stage_ == Stage::kCatchingUp)
-    deadline_ = state_.now + std::min(kCatalogMs, state_.options.join_timeout_ms);
+    deadline_ = env_.now + std::min(kCatalogMs, env_.options.join_timeout_ms);
   if (stage_ == Stage::kRecovered) Arrive(&node.recovered);
   return true;
 }
 
 void Startup::Arrive(std::atomic<uint32_t>* shards) const {
-  if (shards->fetch_add(1) + 1 == state_.options.count) state_.budgets.node().WakeAll();
+  if (shards->fetch_add(1) + 1 == env_.options.count) quota_.budgets.node().WakeAll();
 }
 
 }  // namespace skein::shard

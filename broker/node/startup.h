@@ -6,11 +6,11 @@
 
 #include <cstdint>
 
-#include "broker/shard/state.h"
+#include "broker/shard/services.h"
 
 namespace skein::shard {
 
-class Startup {
+class Startup : private Uses<Env, ClusterMap, Quota> {
  public:
   // A shard that waits looks again this often.
   static constexpr TimeMs kLookMs = 10;
@@ -30,7 +30,7 @@ class Startup {
     kServing,
   };
 
-  explicit Startup(ShardState* state) : state_(*state) {}
+  explicit Startup(Uses uses) : Uses(uses) {}
 
   Stage stage() const { return stage_; }
   bool admitted() const { return admitted_; }
@@ -44,7 +44,6 @@ class Startup {
   Stage Next(bool loaded, bool catalog_behind) const;
   void Arrive(std::atomic<uint32_t>* shards) const;
 
-  ShardState& state_;
   Stage stage_ = Stage::kLoading;
   bool admitted_ = false;
   TimeMs deadline_ = kNever;  // of kJoining, kSettling and kCatchingUp

@@ -43,7 +43,7 @@ catalog::Part CatalogFeed::NextOfSnapshot(NodeNumber to) {
 
 NodeNumber CatalogFeed::ChooseSource(bool wants_vouch) const {
   const catalog::Position own = history_.position();
-  const NodeNumber owner = state_.cluster.OwnerOf(kCatalogPartition);
+  const NodeNumber owner = cluster_.OwnerOf(kCatalogPartition);
   if (const catalog::Report* const report = peers_.ReportOf(owner);
       report != nullptr && report->leads) {
     if (own.IsNewerThan(report->position)) return kNoNode;  // the owner will fetch this one
@@ -91,11 +91,11 @@ bool CatalogFeed::TakeSnapshot(NodeNumber from, const catalog::Part& part) {
   if (own.IsNewerThan(whole.position())) return false;
   // A higher revision is of a history that the cluster has left: it went on from an older table.
   if (own.revision > whole.revision()) {
-    state_.ports.log->Log(LogLevel::kError, "catalog.diverged",
-                          {{"revision", whole.revision()}, {"discarded", own.revision}});
+    env_.Log(LogLevel::kError, "catalog.diverged",
+             {{"revision", whole.revision()}, {"discarded", own.revision}});
   }
-  state_.ports.log->Log(LogLevel::kInfo, "catalog.replaced",
-                        {{"node", from}, {"revision", whole.revision()}, {"before", own.revision}});
+  env_.Log(LogLevel::kInfo, "catalog.replaced",
+           {{"node", from}, {"revision", whole.revision()}, {"before", own.revision}});
   history_.Replace(std::move(whole));
   return true;
 }

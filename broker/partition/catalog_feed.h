@@ -14,12 +14,12 @@
 
 namespace skein::shard {
 
-class CatalogFeed {
+class CatalogFeed : private Uses<Env, ClusterMap> {
  public:
   static constexpr size_t kPartBytes = 256 * 1'024;
 
-  CatalogFeed(ShardState* state, catalog::History* history, CatalogPeers* peers)
-      : state_(*state), history_(*history), peers_(*peers) {}
+  CatalogFeed(Uses uses, catalog::History* history, CatalogPeers* peers)
+      : Uses(uses), history_(*history), peers_(*peers) {}
 
   void OnLink(NodeNumber peer);
   // current: this node's gate is open.
@@ -45,7 +45,6 @@ class CatalogFeed {
   bool TakeSteps(catalog::Part* part);
   bool TakeSnapshot(NodeNumber from, const catalog::Part& part);
 
-  ShardState& state_;
   catalog::History& history_;
   CatalogPeers& peers_;
   NodeNumber source_ = kNoNode;  // of the Fetch on its way

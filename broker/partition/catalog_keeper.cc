@@ -22,17 +22,17 @@ constexpr TimeMs kCatalogPollMs = 50;
 
 }  // namespace
 
-class CatalogKeeper::Parts {
+class CatalogKeeper::Parts : private Uses<Env, ClusterMap, Journal, Postbox> {
  public:
-  explicit Parts(ShardState* state)
-      : state_(*state),
-        catalog_(*state->ports.catalog),
-        disk_(state, session::kNodeEntries),
-        peers_(state),
-        feed_(state, &history_, &peers_),
-        owner_(state, &history_, &peers_, &feed_),
-        requests_(state, &peers_),
-        proposals_(state, &history_, &peers_, &requests_) {}
+  explicit Parts(Uses uses)
+      : Uses(uses),
+        catalog_(*env_.ports.catalog),
+        disk_(uses, session::kNodeEntries),
+        peers_(uses),
+        feed_(uses, &history_, &peers_),
+        owner_(uses, &history_, &peers_, &feed_),
+        requests_(uses, &peers_),
+        proposals_(uses, &history_, &peers_, &requests_) {}
   Parts(const Parts&) = delete;
   Parts& operator=(const Parts&) = delete;
   ~Parts() = default;
@@ -62,8 +62,8 @@ class CatalogKeeper::Parts {
   TimeMs next_at() const { return next_at_; }
 
  private:
-  bool enabled() const { return loaded_ && state_.ClusterVersion() >= kEntriesVersion; }
-  bool current() const { return caught_up_ && state_.now < lease_until_; }
+  bool enabled() const { return loaded_ && env_.ClusterVersion() >= kEntriesVersion; }
+  bool current() const { return caught_up_ && env_.now < lease_until_; }
   void TakePages();
   void TakeSubmissions();
   void FollowLease();
@@ -72,7 +72,6 @@ class CatalogKeeper::Parts {
   bool Save();
   void TellLinked();
 
-  ShardState& state_;
   catalog::Catalog& catalog_;
   catalog::History history_;
   StoredTable disk_;
@@ -111,7 +110,7 @@ void CatalogKeeper::Parts::On(NodeNumber from, catalog::Message message) {
 }
 
 bool CatalogKeeper::Parts::Run() {
-  const session::Lsn last = state_.last_lsn;
+  const session::Lsn last = journal_.last();
   TakePages();
   TakeSubmissions();
   bool more = false;
@@ -122,13 +121,13 @@ bool CatalogKeeper::Parts::Run() {
   }
   next_at_ = catalog_.AnswerWaiters();
   if (enabled() && (!requests_.idle() || !proposals_.idle() || owner_.unsettled()))
-    next_at_ = std::min(next_at_, state_.now + kCatalogPollMs);
-  return more || state_.last_lsn != last;
+    next_at_ = std::min(next_at_, env_.now + kCatalogPollMs);
+  return more || journal_.last() != last;
 }
 
 void CatalogKeeper::Parts::TakePages() {
   std::vector<session::EntryPage> pages;
-  state_.ports.store->TakeEntries(&pages);
+  journal_.store().TakeEntries(&pages);
   for (session::EntryPage& page : pages) {
     if (page.partition == session::kNodeEntries) {
       disk_.OnPage(std::move(page));
@@ -141,14 +140,13 @@ void CatalogKeeper::Parts::TakePages() {
   history_.Replace(disk_.table());
   proposals_.Restore(disk_.TakeProposals());
   if (history_.position().revision > 0)
-    state_.ports.log->Log(LogLevel::kInfo, "catalog.loaded",
-                          {{"revision", history_.position().revision}});
+    env_.Log(LogLevel::kInfo, "catalog.loaded", {{"revision", history_.position().revision}});
 }
 
 void CatalogKeeper::Parts::TakeSubmissions() {
   using Result = catalog::Outcome::Result;
   for (auto& [batch, done] : catalog_.TakeSubmissions()) {
-    if (state_.ClusterVersion() < kEntriesVersion) {
+    if (env_.ClusterVersion() < kEntriesVersion) {
       done({Result::kNotEnabled,
             absl::FailedPreconditionError("this needs cluster version 2: upgrade and start all "
                                           "nodes, then run `skeinmqctl cluster finalize`")});
@@ -165,12 +163,12 @@ void CatalogKeeper::Parts::TakeSubmissions() {
 
 // Without a coordinator no change is confirmed without this node, so its lease does not end.
 void CatalogKeeper::Parts::FollowLease() {
-  if (state_.now >= lease_until_) {
+  if (env_.now >= lease_until_) {
     caught_up_ = false;
     feed_.Doubt();
   }
-  const TimeMs until = state_.cluster.confirmed_until();
-  const bool unheard = state_.options.lease_ms != 0 && until == kNever;
+  const TimeMs until = cluster_.confirmed_until();
+  const bool unheard = env_.options.lease_ms != 0 && until == kNever;
   lease_until_ = !begun_ || unheard ? 0 : until;
 }
 
@@ -179,14 +177,14 @@ void CatalogKeeper::Parts::FollowLease() {
 bool CatalogKeeper::Parts::Step() {
   peers_.Observe();
   FollowLease();
-  const bool leased = state_.now < lease_until_;
+  const bool leased = env_.now < lease_until_;
   const bool led = owner_.leads();
   bool more = owner_.Run({leased, caught_up_});
   if (owner_.leads()) {
     caught_up_ = leased;
   } else {
     // It has stepped down for a newer table, which a restore has made it miss.
-    if (led && state_.cluster.IsMine(kCatalogPartition)) caught_up_ = false;
+    if (led && cluster_.IsMine(kCatalogPartition)) caught_up_ = false;
     feed_.Follow(leased && !caught_up_);
   }
   Publish();
@@ -195,7 +193,7 @@ bool CatalogKeeper::Parts::Step() {
   const catalog::Report* const newest = peers_.ReportOf(peers_.NewestBeyond(history_.position()));
   catalog_.SetNewestRevision((newest != nullptr ? newest->position : history_.position()).revision);
   const catalog::Report own{history_.position(), disk_.saved(), owner_.leads(), current(),
-                            state_.options.lease_ms};
+                            env_.options.lease_ms};
   peers_.Announce(own);
   TellLinked();
   proposals_.Run(own.current);
@@ -244,10 +242,10 @@ void CatalogKeeper::Parts::TellLinked() {
   });
 }
 
-CatalogKeeper::CatalogKeeper(ShardState* state) : state_(*state), asked_(&kNeverAsked) {
-  if (state_.options.id != 0 || state_.ports.catalog == nullptr) return;
-  parts_ = std::make_unique<Parts>(state);
-  asked_ = &state_.ports.catalog->asked();
+CatalogKeeper::CatalogKeeper(Uses uses) : Uses(uses), asked_(&kNeverAsked) {
+  if (env_.options.id != 0 || env_.ports.catalog == nullptr) return;
+  parts_ = std::make_unique<Parts>(uses);
+  asked_ = &env_.ports.catalog->asked();
 }
 
 CatalogKeeper::~CatalogKeeper() = default;
@@ -282,8 +280,7 @@ void CatalogKeeper::OnLink(NodeNumber peer) {
 void CatalogKeeper::On(NodeNumber from, const CatalogMail& mail) {
   if (parts_ == nullptr) return;
   std::optional<catalog::Message> message = catalog::DecodeMail(mail.bytes);
-  if (!message)
-    return state_.ports.log->Log(LogLevel::kError, "catalog.bad_mail", {{"node", from}});
+  if (!message) return env_.Log(LogLevel::kError, "catalog.bad_mail", {{"node", from}});
   parts_->On(from, *std::move(message));
   Check();
 }

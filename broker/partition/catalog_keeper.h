@@ -10,14 +10,13 @@
 #include <atomic>
 #include <memory>
 
-#include "broker/shard/module.h"
-#include "broker/shard/state.h"
+#include "broker/shard/services.h"
 
 namespace skein::shard {
 
-class CatalogKeeper final : public Module {
+class CatalogKeeper final : public Module, private Uses<Env, ClusterMap, Journal, Postbox> {
  public:
-  explicit CatalogKeeper(ShardState* state);
+  explicit CatalogKeeper(Uses uses);
   ~CatalogKeeper();
 
   // Begins to read this node's table. No client may come before loaded().
@@ -38,7 +37,7 @@ class CatalogKeeper final : public Module {
   }
 
   bool OnDurable(session::Lsn /*durable*/) override {
-    if (state_.now >= run_at_ || asked_->load(std::memory_order_relaxed)) [[unlikely]]
+    if (env_.now >= run_at_ || asked_->load(std::memory_order_relaxed)) [[unlikely]]
       return Run();
     return false;
   }
@@ -51,7 +50,6 @@ class CatalogKeeper final : public Module {
   bool Run();
   class Parts;
 
-  ShardState& state_;
   std::unique_ptr<Parts> parts_;    // null: this shard keeps no catalog
   const std::atomic<bool>* asked_;  // see catalog::Catalog
   TimeMs run_at_ = kNever;          // 0 also while the store is to wake the shard

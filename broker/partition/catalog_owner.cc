@@ -12,7 +12,7 @@ constexpr const char* kCatalogIsMoving = "the catalog is moving to another node;
 }  // namespace
 
 uint64_t CatalogOwner::Epoch() const {
-  return state_.cluster.clustered() ? state_.cluster.partition(kCatalogPartition).row.epoch : 0;
+  return cluster_.clustered() ? cluster_.partition(kCatalogPartition).row.epoch : 0;
 }
 
 void CatalogOwner::On(NodeNumber from, catalog::Request request) {
@@ -23,7 +23,7 @@ void CatalogOwner::On(NodeNumber from, catalog::Request request) {
 }
 
 bool CatalogOwner::Run(const Standing& standing) {
-  const bool deposed = !state_.cluster.IsMine(kCatalogPartition) || epoch_ != Epoch();
+  const bool deposed = !cluster_.IsMine(kCatalogPartition) || epoch_ != Epoch();
   // While the partition is handed over a batch that was written may still become complete.
   if (phase_ != Phase::kFollowing && (deposed || (!leads() && !Serves()))) StepDown();
   if (phase_ == Phase::kFollowing && Serves()) {
@@ -35,12 +35,13 @@ bool CatalogOwner::Run(const Standing& standing) {
   if (phase_ == Phase::kComparing) Compare(standing);
   if (phase_ == Phase::kLeading) Lead(standing);
   if (phase_ == Phase::kLeading && !waiting_.empty() && !IsPublished()) return true;
-  return more || (partition_.loaded() && !partition_.idle() && state_.durable >= state_.last_lsn);
+  return more ||
+         (partition_.loaded() && !partition_.idle() && journal_.durable() >= journal_.last());
 }
 
 // The keeper publishes the table after this step, and validators rely on what its watchers keep.
 bool CatalogOwner::IsPublished() const {
-  return state_.ports.catalog->table().position() == history_.position();
+  return env_.ports.catalog->table().position() == history_.position();
 }
 
 void CatalogOwner::StepDown() {
@@ -58,11 +59,11 @@ void CatalogOwner::StepDown() {
 }
 
 bool CatalogOwner::KnowsAllTables(const Standing& standing) const {
-  const ClusterMap& cluster = state_.cluster;
+  const ClusterMap& cluster = cluster_;
   if (!standing.leased || !peers_.AllLinkedHaveReported() || feed_.fetching() ||
       peers_.NewestBeyond(history_.position()) != kNoNode)
     return false;
-  if (state_.ports.placement != nullptr) return !cluster.InDoubt(state_.now);
+  if (env_.ports.placement != nullptr) return !cluster.InDoubt(env_.now);
   // In a fixed list an empty partition may be a lost one, and an offline node has the last table.
   return partition_.table().revision() > 0 || standing.caught_up || cluster.AllMembersUp();
 }
@@ -71,11 +72,10 @@ void CatalogOwner::Compare(const Standing& standing) {
   if (!partition_.idle() || partition_.busy()) return;
   const catalog::Position stored = partition_.table().position();
   if (stored.IsNewerThan(history_.position())) history_.Replace(partition_.table());
-  if (!KnowsAllTables(standing) || state_.cluster.starved().Has(kCatalogPartition)) return;
+  if (!KnowsAllTables(standing) || cluster_.starved().Has(kCatalogPartition)) return;
   if (history_.position().IsNewerThan(stored)) {
-    state_.ports.log->Log(
-        LogLevel::kWarn, "catalog.refilled",
-        {{"revision", history_.position().revision}, {"before", stored.revision}});
+    env_.Log(LogLevel::kWarn, "catalog.refilled",
+             {{"revision", history_.position().revision}, {"before", stored.revision}});
     return partition_.Rewrite(history_.table());
   }
   if (stored == StoredTable::kPartial) return partition_.Rewrite({});  // no node has a whole one
@@ -102,12 +102,12 @@ const char* CatalogOwner::WhyUnavailable(const catalog::Batch& batch,
   if (!Serves()) return kCatalogIsMoving;
   if (!standing.leased) return "the catalog's owner does not reach all members; retry";
   if (batch.changes.empty()) return nullptr;
-  if (state_.cluster.starved().Has(kCatalogPartition))
+  if (cluster_.starved().Has(kCatalogPartition))
     return "the catalog has fewer copies than cluster.min_copies; start the offline nodes";
   const bool frees = batch.revokes || absl::c_none_of(batch.changes, [](const auto& change) {
                        return change.value.has_value();
                      });
-  if (state_.ports.store->full() && !frees)
+  if (journal_.disk_full() && !frees)
     return "the disk of the catalog's owner is nearly full; only revocations are written";
   return nullptr;
 }
@@ -115,8 +115,8 @@ const char* CatalogOwner::WhyUnavailable(const catalog::Batch& batch,
 void CatalogOwner::Begin(Asked asked, const Standing& standing) {
   const catalog::Batch batch = std::move(asked.request.batch);
   if (const char* const why = WhyUnavailable(batch, standing)) return Refuse(asked, why);
-  catalog::Plan plan = PlanBatch(batch, history_.table(), state_.ports.catalog->validators(),
-                                 state_.ports.random(), epoch_);
+  catalog::Plan plan = PlanBatch(batch, history_.table(), env_.ports.catalog->validators(),
+                                 env_.ports.random(), epoch_);
   if (plan.refusal) return Answer(asked, *std::move(plan.refusal));
   if (plan.writes.empty()) return Answer(asked, {catalog::Outcome::Result::kCommitted});
   const catalog::Position to = plan.after.position();

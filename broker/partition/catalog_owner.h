@@ -18,7 +18,7 @@
 
 namespace skein::shard {
 
-class CatalogOwner {
+class CatalogOwner : private Uses<Env, ClusterMap, Journal> {
  public:
   static constexpr size_t kMaxWaiting = 128;
 
@@ -28,13 +28,12 @@ class CatalogOwner {
     bool caught_up = false;  // its table has every confirmed change
   };
 
-  CatalogOwner(ShardState* state, catalog::History* history, CatalogPeers* peers,
-               const CatalogFeed* feed)
-      : state_(*state),
+  CatalogOwner(Uses uses, catalog::History* history, CatalogPeers* peers, const CatalogFeed* feed)
+      : Uses(uses),
         history_(*history),
         peers_(*peers),
         feed_(*feed),
-        partition_(state, kCatalogPartition) {}
+        partition_(uses, kCatalogPartition) {}
 
   void On(NodeNumber from, catalog::Request request);
   void OnPage(session::EntryPage page) { partition_.OnPage(std::move(page)); }
@@ -44,9 +43,7 @@ class CatalogOwner {
   // No table is newer than this node's.
   bool leads() const { return phase_ == Phase::kLeading; }
   // It will lead, or give the partition away, without an event for the keeper.
-  bool unsettled() const {
-    return state_.cluster.IsMine(kCatalogPartition) && !(leads() && Serves());
-  }
+  bool unsettled() const { return cluster_.IsMine(kCatalogPartition) && !(leads() && Serves()); }
   bool busy() const { return partition_.busy(); }
 
  private:
@@ -65,7 +62,7 @@ class CatalogOwner {
     catalog::Table after;
   };
 
-  bool Serves() const { return state_.cluster.IsServedHere(kCatalogPartition); }
+  bool Serves() const { return cluster_.IsServedHere(kCatalogPartition); }
   uint64_t Epoch() const;
   bool IsPublished() const;
   void StepDown();
@@ -78,7 +75,6 @@ class CatalogOwner {
   void Answer(const Asked& asked, catalog::Outcome outcome);
   void Refuse(const Asked& asked, const char* why);
 
-  ShardState& state_;
   catalog::History& history_;
   CatalogPeers& peers_;
   const CatalogFeed& feed_;

@@ -7,12 +7,12 @@
 namespace skein::shard {
 
 void CatalogPeers::Send(NodeNumber to, const catalog::Message& message) {
-  state_.Post({to, 0}, CatalogMail{EncodeMail(message)});
+  mail_.Post({to, 0}, CatalogMail{EncodeMail(message)});
 }
 
 void CatalogPeers::Announce(const catalog::Report& own) {
   for (auto& [node, peer] : peers_) {
-    if (!state_.cluster.IsUp(node) || peer.told == own) continue;
+    if (!cluster_.IsUp(node) || peer.told == own) continue;
     peer.told = own;
     Send(node, own);
   }
@@ -29,15 +29,15 @@ void CatalogPeers::On(NodeNumber from, const catalog::Report& report) {
 
 // A node that was evicted before this process began may have been so a moment before.
 void CatalogPeers::Observe() {
-  const ClusterMap& cluster = state_.cluster;
+  const ClusterMap& cluster = cluster_;
   for (const NodeNumber node : cluster.members())
     peers_.try_emplace(node);
   for (const NodeNumber node : cluster.evicted())
     peers_.try_emplace(node);
-  peers_.erase(state_.options.node);
+  peers_.erase(env_.options.node);
   for (auto& [node, peer] : peers_) {
     const bool there = cluster.IsUp(node) || absl::c_linear_search(cluster.members(), node);
-    peer.gone_at = there ? kNever : std::min(peer.gone_at, state_.now);
+    peer.gone_at = there ? kNever : std::min(peer.gone_at, env_.now);
   }
 }
 
@@ -48,7 +48,7 @@ const catalog::Report* CatalogPeers::ReportOf(NodeNumber node) const {
 
 bool CatalogPeers::AllLinkedHaveReported() const {
   return absl::c_all_of(peers_, [this](const auto& each) {
-    return each.second.report || !state_.cluster.IsUp(each.first);
+    return each.second.report || !cluster_.IsUp(each.first);
   });
 }
 
@@ -74,8 +74,8 @@ std::vector<NodeNumber> CatalogPeers::Behind(const catalog::Position& position) 
   for (const auto& [node, peer] : peers_) {
     if (peer.report && (peer.report->saved == position || peer.report->saved.IsNewerThan(position)))
       continue;
-    const TimeMs lease_ms = std::max(state_.options.lease_ms, peer.lease_ms);
-    if (peer.gone_at == kNever || state_.now < peer.gone_at + lease_ms) behind.push_back(node);
+    const TimeMs lease_ms = std::max(env_.options.lease_ms, peer.lease_ms);
+    if (peer.gone_at == kNever || env_.now < peer.gone_at + lease_ms) behind.push_back(node);
   }
   return behind;
 }

@@ -11,16 +11,16 @@
 #include <vector>
 
 #include "broker/catalog/messages.h"
-#include "broker/shard/state.h"
+#include "broker/shard/services.h"
 
 namespace skein::shard {
 
 // Its owner orders the catalog's changes. It is with the first shard of every node.
 inline constexpr session::PartitionId kCatalogPartition = 0;
 
-class CatalogPeers {
+class CatalogPeers : private Uses<Env, ClusterMap, Postbox> {
  public:
-  explicit CatalogPeers(ShardState* state) : state_(*state) {}
+  explicit CatalogPeers(Uses uses) : Uses(uses) {}
 
   // To any node, this one included; it is lost if there is no link.
   void Send(NodeNumber to, const catalog::Message& message);
@@ -51,7 +51,6 @@ class CatalogPeers {
     TimeMs gone_at = kNever;  // since when it is neither linked nor a member
   };
 
-  ShardState& state_;
   std::map<NodeNumber, Peer> peers_;
 };
 

@@ -41,7 +41,7 @@ void CatalogProposals::Submit(const catalog::Batch& batch, CatalogRequests::Done
   }
   std::vector<Proposal> added;
   for (const catalog::Change& change : batch.changes) {
-    Proposal proposal{change.once != 0 ? change.once : state_.ports.random(), change};
+    Proposal proposal{change.once != 0 ? change.once : env_.ports.random(), change};
     if (!change.value) {
       const auto seen = history_.table().Find(change.kind, change.key);
       proposal.change.expect = seen ? seen->revision : catalog::kAbsent;
@@ -55,11 +55,11 @@ void CatalogProposals::Submit(const catalog::Batch& batch, CatalogRequests::Done
     }
     if (Add(proposal)) added.push_back(std::move(proposal));
   }
-  for (const ShardAddress partner : state_.cluster.partners()) {
+  for (const ShardAddress partner : cluster_.partners()) {
     if (peers_.ReportOf(partner.node()) != nullptr) Send(partner.node(), added);
   }
   Answer& answer =
-      answers_.emplace_back(Answer{std::move(done), state_.last_lsn, state_.now + kCommitMs});
+      answers_.emplace_back(Answer{std::move(done), journal_.last(), env_.now + kCommitMs});
   for (const Proposal& proposal : added)
     answer.ids.push_back(proposal.id);
 }
@@ -96,7 +96,7 @@ void CatalogProposals::DropIf(std::vector<Proposal>* proposals, const Predicate&
 }
 
 void CatalogProposals::Record(const session::RecordBody& body) {
-  state_.last_lsn = state_.ports.store->Append({session::kNodeEntries, 0}, body);
+  journal_.Appended(journal_.store().Append({session::kNodeEntries, 0}, body));
 }
 
 void CatalogProposals::Tell(NodeNumber peer) {
@@ -161,15 +161,15 @@ std::vector<catalog::Write> CatalogProposals::Overlay() const {
 // --- into the catalog ---
 
 void CatalogProposals::Run(bool current) {
-  if (current && !open_.empty() && state_.now >= submit_at_) SubmitSome();
-  const session::Lsn durable = state_.ports.store->durable();
+  if (current && !open_.empty() && env_.now >= submit_at_) SubmitSome();
+  const session::Lsn durable = journal_.store().durable();
   for (; !answers_.empty() && answers_.front().lsn <= durable; answers_.pop_front()) {
     const Answer& answer = answers_.front();
     if (absl::c_all_of(answer.ids, [this](uint64_t id) { return ReceiptOf(id).has_value(); })) {
       answer.done({Outcome::Result::kCommitted, {}, history_.position().revision});
       continue;
     }
-    if (state_.now < answer.until && state_.cluster.IsOwnerUp(kCatalogPartition)) return;
+    if (env_.now < answer.until && cluster_.IsOwnerUp(kCatalogPartition)) return;
     Outcome outcome{Outcome::Result::kUnavailable,
                     absl::UnavailableError("the change is in force on the reachable nodes, and "
                                            "will be committed when the catalog has an owner")};
@@ -211,7 +211,7 @@ void CatalogProposals::SubmitSome() {
   if (history_.table().count(EntryKind::kReceipt) > kMaxReceipts) {
     size_t left = batch.changes.size();
     history_.table().Scan(
-        EntryKind::kReceipt, {}, EntryKeyOf(state_.ports.random()),
+        EntryKind::kReceipt, {}, EntryKeyOf(env_.ports.random()),
         [&](const catalog::Entry& receipt) {
           batch.changes.push_back({EntryKind::kReceipt, std::string(receipt.key)});
           return --left > 0;
@@ -219,7 +219,7 @@ void CatalogProposals::SubmitSome() {
   }
   submit_at_ = kNever;
   requests_.Submit(batch, [this, changes = batch.changes](const Outcome& outcome) {
-    submit_at_ = state_.now + (outcome.committed() ? 0 : kRetryMs);
+    submit_at_ = env_.now + (outcome.committed() ? 0 : kRetryMs);
     if (outcome.result == Outcome::Result::kRejected &&
         outcome.change.value_or(SIZE_MAX) < changes.size())
       OnRejected(changes[*outcome.change], outcome.status);
@@ -230,8 +230,8 @@ void CatalogProposals::OnRejected(const catalog::Change& change, const absl::Sta
   auto rejected = open_.extract({change.kind, change.key});
   if (rejected.empty()) return;
   DropIf(&rejected.mapped(), [](const Proposal&) { return true; });
-  state_.ports.log->Log(LogLevel::kError, "catalog.proposal_rejected",
-                        {{"kind", NameOf(change.kind)}, {"error", std::string(why.message())}});
+  env_.Log(LogLevel::kError, "catalog.proposal_rejected",
+           {{"kind", NameOf(change.kind)}, {"error", std::string(why.message())}});
 }
 
 }  // namespace skein::shard

@@ -17,7 +17,7 @@
 
 namespace skein::shard {
 
-class CatalogProposals {
+class CatalogProposals : private Uses<Env, ClusterMap, Journal> {
  public:
   static constexpr size_t kMaxOpen = 200'000;
   static constexpr size_t kMaxReceipts = 200'000;
@@ -25,9 +25,9 @@ class CatalogProposals {
   // So long an answer waits for the commit, if the owner is linked.
   static constexpr TimeMs kCommitMs = 1'000;
 
-  CatalogProposals(ShardState* state, const catalog::History* history, CatalogPeers* peers,
+  CatalogProposals(Uses uses, const catalog::History* history, CatalogPeers* peers,
                    CatalogRequests* requests)
-      : state_(*state), history_(*history), peers_(*peers), requests_(*requests) {}
+      : Uses(uses), history_(*history), peers_(*peers), requests_(*requests) {}
 
   void Restore(const std::vector<session::StoredEntry>& stored);
   // A batch with Batch::provisional.
@@ -71,7 +71,6 @@ class CatalogProposals {
   void OnRejected(const catalog::Change& change, const absl::Status& why);
   void Record(const session::RecordBody& body);
 
-  ShardState& state_;
   const catalog::History& history_;
   CatalogPeers& peers_;
   CatalogRequests& requests_;

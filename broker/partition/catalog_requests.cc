@@ -15,12 +15,11 @@ void CatalogRequests::Submit(catalog::Batch batch, Done done) {
                  absl::UnavailableError("too many concurrent changes; retry")});
   }
   // The owner may still answer a request of this node's last process.
-  if (last_id_ == 0) last_id_ = state_.ports.random() >> 1;
+  if (last_id_ == 0) last_id_ = env_.ports.random() >> 1;
   Outcome no_owner{Outcome::Result::kUnavailable,
                    absl::UnavailableError("the catalog has no reachable owner, so nothing was "
                                           "changed; see `skeinmqctl cluster status`")};
-  open_.emplace(++last_id_,
-                Open{std::move(batch), std::move(done), state_.now, std::move(no_owner)});
+  open_.emplace(++last_id_, Open{std::move(batch), std::move(done), env_.now, std::move(no_owner)});
 }
 
 void CatalogRequests::OnLink(NodeNumber peer) {
@@ -36,7 +35,7 @@ void CatalogRequests::On(NodeNumber from, catalog::Reply reply) {
   if (open.phase != Phase::kSent || open.owner != from) return;
   open.outcome = std::move(reply.outcome);
   open.position = reply.position;
-  open.retry_at = state_.now + kRetryMs;
+  open.retry_at = env_.now + kRetryMs;
   if (open.outcome.result == Outcome::Result::kUnavailable) {
     open.phase = Phase::kUnsent;
   } else {
@@ -64,16 +63,15 @@ void CatalogRequests::Abandon() {
 }
 
 void CatalogRequests::Send(uint64_t id, Open* open, const catalog::Report& own) {
-  const ClusterMap& cluster = state_.cluster;
+  const ClusterMap& cluster = cluster_;
   if (IsOver(*open, kPatienceMs) ||
       (open->batch.provisional && !cluster.IsOwnerUp(kCatalogPartition))) {
     open->phase = Phase::kEnded;
     return;
   }
   const NodeNumber owner = cluster.OwnerOf(kCatalogPartition);
-  const catalog::Report* const report =
-      owner == state_.options.node ? &own : peers_.ReportOf(owner);
-  if (report == nullptr || !report->leads || state_.now < open->retry_at) return;
+  const catalog::Report* const report = owner == env_.options.node ? &own : peers_.ReportOf(owner);
+  if (report == nullptr || !report->leads || env_.now < open->retry_at) return;
   peers_.Send(owner, catalog::Request{id, open->batch});
   open->phase = Phase::kSent;
   open->owner = owner;
@@ -85,14 +83,14 @@ void CatalogRequests::Send(uint64_t id, Open* open, const catalog::Report& own) 
 void CatalogRequests::Confirm(Open* open, const catalog::Report& own) {
   std::vector<NodeNumber> silent = peers_.Behind(open->position);
   // A node whose gate is closed may not know of every member.
-  if (!own.current || open->position.IsNewerThan(own.saved)) silent.push_back(state_.options.node);
+  if (!own.current || open->position.IsNewerThan(own.saved)) silent.push_back(env_.options.node);
   // In a fixed list a node is never counted out, so only its return would end the wait.
-  const bool waits_for_offline = !open->batch.provisional && state_.ports.placement != nullptr;
+  const bool waits_for_offline = !open->batch.provisional && env_.ports.placement != nullptr;
   for (const NodeNumber node : silent) {
-    if ((waits_for_offline || state_.cluster.IsUp(node)) && !IsOver(*open, kPatienceMs)) return;
+    if ((waits_for_offline || cluster_.IsUp(node)) && !IsOver(*open, kPatienceMs)) return;
   }
   for (const NodeNumber node : silent)
-    open->outcome.silent_nodes.push_back(state_.ports.catalog->NameOfNode(node));
+    open->outcome.silent_nodes.push_back(env_.ports.catalog->NameOfNode(node));
   open->outcome.result = silent.empty() ? Outcome::Result::kApplied : Outcome::Result::kCommitted;
   open->phase = Phase::kEnded;
 }

@@ -12,7 +12,7 @@
 
 namespace skein::shard {
 
-class CatalogRequests {
+class CatalogRequests : private Uses<Env, ClusterMap> {
  public:
   static constexpr size_t kMaxOpen = 128;
   // From the submission on: until there is an owner and all nodes have the change; until the
@@ -23,7 +23,7 @@ class CatalogRequests {
 
   using Done = std::function<void(catalog::Outcome)>;
 
-  CatalogRequests(ShardState* state, CatalogPeers* peers) : state_(*state), peers_(*peers) {}
+  CatalogRequests(Uses uses, CatalogPeers* peers) : Uses(uses), peers_(*peers) {}
   CatalogRequests(const CatalogRequests&) = delete;
   CatalogRequests& operator=(const CatalogRequests&) = delete;
 
@@ -51,12 +51,11 @@ class CatalogRequests {
   };
 
   bool IsOver(const Open& open, TimeMs ms) const {
-    return state_.now - open.submitted_at >= (open.batch.provisional ? ms / 3 : ms);
+    return env_.now - open.submitted_at >= (open.batch.provisional ? ms / 3 : ms);
   }
   void Send(uint64_t id, Open* open, const catalog::Report& own);
   void Confirm(Open* open, const catalog::Report& own);
 
-  ShardState& state_;
   CatalogPeers& peers_;
   std::map<uint64_t, Open> open_;
   uint64_t last_id_ = 0;

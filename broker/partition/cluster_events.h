@@ -13,17 +13,17 @@
 #include "broker/partition/copies.h"
 #include "broker/partition/handover.h"
 #include "broker/protocol/lifecycle.h"
-#include "broker/shard/module.h"
-#include "broker/shard/state.h"
+#include "broker/shard/services.h"
 
 namespace skein::shard {
 
-class ClusterEvents {
+class ClusterEvents : private Uses<Env, ClusterMap, Postbox, ConnectionTable, SessionTable,
+                                   SubscriptionTable, Quota> {
  public:
-  ClusterEvents(ShardState* state, RouteReplica* routes, Forwarder* forwarder, Copies* copies,
+  ClusterEvents(Uses uses, RouteReplica* routes, Forwarder* forwarder, Copies* copies,
                 Handover* handover, Lifecycle* lifecycle, CatalogKeeper* catalog,
                 const Modules* modules)
-      : state_(*state),
+      : Uses(uses),
         routes_(*routes),
         forwarder_(*forwarder),
         copies_(*copies),
@@ -50,17 +50,16 @@ class ClusterEvents {
   void Apply(const EvictionChanged& change);
   // Rows that are older than the known ones are ignored.
   void Apply(const RowsChanged& change);
-  void Apply(const MembersChanged& change) { state_.cluster.SetMembers(change.members, true); }
-  void Apply(const MembersExcused& excused) { state_.cluster.SetExcused(excused.members); }
+  void Apply(const MembersChanged& change) { cluster_.SetMembers(change.members, true); }
+  void Apply(const MembersExcused& excused) { cluster_.SetExcused(excused.members); }
   void Apply(const LeaseChanged& lease) {
-    state_.cluster.SetLease(lease.counted, lease.until, lease.confirmed_until);
+    cluster_.SetLease(lease.counted, lease.until, lease.confirmed_until);
   }
   void CloseTransientSubscribers();
   void BorrowQuotas();
   void SetRow(session::PartitionId partition, const PartitionRow& row);
   bool Believes(ShardAddress from, const RowChange& change) const;
 
-  ShardState& state_;
   RouteReplica& routes_;
   Forwarder& forwarder_;
   Copies& copies_;

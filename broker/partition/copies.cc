@@ -10,15 +10,14 @@ using session::PartitionId;
 void Copies::Open() {
   table_.Open();
   for (LocalCopy& copy : table_.all()) {
-    OnRow({copy.id, state_.options.rows[copy.id], state_.options.table[copy.id].epoch});
-    if (state_.options.damaged && !copy.placed.row.Has(table_.self()))
+    OnRow({copy.id, env_.options.rows[copy.id], env_.options.table[copy.id].epoch});
+    if (env_.options.damaged && !copy.placed.row.Has(table_.self()))
       copy.divergence = LocalCopy::Divergence::kDamaged;
   }
 }
 
 LocalCopy* Copies::Find(PartitionId partition) {
-  const bool ours =
-      used() && partition < state_.options.partitions && state_.cluster.IsOurPart(partition);
+  const bool ours = used() && partition < env_.options.partitions && cluster_.IsOurPart(partition);
   return ours && !deposed_ ? &table_[partition] : nullptr;
 }
 
@@ -38,7 +37,7 @@ void Copies::OnRow(const PlacedRow& placed) {
   copy->placed = placed;
   replica.OnRow(placed.row, placed.since);
   const bool begins = replica.owner() && !stays;
-  if (begins && asked) state_.stats.failovers.Add();
+  if (begins && asked) env_.stats.failovers.Add();
   if (begins && may_have_half) receiver_.Discard(copy);
   if (begins) {
     receiver_.AbandonSnapshot(copy);
@@ -55,9 +54,9 @@ void Copies::OnRow(const PlacedRow& placed) {
 bool Copies::IsSpare(const LocalCopy& copy) const {
   const PlacedRow& placed = copy.placed;
   const auto has_it = [&](NodeNumber node) {
-    return state_.cluster.IsUp(node) &&
-           absl::c_any_of(placed.row.in_sync,
-                          [node](const auto& each) { return each.node == node; });
+    return cluster_.IsUp(node) && absl::c_any_of(placed.row.in_sync, [node](const auto& each) {
+             return each.node == node;
+           });
   };
   return (copy.replica.end() > 0 || copy.learning != LocalCopy::Learning::kNo) &&
          copy.replica.MayDiscard(placed.row) && !placed.wanted.empty() &&
@@ -70,13 +69,11 @@ bool Copies::StepDown(LocalCopy* copy, NodeNumber by) {
       copy->proposal.given_to != kNoNode || !copy->was_whole || table_.whole().Has(copy->id);
   if (!stopped) {
     deposed_ = true;
-    state_.ports.log->Log(LogLevel::kError, "cluster.deposed",
-                          {{"partition", copy->id}, {"owner", by}});
+    env_.Log(LogLevel::kError, "cluster.deposed", {{"partition", copy->id}, {"owner", by}});
     // The older name.
-    state_.ports.log->Log(
-        LogLevel::kError, "partition.lost",
-        {{"partition", copy->id}, {"sessions", state_.sessions.Of(copy->id).size()}});
-    if (state_.ports.deposed) state_.ports.deposed();
+    env_.Log(LogLevel::kError, "partition.lost",
+             {{"partition", copy->id}, {"sessions", sessions_.Of(copy->id).size()}});
+    if (env_.ports.deposed) env_.ports.deposed();
     return false;
   }
   copy->was_whole = false;
@@ -98,7 +95,7 @@ void Copies::OnLink(NodeNumber peer) {
 }
 
 void Copies::CheckAll() {
-  look_at_ = state_.now + 20 * kLookMs;
+  look_at_ = env_.now + 20 * kLookMs;
   if (deposed_) return;
   heirs_.Clear();
   table_.TrimTails();
@@ -154,7 +151,7 @@ void Copies::On(ShardAddress from, const CopyAnswer& answer) {
   // A copy in sync has applied more than this log has: this disk was put back to an older state.
   if (answer.complete > copy->replica.end() && answer.answer.epoch <= copy->replica.epoch() &&
       copy->placed.row.Has({from.node(), answer.store})) {
-    state_.ports.placement->ReportReverted();
+    env_.ports.placement->ReportReverted();
     if (proposer_.Give(copy, from.node())) copy->proposal.given_to = kNoNode;  // it is deposed then
     return;
   }
@@ -167,10 +164,10 @@ void Copies::On(ShardAddress from, const CopyAnswer& answer) {
 // --- the store ---
 
 session::Lsn Copies::Release() {
-  if (deposed_) return state_.durable;
+  if (deposed_) return journal_.durable();
   // What is synced by now has been there to take before.
-  const session::Lsn synced = state_.ports.store->durable();
-  state_.ports.logs->TakeWritten(&written_);
+  const session::Lsn synced = journal_.store().durable();
+  env_.ports.logs->TakeWritten(&written_);
   for (const replication::Written& written : written_)
     AddCommit(written);
   written_.clear();
@@ -185,8 +182,8 @@ session::Lsn Copies::Release() {
   const session::Lsn durable = commits_.Release([this](const CommitQueue::FrameId& frame) {
     return table_[frame.partition].applied >= frame.sequence;
   });
-  if (durable <= state_.durable) return state_.durable;
-  state_.ports.logs->SetDurable(durable);
+  if (durable <= journal_.durable()) return journal_.durable();
+  env_.ports.logs->SetDurable(durable);
   return durable;
 }
 

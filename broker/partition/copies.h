@@ -17,25 +17,25 @@
 #include "broker/partition/row_proposer.h"
 #include "broker/partition/snapshot_sender.h"
 #include "broker/replication/commit_queue.h"
-#include "broker/shard/module.h"
 
 namespace skein::shard {
 
-class Copies final : public Module {
+class Copies final : public Module,
+                     private Uses<Env, ClusterMap, Journal, Postbox, SessionTable, Quota> {
  public:
   static constexpr TimeMs kLookMs = 50;
 
-  explicit Copies(ShardState* state)
-      : state_(*state),
-        table_(state),
-        sender_(state, &table_),
-        snapshots_(state, &table_, &sender_),
-        receiver_(state, &table_),
-        exchange_(state),
-        proposer_(state, &table_) {}
+  explicit Copies(Uses uses)
+      : Uses(uses),
+        table_(uses),
+        sender_(uses, &table_),
+        snapshots_(uses, &table_, &sender_),
+        receiver_(uses, &table_),
+        exchange_(uses),
+        proposer_(uses, &table_) {}
 
   // Partitions have copies, and can have another owner.
-  bool used() const { return state_.ports.logs != nullptr; }
+  bool used() const { return env_.ports.logs != nullptr; }
   // At the start: what the logs have, and the rows that are known.
   void Open();
   // What that led to is not on the disk yet.
@@ -52,9 +52,9 @@ class Copies final : public Module {
   void On(ShardAddress from, const CopyAnswer& answer);
 
   // Takes what the store has done. Returns the last record that is durable wherever it has to be.
-  session::Lsn OnStore() { return used() ? Release() : state_.ports.store->durable(); }
+  session::Lsn OnStore() { return used() ? Release() : journal_.store().durable(); }
   bool OnTurn() override {
-    if (state_.now >= look_at_) CheckAll();
+    if (env_.now >= look_at_) CheckAll();
     return false;
   }
   TimeMs NextWake() const override { return look_at_; }
@@ -63,7 +63,7 @@ class Copies final : public Module {
   }
   // Something may have to be done about a partition.
   void CheckWithin(TimeMs ms) {
-    if (used()) look_at_ = std::min(look_at_, state_.now + ms);
+    if (used()) look_at_ = std::min(look_at_, env_.now + ms);
   }
 
   // Partitions of ours all of whose log is complete, since last asked: they can be loaded.
@@ -106,7 +106,6 @@ class Copies final : public Module {
   void OnSynced(session::Lsn lsn);
   void CheckAll();
 
-  ShardState& state_;
   CopyTable table_;
   LogSender sender_;
   SnapshotSender snapshots_;

@@ -17,15 +17,14 @@ Follower* LocalCopy::FindFollower(NodeNumber node) {
 }
 
 void CopyTable::Open() {
-  for (PartitionId id = state_.options.id; id < state_.options.partitions;
-       id += state_.options.count) {
-    const replication::FoundLog found = state_.ports.logs->Find(id);
+  for (PartitionId id = env_.options.id; id < env_.options.partitions; id += env_.options.count) {
+    const replication::FoundLog found = env_.ports.logs->Find(id);
     LocalCopy& copy =
         copies_.emplace_back(LocalCopy{id, {self(), found.kept, found.end}, found.kept});
     copy.frames.assign(found.tail.begin(), found.tail.end());
     copy.applied = found.end.complete;
-    state_.ports.logs->SetComplete(id, copy.applied);
-    state_.cluster.partition(id).phase.Enter(PartitionPhase::kRemote);
+    env_.ports.logs->SetComplete(id, copy.applied);
+    cluster_.partition(id).phase.Enter(PartitionPhase::kRemote);
   }
 }
 
@@ -43,7 +42,7 @@ void CopyTable::Note(LocalCopy* copy) {
   replication::Kept now = copy->replica.kept();
   if (now == copy->note) return;
   copy->note = std::move(now);
-  copy->noted_at = state_.last_lsn = state_.ports.logs->Keep(copy->id, copy->note);
+  copy->noted_at = journal_.Appended(env_.ports.logs->Keep(copy->id, copy->note));
   unnoted_.Add(copy->id);
 }
 
@@ -51,7 +50,7 @@ void CopyTable::Advance(LocalCopy* copy) {
   if (!IsNoted(*copy)) return;
   if (copy->replica.applicable() > copy->applied) {
     copy->applied = copy->replica.applicable();
-    state_.ports.logs->SetComplete(copy->id, copy->applied);
+    env_.ports.logs->SetComplete(copy->id, copy->applied);
   }
   if (copy->tail.kept) [[unlikely]] {
     CountTail(copy);
@@ -95,14 +94,14 @@ void CopyTable::CountTail(LocalCopy* copy) {
 }
 
 void CopyTable::TrimTails() {
-  const bool tight = state_.pressure != Pressure::kNone || state_.ports.store->full();
-  const uint64_t most = tight ? 0 : state_.PartOf(state_.limits.max_catch_up_bytes);
+  const bool tight = quota_.pressure != Pressure::kNone || journal_.disk_full();
+  const uint64_t most = tight ? 0 : env_.PartOf(env_.limits.max_catch_up_bytes);
   while (tail_bytes_ > most) {
     LocalCopy& largest = *absl::c_max_element(copies_, [](const LocalCopy& a, const LocalCopy& b) {
       return a.tail.bytes < b.tail.bytes;
     });
-    state_.ports.log->Log(LogLevel::kInfo, "copy.tail_dropped",
-                          {{"partition", largest.id}, {"bytes", largest.tail.bytes}});
+    env_.Log(LogLevel::kInfo, "copy.tail_dropped",
+             {{"partition", largest.id}, {"bytes", largest.tail.bytes}});
     EndTail(&largest);
     largest.tail.given_up = true;
   }
@@ -120,8 +119,8 @@ void CopyTable::Replace(LocalCopy* copy, const replication::StatePart& part) {
   EndTail(copy);
   copy->replica.Reset(part.sequence, part.chain);
   copy->applied = 0;
-  state_.ports.logs->SetComplete(copy->id, 0);
-  copy->noted_at = state_.last_lsn = state_.ports.logs->WriteState(part);
+  env_.ports.logs->SetComplete(copy->id, 0);
+  copy->noted_at = journal_.Appended(env_.ports.logs->WriteState(part));
   unnoted_.Add(copy->id);
 }
 
@@ -129,12 +128,12 @@ void CopyTable::CheckInvariants() const {
   uint64_t tail_bytes = 0;
   for (const LocalCopy& copy : copies_) {
     const replication::Replica& replica = copy.replica;
-    const bool writable = state_.cluster.MayWrite(copy.id);
+    const bool writable = journal_.MayWrite(copy.id);
     SKEIN_CHECK(copy.applied <= replica.applicable()) << copy.id;
     SKEIN_CHECK(copy.FramesBegin() <= replica.complete()) << copy.id;
     SKEIN_CHECK(copy.FramesBegin() + copy.frames.size() == replica.end()) << copy.id;
     SKEIN_CHECK(!writable || (replica.owner() && copy.was_whole)) << copy.id;
-    SKEIN_CHECK(writable || !state_.cluster.IsServedHere(copy.id)) << copy.id;
+    SKEIN_CHECK(writable || !cluster_.IsServedHere(copy.id)) << copy.id;
     SKEIN_CHECK(!replica.owner() || copy.learning == LocalCopy::Learning::kNo) << copy.id;
     SKEIN_CHECK(!replica.owner() || copy.divergence == LocalCopy::Divergence::kNone) << copy.id;
     tail_bytes += copy.tail.bytes;

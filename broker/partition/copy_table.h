@@ -15,7 +15,7 @@
 #include <utility>
 #include <vector>
 
-#include "broker/shard/state.h"
+#include "broker/shard/services.h"
 
 namespace skein::shard {
 
@@ -112,20 +112,20 @@ struct LocalCopy {
   Divergence divergence = Divergence::kNone;
 };
 
-class CopyTable {
+class CopyTable : private Uses<Env, ClusterMap, Journal, Quota> {
  public:
-  explicit CopyTable(ShardState* state) : state_(*state) {}
+  explicit CopyTable(Uses uses) : Uses(uses) {}
 
   // Finds what the logs have.
   void Open();
   std::vector<LocalCopy>& all() { return copies_; }
   const std::vector<LocalCopy>& all() const { return copies_; }
   // Needs a partition of this shard.
-  LocalCopy& operator[](session::PartitionId id) { return copies_[id / state_.options.count]; }
+  LocalCopy& operator[](session::PartitionId id) { return copies_[id / env_.options.count]; }
   const LocalCopy& operator[](session::PartitionId id) const {
-    return copies_[id / state_.options.count];
+    return copies_[id / env_.options.count];
   }
-  replication::Copy self() const { return {state_.options.node, state_.options.store}; }
+  replication::Copy self() const { return {env_.options.node, env_.options.store}; }
 
   // The last record that is on this disk.
   session::Lsn synced() const { return synced_; }
@@ -155,7 +155,6 @@ class CopyTable {
   void EndTail(LocalCopy* copy);
   static void ForgetApplied(LocalCopy* copy);
 
-  ShardState& state_;
   std::vector<LocalCopy> copies_;
   session::Lsn synced_ = 0;
   uint64_t tail_bytes_ = 0;

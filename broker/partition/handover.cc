@@ -12,45 +12,44 @@ using session::Session;
 constexpr const char* kSessionMoves = "the session moves to another node";
 
 void Handover::SetServing(PartitionId partition, bool serving) {
-  const PartitionRow row = state_.cluster.partition(partition).row;
-  state_.cluster.SetServing(partition, row, serving);
-  state_.TellAll(RowChange{partition, row, serving});
+  const PartitionRow row = cluster_.partition(partition).row;
+  cluster_.SetServing(partition, row, serving);
+  mail_.TellAll(RowChange{partition, row, serving});
 }
 
 std::vector<SessionRef> Handover::SessionsOf(PartitionId partition) {
-  std::vector<SessionRef> found = state_.sessions.Of(partition);
-  std::erase_if(found, [this](const SessionRef& ref) {
-    return lifecycle_.IsAtEdge(state_.sessions[ref.slot]);
-  });
+  std::vector<SessionRef> found = sessions_.Of(partition);
+  std::erase_if(found,
+                [this](const SessionRef& ref) { return lifecycle_.IsAtEdge(sessions_[ref.slot]); });
   return found;
 }
 
 // --- out ---
 
 void Handover::Begin(PartitionId partition, NodeNumber to) {
-  if (!state_.cluster.IsServedHere(partition)) return;
+  if (!cluster_.IsServedHere(partition)) return;
   PhaseOf(partition).Enter(PartitionPhase::kEnding);
   SetServing(partition, false);
   for (Module* const module : modules_)
     module->OnPartitionLeaving(partition);
-  leaving_[partition] = {to, state_.now, fanout_.jobs_begun(), 0};
+  leaving_[partition] = {to, env_.now, fanout_.jobs_begun(), 0};
   std::vector<SessionRef>& connected = leaving_[partition].connected;
   for (const SessionRef& ref : SessionsOf(partition)) {
     Connection* const connection = ConnectionOf(ref);
-    if (connection == nullptr || resumption_.Suspend(state_.sessions[ref.slot])) continue;
+    if (connection == nullptr || resumption_.Suspend(sessions_[ref.slot])) continue;
     lifecycle_.SendAway(*connection, mqtt::ReasonCode::kUseAnotherServer, kSessionMoves);
     connected.push_back(ref);
   }
-  state_.drain_pace.Take(connected.size(), state_.now);
-  state_.ports.log->Log(LogLevel::kDebug, "partition.moving", {{"partition", partition}});
+  connections_.drain_pace.Take(connected.size(), env_.now);
+  env_.Log(LogLevel::kDebug, "partition.moving", {{"partition", partition}});
   // The older name.
-  state_.ports.log->Log(LogLevel::kDebug, "partition.freezing", {{"partition", partition}});
+  env_.Log(LogLevel::kDebug, "partition.freezing", {{"partition", partition}});
 }
 
 Connection* Handover::ConnectionOf(const SessionRef& ref) {
-  const Session* const session = state_.sessions.Find(ref);
+  const Session* const session = sessions_.Find(ref);
   if (session == nullptr || !session->connected()) return nullptr;
-  return &state_.connections[session->connection];
+  return &connections_[session->connection];
 }
 
 void Handover::GoOn(PartitionId partition, Leaving* leaving) {
@@ -60,7 +59,7 @@ void Handover::GoOn(PartitionId partition, Leaving* leaving) {
   if (phase.Is(PartitionPhase::kEnding) && leaving->connected.empty() &&
       fanout_.jobs_done() >= leaving->jobs) {
     phase.Enter(PartitionPhase::kSealed);
-    leaving->last = state_.last_lsn;
+    leaving->last = journal_.last();
   }
   if (!phase.Is(PartitionPhase::kSealed)) return;
   if (copies_.HeirOf(partition) != leaving->to) return ServeAgain(partition);
@@ -68,8 +67,8 @@ void Handover::GoOn(PartitionId partition, Leaving* leaving) {
 }
 
 void Handover::ServeAgain(PartitionId partition) {
-  state_.ports.log->Log(LogLevel::kWarn, "partition.stays", {{"partition", partition}});
-  state_.stats.handovers_failed.Add();
+  env_.Log(LogLevel::kWarn, "partition.stays", {{"partition", partition}});
+  env_.stats.handovers_failed.Add();
   leaving_.erase(partition);
   PhaseOf(partition).Enter(PartitionPhase::kServing);
   SetServing(partition, true);
@@ -87,19 +86,19 @@ void Handover::LetGo(PartitionId partition) {
   const std::vector<SessionRef> sessions = SessionsOf(partition);
   const auto leaving = leaving_.find(partition);
   if (leaving != leaving_.end()) {
-    const TimeMs took = state_.now - leaving->second.began;
-    state_.ports.log->Log(sessions.empty() ? LogLevel::kDebug : LogLevel::kInfo, "partition.moved",
-                          {{"partition", partition},
-                           {"sessions", sessions.size()},
-                           {"unserved_ms", took},
-                           {"frozen_ms", took},  // the older name
-                           {"parts", 0}});       // copied meanwhile: the heir had a whole copy
-    state_.stats.handovers_out.Add();
-    state_.stats.handover.Observe(static_cast<uint64_t>(took) * 1'000);
+    const TimeMs took = env_.now - leaving->second.began;
+    env_.Log(sessions.empty() ? LogLevel::kDebug : LogLevel::kInfo, "partition.moved",
+             {{"partition", partition},
+              {"sessions", sessions.size()},
+              {"unserved_ms", took},
+              {"frozen_ms", took},  // the older name
+              {"parts", 0}});       // copied meanwhile: the heir had a whole copy
+    env_.stats.handovers_out.Add();
+    env_.stats.handover.Observe(static_cast<uint64_t>(took) * 1'000);
     leaving_.erase(leaving);
   }
   for (const SessionRef& ref : sessions) {
-    if (Session* const session = state_.sessions.Find(ref)) lifecycle_.Discard(*session);
+    if (Session* const session = sessions_.Find(ref)) lifecycle_.Discard(*session);
   }
 }
 
@@ -113,10 +112,10 @@ void Handover::OnRow(PartitionId partition, bool left) {
 
 void Handover::LoadWhole() {
   copies_.TakeWhole().ForEach([this](PartitionId partition) {
-    if (!state_.cluster.IsMine(partition)) return;  // another node says that it has it by now
+    if (!cluster_.IsMine(partition)) return;  // another node says that it has it by now
     PhaseOf(partition).Enter(PartitionPhase::kLoading);
     if (begun_) {
-      state_.stats.handovers_in.Add();
+      env_.stats.handovers_in.Add();
       routes_.BeginLoading(partition);
       SetServing(partition, false);
     }
@@ -127,19 +126,19 @@ void Handover::LoadWhole() {
 void Handover::ServeLoaded() {
   PartitionSet loaded;
   for (const PartitionId partition : loader_.TakeLoaded()) {
-    if (state_.cluster.clustered() && state_.cluster.IsMine(partition)) loaded.Add(partition);
+    if (cluster_.clustered() && cluster_.IsMine(partition)) loaded.Add(partition);
   }
   loaded.ForEach([this](PartitionId partition) {
     if (copies_.used()) PhaseOf(partition).Enter(PartitionPhase::kServing);
     if (routes_.EndLoading(partition)) unclaimed_.Add(partition);
     SetServing(partition, true);
-    if (!begun_ || !state_.ports.log->Enabled(LogLevel::kDebug)) return;
-    state_.ports.log->Log(LogLevel::kDebug, "partition.taken",
-                          {{"partition", partition},
-                           {"epoch", state_.cluster.partition(partition).row.epoch},
-                           {"sessions", SessionsOf(partition).size()}});
+    if (!begun_ || !env_.ports.log->Enabled(LogLevel::kDebug)) return;
+    env_.Log(LogLevel::kDebug, "partition.taken",
+             {{"partition", partition},
+              {"epoch", cluster_.partition(partition).row.epoch},
+              {"sessions", SessionsOf(partition).size()}});
   });
-  if (begun_) sessions_.BeginRestored();
+  if (begun_) manager_.BeginRestored();
   // What others knew of them, and none of their sessions subscribes to: once for all that come.
   // Only a node that starts alone has heard of no route.
   if (loader_.idle() && (begun_ || routes_.had_partners()) && !unclaimed_.empty())
@@ -152,7 +151,7 @@ void Handover::Run() {
   if (!loader_.idle()) ServeLoaded();
   if (begun_ && !registry_.busy()) {
     copies_.heirs().ForEach([this](PartitionId partition) {
-      if (!state_.drain_pace.Allows(state_.now)) return copies_.CheckWithin(DrainPace::kStepMs);
+      if (!connections_.drain_pace.Allows(env_.now)) return copies_.CheckWithin(DrainPace::kStepMs);
       const auto keeps = [partition](Module* module) { return module->KeepsPartition(partition); };
       const NodeNumber heir = copies_.HeirOf(partition);
       if (heir != kNoNode && leaving_.size() < kAtOnce && !leaving_.contains(partition) &&

@@ -20,22 +20,23 @@
 #include "broker/protocol/client_registry.h"
 #include "broker/protocol/lifecycle.h"
 #include "broker/protocol/resumption.h"
-#include "broker/shard/module.h"
-#include "broker/shard/state.h"
+#include "broker/shard/services.h"
 
 namespace skein::shard {
 
-class Handover final : public Module {
+class Handover final
+    : public Module,
+      private Uses<Env, ClusterMap, Journal, Postbox, ConnectionTable, SessionTable> {
  public:
   static constexpr size_t kAtOnce = 8;
 
-  Handover(ShardState* state, Fanout* fanout, Lifecycle* lifecycle, SessionManager* sessions,
+  Handover(Uses uses, Fanout* fanout, Lifecycle* lifecycle, SessionManager* manager,
            RouteReplica* routes, ClientRegistry* registry, Copies* copies, PartitionLoader* loader,
            Resumption* resumption, const Modules* modules)
-      : state_(*state),
+      : Uses(uses),
         fanout_(*fanout),
         lifecycle_(*lifecycle),
-        sessions_(*sessions),
+        manager_(*manager),
         routes_(*routes),
         registry_(*registry),
         copies_(*copies),
@@ -71,7 +72,7 @@ class Handover final : public Module {
   };
 
   PartitionPhase& PhaseOf(session::PartitionId partition) {
-    return state_.cluster.partition(partition).phase;
+    return cluster_.partition(partition).phase;
   }
   void Run();
   void Begin(session::PartitionId partition, NodeNumber to);
@@ -88,10 +89,9 @@ class Handover final : public Module {
   // Serves it from now on, or does not, and says so.
   void SetServing(session::PartitionId partition, bool serving);
 
-  ShardState& state_;
   Fanout& fanout_;
   Lifecycle& lifecycle_;
-  SessionManager& sessions_;
+  SessionManager& manager_;
   RouteReplica& routes_;
   ClientRegistry& registry_;
   Copies& copies_;

@@ -14,7 +14,7 @@ void LogReceiver::OnFrame(LocalCopy* copy, ShardAddress from, const CopiedFrame&
   const replication::Frame& frame = copied.frame;
   const replication::LogFrame stored{copy->id,     frame.sequence, frame.chain,
                                      frame.before, copied.bytes,   std::move(payloads)};
-  if (!frame.bare && !state_.ports.logs->Fits(stored)) return;
+  if (!frame.bare && !env_.ports.logs->Fits(stored)) return;
   // An owner sends no frames amid a snapshot, unless it has given that up.
   if (copy->learning != Learning::kNo && copy->replica.Follow(frame.epoch, frame.life))
     AbandonSnapshot(copy);
@@ -40,8 +40,8 @@ void LogReceiver::OnFrame(LocalCopy* copy, ShardAddress from, const CopiedFrame&
   if (verdict == Verdict::kStored) {
     if (frame.sequence <= end) Cut(copy, frame.sequence - 1);
     copy->frames.push_back(stored);
-    state_.last_lsn = state_.ports.logs->Append(stored);
-    stored_.push_back({state_.last_lsn, copy->id, frame.sequence});
+    journal_.Appended(env_.ports.logs->Append(stored));
+    stored_.push_back({journal_.last(), copy->id, frame.sequence});
   } else {
     stored_.push_back({copy->noted_at, copy->id, 0});
     AnswerSynced();
@@ -63,24 +63,24 @@ void LogReceiver::OnSnapshot(LocalCopy* copy, ShardAddress from, const CopiedSta
   // An earlier snapshot has done the work, and the answers since then may have been counted.
   if (last && copy->replica.answer().sequence > part.sequence) return;
   part.staged = part.first ? !last && copy->replica.end() > 0 &&
-                                 state_.ClusterVersion() >= kStagedSnapshotVersion
+                                 env_.ClusterVersion() >= kStagedSnapshotVersion
                            : copy->learning == Learning::kStaged;
   copy->follows = from;
   copy->learning = last ? Learning::kNo : part.staged ? Learning::kStaged : Learning::kInPlace;
   if (part.staged && !last) {
-    state_.last_lsn = state_.ports.logs->WriteState(part);
+    journal_.Appended(env_.ports.logs->WriteState(part));
   } else {
     Replace(copy, std::move(part));
   }
-  stored_.push_back({state_.last_lsn, copy->id, 0});
+  stored_.push_back({journal_.last(), copy->id, 0});
 }
 
 void LogReceiver::Replace(LocalCopy* copy, replication::StatePart part) {
   const Divergence divergence = std::exchange(copy->divergence, Divergence::kNone);
   part.set_aside = divergence == Divergence::kAhead || divergence == Divergence::kForked;
   if (part.set_aside) {
-    state_.ports.log->Log(LogLevel::kError, "copy.diverged",
-                          {{"partition", copy->id}, {"frames", copy->replica.complete()}});
+    env_.Log(LogLevel::kError, "copy.diverged",
+             {{"partition", copy->id}, {"frames", copy->replica.complete()}});
   }
   copy->installing = part.staged;
   Cut(copy, 0);
@@ -99,12 +99,12 @@ void LogReceiver::AbandonSnapshot(LocalCopy* copy) {
   if (std::exchange(copy->learning, Learning::kNo) == Learning::kNo) return;
   replication::StatePart nothing{copy->id, /*first=*/true, {}, /*next=*/"+"};
   nothing.staged = true;
-  state_.last_lsn = state_.ports.logs->WriteState(nothing);
+  journal_.Appended(env_.ports.logs->WriteState(nothing));
 }
 
 // An earlier answer would have it taken in, and be handed a partition that it cannot load yet.
 void LogReceiver::CheckInstalled(LocalCopy* copy) {
-  if (!table_.IsNoted(*copy) || state_.ports.logs->IsInstalling(copy->id)) return;
+  if (!table_.IsNoted(*copy) || env_.ports.logs->IsInstalling(copy->id)) return;
   copy->installing = false;
   if (!copy->replica.owner() && copy->learning == Learning::kNo)
     Answer(*copy, CopyAnswer::Kind::kHas, copy->follows);
@@ -135,9 +135,9 @@ void LogReceiver::AnswerSynced() {
 }
 
 void LogReceiver::Answer(const LocalCopy& copy, CopyAnswer::Kind kind, ShardAddress to) {
-  if (!to || !state_.cluster.IsUp(to)) return;
-  state_.MailTo(to).emplace_back(CopyAnswer{copy.id, kind, state_.options.store,
-                                            copy.replica.answer(), copy.replica.complete()});
+  if (!to || !cluster_.IsUp(to)) return;
+  mail_.To(to).emplace_back(CopyAnswer{copy.id, kind, env_.options.store, copy.replica.answer(),
+                                       copy.replica.complete()});
 }
 
 }  // namespace skein::shard

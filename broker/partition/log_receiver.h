@@ -15,9 +15,9 @@
 
 namespace skein::shard {
 
-class LogReceiver {
+class LogReceiver : private Uses<Env, ClusterMap, Journal, Postbox> {
  public:
-  LogReceiver(ShardState* state, CopyTable* table) : state_(*state), table_(*table) {}
+  LogReceiver(Uses uses, CopyTable* table) : Uses(uses), table_(*table) {}
 
   // payloads: see replication::LogFrame.
   void OnFrame(LocalCopy* copy, ShardAddress from, const CopiedFrame& copied,
@@ -48,7 +48,6 @@ class LogReceiver {
   void Cut(LocalCopy* copy, uint64_t last);
   void Answer(const LocalCopy& copy, CopyAnswer::Kind kind, ShardAddress to);
 
-  ShardState& state_;
   CopyTable& table_;
   std::deque<Stored> stored_;
 };

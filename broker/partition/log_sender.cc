@@ -21,7 +21,7 @@ bool IsCatchingUp(const LocalCopy& copy, const Follower& follower) {
 }  // namespace
 
 std::vector<Mail>& LogSender::MailTo(PartitionId partition, NodeNumber node) {
-  return state_.MailTo({node, static_cast<ShardId>(partition % state_.cluster.ShardsOf(node))});
+  return mail_.To({node, static_cast<ShardId>(partition % cluster_.ShardsOf(node))});
 }
 
 void LogSender::SetFollowers(LocalCopy* copy) {
@@ -33,7 +33,7 @@ void LogSender::SetFollowers(LocalCopy* copy) {
     return std::find(nodes.begin(), nodes.end(), each.node) == nodes.end();
   });
   for (const NodeNumber node : nodes) {
-    if (node == state_.options.node) continue;
+    if (node == env_.options.node) continue;
     Follower* const known = copy->FindFollower(node);
     if (known == nullptr) {
       copy->followers.push_back({node});
@@ -60,7 +60,7 @@ void LogSender::Append(LocalCopy* copy, const LogFrame& frame) {
 void LogSender::Feed(LocalCopy* copy) {
   if (!table_.IsNoted(*copy)) return;
   for (Follower& follower : copy->followers) {
-    if (follower.needs_snapshot || !state_.cluster.IsUp(follower.node)) continue;
+    if (follower.needs_snapshot || !cluster_.IsUp(follower.node)) continue;
     if (!follower.begun()) {
       const bool may_lack_tail = copy->tail.kept && !copy->replica.Counts(follower.node);
       BeginAt(*copy, &follower, may_lack_tail ? 0 : copy->replica.complete());
@@ -72,7 +72,7 @@ void LogSender::Feed(LocalCopy* copy) {
 
 void LogSender::Begin(const LocalCopy& copy, Follower* follower, const replication::Frame& bare) {
   MailTo(copy.id, follower->node).emplace_back(CopiedFrame{copy.id, bare, nullptr});
-  follower->begun_at = state_.now;
+  follower->begun_at = env_.now;
   follower->sent = bare.sequence;
   follower->probing = false;
   follower->batch_bytes = 0;
@@ -94,7 +94,7 @@ void LogSender::SendFrames(LocalCopy* copy, Follower* follower) {
     return SendBatch(*copy, follower);
   // Frames would pile up in the memory of a learner whose disk hangs.
   if (!replica.Counts(follower->node) && replica.HeardOf(follower->node) == 0 &&
-      state_.now - follower->begun_at > kCopySilenceMs)
+      env_.now - follower->begun_at > kCopySilenceMs)
     return;
   if (copy->frames.empty() || copy->frames.front().sequence > follower->sent + 1)
     return NeedSnapshot(copy, follower);
@@ -116,7 +116,7 @@ void LogSender::SendBatch(const LocalCopy& copy, Follower* follower) {
   while (follower->sent < copy.replica.end() && follower->batch_bytes < kBatchBytes)
     follower->batch_bytes += SendNext(copy, follower, &box);
   follower->batch_end = follower->sent;
-  follower->begun_at = state_.now;
+  follower->begun_at = env_.now;
 }
 
 inline uint64_t LogSender::SendNext(const LocalCopy& copy, Follower* follower,
@@ -124,9 +124,9 @@ inline uint64_t LogSender::SendNext(const LocalCopy& copy, Follower* follower,
   const LogFrame& frame = copy.frames[++follower->sent - copy.frames.front().sequence];
   box->emplace_back(CopiedFrame{
       copy.id, copy.replica.Describe(frame.sequence, frame.chain, frame.before), frame.bytes});
-  state_.stats.copied_frame_bytes.Add(frame.bytes->size());
+  env_.stats.copied_frame_bytes.Add(frame.bytes->size());
   if (frame.payloads != nullptr)
-    follower->lent.push_back({frame.sequence, state_.now, frame.payloads});
+    follower->lent.push_back({frame.sequence, env_.now, frame.payloads});
   return frame.bytes->size();
 }
 
@@ -142,9 +142,8 @@ void LogSender::TellComplete(LocalCopy* copy) {
 
 void LogSender::ReclaimLent(LocalCopy* copy) const {
   for (Follower& follower : copy->followers) {
-    std::erase_if(follower.lent, [this](const Follower::Lent& lent) {
-      return state_.now - lent.since > kAnswerMs;
-    });
+    std::erase_if(follower.lent,
+                  [this](const Follower::Lent& lent) { return env_.now - lent.since > kAnswerMs; });
   }
 }
 

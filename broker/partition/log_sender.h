@@ -13,14 +13,14 @@
 
 namespace skein::shard {
 
-class LogSender {
+class LogSender : private Uses<Env, ClusterMap, Postbox> {
  public:
   static constexpr uint64_t kBatchBytes = uint64_t{512} << 10;
   static constexpr uint64_t kWindowBytes = 4 * kBatchBytes;
   // For a follower to answer: a node whose disk hangs must not hold up the others.
   static constexpr TimeMs kAnswerMs = 30'000;
 
-  LogSender(ShardState* state, CopyTable* table) : state_(*state), table_(*table) {}
+  LogSender(Uses uses, CopyTable* table) : Uses(uses), table_(*table) {}
 
   // After a new row: the followers are those that have a copy or should have one.
   void SetFollowers(LocalCopy* copy);
@@ -49,7 +49,6 @@ class LogSender {
   void OnHas(LocalCopy* copy, Follower* follower, const CopyAnswer& answer);
   void NeedSnapshot(LocalCopy* copy, Follower* follower);
 
-  ShardState& state_;
   CopyTable& table_;
 };
 

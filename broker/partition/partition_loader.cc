@@ -16,13 +16,13 @@ void PartitionLoader::Load(PartitionId partition) {
 
 void PartitionLoader::Ask() {
   // Nothing was appended to it before: all that it has was there.
-  state_.ports.store->ReadSessions({to_load_.front(), next_, kSlice, 0, next_entry_});
+  journal_.store().ReadSessions({to_load_.front(), next_, kSlice, 0, next_entry_});
 }
 
 bool PartitionLoader::OnStore() {
   if (to_load_.empty()) return false;
-  state_.ports.store->TakeSessions(&pages_);
-  const uint64_t queued_before = state_.budgets.all().counted();
+  journal_.store().TakeSessions(&pages_);
+  const uint64_t queued_before = quota_.budgets.all().counted();
   for (session::SessionPage& page : pages_) {
     // The store reads the next one while this one is worked on.
     const bool last = page.end && !page.entries.next;
@@ -33,11 +33,11 @@ bool PartitionLoader::OnStore() {
       to_load_.pop_front();
     }
     if (!to_load_.empty()) Ask();
-    state_.last_session_number = std::max(state_.last_session_number, page.highest);
+    journal_.SkipKeyNumbers(page.highest);
     for (size_t i = 0; i < page.sessions.size(); ++i) {
       if (i + kLookAhead < page.sessions.size()) Prefetch(page.sessions[i + kLookAhead]);
       Sort(page.sessions[i]);
-      if (state_.ports.placement != nullptr) state_.budgets.InheritFor(page.sessions[i].user_name);
+      if (env_.ports.placement != nullptr) quota_.budgets.InheritFor(page.sessions[i].user_name);
     }
     for (const session::StoredEntry& stored : page.entries.entries)
       Sort(page.partition, stored);
@@ -45,21 +45,21 @@ bool PartitionLoader::OnStore() {
   }
   const bool came = !pages_.empty();
   pages_.clear();
-  const uint64_t queued = state_.budgets.all().counted();
-  if (came && queued > queued_before && state_.ports.placement != nullptr)
-    state_.budgets.Inherit(queued - queued_before);
+  const uint64_t queued = quota_.budgets.all().counted();
+  if (came && queued > queued_before && env_.ports.placement != nullptr)
+    quota_.budgets.Inherit(queued - queued_before);
   return came;
 }
 
 // The indexes of a large fleet are not in the processor's caches.
 void PartitionLoader::Prefetch(const session::SessionImage& image) const {
-  state_.sessions.Prefetch(image.client_id);
+  sessions_.Prefetch(image.client_id);
   for (const auto& [filter, options] : image.subscriptions)
-    state_.subscriptions.Prefetch(filter);
+    subscriptions_.Prefetch(filter);
 }
 
 void PartitionLoader::Sort(session::SessionImage& image) {
-  if (!state_.cluster.MayWrite(image.key.partition)) return;  // it has left meanwhile
+  if (!journal_.MayWrite(image.key.partition)) return;  // it has left meanwhile
   if (HintQueue::IsQueue(image)) {
     hints_.Restore(image);
   } else if (DedupWindow::IsWindow(image)) {
@@ -69,18 +69,18 @@ void PartitionLoader::Sort(session::SessionImage& image) {
     Restore(*entry);
   } else if (ended_.Restore(image)) {
     return;
-  } else if (const session::Session* const known = state_.sessions.Find(image.client_id);
+  } else if (const session::Session* const known = sessions_.Find(image.client_id);
              known == nullptr || lifecycle_.IsAtEdge(*known)) {
     // A client that was served while its id had no owner: it ends the session when it comes again.
-    if (known != nullptr) lifecycle_.TakeOver(state_.connections[known->connection]);
-    sessions_.Restore(image);
+    if (known != nullptr) lifecycle_.TakeOver(connections_[known->connection]);
+    manager_.Restore(image);
   } else {  // it came twice
-    state_.Append(image.key, session::Ended{});
+    journal_.Append(image.key, session::Ended{});
   }
 }
 
 void PartitionLoader::Sort(PartitionId partition, const session::StoredEntry& stored) {
-  if (!state_.cluster.MayWrite(partition)) return;
+  if (!journal_.MayWrite(partition)) return;
   const std::optional<session::ClientEntry> entry = DecodeClientEntry(partition, stored);
   SKEIN_CHECK(entry.has_value()) << "an entry of partition " << partition << " cannot be read";
   entries_.FoundEntry();
@@ -88,7 +88,7 @@ void PartitionLoader::Sort(PartitionId partition, const session::StoredEntry& st
 }
 
 void PartitionLoader::Restore(const session::ClientEntry& entry) {
-  state_.last_session_number = std::max(state_.last_session_number, entry.key.number);
+  journal_.SkipKeyNumbers(entry.key.number);
   if (entry.kind == EntryKind::kWill) {
     wills_.Restore(entry);
   } else {

@@ -17,24 +17,25 @@
 #include "broker/protocol/presence.h"
 #include "broker/protocol/session_manager.h"
 #include "broker/protocol/wills.h"
-#include "broker/shard/state.h"
+#include "broker/shard/services.h"
 
 namespace skein::shard {
 
-class PartitionLoader {
+class PartitionLoader
+    : private Uses<Env, Journal, ConnectionTable, SessionTable, SubscriptionTable, Quota> {
  public:
   static constexpr uint32_t kSlice = 1'024;
 
-  PartitionLoader(ShardState* state, HintQueue* hints, DedupWindow* window, EndedSessions* ended,
-                  Wills* wills, Presence* presence, SessionManager* sessions, Lifecycle* lifecycle,
+  PartitionLoader(Uses uses, HintQueue* hints, DedupWindow* window, EndedSessions* ended,
+                  Wills* wills, Presence* presence, SessionManager* manager, Lifecycle* lifecycle,
                   ClientEntries* entries)
-      : state_(*state),
+      : Uses(uses),
         hints_(*hints),
         window_(*window),
         ended_(*ended),
         wills_(*wills),
         presence_(*presence),
-        sessions_(*sessions),
+        manager_(*manager),
         lifecycle_(*lifecycle),
         entries_(*entries) {}
 
@@ -54,13 +55,12 @@ class PartitionLoader {
   void Sort(session::PartitionId partition, const session::StoredEntry& stored);
   void Restore(const session::ClientEntry& entry);
 
-  ShardState& state_;
   HintQueue& hints_;
   DedupWindow& window_;
   EndedSessions& ended_;
   Wills& wills_;
   Presence& presence_;
-  SessionManager& sessions_;
+  SessionManager& manager_;
   Lifecycle& lifecycle_;
   ClientEntries& entries_;
   std::deque<session::PartitionId> to_load_;  // a page of the first is on its way

@@ -56,8 +56,8 @@ void PayloadExchange::On(ShardAddress from, const PayloadSent& sent) {
   auto asked = asked_.extract(std::pair(sent.id, from.node()));
   if (asked.empty()) return;
   if (sent.payload != nullptr) {
-    state_.last_lsn = port()->Store(sent.payload);
-    storing_.push_back({state_.last_lsn, from.node(), std::move(asked.mapped())});
+    journal_.Appended(port()->Store(sent.payload));
+    storing_.push_back({journal_.last(), from.node(), std::move(asked.mapped())});
     return;
   }
   windows_[from.node()] -= sent.id.size;
@@ -112,11 +112,11 @@ bool PayloadExchange::Ask(const Copied& copied) {
     if (hold->stored || asked_.contains(key)) continue;
     if (window > 0 && window + hold->id.size > kWindowBytes) return false;
     TimeMs asked_at = hold->asked_at;
-    if (asked_at != 0 && state_.now < asked_at + kOthersAskMs) continue;
-    if (!hold->asked_at.compare_exchange_strong(asked_at, state_.now)) continue;
+    if (asked_at != 0 && env_.now < asked_at + kOthersAskMs) continue;
+    if (!hold->asked_at.compare_exchange_strong(asked_at, env_.now)) continue;
     window += hold->id.size;
     asked_.emplace(key, hold);
-    state_.Post(copied.from, PayloadWanted{hold->id});
+    mail_.Post(copied.from, PayloadWanted{hold->id});
   }
   return true;
 }
@@ -128,8 +128,8 @@ void PayloadExchange::SendRead() {
   for (replication::PayloadRead& read : reads) {
     const auto reader = readers_.extract(read.token);
     if (reader.empty() || !reader.mapped()) continue;
-    if (read.payload != nullptr) state_.stats.copied_payload_bytes.Add(read.id.size);
-    state_.Post(reader.mapped(), PayloadSent{read.id, std::move(read.payload)});
+    if (read.payload != nullptr) env_.stats.copied_payload_bytes.Add(read.id.size);
+    mail_.Post(reader.mapped(), PayloadSent{read.id, std::move(read.payload)});
   }
 }
 

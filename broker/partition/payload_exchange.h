@@ -18,11 +18,11 @@
 
 #include "absl/container/flat_hash_map.h"
 #include "broker/replication/payloads.h"
-#include "broker/shard/state.h"
+#include "broker/shard/services.h"
 
 namespace skein::shard {
 
-class PayloadExchange {
+class PayloadExchange : private Uses<Env, Journal, Postbox> {
  public:
   static constexpr uint64_t kWindowBytes = uint64_t{16} << 20;
   static constexpr uint64_t kMostHeldBytes = uint64_t{64} << 20;
@@ -39,7 +39,7 @@ class PayloadExchange {
     replication::PayloadHolds payloads{};
   };
 
-  explicit PayloadExchange(ShardState* state) : state_(*state) {}
+  explicit PayloadExchange(Uses uses) : Uses(uses) {}
 
   // True: this node has its payloads, and nothing waits before it. Otherwise it is moved from, and
   // comes back by Run().
@@ -69,14 +69,13 @@ class PayloadExchange {
   using Lines = std::map<std::pair<NodeNumber, session::PartitionId>, Line>;
 
   replication::Payloads* port() const {
-    return state_.ports.logs == nullptr ? nullptr : state_.ports.logs->payloads();
+    return env_.ports.logs == nullptr ? nullptr : env_.ports.logs->payloads();
   }
   void SendRead();
   // False: the window is full.
   bool Ask(const Copied& copied);
   static void GiveUp(Line* line);
 
-  ShardState& state_;
   Lines lines_;
   absl::flat_hash_map<std::pair<PayloadId, NodeNumber>, replication::PayloadHold> asked_;
   std::deque<Storing> storing_;

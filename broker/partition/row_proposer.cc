@@ -14,8 +14,7 @@ bool RowProposer::Check(LocalCopy* copy) {
   if (!copy->proposal.open()) Propose(copy, NextChange(copy));
   return copy->replica.in_doubt() || !copy->IsWhole() ||
          absl::c_any_of(copy->followers, [&](const Follower& each) {
-           return state_.cluster.IsUp(each.node) &&
-                  (each.needs_snapshot || !copy->IsInSync(each.node));
+           return cluster_.IsUp(each.node) && (each.needs_snapshot || !copy->IsInSync(each.node));
          });
 }
 
@@ -32,7 +31,7 @@ RowProposer::MaybeChange RowProposer::NextChange(LocalCopy* copy) {
   // It was asked for by an earlier life, or has come to nothing.
   if (copy->replica.in_doubt()) return copy->replica.Take(copy->placed.row);
   if (MaybeChange drop = DropFailed(copy, stuck)) {
-    state_.stats.copies_dropped.Add();
+    env_.stats.copies_dropped.Add();
     return drop;
   }
   if (MaybeChange drop = DropSpare(copy)) return drop;
@@ -41,8 +40,8 @@ RowProposer::MaybeChange RowProposer::NextChange(LocalCopy* copy) {
 
 bool RowProposer::IsStuck(LocalCopy* copy) const {
   const uint64_t at = copy->IsWhole() ? UINT64_MAX : copy->replica.complete();
-  if (std::exchange(copy->stuck_at, at) != at || copy->IsWhole()) copy->stuck_since = state_.now;
-  return state_.now - copy->stuck_since >= kCopySilenceMs;
+  if (std::exchange(copy->stuck_at, at) != at || copy->IsWhole()) copy->stuck_since = env_.now;
+  return env_.now - copy->stuck_since >= kCopySilenceMs;
 }
 
 // Only the copy of a node that is no member is dropped, and only once it misses a frame.
@@ -53,10 +52,9 @@ RowProposer::MaybeChange RowProposer::DropFailed(LocalCopy* copy, bool stuck) {
     if (follower != nullptr && follower->needs_snapshot) return copy->replica.Drop(each);
   }
   for (const Copy& each : copy->replica.Behind()) {
-    const bool out =
-        state_.cluster.IsGone(each.node) || (stuck && state_.cluster.IsEvicted(each.node));
-    if (out && in_sync.size() > state_.options.min_copies) return copy->replica.Drop(each);
-    if (stuck && !out) state_.ports.placement->ReportLag(each.node, state_.now - copy->stuck_since);
+    const bool out = cluster_.IsGone(each.node) || (stuck && cluster_.IsEvicted(each.node));
+    if (out && in_sync.size() > env_.options.min_copies) return copy->replica.Drop(each);
+    if (stuck && !out) env_.ports.placement->ReportLag(each.node, env_.now - copy->stuck_since);
   }
   return std::nullopt;
 }
@@ -64,12 +62,12 @@ RowProposer::MaybeChange RowProposer::DropFailed(LocalCopy* copy, bool stuck) {
 RowProposer::MaybeChange RowProposer::DropSpare(LocalCopy* copy) {
   const std::vector<NodeNumber>& wanted = copy->placed.wanted;
   const auto has_it = [&](NodeNumber node) {
-    return node == state_.options.node || (copy->IsInSync(node) && state_.cluster.IsUp(node));
+    return node == env_.options.node || (copy->IsInSync(node) && cluster_.IsUp(node));
   };
-  if (wanted.size() < state_.options.min_copies || !absl::c_all_of(wanted, has_it))
+  if (wanted.size() < env_.options.min_copies || !absl::c_all_of(wanted, has_it))
     return std::nullopt;
   for (const Copy& each : copy->placed.row.in_sync) {
-    if (each.node != state_.options.node && !absl::c_linear_search(wanted, each.node))
+    if (each.node != env_.options.node && !absl::c_linear_search(wanted, each.node))
       return copy->replica.Drop(each);
   }
   return std::nullopt;
@@ -78,10 +76,9 @@ RowProposer::MaybeChange RowProposer::DropSpare(LocalCopy* copy) {
 RowProposer::MaybeChange RowProposer::AddLearner(LocalCopy* copy) {
   for (const NodeNumber node : copy->placed.wanted) {
     const Copy learner{node, copy->replica.HeardOf(node)};
-    if (learner.store == 0 || copy->replica.Counts(node) || state_.cluster.IsEvicted(node))
-      continue;
+    if (learner.store == 0 || copy->replica.Counts(node) || cluster_.IsEvicted(node)) continue;
     copy->proposal.adding = learner;
-    copy->stuck_since = state_.now;
+    copy->stuck_since = env_.now;
     return copy->replica.Add(learner);
   }
   return std::nullopt;
@@ -91,21 +88,21 @@ RowProposer::MaybeChange RowProposer::AddLearner(LocalCopy* copy) {
 bool RowProposer::CheckOwner(LocalCopy* copy) {
   const replication::Row& row = copy->placed.row;
   TimeMs& since = copy->proposal.owner_gone_since;
-  if (!row.Has(table_.self()) || !state_.cluster.IsGone(row.owner)) {
+  if (!row.Has(table_.self()) || !cluster_.IsGone(row.owner)) {
     since = kNever;
     return false;
   }
-  since = std::min(since, state_.now);
+  since = std::min(since, env_.now);
   const auto rank = [&wanted = copy->placed.wanted](NodeNumber node) {
     return std::pair(absl::c_find(wanted, node), node);
   };
   const auto before = absl::c_count_if(row.in_sync, [&](const Copy& each) {
-    return rank(each.node) < rank(state_.options.node) && !state_.cluster.IsGone(each.node);
+    return rank(each.node) < rank(env_.options.node) && !cluster_.IsGone(each.node);
   });
-  if (!copy->proposal.open() && state_.now - since >= before * kNextTakerMs &&
-      state_.now >= copy->take_at) {
+  if (!copy->proposal.open() && env_.now - since >= before * kNextTakerMs &&
+      env_.now >= copy->take_at) {
     constexpr TimeMs kRetakeMs = 200;
-    copy->take_at = state_.now + kRetakeMs;
+    copy->take_at = env_.now + kRetakeMs;
     Propose(copy, copy->replica.Take(row));
   }
   return true;
@@ -114,7 +111,7 @@ bool RowProposer::CheckOwner(LocalCopy* copy) {
 NodeNumber RowProposer::HeirOf(const LocalCopy& copy) const {
   if (!copy.replica.owner() || copy.placed.wanted.empty() || copy.proposal.adding) return kNoNode;
   const NodeNumber heir = copy.placed.wanted.front();
-  return copy.IsInSync(heir) && state_.cluster.IsUp(heir) ? heir : kNoNode;
+  return copy.IsInSync(heir) && cluster_.IsUp(heir) ? heir : kNoNode;
 }
 
 bool RowProposer::Give(LocalCopy* copy, NodeNumber to) {
@@ -136,7 +133,7 @@ void RowProposer::Propose(LocalCopy* copy, MaybeChange change) {
 void RowProposer::AskIfNoted(LocalCopy* copy) {
   if (!copy->proposal.change || !table_.IsNoted(*copy)) return;
   copy->proposal.asked = true;
-  state_.ports.placement->Ask(copy->id, *std::exchange(copy->proposal.change, std::nullopt));
+  env_.ports.placement->Ask(copy->id, *std::exchange(copy->proposal.change, std::nullopt));
 }
 
 }  // namespace skein::shard

@@ -11,12 +11,12 @@
 
 namespace skein::shard {
 
-class RowProposer {
+class RowProposer : private Uses<Env, ClusterMap> {
  public:
   // Of several that could take over the next one tries after so long.
   static constexpr TimeMs kNextTakerMs = 1'000;
 
-  RowProposer(ShardState* state, CopyTable* table) : state_(*state), table_(*table) {}
+  RowProposer(Uses uses, CopyTable* table) : Uses(uses), table_(*table) {}
 
   // Proposes what is due. True: the partition has to be checked again soon.
   bool Check(LocalCopy* copy);
@@ -39,7 +39,6 @@ class RowProposer {
   MaybeChange AddLearner(LocalCopy* copy);
   void Propose(LocalCopy* copy, MaybeChange change);
 
-  ShardState& state_;
   CopyTable& table_;
 };
 

@@ -16,15 +16,15 @@ void SnapshotSender::Check() {
   if (!busy()) return BeginNext();
   Follower* const follower = Target();
   if (follower == nullptr) return End();
-  if (state_.ports.store->full() && !snapshot_->disk_was_full)
+  if (journal_.disk_full() && !snapshot_->disk_was_full)
     return GiveUp(follower, "the owner's disk has no room for what is written meanwhile");
-  if (state_.now < snapshot_->give_up_at) return;
+  if (env_.now < snapshot_->give_up_at) return;
   if (snapshot_->phase >= Phase::kFrames)
     return GiveUp(follower, "messages come faster than the link or the copy's disk takes them");
   if (snapshot_->reading) return;  // the node judges its own disk
   for (LocalCopy& copy : table_.all()) {
     if (Follower* const same = copy.FindFollower(follower->node))
-      same->snapshot_at = state_.now + LogSender::kAnswerMs;
+      same->snapshot_at = env_.now + LogSender::kAnswerMs;
   }
   GiveUp(follower, "the node does not answer; its disk may hang");
 }
@@ -35,15 +35,15 @@ void SnapshotSender::BeginNext() {
     LocalCopy& copy = table_.all()[turn_++ % table_.all().size()];
     for (Follower& follower : copy.followers) {
       if (!follower.needs_snapshot || copy.replica.Counts(follower.node) ||
-          state_.now < follower.snapshot_at)
+          env_.now < follower.snapshot_at)
         continue;
       follower.gets_snapshot = true;
-      snapshot_ = Snapshot{copy.id, follower.node, state_.now, kNever, state_.ports.store->full()};
-      state_.ports.logs->KeepFrames(copy.id, true);
-      if (replication::Payloads* const payloads = state_.ports.logs->payloads())
+      snapshot_ = Snapshot{copy.id, follower.node, env_.now, kNever, journal_.disk_full()};
+      env_.ports.logs->KeepFrames(copy.id, true);
+      if (replication::Payloads* const payloads = env_.ports.logs->payloads())
         snapshot_->payloads = payloads->HoldAll(copy.id);
       Pin();
-      return state_.ports.logs->ReadState({copy.id, state_.durable, {}});
+      return env_.ports.logs->ReadState({copy.id, journal_.durable(), {}});
     }
   }
 }
@@ -58,9 +58,8 @@ void SnapshotSender::ReadFrames() {
       snapshot_->batches.size() >= kBatches)
     return;
   Pin();
-  state_.ports.logs->ReadFrames({snapshot_->partition, snapshot_->sequence, snapshot_->chain,
-                                 table_[snapshot_->partition].FramesBegin(),
-                                 LogSender::kBatchBytes});
+  env_.ports.logs->ReadFrames({snapshot_->partition, snapshot_->sequence, snapshot_->chain,
+                               table_[snapshot_->partition].FramesBegin(), LogSender::kBatchBytes});
 }
 
 void SnapshotSender::OnAnswer(NodeNumber from, const CopyAnswer& answer) {
@@ -70,7 +69,7 @@ void SnapshotSender::OnAnswer(NodeNumber from, const CopyAnswer& answer) {
   if (snapshot.phase == Phase::kParts) {
     if (answer.kind != CopyAnswer::Kind::kNext || snapshot.reading) return;
     Pin();
-    return state_.ports.logs->ReadState({snapshot.partition, 0, snapshot.next});
+    return env_.ports.logs->ReadState({snapshot.partition, 0, snapshot.next});
   }
   if (answer.kind == CopyAnswer::Kind::kLacks)
     return GiveUp(follower, "the node could not store what it was sent");
@@ -82,7 +81,7 @@ void SnapshotSender::OnAnswer(NodeNumber from, const CopyAnswer& answer) {
   const uint64_t end = table_[snapshot.partition].replica.end();
   if (const uint64_t lag = end - std::min(has, end); lag < snapshot.least_lag) {
     snapshot.least_lag = lag;
-    snapshot.give_up_at = state_.now + LogSender::kAnswerMs;
+    snapshot.give_up_at = env_.now + LogSender::kAnswerMs;
   }
   ReadFrames();
 }
@@ -93,8 +92,8 @@ void SnapshotSender::OnStore() {
   if (!snapshot_->reading || (follower != nullptr && !table_.IsNoted(copy))) return;
   std::vector<replication::StatePart> parts;
   std::vector<replication::StoredFrames> frames;
-  state_.ports.logs->TakeState(&parts);
-  state_.ports.logs->TakeFrames(&frames);
+  env_.ports.logs->TakeState(&parts);
+  env_.ports.logs->TakeFrames(&frames);
   if (parts.empty() && frames.empty()) return;
   snapshot_->reading = copy.pinned = false;
   if (follower == nullptr) return End();
@@ -108,16 +107,16 @@ void SnapshotSender::SendPart(LocalCopy* copy, Follower* follower, replication::
   snapshot.sequence = bare.sequence = bare.complete = part.sequence;
   snapshot.chain = bare.chain = part.chain;
   snapshot.next = part.next;
-  snapshot.give_up_at = state_.now + LogSender::kAnswerMs;
+  snapshot.give_up_at = env_.now + LogSender::kAnswerMs;
   const bool only_part = part.first;
-  state_.stats.copied_snapshot_bytes.Add(part.bytes.size());
+  env_.stats.copied_snapshot_bytes.Add(part.bytes.size());
   sender_.MailTo(copy->id, follower->node)
       .emplace_back(CopiedState{bare.epoch, bare.life, std::move(part)});
   if (!snapshot.next.empty()) return;
   if (only_part && copy->FramesBegin() <= snapshot.sequence) return Finish(copy, follower);
   sender_.Begin(*copy, follower, bare);
   snapshot.phase = Phase::kInstalling;
-  snapshot.give_up_at += state_.now - snapshot.began;  // the follower writes all of it once more
+  snapshot.give_up_at += env_.now - snapshot.began;  // the follower writes all of it once more
 }
 
 void SnapshotSender::SendFrames(LocalCopy* copy, Follower* follower,
@@ -126,14 +125,14 @@ void SnapshotSender::SendFrames(LocalCopy* copy, Follower* follower,
   for (const replication::LogFrame& frame : stored) {
     box.emplace_back(CopiedFrame{
         copy->id, copy->replica.Describe(frame.sequence, frame.chain, frame.before), frame.bytes});
-    state_.stats.copied_frame_bytes.Add(frame.bytes->size());
+    env_.stats.copied_frame_bytes.Add(frame.bytes->size());
     snapshot_->sequence = frame.sequence;
     snapshot_->chain = frame.chain;
   }
   if (copy->FramesBegin() <= snapshot_->sequence) {
     if (IsNear()) return Finish(copy, follower);
     snapshot_->phase = Phase::kDraining;
-    snapshot_->sent_all_at = state_.now;
+    snapshot_->sent_all_at = env_.now;
   } else if (stored.empty()) {
     return GiveUp(follower, "the owner's disk lacks a frame of the log");
   }
@@ -146,24 +145,23 @@ void SnapshotSender::SendFrames(LocalCopy* copy, Follower* follower,
 // what is under way has to be one batch, or what was written in less than that time.
 bool SnapshotSender::IsNear() const {
   return snapshot_->batches.empty() ||
-         (snapshot_->sent_all_at && state_.now - *snapshot_->sent_all_at < kCopySilenceMs);
+         (snapshot_->sent_all_at && env_.now - *snapshot_->sent_all_at < kCopySilenceMs);
 }
 
 void SnapshotSender::Finish(LocalCopy* copy, Follower* follower) {
   follower->needs_snapshot = follower->gets_snapshot = false;
-  follower->lent.push_back({copy->replica.end(), state_.now, std::move(snapshot_->payloads)});
+  follower->lent.push_back({copy->replica.end(), env_.now, std::move(snapshot_->payloads)});
   sender_.BeginAt(*copy, follower, snapshot_->sequence);
   sender_.Feed(copy);
   End();
 }
 
 void SnapshotSender::GiveUp(Follower* follower, const std::string& why) {
-  state_.ports.log->Log(
-      LogLevel::kWarn, "copy.given_up",
-      {{"partition", snapshot_->partition}, {"node", follower->node}, {"why", why}});
-  state_.ports.placement->ReportCopyGivenUp(snapshot_->partition, follower->node, why);
+  env_.Log(LogLevel::kWarn, "copy.given_up",
+           {{"partition", snapshot_->partition}, {"node", follower->node}, {"why", why}});
+  env_.ports.placement->ReportCopyGivenUp(snapshot_->partition, follower->node, why);
   follower->gets_snapshot = false;
-  follower->snapshot_at = std::max(follower->snapshot_at, state_.now + kPauseMs);
+  follower->snapshot_at = std::max(follower->snapshot_at, env_.now + kPauseMs);
   End();
 }
 
@@ -172,7 +170,7 @@ void SnapshotSender::End() {
   copy.pinned = false;
   table_.Advance(&copy);
   if (snapshot_->reading) return;
-  state_.ports.logs->KeepFrames(copy.id, false);
+  env_.ports.logs->KeepFrames(copy.id, false);
   snapshot_.reset();
   BeginNext();
 }

@@ -19,14 +19,14 @@
 
 namespace skein::shard {
 
-class SnapshotSender {
+class SnapshotSender : private Uses<Env, Journal> {
  public:
   static constexpr size_t kBatches = LogSender::kWindowBytes / LogSender::kBatchBytes;
   // Before a snapshot that was given up is tried again.
   static constexpr TimeMs kPauseMs = 5'000;
 
-  SnapshotSender(ShardState* state, CopyTable* table, LogSender* sender)
-      : state_(*state), table_(*table), sender_(*sender) {}
+  SnapshotSender(Uses uses, CopyTable* table, LogSender* sender)
+      : Uses(uses), table_(*table), sender_(*sender) {}
 
   bool busy() const { return snapshot_.has_value(); }
   // Gives up a snapshot that is stuck, and begins the next one that is due.
@@ -73,7 +73,6 @@ class SnapshotSender {
   // Once the store has answered.
   void End();
 
-  ShardState& state_;
   CopyTable& table_;
   LogSender& sender_;
   std::optional<Snapshot> snapshot_;

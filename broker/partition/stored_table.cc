@@ -23,7 +23,7 @@ void StoredTable::Close() {
 
 void StoredTable::Ask(session::EntryName from) {
   asked_ = true;
-  state_.ports.store->ReadEntries({partition_, std::move(from), kLastCatalogKind, last_});
+  journal_.store().ReadEntries({partition_, std::move(from), kLastCatalogKind, last_});
 }
 
 void StoredTable::OnPage(session::EntryPage page) {
@@ -109,12 +109,12 @@ void StoredTable::WriteHead(const catalog::Position& position) {
 }
 
 void StoredTable::Record(const session::RecordBody& body) {
-  SKEIN_CHECK(partition_ == session::kNodeEntries || state_.cluster.MayWrite(partition_));
-  last_ = state_.last_lsn = state_.ports.store->Append({partition_, 0}, body);
+  SKEIN_CHECK(partition_ == session::kNodeEntries || journal_.MayWrite(partition_));
+  last_ = journal_.Appended(journal_.store().Append({partition_, 0}, body));
 }
 
 session::Lsn StoredTable::Durable() const {
-  return partition_ == session::kNodeEntries ? state_.ports.store->durable() : state_.durable;
+  return partition_ == session::kNodeEntries ? journal_.store().durable() : journal_.durable();
 }
 
 }  // namespace skein::shard

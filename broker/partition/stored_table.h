@@ -11,18 +11,17 @@
 #include <vector>
 
 #include "broker/catalog/history.h"
-#include "broker/shard/state.h"
+#include "broker/shard/services.h"
 
 namespace skein::shard {
 
-class StoredTable {
+class StoredTable : private Uses<Journal> {
  public:
   // Of entries without a head. No table is older, and no whole one has this position.
   static constexpr catalog::Position kPartial{0, 1, 0};
   static constexpr size_t kSliceBytes = session::EntryRead::kPageBytes;
 
-  StoredTable(ShardState* state, session::PartitionId partition)
-      : state_(*state), partition_(partition) {}
+  StoredTable(Uses uses, session::PartitionId partition) : Uses(uses), partition_(partition) {}
 
   // If the store's head is that of `known`, no more is read.
   void Load(const catalog::Table& known);
@@ -57,7 +56,6 @@ class StoredTable {
   void Record(const session::RecordBody& body);
   session::Lsn Durable() const;
 
-  ShardState& state_;
   const session::PartitionId partition_;
   Phase phase_ = Phase::kClosed;
   catalog::Table table_;

@@ -21,18 +21,18 @@ KeptConnect::KeptConnect(Connection& connection)
 
 void Admission::Admit(Connection& connection, const mqtt::Connect& connect, auth::Decision login,
                       std::string_view bytes) {
-  const session::ConnectGrant terms = session::JudgeConnect(connect, state_.limits);
+  const session::ConnectGrant terms = session::JudgeConnect(connect, env_.limits);
   std::string& client_id = login.grant.client_id;
   if (client_id.empty())
     client_id = connect.client_id.empty() ? NewClientId() : std::string(connect.client_id);
-  const PartitionId partition = PartitionOf(client_id, state_.options.partitions);
+  const PartitionId partition = PartitionOf(client_id, env_.options.partitions);
   if (!lifecycle_.Allows(connection, connect, terms, login.grant)) return;
   Arrival arrival{connection, connect, bytes, std::move(login), partition};
   if (!CountToUser(arrival)) return;
-  const bool clustered = state_.cluster.clustered();
+  const bool clustered = cluster_.clustered();
   if (clustered && (!connect.clean_start || terms.expiry_seconds > 0))
     return BringToOwner(&arrival, kNever);
-  if (!state_.cluster.IsOurPart(partition)) return Leave(&arrival, LocalShardOf(partition));
+  if (!cluster_.IsOurPart(partition)) return Leave(&arrival, LocalShardOf(partition));
   if (clustered) return Claim(&arrival);
   lifecycle_.Establish(connection, connect, arrival.login);
 }
@@ -40,11 +40,11 @@ void Admission::Admit(Connection& connection, const mqtt::Connect& connect, auth
 // A relayed connection counts at the node that has its descriptor.
 bool Admission::CountToUser(const Arrival& arrival) {
   const Connection& connection = arrival.connection;
-  ConnectedUsers* const users = state_.ports.users;
+  ConnectedUsers* const users = env_.ports.users;
   if (users == nullptr || connection.fd < 0 || connection.internal ||
       users->LogIn(connection.fd, connection.listener, arrival.login.grant.user_name))
     return true;
-  state_.stats.Hit(LimitHit::kMaxConnections);
+  env_.stats.Hit(LimitHit::kMaxConnections);
   Refuse(arrival, ReasonCode::kQuotaExceeded,
          "max_connections or ulimit -n is reached, and this user has most connections");
   // Refused connections that linger would fill the reserve of the other users.
@@ -56,16 +56,15 @@ bool Admission::CountToUser(const Arrival& arrival) {
 // this shard owns, if it owns any: then no other node has to be asked.
 std::string Admission::NewClientId() {
   bool owns_any = false;
-  for (PartitionId id = state_.options.id; id < state_.options.partitions && !owns_any;
-       id += state_.options.count)
-    owns_any = state_.cluster.IsServedHere(id);
+  for (PartitionId id = env_.options.id; id < env_.options.partitions && !owns_any;
+       id += env_.options.count)
+    owns_any = cluster_.IsServedHere(id);
   for (;;) {
     char text[40];
     std::snprintf(text, sizeof text, "auto-%016llx%016llx",
-                  static_cast<unsigned long long>(state_.ports.random()),
-                  static_cast<unsigned long long>(state_.ports.random()));
-    if (!owns_any || state_.cluster.IsServedHere(PartitionOf(text, state_.options.partitions)))
-      return text;
+                  static_cast<unsigned long long>(env_.ports.random()),
+                  static_cast<unsigned long long>(env_.ports.random()));
+    if (!owns_any || cluster_.IsServedHere(PartitionOf(text, env_.options.partitions))) return text;
   }
 }
 
@@ -81,10 +80,10 @@ void Admission::Claim(Arrival* arrival) {
     return Refuse(*arrival, ReasonCode::kServerBusy, "too many wills wait to be published");
   const auth::Grant& grant = arrival->login.grant;
   claims_.Open(arrival->connection,
-               {arrival->partition, 0, grant.client_id, grant.user_name, state_.now,
+               {arrival->partition, 0, grant.client_id, grant.user_name, env_.now,
                 lifecycle_.AllowedWill(arrival->connection, arrival->connect, grant),
-                grant.any_session, false, OriginOf(state_, arrival->connection)});
-  Wait(arrival, state_.now + kClaimPatienceMs);
+                grant.any_session, false, OriginOf(*this, arrival->connection)});
+  Wait(arrival, env_.now + kClaimPatienceMs);
 }
 
 void Admission::OnAnswer(ShardAddress from, const ClaimAnswer& answer) {
@@ -107,7 +106,7 @@ void Admission::FinishClaim(Arrival* arrival, ClaimId claim) {
   } else if (lifecycle_.FindOwned(arrival->login.grant.client_id) != nullptr) {
     Refuse(*arrival, ReasonCode::kServerBusy, "the client id has a session that is moving");
   } else {
-    (answer ? state_.stats.claims_granted : state_.stats.claims_unconfirmed).Add();
+    (answer ? env_.stats.claims_granted : env_.stats.claims_unconfirmed).Add();
     claims_.Serve(arrival->partition, claim);
     if (lifecycle_.Establish(arrival->connection, arrival->connect, arrival->login)) return;
   }
@@ -117,7 +116,7 @@ void Admission::FinishClaim(Arrival* arrival, ClaimId claim) {
 // --- all others ---
 
 void Admission::BringToOwner(Arrival* arrival, TimeMs until) {
-  const ClusterMap& cluster = state_.cluster;
+  const ClusterMap& cluster = cluster_;
   const PartitionId partition = arrival->partition;
   const auth::Grant& grant = arrival->login.grant;
   // A node that has given its last partition away may be gone before its heir is known here.
@@ -131,13 +130,13 @@ void Admission::BringToOwner(Arrival* arrival, TimeMs until) {
   if (cluster.IsMoving(partition)) return Wait(arrival, kNever);
   if (!cluster.IsHere(partition)) return Leave(arrival, cluster.OwnerShard(partition));
   if (arrival->connection.resumes &&
-      !Resumption::Awaits(state_.sessions.Find(grant.client_id), arrival->login, state_.now))
+      !Resumption::Awaits(sessions_.Find(grant.client_id), arrival->login, env_.now))
     return Refuse(*arrival, ReasonCode::kUseAnotherServer,
                   "the session has changed while it moved");
   if (!registry_.Evict(partition, grant.client_id, grant))
     return Refuse(*arrival, ReasonCode::kClientIdentifierNotValid, kAnotherUsersSession);
-  if (state_.now < until && !IsFree(partition, grant.client_id, arrival->connection))
-    return Wait(arrival, std::min(until, state_.now + kClaimPatienceMs));
+  if (env_.now < until && !IsFree(partition, grant.client_id, arrival->connection))
+    return Wait(arrival, std::min(until, env_.now + kClaimPatienceMs));
   lifecycle_.Establish(arrival->connection, arrival->connect, arrival->login);
 }
 
@@ -145,20 +144,20 @@ void Admission::BringToOwner(Arrival* arrival, TimeMs until) {
 bool Admission::IsFree(PartitionId partition, const std::string& client_id,
                        const Connection& newcomer) {
   if (!registry_.IsFree(partition, client_id)) return false;
-  const session::Session* const session = state_.sessions.Find(client_id);
+  const session::Session* const session = sessions_.Find(client_id);
   if (newcomer.resumes || session == nullptr || session->will == nullptr ||
       session->will->delay_seconds > 0)
     return true;
-  if (!session->connected()) return session->will_due <= state_.now;
-  const Connection& holder = state_.connections[session->connection];
-  return !holder.resumes || state_.now - holder.connected_at >= kClaimPatienceMs;
+  if (!session->connected()) return session->will_due <= env_.now;
+  const Connection& holder = connections_[session->connection];
+  return !holder.resumes || env_.now - holder.connected_at >= kClaimPatienceMs;
 }
 
 bool Admission::MoveToShard(Connection& connection, std::string_view client_id,
                             std::string_view bytes) {
-  const ShardAddress target = LocalShardOf(PartitionOf(client_id, state_.options.partitions));
-  if (client_id.empty() || target == state_.cluster.self()) return false;
-  state_.Move(connection, target, std::string(bytes), nullptr);
+  const ShardAddress target = LocalShardOf(PartitionOf(client_id, env_.options.partitions));
+  if (client_id.empty() || target == cluster_.self()) return false;
+  connections_.Move(connection, target, std::string(bytes), nullptr);
   return true;
 }
 
@@ -170,9 +169,9 @@ void Admission::Leave(Arrival* arrival, ShardAddress target) {
   if (!returns && (arrival->connection.fd < 0 || arrival->connection.internal))
     return Refuse(*arrival, ReasonCode::kUseAnotherServer,
                   "the session belongs to another node or shard than it was relayed to");
-  state_.Move(arrival->connection, returns ? arrival->connection.edge : target,
-              std::string(arrival->bytes),
-              std::make_unique<auth::Decision>(std::move(arrival->login)));
+  connections_.Move(arrival->connection, returns ? arrival->connection.edge : target,
+                    std::string(arrival->bytes),
+                    std::make_unique<auth::Decision>(std::move(arrival->login)));
 }
 
 // --- waiting ---
@@ -185,16 +184,16 @@ void Admission::Wait(Arrival* arrival, TimeMs until) {
       arrival->bytes.substr(0, mqtt::NextFrame(arrival->bytes, UINT32_MAX).frame.size);
   connection.auth->login = std::make_unique<auth::Decision>(std::move(arrival->login));
   connection.auth->pending = true;
-  if (connection.timer.deadline() > state_.now + kPartitionPatienceMs)
-    state_.wheel.Schedule(&connection.timer, state_.now + kPartitionPatienceMs);
+  if (connection.timer.deadline() > env_.now + kPartitionPatienceMs)
+    wheel_.Schedule(&connection.timer, env_.now + kPartitionPatienceMs);
   waiting_.push_back(
       {{connection.slot, connection.generation}, arrival->partition, until, connection.claim});
-  next_at_ = std::min(next_at_, IsOver(waiting_.back(), connection) ? state_.now : until);
+  next_at_ = std::min(next_at_, IsOver(waiting_.back(), connection) ? env_.now : until);
 }
 
 bool Admission::IsOver(const Waiting& waiting, const Connection& connection) {
-  const ClusterMap& cluster = state_.cluster;
-  if (state_.now >= waiting.until) return true;
+  const ClusterMap& cluster = cluster_;
+  if (env_.now >= waiting.until) return true;
   if (!cluster.IsOwnerUp(waiting.partition)) return !connection.resumes;
   if (waiting.claim != 0) return connection.auth->claim.has_value();
   if (waiting.until == kNever) return !cluster.IsMoving(waiting.partition);
@@ -209,7 +208,7 @@ void Admission::RunWaiting() {
   next_at_ = kNever;
   for (const Waiting& waiting : std::exchange(waiting_, {})) {
     Connection* const connection =
-        state_.connections.Find(waiting.connection.slot, waiting.connection.generation);
+        connections_.Find(waiting.connection.slot, waiting.connection.generation);
     if (connection == nullptr || !connection->open()) {
       if (waiting.claim != 0) claims_.End(waiting.partition, waiting.claim, {});
     } else if (!IsOver(waiting, *connection)) {

@@ -16,7 +16,6 @@
 #include "broker/protocol/claims.h"
 #include "broker/protocol/client_registry.h"
 #include "broker/protocol/lifecycle.h"
-#include "broker/shard/module.h"
 
 namespace skein::shard {
 
@@ -29,15 +28,16 @@ struct KeptConnect {
   mqtt::Connect packet;  // looks into them
 };
 
-class Admission final : public Module {
+class Admission final : public Module,
+                        private Uses<Env, ClusterMap, ConnectionTable, SessionTable, TimerWheel> {
  public:
   // Limits::connect_timeout_ms is made for slow networks; a client that waits so long for its
   // partition does better to try another node.
   static constexpr TimeMs kPartitionPatienceMs = 10'000;
 
-  Admission(ShardState* state, Lifecycle* lifecycle, Backlogs* backlogs, Claims* claims,
+  Admission(Uses uses, Lifecycle* lifecycle, Backlogs* backlogs, Claims* claims,
             ClientRegistry* registry)
-      : state_(*state),
+      : Uses(uses),
         lifecycle_(*lifecycle),
         backlogs_(*backlogs),
         claims_(*claims),
@@ -75,7 +75,7 @@ class Admission final : public Module {
   };
 
   ShardAddress LocalShardOf(session::PartitionId partition) const {
-    return {state_.options.node, static_cast<ShardId>(partition % state_.options.count)};
+    return {env_.options.node, static_cast<ShardId>(partition % env_.options.count)};
   }
   // False: the connection is refused, because its user gives way at a bound of connections.
   bool CountToUser(const Arrival& arrival);
@@ -93,7 +93,6 @@ class Admission final : public Module {
   bool IsOver(const Waiting& waiting, const Connection& connection);
   void RunWaiting();
 
-  ShardState& state_;
   Lifecycle& lifecycle_;
   Backlogs& backlogs_;
   Claims& claims_;

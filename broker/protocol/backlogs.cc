@@ -1,21 +1,19 @@
 #include "broker/protocol/backlogs.h"
 
-#include "broker/shard/giving_way.h"
-
 namespace skein::shard {
 
 using mqtt::ReasonCode;
 
 void Backlogs::AwaitRest(Connection& connection) {
   if (connection.session == kNoSession) return;  // limits.connect_timeout_ms runs
-  connection.part_until = state_.now + state_.limits.packet_timeout_ms;
+  connection.part_until = env_.now + env_.limits.packet_timeout_ms;
   if (connection.timer.deadline() > connection.part_until)
-    state_.wheel.Schedule(&connection.timer, connection.part_until);
+    wheel_.Schedule(&connection.timer, connection.part_until);
 }
 
 bool Backlogs::EndLate(Connection& connection) {
-  if (connection.part_due() > state_.now) return false;
-  state_.stats.Hit(LimitHit::kPacketTimeout);
+  if (connection.part_due() > env_.now) return false;
+  env_.stats.Hit(LimitHit::kPacketTimeout);
   lifecycle_.Close(connection, ReasonCode::kKeepAliveTimeout,
                    "no complete packet within limits.packet_timeout_ms");
   return true;
@@ -27,17 +25,16 @@ void Backlogs::Recount(Connection& connection) {
   const size_t bytes =
       connection.partial.size() + (connection.auth == nullptr ? 0 : connection.auth->packet.size());
   connection.stranger_bytes = static_cast<uint32_t>(bytes);
-  state_.stranger_bytes += bytes;
-  if (bytes <= kSmallConnect ||
-      state_.stranger_bytes <= state_.PartOf(state_.limits.max_handshake_bytes))
+  stranger_bytes_ += bytes;
+  if (bytes <= kSmallConnect || stranger_bytes_ <= env_.PartOf(env_.limits.max_handshake_bytes))
     return;
-  state_.stats.Hit(LimitHit::kMaxHandshakeBytes);
+  env_.stats.Hit(LimitHit::kMaxHandshakeBytes);
   lifecycle_.Close(connection, ReasonCode::kQuotaExceeded,
                    "limits.max_handshake_bytes: clients that have not logged in send too much");
   Forget(connection);
 }
 
-uint64_t BacklogOf(const ShardState& state, const Connection& connection) {
+uint64_t BacklogOf(const SessionTable& sessions, const Connection& connection) {
   uint64_t bytes = connection.out.bytes() + connection.partial.capacity();
   if (connection.auth != nullptr) bytes += connection.auth->packet.capacity();
   if (connection.aliases != nullptr) {
@@ -47,20 +44,20 @@ uint64_t BacklogOf(const ShardState& state, const Connection& connection) {
       bytes += topic.size();
   }
   if (connection.session == kNoSession) return bytes;
-  const session::Outbound* const outbound = state.sessions[connection.session].outbound_if_any();
+  const session::Outbound* const outbound = sessions[connection.session].outbound_if_any();
   if (outbound == nullptr) return bytes;
   return bytes + outbound->bytes() + outbound->buffered().small + outbound->buffered().large;
 }
 
 void Backlogs::End(uint64_t least) {
-  for (ConnectionSlot slot = 0; slot < state_.connections.slots(); ++slot) {
-    Connection& connection = state_.connections[slot];
-    if (!connection.open() || BacklogOf(state_, connection) < least) continue;
+  for (ConnectionSlot slot = 0; slot < connections_.slots(); ++slot) {
+    Connection& connection = connections_[slot];
+    if (!connection.open() || BacklogOf(sessions_, connection) < least) continue;
     if (connection.session != kNoSession &&
-        !LosesBacklogs(state_, state_.sessions[connection.session].user_name()))
+        !quota_.LosesBacklogs(sessions_[connection.session].user_name()))
       continue;
     const bool reads = connection.out.empty();
-    state_.stats.Hit(LimitHit::kMaxClientMemory);
+    env_.stats.Hit(LimitHit::kMaxClientMemory);
     lifecycle_.Close(connection, ReasonCode::kQuotaExceeded,
                      "limits.max_client_memory: too much waits for this client, or came from it");
     // Who has not read what came before would not read why, either.

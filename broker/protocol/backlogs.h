@@ -8,19 +8,19 @@
 #pragma once
 
 #include "broker/protocol/lifecycle.h"
-#include "broker/shard/state.h"
+#include "broker/shard/services.h"
 
 namespace skein::shard {
 
 // Bytes in memory for the client, and of it.
-uint64_t BacklogOf(const ShardState& state, const Connection& connection);
+uint64_t BacklogOf(const SessionTable& sessions, const Connection& connection);
 
-class Backlogs {
+class Backlogs : private Uses<Env, ConnectionTable, SessionTable, TimerWheel, Quota> {
  public:
   // A client that has sent less is let in, however much others send before they log in.
   static constexpr uint32_t kSmallConnect = 4u << 10;
 
-  Backlogs(ShardState* state, Lifecycle* lifecycle) : state_(*state), lifecycle_(*lifecycle) {}
+  Backlogs(Uses uses, Lifecycle* lifecycle) : Uses(uses), lifecycle_(*lifecycle) {}
 
   // The first bytes of a packet are kept, the rest has not come yet.
   void AwaitRest(Connection& connection);
@@ -33,9 +33,11 @@ class Backlogs {
     if (connection.session == kNoSession || connection.stranger_bytes != 0) [[unlikely]]
       Recount(connection);
   }
+  // Bytes that are kept of clients that have not logged in.
+  uint64_t stranger_bytes() const { return stranger_bytes_; }
   // The connection is to be freed.
   void Forget(Connection& connection) {
-    state_.stranger_bytes -= connection.stranger_bytes;
+    stranger_bytes_ -= connection.stranger_bytes;
     connection.stranger_bytes = 0;
   }
 
@@ -45,8 +47,8 @@ class Backlogs {
  private:
   void Recount(Connection& connection);
 
-  ShardState& state_;
   Lifecycle& lifecycle_;
+  uint64_t stranger_bytes_ = 0;
 };
 
 }  // namespace skein::shard

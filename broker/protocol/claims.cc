@@ -6,20 +6,20 @@ namespace skein::shard {
 
 using session::PartitionId;
 
-Claims::Claims(ShardState* state, Sender* sender, AckTracker* tracker, Wills* wills)
-    : state_(*state),
+Claims::Claims(Uses uses, Sender* sender, AckTracker* tracker, Wills* wills)
+    : Uses(uses),
       sender_(*sender),
       tracker_(*tracker),
       wills_(*wills),
-      first_(state->cluster.clustered() ? state->ports.random() >> 1 | 1 : 1),
+      first_(cluster_.clustered() ? env_.ports.random() >> 1 | 1 : 1),
       next_(first_),
-      parts_(state->cluster.partitions() / state->options.count + 1) {}
+      parts_(cluster_.partitions() / env_.options.count + 1) {}
 
 bool Claims::Tell(PartitionId partition, Mail mail) {
-  const ClusterMap& cluster = state_.cluster;
+  const ClusterMap& cluster = cluster_;
   if (!cluster.IsServed(partition) || Of(partition).told != cluster.partition(partition).servings)
     return false;
-  state_.Post(cluster.OwnerShard(partition), std::move(mail));
+  mail_.Post(cluster.OwnerShard(partition), std::move(mail));
   return true;
 }
 
@@ -38,7 +38,7 @@ void Claims::Open(Connection& connection, ClientClaim claim) {
 }
 
 Connection* Claims::OnAnswer(ShardAddress from, const ClaimAnswer& answer) {
-  if (answer.partition >= state_.cluster.partitions()) return nullptr;
+  if (answer.partition >= cluster_.partitions()) return nullptr;
   if (answer.kind == ClaimAnswer::Kind::kReleased) {
     OnReleased(answer);
     return nullptr;
@@ -47,15 +47,14 @@ Connection* Claims::OnAnswer(ShardAddress from, const ClaimAnswer& answer) {
   if (answer.kind == ClaimAnswer::Kind::kExpired && ended != Of(answer.partition).unanswered.end())
     OnDisconnectTooLate(ended->second);
   // What an earlier owner has granted the next one may give to somebody else.
-  if (answer.kind == ClaimAnswer::Kind::kGranted &&
-      from != state_.cluster.OwnerShard(answer.partition))
+  if (answer.kind == ClaimAnswer::Kind::kGranted && from != cluster_.OwnerShard(answer.partition))
     return nullptr;
   const auto found = Of(answer.partition).open.find(answer.id);
   if (found == Of(answer.partition).open.end()) return nullptr;
   auto& [claim, slot, granted] = found->second;
   granted |= answer.kind == ClaimAnswer::Kind::kGranted;
   if (answer.kind == ClaimAnswer::Kind::kExpired) claim.will = {};
-  Connection* const connection = state_.connections.Find(slot.slot, slot.generation);
+  Connection* const connection = connections_.Find(slot.slot, slot.generation);
   if (connection == nullptr || !connection->heard()) return nullptr;
   if (answer.kind != ClaimAnswer::Kind::kOutdated || claim.served) return connection;
   // A client that still waits is the youngest, whatever the clocks of two nodes say.
@@ -65,9 +64,9 @@ Connection* Claims::OnAnswer(ShardAddress from, const ClaimAnswer& answer) {
 }
 
 void Claims::AnswerRollCalls() {
-  const ClusterMap& cluster = state_.cluster;
+  const ClusterMap& cluster = cluster_;
   seen_version_ = cluster.version();
-  for (PartitionId id = state_.options.id; id < cluster.partitions(); id += state_.options.count) {
+  for (PartitionId id = env_.options.id; id < cluster.partitions(); id += env_.options.count) {
     Part& part = Of(id);
     if (part.told == cluster.partition(id).servings || !cluster.IsServed(id)) continue;
     part.told = cluster.partition(id).servings;
@@ -88,7 +87,7 @@ void Claims::End(PartitionId partition, ClaimId id, mqtt::MessagePtr will,
   const bool had_will = static_cast<bool>(held.claim.will);
   if (!had_will) will = {};
   Ended ended{
-      {partition, id, held.claim.client_id, state_.now, std::move(will), had_will, false, why},
+      {partition, id, held.claim.client_id, env_.now, std::move(will), had_will, false, why},
       held.connection,
       std::move(publications)};
   if (ended.publications.empty()) return Release(std::move(ended));
@@ -100,7 +99,7 @@ void Claims::ReleaseEnded() {
   std::erase_if(ending_, [this](Ended& ended) {
     while (!ended.publications.empty() && tracker_.Find(ended.publications.back()) == nullptr)
       ended.publications.pop_back();
-    if (!ended.publications.empty() && state_.now - ended.release.ended_at < kClaimPatienceMs)
+    if (!ended.publications.empty() && env_.now - ended.release.ended_at < kClaimPatienceMs)
       return false;
     Release(std::move(ended));
     return true;
@@ -128,7 +127,7 @@ void Claims::Release(Ended ended) {
 bool Claims::idle() const {
   return ending_.empty() && absl::c_all_of(parts_, [this](const Part& part) {
            return part.unanswered.empty() ||
-                  !state_.cluster.IsOwnerUp(part.unanswered.begin()->second.release.partition);
+                  !cluster_.IsOwnerUp(part.unanswered.begin()->second.release.partition);
          });
 }
 
@@ -137,22 +136,21 @@ void Claims::OnReleased(const ClaimAnswer& answer) {
   if (ended.empty()) return;
   unanswered_bytes_ -= CostOf(ended.mapped().release);
   const SlotAndGeneration slot = ended.mapped().connection;
-  if (Connection* const connection = state_.connections.Find(slot.slot, slot.generation)) {
+  if (Connection* const connection = connections_.Find(slot.slot, slot.generation)) {
     connection->linger_until = 0;
-    state_.MarkDirty(*connection);
+    connections_.MarkDirty(*connection);
   }
 }
 
 // A connection that ends without a word says that its DISCONNECT has discarded the will.
 void Claims::OnDisconnectTooLate(const Ended& ended) {
   if (ended.release.will) return;
-  if (state_.client_log.Admits(ClientLog::Kind::kClosed, {{}, {}, ended.release.client_id},
-                               state_.now)) {
-    state_.ports.log->Log(LogLevel::kWarn, "will.not_withdrawn",
-                          {{"client_id", ended.release.client_id}});
+  if (env_.client_log.Admits(ClientLog::Kind::kClosed, {{}, {}, ended.release.client_id},
+                             env_.now)) {
+    env_.Log(LogLevel::kWarn, "will.not_withdrawn", {{"client_id", ended.release.client_id}});
   }
   Connection* const connection =
-      state_.connections.Find(ended.connection.slot, ended.connection.generation);
+      connections_.Find(ended.connection.slot, ended.connection.generation);
   if (connection == nullptr || !connection->v5() || connection->linger_until != UINT64_MAX) return;
   mqtt::Disconnect packet;
   packet.reason = mqtt::ReasonCode::kSessionTakenOver;
@@ -162,13 +160,12 @@ void Claims::OnDisconnectTooLate(const Ended& ended) {
 }
 
 void Claims::ExpireUnanswered() {
-  expire_at_ = state_.now + kClaimPatienceMs;
-  if (!state_.cluster.MayPromise(state_.now)) return;  // some subscribers would miss the wills
-  for (PartitionId id = state_.options.id; id < state_.cluster.partitions();
-       id += state_.options.count) {
-    if (Of(id).unanswered.empty() || state_.cluster.IsServed(id)) continue;
+  expire_at_ = env_.now + kClaimPatienceMs;
+  if (!cluster_.MayPromise(env_.now)) return;  // some subscribers would miss the wills
+  for (PartitionId id = env_.options.id; id < cluster_.partitions(); id += env_.options.count) {
+    if (Of(id).unanswered.empty() || cluster_.IsServed(id)) continue;
     std::erase_if(Of(id).unanswered, [this](const auto& each) {
-      const bool expired = state_.now - each.second.release.ended_at >= state_.limits.hold_ms;
+      const bool expired = env_.now - each.second.release.ended_at >= env_.limits.hold_ms;
       if (expired) GiveUp(each.second.release);
       return expired;
     });

@@ -15,21 +15,20 @@
 #include "broker/dispatch/ack_tracker.h"
 #include "broker/dispatch/sender.h"
 #include "broker/protocol/wills.h"
-#include "broker/shard/module.h"
-#include "broker/shard/state.h"
+#include "broker/shard/services.h"
 
 namespace skein::shard {
 
 // Nobody waits longer for another node's word about a client id.
 inline constexpr TimeMs kClaimPatienceMs = 1'000;
 
-class Claims final : public Module {
+class Claims final : public Module, private Uses<Env, ClusterMap, Postbox, ConnectionTable> {
  public:
   static constexpr uint64_t kMostUnansweredBytes = 32 << 20;
   // Further connections that no owner has heard of are not told afterwards.
   static constexpr size_t kMostUnheard = 65'536;
 
-  Claims(ShardState* state, Sender* sender, AckTracker* tracker, Wills* wills);
+  Claims(Uses uses, Sender* sender, AckTracker* tracker, Wills* wills);
 
   // Gives the claim its id, which Connection::claim has from now on.
   void Open(Connection& connection, ClientClaim claim);
@@ -50,10 +49,10 @@ class Claims final : public Module {
   bool idle() const;
 
   bool OnDurable(session::Lsn /*durable*/) override {
-    if (!state_.cluster.clustered()) return false;
-    if (seen_version_ != state_.cluster.version()) AnswerRollCalls();
+    if (!cluster_.clustered()) return false;
+    if (seen_version_ != cluster_.version()) AnswerRollCalls();
     if (!ending_.empty()) ReleaseEnded();
-    if (state_.now >= expire_at_) ExpireUnanswered();
+    if (env_.now >= expire_at_) ExpireUnanswered();
     return false;
   }
 
@@ -75,7 +74,7 @@ class Claims final : public Module {
     uint32_t told = 0;                             // Partition::servings at the last roll call
   };
 
-  Part& Of(session::PartitionId partition) { return parts_[partition / state_.options.count]; }
+  Part& Of(session::PartitionId partition) { return parts_[partition / env_.options.count]; }
   // False: it cannot be sent now, and goes with the next roll call.
   bool Tell(session::PartitionId partition, Mail mail);
   // Of clients that have come and gone without an owner, the first connection: as a late release
@@ -94,7 +93,6 @@ class Claims final : public Module {
   void ExpireUnanswered();
   void GiveUp(const ClientRelease& release);
 
-  ShardState& state_;
   Sender& sender_;
   AckTracker& tracker_;
   Wills& wills_;

@@ -6,38 +6,38 @@ namespace skein::shard {
 
 session::Lsn ClientEntries::Put(const session::ClientEntry& entry) {
   if (!WritesEntries()) return PutSession(entry);
-  if (sessions_.erase(entry.key) > 0) state_.Append(entry.key, session::Ended{});
-  return state_.Append({entry.key.partition, 0},
-                       session::PutEntry{entry.kind, EntryKeyOf(entry.key.number),
-                                         EncodeClientEntry(entry), entry.will});
+  if (as_sessions_.erase(entry.key) > 0) journal_.Append(entry.key, session::Ended{});
+  return journal_.Append({entry.key.partition, 0},
+                         session::PutEntry{entry.kind, EntryKeyOf(entry.key.number),
+                                           EncodeClientEntry(entry), entry.will});
 }
 
 session::Lsn ClientEntries::PutSession(const session::ClientEntry& entry) {
-  if (!state_.cluster.MayWrite(entry.key.partition)) return state_.last_lsn;
-  if (sessions_.insert(entry.key).second) {
+  if (!journal_.MayWrite(entry.key.partition)) return journal_.last();
+  if (as_sessions_.insert(entry.key).second) {
     std::optional<session::WillRecord> will;
     if (entry.will) will = {entry.will, 0, /*trusted=*/true};
-    state_.Append(entry.key, session::Connected{LegacyNameOf(entry), will ? 0 : UINT32_MAX, 5, will,
-                                                entry.user_name});
+    journal_.Append(entry.key, session::Connected{LegacyNameOf(entry), will ? 0 : UINT32_MAX, 5,
+                                                  will, entry.user_name});
   }
-  if (entry.due == kNever) return state_.last_lsn;
-  return state_.Append(entry.key, session::Disconnected{entry.due, 0, entry.due});
+  if (entry.due == kNever) return journal_.last();
+  return journal_.Append(entry.key, session::Disconnected{entry.due, 0, entry.due});
 }
 
 session::Lsn ClientEntries::Erase(EntryKind kind, const session::SessionKey& key) {
-  if (sessions_.erase(key) > 0) return state_.Append(key, session::Ended{});
-  if (!WritesEntries()) return state_.last_lsn;
-  return state_.Append({key.partition, 0}, session::EraseEntry{kind, EntryKeyOf(key.number)});
+  if (as_sessions_.erase(key) > 0) return journal_.Append(key, session::Ended{});
+  if (!WritesEntries()) return journal_.last();
+  return journal_.Append({key.partition, 0}, session::EraseEntry{kind, EntryKeyOf(key.number)});
 }
 
 void ClientEntries::FoundSession(const session::ClientEntry& entry) {
-  sessions_.insert(entry.key);
+  as_sessions_.insert(entry.key);
   if (WritesEntries()) found_.push_back(entry);
 }
 
 void ClientEntries::EndLoading() {
   for (const session::ClientEntry& entry : std::exchange(found_, {})) {
-    if (sessions_.contains(entry.key)) Put(entry);
+    if (as_sessions_.contains(entry.key)) Put(entry);
   }
 }
 

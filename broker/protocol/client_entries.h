@@ -9,13 +9,13 @@
 #include <vector>
 
 #include "broker/session/client_entry.h"
-#include "broker/shard/state.h"
+#include "broker/shard/services.h"
 
 namespace skein::shard {
 
-class ClientEntries {
+class ClientEntries : private Uses<Env, Journal> {
  public:
-  explicit ClientEntries(ShardState* state) : state_(*state) {}
+  explicit ClientEntries(Uses uses) : Uses(uses) {}
 
   // Both return the last record. Put() replaces a value of the same key.
   session::Lsn Put(const session::ClientEntry& entry);
@@ -29,17 +29,16 @@ class ClientEntries {
   void EndLoading();
   // The partition has left.
   void Forget(session::PartitionId partition) {
-    sessions_.erase(sessions_.lower_bound({partition, 0}),
-                    sessions_.lower_bound({partition + 1, 0}));
+    as_sessions_.erase(as_sessions_.lower_bound({partition, 0}),
+                       as_sessions_.lower_bound({partition + 1, 0}));
   }
 
  private:
-  bool WritesEntries() const { return found_entry_ || state_.ClusterVersion() >= kEntriesVersion; }
+  bool WritesEntries() const { return found_entry_ || env_.ClusterVersion() >= kEntriesVersion; }
   session::Lsn PutSession(const session::ClientEntry& entry);
 
-  ShardState& state_;
   bool found_entry_ = false;
-  std::set<session::SessionKey> sessions_;
+  std::set<session::SessionKey> as_sessions_;
   std::vector<session::ClientEntry> found_;
 };
 

@@ -12,22 +12,21 @@
 #include <string_view>
 
 #include "broker/forwarding/dispatcher.h"
-#include "broker/shard/state.h"
+#include "broker/shard/services.h"
 
 namespace skein::shard {
 
-class ClientEvents {
+class ClientEvents : private Uses<Env, ConnectionTable, SessionTable> {
  public:
-  ClientEvents(ShardState* state, Dispatcher* dispatcher)
-      : state_(*state), dispatcher_(*dispatcher) {}
+  ClientEvents(Uses uses, Dispatcher* dispatcher) : Uses(uses), dispatcher_(*dispatcher) {}
 
   // Both of a connection with a session.
   void Connected(const Connection& connection) {
-    if (state_.options.client_events) [[unlikely]]
+    if (env_.options.client_events) [[unlikely]]
       TellConnected(connection);
   }
   void Disconnected(const Connection& connection, EndReason why) {
-    if (state_.options.client_events) [[unlikely]]
+    if (env_.options.client_events) [[unlikely]]
       TellDisconnected(connection, why);
   }
 
@@ -39,7 +38,6 @@ class ClientEvents {
   void TellDisconnected(const Connection& connection, EndReason why);
   void Tell(std::string_view client_id, std::string_view what, std::string_view payload);
 
-  ShardState& state_;
   Dispatcher& dispatcher_;
 };
 

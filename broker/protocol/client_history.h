@@ -11,16 +11,16 @@
 #include <string_view>
 
 #include "broker/session/last_seen.h"
-#include "broker/shard/state.h"
+#include "broker/shard/services.h"
 
 namespace skein::shard {
 
-class ClientHistory {
+class ClientHistory : private Uses<Env, ConnectionTable, SessionTable, Tracing, Diagnostics> {
  public:
   // A longer user name in a refused CONNECT may be a token, and is not shown.
   static constexpr size_t kMaxClaimedUserBytes = 64;
 
-  explicit ClientHistory(ShardState* state) : state_(*state) {}
+  explicit ClientHistory(Uses uses) : Uses(uses) {}
 
   // The session has got this connection. Returns what its Connected record is to say; null:
   // nothing.
@@ -45,8 +45,6 @@ class ClientHistory {
   const ClientEvent& Add(EventKind kind, const Connection& connection, std::string_view client_id,
                          std::string_view user_name, std::string_view reason);
   session::LastSeen Sight(const Connection& connection, const session::Session& session) const;
-
-  ShardState& state_;
 };
 
 }  // namespace skein::shard

@@ -18,8 +18,7 @@ void ClientRegistry::On(ShardAddress from, Request request) {
   if (!begun_) return early_.push_back({from, std::move(request)});
   std::visit(
       [&](const auto& each) {
-        if (each.partition < state_.cluster.partitions() &&
-            state_.cluster.IsServedHere(each.partition))
+        if (each.partition < cluster_.partitions() && cluster_.IsServedHere(each.partition))
           Handle(from, each);
       },
       request);
@@ -44,7 +43,7 @@ ClientRegistry::Place ClientRegistry::FindHolder(PartitionId partition,
 void ClientRegistry::Answer(PartitionId partition, const Entry& entry, ClaimAnswer::Kind kind,
                             session::Lsn lsn) {
   const ClaimAnswer answer{partition, entry.id, kind};
-  if (lsn <= state_.durable) return state_.Post(entry.edge, answer);
+  if (lsn <= journal_.durable()) return mail_.Post(entry.edge, answer);
   answers_.push_back({lsn, entry.edge, answer});
   waits_ = true;
 }
@@ -57,8 +56,7 @@ void ClientRegistry::Handle(ShardAddress from, const ClientClaim& claim) {
   Place place = Find(partition, claim.client_id, claim.id);
   if (place == Of(partition).entries.end()) {
     place = Of(partition).entries.emplace(claim.client_id, Entry{from, claim.id, claim.user_name});
-    if (state_.options.presence)
-      place->second.origin = std::make_unique<ClientOrigin>(claim.origin);
+    if (env_.options.presence) place->second.origin = std::make_unique<ClientOrigin>(claim.origin);
     place->second.insured = insured;
     if (claim.served) KeepWill(claim, &place->second);
   }
@@ -72,7 +70,7 @@ void ClientRegistry::Handle(ShardAddress from, const ClientClaim& claim) {
     const ClaimAnswer verdict = Judge(claim);
     if (verdict.kind != ClaimAnswer::Kind::kGranted) {
       entry.ended_at = verdict.newest;
-      return state_.Post(from, verdict);
+      return mail_.Post(from, verdict);
     }
     EvictHolder(partition, claim.client_id, claim.connected_at);
     entry.connected_at = claim.connected_at;
@@ -110,7 +108,7 @@ ClaimAnswer ClientRegistry::Judge(const ClientClaim& claim) {
     user_name = entry.user_name;
     verdict.newest = entry.connected_at;
   } else if (const session::Session* const session = lifecycle_.FindOwned(claim.client_id)) {
-    if (session->expires_at > state_.ExpiryNow() && !lifecycle_.IsOfRemovedUser(*session))
+    if (session->expires_at > env_.ExpiryNow() && !lifecycle_.IsOfRemovedUser(*session))
       user_name = session->user_name();
     verdict.newest = session->connected_at;
   }
@@ -129,7 +127,7 @@ bool ClientRegistry::Evict(PartitionId partition, const std::string& client_id,
   if (holder != Of(partition).entries.end() &&
       !MayTakeOver(grant.user_name, grant.any_session, holder->second.user_name))
     return false;
-  EvictHolder(partition, client_id, state_.now);
+  EvictHolder(partition, client_id, env_.now);
   return true;
 }
 
@@ -140,7 +138,7 @@ void ClientRegistry::EvictHolder(PartitionId partition, const std::string& clien
   entry.state = State::kEvicted;
   entry.ended_at = at;
   presence_.Disconnected({partition, client_id, entry.id}, EndReason::kTakeover);
-  if (!state_.cluster.IsUp(entry.edge)) return End(partition, holder, /*late=*/false);
+  if (!cluster_.IsUp(entry.edge)) return End(partition, holder, /*late=*/false);
   Answer(partition, entry, ClaimAnswer::Kind::kTaken);
 }
 
@@ -200,7 +198,7 @@ void ClientRegistry::Handle(ShardAddress from, const ClientRelease& release) {
   }
   session::Lsn lsn = EndInsurance(partition, &entry);
   // A hand-over that failed has ended the will's record before, and the copies may not know it yet.
-  if (lsn == 0 && state_.ports.logs != nullptr) lsn = state_.last_lsn;
+  if (lsn == 0 && env_.ports.logs != nullptr) lsn = journal_.last();
   if (release.answer) Answer(partition, entry, ClaimAnswer::Kind::kReleased, lsn);
   entries.erase(place);
   GrantIfAlone(partition, release.client_id);
@@ -223,7 +221,7 @@ void ClientRegistry::End(PartitionId partition, Place place, bool late) {
     EndInsurance(partition, &entry);
   }
   if (!entry.will) return done();
-  late |= state_.now - entry.ended_at >= kClaimPatienceMs;
+  late |= env_.now - entry.ended_at >= kClaimPatienceMs;
   if (entry.will->retain()) {
     insured_.MarkDue({partition, entry.id, place->first, {}, 0, entry.will}, entry.edge.node(),
                      entry.insured, entry.ended_at);
@@ -260,12 +258,11 @@ void ClientRegistry::EndFound(const InsuredWills::Found& found) {
   const PartitionId partition = found.key.partition;
   const bool ended = found.edge == kNoNode;
   const Place place = Of(partition).entries.emplace(
-      found.client_id,
-      Entry{ended ? state_.cluster.self() : ShardAddress(found.edge, 0), found.claim});
+      found.client_id, Entry{ended ? cluster_.self() : ShardAddress(found.edge, 0), found.claim});
   Entry& entry = place->second;
   entry.released = ended;
   entry.doubtful = !ended;
-  if (!ended) lost_.try_emplace(found.edge, Lost{state_.now, state_.options.partitions});
+  if (!ended) lost_.try_emplace(found.edge, Lost{env_.now, env_.options.partitions});
   entry.ended_at = found.ended_by;
   entry.insured = found.key.number;
   if (!wills_.IsAllowed(found.client_id, found.user_name, *found.will)) {
@@ -280,11 +277,11 @@ void ClientRegistry::EndFound(const InsuredWills::Found& found) {
 }
 
 void ClientRegistry::LookAtFound() {
-  const bool may_promise = state_.cluster.MayPromise(state_.now);
-  if (std::exchange(might_promise_, may_promise) == may_promise && state_.now < look_at_) return;
-  look_at_ = state_.now + kLookMs;
+  const bool may_promise = cluster_.MayPromise(env_.now);
+  if (std::exchange(might_promise_, may_promise) == may_promise && env_.now < look_at_) return;
+  look_at_ = env_.now + kLookMs;
   for (const PartitionId partition : insured_.PartitionsWithFound()) {
-    if (state_.cluster.IsServedHere(partition) && AllCalled(Of(partition))) EndFound(partition);
+    if (cluster_.IsServedHere(partition) && AllCalled(Of(partition))) EndFound(partition);
   }
 }
 
@@ -337,23 +334,22 @@ void ClientRegistry::NoteNodeLost(const std::string& client_id, const Entry& ent
     seen.address = entry.origin->address;
     seen.listener = entry.origin->listener;
   }
-  seen.MarkNodeLost(std::min(entry.ended_at, state_.now));
-  state_.departed.Add({client_id, entry.user_name, session::PackedLastSeen(seen)});
+  seen.MarkNodeLost(std::min(entry.ended_at, env_.now));
+  diagnostics_.departed.Add({client_id, entry.user_name, session::PackedLastSeen(seen)});
 }
 
 void ClientRegistry::OnPeerDown(NodeNumber peer) {
   std::erase_if(early_, [peer](const auto& each) { return each.first.node() == peer; });
   insured_.OnPeerDown();
   waits_ = true;
-  lost_[peer] = {state_.now, state_.options.id};
-  for (PartitionId id = state_.options.id; id < state_.cluster.partitions();
-       id += state_.options.count) {
+  lost_[peer] = {env_.now, env_.options.id};
+  for (PartitionId id = env_.options.id; id < cluster_.partitions(); id += env_.options.count) {
     Of(id).called.erase(peer);
     for (Place place = Of(id).entries.begin(); place != Of(id).entries.end(); ++place) {
       Entry& entry = place->second;
       if (entry.edge.node() != peer) continue;
       entry.doubtful = true;
-      entry.ended_at = std::min(entry.ended_at, state_.now);
+      entry.ended_at = std::min(entry.ended_at, env_.now);
       if (!entry.holds() && !entry.ended()) End(id, place, /*late=*/true);
     }
     GrantAll(id);
@@ -362,8 +358,8 @@ void ClientRegistry::OnPeerDown(NodeNumber peer) {
 
 bool ClientRegistry::busy() const {
   return !published_.empty() || std::any_of(lost_.begin(), lost_.end(), [this](const auto& lost) {
-    return lost.second.next < state_.cluster.partitions() &&
-           (state_.cluster.IsGone(lost.first) || state_.now - lost.second.since < kLinkGraceMs);
+    return lost.second.next < cluster_.partitions() &&
+           (cluster_.IsGone(lost.first) || env_.now - lost.second.since < kLinkGraceMs);
   });
 }
 
@@ -375,10 +371,10 @@ void ClientRegistry::OnPartitionLeft(PartitionId partition) {
 }
 
 bool ClientRegistry::ExpireNext(NodeNumber node, Lost* lost) {
-  const bool gone = state_.cluster.IsGone(node) ||
-                    (state_.ports.placement == nullptr && state_.now - lost->since >= kLinkGraceMs);
-  if (!gone || lost->next >= state_.cluster.partitions()) return false;
-  const PartitionId id = std::exchange(lost->next, lost->next + state_.options.count);
+  const bool gone = cluster_.IsGone(node) ||
+                    (env_.ports.placement == nullptr && env_.now - lost->since >= kLinkGraceMs);
+  if (!gone || lost->next >= cluster_.partitions()) return false;
+  const PartitionId id = std::exchange(lost->next, lost->next + env_.options.count);
   Entries& entries = Of(id).entries;
   for (Place next = entries.begin(); next != entries.end();) {
     const Place place = next++;
@@ -399,13 +395,12 @@ bool ClientRegistry::RunWaiting() {
   bool changed = !published_.empty();
   for (const Published& published : std::exchange(published_, {}))
     OnPublished(published);
-  for (; !answers_.empty() && answers_.front().lsn <= state_.durable; answers_.pop_front())
-    state_.Post(answers_.front().to, answers_.front().answer);
+  for (; !answers_.empty() && answers_.front().lsn <= journal_.durable(); answers_.pop_front())
+    mail_.Post(answers_.front().to, answers_.front().answer);
   std::erase_if(lost_, [this](const auto& lost) {
-    if (state_.cluster.IsUp(lost.first)) return true;  // its roll calls will tell
-    if (state_.now - lost.second.since < kRememberMs) return false;
-    for (PartitionId id = state_.options.id; id < state_.cluster.partitions();
-         id += state_.options.count) {
+    if (cluster_.IsUp(lost.first)) return true;  // its roll calls will tell
+    if (env_.now - lost.second.since < kRememberMs) return false;
+    for (PartitionId id = env_.options.id; id < cluster_.partitions(); id += env_.options.count) {
       std::erase_if(Of(id).entries, [&](const auto& each) {
         if (each.second.edge.node() != lost.first) return false;
         presence_.Lost({id, each.first, each.second.id});

@@ -20,12 +20,12 @@
 #include "broker/protocol/lifecycle.h"
 #include "broker/protocol/presence.h"
 #include "broker/protocol/wills.h"
-#include "broker/shard/module.h"
-#include "broker/shard/state.h"
+#include "broker/shard/services.h"
 
 namespace skein::shard {
 
-class ClientRegistry final : public Module {
+class ClientRegistry final : public Module,
+                             private Uses<Env, ClusterMap, Journal, Postbox, Diagnostics> {
  public:
   static constexpr TimeMs kLinkGraceMs = InsuredWills::kLinkGraceMs;
   // A node that was thought to be gone may return with clients whose wills have been published.
@@ -34,13 +34,13 @@ class ClientRegistry final : public Module {
   static constexpr TimeMs kLookMs = 250;
   using Request = std::variant<ClientClaim, ClientRelease, RollCall>;
 
-  ClientRegistry(ShardState* state, Lifecycle* lifecycle, Wills* wills, Presence* presence)
-      : state_(*state),
+  ClientRegistry(Uses uses, Lifecycle* lifecycle, Wills* wills, Presence* presence)
+      : Uses(uses),
         lifecycle_(*lifecycle),
         wills_(*wills),
         insured_(wills->insured()),
         presence_(*presence),
-        parts_(state->cluster.partitions() / state->options.count + 1) {}
+        parts_(cluster_.partitions() / env_.options.count + 1) {}
 
   // Sessions may be touched from now on; what came before is handled.
   void OnRecovered() override;
@@ -61,7 +61,7 @@ class ClientRegistry final : public Module {
 
   // True: an id may have become free, or there is more to do.
   bool OnDurable(session::Lsn /*durable*/) override {
-    return state_.cluster.clustered() && waits_ && RunWaiting();
+    return cluster_.clustered() && waits_ && RunWaiting();
   }
 
  private:
@@ -114,13 +114,11 @@ class ClientRegistry final : public Module {
     session::PartitionId next = 0;
   };
 
-  Part& Of(session::PartitionId partition) { return parts_[partition / state_.options.count]; }
+  Part& Of(session::PartitionId partition) { return parts_[partition / env_.options.count]; }
   // end(): there is none.
   Place Find(session::PartitionId partition, const std::string& client_id, ClaimId id);
   Place FindHolder(session::PartitionId partition, const std::string& client_id);
-  bool AllCalled(const Part& part) const {
-    return part.called.size() > state_.cluster.partners().size();
-  }
+  bool AllCalled(const Part& part) const { return part.called.size() > cluster_.partners().size(); }
 
   void Handle(ShardAddress from, const ClientClaim& claim);
   void Handle(ShardAddress from, const ClientRelease& release);
@@ -152,7 +150,6 @@ class ClientRegistry final : public Module {
   // True: there was a partition left.
   bool ExpireNext(NodeNumber node, Lost* lost);
 
-  ShardState& state_;
   Lifecycle& lifecycle_;
   Wills& wills_;
   InsuredWills& insured_;

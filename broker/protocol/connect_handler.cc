@@ -4,7 +4,6 @@
 #include <utility>
 
 #include "broker/mqtt/utf8.h"
-#include "broker/shard/giving_way.h"
 
 namespace skein::shard {
 
@@ -79,18 +78,18 @@ void ConnectHandler::OnFirstPacket(Connection& connection, const mqtt::Frame& fr
 // Names that are too long concern no authenticator and no other node; neither does a new client
 // while memory is short.
 bool ConnectHandler::RefuseEarly(Connection& connection, const mqtt::Connect& connect) {
-  const bool long_id = connect.client_id.size() > state_.limits.max_client_id_bytes;
+  const bool long_id = connect.client_id.size() > env_.limits.max_client_id_bytes;
   const bool long_name =
-      connect.user_name.value_or(std::string_view()).size() > state_.limits.max_user_name_bytes;
+      connect.user_name.value_or(std::string_view()).size() > env_.limits.max_user_name_bytes;
   if (long_id || long_name) {
-    state_.stats.Hit(long_id ? LimitHit::kMaxClientIdBytes : LimitHit::kMaxUserNameBytes);
-    const session::ConnectGrant grant = session::JudgeConnect(connect, state_.limits);
+    env_.stats.Hit(long_id ? LimitHit::kMaxClientIdBytes : LimitHit::kMaxUserNameBytes);
+    const session::ConnectGrant grant = session::JudgeConnect(connect, env_.limits);
     lifecycle_.RefuseConnect(connection, grant.reason, grant.rule, connect.client_id,
                              connect.user_name.value_or(""));
     return true;
   }
-  if (!MemoryAdmitsNobody(state_) || connection.internal) return false;
-  state_.stats.Hit(LimitHit::kMaxClientMemory);
+  if (!quota_.MemoryAdmitsNobody() || connection.internal) return false;
+  env_.stats.Hit(LimitHit::kMaxClientMemory);
   lifecycle_.RefuseConnect(connection, ReasonCode::kQuotaExceeded, "limits.max_client_memory",
                            connect.client_id, connect.user_name.value_or(""));
   return true;
@@ -109,7 +108,7 @@ void ConnectHandler::RefuseMalformed(Connection& connection, const mqtt::Connect
 
 auth::ConnectRequest ConnectHandler::MakeRequest(const Connection& connection,
                                                  const Peer& peer) const {
-  const ListenerInfo& listener = state_.options.listeners[connection.listener];
+  const ListenerInfo& listener = env_.options.listeners[connection.listener];
   auth::ConnectRequest request;
   request.listener = listener.name;
   request.listener_allows_anonymous = listener.allow_anonymous;
@@ -122,7 +121,7 @@ auth::ConnectRequest ConnectHandler::MakeRequest(const Connection& connection,
 // bytes: all that has been read, from the packet on.
 void ConnectHandler::Ask(Connection& connection, const mqtt::Connect& connect,
                          std::string_view packet, std::string_view bytes) {
-  const Peer peer = state_.ports.peer(connection);
+  const Peer peer = connections_.peer(connection);
   auth::ConnectRequest request = MakeRequest(connection, peer);
   request.client_id = connect.client_id;
   request.user_name = connect.user_name;
@@ -131,7 +130,7 @@ void ConnectHandler::Ask(Connection& connection, const mqtt::Connect& connect,
   request.data = connect.properties.authentication_data;
   std::unique_ptr<auth::Exchange> exchange;
   const Decision decision =
-      state_.ports.authenticator->Begin(request, Callback(connection), &exchange);
+      env_.ports.authenticator->Begin(request, Callback(connection), &exchange);
   const bool allowed = decision.kind == Decision::Kind::kAllow;
   if (Denied(decision) || (allowed && request.method.empty()))
     return DecideConnect(connection, connect, decision, bytes);
@@ -151,7 +150,7 @@ void ConnectHandler::Ask(Connection& connection, const mqtt::Connect& connect,
 void ConnectHandler::Confirm(Connection& connection, const mqtt::Connect& connect, Decision login,
                              std::string_view packet, std::string_view bytes) {
   const Decision decision =
-      state_.ports.authenticator->Confirm(std::move(login), Callback(connection));
+      env_.ports.authenticator->Confirm(std::move(login), Callback(connection));
   if (decision.kind != Decision::Kind::kPending)
     return DecideConnect(connection, connect, decision, bytes);
   connection.state = Connection::State::kAuthenticating;
@@ -160,7 +159,7 @@ void ConnectHandler::Confirm(Connection& connection, const mqtt::Connect& connec
 }
 
 auth::Authenticator::Done ConnectHandler::Callback(const Connection& connection) const {
-  return [answer = state_.ports.auth_answer, slot = connection.slot,
+  return [answer = env_.ports.auth_answer, slot = connection.slot,
           generation = connection.generation](Decision decision) {
     answer(slot, generation, std::move(decision));
   };
@@ -228,8 +227,8 @@ void ConnectHandler::OnAuth(Connection& connection, const mqtt::Frame& frame) {
                             "[MQTT-4.12.1-1] AUTH out of turn");
   }
   state->reauthenticating = true;
-  const session::Session& session = state_.sessions[connection.session];
-  const Peer peer = state_.ports.peer(connection);
+  const session::Session& session = sessions_[connection.session];
+  const Peer peer = connections_.peer(connection);
   auth::ConnectRequest request = MakeRequest(connection, peer);
   request.client_id = session.client_id();
   if (!session.user_name().empty()) request.user_name = session.user_name();
@@ -237,13 +236,13 @@ void ConnectHandler::OnAuth(Connection& connection, const mqtt::Frame& frame) {
   request.data = packet.properties.authentication_data;
   request.again = true;
   OnDecision(connection,
-             state_.ports.authenticator->Begin(request, Callback(connection), &state->exchange));
+             env_.ports.authenticator->Begin(request, Callback(connection), &state->exchange));
 }
 
 void ConnectHandler::OnDecision(Connection& connection, const Decision& decision) {
   if (connection.auth == nullptr) return;
   // A reload may have changed the users while this one was asked about.
-  if (state_.IsOutdated(connection.listener, decision.grant.user_name, decision.grant.proof)) {
+  if (env_.IsOutdated(connection.listener, decision.grant.user_name, decision.grant.proof)) {
     return OnDecision(connection,
                       Decision::Deny(ReasonCode::kNotAuthorized,
                                      "the user has just been removed or has another password"));
@@ -265,8 +264,8 @@ void ConnectHandler::DecideKept(Connection& connection, const Decision& decision
 }
 
 void ConnectHandler::NoteDenied(const Connection& connection, ReasonCode reason) {
-  state_.stats.auth_refused.Add();
-  state_.stats.listeners[connection.listener].authentications.Add(ResultOf(reason));
+  env_.stats.auth_refused.Add();
+  env_.stats.listeners[connection.listener].authentications.Add(ResultOf(reason));
 }
 
 void ConnectHandler::DecideConnect(Connection& connection, const mqtt::Connect& connect,
@@ -281,7 +280,7 @@ void ConnectHandler::DecideConnect(Connection& connection, const mqtt::Connect& 
                                     user_name, ToldTo(connect, decision.reason));
   }
   const std::string& id = decision.grant.client_id;
-  if (id.size() > state_.limits.max_client_id_bytes || !mqtt::IsUtf8(id)) {
+  if (id.size() > env_.limits.max_client_id_bytes || !mqtt::IsUtf8(id)) {
     return lifecycle_.RefuseConnect(
         connection, ReasonCode::kClientIdentifierNotValid,
         "the credentials' client id is no text, or longer than limits.max_client_id_bytes",
@@ -303,7 +302,7 @@ void ConnectHandler::DecideAgain(Connection& connection, const Decision& decisio
     return lifecycle_.Close(connection, decision.reason,
                             "[MQTT-4.12.1-2] re-authentication failed");
   }
-  session::Session& session = state_.sessions[connection.session];
+  session::Session& session = sessions_[connection.session];
   if (decision.grant.user_name != session.user_name()) {
     NoteDenied(connection, ReasonCode::kNotAuthorized);
     return lifecycle_.Close(connection, ReasonCode::kNotAuthorized,

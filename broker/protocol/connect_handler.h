@@ -12,15 +12,15 @@
 #include "broker/mqtt/codec.h"
 #include "broker/protocol/admission.h"
 #include "broker/protocol/lifecycle.h"
-#include "broker/shard/state.h"
+#include "broker/shard/services.h"
 
 namespace skein::shard {
 
-class ConnectHandler {
+class ConnectHandler : private Uses<Env, ConnectionTable, SessionTable, Quota> {
  public:
-  ConnectHandler(ShardState* state, Access* access, Sender* sender, Lifecycle* lifecycle,
+  ConnectHandler(Uses uses, Access* access, Sender* sender, Lifecycle* lifecycle,
                  Admission* admission)
-      : state_(*state),
+      : Uses(uses),
         access_(*access),
         sender_(*sender),
         lifecycle_(*lifecycle),
@@ -58,7 +58,6 @@ class ConnectHandler {
   void DecideKept(Connection& connection, const auth::Decision& decision);
   void DecideAgain(Connection& connection, const auth::Decision& decision);
 
-  ShardState& state_;
   Access& access_;
   Sender& sender_;
   Lifecycle& lifecycle_;

@@ -6,7 +6,6 @@
 
 #include "absl/strings/str_cat.h"
 #include "broker/dispatch/dedup_window.h"
-#include "broker/shard/giving_way.h"
 
 namespace skein::shard {
 
@@ -38,7 +37,7 @@ bool EndedSessions::TakeOver(Session* session) {
   stored_.Unload(session);
   if (session->stored.messages == 0) return false;
   // From here on it is a queue without a session, see Restore().
-  state_.Record(*session, session::Disconnected{state_.now, 0, kNever}, nullptr);
+  journal_.Record(*session, session::Disconnected{env_.now, 0, kNever}, nullptr);
   Queue& queue =
       Add(session->key, session->stored.next, session->client_id(), session->user_name());
   if (!queue.charge) return true;
@@ -58,21 +57,21 @@ EndedSessions::Queue& EndedSessions::AddFor(const Session& session, bool stored)
   session::SessionKey key;
   if (stored) {
     // The number names its QoS 2 messages, and a single node would use it again after a restart.
-    state_.SkipEarlierSessionNumbers();
-    key = {session.key.partition, ++state_.last_session_number};
-    state_.Append(
+    journal_.SkipEarlierKeyNumbers();
+    key = {session.key.partition, journal_.NewKeyNumber()};
+    journal_.Append(
         key, session::Connected{
                  session.client_id(), 0, session.version, {}, std::string(session.user_name())});
-    state_.Append(key, session::Disconnected{state_.now, 0, kNever});
+    journal_.Append(key, session::Disconnected{env_.now, 0, kNever});
   }
   return Add(key, 1, session.client_id(), session.user_name());
 }
 
 void EndedSessions::Store(const session::Enqueued& record, Queue* queue) {
-  queue->after = state_.Append(queue->key, record);
+  queue->after = journal_.Append(queue->key, record);
   if (!queue->charge) return;
   queue->charge->Add(record.cost());
-  if (state_.SharedBytes(*record.message) > 0)
+  if (journal_.SharedBytes(*record.message) > 0)
     queue->charge->payloads().Add(session::PayloadOf(record.sequence, *record.message));
 }
 
@@ -116,8 +115,8 @@ bool EndedSessions::Return(const Session& session, const Delivery& delivery) {
 bool EndedSessions::Restore(const session::SessionImage& image) {
   if (image.disconnected_at == kNever || image.expiry_seconds != 0) return false;
   Queue& queue = Add(image.key, image.first_sequence, image.client_id, image.user_name);
-  queue.doubt_since = state_.now;
-  state_.last_session_number = std::max(state_.last_session_number, image.key.number);
+  queue.doubt_since = env_.now;
+  journal_.SkipKeyNumbers(image.key.number);
   if (!queue.charge) return true;
   queue.charge->Add(image.queued_bytes);
   for (const session::QueuedPayload& payload : image.payloads)
@@ -133,10 +132,10 @@ EndedSessions::Queue& EndedSessions::Add(const session::SessionKey& key, uint64_
   queue.client_id = client_id;
   queue.user_name = user_name;
   if (queue.stored() && !session::IsConnectorId(client_id))
-    queue.charge.emplace(state_.budgets.Of(user_name));
-  queue.after = state_.last_lsn;
+    queue.charge.emplace(quota_.budgets.Of(user_name));
+  queue.after = journal_.last();
   queue.read_all = !queue.stored();
-  Schedule(last_id_, state_.now);
+  Schedule(last_id_, env_.now);
   return queue;
 }
 
@@ -152,7 +151,7 @@ void EndedSessions::Keep(const Session& session, std::vector<Delivery> deliverie
   for (const Delivery& delivery : deliveries)
     Append(delivery, &queue);
   // At once: what is on its way to the member that has left must not overtake these.
-  if (begun_ && agenda_.erase({state_.now, last_id_}) == 1) GoOn(last_id_, &queue);
+  if (begun_ && agenda_.erase({env_.now, last_id_}) == 1) GoOn(last_id_, &queue);
 }
 
 bool EndedSessions::HasUnstored(std::string_view group) const {
@@ -180,10 +179,9 @@ std::vector<EndedSessions::Charged> EndedSessions::charged() const {
   std::vector<Charged> all;
   for (const auto& [id, queue] : queues_) {
     if (!queue.charge) continue;
-    const QueueRule* const rule =
-        FindQueueRule(state_.queue_rules, queue.user_name, queue.client_id);
+    const QueueRule* const rule = FindQueueRule(quota_.rules, queue.user_name, queue.client_id);
     all.push_back({id, KeyOfUser(queue.user_name), queue.charge->bytes(), queue.charge->weight(),
-                   session::RefusesAtQuota(rule, state_.limits)});
+                   session::RefusesAtQuota(rule, env_.limits)});
   }
   return all;
 }
@@ -200,7 +198,7 @@ bool EndedSessions::Cut(uint64_t id, uint64_t keep_bytes) {
   if (!queue.being_cut()) ++cutting_;
   queue.keep_bytes = keep_bytes;
   // Else its page or the outcome of its offer is on the way.
-  if (agenda_.erase({queue.due, id}) == 1 || std::erase(unread_, id) == 1) Schedule(id, state_.now);
+  if (agenda_.erase({queue.due, id}) == 1 || std::erase(unread_, id) == 1) Schedule(id, env_.now);
   return true;
 }
 
@@ -224,8 +222,8 @@ void EndedSessions::CutItems(Queue* queue) {
 bool EndedSessions::GivesUp(const Queue& queue) const {
   const auto held = unstored_bytes_.find(KeyOfUser(queue.user_name));
   if (queue.stored() || held == unstored_bytes_.end()) return false;
-  return (IsStalled(queue) && held->second > state_.limits.max_session_memory) ||
-         (LosesBacklogs(state_, queue.user_name) && held->second > MemoryWatch::kSmallBacklog);
+  return (IsStalled(queue) && held->second > env_.limits.max_session_memory) ||
+         (quota_.LosesBacklogs(queue.user_name) && held->second > MemoryWatch::kSmallBacklog);
 }
 
 // --- steps ---
@@ -240,7 +238,7 @@ void EndedSessions::Run() {
   if (!begun_) return;
   for (size_t left = kPages; left > 0 && !agenda_.empty(); --left) {
     const auto [at, id] = *agenda_.begin();
-    if (at > state_.now) break;
+    if (at > env_.now) break;
     agenda_.erase(agenda_.begin());
     if (const auto found = queues_.find(id); found != queues_.end()) GoOn(id, &found->second);
   }
@@ -253,20 +251,20 @@ void EndedSessions::Run() {
 
 void EndedSessions::ReadPage(uint64_t id, Queue* queue) {
   ++pages_;
-  queue->page_since = state_.now;
-  state_.queue_reader.Read({.key = queue->key,
-                            .from = queue->next,
-                            .max_messages = kPageMessages,
-                            .max_bytes = kPageBytes,
-                            .after = queue->after},
-                           [this, id](session::QueuePage* page) { OnPage(id, page); });
+  queue->page_since = env_.now;
+  journal_.queues().Read({.key = queue->key,
+                          .from = queue->next,
+                          .max_messages = kPageMessages,
+                          .max_bytes = kPageBytes,
+                          .after = queue->after},
+                         [this, id](session::QueuePage* page) { OnPage(id, page); });
 }
 
 void EndedSessions::GoOn(uint64_t id, Queue* queue) {
   if (returns_.queue == id) returns_ = {};
   // What is recorded of a partition that is leaving may be lost.
-  if (queue->stored() && !state_.cluster.IsServedHere(queue->key.partition))
-    return Schedule(id, state_.now + kMostRestMs);
+  if (queue->stored() && !cluster_.IsServedHere(queue->key.partition))
+    return Schedule(id, env_.now + kMostRestMs);
   const bool declined = queue->outcome && !Settle(queue);
   if (queue->being_cut()) CutItems(queue);
   if (declined && !queue->items.empty()) return Rest(id, queue);
@@ -274,15 +272,15 @@ void EndedSessions::GoOn(uint64_t id, Queue* queue) {
        queue->unstored.pop_front())
     queue->items.push_back(std::move(queue->unstored.front()));
   std::erase_if(queue->items, [&](const Item& item) {
-    const bool expired = item.message->expired(state_.ExpiryNow());
+    const bool expired = item.message->expired(env_.ExpiryNow());
     if (expired) Drop(*queue, item, DropReason::kExpired);
     return expired;
   });
   if (!queue->items.empty()) return Offer(id, queue);
-  if (!queue->unstored.empty()) return Schedule(id, state_.now);
+  if (!queue->unstored.empty()) return Schedule(id, env_.now);
   FreePage(queue);
   if (queue->read_all) {
-    if (queue->stored()) state_.Append(queue->key, session::Ended{});
+    if (queue->stored()) journal_.Append(queue->key, session::Ended{});
     Erase(id);
   } else if (queue->being_cut()) {
     ReadPage(id, queue);
@@ -311,7 +309,7 @@ void EndedSessions::OnPage(uint64_t id, session::QueuePage* page) {
       queue.items.push_back(std::move(item));
     }
   }
-  Schedule(id, state_.now);
+  Schedule(id, env_.now);
 }
 
 // An offer is for one group.
@@ -337,18 +335,18 @@ void EndedSessions::Offer(uint64_t id, Queue* queue) {
                  const auto found = queues_.find(id);
                  if (found == queues_.end()) return;  // of a partition that has left
                  found->second.outcome = std::move(outcome);
-                 Schedule(id, state_.now);
+                 Schedule(id, env_.now);
                });
 }
 
 bool EndedSessions::IsStalled(const Queue& queue) const {
-  return queue.stalled_since <= state_.now - kPatienceMs;
+  return queue.stalled_since <= env_.now - kPatienceMs;
 }
 
 bool EndedSessions::Settle(Queue* queue) {
   using Fate = GroupOffers::Fate;
   const GroupOffers::Outcome outcome = *std::exchange(queue->outcome, std::nullopt);
-  if (outcome.answer_lost) queue->doubt_since = state_.now;
+  if (outcome.answer_lost) queue->doubt_since = env_.now;
   if (outcome.strayed) queue->pace->first.places.clear();
   queue->pace->returned |= outcome.returned;
   const bool gives_up = GivesUp(*queue);
@@ -359,7 +357,7 @@ bool EndedSessions::Settle(Queue* queue) {
     const Fate fate = std::exchange(item.offered, false) ? outcome.fates[index++] : Fate::kOpen;
     if (fate == Fate::kTaken) {
       ++taken;
-      state_.stats.messages_redispatched.Add();
+      env_.stats.messages_redispatched.Add();
       Release(*queue, item);
     } else if (fate == Fate::kNobody || (fate == Fate::kLater && gives_up)) {
       Drop(*queue, item, queue->unwanted);
@@ -379,17 +377,17 @@ bool EndedSessions::Settle(Queue* queue) {
 }
 
 void EndedSessions::Rest(uint64_t id, Queue* queue) {
-  queue->stalled_since = std::min(queue->stalled_since, state_.now);
-  if (!unread_.empty() && queue->page_since <= state_.now - kPatienceMs) {  // others go first
+  queue->stalled_since = std::min(queue->stalled_since, env_.now);
+  if (!unread_.empty() && queue->page_since <= env_.now - kPatienceMs) {  // others go first
     queue->next = queue->items.front().sequence;
-    queue->after = state_.last_lsn;
+    queue->after = journal_.last();
     queue->read_all = false;
     queue->items.clear();
     FreePage(queue);
     unread_.push_back(id);
     return;
   }
-  Schedule(id, state_.now + queue->rest);
+  Schedule(id, env_.now + queue->rest);
   queue->rest = std::min(2 * queue->rest, kMostRestMs);
 }
 
@@ -397,7 +395,7 @@ void EndedSessions::Rest(uint64_t id, Queue* queue) {
 
 void EndedSessions::Release(Queue& queue, const Item& item) {
   if (queue.stored()) {
-    state_.Append(queue.key, session::Completed{item.sequence, item.cost});
+    journal_.Append(queue.key, session::Completed{item.sequence, item.cost});
     if (queue.charge) queue.charge->Remove(item.sequence, item.cost);
     return;
   }
@@ -406,7 +404,7 @@ void EndedSessions::Release(Queue& queue, const Item& item) {
 }
 
 void EndedSessions::Drop(Queue& queue, const Item& item, DropReason reason) {
-  state_.stats.Drop(reason);
+  env_.stats.Drop(reason);
   Release(queue, item);
 }
 

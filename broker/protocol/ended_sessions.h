@@ -32,12 +32,11 @@
 #include "broker/forwarding/dispatcher.h"
 #include "broker/forwarding/group_offers.h"
 #include "broker/session/queue_charge.h"
-#include "broker/shard/module.h"
-#include "broker/shard/state.h"
+#include "broker/shard/services.h"
 
 namespace skein::shard {
 
-class EndedSessions final : public Module {
+class EndedSessions final : public Module, private Uses<Env, ClusterMap, Journal, Quota> {
  public:
   static constexpr size_t kPages = 32;
   static constexpr uint32_t kPageMessages = 1'024;
@@ -56,9 +55,9 @@ class EndedSessions final : public Module {
     bool returned = false;  // see GroupOffers::Outcome
   };
 
-  EndedSessions(ShardState* state, Dispatcher* dispatcher, StoredQueues* stored,
-                GroupHolders* holders, GroupOffers* offers, DropReport* report, Alarm* alarm)
-      : state_(*state),
+  EndedSessions(Uses uses, Dispatcher* dispatcher, StoredQueues* stored, GroupHolders* holders,
+                GroupOffers* offers, DropReport* report, Alarm* alarm)
+      : Uses(uses),
         dispatcher_(*dispatcher),
         stored_(*stored),
         holders_(*holders),
@@ -169,7 +168,6 @@ class EndedSessions final : public Module {
   void Erase(uint64_t id);
   void OnPage(uint64_t id, session::QueuePage* page);
 
-  ShardState& state_;
   Dispatcher& dispatcher_;
   StoredQueues& stored_;
   GroupHolders& holders_;

@@ -9,31 +9,31 @@ using mqtt::ReasonCode;
 
 void ForcedCloses::CloseUnwelcome() {
   for (const Access::Unwelcome& each : access_.TakeUnwelcome()) {
-    Connection* connection = state_.connections.Find(each.client.slot, each.client.generation);
+    Connection* connection = connections_.Find(each.client.slot, each.client.generation);
     if (connection != nullptr) lifecycle_.Close(*connection, each.reason, each.why);
   }
 }
 
 [[gnu::noinline]] void ForcedCloses::CloseOverflowed() {
-  for (const SlotAndGeneration& each : std::exchange(state_.out.overflowed, {})) {
-    Connection* const connection = state_.connections.Find(each.slot, each.generation);
+  for (const SlotAndGeneration& each : std::exchange(connections_.overflowed, {})) {
+    Connection* const connection = connections_.Find(each.slot, each.generation);
     if (connection == nullptr || !connection->open()) continue;
-    report_.Overflowed(state_.sessions[connection->session]);
+    report_.Overflowed(sessions_[connection->session]);
     lifecycle_.Close(*connection, ReasonCode::kQuotaExceeded,
                      "limits.max_session_memory: too many messages wait for this client");
   }
 }
 
 void ForcedCloses::EndClosing() {
-  std::erase_if(state_.closing, [this](const SlotAndGeneration& closing) {
-    Connection* connection = state_.connections.Find(closing.slot, closing.generation);
+  std::erase_if(connections_.closing, [this](const SlotAndGeneration& closing) {
+    Connection* connection = connections_.Find(closing.slot, closing.generation);
     if (connection == nullptr) return true;
-    if (connection->linger_until > state_.durable) return false;
-    state_.MarkDirty(*connection);
+    if (connection->linger_until > journal_.durable()) return false;
+    connections_.MarkDirty(*connection);
     return true;
   });
   for (const SlotAndGeneration& refused : promises_.TakeRefused()) {
-    Connection* connection = state_.connections.Find(refused.slot, refused.generation);
+    Connection* connection = connections_.Find(refused.slot, refused.generation);
     if (connection == nullptr) continue;
     if (connection->half_delivered) {
       lifecycle_.Close(

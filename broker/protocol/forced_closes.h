@@ -9,16 +9,15 @@
 #include "broker/protocol/lifecycle.h"
 #include "broker/protocol/promises.h"
 #include "broker/shard/access.h"
-#include "broker/shard/module.h"
-#include "broker/shard/state.h"
+#include "broker/shard/services.h"
 
 namespace skein::shard {
 
-class ForcedCloses final : public Module {
+class ForcedCloses final : public Module, private Uses<Journal, ConnectionTable, SessionTable> {
  public:
-  ForcedCloses(ShardState* state, Access* access, Promises* promises, Lifecycle* lifecycle,
+  ForcedCloses(Uses uses, Access* access, Promises* promises, Lifecycle* lifecycle,
                DropReport* report)
-      : state_(*state),
+      : Uses(uses),
         access_(*access),
         promises_(*promises),
         lifecycle_(*lifecycle),
@@ -27,11 +26,11 @@ class ForcedCloses final : public Module {
   bool OnTurn() override {
     const bool more = access_.Recheck();
     CloseUnwelcome();
-    if (!state_.out.overflowed.empty()) CloseOverflowed();
+    if (!connections_.overflowed.empty()) CloseOverflowed();
     return more;
   }
   bool OnDurable(session::Lsn /*durable*/) override {
-    if (!state_.closing.empty() || promises_.any_refused()) EndClosing();
+    if (!connections_.closing.empty() || promises_.any_refused()) EndClosing();
     return false;
   }
 
@@ -43,7 +42,6 @@ class ForcedCloses final : public Module {
   // Connections whose end waited for a record, and those that a refused publish ends.
   void EndClosing();
 
-  ShardState& state_;
   Access& access_;
   Promises& promises_;
   Lifecycle& lifecycle_;

@@ -16,7 +16,7 @@ void GroupBacklogs::Run() {
   groups.merge(std::exchange(ending_, {}));
   for (const std::string& group : groups)
     Look(group);
-  if (state_.now >= look_at_) LookAround();
+  if (env_.now >= look_at_) LookAround();
   while (!queued_.empty() && reads_ < kReads) {
     const std::string group = std::move(queued_.front());
     queued_.pop_front();
@@ -32,9 +32,9 @@ void GroupBacklogs::Run() {
 
 void GroupBacklogs::Announce() {
   for (const GroupHolders::Handle member : holders_.TakeUnannounced()) {
-    const Session& session = state_.sessions[state_.subscriptions.session(member)];
-    routes_.OnGroup(state_.subscriptions.text(state_.subscriptions.filter(member)),
-                    state_.cluster.RouteTo(session.key));
+    const Session& session = sessions_[subscriptions_.session(member)];
+    routes_.OnGroup(subscriptions_.text(subscriptions_.filter(member)),
+                    cluster_.RouteTo(session.key));
   }
 }
 
@@ -48,7 +48,7 @@ void GroupBacklogs::LookAround() {
     if (next == holders_.groups().end()) {
       looked_up_to_.clear();
       look_at_ =
-          state_.now + kLookMs + static_cast<TimeMs>(std::exchange(looked_at_, 0) / kLookedAtAMs);
+          env_.now + kLookMs + static_cast<TimeMs>(std::exchange(looked_at_, 0) / kLookedAtAMs);
       return;
     }
     looked_up_to_ = next->first;
@@ -74,15 +74,15 @@ void GroupBacklogs::Review(const std::string& group, const GroupSurvey& survey) 
   };
   add(State::kRestored);
   if (!survey.sum.moving) add(State::kReceiving);
-  if (found->second.unwanted_by != survey.connected_digest + state_.access_epoch)
+  if (found->second.unwanted_by != survey.connected_digest + permissions_.epoch())
     add(State::kUnwanted);
   for (const GroupHolders::Handle member : members) {
     Holder& holder = *holders_.Find(member);
-    const Session& session = *state_.sessions.Find(holder.session);
+    const Session& session = *sessions_.Find(holder.session);
     holder.last = session.last_sequence();
     holder.unwanted = false;
     const bool holds =
-        session.stored.messages > 0 && state_.subscriptions.options(member).qos != Qos::kAtMostOnce;
+        session.stored.messages > 0 && subscriptions_.options(member).qos != Qos::kAtMostOnce;
     holders_.Set(member, holds ? State::kHolding : State::kIdle);
   }
 }
@@ -90,12 +90,12 @@ void GroupBacklogs::Review(const std::string& group, const GroupSurvey& survey) 
 void GroupBacklogs::Begin(const std::string& group, const GroupSurvey& survey) {
   const auto found = holders_.groups().find(group);
   if (found == holders_.groups().end() || survey.sum.connected == 0 || !ended_.begun() ||
-      state_.draining || !holders_.BacklogsMove())
+      connections_.draining || !holders_.BacklogsMove())
     return;
   for (const GroupHolders::Handle member : found->second.in(State::kHolding)) {
     const SessionRef ref = holders_.Find(member)->session;
-    Session& session = *state_.sessions.Find(ref);
-    if (!state_.Serves(session)) continue;
+    Session& session = *sessions_.Find(ref);
+    if (!cluster_.Serves(session.key)) continue;
     Move& move = moves_[group];
     move.id = ++last_id_;
     move.member = member;
@@ -103,7 +103,7 @@ void GroupBacklogs::Begin(const std::string& group, const GroupSurvey& survey) {
     move.ordered = holders_.KeepsOrder(group);
     if (move.ordered) {
       // Another shard's time may be a tick ahead.
-      *move.pace = {EndedSessions::kPageMessages, {survey.places, state_.now + 1}};
+      *move.pace = {EndedSessions::kPageMessages, {survey.places, env_.now + 1}};
       ++session.stored.moving;
     }
     return holders_.Set(move.member, State::kMoving);
@@ -120,19 +120,19 @@ GroupBacklogs::Holder* GroupBacklogs::HolderOf(const Move& move) {
 void GroupBacklogs::GoOn(const std::string& group, Move* move, const GroupSurvey& survey) {
   const Holder* const holder = HolderOf(*move);
   if (holder == nullptr) return End(group, State::kIdle);
-  const Session& session = *state_.sessions.Find(move->session);
-  move->blocks_since = session.connected() ? std::min(move->blocks_since, state_.now) : kNever;
-  if (session.connected() && (!move->ordered || move->blocks_since <= state_.now - kMostPauseMs))
+  const Session& session = *sessions_.Find(move->session);
+  move->blocks_since = session.connected() ? std::min(move->blocks_since, env_.now) : kNever;
+  if (session.connected() && (!move->ordered || move->blocks_since <= env_.now - kMostPauseMs))
     return End(group, State::kIdle);
   const uint64_t from = std::max(holder->from, session.stored.next);
   const uint64_t left =
       from > holder->last ? 0 : std::min(holder->last - from + 1, session.stored.messages);
   const bool ready = move->phase == Move::Phase::kReady;
   const bool in_vain = survey.sum.connected == 0 && (!move->ordered || move->pace->returned);
-  if (ready && (in_vain || !state_.Serves(session))) return End(group, State::kHolding);
+  if (ready && (in_vain || !cluster_.Serves(session.key))) return End(group, State::kHolding);
   const bool over = ready && left == 0;
   if (move->ordered) {
-    const TimeMs since = move->pause.since == kNever ? kNever : state_.now - move->pause.since;
+    const TimeMs since = move->pause.since == kNever ? kNever : env_.now - move->pause.since;
     const bool begins = left <= kLastMessages && since >= 2 * kMostPauseMs;
     Pause(group, move, over || (holder->pausing ? since < kMostPauseMs : begins));
   }
@@ -142,7 +142,7 @@ void GroupBacklogs::GoOn(const std::string& group, Move* move, const GroupSurvey
   }
   if (move->ordered && !IsKnown(move->pause)) {
     ending_.insert(group);
-    return alarm_.SetAt(state_.now + PausedGroups::kLookMs);
+    return alarm_.SetAt(env_.now + PausedGroups::kLookMs);
   }
   End(group, holder->unwanted ? State::kUnwanted : State::kIdle);
 }
@@ -153,33 +153,32 @@ void GroupBacklogs::Pause(const std::string& group, Move* move, bool pausing) {
   if (!pausing) return;
   Announce();
   paused_.Pause(group);
-  move->pause = {state_.now, state_.route_sequence};
+  move->pause = {env_.now, cluster_.route_sequence()};
 }
 
 bool GroupBacklogs::IsKnown(const GroupHolders::Pause& pause) {
-  const TimeMs lasted = state_.now - pause.since;
-  return lasted >= kMostPauseMs ||
-         (lasted >= kLeastPauseMs && state_.cluster.RoutesApplied(pause.route));
+  const TimeMs lasted = env_.now - pause.since;
+  return lasted >= kMostPauseMs || (lasted >= kLeastPauseMs && cluster_.RoutesApplied(pause.route));
 }
 
 void GroupBacklogs::EndDepartures() {
   GroupHolders::Departures& departures = holders_.departures();
   for (auto each = departures.begin(); each != departures.end();) {
     auto& [group, pause] = *each;
-    if (pause.route == 0) pause.route = state_.route_sequence;
-    if (state_.now - pause.since < kMostPauseMs && (!IsKnown(pause) || ended_.HasUnstored(group))) {
+    if (pause.route == 0) pause.route = cluster_.route_sequence();
+    if (env_.now - pause.since < kMostPauseMs && (!IsKnown(pause) || ended_.HasUnstored(group))) {
       paused_.Pause(group);
       ++each;
       continue;
     }
     const auto over = departures.extract(each++);
-    routes_.OnGroup(over.key(), ClusterMap::ToRoute(state_.cluster.self()));
+    routes_.OnGroup(over.key(), ClusterMap::ToRoute(cluster_.self()));
   }
 }
 
 void GroupBacklogs::End(const std::string& group, State next) {
   const Move move = std::move(moves_.extract(group).mapped());
-  Session* const session = state_.sessions.Find(move.session);
+  Session* const session = sessions_.Find(move.session);
   if (HolderOf(move) != nullptr)
     holders_.Set(move.member, session->connected() ? State::kIdle : next);
   holders_.Touch(group);
@@ -196,14 +195,14 @@ void GroupBacklogs::Read(const std::string& group, Move* move) {
     queued_.push_back(group);
     return;
   }
-  const Session& session = *state_.sessions.Find(move->session);
+  const Session& session = *sessions_.Find(move->session);
   Holder& holder = *HolderOf(*move);
   holder.from = std::max(holder.from, session.stored.next);
   move->phase = Move::Phase::kReading;
   move->unloads = session.stored.unloads;
   move->last = holder.last;
   ++reads_;
-  state_.queue_reader.Read(
+  journal_.queues().Read(
       {.key = session.key,
        .from = holder.from,
        .max_messages = EndedSessions::kPageMessages,
@@ -222,14 +221,14 @@ void GroupBacklogs::OnPage(const std::string& group, uint64_t move_id, session::
   holders_.Touch(group);
   if (HolderOf(move) == nullptr) return;
   // The page may show what has left the queue since.
-  const Session& session = *state_.sessions.Find(move.session);
-  if (session.stored.unloads == move.unloads && state_.Serves(session) &&
+  const Session& session = *sessions_.Find(move.session);
+  if (session.stored.unloads == move.unloads && cluster_.Serves(session.key) &&
       (move.ordered || !session.connected()))
     TakePage(group, &move, page);
 }
 
 void GroupBacklogs::TakePage(const std::string& group, Move* move, session::QueuePage* page) {
-  Session& session = *state_.sessions.Find(move->session);
+  Session& session = *sessions_.Find(move->session);
   session::StoredQueue& stored = session.stored;
   Holder& holder = *HolderOf(*move);
   bool at_head = holder.from <= std::max(stored.next, stored.oldest);
@@ -264,7 +263,7 @@ void GroupBacklogs::TakePage(const std::string& group, Move* move, session::Queu
   });
   for (const StoredDelivery& entry : taken)
     stored_.Remove(&session, entry);
-  state_.Review(session);
+  quota_.Review(session);
 }
 
 }  // namespace skein::shard

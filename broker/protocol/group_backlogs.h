@@ -23,11 +23,12 @@
 #include "broker/forwarding/paused_groups.h"
 #include "broker/forwarding/route_replica.h"
 #include "broker/protocol/ended_sessions.h"
-#include "broker/shard/state.h"
+#include "broker/shard/services.h"
 
 namespace skein::shard {
 
-class GroupBacklogs {
+class GroupBacklogs : private Uses<Env, ClusterMap, Journal, ConnectionTable, SessionTable,
+                                   SubscriptionTable, Quota, Permissions> {
  public:
   static constexpr size_t kReads = 16;
   static constexpr TimeMs kLookMs = 50;
@@ -38,10 +39,9 @@ class GroupBacklogs {
   static constexpr TimeMs kLeastPauseMs = 20;
   static constexpr TimeMs kMostPauseMs = PausedGroups::kMostMs;
 
-  GroupBacklogs(ShardState* state, GroupHolders* holders, StoredQueues* stored,
-                Deliverer* deliverer, PausedGroups* paused, RouteReplica* routes,
-                EndedSessions* ended, Alarm* alarm)
-      : state_(*state),
+  GroupBacklogs(Uses uses, GroupHolders* holders, StoredQueues* stored, Deliverer* deliverer,
+                PausedGroups* paused, RouteReplica* routes, EndedSessions* ended, Alarm* alarm)
+      : Uses(uses),
         holders_(*holders),
         stored_(*stored),
         deliverer_(*deliverer),
@@ -91,7 +91,6 @@ class GroupBacklogs {
   void Announce();
   void OnPage(const std::string& group, uint64_t move_id, session::QueuePage* page);
 
-  ShardState& state_;
   GroupHolders& holders_;
   StoredQueues& stored_;
   Deliverer& deliverer_;

@@ -7,7 +7,6 @@
 #include "broker/forwarding/dispatcher.h"
 #include "broker/protocol/ended_sessions.h"
 #include "broker/protocol/group_backlogs.h"
-#include "broker/shard/module.h"
 
 namespace skein::shard {
 

@@ -13,11 +13,11 @@ using session::PartitionId;
 // --- connections that exist ---
 
 uint64_t InsuredWills::Insure(const ClientClaim& claim, NodeNumber edge) {
-  const bool own = edge == state_.options.node;
-  const bool wanted = (claim.will->retain() || state_.ports.logs != nullptr) &&
-                      (own || state_.ClusterVersion() >= kOtherEdgesVersion);
+  const bool own = edge == env_.options.node;
+  const bool wanted = (claim.will->retain() || env_.ports.logs != nullptr) &&
+                      (own || env_.ClusterVersion() >= kOtherEdgesVersion);
   if (!wanted) return 0;
-  return Add({EntryOf(claim, edge, ++state_.last_session_number)});
+  return Add({EntryOf(claim, edge, journal_.NewKeyNumber())});
 }
 
 session::ClientEntry InsuredWills::EntryOf(const ClientClaim& claim, NodeNumber edge,
@@ -25,15 +25,15 @@ session::ClientEntry InsuredWills::EntryOf(const ClientClaim& claim, NodeNumber 
   session::ClientEntry entry{
       EntryKind::kWill, {claim.partition, number}, claim.client_id, claim.id, claim.user_name};
   entry.will = claim.will;
-  if (edge != state_.options.node) entry.edge = edge;
+  if (edge != env_.options.node) entry.edge = edge;
   return entry;
 }
 
 void InsuredWills::Insure(const session::Session& session) {
   if (session.recorded() || session.will == nullptr || !session.will->message->retain()) return;
-  sessions_[session.token()] =
+  of_sessions_[session.token()] =
       Add({{.kind = EntryKind::kWill,
-            .key = {session.key.partition, ++state_.last_session_number},
+            .key = {session.key.partition, journal_.NewKeyNumber()},
             .client_id = session.client_id(),
             .user_name = std::string(session.user_name()),
             .will = session.will->message},
@@ -57,13 +57,13 @@ void InsuredWills::Write(const Record& record) {
     entries_.Put(entry);
     return;
   }
-  state_.Append(entry.key, session::Connected{entry.client_id, 0, 5,
-                                              session::WillRecord{entry.will, 0, record.trusted},
-                                              entry.user_name, record.account});
+  journal_.Append(entry.key, session::Connected{entry.client_id, 0, 5,
+                                                session::WillRecord{entry.will, 0, record.trusted},
+                                                entry.user_name, record.account});
 }
 
 void InsuredWills::WriteDeferred() {
-  for (auto next = deferred_.begin(); next != deferred_.end() && !state_.ports.store->full();) {
+  for (auto next = deferred_.begin(); next != deferred_.end() && !journal_.disk_full();) {
     if (HasRoom(next->first.partition)) {
       Write(next->second);
       next = deferred_.erase(next);
@@ -74,10 +74,10 @@ void InsuredWills::WriteDeferred() {
 }
 
 bool InsuredWills::End(const session::Session& session) {
-  const auto insured = sessions_.extract(session.token());
+  const auto insured = of_sessions_.extract(session.token());
   if (insured.empty()) return false;
   const session::SessionKey key{session.key.partition, insured.mapped()};
-  return deferred_.erase(key) == 0 && state_.Append(key, session::Ended{}) != 0;
+  return deferred_.erase(key) == 0 && journal_.Append(key, session::Ended{}) != 0;
 }
 
 session::Lsn InsuredWills::End(const session::SessionKey& key) {
@@ -97,7 +97,7 @@ void InsuredWills::MarkDue(const ClientClaim& claim, NodeNumber edge, uint64_t n
 void InsuredWills::Restore(const session::ClientEntry& entry) {
   Found found{entry.client_id, entry.key, entry.claim, entry.will};
   found.edge = static_cast<NodeNumber>(entry.edge.value_or(kNoNode));
-  found.found_at = state_.now;
+  found.found_at = env_.now;
   found.user_name = entry.user_name;
   EstimateEnd(entry.due, &found);
   found_[entry.key.partition].emplace(found.client_id, found);
@@ -113,7 +113,7 @@ void InsuredWills::EstimateEnd(TimeMs due, Found* found) const {
   } else {
     // Other nodes may have served the client long before this one was started.
     const TimeMs connected_at = found->will->received_at();
-    const TimeMs written_at = state_.ports.retained->WrittenAt(found->will->topic());
+    const TimeMs written_at = env_.ports.retained->WrittenAt(found->will->topic());
     found->ended_by = std::min(std::max(written_at, connected_at) + kUnsyncedMs, started_at_);
     found->has_status = written_at + kUnsyncedMs >= connected_at;
   }
@@ -187,19 +187,19 @@ void InsuredWills::On(NodeNumber edge, const RollCall& call) {
 }
 
 std::vector<InsuredWills::Found> InsuredWills::TakeDue(PartitionId partition) {
-  const ClusterMap& cluster = state_.cluster;
-  if (!cluster.MayPromise(state_.now)) return {};
+  const ClusterMap& cluster = cluster_;
+  if (!cluster.MayPromise(env_.now)) return {};
   return TakeIf(partition, nullptr, [&](const Found* found) {
     return found->edge == kNoNode || cluster.IsGone(found->edge) ||
-           (state_.ports.placement == nullptr && state_.now - found->found_at >= kLinkGraceMs);
+           (env_.ports.placement == nullptr && env_.now - found->found_at >= kLinkGraceMs);
   });
 }
 
 std::vector<InsuredWills::Found> InsuredWills::TakeBeforeSuccessor(PartitionId partition,
                                                                    const std::string& client_id) {
   return TakeIf(partition, &client_id, [this](Found* found) {
-    const bool may_leave = state_.cluster.MayPromise(state_.now);
-    found->ended_by = std::min(found->ended_by, state_.now);
+    const bool may_leave = cluster_.MayPromise(env_.now);
+    found->ended_by = std::min(found->ended_by, env_.now);
     found->succeeded |= !may_leave;
     return may_leave;
   });
@@ -220,7 +220,7 @@ bool InsuredWills::IsSuperseded(const Found& found) const {
   if (!found.will->retain()) return false;
   if (found.succeeded && found.at_start) return true;
   return (found.succeeded || found.has_status) &&
-         state_.ports.retained->WrittenAt(found.will->topic()) > found.ended_by;
+         env_.ports.retained->WrittenAt(found.will->topic()) > found.ended_by;
 }
 
 }  // namespace skein::shard

@@ -17,11 +17,11 @@
 
 #include "absl/container/flat_hash_map.h"
 #include "broker/protocol/client_entries.h"
-#include "broker/shard/state.h"
+#include "broker/shard/services.h"
 
 namespace skein::shard {
 
-class InsuredWills {
+class InsuredWills : private Uses<Env, ClusterMap, Journal> {
  public:
   // Without a coordinator nobody says that a node is gone: it is when its link has been for so
   // long.
@@ -45,8 +45,8 @@ class InsuredWills {
     std::string user_name = {};  // empty also where release 25255be has recorded the will
   };
 
-  InsuredWills(ShardState* state, ClientEntries* entries)
-      : state_(*state), entries_(*entries), started_at_(state->now) {}
+  InsuredWills(Uses uses, ClientEntries* entries)
+      : Uses(uses), entries_(*entries), started_at_(env_.now) {}
 
   // --- connections that exist ---
   // Returns the number of the record's key; 0: such a will is not recorded.
@@ -55,7 +55,7 @@ class InsuredWills {
   // expiry interval, which ends when it is loaded.
   void Insure(const session::Session& session);
   bool IsInsured(const session::Session& session) const {
-    return sessions_.contains(session.token());
+    return of_sessions_.contains(session.token());
   }
   // True: it was insured.
   bool End(const session::Session& session);
@@ -68,7 +68,7 @@ class InsuredWills {
 
   // --- what was found ---
   void Restore(const session::ClientEntry& entry);
-  void OnPeerDown() { peer_down_at_ = state_.now; }
+  void OnPeerDown() { peer_down_at_ = env_.now; }
   void Forget(session::PartitionId partition);
   std::vector<session::PartitionId> PartitionsWithFound() const;
   bool any_found() const { return !found_.empty(); }
@@ -99,7 +99,7 @@ class InsuredWills {
   using Part = std::multimap<std::string, Found>;  // by client id
 
   bool HasRoom(session::PartitionId partition) const {
-    return !state_.ports.store->full() && !state_.cluster.starved().Has(partition);
+    return !journal_.disk_full() && !cluster_.starved().Has(partition);
   }
   session::ClientEntry EntryOf(const ClientClaim& claim, NodeNumber edge, uint64_t number) const;
   uint64_t Add(Record record);
@@ -113,12 +113,12 @@ class InsuredWills {
   uint64_t OnConnection(session::PartitionId partition, const std::string& client_id, ClaimId claim,
                         std::optional<TimeMs> connected_at, bool served);
 
-  ShardState& state_;
   ClientEntries& entries_;
   const TimeMs started_at_;
   TimeMs peer_down_at_ = 0;
-  absl::flat_hash_map<uint64_t, uint64_t> sessions_;  // the number of its key, by Session::token()
-  std::map<session::SessionKey, Record> deferred_;    // until HasRoom()
+  absl::flat_hash_map<uint64_t, uint64_t>
+      of_sessions_;                                 // the number of its key, by Session::token()
+  std::map<session::SessionKey, Record> deferred_;  // until HasRoom()
   std::map<session::PartitionId, Part> found_;
 };
 

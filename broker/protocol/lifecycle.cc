@@ -8,7 +8,6 @@
 #include <utility>
 
 #include "broker/mqtt/codec.h"
-#include "broker/shard/giving_way.h"
 #include "broker/shard/origins.h"
 
 namespace skein::shard {
@@ -59,13 +58,13 @@ session::PartitionId PartitionOf(std::string_view client_id, uint32_t partitions
 }
 
 void Lifecycle::TakeOver(Connection& connection) {
-  state_.stats.takeovers.Add();
+  env_.stats.takeovers.Add();
   Close(connection, ReasonCode::kSessionTakenOver,
         "[MQTT-3.1.4-3] another connection has this client id");
 }
 
 Session* Lifecycle::FindOwned(std::string_view client_id) {
-  Session* const session = state_.sessions.Find(client_id);
+  Session* const session = sessions_.Find(client_id);
   return session == nullptr || IsAtEdge(*session) ? nullptr : session;
 }
 
@@ -76,17 +75,17 @@ session::Lsn Lifecycle::EndOwned(const std::string& client_id) {
 }
 
 Session* Lifecycle::Resume(const std::string& client_id, bool clean_start, Gate* gate) {
-  Session* session = state_.sessions.Find(client_id);
+  Session* session = sessions_.Find(client_id);
   if (session != nullptr && session->connected()) {
-    TakeOver(state_.connections[session->connection]);
-    session = state_.sessions.Find(client_id);
+    TakeOver(connections_[session->connection]);
+    session = sessions_.Find(client_id);
   }
-  if (session != nullptr && (clean_start || session->expires_at <= state_.ExpiryNow())) {
+  if (session != nullptr && (clean_start || session->expires_at <= env_.ExpiryNow())) {
     const bool recorded = session->recorded();
-    sessions_.End(*session, session->expires_at <= state_.ExpiryNow() ? "expired" : "clean_start");
-    if (recorded) gate->lsn = state_.last_lsn;
+    manager_.End(*session, session->expires_at <= env_.ExpiryNow() ? "expired" : "clean_start");
+    if (recorded) gate->lsn = journal_.last();
     session = nullptr;
-  } else if (session != nullptr && session->will_due <= state_.now) {
+  } else if (session != nullptr && session->will_due <= env_.now) {
     wills_.Publish(session);  // its timer is about to fire: the client came too late
   }
   return session;
@@ -98,12 +97,12 @@ auth::PrincipalPtr Lifecycle::MakePrincipal(const Connection& connection,
   const bool watched = grant.proof != 0 && grant.proof != auth::kAnonymousProof;
   const bool plain =
       grant.user_name.empty() && !grant.superuser && grant.rules == nullptr && !watched;
-  if (plain && state_.rules == nullptr) return nullptr;
+  if (plain && permissions_.rules() == nullptr) return nullptr;
   auth::Principal client;
   client.client_id = client_id;
   client.user_name = grant.user_name;
-  client.address = state_.ports.peer(connection).address;
-  client.listener = state_.options.listeners[connection.listener].name;
+  client.address = connections_.peer(connection).address;
+  client.listener = env_.options.listeners[connection.listener].name;
   client.superuser = grant.superuser;
   client.expires_at = grant.expires_at;
   client.own_rules = grant.rules;
@@ -114,19 +113,19 @@ auth::PrincipalPtr Lifecycle::MakePrincipal(const Connection& connection,
 
 TimeMs Lifecycle::CredentialsDue(const Connection& connection) const {
   if (connection.expires_at == kNever) return kNever;
-  const TimeMs left = connection.expires_at - state_.WallNow();
-  return state_.now + std::clamp<TimeMs>(left, 0, kCredentialsLookMs);
+  const TimeMs left = connection.expires_at - env_.WallNow();
+  return env_.now + std::clamp<TimeMs>(left, 0, kCredentialsLookMs);
 }
 
 void Lifecycle::ScheduleTimer(Connection& connection) {
   TimeMs next = CredentialsDue(connection);
   if (connection.keep_alive > 0)
-    next = std::min(next, state_.now + connection.keep_alive * TimeMs{1500});
+    next = std::min(next, env_.now + connection.keep_alive * TimeMs{1500});
   next = std::min(next, connection.part_due());
   if (next == kNever) {
-    state_.wheel.Cancel(&connection.timer);
+    wheel_.Cancel(&connection.timer);
   } else {
-    state_.wheel.Schedule(&connection.timer, next);
+    wheel_.Schedule(&connection.timer, next);
   }
 }
 
@@ -143,8 +142,8 @@ bool Lifecycle::Allows(Connection& connection, const mqtt::Connect& connect,
                   grant.user_name);
     return false;
   }
-  if (!connection.internal && !MemoryAdmits(state_, grant.user_name)) {
-    state_.stats.Hit(LimitHit::kMaxClientMemory);
+  if (!connection.internal && !quota_.MemoryAdmits(grant.user_name)) {
+    env_.stats.Hit(LimitHit::kMaxClientMemory);
     RefuseConnect(connection, ReasonCode::kQuotaExceeded,
                   "limits.max_client_memory: this user's clients give way", grant.client_id,
                   grant.user_name);
@@ -167,68 +166,67 @@ mqtt::MessagePtr Lifecycle::AllowedWill(const Connection& connection, const mqtt
   const auth::PrincipalPtr client = MakePrincipal(connection, grant.client_id, grant);
   const auto fate = access_.JudgeWill(client.get(), connect.will->topic, connect.will->retain);
   if (fate != Access::WillFate::kKept) return {};
-  return WithOrigin(state_, WillOf(connect, state_.now), grant.client_id, grant.user_name);
+  return WithOrigin(env_, WillOf(connect, env_.now), grant.client_id, grant.user_name);
 }
 
 bool Lifecycle::IsOfRemovedUser(const Session& session) const {
   const auth::Principal* const client = session.principal.get();
   if (client != nullptr && client->account) return access_.IsOfDeletedUser(session);
   return client != nullptr && !client->user_name.empty() &&
-         state_.ports.authenticator->IsRemoved(client->user_name,
-                                               auth::IsOfStoredCredential(client->proof));
+         env_.ports.authenticator->IsRemoved(client->user_name,
+                                             auth::IsOfStoredCredential(client->proof));
 }
 
 Session* Lifecycle::Create(Connection& connection, const auth::Grant& grant,
                            const session::ConnectGrant& terms) {
   const std::string& client_id = grant.client_id;
-  const bool no_disk = terms.expiry_seconds > 0 && state_.ports.store->full();
-  if (no_disk || !MayAddOne(state_, Resource::kSessions, state_.sessions.size(),
-                            state_.limits.max_sessions, grant.user_name)) {
-    state_.stats.Hit(no_disk ? LimitHit::kReserveBytes : LimitHit::kMaxSessions);
+  const bool no_disk = terms.expiry_seconds > 0 && journal_.disk_full();
+  if (no_disk || !quota_.MayAddOne(Resource::kSessions, sessions_.size(), env_.limits.max_sessions,
+                                   grant.user_name)) {
+    env_.stats.Hit(no_disk ? LimitHit::kReserveBytes : LimitHit::kMaxSessions);
     RefuseConnect(connection, ReasonCode::kQuotaExceeded,
                   no_disk ? "the disk is nearly full" : "limits.max_sessions reached", client_id,
                   grant.user_name);
     return nullptr;
   }
-  const session::PartitionId partition = PartitionOf(client_id, state_.options.partitions);
-  Session& session = state_.sessions.Create(client_id, partition);
+  const session::PartitionId partition = PartitionOf(client_id, env_.options.partitions);
+  Session& session = sessions_.Create(client_id, partition);
   session.key.partition = partition;
-  if (!session.of_connector()) state_.stats.sessions.Add(1);
+  if (!session.of_connector()) env_.stats.sessions.Add(1);
   return &session;
 }
 
 void Lifecycle::Attach(Connection& connection, Session* session, const mqtt::Connect& connect,
                        const session::ConnectGrant& terms, const auth::Grant& grant, Gate* gate) {
-  state_.wheel.Cancel(&session->timer());
+  wheel_.Cancel(&session->timer());
   session->expires_at = kNever;
   session->will_due = kNever;
-  session->connected_at = state_.now;
+  session->connected_at = env_.now;
   session->expiry_seconds = terms.expiry_seconds;
   session->version = static_cast<uint8_t>(connect.version);
-  if (session->durable() && !session->recorded())
-    session->key.number = ++state_.last_session_number;
+  if (session->durable() && !session->recorded()) session->key.number = journal_.NewKeyNumber();
   session->connection = connection.slot;
   session->principal = MakePrincipal(connection, grant.client_id, grant);
   session->rules_unknown = false;
-  sessions_.CountForUser(session);
-  session->access_epoch = state_.access_epoch;
+  manager_.CountForUser(session);
+  session->access_epoch = permissions_.epoch();
   if (!connection.resumes) session->will.reset();
   std::optional<session::WillRecord> will;
   if (const session::Will* const kept = session->will.get())
     will = {kept->message, kept->delay_seconds, kept->trusted};
   if (connect.will.has_value() &&
       access_.MayPublishWill(*session, connect.will->topic, connect.will->retain)) {
-    will = {WithOrigin(state_, WillOf(connect, state_.now), grant.client_id, grant.user_name),
+    will = {WithOrigin(env_, WillOf(connect, env_.now), grant.client_id, grant.user_name),
             connect.will->properties.will_delay_interval,
             grant.rules != nullptr || (grant.account && grant.superuser)};
     session->will = std::make_unique<session::Will>(
         session::Will{will->message, will->delay_seconds, will->trusted});
   }
-  state_.Record(*session,
-                session::Connected{grant.client_id, terms.expiry_seconds, session->version,
-                                   std::move(will), std::string(session->user_name()),
-                                   grant.account.id, history_.Arrive(connection, session)},
-                gate);
+  journal_.Record(*session,
+                  session::Connected{grant.client_id, terms.expiry_seconds, session->version,
+                                     std::move(will), std::string(session->user_name()),
+                                     grant.account.id, history_.Arrive(connection, session)},
+                  gate);
   if (connection.claim == 0) wills_.Insure(*session);
 
   connection.session = session->slot();
@@ -248,7 +246,7 @@ void Lifecycle::Attach(Connection& connection, Session* session, const mqtt::Con
 
 bool Lifecycle::Establish(Connection& connection, const mqtt::Connect& connect,
                           const auth::Decision& decision) {
-  const session::ConnectGrant terms = session::JudgeConnect(connect, state_.limits);
+  const session::ConnectGrant terms = session::JudgeConnect(connect, env_.limits);
   const auth::Grant& grant = decision.grant;
   const std::string& client_id = grant.client_id;
   // It may have waited for its claim or its partition.
@@ -260,9 +258,9 @@ bool Lifecycle::Establish(Connection& connection, const mqtt::Connect& connect,
     RefuseConnect(connection, found->reason, found->why, client_id, grant.user_name);
     return false;
   }
-  const Session* const known = state_.sessions.Find(client_id);
+  const Session* const known = sessions_.Find(client_id);
   const bool foreign =
-      known != nullptr && known->expires_at > state_.ExpiryNow() &&
+      known != nullptr && known->expires_at > env_.ExpiryNow() &&
       !MayTakeOver(grant.user_name, grant.any_session && !grant.owns_client_id, known->user_name());
   if (foreign && !grant.owns_client_id && !IsOfRemovedUser(*known)) {
     RefuseConnect(connection, ReasonCode::kClientIdentifierNotValid, kAnotherUsersSession,
@@ -282,7 +280,7 @@ bool Lifecycle::Establish(Connection& connection, const mqtt::Connect& connect,
   access_.RenewRights(*session);
   if (present || session->principal != nullptr) access_.Judge(*session);
   mqtt::Connack packet =
-      session::MakeConnack(connect, terms, state_.limits, present,
+      session::MakeConnack(connect, terms, env_.limits, present,
                            terms.assign_client_id ? client_id : std::string_view());
   if (connect.properties.Has(PropertyId::kAuthenticationMethod)) {
     packet.properties.authentication_method = connect.properties.authentication_method;
@@ -299,14 +297,13 @@ bool Lifecycle::Establish(Connection& connection, const mqtt::Connect& connect,
           "[MQTT-3.1.2-24] CONNACK does not fit the client's Maximum Packet Size");
     return true;
   }
-  connection.connected_at = state_.now;
+  connection.connected_at = env_.now;
   history_.NoteConnected(connection, *session, present ? "session present" : "");
-  state_.ports.log->Log(
-      LogLevel::kDebug, "client.connected",
-      {{"client_id", session->client_id()}, {"session_present", present ? 1 : 0}});
+  env_.Log(LogLevel::kDebug, "client.connected",
+           {{"client_id", session->client_id()}, {"session_present", present ? 1 : 0}});
   if (connection.claim == 0)
     presence_.Connected({session->key.partition, client_id}, session->user_name(),
-                        OriginOf(state_, connection), present);
+                        OriginOf(*this, connection), present);
   routes_.OnPresence(*session);
   connection.resumes ? promises_.BeginServing(connection)
                      : promises_.ReplyConnack(connection, gate, bytes);
@@ -314,7 +311,7 @@ bool Lifecycle::Establish(Connection& connection, const mqtt::Connect& connect,
 }
 
 void Lifecycle::NoteBegin(const Connection& connection) {
-  ListenerStats& listener = state_.stats.listeners[connection.listener];
+  ListenerStats& listener = env_.stats.listeners[connection.listener];
   listener.authentications.Add(AuthResult::kSuccess);
   listener.connected[VersionIndex(connection.version)].Add(1);
   events_.Connected(connection);
@@ -324,10 +321,10 @@ void Lifecycle::Detach(Connection& connection, EndReason why, bool want_will,
                        std::string_view detail) {
   if (connection.session == kNoSession) return;
   history_.Depart(connection, why, detail);
-  state_.stats.disconnects.Add(why);
-  state_.stats.listeners[connection.listener].connected[VersionIndex(connection.version)].Add(-1);
+  env_.stats.disconnects.Add(why);
+  env_.stats.listeners[connection.listener].connected[VersionIndex(connection.version)].Add(-1);
   events_.Disconnected(connection, why);
-  Session& session = state_.sessions[connection.session];
+  Session& session = sessions_[connection.session];
   if (connection.claim == 0)
     return presence_.Disconnected({session.key.partition, session.client_id()}, why);
   if (!want_will && session.will != nullptr) {
@@ -371,8 +368,8 @@ void Lifecycle::Linger(Connection& connection) {
   connection.auth.reset();
   connection.session = kNoSession;
   connection.read_paused = false;
-  state_.wheel.Schedule(&connection.timer, state_.now + kLingerMs);
-  state_.MarkDirty(connection);
+  wheel_.Schedule(&connection.timer, env_.now + kLingerMs);
+  connections_.MarkDirty(connection);
 }
 
 void Lifecycle::TellEnd(Connection& connection, ReasonCode reason, const char* rule) {
@@ -395,12 +392,12 @@ void Lifecycle::TellEnd(Connection& connection, ReasonCode reason, const char* r
 void Lifecycle::SendAway(Connection& connection, ReasonCode reason, const char* rule) {
   if (!connection.open()) return;
   if (connection.state != Connection::State::kServing ||
-      state_.sessions[connection.session].will == nullptr)
+      sessions_[connection.session].will == nullptr)
     return Close(connection, reason, rule);
   TellEnd(connection, reason, rule);
   connection.state = Connection::State::kSentAway;
-  state_.wheel.Schedule(&connection.timer, state_.now + kCrossingMs);
-  state_.MarkDirty(connection);
+  wheel_.Schedule(&connection.timer, env_.now + kCrossingMs);
+  connections_.MarkDirty(connection);
 }
 
 void Lifecycle::Close(Connection& connection, ReasonCode reason, const char* rule) {
@@ -409,34 +406,33 @@ void Lifecycle::Close(Connection& connection, ReasonCode reason, const char* rul
   const SessionSlot slot = connection.session;
   Detach(connection, EndReasonOf(reason, rule), true, rule);
   Linger(connection);
-  if (slot != kNoSession) sessions_.GoOffline(state_.sessions[slot], true);
+  if (slot != kNoSession) manager_.GoOffline(sessions_[slot], true);
 }
 
 void Lifecycle::OnDisconnect(Connection& connection, const mqtt::Disconnect& packet) {
-  Session& session = state_.sessions[connection.session];
+  Session& session = sessions_[connection.session];
   if (packet.properties.Has(PropertyId::kSessionExpiryInterval)) {
     const uint32_t wanted = packet.properties.session_expiry_interval;
     if (mqtt::IsError(session::JudgeDisconnectExpiry(session.expiry_seconds, wanted))) {
       return Close(connection, ReasonCode::kProtocolError,
                    "[MQTT-3.1.2-23] the session expiry interval was 0 and cannot be raised");
     }
-    session.expiry_seconds = std::min(wanted, state_.limits.max_session_expiry);
+    session.expiry_seconds = std::min(wanted, env_.limits.max_session_expiry);
   }
   const bool want_will = packet.reason != ReasonCode::kSuccess;
   history_.NoteLeft(connection, session, /*orderly=*/true,
                     want_will ? "DISCONNECT with a will" : "DISCONNECT");
-  state_.ports.log->Log(LogLevel::kDebug, "client.disconnected",
-                        {{"client_id", session.client_id()}});
+  env_.Log(LogLevel::kDebug, "client.disconnected", {{"client_id", session.client_id()}});
   Detach(connection, EndReason::kClient, want_will,
          want_will ? mqtt::ReasonCodeName(packet.reason) : "");
   Linger(connection);
   const bool recorded = session.recorded() || wills_.insured().IsInsured(session);
-  sessions_.GoOffline(session, want_will);
+  manager_.GoOffline(session, want_will);
   // The end of the connection is all that tells the client that its DISCONNECT was heard: after it,
   // no crash may bring the will back.
   if (!recorded) return;
-  connection.linger_until = state_.last_lsn;
-  state_.closing.push_back({connection.slot, connection.generation});
+  connection.linger_until = journal_.last();
+  connections_.closing.push_back({connection.slot, connection.generation});
 }
 
 void Lifecycle::OnTransportClosed(Connection& connection, EndReason why) {
@@ -446,17 +442,15 @@ void Lifecycle::OnTransportClosed(Connection& connection, EndReason why) {
   connection.state = Connection::State::kDead;
   connection.session = kNoSession;
   if (slot == kNoSession) return;
-  history_.NoteLeft(connection, state_.sessions[slot], /*orderly=*/false,
-                    "the network connection ended");
-  state_.ports.log->Log(LogLevel::kDebug, "client.lost",
-                        {{"client_id", state_.sessions[slot].client_id()}});
-  sessions_.GoOffline(state_.sessions[slot], true);
+  history_.NoteLeft(connection, sessions_[slot], /*orderly=*/false, "the network connection ended");
+  env_.Log(LogLevel::kDebug, "client.lost", {{"client_id", sessions_[slot].client_id()}});
+  manager_.GoOffline(sessions_[slot], true);
 }
 
 void Lifecycle::CloseAll(ReasonCode reason) {
-  state_.draining = true;
-  for (ConnectionSlot slot = 0; slot < state_.connections.slots(); ++slot) {
-    Connection& connection = state_.connections[slot];
+  connections_.draining = true;
+  for (ConnectionSlot slot = 0; slot < connections_.slots(); ++slot) {
+    Connection& connection = connections_[slot];
     if (!connection.heard()) continue;
     if (connection.session == kNoSession && !connection.resumes) {
       Linger(connection);
@@ -469,21 +463,21 @@ void Lifecycle::CloseAll(ReasonCode reason) {
 void Lifecycle::Evict(Session& session) {
   const SessionRef ref{session.slot(), session.token()};
   if (session.connected()) {
-    Close(state_.connections[session.connection], ReasonCode::kQuotaExceeded,
+    Close(connections_[session.connection], ReasonCode::kQuotaExceeded,
           "limits.max_total_queued_bytes: too many messages are not acknowledged");
   }
-  if (Session* const offline = state_.sessions.Find(ref)) sessions_.End(*offline, "quota");
+  if (Session* const offline = sessions_.Find(ref)) manager_.End(*offline, "quota");
 }
 
 void Lifecycle::Discard(Session& session) {
   if (session.connected()) {
     session.will.reset();
     const bool durable = session.durable();
-    Close(state_.connections[session.connection], ReasonCode::kUseAnotherServer,
+    Close(connections_[session.connection], ReasonCode::kUseAnotherServer,
           "the session has moved to another node");
     if (!durable) return;  // it has ended with its connection, and is freed
   }
-  sessions_.Forget(session);
+  manager_.Forget(session);
 }
 
 }  // namespace skein::shard

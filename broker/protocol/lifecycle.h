@@ -21,11 +21,12 @@
 #include "broker/protocol/wills.h"
 #include "broker/session/connect_rules.h"
 #include "broker/shard/access.h"
-#include "broker/shard/state.h"
+#include "broker/shard/services.h"
 
 namespace skein::shard {
 
-class Lifecycle {
+class Lifecycle : private Uses<Env, Journal, ConnectionTable, SessionTable, TimerWheel, Quota,
+                               Permissions, Tracing, Diagnostics> {
  public:
   // How long a closed connection may take to read our last bytes; milliseconds.
   static constexpr TimeMs kLingerMs = 2'000;
@@ -34,20 +35,20 @@ class Lifecycle {
   // Between looks at credentials that run out: the wall clock may be set meanwhile.
   static constexpr TimeMs kCredentialsLookMs = 60'000;
 
-  Lifecycle(ShardState* state, Access* access, Sender* sender, Dispatcher* dispatcher,
-            Promises* promises, SessionManager* sessions, Wills* wills, RouteReplica* routes,
-            Claims* claims, Presence* presence)
-      : state_(*state),
+  Lifecycle(Uses uses, Access* access, Sender* sender, Dispatcher* dispatcher, Promises* promises,
+            SessionManager* manager, Wills* wills, RouteReplica* routes, Claims* claims,
+            Presence* presence)
+      : Uses(uses),
         access_(*access),
         sender_(*sender),
         promises_(*promises),
-        sessions_(*sessions),
+        manager_(*manager),
         wills_(*wills),
         routes_(*routes),
         claims_(*claims),
         presence_(*presence),
-        events_(state, dispatcher),
-        history_(state) {}
+        events_(uses, dispatcher),
+        history_(uses) {}
 
   // Who a client is: the grant of an authenticator, and what the connection tells. Null for an
   // anonymous one without anything special.
@@ -100,7 +101,7 @@ class Lifecycle {
 
   // The session is here because its client is, not because this shard owns the client id.
   bool IsAtEdge(const session::Session& session) const {
-    return session.connected() && state_.connections[session.connection].claim != 0;
+    return session.connected() && connections_[session.connection].claim != 0;
   }
   // The session that this shard has as the owner of the client id; null: there is none.
   session::Session* FindOwned(std::string_view client_id);
@@ -129,11 +130,10 @@ class Lifecycle {
   void Linger(Connection& connection);
   void NoteBegin(const Connection& connection);
 
-  ShardState& state_;
   Access& access_;
   Sender& sender_;
   Promises& promises_;
-  SessionManager& sessions_;
+  SessionManager& manager_;
   Wills& wills_;
   RouteReplica& routes_;
   Claims& claims_;

@@ -20,9 +20,9 @@ void PacketHandler::Handle(Connection& connection, const mqtt::Frame& frame) {
     case PacketType::kPubcomp:
       return OnAck(connection, frame);
     case PacketType::kSubscribe:
-      return subscriptions_.OnSubscribe(connection, frame);
+      return subscribes_.OnSubscribe(connection, frame);
     case PacketType::kUnsubscribe:
-      return subscriptions_.OnUnsubscribe(connection, frame);
+      return subscribes_.OnUnsubscribe(connection, frame);
     case PacketType::kPingreq:
       if (const auto error = mqtt::DecodePingreq(frame)) return Refuse(connection, *error);
       // It does not wait for what others have to answer: the client is to know that we live.
@@ -49,12 +49,12 @@ void PacketHandler::OnAck(Connection& connection, const mqtt::Frame& frame) {
   mqtt::Ack ack;
   if (const auto error = mqtt::DecodeAck(frame, connection.version, &ack))
     return Refuse(connection, *error);
-  Session& session = state_.sessions[connection.session];
+  Session& session = sessions_[connection.session];
   if (ack.type == PacketType::kPubrel) return publishes_.OnPubrel(connection, ack);
   if (ack.type == PacketType::kPubrec) return OnPubrec(connection, session, ack);
   Outbound* outbound = session.outbound_if_any();
   if (outbound == nullptr) return;  // an acknowledgement of nothing is ignored
-  if (state_.tracer.on()) [[unlikely]]
+  if (tracing_.on()) [[unlikely]]
     TraceAck(session, ack);
   session::Finished finished;
   const auto result = ack.type == PacketType::kPuback
@@ -62,10 +62,10 @@ void PacketHandler::OnAck(Connection& connection, const mqtt::Frame& frame) {
                           : outbound->OnPubcomp(ack.packet_id, &finished);
   if (result == Outbound::AckResult::kMismatch) return AckMismatch(connection);
   if (result == Outbound::AckResult::kUnknown) return;
-  outbound->NoteMove(state_.now);
+  outbound->NoteMove(env_.now);
   if (finished.lsn != 0)
-    connection.prompt = state_.commit_delay.OnAcknowledged(finished.lsn, state_.now_micros);
-  state_.RecordFinished(session, finished);
+    connection.prompt = journal_.commit_delay().OnAcknowledged(finished.lsn, env_.now_micros);
+  journal_.RecordFinished(session, finished);
   deliverer_.Pump(session);
 }
 
@@ -77,18 +77,18 @@ void PacketHandler::TraceAck(Session& session, const mqtt::Ack& ack) {
                     : ack.type == PacketType::kPubrec ? "PUBREC "
                                                       : "PUBCOMP ";
   why += mqtt::ReasonCodeName(ack.reason);
-  if (state_.connectors.TakeDeadLetterMark(session.token(), sent->delivery.sequence)) return;
+  if (tracing_.connectors.TakeDeadLetterMark(session.token(), sent->delivery.sequence)) return;
   if (session.of_connector()) why = "the connector has finished with it";
   trace::Detail detail;
   detail.client = session.client_id();
   detail.why = why;
   detail.qos = sent->delivery.qos;
   detail.packet_id = ack.packet_id;
-  state_.tracer.Message(state_.now, trace::Step::kAcknowledged, *sent->delivery.message, detail);
+  tracing_.Message(env_.now, trace::Step::kAcknowledged, *sent->delivery.message, detail);
 }
 
 void PacketHandler::OnPubrec(Connection& connection, Session& session, const mqtt::Ack& ack) {
-  if (state_.tracer.on()) [[unlikely]]
+  if (tracing_.on()) [[unlikely]]
     TraceAck(session, ack);
   session::Finished finished;
   const bool error = mqtt::IsError(ack.reason);
@@ -101,15 +101,15 @@ void PacketHandler::OnPubrec(Connection& connection, Session& session, const mqt
         connection.v5() ? ReasonCode::kPacketIdentifierNotFound : ReasonCode::kSuccess);
   }
   if (error) {
-    session.outbound().NoteMove(state_.now);
-    state_.RecordFinished(session, finished);
+    session.outbound().NoteMove(env_.now);
+    journal_.RecordFinished(session, finished);
     return deliverer_.Pump(session);
   }
   // PUBREL waits for the record: the client forgets the id with it, and a broker that had forgotten
   // the PUBREC would send the message again.
   Gate gate;
   const Outbound::InFlight* sent = session.outbound().Find(ack.packet_id);
-  state_.Record(session, session::Released{sent->delivery.sequence}, &gate);
+  journal_.Record(session, session::Released{sent->delivery.sequence}, &gate);
   promises_.Ack(connection, gate, PacketType::kPubrel, ack.packet_id, ReasonCode::kSuccess);
 }
 

@@ -14,17 +14,17 @@
 
 namespace skein::shard {
 
-class PacketHandler {
+class PacketHandler : private Uses<Env, Journal, SessionTable, Tracing> {
  public:
-  PacketHandler(ShardState* state, Sender* sender, Deliverer* deliverer, Promises* promises,
+  PacketHandler(Uses uses, Sender* sender, Deliverer* deliverer, Promises* promises,
                 Lifecycle* lifecycle, PublishHandler* publishes, SubscribeHandler* subscriptions)
-      : state_(*state),
+      : Uses(uses),
         sender_(*sender),
         deliverer_(*deliverer),
         promises_(*promises),
         lifecycle_(*lifecycle),
         publishes_(*publishes),
-        subscriptions_(*subscriptions) {}
+        subscribes_(*subscriptions) {}
 
   // A packet on a connection that has a session. CONNECT and AUTH are the ConnectHandler's.
   void Handle(Connection& connection, const mqtt::Frame& frame);
@@ -39,13 +39,12 @@ class PacketHandler {
     lifecycle_.Close(connection, error.code, error.rule);
   }
 
-  ShardState& state_;
   Sender& sender_;
   Deliverer& deliverer_;
   Promises& promises_;
   Lifecycle& lifecycle_;
   PublishHandler& publishes_;
-  SubscribeHandler& subscriptions_;
+  SubscribeHandler& subscribes_;
 };
 
 }  // namespace skein::shard

@@ -22,7 +22,7 @@ bool IsQos0Publish(std::string_view packet) {
 void PacketReader::Receive(Connection& connection, std::string_view bytes) {
   if (!connection.heard()) return;
   connection.traffic.bytes_in += bytes.size();
-  connection.last_activity = state_.now;
+  connection.last_activity = env_.now;
   if (connection.read_paused || !connection.partial.empty()) {
     Keep(connection, bytes);
     ProcessKept(connection);
@@ -32,7 +32,7 @@ void PacketReader::Receive(Connection& connection, std::string_view bytes) {
   }
   backlogs_.CountStranger(connection);
   // What moves on counts where it goes.
-  if (connection.state != Connection::State::kMoved) state_.stats.bytes_in.Add(bytes.size());
+  if (connection.state != Connection::State::kMoved) env_.stats.bytes_in.Add(bytes.size());
 }
 
 void PacketReader::Keep(Connection& connection, std::string_view rest) {
@@ -59,21 +59,21 @@ size_t PacketReader::Process(Connection& connection, std::string_view bytes) {
   size_t done = 0;
   connection.partial_size = 0;
   // Few bytes can make much work: then the others are served first.
-  const uint64_t enough = state_.steps + state_.limits.max_match_steps;
+  const uint64_t enough = env_.steps + env_.limits.max_match_steps;
   // A dead letter is larger than its message.
   const uint32_t largest =
-      connection.internal ? mqtt::kMaxPacketBytes : state_.limits.max_packet_size;
+      connection.internal ? mqtt::kMaxPacketBytes : env_.limits.max_packet_size;
   while (done < bytes.size()) {
-    if (state_.steps >= enough || MustPause(connection)) {
+    if (env_.steps >= enough || MustPause(connection)) {
       Pause(connection);
       break;
     }
     const std::string_view rest = bytes.substr(done);
     const bool stranger = connection.state == Connection::State::kAwaitConnect ||
                           connection.state == Connection::State::kAuthenticating;
-    const mqtt::FrameResult next = mqtt::NextFrame(
-        rest, stranger ? std::min(state_.limits.max_connect_bytes, largest) : largest,
-        connection.version);
+    const mqtt::FrameResult next =
+        mqtt::NextFrame(rest, stranger ? std::min(env_.limits.max_connect_bytes, largest) : largest,
+                        connection.version);
     if (next.status == mqtt::FrameStatus::kNeedMore) {
       connection.partial_size = static_cast<uint32_t>(next.needed);
       break;
@@ -82,13 +82,13 @@ size_t PacketReader::Process(Connection& connection, std::string_view bytes) {
       RefuseFrame(connection, next.error, next.needed, stranger);
       break;
     }
-    state_.out.slow_node = kNoNode;
+    mail_.slow_node = kNoNode;
     HandleFrame(connection, next.frame, rest);
-    connection.slow_node = state_.out.slow_node;
+    connection.slow_node = mail_.slow_node;
     const bool heard = connection.heard();
     // What moves on counts where it goes.
     if (heard || connection.state != Connection::State::kMoved)
-      state_.stats.packets_in.Add(static_cast<uint8_t>(rest[0]));
+      env_.stats.packets_in.Add(static_cast<uint8_t>(rest[0]));
     if (!heard) break;
     if (next.frame.type == PacketType::kPublish && !rates_.Count(connection, next.frame.size)) {
       lifecycle_.Close(connection, mqtt::ReasonCode::kMessageRateTooHigh,
@@ -104,8 +104,8 @@ void PacketReader::RefuseFrame(Connection& connection, mqtt::Error error, size_t
                                bool stranger) {
   if (error.code != ReasonCode::kPacketTooLarge)
     return lifecycle_.Close(connection, error.code, error.rule);
-  state_.stats.Hit(stranger ? LimitHit::kMaxConnectBytes : LimitHit::kMaxPacketSize);
-  const Limits& limits = state_.limits;
+  env_.stats.Hit(stranger ? LimitHit::kMaxConnectBytes : LimitHit::kMaxPacketSize);
+  const Limits& limits = env_.limits;
   const bool connect = stranger && limits.max_connect_bytes < limits.max_packet_size;
   const std::string rule =
       std::string(error.rule) + ": " + std::to_string(size) + " bytes; " +
@@ -135,60 +135,61 @@ bool PacketReader::MustPause(const Connection& connection) const {
   if (connection.state != Connection::State::kServing) [[unlikely]] {
     if (connection.state == Connection::State::kAwaitConnect) return false;
     // What a client sends before its CONNACK must not overtake the will of its last connection.
-    if (connection.state == Connection::State::kConnecting && state_.last_will > state_.durable)
+    if (connection.state == Connection::State::kConnecting &&
+        wills_.last_kept() > journal_.durable())
       return true;
   }
   if (connection.auth != nullptr && connection.auth->pending) return true;
-  if (rates_.ReadyAt(connection) > state_.now) return true;
-  if (connection.slow_node != kNoNode && state_.cluster.IsSlow(connection.slow_node)) return true;
+  if (rates_.ReadyAt(connection) > env_.now) return true;
+  if (connection.slow_node != kNoNode && cluster_.IsSlow(connection.slow_node)) return true;
   return mail_congested_ || fanout_.congested() || publish_handler_.congested() ||
-         (state_.last_lsn > state_.durable && StoreBehind()) || Promises::TooMany(connection) ||
+         (journal_.last() > journal_.durable() && StoreBehind()) || Promises::TooMany(connection) ||
          OthersBehind(connection) || Stalls(connection);
 }
 
 bool PacketReader::Stalls(const Connection& connection) const {
-  return connection.out.bytes() >= 2 * size_t{state_.limits.max_output_bytes};
+  return connection.out.bytes() >= 2 * size_t{env_.limits.max_output_bytes};
 }
 
 // Few publishes can make very many records. What is being fanned out goes on: a group of records
 // that is not complete holds up all that came after it.
 bool PacketReader::StoreBehind() const {
-  return TooManyRecords() || state_.waiting_bytes.Exceeded(state_.durable);
+  return TooManyRecords() || journal_.too_many_bytes();
 }
 
 bool PacketReader::TooManyRecords() const {
-  return state_.last_lsn > state_.durable + state_.limits.max_waiting_records;
+  return journal_.last() > journal_.durable() + env_.limits.max_waiting_records;
 }
 
 // A slow shard or node holds up only clients that wait for an answer already.
 bool PacketReader::OthersBehind(const Connection& connection) const {
   return connection.held != nullptr && !connection.held->empty() &&
-         state_.forwarded_bytes > state_.limits.max_waiting_bytes;
+         mail_.unanswered_bytes > env_.limits.max_waiting_bytes;
 }
 
 void PacketReader::Pause(Connection& connection) {
   connection.read_paused = true;
   connection.output_left = SIZE_MAX;
-  state_.stats.reads_paused.Add();
+  env_.stats.reads_paused.Add();
   if (TooManyRecords()) {
-    state_.stats.Hit(LimitHit::kMaxWaitingRecords);
+    env_.stats.Hit(LimitHit::kMaxWaitingRecords);
   } else if (StoreBehind() || OthersBehind(connection)) {
-    state_.stats.Hit(LimitHit::kMaxWaitingBytes);
+    env_.stats.Hit(LimitHit::kMaxWaitingBytes);
   }
   NoteReady(connection);
   paused_.push_back({connection.slot, connection.generation});
-  state_.MarkDirty(connection);
+  connections_.MarkDirty(connection);
 }
 
 // No event tells that a client may publish again.
 void PacketReader::NoteReady(const Connection& connection) {
   const TimeMs ready = rates_.ReadyAt(connection);
-  if (ready > state_.now) next_ready_ = std::min(next_ready_, ready);
+  if (ready > env_.now) next_ready_ = std::min(next_ready_, ready);
 }
 
 bool PacketReader::CanResumeSome() const {
   for (const SlotAndGeneration& entry : paused_) {
-    const Connection* connection = state_.connections.Find(entry.slot, entry.generation);
+    const Connection* connection = connections_.Find(entry.slot, entry.generation);
     if (connection != nullptr && connection->heard() && !MustPause(*connection)) return true;
   }
   return false;
@@ -200,7 +201,7 @@ void PacketReader::ResumeSome() {
   std::vector<SlotAndGeneration> waiting;
   next_ready_ = kNever;
   for (const SlotAndGeneration& entry : paused) {
-    Connection* connection = state_.connections.Find(entry.slot, entry.generation);
+    Connection* connection = connections_.Find(entry.slot, entry.generation);
     if (connection == nullptr || !connection->heard() || !connection->read_paused) continue;
     if (MustPause(*connection)) {
       waiting.push_back(entry);
@@ -208,9 +209,9 @@ void PacketReader::ResumeSome() {
       continue;
     }
     connection->read_paused = false;
-    connection->last_activity = state_.now;  // what it has sent since is read only now
+    connection->last_activity = env_.now;  // what it has sent since is read only now
     if (!connection->partial.empty()) backlogs_.AwaitRest(*connection);
-    state_.MarkDirty(*connection);
+    connections_.MarkDirty(*connection);
     ProcessKept(*connection);
   }
   paused_.insert(paused_.begin(), waiting.begin(), waiting.end());
@@ -218,10 +219,10 @@ void PacketReader::ResumeSome() {
 
 TimeMs PacketReader::ExcusedUntil(Connection& connection) {
   constexpr TimeMs kRetryReadMs = 100;
-  if (!Stalls(connection)) return state_.now + kRetryReadMs;
+  if (!Stalls(connection)) return env_.now + kRetryReadMs;
   const size_t left = connection.out.bytes();
   const bool takes_some = left < std::exchange(connection.output_left, left);
-  return takes_some ? state_.now + connection.keep_alive * TimeMs{1500} : state_.now;
+  return takes_some ? env_.now + connection.keep_alive * TimeMs{1500} : env_.now;
 }
 
 }  // namespace skein::shard

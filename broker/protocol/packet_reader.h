@@ -17,24 +17,25 @@
 #include "broker/protocol/packet_handler.h"
 #include "broker/protocol/publish_handler.h"
 #include "broker/protocol/rate_limiter.h"
-#include "broker/shard/module.h"
-#include "broker/shard/state.h"
+#include "broker/shard/services.h"
 
 namespace skein::shard {
 
-class PacketReader final : public Module {
+class PacketReader final : public Module,
+                           private Uses<Env, ClusterMap, Journal, Postbox, ConnectionTable> {
  public:
-  PacketReader(ShardState* state, const Fanout* fanout, Lifecycle* lifecycle, Backlogs* backlogs,
+  PacketReader(Uses uses, const Fanout* fanout, Lifecycle* lifecycle, Backlogs* backlogs,
                ConnectHandler* connect, const PublishHandler* publish, PacketHandler* packets,
-               RateLimiter* rates)
-      : state_(*state),
+               RateLimiter* rates, const Wills* wills)
+      : Uses(uses),
         fanout_(*fanout),
         lifecycle_(*lifecycle),
         backlogs_(*backlogs),
         connect_handler_(*connect),
         publish_handler_(*publish),
         packet_handler_(*packets),
-        rates_(*rates) {}
+        rates_(*rates),
+        wills_(*wills) {}
 
   // All bytes are taken: what cannot be handled now is kept.
   void Receive(Connection& connection, std::string_view bytes);
@@ -73,7 +74,6 @@ class PacketReader final : public Module {
   bool CanResumeSome() const;
   void NoteReady(const Connection& connection);
 
-  ShardState& state_;
   const Fanout& fanout_;
   Lifecycle& lifecycle_;
   Backlogs& backlogs_;
@@ -81,6 +81,7 @@ class PacketReader final : public Module {
   const PublishHandler& publish_handler_;
   PacketHandler& packet_handler_;
   RateLimiter& rates_;
+  const Wills& wills_;
   std::vector<SlotAndGeneration> paused_;
   TimeMs next_ready_ = kNever;
   bool mail_congested_ = false;

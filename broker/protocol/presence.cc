@@ -15,21 +15,21 @@ using session::PartitionId;
 
 constexpr uint64_t kReservedAtOnce = 1 << 20;
 // Events count from 2026 on: so they stay below 2^53, which JavaScript can read, until 2094.
-constexpr uint64_t kFirstEventNumber = FirstSessionNumber(1'767'225'600'000);
+constexpr uint64_t kFirstEventNumber = FirstKeyNumber(1'767'225'600'000);
 
 }  // namespace
 
-ClientOrigin OriginOf(const ShardState& state, const Connection& connection) {
-  if (!state.options.presence) return {};
-  return {state.ports.peer(connection).name, std::string(state.ListenerName(connection)),
-          state.options.node_name};
+ClientOrigin OriginOf(Uses<Env, ConnectionTable> uses, const Connection& connection) {
+  if (!uses.env_.options.presence) return {};
+  return {uses.connections_.peer(connection).name,
+          std::string(uses.connections_.ListenerName(connection)), uses.env_.options.node_name};
 }
 
-Presence::Presence(ShardState* state, Wills* wills, ClientEntries* entries)
-    : state_(*state), wills_(*wills), entries_(*entries) {
+Presence::Presence(Uses uses, Wills* wills, ClientEntries* entries)
+    : Uses(uses), wills_(*wills), entries_(*entries) {
   // By the clock, too: a node without a disk has nothing else.
-  if (state_.options.presence)
-    state_.last_session_number = std::max(kFirstEventNumber, FirstSessionNumber(state_.now));
+  if (env_.options.presence)
+    journal_.SkipKeyNumbers(std::max(kFirstEventNumber, FirstKeyNumber(env_.now)));
 }
 
 Presence::Online* Presence::Find(PartitionId partition, const std::string& client_id) {
@@ -53,7 +53,7 @@ void Presence::Connected(const Who& who, std::string_view user_name, const Clien
   }
   if (deferred_.contains(who.partition)) deferred_[who.partition].erase(who.client_id);
   if (before != nullptr) entries_.Erase(EntryKind::kOnline, {who.partition, before->number});
-  const Online online{++state_.last_session_number, who.claim, std::string(user_name)};
+  const Online online{journal_.NewKeyNumber(), who.claim, std::string(user_name)};
   entries_.Put({EntryKind::kOnline,
                 {who.partition, online.number},
                 who.client_id,
@@ -69,7 +69,7 @@ void Presence::Connected(const Who& who, std::string_view user_name, const Clien
 }
 
 bool Presence::HasRoom(PartitionId partition) const {
-  return !state_.ports.store->full() && !state_.cluster.starved().Has(partition) &&
+  return !journal_.disk_full() && !cluster_.starved().Has(partition) &&
          wills_.pending() < kMaxPending;
 }
 
@@ -91,7 +91,7 @@ void Presence::DropDeferred(const Who& who) {
   const auto found = clients.find(who.client_id);
   if (found == clients.end() || found->second.claim != who.claim) return;
   clients.erase(found);
-  state_.stats.presence_unreported.Add();
+  env_.stats.presence_unreported.Add();
 }
 
 void Presence::Disconnected(const Who& who, EndReason why) {
@@ -101,7 +101,7 @@ void Presence::Disconnected(const Who& who, EndReason why) {
   Online* const online = Find(who.partition, who.client_id);
   if (online == nullptr || online->claim != who.claim || online->taken) return;
   online->taken = true;
-  taken_.push_back({state_.now + kSuccessorMs, {who.partition, online->number}, who.client_id});
+  taken_.push_back({env_.now + kSuccessorMs, {who.partition, online->number}, who.client_id});
 }
 
 void Presence::Lost(const Who& who) {
@@ -110,7 +110,7 @@ void Presence::Lost(const Who& who) {
 }
 
 void Presence::ReportTaken() {
-  for (; !taken_.empty() && taken_.front().due <= state_.now; taken_.pop_front()) {
+  for (; !taken_.empty() && taken_.front().due <= env_.now; taken_.pop_front()) {
     const Taken& taken = taken_.front();
     const Online* const online = Find(taken.key.partition, taken.client_id);
     if (online != nullptr && online->taken && online->number == taken.key.number)
@@ -121,7 +121,7 @@ void Presence::ReportTaken() {
 void Presence::ReportOffline(const Who& who, std::string_view why) {
   const Online* const online = Find(who.partition, who.client_id);
   if (online == nullptr || online->claim != who.claim) return;
-  const session::Session* const session = state_.sessions.Find(who.client_id);
+  const session::Session* const session = sessions_.Find(who.client_id);
   entries_.Erase(EntryKind::kOnline, {who.partition, online->number});
   Report(
       who, "disconnected", online->user_name,
@@ -138,17 +138,16 @@ void Presence::Ended(const session::Session& session, std::string_view why) {
 }
 
 session::SessionKey Presence::NextKey(PartitionId partition) {
-  uint64_t& last = state_.last_session_number;
-  if (Reserved& reserved = reserved_[partition]; last >= reserved.up_to) {
+  if (Reserved& reserved = reserved_[partition]; journal_.key_number() >= reserved.up_to) {
     if (reserved.number != 0)
       entries_.Erase(EntryKind::kPresenceNumbers, {partition, reserved.number});
-    reserved.number = ++last;
-    reserved.up_to = last + kReservedAtOnce;
+    reserved.number = journal_.NewKeyNumber();
+    reserved.up_to = reserved.number + kReservedAtOnce;
     entries_.Put({.kind = EntryKind::kPresenceNumbers,
                   .key = {partition, reserved.number},
                   .up_to = reserved.up_to});
   }
-  return {partition, ++last};
+  return {partition, journal_.NewKeyNumber()};
 }
 
 void Presence::Report(const Who& who, std::string_view event, std::string_view user_name,
@@ -157,27 +156,27 @@ void Presence::Report(const Who& who, std::string_view event, std::string_view u
   nlohmann::ordered_json json = {{"event", event},
                                  {"client_id", who.client_id},
                                  {"number", key.number - kFirstEventNumber},
-                                 {"time", TimeText(state_.WallNow())},
+                                 {"time", TimeText(env_.WallNow())},
                                  {"username", nullptr}};
   if (!user_name.empty()) json["username"] = user_name;
   json.update(details);
   const std::string payload = JsonText(json);
   const std::string topic =
       "$events/clients/" + ClientEvents::LevelOf(who.client_id) + "/" + std::string(event);
-  if (topic.size() > UINT16_MAX) return state_.stats.presence_unreported.Add();
+  if (topic.size() > UINT16_MAX) return env_.stats.presence_unreported.Add();
   wills_.PublishKept(key, who.client_id,
                      mqtt::Message::Make({.topic = topic,
                                           .payload = payload,
                                           .qos = Qos::kAtLeastOnce,
                                           .from_broker = true,
-                                          .received_at = state_.now}));
+                                          .received_at = env_.now}));
 }
 
 void Presence::Restore(const session::ClientEntry& entry) {
   if (entry.kind == EntryKind::kPresenceNumbers) {
     reserved_[entry.key.partition] = {entry.key.number, entry.up_to};
-    state_.last_session_number = std::max(state_.last_session_number, entry.up_to);
-  } else if (state_.options.presence) {  // else the next owner that reports settles it
+    journal_.SkipKeyNumbers(entry.up_to);
+  } else if (env_.options.presence) {  // else the next owner that reports settles it
     online_[entry.key.partition][entry.client_id] = {entry.key.number, entry.claim, entry.user_name,
                                                      /*doubtful=*/true};
   }
@@ -199,7 +198,7 @@ void Presence::Settle(PartitionId partition) {
 }
 
 void Presence::OnRecovered() {
-  if (state_.cluster.clustered()) return;
+  if (cluster_.clustered()) return;
   for (const auto& [partition, clients] : online_)
     Settle(partition);
 }

@@ -16,12 +16,12 @@
 #include <string_view>
 
 #include "broker/protocol/wills.h"
-#include "broker/shard/module.h"
-#include "broker/shard/state.h"
+#include "broker/shard/services.h"
 
 namespace skein::shard {
 
-class Presence final : public Module {
+class Presence final : public Module,
+                       private Uses<Env, ClusterMap, Journal, ConnectionTable, SessionTable> {
  public:
   static constexpr size_t kMaxPending = 100'000;
   // A connection that was taken over is reported if its successor has not come by then.
@@ -33,7 +33,7 @@ class Presence final : public Module {
     ClaimId claim = 0;  // 0: the owner serves the connection
   };
 
-  Presence(ShardState* state, Wills* wills, ClientEntries* entries);
+  Presence(Uses uses, Wills* wills, ClientEntries* entries);
 
   // Saying the same of a claim again changes nothing.
   void Connected(const Who& who, std::string_view user_name, const ClientOrigin& origin,
@@ -89,7 +89,7 @@ class Presence final : public Module {
   };
 
   bool Reports(session::PartitionId partition) const {
-    return state_.options.presence && state_.cluster.MayWrite(partition);
+    return env_.options.presence && journal_.MayWrite(partition);
   }
   // Null: the client id is not reported as online.
   Online* Find(session::PartitionId partition, const std::string& client_id);
@@ -102,7 +102,6 @@ class Presence final : public Module {
   void Report(const Who& who, std::string_view event, std::string_view user_name,
               const nlohmann::ordered_json& details);
 
-  ShardState& state_;
   Wills& wills_;
   ClientEntries& entries_;
   std::map<session::PartitionId, std::map<std::string, Online>> online_;
@@ -112,6 +111,6 @@ class Presence final : public Module {
 };
 
 // Empty unless presence is reported.
-ClientOrigin OriginOf(const ShardState& state, const Connection& connection);
+ClientOrigin OriginOf(Uses<Env, ConnectionTable> uses, const Connection& connection);
 
 }  // namespace skein::shard

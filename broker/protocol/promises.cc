@@ -9,25 +9,12 @@ mqtt::PacketType TypeOf(Qos qos) {
   return qos == Qos::kExactlyOnce ? mqtt::PacketType::kPubrec : mqtt::PacketType::kPuback;
 }
 
-void RememberRefusal(ShardState* state, session::Session& session, PacketId id) {
-  session::Inbound& inbound = session.inbound();
-  for (const PacketId forgotten : inbound.MakeRoomForRefusal())
-    state->Record(session, session::InboundReleased{forgotten}, nullptr);
-  if (!inbound.Refuse(id)) return;
-  const std::optional<session::InboundTaken> refusal = inbound.RecordOfRefusal(id);
-  if (refusal && state->ClusterVersion() >= kRefusedIdsVersion) {
-    state->Record(session, *refusal, nullptr);
-  } else {
-    state->Record(session, session::InboundReleased{id}, nullptr);
-  }
-}
-
 }  // namespace
 
 bool Promises::Satisfied(const Gate& gate) const {
   if (gate.publication != 0) return false;
-  if (gate.lsn > 0 && gate.lsn > state_.durable) return false;
-  return gate.routes == 0 || state_.cluster.RoutesApplied(gate.routes - 1);
+  if (gate.lsn > 0 && gate.lsn > journal_.durable()) return false;
+  return gate.routes == 0 || cluster_.RoutesApplied(gate.routes - 1);
 }
 
 bool Promises::MustHold(const Connection& connection, const Gate& gate) const {
@@ -44,11 +31,29 @@ uint64_t Promises::Hold(Connection& connection, const Gate& gate, HeldReplies::R
   return ordinal;
 }
 
+void Promises::OnAnswered(const AckTracker::Publication& publication) {
+  const AckTracker::ReplyRef& reply = publication.reply;
+  Connection* const connection = connections_.Find(reply.slot, reply.generation);
+  if (connection != nullptr && connection->held != nullptr) {
+    connection->held->Answered(reply.ordinal, publication.refused, publication.unwanted);
+    connection->refusing |= publication.refused;
+    connection->half_delivered |= publication.half_delivered;
+    if (!std::exchange(connection->waiting, true)) ready_.push_back(connection->slot);
+  }
+  if (publication.packet_id == 0) return;
+  session::Session* const publisher = sessions_.Find(publication.publisher);
+  if (publisher == nullptr) return;
+  if (!publication.refused) return publisher->inbound().Arrived(publication.packet_id);
+  const mqtt::Message& message = *publication.message;
+  publisher->inbound().Unsettle(publication.packet_id, publication.dedup_id,
+                                ContentHash(message.topic(), message.payload()));
+}
+
 void Promises::Await(Connection& connection) {
   const Gate& gate = connection.held->front().gate;
-  if (gate.publication != 0) return;  // AckTracker lists it when the answers are in
+  if (gate.publication != 0) return;  // OnAnswered() lists it
   if (std::exchange(connection.waiting, true)) return;
-  (gate.lsn > state_.durable ? for_disk_ : state_.waiting).push_back(connection.slot);
+  (gate.lsn > journal_.durable() ? for_disk_ : ready_).push_back(connection.slot);
 }
 
 void Promises::Ack(Connection& connection, const Gate& gate, mqtt::PacketType type, PacketId id,
@@ -65,7 +70,7 @@ void Promises::AckPublish(Connection& connection, const Gate& gate, Qos qos, Pac
                           mqtt::ReasonCode reason, bool repeats) {
   if (!MustHold(connection, gate)) {
     if (gate.refused) return RefusePublish(connection, qos, id);
-    if (state_.timing) state_.timed.Note(static_cast<uint8_t>(qos), state_.now_micros);
+    if (env_.timing.at_hand) env_.timing.book.Note(static_cast<uint8_t>(qos), env_.now_micros);
     return sender_.SendAck(connection, TypeOf(qos), id, reason);
   }
   connection.refusing |= gate.refused;
@@ -74,15 +79,28 @@ void Promises::AckPublish(Connection& connection, const Gate& gate, Qos qos, Pac
   reply.qos = qos;
   reply.reason = reason;
   reply.repeats = repeats;
-  if (state_.timing) reply.since = state_.now_micros;
+  if (env_.timing.at_hand) reply.since = env_.now_micros;
   Hold(connection, gate, std::move(reply));
 }
 
+void Promises::RememberRefusal(session::Session& session, PacketId id) {
+  session::Inbound& inbound = session.inbound();
+  for (const PacketId forgotten : inbound.MakeRoomForRefusal())
+    journal_.Record(session, session::InboundReleased{forgotten}, nullptr);
+  if (!inbound.Refuse(id)) return;
+  const std::optional<session::InboundTaken> refusal = inbound.RecordOfRefusal(id);
+  if (refusal && env_.ClusterVersion() >= kRefusedIdsVersion) {
+    journal_.Record(session, *refusal, nullptr);
+  } else {
+    journal_.Record(session, session::InboundReleased{id}, nullptr);
+  }
+}
+
 void Promises::RefusePublish(Connection& connection, Qos qos, PacketId id) {
-  state_.stats.refusals[static_cast<uint8_t>(mqtt::ReasonCode::kQuotaExceeded)].Add();
+  env_.stats.refusals[static_cast<uint8_t>(mqtt::ReasonCode::kQuotaExceeded)].Add();
   // If this PUBREC is lost the client repeats the PUBLISH: its name is remembered for that.
   if (qos == Qos::kExactlyOnce && connection.hears_refusals())
-    RememberRefusal(&state_, state_.sessions[connection.session], id);
+    RememberRefusal(sessions_[connection.session], id);
   if (connection.hears_refusals())
     return sender_.SendAck(connection, TypeOf(qos), id, mqtt::ReasonCode::kQuotaExceeded);
   connection.refusing = true;
@@ -112,7 +130,7 @@ void Promises::ReplyConnack(Connection& connection, const Gate& gate, std::strin
 
 void Promises::BeginServing(Connection& connection) {
   connection.state = Connection::State::kServing;
-  deliverer_.Resume(state_.sessions[connection.session]);
+  deliverer_.Resume(sessions_[connection.session]);
 }
 
 void Promises::Release(Connection& connection) {
@@ -131,18 +149,18 @@ void Promises::Release(Connection& connection) {
       if (!connection.hears_refusals()) return;
       continue;
     }
-    if (reply.since != 0) state_.timed.Note(static_cast<uint8_t>(reply.qos), reply.since);
+    if (reply.since != 0) env_.timing.book.Note(static_cast<uint8_t>(reply.qos), reply.since);
     sender_.SendAck(connection, TypeOf(reply.qos), reply.publish_id, reply.reason);
   }
 }
 
 void Promises::ReleaseSome() {
   if (DiskWaitersAreDue()) std::swap(looking_at_, for_disk_);
-  durable_seen_ = state_.durable;
-  looking_at_.insert(looking_at_.end(), state_.waiting.begin(), state_.waiting.end());
-  state_.waiting.clear();
+  durable_seen_ = journal_.durable();
+  looking_at_.insert(looking_at_.end(), ready_.begin(), ready_.end());
+  ready_.clear();
   for (const ConnectionSlot slot : looking_at_) {
-    Connection& connection = state_.connections[slot];
+    Connection& connection = connections_[slot];
     connection.waiting = false;
     if (!connection.open() || connection.held == nullptr) continue;
     Release(connection);

@@ -4,6 +4,9 @@
 // Each names its Gate; with nothing to wait for it goes into the output at once, else it is held,
 // and so are those behind it. Thread: confined to the shard. Limits: see HeldReplies; TooMany()
 // tells the shard to stop reading.
+//
+// The way back of an acknowledgement: AckTracker counts the answers of other shards, and calls
+// OnAnswered() after the last. OnDurable() then releases each reply whose Gate is open.
 #pragma once
 
 #include <string_view>
@@ -13,15 +16,17 @@
 #include "broker/dispatch/ack_tracker.h"
 #include "broker/dispatch/deliverer.h"
 #include "broker/dispatch/sender.h"
-#include "broker/shard/module.h"
-#include "broker/shard/state.h"
+#include "broker/shard/services.h"
 
 namespace skein::shard {
 
-class Promises final : public Module {
+class Promises final : public Module,
+                       private Uses<Env, ClusterMap, Journal, ConnectionTable, SessionTable> {
  public:
-  Promises(ShardState* state, Sender* sender, Deliverer* deliverer, AckTracker* tracker)
-      : state_(*state), sender_(*sender), deliverer_(*deliverer), tracker_(*tracker) {}
+  Promises(Uses uses, Sender* sender, Deliverer* deliverer, AckTracker* tracker)
+      : Uses(uses), sender_(*sender), deliverer_(*deliverer), tracker_(*tracker) {
+    tracker_.OnClientAnswer([this](const auto& publication) { OnAnswered(publication); });
+  }
 
   void Ack(Connection& connection, const Gate& gate, mqtt::PacketType type, PacketId id,
            mqtt::ReasonCode reason);
@@ -38,7 +43,7 @@ class Promises final : public Module {
   // Lets go whatever no longer has to wait. A connection whose first reply waits for the disk or
   // for a publication is not looked at until that has moved.
   bool OnDurable(session::Lsn /*durable*/) override {
-    if (!state_.waiting.empty() || DiskWaitersAreDue()) ReleaseSome();
+    if (!ready_.empty() || DiskWaitersAreDue()) ReleaseSome();
     return false;
   }
 
@@ -56,8 +61,10 @@ class Promises final : public Module {
   // Also when closed connections have left more entries than there can be waiters.
   bool DiskWaitersAreDue() const {
     return !for_disk_.empty() &&
-           (state_.durable != durable_seen_ || for_disk_.size() > state_.connections.slots());
+           (journal_.durable() != durable_seen_ || for_disk_.size() > connections_.slots());
   }
+  // All shards have answered for a client's publication.
+  void OnAnswered(const AckTracker::Publication& publication);
   void ReleaseSome();
   // Lists the connection for what its first reply waits for.
   void Await(Connection& connection);
@@ -65,12 +72,13 @@ class Promises final : public Module {
   bool MustHold(const Connection& connection, const Gate& gate) const;
   uint64_t Hold(Connection& connection, const Gate& gate, HeldReplies::Reply reply);
   void Release(Connection& connection);
+  void RememberRefusal(session::Session& session, PacketId id);
   void RefusePublish(Connection& connection, Qos qos, PacketId id);
 
-  ShardState& state_;
   Sender& sender_;
   Deliverer& deliverer_;
   AckTracker& tracker_;
+  std::vector<ConnectionSlot> ready_;  // connections whose first reply may be able to leave
   std::vector<ConnectionSlot> looking_at_;
   // Connections whose first reply waits for a record after durable_seen_.
   std::vector<ConnectionSlot> for_disk_;

@@ -6,11 +6,8 @@
 
 #include "absl/strings/str_cat.h"
 #include "broker/auth/topic_rules.h"
-#include "broker/forwarding/room_check.h"
 #include "broker/mqtt/utf8.h"
-#include "broker/shard/incidents.h"
 #include "broker/shard/origins.h"
-#include "broker/shard/tracing.h"
 
 namespace skein::shard {
 
@@ -22,29 +19,30 @@ using session::Session;
 void PublishHandler::OnPublish(Connection& connection, const mqtt::Frame& frame) {
   if (const auto error = mqtt::DecodePublish(frame, connection.version, &publish_))
     return Refuse(connection, *error);
-  state_.stats.payload_in.Add(publish_.payload.size());
+  env_.stats.payload_in.Add(publish_.payload.size());
   ++connection.traffic.messages_in;
   if (connection.v5() && !TakeProperties(connection)) return;
-  if (publish_.topic_levels > state_.limits.max_topic_levels) {
-    state_.stats.Hit(LimitHit::kMaxTopicLevels);
+  if (publish_.topic_levels > env_.limits.max_topic_levels) {
+    env_.stats.Hit(LimitHit::kMaxTopicLevels);
     return Refuse(connection,
                   {ReasonCode::kTopicNameInvalid, "more levels than limits.max_topic_levels"});
   }
   if (std::max(publish_.topic.size(), publish_.properties.response_topic.size()) >
-          state_.limits.max_topic_bytes &&
+          env_.limits.max_topic_bytes &&
       !connection.internal) {
-    state_.stats.Hit(LimitHit::kMaxTopicBytes);
+    env_.stats.Hit(LimitHit::kMaxTopicBytes);
     return Refuse(connection,
                   {ReasonCode::kTopicNameInvalid, "a topic longer than limits.max_topic_bytes"});
   }
   rates_.CountTopic(connection, publish_.topic, frame.size);
-  Session& session = state_.sessions[connection.session];
-  if (state_.tracer.on()) [[unlikely]]
+  Session& session = sessions_[connection.session];
+  if (tracing_.on()) [[unlikely]]
     Trace(connection, session, trace::Step::kReceived, {});
   if (!Accept(connection, session)) return;
-  if (publish_.topic_levels > state_.shallow_levels && dispatcher_.CostsTooMuch(publish_.topic))
+  if (publish_.topic_levels > dispatcher_.shallow_levels() &&
+      dispatcher_.CostsTooMuch(publish_.topic))
     return RefuseCostly(connection, session);
-  if (state_.tight && !HasRoomFor(connection, session)) [[unlikely]]
+  if (quota_.tight && !HasRoomFor(connection, session)) [[unlikely]]
     return;
   if (connection.refusing && IsBehindRefusal(connection, session)) [[unlikely]]
     return;
@@ -54,9 +52,8 @@ void PublishHandler::OnPublish(Connection& connection, const mqtt::Frame& frame)
 // A step before there is a message.
 void PublishHandler::Trace(const Connection& connection, const Session& session, trace::Step step,
                            std::string_view why) {
-  if (step == trace::Step::kReceived)
-    state_.tracer.NamePublisher(session.token(), session.client_id());
-  if (!state_.tracer.follows()) return;
+  if (step == trace::Step::kReceived) tracing_.NamePublisher(session.token(), session.client_id());
+  if (!tracing_.follows()) return;
   trace::Detail detail;
   detail.client = session.client_id();
   detail.qos = publish_.qos;
@@ -68,19 +65,20 @@ void PublishHandler::Trace(const Connection& connection, const Session& session,
   std::string text(why);
   if (step == trace::Step::kReceived) {
     text = absl::StrCat(publish_.payload.size(), " bytes on listener ",
-                        std::string(state_.ListenerName(connection)));
+                        std::string(connections_.ListenerName(connection)));
   } else if (text.empty()) {
-    verdict = RuleForPublish(state_, PrincipalOf(state_, session), publish_.topic, publish_.retain);
+    verdict = permissions_.RuleForPublish(permissions_.PrincipalOf(session), publish_.topic,
+                                          publish_.retain);
     detail.rule = RuleText(verdict);
     text = "PUBLISH by the access rules";
   }
   detail.why = text;
-  state_.tracer.Topic(state_.now, step, publish_.topic, detail);
+  tracing_.Topic(env_.now, step, publish_.topic, detail);
 }
 
 bool PublishHandler::TakeProperties(Connection& connection) {
-  if (publish_.properties.raw.size() > state_.limits.max_property_bytes && !connection.internal) {
-    state_.stats.Hit(LimitHit::kMaxPropertyBytes);
+  if (publish_.properties.raw.size() > env_.limits.max_property_bytes && !connection.internal) {
+    env_.stats.Hit(LimitHit::kMaxPropertyBytes);
     Refuse(connection,
            {ReasonCode::kPacketTooLarge, "more properties than limits.max_property_bytes"});
     return false;
@@ -90,8 +88,8 @@ bool PublishHandler::TakeProperties(Connection& connection) {
 
 bool PublishHandler::ResolveAlias(Connection& connection) {
   const uint16_t alias = publish_.properties.topic_alias;
-  if (alias > state_.limits.topic_alias_maximum) {
-    state_.stats.Hit(LimitHit::kTopicAliasMaximum);
+  if (alias > env_.limits.topic_alias_maximum) {
+    env_.stats.Hit(LimitHit::kTopicAliasMaximum);
     Refuse(connection, {ReasonCode::kTopicAliasInvalid,
                         "[MQTT-3.3.2-9] topic alias above the Topic Alias Maximum"});
     return false;
@@ -115,7 +113,7 @@ bool PublishHandler::ResolveAlias(Connection& connection) {
 
 // Whether the message is to be delivered; if not, it has been answered.
 bool PublishHandler::Accept(Connection& connection, Session& session) {
-  const size_t maximum = connection.v5() ? state_.limits.receive_maximum : UINT16_MAX;
+  const size_t maximum = connection.v5() ? env_.limits.receive_maximum : UINT16_MAX;
   // A PUBACK that waits is the broker's own delay and does not count. A client with too many of
   // those is slowed, see Promises::TooMany().
   if (publish_.qos == Qos::kAtLeastOnce) {
@@ -140,7 +138,7 @@ bool PublishHandler::Accept(Connection& connection, Session& session) {
     }
   }
   const bool may = access_.MayPublish(connection, session, publish_.topic, publish_.retain);
-  if (state_.tracer.on()) [[unlikely]]
+  if (tracing_.on()) [[unlikely]]
     Trace(connection, session, may ? trace::Step::kAllowed : trace::Step::kDenied, {});
   if (!may) {
     AnswerRefused(connection, ReasonCode::kNotAuthorized);
@@ -156,7 +154,7 @@ bool PublishHandler::Accept(Connection& connection, Session& session) {
 }
 
 void PublishHandler::RefuseFlood(Connection& connection) {
-  state_.stats.Hit(LimitHit::kReceiveMaximum);
+  env_.stats.Hit(LimitHit::kReceiveMaximum);
   Refuse(connection, {ReasonCode::kReceiveMaximumExceeded,
                       "[MQTT-3.3.4-7] more than Receive Maximum in flight"});
 }
@@ -172,7 +170,7 @@ bool PublishHandler::AcceptRepeated(Connection& connection, Session& session) {
     if (!publish_.dup) session.inbound().Arrived(publish_.packet_id);
     return true;
   }
-  if (state_.tracer.on()) [[unlikely]] {
+  if (tracing_.on()) [[unlikely]] {
     Trace(connection, session, trace::Step::kRepeated,
           "QoS 2, and a message with this packet id was taken already");
   }
@@ -187,7 +185,7 @@ bool PublishHandler::AcceptRepeated(Connection& connection, Session& session) {
     if (!repeats) gate.publication = known;
   }
   if (session.recorded())
-    gate.lsn = state_.last_lsn;  // the record of the first one, or a later one
+    gate.lsn = journal_.last();  // the record of the first one, or a later one
   promises_.AckPublish(connection, gate, Qos::kExactlyOnce, publish_.packet_id,
                        ReasonCode::kSuccess, repeats);
   return false;
@@ -195,7 +193,7 @@ bool PublishHandler::AcceptRepeated(Connection& connection, Session& session) {
 
 DedupId PublishHandler::DedupIdOf(Session& session) {
   // Without a cluster nothing is repeated but by clients that a crash has left in doubt.
-  if (publish_.qos != Qos::kExactlyOnce || (!state_.cluster.clustered() && !session.recorded()))
+  if (publish_.qos != Qos::kExactlyOnce || (!cluster_.clustered() && !session.recorded()))
     return {};
   // One that was refused before anybody had it has no id yet.
   const uint64_t known = session.inbound().OnceOf(publish_.packet_id);
@@ -207,24 +205,23 @@ DedupId PublishHandler::DedupIdOf(Session& session) {
 // Answers a message that is not delivered: the acknowledgement says why in MQTT 5; 3.x has no word
 // for it, so it is acknowledged and dropped [MQTT-3.3.5-2].
 void PublishHandler::RefusePublish(Connection& connection, ReasonCode reason, const char* rule) {
-  const Session& session = state_.sessions[connection.session];
-  if (state_.ports.log->Enabled(LogLevel::kInfo) &&
-      state_.client_log.Admits(
+  const Session& session = sessions_[connection.session];
+  if (env_.ports.log->Enabled(LogLevel::kInfo) &&
+      env_.client_log.Admits(
           ClientLog::Kind::kPublish,
-          {state_.ports.peer(connection).address, session.user_name(), session.client_id()},
-          state_.now)) {
-    state_.ports.log->Log(LogLevel::kInfo, "publish.refused",
-                          {{"client_id", session.client_id()},
-                           {"listener", state_.ListenerName(connection)},
-                           {"topic", publish_.topic},
-                           {"reason", mqtt::ReasonCodeName(reason)},
-                           {"rule", rule}});
+          {connections_.peer(connection).address, session.user_name(), session.client_id()},
+          env_.now)) {
+    env_.Log(LogLevel::kInfo, "publish.refused",
+             {{"client_id", session.client_id()},
+              {"listener", connections_.ListenerName(connection)},
+              {"topic", publish_.topic},
+              {"reason", mqtt::ReasonCodeName(reason)},
+              {"rule", rule}});
   }
-  if (state_.tracer.on()) [[unlikely]]
+  if (tracing_.on()) [[unlikely]]
     Trace(connection, session, trace::Step::kDenied, rule);
-  NoteDenial(state_, &connection,
-             {ProblemKind::kPublishDenied, session.client_id(), session.user_name(), publish_.topic,
-              rule});
+  diagnostics_.NoteDenial(&connection, {ProblemKind::kPublishDenied, session.client_id(),
+                                        session.user_name(), publish_.topic, rule});
   AnswerRefused(connection, reason);
 }
 
@@ -239,10 +236,10 @@ void PublishHandler::RefuseCostly(Connection& connection, Session& session) {
 }
 
 void PublishHandler::AnswerRefused(Connection& connection, ReasonCode reason) {
-  state_.stats.refusals[static_cast<uint8_t>(reason)].Add();
+  env_.stats.refusals[static_cast<uint8_t>(reason)].Add();
   if (publish_.qos == Qos::kAtMostOnce) return;
   if (publish_.qos == Qos::kExactlyOnce && connection.v5()) {
-    state_.sessions[connection.session].inbound().Forget(publish_.packet_id);
+    sessions_[connection.session].inbound().Forget(publish_.packet_id);
   }
   promises_.Ack(connection, {},
                 publish_.qos == Qos::kAtLeastOnce ? PacketType::kPuback : PacketType::kPubrec,
@@ -251,15 +248,15 @@ void PublishHandler::AnswerRefused(Connection& connection, ReasonCode reason) {
 
 bool PublishHandler::HasRoomFor(Connection& connection, Session& session) {
   constexpr size_t kHead = 128;  // what Message::cost() adds, about
-  const RoomVerdict room = CheckRoom(&state_, &dispatcher_, publish_.topic, publish_.qos,
-                                     publish_.topic.size() + publish_.payload.size() + kHead);
+  const Dispatcher::RoomVerdict room = dispatcher_.CheckRoom(
+      publish_.topic, publish_.qos, publish_.topic.size() + publish_.payload.size() + kHead);
   if (room.nearly_full) rates_.Throttle(connection);
   if (!room.refused) return true;
-  if (state_.tracer.on()) [[unlikely]]
+  if (tracing_.on()) [[unlikely]]
     Trace(connection, session, trace::Step::kDropped, DropText(*room.refused));
-  NoteDenial(state_, &connection,
-             {ProblemKind::kPublishDenied, session.client_id(), session.user_name(), publish_.topic,
-              DropText(*room.refused)});
+  diagnostics_.NoteDenial(&connection,
+                          {ProblemKind::kPublishDenied, session.client_id(), session.user_name(),
+                           publish_.topic, DropText(*room.refused)});
   if (publish_.qos != Qos::kAtMostOnce) RefuseForNow(connection, session);
   return false;
 }
@@ -268,7 +265,7 @@ bool PublishHandler::IsBehindRefusal(Connection& connection, Session& session) {
   if (connection.hears_refusals())
     connection.refusing = connection.held != nullptr && connection.held->AnyRefused();
   if (!connection.refusing || publish_.qos == Qos::kAtMostOnce) return false;
-  if (state_.tracer.on()) [[unlikely]]
+  if (tracing_.on()) [[unlikely]]
     Trace(connection, session, trace::Step::kDropped, "it would overtake a refused message");
   RefuseForNow(connection, session);
   return true;
@@ -302,23 +299,22 @@ inline mqtt::MessagePtr PublishHandler::MakeMessage(const Connection& connection
   init.qos = publish_.qos;
   init.retain = publish_.retain;
   init.from_broker = connection.internal;
-  init.received_at = state_.now;
+  init.received_at = env_.now;
   init.publisher = session.token();
   init.client_hash = session.client_hash();
-  if (state_.message_extras != 0 || publish_.retain) [[unlikely]]
+  if (env_.timing.next || publish_.retain || !env_.origin_filters.empty()) [[unlikely]]
     return MakeWithExtras(session, &init);
   return mqtt::Message::Make(init);
 }
 
 [[gnu::noinline]] mqtt::MessagePtr PublishHandler::MakeWithExtras(const Session& session,
                                                                   mqtt::Message::Init* init) {
-  if ((state_.message_extras & ShardState::kTimingDue) != 0) {
-    state_.message_extras ^= ShardState::kTimingDue;
-    state_.timing = publish_.qos != Qos::kAtMostOnce;  // its acknowledgement
-    init->fraction = mqtt::Message::FractionOf(state_.now_micros);
+  if (std::exchange(env_.timing.next, false)) {
+    env_.timing.at_hand = publish_.qos != Qos::kAtMostOnce;  // its acknowledgement
+    init->fraction = mqtt::Message::FractionOf(env_.now_micros);
   }
-  return mqtt::Message::Make(*init, OriginFor(state_, init->topic, init->retain,
-                                              session.client_id(), session.user_name()));
+  return mqtt::Message::Make(
+      *init, OriginFor(env_, init->topic, init->retain, session.client_id(), session.user_name()));
 }
 
 void PublishHandler::Deliver(Connection& connection, Session& session) {
@@ -327,7 +323,7 @@ void PublishHandler::Deliver(Connection& connection, Session& session) {
   if (publish_.qos == Qos::kAtMostOnce) {
     const bool matched = dispatcher_.Publish(message, nullptr).matched;
     // What is retained is not lost.
-    if (!matched && !publish_.retain) state_.stats.Drop(DropReason::kNoSubscriber);
+    if (!matched && !publish_.retain) env_.stats.Drop(DropReason::kNoSubscriber);
     return;
   }
   const bool once = publish_.qos == Qos::kExactlyOnce;
@@ -336,7 +332,7 @@ void PublishHandler::Deliver(Connection& connection, Session& session) {
   Gate gate;
   const Dispatcher::Outcome outcome = dispatcher_.Publish(message, &gate, options);
   if (!outcome.matched && !publish_.retain && !outcome.refused)
-    state_.stats.Drop(DropReason::kNoSubscriber);
+    env_.stats.Drop(DropReason::kNoSubscriber);
   ReasonCode reason = ReasonCode::kSuccess;
   if (outcome.retained_full && connection.hears_refusals()) reason = ReasonCode::kQuotaExceeded;
   if (connection.v5() && !outcome.retained_full && !outcome.matched)
@@ -345,8 +341,8 @@ void PublishHandler::Deliver(Connection& connection, Session& session) {
     session::Inbound& inbound = session.inbound();
     const uint64_t id = options.dedup.id;
     // All that it led to is in the same commit, but for what takes longer.
-    state_.Record(session,
-                  session::InboundTaken{publish_.packet_id, gate.publication == 0 ? 0 : id}, &gate);
+    journal_.Record(
+        session, session::InboundTaken{publish_.packet_id, gate.publication == 0 ? 0 : id}, &gate);
     if (gate.publication != 0) {
       inbound.Await(publish_.packet_id, gate.publication, id);
       AckTracker::Publication& publication = *tracker_.Find(gate.publication);
@@ -362,18 +358,18 @@ void PublishHandler::Deliver(Connection& connection, Session& session) {
     }
     if (mqtt::IsError(reason)) {
       inbound.Forget(publish_.packet_id);
-      state_.Record(session, session::InboundReleased{publish_.packet_id}, &gate);
+      journal_.Record(session, session::InboundReleased{publish_.packet_id}, &gate);
     }
   }
-  if (state_.tracer.on()) [[unlikely]]
+  if (tracing_.on()) [[unlikely]]
     TraceAnswer(session, *message, gate, reason);
   promises_.AckPublish(connection, gate, publish_.qos, publish_.packet_id, reason);
-  state_.timing = false;
+  env_.timing.at_hand = false;
 }
 
 // On the only shard of a node it never leaves: what it leads to is in one commit with it.
 bool PublishHandler::MustDelay(const Session& session) const {
-  if (!session.recorded() || !state_.cluster.has_others()) return false;
+  if (!session.recorded() || !cluster_.has_others()) return false;
   return publish_.qos == Qos::kExactlyOnce ||
          (!delayed_.empty() && delayed_of_.contains(session.token()));
 }
@@ -383,23 +379,23 @@ void PublishHandler::Delay(Connection& connection, Session& session, mqtt::Messa
   delayed.message = std::move(message);
   delayed.dedup = DedupIdOf(session);
   delayed.v5 = connection.hears_refusals();
-  delayed.lsn = state_.last_lsn;
+  delayed.lsn = journal_.last();
   ++delayed_of_[session.token()];
   if (publish_.qos == Qos::kAtMostOnce) return;
   Gate gate;
   gate.publication = delayed.number = tracker_.Open(delayed.message, delayed.dedup.id);
   if (publish_.qos == Qos::kExactlyOnce) {
-    delayed.lsn =
-        state_.Record(session, session::InboundTaken{publish_.packet_id, delayed.dedup.id}, &gate);
+    delayed.lsn = journal_.Record(
+        session, session::InboundTaken{publish_.packet_id, delayed.dedup.id}, &gate);
     session.inbound().Await(publish_.packet_id, delayed.number, delayed.dedup.id);
     AckTracker::Publication& publication = *tracker_.Find(delayed.number);
     publication.publisher = {session.slot(), session.token()};
     publication.packet_id = publish_.packet_id;
   }
-  if (state_.tracer.on()) [[unlikely]]
+  if (tracing_.on()) [[unlikely]]
     TraceAnswer(session, *delayed.message, gate, ReasonCode::kSuccess);
   promises_.AckPublish(connection, gate, publish_.qos, publish_.packet_id, ReasonCode::kSuccess);
-  state_.timing = false;
+  env_.timing.at_hand = false;
 }
 
 void PublishHandler::ReleaseDelayed(session::Lsn durable) {
@@ -422,7 +418,7 @@ void PublishHandler::Release(Delayed delayed) {
   const Dispatcher::Outcome outcome =
       dispatcher_.Publish(delayed.message, waits ? &gate : nullptr, options);
   if (!outcome.matched && !outcome.refused && !delayed.message->retain())
-    state_.stats.Drop(DropReason::kNoSubscriber);
+    env_.stats.Drop(DropReason::kNoSubscriber);
   if (!waits) return;
   if (gate.refused) {
     tracker_.Find(delayed.number)->half_delivered |= IsHalfDelivered(delayed.dedup);
@@ -436,10 +432,10 @@ void PublishHandler::Release(Delayed delayed) {
 }
 
 void PublishHandler::OnPubrel(Connection& connection, const mqtt::Ack& ack) {
-  Session& session = state_.sessions[connection.session];
+  Session& session = sessions_[connection.session];
   const bool known = session.inbound().OnPubrel(ack.packet_id);
   Gate gate;
-  if (known) state_.Record(session, session::InboundReleased{ack.packet_id}, &gate);
+  if (known) journal_.Record(session, session::InboundReleased{ack.packet_id}, &gate);
   const bool tell = !known && connection.v5();
   promises_.Ack(connection, gate, PacketType::kPubcomp, ack.packet_id,
                 tell ? ReasonCode::kPacketIdentifierNotFound : ReasonCode::kSuccess);
@@ -455,7 +451,7 @@ void PublishHandler::TraceAnswer(const Session& session, const mqtt::Message& me
   detail.why = why;
   detail.qos = message.qos();
   detail.packet_id = publish_.packet_id;
-  state_.tracer.Message(state_.now, trace::Step::kAnswered, message, detail);
+  tracing_.Message(env_.now, trace::Step::kAnswered, message, detail);
 }
 
 }  // namespace skein::shard

@@ -19,17 +19,18 @@
 #include "broker/protocol/lifecycle.h"
 #include "broker/protocol/promises.h"
 #include "broker/protocol/rate_limiter.h"
-#include "broker/shard/module.h"
 
 namespace skein::shard {
 
-class PublishHandler final : public Module {
+class PublishHandler final : public Module,
+                             private Uses<Env, ClusterMap, Journal, ConnectionTable, SessionTable,
+                                          Quota, Permissions, Tracing, Diagnostics> {
  public:
   static constexpr size_t kMaxDelayed = 16'384;
 
-  PublishHandler(ShardState* state, Access* access, Dispatcher* dispatcher, AckTracker* tracker,
+  PublishHandler(Uses uses, Access* access, Dispatcher* dispatcher, AckTracker* tracker,
                  Promises* promises, Lifecycle* lifecycle, RateLimiter* rates)
-      : state_(*state),
+      : Uses(uses),
         access_(*access),
         dispatcher_(*dispatcher),
         tracker_(*tracker),
@@ -87,12 +88,11 @@ class PublishHandler final : public Module {
              std::string_view why);
   // The client repeats a message for which DoubtfulAcks may have closed its last connection.
   bool IsHalfDelivered(DedupId dedup) const {
-    return dedup.repeated && !state_.cluster.MayPromise(state_.now);
+    return dedup.repeated && !cluster_.MayPromise(env_.now);
   }
   void TraceAnswer(const session::Session& session, const mqtt::Message& message, const Gate& gate,
                    mqtt::ReasonCode reason);
 
-  ShardState& state_;
   Access& access_;
   Dispatcher& dispatcher_;
   AckTracker& tracker_;

@@ -47,26 +47,25 @@ Most MostOf(const Holdings& node) {
 }  // namespace
 
 bool QueueKeeper::RunSome(bool loading) {
-  signal_ = state_.budgets.node().signal();
-  state_.budgets.Exchange();
-  if (!state_.budgets.over_level()) {
+  signal_ = quota_.budgets.node().signal();
+  quota_.budgets.Exchange();
+  if (!quota_.budgets.over_level()) {
     used_after_round_ = 0;
     if (!capped_.empty()) LiftCaps();
   }
   const bool more = !(loading && phase_ == Phase::kIdle) && Step();
   next_at_ = phase_ == Phase::kIdle && !loading ? std::min(SweepAt(), RoundAt()) : kNever;
-  look_at_ = more || loading ? 0 : std::min(next_at_, state_.now + kLookEveryMs);
+  look_at_ = more || loading ? 0 : std::min(next_at_, env_.now + kLookEveryMs);
   return more;
 }
 
 template <class Visit>
 bool QueueKeeper::VisitSlice(Visit visit) {
-  const size_t end = std::min(slot_ + kSlice, state_.sessions.slots());
+  const size_t end = std::min(slot_ + kSlice, sessions_.slots());
   for (; slot_ < end; ++slot_) {
-    if (Session* const session = state_.sessions.At(static_cast<SessionSlot>(slot_)))
-      visit(*session);
+    if (Session* const session = sessions_.At(static_cast<SessionSlot>(slot_))) visit(*session);
   }
-  if (slot_ < state_.sessions.slots()) return false;
+  if (slot_ < sessions_.slots()) return false;
   slot_ = 0;
   return true;
 }
@@ -80,15 +79,15 @@ bool QueueKeeper::Step() {
       return true;
     case Phase::kSweep:
       if (trimmer_.awaited() > 0) return false;
-      next_sweep_ = state_.now + kSweepEveryMs;
-      next_urgent_sweep_ = state_.now + kUrgentSweepEveryMs + Rest();
+      next_sweep_ = env_.now + kSweepEveryMs;
+      next_urgent_sweep_ = env_.now + kUrgentSweepEveryMs + Rest();
       phase_ = Phase::kIdle;
       return true;
     case Phase::kWeigh:
       if (VisitSlice([this](const Session& session) { Weigh(session); })) Report();
       return true;
     case Phase::kAwaitResult: {
-      const std::shared_ptr<const Holdings> node = state_.budgets.node().ResultOf(reported_round_);
+      const std::shared_ptr<const Holdings> node = quota_.budgets.node().ResultOf(reported_round_);
       if (node != nullptr) Choose(*node);
       return node != nullptr;
     }
@@ -99,14 +98,14 @@ bool QueueKeeper::Step() {
 }
 
 bool QueueKeeper::Begin() {
-  NodeQueues& node = state_.budgets.node();
-  if (RoundAt() <= state_.now) node.OpenRound();
+  NodeQueues& node = quota_.budgets.node();
+  if (RoundAt() <= env_.now) node.OpenRound();
   const uint64_t round = node.round();
   if (round == reported_round_) {
-    if (SweepAt() > state_.now) return false;
+    if (SweepAt() > env_.now) return false;
     BeginFindExpired(IsRoomShort());
-  } else if (std::exchange(swept_round_, round) != round && state_.budgets.over_level() &&
-             state_.thorough_sweep_due <= state_.now) {
+  } else if (std::exchange(swept_round_, round) != round && quota_.budgets.over_level() &&
+             quota_.thorough_sweep_due <= env_.now) {
     BeginFindExpired(true);
   } else {
     phase_ = Phase::kWeigh;
@@ -116,20 +115,19 @@ bool QueueKeeper::Begin() {
 
 // Where queues have bounds of their own, those that were loaded are read at once.
 bool QueueKeeper::IsRoomShort() const {
-  const bool bounded = state_.limits.max_queued_messages != Limits::kAnyMessages ||
-                       state_.limits.max_queued_bytes != Limits::kAnyBytes ||
-                       !state_.queue_rules.empty();
-  return (bounded && state_.thorough_sweep_due == 0) || state_.tight ||
-         state_.budgets.over_level() || state_.limits.max_user_queued_percent < 100;
+  const bool bounded = env_.limits.max_queued_messages != Limits::kAnyMessages ||
+                       env_.limits.max_queued_bytes != Limits::kAnyBytes || !quota_.rules.empty();
+  return (bounded && quota_.thorough_sweep_due == 0) || quota_.tight ||
+         quota_.budgets.over_level() || env_.limits.max_user_queued_percent < 100;
 }
 
 TimeMs QueueKeeper::SweepAt() const {
-  return IsRoomShort() ? std::max(state_.thorough_sweep_due, next_urgent_sweep_)
-                       : std::max(state_.sweep_due, next_sweep_);
+  return IsRoomShort() ? std::max(quota_.thorough_sweep_due, next_urgent_sweep_)
+                       : std::max(quota_.sweep_due, next_sweep_);
 }
 
 TimeMs QueueKeeper::RoundAt() const {
-  const QueueBudgets& budgets = state_.budgets;
+  const QueueBudgets& budgets = quota_.budgets;
   const TimeMs for_others = scale_.DueAt(Rest());
   if (!budgets.over_level()) return for_others;
   const bool grown = budgets.used() > used_after_round_ + (budgets.quota() / kStepsOfQuota);
@@ -137,22 +135,22 @@ TimeMs QueueKeeper::RoundAt() const {
 }
 
 TimeMs QueueKeeper::Rest() const {
-  return static_cast<TimeMs>(state_.sessions.slots() / kSlice);
+  return static_cast<TimeMs>(sessions_.slots() / kSlice);
 }
 
 // --- expired messages ---
 
 void QueueKeeper::BeginFindExpired(bool thorough) {
   thorough_ = thorough;
-  state_.sweep_due = state_.thorough_sweep_due = kNever;
+  quota_.sweep_due = quota_.thorough_sweep_due = kNever;
   phase_ = Phase::kFindExpired;
 }
 
 void QueueKeeper::SweepIfDue(Session& session) {
-  if (QueueTrimmer::SweepDue(session, thorough_) <= state_.now) {
+  if (QueueTrimmer::SweepDue(session, thorough_) <= env_.now) {
     trimmer_.Sweep(session, thorough_);
   } else {
-    state_.NoteSweep(QueueTrimmer::SweepDue(session, false), QueueTrimmer::SweepDue(session, true));
+    quota_.NoteSweep(QueueTrimmer::SweepDue(session, false), QueueTrimmer::SweepDue(session, true));
   }
 }
 
@@ -169,8 +167,8 @@ void QueueKeeper::Weigh(const Session& session) {
   if (const session::QueueNotes* const notes = session.notes_if_any();
       notes && !session.connected())
     queue.sent = std::min(notes->uncut, bytes);
-  queue.can_be_cut = session.has_queued() && bytes > queue.sent && state_.Serves(session);
-  queue.refuses = session.RefusesAtQuota(state_.limits);
+  queue.can_be_cut = session.has_queued() && bytes > queue.sent && cluster_.Serves(session.key);
+  queue.refuses = session.RefusesAtQuota(env_.limits);
   Add(queue);
 }
 
@@ -189,21 +187,21 @@ void QueueKeeper::Report() {
   for (const EndedSessions::Charged& each : ended_.charged())
     Add({{}, each.id, each.user, each.bytes, each.weight, 0, true, each.refuses});
   scale_.WeighWithoutSessions(&holdings_);
-  reported_round_ = state_.budgets.node().round();
-  state_.budgets.node().Report(holdings_.Shortened());
+  reported_round_ = quota_.budgets.node().round();
+  quota_.budgets.node().Report(holdings_.Shortened());
   phase_ = Phase::kAwaitResult;
 }
 
 // Queues that refuse cannot be cut. Where such a one is the largest it stops growing, and the
 // others may use the rest of the quota, a sixteenth of it at least.
 void QueueKeeper::Choose(const Holdings& node) {
-  const QueueBudgets& budgets = state_.budgets;
+  const QueueBudgets& budgets = quota_.budgets;
   const Most most = MostOf(node);
   cut_ = false;
   scale_.Judge(node);
   LiftCapsOfLesserUsers(node, most.dropping_bytes);
   EvictSome(node, most.dropping_bytes);
-  const bool node_drops = state_.limits.when_node_full == WhenNodeFull::kDrop;
+  const bool node_drops = env_.limits.when_node_full == WhenNodeFull::kDrop;
   const uint64_t step = budgets.quota() / kStepsOfQuota;
   uint64_t target = budgets.level() - step;
   if (node_drops && most.refuses)
@@ -219,7 +217,7 @@ void QueueKeeper::Choose(const Holdings& node) {
     const bool largest =
         IsAbout(user.bytes(), most.bytes) &&
         IsAbout(queue.bytes, std::max(user.refusing.largest, user.dropping.largest));
-    Session* const session = state_.sessions.Find(queue.session);
+    Session* const session = sessions_.Find(queue.session);
     if (node_drops && session != nullptr && (largest || node.refusing > budgets.level()))
       Cap(*session, queue.bytes);
     return true;
@@ -232,10 +230,10 @@ void QueueKeeper::Choose(const Holdings& node) {
 
 void QueueKeeper::LiftCapsOfLesserUsers(const Holdings& node, uint64_t most) {
   std::erase_if(capped_, [&](const SessionRef& ref) {
-    Session* const session = state_.sessions.Find(ref);
+    Session* const session = sessions_.Find(ref);
     if (session == nullptr) return true;
     const UserHolding user = HoldingOf(KeyOfUser(session->user_name()), holdings_, node);
-    if (session->RefusesAtQuota(state_.limits) || IsAbout(user.dropping.bytes, most)) return false;
+    if (session->RefusesAtQuota(env_.limits) || IsAbout(user.dropping.bytes, most)) return false;
     LiftCap(*session);
     return true;
   });
@@ -243,7 +241,7 @@ void QueueKeeper::LiftCapsOfLesserUsers(const Holdings& node, uint64_t most) {
 
 // Only Session Present 0 tells a client that the packet ids of what it was sent are free again.
 void QueueKeeper::EvictSome(const Holdings& node, uint64_t most) {
-  const QueueBudgets& budgets = state_.budgets;
+  const QueueBudgets& budgets = quota_.budgets;
   if (!budgets.far_over_quota()) return;
   size_t left = kSlice;
   for (const Queue& queue : queues_) {
@@ -251,8 +249,8 @@ void QueueKeeper::EvictSome(const Holdings& node, uint64_t most) {
     if (queue.refuses || !IsAbout(user.bytes, most) || user.sent <= user.bytes / 2 ||
         !IsAbout(queue.sent, user.largest_sent))
       continue;
-    Session* const session = state_.sessions.Find(queue.session);
-    if (session == nullptr || !state_.Serves(*session)) continue;
+    Session* const session = sessions_.Find(queue.session);
+    if (session == nullptr || !cluster_.Serves(session->key)) continue;
     report_.Evicted(*session);
     lifecycle_.Evict(*session);
     cut_ = true;
@@ -262,7 +260,7 @@ void QueueKeeper::EvictSome(const Holdings& node, uint64_t most) {
 
 // A payload that many queues hold is freed when all of them have given it up.
 uint64_t QueueKeeper::Cut(const Queue& queue, uint64_t excess) {
-  Session* const session = queue.ended != 0 ? nullptr : state_.sessions.Find(queue.session);
+  Session* const session = queue.ended != 0 ? nullptr : sessions_.Find(queue.session);
   if (queue.ended == 0 && (session == nullptr || !session->has_queued())) return 0;
   const uint64_t bytes = session == nullptr ? queue.bytes : session->held_bytes();
   uint64_t cut = std::min({excess, (bytes / 16) + 1, bytes});
@@ -280,16 +278,16 @@ uint64_t QueueKeeper::Cut(const Queue& queue, uint64_t excess) {
 // A batch at a time: what it has freed is known before the next one begins.
 bool QueueKeeper::CutSome() {
   if (trimmer_.awaited() + ended_.cutting() > 0) return false;
-  const uint64_t used = state_.budgets.used();
+  const uint64_t used = quota_.budgets.used();
   uint64_t excess =
-      used - std::min(used, state_.budgets.quota() + static_cast<uint64_t>(beyond_quota_));
+      used - std::min(used, quota_.budgets.quota() + static_cast<uint64_t>(beyond_quota_));
   for (; excess > 0 && !queues_.empty() && trimmer_.awaited() < kSlice &&
          ended_.cutting() < QueueTrimmer::kReads;
        queues_.pop_back())
     excess -= std::min(excess, Cut(queues_.back(), excess));
   if (trimmer_.awaited() + ended_.cutting() > 0) return true;
   queues_ = {};
-  round_ended_ = state_.now;
+  round_ended_ = env_.now;
   used_after_round_ = cut_ ? 0 : used;
   phase_ = Phase::kIdle;
   return true;
@@ -299,23 +297,23 @@ void QueueKeeper::Cap(Session& session, uint64_t bytes) {
   uint64_t& cap = session.notes().cap;
   if (cap == UINT64_MAX) capped_.push_back({session.slot(), session.token()});
   cap = std::min(cap, bytes);
-  capped_at_ = state_.now;
-  state_.Review(session);
+  capped_at_ = env_.now;
+  quota_.Review(session);
 }
 
 void QueueKeeper::LiftCaps() {
-  const QueueBudgets& budgets = state_.budgets;
+  const QueueBudgets& budgets = quota_.budgets;
   const bool roomy = budgets.used() + (budgets.quota() / 8) <= budgets.level();
-  if (phase_ != Phase::kIdle || (!roomy && state_.now < capped_at_ + kReviseMs)) return;
+  if (phase_ != Phase::kIdle || (!roomy && env_.now < capped_at_ + kReviseMs)) return;
   for (const SessionRef& ref : std::exchange(capped_, {})) {
-    if (Session* const session = state_.sessions.Find(ref)) LiftCap(*session);
+    if (Session* const session = sessions_.Find(ref)) LiftCap(*session);
   }
 }
 
 void QueueKeeper::LiftCap(Session& session) {
   session.notes().cap = UINT64_MAX;
   session.notes().uncut = 0;
-  state_.Review(session);
+  quota_.Review(session);
 }
 
 }  // namespace skein::shard

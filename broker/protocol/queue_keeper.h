@@ -20,33 +20,32 @@
 #include "broker/protocol/ended_sessions.h"
 #include "broker/protocol/lifecycle.h"
 #include "broker/protocol/user_scale.h"
-#include "broker/shard/module.h"
-#include "broker/shard/state.h"
+#include "broker/shard/services.h"
 #include "broker/topology/node_queues.h"
 
 namespace skein::shard {
 
-class QueueKeeper final : public Module {
+class QueueKeeper final : public Module, private Uses<Env, ClusterMap, SessionTable, Quota> {
  public:
   static constexpr size_t kSlice = 2'000;
   static constexpr TimeMs kSweepEveryMs = 20'000;
   // After so long a round is repeated that had no effect, and caps are lifted if there is room.
   static constexpr TimeMs kReviseMs = 10'000;
 
-  QueueKeeper(ShardState* state, QueueTrimmer* trimmer, EndedSessions* ended, DropReport* report,
+  QueueKeeper(Uses uses, QueueTrimmer* trimmer, EndedSessions* ended, DropReport* report,
               Lifecycle* lifecycle, UserScale* scale, std::function<bool()> is_loading)
-      : state_(*state),
+      : Uses(uses),
         trimmer_(*trimmer),
         ended_(*ended),
         report_(*report),
         lifecycle_(*lifecycle),
         scale_(*scale),
         is_loading_(std::move(is_loading)),
-        next_sweep_(state->now + kSweepEveryMs) {}
+        next_sweep_(env_.now + kSweepEveryMs) {}
 
   bool OnTurn() override {
-    const bool quiet = phase_ == Phase::kIdle && state_.now < look_at_ &&
-                       !state_.budgets.untold() && signal_ == state_.budgets.node().signal();
+    const bool quiet = phase_ == Phase::kIdle && env_.now < look_at_ && !quota_.budgets.untold() &&
+                       signal_ == quota_.budgets.node().signal();
     return !quiet && RunSome(is_loading_());
   }
   // When it has something to do without an event.
@@ -105,7 +104,6 @@ class QueueKeeper final : public Module {
   void LiftCaps();
   void LiftCap(session::Session& session);
 
-  ShardState& state_;
   QueueTrimmer& trimmer_;
   EndedSessions& ended_;
   DropReport& report_;

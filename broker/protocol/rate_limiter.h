@@ -10,21 +10,21 @@
 #include <cstddef>
 #include <string_view>
 
-#include "broker/shard/state.h"
+#include "broker/shard/services.h"
 
 namespace skein::shard {
 
-class RateLimiter {
+class RateLimiter : private Uses<Env> {
  public:
   static constexpr TimeMs kThrottleMs = 20;  // a message
 
-  explicit RateLimiter(ShardState* state) : state_(*state) {}
+  explicit RateLimiter(Uses uses) : Uses(uses) {}
 
   // False: the client has been over its rate for longer than the listener's publish_patience.
   bool Count(Connection& connection, size_t bytes);
   // The same for the topic of a PUBLISH, which never ends a client: others may have used it up.
   void CountTopic(Connection& connection, std::string_view topic, size_t bytes) {
-    if (!state_.options.topic_limits.empty()) CountTopicLimits(connection, topic, bytes);
+    if (!env_.options.topic_limits.empty()) CountTopicLimits(connection, topic, bytes);
   }
   // It has published to a queue that is nearly full.
   void Throttle(Connection& connection);
@@ -34,8 +34,6 @@ class RateLimiter {
  private:
   void CountTopicLimits(Connection& connection, std::string_view topic, size_t bytes);
   void NoteRate();
-
-  ShardState& state_;
 };
 
 }  // namespace skein::shard

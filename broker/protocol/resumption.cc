@@ -67,17 +67,17 @@ bool Resumption::IsQuiet(const Connection& connection, const session::Session& s
 }
 
 bool Resumption::Suspend(session::Session& session) {
-  Connection& connection = state_.connections[session.connection];
-  if (!state_.options.keep_connections || state_.ClusterVersion() < kResumptionVersion ||
+  Connection& connection = connections_[session.connection];
+  if (!env_.options.keep_connections || env_.ClusterVersion() < kResumptionVersion ||
       session.expiry_seconds < kLeastExpirySeconds || !IsQuiet(connection, session))
     return false;
-  state_.Move(connection, connection.edge ? connection.edge : state_.cluster.self(),
-              ResumingConnect(connection, session) + connection.partial,
-              ResumingLogin(connection, session));
+  connections_.Move(connection, connection.edge ? connection.edge : cluster_.self(),
+                    ResumingConnect(connection, session) + connection.partial,
+                    ResumingLogin(connection, session));
   lifecycle_.Detach(connection, EndReason::kDraining, /*want_will=*/true);
   connection.session = kNoSession;
   session.rules_unknown = true;  // as after loading it, so Awaits() holds if the partition stays
-  sessions_.GoOffline(session, /*want_will=*/true, state_.now + kWillWaitsMs);
+  manager_.GoOffline(session, /*want_will=*/true, env_.now + kWillWaitsMs);
   return true;
 }
 

@@ -12,11 +12,11 @@
 
 #include "broker/protocol/lifecycle.h"
 #include "broker/protocol/session_manager.h"
-#include "broker/shard/state.h"
+#include "broker/shard/services.h"
 
 namespace skein::shard {
 
-class Resumption {
+class Resumption : private Uses<Env, ClusterMap, ConnectionTable> {
  public:
   // The client's node may relay it to the old owner until it has heard of the new one.
   static constexpr uint8_t kHops = 8;
@@ -25,11 +25,11 @@ class Resumption {
   // A session that could expire on the way loses its connection instead.
   static constexpr uint32_t kLeastExpirySeconds = 30;
 
-  Resumption(ShardState* state, Lifecycle* lifecycle, SessionManager* sessions)
-      : state_(*state), lifecycle_(*lifecycle), sessions_(*sessions) {}
+  Resumption(Uses uses, Lifecycle* lifecycle, SessionManager* manager)
+      : Uses(uses), lifecycle_(*lifecycle), manager_(*manager) {}
 
   // The session is connected, and its partition is about to move. True: it is offline now, and its
-  // connection is in Outputs::moves. False: nothing was changed.
+  // connection is in ConnectionTable::departures. False: nothing was changed.
   bool Suspend(session::Session& session);
 
   // The session is as the connection has left it: no other has had it since. It may be null.
@@ -38,9 +38,8 @@ class Resumption {
  private:
   bool IsQuiet(const Connection& connection, const session::Session& session) const;
 
-  ShardState& state_;
   Lifecycle& lifecycle_;
-  SessionManager& sessions_;
+  SessionManager& manager_;
 };
 
 }  // namespace skein::shard

@@ -29,7 +29,7 @@ RetainedReplay::Plan RetainedReplay::PlanFor(const Session& session, std::string
                                              bool existed, bool changed) {
   if (filter.starts_with("$share/"))
     return Plan::kNone;  // [MQTT-3.3.1-9] does not hold for shared subscriptions (4.8.2)
-  if (SysTopics::IsAbout(filter) && state_.ports.sys == nullptr) return Plan::kNone;
+  if (SysTopics::IsAbout(filter) && env_.ports.sys == nullptr) return Plan::kNone;
   const bool asked = options.retain_handling == 0 || (options.retain_handling == 1 && !existed);
   // Other options begin it anew: their record replaces its mark.
   if (!asked && !(existed && changed && IsUnderWay(session, filter))) return Plan::kNone;
@@ -37,7 +37,7 @@ RetainedReplay::Plan RetainedReplay::PlanFor(const Session& session, std::string
 }
 
 bool RetainedReplay::Stores(const Session& session) const {
-  return session.recorded() && state_.ClusterVersion() >= kReplayMarksVersion;
+  return session.recorded() && env_.ClusterVersion() >= kReplayMarksVersion;
 }
 
 bool RetainedReplay::IsUnderWay(const Session& session, std::string_view filter) const {
@@ -54,8 +54,8 @@ bool RetainedReplay::IsUnderWay(const Session& session, std::string_view filter)
 bool RetainedReplay::MayMatch(std::string_view filter) {
   if (SysTopics::IsAbout(filter) || (left_ <= 0 && routing::HasWildcard(filter))) return true;
   found_.clear();
-  const auto reader = state_.ports.retained->Open(filter, state_.ports.wake);
-  const RetainedReader::Result result = reader->Read(state_.ExpiryNow(), 1, &found_);
+  const auto reader = env_.ports.retained->Open(filter, env_.ports.wake);
+  const RetainedReader::Result result = reader->Read(env_.ExpiryNow(), 1, &found_);
   left_ -= static_cast<int64_t>(reader->examined()) + 1;
   return result != RetainedReader::Result::kDone || !found_.empty();
 }
@@ -70,7 +70,7 @@ RetainedReplay::Waiting& RetainedReplay::WaitingOf(Session& session) {
   const auto [found, added] = of_session_.try_emplace(session.token());
   if (added) found->second = waiting_.emplace(waiting_.end());
   Waiting& waiting = *found->second;
-  const Connection& connection = state_.connections[session.connection];
+  const Connection& connection = connections_[session.connection];
   if (!added && waiting.connection.slot == connection.slot &&
       waiting.connection.generation == connection.generation)
     return waiting;
@@ -109,9 +109,9 @@ void RetainedReplay::Suspend(Waiting* waiting, Session& session) {
 
 std::optional<routing::SubscriptionOptions> RetainedReplay::OptionsOf(
     const Session& session, std::string_view filter) const {
-  const auto found = session.subscriptions.find(state_.subscriptions.Find(filter));
+  const auto found = session.subscriptions.find(subscriptions_.Find(filter));
   if (found == session.subscriptions.end()) return std::nullopt;
-  return state_.subscriptions.options(found->second);
+  return subscriptions_.options(found->second);
 }
 
 void RetainedReplay::Store(const Session& session, const Replay& replay, bool over) {
@@ -120,14 +120,14 @@ void RetainedReplay::Store(const Session& session, const Replay& replay, bool ov
   if (!options) return;
   session::Subscribed record{replay.mark.filter, *options};
   if (!over) record.replay_after = replay.mark.after;
-  if (session.recorded()) state_.Append(session.key, record);
+  if (session.recorded()) journal_.Append(session.key, record);
 }
 
 // --- their turns ---
 
 bool RetainedReplay::RunSome() {
   for (const SessionRef& ref : deliverer_.TakeResumed()) {
-    Session* const session = state_.sessions.Find(ref);
+    Session* const session = sessions_.Find(ref);
     if (session != nullptr && session->connected()) WaitingOf(*session);
   }
   bool more = false;
@@ -149,7 +149,7 @@ bool RetainedReplay::RunSome() {
 }
 
 RetainedReplay::Progress RetainedReplay::Serve(Waiting* waiting, int64_t* steps) {
-  Session* const session = state_.sessions.Find(waiting->session);
+  Session* const session = sessions_.Find(waiting->session);
   if (session == nullptr) return Progress::kDone;
   if (!session->connected()) {
     Suspend(waiting, *session);
@@ -177,11 +177,11 @@ RetainedReplay::Progress RetainedReplay::Slice(Waiting* waiting, Session& sessio
   const std::string& filter = replay->mark.filter;
   const auto options = OptionsOf(session, filter);
   if (!options) return Progress::kDone;
-  const Connection* const connection = ServingConnection(state_.connections, session);
-  if (connection == nullptr || !state_.Serves(session)) return Progress::kWait;
+  const Connection* const connection = ServingConnection(connections_, session);
+  if (connection == nullptr || !cluster_.Serves(session.key)) return Progress::kWait;
   if (connection->held != nullptr && connection->held->Waits(replay->suback))
     return Progress::kWait;
-  if (options->qos != Qos::kAtMostOnce && session.recorded() && state_.ports.store->full())
+  if (options->qos != Qos::kAtMostOnce && session.recorded() && journal_.disk_full())
     return Progress::kWait;
   // What waits costs nothing: else a turn of those only would be followed by the next at once. A
   // message is read when it can be given, so that no newer one of its topic comes in between.
@@ -189,14 +189,14 @@ RetainedReplay::Progress RetainedReplay::Slice(Waiting* waiting, Session& sessio
     if (!HasTurn(waiting, session)) return Progress::kWait;
     if (replay->reader == nullptr) {
       const bool own = SysTopics::IsAbout(filter);
-      if (own && state_.ports.sys == nullptr) return Progress::kDone;
-      replay->reader = own ? state_.ports.sys->Open(filter)
-                           : state_.ports.retained->Open(filter, state_.ports.wake);
+      if (own && env_.ports.sys == nullptr) return Progress::kDone;
+      replay->reader =
+          own ? env_.ports.sys->Open(filter) : env_.ports.retained->Open(filter, env_.ports.wake);
       *steps -= static_cast<int64_t>(replay->reader->examined());
     }
     found_.clear();
     const size_t before = replay->reader->examined();
-    const RetainedReader::Result result = replay->reader->Read(state_.ExpiryNow(), 1, &found_);
+    const RetainedReader::Result result = replay->reader->Read(env_.ExpiryNow(), 1, &found_);
     *steps -= static_cast<int64_t>(replay->reader->examined() - before + found_.size());
     if (!found_.empty() && Offer(session, *options, found_.front(), replay))
       waiting->spent = std::min(waiting->spent + kSentAReplayTurn, SentTo(session));
@@ -208,8 +208,8 @@ RetainedReplay::Progress RetainedReplay::Slice(Waiting* waiting, Session& sessio
 
 // Half of each bound is left to live messages.
 bool RetainedReplay::HasTurn(Waiting* waiting, const Session& session) const {
-  const Limits& limits = state_.limits;
-  const Connection& connection = state_.connections[session.connection];
+  const Limits& limits = env_.limits;
+  const Connection& connection = connections_[session.connection];
   if (!session.has_queued() && HasRoom(connection, limits)) {
     waiting->spent = SentTo(session);
     return true;

@@ -23,12 +23,13 @@
 
 #include "absl/container/flat_hash_map.h"
 #include "broker/dispatch/deliverer.h"
-#include "broker/shard/module.h"
-#include "broker/shard/state.h"
+#include "broker/shard/services.h"
 
 namespace skein::shard {
 
-class RetainedReplay final : public Module {
+class RetainedReplay final
+    : public Module,
+      private Uses<Env, ClusterMap, Journal, ConnectionTable, SessionTable, SubscriptionTable> {
  public:
   static constexpr size_t kSlice = 256;
   static constexpr size_t kFilters = 1'024;      // that may be asked for in vain, see Start()
@@ -40,8 +41,7 @@ class RetainedReplay final : public Module {
     kMarked,  // the Subscribed record has to say so
   };
 
-  RetainedReplay(ShardState* state, Deliverer* deliverer)
-      : state_(*state), deliverer_(*deliverer) {}
+  RetainedReplay(Uses uses, Deliverer* deliverer) : Uses(uses), deliverer_(*deliverer) {}
 
   // existed: the subscription replaced one with the same filter; changed: with other options.
   Plan PlanFor(const session::Session& session, std::string_view filter,
@@ -50,7 +50,7 @@ class RetainedReplay final : public Module {
   void Start(session::Session& session, std::string_view filter, Plan plan, uint64_t suback);
 
   bool OnTurn() override {
-    left_ = state_.limits.retained_slice;
+    left_ = env_.limits.retained_slice;
     return Run();
   }
   // Goes on while the turn has something left. True if there is more that need not wait.
@@ -99,7 +99,6 @@ class RetainedReplay final : public Module {
   bool Offer(session::Session& session, const routing::SubscriptionOptions& options,
              const mqtt::MessagePtr& message, Replay* replay);
 
-  ShardState& state_;
   Deliverer& deliverer_;
   std::list<Waiting> waiting_;
   absl::flat_hash_map<uint64_t, std::list<Waiting>::iterator> of_session_;  // by token

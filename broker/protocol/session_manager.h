@@ -13,19 +13,20 @@
 #include "broker/protocol/ended_sessions.h"
 #include "broker/protocol/presence.h"
 #include "broker/protocol/wills.h"
-#include "broker/shard/module.h"
-#include "broker/shard/state.h"
+#include "broker/shard/services.h"
 
 namespace skein::shard {
 
-class SessionManager final : public Module {
+class SessionManager final : public Module,
+                             private Uses<Env, ClusterMap, Journal, SessionTable, SubscriptionTable,
+                                          TimerWheel, Quota, Tracing, Diagnostics> {
  public:
   // Between looks at a session whose partition is not served here now.
   static constexpr TimeMs kPauseMs = 50;
 
-  SessionManager(ShardState* state, StoredQueues* stored, EndedSessions* ended,
-                 RouteReplica* routes, Wills* wills, Presence* presence)
-      : state_(*state),
+  SessionManager(Uses uses, StoredQueues* stored, EndedSessions* ended, RouteReplica* routes,
+                 Wills* wills, Presence* presence)
+      : Uses(uses),
         stored_(*stored),
         ended_(*ended),
         routes_(*routes),
@@ -63,7 +64,6 @@ class SessionManager final : public Module {
   TimeMs ExpiryOf(const session::Session& session, TimeMs offline_since) const;
   void Free(session::Session& session);
 
-  ShardState& state_;
   StoredQueues& stored_;
   EndedSessions& ended_;
   RouteReplica& routes_;

@@ -3,8 +3,6 @@
 #include <algorithm>
 
 #include "broker/routing/topic.h"
-#include "broker/shard/giving_way.h"
-#include "broker/shard/incidents.h"
 
 namespace skein::shard {
 
@@ -13,7 +11,7 @@ using session::Session;
 
 namespace {
 
-// What a filter costs against ShardState::steps.
+// What a filter costs against Env::steps.
 constexpr uint64_t kStepsAFilter = 16;
 
 // Filters of one packet. Those that a session cannot have are refused one by one, but a client that
@@ -27,10 +25,10 @@ size_t MostFilters(const Limits& limits) {
 void SubscribeHandler::OnSubscribe(Connection& connection, const mqtt::Frame& frame) {
   mqtt::Subscribe packet;
   if (const auto error =
-          mqtt::DecodeSubscribe(frame, connection.version, &packet, MostFilters(state_.limits)))
+          mqtt::DecodeSubscribe(frame, connection.version, &packet, MostFilters(env_.limits)))
     return Refuse(connection, *error);
-  state_.steps += packet.entries.size() * kStepsAFilter;
-  Session& session = state_.sessions[connection.session];
+  env_.steps += packet.entries.size() * kStepsAFilter;
+  Session& session = sessions_[connection.session];
   if (!connection.v5()) {
     for (mqtt::SubscribeEntry& entry : packet.entries) {
       entry.no_local = connection.bridge && !entry.filter.starts_with("$share/");
@@ -50,7 +48,7 @@ void SubscribeHandler::OnSubscribe(Connection& connection, const mqtt::Frame& fr
   for (const mqtt::SubscribeEntry& entry : packet.entries) {
     reasons.push_back(
         Subscribe(session, entry, packet.properties.subscription_identifier, &gate, &granted));
-    if (state_.tracer.on()) [[unlikely]]
+    if (tracing_.on()) [[unlikely]]
       TraceSubscribe(session, entry, reasons.back());
   }
   std::string bytes;
@@ -67,73 +65,72 @@ ReasonCode SubscribeHandler::Subscribe(Session& session, const mqtt::SubscribeEn
   if (routing::ValidateTopicFilter(entry.filter, UINT32_MAX) != routing::FilterError::kOk)
     return Deny(session, entry.filter, ReasonCode::kTopicFilterInvalid, "the filter is not valid");
   if (const std::optional<LimitHit> limit = TooLarge(entry.filter)) {
-    state_.stats.Hit(*limit);
+    env_.stats.Hit(*limit);
     return Deny(session, entry.filter, ReasonCode::kTopicFilterInvalid, LimitKey(*limit));
   }
   if (!access_.MaySubscribe(session, entry.filter)) {
-    state_.stats.refusals[static_cast<uint8_t>(ReasonCode::kNotAuthorized)].Add();
+    env_.stats.refusals[static_cast<uint8_t>(ReasonCode::kNotAuthorized)].Add();
     return ReasonCode::kNotAuthorized;
   }
   routing::SubscriptionOptions options{entry.qos, entry.no_local, entry.retain_as_published,
                                        entry.retain_handling, identifier};
-  routing::FilterId filter = state_.subscriptions.Find(entry.filter);
+  routing::FilterId filter = subscriptions_.Find(entry.filter);
   const auto known = filter == routing::kNoFilter ? session.subscriptions.end()
                                                   : session.subscriptions.find(filter);
   const bool existed = known != session.subscriptions.end();
   // A connector subscribes when it starts, and makes room by what it sends then.
-  if (session.recorded() && state_.ports.store->full() && !session.of_connector()) {
-    state_.stats.Hit(LimitHit::kReserveBytes);
-    state_.stats.refusals[static_cast<uint8_t>(ReasonCode::kQuotaExceeded)].Add();
+  if (session.recorded() && journal_.disk_full() && !session.of_connector()) {
+    env_.stats.Hit(LimitHit::kReserveBytes);
+    env_.stats.refusals[static_cast<uint8_t>(ReasonCode::kQuotaExceeded)].Add();
     return Deny(session, entry.filter, ReasonCode::kQuotaExceeded, "the disk is nearly full");
   }
   bool changed = true;
   if (existed) {
-    changed = options != state_.subscriptions.options(known->second);
-    if (changed) state_.subscriptions.Update(known->second, options);
+    changed = options != subscriptions_.options(known->second);
+    if (changed) subscriptions_.Update(known->second, options);
   } else {
     if (const std::optional<LimitHit> limit = TooMany(session, entry.filter)) {
-      state_.stats.Hit(*limit);
-      state_.stats.refusals[static_cast<uint8_t>(ReasonCode::kQuotaExceeded)].Add();
+      env_.stats.Hit(*limit);
+      env_.stats.refusals[static_cast<uint8_t>(ReasonCode::kQuotaExceeded)].Add();
       return Deny(session, entry.filter, ReasonCode::kQuotaExceeded, LimitKey(*limit));
     }
     const routing::SubscriptionHandle handle =
-        state_.subscriptions.Add(entry.filter, session.slot(), options);
-    filter = state_.subscriptions.filter(handle);
+        subscriptions_.Add(entry.filter, session.slot(), options);
+    filter = subscriptions_.filter(handle);
     session.subscriptions.emplace(filter, handle);
     session.subscription_bytes += static_cast<uint32_t>(entry.filter.size());
     session.shares |= entry.filter.starts_with("$share/");
-    state_.stats.subscriptions.Add(1);
+    env_.stats.subscriptions.Add(1);
     routes_.OnSubscribed(session, filter);
   }
   if (changed && session.fullness != routing::Fullness::kNone) routes_.OnFullness(session, filter);
   // Also for a filter that was known: the one who brought it may still be waiting for the other
   // shards, or for the disk.
-  gate->routes = state_.route_sequence + 1;
-  if (changed) ++state_.subscription_epoch;
+  gate->routes = cluster_.route_sequence() + 1;
   const RetainedReplay::Plan replay =
       replay_.PlanFor(session, entry.filter, options, existed, changed);
   if (replay == RetainedReplay::Plan::kMarked) {
-    state_.Record(session, session::Subscribed{entry.filter, options, std::string()}, gate);
+    journal_.Record(session, session::Subscribed{entry.filter, options, std::string()}, gate);
   } else if (changed) {
-    state_.Record(session, session::Subscribed{entry.filter, options}, gate);
+    journal_.Record(session, session::Subscribed{entry.filter, options}, gate);
   } else if (session.recorded()) {
-    gate->lsn = state_.last_lsn;
+    gate->lsn = journal_.last();
   }
-  state_.incidents.Erase(ProblemKind::kSubscribeDenied, session.client_id(), entry.filter);
+  diagnostics_.incidents.Erase(ProblemKind::kSubscribeDenied, session.client_id(), entry.filter);
   granted->push_back({entry.filter, replay});
   return static_cast<ReasonCode>(entry.qos);
 }
 
 ReasonCode SubscribeHandler::Deny(const Session& session, std::string_view filter,
                                   ReasonCode reason, std::string_view why) {
-  NoteDenial(
-      state_, &state_.connections[session.connection],
+  diagnostics_.NoteDenial(
+      &connections_[session.connection],
       {ProblemKind::kSubscribeDenied, session.client_id(), session.user_name(), filter, why});
   return reason;
 }
 
 std::optional<LimitHit> SubscribeHandler::TooLarge(std::string_view filter) const {
-  const Limits& limits = state_.limits;
+  const Limits& limits = env_.limits;
   const std::string_view levels = routing::ParseFilter(filter).topic_filter;
   const auto count = [levels](char c) { return std::count(levels.begin(), levels.end(), c); };
   if (filter.size() > limits.max_topic_bytes) return LimitHit::kMaxTopicBytes;
@@ -144,15 +141,15 @@ std::optional<LimitHit> SubscribeHandler::TooLarge(std::string_view filter) cons
 
 std::optional<LimitHit> SubscribeHandler::TooMany(const Session& session,
                                                   std::string_view filter) const {
-  const Limits& limits = state_.limits;
+  const Limits& limits = env_.limits;
   if (session.subscriptions.size() >= limits.max_subscriptions_per_session)
     return LimitHit::kMaxSubscriptionsPerSession;
   if (session.subscription_bytes + filter.size() > limits.max_subscription_bytes)
     return LimitHit::kMaxSubscriptionBytes;
-  if (!MayAddOne(state_, Resource::kSubscriptions, state_.subscriptions.size(),
-                 limits.max_subscriptions, session.user_name()))
+  if (!quota_.MayAddOne(Resource::kSubscriptions, subscriptions_.size(), limits.max_subscriptions,
+                        session.user_name()))
     return LimitHit::kMaxSubscriptions;
-  if (!session.of_connector() && !MemoryAdmits(state_, session.user_name()))
+  if (!session.of_connector() && !quota_.MemoryAdmits(session.user_name()))
     return LimitHit::kMaxClientMemory;
   return std::nullopt;
 }
@@ -167,29 +164,29 @@ void SubscribeHandler::TraceSubscribe(const Session& session, const mqtt::Subscr
   detail.why = why;
   if (reason == ReasonCode::kNotAuthorized) {
     const std::string_view source =
-        RuleForFilter(state_, PrincipalOf(state_, session), entry.filter).source;
+        permissions_.RuleForFilter(permissions_.PrincipalOf(session), entry.filter).source;
     detail.rule = source.empty() ? std::string_view("default") : source;
   }
   const auto step = mqtt::IsError(reason) ? trace::Step::kDenied : trace::Step::kSubscribed;
-  state_.tracer.Client(state_.now, step, entry.filter, detail);
+  tracing_.Client(env_.now, step, entry.filter, detail);
 }
 
 void SubscribeHandler::OnUnsubscribe(Connection& connection, const mqtt::Frame& frame) {
   mqtt::Unsubscribe packet;
   if (const auto error =
-          mqtt::DecodeUnsubscribe(frame, connection.version, &packet, MostFilters(state_.limits)))
+          mqtt::DecodeUnsubscribe(frame, connection.version, &packet, MostFilters(env_.limits)))
     return Refuse(connection, *error);
-  state_.steps += packet.filters.size() * kStepsAFilter;
-  Session& session = state_.sessions[connection.session];
+  env_.steps += packet.filters.size() * kStepsAFilter;
+  Session& session = sessions_[connection.session];
   absl::InlinedVector<ReasonCode, 8> reasons;
   Gate gate;
   for (const std::string_view filter : packet.filters) {
     reasons.push_back(Unsubscribe(session, filter, &gate));
-    if (state_.tracer.on()) [[unlikely]] {
+    if (tracing_.on()) [[unlikely]] {
       trace::Detail detail;
       detail.client = session.client_id();
       detail.why = mqtt::ReasonCodeName(reasons.back());
-      state_.tracer.Client(state_.now, trace::Step::kUnsubscribed, filter, detail);
+      tracing_.Client(env_.now, trace::Step::kUnsubscribed, filter, detail);
     }
   }
   std::string bytes;
@@ -199,7 +196,7 @@ void SubscribeHandler::OnUnsubscribe(Connection& connection, const mqtt::Frame& 
 }
 
 ReasonCode SubscribeHandler::Unsubscribe(Session& session, std::string_view filter, Gate* gate) {
-  const routing::FilterId id = state_.subscriptions.Find(filter);
+  const routing::FilterId id = subscriptions_.Find(filter);
   const auto known =
       id == routing::kNoFilter ? session.subscriptions.end() : session.subscriptions.find(id);
   if (known == session.subscriptions.end()) {
@@ -208,19 +205,18 @@ ReasonCode SubscribeHandler::Unsubscribe(Session& session, std::string_view filt
     return valid ? ReasonCode::kNoSubscriptionExisted : ReasonCode::kTopicFilterInvalid;
   }
   routes_.OnUnsubscribing(session, id);
-  state_.subscriptions.Remove(known->second);
+  subscriptions_.Remove(known->second);
   session.subscriptions.erase(known);
   session.subscription_bytes -= static_cast<uint32_t>(filter.size());
-  ++state_.subscription_epoch;
-  state_.stats.subscriptions.Add(-1);
+  env_.stats.subscriptions.Add(-1);
   const bool shared = filter.starts_with("$share/");
   if (shared) ended_.OnUnsubscribed(&session, filter);
   // From UNSUBACK on this shard is sent nothing for the group that is another member's, so the
   // group's order holds; and nobody keeps what is published later for a session that may subscribe
   // again.
-  if (shared || (state_.cluster.clustered() && session.recorded()))
-    gate->routes = state_.route_sequence + 1;
-  state_.Record(session, session::Unsubscribed{filter}, gate);
+  if (shared || (cluster_.clustered() && session.recorded()))
+    gate->routes = cluster_.route_sequence() + 1;
+  journal_.Record(session, session::Unsubscribed{filter}, gate);
   return ReasonCode::kSuccess;
 }
 

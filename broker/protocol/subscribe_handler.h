@@ -19,11 +19,12 @@
 
 namespace skein::shard {
 
-class SubscribeHandler {
+class SubscribeHandler : private Uses<Env, ClusterMap, Journal, ConnectionTable, SessionTable,
+                                      SubscriptionTable, Quota, Permissions, Tracing, Diagnostics> {
  public:
-  SubscribeHandler(ShardState* state, Access* access, RouteReplica* routes, EndedSessions* ended,
+  SubscribeHandler(Uses uses, Access* access, RouteReplica* routes, EndedSessions* ended,
                    Promises* promises, Lifecycle* lifecycle, RetainedReplay* replay)
-      : state_(*state),
+      : Uses(uses),
         access_(*access),
         routes_(*routes),
         ended_(*ended),
@@ -57,7 +58,6 @@ class SubscribeHandler {
     lifecycle_.Close(connection, error.code, error.rule);
   }
 
-  ShardState& state_;
   Access& access_;
   RouteReplica& routes_;
   EndedSessions& ended_;

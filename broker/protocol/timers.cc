@@ -9,25 +9,24 @@ using mqtt::ReasonCode;
 void Timers::OnTimer(const TimerEntry& entry) {
   Due due{entry.kind(), {}, {}};
   if (entry.kind() == Connection::kTimerKind) {
-    due.connection = {entry.owner(), state_.connections[entry.owner()].generation};
+    due.connection = {entry.owner(), connections_[entry.owner()].generation};
   } else {
-    due.session = {entry.owner(), state_.sessions[entry.owner()].token()};
+    due.session = {entry.owner(), sessions_[entry.owner()].token()};
   }
   due_.push_back(due);
 }
 
 bool Timers::OnTurn() {
-  state_.wheel.Advance(state_.now, [this](TimerEntry* entry) { OnTimer(*entry); });
+  wheel_.Advance(env_.now, [this](TimerEntry* entry) { OnTimer(*entry); });
   for (size_t left = kATurn; left > 0 && !due_.empty(); --left) {
     const Due due = due_.front();
     due_.pop_front();
     if (due.kind == Connection::kTimerKind) {
-      Connection* connection =
-          state_.connections.Find(due.connection.slot, due.connection.generation);
+      Connection* connection = connections_.Find(due.connection.slot, due.connection.generation);
       // Scheduled again meanwhile (it may just have connected): that one counts.
       if (connection != nullptr && !connection->timer.scheduled()) OnConnectionTimer(*connection);
-    } else if (session::Session* session = state_.sessions.Find(due.session)) {
-      if (!session->timer().scheduled()) sessions_.OnTimer(*session);
+    } else if (session::Session* session = sessions_.Find(due.session)) {
+      if (!session->timer().scheduled()) manager_.OnTimer(*session);
     }
   }
   return !due_.empty();
@@ -37,25 +36,25 @@ void Timers::OnConnectionTimer(Connection& connection) {
   switch (connection.state) {
     case Connection::State::kAwaitConnect:
     case Connection::State::kAuthenticating:
-      state_.stats.connect_timeouts.Add();
-      state_.stats.Hit(LimitHit::kConnectTimeout);
+      env_.stats.connect_timeouts.Add();
+      env_.stats.Hit(LimitHit::kConnectTimeout);
       return lifecycle_.Close(connection, ReasonCode::kKeepAliveTimeout,
                               "no complete CONNECT within limits.connect_timeout_ms");
     case Connection::State::kConnecting:
     case Connection::State::kServing: {
       if (backlogs_.EndLate(connection)) return;
-      if (connection.expires_at <= state_.WallNow()) {
+      if (connection.expires_at <= env_.WallNow()) {
         return lifecycle_.Close(connection, ReasonCode::kNotAuthorized,
                                 "the credentials have expired");
       }
       if (connection.keep_alive == 0) return lifecycle_.ScheduleTimer(connection);
       TimeMs next = connection.last_activity + connection.keep_alive * TimeMs{1500};
-      if (next <= state_.now && connection.read_paused) next = reader_.ExcusedUntil(connection);
-      if (next > state_.now) {
+      if (next <= env_.now && connection.read_paused) next = reader_.ExcusedUntil(connection);
+      if (next > env_.now) {
         next = std::min({next, lifecycle_.CredentialsDue(connection), connection.part_due()});
-        return state_.wheel.Schedule(&connection.timer, next);
+        return wheel_.Schedule(&connection.timer, next);
       }
-      state_.stats.keep_alive_timeouts.Add();
+      env_.stats.keep_alive_timeouts.Add();
       return lifecycle_.Close(connection, ReasonCode::kKeepAliveTimeout,
                               "[MQTT-3.1.2-22] silent for 1.5 times the keep alive");
     }
@@ -64,7 +63,7 @@ void Timers::OnConnectionTimer(Connection& connection) {
                               "its session moves, or its node stops");
     case Connection::State::kLingering:
       connection.state = Connection::State::kDead;
-      return state_.MarkDirty(connection);
+      return connections_.MarkDirty(connection);
     default:
       return;
   }

@@ -13,20 +13,19 @@
 #include "broker/protocol/lifecycle.h"
 #include "broker/protocol/packet_reader.h"
 #include "broker/protocol/session_manager.h"
-#include "broker/shard/module.h"
-#include "broker/shard/state.h"
+#include "broker/shard/services.h"
 
 namespace skein::shard {
 
-class Timers final : public Module {
+class Timers final : public Module, private Uses<Env, ConnectionTable, SessionTable, TimerWheel> {
  public:
   static constexpr size_t kATurn = 1'000;
 
-  Timers(ShardState* state, Lifecycle* lifecycle, SessionManager* sessions, Backlogs* backlogs,
+  Timers(Uses uses, Lifecycle* lifecycle, SessionManager* manager, Backlogs* backlogs,
          PacketReader* reader)
-      : state_(*state),
+      : Uses(uses),
         lifecycle_(*lifecycle),
-        sessions_(*sessions),
+        manager_(*manager),
         backlogs_(*backlogs),
         reader_(*reader) {}
 
@@ -43,9 +42,8 @@ class Timers final : public Module {
   void OnTimer(const TimerEntry& entry);
   void OnConnectionTimer(Connection& connection);
 
-  ShardState& state_;
   Lifecycle& lifecycle_;
-  SessionManager& sessions_;
+  SessionManager& manager_;
   Backlogs& backlogs_;
   PacketReader& reader_;
   std::deque<Due> due_;

@@ -8,19 +8,19 @@
 #include <functional>
 #include <utility>
 
-#include "broker/shard/state.h"
+#include "broker/shard/services.h"
 #include "broker/topology/holdings.h"
 
 namespace skein::shard {
 
-class UserScale {
+class UserScale : private Uses<Env, ConnectionTable, SessionTable, SubscriptionTable, Quota> {
  public:
   static constexpr TimeMs kEveryMs = 250;
 
   // Adds the memory that users hold without a session on this shard.
   using WeighRest = std::function<void(Tally* memory)>;
 
-  UserScale(ShardState* state, WeighRest rest) : state_(*state), rest_(std::move(rest)) {}
+  UserScale(Uses uses, WeighRest rest) : Uses(uses), rest_(std::move(rest)) {}
 
   // When the next round is due; kNever: no bound is near. takes_ms: about how long one takes.
   TimeMs DueAt(TimeMs takes_ms) const;
@@ -30,7 +30,9 @@ class UserScale {
   void Judge(const Holdings& node);
 
  private:
-  ShardState& state_;
+  bool IsCrowded() const;
+  uint64_t MemoryOf(const session::Session& session) const;
+
   const WeighRest rest_;
   TimeMs weighed_at_ = 0;
   bool was_crowded_ = false;

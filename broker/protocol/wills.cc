@@ -42,8 +42,8 @@ mqtt::MessagePtr WillOf(const mqtt::Connect& connect, TimeMs now) {
 }
 
 bool Wills::IsBeyondBound(std::string_view topic) {
-  const std::optional<LimitHit> hit = session::JudgeWillTopic(topic, state_.limits);
-  if (hit) state_.stats.Hit(*hit);
+  const std::optional<LimitHit> hit = session::JudgeWillTopic(topic, env_.limits);
+  if (hit) env_.stats.Hit(*hit);
   return hit.has_value();
 }
 
@@ -54,7 +54,7 @@ mqtt::MessagePtr Wills::TakeAllowed(session::Session* session) {
   const bool allowed = !IsBeyondBound(given.topic()) && !dispatcher_.CostsTooMuch(given.topic()) &&
                        access_.MayPublishDueWill(*session, *will);
   if (!allowed) return {};
-  return WithOrigin(state_, will->message, session->client_id(), session->user_name());
+  return WithOrigin(env_, will->message, session->client_id(), session->user_name());
 }
 
 void Wills::Publish(session::Session* session) {
@@ -63,30 +63,30 @@ void Wills::Publish(session::Session* session) {
   if (session->will == nullptr) return;
   if (const mqtt::MessagePtr message = TakeAllowed(session)) {
     // The partition's last owner may have given the next number to a will that has ended since.
-    if (state_.cluster.clustered()) state_.SkipEarlierSessionNumbers();
-    const uint64_t number = ++state_.last_session_number;
+    if (cluster_.clustered()) journal_.SkipEarlierKeyNumbers();
+    const uint64_t number = journal_.NewKeyNumber();
     Due due{{session->key.partition, number},
             message,
             DedupIdOf(session->client_id(), *message, number),
-            state_.now};
+            env_.now};
     due.publisher = session->token();
     due.client_hash = session->client_hash();
-    if (session->recorded() && state_.ports.logs != nullptr) {
+    if (session->recorded() && env_.ports.logs != nullptr) {
       Keep(&due, session->client_id());
-      state_.last_will = due.kept_at;
-      if (state_.cluster.MayWrite(due.key.partition)) waiting_.push_back(std::move(due));
+      last_kept_ = due.kept_at;
+      if (journal_.MayWrite(due.key.partition)) waiting_.push_back(std::move(due));
     } else if (const Gate gate = Send(due); recorded && gate.publication != 0) {
       // What it led to on this shard is in the same commit as the end of the will.
       Keep(&due, session->client_id());
       EndBehind(gate, due);
     }
   }
-  state_.Record(*session, session::WillDone{}, nullptr);
+  journal_.Record(*session, session::WillDone{}, nullptr);
 }
 
 void Wills::PublishKept(const session::SessionKey& key, std::string_view client_id,
                         mqtt::MessagePtr message) {
-  Due due{key, message, DedupIdOf(client_id, *message, key.number), state_.now};
+  Due due{key, message, DedupIdOf(client_id, *message, key.number), env_.now};
   Keep(&due, client_id);
   waiting_.push_back(std::move(due));
 }
@@ -133,21 +133,21 @@ void Wills::RetainLate(const Due& due) {
 
 Gate Wills::Send(const Due& due) {
   const mqtt::Message& given = *due.message;
-  if (!given.from_broker()) state_.stats.wills_sent.Add();
-  const mqtt::MessagePtr message = MessageOf(due, state_.now);
+  if (!given.from_broker()) env_.stats.wills_sent.Add();
+  const mqtt::MessagePtr message = MessageOf(due, env_.now);
   Dispatcher::Options options;
   options.anyhow = true;
   // It must not replace what was retained since: it keeps the time when it came due.
   options.retained = due.late;
-  if (due.late && given.retain() && state_.cluster.clustered()) RetainLate(due);
+  if (due.late && given.retain() && cluster_.clustered()) RetainLate(due);
   // A full disk takes no retained messages, but a status must not stay "online" for that.
-  if (!due.late && given.retain() && state_.ports.store->full()) {
-    const TimeMs written_at = state_.ports.retained->WrittenAt(given.topic());
+  if (!due.late && given.retain() && journal_.disk_full()) {
+    const TimeMs written_at = env_.ports.retained->WrittenAt(given.topic());
     options.retained = written_at != 0;
-    if (options.retained) RetainLate({{}, message, 0, std::max(state_.now, written_at + 1)});
+    if (options.retained) RetainLate({{}, message, 0, std::max(env_.now, written_at + 1)});
   }
   const bool acknowledged = given.qos() != Qos::kAtMostOnce;
-  if (acknowledged && (state_.cluster.has_others() || given.from_broker()))
+  if (acknowledged && (cluster_.has_others() || given.from_broker()))
     options.dedup = {due.dedup_id, true};
   Gate gate;
   dispatcher_.Publish(message, acknowledged || due.done ? &gate : nullptr, options);
@@ -163,7 +163,7 @@ void Wills::Keep(Due* due, std::string_view client_id) {
 }
 
 void Wills::EndBehind(const Gate& gate, const Due& due) {
-  if (!state_.cluster.has_others() && gate.publication == 0) {
+  if (!cluster_.has_others() && gate.publication == 0) {
     insured_.End(due.key);  // in one commit with all that it has led to
     return;
   }
@@ -179,7 +179,7 @@ void Wills::EndBehind(const Gate& gate, const Due& due) {
 }
 
 void Wills::SendDurable() {
-  for (; !waiting_.empty() && waiting_.front().kept_at <= state_.durable; waiting_.pop_front())
+  for (; !waiting_.empty() && waiting_.front().kept_at <= journal_.durable(); waiting_.pop_front())
     Publish(std::move(waiting_.front()));
 }
 

@@ -21,15 +21,14 @@
 #include "broker/mqtt/packets.h"
 #include "broker/protocol/insured_wills.h"
 #include "broker/shard/access.h"
-#include "broker/shard/module.h"
-#include "broker/shard/state.h"
+#include "broker/shard/services.h"
 
 namespace skein::shard {
 
 // Null: the CONNECT has none.
 mqtt::MessagePtr WillOf(const mqtt::Connect& connect, TimeMs now);
 
-class Wills final : public Module {
+class Wills final : public Module, private Uses<Env, ClusterMap, Journal> {
  public:
   struct Due {
     session::SessionKey key;  // under which it is kept; number 0: it is not
@@ -43,15 +42,15 @@ class Wills final : public Module {
     session::Lsn kept_at = 0;
   };
 
-  Wills(ShardState* state, Access* access, Dispatcher* dispatcher, AckTracker* tracker,
-        RetainedFeed* feed, ClientEntries* entries)
-      : state_(*state),
+  Wills(Uses uses, Access* access, Dispatcher* dispatcher, AckTracker* tracker, RetainedFeed* feed,
+        ClientEntries* entries)
+      : Uses(uses),
         access_(*access),
         dispatcher_(*dispatcher),
         tracker_(*tracker),
         feed_(*feed),
         entries_(*entries),
-        insured_(state, entries) {}
+        insured_(uses, entries) {}
 
   // The session's will is due, if it has one; it has none afterwards.
   void Publish(session::Session* session);
@@ -85,6 +84,8 @@ class Wills final : public Module {
     waits_ |= insured_.any_deferred();
     return number;
   }
+  // The record of the last will that waits for the copies.
+  session::Lsn last_kept() const { return last_kept_; }
   InsuredWills& insured() { return insured_; }
 
   // True, and counted: the topic of a will is beyond a bound.
@@ -129,17 +130,17 @@ class Wills final : public Module {
   void Park(Due due);
   void RunWaiting();
   bool MaySend(session::PartitionId partition) const {
-    return begun_ && state_.cluster.IsServedHere(partition) &&
-           (state_.ports.logs == nullptr || state_.cluster.MayPromise(state_.now));
+    return begun_ && cluster_.IsServedHere(partition) &&
+           (env_.ports.logs == nullptr || cluster_.MayPromise(env_.now));
   }
 
-  ShardState& state_;
   Access& access_;
   Dispatcher& dispatcher_;
   AckTracker& tracker_;
   RetainedFeed& feed_;
   ClientEntries& entries_;
   InsuredWills insured_;
+  session::Lsn last_kept_ = 0;
   bool begun_ = false;
   bool waits_ = false;       // a will is parked, or its record is deferred
   std::deque<Due> waiting_;  // for Due::kept_at

@@ -42,10 +42,8 @@ SubscriptionHandle SubscriptionTable::Add(std::string_view filter_text, SessionS
                                           const SubscriptionOptions& options) {
   const FilterId filter = FindOrAddFilter(filter_text);
   Subscribers& list = SubscribersOf(filter);
-  if (list.empty()) {
-    if (!IsGroup(filter)) ++plain_filters_;
-    ++version_;
-  }
+  if (list.empty() && !IsGroup(filter)) ++plain_filters_;
+  ++version_;
   const SubscriptionHandle handle =
       subscriptions_.Insert(Place{filter, static_cast<uint32_t>(list.size())});
   Subscriber& added = list.emplace_back();
@@ -61,6 +59,7 @@ void SubscriptionTable::Update(SubscriptionHandle handle, const SubscriptionOpti
   Subscriber& subscriber = SubscribersOf(place.filter)[place.position];
   subscriber.identifier = options.identifier;
   subscriber.flags = PackFlags(options);
+  ++version_;
 }
 
 void SubscriptionTable::Remove(SubscriptionHandle handle) {
@@ -71,6 +70,7 @@ void SubscriptionTable::Remove(SubscriptionHandle handle) {
   subscriptions_[list[place.position].handle].position = place.position;
   list.pop_back();
   subscriptions_.Erase(handle);
+  ++version_;
   if (list.empty()) {
     DropFilter(place.filter);
   } else {
@@ -152,7 +152,6 @@ FilterId SubscriptionTable::AddGroup(std::string_view filter_text, uint32_t entr
 
 // Needs a filter whose last subscriber has gone.
 void SubscriptionTable::DropFilter(FilterId filter) {
-  ++version_;
   uint32_t entry = filter;
   if (IsGroup(filter)) {
     const uint32_t slot = filter & ~kGroupBit;

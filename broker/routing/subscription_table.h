@@ -156,7 +156,7 @@ class SubscriptionTable {
     });
   }
 
-  // Moves whenever a filter appears or disappears: until then, the Matches of a topic are the same.
+  // Changes with each subscription that is added, updated or removed.
   uint64_t version() const { return version_; }
   // Subscriptions.
   size_t size() const { return subscriptions_.size(); }

@@ -4,7 +4,6 @@
 
 #include "broker/auth/topic_rules.h"
 #include "broker/routing/topic.h"
-#include "broker/shard/incidents.h"
 
 namespace skein::shard {
 
@@ -14,154 +13,22 @@ using session::Session;
 
 namespace {
 
-constexpr std::string_view kBrokersTopic = "the topic is the broker's own";
 constexpr char kUserRemoved[] = "the user has been removed";
-
-struct SplitFilter {
-  std::string_view inner;
-  bool shared = false;
-};
-
-// "$share/group/filter" -> "filter".
-SplitFilter Split(std::string_view filter) {
-  constexpr std::string_view kShare = "$share/";
-  if (!filter.starts_with(kShare)) return {filter, false};
-  filter.remove_prefix(kShare.size());
-  filter.remove_prefix(std::min(filter.size(), filter.find('/') + 1));
-  return {filter, true};
-}
-
-// No rule has a say: there are none, or the client is above them.
-bool IsFree(const ShardState& state, const Principal* client) {
-  if (client != nullptr && client->superuser) return true;
-  return state.rules == nullptr && (client == nullptr || client->own_rules == nullptr);
-}
-
-// filter: of the subscription, with kSubscribe and kShare.
-AccessRules::Verdict RuleFor(const ShardState& state, const Principal& client, auth::Action action,
-                             std::string_view topic, std::string_view filter = {}) {
-  const bool reads = action == auth::kSubscribe || action == auth::kShare;
-  if (!(reads ? auth::ClientMayRead(topic) : auth::ClientMayPublishTo(topic)))
-    return {false, kBrokersTopic};
-  if (client.superuser) return {true, "superuser"};
-  if (client.own_rules != nullptr) {
-    if (const auto verdict = client.own_rules->Find(client, action, topic, filter)) return *verdict;
-  }
-  if (state.rules == nullptr) return {true, {}};
-  return state.rules->Check(client, action, topic, filter);
-}
-
-// A message does not say which of the session's own subscriptions it came through: any will do.
-// Without one, as after UNSUBSCRIBE, the topic decides.
-AccessRules::Verdict RuleForSubscriber(const ShardState& state, const Session& session,
-                                       const Principal& client, std::string_view topic) {
-  const auto by_filter = [](const auto& rules) {
-    return rules != nullptr && rules->summary().literal_wildcards;
-  };
-  if (!by_filter(state.rules) && !by_filter(client.own_rules))
-    return RuleFor(state, client, auth::kSubscribe, topic);
-  std::optional<AccessRules::Verdict> verdict;
-  for (const auto& [id, handle] : session.subscriptions) {
-    const SplitFilter filter = Split(state.subscriptions.text(id));
-    if (filter.shared || !routing::TopicMatchesFilter(topic, filter.inner)) continue;
-    verdict = RuleFor(state, client, auth::kSubscribe, topic, filter.inner);
-    if (verdict->allowed) break;
-  }
-  return verdict ? *verdict : RuleFor(state, client, auth::kSubscribe, topic);
-}
-
-AccessRules::Verdict RuleForReceiver(const ShardState& state, const Session& session,
-                                     const Principal& client, std::string_view topic,
-                                     std::string_view group) {
-  if (client.own_rules != nullptr && client.own_rules->summary().denies_receive &&
-      !client.superuser) {
-    const auto receive = client.own_rules->Find(client, auth::kReceive, topic);
-    if (receive.has_value() && !receive->allowed) return *receive;
-  }
-  if (group.empty()) return RuleForSubscriber(state, session, client, topic);
-  const std::string_view filter = Split(group).inner;
-  const AccessRules::Verdict subscribe = RuleFor(state, client, auth::kSubscribe, topic, filter);
-  return subscribe.allowed ? RuleFor(state, client, auth::kShare, topic, filter) : subscribe;
-}
 
 uint8_t WillActions(bool retain) {
   return auth::kPublish | auth::kWill | (retain ? auth::kRetain : 0);
 }
 
-}  // namespace
-
-Principal PrincipalOf(const ShardState& state, const Session& session) {
-  if (session.principal != nullptr) return *session.principal;
-  Principal client;
-  client.client_id = session.client_id();
-  if (!session.connected()) return client;
-  const Connection& connection = state.connections[session.connection];
-  client.address = state.ports.peer(connection).address;
-  client.listener = state.options.listeners[connection.listener].name;
-  return client;
-}
-
-AccessRules::Verdict RuleForDelivery(const ShardState& state, const Session& session,
-                                     std::string_view topic, std::string_view group) {
-  if (session.principal != nullptr)
-    return RuleForReceiver(state, session, *session.principal, topic, group);
-  return RuleForReceiver(state, session, PrincipalOf(state, session), topic, group);
-}
-
-bool MayDeliver(const ShardState& state, const Session& session, std::string_view topic,
-                std::string_view group) {
-  if (session.access_epoch == state.access_epoch && !session.check_each) return true;
-  if (IsFree(state, session.principal.get())) return true;
-  // It is asked again when it leaves the queue, then with the rules and the address that the
-  // client brings.
-  if (!session.connected() && (session.rules_unknown || session.principal == nullptr)) return true;
-  return RuleForDelivery(state, session, topic, group).allowed;
-}
-
-AccessRules::Verdict RuleForPublish(const ShardState& state, const Principal& client,
-                                    std::string_view topic, bool retain) {
-  const AccessRules::Verdict publish = RuleFor(state, client, auth::kPublish, topic);
-  if (!publish.allowed || !retain) return publish;
-  return RuleFor(state, client, auth::kRetain, topic);
-}
-
-AccessRules::FilterVerdict RuleForFilter(const ShardState& state, const Principal& client,
-                                         std::string_view filter) {
-  const SplitFilter split = Split(filter);
-  if (!auth::ClientMayRead(split.inner)) return {auth::Access::kDeny, kBrokersTopic};
-  if (client.superuser) return {auth::Access::kAllow, "superuser"};
-  AccessRules::FilterVerdict worst{auth::Access::kAllow, {}};
-  for (const auth::Action action : {auth::kSubscribe, auth::kShare}) {
-    if (action == auth::kShare && !split.shared) continue;
-    AccessRules::FilterVerdict verdict{auth::Access::kAllow, {}};
-    if (client.own_rules != nullptr) {
-      verdict = client.own_rules->CheckFilter(client, action, split.inner);
-      // Rules of its own that do not cover the filter leave it to the node's, and may deny a part.
-      if (verdict.access == auth::Access::kDeny && verdict.source.empty() &&
-          state.rules != nullptr) {
-        verdict = state.rules->CheckFilter(client, action, split.inner);
-        if (verdict.access == auth::Access::kAllow) verdict.access = auth::Access::kCheckEach;
-      }
-    } else if (state.rules != nullptr) {
-      verdict = state.rules->CheckFilter(client, action, split.inner);
-    }
-    if (verdict.access == auth::Access::kDeny) return verdict;
-    if (worst.access == auth::Access::kAllow) worst = verdict;
-  }
-  if (client.own_rules != nullptr && client.own_rules->summary().denies_receive)
-    worst.access = auth::Access::kCheckEach;
-  return worst;
-}
-
-static const char* WhyOutdated(uint64_t proof) {
+const char* WhyOutdated(uint64_t proof) {
   if (auth::IsOfStoredCredential(proof)) return "the user has been removed or has another password";
   return proof == auth::kAnonymousProof ? "the listener no longer allows anonymous clients"
                                         : "the listener no longer has the client's authenticator";
 }
 
+}  // namespace
+
 void Access::SetRules(std::shared_ptr<const AccessRules> rules) {
-  state_.rules = std::move(rules);
-  ++state_.access_epoch;
+  permissions_.SetRules(std::move(rules));
   pass_wanted_ = true;
 }
 
@@ -170,30 +37,29 @@ bool Access::Recheck() {
     if (!pass_wanted_) return false;
     pass_wanted_ = false;
   }
-  const size_t end = std::min<size_t>(state_.sessions.slots(), recheck_next_ + kRecheckSlice);
+  const size_t end = std::min<size_t>(sessions_.slots(), recheck_next_ + kRecheckSlice);
   for (; recheck_next_ < end; ++recheck_next_) {
-    if (Session* session = state_.sessions.At(recheck_next_)) {
-      if (RenewRights(*session) || session->access_epoch != state_.access_epoch) Judge(*session);
+    if (Session* session = sessions_.At(recheck_next_)) {
+      if (RenewRights(*session) || session->access_epoch != permissions_.epoch()) Judge(*session);
       CheckClient(*session);
       if (session->will != nullptr && session->recorded()) DropRevokedWill(*session);
     }
   }
-  if (end == state_.sessions.slots()) recheck_next_ = 0;
+  if (end == sessions_.slots()) recheck_next_ = 0;
   return recheck_next_ != 0 || pass_wanted_;
 }
 
 auth::Standing Access::StandingOf(const Session& session) const {
   const Principal* const client = session.principal.get();
   if (client == nullptr || !client->account) return {};
-  return state_.ports.authenticator->StandingOf(client->user_name, client->client_id,
-                                                client->account);
+  return env_.ports.authenticator->StandingOf(client->user_name, client->client_id,
+                                              client->account);
 }
 
 bool Access::RenewRights(Session& session) {
   if (session.rules_unknown) return false;  // its client brings them
   const auth::Standing standing = StandingOf(session);
-  Connection* const connection =
-      session.connected() ? &state_.connections[session.connection] : nullptr;
+  Connection* const connection = session.connected() ? &connections_[session.connection] : nullptr;
   if (standing.revoked() && connection != nullptr) {
     unwelcome_.push_back({{connection->slot, connection->generation},
                           mqtt::ReasonCode::kNotAuthorized,
@@ -215,7 +81,7 @@ std::optional<Access::Unwelcome> Access::CheckAccount(const Connection& connecti
                                                       const auth::Grant& grant) const {
   if (!grant.account) return std::nullopt;
   const auth::Standing standing =
-      state_.ports.authenticator->StandingOf(grant.user_name, grant.client_id, grant.account);
+      env_.ports.authenticator->StandingOf(grant.user_name, grant.client_id, grant.account);
   const SlotAndGeneration who{connection.slot, connection.generation};
   if (standing.revoked()) return Unwelcome{who, mqtt::ReasonCode::kNotAuthorized, standing.why};
   if (standing.sure) return std::nullopt;
@@ -224,7 +90,7 @@ std::optional<Access::Unwelcome> Access::CheckAccount(const Connection& connecti
 
 void Access::CheckClient(const Session& session) {
   if (!session.connected()) return;
-  const Connection& connection = state_.connections[session.connection];
+  const Connection& connection = connections_[session.connection];
   const Principal& client = Of(session);
   const uint64_t proof = connection.anonymous ? auth::kAnonymousProof : client.proof;
   if (const auto found = CheckLogin(connection, session.client_id(), client.user_name, proof))
@@ -236,20 +102,19 @@ std::optional<Access::Unwelcome> Access::CheckLogin(const Connection& connection
                                                     std::string_view user_name,
                                                     uint64_t proof) const {
   const SlotAndGeneration who{connection.slot, connection.generation};
-  if (state_.IsOutdated(connection.listener, user_name, proof))
+  if (env_.IsOutdated(connection.listener, user_name, proof))
     return Unwelcome{who, mqtt::ReasonCode::kNotAuthorized, WhyOutdated(proof)};
-  if (!connection.internal && state_.ports.authenticator->IsReserved(client_id, user_name))
+  if (!connection.internal && env_.ports.authenticator->IsReserved(client_id, user_name))
     return Unwelcome{who, mqtt::ReasonCode::kNotAuthorized, auth::kClientIdReserved};
-  if (state_.ports.bans != nullptr && state_.ports.bans->Anybody() &&
-      state_.ports.bans->Find(client_id, user_name, state_.ports.peer(connection).address) !=
-          nullptr)
+  if (env_.ports.bans != nullptr && env_.ports.bans->Anybody() &&
+      env_.ports.bans->Find(client_id, user_name, connections_.peer(connection).address) != nullptr)
     return Unwelcome{who, mqtt::ReasonCode::kAdministrativeAction, "banned"};
   return std::nullopt;
 }
 
 void Access::Judge(Session& session) {
-  session.access_epoch = state_.access_epoch;
-  if (session.rules_unknown || IsFree(state_, session.principal.get())) {
+  session.access_epoch = permissions_.epoch();
+  if (session.rules_unknown || permissions_.IsFree(session.principal.get())) {
     session.check_each = session.rules_unknown;
     return;
   }
@@ -258,17 +123,16 @@ void Access::Judge(Session& session) {
   bool check = session.has_queued() || session.held_bytes() > 0 ||
                (session.outbound_if_any() != nullptr && session.outbound_if_any()->has_qos0());
   for (const auto& [filter, handle] : session.subscriptions) {
-    const std::string_view text = state_.subscriptions.text(filter);
-    const auto [access, source] = RuleForFilter(state_, client, text);
+    const std::string_view text = subscriptions_.text(filter);
+    const auto [access, source] = permissions_.RuleForFilter(client, text);
     if (access == auth::Access::kAllow) continue;
     check = true;
     if (access != auth::Access::kDeny) continue;
-    state_.stats.access_refused.Add();
+    env_.stats.access_refused.Add();
     Audit(ClientLog::Kind::kWithheld, "access.subscription_lost", client, nullptr, "subscribe",
           text, source);
-    NoteDenial(state_, nullptr,
-               {ProblemKind::kSubscribeDenied, client.client_id, client.user_name, text, source,
-                DeniedAction::kSubscribe});
+    diagnostics_.NoteDenial(nullptr, {ProblemKind::kSubscribeDenied, client.client_id,
+                                      client.user_name, text, source, DeniedAction::kSubscribe});
   }
   session.check_each = check;
 }
@@ -279,9 +143,9 @@ const Principal& Access::Of(const Session& session) const {
   unknown_.address.clear();
   unknown_.listener.clear();
   if (session.connected()) {
-    const Connection& connection = state_.connections[session.connection];
-    unknown_.address = state_.ports.peer(connection).address;
-    unknown_.listener = state_.options.listeners[connection.listener].name;
+    const Connection& connection = connections_[session.connection];
+    unknown_.address = connections_.peer(connection).address;
+    unknown_.listener = env_.options.listeners[connection.listener].name;
   }
   return unknown_;
 }
@@ -290,34 +154,34 @@ bool Access::CheckPublish(const Principal& client, uint8_t actions, std::string_
                           const Connection* connection) {
   for (const auth::Action action : {auth::kPublish, auth::kRetain, auth::kWill}) {
     if ((actions & action) == 0) continue;
-    const AccessRules::Verdict verdict = RuleFor(state_, client, action, topic);
+    const AccessRules::Verdict verdict = permissions_.RuleFor(client, action, topic);
     if (verdict.allowed) continue;
     const DeniedAction denied = (actions & auth::kWill) != 0 ? DeniedAction::kWill
                                 : action == auth::kRetain    ? DeniedAction::kRetain
                                                              : DeniedAction::kPublish;
-    state_.stats.publish_allowed[0].Add();
+    env_.stats.publish_allowed[0].Add();
     Deny(client, connection, denied, topic, verdict.source);
     return false;
   }
-  state_.stats.publish_allowed[1].Add();
+  env_.stats.publish_allowed[1].Add();
   return true;
 }
 
 bool Access::MayPublish(Connection& connection, Session& session, std::string_view topic,
                         bool retain) {
-  if (IsFree(state_, session.principal.get()) && auth::ClientMayPublishTo(topic)) return true;
+  if (permissions_.IsFree(session.principal.get()) && auth::ClientMayPublishTo(topic)) return true;
   if (connection.internal && auth::IsDeadLetterTopic(topic)) return true;
   // Most clients publish to one topic: its last answer is kept until the rules change.
   AllowedPublish* const last = connection.allowed_publish.get();
-  if (last != nullptr && last->epoch == state_.access_epoch && last->retain == retain &&
+  if (last != nullptr && last->epoch == permissions_.epoch() && last->retain == retain &&
       last->topic == topic) {
-    state_.stats.publish_allowed[1].Add();
+    env_.stats.publish_allowed[1].Add();
     return true;
   }
   const uint8_t actions = auth::kPublish | (retain ? auth::kRetain : 0);
   if (!CheckPublish(Of(session), actions, topic, &connection)) return false;
   if (last == nullptr) connection.allowed_publish = std::make_unique<AllowedPublish>();
-  connection.allowed_publish->epoch = state_.access_epoch;
+  connection.allowed_publish->epoch = permissions_.epoch();
   connection.allowed_publish->retain = retain;
   connection.allowed_publish->topic.assign(topic);
   return true;
@@ -326,11 +190,11 @@ bool Access::MayPublish(Connection& connection, Session& session, std::string_vi
 Access::WillFate Access::JudgeWill(const Principal* client, std::string_view topic,
                                    bool retain) const {
   if (!auth::ClientMayPublishTo(topic)) return WillFate::kDropped;
-  if (IsFree(state_, client)) return WillFate::kKept;
-  if (RuleForPublish(state_, *client, topic, retain).allowed &&
-      RuleFor(state_, *client, auth::kWill, topic).allowed)
+  if (permissions_.IsFree(client)) return WillFate::kKept;
+  if (permissions_.RuleForPublish(*client, topic, retain).allowed &&
+      permissions_.RuleFor(*client, auth::kWill, topic).allowed)
     return WillFate::kKept;
-  const bool foreign = client->own_rules == nullptr && state_.rules->AreForeignFor(*client);
+  const bool foreign = client->own_rules == nullptr && permissions_.rules()->AreForeignFor(*client);
   return foreign || client->account ? WillFate::kDropped : WillFate::kRefused;
 }
 
@@ -340,14 +204,14 @@ void Access::NoteRefusedWill(const Principal& client, std::string_view topic, bo
 }
 
 bool Access::MayPublishWill(const Session& session, std::string_view topic, bool retain) {
-  if (IsFree(state_, session.principal.get()) && auth::ClientMayPublishTo(topic)) return true;
+  if (permissions_.IsFree(session.principal.get()) && auth::ClientMayPublishTo(topic)) return true;
   const Connection* const connection =
-      session.connected() ? &state_.connections[session.connection] : nullptr;
+      session.connected() ? &connections_[session.connection] : nullptr;
   return CheckPublish(Of(session), WillActions(retain), topic, connection);
 }
 
 const char* Access::WhyRevoked(const Session& session) const {
-  auth::Authenticator& logins = *state_.ports.authenticator;
+  auth::Authenticator& logins = *env_.ports.authenticator;
   if (logins.IsReserved(session.client_id(), session.user_name())) return auth::kClientIdReserved;
   if (session.user_name().empty()) return nullptr;
   const Principal& client = *session.principal;
@@ -380,7 +244,7 @@ void Access::DropRevokedWill(Session& session) {
   RefuseWill(Of(session), *session.will->message, why);
   session.will.reset();
   session.will_due = kNever;
-  state_.Record(session, session::WillDone{}, nullptr);
+  journal_.Record(session, session::WillDone{}, nullptr);
 }
 
 bool Access::MayPublishDueWill(Session& session, const session::Will& will) {
@@ -403,7 +267,7 @@ bool Access::MayPublishWillOf(const std::string& client_id, const std::string& u
                               const mqtt::Message& will) {
   if (user_name.empty()) return true;
   const Principal client{client_id, user_name};
-  auth::Authenticator& logins = *state_.ports.authenticator;
+  auth::Authenticator& logins = *env_.ports.authenticator;
   const std::optional<auth::Rights> rights = logins.RightsOf(user_name);
   if (!rights) return !logins.IsRemoved(user_name, false) || RefuseWill(client, will, kUserRemoved);
   if (rights->disabled) return RefuseWill(client, will, auth::kUserDisabled);
@@ -423,19 +287,20 @@ bool Access::MayPublishWillWith(Principal client, const auth::Rights& rights,
 
 bool Access::MaySubscribe(Session& session, std::string_view filter) {
   if (session.of_connector() && auth::IsDeadLetterTopic(filter)) return true;
-  if (IsFree(state_, session.principal.get()) && auth::ClientMayRead(Split(filter).inner))
+  if (permissions_.IsFree(session.principal.get()) &&
+      auth::ClientMayRead(routing::ParseFilter(filter).topic_filter))
     return true;
   const Principal& client = Of(session);
-  const auto [access, source] = RuleForFilter(state_, client, filter);
+  const auto [access, source] = permissions_.RuleForFilter(client, filter);
   if (access == auth::Access::kDeny) {
     const Connection* connection =
-        session.connected() ? &state_.connections[session.connection] : nullptr;
-    state_.stats.subscribe_allowed[0].Add();
+        session.connected() ? &connections_[session.connection] : nullptr;
+    env_.stats.subscribe_allowed[0].Add();
     Deny(client, connection, DeniedAction::kSubscribe, filter, source);
     return false;
   }
   session.check_each |= access == auth::Access::kCheckEach;
-  state_.stats.subscribe_allowed[1].Add();
+  env_.stats.subscribe_allowed[1].Add();
   return true;
 }
 
@@ -443,36 +308,36 @@ void Access::NoteWithheld(const Session& session, const session::Delivery& deliv
   const std::string_view topic = delivery.message->topic();
   Audit(ClientLog::Kind::kWithheld, "access.withheld", Of(session), nullptr,
         delivery.share ? "share" : "subscribe", topic,
-        RuleForDelivery(state_, session, topic, delivery.share.text()).source);
+        permissions_.RuleForDelivery(session, topic, delivery.share.text()).source);
 }
 
 void Access::Deny(const Principal& client, const Connection* connection, DeniedAction action,
                   std::string_view topic, std::string_view source) {
-  state_.stats.access_refused.Add();
+  env_.stats.access_refused.Add();
   Audit(ClientLog::Kind::kDenied, "access.refused", client, connection,
         kDeniedActionNames[static_cast<size_t>(action)], topic, source);
   const ProblemKind kind = action == DeniedAction::kSubscribe ? ProblemKind::kSubscribeDenied
                                                               : ProblemKind::kPublishDenied;
-  NoteDenial(state_, connection, {kind, client.client_id, client.user_name, topic, source, action});
+  diagnostics_.NoteDenial(connection,
+                          {kind, client.client_id, client.user_name, topic, source, action});
 }
 
 void Access::Audit(ClientLog::Kind kind, std::string_view event, const Principal& client,
                    const Connection* connection, std::string_view action, std::string_view topic,
                    std::string_view source) {
-  if (!state_.ports.log->Enabled(LogLevel::kInfo) ||
-      !state_.client_log.Admits(kind, {client.address, client.user_name, client.client_id},
-                                state_.now))
+  if (!env_.ports.log->Enabled(LogLevel::kInfo) ||
+      !env_.client_log.Admits(kind, {client.address, client.user_name, client.client_id}, env_.now))
     return;
   std::string peer = client.address;
-  if (connection != nullptr) peer = state_.ports.peer(*connection).name;
-  state_.ports.log->Log(LogLevel::kInfo, event,
-                        {{"client_id", client.client_id},
-                         {"user_name", client.user_name},
-                         {"peer", peer},
-                         {"listener", client.listener},
-                         {"action", action},
-                         {"topic", topic},
-                         {"rule", source.empty() ? std::string_view("default") : source}});
+  if (connection != nullptr) peer = connections_.peer(*connection).name;
+  env_.Log(LogLevel::kInfo, event,
+           {{"client_id", client.client_id},
+            {"user_name", client.user_name},
+            {"peer", peer},
+            {"listener", client.listener},
+            {"action", action},
+            {"topic", topic},
+            {"rule", source.empty() ? std::string_view("default") : source}});
 }
 
 }  // namespace skein::shard

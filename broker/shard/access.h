@@ -20,43 +20,27 @@
 
 #include "broker/auth/access_rules.h"
 #include "broker/auth/topic_rules.h"
-#include "broker/shard/state.h"
+#include "broker/shard/services.h"
 
 namespace skein::shard {
 
-// The session's principal, or one made of what is known.
-auth::Principal PrincipalOf(const ShardState& state, const session::Session& session);
-// The rule that decides whether the session may be given a message, on whatever way: live, from its
-// queue, retained, or through a shared group ("$share/name/filter"; empty: none).
-auth::AccessRules::Verdict RuleForDelivery(const ShardState& state, const session::Session& session,
-                                           std::string_view topic, std::string_view group);
-// What delivery goes by: that rule, unless it is known to allow or cannot be asked yet.
-bool MayDeliver(const ShardState& state, const session::Session& session, std::string_view topic,
-                std::string_view group);
-// The rule that decides a PUBLISH, with RETAIN or without: what denies it, or what allows it.
-auth::AccessRules::Verdict RuleForPublish(const ShardState& state, const auth::Principal& client,
-                                          std::string_view topic, bool retain);
-// The rule that decides a SUBSCRIBE; `filter` is as in the packet.
-auth::AccessRules::FilterVerdict RuleForFilter(const ShardState& state,
-                                               const auth::Principal& client,
-                                               std::string_view filter);
-
 // It has one of the broker's topics, and no node has made it: it goes no further. Asked about all
 // that is published here or forwarded to here; whoever takes a client's message has asked before.
-inline bool IsForged(ShardState& state, const mqtt::Message& message) {
+inline bool IsForged(Env& env, const mqtt::Message& message) {
   if (auth::ClientMayPublishTo(message.topic()) || message.from_broker()) [[likely]]
     return false;
-  state.stats.Drop(DropReason::kNotAuthorized);
-  state.ports.log->Log(LogLevel::kWarn, "publish.refused",
-                       {{"topic", message.topic()}, {"rule", "the topic is the broker's own"}});
+  env.stats.Drop(DropReason::kNotAuthorized);
+  env.Log(LogLevel::kWarn, "publish.refused",
+          {{"topic", message.topic()}, {"rule", "the topic is the broker's own"}});
   return true;
 }
 
-class Access {
+class Access : private Uses<Env, Journal, ConnectionTable, SessionTable, SubscriptionTable,
+                            Permissions, Diagnostics> {
  public:
   static constexpr size_t kRecheckSlice = 500;
 
-  explicit Access(ShardState* state) : state_(*state) {}
+  explicit Access(Uses uses) : Uses(uses) {}
 
   // Other rules from now on; null: everything is allowed.
   void SetRules(std::shared_ptr<const auth::AccessRules> rules);
@@ -102,9 +86,9 @@ class Access {
   // A message with this topic may be given to the session; group: that it comes through, or null.
   bool MayReceive(const session::Session& session, std::string_view topic,
                   const routing::ShareRef* group) const {
-    if (session.access_epoch == state_.access_epoch && !session.check_each) [[likely]]
+    if (session.access_epoch == permissions_.epoch() && !session.check_each) [[likely]]
       return true;
-    return MayDeliver(state_, session, topic, group == nullptr ? "" : group->text());
+    return permissions_.MayDeliver(session, topic, group == nullptr ? "" : group->text());
   }
   // Logs that a message which has waited for the session may not be given to it any more.
   void NoteWithheld(const session::Session& session, const session::Delivery& delivery);
@@ -145,7 +129,6 @@ class Access {
   // The session's principal, or one made of what is known.
   const auth::Principal& Of(const session::Session& session) const;
 
-  ShardState& state_;
   // A pass over all sessions is finished before the next begins, or constant changes would keep the
   // last slots from ever being looked at.
   SessionSlot recheck_next_ = 0;  // 0: no pass is under way

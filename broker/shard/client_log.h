@@ -3,7 +3,7 @@
 // Purpose: whatever clients do, the log stays readable and its disk free, and no client's lines
 // take the place of another's. Each kind of line has kLinesASecond for whoever comes first. Beyond
 // that a reserve serves the clients that have said little in this second. Owner and thread:
-// ShardState, confined to the shard. Limits: the constants below, for each kind and second. Other
+// Env, confined to the shard. Limits: the constants below, for each kind and second. Other
 // lines are counted, and a line in a later second says how many they were.
 #pragma once
 

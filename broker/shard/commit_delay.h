@@ -3,7 +3,7 @@
 // Purpose: a QoS 1 message that its subscriber has acknowledged need not be stored. A subscriber
 // that answered its last message within the wait is expected to do so again, so the turn's records,
 // and all later ones, are committed when those answers are in or the wait is over. The publisher's
-// PUBACK waits for them as it would for the disk (docs/adr/0037). Owner and thread: ShardState,
+// PUBACK waits for them as it would for the disk (docs/adr/0037). Owner and thread: Journal,
 // confined to the shard. Limits: Limits::ack_wait_ms; two bytes for each record within the wait.
 #pragma once
 

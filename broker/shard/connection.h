@@ -122,7 +122,7 @@ struct Connection {
   SessionSlot session = kNoSession;
   uint32_t maximum_packet_size = mqtt::kMaxPacketBytes;  // towards the client
   uint32_t partial_size = 0;       // bytes the partial packet will have, 0 = not known yet
-  uint32_t stranger_bytes = 0;     // what it counts in ShardState::stranger_bytes
+  uint32_t stranger_bytes = 0;     // what it counts in Backlogs
   uint16_t keep_alive = 0;         // seconds
   NodeNumber slow_node = kNoNode;  // that its last packet made mail for
   uint32_t waiting_sends = 0;      // messages in flight that wait for the store before they go out
@@ -144,18 +144,19 @@ struct Connection {
   // Subscribers may have a PUBLISH that cannot be acknowledged. After a reason code the client
   // would send it as a new message, and they would have it twice.
   bool half_delivered = false;
-  uint8_t queued_behind = 0;  // messages that had to wait since it was last in Outputs::behind
-  bool may_linger = true;     // false: it is closed as soon as its refusal is written
-  bool prompt = false;        // see CommitDelay::OnAcknowledged()
-  bool overflowed = false;    // is in Outputs::overflowed
-  bool dirty = false;         // is in Outputs::dirty
-  bool read_paused = false;   // the runner must not read
-  bool waiting = false;       // is in a list of connections whose held replies are looked at
-  bool write_shut = false;    // runner: lingering has shut the write side
-  bool write_armed = false;   // runner: waits for writability
-  bool handshaking = false;   // runner: counts among its listener's handshakes
-  bool read_again = false;    // runner: its transport holds input that no event will announce
-  bool read_armed = true;     // runner: waits for readability
+  uint8_t queued_behind =
+      0;                   // messages that had to wait since it was last in ConnectionTable::behind
+  bool may_linger = true;  // false: it is closed as soon as its refusal is written
+  bool prompt = false;     // see CommitDelay::OnAcknowledged()
+  bool overflowed = false;   // is in ConnectionTable::overflowed
+  bool dirty = false;        // is in ConnectionTable::dirty
+  bool read_paused = false;  // the runner must not read
+  bool waiting = false;      // is in a list of connections whose held replies are looked at
+  bool write_shut = false;   // runner: lingering has shut the write side
+  bool write_armed = false;  // runner: waits for writability
+  bool handshaking = false;  // runner: counts among its listener's handshakes
+  bool read_again = false;   // runner: its transport holds input that no event will announce
+  bool read_armed = true;    // runner: waits for readability
 };
 
 }  // namespace skein::shard

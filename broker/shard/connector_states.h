@@ -2,7 +2,7 @@
 //
 // Purpose: to the shard a connector is a connected client, also while its target is down. Explain
 // and traces ask here, so that they do not call such a message delivered. Each connector reports
-// twice a second. Owner and thread: ShardState, confined to the shard. Limits: one report a
+// twice a second. Owner and thread: Tracing, confined to the shard. Limits: one report a
 // connector, forgotten after kValidMs; kMaxDeadLetters marks.
 #pragma once
 

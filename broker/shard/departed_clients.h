@@ -2,8 +2,8 @@
 //
 // Purpose: a transient session ends with its connection, and a durable one may expire or be
 // deleted; operators still ask what became of the device. In memory only. Owner and thread:
-// ShardState, confined to the shard. Limits: `max_bytes`; beyond it the client that was added first
-// is forgotten.
+// Diagnostics, confined to the shard. Limits: `max_bytes`; beyond it the client that was added
+// first is forgotten.
 #pragma once
 
 #include <cstdint>

@@ -2,8 +2,8 @@
 //
 // Purpose: clients that are disconnected together reconnect together, with their handshakes and
 // logins. Hand-overs of partitions and the end of a drain therefore share one rate. Failures are
-// not paced. Owner and thread: ShardState. Limits: the clients of one partition go together, and
-// the next ones wait for as long as that has overdrawn the rate.
+// not paced. Owner and thread: ConnectionTable. Limits: the clients of one partition go together,
+// and the next ones wait for as long as that has overdrawn the rate.
 #pragma once
 
 #include <algorithm>

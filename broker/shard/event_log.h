@@ -1,7 +1,7 @@
 // The last clients that came, went, were refused or denied, or lost messages.
 //
 // Purpose: what an operator looks at first when a client does not get in. Owner and thread:
-// ShardState, confined to the shard; others ask (Question). Limits: kEvents of a shard; an older
+// Diagnostics, confined to the shard; others ask (Question). Limits: kEvents of a shard; an older
 // one goes for each that comes. Texts are cut at kTextBytes.
 #pragma once
 

@@ -1,7 +1,7 @@
 // The users who hold most of one resource of the node.
 //
 // Purpose: at the resource's bound these give way, and the others go on (docs/adr/0040). Where no
-// user holds much, all give way alike. Owner and thread: ShardState, confined to the shard.
+// user holds much, all give way alike. Owner and thread: Quota, confined to the shard.
 // Limits: it is as old as the last weighing.
 #pragma once
 

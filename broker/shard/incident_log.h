@@ -2,7 +2,7 @@
 //
 // Purpose: the evidence for a diagnosis (broker/inspect/diagnosis.h). A repetition only raises a
 // count, so a noisy client takes no more room than a quiet one. In memory only. Owner and thread:
-// ShardState, confined to the shard. Limits: kSubjects incidents of one kind for a client, and
+// Diagnostics, confined to the shard. Limits: kSubjects incidents of one kind for a client, and
 // kMaxIncidents in all. At that bound a quarter is forgotten, from the end of InFairOrder().
 #pragma once
 

@@ -14,32 +14,26 @@
 #include "absl/algorithm/container.h"
 #include "broker/routing/topic.h"
 #include "broker/session/connector_ids.h"
-#include "broker/shard/state.h"
+#include "broker/shard/env.h"
 
 namespace skein::shard {
 
-inline void AskForOrigins(std::vector<std::string> filters, ShardState* state) {
-  state->message_extras &= static_cast<uint8_t>(~ShardState::kOriginsWanted);
-  if (!filters.empty()) state->message_extras |= ShardState::kOriginsWanted;
-  state->origin_filters = std::move(filters);
-}
-
 // Of a message that this client publishes; not known() if nothing needs it.
-inline mqtt::Origin OriginFor(const ShardState& state, std::string_view topic, bool retain,
+inline mqtt::Origin OriginFor(const Env& env, std::string_view topic, bool retain,
                               std::string_view client_id, std::string_view user_name) {
   const bool wanted = (retain && !user_name.empty()) ||
-                      absl::c_any_of(state.origin_filters, [topic](const std::string& filter) {
+                      absl::c_any_of(env.origin_filters, [topic](const std::string& filter) {
                         return routing::TopicMatchesFilter(topic, filter);
                       });
-  if (!wanted || state.ClusterVersion() < kOriginVersion) return {};
+  if (!wanted || env.ClusterVersion() < kOriginVersion) return {};
   return {session::PartitionKey(client_id), user_name};  // a connector's sessions have one name
 }
 
 // The will of that client, with its origin if that is needed.
-inline mqtt::MessagePtr WithOrigin(const ShardState& state, mqtt::MessagePtr will,
+inline mqtt::MessagePtr WithOrigin(const Env& env, mqtt::MessagePtr will,
                                    std::string_view client_id, std::string_view user_name) {
   if (will->has_origin() || will->from_broker()) return will;
-  const mqtt::Origin origin = OriginFor(state, will->topic(), will->retain(), client_id, user_name);
+  const mqtt::Origin origin = OriginFor(env, will->topic(), will->retain(), client_id, user_name);
   return origin.known() ? will->From(origin) : will;
 }
 

@@ -2,7 +2,7 @@
 //
 // Purpose: counts the bytes of their messages, of all on this shard and of each user, and knows how
 // near the whole node is to its quota. Clients without a user name count among all only. Owner and
-// thread: ShardState, confined to the shard. Limits: Limits::max_total_queued_bytes for the node,
+// thread: Quota, confined to the shard. Limits: Limits::max_total_queued_bytes for the node,
 // raised by NodeQueues::extra(); of max_user_queued_percent this shard's part.
 #pragma once
 

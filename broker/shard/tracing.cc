@@ -1,75 +1,76 @@
 #include "broker/shard/tracing.h"
 
 #include <algorithm>
+#include <charconv>
 
 #include "absl/strings/str_cat.h"
-#include "broker/shard/connector_tracing.h"
+#include "broker/mqtt/codec.h"
+#include "broker/session/connector_ids.h"
 
 namespace skein::shard {
 
 using trace::Detail;
 using trace::Step;
 
-void Trace(ShardState& state, Step step, const session::Session& session,
-           const mqtt::Message& message, std::string_view why) {
+void Tracing::Note(Step step, const session::Session& session, const mqtt::Message& message,
+                   std::string_view why) {
   Detail detail;
   detail.client = session.client_id();
-  const std::string trouble = step == Step::kQueued ? ConnectorTrouble(state, session) : "";
+  const std::string trouble = step == Step::kQueued ? ConnectorTrouble(session) : "";
   detail.why = trouble.empty() ? why : trouble;
   detail.qos = message.qos();
-  state.tracer.Message(state.now, step, message, detail);
+  Message(env_.now, step, message, detail);
 }
 
-void TraceDrop(ShardState& state, DropReason reason, const session::Session& session,
-               const mqtt::Message& message, std::string_view group) {
+void Tracing::NoteDrop(DropReason reason, const session::Session& session,
+                       const mqtt::Message& message, std::string_view group) {
   Detail detail;
   detail.client = session.client_id();
   detail.why = DropText(reason);
   detail.qos = message.qos();
   auth::AccessRules::Verdict verdict;
   if (reason == DropReason::kNotAuthorized) {
-    verdict = RuleForDelivery(state, session, message.topic(), group);
+    verdict = permissions_.RuleForDelivery(session, message.topic(), group);
     detail.rule = RuleText(verdict);
   }
-  state.tracer.Message(state.now, Step::kDropped, message, detail);
+  Message(env_.now, Step::kDropped, message, detail);
 }
 
-void TraceSent(ShardState& state, const Connection& connection, const mqtt::Message& message,
-               const Detail& detail) {
+void Tracing::NoteSent(const Connection& connection, const mqtt::Message& message,
+                       const Detail& detail) {
   if (connection.session == kNoSession) return;
   Detail sent = detail;
-  const session::Session& session = state.sessions[connection.session];
+  const session::Session& session = sessions_[connection.session];
   sent.client = session.client_id();
-  if (!ConnectorTrouble(state, session).empty())
-    return Trace(state, Step::kQueued, session, message, {});
+  if (!ConnectorTrouble(session).empty()) return Note(Step::kQueued, session, message, {});
   if (session.of_connector()) sent.why = "to the connector; its target does not have it yet";
   const Step step = detail.dup ? Step::kRedelivered : Step::kSent;
   if (detail.dup) sent.why = "sent before on a connection that ended without an acknowledgement";
-  state.tracer.Message(state.now, step, message, sent);
+  Message(env_.now, step, message, sent);
 }
 
-void TraceClient(ShardState& state, Step step, std::string_view client_id,
-                 const Connection* connection, std::string_view why) {
+void Tracing::NoteClient(Step step, std::string_view client_id, const Connection* connection,
+                         std::string_view why) {
   Detail detail;
   detail.client = client_id;
   std::string text(why);
   if (connection != nullptr) {
-    const std::string at = absl::StrCat(state.ports.peer(*connection).name, " on listener ",
-                                        std::string(state.ListenerName(*connection)));
+    const std::string at = absl::StrCat(connections_.peer(*connection).name, " on listener ",
+                                        std::string(connections_.ListenerName(*connection)));
     text = text.empty() ? at : absl::StrCat(text, "; ", at);
-    if (state.cluster.clustered() && connection->session != kNoSession) {
+    if (cluster_.clustered() && connection->session != kNoSession) {
       text += "; edge and owner";
-      detail.nodes = {state.EdgeOf(*connection),
-                      state.cluster.OwnerOf(state.sessions[connection->session].key.partition)};
+      detail.nodes = {connections_.EdgeOf(*connection),
+                      cluster_.OwnerOf(sessions_[connection->session].key.partition)};
     }
   }
   detail.why = text;
-  state.tracer.Client(state.now, step, {}, detail);
+  Client(env_.now, step, {}, detail);
 }
 
-void TraceMatch(ShardState& state, Step step, const mqtt::Message& message,
-                const routing::SubscriptionTable::Matches& matches,
-                const std::vector<ShardAddress>& others) {
+void Tracing::NoteMatch(Step step, const mqtt::Message& message,
+                        const routing::SubscriptionTable::Matches& matches,
+                        const std::vector<ShardAddress>& others) {
   size_t here = 0;
   for (const auto* list : matches.plain)
     here += list->size();
@@ -77,7 +78,7 @@ void TraceMatch(ShardState& state, Step step, const mqtt::Message& message,
   size_t shards = 0;
   for (const ShardAddress other : others) {
     const NodeNumber node = other.node();
-    if (node == state.options.node) {
+    if (node == env_.options.node) {
       ++shards;
     } else if (std::find(detail.nodes.begin(), detail.nodes.end(), node) == detail.nodes.end()) {
       detail.nodes.push_back(node);
@@ -85,13 +86,65 @@ void TraceMatch(ShardState& state, Step step, const mqtt::Message& message,
   }
   if (step == Step::kMatched && here == 0 && matches.shared.empty() && others.empty()) return;
   std::string why = absl::StrCat(here, " subscriptions and ", matches.shared.size(),
-                                 " shared groups on shard ", state.options.id);
+                                 " shared groups on shard ", env_.options.id);
   if (shards > 0) absl::StrAppend(&why, ", ", shards, " other shards of the node");
   if (!detail.nodes.empty()) absl::StrAppend(&why, ", ", detail.nodes.size(), " other nodes");
   detail.why = why;
   detail.qos = message.qos();
   detail.retain = message.retain();
-  state.tracer.Message(state.now, step, message, detail);
+  Message(env_.now, step, message, detail);
+}
+
+std::string Tracing::ConnectorTrouble(const session::Session& session) const {
+  if (!session.of_connector()) return {};
+  const ConnectorReport* const report = connectors.Find(session.client_id(), env_.now);
+  if (report == nullptr || !report->holds_back) return {};
+  const std::string name = session.client_id().substr(session::kConnectorIdPrefix.size());
+  return "connector " + name + " is " + report->state +
+         (report->error.empty() ? "" : ": " + report->error);
+}
+
+void Tracing::ReportConnector(const std::string& queue_id, const ConnectorReport& report) {
+  if (!connectors.Set(queue_id, report, env_.now)) return;
+  const session::Session* const queue = sessions_.Find(queue_id);
+  if (queue == nullptr || queue->outbound_if_any() == nullptr) return;
+  const std::string trouble = ConnectorTrouble(*queue);
+  if (trouble.empty()) return;
+  size_t told = 0;
+  queue->outbound_if_any()->ForEach([&](const session::Delivery& delivery, PacketId) {
+    if (!on()) return false;
+    if (delivery.message) Note(trace::Step::kQueued, *queue, *delivery.message, trouble);
+    return ++told < kMaxToldMessages;
+  });
+}
+
+// The letter's first three user properties are those that connectors::DeadLetters writes.
+void Tracing::NoteDeadLetter(const mqtt::Message& letter) {
+  const std::string_view name = letter.topic().substr(letter.topic().find('/') + 1);
+  const session::Session* const queue =
+      sessions_.Find(std::string(session::kConnectorIdPrefix).append(name));
+  if (queue == nullptr) return;  // the letter is being replayed
+  std::string_view properties = letter.properties();
+  std::string_view key, topic, reason, receipt;
+  for (std::string_view* value : {&topic, &reason, &receipt}) {
+    if (!mqtt::NextUserProperty(&properties, &key, value)) return;
+  }
+  receipt.remove_prefix(receipt.find(' ') + 1);
+  uint64_t sequence = 0;
+  std::from_chars(receipt.data(), receipt.data() + receipt.size(), sequence);
+
+  mqtt::MessagePtr original;
+  if (const session::Outbound* const outbound = queue->outbound_if_any()) {
+    outbound->ForEach([&](const session::Delivery& delivery, PacketId packet_id) {
+      if (packet_id != 0 && delivery.sequence == sequence) original = delivery.message;
+      return packet_id != 0 && !original;
+    });
+  }
+  if (original) connectors.MarkDeadLetter(queue->token(), sequence);
+  if (original && original->topic() == topic)
+    return Note(trace::Step::kDeadLetter, *queue, *original, reason);
+  // QoS 0, a replayed letter or a message from outside: only its topic is known here.
+  Topic(env_.now, trace::Step::kDeadLetter, topic, {.client = queue->client_id(), .why = reason});
 }
 
 }  // namespace skein::shard

@@ -1,14 +1,17 @@
 // The words of traces on a shard.
 //
-// Purpose: what the shard's parts say about a step, in one place. Everything here is called only
-// while a trace is on. Thread: the shard's.
+// Purpose: what the shard's parts say about a step, in one place. Thread: confined to the
+// shard.
 #pragma once
 
 #include <array>
 #include <string_view>
 
-#include "broker/shard/access.h"
-#include "broker/shard/state.h"
+#include "broker/routing/subscription_table.h"
+#include "broker/shard/connector_states.h"
+#include "broker/shard/permissions.h"
+#include "broker/shard/session_table.h"
+#include "broker/topology/cluster_map.h"
 
 namespace skein::shard {
 
@@ -47,21 +50,42 @@ inline std::string_view RuleText(const auth::AccessRules::Verdict& verdict) {
   return verdict.source.empty() ? std::string_view("default") : verdict.source;
 }
 
-// A step that needs nothing but the session and the message.
-void Trace(ShardState& state, trace::Step step, const session::Session& session,
-           const mqtt::Message& message, std::string_view why);
-// A message that was dropped on its way to the session, through that shared group if any.
-void TraceDrop(ShardState& state, DropReason reason, const session::Session& session,
-               const mqtt::Message& message, std::string_view group = {});
-// What a PUBLISH on the connection sent or would send.
-void TraceSent(ShardState& state, const Connection& connection, const mqtt::Message& message,
-               const trace::Detail& detail);
-// A step of a client. connection: where it is; null: nowhere.
-void TraceClient(ShardState& state, trace::Step step, std::string_view client_id,
-                 const Connection* connection, std::string_view why);
-// The message was matched on this shard. others: the shards that it goes to.
-void TraceMatch(ShardState& state, trace::Step step, const mqtt::Message& message,
-                const routing::SubscriptionTable::Matches& matches,
-                const std::vector<ShardAddress>& others);
+class Tracing : public trace::Tracer,
+                private Uses<Env, ClusterMap, ConnectionTable, SessionTable, Permissions> {
+ public:
+  // A connector's change of state is told for the first messages that it holds.
+  static constexpr size_t kMaxToldMessages = 100;
+
+  explicit Tracing(Uses uses) : Tracer(uses.env_.ports.traces, &uses.env_.stats), Uses(uses) {}
+
+  // --- these need on()
+  // A step that needs nothing but the session and the message.
+  void Note(trace::Step step, const session::Session& session, const mqtt::Message& message,
+            std::string_view why);
+  // A message that was dropped on its way to the session, through that shared group if any.
+  void NoteDrop(DropReason reason, const session::Session& session, const mqtt::Message& message,
+                std::string_view group = {});
+  // What a PUBLISH on the connection sent or would send.
+  void NoteSent(const Connection& connection, const mqtt::Message& message,
+                const trace::Detail& detail);
+  // A step of a client. connection: where it is; null: nowhere.
+  void NoteClient(trace::Step step, std::string_view client_id, const Connection* connection,
+                  std::string_view why);
+  // The message was matched on this shard. others: the shards that it goes to.
+  void NoteMatch(trace::Step step, const mqtt::Message& message,
+                 const routing::SubscriptionTable::Matches& matches,
+                 const std::vector<ShardAddress>& others);
+  // A message that is published below $dead.
+  void NoteDeadLetter(const mqtt::Message& letter);
+
+  // --- a message that a connector has taken from its queue has not arrived yet
+  // queue_id: the client id of the connector's queue.
+  void ReportConnector(const std::string& queue_id, const ConnectorReport& report);
+  // Why messages wait, such as "connector crm is failing: HTTP 401". Empty: the session is not the
+  // queue of a connector that holds messages back.
+  std::string ConnectorTrouble(const session::Session& session) const;
+
+  ConnectorStates connectors;
+};
 
 }  // namespace skein::shard

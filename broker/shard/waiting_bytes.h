@@ -1,7 +1,7 @@
 // The bytes of the messages in a shard's records that are not durable yet.
 //
 // Purpose: says which record has to be durable for those bytes to be within their bound, so that
-// nothing needs to be counted down. Owner and thread: ShardState, confined to the shard. Limits:
+// nothing needs to be counted down. Owner and thread: Journal, confined to the shard. Limits:
 // Limits::max_waiting_bytes, to a kMarks-th of it.
 #pragma once
 

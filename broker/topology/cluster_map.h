@@ -124,6 +124,9 @@ class ClusterMap {
   bool Joined() const;
   // The others count on this node, and it knows the routes of all partitions whose owners are up.
   bool Settled() const;
+  // The number of this shard's last RouteChange.
+  uint64_t route_sequence() const { return route_sequence_; }
+  uint64_t NextRouteSequence() { return ++route_sequence_; }
   // All peers have applied this shard's route changes up to `sequence`, and all of their shards
   // know it.
   bool RoutesApplied(uint64_t sequence);
@@ -175,6 +178,10 @@ class ClusterMap {
   // This shard serves it.
   bool IsServedHere(session::PartitionId id) const {
     return IsHere(id) && (!clustered() || partitions_[id].serving());
+  }
+  // What is done to the session now is not lost: it is transient, or its partition is served here.
+  bool Serves(const session::SessionKey& key) const {
+    return key.number == 0 || IsServedHere(key.partition);
   }
   // Its owner is there and has not begun to serve it, or is about to hand it over.
   bool IsMoving(session::PartitionId id) const;
@@ -265,6 +272,7 @@ class ClusterMap {
   PartitionSet starved_;
   PartitionSet stopped_;         // since something was sent for them
   PartitionSet routes_missing_;  // of a partition whose owner is not there to tell them
+  uint64_t route_sequence_ = 0;
   uint64_t moves_ = 0;
   uint64_t version_ = 0;
 };

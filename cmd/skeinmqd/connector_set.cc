@@ -14,7 +14,7 @@
 #include "broker/connectors/io/kafka_files.h"
 #include "broker/connectors/io/workers.h"
 #include "broker/node/core.h"
-#include "broker/shard/connector_tracing.h"
+#include "broker/shard/state.h"
 
 namespace skein {
 namespace {
@@ -162,8 +162,8 @@ std::optional<connectors::ConnectorFacts> ConnectorSet::Look(const std::string& 
   const auto facts = std::make_shared<std::optional<connectors::ConnectorFacts>>();
   const auto question = std::make_shared<shard::Question>([=](shard::Core* core) {
     shard::ShardState& state = core->state();
-    if (state.cluster.IsServedHere(partition) && !state.draining) {
-      shard::ReportConnector(state, connectors::QueueIdOf(connector), report);
+    if (state.cluster.IsServedHere(partition) && !state.connections.draining) {
+      state.tracing.ReportConnector(connectors::QueueIdOf(connector), report);
       *facts = {FactsOf(state, connectors::QueueIdOf(connector)),
                 FactsOf(state, connectors::DeadIdOf(connector))};
     }

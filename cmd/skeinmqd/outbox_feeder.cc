@@ -13,7 +13,7 @@ struct OutboxFeeder::Order {
 
   Left Step(shard::Core* core) {
     if (!lsn) lsn = core->hints().Adopt(page.queue, page.messages);
-    return lsn && *lsn > core->state().durable ? Left::kWaits : Left::kNothing;
+    return lsn && *lsn > core->state().journal.durable() ? Left::kWaits : Left::kNothing;
   }
 
   storage::OutboxPage page;

@@ -283,7 +283,7 @@ void Script::CheckShard(ShardId id) {
     const shard::Connection& connection = state.connections[session.connection];
     SKEIN_CHECK(connection.open() && connection.session == session.slot());
   });
-  SKEIN_CHECK(queued_bytes == state.budgets.all().used);
+  SKEIN_CHECK(queued_bytes == state.quota.budgets.all().used);
   SKEIN_CHECK(subscriptions == state.subscriptions.size());
   SKEIN_CHECK(node_.stats(id).sessions.value() == static_cast<int64_t>(state.sessions.size()));
   for (shard::ConnectionSlot slot = 0; slot < state.connections.slots(); ++slot) {

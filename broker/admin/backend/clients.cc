@@ -44,7 +44,7 @@ struct DepartedScan {
   explicit DepartedScan(std::string id) : client_id(std::move(id)) {}
 
   bool Step(const shard::ShardState& state) {
-    if (const auto* const entry = state.departed.Find(client_id))
+    if (const auto* const entry = state.diagnostics.departed.Find(client_id))
       client = {entry->user_name, entry->last_seen.Unpack()};
     return true;
   }
@@ -90,7 +90,7 @@ struct EndOrder {
   Left Step(shard::Core* core) {
     if (!begun) result = core->desk().EndSession(client_id, &lsn);
     begun = true;
-    return lsn > core->state().ports.store->durable() ? Left::kWaits : Left::kNothing;
+    return lsn > core->state().journal.store().durable() ? Left::kWaits : Left::kNothing;
   }
 
   const std::string client_id;
@@ -103,11 +103,11 @@ struct EventScan {
   explicit EventScan(admin::EventQuery q) : query(std::move(q)) {}
 
   bool Step(const shard::ShardState& state) {
-    for (const shard::ClientEvent& event : state.events.events())
+    for (const shard::ClientEvent& event : state.diagnostics.events.events())
       AddIfWanted(event);
     if (!query.kind && !query.client_id && !query.user_name) return true;
     // An incident keeps its event when other clients have pushed that out of the log.
-    for (const shard::IncidentLog::Entry& entry : state.incidents.All())
+    for (const shard::IncidentLog::Entry& entry : state.diagnostics.incidents.All())
       AddIfWanted(entry.incident->event);
     return true;
   }

@@ -21,7 +21,7 @@ struct PublishOrder {
     shard::OperatorDesk& desk = core->desk();
     for (size_t i = 0; i < kSlice && sent.size() < messages.size(); ++i) {
       mqtt::Message::Init& init = messages[sent.size()];
-      init.received_at = core->state().now;
+      init.received_at = core->state().env.now;
       const mqtt::MessagePtr message = mqtt::Message::Make(init);
       sent.push_back(keep ? desk.Keep(message) : desk.Publish(message));
     }

@@ -55,7 +55,7 @@ absl::Status AdminTraces::TellShards(shard::Broker* broker) {
   const auto targets = std::make_shared<const trace::Targets>(std::move(all));
   return AskShards<TraceOrder, shard::Core*>(broker, targets,
                                              [](TraceOrder* order, shard::Core* core) {
-                                               core->state().tracer.Set(order->targets);
+                                               core->state().tracing.Set(order->targets);
                                                return shard::Question::Left::kNothing;
                                              })
       .status();

@@ -39,7 +39,7 @@ TEST(SubscriptionTableTest, KeepsOptions) {
   table.Update(one, changed);
   EXPECT_EQ(table.options(one), changed);
   EXPECT_EQ(table.options(two), Options(Qos::kAtLeastOnce));
-  EXPECT_EQ(table.version(), version);
+  EXPECT_NE(table.version(), version);
 
   SubscriptionTable::Matches matches;
   table.Match("a/b", &matches);
@@ -79,10 +79,10 @@ TEST(SubscriptionTableTest, VersionMovesWithFiltersOnly) {
   SubscriptionTable::Matches matches;
   table.Match("t/x", &matches);
   const SubscriptionHandle b = table.Add("t/#", 2, {});
-  EXPECT_EQ(table.version(), one);
+  EXPECT_NE(table.version(), one);
   EXPECT_EQ(matches.plain.at(0)->size(), 2u);
   table.Remove(a);
-  EXPECT_EQ(table.version(), one);
+  EXPECT_NE(table.version(), one);
   EXPECT_EQ(matches.plain.at(0)->size(), 1u);
   table.Remove(b);
   EXPECT_NE(table.version(), one);

@@ -79,7 +79,7 @@ TEST_P(BrokerTopicsTest, NoWillGoesThere) {
 TEST_P(BrokerTopicsTest, AWillOnDiskIsNotSentThere) {
   for (const bool trusted : {false, true}) {
     Transcript t;
-    session::SessionStore& store = *t.node().core().state().ports.store;
+    session::SessionStore& store = *t.node().core().state().env.ports.store;
     store.Append(
         {PartitionOf("old", 256), 1},
         session::Connected{"old", 60, 5, session::WillRecord{Forged(GetParam()), 10, trusted}});

@@ -114,9 +114,9 @@ TEST_F(CountsTest, TimesTheWayOfAMessage) {
   ShardState& state = t_.node().core().state();
   std::array<LatencyHistogram, 6> histograms;
   const auto of = [&](uint8_t kind) -> LatencyHistogram& { return histograms[kind]; };
-  state.timed.Flush(state.now_micros + 100, of);
+  state.env.timing.book.Flush(state.env.now_micros + 100, of);
   EXPECT_EQ(histograms[1].count(), 1u) << "acknowledged at QoS 1";
-  EXPECT_EQ(histograms[ShardState::kSentOf + 1].count(), 1u);
+  EXPECT_EQ(histograms[Timing::kSentOf + 1].count(), 1u);
   // A retained message came long before who subscribes now.
   Play(R"(
     r> connect
@@ -125,21 +125,21 @@ TEST_F(CountsTest, TimesTheWayOfAMessage) {
     r< suback 1 0x01
     r< publish t a q1 #1 retain
   )");
-  EXPECT_TRUE(state.timed.empty());
+  EXPECT_TRUE(state.env.timing.book.empty());
 }
 
 TEST_F(CountsTest, OneTurnOfManyIsTimedAndTheFirstAfterAPause) {
   Core& core = t_.node().core();
   ShardState& state = core.state();
   const auto due_after = [&](int64_t passed) {
-    state.message_extras = 0;
-    core.BeginTurn(state.now_micros + passed);
-    return (state.message_extras & ShardState::kTimingDue) != 0;
+    state.env.timing.next = false;
+    core.BeginTurn(state.env.now_micros + passed);
+    return state.env.timing.next;
   };
   for (int round = 0; round < 2; ++round) {
-    EXPECT_TRUE(due_after(ShardState::kTimedPauseMicros + 1));
-    for (uint32_t turn = 1; turn < ShardState::kTimedTurns; ++turn)
-      EXPECT_FALSE(due_after(ShardState::kTimedPauseMicros));
+    EXPECT_TRUE(due_after(Timing::kPauseMicros + 1));
+    for (uint32_t turn = 1; turn < Timing::kTurns; ++turn)
+      EXPECT_FALSE(due_after(Timing::kPauseMicros));
     EXPECT_TRUE(due_after(0));
   }
 }
@@ -154,7 +154,7 @@ TEST_F(CountsTest, TheFirstMessageOfATurnIsTimed) {
     p< pubrec 3 0x10
   )");
   std::array<LatencyHistogram, 6> histograms;
-  t_.node().core().state().timed.Flush(
+  t_.node().core().state().env.timing.book.Flush(
       t_.node().now() * 1'000, [&](uint8_t kind) -> LatencyHistogram& { return histograms[kind]; });
   EXPECT_EQ(histograms[1].count(), 1u);
   EXPECT_EQ(histograms[2].count(), 0u);

@@ -159,7 +159,7 @@ class Crew {
     return Total([this](ShardId at) { return node_.stats(at).messages_redispatched.value(); });
   }
   uint64_t Queued() {
-    return Total([this](ShardId at) { return node_.core(at).state().budgets.all().used; });
+    return Total([this](ShardId at) { return node_.core(at).state().quota.budgets.all().used; });
   }
 
  private:

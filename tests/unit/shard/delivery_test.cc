@@ -166,7 +166,7 @@ TEST(DeliveryTest, FullQueuesDropTheNewest) {
     d> puback 1 + puback 2
   )");
   EXPECT_EQ(t.node().Dropped(DropReason::kQueueFull), 1u);
-  EXPECT_EQ(t.node().core().state().budgets.all().used, 0u);
+  EXPECT_EQ(t.node().core().state().quota.budgets.all().used, 0u);
 }
 
 TEST(DeliveryTest, QueuedBytesOfOneAndOfAll) {
@@ -198,7 +198,7 @@ TEST(DeliveryTest, QueuedBytesOfOneAndOfAll) {
   )");
   EXPECT_EQ(t.node().Dropped(DropReason::kQueueBytes), 1u);
   EXPECT_EQ(t.node().Dropped(DropReason::kTotalQueueBytes), 1u);
-  EXPECT_LE(t.node().core().state().budgets.all().used, 4'500u);
+  EXPECT_LE(t.node().core().state().quota.budgets.all().used, 4'500u);
 }
 
 TEST(DeliveryTest, ASlowReader) {

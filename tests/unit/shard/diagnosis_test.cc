@@ -82,7 +82,7 @@ TEST(DiagnosisTest, ManyDeniedPublishesMakeFewEventsAndEndWithTheRule) {
   t.Play("a> connect id=a\n a< connack");
   for (int i = 0; i < 50; ++i)
     t.Play("a> publish - no/" + std::to_string(i) + " m");
-  EXPECT_EQ(t.node().core().state().events.events().size(), 1 + IncidentLog::kSubjects);
+  EXPECT_EQ(t.node().core().state().diagnostics.events.events().size(), 1 + IncidentLog::kSubjects);
   EXPECT_THAT(Diagnosed(&t, "a"), ElementsAre(HasSubstr("publish to 'no/0' was denied (acl:7)")));
   ForbidTopics(&t, "other");
   EXPECT_THAT(Diagnosed(&t, "a"), IsEmpty());

@@ -173,7 +173,7 @@ TEST_F(DigestTest, ARepairThatIsLostIsAskedForAgain) {
 }
 
 TEST_F(DigestTest, AGhostRouteGoes) {
-  const uint64_t told = node().core(0).state().route_sequence;
+  const uint64_t told = node().core(0).state().cluster.route_sequence();
   node().Bring(0, 4, RouteChange{told, kNoPartition, 1, "ghost"});
   node().Bring(0, 2, RouteChange{told, kNoPartition, 2, "$share/g/ghost"});
   EXPECT_EQ(node().CompareRoutes().size(), 2u);
@@ -190,9 +190,9 @@ TEST_F(DigestTest, AWeightIsPartOfARoute) {
     s< suback 1 0x00
   )");
   const ShardId home = Home("s");
-  node().Bring(
-      home, Partner(2, "s"),
-      RouteChange{node().core(home).state().route_sequence, kNoPartition, 7, "$share/g/t"});
+  node().Bring(home, Partner(2, "s"),
+               RouteChange{node().core(home).state().cluster.route_sequence(), kNoPartition, 7,
+                           "$share/g/t"});
   node().Advance(kInterval);
   ExpectSameRoutes();
   ExpectDivergence(1, 0);
@@ -208,7 +208,7 @@ TEST_F(DigestTest, ALostRouteOfADurableSessionIsFound) {
   // The same where the sequence tells nothing.
   const ShardId home = Home("s");
   const auto partition = static_cast<session::PartitionId>(PartitionOf(IdOf(0, "s"), 256));
-  const uint64_t told = node().core(home).state().route_sequence;
+  const uint64_t told = node().core(home).state().cluster.route_sequence();
   node().Bring(home, Partner(1, "s"), RouteChange{told, partition, 0, "t"});
   node().Bring(home, Partner(1, "s"), RouteChange{told, partition, 1, "ghost"});
   EXPECT_EQ(node().CompareRoutes().size(), 2u);
@@ -228,8 +228,9 @@ TEST_F(DigestTest, ARepairHidesNoSubscriber) {
   )");
   const ShardId home = Home("s");
   const ShardId partner = Partner(2, "s");
-  node().Bring(home, partner,
-               RouteChange{node().core(home).state().route_sequence, kNoPartition, 1, "ghost"});
+  node().Bring(
+      home, partner,
+      RouteChange{node().core(home).state().cluster.route_sequence(), kNoPartition, 1, "ghost"});
   bool begun = false;
   node().on_mail = [&](ShardId from, ShardId to, Mail* mail) {
     if (from == home && to == partner) begun |= std::holds_alternative<RouteReset>(*mail);
@@ -256,7 +257,7 @@ TEST_F(DigestTest, ARetainedMessageThatARepairHasBroughtFirstIsSyncedBeforeItsAn
   node().on_mail = [&](ShardId, ShardId to, Mail* mail) {
     const auto* const publish = std::get_if<ForwardedPublish>(mail);
     if (publish == nullptr || publish->retained_at == 0) return true;
-    node().core(to).state().ports.retained->Merge(
+    node().core(to).state().env.ports.retained->Merge(
         publish->message->ReceivedAt(publish->retained_at), node().now());
     receivers.push_back(to);
     return true;

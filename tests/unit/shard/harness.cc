@@ -179,7 +179,7 @@ void Node::Make(ShardId index, bool damaged) {
 void Node::Trace(const std::string& client_id, const std::string& filter) {
   SKEIN_CHECK(traces_.Add({client_id + filter, client_id, filter, now_ + 60'000}, now_).ok());
   for (auto& core : cores_) {
-    if (core != nullptr) core->state().tracer.Set(traces_.Running(now_));
+    if (core != nullptr) core->state().tracing.Set(traces_.Running(now_));
   }
 }
 
@@ -302,9 +302,9 @@ bool Node::MoveMail() {
     if (!Alive(from)) continue;
     ShardState& state = cores_[from]->state();
     if (options_.route_stream && options_.order_bug != OrderBug::kAnyShardFirst)
-      PutPartnersFirst(state.cluster, &state.out.addressed);
-    for (const ShardAddress address : std::exchange(state.out.addressed, {})) {
-      std::vector<Mail>& box = state.out.mail[address.index()];
+      PutPartnersFirst(state.cluster, &state.mail.addressed);
+    for (const ShardAddress address : std::exchange(state.mail.addressed, {})) {
+      std::vector<Mail>& box = state.mail.boxes[address.index()];
       if (!box.empty()) Post(from, IndexOf(address), &box);
     }
     for (ShardId to = 0; to < shards(); ++to) {
@@ -364,7 +364,7 @@ bool Node::DeliverAll(ShardId from, ShardId to, size_t at_most) {
 // As Shard::OnPeerMail().
 void Node::Hand(ShardId from, ShardId to, Mail mail) {
   cores_[to]->OnMail(AddressOf(from), std::move(mail));
-  for (Outputs::Heard& heard : std::exchange(cores_[to]->state().out.heard, {}))
+  for (Postbox::Heard& heard : std::exchange(cores_[to]->state().mail.heard, {}))
     mail_[IndexOf(heard.from)][First(NodeOf(to)) + heard.to].push_back({std::move(heard.mail)});
 }
 

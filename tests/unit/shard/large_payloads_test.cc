@@ -38,10 +38,10 @@ void EnrolFleet(QueueScene* scene) {
 
 // In whole images.
 uint64_t ImagesCounted(QueueScene* scene) {
-  const session::QueueBudget& first = scene->node().core(0).state().budgets.all();
+  const session::QueueBudget& first = scene->node().core(0).state().quota.budgets.all();
   uint64_t bytes = first.counted();
   for (ShardId shard = 1; shard < scene->node().shards(); ++shard)
-    bytes += scene->node().core(shard).state().budgets.all().without_payloads();
+    bytes += scene->node().core(shard).state().quota.budgets.all().without_payloads();
   return bytes / kImageBytes;
 }
 
@@ -131,7 +131,7 @@ TEST(PayloadQuotaTest, AnOutboxCountsItOnceForAllPartitions) {
   EXPECT_EQ(scene.Publish({"image", 3, 0, {}, kImageBytes}), Numbers(1, 2));
   uint64_t most_forwarded = 0;
   scene.node().on_mail = [&](ShardId /*from*/, ShardId /*to*/, Mail* /*mail*/) {
-    most_forwarded = std::max(most_forwarded, scene.node().core(0).state().forwarded_bytes);
+    most_forwarded = std::max(most_forwarded, scene.node().core(0).state().mail.unanswered_bytes);
     return true;
   };
   scene.node().Revive(1);

@@ -132,7 +132,7 @@ TEST(StrangerTest, ThoseWhoSendMuchBeforeTheyLogInAreClosedWhenAllSendTooMuch) {
   EXPECT_TRUE(node.link(small).connected) << "others can still log in";
   t.Play("a> connect\na< connack");
   node.Advance(options.limits.connect_timeout_ms + 10'000);
-  EXPECT_EQ(node.core().state().stranger_bytes, 0u);
+  EXPECT_EQ(node.core().backlogs().stranger_bytes(), 0u);
 }
 
 TEST(StrangerTest, ALongUserNameIsRefusedBeforeAnybodyIsAsked) {

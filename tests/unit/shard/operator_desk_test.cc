@@ -125,7 +125,7 @@ TEST(OperatorDeskTest, AKickedClientIsToldAndItsSessionStays) {
     a< closed
   )");
   EXPECT_NE(t.node().session("a"), nullptr);
-  const auto& events = t.node().core().state().events.events();
+  const auto& events = t.node().core().state().diagnostics.events.events();
   EXPECT_EQ(events.back().kind, EventKind::kDisconnected);
   EXPECT_EQ(events.back().client_id, "a");
 }

@@ -61,7 +61,7 @@ class Side {
   Side(NodeNumber node, ShardId id)
       : state_(OptionsOf(node, id), PortsOf(), 1'000),
         loop_(std::move(*net::EventLoop::Create())),
-        links_(&state_, loop_.get(), &notes,
+        links_(state_.services, loop_.get(), &notes,
                {[this](ShardAddress from, Mail* mail) { Take(from, mail); },
                 [this](ShardId to, PassedMail event) { Pass(to, std::move(event)); },
                 [this] { return behind; }}) {
@@ -87,7 +87,7 @@ class Side {
       links_.OnEvent(IdOf(event.tag), event.events);
     return !events.empty();
   }
-  NodeNumber Other() const { return state_.options.node == 0 ? 1 : 0; }
+  NodeNumber Other() const { return state_.env.options.node == 0 ? 1 : 0; }
   PeerLinks& links() { return links_; }
   ShardState& state() { return state_; }
 

@@ -177,7 +177,7 @@ TEST(DropReportTest, AClientIsNamedOnceInAWhileAndEachMessageIsCounted) {
   EXPECT_THAT(scene.warnings(), ElementsAre(HasSubstr("limit=max_queued_messages dropped=1 "),
                                             HasSubstr("limit=max_queued_messages dropped=10 ")));
   EXPECT_EQ(scene.session("d").notes().dropped, 11U);
-  const auto& events = scene.node().core().state().events.events();
+  const auto& events = scene.node().core().state().diagnostics.events.events();
   EXPECT_EQ(std::count_if(events.begin(), events.end(),
                           [&](const ClientEvent& event) {
                             return event.kind == EventKind::kDropped &&

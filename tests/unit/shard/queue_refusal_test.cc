@@ -4,7 +4,6 @@
 
 #include <tuple>
 
-#include "broker/dispatch/queue_fullness.h"
 #include "tests/unit/shard/queue_scene.h"
 
 namespace skein::shard {
@@ -165,7 +164,7 @@ TEST(ThrottleTest, NotForLong) {
   QueueScene scene(options);
   scene.Listen({"stuck", "t", 0, "stuck"});
   scene.Publish({"t", 715});
-  scene.node().Advance(kThrottleAtMostMs);
+  scene.node().Advance(Quota::kThrottleAtMostMs);
   const TimeMs began = scene.node().now();
   EXPECT_EQ(scene.Publish({"t", 50}).size(), 50U);
   EXPECT_EQ(scene.node().now(), began);

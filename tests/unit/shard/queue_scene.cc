@@ -156,7 +156,7 @@ uint64_t QueueScene::Dropped(DropReason reason) {
 uint64_t QueueScene::Used() {
   uint64_t sum = 0;
   for (ShardId shard = 0; shard < node_.shards(); ++shard)
-    sum += node_.core(shard).state().budgets.all().used;
+    sum += node_.core(shard).state().quota.budgets.all().used;
   return sum;
 }
 

@@ -49,7 +49,7 @@ TEST(RedispatchTest, WhatATransientMemberHadNotAcknowledgedGoesToAnotherOnce) {
   )");
   EXPECT_EQ(t.node().stats().messages_redispatched.value(), 3u);
   EXPECT_EQ(t.node().Dropped(DropReason::kSessionEnded), 0u);
-  EXPECT_EQ(t.node().core().state().budgets.all().used, 0u);
+  EXPECT_EQ(t.node().core().state().quota.budgets.all().used, 0u);
 }
 
 TEST(RedispatchTest, AQos2MessageThatWasSentIsNotGivenAgain) {
@@ -102,7 +102,7 @@ TEST(RedispatchTest, WithoutAnotherMemberTheyAreDroppedAndCounted) {
     a drops
   )");
   EXPECT_EQ(t.node().Dropped(DropReason::kSessionEnded), 2u);
-  EXPECT_EQ(t.node().core().state().budgets.all().used, 0u);
+  EXPECT_EQ(t.node().core().state().quota.budgets.all().used, 0u);
 }
 
 TEST(RedispatchTest, WhoUnsubscribesCompletesWhatItWasSentAndGivesTheRestAway) {

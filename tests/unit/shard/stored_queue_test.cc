@@ -35,7 +35,7 @@ TEST(StoredQueueTest, AnOfflineSessionKeepsNothingInMemory) {
   const session::Session* a = t.node().session("a");
   EXPECT_EQ(a->outbound_if_any(), nullptr);
   EXPECT_EQ(a->stored.messages, 3u);
-  EXPECT_EQ(a->stored.bytes, t.node().core().state().budgets.all().used);
+  EXPECT_EQ(a->stored.bytes, t.node().core().state().quota.budgets.all().used);
 }
 
 TEST(StoredQueueTest, PagesComeInOrderAndEndWithTheQueue) {
@@ -52,7 +52,7 @@ TEST(StoredQueueTest, PagesComeInOrderAndEndWithTheQueue) {
     a> puback 1 + puback 2 + puback 3 + puback 4 + puback 5
   )");
   EXPECT_EQ(t.node().session("a")->stored.messages, 0u);
-  EXPECT_EQ(t.node().core().state().budgets.all().used, 0u);
+  EXPECT_EQ(t.node().core().state().quota.budgets.all().used, 0u);
 }
 
 TEST(StoredQueueTest, ASmallWindowReadsOnlyAsFarAsItSends) {

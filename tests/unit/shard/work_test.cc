@@ -94,7 +94,7 @@ TEST(WorkTest, WhoseMessagesTakeLongIsReadInTurns) {
 
 TEST(WorkTest, TheSameFilterAgainIsNotRecordedAgain) {
   Transcript t;
-  const auto records = [&] { return t.node().core().state().last_lsn; };
+  const auto records = [&] { return t.node().core().state().journal.last(); };
   t.Play("a> connect keep expiry=100\na< connack");
   const session::Lsn before = records();
   t.Play("a> subscribe 1 t t t t t\na< suback 1 0x00 0x00 0x00 0x00 0x00");

@@ -1,4 +1,4 @@
-#include "broker/shard/tables.h"
+#include "broker/shard/session_table.h"
 
 #include <utility>
 
@@ -6,41 +6,6 @@
 #include "broker/topology/partition_set.h"
 
 namespace skein::shard {
-
-Connection& ConnectionTable::Open() {
-  ConnectionSlot slot;
-  if (free_.empty()) {
-    slot = static_cast<ConnectionSlot>(connections_.size());
-    connections_.emplace_back(slot);
-  } else {
-    slot = free_.back();
-    free_.pop_back();
-  }
-  ++size_;
-  Connection& connection = connections_[slot];
-  connection.state = Connection::State::kAwaitConnect;
-  return connection;
-}
-
-void ConnectionTable::Free(Connection& connection) {
-  SKEIN_CHECK(connection.out.empty());
-  SKEIN_CHECK(!connection.timer.scheduled());
-  const ConnectionSlot slot = connection.slot;
-  const uint32_t generation = connection.generation + 1;
-  std::destroy_at(&connection);
-  std::construct_at(&connection, slot);
-  connection.generation = generation;
-  free_.push_back(slot);
-  --size_;
-}
-
-Connection* ConnectionTable::Find(ConnectionSlot slot, uint32_t generation) {
-  if (slot >= connections_.size()) return nullptr;
-  Connection& connection = connections_[slot];
-  if (connection.generation != generation || connection.state == Connection::State::kFree)
-    return nullptr;
-  return &connection;
-}
 
 session::Session& SessionTable::Create(std::string client_id, session::PartitionId partition) {
   SessionSlot slot;

@@ -1,13 +1,11 @@
-// The connections and sessions of one shard, by slot.
+// The sessions of one shard, by slot and by client id.
 //
-// Purpose: stable objects behind small reusable numbers, so that subscriptions, timers and epoll
-// tags hold four bytes instead of pointers that could dangle. A handle kept over time is a slot
-// with its generation. Thread: confined to the shard. Limits: bounded by Limits::max_connections
-// and Limits::max_sessions; the callers ask before they create.
+// Purpose: stable objects behind small reusable numbers, so that subscriptions and timers hold four
+// bytes instead of pointers that could dangle. Thread: confined to the shard. Limits:
+// Limits::max_sessions; the callers ask before they create.
 #pragma once
 
 #include <cstdint>
-#include <deque>
 #include <memory>
 #include <string>
 #include <string_view>
@@ -16,7 +14,6 @@
 #include "absl/container/btree_set.h"
 #include "broker/routing/text_index.h"
 #include "broker/session/session.h"
-#include "broker/shard/connection.h"
 
 namespace skein::shard {
 
@@ -24,30 +21,6 @@ namespace skein::shard {
 struct SessionRef {
   SessionSlot slot = kNoSession;
   uint64_t token = 0;
-};
-
-// A connection that may be gone when it is looked for.
-struct SlotAndGeneration {
-  ConnectionSlot slot = 0;
-  uint32_t generation = 0;
-};
-
-class ConnectionTable {
- public:
-  Connection& Open();
-  void Free(Connection& connection);  // needs an empty output and a cancelled timer
-
-  Connection& operator[](ConnectionSlot slot) { return connections_[slot]; }
-  const Connection& operator[](ConnectionSlot slot) const { return connections_[slot]; }
-  // Null if the slot was reused or freed since.
-  Connection* Find(ConnectionSlot slot, uint32_t generation);
-  size_t size() const { return size_; }
-  size_t slots() const { return connections_.size(); }
-
- private:
-  std::deque<Connection> connections_;  // stable addresses
-  std::vector<ConnectionSlot> free_;
-  size_t size_ = 0;
 };
 
 class SessionTable {

@@ -1,4 +1,4 @@
-#include "broker/shard/incidents.h"
+#include "broker/shard/diagnostics.h"
 
 #include <string>
 
@@ -23,18 +23,17 @@ std::string DenialText(const Denial& denial) {
 
 }  // namespace
 
-void NoteDenial(ShardState& state, const Connection* connection, const Denial& denial) {
+void Diagnostics::NoteDenial(const Connection* connection, const Denial& denial) {
   if (denial.client_id.empty()) return;
-  Incident& incident =
-      state.incidents.Count(state.now, denial.kind, denial.client_id, denial.topic);
+  Incident& incident = incidents.Count(env_.now, denial.kind, denial.client_id, denial.topic);
   if (!incident.NeedsEvent()) return;
   const EventKind kind = denial.kind == ProblemKind::kSubscribeDenied ? EventKind::kSubscribeDenied
                                                                       : EventKind::kPublishDenied;
-  ClientEvent& event = state.events.Add(state.now, kind, denial.client_id, {}, {},
-                                        DenialText(denial), denial.user_name);
+  ClientEvent& event =
+      events.Add(env_.now, kind, denial.client_id, {}, {}, DenialText(denial), denial.user_name);
   if (connection != nullptr) {
-    event.listener = state.ListenerName(*connection);
-    event.address = state.ports.peer(*connection).name;
+    event.listener = connections_.ListenerName(*connection);
+    event.address = connections_.peer(*connection).name;
   }
   event.topic = incident.subject;
   event.rule = RuleText({false, denial.rule}).substr(0, EventLog::kTextBytes);
@@ -42,14 +41,12 @@ void NoteDenial(ShardState& state, const Connection* connection, const Denial& d
   incident.action = denial.action;
 }
 
-void NoteLoss(ShardState& state, const session::Session& session, DropReason reason,
-              uint64_t messages) {
-  Incident& incident =
-      state.incidents.Count(state.now, ProblemKind::kDropped, session.client_id(),
-                            kDropReasonNames[static_cast<size_t>(reason)], messages);
+void Diagnostics::NoteLoss(const session::Session& session, DropReason reason, uint64_t messages) {
+  Incident& incident = incidents.Count(env_.now, ProblemKind::kDropped, session.client_id(),
+                                       kDropReasonNames[static_cast<size_t>(reason)], messages);
   if (!incident.NeedsEvent()) return;
-  incident.event = state.events.Add(state.now, EventKind::kDropped, session.client_id(), {}, {},
-                                    DropText(reason), session.user_name());
+  incident.event = events.Add(env_.now, EventKind::kDropped, session.client_id(), {}, {},
+                              DropText(reason), session.user_name());
 }
 
 }  // namespace skein::shard

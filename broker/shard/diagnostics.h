@@ -1,0 +1,50 @@
+// What operators can learn about a shard's clients afterwards: events, incidents, and when a client
+// without a session was last seen.
+//
+// Thread: confined to the shard. Limits: those of the three logs; one event of an incident in
+// Incident::kEventEveryMs.
+#pragma once
+
+#include <algorithm>
+#include <cstdint>
+#include <string_view>
+
+#include "broker/session/session.h"
+#include "broker/shard/connection_table.h"
+#include "broker/shard/departed_clients.h"
+#include "broker/shard/event_log.h"
+#include "broker/shard/incident_log.h"
+
+namespace skein::shard {
+
+struct Denial {
+  ProblemKind kind;  // kPublishDenied or kSubscribeDenied
+  std::string_view client_id;
+  std::string_view user_name;
+  std::string_view topic;
+  std::string_view rule;  // or a limit; empty: the default of the access rules
+  DeniedAction action = DeniedAction::kNone;
+};
+
+// The table of departed clients never brings a node near limits.max_client_memory.
+constexpr uint64_t LastSeenBytes(const Limits& limits) {
+  if (limits.max_client_memory == 0) return limits.max_last_seen_bytes;
+  return std::min(limits.max_last_seen_bytes, limits.max_client_memory / 16);
+}
+
+class Diagnostics : private Uses<Env, ConnectionTable> {
+ public:
+  explicit Diagnostics(Uses uses) : Uses(uses) {}
+
+  // connection: null if the client has none.
+  void NoteDenial(const Connection* connection, const Denial& denial);
+
+  // For messages that no bound of the queue has cost; DropReport notes the others.
+  void NoteLoss(const session::Session& session, DropReason reason, uint64_t messages);
+
+  EventLog events{env_.ports.event_numbers};
+  IncidentLog incidents;
+  DepartedClients departed{env_.PartOf(LastSeenBytes(env_.limits))};
+};
+
+}  // namespace skein::shard

@@ -1,0 +1,123 @@
+#include "broker/shard/permissions.h"
+
+#include "broker/auth/topic_rules.h"
+#include "broker/routing/subscription_table.h"
+#include "broker/routing/topic.h"
+
+namespace skein::shard {
+
+using auth::AccessRules;
+using auth::Principal;
+using session::Session;
+
+constexpr std::string_view kBrokersTopic = "the topic is the broker's own";
+
+AccessRules::Verdict Permissions::RuleFor(const Principal& client, auth::Action action,
+                                          std::string_view topic, std::string_view filter) const {
+  const bool reads = action == auth::kSubscribe || action == auth::kShare;
+  if (!(reads ? auth::ClientMayRead(topic) : auth::ClientMayPublishTo(topic)))
+    return {false, kBrokersTopic};
+  if (client.superuser) return {true, "superuser"};
+  if (client.own_rules != nullptr) {
+    if (const auto verdict = client.own_rules->Find(client, action, topic, filter)) return *verdict;
+  }
+  if (rules_ == nullptr) return {true, {}};
+  return rules_->Check(client, action, topic, filter);
+}
+
+// A message does not say which of the session's own subscriptions it came through: any will do.
+// Without one, as after UNSUBSCRIBE, the topic decides.
+AccessRules::Verdict Permissions::RuleForSubscriber(const Session& session, const Principal& client,
+                                                    std::string_view topic) const {
+  const auto by_filter = [](const auto& rules) {
+    return rules != nullptr && rules->summary().literal_wildcards;
+  };
+  if (!by_filter(rules_) && !by_filter(client.own_rules))
+    return RuleFor(client, auth::kSubscribe, topic);
+  std::optional<AccessRules::Verdict> verdict;
+  for (const auto& [id, handle] : session.subscriptions) {
+    const routing::ParsedFilter filter = routing::ParseFilter(subscriptions_.text(id));
+    if (filter.shared() || !routing::TopicMatchesFilter(topic, filter.topic_filter)) continue;
+    verdict = RuleFor(client, auth::kSubscribe, topic, filter.topic_filter);
+    if (verdict->allowed) break;
+  }
+  return verdict ? *verdict : RuleFor(client, auth::kSubscribe, topic);
+}
+
+AccessRules::Verdict Permissions::RuleForReceiver(const Session& session, const Principal& client,
+                                                  std::string_view topic,
+                                                  std::string_view group) const {
+  if (client.own_rules != nullptr && client.own_rules->summary().denies_receive &&
+      !client.superuser) {
+    const auto receive = client.own_rules->Find(client, auth::kReceive, topic);
+    if (receive.has_value() && !receive->allowed) return *receive;
+  }
+  if (group.empty()) return RuleForSubscriber(session, client, topic);
+  const std::string_view filter = routing::ParseFilter(group).topic_filter;
+  const AccessRules::Verdict subscribe = RuleFor(client, auth::kSubscribe, topic, filter);
+  return subscribe.allowed ? RuleFor(client, auth::kShare, topic, filter) : subscribe;
+}
+
+Principal Permissions::PrincipalOf(const Session& session) const {
+  if (session.principal != nullptr) return *session.principal;
+  Principal client;
+  client.client_id = session.client_id();
+  if (!session.connected()) return client;
+  const Connection& connection = connections_[session.connection];
+  client.address = connections_.peer(connection).address;
+  client.listener = env_.options.listeners[connection.listener].name;
+  return client;
+}
+
+AccessRules::Verdict Permissions::RuleForDelivery(const Session& session, std::string_view topic,
+                                                  std::string_view group) const {
+  if (session.principal != nullptr)
+    return RuleForReceiver(session, *session.principal, topic, group);
+  return RuleForReceiver(session, PrincipalOf(session), topic, group);
+}
+
+bool Permissions::MayDeliver(const Session& session, std::string_view topic,
+                             std::string_view group) const {
+  if (session.access_epoch == epoch_ && !session.check_each) return true;
+  if (IsFree(session.principal.get())) return true;
+  // It is asked again when it leaves the queue, then with the rules and the address that the
+  // client brings.
+  if (!session.connected() && (session.rules_unknown || session.principal == nullptr)) return true;
+  return RuleForDelivery(session, topic, group).allowed;
+}
+
+AccessRules::Verdict Permissions::RuleForPublish(const Principal& client, std::string_view topic,
+                                                 bool retain) const {
+  const AccessRules::Verdict publish = RuleFor(client, auth::kPublish, topic);
+  if (!publish.allowed || !retain) return publish;
+  return RuleFor(client, auth::kRetain, topic);
+}
+
+AccessRules::FilterVerdict Permissions::RuleForFilter(const Principal& client,
+                                                      std::string_view filter) const {
+  const routing::ParsedFilter split = routing::ParseFilter(filter);
+  if (!auth::ClientMayRead(split.topic_filter)) return {auth::Access::kDeny, kBrokersTopic};
+  if (client.superuser) return {auth::Access::kAllow, "superuser"};
+  AccessRules::FilterVerdict worst{auth::Access::kAllow, {}};
+  for (const auth::Action action : {auth::kSubscribe, auth::kShare}) {
+    if (action == auth::kShare && !split.shared()) continue;
+    AccessRules::FilterVerdict verdict{auth::Access::kAllow, {}};
+    if (client.own_rules != nullptr) {
+      verdict = client.own_rules->CheckFilter(client, action, split.topic_filter);
+      // Rules of its own that do not cover the filter leave it to the node's, and may deny a part.
+      if (verdict.access == auth::Access::kDeny && verdict.source.empty() && rules_ != nullptr) {
+        verdict = rules_->CheckFilter(client, action, split.topic_filter);
+        if (verdict.access == auth::Access::kAllow) verdict.access = auth::Access::kCheckEach;
+      }
+    } else if (rules_ != nullptr) {
+      verdict = rules_->CheckFilter(client, action, split.topic_filter);
+    }
+    if (verdict.access == auth::Access::kDeny) return verdict;
+    if (worst.access == auth::Access::kAllow) worst = verdict;
+  }
+  if (client.own_rules != nullptr && client.own_rules->summary().denies_receive)
+    worst.access = auth::Access::kCheckEach;
+  return worst;
+}
+
+}  // namespace skein::shard

@@ -1,0 +1,67 @@
+// Which access rule decides what a client may do.
+//
+// Purpose: combines the topics that belong to the broker (auth/topic_rules.h), the node's access
+// rules and the rules that came with a client's credentials. It counts and logs nothing, so
+// delivery, traces and `explain` all ask here. Thread: confined to the shard.
+#pragma once
+
+#include <memory>
+#include <string_view>
+#include <utility>
+
+#include "broker/auth/access_rules.h"
+#include "broker/auth/principal.h"
+#include "broker/session/session.h"
+#include "broker/shard/connection_table.h"
+
+namespace skein::shard {
+
+class Permissions : private Uses<Env, ConnectionTable, SubscriptionTable> {
+ public:
+  using Verdict = auth::AccessRules::Verdict;
+
+  explicit Permissions(Uses uses) : Uses(uses) {}
+
+  // The node's rules. Null: everything is allowed.
+  const auth::AccessRules* rules() const { return rules_.get(); }
+  void SetRules(std::shared_ptr<const auth::AccessRules> rules) {
+    rules_ = std::move(rules);
+    ++epoch_;
+  }
+  // Changes with the rules.
+  uint32_t epoch() const { return epoch_; }
+
+  // No rule has a say: there are none, or the client is a superuser.
+  bool IsFree(const auth::Principal* client) const {
+    if (client != nullptr && client->superuser) return true;
+    return rules_ == nullptr && (client == nullptr || client->own_rules == nullptr);
+  }
+  // The session's principal, or one made of what is known.
+  auth::Principal PrincipalOf(const session::Session& session) const;
+
+  // filter: of the subscription, with kSubscribe and kShare.
+  Verdict RuleFor(const auth::Principal& client, auth::Action action, std::string_view topic,
+                  std::string_view filter = {}) const;
+  Verdict RuleForPublish(const auth::Principal& client, std::string_view topic, bool retain) const;
+  // filter: as in the SUBSCRIBE.
+  auth::AccessRules::FilterVerdict RuleForFilter(const auth::Principal& client,
+                                                 std::string_view filter) const;
+  // Decides whether the session may be given a message, on whatever way: live, from its queue,
+  // retained, or through a shared group ("$share/name/filter"; empty: none).
+  Verdict RuleForDelivery(const session::Session& session, std::string_view topic,
+                          std::string_view group) const;
+  // Asks that rule, unless it is known to allow the message or cannot be asked yet.
+  bool MayDeliver(const session::Session& session, std::string_view topic,
+                  std::string_view group) const;
+
+ private:
+  Verdict RuleForSubscriber(const session::Session& session, const auth::Principal& client,
+                            std::string_view topic) const;
+  Verdict RuleForReceiver(const session::Session& session, const auth::Principal& client,
+                          std::string_view topic, std::string_view group) const;
+
+  std::shared_ptr<const auth::AccessRules> rules_;
+  uint32_t epoch_ = 0;
+};
+
+}  // namespace skein::shard

@@ -1,0 +1,70 @@
+// The mail that a shard's parts write in a turn.
+//
+// Purpose: collects it by receiver. The runner sends it at the end of the turn, so that the mail
+// for one node leaves in one write. Thread: confined to the shard. Limits: while the runner cannot
+// send all of it, the shard does not read from publishers.
+#pragma once
+
+#include <utility>
+#include <vector>
+
+#include "broker/shard/env.h"
+#include "broker/shard/uses.h"
+#include "broker/topology/cluster_map.h"
+
+namespace skein::shard {
+
+class Postbox : private Uses<Env, ClusterMap> {
+ public:
+  explicit Postbox(Uses uses) : Uses(uses) {}
+
+  // The box for another shard. Mail for this shard needs Post().
+  std::vector<Mail>& To(ShardAddress to) {
+    if (boxes.size() <= to.index()) boxes.resize(to.index() + size_t{1});
+    std::vector<Mail>& box = boxes[to.index()];
+    if (box.empty()) addressed.push_back(to);
+    return box;
+  }
+  // For any shard, this one included. The mail is dropped if that shard cannot be reached.
+  void Post(ShardAddress to, Mail mail) {
+    if (cluster_.IsUp(to)) (to == cluster_.self() ? own : To(to)).push_back(std::move(mail));
+  }
+  // For this shard's partner at each peer.
+  template <class T>
+  void TellPeers(const T& mail) {
+    for (const ShardAddress partner : cluster_.partners())
+      To(partner).emplace_back(mail);
+  }
+  // For the partners, and for the other shards of this node.
+  template <class T>
+  void TellAll(const T& mail) {
+    for (ShardId shard = 0; shard < env_.options.count; ++shard) {
+      if (shard != env_.options.id) To({env_.options.node, shard}).emplace_back(mail);
+    }
+    TellPeers(mail);
+  }
+  // A peer sends some mail only to its partner here. This passes it on to the node's other shards.
+  template <class T>
+  void PassOn(ShardAddress from, const T& mail) {
+    if (from.node() == env_.options.node || !cluster_.IsPartnerOf(from)) return;
+    for (ShardId shard = 0; shard < env_.options.count; ++shard) {
+      if (shard != env_.options.id) heard.push_back({from, shard, mail});
+    }
+  }
+
+  // --- emptied by the runner and by Core
+  struct Heard {
+    ShardAddress from;
+    ShardId to;
+    Mail mail;
+  };
+  std::vector<std::vector<Mail>> boxes;  // by ShardAddress::index()
+  std::vector<ShardAddress> addressed;   // all receivers that have mail, and perhaps others
+  std::vector<Mail> own;
+  std::vector<Heard> heard;  // see PassOn(); each goes behind the sender's earlier mail
+  // The current packet of a client has made mail for this node, which is slow. kNoNode: it has not.
+  NodeNumber slow_node = kNoNode;
+  uint64_t unanswered_bytes = 0;  // of forwarded payloads, see AckTracker
+};
+
+}  // namespace skein::shard
