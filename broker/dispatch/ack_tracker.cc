@@ -183,7 +183,7 @@ void AckTracker::Finish(uint64_t number) {
 
 void AckTracker::CheckInvariants() const {
   const ClusterMap& cluster = cluster_;
-  std::vector<Partition> counts(cluster.partitions());
+  std::vector<PartitionView> counts(cluster.partitions());
   publications_.ForEach([&](uint64_t number, const Publication& publication) {
     uint32_t unanswered = 0;
     for (const Part& part : publication.parts) {

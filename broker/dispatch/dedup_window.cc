@@ -41,20 +41,16 @@ uint64_t ContentHash(std::string_view topic, std::string_view payload) {
 
 DedupWindow::DedupWindow(Uses uses) : Uses(uses), entry_(MakeEntry()) {}
 
-bool DedupWindow::IsWindow(const session::SessionImage& image) {
-  return image.client_id == kClientId;
-}
-
-void DedupWindow::Restore(const session::SessionImage& image) {
-  journal_.SkipKeyNumbers(image.key.number);
-  const PartitionId partition = image.key.partition;
-  if (windows_.contains(partition)) return;
-  Window& window = windows_[partition];
+bool DedupWindow::RestoreQueue(const session::SessionImage& image) {
+  if (image.client_id != kClientId) return false;
+  if (windows_.Find(image.key.partition) != nullptr) return true;
+  Window& window = windows_[image.key.partition];
   window.key = image.key;
   window.first_sequence = image.first_sequence;
   window.last_sequence = image.last_sequence;
   window.loaded = image.queued_messages == 0;
   if (!window.loaded) Ask(window, window.first_sequence);
+  return true;
 }
 
 void DedupWindow::Ask(const Window& window, uint64_t from) {
@@ -67,10 +63,9 @@ void DedupWindow::Ask(const Window& window, uint64_t from) {
 }
 
 void DedupWindow::OnPage(session::QueuePage* page) {
-  const PartitionId partition = page->key.partition;
-  const auto found = windows_.find(partition);
-  if (found == windows_.end() || found->second.loaded || found->second.key != page->key) return;
-  Window& window = found->second;
+  Window* const found = windows_.Find(page->key.partition);
+  if (found == nullptr || found->loaded || found->key != page->key) return;
+  Window& window = *found;
   for (const session::StoredDelivery& entry : page->entries) {
     if (entry.subscription_ids.size() != 2) continue;
     window.ids.Add(JoinDedupId(entry.subscription_ids), kMaxAPartition + kDroppedAtOnce);
@@ -79,20 +74,20 @@ void DedupWindow::OnPage(session::QueuePage* page) {
   if (!page->end) Ask(window, page->next);
 }
 
-bool DedupWindow::IsLoaded(PartitionId partition) const {
-  const auto found = windows_.find(partition);
-  return found == windows_.end() || found->second.loaded;
+bool DedupWindow::IsLoading(PartitionId partition) const {
+  const Window* const window = windows_.Find(partition);
+  return window != nullptr && !window->loaded;
 }
 
 bool DedupWindow::Has(uint64_t id, PartitionId partition) const {
-  const auto found = windows_.find(partition);
-  return found != windows_.end() && found->second.ids.ids.contains(id);
+  const Window* const window = windows_.Find(partition);
+  return window != nullptr && window->ids.ids.contains(id);
 }
 
 bool DedupWindow::AnybodyHas(uint64_t id) const {
-  return TransientHave(id) || std::any_of(windows_.begin(), windows_.end(), [id](const auto& each) {
-           return each.second.ids.ids.contains(id);
-         });
+  bool has = TransientHave(id);
+  windows_.ids().ForEach([&](PartitionId partition) { has = has || Has(id, partition); });
+  return has;
 }
 
 DedupWindow::Window& DedupWindow::Open(PartitionId partition) {
@@ -114,10 +109,6 @@ void DedupWindow::Remember(uint64_t id, PartitionId partition) {
   window.first_sequence += kDroppedAtOnce;
   journal_.Append(window.key, session::DroppedOldest{window.first_sequence, kDroppedAtOnce,
                                                      kDroppedAtOnce * entry_->cost()});
-}
-
-void DedupWindow::OnPartitionLeft(PartitionId partition) {
-  windows_.erase(partition);
 }
 
 void DedupWindow::Ids::Add(uint64_t id, size_t maximum) {

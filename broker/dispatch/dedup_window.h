@@ -16,7 +16,6 @@
 #include <string_view>
 #include <vector>
 
-#include "absl/container/flat_hash_map.h"
 #include "absl/container/flat_hash_set.h"
 #include "broker/shard/services.h"
 
@@ -27,18 +26,16 @@ uint64_t GroupDedupId(uint64_t id, std::string_view group);
 // Tells a refused message from another one with its packet id, see session::Inbound::Refuse().
 uint64_t ContentHash(std::string_view topic, std::string_view payload);
 
-class DedupWindow final : public Module, private Uses<Journal> {
+class DedupWindow final : public Module, private Uses<Partitions, Journal> {
  public:
   static constexpr size_t kMaxAPartition = 4'096;
   static constexpr size_t kMaxTransient = 16'384;
 
   explicit DedupWindow(Uses uses);
 
-  // A session that the store holds is a window of ours. Restore() begins to read it.
-  static bool IsWindow(const session::SessionImage& image);
-  void Restore(const session::SessionImage& image);
-  // All of it is known: until then nobody may be given a message that came before.
-  bool IsLoaded(session::PartitionId partition) const;
+  bool RestoreQueue(const session::SessionImage& image) override;
+  // Until the whole window is read, nobody may be given a message that came before.
+  bool IsLoading(session::PartitionId partition) const override;
 
   // All sessions of the partition that want it have it; or all transient sessions.
   bool Has(uint64_t id, session::PartitionId partition) const;
@@ -48,8 +45,6 @@ class DedupWindow final : public Module, private Uses<Journal> {
 
   void Remember(uint64_t id, session::PartitionId partition);
   void RememberTransient(uint64_t id) { transient_.Add(id, kMaxTransient); }
-
-  void OnPartitionLeft(session::PartitionId partition) override;
 
  private:
   // The last ones, in order.
@@ -72,7 +67,7 @@ class DedupWindow final : public Module, private Uses<Journal> {
   void OnPage(session::QueuePage* page);
 
   const mqtt::MessagePtr entry_;  // stands for each message
-  absl::flat_hash_map<session::PartitionId, Window> windows_;
+  PerPartition<Window> windows_{partitions_};
   Ids transient_;
 };
 

@@ -77,7 +77,7 @@ void Forwarder::PlanPartition(PartitionId partition, const mqtt::Message& messag
   }
   plan_.all_here &= !cluster_.IsHere(partition);
   // An older retained message of the topic may be among those that wait.
-  const Partition& each = cluster_.partition(partition);
+  const PartitionView& each = cluster_.partition(partition);
   const bool follows = message.retain() && (each.held > 0 || each.hinted || each.unanswered > 0);
   if (message.qos() != Qos::kAtMostOnce || follows) plan_.held.Add(partition);
 }
@@ -160,7 +160,7 @@ void Forwarder::Send(const Plan& plan, const mqtt::MessagePtr& message, const De
   HoldQueue::Entry& entry = tracker_.Hold(number);
   plan.held.ForEach([&](PartitionId partition) {
     // Hints that a failed node has left may be there while older messages of ours are not.
-    const Partition& each = cluster_.partition(partition);
+    const PartitionView& each = cluster_.partition(partition);
     if (each.hinted && each.held == 0 && each.settling == 0) {
       gate->lsn = hints_.Put(partition, {}, message, dedup.id);
     } else {
@@ -337,7 +337,7 @@ PartitionSet Forwarder::LatePartitions() const {
   if (journal_.disk_full() || !hints_.CanKeep()) return late;
   const bool too_much = hold_.bytes() > env_.PartOf(env_.limits.max_held_bytes);
   const auto check = [&](const HoldQueue::Entry& entry, PartitionId partition) {
-    const Partition& each = cluster_.partition(partition);
+    const PartitionView& each = cluster_.partition(partition);
     const bool due =
         too_much || !each.routes_known || env_.now - entry.since >= env_.limits.hold_ms;
     if (due && each.unanswered == 0 && !cluster_.TakesHeld(partition)) late.Add(partition);

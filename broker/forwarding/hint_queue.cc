@@ -9,32 +9,29 @@ namespace skein::shard {
 
 using session::PartitionId;
 
-bool HintQueue::IsQueue(const session::SessionImage& image) {
-  return HintTarget::IsClientId(image.client_id);
-}
-
-void HintQueue::Restore(const session::SessionImage& image) {
-  journal_.SkipKeyNumbers(image.key.number);
+bool HintQueue::RestoreQueue(const session::SessionImage& image) {
   std::optional<HintTarget> target = HintTarget::Parse(image.client_id, cluster_.partitions());
-  if (!target) return;
-  auto queue = std::make_unique<Queue>();
-  queue->target = std::move(*target);
-  queue->sealed = queue->target.is_unrouted();
-  queue->key = image.key;
-  if (queues_.contains(KeyOf(*queue))) return;
-  queue->last_sequence = image.last_sequence;
-  queue->read_from = image.first_sequence;
+  if (!target) return HintTarget::IsClientId(image.client_id);
+  if (queues_.contains({target->partition, target->group, image.key.number, image.key.partition}))
+    return true;
   // What is under way may come back, and goes first.
-  if (!queue->target.is_unrouted()) cluster_.NoteStopped(queue->target.partition);
-  queue->target.unrouted.ForEach([this](PartitionId id) { cluster_.NoteStopped(id); });
-  Queue& added = Add(std::move(queue));
+  if (!target->is_unrouted()) cluster_.NoteStopped(target->partition);
+  target->unrouted.ForEach([this](PartitionId id) { cluster_.NoteStopped(id); });
+  Queue& queue = Add(image.key, *std::move(target));
+  queue.sealed |= queue.target.is_unrouted();
+  queue.last_sequence = image.last_sequence;
+  queue.read_from = image.first_sequence;
   for (const session::QueuedPayload& payload : image.payloads)
-    added.payloads.Add(payload);
-  Count(&added, static_cast<int>(image.queued_messages), static_cast<int64_t>(image.queued_bytes));
-  if (added.messages == 0) Close(&added);
+    queue.payloads.Add(payload);
+  Count(&queue, static_cast<int>(image.queued_messages), static_cast<int64_t>(image.queued_bytes));
+  if (queue.messages == 0) Close(&queue);
+  return true;
 }
 
-HintQueue::Queue& HintQueue::Add(std::unique_ptr<Queue> queue) {
+HintQueue::Queue& HintQueue::Add(const session::SessionKey& queue_key, HintTarget target) {
+  Queue* const queue = &kept_[queue_key.partition].emplace_back();
+  queue->key = queue_key;
+  queue->target = std::move(target);
   queue->id = next_id_++;
   queue->payloads.SetBudget(&budget_);
   const PartitionSet ordered = queue->target.Ordered();
@@ -43,10 +40,8 @@ HintQueue::Queue& HintQueue::Add(std::unique_ptr<Queue> queue) {
     if (other->target.Ordered().Intersects(ordered))
       (other->key.number < queue->key.number ? other : queue)->sealed = true;
   }
-  by_id_[queue->id] = queue.get();
-  auto& entry = queues_[KeyOf(*queue)];
-  entry = std::move(queue);
-  return *entry;
+  by_id_[queue->id] = queues_[KeyOf(*queue)] = queue;
+  return *queue;
 }
 
 HintQueue::Queue& HintQueue::Open(HintTarget target) {
@@ -60,11 +55,9 @@ HintQueue::Queue& HintQueue::Open(HintTarget target) {
          (home_ == kNoPartition && journal_.MayWrite(last.key.partition))))
       return last;
   }
-  auto queue = std::make_unique<Queue>();
-  queue->target = std::move(target);
-  queue->key = {home_, journal_.NewKeyNumber()};
-  AppendName(*queue);
-  return Add(std::move(queue));
+  Queue& queue = Add({home_, journal_.NewKeyNumber()}, std::move(target));
+  AppendName(queue);
+  return queue;
 }
 
 void HintQueue::AppendName(const Queue& queue) {
@@ -80,18 +73,9 @@ PartitionId HintQueue::Home() const {
   return kNoPartition;
 }
 
-bool HintQueue::KeepsPartition(PartitionId partition) {
-  return std::any_of(queues_.begin(), queues_.end(), [partition](const auto& each) {
-    return each.second->key.partition == partition;
-  });
-}
-
 void HintQueue::OnPartitionLeft(PartitionId home) {
-  std::vector<Queue*> gone;
-  for (const auto& [key, queue] : queues_) {
-    if (queue->key.partition == home) gone.push_back(queue.get());
-  }
-  for (Queue* const queue : gone) {
+  while (std::list<Queue>* const kept = kept_.Find(home)) {
+    Queue* const queue = &kept->front();
     queue->payloads.SetBudget(nullptr);
     Count(queue, -static_cast<int>(queue->messages), -queue->bytes);
     Erase(queue);
@@ -107,6 +91,9 @@ void HintQueue::Erase(Queue* queue) {
   const PartitionSet ordered = queue->target.Ordered();
   by_id_.erase(queue->id);
   queues_.erase(KeyOf(*queue));
+  const PartitionId home = queue->key.partition;
+  kept_[home].remove_if([queue](const Queue& each) { return &each == queue; });
+  if (kept_[home].empty()) kept_.Erase(home);
   NoteHinted(ordered);
   NoteSince();
 }
@@ -271,15 +258,15 @@ bool HintQueue::Next(Hint* hint) {
   bool found = false;
   const Queue* older = nullptr;
   for (auto& [key, queue] : queues_) {
-    const Queue* const before = std::exchange(older, queue.get());
+    const Queue* const before = std::exchange(older, queue);
     const HintTarget& target = queue->target;
     const bool waits = before != nullptr && !target.is_unrouted() &&
                        before->target.partition == target.partition &&
                        before->target.group == target.group;
-    if (waits || !MayGo(queue.get())) continue;
-    found = Take(queue.get(), hint);
+    if (waits || !MayGo(queue)) continue;
+    found = Take(queue, hint);
     if (found) break;
-    if (queue->messages == 0) empty.push_back(queue.get());  // all that was left has expired
+    if (queue->messages == 0) empty.push_back(queue);  // all that was left has expired
   }
   for (Queue* const queue : empty)
     Close(queue);

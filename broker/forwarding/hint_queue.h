@@ -22,8 +22,8 @@
 
 #include <cstdint>
 #include <deque>
+#include <list>
 #include <map>
-#include <memory>
 #include <optional>
 #include <span>
 #include <string>
@@ -39,7 +39,8 @@
 
 namespace skein::shard {
 
-class HintQueue final : public Module, private Uses<Env, ClusterMap, Journal, Postbox, Tracing> {
+class HintQueue final : public Module,
+                        private Uses<Env, ClusterMap, Partitions, Journal, Postbox, Tracing> {
  public:
   static constexpr size_t kWindow = 256;
   // After a refusal a queue rests.
@@ -60,9 +61,7 @@ class HintQueue final : public Module, private Uses<Env, ClusterMap, Journal, Po
 
   explicit HintQueue(Uses uses) : Uses(uses) {}
 
-  // A session that the store holds is a queue of ours.
-  static bool IsQueue(const session::SessionImage& image);
-  void Restore(const session::SessionImage& image);
+  bool RestoreQueue(const session::SessionImage& image) override;
 
   // So many bytes more could be kept.
   bool HasRoom(uint64_t bytes) const {
@@ -72,7 +71,9 @@ class HintQueue final : public Module, private Uses<Env, ClusterMap, Journal, Po
   // This shard serves a partition that queues can be kept in.
   bool CanKeep() const { return Home() != kNoPartition; }
   // Messages are kept in that partition.
-  bool KeepsPartition(session::PartitionId partition) override;
+  bool KeepsPartition(session::PartitionId partition) override {
+    return kept_.ids().Has(partition);
+  }
   // The partition has another owner, and what is kept there goes along.
   void OnPartitionLeft(session::PartitionId home) override;
   // For the partition's sessions that match, or for one member of a group. Returns the record that
@@ -141,10 +142,10 @@ class HintQueue final : public Module, private Uses<Env, ClusterMap, Journal, Po
   Queue& Open(HintTarget target);
   void AppendName(const Queue& queue);
   session::Lsn Append(Queue* queue, const mqtt::MessagePtr& message, std::span<const uint32_t> ids);
-  Queue& Add(std::unique_ptr<Queue> queue);
+  Queue& Add(const session::SessionKey& queue_key, HintTarget target);
   void Close(Queue* queue);
   void Erase(Queue* queue);
-  // Sets Partition::hinted of these anew.
+  // Sets PartitionView::hinted of these anew.
   void NoteHinted(const PartitionSet& partitions);
   // An unrouted queue and another one have messages for the partition; the other one is older.
   bool IsBehindAnother(const Queue& queue, session::PartitionId partition) const;
@@ -164,8 +165,9 @@ class HintQueue final : public Module, private Uses<Env, ClusterMap, Journal, Po
   void Trace(const Queue& queue, const mqtt::Message& message);
   void OnPage(uint64_t queue_id, session::QueuePage* page);
 
-  session::QueueBudget budget_;  // outlives the queues
-  std::map<Key, std::unique_ptr<Queue>> queues_;
+  session::QueueBudget budget_;                       // outlives the queues
+  PerPartition<std::list<Queue>> kept_{partitions_};  // by the partition that stores them
+  std::map<Key, Queue*> queues_;
   absl::flat_hash_map<uint64_t, Queue*> by_id_;
   uint64_t next_id_ = 1;
   session::PartitionId home_ = kNoPartition;  // as messages were last added

@@ -85,10 +85,10 @@ void RouteReplica::OnSubscribed(const Session& session, FilterId filter) {
   const Destination to = cluster_.RouteTo(session.key);
   if (IsShared(text)) return OnGroup(text, to);
   if (!counts_.OnSubscribed(session, filter)) return;
-  const auto loading = loading_.find(to);
-  if (loading == loading_.end()) return Announce(text, to, 1);
-  loading->second.untold.push_back(filter);
-  loading->second.digest += routing::RouteHash(text, 1);
+  Loading* const loading = session.recorded() ? loading_.Find(session.key.partition) : nullptr;
+  if (loading == nullptr) return Announce(text, to, 1);
+  loading->untold.push_back(filter);
+  loading->digest += routing::RouteHash(text, 1);
 }
 
 void RouteReplica::OnUnsubscribing(const Session& session, FilterId filter) {
@@ -122,8 +122,7 @@ void RouteReplica::Announce(std::string_view filter, Destination to, uint32_t we
     change.partition = ClusterMap::PartitionOf(to);
     // Of a partition that has left us its new owner speaks.
     if (!cluster_.IsMine(change.partition)) return;
-    if (const auto loading = loading_.find(to); loading != loading_.end())
-      loading->second.told = true;
+    if (Loading* const loading = loading_.Find(change.partition)) loading->told = true;
   }
   Set(filter, to, weight);
   change.sequence = cluster_.NextRouteSequence();
@@ -150,7 +149,7 @@ bool RouteReplica::IsWanted(std::string_view filter, Destination to) const {
 }
 
 void RouteReplica::TellKnown(ShardAddress owner, PartitionId partition) {
-  const Partition& known = cluster_.partition(partition);
+  const PartitionView& known = cluster_.partition(partition);
   if (!known.routes_known || !cluster_.IsPartnerOf(owner) || cluster_.other(owner).resyncing)
     return;
   mail_.To(owner).emplace_back(
@@ -159,17 +158,17 @@ void RouteReplica::TellKnown(ShardAddress owner, PartitionId partition) {
 }
 
 void RouteReplica::On(ShardAddress from, const RoutesKnown& known) {
-  const auto loading = loading_.find(ClusterMap::ToRoute(known.partition));
-  if (loading != loading_.end() && known.epoch == VersionOf(loading->first))
-    loading->second.known[from.node()] = known.digest;
+  Loading* const loading = loading_.Find(known.partition);
+  if (loading != nullptr && known.epoch == VersionOf(ClusterMap::ToRoute(known.partition)))
+    loading->known[from.node()] = known.digest;
 }
 
 // No answer is waited for: a partition that is loaded sooner has few routes.
 bool RouteReplica::EndLoading(PartitionId partition) {
   const Destination to = ClusterMap::ToRoute(partition);
-  const auto found = loading_.extract(to);
-  if (found.empty()) return true;
-  const Loading& loading = found.mapped();
+  if (!loading_.ids().Has(partition)) return true;
+  const Loading loading = std::move(loading_[partition]);
+  loading_.Erase(partition);
   const auto has_them = [&](ShardAddress partner) {
     const auto known = loading.known.find(partner.node());
     return known != loading.known.end() && known->second == loading.digest;
@@ -185,7 +184,10 @@ bool RouteReplica::EndLoading(PartitionId partition) {
   return true;
 }
 
-void RouteReplica::Claim(const PartitionSet& partitions) {
+void RouteReplica::ClaimLoaded(bool recovered) {
+  const PartitionSet partitions = std::exchange(unclaimed_, {});
+  // Only a node that starts alone has heard of no route.
+  if (partitions.empty() || (!recovered && !had_partners_)) return;
   for (const NodeRoutes::Route& route : Find([&](std::string_view filter, Destination to) {
          return IsIn(partitions, to) && !IsWanted(filter, to);
        }))
@@ -233,8 +235,7 @@ void RouteReplica::TellAll(ShardAddress to) {
 // Only the partner withdraws them: it also hears in order what comes when the peer is back.
 void RouteReplica::OnPeerDown(NodeNumber peer) {
   absl::erase_if(telling_, [peer](const auto& each) { return each.first.node() == peer; });
-  for (auto& [to, loading] : loading_)
-    loading.known.erase(peer);
+  loading_.ForEach([peer](PartitionId, Loading& loading) { loading.known.erase(peer); });
   size_t routes = 0;
   for (ShardId shard = env_.options.id; shard < cluster_.ShardsOf(peer);
        shard += env_.options.count)
@@ -267,7 +268,7 @@ void RouteReplica::On(ShardAddress from, RouteChange* change) {
 bool RouteReplica::Believes(ShardAddress from, PartitionId partition, bool added) const {
   const ClusterMap& cluster = cluster_;
   if (partition >= cluster.partitions()) return false;
-  const Partition& known = cluster.partition(partition);
+  const PartitionView& known = cluster.partition(partition);
   // While nobody serves it, a route too many costs less than one that is missed.
   if (added && !known.serving()) return true;
   // It may be the next owner of one that we do not serve, and would not say it again.

@@ -27,7 +27,7 @@ namespace skein::shard {
 
 class RouteReplica final
     : public Module,
-      private Uses<Env, ClusterMap, Postbox, SessionTable, SubscriptionTable, Quota> {
+      private Uses<Env, ClusterMap, Partitions, Postbox, SessionTable, SubscriptionTable, Quota> {
  public:
   RouteReplica(Uses uses, GroupHolders* holders) : Uses(uses), holders_(*holders) {}
 
@@ -42,20 +42,18 @@ class RouteReplica final
   void OnFullness(const session::Session& session);
   void OnFullness(const session::Session& session, routing::FilterId filter);
   // A partition has come from another node. The routes of the sessions that are loaded until
-  // EndLoading() are told only if some node has others; then that returns true.
-  void BeginLoading(session::PartitionId partition) {
-    loading_[ClusterMap::ToRoute(partition)] = {};
+  // OnPartitionLoaded() are told only if some node has others.
+  void BeginLoading(session::PartitionId partition) { loading_[partition] = {}; }
+  void OnPartitionLoaded(session::PartitionId partition) override {
+    if (cluster_.clustered() && EndLoading(partition)) unclaimed_.Add(partition);
   }
-  bool EndLoading(session::PartitionId partition);
   // The other side of that: `owner` does not serve the partition yet.
   void TellKnown(ShardAddress owner, session::PartitionId partition);
-  // Partitions came, and their sessions are loaded: what none of them subscribes to is withdrawn.
-  void Claim(const PartitionSet& partitions);
-
+  // No partition is loading any more: withdraws the routes of those that came which none of their
+  // sessions has. recovered: the shard's start is over.
+  void ClaimLoaded(bool recovered);
   // Tells a partner everything. To be followed by what changes.
   void TellAll(ShardAddress to);
-  // Some peer was linked since the start, and may have told routes.
-  bool had_partners() const { return had_partners_; }
   void OnPeerUp(NodeNumber peer) override { TellAll(cluster_.PartnerAt(peer)); }
   // The peer is gone, and with it its transient sessions.
   void OnPeerDown(NodeNumber peer) override;
@@ -77,6 +75,8 @@ class RouteReplica final
     absl::flat_hash_map<NodeNumber, uint64_t> known;
   };
 
+  // Returns true if some node has other routes of the partition than its sessions have.
+  bool EndLoading(session::PartitionId partition);
   // Of a plain route that some session here has: that of the fullest.
   uint32_t PlainWeightOf(const Key& route) const;
   // True: the route's weight has changed.
@@ -100,12 +100,13 @@ class RouteReplica final
   void Applied(ShardAddress from, uint64_t sequence);
 
   GroupHolders& holders_;
-  bool had_partners_ = false;
+  bool had_partners_ = false;  // some peer was linked since the start, and may have told routes
+  PartitionSet unclaimed_;
   RouteCounts counts_{*this};
   // Plain subscriptions of sessions that are full, and how many of each fullness a route has.
   absl::flat_hash_map<std::pair<SessionSlot, routing::FilterId>, routing::Fullness> marks_;
   absl::flat_hash_map<Key, std::array<uint32_t, routing::kFullnessCount>> marked_routes_;
-  absl::flat_hash_map<routing::Destination, Loading> loading_;
+  PerPartition<Loading> loading_{partitions_};
   // Shards that tell all they have, and hashes of what they have said since they began.
   absl::flat_hash_map<ShardAddress, absl::flat_hash_set<uint64_t>> telling_;
 };

@@ -96,8 +96,7 @@ Core::Core(const ShardOptions& options, const Ports& ports, TimeMs now)
               &packet_handler_, &rates_, &wills_),
       timers_(services(), &lifecycle_, &manager_, &backlogs_, &reader_),
       copies_(services()),
-      loader_(services(), &hints_, &window_, &ended_, &wills_, &presence_, &manager_, &lifecycle_,
-              &entries_),
+      loader_(services(), &manager_, &lifecycle_, &entries_, &modules_),
       resumption_(services(), &lifecycle_, &manager_),
       handover_(services(), &fanout_, &lifecycle_, &manager_, &routes_, &registry_, &copies_,
                 &loader_, &resumption_, &modules_),
@@ -128,7 +127,8 @@ Core::~Core() {
 }
 
 void Core::Start() {
-  catalog_.Load();
+  for (Module* const module : modules_)
+    module->OnStart();
   // They come one by one, when all that their logs have is complete.
   if (copies_.used()) return copies_.Open();
   for (session::PartitionId partition = state_.env.options.id;

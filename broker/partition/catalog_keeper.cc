@@ -250,7 +250,7 @@ CatalogKeeper::CatalogKeeper(Uses uses) : Uses(uses), asked_(&kNeverAsked) {
 
 CatalogKeeper::~CatalogKeeper() = default;
 
-void CatalogKeeper::Load() {
+void CatalogKeeper::OnStart() {
   if (parts_ != nullptr) parts_->Load();
   Check();
 }

@@ -20,7 +20,7 @@ class CatalogKeeper final : public Module, private Uses<Env, ClusterMap, Journal
   ~CatalogKeeper();
 
   // Begins to read this node's table. No client may come before loaded().
-  void Load();
+  void OnStart() override;
   bool loaded() const;
   void OnRecovered() override;
   // The gate is closed, and a linked node has a newer table or has not said which it has.

@@ -20,8 +20,9 @@
 
 namespace skein::shard {
 
-class Copies final : public Module,
-                     private Uses<Env, ClusterMap, Journal, Postbox, SessionTable, Quota> {
+class Copies final
+    : public Module,
+      private Uses<Env, ClusterMap, Partitions, Journal, Postbox, SessionTable, Quota> {
  public:
   static constexpr TimeMs kLookMs = 50;
 

@@ -112,7 +112,7 @@ struct LocalCopy {
   Divergence divergence = Divergence::kNone;
 };
 
-class CopyTable : private Uses<Env, ClusterMap, Journal, Quota> {
+class CopyTable : private Uses<Env, ClusterMap, Partitions, Journal, Quota> {
  public:
   explicit CopyTable(Uses uses) : Uses(uses) {}
 

@@ -28,7 +28,7 @@ std::vector<SessionRef> Handover::SessionsOf(PartitionId partition) {
 
 void Handover::Begin(PartitionId partition, NodeNumber to) {
   if (!cluster_.IsServedHere(partition)) return;
-  PhaseOf(partition).Enter(PartitionPhase::kEnding);
+  partitions_[partition].Enter(Partition::kEnding);
   SetServing(partition, false);
   for (Module* const module : modules_)
     module->OnPartitionLeaving(partition);
@@ -55,27 +55,27 @@ Connection* Handover::ConnectionOf(const SessionRef& ref) {
 void Handover::GoOn(PartitionId partition, Leaving* leaving) {
   while (!leaving->connected.empty() && ConnectionOf(leaving->connected.back()) == nullptr)
     leaving->connected.pop_back();
-  PartitionPhase& phase = PhaseOf(partition);
-  if (phase.Is(PartitionPhase::kEnding) && leaving->connected.empty() &&
+  Partition& own = partitions_[partition];
+  if (own.Is(Partition::kEnding) && leaving->connected.empty() &&
       fanout_.jobs_done() >= leaving->jobs) {
-    phase.Enter(PartitionPhase::kSealed);
+    own.Enter(Partition::kSealed);
     leaving->last = journal_.last();
   }
-  if (!phase.Is(PartitionPhase::kSealed)) return;
+  if (!own.Is(Partition::kSealed)) return;
   if (copies_.HeirOf(partition) != leaving->to) return ServeAgain(partition);
-  if (copies_.Give(partition, leaving->to, leaving->last)) phase.Enter(PartitionPhase::kOffered);
+  if (copies_.Give(partition, leaving->to, leaving->last)) own.Enter(Partition::kOffered);
 }
 
 void Handover::ServeAgain(PartitionId partition) {
   env_.Log(LogLevel::kWarn, "partition.stays", {{"partition", partition}});
   env_.stats.handovers_failed.Add();
-  leaving_.erase(partition);
-  PhaseOf(partition).Enter(PartitionPhase::kServing);
+  leaving_.Erase(partition);
+  partitions_[partition].Enter(Partition::kServing);
   SetServing(partition, true);
 }
 
 void Handover::LetGo(PartitionId partition) {
-  PhaseOf(partition).Enter(PartitionPhase::kRemote);
+  partitions_[partition].Enter(Partition::kDropping);
   // One may have come since it stopped to be served.
   for (const SessionRef& ref : SessionsOf(partition)) {
     if (Connection* const connection = ConnectionOf(ref))
@@ -84,9 +84,8 @@ void Handover::LetGo(PartitionId partition) {
   for (Module* const module : modules_)
     module->OnPartitionLeft(partition);
   const std::vector<SessionRef> sessions = SessionsOf(partition);
-  const auto leaving = leaving_.find(partition);
-  if (leaving != leaving_.end()) {
-    const TimeMs took = env_.now - leaving->second.began;
+  if (const Leaving* const leaving = leaving_.Find(partition)) {
+    const TimeMs took = env_.now - leaving->began;
     env_.Log(sessions.empty() ? LogLevel::kDebug : LogLevel::kInfo, "partition.moved",
              {{"partition", partition},
               {"sessions", sessions.size()},
@@ -95,16 +94,16 @@ void Handover::LetGo(PartitionId partition) {
               {"parts", 0}});       // copied meanwhile: the heir had a whole copy
     env_.stats.handovers_out.Add();
     env_.stats.handover.Observe(static_cast<uint64_t>(took) * 1'000);
-    leaving_.erase(leaving);
   }
   for (const SessionRef& ref : sessions) {
     if (Session* const session = sessions_.Find(ref)) lifecycle_.Discard(*session);
   }
+  partitions_[partition].Enter(Partition::kRemote);
 }
 
 void Handover::OnRow(PartitionId partition, bool left) {
   if (left) return LetGo(partition);
-  if (PhaseOf(partition).Is(PartitionPhase::kOffered) && !copies_.IsGiven(partition))
+  if (partitions_[partition].Is(Partition::kOffered) && !copies_.IsGiven(partition))
     ServeAgain(partition);
 }
 
@@ -113,7 +112,7 @@ void Handover::OnRow(PartitionId partition, bool left) {
 void Handover::LoadWhole() {
   copies_.TakeWhole().ForEach([this](PartitionId partition) {
     if (!cluster_.IsMine(partition)) return;  // another node says that it has it by now
-    PhaseOf(partition).Enter(PartitionPhase::kLoading);
+    partitions_[partition].Enter(Partition::kLoading);
     if (begun_) {
       env_.stats.handovers_in.Add();
       routes_.BeginLoading(partition);
@@ -124,13 +123,12 @@ void Handover::LoadWhole() {
 }
 
 void Handover::ServeLoaded() {
-  PartitionSet loaded;
-  for (const PartitionId partition : loader_.TakeLoaded()) {
-    if (cluster_.clustered() && cluster_.IsMine(partition)) loaded.Add(partition);
-  }
-  loaded.ForEach([this](PartitionId partition) {
-    if (copies_.used()) PhaseOf(partition).Enter(PartitionPhase::kServing);
-    if (routes_.EndLoading(partition)) unclaimed_.Add(partition);
+  loader_.TakeLoaded().ForEach([this](PartitionId partition) {
+    if (!cluster_.IsMine(partition)) return;
+    if (copies_.used()) partitions_[partition].Enter(Partition::kServing);
+    for (Module* const module : modules_)
+      module->OnPartitionLoaded(partition);
+    if (!cluster_.clustered()) return;
     SetServing(partition, true);
     if (!begun_ || !env_.ports.log->Enabled(LogLevel::kDebug)) return;
     env_.Log(LogLevel::kDebug, "partition.taken",
@@ -139,11 +137,7 @@ void Handover::ServeLoaded() {
               {"sessions", SessionsOf(partition).size()}});
   });
   if (begun_) manager_.BeginRestored();
-  // What others knew of them, and none of their sessions subscribes to: once for all that come.
-  // Only a node that starts alone has heard of no route.
-  if (loader_.idle() && (begun_ || routes_.had_partners()) && !unclaimed_.empty())
-    routes_.Claim(unclaimed_);
-  if (loader_.idle()) unclaimed_.Clear();
+  if (loader_.idle()) routes_.ClaimLoaded(begun_);
 }
 
 void Handover::Run() {
@@ -154,16 +148,12 @@ void Handover::Run() {
       if (!connections_.drain_pace.Allows(env_.now)) return copies_.CheckWithin(DrainPace::kStepMs);
       const auto keeps = [partition](Module* module) { return module->KeepsPartition(partition); };
       const NodeNumber heir = copies_.HeirOf(partition);
-      if (heir != kNoNode && leaving_.size() < kAtOnce && !leaving_.contains(partition) &&
+      if (heir != kNoNode && leaving_.ids().size() < kAtOnce && !leaving_.ids().Has(partition) &&
           absl::c_none_of(modules_, keeps))
         Begin(partition, heir);
     });
   }
-  std::vector<PartitionId> leaving;
-  for (const auto& [partition, each] : leaving_)
-    leaving.push_back(partition);
-  for (const PartitionId partition : leaving)
-    GoOn(partition, &leaving_.at(partition));
+  leaving_.ForEach([this](PartitionId partition, Leaving& leaving) { GoOn(partition, &leaving); });
 }
 
 }  // namespace skein::shard

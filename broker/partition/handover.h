@@ -13,7 +13,6 @@
 #include <cstddef>
 #include <vector>
 
-#include "absl/container/flat_hash_map.h"
 #include "broker/dispatch/fanout.h"
 #include "broker/partition/copies.h"
 #include "broker/partition/partition_loader.h"
@@ -26,7 +25,7 @@ namespace skein::shard {
 
 class Handover final
     : public Module,
-      private Uses<Env, ClusterMap, Journal, Postbox, ConnectionTable, SessionTable> {
+      private Uses<Env, ClusterMap, Partitions, Journal, Postbox, ConnectionTable, SessionTable> {
  public:
   static constexpr size_t kAtOnce = 8;
 
@@ -48,8 +47,8 @@ class Handover final
   void OnRow(session::PartitionId partition, bool left);
   // It is on its way to that node.
   bool Gives(session::PartitionId partition, NodeNumber to) const {
-    const auto found = leaving_.find(partition);
-    return found != leaving_.end() && found->second.to == to;
+    const Leaving* const leaving = leaving_.Find(partition);
+    return leaving != nullptr && leaving->to == to;
   }
   bool OnTurn() override {
     if (!idle()) Run();
@@ -71,9 +70,6 @@ class Handover final
         {};  // whose clients were sent away, and may still say DISCONNECT
   };
 
-  PartitionPhase& PhaseOf(session::PartitionId partition) {
-    return cluster_.partition(partition).phase;
-  }
   void Run();
   void Begin(session::PartitionId partition, NodeNumber to);
   void GoOn(session::PartitionId partition, Leaving* leaving);
@@ -99,8 +95,7 @@ class Handover final
   Resumption& resumption_;
   const Modules& modules_;
   bool begun_ = false;
-  absl::flat_hash_map<session::PartitionId, Leaving> leaving_;
-  PartitionSet unclaimed_;  // loaded, see RouteReplica::Claim()
+  PerPartition<Leaving> leaving_{partitions_};
 };
 
 }  // namespace skein::shard

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <optional>
 
+#include "absl/algorithm/container.h"
 #include "broker/base/check.h"
 
 namespace skein::shard {
@@ -29,7 +30,7 @@ bool PartitionLoader::OnStore() {
     next_ = last ? 0 : page.next;
     next_entry_ = page.entries.next.value_or(session::EntryName());
     if (last) {
-      loaded_.push_back(page.partition);
+      loaded_.Add(page.partition);
       to_load_.pop_front();
     }
     if (!to_load_.empty()) Ask();
@@ -60,14 +61,10 @@ void PartitionLoader::Prefetch(const session::SessionImage& image) const {
 
 void PartitionLoader::Sort(session::SessionImage& image) {
   if (!journal_.MayWrite(image.key.partition)) return;  // it has left meanwhile
-  if (HintQueue::IsQueue(image)) {
-    hints_.Restore(image);
-  } else if (DedupWindow::IsWindow(image)) {
-    window_.Restore(image);
-  } else if (const std::optional<session::ClientEntry> entry = LegacyEntryOf(image)) {
+  if (const std::optional<session::ClientEntry> entry = LegacyEntryOf(image)) {
     entries_.FoundSession(*entry);
     Restore(*entry);
-  } else if (ended_.Restore(image)) {
+  } else if (RestoreQueue(image)) {
     return;
   } else if (const session::Session* const known = sessions_.Find(image.client_id);
              known == nullptr || lifecycle_.IsAtEdge(*known)) {
@@ -89,19 +86,24 @@ void PartitionLoader::Sort(PartitionId partition, const session::StoredEntry& st
 
 void PartitionLoader::Restore(const session::ClientEntry& entry) {
   journal_.SkipKeyNumbers(entry.key.number);
-  if (entry.kind == EntryKind::kWill) {
-    wills_.Restore(entry);
-  } else {
-    presence_.Restore(entry);
-  }
+  for (Module* const module : modules_)
+    module->RestoreEntry(entry);
 }
 
-std::vector<PartitionId> PartitionLoader::TakeLoaded() {
-  std::vector<PartitionId> loaded;
-  std::erase_if(loaded_, [&](PartitionId partition) {
-    if (!window_.IsLoaded(partition)) return false;
-    loaded.push_back(partition);
-    return true;
+// The queues of the broker have an id that no client can have, or belong to a session that is over.
+bool PartitionLoader::RestoreQueue(const session::SessionImage& image) {
+  if (!image.client_id.starts_with('\0') && image.expiry_seconds != 0) return false;
+  journal_.SkipKeyNumbers(image.key.number);
+  return absl::c_any_of(modules_, [&image](Module* module) { return module->RestoreQueue(image); });
+}
+
+PartitionSet PartitionLoader::TakeLoaded() {
+  PartitionSet loaded;
+  loaded_.ForEach([&](PartitionId partition) {
+    const auto loads = [partition](const Module* module) { return module->IsLoading(partition); };
+    if (absl::c_any_of(modules_, loads)) return;
+    loaded_.Remove(partition);
+    loaded.Add(partition);
   });
   return loaded;
 }

@@ -10,13 +10,8 @@
 #include <deque>
 #include <vector>
 
-#include "broker/dispatch/dedup_window.h"
-#include "broker/forwarding/hint_queue.h"
-#include "broker/protocol/ended_sessions.h"
 #include "broker/protocol/lifecycle.h"
-#include "broker/protocol/presence.h"
 #include "broker/protocol/session_manager.h"
-#include "broker/protocol/wills.h"
 #include "broker/shard/services.h"
 
 namespace skein::shard {
@@ -26,24 +21,19 @@ class PartitionLoader
  public:
   static constexpr uint32_t kSlice = 1'024;
 
-  PartitionLoader(Uses uses, HintQueue* hints, DedupWindow* window, EndedSessions* ended,
-                  Wills* wills, Presence* presence, SessionManager* manager, Lifecycle* lifecycle,
-                  ClientEntries* entries)
+  PartitionLoader(Uses uses, SessionManager* manager, Lifecycle* lifecycle, ClientEntries* entries,
+                  const Modules* modules)
       : Uses(uses),
-        hints_(*hints),
-        window_(*window),
-        ended_(*ended),
-        wills_(*wills),
-        presence_(*presence),
         manager_(*manager),
         lifecycle_(*lifecycle),
-        entries_(*entries) {}
+        entries_(*entries),
+        modules_(*modules) {}
 
   void Load(session::PartitionId partition);
   // True: something came.
   bool OnStore();
   // Those whose sessions are all here, since last asked.
-  std::vector<session::PartitionId> TakeLoaded();
+  PartitionSet TakeLoaded();
   bool idle() const { return to_load_.empty() && loaded_.empty(); }
 
  private:
@@ -54,19 +44,17 @@ class PartitionLoader
   void Sort(session::SessionImage& image);
   void Sort(session::PartitionId partition, const session::StoredEntry& stored);
   void Restore(const session::ClientEntry& entry);
+  // Returns true if a module has taken it.
+  bool RestoreQueue(const session::SessionImage& image);
 
-  HintQueue& hints_;
-  DedupWindow& window_;
-  EndedSessions& ended_;
-  Wills& wills_;
-  Presence& presence_;
   SessionManager& manager_;
   Lifecycle& lifecycle_;
   ClientEntries& entries_;
+  const Modules& modules_;
   std::deque<session::PartitionId> to_load_;  // a page of the first is on its way
   uint64_t next_ = 0;                         // where that begins
   session::EntryName next_entry_;             // and its entries, which follow the last session
-  std::vector<session::PartitionId> loaded_;
+  PartitionSet loaded_;
   std::vector<session::SessionPage> pages_;
 };
 

@@ -71,7 +71,7 @@ class Claims final : public Module, private Uses<Env, ClusterMap, Postbox, Conne
     std::map<ClaimId, Held> open;
     std::map<ClaimId, Ended> unanswered;
     std::map<std::string, ClientRelease> unheard;  // by client id, see TellUnheard()
-    uint32_t told = 0;                             // Partition::servings at the last roll call
+    uint32_t told = 0;                             // PartitionView::servings at the last roll call
   };
 
   Part& Of(session::PartitionId partition) { return parts_[partition / env_.options.count]; }

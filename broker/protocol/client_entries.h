@@ -13,7 +13,7 @@
 
 namespace skein::shard {
 
-class ClientEntries : private Uses<Env, Journal> {
+class ClientEntries : private Uses<Env, Partitions, Journal> {
  public:
   explicit ClientEntries(Uses uses) : Uses(uses) {}
 
@@ -27,18 +27,13 @@ class ClientEntries : private Uses<Env, Journal> {
   void FoundEntry() { found_entry_ = true; }
   // All of it has been read; what is written from now on cannot be found again by this load.
   void EndLoading();
-  // The partition has left.
-  void Forget(session::PartitionId partition) {
-    as_sessions_.erase(as_sessions_.lower_bound({partition, 0}),
-                       as_sessions_.lower_bound({partition + 1, 0}));
-  }
 
  private:
   bool WritesEntries() const { return found_entry_ || env_.ClusterVersion() >= kEntriesVersion; }
   session::Lsn PutSession(const session::ClientEntry& entry);
 
   bool found_entry_ = false;
-  std::set<session::SessionKey> as_sessions_;
+  PerPartition<std::set<uint64_t>> as_sessions_{partitions_};  // the numbers of their keys
   std::vector<session::ClientEntry> found_;
 };
 

@@ -280,9 +280,9 @@ void ClientRegistry::LookAtFound() {
   const bool may_promise = cluster_.MayPromise(env_.now);
   if (std::exchange(might_promise_, may_promise) == may_promise && env_.now < look_at_) return;
   look_at_ = env_.now + kLookMs;
-  for (const PartitionId partition : insured_.PartitionsWithFound()) {
+  insured_.partitions_with_found().ForEach([this](PartitionId partition) {
     if (cluster_.IsServedHere(partition) && AllCalled(Of(partition))) EndFound(partition);
-  }
+  });
 }
 
 void ClientRegistry::OnPublished(const Published& published) {
@@ -343,9 +343,9 @@ void ClientRegistry::OnPeerDown(NodeNumber peer) {
   insured_.OnPeerDown();
   waits_ = true;
   lost_[peer] = {env_.now, env_.options.id};
-  for (PartitionId id = env_.options.id; id < cluster_.partitions(); id += env_.options.count) {
-    Of(id).called.erase(peer);
-    for (Place place = Of(id).entries.begin(); place != Of(id).entries.end(); ++place) {
+  parts_.ForEach([&](PartitionId id, Part& part) {
+    part.called.erase(peer);
+    for (Place place = part.entries.begin(); place != part.entries.end(); ++place) {
       Entry& entry = place->second;
       if (entry.edge.node() != peer) continue;
       entry.doubtful = true;
@@ -353,7 +353,7 @@ void ClientRegistry::OnPeerDown(NodeNumber peer) {
       if (!entry.holds() && !entry.ended()) End(id, place, /*late=*/true);
     }
     GrantAll(id);
-  }
+  });
 }
 
 bool ClientRegistry::busy() const {
@@ -363,10 +363,10 @@ bool ClientRegistry::busy() const {
   });
 }
 
-void ClientRegistry::OnPartitionLeft(PartitionId partition) {
+void ClientRegistry::OnPartitionLeaving(PartitionId partition) {
   for (auto& [client_id, entry] : Of(partition).entries)
     EndInsurance(partition, &entry);
-  Of(partition) = {};
+  parts_.Erase(partition);
   presence_.Doubt(partition);
 }
 
@@ -400,14 +400,14 @@ bool ClientRegistry::RunWaiting() {
   std::erase_if(lost_, [this](const auto& lost) {
     if (cluster_.IsUp(lost.first)) return true;  // its roll calls will tell
     if (env_.now - lost.second.since < kRememberMs) return false;
-    for (PartitionId id = env_.options.id; id < cluster_.partitions(); id += env_.options.count) {
-      std::erase_if(Of(id).entries, [&](const auto& each) {
+    parts_.ForEach([&](PartitionId id, Part& part) {
+      std::erase_if(part.entries, [&](const auto& each) {
         if (each.second.edge.node() != lost.first) return false;
         presence_.Lost({id, each.first, each.second.id});
         insured_.End({id, each.second.insured});
         return true;
       });
-    }
+    });
     return true;
   });
   for (auto& [node, lost] : lost_)

@@ -24,8 +24,9 @@
 
 namespace skein::shard {
 
-class ClientRegistry final : public Module,
-                             private Uses<Env, ClusterMap, Journal, Postbox, Diagnostics> {
+class ClientRegistry final
+    : public Module,
+      private Uses<Env, ClusterMap, Partitions, Journal, Postbox, Diagnostics> {
  public:
   static constexpr TimeMs kLinkGraceMs = InsuredWills::kLinkGraceMs;
   // A node that was thought to be gone may return with clients whose wills have been published.
@@ -39,8 +40,7 @@ class ClientRegistry final : public Module,
         lifecycle_(*lifecycle),
         wills_(*wills),
         insured_(wills->insured()),
-        presence_(*presence),
-        parts_(cluster_.partitions() / env_.options.count + 1) {}
+        presence_(*presence) {}
 
   // Sessions may be touched from now on; what came before is handled.
   void OnRecovered() override;
@@ -50,8 +50,7 @@ class ClientRegistry final : public Module,
   bool busy() const;
   // A node that is back has yet to say which of its clients are.
   bool KeepsPartition(session::PartitionId partition) override { return !AllCalled(Of(partition)); }
-  void OnPartitionLeaving(session::PartitionId partition) override { OnPartitionLeft(partition); }
-  void OnPartitionLeft(session::PartitionId partition) override;
+  void OnPartitionLeaving(session::PartitionId partition) override;
 
   // For a durable client: evicts who has the id. False: that is another user, who stays.
   bool Evict(session::PartitionId partition, const std::string& client_id,
@@ -114,7 +113,7 @@ class ClientRegistry final : public Module,
     session::PartitionId next = 0;
   };
 
-  Part& Of(session::PartitionId partition) { return parts_[partition / env_.options.count]; }
+  Part& Of(session::PartitionId partition) { return parts_[partition]; }
   // end(): there is none.
   Place Find(session::PartitionId partition, const std::string& client_id, ClaimId id);
   Place FindHolder(session::PartitionId partition, const std::string& client_id);
@@ -154,7 +153,7 @@ class ClientRegistry final : public Module,
   Wills& wills_;
   InsuredWills& insured_;
   Presence& presence_;
-  std::vector<Part> parts_;
+  PerPartition<Part> parts_{partitions_};
   bool begun_ = false;
   bool waits_ = false;          // RunWaiting() may have work
   TimeMs look_at_ = 0;          // for wills that were found in the store

@@ -36,7 +36,7 @@ bool EndedSessions::TakeOver(Session* session) {
   }
   stored_.Unload(session);
   if (session->stored.messages == 0) return false;
-  // From here on it is a queue without a session, see Restore().
+  // From here on it is a queue without a session, see RestoreQueue().
   journal_.Record(*session, session::Disconnected{env_.now, 0, kNever}, nullptr);
   Queue& queue =
       Add(session->key, session->stored.next, session->client_id(), session->user_name());
@@ -112,11 +112,11 @@ bool EndedSessions::Return(const Session& session, const Delivery& delivery) {
   return true;
 }
 
-bool EndedSessions::Restore(const session::SessionImage& image) {
+bool EndedSessions::RestoreQueue(const session::SessionImage& image) {
   if (image.disconnected_at == kNever || image.expiry_seconds != 0) return false;
   Queue& queue = Add(image.key, image.first_sequence, image.client_id, image.user_name);
   queue.doubt_since = env_.now;
-  journal_.SkipKeyNumbers(image.key.number);
+
   if (!queue.charge) return true;
   queue.charge->Add(image.queued_bytes);
   for (const session::QueuedPayload& payload : image.payloads)

@@ -77,8 +77,7 @@ class EndedSessions final : public Module, private Uses<Env, ClusterMap, Journal
   // See Deliverer::ReturnToGroup. The message leaves the session's queue in the same commit.
   bool Return(const session::Session& session, const session::Delivery& delivery);
 
-  // What the store holds may be such a queue. True: it is, and no session.
-  bool Restore(const session::SessionImage& image);
+  bool RestoreQueue(const session::SessionImage& image) override;
   // The partition has another owner, who goes on with what is stored.
   void OnPartitionLeft(session::PartitionId partition) override;
   void OnRecovered() override {

@@ -46,7 +46,7 @@ uint64_t InsuredWills::Add(Record record) {
   if (HasRoom(key.partition)) {
     Write(record);
   } else {
-    deferred_[key] = std::move(record);
+    deferred_[key.partition][key.number] = std::move(record);
   }
   return key.number;
 }
@@ -63,25 +63,23 @@ void InsuredWills::Write(const Record& record) {
 }
 
 void InsuredWills::WriteDeferred() {
-  for (auto next = deferred_.begin(); next != deferred_.end() && !journal_.disk_full();) {
-    if (HasRoom(next->first.partition)) {
-      Write(next->second);
-      next = deferred_.erase(next);
-    } else {
-      next = deferred_.lower_bound({next->first.partition + 1, 0});
-    }
-  }
+  deferred_.ForEach([this](PartitionId partition, const auto& records) {
+    if (!HasRoom(partition)) return;
+    for (const auto& [number, record] : records)
+      Write(record);
+    deferred_.Erase(partition);
+  });
 }
 
 bool InsuredWills::End(const session::Session& session) {
   const auto insured = of_sessions_.extract(session.token());
   if (insured.empty()) return false;
   const session::SessionKey key{session.key.partition, insured.mapped()};
-  return deferred_.erase(key) == 0 && journal_.Append(key, session::Ended{}) != 0;
+  return !EraseDeferred(key) && journal_.Append(key, session::Ended{}) != 0;
 }
 
 session::Lsn InsuredWills::End(const session::SessionKey& key) {
-  if (key.number == 0 || deferred_.erase(key) > 0) return 0;
+  if (key.number == 0 || EraseDeferred(key)) return 0;
   return entries_.Erase(EntryKind::kWill, key);
 }
 
@@ -89,7 +87,8 @@ void InsuredWills::MarkDue(const ClientClaim& claim, NodeNumber edge, uint64_t n
                            TimeMs since) {
   session::ClientEntry entry = EntryOf(claim, edge, number);
   entry.due = since;
-  if (number != 0 && !deferred_.contains(entry.key)) entries_.Put(entry);
+  const auto* const deferred = deferred_.Find(claim.partition);
+  if (number != 0 && (deferred == nullptr || !deferred->contains(number))) entries_.Put(entry);
 }
 
 // --- what was found ---
@@ -119,33 +118,19 @@ void InsuredWills::EstimateEnd(TimeMs due, Found* found) const {
   }
 }
 
-void InsuredWills::Forget(PartitionId partition) {
-  found_.erase(partition);
-  deferred_.erase(deferred_.lower_bound({partition, 0}), deferred_.lower_bound({partition + 1, 0}));
-}
-
-std::vector<PartitionId> InsuredWills::PartitionsWithFound() const {
-  std::vector<PartitionId> partitions;
-  partitions.reserve(found_.size());
-  for (const auto& [partition, part] : found_)
-    partitions.push_back(partition);
-  return partitions;
-}
-
 template <class Take>
 std::vector<InsuredWills::Found> InsuredWills::TakeIf(PartitionId partition,
                                                       const std::string* client_id, Take take) {
   std::vector<Found> taken;
-  const auto place = found_.find(partition);
-  if (place == found_.end()) return taken;
-  Part& part = place->second;
+  if (!found_.ids().Has(partition)) return taken;
+  Part& part = found_[partition];
   auto [next, last] =
       client_id == nullptr ? std::pair(part.begin(), part.end()) : part.equal_range(*client_id);
   while (next != last) {
     const auto each = next++;
     if (take(&each->second)) taken.push_back(std::move(part.extract(each).mapped()));
   }
-  if (part.empty()) found_.erase(place);
+  if (part.empty()) found_.Erase(partition);
   return taken;
 }
 

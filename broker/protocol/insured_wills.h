@@ -21,7 +21,7 @@
 
 namespace skein::shard {
 
-class InsuredWills : private Uses<Env, ClusterMap, Journal> {
+class InsuredWills : private Uses<Env, ClusterMap, Partitions, Journal> {
  public:
   // Without a coordinator nobody says that a node is gone: it is when its link has been for so
   // long.
@@ -69,8 +69,7 @@ class InsuredWills : private Uses<Env, ClusterMap, Journal> {
   // --- what was found ---
   void Restore(const session::ClientEntry& entry);
   void OnPeerDown() { peer_down_at_ = env_.now; }
-  void Forget(session::PartitionId partition);
-  std::vector<session::PartitionId> PartitionsWithFound() const;
+  PartitionSet partitions_with_found() const { return found_.ids(); }
   bool any_found() const { return !found_.empty(); }
 
   // Both return the number of the record that was found of this very connection, which is the
@@ -104,6 +103,11 @@ class InsuredWills : private Uses<Env, ClusterMap, Journal> {
   session::ClientEntry EntryOf(const ClientClaim& claim, NodeNumber edge, uint64_t number) const;
   uint64_t Add(Record record);
   void Write(const Record& record);
+  // Returns true if the record was still waiting in memory.
+  bool EraseDeferred(const session::SessionKey& key) {
+    auto* const records = deferred_.Find(key.partition);
+    return records != nullptr && records->erase(key.number) > 0;
+  }
   void EstimateEnd(TimeMs due, Found* found) const;
   // Calls `take` for the wills of the partition, or of one client id, and removes those for which
   // it returns true.
@@ -117,9 +121,9 @@ class InsuredWills : private Uses<Env, ClusterMap, Journal> {
   const TimeMs started_at_;
   TimeMs peer_down_at_ = 0;
   absl::flat_hash_map<uint64_t, uint64_t>
-      of_sessions_;                                 // the number of its key, by Session::token()
-  std::map<session::SessionKey, Record> deferred_;  // until HasRoom()
-  std::map<session::PartitionId, Part> found_;
+      of_sessions_;  // the number of its key, by Session::token()
+  PerPartition<std::map<uint64_t, Record>> deferred_{partitions_};  // by key, until HasRoom()
+  PerPartition<Part> found_{partitions_};
 };
 
 }  // namespace skein::shard

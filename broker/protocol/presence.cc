@@ -51,7 +51,7 @@ void Presence::Connected(const Who& who, std::string_view user_name, const Clien
                                                session_present};
     return;
   }
-  if (deferred_.contains(who.partition)) deferred_[who.partition].erase(who.client_id);
+  if (deferred_.ids().Has(who.partition)) deferred_[who.partition].erase(who.client_id);
   if (before != nullptr) entries_.Erase(EntryKind::kOnline, {who.partition, before->number});
   const Online online{journal_.NewKeyNumber(), who.claim, std::string(user_name)};
   entries_.Put({EntryKind::kOnline,
@@ -75,18 +75,18 @@ bool Presence::HasRoom(PartitionId partition) const {
 
 void Presence::ReportDeferred() {
   size_t left = 1'000;  // in one turn
-  for (auto& [partition, clients] : deferred_) {
+  deferred_.ForEach([&](PartitionId partition, auto& clients) {
     for (; left > 0 && !clients.empty() && HasRoom(partition); --left) {
       const auto next = clients.extract(clients.begin());
       const Deferred& its = next.mapped();
       Connected({partition, next.key(), its.claim}, its.user_name, its.origin, its.session_present);
     }
-  }
-  std::erase_if(deferred_, [](const auto& each) { return each.second.empty(); });
+    if (clients.empty()) deferred_.Erase(partition);
+  });
 }
 
 void Presence::DropDeferred(const Who& who) {
-  if (!deferred_.contains(who.partition)) return;
+  if (!deferred_.ids().Has(who.partition)) return;
   auto& clients = deferred_[who.partition];
   const auto found = clients.find(who.client_id);
   if (found == clients.end() || found->second.claim != who.claim) return;
@@ -172,18 +172,19 @@ void Presence::Report(const Who& who, std::string_view event, std::string_view u
                                           .received_at = env_.now}));
 }
 
-void Presence::Restore(const session::ClientEntry& entry) {
+void Presence::RestoreEntry(const session::ClientEntry& entry) {
   if (entry.kind == EntryKind::kPresenceNumbers) {
     reserved_[entry.key.partition] = {entry.key.number, entry.up_to};
     journal_.SkipKeyNumbers(entry.up_to);
-  } else if (env_.options.presence) {  // else the next owner that reports settles it
+  } else if (entry.kind == EntryKind::kOnline && env_.options.presence) {
+    // Without presence, the next owner that reports it settles the entry.
     online_[entry.key.partition][entry.client_id] = {entry.key.number, entry.claim, entry.user_name,
                                                      /*doubtful=*/true};
   }
 }
 
 void Presence::Doubt(PartitionId partition) {
-  deferred_.erase(partition);
+  deferred_.Erase(partition);
   for (auto& [client_id, online] : online_[partition])
     online.doubtful = true;
 }
@@ -199,8 +200,7 @@ void Presence::Settle(PartitionId partition) {
 
 void Presence::OnRecovered() {
   if (cluster_.clustered()) return;
-  for (const auto& [partition, clients] : online_)
-    Settle(partition);
+  online_.ids().ForEach([this](PartitionId partition) { Settle(partition); });
 }
 
 }  // namespace skein::shard

@@ -20,8 +20,9 @@
 
 namespace skein::shard {
 
-class Presence final : public Module,
-                       private Uses<Env, ClusterMap, Journal, ConnectionTable, SessionTable> {
+class Presence final
+    : public Module,
+      private Uses<Env, ClusterMap, Partitions, Journal, ConnectionTable, SessionTable> {
  public:
   static constexpr size_t kMaxPending = 100'000;
   // A connection that was taken over is reported if its successor has not come by then.
@@ -44,19 +45,14 @@ class Presence final : public Module,
   // A session that has outlived its connection ends.
   void Ended(const session::Session& session, std::string_view why);
 
-  // An entry of the kind kOnline, which is in doubt then, or kPresenceNumbers.
-  void Restore(const session::ClientEntry& entry);
+  // A client that was reported as online is in doubt from then on.
+  void RestoreEntry(const session::ClientEntry& entry) override;
   // A roll call follows: all connections of the partition are in doubt.
   void Doubt(session::PartitionId partition);
   // All nodes have named their clients: those still in doubt are lost.
   void Settle(session::PartitionId partition);
   // Without a cluster there is no roll call.
   void OnRecovered() override;
-  void OnPartitionLeft(session::PartitionId partition) override {
-    online_.erase(partition);
-    reserved_.erase(partition);
-    deferred_.erase(partition);
-  }
   bool OnTurn() override {
     if (!taken_.empty()) ReportTaken();
     if (!deferred_.empty()) ReportDeferred();
@@ -104,9 +100,9 @@ class Presence final : public Module,
 
   Wills& wills_;
   ClientEntries& entries_;
-  std::map<session::PartitionId, std::map<std::string, Online>> online_;
-  std::map<session::PartitionId, Reserved> reserved_;
-  std::map<session::PartitionId, std::map<std::string, Deferred>> deferred_;
+  PerPartition<std::map<std::string, Online>> online_{partitions_};
+  PerPartition<Reserved> reserved_{partitions_};
+  PerPartition<std::map<std::string, Deferred>> deferred_{partitions_};
   std::deque<Taken> taken_;
 };
 

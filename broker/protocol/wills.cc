@@ -74,7 +74,8 @@ void Wills::Publish(session::Session* session) {
     if (session->recorded() && env_.ports.logs != nullptr) {
       Keep(&due, session->client_id());
       last_kept_ = due.kept_at;
-      if (journal_.MayWrite(due.key.partition)) waiting_.push_back(std::move(due));
+      if (journal_.MayWrite(due.key.partition))
+        waiting_[due.key.partition].push_back(std::move(due));
     } else if (const Gate gate = Send(due); recorded && gate.publication != 0) {
       // What it led to on this shard is in the same commit as the end of the will.
       Keep(&due, session->client_id());
@@ -88,18 +89,19 @@ void Wills::PublishKept(const session::SessionKey& key, std::string_view client_
                         mqtt::MessagePtr message) {
   Due due{key, message, DedupIdOf(client_id, *message, key.number), env_.now};
   Keep(&due, client_id);
-  waiting_.push_back(std::move(due));
+  waiting_[key.partition].push_back(std::move(due));
 }
 
 size_t Wills::pending() const {
-  size_t count = waiting_.size() + sending_.size();
-  for (const auto& [partition, wills] : parked_)
-    count += wills.size();
+  size_t count = sending_.size();
+  const auto add = [&count](session::PartitionId, const auto& wills) { count += wills.size(); };
+  waiting_.ForEach(add);
+  parked_.ForEach(add);
   return count;
 }
 
 void Wills::Publish(Due due) {
-  if (MaySend(due.key.partition) && !parked_.contains(due.key.partition))
+  if (MaySend(due.key.partition) && !parked_.ids().Has(due.key.partition))
     return EndBehind(Send(due), due);
   Park(std::move(due));
 }
@@ -179,11 +181,19 @@ void Wills::EndBehind(const Gate& gate, const Due& due) {
 }
 
 void Wills::SendDurable() {
-  for (; !waiting_.empty() && waiting_.front().kept_at <= journal_.durable(); waiting_.pop_front())
-    Publish(std::move(waiting_.front()));
+  std::vector<Due> ready;
+  waiting_.ForEach([&](session::PartitionId partition, std::deque<Due>& wills) {
+    for (; !wills.empty() && wills.front().kept_at <= journal_.durable(); wills.pop_front())
+      ready.push_back(std::move(wills.front()));
+    if (wills.empty()) waiting_.Erase(partition);
+  });
+  absl::c_stable_sort(ready, [](const Due& a, const Due& b) { return a.kept_at < b.kept_at; });
+  for (Due& due : ready)
+    Publish(std::move(due));
 }
 
-void Wills::Restore(const session::ClientEntry& entry) {
+void Wills::RestoreEntry(const session::ClientEntry& entry) {
+  if (entry.kind != EntryKind::kWill) return;
   if (entry.claim != 0) return insured_.Restore(entry);
   Park({entry.key, entry.will, DedupIdOf(entry.client_id, *entry.will, entry.key.number),
         entry.due});
@@ -191,22 +201,15 @@ void Wills::Restore(const session::ClientEntry& entry) {
 
 void Wills::RunWaiting() {
   insured_.WriteDeferred();
-  for (auto& [partition, wills] : parked_) {
-    if (!MaySend(partition)) continue;
+  parked_.ForEach([this](session::PartitionId partition, std::vector<Due>& wills) {
+    if (!MaySend(partition)) return;
     for (Due& due : std::exchange(wills, {})) {
       due.late = true;
       EndBehind(Send(due), due);
     }
-  }
-  std::erase_if(parked_, [](const auto& each) { return each.second.empty(); });
+    if (wills.empty()) parked_.Erase(partition);
+  });
   waits_ = !parked_.empty() || insured_.any_deferred();
-}
-
-void Wills::OnPartitionLeft(session::PartitionId partition) {
-  parked_.erase(partition);
-  insured_.Forget(partition);
-  entries_.Forget(partition);
-  std::erase_if(waiting_, [partition](const Due& due) { return due.key.partition == partition; });
 }
 
 }  // namespace skein::shard

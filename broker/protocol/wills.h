@@ -10,7 +10,6 @@
 
 #include <deque>
 #include <functional>
-#include <map>
 #include <set>
 #include <string>
 #include <string_view>
@@ -28,7 +27,7 @@ namespace skein::shard {
 // Null: the CONNECT has none.
 mqtt::MessagePtr WillOf(const mqtt::Connect& connect, TimeMs now);
 
-class Wills final : public Module, private Uses<Env, ClusterMap, Journal> {
+class Wills final : public Module, private Uses<Env, ClusterMap, Partitions, Journal> {
  public:
   struct Due {
     session::SessionKey key;  // under which it is kept; number 0: it is not
@@ -91,8 +90,7 @@ class Wills final : public Module, private Uses<Env, ClusterMap, Journal> {
   // True, and counted: the topic of a will is beyond a bound.
   bool IsBeyondBound(std::string_view topic);
 
-  // An entry of the kind kWill.
-  void Restore(const session::ClientEntry& entry);
+  void RestoreEntry(const session::ClientEntry& entry) override;
   // The other shards and nodes are there: what was on its way goes again.
   void OnRecovered() override {
     begun_ = true;
@@ -103,14 +101,12 @@ class Wills final : public Module, private Uses<Env, ClusterMap, Journal> {
     if (waits_) RunWaiting();
     return false;
   }
-  // The partition has left: its new owner finds them in the store.
-  void OnPartitionLeft(session::PartitionId partition) override;
   // A will of the partition waits for answers; another owner would send it again, or never.
   bool KeepsPartition(session::PartitionId partition) override {
-    const auto parked = parked_.find(partition);
+    const std::vector<Due>* const parked = parked_.Find(partition);
+    const auto is_unkept = [](const Due& due) { return due.key.number == 0; };
     return sending_.contains(partition) ||
-           (parked != parked_.end() &&
-            absl::c_any_of(parked->second, [](const Due& due) { return due.key.number == 0; }));
+           (parked != nullptr && absl::c_any_of(*parked, is_unkept));
   }
   // Sends those that have waited for the copies.
   bool OnDurable(session::Lsn /*durable*/) override {
@@ -142,9 +138,9 @@ class Wills final : public Module, private Uses<Env, ClusterMap, Journal> {
   InsuredWills insured_;
   session::Lsn last_kept_ = 0;
   bool begun_ = false;
-  bool waits_ = false;       // a will is parked, or its record is deferred
-  std::deque<Due> waiting_;  // for Due::kept_at
-  std::map<session::PartitionId, std::vector<Due>> parked_;  // until MaySend()
+  bool waits_ = false;  // a will is parked, or its record is deferred
+  PerPartition<std::deque<Due>> waiting_{partitions_};  // for Due::kept_at
+  PerPartition<std::vector<Due>> parked_{partitions_};  // until MaySend()
   std::multiset<session::PartitionId> sending_;
 };
 

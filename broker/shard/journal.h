@@ -11,6 +11,7 @@
 #include "broker/session/session.h"
 #include "broker/shard/commit_delay.h"
 #include "broker/shard/env.h"
+#include "broker/shard/partition.h"
 #include "broker/shard/queue_reader.h"
 #include "broker/shard/uses.h"
 #include "broker/shard/waiting_bytes.h"
@@ -23,13 +24,13 @@ constexpr uint64_t FirstKeyNumber(TimeMs start) {
   return static_cast<uint64_t>(start / 1'000) << 22;
 }
 
-class Journal : private Uses<Env, ClusterMap> {
+class Journal : private Uses<Env, ClusterMap, Partitions> {
  public:
   explicit Journal(Uses uses);
 
   session::SessionStore& store() const { return store_; }
   bool disk_full() const { return store_.full(); }
-  bool MayWrite(session::PartitionId partition) const { return cluster_.MayWrite(partition); }
+  bool MayWrite(session::PartitionId partition) const { return partitions_[partition].MayWrite(); }
 
   // Appends a record if the session is durable; the gate then waits for it. Returns its LSN, or 0.
   session::Lsn Record(session::Session& session, const session::RecordBody& body, Gate* gate) {

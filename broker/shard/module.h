@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "broker/base/types.h"
+#include "broker/session/client_entry.h"
 #include "broker/session/store.h"
 #include "broker/topology/shard_address.h"
 
@@ -29,18 +30,32 @@ class Module {
 
   // --- rare events
 
+  // Called once, before the first turn.
+  virtual void OnStart() {}
   // Called once. The stored sessions are loaded and the other shards' routes are known, so the
   // module may publish. No client is served yet.
   virtual void OnRecovered() {}
   // ClusterMap already shows the change. Mail that was under way on a link that ended is lost.
   virtual void OnPeerUp(NodeNumber /*peer*/) {}
   virtual void OnPeerDown(NodeNumber /*peer*/) {}
+
+  // --- partitions. Data in a PerPartition needs none of these: it ends with its partition.
+
+  // A partition is being loaded. It has a record that no durable client has: a will, or a queue of
+  // the broker. RestoreQueue() returns true if the queue is this module's.
+  virtual void RestoreEntry(const session::ClientEntry& /*entry*/) {}
+  virtual bool RestoreQueue(const session::SessionImage& /*image*/) { return false; }
+  // Returning true delays OnPartitionLoaded(), while the module reads more from the store.
+  virtual bool IsLoading(session::PartitionId /*partition*/) const { return false; }
+  // The shard is about to serve the partition.
+  virtual void OnPartitionLoaded(session::PartitionId /*partition*/) {}
   // Returning true delays a planned hand-over of the partition. A failover does not ask.
   virtual bool KeepsPartition(session::PartitionId /*partition*/) { return false; }
   // A planned hand-over has begun. If it fails, this shard serves the partition again.
   virtual void OnPartitionLeaving(session::PartitionId /*partition*/) {}
-  // Another node owns the partition, by plan or not. The module drops what it has in memory for it.
+  // Another node owns the partition, by plan or not. Its PerPartition data ends after this call.
   virtual void OnPartitionLeft(session::PartitionId /*partition*/) {}
+
   // Between turns. Aborts if the module's state contradicts itself.
   virtual void CheckInvariants() const {}
 

@@ -8,6 +8,7 @@
 #include "broker/shard/env.h"
 #include "broker/shard/journal.h"
 #include "broker/shard/module.h"
+#include "broker/shard/partition.h"
 #include "broker/shard/permissions.h"
 #include "broker/shard/postbox.h"
 #include "broker/shard/quota.h"

@@ -13,13 +13,15 @@ struct ShardState {
       : env(options, ports, start), wheel(start) {}
   ShardState(const ShardState&) = delete;
 
-  const Uses<Env, ClusterMap, Journal, Postbox, ConnectionTable, SessionTable, SubscriptionTable,
-             TimerWheel, Quota, Permissions, Tracing, Diagnostics>
-      services{&env,           &cluster, &journal, &mail,        &connections, &sessions,
-               &subscriptions, &wheel,   &quota,   &permissions, &tracing,     &diagnostics};
+  const Uses<Env, ClusterMap, Partitions, Journal, Postbox, ConnectionTable, SessionTable,
+             SubscriptionTable, TimerWheel, Quota, Permissions, Tracing, Diagnostics>
+      services{&env,         &cluster,  &partitions,    &journal, &mail,
+               &connections, &sessions, &subscriptions, &wheel,   &quota,
+               &permissions, &tracing,  &diagnostics};
 
   Env env;
   ClusterMap cluster{env.options};
+  Partitions partitions{env.options.partitions};
   Journal journal{services};
   Postbox mail{services};
   Quota quota{services};  // outlives the sessions, which point into it

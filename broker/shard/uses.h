@@ -25,6 +25,7 @@ struct Use;
 // clang-format off
 template <> struct Use<struct Env> { Env& env_; };
 template <> struct Use<class ClusterMap> { ClusterMap& cluster_; };
+template <> struct Use<class Partitions> { Partitions& partitions_; };
 template <> struct Use<class Journal> { Journal& journal_; };
 template <> struct Use<class Postbox> { Postbox& mail_; };
 template <> struct Use<class ConnectionTable> { ConnectionTable& connections_; };

@@ -85,7 +85,7 @@ void ClusterMap::PeerDown(NodeNumber node) {
     const ShardAddress address(node, shard);
     if (address.index() < table_.size()) other(address) = Other();
   }
-  for (Partition& partition : partitions_)
+  for (PartitionView& partition : partitions_)
     if (partition.served.node == node) partition.served = {};
   ListOthers();
   Refresh();
@@ -109,7 +109,7 @@ void ClusterMap::SetLease(bool counted, TimeMs until, TimeMs confirmed_until) {
   if (counted == counted_) return;
   // Who was not counted may have missed what others subscribed to.
   if (counted) {
-    for (Partition& partition : partitions_)
+    for (PartitionView& partition : partitions_)
       partition.routes_known = false;
   }
   counted_ = counted;
@@ -169,7 +169,7 @@ bool ClusterMap::IsMoving(PartitionId id) const {
 }
 
 bool ClusterMap::SetRow(PartitionId id, const PartitionRow& row) {
-  Partition& partition = partitions_[id];
+  PartitionView& partition = partitions_[id];
   if (row.epoch <= partition.row.epoch) return false;
   partition.row = row;
   partition.moved_at = ++moves_;
@@ -188,13 +188,13 @@ void ClusterMap::SetServing(PartitionId id, const PartitionRow& row, bool servin
 }
 
 void ClusterMap::CountAnswered(PartitionId id, uint64_t sent_at) {
-  Partition& partition = partitions_[id];
+  PartitionView& partition = partitions_[id];
   --partition.unanswered;
   if (sent_at < partition.moved_at && --partition.settling == 0) NoteOpened();
 }
 
 void ClusterMap::NoteStopped(PartitionId id) {
-  Partition& partition = partitions_[id];
+  PartitionView& partition = partitions_[id];
   partition.moved_at = ++moves_;
   partition.settling = partition.unanswered;
   stopped_.Add(id);

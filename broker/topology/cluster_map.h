@@ -18,13 +18,13 @@
 #include "broker/session/store.h"
 #include "broker/topology/mail.h"
 #include "broker/topology/options.h"
-#include "broker/topology/partition_phase.h"
 #include "broker/topology/partition_set.h"
 #include "broker/topology/shard_address.h"
 
 namespace skein::shard {
 
-struct Partition {
+// What every shard knows of a partition, whoever owns it.
+struct PartitionView {
   PartitionRow row;
   // The last row whose owner says on the present link that it serves the partition, which may be
   // heard before or after the row itself. Of ours: it is loaded and does not leave.
@@ -34,7 +34,6 @@ struct Partition {
   uint32_t servings = 0;  // how often an owner has said so: each time it has to hear all claims
   // What its durable sessions subscribe to is in the route table, though its owner may be offline.
   bool routes_known = false;
-  PartitionPhase phase;  // in this shard
 
   // What this shard has on its way to its durable sessions:
   uint32_t unanswered = 0;  // publications that were sent
@@ -155,17 +154,14 @@ class ClusterMap {
 
   // --- partitions ---
   size_t partitions() const { return partitions_.size(); }
-  Partition& partition(session::PartitionId id) { return partitions_[id]; }
-  const Partition& partition(session::PartitionId id) const { return partitions_[id]; }
+  PartitionView& partition(session::PartitionId id) { return partitions_[id]; }
+  const PartitionView& partition(session::PartitionId id) const { return partitions_[id]; }
   NodeNumber OwnerOf(session::PartitionId id) const {
     return clustered() ? partitions_[id].row.node : node_;
   }
   // This node owns it; this shard does.
   bool IsMine(session::PartitionId id) const { return OwnerOf(id) == node_; }
   bool IsHere(session::PartitionId id) const { return id % shards_ == shard_ && IsMine(id); }
-  bool MayWrite(session::PartitionId id) const {
-    return !clustered() || partitions_[id].phase.MayWrite();
-  }
   bool IsOwnerUp(session::PartitionId id) const {
     return OwnerOf(id) != kNoNode && IsUp(OwnerOf(id));
   }
@@ -187,7 +183,7 @@ class ClusterMap {
   bool IsMoving(session::PartitionId id) const;
   // A new publication can go there at once; all before it have.
   bool IsOpen(session::PartitionId id) const {
-    const Partition& partition = partitions_[id];
+    const PartitionView& partition = partitions_[id];
     return partition.held == 0 && !partition.hinted && TakesHeld(id);
   }
   // What was held for it can go there.
@@ -266,8 +262,8 @@ class ClusterMap {
   bool counted_ = true;
   bool keeps_unrouted_ = false;
   TimeMs counted_until_ = kNever;
-  TimeMs confirmed_until_ = kNever;    // see LeaseChanged
-  std::vector<Partition> partitions_;  // empty: there is no cluster
+  TimeMs confirmed_until_ = kNever;        // see LeaseChanged
+  std::vector<PartitionView> partitions_;  // empty: there is no cluster
   PartitionSet unserved_;
   PartitionSet starved_;
   PartitionSet stopped_;         // since something was sent for them

@@ -31,6 +31,7 @@ skein_test(shard_test
     once_test.cc
     outbox_test.cc
     own_messages_test.cc
+    partition_test.cc
     peer_links_test.cc
     presence_test.cc
     promises_test.cc
