@@ -19,7 +19,7 @@ skein_library(shard_core UNIT core
     partition/partition_loader.cc partition/payload_exchange.cc
     clients/client_io.cc clients/clients.cc clients/load_shedder.cc clients/relayed_clients.cc clients/relays.cc
     shard/incident_log.cc shard/queue_reader.cc inspect/client_scan.cc inspect/client_search.cc
-    node/core.cc
+    node/core.cc node/parts.cc
   COLD_SOURCES
     topology/connected_users.cc topology/holdings.cc
     retained/sys_topics.cc

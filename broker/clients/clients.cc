@@ -12,11 +12,11 @@ void Clients::OpenConnector(int fd) {
                auth::Decision::Allow({.superuser = true, .any_session = true})));
 }
 
-void Clients::OnRelayMail(ShardAddress from, Mail* mail) {
-  if (IsForOwner(*mail)) return relayed_.OnMail(from, mail);
-  if (auto* const open = std::get_if<RelayOpen>(mail))
+void Clients::OnMail(ShardAddress from, RelayMail mail) {
+  if (IsForOwner(mail)) return relayed_.OnMail(from, &mail);
+  if (auto* const open = std::get_if<RelayOpen>(&mail))
     return io_.Readmit(relays_.OnReturn(from, open));
-  relays_.OnMail(from, *mail);
+  relays_.OnMail(from, mail);
 }
 
 void Clients::EndRelays(NodeNumber peer) {

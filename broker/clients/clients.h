@@ -47,8 +47,10 @@ class Clients final : public Module,
     if (SourceOf(tag) == EventSource::kClient) return io_.OnEvent(IdOf(tag), events);
     relays_.OnEvent(IdOf(tag), events);
   }
-  // RelayOpen, RelayData, RelayCredit or RelayEnd.
-  void OnRelayMail(ShardAddress from, Mail* mail);
+  void OnMail(ShardAddress from, RelayMail mail);
+  void OnMail(ShardAddress /*from*/, std::unique_ptr<MovedConnection> moved) {
+    io_.Adopt(std::move(moved));
+  }
   // Ends the connections that are relayed to or from the peer.
   void EndRelays(NodeNumber peer);
   // See ConnectionTable::behind.

@@ -41,8 +41,10 @@ struct RelayRoom {
   uint64_t spare = kSpareBytes;  // for what clients have under way beyond kRelayStep each
 };
 
+using RelayMail = std::variant<RelayOpen, RelayData, RelayCredit, RelayEnd>;
+
 // Mail of a relay is for RelayedClients at the owner, or else for Relays at the edge.
-inline bool IsForOwner(const Mail& mail) {
+inline bool IsForOwner(const RelayMail& mail) {
   if (const auto* data = std::get_if<RelayData>(&mail)) return data->to_owner;
   if (const auto* credit = std::get_if<RelayCredit>(&mail)) return credit->to_owner;
   if (const auto* end = std::get_if<RelayEnd>(&mail)) return end->to_owner;

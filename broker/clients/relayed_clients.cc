@@ -12,7 +12,7 @@ void RelayedClients::Serve() {
     OnMail(from, &mail);
 }
 
-void RelayedClients::OnMail(ShardAddress from, Mail* mail) {
+void RelayedClients::OnMail(ShardAddress from, RelayMail* mail) {
   if (!serving_) {
     held_.emplace_back(from, std::move(*mail));
   } else if (auto* open = std::get_if<RelayOpen>(mail)) {

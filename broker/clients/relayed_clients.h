@@ -31,7 +31,7 @@ class RelayedClients : private Uses<Env, ClusterMap, Postbox, ConnectionTable> {
 
   void Serve();
   // What a client's node sends.
-  void OnMail(ShardAddress from, Mail* mail);
+  void OnMail(ShardAddress from, RelayMail* mail);
   // The clients' node is gone.
   void EndOf(NodeNumber node);
 
@@ -83,7 +83,7 @@ class RelayedClients : private Uses<Env, ClusterMap, Postbox, ConnectionTable> {
   absl::flat_hash_map<RelayKey, Returned> returned_;
   std::vector<RelayKey> grown_;  // given back again once a turn
   std::map<NodeNumber, Edge> edges_;
-  std::vector<std::pair<ShardAddress, Mail>> held_;  // until Serve()
+  std::vector<std::pair<ShardAddress, RelayMail>> held_;  // until Serve()
   bool serving_ = false;
   bool spent_ = false;  // a RelayRoom::turn may not be whole, or grown_ is not empty
 };

@@ -180,7 +180,7 @@ void Relays::Free(Relay* relay) {
   free_.push_back(slot);
 }
 
-void Relays::OnMail(ShardAddress from, const Mail& mail) {
+void Relays::OnMail(ShardAddress from, const RelayMail& mail) {
   if (const auto* data = std::get_if<RelayData>(&mail)) {
     OnData(from, *data);
   } else if (const auto* credit = std::get_if<RelayCredit>(&mail)) {

@@ -28,7 +28,7 @@ class Relays : private Uses<Env, ClusterMap, Postbox, Quota> {
   // id: of its EventTag.
   void OnEvent(uint64_t id, SocketEvents events);
   // What the owner sends.
-  void OnMail(ShardAddress from, const Mail& mail);
+  void OnMail(ShardAddress from, const RelayMail& mail);
   // Ends the relay of a client that its owner gives back. Null: bytes were under way, with which
   // the owner will give it back again; or its connection is closed.
   std::unique_ptr<MovedConnection> OnReturn(ShardAddress from, RelayOpen* open);

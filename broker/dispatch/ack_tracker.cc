@@ -73,7 +73,7 @@ void AckTracker::Answered(uint64_t number, bool refused) {
   if (--publication->open == 0) Finish(number);
 }
 
-void AckTracker::OnDone(ShardAddress from, PublishDone done) {
+void AckTracker::OnMail(ShardAddress from, PublishDone done) {
   for (;; done.token += PublishDone::kStep, --done.more) {
     OnPartDone(from, done);
     if (done.more == 0) return;
@@ -150,7 +150,7 @@ void AckTracker::Answer(const Asker& asker, session::Lsn lsn, bool refused, Part
 
 void AckTracker::Tell(const Asker& asker, PublishDone done) {
   if (asker.at == cluster_.self()) {
-    OnDone(asker.at, done);
+    OnMail(asker.at, done);
   } else if (cluster_.IsUp(asker.at)) {
     std::vector<Mail>& mail = mail_.To(asker.at);
     auto* const last = mail.empty() ? nullptr : std::get_if<PublishDone>(&mail.back());

@@ -100,7 +100,7 @@ class AckTracker final : public Module, private Uses<Env, ClusterMap, Journal, P
     return false;
   }
   // What a shard says of its part. What it did not serve is held.
-  void OnDone(ShardAddress from, PublishDone done);
+  void OnMail(ShardAddress from, PublishDone done);
 
   // A peer is gone: what its shards had not answered, in the order of the publications. Each is
   // closed as a part; the caller sees to what was in it, and then calls Answered().

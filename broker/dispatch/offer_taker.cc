@@ -13,7 +13,7 @@ std::span<const uint32_t> IdentifiersOf(const routing::Subscriber& subscriber) {
 
 }  // namespace
 
-void OfferTaker::On(ShardAddress from, const GroupOffer& offer) {
+void OfferTaker::OnMail(ShardAddress from, const GroupOffer& offer) {
   using Answer = GroupAnswer::Verdict;
   Candidates candidates = CandidatesFor(offer);
   GroupAnswer answer{offer.token, {}};

@@ -18,8 +18,9 @@
 
 namespace skein::shard {
 
-class OfferTaker : private Uses<Env, ClusterMap, Journal, Postbox, ConnectionTable, SessionTable,
-                                SubscriptionTable, Quota> {
+class OfferTaker final : public Module,
+                         private Uses<Env, ClusterMap, Journal, Postbox, ConnectionTable,
+                                      SessionTable, SubscriptionTable, Quota> {
  public:
   static constexpr uint64_t kMemoryParts = 2;
 
@@ -32,7 +33,7 @@ class OfferTaker : private Uses<Env, ClusterMap, Journal, Postbox, ConnectionTab
         picker_(*picker),
         holders_(*holders) {}
 
-  void On(ShardAddress from, const GroupOffer& offer);
+  void OnMail(ShardAddress from, const GroupOffer& offer);
 
  private:
   // The members that an offer is for, as they were when it came.

@@ -145,7 +145,7 @@ void Forwarder::SendPart(const Part& part, const mqtt::MessagePtr& message, cons
   }
   ForwardedPublish mail;
   fill(mail);
-  OnForwarded(part.to, std::move(mail));
+  OnMail(part.to, std::move(mail));
 }
 
 void Forwarder::Send(const Plan& plan, const mqtt::MessagePtr& message, const DedupId& dedup,
@@ -254,7 +254,7 @@ PartitionSet Forwarder::TakeUnserved(ShardAddress from, ForwardedPublish* mail) 
   return unserved;
 }
 
-void Forwarder::OnForwarded(ShardAddress from, ForwardedPublish mail) {
+void Forwarder::OnMail(ShardAddress from, ForwardedPublish mail) {
   if (from.node() != cluster_.self().node())
     env_.stats.forwarded_in[static_cast<size_t>(mail.message->qos())].Add();
   Asker asker{from, mail.token};

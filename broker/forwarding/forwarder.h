@@ -107,7 +107,7 @@ class Forwarder final : public Module, private Uses<Env, ClusterMap, Journal, Po
                    std::string_view group, std::vector<ShardAddress> tried);
 
   // A publish that another shard matched to this one.
-  void OnForwarded(ShardAddress from, ForwardedPublish mail);
+  void OnMail(ShardAddress from, ForwardedPublish mail);
   // Nobody knows whether what its shards have not answered is safe.
   void OnPeerDown(NodeNumber peer) override;
   // Sends what was held and can go, and puts on the disk what has waited for too long; then what is

@@ -142,11 +142,11 @@ void GroupOffers::Send(uint64_t number, Round* round, ShardAddress to,
   }
   ++round->unanswered;
   sent_[offer.token] = {number, to, std::move(entries)};
-  if (to == cluster_.self()) return taker_.On(to, offer);  // it answers by mail
+  if (to == cluster_.self()) return taker_.OnMail(to, offer);  // it answers by mail
   mail_.Post(to, std::move(offer));
 }
 
-void GroupOffers::On(ShardAddress from, const GroupAnswer& answer) {
+void GroupOffers::OnMail(ShardAddress from, const GroupAnswer& answer) {
   const auto found = sent_.find(answer.token);
   if (found == sent_.end() || found->second.to != from) return;
   const Sent sent = std::move(found->second);
@@ -194,7 +194,7 @@ void GroupOffers::OnPeerDown(NodeNumber peer) {
     if (sent.to.node() == peer) lost.emplace_back(sent.to, token);
   }
   for (const auto& [to, token] : lost)
-    On(to, {token, {}});
+    OnMail(to, {token, {}});
 }
 
 void GroupOffers::Publish(uint64_t number) {

@@ -62,7 +62,7 @@ class GroupOffers final : public Module, private Uses<Env, ClusterMap, Postbox> 
         dispatcher_(*dispatcher) {}
 
   void Give(std::string group, std::vector<GroupOffer::Entry> entries, Terms terms, Done done);
-  void On(ShardAddress from, const GroupAnswer& answer);
+  void OnMail(ShardAddress from, const GroupAnswer& answer);
   void OnPeerDown(NodeNumber peer) override;
 
  private:

@@ -61,7 +61,8 @@ void RetainedFeed::WarnOfForgotten() {
   env_.Log(LogLevel::kWarn, "retained.deletions_forgotten", {{"until", TimeText(until)}});
 }
 
-void RetainedFeed::OnDigest(ShardAddress from, const RetainedDigest& theirs) {
+void RetainedFeed::OnMail(ShardAddress from, const RetainedDigestMail& digest) {
+  const RetainedDigest& theirs = *digest.digest;
   const NodeNumber peer = from.node();
   if (peer >= comparisons_.size() || comparisons_[peer] == nullptr) return;
   Comparison& comparison = *comparisons_[peer];
@@ -152,7 +153,7 @@ bool RetainedFeed::IsLate(const mqtt::Message& message) const {
          cluster_.AllMembersUp();
 }
 
-void RetainedFeed::OnChange(const RetainedChange& change) {
+void RetainedFeed::OnMail(ShardAddress /*from*/, const RetainedChange& change) {
   if (SysTopics::Holds(change.message->topic()) && change.message->from_broker()) {
     if (env_.ports.sys != nullptr) env_.ports.sys->Set(change.message, env_.now);
     return;

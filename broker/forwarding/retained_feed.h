@@ -51,8 +51,8 @@ class RetainedFeed final : public Module, private Uses<Env, ClusterMap, Journal,
   TimeMs NextWake() const override { return tell_at_; }
 
   // What a peer says.
-  void OnChange(const RetainedChange& change);
-  void OnDigest(ShardAddress from, const RetainedDigest& theirs);
+  void OnMail(ShardAddress /*from*/, const RetainedChange& change);
+  void OnMail(ShardAddress from, const RetainedDigestMail& digest);
 
  private:
   // What is sent to a peer: all in some buckets.

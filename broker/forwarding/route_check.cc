@@ -57,7 +57,7 @@ void RouteCheck::NoteLag() {
   env_.stats.route_lag.Set(static_cast<int64_t>(most));
 }
 
-void RouteCheck::OnDigest(ShardAddress from, const RouteDigest& digest) {
+void RouteCheck::OnMail(ShardAddress from, const RouteDigest& digest) {
   const ClusterMap::Other& other = cluster_.other(from);
   if (other.resyncing) return;
   const RouteDigest known = DigestOf(from, other.routes_told);
@@ -85,10 +85,10 @@ bool RouteCheck::ServesAll(ShardAddress shard) const {
   return true;
 }
 
-void RouteCheck::OnSequence(ShardAddress from, uint64_t sequence) {
+void RouteCheck::OnMail(ShardAddress from, const RouteChange& change) {
   const ClusterMap::Other& other = cluster_.other(from);
   if (!other.routes_known || other.resyncing) return;
-  if (sequence != other.routes_told + 1) Diverged(from, "sequence");
+  if (change.sequence != other.routes_told + 1) Diverged(from, "sequence");
 }
 
 void RouteCheck::Diverged(ShardAddress shard, std::string_view what) {

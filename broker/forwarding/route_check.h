@@ -36,9 +36,9 @@ class RouteCheck final : public Module, private Uses<Env, ClusterMap, Postbox> {
   }
   TimeMs NextWake() const override { return std::min({tell_at_, settled_at_, ask_at_}); }
 
-  void OnDigest(ShardAddress from, const RouteDigest& digest);
-  // A change of the shard's routes with this number is about to be applied.
-  void OnSequence(ShardAddress from, uint64_t sequence);
+  void OnMail(ShardAddress from, const RouteDigest& digest);
+  // Called before RouteReplica applies the change.
+  void OnMail(ShardAddress from, const RouteChange& change);
   void OnPeerUp(NodeNumber peer) override { Forget(peer); }
   void OnPeerDown(NodeNumber peer) override { Forget(peer); }
 

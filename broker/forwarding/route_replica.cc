@@ -157,7 +157,7 @@ void RouteReplica::TellKnown(ShardAddress owner, PartitionId partition) {
                   env_.ports.routes->Seal(ClusterMap::ToRoute(partition), known.row.epoch)});
 }
 
-void RouteReplica::On(ShardAddress from, const RoutesKnown& known) {
+void RouteReplica::OnMail(ShardAddress from, const RoutesKnown& known) {
   Loading* const loading = loading_.Find(known.partition);
   if (loading != nullptr && known.epoch == VersionOf(ClusterMap::ToRoute(known.partition)))
     loading->known[from.node()] = known.digest;
@@ -248,21 +248,21 @@ void RouteReplica::OnPeerDown(NodeNumber peer) {
   env_.ports.routes->Withdraw(Find(is_gone));
 }
 
-void RouteReplica::On(ShardAddress from, const RouteReset& reset) {
+void RouteReplica::OnMail(ShardAddress from, const RouteReset& reset) {
   BeginResync(from);
   telling_[from].clear();
   Applied(from, reset.sequence);
 }
 
-void RouteReplica::On(ShardAddress from, RouteChange* change) {
-  const bool durable = change->partition != kNoPartition;
+void RouteReplica::OnMail(ShardAddress from, const RouteChange& change) {
+  const bool durable = change.partition != kNoPartition;
   const Destination to =
-      durable ? ClusterMap::ToRoute(change->partition) : ClusterMap::ToRoute(from);
+      durable ? ClusterMap::ToRoute(change.partition) : ClusterMap::ToRoute(from);
   const auto telling = telling_.find(from);
-  if (telling != telling_.end()) telling->second.insert(HashOf(change->filter, to));
-  if (!durable || Believes(from, change->partition, change->weight > 0))
-    Set(change->filter, to, change->weight);
-  Applied(from, change->sequence);
+  if (telling != telling_.end()) telling->second.insert(HashOf(change.filter, to));
+  if (!durable || Believes(from, change.partition, change.weight > 0))
+    Set(change.filter, to, change.weight);
+  Applied(from, change.sequence);
 }
 
 bool RouteReplica::Believes(ShardAddress from, PartitionId partition, bool added) const {
@@ -280,7 +280,7 @@ bool RouteReplica::Believes(ShardAddress from, PartitionId partition, bool added
 }
 
 // A partition that we think it has may have left it: of that it has told nothing.
-void RouteReplica::On(ShardAddress from, const RouteReady& ready) {
+void RouteReplica::OnMail(ShardAddress from, const RouteReady& ready) {
   ClusterMap& cluster = cluster_;
   if (!cluster.IsPartnerOf(from)) {  // who is has passed it on
     cluster.SetRoutesKnown(from, ready.partitions);
@@ -300,6 +300,7 @@ void RouteReplica::On(ShardAddress from, const RouteReady& ready) {
   cluster.other(from).resyncing = false;
   cluster.SetRoutesKnown(from, ready.partitions);
   Applied(from, cluster.other(from).routes_told);
+  mail_.PassOn(from, ready);
 }
 
 // What is told at the start counts when all of it is there.

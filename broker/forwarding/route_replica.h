@@ -58,10 +58,17 @@ class RouteReplica final
   // The peer is gone, and with it its transient sessions.
   void OnPeerDown(NodeNumber peer) override;
 
-  void On(ShardAddress from, const RouteReset& reset);
-  void On(ShardAddress from, RouteChange* change);
-  void On(ShardAddress from, const RouteReady& ready);
-  void On(ShardAddress from, const RoutesKnown& known);
+  void OnMail(ShardAddress from, const RouteReset& reset);
+  void OnMail(ShardAddress from, const RouteChange& change);
+  void OnMail(ShardAddress from, const RouteReady& ready);
+  void OnMail(ShardAddress from, const RoutesKnown& known);
+  void OnMail(ShardAddress from, const RouteAsk& /*ask*/) { TellAll(from); }
+  void OnMail(ShardAddress from, const RouteApplied& applied) {
+    cluster_.SetRoutesApplied(from, applied.sequence);
+  }
+  static void OnMail(ShardAddress /*from*/, const RouteMarker& /*marker*/) {
+    SKEIN_CHECK(false) << "RouteMerger takes the markers";
+  }
   // What the shard told is known to be wrong here: until it has told all again nothing is applied.
   void BeginResync(ShardAddress from) { cluster_.other(from).resyncing = true; }
 

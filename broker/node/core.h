@@ -14,56 +14,11 @@
 #include <string_view>
 #include <vector>
 
-#include "broker/clients/client_drain.h"
-#include "broker/clients/clients.h"
-#include "broker/dispatch/ack_tracker.h"
-#include "broker/dispatch/dedup_window.h"
-#include "broker/dispatch/deliverer.h"
-#include "broker/dispatch/drop_report.h"
-#include "broker/dispatch/fanout.h"
-#include "broker/dispatch/hold_queue.h"
-#include "broker/dispatch/offer_taker.h"
-#include "broker/dispatch/queue_trimmer.h"
-#include "broker/dispatch/sender.h"
-#include "broker/dispatch/share_picker.h"
-#include "broker/dispatch/stored_queues.h"
-#include "broker/forwarding/dispatcher.h"
-#include "broker/forwarding/forwarder.h"
-#include "broker/forwarding/full_queues.h"
-#include "broker/forwarding/hint_queue.h"
-#include "broker/forwarding/retained_feed.h"
-#include "broker/forwarding/route_check.h"
-#include "broker/forwarding/route_replica.h"
-#include "broker/inspect/operator_desk.h"
-#include "broker/node/own_mail.h"
-#include "broker/node/startup.h"
-#include "broker/partition/catalog_keeper.h"
-#include "broker/partition/cluster_events.h"
-#include "broker/partition/copies.h"
-#include "broker/partition/handover.h"
-#include "broker/partition/partition_loader.h"
-#include "broker/protocol/backlogs.h"
-#include "broker/protocol/connect_handler.h"
-#include "broker/protocol/ended_sessions.h"
-#include "broker/protocol/forced_closes.h"
-#include "broker/protocol/group_backlogs.h"
-#include "broker/protocol/group_turns.h"
-#include "broker/protocol/lifecycle.h"
-#include "broker/protocol/packet_handler.h"
-#include "broker/protocol/packet_reader.h"
-#include "broker/protocol/promises.h"
-#include "broker/protocol/publish_handler.h"
-#include "broker/protocol/queue_keeper.h"
-#include "broker/protocol/retained_replay.h"
-#include "broker/protocol/session_manager.h"
-#include "broker/protocol/subscribe_handler.h"
-#include "broker/protocol/timers.h"
-#include "broker/protocol/wills.h"
-#include "broker/shard/state.h"
+#include "broker/node/parts.h"
 
 namespace skein::shard {
 
-class Core {
+class Core : private Parts {
  public:
   Core(const ShardOptions& options, const Ports& ports, TimeMs now);
   Core(const Core&) = delete;
@@ -137,7 +92,7 @@ class Core {
     ServeBehind();
   }
   void OnMail(ShardAddress from, Mail&& mail) {
-    HandleMail(from, std::move(mail));
+    Deliver(from, std::move(mail));
     ServeBehind();
   }
   void OnClusterEvent(const ClusterEvent& event);
@@ -186,15 +141,10 @@ class Core {
     state_.env.origin_filters = std::move(filters);
   }
 
-  TimeMs NextWake() const;
+  TimeMs NextWake();
   ShardState& state() { return state_; }
 
  private:
-  // Self is Core or const Core.
-  template <class Self, class Visit>
-  static void ForEachModule(Self* core, Visit visit);
-
-  const auto& services() const { return state_.services; }
   // All is loaded, and the other shards know the routes of it.
   bool IsLoaded() {
     return !copies_.opening() && !copies_.any_whole() && loader_.idle() && catalog_.loaded() &&
@@ -204,7 +154,7 @@ class Core {
   // Wills and expiries of what was loaded.
   void FinishRecovery();
   void Retire(bool by_plan);
-  void HandleMail(ShardAddress from, Mail&& mail);
+
   // See ConnectionTable::behind.
   void ServeBehind() {
     if (!state_.connections.behind.empty()) ServeSomeBehind();
@@ -216,67 +166,6 @@ class Core {
   void ChangePressure(Pressure pressure);
   void OnDurable();
 
-  // In the order in which they use each other.
-  ShardState state_;
-  Modules modules_;
-  Access access_;
-  Sender sender_;
-  StoredQueues stored_;
-  DedupWindow window_;
-  DropReport report_;
-  QueueTrimmer trimmer_;
-  Deliverer deliverer_;
-  HoldQueue hold_;
-  AckTracker tracker_;
-  SharePicker picker_;
-  Alarm groups_alarm_;  // of GroupTurns
-  GroupHolders holders_;
-  OfferTaker taker_;
-  PausedGroups paused_;
-  Fanout fanout_;
-  HintQueue hints_;
-  RetainedFeed feed_;
-  Forwarder forwarder_;
-  Dispatcher dispatcher_;
-  Promises promises_;
-  GroupOffers offers_;
-  EndedSessions ended_;
-  ClientEntries entries_;
-  Wills wills_;
-  Presence presence_;
-  RouteReplica routes_;
-  GroupBacklogs group_backlogs_;
-  FullQueues full_queues_;
-  SessionManager manager_;
-  Claims claims_;
-  Lifecycle lifecycle_;
-  ClientRegistry registry_;
-  Backlogs backlogs_;
-  UserScale scale_;
-  QueueKeeper keeper_;
-  Admission admission_;
-  RetainedReplay replay_;
-  RateLimiter rates_;
-  ConnectHandler connect_handler_;
-  PublishHandler publish_handler_;
-  SubscribeHandler subscribe_handler_;
-  PacketHandler packet_handler_;
-  PacketReader reader_;
-  Timers timers_;
-  Copies copies_;
-  PartitionLoader loader_;
-  Resumption resumption_;
-  Handover handover_;
-  OperatorDesk desk_;
-  RouteCheck check_;
-  CatalogKeeper catalog_;
-  ClusterEvents cluster_events_;
-  Clients clients_;
-  ClientDrain drain_;
-  ForcedCloses closes_;
-  GroupTurns groups_;
-  OwnMail own_mail_;
-  Startup startup_;
   uint64_t room_signal_ = 0;  // see NodeQueues::signal()
   bool rules_refuse_ = false;
   bool more_work_ = false;

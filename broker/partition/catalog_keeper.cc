@@ -22,9 +22,9 @@ constexpr TimeMs kCatalogPollMs = 50;
 
 }  // namespace
 
-class CatalogKeeper::Parts : private Uses<Env, ClusterMap, Journal, Postbox> {
+class CatalogKeeper::Work : private Uses<Env, ClusterMap, Journal, Postbox> {
  public:
-  explicit Parts(Uses uses)
+  explicit Work(Uses uses)
       : Uses(uses),
         catalog_(*env_.ports.catalog),
         disk_(uses, session::kNodeEntries),
@@ -33,9 +33,9 @@ class CatalogKeeper::Parts : private Uses<Env, ClusterMap, Journal, Postbox> {
         owner_(uses, &history_, &peers_, &feed_),
         requests_(uses, &peers_),
         proposals_(uses, &history_, &peers_, &requests_) {}
-  Parts(const Parts&) = delete;
-  Parts& operator=(const Parts&) = delete;
-  ~Parts() = default;
+  Work(const Work&) = delete;
+  Work& operator=(const Work&) = delete;
+  ~Work() = default;
 
   void Load() { disk_.Load({}); }
   bool loaded() const { return loaded_; }
@@ -92,7 +92,7 @@ class CatalogKeeper::Parts : private Uses<Env, ClusterMap, Journal, Postbox> {
 };
 
 // A node asks only nodes that have reported, and those are enabled().
-void CatalogKeeper::Parts::On(NodeNumber from, catalog::Message message) {
+void CatalogKeeper::Work::On(NodeNumber from, catalog::Message message) {
   if (const auto* const report = std::get_if<catalog::Report>(&message))
     return peers_.On(from, *report);
   if (!enabled()) return;
@@ -109,7 +109,7 @@ void CatalogKeeper::Parts::On(NodeNumber from, catalog::Message message) {
   }
 }
 
-bool CatalogKeeper::Parts::Run() {
+bool CatalogKeeper::Work::Run() {
   const session::Lsn last = journal_.last();
   TakePages();
   TakeSubmissions();
@@ -125,7 +125,7 @@ bool CatalogKeeper::Parts::Run() {
   return more || journal_.last() != last;
 }
 
-void CatalogKeeper::Parts::TakePages() {
+void CatalogKeeper::Work::TakePages() {
   std::vector<session::EntryPage> pages;
   journal_.store().TakeEntries(&pages);
   for (session::EntryPage& page : pages) {
@@ -143,7 +143,7 @@ void CatalogKeeper::Parts::TakePages() {
     env_.Log(LogLevel::kInfo, "catalog.loaded", {{"revision", history_.position().revision}});
 }
 
-void CatalogKeeper::Parts::TakeSubmissions() {
+void CatalogKeeper::Work::TakeSubmissions() {
   using Result = catalog::Outcome::Result;
   for (auto& [batch, done] : catalog_.TakeSubmissions()) {
     if (env_.ClusterVersion() < kEntriesVersion) {
@@ -162,7 +162,7 @@ void CatalogKeeper::Parts::TakeSubmissions() {
 }
 
 // Without a coordinator no change is confirmed without this node, so its lease does not end.
-void CatalogKeeper::Parts::FollowLease() {
+void CatalogKeeper::Work::FollowLease() {
   if (env_.now >= lease_until_) {
     caught_up_ = false;
     feed_.Doubt();
@@ -174,7 +174,7 @@ void CatalogKeeper::Parts::FollowLease() {
 
 // Each part sees what the ones before it have done: the table is published before the gate opens
 // on it, and before a writer or a peer is told that this node has it.
-bool CatalogKeeper::Parts::Step() {
+bool CatalogKeeper::Work::Step() {
   peers_.Observe();
   FollowLease();
   const bool leased = env_.now < lease_until_;
@@ -201,7 +201,7 @@ bool CatalogKeeper::Parts::Step() {
   return more || proposals_.changed();
 }
 
-void CatalogKeeper::Parts::Publish() {
+void CatalogKeeper::Work::Publish() {
   const bool proposals_changed = proposals_.Prune();
   if (published_ == history_.position() && !proposals_changed) return;
   const auto steps = published_ ? history_.Since(*published_) : std::nullopt;
@@ -222,7 +222,7 @@ void CatalogKeeper::Parts::Publish() {
   catalog_.Publish(table, writes);
 }
 
-bool CatalogKeeper::Parts::Save() {
+bool CatalogKeeper::Work::Save() {
   if (disk_.idle() && disk_.table().position() != history_.position()) {
     if (const auto steps = history_.Since(disk_.table().position())) {
       for (const catalog::Step* const step : *steps)
@@ -234,7 +234,7 @@ bool CatalogKeeper::Parts::Save() {
   return disk_.Run();
 }
 
-void CatalogKeeper::Parts::TellLinked() {
+void CatalogKeeper::Work::TellLinked() {
   std::erase_if(linked_, [this](NodeNumber peer) {
     if (peers_.ReportOf(peer) == nullptr) return false;
     proposals_.Tell(peer);
@@ -244,51 +244,51 @@ void CatalogKeeper::Parts::TellLinked() {
 
 CatalogKeeper::CatalogKeeper(Uses uses) : Uses(uses), asked_(&kNeverAsked) {
   if (env_.options.id != 0 || env_.ports.catalog == nullptr) return;
-  parts_ = std::make_unique<Parts>(uses);
+  work_ = std::make_unique<Work>(uses);
   asked_ = &env_.ports.catalog->asked();
 }
 
 CatalogKeeper::~CatalogKeeper() = default;
 
 void CatalogKeeper::OnStart() {
-  if (parts_ != nullptr) parts_->Load();
+  if (work_ != nullptr) work_->Load();
   Check();
 }
 
 bool CatalogKeeper::loaded() const {
-  return parts_ == nullptr || parts_->loaded();
+  return work_ == nullptr || work_->loaded();
 }
 
 void CatalogKeeper::OnRecovered() {
-  if (parts_ != nullptr) parts_->Begin();
+  if (work_ != nullptr) work_->Begin();
   Check();
 }
 
 bool CatalogKeeper::IsBehind() const {
-  return parts_ != nullptr && parts_->IsBehind();
+  return work_ != nullptr && work_->IsBehind();
 }
 
 void CatalogKeeper::Stop() {
-  if (parts_ != nullptr) parts_->Abandon();
+  if (work_ != nullptr) work_->Abandon();
 }
 
 void CatalogKeeper::OnLink(NodeNumber peer) {
-  if (parts_ != nullptr) parts_->OnLink(peer);
+  if (work_ != nullptr) work_->OnLink(peer);
   Check();
 }
 
-void CatalogKeeper::On(NodeNumber from, const CatalogMail& mail) {
-  if (parts_ == nullptr) return;
+void CatalogKeeper::OnMail(ShardAddress from, const CatalogMail& mail) {
+  if (work_ == nullptr) return;
   std::optional<catalog::Message> message = catalog::DecodeMail(mail.bytes);
-  if (!message) return env_.Log(LogLevel::kError, "catalog.bad_mail", {{"node", from}});
-  parts_->On(from, *std::move(message));
+  if (!message) return env_.Log(LogLevel::kError, "catalog.bad_mail", {{"node", from.node()}});
+  work_->On(from.node(), *std::move(message));
   Check();
 }
 
 bool CatalogKeeper::Run() {
-  const bool more = parts_->Run();
-  next_at_ = parts_->next_at();
-  run_at_ = more || parts_->busy() ? 0 : next_at_;
+  const bool more = work_->Run();
+  next_at_ = work_->next_at();
+  run_at_ = more || work_->busy() ? 0 : next_at_;
   return more;
 }
 

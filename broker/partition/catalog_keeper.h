@@ -30,10 +30,10 @@ class CatalogKeeper final : public Module, private Uses<Env, ClusterMap, Journal
 
   void OnPeerUp(NodeNumber peer) override { OnLink(peer); }
   void OnPeerDown(NodeNumber peer) override { OnLink(peer); }
-  void On(NodeNumber from, const CatalogMail& mail);
+  void OnMail(ShardAddress from, const CatalogMail& mail);
   // Something has changed in the cluster, or a second has passed.
   void Check() {
-    if (parts_ != nullptr) run_at_ = next_at_ = 0;
+    if (work_ != nullptr) run_at_ = next_at_ = 0;
   }
 
   bool OnDurable(session::Lsn /*durable*/) override {
@@ -48,9 +48,9 @@ class CatalogKeeper final : public Module, private Uses<Env, ClusterMap, Journal
   void OnLink(NodeNumber peer);
   // Returns true if there is more to do that needs no event.
   bool Run();
-  class Parts;
+  class Work;
 
-  std::unique_ptr<Parts> parts_;    // null: this shard keeps no catalog
+  std::unique_ptr<Work> work_;      // null: this shard keeps no catalog
   const std::atomic<bool>* asked_;  // see catalog::Catalog
   TimeMs run_at_ = kNever;          // 0 also while the store is to wake the shard
   TimeMs next_at_ = kNever;

@@ -100,7 +100,8 @@ bool ClusterEvents::Believes(ShardAddress from, const RowChange& change) const {
   return !cluster_.partition(change.partition).serving();
 }
 
-void ClusterEvents::On(ShardAddress from, const RowChange& change) {
+void ClusterEvents::OnMail(ShardAddress from, const RowChange& change) {
+  mail_.PassOn(from, change);
   if (change.partition >= cluster_.partitions()) return;
   if (Believes(from, change)) SetRow(change.partition, change.row);
   const ShardId shards = cluster_.ShardsOf(from.node());

@@ -17,8 +17,9 @@
 
 namespace skein::shard {
 
-class ClusterEvents : private Uses<Env, ClusterMap, Postbox, ConnectionTable, SessionTable,
-                                   SubscriptionTable, Quota> {
+class ClusterEvents final : public Module,
+                            private Uses<Env, ClusterMap, Postbox, ConnectionTable, SessionTable,
+                                         SubscriptionTable, Quota> {
  public:
   ClusterEvents(Uses uses, RouteReplica* routes, Forwarder* forwarder, Copies* copies,
                 Handover* handover, Lifecycle* lifecycle, CatalogKeeper* catalog,
@@ -44,7 +45,7 @@ class ClusterEvents : private Uses<Env, ClusterMap, Postbox, ConnectionTable, Se
   // Once a second.
   void Beat();
   // A row from another shard, which also says whether it serves the partition.
-  void On(ShardAddress from, const RowChange& change);
+  void OnMail(ShardAddress from, const RowChange& change);
 
  private:
   void Apply(const EvictionChanged& change);

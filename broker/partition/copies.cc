@@ -114,12 +114,12 @@ void Copies::CheckAll() {
 
 // --- mail ---
 
-void Copies::On(ShardAddress from, CopiedFrame copied) {
+void Copies::OnMail(ShardAddress from, CopiedFrame copied) {
   const PartitionId partition = copied.partition;
   Receive({from, partition, std::move(copied)});
 }
 
-void Copies::On(ShardAddress from, CopiedState copied) {
+void Copies::OnMail(ShardAddress from, CopiedState copied) {
   const PartitionId partition = copied.part.partition;
   Receive({from, partition, std::move(copied)});
 }
@@ -145,7 +145,7 @@ void Copies::Store(PayloadExchange::Copied copied) {
   }
 }
 
-void Copies::On(ShardAddress from, const CopyAnswer& answer) {
+void Copies::OnMail(ShardAddress from, const CopyAnswer& answer) {
   LocalCopy* const copy = Find(answer.partition);
   if (copy == nullptr || !copy->replica.owner()) return;
   // A copy in sync has applied more than this log has: this disk was put back to an older state.

@@ -46,11 +46,11 @@ class Copies final
   void OnRow(const PlacedRow& placed);
   void OnPeerUp(NodeNumber peer) override { OnLink(peer); }
   void OnPeerDown(NodeNumber peer) override { OnLink(peer); }
-  void On(ShardAddress from, CopiedFrame copied);
-  void On(ShardAddress from, CopiedState copied);
-  void On(ShardAddress from, const PayloadWanted& wanted) { exchange_.On(from, wanted); }
-  void On(ShardAddress from, const PayloadSent& sent) { exchange_.On(from, sent); }
-  void On(ShardAddress from, const CopyAnswer& answer);
+  void OnMail(ShardAddress from, CopiedFrame copied);
+  void OnMail(ShardAddress from, CopiedState copied);
+  void OnMail(ShardAddress from, const PayloadWanted& wanted) { exchange_.On(from, wanted); }
+  void OnMail(ShardAddress from, const PayloadSent& sent) { exchange_.On(from, sent); }
+  void OnMail(ShardAddress from, const CopyAnswer& answer);
 
   // Takes what the store has done. Returns the last record that is durable wherever it has to be.
   session::Lsn OnStore() { return used() ? Release() : journal_.store().durable(); }

@@ -86,7 +86,7 @@ void Admission::Claim(Arrival* arrival) {
   Wait(arrival, env_.now + kClaimPatienceMs);
 }
 
-void Admission::OnAnswer(ShardAddress from, const ClaimAnswer& answer) {
+void Admission::OnMail(ShardAddress from, const ClaimAnswer& answer) {
   Connection* const connection = claims_.OnAnswer(from, answer);
   if (connection == nullptr) return;
   const bool granted = answer.kind == ClaimAnswer::Kind::kGranted;

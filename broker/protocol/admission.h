@@ -50,7 +50,7 @@ class Admission final : public Module,
   void Admit(Connection& connection, const mqtt::Connect& connect, auth::Decision login,
              std::string_view bytes);
 
-  void OnAnswer(ShardAddress from, const ClaimAnswer& answer);
+  void OnMail(ShardAddress from, const ClaimAnswer& answer);
   // Goes on with those that need not wait any more.
   bool OnTurn() override {
     if (!waiting_.empty()) RunWaiting();

@@ -10,11 +10,11 @@ using session::PartitionId;
 void ClientRegistry::OnRecovered() {
   begun_ = true;
   for (auto& [from, request] : std::exchange(early_, {}))
-    On(from, std::move(request));
+    OnMail(from, std::move(request));
 }
 
 // What comes for a partition that is not served here comes again with the next roll call.
-void ClientRegistry::On(ShardAddress from, Request request) {
+void ClientRegistry::OnMail(ShardAddress from, Request request) {
   if (!begun_) return early_.push_back({from, std::move(request)});
   std::visit(
       [&](const auto& each) {

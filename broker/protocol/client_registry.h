@@ -44,7 +44,7 @@ class ClientRegistry final
 
   // Sessions may be touched from now on; what came before is handled.
   void OnRecovered() override;
-  void On(ShardAddress from, Request request);
+  void OnMail(ShardAddress from, Request request);
   void OnPeerDown(NodeNumber peer) override;
   // Wills are due that the next owner of a partition would not know of, or would publish again.
   bool busy() const;

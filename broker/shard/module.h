@@ -2,10 +2,14 @@
 // peer or a partition.
 //
 // Purpose: a module overrides the events that concern it, and is named once in
-// Core::ForEachModule(). Every event reaches the modules in the order of that list. Thread:
+// Parts::WithModules(). Every event reaches the modules in the order of that list. Thread:
 // confined to the shard. Cost: declare a module `final` and define its frequent events in its
 // header. Core then calls them directly, and an event that the module does not override costs
 // nothing.
+//
+// Mail needs no override. A module gets each kind of Mail for which it has a public method
+//   void OnMail(ShardAddress from, const Kind& mail);
+// The last module that gets a kind may take it by value. A kind without a module does not compile.
 #pragma once
 
 #include <vector>

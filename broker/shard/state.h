@@ -13,11 +13,12 @@ struct ShardState {
       : env(options, ports, start), wheel(start) {}
   ShardState(const ShardState&) = delete;
 
-  const Uses<Env, ClusterMap, Partitions, Journal, Postbox, ConnectionTable, SessionTable,
-             SubscriptionTable, TimerWheel, Quota, Permissions, Tracing, Diagnostics>
-      services{&env,         &cluster,  &partitions,    &journal, &mail,
-               &connections, &sessions, &subscriptions, &wheel,   &quota,
-               &permissions, &tracing,  &diagnostics};
+  using Services =
+      Uses<Env, ClusterMap, Partitions, Journal, Postbox, ConnectionTable, SessionTable,
+           SubscriptionTable, TimerWheel, Quota, Permissions, Tracing, Diagnostics>;
+  const Services services{&env,         &cluster,  &partitions,    &journal, &mail,
+                          &connections, &sessions, &subscriptions, &wheel,   &quota,
+                          &permissions, &tracing,  &diagnostics};
 
   Env env;
   ClusterMap cluster{env.options};

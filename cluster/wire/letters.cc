@@ -17,17 +17,10 @@ struct Encoder {
   v1::Letter& letter;
   const TimeMs now;
 
-  void operator()(std::unique_ptr<shard::MovedConnection>&) const {
-    SKEIN_CHECK(false) << "a connection does not leave its node";
+  template <class Kind>
+  void operator()(Kind& /*mail*/) const {
+    SKEIN_CHECK(false) << "this mail has a record of its own, or does not leave its node";
   }
-  void operator()(shard::ForwardedPublish&) const { NoLetter(); }
-  void operator()(shard::PublishDone&) const { NoLetter(); }
-  void operator()(shard::GroupOffer&) const { NoLetter(); }
-  void operator()(shard::GroupAnswer&) const { NoLetter(); }
-  void operator()(shard::RelayData&) const { NoLetter(); }
-  void operator()(shard::RelayCredit&) const { NoLetter(); }
-  void operator()(shard::RelayEnd&) const { NoLetter(); }
-  void operator()(shard::RouteMarker&) const { NoLetter(); }
   template <shard::RouteKind Kind>
   void operator()(Kind& route) const {
     EncodeRouteLetter(std::move(route), &letter);
@@ -139,7 +132,6 @@ struct Encoder {
     out->set_resume_hops(login.resume_hops);
     out->set_resume_will(login.resume_will);
   }
-  static void NoLetter() { SKEIN_CHECK(false) << "it has a record of its own"; }
   static void Put(const CertificateIdentity& identity, v1::Certificate* out) {
     out->set_common_name(identity.common_name);
     for (const std::string& name : identity.dns_names)
