@@ -17,33 +17,34 @@
 
 namespace skein {
 
-template <typename T>
+// Number: an integer or an enum of 64 bits.
+template <typename T, typename Number = uint64_t>
 class TicketTable {
  public:
   explicit TicketTable(uint64_t first) : next_(first), slots_(kFewestSlots) {}
 
   // A new value, and its number.
-  std::pair<uint64_t, T*> Add() {
+  std::pair<Number, T*> Add() {
     if (size_ >= slots_.size() / 4 * 3) Grow();
-    while (SlotOf(next_).value.has_value())
+    while (SlotOf(Number{next_}).value.has_value())
       ++next_;
-    Slot& slot = SlotOf(next_);
-    slot.number = next_++;
+    Slot& slot = SlotOf(Number{next_});
+    slot.number = Number{next_++};
     ++size_;
     return {slot.number, &slot.value.emplace()};
   }
 
   // Null: the number has no value.
-  T* Find(uint64_t number) {
+  T* Find(Number number) {
     Slot& slot = SlotOf(number);
     return slot.number == number && slot.value.has_value() ? &*slot.value : nullptr;
   }
-  bool Contains(uint64_t number) const {
-    const Slot& slot = slots_[number & (slots_.size() - 1)];
+  bool Contains(Number number) const {
+    const Slot& slot = slots_[IndexOf(number)];
     return slot.number == number && slot.value.has_value();
   }
 
-  void Erase(uint64_t number) {
+  void Erase(Number number) {
     SKEIN_CHECK(Contains(number));
     SlotOf(number).value.reset();
     if (--size_ == 0 && slots_.size() > kKeptSlots) slots_ = std::vector<Slot>(kKeptSlots);
@@ -74,11 +75,14 @@ class TicketTable {
   static constexpr size_t kFewestSlots = 16;
 
   struct Slot {
-    uint64_t number = 0;
+    Number number{};
     std::optional<T> value;
   };
 
-  Slot& SlotOf(uint64_t number) { return slots_[number & (slots_.size() - 1)]; }
+  size_t IndexOf(Number number) const {
+    return static_cast<uint64_t>(number) & (slots_.size() - 1);
+  }
+  Slot& SlotOf(Number number) { return slots_[IndexOf(number)]; }
 
   // Doubling causes no collisions: numbers that differ in their low bits still differ with one more
   // bit.

@@ -12,7 +12,7 @@ AckTracker::AckTracker(Uses uses, HoldQueue* hold)
       hold_(*hold),
       publications_(1 + (cluster_.clustered() ? env_.ports.random() & UINT32_MAX : 0)) {}
 
-uint64_t AckTracker::Open(const mqtt::MessagePtr& message, uint64_t dedup_id) {
+PublicationId AckTracker::Open(const mqtt::MessagePtr& message, uint64_t dedup_id) {
   const auto [number, publication] = publications_.Add();
   publication->message = message;
   publication->dedup_id = dedup_id;
@@ -21,19 +21,20 @@ uint64_t AckTracker::Open(const mqtt::MessagePtr& message, uint64_t dedup_id) {
   return number;
 }
 
-AckTracker::Publication& AckTracker::At(uint64_t number) {
+AckTracker::Publication& AckTracker::At(PublicationId number) {
   Publication* const publication = Find(number);
-  SKEIN_CHECK(publication != nullptr) << number;
+  SKEIN_CHECK(publication != nullptr) << static_cast<uint64_t>(number);
   return *publication;
 }
 
-void AckTracker::Erase(uint64_t number) {
+void AckTracker::Erase(PublicationId number) {
   mail_.unanswered_bytes -= At(number).bytes;
   publications_.Erase(number);
 }
 
-uint64_t AckTracker::AddPart(uint64_t number, ShardAddress to, const PartitionSet& partitions,
-                             const std::vector<std::string>& groups) {
+AnswerToken AckTracker::AddPart(PublicationId number, ShardAddress to,
+                                const PartitionSet& partitions,
+                                const std::vector<std::string>& groups) {
   Publication& publication = At(number);
   ++publication.open;
   partitions.ForEach([this](session::PartitionId id) { cluster_.CountSent(id); });
@@ -47,7 +48,7 @@ uint64_t AckTracker::AddPart(uint64_t number, ShardAddress to, const PartitionSe
   part.sent_at = cluster_.moves();
   part.partitions = partitions;
   if (!groups.empty() || !part.groups.empty()) part.groups = groups;
-  return number * PublishDone::kStep + index + 1;
+  return TokenOf(number, index + 1);
 }
 
 void AckTracker::Close(Part* part) {
@@ -56,7 +57,7 @@ void AckTracker::Close(Part* part) {
   part->at = ShardAddress();
 }
 
-void AckTracker::Leave(uint64_t number, Gate* gate) {
+void AckTracker::Leave(PublicationId number, Gate* gate) {
   Publication& publication = At(number);
   if (--publication.open > 0) {
     gate->publication = number;
@@ -66,7 +67,7 @@ void AckTracker::Leave(uint64_t number, Gate* gate) {
   Erase(number);
 }
 
-void AckTracker::Answered(uint64_t number, bool refused) {
+void AckTracker::Answered(PublicationId number, bool refused) {
   Publication* const publication = Find(number);
   if (publication == nullptr) return;
   publication->refused |= refused;
@@ -74,15 +75,15 @@ void AckTracker::Answered(uint64_t number, bool refused) {
 }
 
 void AckTracker::OnMail(ShardAddress from, PublishDone done) {
-  for (;; done.token += PublishDone::kStep, --done.more) {
+  for (;; done.token = Later(done.token, 1), --done.more) {
     OnPartDone(from, done);
     if (done.more == 0) return;
   }
 }
 
 void AckTracker::OnPartDone(ShardAddress from, const PublishDone& done) {
-  const uint64_t number = done.token / PublishDone::kStep;
-  const size_t index = done.token % PublishDone::kStep;
+  const PublicationId number{static_cast<uint64_t>(done.token) / kParts};
+  const size_t index = static_cast<uint64_t>(done.token) % kParts;
   Publication* const publication = Find(number);
   if (publication == nullptr) return;
   if (index > 0) {
@@ -100,7 +101,7 @@ void AckTracker::OnPartDone(ShardAddress from, const PublishDone& done) {
   Answered(number, done.refused || again);
 }
 
-HoldQueue::Entry& AckTracker::Hold(uint64_t number) {
+HoldQueue::Entry& AckTracker::Hold(PublicationId number) {
   const auto [found, added] = hold_.entries().try_emplace(number);
   if (added) {
     Publication& publication = At(number);
@@ -113,9 +114,9 @@ HoldQueue::Entry& AckTracker::Hold(uint64_t number) {
   return found->second;
 }
 
-std::vector<std::pair<uint64_t, AckTracker::Part>> AckTracker::TakePartsOf(NodeNumber peer) {
-  std::vector<std::pair<uint64_t, Part>> taken;
-  publications_.ForEach([&](uint64_t number, Publication& publication) {
+std::vector<std::pair<PublicationId, AckTracker::Part>> AckTracker::TakePartsOf(NodeNumber peer) {
+  std::vector<std::pair<PublicationId, Part>> taken;
+  publications_.ForEach([&](PublicationId number, Publication& publication) {
     for (Part& part : publication.parts) {
       if (!part.at || part.at.node() != peer) continue;
       Part& copy = taken.emplace_back(number, part).second;
@@ -131,7 +132,7 @@ std::vector<std::pair<uint64_t, AckTracker::Part>> AckTracker::TakePartsOf(NodeN
 
 bool AckTracker::AwaitsGroup(std::string_view group) const {
   bool awaits = false;
-  publications_.ForEach([&](uint64_t, const Publication& publication) {
+  publications_.ForEach([&](PublicationId, const Publication& publication) {
     for (const Part& part : publication.parts)
       awaits |= part.at && std::count(part.groups.begin(), part.groups.end(), group) > 0;
   });
@@ -139,7 +140,7 @@ bool AckTracker::AwaitsGroup(std::string_view group) const {
 }
 
 void AckTracker::Answer(const Asker& asker, session::Lsn lsn, bool refused, PartitionSet unserved) {
-  if (asker.token == 0) return;
+  if (asker.token == kNoToken) return;
   PublishDone done{asker.token, refused, std::move(unserved), 0};
   if (lsn > journal_.durable()) {
     waiting_.push_back({lsn, asker, std::move(done)});
@@ -155,8 +156,7 @@ void AckTracker::Tell(const Asker& asker, PublishDone done) {
     std::vector<Mail>& mail = mail_.To(asker.at);
     auto* const last = mail.empty() ? nullptr : std::get_if<PublishDone>(&mail.back());
     if (last != nullptr && last->more < UINT16_MAX && last->refused == done.refused &&
-        last->unserved == done.unserved &&
-        last->token + (last->more + 1) * PublishDone::kStep == done.token) {
+        last->unserved == done.unserved && Later(last->token, last->more + 1) == done.token) {
       ++last->more;
     } else {
       mail.emplace_back(std::move(done));
@@ -172,7 +172,7 @@ void AckTracker::TellWaiting(session::Lsn durable) {
   }
 }
 
-void AckTracker::Finish(uint64_t number) {
+void AckTracker::Finish(PublicationId number) {
   Publication& over = At(number);
   if (over.reply.slot != UINT32_MAX || over.packet_id != 0) on_client_answer_(over);
   const std::function<void(bool refused)> done = std::move(over.done);
@@ -184,7 +184,7 @@ void AckTracker::Finish(uint64_t number) {
 void AckTracker::CheckInvariants() const {
   const ClusterMap& cluster = cluster_;
   std::vector<PartitionView> counts(cluster.partitions());
-  publications_.ForEach([&](uint64_t number, const Publication& publication) {
+  publications_.ForEach([&](PublicationId number, const Publication& publication) {
     uint32_t unanswered = 0;
     for (const Part& part : publication.parts) {
       if (!part.at) continue;
@@ -194,10 +194,11 @@ void AckTracker::CheckInvariants() const {
         counts[id].settling += part.sent_at < cluster.partition(id).moved_at ? 1 : 0;
       });
     }
-    SKEIN_CHECK(publication.open > 0 && publication.open >= unanswered) << number;
+    SKEIN_CHECK(publication.open > 0 && publication.open >= unanswered)
+        << static_cast<uint64_t>(number);
   });
   for (const auto& [number, entry] : hold_.entries()) {
-    SKEIN_CHECK(publications_.Contains(number)) << number;
+    SKEIN_CHECK(publications_.Contains(number)) << static_cast<uint64_t>(number);
     entry.partitions.ForEach([&](session::PartitionId id) { ++counts[id].held; });
     for (const HoldQueue::Group& group : entry.groups)
       ++counts[group.partition].held;

@@ -25,7 +25,7 @@ namespace skein::shard {
 // Who wants to know what became of a publish.
 struct Asker {
   ShardAddress at;
-  uint64_t token = 0;  // 0: nobody
+  AnswerToken token = kNoToken;
 };
 
 class AckTracker final : public Module, private Uses<Env, ClusterMap, Journal, Postbox> {
@@ -72,26 +72,26 @@ class AckTracker final : public Module, private Uses<Env, ClusterMap, Journal, P
   }
 
   // The opener answers, too: by Leave() or Answered(), or later, as Asked().
-  uint64_t Open(const mqtt::MessagePtr& message, uint64_t dedup_id);
+  PublicationId Open(const mqtt::MessagePtr& message, uint64_t dedup_id);
   // Null: it is over.
-  Publication* Find(uint64_t number) { return publications_.Find(number); }
-  Asker Asked(uint64_t number) const { return {cluster_.self(), number * PublishDone::kStep}; }
+  Publication* Find(PublicationId number) { return publications_.Find(number); }
+  Asker Asked(PublicationId number) const { return {cluster_.self(), TokenOf(number, 0)}; }
   // One answer more to come, from this shard.
-  Asker Await(uint64_t number) {
+  Asker Await(PublicationId number) {
     ++At(number).open;
     return Asked(number);
   }
   // The opener has done its part: the gate waits for the others, if there are any.
-  void Leave(uint64_t number, Gate* gate);
+  void Leave(PublicationId number, Gate* gate);
 
   // Another shard is about to be sent a part: returns the token that it answers with, which is the
   // publication's number and which of its parts (0: the opener's).
-  uint64_t AddPart(uint64_t number, ShardAddress to, const PartitionSet& partitions,
-                   const std::vector<std::string>& groups);
+  AnswerToken AddPart(PublicationId number, ShardAddress to, const PartitionSet& partitions,
+                      const std::vector<std::string>& groups);
   // One of the answers is there.
-  void Answered(uint64_t number, bool refused);
+  void Answered(PublicationId number, bool refused);
   // What is held of it, counted as one answer more to come. Holds until the next call.
-  HoldQueue::Entry& Hold(uint64_t number);
+  HoldQueue::Entry& Hold(PublicationId number);
 
   // Tells the asker, once the record is durable.
   void Answer(const Asker& asker, session::Lsn lsn, bool refused, PartitionSet unserved = {});
@@ -104,7 +104,7 @@ class AckTracker final : public Module, private Uses<Env, ClusterMap, Journal, P
 
   // A peer is gone: what its shards had not answered, in the order of the publications. Each is
   // closed as a part; the caller sees to what was in it, and then calls Answered().
-  std::vector<std::pair<uint64_t, Part>> TakePartsOf(NodeNumber peer);
+  std::vector<std::pair<PublicationId, Part>> TakePartsOf(NodeNumber peer);
 
   // Some shard has not answered for the shared group. Looks at every publication.
   bool AwaitsGroup(std::string_view group) const;
@@ -120,18 +120,28 @@ class AckTracker final : public Module, private Uses<Env, ClusterMap, Journal, P
     PublishDone done;
   };
 
-  Publication& At(uint64_t number);
-  void Erase(uint64_t number);
+  // On the wire, a token is the publication's number in its upper 48 bits, and then the part.
+  static constexpr uint64_t kParts = 1U << 16;
+  static AnswerToken TokenOf(PublicationId number, size_t part) {
+    return AnswerToken{(static_cast<uint64_t>(number) * kParts) + part};
+  }
+  // The token of the same part, so many publications later.
+  static AnswerToken Later(AnswerToken token, uint64_t publications) {
+    return AnswerToken{static_cast<uint64_t>(token) + (publications * kParts)};
+  }
+
+  Publication& At(PublicationId number);
+  void Erase(PublicationId number);
   void OnPartDone(ShardAddress from, const PublishDone& done);
   void TellWaiting(session::Lsn durable);
   void Tell(const Asker& asker, PublishDone done);
   void Close(Part* part);
-  void Finish(uint64_t number);
+  void Finish(PublicationId number);
 
   HoldQueue& hold_;
   std::function<void(const Publication&)> on_client_answer_;
   // The numbers begin anywhere: an answer meant for the process before this one finds nothing.
-  TicketTable<Publication> publications_;
+  TicketTable<Publication, PublicationId> publications_;
   std::deque<Waiting> waiting_;  // by lsn
 };
 

@@ -38,7 +38,7 @@ class HoldQueue : private Uses<Env, ClusterMap> {
   explicit HoldQueue(Uses uses) : Uses(uses) {}
 
   // By number of the publication (AckTracker), and so in the order in which they came.
-  std::map<uint64_t, Entry>& entries() { return entries_; }
+  std::map<PublicationId, Entry>& entries() { return entries_; }
   bool empty() const { return entries_.empty(); }
   // What the entries would take on the disk.
   uint64_t bytes() const { return bytes_; }
@@ -64,7 +64,7 @@ class HoldQueue : private Uses<Env, ClusterMap> {
     env_.stats.held_publishes.Add(by);
   }
 
-  std::map<uint64_t, Entry> entries_;
+  std::map<PublicationId, Entry> entries_;
   uint64_t bytes_ = 0;
 };
 

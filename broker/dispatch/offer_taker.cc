@@ -28,7 +28,7 @@ void OfferTaker::OnMail(ShardAddress from, const GroupOffer& offer) {
   }
   ++turn_;
   const bool taken = std::count(answer.verdicts.begin(), answer.verdicts.end(), Answer::kTaken) > 0;
-  const uint64_t number = tracker_.Open({}, 0);
+  const PublicationId number = tracker_.Open({}, 0);
   tracker_.Find(number)->done = [this, from, answer = std::move(answer)](bool) {
     mail_.Post(from, answer);
   };

@@ -60,10 +60,10 @@ Dispatcher::Outcome Dispatcher::PublishHere(const mqtt::MessagePtr& message, Gat
     outcome.matched |= fanout_.Deliver(&publication, {});
     return outcome;
   }
-  const uint64_t number =
-      options.number != 0 ? options.number : tracker_.Open(message, options.dedup.id);
+  const PublicationId number =
+      options.number != kNoPublication ? options.number : tracker_.Open(message, options.dedup.id);
   outcome.matched |= fanout_.Deliver(&publication, tracker_.Await(number));
-  if (options.number == 0) tracker_.Leave(number, gate);
+  if (options.number == kNoPublication) tracker_.Leave(number, gate);
   return outcome;
 }
 
@@ -71,15 +71,15 @@ Dispatcher::Outcome Dispatcher::PublishHere(const mqtt::MessagePtr& message, Gat
                                                       const Options& options, bool sliced) {
   const mqtt::MessagePtr& message = publication->message;
   publication->dedup = options.dedup;
-  const uint64_t number =
-      options.number != 0 ? options.number : tracker_.Open(message, options.dedup.id);
+  const PublicationId number =
+      options.number != kNoPublication ? options.number : tracker_.Open(message, options.dedup.id);
   std::vector<std::string> groups;
   for (const routing::SharedGroup* group : fanout_.matches().shared)
     groups.emplace_back(group->text());
   paused_.Hold({message, options.dedup, number}, &groups);
   fanout_.DeliverToGroups(publication, &groups);
   fanout_.Deliver(publication, sliced ? tracker_.Await(number) : Asker());
-  if (options.number == 0) tracker_.Leave(number, publication->gate);
+  if (options.number == kNoPublication) tracker_.Leave(number, publication->gate);
   return true;
 }
 
@@ -102,11 +102,11 @@ Dispatcher::Outcome Dispatcher::PublishEverywhere(const mqtt::MessagePtr& messag
     outcome.retained_full = !kept;
     if (kept) forwarder_.PlanRetained(kept->received_at());
   }
-  uint64_t number = options.number;
+  PublicationId number = options.number;
   const bool doubt = gate != nullptr && !options.anyhow && cluster_.InDoubt(env_.now);
   const bool waits =
       doubt || (gate != nullptr && (plan.leaves() || sliced || !plan.here.groups.empty()));
-  if (waits && number == 0) number = tracker_.Open(message, options.dedup.id);
+  if (waits && number == kNoPublication) number = tracker_.Open(message, options.dedup.id);
   if (doubt) [[unlikely]]
     forwarder_.doubtful().Add(number);
   forwarder_.Send(plan, message, options.dedup, number, gate);
@@ -123,7 +123,7 @@ Dispatcher::Outcome Dispatcher::PublishEverywhere(const mqtt::MessagePtr& messag
   publication.scope = plan.all_here ? nullptr : &scope;
   const bool later = sliced && gate != nullptr;
   outcome.matched |= fanout_.Deliver(&publication, later ? tracker_.Await(number) : Asker());
-  if (number != 0 && options.number == 0) tracker_.Leave(number, gate);
+  if (number != kNoPublication && options.number == kNoPublication) tracker_.Leave(number, gate);
   return outcome;
 }
 
@@ -189,7 +189,7 @@ bool Dispatcher::HasMembers(std::string_view group) const {
 bool Dispatcher::GiveToGroup(const mqtt::MessagePtr& message, std::string_view group,
                              std::function<void(bool refused)> done) {
   if (!HasMembers(group)) return false;
-  const uint64_t number = tracker_.Open(message, 0);
+  const PublicationId number = tracker_.Open(message, 0);
   Gate gate;
   const bool given = SendToGroup({message, {}, number}, group, &gate);
   AckTracker::Publication* const publication = tracker_.Find(number);

@@ -34,10 +34,10 @@ class Dispatcher : private Uses<Env, ClusterMap, Journal, SubscriptionTable, Quo
 
   struct Options {
     DedupId dedup = {};
-    uint64_t number = 0;     // of AckTracker, where it is open already; 0: it is not
-    bool node_only = false;  // not for subscribers on other nodes
-    bool anyhow = false;     // nobody can be told of a refusal: whoever can have it gets it
-    bool retained = false;   // it has been retained already
+    PublicationId number = kNoPublication;  // if it is open already
+    bool node_only = false;                 // not for subscribers on other nodes
+    bool anyhow = false;    // nobody can be told of a refusal: whoever can have it gets it
+    bool retained = false;  // it has been retained already
   };
   struct Outcome {
     bool matched = false;        // somebody, here or elsewhere, wants it

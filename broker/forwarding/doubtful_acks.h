@@ -21,7 +21,7 @@ class DoubtfulAcks : private Uses<Env, ClusterMap> {
   DoubtfulAcks(Uses uses, AckTracker* tracker) : Uses(uses), tracker_(*tracker) {}
 
   // The publication has one more answer to wait for.
-  void Add(uint64_t number) {
+  void Add(PublicationId number) {
     tracker_.Await(number);
     numbers_.push_back(number);
   }
@@ -30,7 +30,7 @@ class DoubtfulAcks : private Uses<Env, ClusterMap> {
     if (numbers_.empty()) return;
     const bool refused = !cluster_.MayPromise(env_.now);
     if (cluster_.InDoubt(env_.now) && !refused) return;
-    for (const uint64_t number : std::exchange(numbers_, {})) {
+    for (const PublicationId number : std::exchange(numbers_, {})) {
       tracker_.Find(number)->half_delivered |= refused;
       tracker_.Answered(number, refused);
     }
@@ -38,7 +38,7 @@ class DoubtfulAcks : private Uses<Env, ClusterMap> {
 
  private:
   AckTracker& tracker_;
-  std::vector<uint64_t> numbers_;
+  std::vector<PublicationId> numbers_;
 };
 
 }  // namespace skein::shard

@@ -121,7 +121,7 @@ std::optional<DropReason> Forwarder::WhyNoPromise(const Plan& plan,
 // --- to others ---
 
 void Forwarder::SendPart(const Part& part, const mqtt::MessagePtr& message, const DedupId& dedup,
-                         uint64_t number, std::vector<ShardAddress> tried) {
+                         PublicationId number, std::vector<ShardAddress> tried) {
   if (tracing_.on()) [[unlikely]]
     TraceForward(part, *message);
   if (part.to.node() != cluster_.self().node()) {
@@ -132,7 +132,7 @@ void Forwarder::SendPart(const Part& part, const mqtt::MessagePtr& message, cons
     mail.message = message;
     mail.dedup = dedup;
     mail.tried = std::move(tried);
-    if (number != 0)
+    if (number != kNoPublication)
       mail.token = tracker_.AddPart(number, part.to, part.scope.partitions, part.groups);
     mail.scope = part.scope;
     mail.scope.resumed = cluster_.Resume(part.scope.partitions);
@@ -149,12 +149,12 @@ void Forwarder::SendPart(const Part& part, const mqtt::MessagePtr& message, cons
 }
 
 void Forwarder::Send(const Plan& plan, const mqtt::MessagePtr& message, const DedupId& dedup,
-                     uint64_t number, Gate* gate) {
+                     PublicationId number, Gate* gate) {
   for (const Part& part : plan.parts)
     SendPart(part, message, dedup, number);
-  if (plan.unrouted && number != 0 && hints_.CanKeep())
+  if (plan.unrouted && number != kNoPublication && hints_.CanKeep())
     gate->lsn = KeepUnrouted(plan, message, dedup.id);
-  if (number == 0 || !plan.waits()) return;
+  if (number == kNoPublication || !plan.waits()) return;
   if (tracing_.on()) [[unlikely]]
     TraceHeld(*message);
   HoldQueue::Entry& entry = tracker_.Hold(number);
@@ -185,8 +185,9 @@ session::Lsn Forwarder::KeepUnrouted(const Plan& plan, const mqtt::MessagePtr& m
   return hints_.PutUnrouted(message, dedup_id, served);
 }
 
-bool Forwarder::SendToGroup(const mqtt::MessagePtr& message, const DedupId& dedup, uint64_t number,
-                            std::string_view group, std::vector<ShardAddress> tried) {
+bool Forwarder::SendToGroup(const mqtt::MessagePtr& message, const DedupId& dedup,
+                            PublicationId number, std::string_view group,
+                            std::vector<ShardAddress> tried) {
   std::optional<routing::Destination> to;
   {
     const NodeRoutes::View routes = env_.Routes();
@@ -200,14 +201,15 @@ bool Forwarder::SendToGroup(const mqtt::MessagePtr& message, const DedupId& dedu
     part.to = cluster_.ShardOf(*to);
     part.groups.emplace_back(group);
     SendPart(part, message, dedup, number, std::move(tried));
-  } else if (number != 0 && message->qos() != Qos::kAtMostOnce) {
+  } else if (number != kNoPublication && message->qos() != Qos::kAtMostOnce) {
     hold_.Add(&tracker_.Hold(number), {ClusterMap::PartitionOf(*to), std::string(group)});
   }
   return true;
 }
 
-bool Forwarder::PassToGroup(const mqtt::MessagePtr& message, const DedupId& dedup, uint64_t number,
-                            std::string_view group, std::vector<ShardAddress> tried) {
+bool Forwarder::PassToGroup(const mqtt::MessagePtr& message, const DedupId& dedup,
+                            PublicationId number, std::string_view group,
+                            std::vector<ShardAddress> tried) {
   const ClusterMap& cluster = cluster_;
   tried.push_back(cluster.self());
   if (!dedup.repeated) return SendToGroup(message, dedup, number, group, std::move(tried));
@@ -249,7 +251,7 @@ PartitionSet Forwarder::TakeUnserved(ShardAddress from, ForwardedPublish* mail) 
   });
   unserved.ForEach([&](PartitionId partition) {
     partitions.Remove(partition);
-    if (mail->token != 0) stopped.Add(partition);
+    if (mail->token != kNoToken) stopped.Add(partition);
   });
   return unserved;
 }
@@ -279,8 +281,8 @@ void Forwarder::OnMail(ShardAddress from, ForwardedPublish mail) {
 }
 
 Asker Forwarder::PassOn(ForwardedPublish* mail, const Asker& asker, const PartitionSet& unserved) {
-  uint64_t number = 0;
-  if (asker.token != 0) {
+  PublicationId number = kNoPublication;
+  if (asker.token != kNoToken) {
     number = tracker_.Open(mail->message, mail->dedup.id);
     // Only the asker can put its messages for these partitions back in order.
     tracker_.Find(number)->done = [this, asker, unserved](bool refused) {
@@ -290,10 +292,10 @@ Asker Forwarder::PassOn(ForwardedPublish* mail, const Asker& asker, const Partit
   for (const std::string& group : mail->groups) {
     const bool passed = PassToGroup(mail->message, mail->dedup, number, group, mail->tried);
     // There may be members whose nodes have not said so yet, as when this one has just started.
-    if (!passed && number != 0 && !cluster_.KnowsAllRoutes(env_.now))
+    if (!passed && number != kNoPublication && !cluster_.KnowsAllRoutes(env_.now))
       tracker_.Find(number)->refused = true;
   }
-  return number == 0 ? asker : tracker_.Asked(number);
+  return number == kNoPublication ? asker : tracker_.Asked(number);
 }
 
 void Forwarder::OnPeerDown(NodeNumber peer) {
@@ -355,16 +357,16 @@ void Forwarder::RunHeld() {
   seen_version_ = cluster_.version();
   look_at_ = env_.now + kLookMs;
   const PartitionSet late = LatePartitions();
-  std::vector<uint64_t> numbers;
+  std::vector<PublicationId> numbers;
   for (const auto& [number, entry] : hold_.entries())
     numbers.push_back(number);
-  for (const uint64_t number : numbers) {
+  for (const PublicationId number : numbers) {
     const auto found = hold_.entries().find(number);
     if (found != hold_.entries().end()) RunEntry(number, &found->second, late);
   }
 }
 
-void Forwarder::RunEntry(uint64_t number, HoldQueue::Entry* entry, const PartitionSet& late) {
+void Forwarder::RunEntry(PublicationId number, HoldQueue::Entry* entry, const PartitionSet& late) {
   const AckTracker::Publication& publication = *tracker_.Find(number);
   const mqtt::MessagePtr message = publication.message;
   const DedupId dedup{publication.dedup_id, publication.dedup_id != 0};
@@ -404,7 +406,7 @@ void Forwarder::RunEntry(uint64_t number, HoldQueue::Entry* entry, const Partiti
 }
 
 void Forwarder::SendPlanned(const mqtt::MessagePtr& message, const DedupId& dedup,
-                            uint64_t number) {
+                            PublicationId number) {
   Plan plan = std::exchange(plan_, {});
   if (!plan.here.scope.partitions.empty() || !plan.here.groups.empty()) {
     plan.here.to = cluster_.self();
@@ -415,7 +417,7 @@ void Forwarder::SendPlanned(const mqtt::MessagePtr& message, const DedupId& dedu
 }
 
 void Forwarder::SendHint(const HintQueue::Hint& hint) {
-  const uint64_t number = tracker_.Open(hint.message, hint.dedup.id);
+  const PublicationId number = tracker_.Open(hint.message, hint.dedup.id);
   AckTracker::Publication& publication = *tracker_.Find(number);
   publication.stored = true;
   publication.done = [this, ticket = hint.ticket](bool refused) {

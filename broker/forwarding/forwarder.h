@@ -93,17 +93,17 @@ class Forwarder final : public Module, private Uses<Env, ClusterMap, Journal, Po
   // Half of the outbox is left to messages that are acknowledged.
   bool MayHoldQos0() const;
   // Sends the parts of others, and holds what has to wait; the gate, for what goes to the disk at
-  // once. number: the publication that they answer for; 0: nobody waits, and what would have to is
-  // dropped.
+  // once. number: the publication that they answer for; none: nobody waits, and what would have to
+  // is dropped.
   void Send(const Plan& plan, const mqtt::MessagePtr& message, const DedupId& dedup,
-            uint64_t number, Gate* gate);
+            PublicationId number, Gate* gate);
   // Sends it to a member of a shared group that is not with one of `tried`. False: there is none.
-  bool SendToGroup(const mqtt::MessagePtr& message, const DedupId& dedup, uint64_t number,
+  bool SendToGroup(const mqtt::MessagePtr& message, const DedupId& dedup, PublicationId number,
                    std::string_view group, std::vector<ShardAddress> tried);
 
   // The same when no member here can have it, or when somebody may have it already: then all who
   // can be reached are asked first, one after the other.
-  bool PassToGroup(const mqtt::MessagePtr& message, const DedupId& dedup, uint64_t number,
+  bool PassToGroup(const mqtt::MessagePtr& message, const DedupId& dedup, PublicationId number,
                    std::string_view group, std::vector<ShardAddress> tried);
 
   // A publish that another shard matched to this one.
@@ -131,7 +131,7 @@ class Forwarder final : public Module, private Uses<Env, ClusterMap, Journal, Po
   std::optional<ShardAddress> NextOf(std::string_view group,
                                      const std::vector<ShardAddress>& tried) const;
   void SendPart(const Part& part, const mqtt::MessagePtr& message, const DedupId& dedup,
-                uint64_t number, std::vector<ShardAddress> tried = {});
+                PublicationId number, std::vector<ShardAddress> tried = {});
   // Takes out of its scope what this shard does not serve, or not before something that comes
   // again.
   PartitionSet TakeUnserved(ShardAddress from, ForwardedPublish* mail);
@@ -141,13 +141,13 @@ class Forwarder final : public Module, private Uses<Env, ClusterMap, Journal, Po
   bool RunWaiting();
   void RunHeld();
   // What of an entry can go, goes. late: partitions whose messages go to the disk now.
-  void RunEntry(uint64_t number, HoldQueue::Entry* entry, const PartitionSet& late);
+  void RunEntry(PublicationId number, HoldQueue::Entry* entry, const PartitionSet& late);
   PartitionSet LatePartitions() const;
   void SendHint(const HintQueue::Hint& hint);
   // Plans it for those that match in the partitions of its pass.
   void RouteHint(const HintQueue::Hint& hint);
   // Sends all parts of plan_, that for this shard, too.
-  void SendPlanned(const mqtt::MessagePtr& message, const DedupId& dedup, uint64_t number);
+  void SendPlanned(const mqtt::MessagePtr& message, const DedupId& dedup, PublicationId number);
   void TraceHeld(const mqtt::Message& message);
   void TraceForward(const Part& part, const mqtt::Message& message);
   void TraceTaken(ShardAddress from, const ForwardedPublish& mail);

@@ -26,7 +26,7 @@ bool PausedGroups::Hold(const Held& held, std::vector<std::string>* groups) {
     const auto found = groups_.find(group);
     if (found == groups_.end()) return false;
     found->second.emplace_back(held).since = env_.now;
-    if (held.number != 0) tracker_.Await(held.number);
+    if (held.number != kNoPublication) tracker_.Await(held.number);
     return true;
   });
   messages_ += paused;

@@ -31,7 +31,7 @@ class PausedGroups : private Uses<Env, ClusterMap> {
   struct Held {
     mqtt::MessagePtr message;
     DedupId dedup;
-    uint64_t number = 0;  // of AckTracker, which awaits one answer for it; 0: nobody waits
+    PublicationId number = kNoPublication;  // AckTracker awaits one answer for it
     TimeMs since = 0;
   };
   using Messages = std::map<std::string, std::vector<Held>, std::less<>>;  // by group

@@ -50,7 +50,7 @@ std::shared_ptr<OperatorDesk::Sent> OperatorDesk::Publish(const mqtt::MessagePtr
   sent->retained_full = outcome.retained_full;
   sent->refused = gate.refused;
   sent->lsn = gate.lsn;
-  if (gate.publication == 0) return sent;
+  if (gate.publication == kNoPublication) return sent;
   sent->answered = false;
   tracker_.Find(gate.publication)->done = [sent](bool refused) {
     sent->refused |= refused;

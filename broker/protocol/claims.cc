@@ -82,7 +82,7 @@ void Claims::AnswerRollCalls() {
 // --- the end of a connection ---
 
 void Claims::End(PartitionId partition, ClaimId id, mqtt::MessagePtr will,
-                 std::vector<uint64_t> publications, EndReason why) {
+                 std::vector<PublicationId> publications, EndReason why) {
   const Held& held = Of(partition).open.at(id);
   const bool had_will = static_cast<bool>(held.claim.will);
   if (!had_will) will = {};

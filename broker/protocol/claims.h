@@ -39,7 +39,7 @@ class Claims final : public Module, private Uses<Env, ClusterMap, Postbox, Conne
   // The connection has ended, or was never served. will: null if none is due. The owner is told
   // when these publications are answered.
   void End(session::PartitionId partition, ClaimId id, mqtt::MessagePtr will,
-           std::vector<uint64_t> publications = {}, EndReason why = EndReason::kOther);
+           std::vector<PublicationId> publications = {}, EndReason why = EndReason::kOther);
   // Returns the open connection that the answer decides about; null: there is none.
   Connection* OnAnswer(ShardAddress from, const ClaimAnswer& answer);
 
@@ -65,7 +65,7 @@ class Claims final : public Module, private Uses<Env, ClusterMap, Postbox, Conne
   struct Ended {
     ClientRelease release;
     SlotAndGeneration connection;
-    std::vector<uint64_t> publications;
+    std::vector<PublicationId> publications;
   };
   struct Part {
     std::map<ClaimId, Held> open;

@@ -333,7 +333,8 @@ void Lifecycle::Detach(Connection& connection, EndReason why, bool want_will,
   }
   claims_.End(
       session.key.partition, connection.claim, wills_.TakeAllowed(&session),
-      connection.held == nullptr ? std::vector<uint64_t>() : connection.held->Publications(), why);
+      connection.held == nullptr ? std::vector<PublicationId>() : connection.held->Publications(),
+      why);
 }
 
 void Lifecycle::RefuseConnect(Connection& connection, ReasonCode reason, const char* rule,

@@ -12,7 +12,7 @@ mqtt::PacketType TypeOf(Qos qos) {
 }  // namespace
 
 bool Promises::Satisfied(const Gate& gate) const {
-  if (gate.publication != 0) return false;
+  if (gate.publication != kNoPublication) return false;
   if (gate.lsn > 0 && gate.lsn > journal_.durable()) return false;
   return gate.routes == 0 || cluster_.RoutesApplied(gate.routes - 1);
 }
@@ -25,7 +25,7 @@ uint64_t Promises::Hold(Connection& connection, const Gate& gate, HeldReplies::R
   if (connection.held == nullptr) connection.held = std::make_unique<HeldReplies>();
   reply.gate = gate;
   const uint64_t ordinal = connection.held->Push(std::move(reply));
-  if (gate.publication != 0)
+  if (gate.publication != kNoPublication)
     tracker_.Find(gate.publication)->reply = {connection.slot, connection.generation, ordinal};
   if (connection.held->size() == 1) Await(connection);
   return ordinal;
@@ -51,7 +51,7 @@ void Promises::OnAnswered(const AckTracker::Publication& publication) {
 
 void Promises::Await(Connection& connection) {
   const Gate& gate = connection.held->front().gate;
-  if (gate.publication != 0) return;  // OnAnswered() lists it
+  if (gate.publication != kNoPublication) return;  // OnAnswered() lists it
   if (std::exchange(connection.waiting, true)) return;
   (gate.lsn > journal_.durable() ? for_disk_ : ready_).push_back(connection.slot);
 }

@@ -177,12 +177,12 @@ bool PublishHandler::AcceptRepeated(Connection& connection, Session& session) {
   Gate gate;
   bool repeats = false;
   const AckTracker::Publication* const first =
-      known == Inbound::kArrived ? nullptr : tracker_.Find(known);
+      known == Inbound::kArrived ? nullptr : tracker_.Find(PublicationId{known});
   if (first != nullptr) {
     // The reply to the first one may wait on this connection: then this one leaves behind it.
     repeats =
         first->reply.slot == connection.slot && first->reply.generation == connection.generation;
-    if (!repeats) gate.publication = known;
+    if (!repeats) gate.publication = PublicationId{known};
   }
   if (session.recorded())
     gate.lsn = journal_.last();  // the record of the first one, or a later one
@@ -342,9 +342,11 @@ void PublishHandler::Deliver(Connection& connection, Session& session) {
     const uint64_t id = options.dedup.id;
     // All that it led to is in the same commit, but for what takes longer.
     journal_.Record(
-        session, session::InboundTaken{publish_.packet_id, gate.publication == 0 ? 0 : id}, &gate);
-    if (gate.publication != 0) {
-      inbound.Await(publish_.packet_id, gate.publication, id);
+        session,
+        session::InboundTaken{publish_.packet_id, gate.publication == kNoPublication ? 0 : id},
+        &gate);
+    if (gate.publication != kNoPublication) {
+      inbound.Await(publish_.packet_id, static_cast<uint64_t>(gate.publication), id);
       AckTracker::Publication& publication = *tracker_.Find(gate.publication);
       publication.publisher = {session.slot(), session.token()};
       publication.packet_id = publish_.packet_id;
@@ -387,7 +389,8 @@ void PublishHandler::Delay(Connection& connection, Session& session, mqtt::Messa
   if (publish_.qos == Qos::kExactlyOnce) {
     delayed.lsn = journal_.Record(
         session, session::InboundTaken{publish_.packet_id, delayed.dedup.id}, &gate);
-    session.inbound().Await(publish_.packet_id, delayed.number, delayed.dedup.id);
+    session.inbound().Await(publish_.packet_id, static_cast<uint64_t>(delayed.number),
+                            delayed.dedup.id);
     AckTracker::Publication& publication = *tracker_.Find(delayed.number);
     publication.publisher = {session.slot(), session.token()};
     publication.packet_id = publish_.packet_id;
@@ -414,7 +417,7 @@ void PublishHandler::Release(Delayed delayed) {
   Dispatcher::Options options;
   options.dedup = delayed.dedup;
   options.number = delayed.number;
-  const bool waits = delayed.number != 0;
+  const bool waits = delayed.number != kNoPublication;
   const Dispatcher::Outcome outcome =
       dispatcher_.Publish(delayed.message, waits ? &gate : nullptr, options);
   if (!outcome.matched && !outcome.refused && !delayed.message->retain())
@@ -423,8 +426,8 @@ void PublishHandler::Release(Delayed delayed) {
   if (gate.refused) {
     tracker_.Find(delayed.number)->half_delivered |= IsHalfDelivered(delayed.dedup);
     for (Delayed& later : delayed_)
-      later.refused |=
-          later.number != 0 && later.message->publisher() == delayed.message->publisher();
+      later.refused |= later.number != kNoPublication &&
+                       later.message->publisher() == delayed.message->publisher();
   }
   tracker_.Find(delayed.number)->unwanted = delayed.v5 && !outcome.matched;
   tracker_.Answer(tracker_.Asked(delayed.number), gate.lsn,
@@ -444,7 +447,7 @@ void PublishHandler::OnPubrel(Connection& connection, const mqtt::Ack& ack) {
 void PublishHandler::TraceAnswer(const Session& session, const mqtt::Message& message,
                                  const Gate& gate, ReasonCode reason) {
   std::string why(mqtt::ReasonCodeName(gate.refused ? ReasonCode::kQuotaExceeded : reason));
-  if (gate.publication != 0) why += ", confirmed by other shards or nodes";
+  if (gate.publication != kNoPublication) why += ", confirmed by other shards or nodes";
   if (gate.lsn != 0) why += ", synced to disk";
   trace::Detail detail;
   detail.client = session.client_id();

@@ -53,7 +53,7 @@ class PublishHandler final : public Module,
   struct Delayed {
     session::Lsn lsn = 0;
     mqtt::MessagePtr message;
-    uint64_t number = 0;  // of AckTracker; 0: QoS 0
+    PublicationId number = kNoPublication;  // none at QoS 0
     DedupId dedup;
     bool v5 = false;
     bool refused = false;  // one before it was, see Connection::refusing

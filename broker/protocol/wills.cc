@@ -76,7 +76,7 @@ void Wills::Publish(session::Session* session) {
       last_kept_ = due.kept_at;
       if (journal_.MayWrite(due.key.partition))
         waiting_[due.key.partition].push_back(std::move(due));
-    } else if (const Gate gate = Send(due); recorded && gate.publication != 0) {
+    } else if (const Gate gate = Send(due); recorded && gate.publication != kNoPublication) {
       // What it led to on this shard is in the same commit as the end of the will.
       Keep(&due, session->client_id());
       EndBehind(gate, due);
@@ -165,19 +165,21 @@ void Wills::Keep(Due* due, std::string_view client_id) {
 }
 
 void Wills::EndBehind(const Gate& gate, const Due& due) {
-  if (!cluster_.has_others() && gate.publication == 0) {
+  if (!cluster_.has_others() && gate.publication == kNoPublication) {
     insured_.End(due.key);  // in one commit with all that it has led to
     return;
   }
-  const uint64_t number = gate.publication != 0 ? gate.publication : tracker_.Open({}, 0);
+  const PublicationId number =
+      gate.publication != kNoPublication ? gate.publication : tracker_.Open({}, 0);
   sending_.insert(due.key.partition);
   tracker_.Find(number)->done = [this, key = due.key, done = due.done](bool) {
     sending_.erase(sending_.find(key.partition));
     insured_.End(key);
     if (done) done();
   };
-  tracker_.Answer(gate.publication != 0 ? tracker_.Await(number) : tracker_.Asked(number), gate.lsn,
-                  false);
+  tracker_.Answer(
+      gate.publication != kNoPublication ? tracker_.Await(number) : tracker_.Asked(number),
+      gate.lsn, false);
 }
 
 void Wills::SendDurable() {

@@ -17,15 +17,16 @@
 #include "broker/base/types.h"
 #include "broker/mqtt/constants.h"
 #include "broker/session/store.h"
+#include "broker/topology/mail.h"
 
 namespace skein::shard {
 
 // What a reply waits for. All zero: nothing.
 struct Gate {
-  session::Lsn lsn = 0;      // records of this shard durable up to here
-  uint64_t routes = 0;       // route changes of this shard applied everywhere before this one
-  uint64_t publication = 0;  // others have to answer for it, see AckTracker
-  bool refused = false;      // somebody could not take it: there is no positive answer
+  session::Lsn lsn = 0;  // records of this shard durable up to here
+  uint64_t routes = 0;   // route changes of this shard applied everywhere before this one
+  PublicationId publication = kNoPublication;  // others have to answer for it, see AckTracker
+  bool refused = false;  // somebody could not take it: there is no positive answer
 };
 
 class HeldReplies {
@@ -59,7 +60,7 @@ class HeldReplies {
   void Answered(uint64_t ordinal, bool refused, bool unwanted) {
     if (!Waits(ordinal)) return;
     Reply& reply = replies_[ordinal - first_];
-    reply.gate.publication = 0;
+    reply.gate.publication = kNoPublication;
     reply.gate.refused |= refused;
     if (unwanted) reply.reason = mqtt::ReasonCode::kNoMatchingSubscribers;
   }
@@ -85,10 +86,11 @@ class HeldReplies {
   }
 
   // Those that others still have to answer for.
-  std::vector<uint64_t> Publications() {
-    std::vector<uint64_t> numbers;
+  std::vector<PublicationId> Publications() {
+    std::vector<PublicationId> numbers;
     for (size_t i = 0; i < replies_.size(); ++i) {
-      if (replies_[i].gate.publication != 0) numbers.push_back(replies_[i].gate.publication);
+      if (replies_[i].gate.publication != kNoPublication)
+        numbers.push_back(replies_[i].gate.publication);
     }
     return numbers;
   }

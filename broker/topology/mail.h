@@ -156,11 +156,19 @@ struct DeliveryScope {
   PartitionSet resumed;
 };
 
+// A publication that waits for answers, on the shard where it was published. See AckTracker.
+enum class PublicationId : uint64_t {};
+inline constexpr PublicationId kNoPublication{0};
+
+// What an answer is for: a publication, and which of its parts.
+enum class AnswerToken : uint64_t {};
+inline constexpr AnswerToken kNoToken{0};
+
 // For the receiver's subscribers that match and are in the scope, and for one member of each group
 // named.
 struct ForwardedPublish {
   mqtt::MessagePtr message;
-  uint64_t token = 0;  // answer PublishDone with it once every promise is kept; 0 = no answer
+  AnswerToken token = kNoToken;  // for PublishDone, once every promise is kept
   DeliveryScope scope;
   std::vector<std::string> groups;
   std::vector<ShardAddress> tried;  // they had no member of the groups who could have it
@@ -171,13 +179,10 @@ struct ForwardedPublish {
 };
 
 struct PublishDone {
-  // Tokens of publishes that follow each other are so far apart.
-  static constexpr uint64_t kStep = 1u << 16;
-
-  uint64_t token = 0;
+  AnswerToken token = kNoToken;
   bool refused = false;   // a durable session that matched could not take the message
   PartitionSet unserved;  // the sender does not serve these: their part is still to be delivered
-  uint16_t more = 0;      // so many publishes that follow have the same answer
+  uint16_t more = 0;      // so many of the following publications have the same answer
 };
 
 // Acknowledged messages of a shared group, for the receiver's members. The sender keeps what is not

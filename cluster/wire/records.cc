@@ -71,7 +71,7 @@ uint16_t FlagsOf(const mqtt::Message& message) {
 uint16_t FlagsOf(const ForwardedPublish& publish) {
   return static_cast<uint16_t>(
       FlagsOf(*publish.message) | Flag(publish.scope.transient, kTransient) |
-      Flag(publish.dedup.repeated, kRepeated) | Flag(publish.token != 0, kHasToken) |
+      Flag(publish.dedup.repeated, kRepeated) | Flag(publish.token != shard::kNoToken, kHasToken) |
       Flag(publish.dedup.id != 0, kHasDedupId) |
       Flag(!publish.scope.partitions.empty(), kHasPartitions) |
       Flag(!publish.scope.resumed.empty(), kHasResumed) |
@@ -302,7 +302,7 @@ bool DecodePublish(Reader* reader, uint32_t partitions, TimeMs now, shard::Share
   ForwardedPublish& publish = mail->emplace<ForwardedPublish>();
   const auto flags = reader->Take<uint16_t>();
   if ((flags & kQosBits) > 2) return false;
-  if ((flags & kHasToken) != 0) publish.token = reader->Take<uint64_t>();
+  if ((flags & kHasToken) != 0) publish.token = reader->Take<shard::AnswerToken>();
   if ((flags & kHasDedupId) != 0) publish.dedup.id = reader->Take<uint64_t>();
   publish.dedup.repeated = (flags & kRepeated) != 0;
   publish.scope.transient = (flags & kTransient) != 0;
@@ -328,7 +328,7 @@ bool DecodeDone(Reader* reader, uint32_t partitions, Mail* mail) {
   shard::PublishDone& done = mail->emplace<shard::PublishDone>();
   const auto flags = reader->Take<uint8_t>();
   done.refused = (flags & kRefused) != 0;
-  done.token = reader->Take<uint64_t>();
+  done.token = reader->Take<shard::AnswerToken>();
   if ((flags & kHasMore) != 0) done.more = reader->Take<uint16_t>();
   if ((flags & kHasUnserved) != 0 && !reader->TakeSet(partitions, &done.unserved)) return false;
   return reader->done();

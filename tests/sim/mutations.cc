@@ -89,8 +89,9 @@ void World::MutateRecords() {
 bool World::MutateAnswers(ShardId from, ShardId to, Mail* mail) {
   if (options_.mutation == Mutation::kRetainedOnOneDisk) {
     auto* const forward = std::get_if<shard::ForwardedPublish>(mail);
-    if (forward != nullptr && forward->retained_at != 0 && forward->token != 0)
-      node_->Bring(to, from, shard::PublishDone{std::exchange(forward->token, 0), false, {}});
+    if (forward != nullptr && forward->retained_at != 0 && forward->token != shard::kNoToken)
+      node_->Bring(to, from,
+                   shard::PublishDone{std::exchange(forward->token, shard::kNoToken), false, {}});
     return true;
   }
   auto* const copied = std::get_if<shard::CopiedFrame>(mail);
@@ -121,7 +122,7 @@ bool World::Mutate(ShardId from, ShardId to, Mail* mail) {
     case Mutation::kLosesForwards:
       return forward == nullptr || !OneIn(8);
     case Mutation::kAnswersForPeers:
-      if (forward == nullptr || forward->token == 0 || !OneIn(4)) return true;
+      if (forward == nullptr || forward->token == shard::kNoToken || !OneIn(4)) return true;
       node_->Bring(to, from, shard::PublishDone{forward->token, false, {}});
       return false;
     case Mutation::kDoublesForwards: {

@@ -128,14 +128,16 @@ void World::TellMail(ShardId from, ShardId to, const Mail& mail) const {
     partitions.ForEach([&](session::PartitionId id) { text += " " + std::to_string(id); });
   };
   if (const auto* publish = std::get_if<shard::ForwardedPublish>(&mail)) {
-    text = std::string(publish->message->payload()) + " token " + std::to_string(publish->token);
+    text = std::string(publish->message->payload()) + " token " +
+           std::to_string(static_cast<uint64_t>(publish->token));
     if (publish->scope.transient) text += " transient";
     if (publish->dedup.repeated) text += " repeated";
     list(publish->scope.partitions);
     for (const std::string& group : publish->groups)
       text += " " + group;
   } else if (const auto* done = std::get_if<shard::PublishDone>(&mail)) {
-    text = "done " + std::to_string(done->token) + (done->refused ? " refused" : "");
+    text = "done " + std::to_string(static_cast<uint64_t>(done->token)) +
+           (done->refused ? " refused" : "");
     if (done->more > 0) text += " and " + std::to_string(done->more) + " more";
     if (!done->unserved.empty()) text += " unserved";
     list(done->unserved);

@@ -133,7 +133,7 @@ TEST(LettersTest, Digests) {
 TEST(LettersTest, AMessageKeepsItsAgeNotItsTime) {
   shard::ForwardedPublish sent;
   sent.message = MakeMessage();
-  sent.token = 5;
+  sent.token = shard::AnswerToken{5};
   sent.scope.transient = true;
   sent.scope.partitions.Add(0);
   sent.scope.partitions.Add(255);
@@ -152,7 +152,7 @@ TEST(LettersTest, AMessageKeepsItsAgeNotItsTime) {
   EXPECT_EQ(got.message->received_at(), kHere - 1'500);
   EXPECT_EQ(got.message->publisher(), 77u);
   EXPECT_EQ(got.message->client_hash(), 78u);
-  EXPECT_EQ(got.token, 5u);
+  EXPECT_EQ(got.token, shard::AnswerToken{5});
   EXPECT_FALSE(got.scope.all);
   EXPECT_TRUE(got.scope.transient);
   EXPECT_EQ(got.scope.partitions.size(), 2u);
@@ -196,10 +196,10 @@ TEST(LettersTest, OffersToASharedGroup) {
 }
 
 TEST(LettersTest, AnswersAndRetainedMessages) {
-  shard::PublishDone answer{5, true, {}, 9};
+  shard::PublishDone answer{shard::AnswerToken{5}, true, {}, 9};
   answer.unserved.Add(7);
   const auto done = Cross(std::move(answer));
-  EXPECT_EQ(done.token, 5u);
+  EXPECT_EQ(done.token, shard::AnswerToken{5});
   EXPECT_TRUE(done.refused);
   EXPECT_EQ(done.unserved.size(), 1u);
   EXPECT_TRUE(done.unserved.Has(7));
@@ -396,7 +396,7 @@ TEST_F(BadLetterTest, Partitions) {
 shard::ForwardedPublish FullPublish() {
   shard::ForwardedPublish publish;
   publish.message = MakeMessage();
-  publish.token = 5;
+  publish.token = shard::AnswerToken{5};
   publish.scope.partitions.Add(200);
   publish.scope.resumed.Add(7);
   publish.groups = {"$share/g/t"};
@@ -441,7 +441,7 @@ TEST(BadRecordTest, GroupsAndPartitions) {
     publish.groups = {group};
     EXPECT_EQ(Judge(RecordOf(std::move(publish)), &got), Decoded::kBad) << group;
   }
-  shard::PublishDone done{1, false, {}, 0};
+  shard::PublishDone done{shard::AnswerToken{1}, false, {}, 0};
   done.unserved.Add(200);
   EXPECT_EQ(Judge(RecordOf(std::move(done)), &got, 128), Decoded::kBad);
   EXPECT_EQ(Judge(RecordOf(MakeFrame()), &got, 128), Decoded::kBad);
@@ -465,7 +465,7 @@ TEST(BadRecordTest, APayloadWithAnotherName) {
 TEST(BadRecordTest, DamagedOnes) {
   std::vector<Mail> all;
   all.emplace_back(FullPublish());
-  all.emplace_back(shard::PublishDone{1, true, {}, 1});
+  all.emplace_back(shard::PublishDone{shard::AnswerToken{1}, true, {}, 1});
   all.emplace_back(shard::RelayCredit{9, true, 100});
   all.emplace_back(shard::RelayEnd{9, true, true});
   all.emplace_back(shard::RouteApplied{9});

@@ -207,7 +207,7 @@ TEST_F(PeerLinksTest, AMessageForSeveralShardsCrossesOnce) {
       for (const Mail* mail : {&one, &two}) {
         ForwardedPublish copy;
         copy.message = std::get<ForwardedPublish>(*mail).message;
-        copy.token = to;
+        copy.token = AnswerToken{to};
         a_.Send(to, std::move(copy));
       }
     }
