@@ -1,38 +1,39 @@
 skein_subdirectories(base catalog mqtt session routing replication auth users trace net metrics connectors config security mosquitto admin)
 
-# One shard: its parts in the order in which they may include each other, see docs/internals/architecture.md.
+# One shard: its kernel and its subjects, see docs/internals/architecture.md.
 skein_library(shard_core UNIT core
   SOURCES
-    topology/cluster_map.cc topology/node_queues.cc topology/node_routes.cc topology/route_order.cc
-    shard/access.cc shard/commit_delay.cc shard/departed_clients.cc shard/queue_budgets.cc shard/journal.cc
-    shard/connection_table.cc shard/permissions.cc shard/quota.cc shard/session_table.cc
-    dispatch/ack_tracker.cc dispatch/dedup_window.cc dispatch/deliverer.cc dispatch/fanout.cc dispatch/group_holders.cc
-    dispatch/offer_taker.cc dispatch/queue_trimmer.cc dispatch/sender.cc dispatch/share_picker.cc dispatch/stored_queues.cc
-    forwarding/dispatcher.cc forwarding/forwarder.cc forwarding/full_queues.cc forwarding/group_offers.cc forwarding/hint_queue.cc
-    forwarding/hint_target.cc forwarding/paused_groups.cc forwarding/retained_feed.cc forwarding/route_counts.cc forwarding/route_replica.cc
-    protocol/admission.cc protocol/backlogs.cc protocol/claims.cc protocol/client_entries.cc protocol/client_history.cc
-    protocol/client_registry.cc protocol/connect_handler.cc protocol/ended_sessions.cc protocol/group_backlogs.cc protocol/insured_wills.cc
-    protocol/lifecycle.cc protocol/packet_handler.cc protocol/packet_reader.cc protocol/promises.cc protocol/publish_handler.cc
-    protocol/queue_keeper.cc protocol/rate_limiter.cc protocol/retained_replay.cc protocol/session_manager.cc protocol/subscribe_handler.cc
-    protocol/forced_closes.cc protocol/timers.cc protocol/wills.cc
+    topology/cluster_map.cc topology/node_queues.cc topology/node_routes.cc
+    shard/commit_delay.cc shard/connection_table.cc shard/departed_clients.cc shard/incident_log.cc shard/journal.cc shard/permissions.cc
+    shard/queue_budgets.cc shard/queue_reader.cc shard/quota.cc shard/session_table.cc
+    publish/ack_tracker.cc publish/dedup_window.cc publish/deliverer.cc publish/dispatcher.cc publish/fanout.cc publish/forwarder.cc
+    publish/hint_queue.cc publish/hint_target.cc publish/promises.cc publish/publish_handler.cc publish/sender.cc
+    queues/full_queues.cc queues/queue_trimmer.cc queues/quota_enforcer.cc queues/stored_queues.cc
+    groups/backlog_owners.cc groups/backlog_receiver.cc groups/ended_sessions.cc groups/group_backlogs.cc groups/group_offers.cc
+    groups/paused_groups.cc groups/share_picker.cc
+    retained/retained_feed.cc retained/retained_replay.cc
+    routes/route_counts.cc routes/route_order.cc routes/route_replica.cc
+    clients/access.cc clients/admission.cc clients/backlogs.cc clients/claims.cc clients/client_entries.cc clients/client_history.cc
+    clients/client_io.cc clients/client_registry.cc clients/clients.cc clients/connect_handler.cc clients/forced_closes.cc
+    clients/lifecycle.cc clients/load_shedder.cc clients/packet_handler.cc clients/packet_reader.cc clients/persisted_wills.cc
+    clients/rate_limiter.cc clients/relayed_clients.cc clients/relays.cc clients/session_manager.cc clients/subscribe_handler.cc
+    clients/timers.cc clients/wills.cc
     partition/copies.cc partition/copy_table.cc partition/handover.cc partition/log_receiver.cc partition/log_sender.cc
     partition/partition_loader.cc partition/payload_exchange.cc
-    clients/client_io.cc clients/clients.cc clients/load_shedder.cc clients/relayed_clients.cc clients/relays.cc
-    shard/incident_log.cc shard/queue_reader.cc inspect/client_scan.cc inspect/client_search.cc
+    inspect/client_scan.cc inspect/client_search.cc
     node/core.cc node/parts.cc
   COLD_SOURCES
     topology/connected_users.cc topology/holdings.cc
+    shard/client_log.cc shard/diagnostics.cc shard/heavy_users.cc shard/tracing.cc
+    queues/drop_report.cc queues/user_scale.cc
     retained/sys_topics.cc
-    shard/client_log.cc shard/diagnostics.cc shard/tracing.cc shard/heavy_users.cc
-    dispatch/drop_report.cc
-    forwarding/forwarder_traces.cc forwarding/route_check.cc
-    protocol/client_events.cc protocol/presence.cc protocol/resumption.cc protocol/user_scale.cc
-    partition/catalog_feed.cc partition/catalog_keeper.cc partition/catalog_owner.cc partition/catalog_peers.cc
-    partition/catalog_proposals.cc partition/catalog_requests.cc partition/cluster_events.cc partition/row_proposer.cc
-    partition/snapshot_sender.cc partition/stored_table.cc
-    inspect/census.cc inspect/diagnosis.cc inspect/evidence_scan.cc inspect/explain.cc inspect/operator_desk.cc
-    inspect/password_scan.cc inspect/question_queue.cc inspect/route_scan.cc
-    clients/client_drain.cc clients/listeners.cc
+    routes/route_check.cc
+    clients/client_drain.cc clients/client_events.cc clients/listeners.cc clients/presence.cc clients/resumption.cc
+    partition/cluster_events.cc partition/row_proposer.cc partition/snapshot_sender.cc
+    catalog/keeper/catalog_feed.cc catalog/keeper/catalog_keeper.cc catalog/keeper/catalog_owner.cc catalog/keeper/catalog_peers.cc
+    catalog/keeper/catalog_proposals.cc catalog/keeper/catalog_requests.cc catalog/keeper/stored_table.cc
+    inspect/census.cc inspect/diagnosis.cc inspect/evidence_scan.cc inspect/explain.cc inspect/operator_desk.cc inspect/password_scan.cc
+    inspect/question_queue.cc inspect/route_scan.cc
     node/startup.cc
   PUBLIC_DEPS skein::auth skein::base skein::mqtt skein::replication skein::routing skein::session skein::trace absl::flat_hash_map
     skein::catalog skein::net
@@ -42,7 +43,7 @@ skein_library(shard_core UNIT core
 # Its threads, sockets and clocks.
 skein_library(shard UNIT core
   SOURCES
-    node/acceptor.cc node/inbox.cc node/peer_links.cc node/shard.cc
     shard/memory_watch.cc
+    node/acceptor.cc node/inbox.cc node/peer_links.cc node/shard.cc
   COLD_SOURCES node/broker.cc
   PUBLIC_DEPS skein::net skein::shard_core absl::status absl::statusor)

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-namespace skein::shard {
+namespace skein::shard::clients {
 
 void ClientDrain::SendAllAway() {
   lifecycle_.CloseAll(mqtt::ReasonCode::kServerShuttingDown);
@@ -69,4 +69,4 @@ bool ClientDrain::SendSomeAway() {
   return true;
 }
 
-}  // namespace skein::shard
+}  // namespace skein::shard::clients

@@ -9,11 +9,11 @@
 #include <cstddef>
 #include <cstdint>
 
+#include "broker/clients/lifecycle.h"
 #include "broker/clients/relays.h"
-#include "broker/protocol/lifecycle.h"
 #include "broker/shard/services.h"
 
-namespace skein::shard {
+namespace skein::shard::clients {
 
 class ClientDrain final : public Module, private Uses<Env, ConnectionTable, SessionTable> {
  public:
@@ -55,4 +55,4 @@ class ClientDrain final : public Module, private Uses<Env, ConnectionTable, Sess
   size_t next_relay_ = 0;
 };
 
-}  // namespace skein::shard
+}  // namespace skein::shard::clients

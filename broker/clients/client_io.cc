@@ -7,7 +7,7 @@
 #include "broker/clients/event_tag.h"
 #include "broker/clients/relay.h"
 
-namespace skein::shard {
+namespace skein::shard::clients {
 namespace {
 
 constexpr size_t kIovecs = 64;
@@ -23,8 +23,8 @@ uint64_t TagOf(const Connection& connection) {
 
 }  // namespace
 
-ClientIo::ClientIo(Uses uses, PacketReader* reader, Lifecycle* lifecycle, Deliverer* deliverer,
-                   Backlogs* backlogs)
+ClientIo::ClientIo(Uses uses, PacketReader* reader, Lifecycle* lifecycle,
+                   publish::Deliverer* deliverer, Backlogs* backlogs)
     : Uses(uses),
       reader_(*reader),
       lifecycle_(*lifecycle),
@@ -348,4 +348,4 @@ void ClientIo::UpdateInterest(Connection& connection, const net::Transport* tran
   if (connection.fd >= 0) sockets_.Rewatch(connection.fd, TagOf(connection), read, write);
 }
 
-}  // namespace skein::shard
+}  // namespace skein::shard::clients

@@ -15,19 +15,19 @@
 #include <unordered_map>
 #include <vector>
 
+#include "broker/clients/backlogs.h"
+#include "broker/clients/lifecycle.h"
 #include "broker/clients/listeners.h"
+#include "broker/clients/packet_reader.h"
 #include "broker/clients/sockets.h"
-#include "broker/dispatch/deliverer.h"
-#include "broker/protocol/backlogs.h"
-#include "broker/protocol/lifecycle.h"
-#include "broker/protocol/packet_reader.h"
+#include "broker/publish/deliverer.h"
 
-namespace skein::shard {
+namespace skein::shard::clients {
 
 class ClientIo
     : private Uses<Env, Journal, ConnectionTable, SessionTable, TimerWheel, Diagnostics> {
  public:
-  ClientIo(Uses uses, PacketReader* reader, Lifecycle* lifecycle, Deliverer* deliverer,
+  ClientIo(Uses uses, PacketReader* reader, Lifecycle* lifecycle, publish::Deliverer* deliverer,
            Backlogs* backlogs);
 
   // A client that counts at its listener already. transport: null for plain TCP. The result is free
@@ -96,7 +96,7 @@ class ClientIo
 
   PacketReader& reader_;
   Lifecycle& lifecycle_;
-  Deliverer& deliverer_;
+  publish::Deliverer& deliverer_;
   Backlogs& backlogs_;
   Sockets& sockets_;
   Listeners& listeners_;
@@ -109,4 +109,4 @@ class ClientIo
   mutable net::PeerAddress address_;
 };
 
-}  // namespace skein::shard
+}  // namespace skein::shard::clients

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-namespace skein::shard {
+namespace skein::shard::clients {
 
 void Clients::OpenConnector(int fd) {
   env_.stats.connections_accepted.Add();
@@ -95,4 +95,4 @@ void Clients::Close(Connection& connection) {
   io_.Close(connection);
 }
 
-}  // namespace skein::shard
+}  // namespace skein::shard::clients

@@ -17,7 +17,7 @@
 #include "broker/clients/relayed_clients.h"
 #include "broker/clients/relays.h"
 
-namespace skein::shard {
+namespace skein::shard::clients {
 
 class Clients final : public Module,
                       private Uses<Env, ClusterMap, Journal, Postbox, ConnectionTable, SessionTable,
@@ -25,7 +25,7 @@ class Clients final : public Module,
  public:
   static constexpr size_t kRecheckSlice = 500;
 
-  Clients(Uses uses, PacketReader* reader, Lifecycle* lifecycle, Deliverer* deliverer,
+  Clients(Uses uses, PacketReader* reader, Lifecycle* lifecycle, publish::Deliverer* deliverer,
           Backlogs* backlogs)
       : Uses(uses),
         shedder_(uses),
@@ -84,4 +84,4 @@ class Clients final : public Module,
   std::vector<ConnectionSlot> flushing_;
 };
 
-}  // namespace skein::shard
+}  // namespace skein::shard::clients

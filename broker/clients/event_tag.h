@@ -8,7 +8,7 @@
 
 #include <cstdint>
 
-namespace skein::shard {
+namespace skein::shard::clients {
 
 enum class EventSource : uint8_t {
   kClient,    // ClientIo
@@ -29,4 +29,4 @@ constexpr uint64_t IdOf(uint64_t tag) {
   return tag & ((uint64_t{1} << kEventIdBits) - 1);
 }
 
-}  // namespace skein::shard
+}  // namespace skein::shard::clients

@@ -1,6 +1,6 @@
 #include "broker/clients/listeners.h"
 
-namespace skein::shard {
+namespace skein::shard::clients {
 namespace {
 
 constexpr auto kRelaxed = std::memory_order_relaxed;
@@ -59,4 +59,4 @@ bool Listeners::BeginHandshake(uint16_t listener, uint32_t max_handshakes, TimeM
   return false;
 }
 
-}  // namespace skein::shard
+}  // namespace skein::shard::clients

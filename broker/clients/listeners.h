@@ -25,7 +25,7 @@
 #include "broker/topology/connected_users.h"
 #include "broker/topology/options.h"
 
-namespace skein::shard {
+namespace skein::shard::clients {
 
 // A connection from which nothing has been read yet.
 struct Accepted {
@@ -111,4 +111,4 @@ class Listeners {
   std::atomic<uint32_t> connections_{0};
 };
 
-}  // namespace skein::shard
+}  // namespace skein::shard::clients

@@ -2,7 +2,7 @@
 
 #include <utility>
 
-namespace skein::shard {
+namespace skein::shard::clients {
 
 bool LoadShedder::Admit(const Accepted& accepted) {
   const uint16_t listener = accepted.listener;
@@ -52,4 +52,4 @@ void LoadShedder::Shed(uint16_t listener, const Refusal& refusal) {
             {"connections", std::exchange(shed_, 0)}});
 }
 
-}  // namespace skein::shard
+}  // namespace skein::shard::clients

@@ -10,7 +10,7 @@
 #include "broker/clients/listeners.h"
 #include "broker/shard/services.h"
 
-namespace skein::shard {
+namespace skein::shard::clients {
 
 class LoadShedder : private Uses<Env, Quota, Diagnostics> {
  public:
@@ -38,4 +38,4 @@ class LoadShedder : private Uses<Env, Quota, Diagnostics> {
   uint64_t shed_ = 0;  // since then
 };
 
-}  // namespace skein::shard
+}  // namespace skein::shard::clients

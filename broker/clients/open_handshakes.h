@@ -16,7 +16,7 @@
 #include "broker/base/mutex.h"
 #include "broker/base/types.h"
 
-namespace skein::shard {
+namespace skein::shard::clients {
 
 class OpenHandshakes {
  public:
@@ -66,4 +66,4 @@ class OpenHandshakes {
   std::map<uint32_t, std::vector<Entry>> displaced_ ABSL_GUARDED_BY(mutex_);  // by shard
 };
 
-}  // namespace skein::shard
+}  // namespace skein::shard::clients

@@ -22,7 +22,7 @@
 #include "broker/topology/mail.h"
 #include "broker/topology/peers.h"
 
-namespace skein::shard {
+namespace skein::shard::clients {
 
 inline constexpr uint64_t kRelayWindow = 256 * 1024;
 inline constexpr uint64_t kRelayLoginWindow = 16 * 1024;
@@ -219,4 +219,4 @@ class RelayTransport final : public net::Transport {
   bool shut_ = false;
 };
 
-}  // namespace skein::shard
+}  // namespace skein::shard::clients

@@ -4,7 +4,7 @@
 #include <memory>
 #include <string>
 
-namespace skein::shard {
+namespace skein::shard::clients {
 
 void RelayedClients::Serve() {
   serving_ = true;
@@ -215,4 +215,4 @@ void RelayedClients::Close(Connection& connection) {
   clients_.Close(connection);
 }
 
-}  // namespace skein::shard
+}  // namespace skein::shard::clients

@@ -20,7 +20,7 @@
 #include "broker/clients/load_shedder.h"
 #include "broker/clients/relay.h"
 
-namespace skein::shard {
+namespace skein::shard::clients {
 
 class RelayedClients : private Uses<Env, ClusterMap, Postbox, ConnectionTable> {
  public:
@@ -88,4 +88,4 @@ class RelayedClients : private Uses<Env, ClusterMap, Postbox, ConnectionTable> {
   bool spent_ = false;  // a RelayRoom::turn may not be whole, or grown_ is not empty
 };
 
-}  // namespace skein::shard
+}  // namespace skein::shard::clients

@@ -5,7 +5,7 @@
 
 #include "broker/clients/event_tag.h"
 
-namespace skein::shard {
+namespace skein::shard::clients {
 namespace {
 
 constexpr uint64_t kSlotMask = UINT32_MAX;
@@ -274,4 +274,4 @@ void Relays::CloseAll() {
   }
 }
 
-}  // namespace skein::shard
+}  // namespace skein::shard::clients

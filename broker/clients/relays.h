@@ -16,7 +16,7 @@
 #include "broker/clients/sockets.h"
 #include "broker/shard/services.h"
 
-namespace skein::shard {
+namespace skein::shard::clients {
 
 class Relays : private Uses<Env, ClusterMap, Postbox, Quota> {
  public:
@@ -80,4 +80,4 @@ class Relays : private Uses<Env, ClusterMap, Postbox, Quota> {
   uint32_t generation_ = 0;
 };
 
-}  // namespace skein::shard
+}  // namespace skein::shard::clients

@@ -13,7 +13,7 @@
 #include "broker/net/socket.h"
 #include "broker/net/transport.h"
 
-namespace skein::shard {
+namespace skein::shard::clients {
 
 struct SocketEvents {
   bool readable = false;
@@ -60,4 +60,4 @@ struct ClientSocket {
   net::Transport* transport;
 };
 
-}  // namespace skein::shard
+}  // namespace skein::shard::clients

@@ -7,8 +7,8 @@
 #include "absl/container/flat_hash_set.h"
 #include "absl/strings/str_cat.h"
 #include "broker/base/queue_rule.h"
-#include "broker/dispatch/drop_report.h"
-#include "broker/shard/access.h"
+#include "broker/clients/access.h"
+#include "broker/queues/drop_report.h"
 #include "broker/shard/state.h"
 
 namespace skein::shard {
@@ -68,7 +68,7 @@ void AddDrops(const session::QueueNotes& notes, const QueueRule* rule,
     drops = incidents->insert(drops, {.kind = ProblemKind::kDropped, .since = notes.dropped_at});
   drops->count = notes.dropped;
   drops->at = notes.dropped_at;
-  drops->event.rule = KeyOfQueueBound(notes.dropped_by, rule);
+  drops->event.rule = queues::KeyOfQueueBound(notes.dropped_by, rule);
 }
 
 Evidence EvidenceOnSession(const ShardState& state, const Session& session) {

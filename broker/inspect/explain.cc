@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <optional>
 
-#include "broker/dispatch/delivery_policy.h"
+#include "broker/publish/delivery_policy.h"
 #include "broker/routing/topic.h"
 #include "broker/shard/state.h"
 
@@ -197,7 +197,7 @@ void Explain::JudgeConnector(const ShardState& state, const Session& queue, Expl
 void Explain::Judge(const ShardState& state, const routing::Subscriber& subscriber,
                     ExplainRow* row) {
   const Session& session = state.sessions[subscriber.session];
-  const Connection* const connection = ServingConnection(state.connections, session);
+  const Connection* const connection = publish::ServingConnection(state.connections, session);
   const std::string group = row->share.empty() ? "" : "$share/" + row->share + "/" + row->filter;
   const auto verdict = state.permissions.RuleForDelivery(session, query_.topic, group);
   if (state.permissions.rules() != nullptr || !verdict.source.empty())
@@ -216,17 +216,18 @@ void Explain::Judge(const ShardState& state, const routing::Subscriber& subscrib
   if (session.recorded() && !state.cluster.IsServedHere(session.key.partition))
     return say(Would::kQueue, "its partition is moving: the message waits until it has arrived");
   if (routing::Refuses(session.fullness) && std::min(query_.qos, merged.qos) != Qos::kAtMostOnce)
-    return say(Would::kDrop, DropText(WhyRefused(session.fullness).reason));
+    return say(Would::kDrop, DropText(publish::WhyRefused(session.fullness).reason));
   const bool disk_full = session.recorded() && state.journal.disk_full();
-  const Judgement judgement =
-      JudgeDelivery(session, connection, *message_, merged.qos, {}, state.env.limits, disk_full);
-  if (judgement.verdict == Verdict::kDrop) return say(Would::kDrop, DropText(judgement.reason));
-  if (judgement.verdict == Verdict::kBuffer)
+  const publish::Judgement judgement = publish::JudgeDelivery(
+      session, connection, *message_, merged.qos, {}, state.env.limits, disk_full);
+  if (judgement.verdict == publish::Verdict::kDrop)
+    return say(Would::kDrop, DropText(judgement.reason));
+  if (judgement.verdict == publish::Verdict::kBuffer)
     return say(Would::kQueue, "QoS 0: it waits in memory until the client has read its output");
-  if (judgement.verdict == Verdict::kQueue) {
+  if (judgement.verdict == publish::Verdict::kQueue) {
     say(Would::kQueue, session.connected() ? "others wait before it, or the client reads too slowly"
                                            : "offline: it waits until the client comes back");
-    if (query_.retain && FollowsRetained(session, *message_, merged.qos))
+    if (query_.retain && retained::FollowsRetained(session, *message_, merged.qos))
       row->why = "an older retained message of its topic may be on its way: it waits behind that";
     if (!row->share.empty()) row->why += "; members that can have it at once come first";
     if (judgement.room == session::Room::kFullMemory) {

@@ -45,7 +45,8 @@ std::shared_ptr<OperatorDesk::Sent> OperatorDesk::Publish(const mqtt::MessagePtr
   if (sent->refused) return sent;
   Gate gate;
   const bool waits = message->qos() > Qos::kAtMostOnce || message->retain();
-  const Dispatcher::Outcome outcome = dispatcher_.Publish(message, waits ? &gate : nullptr);
+  const publish::Dispatcher::Outcome outcome =
+      dispatcher_.Publish(message, waits ? &gate : nullptr);
   sent->matched = outcome.matched;
   sent->retained_full = outcome.retained_full;
   sent->refused = gate.refused;

@@ -11,9 +11,9 @@
 #include <string_view>
 #include <vector>
 
-#include "broker/forwarding/dispatcher.h"
+#include "broker/clients/lifecycle.h"
 #include "broker/mqtt/message.h"
-#include "broker/protocol/lifecycle.h"
+#include "broker/publish/dispatcher.h"
 #include "broker/session/store.h"
 #include "broker/shard/services.h"
 
@@ -23,8 +23,8 @@ class OperatorDesk : private Uses<Env, ClusterMap, Journal, ConnectionTable, Ses
  public:
   static constexpr size_t kPeeks = 16;
 
-  OperatorDesk(Uses uses, Dispatcher* dispatcher, AckTracker* tracker, Lifecycle* lifecycle,
-               SessionManager* manager)
+  OperatorDesk(Uses uses, publish::Dispatcher* dispatcher, publish::AckTracker* tracker,
+               clients::Lifecycle* lifecycle, clients::SessionManager* manager)
       : Uses(uses),
         dispatcher_(*dispatcher),
         tracker_(*tracker),
@@ -66,10 +66,10 @@ class OperatorDesk : private Uses<Env, ClusterMap, Journal, ConnectionTable, Ses
   bool Admits(std::string_view topic);
   bool Moves(const session::Session& session) const { return !cluster_.Serves(session.key); }
 
-  Dispatcher& dispatcher_;
-  AckTracker& tracker_;
-  Lifecycle& lifecycle_;
-  SessionManager& manager_;
+  publish::Dispatcher& dispatcher_;
+  publish::AckTracker& tracker_;
+  clients::Lifecycle& lifecycle_;
+  clients::SessionManager& manager_;
   size_t peeks_ = 0;  // whose page is on its way
 };
 

@@ -17,7 +17,8 @@ void Acceptor::Watch(bool on) {
     const int fd = sockets_[i].fd();
     if (!on) {
       loop_.Remove(fd);
-    } else if (!loop_.Add(fd, EPOLLIN | EPOLLEXCLUSIVE, EventTag(EventSource::kListener, i))) {
+    } else if (!loop_.Add(fd, EPOLLIN | EPOLLEXCLUSIVE,
+                          clients::EventTag(clients::EventSource::kListener, i))) {
       env_.Log(LogLevel::kError, "listener.unwatched",
                {{"listener", env_.options.listeners[i].name}});
     }
@@ -31,8 +32,8 @@ void Acceptor::OnEvent(uint16_t listener) {
     if (accepted.status == net::AcceptResult::Status::kRetry) continue;
     if (accepted.status == net::AcceptResult::Status::kExhausted)
       return Pause(listener, accepted.error);
-    const Accepted connection{listener, accepted.peer, accepted.fd.get(),
-                              net::ShareOf(accepted.fd.get())};
+    const clients::Accepted connection{listener, accepted.peer, accepted.fd.get(),
+                                       net::ShareOf(accepted.fd.get())};
     if (!clients_.shedder().Admit(connection)) continue;  // the descriptor closes
     const int fd = accepted.fd.Release();
     clients_.io().Open(fd, env_.ports.listeners->TransportFor(listener, fd), listener, env_.now);

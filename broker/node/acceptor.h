@@ -17,7 +17,8 @@ namespace skein::shard {
 class Acceptor : private Uses<Env> {
  public:
   // sockets: in the order of Listeners.
-  Acceptor(Uses uses, net::EventLoop* loop, std::vector<net::Listener>* sockets, Clients* clients)
+  Acceptor(Uses uses, net::EventLoop* loop, std::vector<net::Listener>* sockets,
+           clients::Clients* clients)
       : Uses(uses), loop_(*loop), sockets_(*sockets), clients_(*clients) {}
 
   // Once a turn. wanted: see Core::listens().
@@ -39,7 +40,7 @@ class Acceptor : private Uses<Env> {
 
   net::EventLoop& loop_;
   std::vector<net::Listener>& sockets_;
-  Clients& clients_;
+  clients::Clients& clients_;
   bool watching_ = false;
   TimeMs paused_until_ = 0;
 };

@@ -22,7 +22,7 @@ namespace skein::shard {
 struct BrokerListener {
   net::Endpoint endpoint;
   ListenerInfo info;
-  MakeTransport make_transport;  // empty: plain TCP
+  clients::MakeTransport make_transport;  // empty: plain TCP
 };
 
 struct BrokerOptions {
@@ -43,7 +43,7 @@ struct BrokerOptions {
   bool has_users = false;           // some listener has an authenticator
   Limits limits;
   QueueRules queue_rules;
-  std::vector<std::string> origin_filters;  // see broker/shard/origins.h
+  std::vector<std::string> origin_filters;  // see broker/publish/origins.h
   ShareStrategies shares;
   std::vector<TopicLimit> topic_limits;
   std::vector<BrokerListener> listeners;
@@ -65,7 +65,7 @@ struct BrokerPorts {
   std::function<void()> deposed;                      // see Ports; any shard
   std::function<void(const mqtt::Message&)> on_kept;  // see Ports; any shard
   trace::Sink* traces = nullptr;                      // null: nothing can be traced
-  Gatekeeper* gatekeeper = nullptr;                   // null: everybody may knock
+  clients::Gatekeeper* gatekeeper = nullptr;          // null: everybody may knock
   std::shared_ptr<const auth::AccessRules> rules;     // null: everything is allowed
   Logger* log = nullptr;
   std::function<uint64_t()> random;           // any thread

@@ -150,7 +150,7 @@ void Core::PublishOwn(const OwnMessage& own) {
   if (state_.env.ports.sys == nullptr) return;
   state_.env.ports.sys->Set(own.kept, state_.env.now);
   if (own.everywhere && state_.cluster.clustered()) feed_.Announce(own.kept);
-  Dispatcher::Options options;
+  publish::Dispatcher::Options options;
   options.node_only = !own.everywhere;
   dispatcher_.Publish(own.message, nullptr, options);
 }

@@ -39,13 +39,13 @@ class Core : private Parts {
   void BeginStop();
   bool stopped() const { return clients_.size() == 0 && claims_.idle(); }
 
-  Clients& clients() { return clients_; }
-  const EndedSessions& ended_sessions() const { return ended_; }
-  const Backlogs& backlogs() const { return backlogs_; }
+  clients::Clients& clients() { return clients_; }
+  const groups::EndedSessions& ended_sessions() const { return ended_; }
+  const clients::Backlogs& backlogs() const { return backlogs_; }
   const Copies& copies() const { return copies_; }
   OperatorDesk& desk() { return desk_; }
-  CatalogKeeper& catalog_keeper() { return catalog_; }
-  HintQueue& hints() { return hints_; }
+  catalog::CatalogKeeper& catalog_keeper() { return catalog_; }
+  publish::HintQueue& hints() { return hints_; }
   // Between turns. It takes time in proportion to what is under way, so a shard calls it once a
   // beat. The simulator calls it after each turn.
   void CheckInvariants() const {
@@ -87,7 +87,7 @@ class Core : private Parts {
   }
 
   // See Sockets.
-  void OnSocket(uint64_t tag, SocketEvents events) {
+  void OnSocket(uint64_t tag, clients::SocketEvents events) {
     clients_.OnEvent(tag, events);
     ServeBehind();
   }

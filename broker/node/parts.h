@@ -7,51 +7,51 @@
 #include <utility>
 #include <variant>
 
+#include "broker/catalog/keeper/catalog_keeper.h"
+#include "broker/clients/backlogs.h"
 #include "broker/clients/client_drain.h"
 #include "broker/clients/clients.h"
-#include "broker/dispatch/ack_tracker.h"
-#include "broker/dispatch/dedup_window.h"
-#include "broker/dispatch/deliverer.h"
-#include "broker/dispatch/drop_report.h"
-#include "broker/dispatch/fanout.h"
-#include "broker/dispatch/hold_queue.h"
-#include "broker/dispatch/offer_taker.h"
-#include "broker/dispatch/queue_trimmer.h"
-#include "broker/dispatch/sender.h"
-#include "broker/dispatch/share_picker.h"
-#include "broker/dispatch/stored_queues.h"
-#include "broker/forwarding/dispatcher.h"
-#include "broker/forwarding/forwarder.h"
-#include "broker/forwarding/full_queues.h"
-#include "broker/forwarding/hint_queue.h"
-#include "broker/forwarding/retained_feed.h"
-#include "broker/forwarding/route_check.h"
-#include "broker/forwarding/route_replica.h"
+#include "broker/clients/connect_handler.h"
+#include "broker/clients/forced_closes.h"
+#include "broker/clients/lifecycle.h"
+#include "broker/clients/packet_handler.h"
+#include "broker/clients/packet_reader.h"
+#include "broker/clients/session_manager.h"
+#include "broker/clients/subscribe_handler.h"
+#include "broker/clients/timers.h"
+#include "broker/clients/wills.h"
+#include "broker/groups/backlog_receiver.h"
+#include "broker/groups/ended_sessions.h"
+#include "broker/groups/group_backlogs.h"
+#include "broker/groups/group_turns.h"
+#include "broker/groups/share_picker.h"
 #include "broker/inspect/operator_desk.h"
 #include "broker/node/own_mail.h"
 #include "broker/node/startup.h"
-#include "broker/partition/catalog_keeper.h"
 #include "broker/partition/cluster_events.h"
 #include "broker/partition/copies.h"
 #include "broker/partition/handover.h"
 #include "broker/partition/partition_loader.h"
-#include "broker/protocol/backlogs.h"
-#include "broker/protocol/connect_handler.h"
-#include "broker/protocol/ended_sessions.h"
-#include "broker/protocol/forced_closes.h"
-#include "broker/protocol/group_backlogs.h"
-#include "broker/protocol/group_turns.h"
-#include "broker/protocol/lifecycle.h"
-#include "broker/protocol/packet_handler.h"
-#include "broker/protocol/packet_reader.h"
-#include "broker/protocol/promises.h"
-#include "broker/protocol/publish_handler.h"
-#include "broker/protocol/queue_keeper.h"
-#include "broker/protocol/retained_replay.h"
-#include "broker/protocol/session_manager.h"
-#include "broker/protocol/subscribe_handler.h"
-#include "broker/protocol/timers.h"
-#include "broker/protocol/wills.h"
+#include "broker/publish/ack_tracker.h"
+#include "broker/publish/dedup_window.h"
+#include "broker/publish/deliverer.h"
+#include "broker/publish/dispatcher.h"
+#include "broker/publish/fanout.h"
+#include "broker/publish/forwarder.h"
+#include "broker/publish/hint_queue.h"
+#include "broker/publish/hold_queue.h"
+#include "broker/publish/promises.h"
+#include "broker/publish/publish_handler.h"
+#include "broker/publish/sender.h"
+#include "broker/queues/drop_report.h"
+#include "broker/queues/full_queues.h"
+#include "broker/queues/queue_trimmer.h"
+#include "broker/queues/quota_enforcer.h"
+#include "broker/queues/stored_queues.h"
+#include "broker/retained/retained_feed.h"
+#include "broker/retained/retained_replay.h"
+#include "broker/routes/route_check.h"
+#include "broker/routes/route_replica.h"
 #include "broker/shard/state.h"
 
 namespace skein::shard {
@@ -74,13 +74,13 @@ class Parts {
         // These publish. After a restart, stored wills go out before presence and sessions act.
         publish_handler_, wills_, presence_, manager_, groups_,
         // Messages go on to other shards and nodes.
-        forwarder_, offers_, taker_,
+        forwarder_, offers_, receiver_,
         // The way back: these find out what is complete, and Promises then releases the replies.
         tracker_, deliverer_, claims_, registry_, catalog_, promises_,
         // Connections end before waiting clients are admitted and paused clients are read again.
         closes_, own_mail_, admission_, reader_,
         // Queues are measured after this turn's deliveries.
-        keeper_, trimmer_, full_queues_, clients_, drain_);
+        enforcer_, trimmer_, full_queues_, clients_, drain_);
   }
 
   // Gives the mail to each module that has an OnMail() for its kind.
@@ -90,98 +90,101 @@ class Parts {
   ShardState state_;
   const ShardState::Services& uses_ = state_.services;
   Modules modules_;
-  Access access_{uses_};
-  Sender sender_{uses_};
-  StoredQueues stored_{uses_, [this](session::Session& session) { deliverer_.Pump(session); }};
-  DedupWindow window_{uses_};
-  DropReport report_{uses_};
-  QueueTrimmer trimmer_{uses_, &stored_, &report_};
-  Deliverer deliverer_{uses_,
-                       &access_,
-                       &sender_,
-                       &stored_,
-                       &window_,
-                       &trimmer_,
-                       &report_,
-                       [this](const auto& session, const auto& delivery) {
-                         return ended_.Return(session, delivery);
-                       }};
-  HoldQueue hold_{uses_};
-  AckTracker tracker_{uses_, &hold_};
-  SharePicker picker_{state_.env.options.shares, &state_.cluster, state_.env.ports.random,
-                      [this] { return holders_.BacklogsMove(); }};
-  Alarm groups_alarm_;  // of GroupTurns
-  GroupHolders holders_{uses_, &groups_alarm_};
-  OfferTaker taker_{uses_, &access_, &deliverer_, &tracker_, &picker_, &holders_};
-  PausedGroups paused_{uses_, &holders_, &tracker_, &groups_alarm_};
-  Fanout fanout_{uses_, &access_, &deliverer_, &tracker_, &picker_, &holders_};
-  HintQueue hints_{uses_};
-  RetainedFeed feed_{uses_};
-  Forwarder forwarder_{uses_,    &fanout_, &tracker_, &hold_,  &hints_,
-                       &window_, &picker_, &feed_,    &paused_};
-  Dispatcher dispatcher_{uses_, &fanout_, &forwarder_, &tracker_, &feed_, &paused_};
-  Promises promises_{uses_, &sender_, &deliverer_, &tracker_};
-  GroupOffers offers_{uses_, &holders_, &picker_, &taker_, &dispatcher_};
-  EndedSessions ended_{uses_,    &dispatcher_, &stored_,      &holders_,
-                       &offers_, &report_,     &groups_alarm_};
-  ClientEntries entries_{uses_};
-  Wills wills_{uses_, &access_, &dispatcher_, &tracker_, &feed_, &entries_};
-  Presence presence_{uses_, &wills_, &entries_};
-  RouteReplica routes_{uses_, &holders_};
-  GroupBacklogs group_backlogs_{uses_,    &holders_, &stored_, &deliverer_,
-                                &paused_, &routes_,  &ended_,  &groups_alarm_};
-  FullQueues full_queues_{uses_, &routes_, &report_};
-  SessionManager manager_{uses_, &stored_, &ended_, &routes_, &wills_, &presence_};
-  Claims claims_{uses_, &sender_, &tracker_, &wills_};
-  Lifecycle lifecycle_{uses_,     &access_, &sender_, &dispatcher_, &promises_,
-                       &manager_, &wills_,  &routes_, &claims_,     &presence_};
-  ClientRegistry registry_{uses_, &lifecycle_, &wills_, &presence_};
-  Backlogs backlogs_{uses_, &lifecycle_};
-  UserScale scale_{uses_, [this](Tally* memory) {
-                     ended_.WeighUnstored(memory);
-                     clients_.relays().Weigh(memory);
-                   }};
-  QueueKeeper keeper_{uses_,
-                      &trimmer_,
-                      &ended_,
-                      &report_,
-                      &lifecycle_,
-                      &scale_,
-                      [this] { return !loader_.idle(); }};
-  Admission admission_{uses_, &lifecycle_, &backlogs_, &claims_, &registry_};
-  RetainedReplay replay_{uses_, &deliverer_};
-  RateLimiter rates_{uses_};
-  ConnectHandler connect_handler_{uses_, &access_, &sender_, &lifecycle_, &admission_};
-  PublishHandler publish_handler_{uses_,      &access_,    &dispatcher_, &tracker_,
-                                  &promises_, &lifecycle_, &rates_};
-  SubscribeHandler subscribe_handler_{uses_,      &access_,    &routes_, &ended_,
-                                      &promises_, &lifecycle_, &replay_};
-  PacketHandler packet_handler_{uses_,       &sender_,          &deliverer_,        &promises_,
-                                &lifecycle_, &publish_handler_, &subscribe_handler_};
-  PacketReader reader_{uses_,
-                       &fanout_,
-                       &lifecycle_,
-                       &backlogs_,
-                       &connect_handler_,
-                       &publish_handler_,
-                       &packet_handler_,
-                       &rates_,
-                       &wills_};
-  Timers timers_{uses_, &lifecycle_, &manager_, &backlogs_, &reader_};
+  clients::Access access_{uses_};
+  publish::Sender sender_{uses_};
+  queues::StoredQueues stored_{uses_,
+                               [this](session::Session& session) { deliverer_.Pump(session); }};
+  publish::DedupWindow window_{uses_};
+  queues::DropReport report_{uses_};
+  queues::QueueTrimmer trimmer_{uses_, &stored_, &report_};
+  publish::Deliverer deliverer_{uses_,
+                                &access_,
+                                &sender_,
+                                &stored_,
+                                &window_,
+                                &trimmer_,
+                                &report_,
+                                [this](const auto& session, const auto& delivery) {
+                                  return ended_.Return(session, delivery);
+                                }};
+  publish::HoldQueue hold_{uses_};
+  publish::AckTracker tracker_{uses_, &hold_};
+  groups::SharePicker picker_{state_.env.options.shares, &state_.cluster, state_.env.ports.random,
+                              [this] { return owners_.BacklogsMove(); }};
+  groups::Alarm groups_alarm_;  // of GroupTurns
+  groups::BacklogOwners owners_{uses_, &groups_alarm_};
+  groups::BacklogReceiver receiver_{uses_, &access_, &deliverer_, &tracker_, &picker_, &owners_};
+  groups::PausedGroups paused_{uses_, &owners_, &tracker_, &groups_alarm_};
+  publish::Fanout fanout_{uses_, &access_, &deliverer_, &tracker_, &picker_, &owners_};
+  publish::HintQueue hints_{uses_};
+  retained::RetainedFeed feed_{uses_};
+  publish::Forwarder forwarder_{uses_,    &fanout_, &tracker_, &hold_,  &hints_,
+                                &window_, &picker_, &feed_,    &paused_};
+  publish::Dispatcher dispatcher_{uses_, &fanout_, &forwarder_, &tracker_, &feed_, &paused_};
+  publish::Promises promises_{uses_, &sender_, &deliverer_, &tracker_};
+  groups::GroupOffers offers_{uses_, &owners_, &picker_, &receiver_, &dispatcher_};
+  groups::EndedSessions ended_{uses_,    &dispatcher_, &stored_,      &owners_,
+                               &offers_, &report_,     &groups_alarm_};
+  clients::ClientEntries entries_{uses_};
+  clients::Wills wills_{uses_, &access_, &dispatcher_, &tracker_, &feed_, &entries_};
+  clients::Presence presence_{uses_, &wills_, &entries_};
+  routes::RouteReplica routes_{uses_, &owners_};
+  groups::GroupBacklogs group_backlogs_{uses_,    &owners_, &stored_, &deliverer_,
+                                        &paused_, &routes_, &ended_,  &groups_alarm_};
+  queues::FullQueues full_queues_{uses_, &routes_, &report_};
+  clients::SessionManager manager_{uses_, &stored_, &ended_, &routes_, &wills_, &presence_};
+  clients::Claims claims_{uses_, &sender_, &tracker_, &wills_};
+  clients::Lifecycle lifecycle_{uses_,     &access_, &sender_, &dispatcher_, &promises_,
+                                &manager_, &wills_,  &routes_, &claims_,     &presence_};
+  clients::ClientRegistry registry_{uses_, &lifecycle_, &wills_, &presence_};
+  clients::Backlogs backlogs_{uses_, &lifecycle_};
+  queues::UserScale scale_{uses_, [this](Tally* memory) {
+                             ended_.WeighUnstored(memory);
+                             clients_.relays().Weigh(memory);
+                           }};
+  queues::QuotaEnforcer enforcer_{uses_,
+                                  &trimmer_,
+                                  &ended_,
+                                  &report_,
+                                  &lifecycle_,
+                                  &scale_,
+                                  [this] { return !loader_.idle(); }};
+  clients::Admission admission_{uses_, &lifecycle_, &backlogs_, &claims_, &registry_};
+  retained::RetainedReplay replay_{uses_, &deliverer_};
+  clients::RateLimiter rates_{uses_};
+  clients::ConnectHandler connect_handler_{uses_, &access_, &sender_, &lifecycle_, &admission_};
+  publish::PublishHandler publish_handler_{uses_,      &access_,    &dispatcher_, &tracker_,
+                                           &promises_, &lifecycle_, &rates_};
+  clients::SubscribeHandler subscribe_handler_{uses_,      &access_,    &routes_, &ended_,
+                                               &promises_, &lifecycle_, &replay_};
+  clients::PacketHandler packet_handler_{
+      uses_,       &sender_,          &deliverer_,        &promises_,
+      &lifecycle_, &publish_handler_, &subscribe_handler_};
+  clients::PacketReader reader_{uses_,
+                                &fanout_,
+                                &lifecycle_,
+                                &backlogs_,
+                                &connect_handler_,
+                                &publish_handler_,
+                                &packet_handler_,
+                                &rates_,
+                                &wills_};
+  clients::Timers timers_{uses_, &lifecycle_, &manager_, &backlogs_, &reader_};
   Copies copies_{uses_};
   PartitionLoader loader_{uses_, &manager_, &lifecycle_, &entries_, &modules_};
-  Resumption resumption_{uses_, &lifecycle_, &manager_};
+  clients::Resumption resumption_{uses_, &lifecycle_, &manager_};
   Handover handover_{uses_,      &fanout_, &lifecycle_, &manager_,    &routes_,
                      &registry_, &copies_, &loader_,    &resumption_, &modules_};
   OperatorDesk desk_{uses_, &dispatcher_, &tracker_, &lifecycle_, &manager_};
-  RouteCheck check_{uses_, &routes_};
-  CatalogKeeper catalog_{uses_};
+  routes::RouteCheck check_{uses_, &routes_};
+  catalog::CatalogKeeper catalog_{uses_};
   ClusterEvents cluster_events_{uses_,      &routes_,    &forwarder_, &copies_,
                                 &handover_, &lifecycle_, &catalog_,   &modules_};
-  Clients clients_{uses_, &reader_, &lifecycle_, &deliverer_, &backlogs_};
-  ClientDrain drain_{uses_, &lifecycle_, &clients_.relays()};
-  ForcedCloses closes_{uses_, &access_, &promises_, &lifecycle_, &report_};
-  GroupTurns groups_{&state_.env.now, &groups_alarm_, &group_backlogs_, &ended_, &dispatcher_};
+  clients::Clients clients_{uses_, &reader_, &lifecycle_, &deliverer_, &backlogs_};
+  clients::ClientDrain drain_{uses_, &lifecycle_, &clients_.relays()};
+  clients::ForcedCloses closes_{uses_, &access_, &promises_, &lifecycle_, &report_};
+  groups::GroupTurns groups_{&state_.env.now, &groups_alarm_, &group_backlogs_, &ended_,
+                             &dispatcher_};
   OwnMail own_mail_{&state_.mail.own,
                     [this](Mail&& mail) { Deliver(state_.cluster.self(), std::move(mail)); }};
   Startup startup_{uses_};

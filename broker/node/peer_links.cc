@@ -43,7 +43,7 @@ void PeerLinks::OnConnection(NodeNumber node, uint32_t epoch, PeerConnection con
   added.node = node;
   added.is = std::move(connection);
   if (added.is.number == env_.options.id) links_[node].writer = &added;
-  if (!loop_.Add(added.is.fd.get(), EPOLLIN, EventTag(EventSource::kPeer, id))) {
+  if (!loop_.Add(added.is.fd.get(), EPOLLIN, clients::EventTag(clients::EventSource::kPeer, id))) {
     added.over = true;
     return peers_->OnEnded(node, epoch, false, "the event loop has no room for its connection");
   }
@@ -172,12 +172,12 @@ void PeerLinks::Release(Connection* connection) {
   const auto deliver = [&](ShardId to, Mail* mail, size_t bytes) {
     Deliver(from, to, mail, bytes);
   };
-  const RouteMerger::State state = routes == nullptr
-                                       ? RouteMerger::State::kMismatch
-                                       : connection->merger.Release(*routes, from.shard(), deliver);
+  const routes::RouteMerger::State state =
+      routes == nullptr ? routes::RouteMerger::State::kMismatch
+                        : connection->merger.Release(*routes, from.shard(), deliver);
   PassOn(connection->node);
-  if (state == RouteMerger::State::kPaused) ReadLater(connection->id);
-  if (state != RouteMerger::State::kMismatch) return;
+  if (state == routes::RouteMerger::State::kPaused) ReadLater(connection->id);
+  if (state != routes::RouteMerger::State::kMismatch) return;
   Refuse(from, "a marker for routes that were not sent");
   Abandon(connection);
 }
@@ -309,7 +309,7 @@ void PeerLinks::Watch(Connection* connection) {
   connection->write_armed = write;
   loop_.Modify(connection->is.fd.get(),
                (read ? uint32_t{EPOLLIN} : 0u) | (write ? uint32_t{EPOLLOUT} : 0u),
-               EventTag(EventSource::kPeer, connection->id));
+               clients::EventTag(clients::EventSource::kPeer, connection->id));
 }
 
 void PeerLinks::End(Connection* connection, const net::IoResult& result) {

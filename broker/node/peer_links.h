@@ -23,9 +23,9 @@
 
 #include "absl/container/flat_hash_map.h"
 #include "broker/net/event_loop.h"
+#include "broker/routes/route_order.h"
 #include "broker/shard/services.h"
 #include "broker/topology/peers.h"
-#include "broker/topology/route_order.h"
 #include "broker/topology/route_stream.h"
 
 namespace skein::shard {
@@ -95,7 +95,7 @@ class PeerLinks : private Uses<Env, ClusterMap> {
     NodeNumber node = 0;
     std::string partial;  // of a record
     SharedMessages shared;
-    RouteMerger merger;
+    routes::RouteMerger merger;
     net::Segments counted;  // as Peers was told
     bool read_armed = true;
     bool write_armed = false;
@@ -111,7 +111,7 @@ class PeerLinks : private Uses<Env, ClusterMap> {
     SharedMessages shared;
     bool flushing = false;
     std::shared_ptr<RouteStream> routes;
-    RouteSplitter splitter;
+    routes::RouteSplitter splitter;
     std::vector<RouteBatch> batches;  // of this turn
     // As of the last Flush(): within a turn no mail is taken after some was left.
     size_t unsent_routes = 0;

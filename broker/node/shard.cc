@@ -6,7 +6,7 @@
 #include "broker/base/overloaded.h"
 #include "broker/clients/event_tag.h"
 #include "broker/mqtt/message_cache.h"
-#include "broker/topology/route_order.h"
+#include "broker/routes/route_order.h"
 
 namespace skein::shard {
 namespace {
@@ -148,16 +148,16 @@ void Shard::EndTurn(int64_t began) {
 void Shard::Dispatch(std::span<const net::EventLoop::Event> events) {
   TakeMail();
   for (const net::EventLoop::Event& event : events) {
-    const uint64_t id = IdOf(event.tag);
-    switch (SourceOf(event.tag)) {
-      case EventSource::kClient:
-      case EventSource::kRelay:
+    const uint64_t id = clients::IdOf(event.tag);
+    switch (clients::SourceOf(event.tag)) {
+      case clients::EventSource::kClient:
+      case clients::EventSource::kRelay:
         core_.OnSocket(event.tag, SystemSockets::EventsOf(event.events));
         break;
-      case EventSource::kPeer:
+      case clients::EventSource::kPeer:
         peers_.OnEvent(id, event.events);
         break;
-      case EventSource::kListener:
+      case clients::EventSource::kListener:
         acceptor_.OnEvent(static_cast<uint16_t>(id));
     }
   }
@@ -251,7 +251,7 @@ void Shard::CarryOut() {
 void Shard::SendMail() {
   bool congested = !SendHere();
   std::vector<ShardAddress>& addressed = state_.mail.addressed;
-  PutPartnersFirst(state_.cluster, &addressed);
+  routes::PutPartnersFirst(state_.cluster, &addressed);
   for (const ShardAddress to : addressed) {
     MailBatch& mail = state_.mail.boxes[to.index()];
     if (to.node() == state_.env.options.node || mail.empty()) continue;

@@ -33,7 +33,7 @@ class Shard;
 
 // What the shards of one broker share.
 struct BrokerShared {
-  Listeners listeners;
+  clients::Listeners listeners;
   std::vector<net::Listener> bound;  // their sockets
   Peers* peers = nullptr;            // null: there is no cluster
   std::vector<std::unique_ptr<Shard>> shards;

@@ -8,11 +8,11 @@
 
 namespace skein::shard {
 
-class SystemSockets final : public Sockets {
+class SystemSockets final : public clients::Sockets {
  public:
   explicit SystemSockets(net::EventLoop* loop) : loop_(*loop) {}
 
-  static SocketEvents EventsOf(uint32_t epoll) {
+  static clients::SocketEvents EventsOf(uint32_t epoll) {
     return {(epoll & EPOLLIN) != 0, (epoll & EPOLLOUT) != 0, (epoll & (EPOLLHUP | EPOLLERR)) != 0};
   }
 

@@ -1,7 +1,7 @@
 #include "broker/partition/cluster_events.h"
 
 #include "absl/algorithm/container.h"
-#include "broker/partition/catalog_peers.h"
+#include "broker/catalog/keeper/catalog_peers.h"
 
 namespace skein::shard {
 
@@ -85,7 +85,7 @@ void ClusterEvents::BorrowQuotas() {
 void ClusterEvents::SetRow(session::PartitionId partition, const PartitionRow& row) {
   const bool mine_before = cluster_.IsMine(partition);
   const bool changed = cluster_.SetRow(partition, row);
-  if (partition == kCatalogPartition) catalog_.Check();
+  if (partition == catalog::kCatalogPartition) catalog_.Check();
   if (cluster_.IsOurPart(partition)) handover_.OnRow(partition, mine_before && changed);
 }
 

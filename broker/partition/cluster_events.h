@@ -7,12 +7,12 @@
 
 #include <vector>
 
-#include "broker/forwarding/forwarder.h"
-#include "broker/forwarding/route_replica.h"
-#include "broker/partition/catalog_keeper.h"
+#include "broker/catalog/keeper/catalog_keeper.h"
+#include "broker/clients/lifecycle.h"
 #include "broker/partition/copies.h"
 #include "broker/partition/handover.h"
-#include "broker/protocol/lifecycle.h"
+#include "broker/publish/forwarder.h"
+#include "broker/routes/route_replica.h"
 #include "broker/shard/services.h"
 
 namespace skein::shard {
@@ -21,9 +21,9 @@ class ClusterEvents final : public Module,
                             private Uses<Env, ClusterMap, Postbox, ConnectionTable, SessionTable,
                                          SubscriptionTable, Quota> {
  public:
-  ClusterEvents(Uses uses, RouteReplica* routes, Forwarder* forwarder, Copies* copies,
-                Handover* handover, Lifecycle* lifecycle, CatalogKeeper* catalog,
-                const Modules* modules)
+  ClusterEvents(Uses uses, routes::RouteReplica* routes, publish::Forwarder* forwarder,
+                Copies* copies, Handover* handover, clients::Lifecycle* lifecycle,
+                catalog::CatalogKeeper* catalog, const Modules* modules)
       : Uses(uses),
         routes_(*routes),
         forwarder_(*forwarder),
@@ -61,12 +61,12 @@ class ClusterEvents final : public Module,
   void SetRow(session::PartitionId partition, const PartitionRow& row);
   bool Believes(ShardAddress from, const RowChange& change) const;
 
-  RouteReplica& routes_;
-  Forwarder& forwarder_;
+  routes::RouteReplica& routes_;
+  publish::Forwarder& forwarder_;
   Copies& copies_;
   Handover& handover_;
-  Lifecycle& lifecycle_;
-  CatalogKeeper& catalog_;
+  clients::Lifecycle& lifecycle_;
+  catalog::CatalogKeeper& catalog_;
   const Modules& modules_;
   std::vector<NodeNumber> homes_;  // by partition, see PlacedRow::home
 };

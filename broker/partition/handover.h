@@ -13,12 +13,12 @@
 #include <cstddef>
 #include <vector>
 
-#include "broker/dispatch/fanout.h"
+#include "broker/clients/client_registry.h"
+#include "broker/clients/lifecycle.h"
+#include "broker/clients/resumption.h"
 #include "broker/partition/copies.h"
 #include "broker/partition/partition_loader.h"
-#include "broker/protocol/client_registry.h"
-#include "broker/protocol/lifecycle.h"
-#include "broker/protocol/resumption.h"
+#include "broker/publish/fanout.h"
 #include "broker/shard/services.h"
 
 namespace skein::shard {
@@ -29,9 +29,10 @@ class Handover final
  public:
   static constexpr size_t kAtOnce = 8;
 
-  Handover(Uses uses, Fanout* fanout, Lifecycle* lifecycle, SessionManager* manager,
-           RouteReplica* routes, ClientRegistry* registry, Copies* copies, PartitionLoader* loader,
-           Resumption* resumption, const Modules* modules)
+  Handover(Uses uses, publish::Fanout* fanout, clients::Lifecycle* lifecycle,
+           clients::SessionManager* manager, routes::RouteReplica* routes,
+           clients::ClientRegistry* registry, Copies* copies, PartitionLoader* loader,
+           clients::Resumption* resumption, const Modules* modules)
       : Uses(uses),
         fanout_(*fanout),
         lifecycle_(*lifecycle),
@@ -85,14 +86,14 @@ class Handover final
   // Serves it from now on, or does not, and says so.
   void SetServing(session::PartitionId partition, bool serving);
 
-  Fanout& fanout_;
-  Lifecycle& lifecycle_;
-  SessionManager& manager_;
-  RouteReplica& routes_;
-  ClientRegistry& registry_;
+  publish::Fanout& fanout_;
+  clients::Lifecycle& lifecycle_;
+  clients::SessionManager& manager_;
+  routes::RouteReplica& routes_;
+  clients::ClientRegistry& registry_;
   Copies& copies_;
   PartitionLoader& loader_;
-  Resumption& resumption_;
+  clients::Resumption& resumption_;
   const Modules& modules_;
   bool begun_ = false;
   PerPartition<Leaving> leaving_{partitions_};

@@ -10,8 +10,8 @@
 #include <deque>
 #include <vector>
 
-#include "broker/protocol/lifecycle.h"
-#include "broker/protocol/session_manager.h"
+#include "broker/clients/lifecycle.h"
+#include "broker/clients/session_manager.h"
 #include "broker/shard/services.h"
 
 namespace skein::shard {
@@ -21,8 +21,8 @@ class PartitionLoader
  public:
   static constexpr uint32_t kSlice = 1'024;
 
-  PartitionLoader(Uses uses, SessionManager* manager, Lifecycle* lifecycle, ClientEntries* entries,
-                  const Modules* modules)
+  PartitionLoader(Uses uses, clients::SessionManager* manager, clients::Lifecycle* lifecycle,
+                  clients::ClientEntries* entries, const Modules* modules)
       : Uses(uses),
         manager_(*manager),
         lifecycle_(*lifecycle),
@@ -47,9 +47,9 @@ class PartitionLoader
   // Returns true if a module has taken it.
   bool RestoreQueue(const session::SessionImage& image);
 
-  SessionManager& manager_;
-  Lifecycle& lifecycle_;
-  ClientEntries& entries_;
+  clients::SessionManager& manager_;
+  clients::Lifecycle& lifecycle_;
+  clients::ClientEntries& entries_;
   const Modules& modules_;
   std::deque<session::PartitionId> to_load_;  // a page of the first is on its way
   uint64_t next_ = 0;                         // where that begins

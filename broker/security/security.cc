@@ -435,7 +435,7 @@ std::shared_ptr<const Security::Door> Security::DoorOf(size_t listener) const {
   return listener < doors_.size() ? doors_[listener] : nullptr;
 }
 
-shard::MakeTransport Security::TransportOf(size_t listener) {
+shard::clients::MakeTransport Security::TransportOf(size_t listener) {
   const std::shared_ptr<const Door> now = DoorOf(listener);
   // Which layers there are does not change while the node runs.
   if (now == nullptr ||
@@ -453,7 +453,8 @@ shard::MakeTransport Security::TransportOf(size_t listener) {
   };
 }
 
-shard::Refusal Security::Refuse(uint16_t listener, const net::PeerAddress& peer, TimeMs now) {
+shard::clients::Refusal Security::Refuse(uint16_t listener, const net::PeerAddress& peer,
+                                         TimeMs now) {
   const std::shared_ptr<const Door> door = DoorOf(listener);
   if (door == nullptr) return {};
   if (const char* why = door->rates->AdmitAny(now)) return {why, ShedReason::kConnectionRate};

@@ -38,7 +38,7 @@
 
 namespace skein::security {
 
-class Security final : public shard::Gatekeeper {
+class Security final : public shard::clients::Gatekeeper {
  public:
   // log: hears of back ends that fail; may be null.
   Security(const config::Config& config, catalog::Catalog* catalog, Logger* log);
@@ -72,9 +72,10 @@ class Security final : public shard::Gatekeeper {
   // Null: no rules.
   auth::RulesPtr rules() const { return rules_; }
   // For the listener of that index. Empty: plain TCP.
-  shard::MakeTransport TransportOf(size_t listener);
+  shard::clients::MakeTransport TransportOf(size_t listener);
 
-  shard::Refusal Refuse(uint16_t listener, const net::PeerAddress& peer, TimeMs now) override;
+  shard::clients::Refusal Refuse(uint16_t listener, const net::PeerAddress& peer,
+                                 TimeMs now) override;
   bool Revoked(uint16_t listener, const net::Transport& client) override;
 
   // Of listeners and authenticators. On main.

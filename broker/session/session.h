@@ -232,7 +232,7 @@ class Session {
   std::unique_ptr<Will> will;
   PackedLastSeen last_seen;  // empty while it is connected
   uint8_t version = 4;
-  // Its messages are asked about one by one (broker/shard/access.h).
+  // Its messages are asked about one by one (broker/clients/access.h).
   bool check_each = false;
   // Restored, and its client has not been back: what it may do is not known.
   bool rules_unknown = false;

@@ -32,8 +32,10 @@ class Catalog;
 namespace skein::shard {
 
 class ConnectedUsers;
+namespace clients {
 class Listeners;
 class Sockets;
+}  // namespace clients
 
 // A verdict of an authenticator that answered later.
 using AuthAnswer = std::function<void(ConnectionSlot, uint32_t generation, auth::Decision)>;
@@ -41,9 +43,9 @@ using AuthAnswer = std::function<void(ConnectionSlot, uint32_t generation, auth:
 struct Ports {
   session::SessionStore* store = nullptr;
   RetainedStore* retained = nullptr;
-  Sockets* sockets = nullptr;
-  Listeners* listeners = nullptr;    // of the node
-  NodeProgress* progress = nullptr;  // of the node
+  clients::Sockets* sockets = nullptr;
+  clients::Listeners* listeners = nullptr;  // of the node
+  NodeProgress* progress = nullptr;         // of the node
   // Of the node. Null: it has no authenticator, so all clients are one user.
   ConnectedUsers* users = nullptr;
   // What came from that peer cannot be right: the link to it ends. why: for the log.
@@ -125,7 +127,7 @@ struct Env {
   const Ports ports;
   ShardStats& stats;
   ClientLog client_log;
-  std::vector<std::string> origin_filters;  // see broker/shard/origins.h
+  std::vector<std::string> origin_filters;  // see broker/publish/origins.h
 
   TimeMs now;                 // of the event being handled
   int64_t now_micros = 0;     // the same time, for latencies

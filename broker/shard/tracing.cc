@@ -95,6 +95,46 @@ void Tracing::NoteMatch(Step step, const mqtt::Message& message,
   Message(env_.now, step, message, detail);
 }
 
+void Tracing::NoteHeld(const mqtt::Message& message) {
+  Detail detail;
+  detail.why = "a partition with subscribers moves, or its node cannot be reached";
+  detail.qos = message.qos();
+  Message(env_.now, Step::kHeld, message, detail);
+}
+
+void Tracing::NoteForwarded(ShardAddress to, const std::vector<std::string>& groups,
+                            const mqtt::Message& message) {
+  if (to.node() == cluster_.self().node()) return;
+  std::string why = absl::StrCat("to shard ", to.shard());
+  for (const std::string& group : groups)
+    absl::StrAppend(&why, ", for ", group);
+  Detail detail;
+  detail.why = why;
+  detail.qos = message.qos();
+  detail.nodes = {to.node()};
+  Message(env_.now, Step::kForwarded, message, detail);
+}
+
+void Tracing::NoteTaken(ShardAddress from, const ForwardedPublish& mail,
+                        const SubscriptionTable::Matches& matches) {
+  size_t here = 0;
+  for (const auto* list : matches.plain)
+    here += list->size();
+  std::string why = absl::StrCat("by shard ", env_.options.id, " from shard ", from.shard(), "; ");
+  if (!mail.scope.all && !mail.scope.transient && mail.scope.partitions.empty()) {
+    absl::StrAppend(&why, "only for shared groups");
+  } else {
+    absl::StrAppend(&why, here, " subscriptions match");
+  }
+  if (mail.dedup.repeated) why += "; it may have been sent before";
+  Detail detail;
+  detail.why = why;
+  detail.qos = mail.message->qos();
+  detail.retain = mail.message->retain();
+  if (from.node() != cluster_.self().node()) detail.nodes = {from.node()};
+  Message(env_.now, Step::kTaken, *mail.message, detail);
+}
+
 std::string Tracing::ConnectorTrouble(const session::Session& session) const {
   if (!session.of_connector()) return {};
   const ConnectorReport* const report = connectors.Find(session.client_id(), env_.now);

@@ -75,6 +75,12 @@ class Tracing : public trace::Tracer,
   void NoteMatch(trace::Step step, const mqtt::Message& message,
                  const routing::SubscriptionTable::Matches& matches,
                  const std::vector<ShardAddress>& others);
+  // A message waits for a partition, leaves for another node, or has come from another shard.
+  void NoteHeld(const mqtt::Message& message);
+  void NoteForwarded(ShardAddress to, const std::vector<std::string>& groups,
+                     const mqtt::Message& message);
+  void NoteTaken(ShardAddress from, const ForwardedPublish& mail,
+                 const SubscriptionTable::Matches& matches);
   // A message that is published below $dead.
   void NoteDeadLetter(const mqtt::Message& letter);
 

@@ -145,7 +145,7 @@ void ConnectorSet::Stop() {
 // --- for connectors ---
 
 session::PartitionId ConnectorSet::PartitionOf(const std::string& connector) const {
-  return shard::PartitionOf(connectors::QueueIdOf(connector), broker_->partitions());
+  return shard::clients::PartitionOf(connectors::QueueIdOf(connector), broker_->partitions());
 }
 
 connectors::Status ConnectorSet::StatusOf(const std::string& connector) const {

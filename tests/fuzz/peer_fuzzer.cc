@@ -62,7 +62,7 @@ shard::NodeOptions TwoNodes() {
 std::string OwnId() {
   for (int i = 0;; ++i) {
     std::string id = "own" + std::to_string(i);
-    if (shard::PartitionOf(id, 256) % 4 == 0) return id;
+    if (shard::clients::PartitionOf(id, 256) % 4 == 0) return id;
   }
 }
 
@@ -104,7 +104,7 @@ class Victim {
       node_.Sneak(1'000);
       node_.Step();
     }
-    SKEIN_CHECK(node_.OwnerOf(shard::PartitionOf(id_, 256)) == 0);
+    SKEIN_CHECK(node_.OwnerOf(shard::clients::PartitionOf(id_, 256)) == 0);
     SKEIN_CHECK(node_.core(0).state().sessions.Find(id_) != nullptr) << "a peer has taken it";
   }
 

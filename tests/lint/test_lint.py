@@ -178,4 +178,4 @@ def test_without_a_build_folder_one_is_configured_and_kept_current(tree):
 def test_the_list_of_older_files_changes_only_on_purpose():
     """It names the code files of commit 8d1647b. A line more would exempt a new file."""
     digest = hashlib.sha256((ROOT / "tests/lint/older_files.list").read_bytes()).hexdigest()
-    assert digest == "34f47d622b17b5b817421f4d9e7552864093db5d2e2e681157c5cbca7ad4e8ab"
+    assert digest == "74fe2c9b6c5743019324ac1c005e4fb3ba04cdb8a480e95c75080f374efaa81e"

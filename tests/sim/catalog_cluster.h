@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "broker/catalog/catalog.h"
-#include "broker/partition/catalog_peers.h"
+#include "broker/catalog/keeper/catalog_peers.h"
 #include "tests/sim/machines.h"
 
 namespace skein::sim {
@@ -23,7 +23,7 @@ class CatalogCluster {
 
   shard::Node& node() { return machines_ != nullptr ? machines_->node() : *fixed_; }
   shard::NodeNumber nodes() const { return static_cast<shard::NodeNumber>(catalogs_.size()); }
-  shard::NodeNumber owner() { return node().OwnerOf(shard::kCatalogPartition); }
+  shard::NodeNumber owner() { return node().OwnerOf(catalog::kCatalogPartition); }
   // Of the node's present or last process.
   catalog::Catalog& catalog(shard::NodeNumber number) { return *catalogs_[number]; }
   // Null with a fixed list.

@@ -146,7 +146,7 @@ void CatalogRun::SufferDisk(Fault fault, NodeNumber victim) {
   // Two nodes have no table beside the two copies.
   const bool all = fault == Fault::kLoseCatalog && cluster_.nodes() > 2;
   for (NodeNumber number = 0; number < cluster_.nodes(); ++number) {
-    if (all ? !cluster_.node().HasCopy(shard::kCatalogPartition, number) : number != victim)
+    if (all ? !cluster_.node().HasCopy(catalog::kCatalogPartition, number) : number != victim)
       continue;
     cluster_.Kill(number);
     fault == Fault::kOldDisk ? cluster_.RevertDisk(number) : cluster_.LoseDisk(number);

@@ -99,7 +99,7 @@ std::vector<std::string> Outage::Run() {
   publishing_ = false;
   Pass(4'000);
   // A will waits for a connection that follows its session.
-  if (IsPlanned(fault_)) Pass(shard::Resumption::kWillWaitsMs);
+  if (IsPlanned(fault_)) Pass(shard::clients::Resumption::kWillWaitsMs);
   for (std::optional<ShardId> at; backlog_ != nullptr && IsWhole() && !at;) {
     if ((at = DrawShard())) backlog_->Collect(*at);
   }

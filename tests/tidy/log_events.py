@@ -16,6 +16,7 @@ import re
 import sys
 
 PAGE = "docs/reference/log-events.md"
+PASSES_ON = "broker/shard/env.h"  # its Log() is a short name, whose callers are checked
 FOLDERS = ("broker", "cluster", "cmd", "storage")
 LOUD = {"kWarn": "warn", "kError": "error"}
 
@@ -101,7 +102,7 @@ def calls(root):
     """Each call of Log() as (path, line, what events_of() says)."""
     for file in sorted(file for folder in FOLDERS for suffix in ("h", "cc") for file in (root / folder).rglob(f"*.{suffix}")):
         path, text = file.relative_to(root).as_posix(), file.read_text(encoding="utf-8")
-        if "Log(" not in text:
+        if "Log(" not in text or path == PASSES_ON:
             continue
         text = without_comments(text)
         for call in CALL.finditer(text):

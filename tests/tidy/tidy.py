@@ -40,10 +40,16 @@ PORTS = (
 MAIL = ("broker/topology/mail.h", "broker/topology/peers.h", "broker/topology/partition_row.h", "broker/admin/http.h",
         "broker/auth/claim_rules.h", "broker/topology/route_stream.h", "broker/topology/cluster_event.h")
 
-# What below a shard everybody may know, and the rooms of a shard: each may include those before it.
+# What below a shard everybody may know.
 BELOW_SHARDS = ("broker/base", "broker/mqtt", "broker/routing", "broker/auth", "broker/session", "broker/replication", "broker/trace",
                 "broker/net", "broker/catalog")
-ROOMS = ("retained", "topology", "shard", "dispatch", "forwarding", "protocol", "partition", "inspect", "clients", "node")
+# The kernel of a shard knows no subject but by its ports. Subjects know each other, and only broker/node knows all parts.
+RETAINED_PORTS = ("broker/retained/retained_digest.h", "broker/retained/retained_store.h", "broker/retained/sys_topics.h")
+KERNEL = (*BELOW_SHARDS, *RETAINED_PORTS, "broker/topology", "broker/shard")
+SUBJECTS = tuple(f"broker/{name}" for name in ("clients", "publish", "queues", "groups", "retained", "routes", "partition"))
+
+# The catalog is below the shard, but its keeper is a module.
+KEEPER_USERS = ("broker/catalog/keeper", "broker/partition", "broker/node", "broker")
 
 # A connector is a client of the broker.
 FOR_CONNECTORS = ("broker/base", "broker/mqtt", "broker/routing/topic.h", "broker/auth/topic_rules.h", "broker/session/connector_ids.h")
@@ -53,6 +59,7 @@ MAY_INCLUDE = {
     "broker/base": ("broker/base",),
     "broker/mqtt": ("broker/base", "broker/mqtt"),
     "broker/routing": ("broker/base", "broker/mqtt", "broker/routing"),
+    "broker/catalog/keeper": KERNEL,
     "broker/catalog": ("broker/base", "broker/catalog"),
     "broker/auth": ("broker/base", "broker/catalog", "broker/mqtt", "broker/auth"),
     "broker/users": ("broker/base", "broker/catalog", "broker/mqtt", "broker/auth", "broker/users"),
@@ -71,10 +78,11 @@ MAY_INCLUDE = {
     ),
     "broker/trace": ("broker/base", "broker/mqtt", "broker/routing", "broker/trace"),
     "broker/net": ("broker/base", "broker/mqtt", "broker/net"),
-    **{
-        f"broker/{room}": (*BELOW_SHARDS, *(f"broker/{each}" for each in ROOMS[: number + 1]))
-        for number, room in enumerate(ROOMS)
-    },
+    "broker/topology": (*BELOW_SHARDS, *RETAINED_PORTS, "broker/topology"),
+    "broker/shard": KERNEL,
+    **{subject: (*KERNEL, *SUBJECTS) for subject in SUBJECTS},
+    "broker/inspect": (*KERNEL, *SUBJECTS, "broker/inspect"),
+    "broker/node": (*KERNEL, *SUBJECTS, "broker/inspect", "broker/node"),
     "broker/connectors/io": (*FOR_CONNECTORS, "broker/connectors", "broker/net"),
     "broker/connectors": (*FOR_CONNECTORS, "broker/connectors"),
     "broker": ("broker",),
@@ -177,7 +185,8 @@ def check_includes(path, lines):
             continue
         header = match.group(1)
         local = any(inside(header, top) for top in ("broker", "cluster", "cmd", "storage", "tests", "proto"))
-        if own and local and not any(inside(header, folder) for folder in MAY_INCLUDE[own]):
+        above = inside(header, "broker/catalog/keeper") and own not in KEEPER_USERS
+        if own and local and (above or not any(inside(header, folder) for folder in MAY_INCLUDE[own])):
             yield number, f"{own} must not include {header}"
         if pure and IMPURE_HEADERS.match(header):
             yield number, f"pure folder includes {header}"

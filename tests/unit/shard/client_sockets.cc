@@ -7,7 +7,7 @@
 
 namespace skein::shard {
 
-class ClientSockets::Port final : public Sockets {
+class ClientSockets::Port final : public clients::Sockets {
  public:
   Port(ClientSockets* all, ShardId shard) : all_(*all), shard_(shard) {}
 
@@ -78,7 +78,7 @@ ClientSockets::ClientSockets(ShardId shards) : touched_(shards) {
 
 ClientSockets::~ClientSockets() = default;
 
-Sockets* ClientSockets::PortOf(ShardId shard) {
+clients::Sockets* ClientSockets::PortOf(ShardId shard) {
   return ports_[shard].get();
 }
 
@@ -91,10 +91,10 @@ std::set<int> ClientSockets::TakeTouched(ShardId shard) {
   return std::exchange(touched_[shard], {});
 }
 
-std::optional<SocketEvents> ClientSockets::EventsOf(int id) {
+std::optional<clients::SocketEvents> ClientSockets::EventsOf(int id) {
   const Link& l = link(id);
-  const SocketEvents events{l.wants_read && (!l.input.empty() || l.input_ended),
-                            l.wants_write && l.reading, l.reset};
+  const clients::SocketEvents events{l.wants_read && (!l.input.empty() || l.input_ended),
+                                     l.wants_write && l.reading, l.reset};
   if (!l.tag || !(events.readable || events.writable || events.hung_up)) return std::nullopt;
   return events;
 }

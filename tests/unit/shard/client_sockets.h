@@ -44,7 +44,7 @@ class ClientSockets {
   explicit ClientSockets(ShardId shards);
   ~ClientSockets();
 
-  Sockets* PortOf(ShardId shard);
+  clients::Sockets* PortOf(ShardId shard);
   int Open(NodeNumber edge);
   Link& link(int id) { return links_[static_cast<size_t>(id)]; }
   size_t size() const { return links_.size(); }
@@ -55,7 +55,7 @@ class ClientSockets {
   std::set<int> TakeTouched(ShardId shard);
   bool any_touched(ShardId shard) const { return !touched_[shard].empty(); }
   // Nothing: it has none.
-  std::optional<SocketEvents> EventsOf(int id);
+  std::optional<clients::SocketEvents> EventsOf(int id);
   // The node's process has ended.
   void CloseAllAt(NodeNumber edge);
 

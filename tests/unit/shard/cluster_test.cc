@@ -2,7 +2,7 @@
 // node 0, at=2 and at=3 node 1, at=4 and at=5 node 2.
 #include <gtest/gtest.h>
 
-#include "broker/protocol/lifecycle.h"
+#include "broker/clients/lifecycle.h"
 #include "tests/unit/shard/three_nodes.h"
 #include "tests/unit/shard/transcript.h"
 

@@ -15,7 +15,7 @@
 #include <utility>
 #include <vector>
 
-#include "broker/protocol/lifecycle.h"
+#include "broker/clients/lifecycle.h"
 #include "tests/support/client_packets.h"
 #include "tests/support/server_packets.h"
 #include "tests/unit/shard/harness.h"
@@ -49,7 +49,7 @@ class Crew {
     worker.shard = static_cast<ShardId>((workers_.size() - 1) * 5 % node_.shards());
     for (int i = 0; worker.id.empty(); ++i) {
       const std::string id = name + std::to_string(i);
-      const session::PartitionId at = PartitionOf(id, 256);
+      const session::PartitionId at = clients::PartitionOf(id, 256);
       if ((at % options_.nodes * options_.shards) + (at % options_.shards) == worker.shard)
         worker.id = id;
     }

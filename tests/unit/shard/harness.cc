@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "broker/base/check.h"
-#include "broker/topology/route_order.h"
+#include "broker/routes/route_order.h"
 #include "cluster/wire/records.h"
 
 namespace skein::shard {
@@ -215,7 +215,7 @@ void Node::Start() {
 
 int Node::Open(ShardId at, bool internal) {
   const int id = sockets_.Open(NodeOf(at));
-  Clients& clients = cores_[at]->clients();
+  clients::Clients& clients = cores_[at]->clients();
   cores_[at]->BeginTick(ClockOf(at));
   if (internal) {
     clients.OpenConnector(id);
@@ -229,12 +229,12 @@ int Node::Open(ShardId at, bool internal) {
 
 Connection* Node::Find(int id) {
   const Link& l = link(id);
-  if (!l.tag || SourceOf(*l.tag) != EventSource::kClient) return nullptr;
+  if (!l.tag || clients::SourceOf(*l.tag) != clients::EventSource::kClient) return nullptr;
   return &cores_[l.shard]->state().connections[static_cast<ConnectionSlot>(*l.tag)];
 }
 
 void Node::Poll(int id) {
-  const std::optional<SocketEvents> events = sockets_.EventsOf(id);
+  const std::optional<clients::SocketEvents> events = sockets_.EventsOf(id);
   if (!events) return;
   const Link& l = link(id);
   sockets_.Touch(id);  // it may last
@@ -302,7 +302,7 @@ bool Node::MoveMail() {
     if (!Alive(from)) continue;
     ShardState& state = cores_[from]->state();
     if (options_.route_stream && options_.order_bug != OrderBug::kAnyShardFirst)
-      PutPartnersFirst(state.cluster, &state.mail.addressed);
+      routes::PutPartnersFirst(state.cluster, &state.mail.addressed);
     for (const ShardAddress address : std::exchange(state.mail.addressed, {})) {
       std::vector<Mail>& box = state.mail.boxes[address.index()];
       if (!box.empty()) Post(from, IndexOf(address), &box);

@@ -219,7 +219,7 @@ class Node : private Placement {
   JournalStore& store(ShardId shard) { return *stores_[shard]; }
   NodeNumber nodes() const { return options_.nodes; }
   session::PartitionId PartitionOf(std::string_view client_id) const {
-    return shard::PartitionOf(client_id, options_.partitions);
+    return shard::clients::PartitionOf(client_id, options_.partitions);
   }
   uint64_t Dropped(DropReason reason, ShardId shard = 0) {
     return stats(shard).messages_dropped[static_cast<size_t>(reason)].value();
@@ -244,7 +244,7 @@ class Node : private Placement {
 
     NodeRoutes routes;
     NodeQueues queues;
-    Listeners listeners;
+    clients::Listeners listeners;
     NodeProgress progress;
     TimeMs clock_ahead_ms = 0;
   };

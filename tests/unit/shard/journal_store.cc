@@ -4,7 +4,7 @@
 #include <cstring>
 
 #include "broker/base/check.h"
-#include "broker/forwarding/hint_target.h"
+#include "broker/publish/hint_target.h"
 
 namespace skein::shard {
 
@@ -63,7 +63,7 @@ Lsn JournalStore::Append(const session::SessionKey& key, const session::RecordBo
   };
   if (auto* connected = std::get_if<session::Connected>(&record->body)) {
     keep(&connected->client_id);
-    if (const auto target = HintTarget::Parse(connected->client_id, kMaxPartitions))
+    if (const auto target = publish::HintTarget::Parse(connected->client_id, kMaxPartitions))
       target->Ordered().ForEach([this](PartitionId partition) { hinted_.Add(partition); });
   }
   if (auto* subscribed = std::get_if<session::Subscribed>(&record->body)) keep(&subscribed->filter);

@@ -5,7 +5,7 @@
 #include <numeric>
 #include <variant>
 
-#include "broker/protocol/lifecycle.h"
+#include "broker/clients/lifecycle.h"
 #include "tests/support/client_packets.h"
 
 namespace skein::shard {
@@ -41,7 +41,7 @@ QueueScene::Client& QueueScene::Add(const Consumer& consumer) {
   client.consumer = consumer;
   for (int i = 0;; ++i) {
     client.client_id = consumer.id + "-" + std::to_string(i);
-    const session::PartitionId partition = PartitionOf(client.client_id, 256);
+    const session::PartitionId partition = clients::PartitionOf(client.client_id, 256);
     const uint32_t node = partition % options_.nodes;
     if ((node * options_.shards) + (partition % options_.shards) == consumer.shard) return client;
   }
@@ -124,7 +124,7 @@ std::vector<int> QueueScene::Publish(const Burst& burst) {
     Send(client, testing_support::EncodePublish(options));
     auto answer = Next(client);
     if (!answer) {  // it is throttled
-      node_.Advance(RateLimiter::kThrottleMs);
+      node_.Advance(clients::RateLimiter::kThrottleMs);
       answer = Next(client);
     }
     EXPECT_TRUE(answer && answer->type == mqtt::PacketType::kPuback) << last_number_;

@@ -3,7 +3,7 @@
 
 #include <map>
 
-#include "broker/protocol/lifecycle.h"
+#include "broker/clients/lifecycle.h"
 #include "tests/unit/shard/transcript.h"
 
 namespace skein::shard {
@@ -19,7 +19,7 @@ NodeOptions Two() {
 std::string IdOn(ShardId shard, const std::string& prefix = "c") {
   for (int i = 0;; ++i) {
     const std::string id = prefix + std::to_string(i);
-    if (PartitionOf(id, 256) % 2 == shard) return id;
+    if (clients::PartitionOf(id, 256) % 2 == shard) return id;
   }
 }
 

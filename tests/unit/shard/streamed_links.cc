@@ -3,7 +3,7 @@
 #include <deque>
 
 #include "broker/base/check.h"
-#include "broker/topology/route_order.h"
+#include "broker/routes/route_order.h"
 #include "cluster/link/route_queues.h"
 #include "cluster/wire/routes.h"
 #include "skein/cluster/v1/routes.pb.h"
@@ -12,9 +12,9 @@ namespace skein::shard {
 
 struct StreamedLinks::Direction {
   struct Connection {
-    RouteSplitter splitter;
+    routes::RouteSplitter splitter;
     std::deque<std::pair<ShardId, Mail>> records;  // with the shard that each is for
-    RouteMerger merger;
+    routes::RouteMerger merger;
   };
 
   Direction(NodeNumber from_node, NodeNumber to_node, ShardId shards)
@@ -116,10 +116,10 @@ void StreamedLinks::Release(Direction* direction, ShardId from) {
   const auto hand = [&](ShardId to, Mail* mail, size_t) {
     Hand(direction, from, to, std::move(*mail));
   };
-  RouteMerger::State state = RouteMerger::State::kPaused;
-  while (state == RouteMerger::State::kPaused)
+  routes::RouteMerger::State state = routes::RouteMerger::State::kPaused;
+  while (state == routes::RouteMerger::State::kPaused)
     state = direction->connections[from].merger.Release(direction->receiver, from, hand);
-  SKEIN_CHECK(state != RouteMerger::State::kMismatch);
+  SKEIN_CHECK(state != routes::RouteMerger::State::kMismatch);
 }
 
 void StreamedLinks::Hand(Direction* direction, ShardId from, ShardId to, Mail mail) {

@@ -4,7 +4,7 @@
 
 #include <string>
 
-#include "broker/protocol/lifecycle.h"
+#include "broker/clients/lifecycle.h"
 #include "tests/unit/shard/harness.h"
 
 namespace skein::shard {
@@ -20,7 +20,7 @@ inline NodeOptions ThreeNodes() {
 inline std::string IdOf(NodeNumber node, const std::string& prefix) {
   for (int i = 0;; ++i) {
     const std::string id = prefix + std::to_string(i);
-    if (PartitionOf(id, 256) % 3 == node) return id;
+    if (clients::PartitionOf(id, 256) % 3 == node) return id;
   }
 }
 

@@ -335,7 +335,7 @@ void Transcript::PlayStage(const Words& words) {
   } else if (what == "revive") {
     node_.Revive(static_cast<NodeNumber>(Number(second)));
   } else if (what == "copy" || what == "give" || what == "take") {
-    const session::PartitionId partition = PartitionOf(second, ShardOptions().partitions);
+    const session::PartitionId partition = clients::PartitionOf(second, ShardOptions().partitions);
     const auto node = static_cast<NodeNumber>(Number(words[2]));
     if (what == "copy") {
       node_.Copy(partition, node);

@@ -1,0 +1,88 @@
+// The catalog on the node that owns its partition.
+//
+// Purpose: judges batches, writes them to the partition's log, and makes each a step of this node's
+// table when all in-sync copies have it. Before it leads, it compares the partition with the tables
+// of all nodes that it can reach: the newest wins, so a lost or restored partition is filled again
+// and never empties a node. Sessions of the partition do not wait for any of this. Thread: confined
+// to the first shard. Limits: one batch is being written, kMaxWaiting wait.
+#pragma once
+
+#include <deque>
+#include <optional>
+#include <utility>
+
+#include "broker/catalog/history.h"
+#include "broker/catalog/keeper/catalog_feed.h"
+#include "broker/catalog/keeper/catalog_peers.h"
+#include "broker/catalog/keeper/stored_table.h"
+
+namespace skein::catalog {
+
+class CatalogOwner : private shard::Uses<shard::Env, shard::ClusterMap, shard::Journal> {
+ public:
+  static constexpr size_t kMaxWaiting = 128;
+
+  // What the keeper knows of this node.
+  struct Standing {
+    bool leased = false;     // it is serving, and the others wait for it
+    bool caught_up = false;  // its table has every confirmed change
+  };
+
+  CatalogOwner(Uses uses, History* history, CatalogPeers* peers, const CatalogFeed* feed)
+      : Uses(uses),
+        history_(*history),
+        peers_(*peers),
+        feed_(*feed),
+        partition_(uses, kCatalogPartition) {}
+
+  void On(shard::NodeNumber from, Request request);
+  void OnPage(session::EntryPage page) { partition_.OnPage(std::move(page)); }
+  // True: there is more to do that needs no event.
+  bool Run(const Standing& standing);
+
+  // No table is newer than this node's.
+  bool leads() const { return phase_ == Phase::kLeading; }
+  // It will lead, or give the partition away, without an event for the keeper.
+  bool unsettled() const { return cluster_.IsMine(kCatalogPartition) && !(leads() && Serves()); }
+  bool busy() const { return partition_.busy(); }
+
+ private:
+  enum class Phase : uint8_t {
+    kFollowing,  // another node has the partition, or this one does not serve it yet
+    kComparing,  // the partition is read, newer tables are fetched, and it is filled from this one
+    kLeading,
+  };
+  struct Asked {
+    shard::NodeNumber from = shard::kNoNode;
+    Request request;
+  };
+  struct Writing {
+    Asked asked;
+    Step step;
+    Table after;
+  };
+
+  bool Serves() const { return cluster_.IsServedHere(kCatalogPartition); }
+  uint64_t Epoch() const;
+  bool IsPublished() const;
+  void StepDown();
+  bool KnowsAllTables(const Standing& standing) const;
+  void Compare(const Standing& standing);
+  void Lead(const Standing& standing);
+  void Begin(Asked asked, const Standing& standing);
+  // Null: it can be written now.
+  const char* WhyUnavailable(const Batch& batch, const Standing& standing) const;
+  void Answer(const Asked& asked, Outcome outcome);
+  void Refuse(const Asked& asked, const char* why);
+
+  History& history_;
+  CatalogPeers& peers_;
+  const CatalogFeed& feed_;
+  StoredTable partition_;
+  Phase phase_ = Phase::kFollowing;
+  uint64_t epoch_ = 0;  // in which this node became the owner
+  std::deque<Asked> waiting_;
+  std::optional<Writing> writing_;
+};
+
+}  // namespace skein::catalog

@@ -1,0 +1,73 @@
+// A table of the catalog in the store: this node's own, or that of the catalog's partition.
+//
+// Purpose: reads it page by page, continues it by steps, and rewrites it in slices to equal another
+// table. The head entry is absent while that lasts, so a crash leaves a table that is known to be
+// partial. Thread: confined to the shard. Limits: one page or slice is on its way at a time.
+#pragma once
+
+#include <deque>
+#include <optional>
+#include <utility>
+#include <vector>
+
+#include "broker/catalog/history.h"
+#include "broker/shard/services.h"
+
+namespace skein::catalog {
+
+class StoredTable : private shard::Uses<shard::Journal> {
+ public:
+  // Of entries without a head. No table is older, and no whole one has this position.
+  static constexpr Position kPartial{0, 1, 0};
+  static constexpr size_t kSliceBytes = session::EntryRead::kPageBytes;
+
+  StoredTable(Uses uses, session::PartitionId partition) : Uses(uses), partition_(partition) {}
+
+  // If the store's head is that of `known`, no more is read.
+  void Load(const Table& known);
+  void OnPage(session::EntryPage page);
+  // Ends what is under way, and lets go of the table.
+  void Close();
+  // Entries of the kind kProposal that were read.
+  std::vector<session::StoredEntry> TakeProposals() { return std::exchange(proposals_, {}); }
+
+  // Both need idle(). after: table() with the step.
+  void Append(const Step& step, const Table& after);
+  void Rewrite(const Table& target);
+  // True: there is more to do that needs no event.
+  bool Run();
+
+  bool loaded() const { return phase_ == Phase::kIdle || phase_ == Phase::kRewriting; }
+  bool idle() const { return phase_ == Phase::kIdle; }
+  // Something is to come from the store.
+  bool busy() const { return asked_ || phase_ == Phase::kRewriting || !heads_.empty(); }
+  // When idle(): what the store has once all is durable.
+  const Table& table() const { return table_; }
+  // Of the last head that is durable; on all copies, if it is the partition's.
+  Position saved() const { return saved_; }
+
+ private:
+  enum class Phase : uint8_t { kClosed, kLoading, kIdle, kRewriting };
+
+  void Ask(session::EntryName from);
+  void EndLoading(Table table);
+  void WriteAll(const std::vector<Write>& writes);
+  void WriteHead(const Position& position);
+  void Record(const session::RecordBody& body);
+  session::Lsn Durable() const;
+
+  const session::PartitionId partition_;
+  Phase phase_ = Phase::kClosed;
+  Table table_;
+  Table other_;                   // kLoading: the known one; kRewriting: the target
+  std::optional<Position> head_;  // kLoading: as read so far
+  Table::Cursor cursor_;          // kRewriting
+  bool asked_ = false;            // a page is on its way
+  bool outdated_ = false;         // for an earlier Load()
+  session::Lsn last_ = 0;
+  std::deque<std::pair<session::Lsn, Position>> heads_;  // not durable yet
+  Position saved_;
+  std::vector<session::StoredEntry> proposals_;
+};
+
+}  // namespace skein::catalog

@@ -1,0 +1,51 @@
+// Closes the connections that other parts of the shard have marked.
+//
+// Purpose: a part that finds a reason to close a connection is often in the middle of a delivery,
+// where the session must stay. It notes the connection, and this module closes it later in the same
+// turn. Thread: confined to the shard.
+#pragma once
+
+#include "broker/clients/access.h"
+#include "broker/clients/lifecycle.h"
+#include "broker/publish/promises.h"
+#include "broker/queues/drop_report.h"
+#include "broker/shard/services.h"
+
+namespace skein::shard::clients {
+
+class ForcedCloses final : public Module, private Uses<Journal, ConnectionTable, SessionTable> {
+ public:
+  ForcedCloses(Uses uses, Access* access, publish::Promises* promises, Lifecycle* lifecycle,
+               queues::DropReport* report)
+      : Uses(uses),
+        access_(*access),
+        promises_(*promises),
+        lifecycle_(*lifecycle),
+        report_(*report) {}
+
+  bool OnTurn() override {
+    const bool more = access_.Recheck();
+    CloseUnwelcome();
+    if (!connections_.overflowed.empty()) CloseOverflowed();
+    return more;
+  }
+  bool OnDurable(session::Lsn /*durable*/) override {
+    if (!connections_.closing.empty() || promises_.any_refused()) EndClosing();
+    return false;
+  }
+
+ private:
+  // Clients that would not be let in any more.
+  void CloseUnwelcome();
+  // Transient sessions that exceed limits.max_session_memory.
+  void CloseOverflowed();
+  // Connections whose end waited for a record, and those that a refused publish ends.
+  void EndClosing();
+
+  Access& access_;
+  publish::Promises& promises_;
+  Lifecycle& lifecycle_;
+  queues::DropReport& report_;
+};
+
+}  // namespace skein::shard::clients

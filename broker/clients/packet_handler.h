@@ -1,0 +1,51 @@
+// What each packet of a connected client does.
+//
+// Purpose: hands PUBLISH, SUBSCRIBE and UNSUBSCRIBE to their handlers, and does the rest: the
+// client's acknowledgements, PINGREQ, DISCONNECT. Everything a client can get wrong after CONNECT
+// is answered with the reason code of the standard. Thread: confined to the shard.
+#pragma once
+
+#include "broker/clients/lifecycle.h"
+#include "broker/clients/subscribe_handler.h"
+#include "broker/mqtt/codec.h"
+#include "broker/publish/deliverer.h"
+#include "broker/publish/promises.h"
+#include "broker/publish/publish_handler.h"
+
+namespace skein::shard::clients {
+
+class PacketHandler : private Uses<Env, Journal, SessionTable, Tracing> {
+ public:
+  PacketHandler(Uses uses, publish::Sender* sender, publish::Deliverer* deliverer,
+                publish::Promises* promises, Lifecycle* lifecycle,
+                publish::PublishHandler* publishes, SubscribeHandler* subscriptions)
+      : Uses(uses),
+        sender_(*sender),
+        deliverer_(*deliverer),
+        promises_(*promises),
+        lifecycle_(*lifecycle),
+        publishes_(*publishes),
+        subscribes_(*subscriptions) {}
+
+  // A packet on a connection that has a session. CONNECT and AUTH are the ConnectHandler's.
+  void Handle(Connection& connection, const mqtt::Frame& frame);
+
+ private:
+  void OnAck(Connection& connection, const mqtt::Frame& frame);
+  void OnPubrec(Connection& connection, session::Session& session, const mqtt::Ack& ack);
+  void AckMismatch(Connection& connection);
+  void TraceAck(session::Session& session, const mqtt::Ack& ack);
+  void OnDisconnect(Connection& connection, const mqtt::Frame& frame);
+  void Refuse(Connection& connection, const mqtt::Error& error) {
+    lifecycle_.Close(connection, error.code, error.rule);
+  }
+
+  publish::Sender& sender_;
+  publish::Deliverer& deliverer_;
+  publish::Promises& promises_;
+  Lifecycle& lifecycle_;
+  publish::PublishHandler& publishes_;
+  SubscribeHandler& subscribes_;
+};
+
+}  // namespace skein::shard::clients

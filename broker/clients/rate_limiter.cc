@@ -1,0 +1,65 @@
+#include "broker/clients/rate_limiter.h"
+
+#include <algorithm>
+
+#include "broker/routing/topic.h"
+
+namespace skein::shard::clients {
+
+void RateLimiter::NoteRate() {
+  env_.stats.publish_rate_limited.Add();
+  env_.stats.Hit(LimitHit::kPublishRate);
+}
+
+bool RateLimiter::Count(Connection& connection, size_t bytes) {
+  const ListenerInfo& listener = env_.options.listeners[connection.listener];
+  if (listener.total != nullptr) {
+    if (listener.total_publish_rate > 0)
+      listener.total->messages.Take(1, listener.total_publish_rate, env_.now);
+    if (listener.total_publish_bytes > 0)
+      listener.total->bytes.Take(bytes, listener.total_publish_bytes, env_.now);
+    if (listener.total->ready_at() > env_.now) NoteRate();
+  }
+  if (listener.publish_rate == 0 && listener.publish_bytes == 0) return true;
+  if (connection.rates == nullptr) connection.rates = std::make_unique<PublishRates>();
+  PublishRates& rates = *connection.rates;
+  if (rates.even_at() <= env_.now) rates.over_since = 0;
+  if (listener.publish_rate > 0) rates.messages.Take(1, listener.publish_rate, env_.now);
+  if (listener.publish_bytes > 0) rates.bytes.Take(bytes, listener.publish_bytes, env_.now);
+  if (rates.ready_at() <= env_.now) return true;
+  NoteRate();
+  if (rates.over_since == 0) rates.over_since = env_.now;
+  return listener.publish_patience_ms == 0 ||
+         env_.now - rates.over_since < listener.publish_patience_ms;
+}
+
+void RateLimiter::CountTopicLimits(Connection& connection, std::string_view topic, size_t bytes) {
+  TimeMs ready = 0;
+  for (const TopicLimit& limit : env_.options.topic_limits) {
+    if (!routing::TopicMatchesFilter(topic, limit.filter)) continue;
+    if (limit.publish_rate > 0) limit.taken->messages.Take(1, limit.publish_rate, env_.now);
+    if (limit.publish_bytes > 0) limit.taken->bytes.Take(bytes, limit.publish_bytes, env_.now);
+    ready = std::max(ready, limit.taken->ready_at());
+  }
+  if (ready <= env_.now) return;
+  NoteRate();
+  if (connection.rates == nullptr) connection.rates = std::make_unique<PublishRates>();
+  connection.rates->topics_ready_at = ready;
+}
+
+void RateLimiter::Throttle(Connection& connection) {
+  env_.stats.publish_rate_limited.Add();
+  if (connection.rates == nullptr) connection.rates = std::make_unique<PublishRates>();
+  TimeMs& ready = connection.rates->topics_ready_at;
+  ready = std::max(ready, env_.now + kThrottleMs);
+}
+
+TimeMs RateLimiter::ReadyAt(const Connection& connection) const {
+  const ListenerInfo& listener = env_.options.listeners[connection.listener];
+  const TimeMs all = listener.total == nullptr ? 0 : listener.total->ready_at();
+  return connection.rates == nullptr
+             ? all
+             : std::max({all, connection.rates->ready_at(), connection.rates->topics_ready_at});
+}
+
+}  // namespace skein::shard::clients

@@ -1,0 +1,39 @@
+// How much clients may publish.
+//
+// Purpose: counts what each client, and all of a listener together, publish against the listener's
+// rates, and what all publish to some topics against those of TopicLimit. A client that is over one
+// is read again when it is even; one that is over its own for too long is disconnected. Thread:
+// confined to the shard; the count of all of a listener is shared between shards. Units: messages
+// and bytes a second.
+#pragma once
+
+#include <cstddef>
+#include <string_view>
+
+#include "broker/shard/services.h"
+
+namespace skein::shard::clients {
+
+class RateLimiter : private Uses<Env> {
+ public:
+  static constexpr TimeMs kThrottleMs = 20;  // a message
+
+  explicit RateLimiter(Uses uses) : Uses(uses) {}
+
+  // False: the client has been over its rate for longer than the listener's publish_patience.
+  bool Count(Connection& connection, size_t bytes);
+  // The same for the topic of a PUBLISH, which never ends a client: others may have used it up.
+  void CountTopic(Connection& connection, std::string_view topic, size_t bytes) {
+    if (!env_.options.topic_limits.empty()) CountTopicLimits(connection, topic, bytes);
+  }
+  // It has published to a queue that is nearly full.
+  void Throttle(Connection& connection);
+  // When its next packet may be taken.
+  TimeMs ReadyAt(const Connection& connection) const;
+
+ private:
+  void CountTopicLimits(Connection& connection, std::string_view topic, size_t bytes);
+  void NoteRate();
+};
+
+}  // namespace skein::shard::clients

@@ -1,0 +1,222 @@
+#include "broker/clients/session_manager.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "broker/retained/retained_order.h"
+
+namespace skein::shard::clients {
+
+using session::Session;
+
+namespace {
+
+// Records from before cluster version 2 have only the time of the disconnect.
+session::PackedLastSeen TakeLastSeen(session::SessionImage& image, TimeMs now) {
+  if (!image.last_seen.empty() && image.disconnected_at != kNever)
+    return std::move(image.last_seen);
+  session::LastSeen seen = image.last_seen.empty() ? session::LastSeen() : image.last_seen.Unpack();
+  if (image.disconnected_at == kNever) {
+    seen.MarkNodeLost(now);
+  } else {
+    seen.at = seen.disconnected_at = image.disconnected_at;
+    seen.reason = session::kReasonUnknown;
+  }
+  return session::PackedLastSeen(seen);
+}
+
+}  // namespace
+
+void SessionManager::GoOffline(Session& session, bool want_will, TimeMs will_waits_until) {
+  session.connection = Session::kOffline;
+  if (!want_will) session.will.reset();
+  if (!session.durable()) return End(session, {});
+  retained::NoteUnloaded(session);
+  stored_.Unload(&session);
+  quota_.Review(session);
+  session.expires_at = ExpiryOf(session, env_.now);
+  if (session.will != nullptr) {
+    session.will_due = std::max(
+        will_waits_until,
+        session::WillDeadline(env_.now, session.will->delay_seconds, session.expiry_seconds));
+  }
+  session::Disconnected record{env_.now, session.expiry_seconds, session.will_due};
+  if (!session.last_seen.empty() && env_.ClusterVersion() >= kLastSeenVersion)
+    record.last_seen = std::make_shared<const session::LastSeen>(session.last_seen.Unpack());
+  journal_.Record(session, record, nullptr);
+  if (session.will_due <= env_.now) wills_.Publish(&session);
+  StartTimer(session);
+  routes_.OnPresence(session);
+}
+
+TimeMs SessionManager::ExpiryOf(const Session& session, TimeMs offline_since) const {
+  if (session.of_connector()) return env_.now + session::kConnectorExpiryMs;
+  return session::ExpiryDeadline(offline_since, session.expiry_seconds);
+}
+
+void SessionManager::OnTimer(Session& session) {
+  if (session.connected()) return;
+  // It is about to be somewhere else, with its will and its time.
+  if (!cluster_.Serves(session.key)) return wheel_.Schedule(&session.timer(), env_.now + kPauseMs);
+  if (session.expires_at <= env_.ExpiryNow()) {
+    env_.stats.sessions_expired.Add();
+    return End(session, "expired");
+  }
+  if (session.will_due <= env_.now) wills_.Publish(&session);
+  constexpr TimeMs kDisputePauseMs = 10'000;  // see Env::trusts_clock
+  if (session.expires_at <= env_.now)
+    return wheel_.Schedule(&session.timer(), env_.now + kDisputePauseMs);
+  StartTimer(session);
+}
+
+void SessionManager::StartTimer(Session& session) {
+  if (session.NextDeadline() != kNever) wheel_.Schedule(&session.timer(), session.NextDeadline());
+}
+
+void SessionManager::End(Session& session, std::string_view why) {
+  if (session.durable()) presence_.Ended(session, why);
+  if (!session.last_seen.empty() && !session.of_connector()) {
+    diagnostics_.departed.Add(
+        {session.client_id(), std::string(session.user_name()), std::move(session.last_seen)});
+  }
+  wills_.Publish(&session);
+  DropSubscriptions(session);
+  const bool outlived = ended_.TakeOver(&session);
+  const uint64_t lost = stored_.Forget(&session);
+  if (!outlived) {
+    if (lost > 0 && tracing_.on()) [[unlikely]] {
+      tracing_.NoteClient(trace::Step::kDropped, session.client_id(), nullptr,
+                          absl::StrCat("the session ended with ", lost, " messages in its queue"));
+    }
+    env_.stats.Drop(DropReason::kSessionEnded, lost);
+    if (lost > 0 && (why == "expired" || why == "clean_start") && session.durable())
+      diagnostics_.NoteLoss(session, DropReason::kSessionEnded, lost);
+    journal_.Record(session, session::Ended{}, nullptr);
+  }
+  Free(session);
+}
+
+void SessionManager::Forget(Session& session) {
+  session.will.reset();
+  DropSubscriptions(session);
+  stored_.Forget(&session);
+  journal_.Record(session, session::Ended{}, nullptr);
+  Free(session);
+}
+
+void SessionManager::Free(Session& session) {
+  wheel_.Cancel(&session.timer());
+  if (!session.of_connector()) env_.stats.sessions.Add(-1);
+  sessions_.Erase(session);
+}
+
+void SessionManager::DropSubscriptions(Session& session) {
+  for (const auto& [filter, handle] : session.subscriptions) {
+    routes_.OnUnsubscribing(session, filter);
+    subscriptions_.Remove(handle);
+    env_.stats.subscriptions.Add(-1);
+  }
+  session.subscriptions.clear();
+  session.subscription_bytes = 0;
+}
+
+Session& SessionManager::Restore(session::SessionImage& image) {
+  Session& session = sessions_.Create(image.client_id, image.key.partition);
+  if (!session.of_connector()) env_.stats.sessions.Add(1);
+  session.expiry_seconds = image.expiry_seconds;
+  session.version = image.version;
+  session.rules_unknown = true;
+  session.key = image.key;
+  session.connected_at = std::min(image.disconnected_at, env_.now);
+  session.last_seen = TakeLastSeen(image, env_.now);
+  journal_.SkipKeyNumbers(image.key.number);
+  for (const auto& [filter, options] : image.subscriptions) {
+    const routing::SubscriptionHandle handle = subscriptions_.Add(filter, session.slot(), options);
+    const routing::FilterId id = subscriptions_.filter(handle);
+    session.subscriptions.emplace(id, handle);
+    session.subscription_bytes += static_cast<uint32_t>(filter.size());
+    session.shares |= filter.starts_with("$share/");
+    env_.stats.subscriptions.Add(1);
+    routes_.OnSubscribed(session, id);
+  }
+  session.RestoreSequence(image.last_sequence);
+  session.stored = {image.queued_messages,
+                    0,
+                    image.first_sequence,
+                    std::max(image.first_sequence, image.last_sent + 1),
+                    0,
+                    0,
+                    env_.now};
+  if (image.queued_messages > 0) {
+    session.stored.expiries = session::StoredQueue::Expiries::kUnknown;
+    session.stored.sent = image.sent_messages;
+    session.stored.holes =
+        image.last_sequence + 1 > session.stored.oldest + session.unsent_messages() ? 1 : 0;
+    quota_.NoteSweep(0, 0);
+    session.notes().retained.AddAll();
+  }
+  if (!image.replays.empty()) session.notes().replays = image.replays;
+  for (const session::InboundTaken& taken : image.inbound) {
+    session::Inbound& inbound = session.inbound();
+    session::Inbound::IsRefusal(taken) ? inbound.RestoreRefusal(taken) : inbound.Restore(taken);
+  }
+  if (!image.user_name.empty()) {
+    session.principal = std::make_shared<const auth::Principal>(auth::Principal{
+        image.client_id, image.user_name, {}, {}, false, kNever, nullptr, 0, {image.account}});
+  }
+  if (image.will.has_value()) {
+    session.will = std::make_unique<session::Will>();
+    session.will->message = image.will->message;
+    session.will->delay_seconds = image.will->delay_seconds;
+    session.will->trusted = image.will->trusted;
+    // Its client may be back before BeginRestored().
+    session.will_due =
+        image.disconnected_at != kNever
+            ? image.will_due
+            : session::WillDeadline(env_.now, image.will->delay_seconds, session.expiry_seconds);
+  }
+  session.CountStored(image.queued_bytes);
+  for (const session::QueuedPayload& payload : image.payloads)
+    session.AddPayload(payload);
+  CountForUser(&session);
+  if (image.disconnected_at != kNever)
+    session.expires_at = ExpiryOf(session, image.disconnected_at);
+  restored_.push_back({{session.slot(), session.token()}, image.disconnected_at == kNever});
+  return session;
+}
+
+void SessionManager::FindRule(Session* session) const {
+  session->rule = session->of_connector()
+                      ? nullptr
+                      : FindQueueRule(quota_.rules, session->user_name(), session->client_id());
+}
+
+bool SessionManager::SetQueueRules(const QueueRules& rules) {
+  if (rules == quota_.rules) return false;
+  quota_.rules = rules;
+  sessions_.ForEach([this](Session& session) { FindRule(&session); });
+  return true;
+}
+
+void SessionManager::CountForUser(Session* session) {
+  FindRule(session);
+  quota_.Review(*session);
+  if (!session->recorded() || session->of_connector()) return;
+  const auth::Principal* const client = session->principal.get();
+  session->SetBudget(quota_.budgets.Of(client == nullptr ? std::string_view() : client->user_name));
+}
+
+void SessionManager::BeginRestored() {
+  for (const Restored& restored : std::exchange(restored_, {})) {
+    Session* const session = sessions_.Find(restored.session);
+    if (session == nullptr || session->connected()) continue;
+    if (restored.was_connected) {
+      GoOffline(*session, true);  // its connection died with the process
+    } else {
+      StartTimer(*session);
+    }
+  }
+}
+
+}  // namespace skein::shard::clients

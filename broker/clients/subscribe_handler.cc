@@ -1,0 +1,223 @@
+#include "broker/clients/subscribe_handler.h"
+
+#include <algorithm>
+
+#include "broker/routing/topic.h"
+
+namespace skein::shard::clients {
+
+using mqtt::ReasonCode;
+using session::Session;
+
+namespace {
+
+// What a filter costs against Env::steps.
+constexpr uint64_t kStepsAFilter = 16;
+
+// Filters of one packet. Those that a session cannot have are refused one by one, but a client that
+// sends twice as many does not mean it.
+size_t MostFilters(const Limits& limits) {
+  return size_t{2} * std::max(limits.max_subscriptions_per_session, 1'000u);
+}
+
+}  // namespace
+
+void SubscribeHandler::OnSubscribe(Connection& connection, const mqtt::Frame& frame) {
+  mqtt::Subscribe packet;
+  if (const auto error =
+          mqtt::DecodeSubscribe(frame, connection.version, &packet, MostFilters(env_.limits)))
+    return Refuse(connection, *error);
+  env_.steps += packet.entries.size() * kStepsAFilter;
+  Session& session = sessions_[connection.session];
+  if (!connection.v5()) {
+    for (mqtt::SubscribeEntry& entry : packet.entries) {
+      entry.no_local = connection.bridge && !entry.filter.starts_with("$share/");
+      entry.retain_as_published = connection.bridge;
+      // 3.x has no reason codes for a filter that breaks the syntax: the connection ends
+      // [MQTT-4.7.1-1].
+      const auto verdict = routing::ValidateTopicFilter(entry.filter, UINT32_MAX);
+      if (verdict != routing::FilterError::kOk && verdict != routing::FilterError::kShareSyntax) {
+        return Refuse(connection, {ReasonCode::kTopicFilterInvalid,
+                                   "[MQTT-4.7.1-1] wildcard out of place in a topic filter"});
+      }
+    }
+  }
+  absl::InlinedVector<ReasonCode, 8> reasons;
+  Gate gate;
+  std::vector<Granted> granted;
+  for (const mqtt::SubscribeEntry& entry : packet.entries) {
+    reasons.push_back(
+        Subscribe(session, entry, packet.properties.subscription_identifier, &gate, &granted));
+    if (tracing_.on()) [[unlikely]]
+      TraceSubscribe(session, entry, reasons.back());
+  }
+  std::string bytes;
+  mqtt::EncodeSuback({packet.packet_id, std::span(reasons.data(), reasons.size()), {}},
+                     connection.version, &bytes);
+  const uint64_t suback = promises_.Reply(connection, gate, bytes);
+  for (const Granted& each : granted)
+    replay_.Start(session, each.filter, each.replay, suback);
+}
+
+ReasonCode SubscribeHandler::Subscribe(Session& session, const mqtt::SubscribeEntry& entry,
+                                       uint32_t identifier, Gate* gate,
+                                       std::vector<Granted>* granted) {
+  if (routing::ValidateTopicFilter(entry.filter, UINT32_MAX) != routing::FilterError::kOk)
+    return Deny(session, entry.filter, ReasonCode::kTopicFilterInvalid, "the filter is not valid");
+  if (const std::optional<LimitHit> limit = TooLarge(entry.filter)) {
+    env_.stats.Hit(*limit);
+    return Deny(session, entry.filter, ReasonCode::kTopicFilterInvalid, LimitKey(*limit));
+  }
+  if (!access_.MaySubscribe(session, entry.filter)) {
+    env_.stats.refusals[static_cast<uint8_t>(ReasonCode::kNotAuthorized)].Add();
+    return ReasonCode::kNotAuthorized;
+  }
+  routing::SubscriptionOptions options{entry.qos, entry.no_local, entry.retain_as_published,
+                                       entry.retain_handling, identifier};
+  routing::FilterId filter = subscriptions_.Find(entry.filter);
+  const auto known = filter == routing::kNoFilter ? session.subscriptions.end()
+                                                  : session.subscriptions.find(filter);
+  const bool existed = known != session.subscriptions.end();
+  // A connector subscribes when it starts, and makes room by what it sends then.
+  if (session.recorded() && journal_.disk_full() && !session.of_connector()) {
+    env_.stats.Hit(LimitHit::kReserveBytes);
+    env_.stats.refusals[static_cast<uint8_t>(ReasonCode::kQuotaExceeded)].Add();
+    return Deny(session, entry.filter, ReasonCode::kQuotaExceeded, "the disk is nearly full");
+  }
+  bool changed = true;
+  if (existed) {
+    changed = options != subscriptions_.options(known->second);
+    if (changed) subscriptions_.Update(known->second, options);
+  } else {
+    if (const std::optional<LimitHit> limit = TooMany(session, entry.filter)) {
+      env_.stats.Hit(*limit);
+      env_.stats.refusals[static_cast<uint8_t>(ReasonCode::kQuotaExceeded)].Add();
+      return Deny(session, entry.filter, ReasonCode::kQuotaExceeded, LimitKey(*limit));
+    }
+    const routing::SubscriptionHandle handle =
+        subscriptions_.Add(entry.filter, session.slot(), options);
+    filter = subscriptions_.filter(handle);
+    session.subscriptions.emplace(filter, handle);
+    session.subscription_bytes += static_cast<uint32_t>(entry.filter.size());
+    session.shares |= entry.filter.starts_with("$share/");
+    env_.stats.subscriptions.Add(1);
+    routes_.OnSubscribed(session, filter);
+  }
+  if (changed && session.fullness != routing::Fullness::kNone) routes_.OnFullness(session, filter);
+  // Also for a filter that was known: the one who brought it may still be waiting for the other
+  // shards, or for the disk.
+  gate->routes = cluster_.route_sequence() + 1;
+  const retained::RetainedReplay::Plan replay =
+      replay_.PlanFor(session, entry.filter, options, existed, changed);
+  if (replay == retained::RetainedReplay::Plan::kMarked) {
+    journal_.Record(session, session::Subscribed{entry.filter, options, std::string()}, gate);
+  } else if (changed) {
+    journal_.Record(session, session::Subscribed{entry.filter, options}, gate);
+  } else if (session.recorded()) {
+    gate->lsn = journal_.last();
+  }
+  diagnostics_.incidents.Erase(ProblemKind::kSubscribeDenied, session.client_id(), entry.filter);
+  granted->push_back({entry.filter, replay});
+  return static_cast<ReasonCode>(entry.qos);
+}
+
+ReasonCode SubscribeHandler::Deny(const Session& session, std::string_view filter,
+                                  ReasonCode reason, std::string_view why) {
+  diagnostics_.NoteDenial(
+      &connections_[session.connection],
+      {ProblemKind::kSubscribeDenied, session.client_id(), session.user_name(), filter, why});
+  return reason;
+}
+
+std::optional<LimitHit> SubscribeHandler::TooLarge(std::string_view filter) const {
+  const Limits& limits = env_.limits;
+  const std::string_view levels = routing::ParseFilter(filter).topic_filter;
+  const auto count = [levels](char c) { return std::count(levels.begin(), levels.end(), c); };
+  if (filter.size() > limits.max_topic_bytes) return LimitHit::kMaxTopicBytes;
+  if (count('/') >= limits.max_topic_levels) return LimitHit::kMaxTopicLevels;
+  if (count('+') > limits.max_filter_wildcards) return LimitHit::kMaxFilterWildcards;
+  return std::nullopt;
+}
+
+std::optional<LimitHit> SubscribeHandler::TooMany(const Session& session,
+                                                  std::string_view filter) const {
+  const Limits& limits = env_.limits;
+  if (session.subscriptions.size() >= limits.max_subscriptions_per_session)
+    return LimitHit::kMaxSubscriptionsPerSession;
+  if (session.subscription_bytes + filter.size() > limits.max_subscription_bytes)
+    return LimitHit::kMaxSubscriptionBytes;
+  if (!quota_.MayAddOne(Resource::kSubscriptions, subscriptions_.size(), limits.max_subscriptions,
+                        session.user_name()))
+    return LimitHit::kMaxSubscriptions;
+  if (!session.of_connector() && !quota_.MemoryAdmits(session.user_name()))
+    return LimitHit::kMaxClientMemory;
+  return std::nullopt;
+}
+
+void SubscribeHandler::TraceSubscribe(const Session& session, const mqtt::SubscribeEntry& entry,
+                                      ReasonCode reason) {
+  trace::Detail detail;
+  detail.client = session.client_id();
+  detail.qos = entry.qos;
+  std::string why(mqtt::ReasonCodeName(reason));
+  if (entry.no_local) why += ", no local";
+  detail.why = why;
+  if (reason == ReasonCode::kNotAuthorized) {
+    const std::string_view source =
+        permissions_.RuleForFilter(permissions_.PrincipalOf(session), entry.filter).source;
+    detail.rule = source.empty() ? std::string_view("default") : source;
+  }
+  const auto step = mqtt::IsError(reason) ? trace::Step::kDenied : trace::Step::kSubscribed;
+  tracing_.Client(env_.now, step, entry.filter, detail);
+}
+
+void SubscribeHandler::OnUnsubscribe(Connection& connection, const mqtt::Frame& frame) {
+  mqtt::Unsubscribe packet;
+  if (const auto error =
+          mqtt::DecodeUnsubscribe(frame, connection.version, &packet, MostFilters(env_.limits)))
+    return Refuse(connection, *error);
+  env_.steps += packet.filters.size() * kStepsAFilter;
+  Session& session = sessions_[connection.session];
+  absl::InlinedVector<ReasonCode, 8> reasons;
+  Gate gate;
+  for (const std::string_view filter : packet.filters) {
+    reasons.push_back(Unsubscribe(session, filter, &gate));
+    if (tracing_.on()) [[unlikely]] {
+      trace::Detail detail;
+      detail.client = session.client_id();
+      detail.why = mqtt::ReasonCodeName(reasons.back());
+      tracing_.Client(env_.now, trace::Step::kUnsubscribed, filter, detail);
+    }
+  }
+  std::string bytes;
+  mqtt::EncodeUnsuback({packet.packet_id, std::span(reasons.data(), reasons.size()), {}},
+                       connection.version, &bytes);
+  promises_.Reply(connection, gate, bytes);
+}
+
+ReasonCode SubscribeHandler::Unsubscribe(Session& session, std::string_view filter, Gate* gate) {
+  const routing::FilterId id = subscriptions_.Find(filter);
+  const auto known =
+      id == routing::kNoFilter ? session.subscriptions.end() : session.subscriptions.find(id);
+  if (known == session.subscriptions.end()) {
+    const bool valid =
+        routing::ValidateTopicFilter(filter, UINT32_MAX) == routing::FilterError::kOk;
+    return valid ? ReasonCode::kNoSubscriptionExisted : ReasonCode::kTopicFilterInvalid;
+  }
+  routes_.OnUnsubscribing(session, id);
+  subscriptions_.Remove(known->second);
+  session.subscriptions.erase(known);
+  session.subscription_bytes -= static_cast<uint32_t>(filter.size());
+  env_.stats.subscriptions.Add(-1);
+  const bool shared = filter.starts_with("$share/");
+  if (shared) ended_.OnUnsubscribed(&session, filter);
+  // From UNSUBACK on this shard is sent nothing for the group that is another member's, so the
+  // group's order holds; and nobody keeps what is published later for a session that may subscribe
+  // again.
+  if (shared || (cluster_.clustered() && session.recorded()))
+    gate->routes = cluster_.route_sequence() + 1;
+  journal_.Record(session, session::Unsubscribed{filter}, gate);
+  return ReasonCode::kSuccess;
+}
+
+}  // namespace skein::shard::clients

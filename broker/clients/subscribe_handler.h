@@ -1,0 +1,70 @@
+// SUBSCRIBE and UNSUBSCRIBE.
+//
+// Purpose: judges each filter, changes the session's subscriptions, tells the other shards, and
+// answers when all of them know. Thread: confined to the shard. Limits: those of subscriptions, see
+// Limits.
+#pragma once
+
+#include <optional>
+#include <string_view>
+#include <vector>
+
+#include "broker/clients/access.h"
+#include "broker/clients/lifecycle.h"
+#include "broker/groups/ended_sessions.h"
+#include "broker/mqtt/codec.h"
+#include "broker/publish/promises.h"
+#include "broker/retained/retained_replay.h"
+#include "broker/routes/route_replica.h"
+
+namespace skein::shard::clients {
+
+class SubscribeHandler : private Uses<Env, ClusterMap, Journal, ConnectionTable, SessionTable,
+                                      SubscriptionTable, Quota, Permissions, Tracing, Diagnostics> {
+ public:
+  SubscribeHandler(Uses uses, Access* access, routes::RouteReplica* routes,
+                   groups::EndedSessions* ended, publish::Promises* promises, Lifecycle* lifecycle,
+                   retained::RetainedReplay* replay)
+      : Uses(uses),
+        access_(*access),
+        routes_(*routes),
+        ended_(*ended),
+        promises_(*promises),
+        lifecycle_(*lifecycle),
+        replay_(*replay) {}
+
+  void OnSubscribe(Connection& connection, const mqtt::Frame& frame);
+  void OnUnsubscribe(Connection& connection, const mqtt::Frame& frame);
+
+ private:
+  // Notes for operators that the filter is invalid or meets a limit. Returns `reason`.
+  mqtt::ReasonCode Deny(const session::Session& session, std::string_view filter,
+                        mqtt::ReasonCode reason, std::string_view why);
+  // Of a SUBSCRIBE: what was granted.
+  struct Granted {
+    std::string_view filter;
+    retained::RetainedReplay::Plan replay;
+  };
+
+  // The bound that the filter is beyond by itself, if any.
+  std::optional<LimitHit> TooLarge(std::string_view filter) const;
+  // The bound that it is beyond with all that the session or the node has.
+  std::optional<LimitHit> TooMany(const session::Session& session, std::string_view filter) const;
+  mqtt::ReasonCode Subscribe(session::Session& session, const mqtt::SubscribeEntry& entry,
+                             uint32_t identifier, Gate* gate, std::vector<Granted>* granted);
+  mqtt::ReasonCode Unsubscribe(session::Session& session, std::string_view filter, Gate* gate);
+  void TraceSubscribe(const session::Session& session, const mqtt::SubscribeEntry& entry,
+                      mqtt::ReasonCode reason);
+  void Refuse(Connection& connection, const mqtt::Error& error) {
+    lifecycle_.Close(connection, error.code, error.rule);
+  }
+
+  Access& access_;
+  routes::RouteReplica& routes_;
+  groups::EndedSessions& ended_;
+  publish::Promises& promises_;
+  Lifecycle& lifecycle_;
+  retained::RetainedReplay& replay_;
+};
+
+}  // namespace skein::shard::clients

@@ -1,0 +1,24 @@
+// When some parts of a shard have to run next.
+//
+// Purpose: parts that are idle most of the time share one alarm, so that a turn of the loop pays
+// one comparison for all of them. Each sets it again when it runs. Thread: confined to the shard.
+#pragma once
+
+#include <algorithm>
+
+#include "broker/base/types.h"
+
+namespace skein::shard::groups {
+
+class Alarm {
+ public:
+  void SetAt(TimeMs at) { at_ = std::min(at_, at); }
+  void SetNow() { at_ = 0; }
+  void Clear() { at_ = kNever; }
+  TimeMs at() const { return at_; }
+
+ private:
+  TimeMs at_ = kNever;
+};
+
+}  // namespace skein::shard::groups

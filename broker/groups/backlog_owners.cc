@@ -1,0 +1,223 @@
+#include "broker/groups/backlog_owners.h"
+
+#include <algorithm>
+
+#include "broker/base/check.h"
+#include "broker/routing/topic.h"
+
+namespace skein::shard::groups {
+
+using routing::FilterId;
+using routing::GroupWeight;
+using session::Session;
+
+bool BacklogOwners::KeepsOrder(std::string_view group) const {
+  return IsHash(env_.options.shares.Of(routing::ParseFilter(group).share_name)) && BacklogsMove();
+}
+
+// --- what happens to members ---
+
+void BacklogOwners::OnSubscribed(const Session& session, FilterId group) {
+  if (session.connected()) return Touch(subscriptions_.text(group));
+  const Handle member = session.subscriptions.at(group);
+  HolderOf(member, session);
+  Enter(member, State::kRestored);
+}
+
+void BacklogOwners::OnUnsubscribing(const Session& session, FilterId group) {
+  const Handle member = session.subscriptions.at(group);
+  const std::string_view text = subscriptions_.text(group);
+  if (!session.recorded() && subscriptions_.options(member).qos != Qos::kAtMostOnce &&
+      KeepsOrder(text) &&
+      (subscriptions_.subscribers(group) > 1 || Survey(text).places.size() > 1)) {
+    departures_[std::string(text)] = {env_.now};
+    alarm_.SetNow();
+  }
+  if (Find(member) == nullptr) return;
+  Enter(member, State::kIdle);
+  holders_.erase(member);
+  unannounced_.erase(member);
+}
+
+void BacklogOwners::OnPresence(const Session& session, FilterId group) {
+  const Handle member = session.subscriptions.at(group);
+  const std::string_view text = subscriptions_.text(group);
+  Touch(text);
+  const State before = StateOf(member);
+  if (session.connected()) {
+    if (before != State::kIdle && before != State::kMoving) Enter(member, State::kIdle);
+    return;
+  }
+  if (subscriptions_.options(member).qos == Qos::kAtMostOnce) return;
+  Holder& holder = HolderOf(member, session);
+  holder.last = session.last_sequence();
+  holder.unwanted = false;
+  if (before == State::kMoving) return;
+  State next = session.stored.messages > 0 ? State::kHolding : State::kIdle;
+  if (KeepsOrder(text)) {
+    const GroupWeight others = Survey(text).sum;
+    if (others.moving && next == State::kHolding) next = State::kReceiving;
+    // Even with an empty queue: messages may be on their way to it.
+    if (!others.has_backlog()) next = State::kHolding;
+  }
+  holder.present_since =
+      next == State::kReceiving ? std::min(holder.present_since, session.connected_at) : kNever;
+  Enter(member, next);
+}
+
+void BacklogOwners::OnQueued(const routing::Subscriber& member, const Session& session, State as) {
+  if (session.stored.messages == 0) return;
+  Holder& holder = HolderOf(member.handle, session);
+  if (holder.state == State::kIdle && session.connected()) return;
+  if (holder.state == State::kIdle) holder.from = session.last_sequence();
+  if (as == State::kUnwanted) {
+    holder.unwanted = true;
+  } else {
+    holder.last = session.last_sequence();
+  }
+  if (holder.state != State::kIdle) return;
+  Set(member.handle, as);
+  if (as == State::kReceiving) holder.present_since = env_.now;
+}
+
+// --- states ---
+
+BacklogOwners::Holder* BacklogOwners::Find(Handle member) {
+  const auto found = holders_.find(member);
+  return found == holders_.end() ? nullptr : &found->second;
+}
+
+BacklogOwners::State BacklogOwners::StateOf(Handle member) const {
+  const auto found = holders_.find(member);
+  return found == holders_.end() ? State::kIdle : found->second.state;
+}
+
+BacklogOwners::Holder& BacklogOwners::HolderOf(Handle member, const Session& session) {
+  Holder& holder = holders_[member];
+  holder.session = {session.slot(), session.token()};
+  return holder;
+}
+
+std::string_view BacklogOwners::GroupOf(Handle member) const {
+  return subscriptions_.text(subscriptions_.filter(member));
+}
+
+void BacklogOwners::Set(Handle member, State state, bool pausing) {
+  SKEIN_CHECK(state == State::kMoving || !pausing);
+  Holder& holder = holders_.at(member);
+  if (holder.state == state && holder.pausing == pausing) return;
+  holder.pausing = pausing;
+  holder.present_since = kNever;
+  Enter(member, state);
+  if (!KeepsOrder(GroupOf(member))) return;
+  unannounced_.insert(member);
+  alarm_.SetNow();
+}
+
+void BacklogOwners::Enter(Handle member, State state) {
+  const State before = std::exchange(holders_.at(member).state, state);
+  if (before == state) return;
+  const std::string_view text = GroupOf(member);
+  const auto group = groups_.try_emplace(std::string(text)).first;
+  auto& by_state = group->second.by_state;
+  if (before != State::kIdle) by_state[static_cast<size_t>(before)].erase(member);
+  if (state != State::kIdle) by_state[static_cast<size_t>(state)].insert(member);
+  if (state == State::kUnwanted)
+    group->second.unwanted_by = Survey(text).connected_digest + permissions_.epoch();
+  Touch(text);
+  if (std::all_of(by_state.begin(), by_state.end(), [](const auto& set) { return set.empty(); }))
+    groups_.erase(group);
+}
+
+void BacklogOwners::Touch(std::string_view group) {
+  if (!groups_.contains(group)) return;
+  touched_.emplace(group);
+  alarm_.SetNow();
+}
+
+bool BacklogOwners::FindBacklog(std::string_view group) const {
+  const auto found = groups_.find(group);
+  if (found == groups_.end() || !KeepsOrder(group)) return false;
+  const Group& each = found->second;
+  return !each.in(State::kHolding).empty() || !each.in(State::kMoving).empty() ||
+         !each.in(State::kReceiving).empty();
+}
+
+uint8_t BacklogOwners::PrecedenceOf(Handle member) const {
+  const State state = StateOf(member);
+  if (state == State::kHolding || state == State::kMoving) return 2;
+  return state == State::kReceiving ? 1 : 0;
+}
+
+uint8_t BacklogOwners::SeniorityOf(Handle member, const Session& session, TimeMs since) const {
+  const auto found = holders_.find(member);
+  const TimeMs present_since = found == holders_.end() ? kNever : found->second.present_since;
+  if (std::min(session.connected_at, present_since) <= since) return 2;
+  return present_since == kNever ? 0 : 1;
+}
+
+// --- routes ---
+
+uint32_t BacklogOwners::WeightOf(std::string_view group, routing::Destination to,
+                                 const Session* without) const {
+  const bool backlog = HasBacklog(group);
+  bool any = to == ClusterMap::ToRoute(cluster_.self()) && departures_.contains(group);
+  GroupWeight weight{0, 0, 0, false, false, routing::Fullness::kDisk};
+  if (any) weight = {0, 1, 0, true, true};
+  const FilterId id = subscriptions_.Find(group);
+  if (id == routing::kNoFilter) return any ? weight.Encode() : 0;
+  for (const routing::Subscriber& member : subscriptions_.members(id)) {
+    const Session& session = sessions_[member.session];
+    if (&session == without || cluster_.RouteTo(session.key) != to) continue;
+    any = true;
+    const bool queues = member.qos() != Qos::kAtMostOnce;
+    weight.fullness =
+        std::min(weight.fullness, queues ? session.fullness : routing::Fullness::kNone);
+    const State state = backlog ? StateOf(member.handle) : State::kIdle;
+    if (state == State::kMoving) {
+      ++weight.holders;
+      weight.moving = true;
+      weight.pausing |= holders_.at(member.handle).pausing;
+      continue;
+    }
+    weight.connected += session.connected() ? 1 : 0;
+    weight.holders += state == State::kHolding ? 1 : 0;
+    weight.receivers += state == State::kReceiving ? 1 : 0;
+  }
+  return any ? weight.Encode() : 0;
+}
+
+GroupSurvey BacklogOwners::Survey(std::string_view group) const {
+  const ClusterMap& cluster = cluster_;
+  GroupSurvey survey;
+  const auto add = [&](routing::Destination to, uint32_t encoded) {
+    const GroupWeight weight = GroupWeight::Decode(encoded);
+    const session::PartitionId partition = ClusterMap::PartitionOf(to);
+    const bool served = ClusterMap::IsPartition(to)
+                            ? cluster.IsServed(partition) && !cluster.starved().Has(partition)
+                            : cluster.IsUp(ClusterMap::AddressOf(to));
+    survey.places.push_back({to, weight, served});
+    if (!served) return;
+    survey.sum.connected += weight.connected;
+    survey.sum.holders += weight.holders;
+    survey.sum.receivers += weight.receivers;
+    survey.sum.moving |= weight.moving;
+    survey.sum.pausing |= weight.pausing;
+    if (weight.connected > 0)
+      survey.connected_digest += routing::RouteHash(std::to_string(to), weight.connected);
+  };
+  if (!cluster.has_others()) {  // then nobody keeps routes
+    const routing::Destination here = ClusterMap::ToRoute(cluster.self());
+    if (const uint32_t weight = WeightOf(group, here, nullptr); weight != 0) add(here, weight);
+    return survey;
+  }
+  const NodeRoutes::View routes = env_.Routes();
+  if (const routing::RouteTable::SharedRoute* const route = routes->FindShared(group)) {
+    survey.number = route->number;
+    for (const routing::RouteTable::Share& share : route->shares)
+      add(share.destination, share.weight);
+  }
+  return survey;
+}
+
+}  // namespace skein::shard::groups

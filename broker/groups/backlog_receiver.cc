@@ -1,0 +1,122 @@
+#include "broker/groups/backlog_receiver.h"
+
+#include <algorithm>
+#include <span>
+#include <utility>
+
+namespace skein::shard::groups {
+namespace {
+
+std::span<const uint32_t> IdentifiersOf(const routing::Subscriber& subscriber) {
+  return {&subscriber.identifier, subscriber.identifier == 0 ? size_t{0} : size_t{1}};
+}
+
+}  // namespace
+
+void BacklogReceiver::OnMail(ShardAddress from, const GroupOffer& offer) {
+  using Answer = GroupAnswer::Verdict;
+  Candidates candidates = CandidatesFor(offer);
+  GroupAnswer answer{offer.token, {}};
+  bool stopped = false;  // no message may overtake one that was declined
+  for (const GroupOffer::Entry& entry : offer.entries) {
+    if (entry.dedup_id != 0 && deliverer_.AnybodyHas({entry.dedup_id, true})) {
+      answer.verdicts.push_back(Answer::kTaken);
+    } else {
+      answer.verdicts.push_back(stopped ? Answer::kBusy : Take(offer, entry, &candidates));
+    }
+    stopped |= candidates.ordered && answer.verdicts.back() == Answer::kBusy;
+  }
+  ++turn_;
+  const bool taken = std::count(answer.verdicts.begin(), answer.verdicts.end(), Answer::kTaken) > 0;
+  const PublicationId number = tracker_.Open({}, 0);
+  tracker_.Find(number)->done = [this, from, answer = std::move(answer)](bool) {
+    mail_.Post(from, answer);
+  };
+  tracker_.Answer(tracker_.Asked(number), taken ? journal_.last() : 0, false);
+}
+
+BacklogReceiver::Candidates BacklogReceiver::CandidatesFor(const GroupOffer& offer) const {
+  Candidates candidates;
+  const routing::SharedGroup* const group = subscriptions_.FindShared(offer.group);
+  if (group == nullptr || offer.kind == GroupOffer::Kind::kAsk) return candidates;
+  candidates.ordered = owners_.KeepsOrder(offer.group);
+  candidates.group = *group;
+  candidates.group.next = turn_;
+  const auto is_out = [&](const routing::Subscriber& member) {
+    const session::Session& session = sessions_[member.session];
+    if (!cluster_.Serves(session.key)) return true;
+    if (offer.paced && session.connected() && session.has_queued())
+      candidates.behind.insert(member.session);
+    if (offer.kind == GroupOffer::Kind::kAnybody) return false;
+    const BacklogOwners::State state = owners_.StateOf(member.handle);
+    if (offer.kind == GroupOffer::Kind::kIdle) return owners_.PrecedenceOf(member.handle) > 1;
+    if (!session.connected()) return state != BacklogOwners::State::kReceiving;
+    return candidates.ordered && state == BacklogOwners::State::kMoving;
+  };
+  routing::Subscribers& members = candidates.group.members;
+  members.erase(std::remove_if(members.begin(), members.end(), is_out), members.end());
+  return candidates;
+}
+
+GroupAnswer::Verdict BacklogReceiver::Take(const GroupOffer& offer, const GroupOffer::Entry& entry,
+                                           Candidates* candidates) {
+  const mqtt::Message& message = *entry.message;
+  if (candidates->group.members.empty()) return GroupAnswer::Verdict::kAbsent;
+  if (clients::IsForged(env_, message)) return GroupAnswer::Verdict::kUnwanted;
+  const auto look = [&](const routing::Subscriber& each) {
+    return Look(offer, *candidates, each, message);
+  };
+  const routing::Subscriber* const member =
+      picker_.PickMember(&candidates->group, message, look, /*ranked=*/true);
+  if (member == nullptr) return GroupAnswer::Verdict::kUnwanted;
+  if (candidates->behind.contains(member->session) || !HasRoomFor(*member, message))
+    return GroupAnswer::Verdict::kBusy;
+  session::Session& session = sessions_[member->session];
+  publish::Publication publication{entry.message, nullptr, nullptr, &candidates->group.name};
+  publication.dedup.id = entry.dedup_id;
+  deliverer_.Offer(&publication, session, member->qos(),
+                   message.retain() && member->retain_as_published(), IdentifiersOf(*member));
+  deliverer_.Remember(&publication);
+  using State = BacklogOwners::State;
+  const State holds = candidates->ordered ? State::kReceiving : State::kHolding;
+  owners_.OnGiven(*member, session, entry.unwanted ? State::kUnwanted : holds);
+  return GroupAnswer::Verdict::kTaken;
+}
+
+Member BacklogReceiver::Look(const GroupOffer& offer, const Candidates& candidates,
+                             const routing::Subscriber& subscriber, const mqtt::Message& message) {
+  const session::Session& session = sessions_[subscriber.session];
+  const Qos qos = std::min(message.qos(), subscriber.qos());
+  Member member{MemberState::kUnfit, session.client_hash()};
+  const bool fit = session.connected() ? !publish::TooLarge(connections_[session.connection],
+                                                            message, qos, IdentifiersOf(subscriber))
+                                       : qos != Qos::kAtMostOnce;
+  if (!fit || !access_.MayReceive(session, message.topic(), &candidates.group.name)) return member;
+  member.state = session.connected() ? MemberState::kReady : MemberState::kAway;
+  if (!candidates.ordered) {
+    if (candidates.behind.contains(subscriber.session) || !HasRoomFor(subscriber, message))
+      member.state = MemberState::kFull;
+  } else if (offer.kind == GroupOffer::Kind::kConnected) {
+    member.precedence = owners_.SeniorityOf(subscriber.handle, session, offer.since);
+  } else {
+    member.precedence = owners_.PrecedenceOf(subscriber.handle);
+  }
+  return member;
+}
+
+bool BacklogReceiver::HasRoomFor(const routing::Subscriber& subscriber,
+                                 const mqtt::Message& message) const {
+  const session::Session& session = sessions_[subscriber.session];
+  const publish::Judgement judgement =
+      publish::JudgeDelivery(session, publish::ServingConnection(connections_, session), message,
+                             std::min(message.qos(), subscriber.qos()), IdentifiersOf(subscriber),
+                             env_.limits, session.recorded() && journal_.disk_full());
+  if (judgement.verdict != publish::Verdict::kQueue)
+    return judgement.verdict == publish::Verdict::kSend;
+  if (judgement.room != session::Room::kFree || routing::Refuses(session.fullness)) return false;
+  if (session.budgeted()) return quota_.budgets.used() + message.cost() <= quota_.budgets.level();
+  return session.recorded() ||
+         session.held_bytes() < session.Bounds(env_.limits).bytes / kMemoryParts;
+}
+
+}  // namespace skein::shard::groups

@@ -1,0 +1,61 @@
+// Takes what is offered to this shard's members of a shared group.
+//
+// Purpose: the receiver's side of GroupOffer. A member takes a message only if that costs no
+// message: not at a bound of its queue, not near the node's quota. The answer leaves when what was
+// taken is durable. Thread: confined to the shard. Limits: a transient member is given up to
+// 1/kMemoryParts of what it may hold.
+#pragma once
+
+#include <cstdint>
+
+#include "absl/container/flat_hash_set.h"
+#include "broker/clients/access.h"
+#include "broker/groups/backlog_owners.h"
+#include "broker/groups/share_picker.h"
+#include "broker/publish/ack_tracker.h"
+#include "broker/publish/deliverer.h"
+#include "broker/shard/services.h"
+
+namespace skein::shard::groups {
+
+class BacklogReceiver final : public Module,
+                              private Uses<Env, ClusterMap, Journal, Postbox, ConnectionTable,
+                                           SessionTable, SubscriptionTable, Quota> {
+ public:
+  static constexpr uint64_t kMemoryParts = 2;
+
+  BacklogReceiver(Uses uses, clients::Access* access, publish::Deliverer* deliverer,
+                  publish::AckTracker* tracker, SharePicker* picker, BacklogOwners* owners)
+      : Uses(uses),
+        access_(*access),
+        deliverer_(*deliverer),
+        tracker_(*tracker),
+        picker_(*picker),
+        owners_(*owners) {}
+
+  void OnMail(ShardAddress from, const GroupOffer& offer);
+
+ private:
+  // The members that an offer is for, as they were when it came.
+  struct Candidates {
+    routing::SharedGroup group;
+    bool ordered = false;
+    absl::flat_hash_set<SessionSlot> behind;  // too far for a paced offer
+  };
+
+  Candidates CandidatesFor(const GroupOffer& offer) const;
+  GroupAnswer::Verdict Take(const GroupOffer& offer, const GroupOffer::Entry& entry,
+                            Candidates* candidates);
+  Member Look(const GroupOffer& offer, const Candidates& candidates,
+              const routing::Subscriber& subscriber, const mqtt::Message& message);
+  bool HasRoomFor(const routing::Subscriber& subscriber, const mqtt::Message& message) const;
+
+  clients::Access& access_;
+  publish::Deliverer& deliverer_;
+  publish::AckTracker& tracker_;
+  SharePicker& picker_;
+  BacklogOwners& owners_;
+  uint32_t turn_ = 0;  // see SharedGroup::next
+};
+
+}  // namespace skein::shard::groups

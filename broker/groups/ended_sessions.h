@@ -1,0 +1,194 @@
+// Messages of shared groups whose member has gone.
+//
+// Purpose: what a session that ends had not acknowledged of its shared groups is given to other
+// members, wherever they are: what waited, and of QoS 1 also what was sent. A QoS 2 message that
+// was sent is not, for the client may have it [MQTT-4.8.2-5]. So is what a transient session has
+// waiting when it unsubscribes [MQTT-3.10.4-3], and what GroupBacklogs takes from offline members.
+// Stored messages stay in their queue, which has no session, until others have them: its records
+// end (session::Ended) after that, also when the process was ended meanwhile. So a crash loses
+// none; it may give one of QoS 1 twice, and those of QoS 2 have a deduplication id.
+// Thread: confined to the shard. Limits: kPages pages of stored queues are in memory. A stored
+// queue counts in the budget of its session's user, and gives way as that session would (Cut()).
+// What has no stored queue counts as that user's memory; beyond Limits::max_session_memory of it,
+// what no member takes for kPatienceMs is dropped, as is what finds no member
+// (DropReason::kSessionEnded).
+#pragma once
+
+#include <cstdint>
+#include <deque>
+#include <functional>
+#include <map>
+#include <memory>
+#include <optional>
+#include <set>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "broker/groups/alarm.h"
+#include "broker/groups/group_offers.h"
+#include "broker/publish/dispatcher.h"
+#include "broker/queues/drop_report.h"
+#include "broker/queues/stored_queues.h"
+#include "broker/session/queue_charge.h"
+#include "broker/shard/services.h"
+
+namespace skein::shard::groups {
+
+class EndedSessions final : public Module, private Uses<Env, ClusterMap, Journal, Quota> {
+ public:
+  static constexpr size_t kPages = 32;
+  static constexpr uint32_t kPageMessages = 1'024;
+  static constexpr uint64_t kPageBytes = uint64_t{1} << 20;
+  // Offers grow from here to a page while they are taken, and shrink when they are not.
+  static constexpr uint32_t kLeastOffer = 32;
+  static constexpr TimeMs kLeastRestMs = 2;
+  static constexpr TimeMs kMostRestMs = 128;
+  // After so long without progress an offer is not paced: new messages cannot starve a backlog.
+  static constexpr TimeMs kPatienceMs = 2'000;
+
+  // What the queues of one backlog, which come one after the other, have in common.
+  struct Pace {
+    uint32_t offer = kLeastOffer;
+    FirstMembers first;
+    bool returned = false;  // see GroupOffers::Outcome
+  };
+
+  EndedSessions(Uses uses, publish::Dispatcher* dispatcher, queues::StoredQueues* stored,
+                BacklogOwners* owners, GroupOffers* offers, queues::DropReport* report,
+                Alarm* alarm)
+      : Uses(uses),
+        dispatcher_(*dispatcher),
+        stored_(*stored),
+        owners_(*owners),
+        offers_(*offers),
+        report_(*report),
+        alarm_(*alarm) {}
+
+  // A session ends; its subscriptions are gone. Takes what others are to have out of its memory.
+  // True: its store has such messages; Ended is appended here, not by the caller.
+  bool TakeOver(session::Session* session);
+  // A connected session has left a group.
+  void OnUnsubscribed(session::Session* session, std::string_view filter);
+  // Writes the messages, which leave the session's queue in the same commit, to a queue of their
+  // own. done: that queue has ended, or left with its partition.
+  void Adopt(const session::Session& session, const std::vector<session::StoredDelivery>& entries,
+             std::shared_ptr<Pace> pace, std::function<void()> done);
+  // See Deliverer::ReturnToGroup. The message leaves the session's queue in the same commit.
+  bool Return(const session::Session& session, const session::Delivery& delivery);
+
+  bool RestoreQueue(const session::SessionImage& image) override;
+  // The partition has another owner, who goes on with what is stored.
+  void OnPartitionLeft(session::PartitionId partition) override;
+  void OnRecovered() override {
+    begun_ = true;
+    alarm_.SetNow();
+  }
+  bool begun() const { return begun_; }
+
+  // Gives what there is to give, and hears what became of it.
+  void Run();
+  // A transient session has left messages of the group that no other member has yet.
+  bool HasUnstored(std::string_view group) const;
+
+  // A stored queue, as the quota sees it.
+  struct Charged {
+    uint64_t id = 0;
+    UserKey user = 0;
+    uint64_t bytes = 0;
+    uint64_t weight = 0;  // see Session::weight()
+    bool refuses = false;
+  };
+  std::vector<Charged> charged() const;
+  void WeighUnstored(Tally* memory) const;
+  // The stored queue loses its oldest messages, down to so many bytes. False: it has ended.
+  bool Cut(uint64_t id, uint64_t keep_bytes);
+  // Cuts that are not done yet.
+  size_t cutting() const { return cutting_; }
+
+ private:
+  struct Item {
+    mqtt::MessagePtr message;
+    routing::ShareRef group;
+    uint32_t cost = 0;
+    uint64_t sequence = 0;  // in the stored queue
+    bool offered = false;   // in the round at hand
+  };
+  // It is on the agenda, or waits for one of: a page's room, a page, the outcome of an offer.
+  struct Queue {
+    session::SessionKey key;  // number 0: it is in memory only
+    uint64_t next = 1;        // the next page begins here
+    std::string client_id;    // of its session
+    std::string user_name;
+    std::optional<session::QueueCharge> charge;  // of a stored one, but for a connector's
+    uint64_t keep_bytes = UINT64_MAX;            // less while it is being cut
+    uint64_t cut_messages = 0;
+    TimeMs next_warning = 0;
+    TimeMs due = 0;  // its last place on the agenda
+    session::Lsn after = 0;
+    bool read_all = false;
+    TimeMs page_since = kNever;  // kNever: it is not one of the kPages
+    std::deque<Item> items;      // a page
+    std::deque<Item> unstored;   // behind it, of one that is in memory only
+    std::optional<GroupOffers::Outcome> outcome;
+    std::shared_ptr<Pace> pace = std::make_shared<Pace>();
+    TimeMs rest = kLeastRestMs;
+    TimeMs stalled_since = kNever;
+    TimeMs doubt_since = kNever;  // see GroupOffers::Terms
+    std::function<void()> done;
+    DropReason unwanted = DropReason::kSessionEnded;  // of a message that no member takes
+
+    bool stored() const { return key.number != 0; }
+    bool being_cut() const { return keep_bytes != UINT64_MAX; }
+  };
+
+  Queue& Add(const session::SessionKey& key, uint64_t next, std::string_view client_id,
+             std::string_view user_name);
+  // An empty one in the store, in the session's partition; or in memory only.
+  Queue& AddFor(const session::Session& session, bool stored);
+  void Store(const session::Enqueued& record, Queue* queue);
+  // To a queue that is in memory only.
+  void Append(const session::Delivery& delivery, Queue* queue);
+  void Keep(const session::Session& session, std::vector<session::Delivery> deliveries);
+  void ReadPage(uint64_t id, Queue* queue);
+  void CutItems(Queue* queue);
+  bool GivesUp(const Queue& queue) const;
+  void Schedule(uint64_t id, TimeMs at);
+  void GoOn(uint64_t id, Queue* queue);
+  void Offer(uint64_t id, Queue* queue);
+  // False: some of the offer was declined.
+  bool Settle(Queue* queue);
+  void Rest(uint64_t id, Queue* queue);
+  bool IsStalled(const Queue& queue) const;
+  // The message is with another member, or lost: it need not be kept.
+  void Release(Queue& queue, const Item& item);
+  void Drop(Queue& queue, const Item& item, DropReason reason);
+  void FreePage(Queue* queue);
+  void Erase(uint64_t id);
+  void OnPage(uint64_t id, session::QueuePage* page);
+
+  publish::Dispatcher& dispatcher_;
+  queues::StoredQueues& stored_;
+  BacklogOwners& owners_;
+  GroupOffers& offers_;
+  queues::DropReport& report_;
+  Alarm& alarm_;
+  bool begun_ = false;
+  absl::flat_hash_map<UserKey, uint64_t> unstored_bytes_;
+  size_t cutting_ = 0;
+  uint64_t last_id_ = 0;
+  std::map<uint64_t, Queue> queues_;  // by id
+  std::set<std::pair<TimeMs, uint64_t>> agenda_;
+  std::deque<uint64_t> unread_;  // those that wait for a page's room
+  size_t pages_ = 0;
+  // The queue that Return() adds to, until it has its first step: so messages keep their order.
+  struct Returns {
+    uint64_t queue = 0;
+    uint64_t session = 0;  // its token
+    uint64_t sequence = 0;
+  };
+  Returns returns_;
+};
+
+}  // namespace skein::shard::groups

@@ -1,0 +1,269 @@
+#include "broker/groups/group_backlogs.h"
+
+#include <algorithm>
+#include <utility>
+#include <vector>
+
+#include "broker/queues/queue_trimmer.h"
+
+namespace skein::shard::groups {
+
+using session::Session;
+using session::StoredDelivery;
+
+void GroupBacklogs::Run() {
+  std::set<std::string> groups = owners_.TakeTouched();
+  groups.merge(std::exchange(ending_, {}));
+  for (const std::string& group : groups)
+    Look(group);
+  if (env_.now >= look_at_) LookAround();
+  while (!queued_.empty() && reads_ < kReads) {
+    const std::string group = std::move(queued_.front());
+    queued_.pop_front();
+    const auto found = moves_.find(group);
+    if (found == moves_.end() || found->second.phase != Move::Phase::kQueued) continue;
+    found->second.phase = Move::Phase::kReady;
+    Look(group);
+  }
+  EndDepartures();
+  Announce();
+  if (!owners_.groups().empty()) alarm_.SetAt(look_at_);
+}
+
+void GroupBacklogs::Announce() {
+  for (const BacklogOwners::Handle member : owners_.TakeUnannounced()) {
+    const Session& session = sessions_[subscriptions_.session(member)];
+    routes_.OnGroup(subscriptions_.text(subscriptions_.filter(member)),
+                    cluster_.RouteTo(session.key));
+  }
+}
+
+// --- when a backlog moves ---
+
+// No event tells of a member that connects on another shard or node.
+void GroupBacklogs::LookAround() {
+  constexpr size_t kLookedAtAMs = 100;  // keeps this a small part of the time
+  for (size_t left = kGroupsATurn; left > 0; --left) {
+    const auto next = owners_.groups().upper_bound(looked_up_to_);
+    if (next == owners_.groups().end()) {
+      looked_up_to_.clear();
+      look_at_ =
+          env_.now + kLookMs + static_cast<TimeMs>(std::exchange(looked_at_, 0) / kLookedAtAMs);
+      return;
+    }
+    looked_up_to_ = next->first;
+    looked_at_ += next->second.in(State::kHolding).size() + 4;
+    Look(looked_up_to_);
+  }
+}
+
+void GroupBacklogs::Look(const std::string& group) {
+  const GroupSurvey survey = owners_.Survey(group);
+  Review(group, survey);
+  if (!moves_.contains(group)) Begin(group, survey);
+  if (const auto found = moves_.find(group); found != moves_.end())
+    GoOn(group, &found->second, survey);
+}
+
+void GroupBacklogs::Review(const std::string& group, const GroupSurvey& survey) {
+  const auto found = owners_.groups().find(group);
+  if (found == owners_.groups().end()) return;
+  std::vector<BacklogOwners::Handle> members;
+  const auto add = [&](State state) {
+    members.insert(members.end(), found->second.in(state).begin(), found->second.in(state).end());
+  };
+  add(State::kRestored);
+  if (!survey.sum.moving) add(State::kReceiving);
+  if (found->second.unwanted_by != survey.connected_digest + permissions_.epoch())
+    add(State::kUnwanted);
+  for (const BacklogOwners::Handle member : members) {
+    Holder& holder = *owners_.Find(member);
+    const Session& session = *sessions_.Find(holder.session);
+    holder.last = session.last_sequence();
+    holder.unwanted = false;
+    const bool holds =
+        session.stored.messages > 0 && subscriptions_.options(member).qos != Qos::kAtMostOnce;
+    owners_.Set(member, holds ? State::kHolding : State::kIdle);
+  }
+}
+
+void GroupBacklogs::Begin(const std::string& group, const GroupSurvey& survey) {
+  const auto found = owners_.groups().find(group);
+  if (found == owners_.groups().end() || survey.sum.connected == 0 || !ended_.begun() ||
+      connections_.draining || !owners_.BacklogsMove())
+    return;
+  for (const BacklogOwners::Handle member : found->second.in(State::kHolding)) {
+    const SessionRef ref = owners_.Find(member)->session;
+    Session& session = *sessions_.Find(ref);
+    if (!cluster_.Serves(session.key)) continue;
+    Move& move = moves_[group];
+    move.id = ++last_id_;
+    move.member = member;
+    move.session = ref;
+    move.ordered = owners_.KeepsOrder(group);
+    if (move.ordered) {
+      // Another shard's time may be a tick ahead.
+      *move.pace = {EndedSessions::kPageMessages, {survey.places, env_.now + 1}};
+      ++session.stored.moving;
+    }
+    return owners_.Set(move.member, State::kMoving);
+  }
+}
+
+GroupBacklogs::Holder* GroupBacklogs::HolderOf(const Move& move) {
+  Holder* const holder = owners_.Find(move.member);
+  const bool same = holder != nullptr && holder->state == State::kMoving &&
+                    holder->session.token == move.session.token;
+  return same ? holder : nullptr;
+}
+
+void GroupBacklogs::GoOn(const std::string& group, Move* move, const GroupSurvey& survey) {
+  const Holder* const holder = HolderOf(*move);
+  if (holder == nullptr) return End(group, State::kIdle);
+  const Session& session = *sessions_.Find(move->session);
+  move->blocks_since = session.connected() ? std::min(move->blocks_since, env_.now) : kNever;
+  if (session.connected() && (!move->ordered || move->blocks_since <= env_.now - kMostPauseMs))
+    return End(group, State::kIdle);
+  const uint64_t from = std::max(holder->from, session.stored.next);
+  const uint64_t left =
+      from > holder->last ? 0 : std::min(holder->last - from + 1, session.stored.messages);
+  const bool ready = move->phase == Move::Phase::kReady;
+  const bool in_vain = survey.sum.connected == 0 && (!move->ordered || move->pace->returned);
+  if (ready && (in_vain || !cluster_.Serves(session.key))) return End(group, State::kHolding);
+  const bool over = ready && left == 0;
+  if (move->ordered) {
+    const TimeMs since = move->pause.since == kNever ? kNever : env_.now - move->pause.since;
+    const bool begins = left <= kLastMessages && since >= 2 * kMostPauseMs;
+    Pause(group, move, over || (holder->pausing ? since < kMostPauseMs : begins));
+  }
+  if (!over) {
+    if (ready) Read(group, move);
+    return;
+  }
+  if (move->ordered && !IsKnown(move->pause)) {
+    ending_.insert(group);
+    return alarm_.SetAt(env_.now + PausedGroups::kLookMs);
+  }
+  End(group, holder->unwanted ? State::kUnwanted : State::kIdle);
+}
+
+void GroupBacklogs::Pause(const std::string& group, Move* move, bool pausing) {
+  if (HolderOf(*move)->pausing == pausing) return;
+  owners_.Set(move->member, State::kMoving, pausing);
+  if (!pausing) return;
+  Announce();
+  paused_.Pause(group);
+  move->pause = {env_.now, cluster_.route_sequence()};
+}
+
+bool GroupBacklogs::IsKnown(const BacklogOwners::Pause& pause) {
+  const TimeMs lasted = env_.now - pause.since;
+  return lasted >= kMostPauseMs || (lasted >= kLeastPauseMs && cluster_.RoutesApplied(pause.route));
+}
+
+void GroupBacklogs::EndDepartures() {
+  BacklogOwners::Departures& departures = owners_.departures();
+  for (auto each = departures.begin(); each != departures.end();) {
+    auto& [group, pause] = *each;
+    if (pause.route == 0) pause.route = cluster_.route_sequence();
+    if (env_.now - pause.since < kMostPauseMs && (!IsKnown(pause) || ended_.HasUnstored(group))) {
+      paused_.Pause(group);
+      ++each;
+      continue;
+    }
+    const auto over = departures.extract(each++);
+    routes_.OnGroup(over.key(), ClusterMap::ToRoute(cluster_.self()));
+  }
+}
+
+void GroupBacklogs::End(const std::string& group, State next) {
+  const Move move = std::move(moves_.extract(group).mapped());
+  Session* const session = sessions_.Find(move.session);
+  if (HolderOf(move) != nullptr)
+    owners_.Set(move.member, session->connected() ? State::kIdle : next);
+  owners_.Touch(group);
+  if (session == nullptr || !move.ordered) return;
+  --session->stored.moving;
+  deliverer_.Pump(*session);
+}
+
+// --- a page ---
+
+void GroupBacklogs::Read(const std::string& group, Move* move) {
+  if (reads_ >= kReads) {
+    move->phase = Move::Phase::kQueued;
+    queued_.push_back(group);
+    return;
+  }
+  const Session& session = *sessions_.Find(move->session);
+  Holder& holder = *HolderOf(*move);
+  holder.from = std::max(holder.from, session.stored.next);
+  move->phase = Move::Phase::kReading;
+  move->unloads = session.stored.unloads;
+  move->last = holder.last;
+  ++reads_;
+  journal_.queues().Read(
+      {.key = session.key,
+       .from = holder.from,
+       .max_messages = EndedSessions::kPageMessages,
+       .max_bytes = EndedSessions::kPageBytes,
+       .after = session.stored.last_lsn},
+      [this, group, id = move->id](session::QueuePage* page) { OnPage(group, id, page); });
+}
+
+void GroupBacklogs::OnPage(const std::string& group, uint64_t move_id, session::QueuePage* page) {
+  --reads_;
+  alarm_.SetNow();
+  const auto found = moves_.find(group);
+  if (found == moves_.end() || found->second.id != move_id) return;
+  Move& move = found->second;
+  move.phase = Move::Phase::kReady;
+  owners_.Touch(group);
+  if (HolderOf(move) == nullptr) return;
+  // The page may show what has left the queue since.
+  const Session& session = *sessions_.Find(move.session);
+  if (session.stored.unloads == move.unloads && cluster_.Serves(session.key) &&
+      (move.ordered || !session.connected()))
+    TakePage(group, &move, page);
+}
+
+void GroupBacklogs::TakePage(const std::string& group, Move* move, session::QueuePage* page) {
+  Session& session = *sessions_.Find(move->session);
+  session::StoredQueue& stored = session.stored;
+  Holder& holder = *HolderOf(*move);
+  bool at_head = holder.from <= std::max(stored.next, stored.oldest);
+  holder.from = std::max(page->next, page->end ? move->last + 1 : 0);
+  std::vector<StoredDelivery> taken;
+  for (StoredDelivery& entry : page->entries) {
+    const bool waits = entry.packet_id == 0;
+    if (stored.messages == 0 || entry.sequence < stored.next ||
+        (waits && entry.sequence < stored.oldest))
+      continue;
+    if (waits && at_head) queues::StoredQueues::SkipTo(&session, entry.sequence);
+    const bool moves = entry.share.text() == group && (waits || entry.qos != Qos::kExactlyOnce);
+    if (waits && moves && !at_head && !move->in_run) {
+      if (stored.holes >= queues::QueueTrimmer::kMostHoles) {
+        holder.from = entry.sequence;
+        holder.last = entry.sequence - 1;
+        break;
+      }
+      ++stored.holes;
+    }
+    if (waits) move->in_run = moves;
+    at_head &= moves || !waits;
+    if (moves) taken.push_back(std::move(entry));
+  }
+  if (taken.empty()) return;
+  move->phase = Move::Phase::kGiving;
+  ended_.Adopt(session, taken, move->pace, [this, group, id = move->id] {
+    const auto found = moves_.find(group);
+    if (found == moves_.end() || found->second.id != id) return;
+    found->second.phase = Move::Phase::kReady;
+    owners_.Touch(group);
+  });
+  for (const StoredDelivery& entry : taken)
+    stored_.Remove(&session, entry);
+  quota_.Review(session);
+}
+
+}  // namespace skein::shard::groups

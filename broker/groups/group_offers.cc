@@ -1,0 +1,223 @@
+#include "broker/groups/group_offers.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace skein::shard::groups {
+
+void GroupOffers::Give(std::string group, std::vector<GroupOffer::Entry> entries, Terms terms,
+                       Done done) {
+  // It begins anywhere: an answer meant for the process before this one finds nothing.
+  if (last_number_ == 0) last_number_ = env_.ports.random() >> 1;
+  const uint64_t number = ++last_number_;
+  Round& round = rounds_[number];
+  round.group = std::move(group);
+  round.progress.resize(entries.size());
+  round.outcome.fates.resize(entries.size(), Fate::kOpen);
+  round.entries = std::move(entries);
+  round.terms = std::move(terms);
+  round.done = std::move(done);
+  if (owners_.BacklogsMove()) {
+    GoOn(number);
+  } else {
+    Publish(number);
+  }
+}
+
+void GroupOffers::GoOn(uint64_t number) {
+  Round& round = rounds_.at(number);
+  const GroupSurvey survey = owners_.Survey(round.group);
+  while (round.stage != Stage::kOver) {
+    Wave wave = round.stage == Stage::kAsk ? PlanAsking(&round, survey) : PlanGiving(round, survey);
+    for (auto& [index, entries] : wave)
+      Send(number, &round, ShardAddress::At(index), std::move(entries));
+    if (!wave.empty()) return;
+    EndStage(&round, survey);
+  }
+  Finish(number);
+}
+
+// Every shard with members is asked, once, for every QoS 2 message.
+GroupOffers::Wave GroupOffers::PlanAsking(Round* round, const GroupSurvey& survey) const {
+  std::vector<size_t> entries;
+  for (size_t i = 0; i < round->entries.size(); ++i) {
+    if (round->entries[i].dedup_id != 0 && round->progress[i].tried.empty()) entries.push_back(i);
+  }
+  if (round->terms.doubt_since == kNever || entries.empty()) return {};
+  Wave wave;
+  bool all = cluster_.KnowsAllRoutes(env_.now);
+  for (const GroupSurvey::Place& place : survey.places) {
+    all &= place.served;
+    if (place.served) wave[cluster_.ShardOf(place.to).index()] = entries;
+  }
+  if (all || env_.now >= round->terms.doubt_since + kDoubtMs) return wave;
+  round->outcome.fates.assign(round->entries.size(), Fate::kLater);
+  return {};
+}
+
+GroupOffers::Wave GroupOffers::PlanGiving(const Round& round, const GroupSurvey& survey) {
+  const routing::RouteTable::SharedRoute route = RouteOf(round, survey);
+  Wave wave;
+  for (size_t i = 0; i < round.entries.size() && !route.shares.empty(); ++i) {
+    if (round.outcome.fates[i] != Fate::kOpen) continue;
+    const std::optional<routing::Destination> to =
+        picker_.PickDestination(route, *round.entries[i].message, round.progress[i].tried);
+    if (to) wave[cluster_.ShardOf(*to).index()].push_back(i);
+  }
+  return wave;
+}
+
+routing::RouteTable::SharedRoute GroupOffers::RouteOf(const Round& round,
+                                                      const GroupSurvey& survey) const {
+  routing::RouteTable::SharedRoute route{round.group, {}, survey.number};
+  const std::vector<GroupSurvey::Place>& first = round.terms.first.places;
+  for (const GroupSurvey::Place& place : survey.places) {
+    if (!place.served) continue;
+    if (round.stage == Stage::kAnybody) {
+      route.shares.push_back({place.to, place.weight.Encode()});
+      continue;
+    }
+    // Behind a holder's backlog these older messages would be out of order.
+    if (round.stage == Stage::kIdle) {
+      if (owners_.KeepsOrder(round.group))
+        route.shares.push_back({place.to, routing::GroupWeight().Encode()});
+      continue;
+    }
+    uint32_t members = place.weight.connected + place.weight.receivers;
+    if (round.stage == Stage::kFirstMembers && first.empty()) {
+      members = place.weight.receivers;
+    } else if (round.stage == Stage::kFirstMembers && members > 0) {
+      const auto then = std::find_if(first.begin(), first.end(),
+                                     [&place](const auto& each) { return each.to == place.to; });
+      members = then == first.end() ? 0 : then->weight.connected;
+    }
+    if (members > 0) route.shares.push_back({place.to, routing::GroupWeight{members}.Encode()});
+  }
+  return route;
+}
+
+GroupOffer::Kind GroupOffers::KindOf(Stage stage) {
+  switch (stage) {
+    case Stage::kAsk:
+      return GroupOffer::Kind::kAsk;
+    case Stage::kIdle:
+      return GroupOffer::Kind::kIdle;
+    case Stage::kAnybody:
+      return GroupOffer::Kind::kAnybody;
+    default:
+      return GroupOffer::Kind::kConnected;
+  }
+}
+
+void GroupOffers::EndStage(Round* round, const GroupSurvey& survey) const {
+  const Stage ended = round->stage;
+  round->stage = static_cast<Stage>(static_cast<uint8_t>(ended) + 1);
+  const bool asked_all = cluster_.KnowsAllRoutes(env_.now) &&
+                         std::all_of(survey.places.begin(), survey.places.end(),
+                                     [](const auto& place) { return place.served; });
+  for (size_t i = 0; i < round->entries.size(); ++i) {
+    Fate& fate = round->outcome.fates[i];
+    Progress& progress = round->progress[i];
+    if (fate != Fate::kOpen || ended == Stage::kFirstMembers) continue;
+    if (progress.busy) {
+      fate = Fate::kLater;
+    } else if (ended == Stage::kAnybody) {
+      fate = asked_all && !progress.absent ? Fate::kNobody : Fate::kLater;
+    }
+    progress = {};
+  }
+}
+
+void GroupOffers::Send(uint64_t number, Round* round, ShardAddress to,
+                       std::vector<size_t> entries) {
+  GroupOffer offer;
+  offer.token = ++last_number_;
+  offer.group = round->group;
+  offer.kind = KindOf(round->stage);
+  offer.paced = round->terms.paced;
+  offer.since = round->terms.first.since;
+  for (const size_t entry : entries) {
+    offer.entries.push_back(round->entries[entry]);
+    round->progress[entry].tried.push_back(to);
+  }
+  ++round->unanswered;
+  sent_[offer.token] = {number, to, std::move(entries)};
+  if (to == cluster_.self()) return receiver_.OnMail(to, offer);  // it answers by mail
+  mail_.Post(to, std::move(offer));
+}
+
+void GroupOffers::OnMail(ShardAddress from, const GroupAnswer& answer) {
+  const auto found = sent_.find(answer.token);
+  if (found == sent_.end() || found->second.to != from) return;
+  const Sent sent = std::move(found->second);
+  sent_.erase(found);
+  Round& round = rounds_.at(sent.round);
+  if (answer.verdicts.size() == sent.entries.size()) {
+    for (size_t i = 0; i < sent.entries.size(); ++i)
+      Note(&round, sent.entries[i], answer.verdicts[i]);
+  } else {
+    round.outcome.answer_lost = true;
+  }
+  if (--round.unanswered > 0) return;
+  if (round.outcome.answer_lost) {
+    Finish(sent.round);
+  } else {
+    GoOn(sent.round);
+  }
+}
+
+void GroupOffers::Note(Round* round, size_t entry, GroupAnswer::Verdict verdict) const {
+  Fate& fate = round->outcome.fates[entry];
+  switch (verdict) {
+    case GroupAnswer::Verdict::kTaken:
+      fate = Fate::kTaken;
+      round->outcome.strayed |=
+          round->stage > Stage::kFirstMembers && !round->entries[entry].unwanted;
+      round->outcome.returned |= round->stage == Stage::kAnybody;
+      break;
+    case GroupAnswer::Verdict::kBusy:
+      round->progress[entry].busy = true;
+      if (owners_.KeepsOrder(round->group)) fate = Fate::kLater;  // no other member will do
+      break;
+    case GroupAnswer::Verdict::kUnwanted:
+      round->entries[entry].unwanted = true;
+      break;
+    case GroupAnswer::Verdict::kAbsent:
+      round->progress[entry].absent = true;
+      break;
+  }
+}
+
+void GroupOffers::OnPeerDown(NodeNumber peer) {
+  std::vector<std::pair<ShardAddress, uint64_t>> lost;
+  for (const auto& [token, sent] : sent_) {
+    if (sent.to.node() == peer) lost.emplace_back(sent.to, token);
+  }
+  for (const auto& [to, token] : lost)
+    OnMail(to, {token, {}});
+}
+
+void GroupOffers::Publish(uint64_t number) {
+  Round& round = rounds_.at(number);
+  round.unanswered = round.entries.size() + 1;
+  const auto answer = [this, number](size_t entry, Fate fate) {
+    Round& answered = rounds_.at(number);
+    answered.outcome.fates[entry] = fate;
+    if (--answered.unanswered == 0) Finish(number);
+  };
+  for (size_t i = 0; i < round.entries.size(); ++i) {
+    const bool given = dispatcher_.GiveToGroup(
+        round.entries[i].message, round.group,
+        [answer, i](bool refused) { answer(i, refused ? Fate::kLater : Fate::kTaken); });
+    if (!given) answer(i, Fate::kNobody);
+  }
+  if (--round.unanswered == 0) Finish(number);
+}
+
+void GroupOffers::Finish(uint64_t number) {
+  Round round = std::move(rounds_.extract(number).mapped());
+  std::replace(round.outcome.fates.begin(), round.outcome.fates.end(), Fate::kOpen, Fate::kLater);
+  round.done(std::move(round.outcome));
+}
+
+}  // namespace skein::shard::groups

@@ -1,0 +1,116 @@
+// Gives acknowledged messages of a shared group to its members, wherever they are.
+//
+// Purpose: the sender's side of GroupOffer. Unlike a publish, an offer may be declined, and the
+// caller still has the message then. Connected members are asked first, shard after shard; offline
+// ones only for what no connected member may have. Thread: confined to the shard. Limits: the
+// caller's; in each stage a message is offered to a shard once.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "broker/groups/backlog_owners.h"
+#include "broker/groups/backlog_receiver.h"
+#include "broker/groups/share_picker.h"
+#include "broker/publish/dispatcher.h"
+#include "broker/shard/services.h"
+
+namespace skein::shard::groups {
+
+// The members that were connected when a backlog began to move in order. They get all of it, so
+// that a key is not split between members.
+struct FirstMembers {
+  std::vector<GroupSurvey::Place> places;  // none: those that are receiving
+  TimeMs since = 0;
+};
+
+class GroupOffers final : public Module, private Uses<Env, ClusterMap, Postbox> {
+ public:
+  // A QoS 2 message that may have been taken waits so long for members that cannot be asked.
+  static constexpr TimeMs kDoubtMs = 10'000;
+
+  enum class Fate : uint8_t {
+    kOpen,
+    kTaken,   // it is safe with a member
+    kLater,   // no member can take it now
+    kNobody,  // the group has no member that may have it
+  };
+  struct Terms {
+    bool paced = false;           // see GroupOffer
+    TimeMs doubt_since = kNever;  // the answer to an earlier offer was lost then
+    FirstMembers first;
+  };
+  struct Outcome {
+    std::vector<Fate> fates;  // of each message; none is kOpen
+    bool answer_lost = false;
+    bool strayed = false;   // some were not taken by Terms::first
+    bool returned = false;  // some were taken by offline members that may hold a backlog
+  };
+  // Called once, maybe before Give() returns.
+  using Done = std::function<void(Outcome)>;
+
+  GroupOffers(Uses uses, BacklogOwners* owners, SharePicker* picker, BacklogReceiver* receiver,
+              publish::Dispatcher* dispatcher)
+      : Uses(uses),
+        owners_(*owners),
+        picker_(*picker),
+        receiver_(*receiver),
+        dispatcher_(*dispatcher) {}
+
+  void Give(std::string group, std::vector<GroupOffer::Entry> entries, Terms terms, Done done);
+  void OnMail(ShardAddress from, const GroupAnswer& answer);
+  void OnPeerDown(NodeNumber peer) override;
+
+ private:
+  enum class Stage : uint8_t { kAsk, kFirstMembers, kConnected, kIdle, kAnybody, kOver };
+  // What has become of a message in the round.
+  struct Progress {
+    std::vector<ShardAddress> tried;
+    bool busy = false;    // a member may take it later
+    bool absent = false;  // a route has led to no member
+  };
+  struct Round {
+    std::string group;
+    std::vector<GroupOffer::Entry> entries;
+    Terms terms;
+    Done done;
+    Stage stage = Stage::kAsk;
+    std::vector<Progress> progress;
+    Outcome outcome;
+    size_t unanswered = 0;
+  };
+  struct Sent {
+    uint64_t round = 0;
+    ShardAddress to;
+    std::vector<size_t> entries;
+  };
+  using Wave = std::map<uint16_t, std::vector<size_t>>;  // entries by ShardAddress::index()
+
+  // Sends the next offers, or ends the round.
+  void GoOn(uint64_t number);
+  Wave PlanAsking(Round* round, const GroupSurvey& survey) const;
+  Wave PlanGiving(const Round& round, const GroupSurvey& survey);
+  // The part of the group's route that the stage chooses from.
+  routing::RouteTable::SharedRoute RouteOf(const Round& round, const GroupSurvey& survey) const;
+  static GroupOffer::Kind KindOf(Stage stage);
+  void EndStage(Round* round, const GroupSurvey& survey) const;
+  void Send(uint64_t number, Round* round, ShardAddress to, std::vector<size_t> entries);
+  void Note(Round* round, size_t entry, GroupAnswer::Verdict verdict) const;
+  // As publishes, for nodes that know no offers.
+  void Publish(uint64_t number);
+  void Finish(uint64_t number);
+
+  BacklogOwners& owners_;
+  SharePicker& picker_;
+  BacklogReceiver& receiver_;
+  publish::Dispatcher& dispatcher_;
+  uint64_t last_number_ = 0;  // of rounds and offers
+  std::map<uint64_t, Round> rounds_;
+  std::map<uint64_t, Sent> sent_;  // by token
+};
+
+}  // namespace skein::shard::groups

@@ -1,0 +1,44 @@
+// Runs the parts that move the backlogs of shared groups, when their common alarm is due.
+//
+// Thread: confined to the shard.
+#pragma once
+
+#include "broker/groups/alarm.h"
+#include "broker/groups/ended_sessions.h"
+#include "broker/groups/group_backlogs.h"
+#include "broker/publish/dispatcher.h"
+
+namespace skein::shard::groups {
+
+class GroupTurns final : public Module {
+ public:
+  GroupTurns(const TimeMs* now, Alarm* alarm, GroupBacklogs* backlogs, EndedSessions* ended,
+             publish::Dispatcher* dispatcher)
+      : now_(*now),
+        alarm_(*alarm),
+        backlogs_(*backlogs),
+        ended_(*ended),
+        dispatcher_(*dispatcher) {}
+
+  bool OnTurn() override {
+    if (alarm_.at() <= now_) Run();
+    return false;
+  }
+  TimeMs NextWake() const override { return alarm_.at(); }
+
+ private:
+  [[gnu::noinline]] void Run() {
+    alarm_.Clear();
+    backlogs_.Run();
+    ended_.Run();
+    dispatcher_.ResumeGroups();
+  }
+
+  const TimeMs& now_;
+  Alarm& alarm_;
+  GroupBacklogs& backlogs_;
+  EndedSessions& ended_;
+  publish::Dispatcher& dispatcher_;
+};
+
+}  // namespace skein::shard::groups

@@ -1,0 +1,427 @@
+#include "broker/publish/deliverer.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace skein::shard::publish {
+
+using session::Delivery;
+using session::Outbound;
+using session::Room;
+using session::Session;
+
+namespace {
+
+// Identifiers and the group's name are kept with each delivery. A single identifier is a part of
+// the message's overhead.
+[[gnu::always_inline]] inline Delivery MakeDelivery(const Publication& publication, Qos qos,
+                                                    bool retain, std::span<const uint32_t> ids) {
+  Delivery delivery;
+  delivery.message = publication.message;
+  delivery.ids = session::SubscriptionIds(ids);
+  delivery.qos = qos;
+  delivery.retain = retain;
+  delivery.cost = static_cast<uint32_t>(publication.message->cost());
+  if (ids.size() > 1) delivery.cost += static_cast<uint32_t>(ids.size_bytes());
+  if (publication.share != nullptr) {
+    delivery.share = *publication.share;
+    delivery.cost += static_cast<uint32_t>(delivery.share.text().size());
+  }
+  return delivery;
+}
+
+// A QoS 0 message is in the queue as one of QoS 1. A connector gets it so: it sends again what its
+// target has not answered, and has to keep the order then, too.
+bool LeavesWithQos0(const Connection& connection, const mqtt::Message& message) {
+  return message.qos() == Qos::kAtMostOnce && !connection.internal;
+}
+
+}  // namespace
+
+void Deliverer::Drop(DropReason reason, const Session& session, const mqtt::Message& message) {
+  env_.stats.Drop(reason);
+  if (reason == DropReason::kOutputFull || reason == DropReason::kPacketTooLarge)
+    diagnostics_.NoteLoss(session, reason, 1);
+  if (tracing_.on()) [[unlikely]]
+    tracing_.NoteDrop(reason, session, message);
+}
+
+bool Deliverer::Admits(Publication* publication, const Session& session) {
+  const DeliveryScope* const scope = publication->scope;
+  const uint64_t id = publication->dedup.id;
+  if (!session.recorded()) {
+    if (scope != nullptr && !scope->transient) return false;
+    if (id != 0 && window_.TransientHave(id)) return false;
+    publication->given_to_transient = true;
+    return true;
+  }
+  const session::PartitionId partition = session.key.partition;
+  if (scope != nullptr && !scope->partitions.Has(partition)) return false;
+  if (id == 0 || publication->given.Has(partition)) return true;
+  // Not only what is sent for a second time is looked up: its first copy may be on the way still.
+  if (window_.Has(id, partition)) {
+    if (publication->gate != nullptr)
+      publication->gate->lsn = journal_.last();  // the copy that it has must be durable
+    return false;
+  }
+  publication->given.Add(partition);
+  return true;
+}
+
+void Deliverer::Remember(Publication* publication) {
+  // With a full disk nobody knows who has it and who was refused.
+  if (publication->dedup.id == 0 || journal_.disk_full()) return;
+  publication->given.ForEach([&](session::PartitionId partition) {
+    if (!publication->refused.Has(partition)) window_.Remember(publication->dedup.id, partition);
+  });
+  if (publication->given_to_transient) window_.RememberTransient(publication->dedup.id);
+  publication->given.Clear();
+}
+
+void Deliverer::Offer(Publication* publication, Session& session, Qos granted, bool retain,
+                      std::span<const uint32_t> ids) {
+  const mqtt::MessagePtr& message = publication->message;
+  if (!access_.MayReceive(session, message->topic(), publication->share))
+    return Drop(DropReason::kNotAuthorized, session, *message);
+  if ((publication->scope != nullptr || publication->dedup.id != 0) &&
+      !Admits(publication, session))
+    return;
+  const Qos qos = std::min(message->qos(), granted);
+  Connection* const connection = ServingConnection(connections_, session);
+  const bool disk_full = session.recorded() && journal_.disk_full();
+  Judgement judgement =
+      JudgeDelivery(session, connection, *message, granted, ids, env_.limits, disk_full);
+  if (judgement.room != Room::kFree) [[unlikely]]
+    judgement = JudgeAgain(session, *message, granted, ids, disk_full, judgement);
+  if (judgement.verdict == Verdict::kDrop) return Refuse(publication, session, judgement);
+  if (qos == Qos::kAtMostOnce) {
+    if (judgement.verdict != Verdict::kSend) [[unlikely]]
+      return Postpone(*publication, session, retain, ids, judgement);
+    const Sender::Publish publish{message, qos, retain, false, 0, ids};
+    if (sender_.SendPublish(*connection, publish, publication->images) ==
+        Sender::SendResult::kTooLarge)
+      Drop(DropReason::kPacketTooLarge, session, *message);
+    return;
+  }
+  Delivery delivery = MakeDelivery(*publication, qos, retain, ids);
+  if (judgement.verdict == Verdict::kSend)
+    return SendInFlight(session, *connection, std::move(delivery), publication->images,
+                        publication->gate);
+  NoteWhyQueued(session, connection);
+  if (judgement.room != Room::kFree && !MakeRoom(session, delivery, judgement.room)) return;
+  Queue(session, std::move(delivery), publication->gate);
+}
+
+[[gnu::noinline]] void Deliverer::Postpone(const Publication& publication, Session& session,
+                                           bool retain, std::span<const uint32_t> ids,
+                                           const Judgement& judgement) {
+  const bool buffered = judgement.verdict == Verdict::kBuffer;
+  Delivery delivery =
+      MakeDelivery(publication, buffered ? Qos::kAtMostOnce : Qos::kAtLeastOnce, retain, ids);
+  if (buffered) {
+    if (tracing_.on()) TraceQueued(session, *publication.message);
+    NoteWhyQueued(session, &connections_[session.connection]);
+    return session.outbound().Buffer(std::move(delivery));
+  }
+  if (judgement.room != Room::kFree && !MakeRoom(session, delivery, judgement.room)) return;
+  Queue(session, std::move(delivery), nullptr);
+  Pump(session);
+}
+
+[[gnu::noinline]] Judgement Deliverer::JudgeAgain(Session& session, const mqtt::Message& message,
+                                                  Qos granted, std::span<const uint32_t> ids,
+                                                  bool disk_full, const Judgement& first) {
+  if (trimmer_.SweepMemory(session)) {
+    return JudgeDelivery(session, ServingConnection(connections_, session), message, granted, ids,
+                         env_.limits, disk_full);
+  }
+  const bool own = first.room != Room::kFullUser && first.room != Room::kFullTotal;
+  if (own && !disk_full && !session.Refuses(first.room, env_.limits) &&
+      trimmer_.Defer(session, first.room))
+    return {Verdict::kQueue};
+  return first;
+}
+
+void Deliverer::Refuse(Publication* publication, Session& session, const Judgement& judgement) {
+  const mqtt::Message& message = *publication->message;
+  const bool bound = judgement.room != Room::kFree;
+  if (bound && !session.Refuses(judgement.room, env_.limits))
+    return report_.Dropped(session, judgement.room, message);
+  if (judgement.reason == DropReason::kOutputFull) env_.stats.Hit(LimitHit::kMaxOutputBytes);
+  if (judgement.reason == DropReason::kDiskFull) env_.stats.Hit(LimitHit::kReserveBytes);
+  if (bound) env_.stats.Hit(WhyFull(judgement.room).limit);
+  if (judgement.room == Room::kFullTotal) quota_.budgets.NoteMessage(message.cost());
+  const bool told = bound || judgement.reason == DropReason::kDiskFull;
+  if (told && publication->gate != nullptr) publication->gate->refused = true;
+  if (told && session.recorded()) publication->refused.Add(session.key.partition);
+  const bool by_rule = bound && judgement.room != Room::kFullTotal;
+  Drop(by_rule ? DropReason::kQueueRefuses : judgement.reason, session, message);
+}
+
+// What comes behind other messages waits for the same reason as they do.
+void Deliverer::NoteWhyQueued(const Session& session, Connection* connection) {
+  if (connection == nullptr) return;
+  if (connection->queued_behind < ConnectionTable::kBehind &&
+      ++connection->queued_behind == ConnectionTable::kBehind)
+    connections_.behind.push_back({connection->slot, connection->generation});
+  if (!HasRoom(*connection, env_.limits)) {
+    env_.stats.Hit(LimitHit::kMaxOutputBytes);
+  } else if (!session.has_queued()) {
+    env_.stats.Hit(LimitHit::kMaxInflight);
+  }
+}
+
+// The oldest go until the message fits. More than a few only go when a large one takes the place of
+// small ones, or when the queue is above its bound.
+bool Deliverer::MakeRoom(Session& session, const Delivery& delivery, Room room) {
+  constexpr int kMostAtOnce = 64;
+  const uint64_t held_before = session.held_bytes();
+  for (int dropped = 0; room != Room::kFree; ++dropped) {
+    if (room == Room::kFullMemory) {
+      Overflow(session);
+      break;
+    }
+    const bool made = dropped < kMostAtOnce && stored_.DropOldest(&session);
+    if (!made && session.held_bytes() + delivery.cost <= held_before) break;  // nothing grows
+    if (dropped == kMostAtOnce && session::IsOwnBound(room)) {
+      trimmer_.Cut(session, std::max(held_before, session.Bounds(env_.limits).bytes), room);
+      break;
+    }
+    report_.Dropped(session, room);  // that one, or else the new one
+    if (!made) return false;
+    room = session.RoomFor(delivery.cost, env_.limits, delivery.message.get());
+    // It takes the room that its own queue has made: the node has no more than before.
+    if (room == Room::kFullTotal && session.Refuses(room, env_.limits)) break;
+  }
+  return true;
+}
+
+// The message is queued, so that another member gets it if it is a shared group's.
+void Deliverer::Overflow(const Session& session) {
+  if (!session.connected()) return;
+  Connection& connection = connections_[session.connection];
+  if (!std::exchange(connection.overflowed, true))
+    connections_.overflowed.push_back({connection.slot, connection.generation});
+}
+
+void Deliverer::Queue(Session& session, Delivery delivery, Gate* gate) {
+  if (tracing_.on()) [[unlikely]]
+    TraceQueued(session, *delivery.message);
+  retained::NoteQueued(session, *delivery.message);
+  if (session.recorded()) delivery.sequence = session.NextSequence();
+  if (delivery.message->has_expiry()) {
+    const TimeMs at = delivery.message->expires_at();
+    session.notes().expiry.Append(at, delivery.sequence);
+    quota_.NoteSweep(at, at);
+  }
+  quota_.Review(session);
+  if (!session.recorded()) return session.outbound().Enqueue(std::move(delivery));
+  if (session.budgeted()) quota_.budgets.NoteMessage(delivery.cost);
+  delivery.lsn = journal_.Record(
+      session,
+      session::Enqueued{delivery.sequence, delivery.message, delivery.ids.view(), delivery.qos,
+                        delivery.retain, 0, delivery.share, delivery.cost},
+      gate);
+  if (stored_.MustStore(session)) {
+    stored_.Add(&session, delivery, delivery.lsn);
+  } else {
+    session.outbound().Enqueue(std::move(delivery));
+  }
+}
+
+void Deliverer::TraceQueued(const Session& session, const mqtt::Message& message) {
+  std::string_view why = "the client is offline";
+  if (const Connection* const connection = ServingConnection(connections_, session)) {
+    why = !HasRoom(*connection, env_.limits) ? "the client does not read fast enough"
+          : session.has_queued()             ? "others wait before it"
+                                             : "the client's Receive Maximum is in flight";
+    if (message.retain() && retained::FollowsRetained(session, message, Qos::kExactlyOnce))
+      why = "an older retained message of its topic may be on its way";
+  } else if (session.connected()) {
+    why = "the client's CONNACK is on its way";
+  }
+  tracing_.Note(trace::Step::kQueued, session, message, why);
+}
+
+void Deliverer::SendInFlight(Session& session, Connection& connection, Delivery delivery,
+                             ImageCache* images, Gate* gate) {
+  const bool queued = delivery.sequence != 0;  // and so recorded before
+  if (session.recorded() && !queued) delivery.sequence = session.NextSequence();
+  Outbound& outbound = session.outbound();
+  if (outbound.in_flight() == 0) outbound.NoteMove(env_.now);
+  Outbound::InFlight& sent = outbound.Send(std::move(delivery));
+  Delivery& d = sent.delivery;
+  if (session.recorded()) {
+    session::Lsn lsn;
+    if (queued) {
+      lsn = journal_.Record(session, session::Sent{d.sequence, sent.id}, nullptr);
+    } else {
+      lsn = d.lsn = journal_.Record(session,
+                                    session::Enqueued{d.sequence, d.message, d.ids.view(), d.qos,
+                                                      d.retain, sent.id, d.share, d.cost},
+                                    gate);
+    }
+    // What follows such a message waits behind it, so that order holds. A connector's
+    // messages wait, too: after a crash they have the same receipt, and only its window is
+    // repeated.
+    if (d.qos == Qos::kExactlyOnce || connection.waiting_sends > 0 || connection.internal) {
+      ++connection.waiting_sends;
+      waiting_sends_.push_back({lsn, SessionRef{session.slot(), session.token()}, connection.slot,
+                                connection.generation, sent.id});
+      return;
+    }
+    if (!queued && lsn != 0)
+      journal_.commit_delay().OnSent(lsn, connection.prompt, d.message->payload().size());
+  }
+  sender_.SendPublish(connection, {d.message, d.qos, d.retain, false, sent.id, d.ids.view()},
+                      images);
+}
+
+void Deliverer::SendAllWaiting(session::Lsn durable) {
+  while (!waiting_sends_.empty() && waiting_sends_.front().lsn <= durable) {
+    const WaitingSend send = waiting_sends_.front();
+    waiting_sends_.pop_front();
+    SendWaiting(send);
+  }
+}
+
+void Deliverer::SendWaiting(const WaitingSend& waiting) {
+  Session* session = sessions_.Find(waiting.session);
+  if (session == nullptr || session->connection != waiting.slot) return;
+  Connection& connection = connections_[waiting.slot];
+  // On a newer connection it is sent with what else is in flight.
+  if (connection.generation != waiting.generation || !connection.open()) return;
+  --connection.waiting_sends;
+  const Outbound::InFlight* sent = session->outbound().Find(waiting.packet_id);
+  if (waiting.release && sent != nullptr) {
+    return sender_.SendAck(connection, mqtt::PacketType::kPubrel, sent->id,
+                           mqtt::ReasonCode::kSuccess);
+  }
+  if (sent == nullptr || sent->state != Outbound::State::kPublished) return;
+  const Delivery& d = sent->delivery;
+  sender_.SendPublish(connection, {d.message, d.qos, d.retain, false, sent->id, d.ids.view()},
+                      nullptr);
+}
+
+void Deliverer::Resume(Session& session) {
+  const session::QueueNotes* const notes = session.notes_if_any();
+  if (notes != nullptr && !notes->replays.empty())
+    resumed_.push_back({session.slot(), session.token()});
+  Pump(session);
+}
+
+[[gnu::always_inline]] inline std::optional<DropReason> Deliverer::WhyNotSent(
+    Session& session, const Connection& connection, const Delivery& delivery) {
+  const mqtt::Message& message = *delivery.message;
+  if (message.expired(env_.ExpiryNow())) return DropReason::kExpired;
+  if (!access_.MayReceive(session, message.topic(), &delivery.share))
+    return DropReason::kNotAuthorized;
+  if (TooLarge(connection, message, delivery.qos, delivery.ids.view()))
+    return DropReason::kPacketTooLarge;
+  return std::nullopt;
+}
+
+[[gnu::noinline]] void Deliverer::Abandon(DropReason reason, const Session& session,
+                                          const Delivery& delivery) {
+  if (reason != DropReason::kNotAuthorized) return Drop(reason, session, *delivery.message);
+  access_.NoteWithheld(session, delivery);
+  if (tracing_.on()) tracing_.NoteDrop(reason, session, *delivery.message, delivery.share.text());
+  const bool acknowledged = std::min(delivery.qos, delivery.message->qos()) != Qos::kAtMostOnce;
+  if (!delivery.share || !acknowledged || !return_to_group_(session, delivery))
+    env_.stats.Drop(reason);
+}
+
+void Deliverer::Pump(Session& session) {
+  Connection* connection = ServingConnection(connections_, session);
+  if (connection == nullptr) return;
+  if (session.fullness != routing::Fullness::kNone) [[unlikely]]
+    quota_.Review(session);
+  if (session.stored.messages > 0) stored_.Fetch(&session);
+  Outbound* outbound = session.outbound_if_any();
+  if (outbound == nullptr) return;
+  // What was buffered does not take the queue's room, so neither keeps the other out.
+  size_t full_at = env_.limits.max_output_bytes;
+  if (outbound->has_qos0()) [[unlikely]]
+    full_at += PumpQos0(session, *connection);
+  while (connection->out.bytes() < full_at) {
+    Outbound::InFlight* sent = outbound->NextToResend(connection->receive_maximum);
+    if (sent == nullptr) break;
+    Resend(session, *connection, sent);
+  }
+  while (!outbound->queue_empty() && outbound->WindowOpen(connection->receive_maximum) &&
+         connection->out.bytes() < full_at) {
+    if (outbound->bytes() - outbound->queued_bytes() >= session.WindowBytes(env_.limits)) break;
+    const mqtt::Message& message = *outbound->front().message;
+    if (message.retain() && retained::AwaitsQos2(*outbound, message, outbound->front().qos)) break;
+    Delivery delivery = outbound->TakeFront();
+    if (const std::optional<DropReason> reason = WhyNotSent(session, *connection, delivery)) {
+      Abandon(*reason, session, delivery);
+      journal_.RecordFinished(session, {delivery.sequence, delivery.lsn, delivery.cost});
+      continue;
+    }
+    if (LeavesWithQos0(*connection, message)) outbound->LowerToQos0(&delivery);
+    SendInFlight(session, *connection, std::move(delivery), nullptr, nullptr);
+  }
+  if (session.stored.messages > 0) stored_.Fetch(&session);
+}
+
+[[gnu::noinline]] size_t Deliverer::PumpQos0(Session& session, Connection& connection) {
+  Outbound& outbound = session.outbound();
+  for (const session::Finished& finished : outbound.FinishQos0(connection.waiting_sends))
+    journal_.RecordFinished(session, finished);
+  if (!HasRoom(connection, env_.limits)) return 0;
+  const size_t before = connection.out.bytes();
+  const std::unique_ptr<session::Qos0Buffer> buffer = outbound.TakeBuffer();
+  for (size_t i = 0; buffer != nullptr && i < buffer->size(); ++i) {
+    const Delivery& d = (*buffer)[i];
+    if (const std::optional<DropReason> reason = WhyNotSent(session, connection, d)) {
+      Abandon(*reason, session, d);
+    } else {
+      sender_.SendPublish(connection, {d.message, d.qos, d.retain, false, 0, d.ids.view()},
+                          nullptr);
+    }
+  }
+  return connection.out.bytes() - before;
+}
+
+void Deliverer::Resend(Session& session, Connection& connection, Outbound::InFlight* sent) {
+  if (sent->state == Outbound::State::kReleased) {
+    sender_.SendAck(connection, mqtt::PacketType::kPubrel, sent->id, mqtt::ReasonCode::kSuccess);
+    return;
+  }
+  // The id is in use until the client acknowledges it, so what has expired meanwhile is sent all
+  // the same.
+  Delivery& d = sent->delivery;
+  if (!access_.MayReceive(session, d.message->topic(), &d.share))
+    return Withhold(session, connection, sent);
+  const bool dup = !LeavesWithQos0(connection, *d.message);  // [MQTT-3.3.1-2]
+  const auto result = sender_.SendPublish(
+      connection,
+      {d.message, dup ? d.qos : Qos::kAtMostOnce, d.retain, dup, sent->id, d.ids.view()}, nullptr);
+  if (result == Sender::SendResult::kSent) {
+    if (!dup) session.outbound().LowerToQos0(&d);
+    return;
+  }
+  Drop(DropReason::kPacketTooLarge, session, *d.message);
+  journal_.RecordFinished(session, session.outbound().Discard(sent));
+}
+
+void Deliverer::Withhold(Session& session, Connection& connection, Outbound::InFlight* sent) {
+  if (sent->delivery.qos != Qos::kExactlyOnce) {
+    Abandon(DropReason::kNotAuthorized, session, sent->delivery);
+    return journal_.RecordFinished(session, session.outbound().Discard(sent));
+  }
+  // The client may have the message: no other member gets it [MQTT-4.8.2-5], and PUBREL frees its
+  // packet id there.
+  access_.NoteWithheld(session, sent->delivery);
+  Drop(DropReason::kNotAuthorized, session, *sent->delivery.message);
+  session::Finished unfinished;
+  session.outbound().OnPubrec(sent->id, /*error=*/false, &unfinished);
+  const session::Lsn lsn =
+      journal_.Record(session, session::Released{sent->delivery.sequence}, nullptr);
+  ++connection.waiting_sends;
+  waiting_sends_.push_back({lsn, SessionRef{session.slot(), session.token()}, connection.slot,
+                            connection.generation, sent->id, /*release=*/true});
+}
+
+}  // namespace skein::shard::publish

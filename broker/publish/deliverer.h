@@ -1,0 +1,135 @@
+// From a message to the window or the queue of one session.
+//
+// Purpose: carries out what JudgeDelivery() decides: sends at once, queues, or drops and counts;
+// and sends what a session has waiting when its client can take more. A QoS 2 message leaves for a
+// durable session's client when it and its packet id are durable. Thread: confined to the shard.
+// Limits: those of the session's queue and window.
+#pragma once
+
+#include <deque>
+#include <functional>
+#include <optional>
+#include <span>
+#include <utility>
+#include <vector>
+
+#include "broker/clients/access.h"
+#include "broker/publish/dedup_window.h"
+#include "broker/publish/delivery_policy.h"
+#include "broker/publish/publication.h"
+#include "broker/publish/sender.h"
+#include "broker/queues/drop_report.h"
+#include "broker/queues/queue_trimmer.h"
+#include "broker/queues/stored_queues.h"
+#include "broker/shard/services.h"
+
+namespace skein::shard::publish {
+
+class Deliverer final
+    : public Module,
+      private Uses<Env, Journal, ConnectionTable, SessionTable, Quota, Tracing, Diagnostics> {
+ public:
+  // Takes a message that the session may not have any more, for the other members of its shared
+  // group. It gives nothing to anybody during the call. False: there are none.
+  using ReturnToGroup = std::function<bool(const session::Session&, const session::Delivery&)>;
+
+  Deliverer(Uses uses, clients::Access* access, Sender* sender, queues::StoredQueues* stored,
+            DedupWindow* window, queues::QueueTrimmer* trimmer, queues::DropReport* report,
+            ReturnToGroup return_to_group)
+      : Uses(uses),
+        access_(*access),
+        sender_(*sender),
+        stored_(*stored),
+        window_(*window),
+        trimmer_(*trimmer),
+        report_(*report),
+        return_to_group_(std::move(return_to_group)) {}
+
+  // Gives a message to a session, as a subscription with that QoS would; retain and ids go with it.
+  void Offer(Publication* publication, session::Session& session, Qos granted, bool retain,
+             std::span<const uint32_t> ids);
+
+  // Sends what the session has for its client as far as window and output allow: buffered QoS 0,
+  // then again what was in flight when the last connection ended, in order [MQTT-4.4.0-1]
+  // [MQTT-4.6.0-1], then the queue. The caller does so after each write, so QoS 0 is buffered only
+  // while the output is full.
+  void Pump(session::Session& session);
+
+  // The session's client has its CONNACK.
+  void Resume(session::Session& session);
+  // Of those sessions, the ones with a retained replay that is not over.
+  bool any_resumed() const { return !resumed_.empty(); }
+  std::vector<SessionRef> TakeResumed() { return std::exchange(resumed_, {}); }
+
+  // Sends QoS 2 messages to durable sessions: a message must not reach a client before it is
+  // certain that neither it nor its packet id can be forgotten, or the client would be given it
+  // twice.
+  bool OnDurable(session::Lsn durable) override {
+    if (!waiting_sends_.empty()) SendAllWaiting(durable);
+    return false;
+  }
+
+  // Those whom the publication was given to are remembered by its id.
+  void Remember(Publication* publication);
+  bool AnybodyHas(const DedupId& dedup) const {
+    return dedup.repeated && window_.AnybodyHas(dedup.id);
+  }
+
+  // Counts it, and tells it to traces.
+  void Drop(DropReason reason, const session::Session& session, const mqtt::Message& message);
+
+ private:
+  struct WaitingSend {
+    session::Lsn lsn;
+    SessionRef session;
+    ConnectionSlot slot;
+    uint32_t generation;
+    PacketId packet_id;
+    bool release = false;  // PUBREL instead of the message
+  };
+
+  // The publication is for this session, which does not have it yet; if so that is noted.
+  bool Admits(Publication* publication, const session::Session& session);
+  // The message has met a bound, where expired messages may hold the room.
+  Judgement JudgeAgain(session::Session& session, const mqtt::Message& message, Qos granted,
+                       std::span<const uint32_t> ids, bool disk_full, const Judgement& first);
+  // QoS 0 that is buffered, or queued behind a retained message.
+  void Postpone(const Publication& publication, session::Session& session, bool retain,
+                std::span<const uint32_t> ids, const Judgement& judgement);
+  // Returns the bytes that it has added to the output.
+  size_t PumpQos0(session::Session& session, Connection& connection);
+  // Why a message that has waited is not sent any more.
+  std::optional<DropReason> WhyNotSent(session::Session& session, const Connection& connection,
+                                       const session::Delivery& delivery);
+  // Drops it; but what the access rules deny to a member goes back to its group.
+  void Abandon(DropReason reason, const session::Session& session,
+               const session::Delivery& delivery);
+  // Ends the handshake of a message that was in flight, and that the access rules deny now.
+  void Withhold(session::Session& session, Connection& connection,
+                session::Outbound::InFlight* sent);
+  // A bound costs the session a message; or, where it refuses or the disk is full, the publisher
+  // its acknowledgement.
+  void Refuse(Publication* publication, session::Session& session, const Judgement& judgement);
+  bool MakeRoom(session::Session& session, const session::Delivery& delivery, session::Room room);
+  void Overflow(const session::Session& session);
+  void Queue(session::Session& session, session::Delivery delivery, Gate* gate);
+  void NoteWhyQueued(const session::Session& session, Connection* connection);
+  void SendInFlight(session::Session& session, Connection& connection, session::Delivery delivery,
+                    ImageCache* images, Gate* gate);
+  void SendAllWaiting(session::Lsn durable);
+  void SendWaiting(const WaitingSend& waiting);
+  void Resend(session::Session& session, Connection& connection, session::Outbound::InFlight* sent);
+  void TraceQueued(const session::Session& session, const mqtt::Message& message);
+
+  clients::Access& access_;
+  Sender& sender_;
+  queues::StoredQueues& stored_;
+  DedupWindow& window_;
+  queues::QueueTrimmer& trimmer_;
+  queues::DropReport& report_;
+  const ReturnToGroup return_to_group_;
+  std::deque<WaitingSend> waiting_sends_;  // by lsn
+  std::vector<SessionRef> resumed_;
+};
+
+}  // namespace skein::shard::publish

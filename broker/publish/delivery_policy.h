@@ -1,0 +1,160 @@
+// Whether a session is given a message now, later or not at all.
+//
+// Purpose: the one decision that delivery carries out and `explain` tells operators about. Access
+// rules and No Local are asked before. Thread: pure.
+#pragma once
+
+#include "broker/base/limits.h"
+#include "broker/base/stats.h"
+#include "broker/mqtt/encode.h"
+#include "broker/retained/retained_order.h"
+#include "broker/routing/fullness.h"
+#include "broker/session/session.h"
+#include "broker/shard/session_table.h"
+
+namespace skein::shard::publish {
+
+enum class Verdict : uint8_t {
+  kSend,
+  kBuffer,  // QoS 0 that waits for room in the output, see session::Qos0Buffer
+  kQueue,
+  kDrop,
+};
+
+struct Judgement {
+  Verdict verdict = Verdict::kSend;
+  DropReason reason = DropReason::kOffline;   // of kDrop
+  session::Room room = session::Room::kFree;  // the bound that the message has met
+};
+
+// The bound that a message did not get past.
+struct FullQueue {
+  DropReason reason;
+  LimitHit limit;
+};
+inline FullQueue WhyFull(session::Room room) {  // not of kFree
+  switch (room) {
+    case session::Room::kFull:
+      return {DropReason::kQueueFull, LimitHit::kMaxQueuedMessages};
+    case session::Room::kFullBytes:
+      return {DropReason::kQueueBytes, LimitHit::kMaxQueuedBytes};
+    case session::Room::kFullUser:
+      return {DropReason::kUserQueueBytes, LimitHit::kMaxUserQueued};
+    case session::Room::kFullConnector:
+      return {DropReason::kQueueBytes, LimitHit::kMaxConnectorQueued};
+    case session::Room::kGivesWay:
+      return {DropReason::kLargestQueue, LimitHit::kMaxTotalQueuedBytes};
+    case session::Room::kFullMemory:
+      return {DropReason::kQueueBytes, LimitHit::kMaxSessionMemory};
+    default:
+      return {DropReason::kTotalQueueBytes, LimitHit::kMaxTotalQueuedBytes};
+  }
+}
+
+// Of a fullness that refuses.
+inline FullQueue WhyRefused(routing::Fullness fullness) {
+  switch (fullness) {
+    case routing::Fullness::kDisk:
+      return {DropReason::kDiskFull, LimitHit::kReserveBytes};
+    case routing::Fullness::kNode:
+      return WhyFull(session::Room::kFullTotal);
+    default:
+      return {DropReason::kQueueRefuses, LimitHit::kQueueRules};
+  }
+}
+
+// The session's connection if it can be sent to now, else null.
+template <class Connections>
+[[gnu::always_inline]] inline auto* ServingConnection(Connections& connections,
+                                                      const session::Session& session) {
+  auto* const connection = session.connected() ? &connections[session.connection] : nullptr;
+  const bool serves = connection != nullptr && connection->state == Connection::State::kServing;
+  return serves ? connection : nullptr;
+}
+
+// There is room in its output for another PUBLISH.
+inline bool HasRoom(const Connection& connection, const Limits& limits) {
+  return connection.out.bytes() < limits.max_output_bytes;
+}
+
+// There is room behind its output for a QoS 0 message of that cost. allowance: what
+// Limits::max_output_bytes allows, or a part of it.
+inline bool MayBuffer(const session::Session& session, const Connection& connection, uint64_t cost,
+                      uint64_t allowance) {
+  using session::Qos0Buffer;
+  const session::Outbound* const outbound = session.outbound_if_any();
+  const Qos0Buffer::Bytes held = outbound == nullptr ? Qos0Buffer::Bytes() : outbound->buffered();
+  if (cost <= Qos0Buffer::kLargeBytes) return held.small < allowance;
+  return held.large + connection.out.bytes() < Qos0Buffer::kLargeOutputs * allowance;
+}
+
+// Over the client's Maximum Packet Size [MQTT-3.1.2-24].
+[[gnu::always_inline]] inline bool TooLarge(const Connection& connection,
+                                            const mqtt::Message& message, Qos qos,
+                                            std::span<const uint32_t> ids) {
+  if (connection.maximum_packet_size == mqtt::kMaxPacketBytes) return false;
+  // A packet is smaller than what its message counts in memory, but for the identifiers.
+  constexpr size_t kIdentifierBytes = 5;
+  if (message.cost() + ids.size() * kIdentifierBytes <= connection.maximum_packet_size)
+    return false;
+  mqtt::PublishShape shape;
+  shape.version = connection.version;
+  shape.qos = qos;
+  shape.subscription_identifiers = ids;
+  if (message.has_expiry()) shape.expiry_left = 1;
+  return MeasurePublish(message, shape).total > connection.maximum_packet_size;
+}
+
+// A message that has met a bound is queued all the same: the oldest ones go instead, or, at
+// kFullMemory, the session ends with all of them.
+inline bool Displaces(const session::Session& session, session::Room bound, uint64_t cost,
+                      const Limits& limits) {
+  if (bound == session::Room::kFullMemory) return true;
+  const session::QueueBounds bounds = session.Bounds(limits);
+  return bounds.drops_oldest && cost <= bounds.bytes && !session.Refuses(bound, limits);
+}
+
+// Of a message that has to wait in the queue.
+[[gnu::always_inline]] inline Judgement JudgeQueueing(const session::Session& session,
+                                                      const mqtt::Message& message,
+                                                      const Limits& limits, bool disk_full) {
+  if (!session.connected() && !session.durable())
+    return {Verdict::kDrop, DropReason::kSessionEnded};
+  const session::Room left = session.RoomFor(message.cost(), limits, &message);
+  if (left != session::Room::kFree && !Displaces(session, left, message.cost(), limits))
+    return {Verdict::kDrop, WhyFull(left).reason, left};
+  if (disk_full) return {Verdict::kDrop, DropReason::kDiskFull};
+  return {Verdict::kQueue, {}, left};
+}
+
+// connection: as ServingConnection() has it. granted: the QoS of the subscription. disk_full: the
+// session is recorded, and nothing more may be.
+[[gnu::always_inline]] inline Judgement JudgeDelivery(const session::Session& session,
+                                                      const Connection* connection,
+                                                      const mqtt::Message& message, Qos granted,
+                                                      std::span<const uint32_t> ids,
+                                                      const Limits& limits, bool disk_full) {
+  const Qos qos = std::min(message.qos(), granted);
+  if (message.retain() && retained::FollowsRetained(session, message, granted)) [[unlikely]] {
+    const Judgement queued = JudgeQueueing(session, message, limits, disk_full);
+    // QoS 0 that the queue does not take is better early than lost.
+    if (queued.verdict == Verdict::kQueue || qos != Qos::kAtMostOnce) return queued;
+  }
+  const bool room = connection != nullptr && HasRoom(*connection, limits);
+  if (qos == Qos::kAtMostOnce) {
+    if (connection == nullptr) return {Verdict::kDrop, DropReason::kOffline};
+    if (!room && !MayBuffer(session, *connection, message.cost(), limits.max_output_bytes))
+      return {Verdict::kDrop, DropReason::kOutputFull};
+  } else if (!room || !session.SendsAtOnce(connection->receive_maximum, limits)) {
+    return JudgeQueueing(session, message, limits, disk_full);
+  } else if (session.over_budget()) [[unlikely]] {
+    const session::Room left = session.RoomToSend(message, limits);
+    if (left != session::Room::kFree) return {Verdict::kDrop, WhyFull(left).reason, left};
+  }
+  if (TooLarge(*connection, message, qos, ids))
+    return {Verdict::kDrop, DropReason::kPacketTooLarge};
+  if (qos != Qos::kAtMostOnce && disk_full) return {Verdict::kDrop, DropReason::kDiskFull};
+  return {room ? Verdict::kSend : Verdict::kBuffer};
+}
+
+}  // namespace skein::shard::publish

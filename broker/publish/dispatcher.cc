@@ -1,0 +1,292 @@
+#include "broker/publish/dispatcher.h"
+
+#include <algorithm>
+#include <optional>
+#include <utility>
+#include <vector>
+
+namespace skein::shard::publish {
+
+Dispatcher::Outcome Dispatcher::Publish(const mqtt::MessagePtr& message, Gate* gate,
+                                        const Options& options) {
+  if (clients::IsForged(env_, *message)) return {};
+  if (message->retain() && gate != nullptr && !options.anyhow && journal_.disk_full())
+    return Refuse(*message, DropReason::kDiskFull, gate);
+  const Outcome outcome = cluster_.has_others() ? PublishEverywhere(message, gate, options)
+                                                : PublishHere(message, gate, options);
+  if (!outcome.matched && !outcome.refused && tracing_.on()) [[unlikely]] {
+    trace::Detail detail;
+    detail.why = "no subscription on any node matches";
+    detail.qos = message->qos();
+    tracing_.Message(env_.now, trace::Step::kNoRoute, *message, detail);
+  }
+  return outcome;
+}
+
+Dispatcher::Outcome Dispatcher::Refuse(const mqtt::Message& message, DropReason reason,
+                                       Gate* gate) {
+  env_.stats.Drop(reason);
+  if (reason != DropReason::kPeerDown) {
+    env_.stats.Hit(reason == DropReason::kDiskFull ? LimitHit::kReserveBytes
+                                                   : LimitHit::kMaxOutboxBytes);
+  }
+  if (tracing_.on()) [[unlikely]]
+    TraceDropped(message, reason);
+  gate->refused = true;
+  Outcome outcome;
+  outcome.refused = true;
+  return outcome;
+}
+
+// On the only shard of a node without a cluster.
+Dispatcher::Outcome Dispatcher::PublishHere(const mqtt::MessagePtr& message, Gate* gate,
+                                            const Options& options) {
+  Outcome outcome;
+  if (message->retain() && !options.retained) outcome.retained_full = !RetainHere(message, gate);
+  Publication publication{message, gate};
+  const bool sliced = fanout_.Match(*message);
+  if (tracing_.on()) [[unlikely]]
+    TraceMatched(*message, nullptr);
+  // What takes several commits needs a name, so that a crash in between doubles nothing.
+  if (sliced && gate != nullptr) publication.dedup = options.dedup;
+  if (!fanout_.matches().shared.empty()) {
+    if (gate != nullptr && (paused_.any() || options.dedup.repeated)) [[unlikely]] {
+      outcome.matched = DeliverBesidePause(&publication, options, sliced);
+      return outcome;
+    }
+    outcome.matched = fanout_.DeliverToGroups(&publication, nullptr);
+  }
+  if (!sliced || gate == nullptr) {
+    outcome.matched |= fanout_.Deliver(&publication, {});
+    return outcome;
+  }
+  const PublicationId number =
+      options.number != kNoPublication ? options.number : tracker_.Open(message, options.dedup.id);
+  outcome.matched |= fanout_.Deliver(&publication, tracker_.Await(number));
+  if (options.number == kNoPublication) tracker_.Leave(number, gate);
+  return outcome;
+}
+
+[[gnu::noinline]] bool Dispatcher::DeliverBesidePause(Publication* publication,
+                                                      const Options& options, bool sliced) {
+  const mqtt::MessagePtr& message = publication->message;
+  publication->dedup = options.dedup;
+  const PublicationId number =
+      options.number != kNoPublication ? options.number : tracker_.Open(message, options.dedup.id);
+  std::vector<std::string> groups;
+  for (const routing::SharedGroup* group : fanout_.matches().shared)
+    groups.emplace_back(group->text());
+  paused_.Hold({message, options.dedup, number}, &groups);
+  fanout_.DeliverToGroups(publication, &groups);
+  fanout_.Deliver(publication, sliced ? tracker_.Await(number) : Asker());
+  if (options.number == kNoPublication) tracker_.Leave(number, publication->gate);
+  return true;
+}
+
+Dispatcher::Outcome Dispatcher::PublishEverywhere(const mqtt::MessagePtr& message, Gate* gate,
+                                                  const Options& options) {
+  Outcome outcome;
+  Forwarder::Plan& plan = forwarder_.MakePlan(*message, options.node_only);
+  if (gate != nullptr && !options.anyhow) {
+    const std::optional<DropReason> reason = forwarder_.WhyNoPromise(plan, *message);
+    if (reason) return Refuse(*message, *reason, gate);
+  }
+  const bool sliced = fanout_.Match(*message);
+  if (tracing_.on()) [[unlikely]]
+    TraceMatched(*message, &plan);
+  outcome.matched = plan.leaves();
+  std::optional<Gate> unanswered;  // of QoS 0 that is held behind older messages
+  if (message->retain() && !options.retained) {
+    const mqtt::MessagePtr kept = RetainHere(message, gate);
+    if (gate == nullptr && plan.waits() && forwarder_.MayHoldQos0()) gate = &unanswered.emplace();
+    outcome.retained_full = !kept;
+    if (kept) forwarder_.PlanRetained(kept->received_at());
+  }
+  PublicationId number = options.number;
+  const bool doubt = gate != nullptr && !options.anyhow && cluster_.InDoubt(env_.now);
+  const bool waits =
+      doubt || (gate != nullptr && (plan.leaves() || sliced || !plan.here.groups.empty()));
+  if (waits && number == kNoPublication) number = tracker_.Open(message, options.dedup.id);
+  if (doubt) [[unlikely]]
+    forwarder_.doubtful().Add(number);
+  forwarder_.Send(plan, message, options.dedup, number, gate);
+  Publication publication{message, gate};
+  publication.dedup = options.dedup;
+  std::vector<std::string> groups = std::move(plan.here.groups);
+  if (!groups.empty() && !options.dedup.repeated) {
+    if (paused_.any()) outcome.matched |= paused_.Hold({message, options.dedup, number}, &groups);
+    outcome.matched |= fanout_.DeliverToGroups(&publication, &groups);
+  }
+  for (const std::string& group : groups)
+    outcome.matched |= forwarder_.PassToGroup(message, options.dedup, number, group, {});
+  const DeliveryScope scope = std::move(plan.here.scope);
+  publication.scope = plan.all_here ? nullptr : &scope;
+  const bool later = sliced && gate != nullptr;
+  outcome.matched |= fanout_.Deliver(&publication, later ? tracker_.Await(number) : Asker());
+  if (number != kNoPublication && options.number == kNoPublication) tracker_.Leave(number, gate);
+  return outcome;
+}
+
+Dispatcher::Outcome Dispatcher::Publish(const mqtt::MessagePtr& message, const Options& options,
+                                        std::function<void(bool refused)> done) {
+  Options known = options;
+  known.number = tracker_.Open(message, options.dedup.id);
+  tracker_.Find(known.number)->done = std::move(done);
+  Gate gate;
+  const Outcome outcome = Publish(message, &gate, known);
+  tracker_.Answer(tracker_.Asked(known.number), gate.lsn, gate.refused);
+  return outcome;
+}
+
+Dispatcher::RoomVerdict Dispatcher::CheckRoom(std::string_view topic, Qos qos, uint64_t cost) {
+  FullQueue full{DropReason::kClientMemory, LimitHit::kMaxClientMemory};
+  if (quota_.pressure != Pressure::kNoPublishes) {
+    if (qos == Qos::kAtMostOnce) return {};
+    const routing::Fullness fullness = FullnessFor(topic, cost);
+    if (!routing::Refuses(fullness)) return {std::nullopt, fullness == routing::Fullness::kNearly};
+    full = WhyRefused(fullness);
+  }
+  env_.stats.Drop(full.reason);
+  env_.stats.Hit(full.limit);
+  return {full.reason};
+}
+
+routing::Fullness Dispatcher::FullnessFor(std::string_view topic, uint64_t cost) {
+  using routing::Fullness;
+  const ClusterMap& cluster = cluster_;
+  Fullness fullest = fanout_.FullnessFor(topic, cost);
+  if (!cluster.has_others() || routing::Refuses(fullest)) return fullest;
+  // The mark of an owner that has failed says nothing any more: the message waits for the next one.
+  const auto mark_of = [&cluster](const routing::RouteTable::Share& share) {
+    const Fullness mark = routing::FullnessOf(share.weight);
+    const bool stale = mark != Fullness::kNone && ClusterMap::IsPartition(share.destination) &&
+                       !cluster.IsServed(ClusterMap::PartitionOf(share.destination));
+    return stale ? Fullness::kNone : mark;
+  };
+  env_.Routes()->ForEachMatch(topic, [&](std::string_view filter, auto shares) {
+    const bool any_will_do = filter.starts_with("$share/");
+    // In a group that keeps its order, only members with the backlog will do.
+    const auto has_backlog = [](const routing::RouteTable::Share& share) {
+      return routing::GroupWeight::Decode(share.weight).has_backlog();
+    };
+    const bool backlog = any_will_do && std::any_of(shares.begin(), shares.end(), has_backlog);
+    Fullness of_filter = any_will_do ? Fullness::kDisk : Fullness::kNone;
+    for (const routing::RouteTable::Share& share : shares) {
+      if (backlog && !has_backlog(share)) continue;
+      of_filter =
+          any_will_do ? std::min(of_filter, mark_of(share)) : std::max(of_filter, mark_of(share));
+    }
+    fullest = std::max(fullest, of_filter);
+  });
+  return fullest;
+}
+
+bool Dispatcher::HasMembers(std::string_view group) const {
+  return cluster_.has_others() ? env_.Routes()->FindShared(group) != nullptr
+                               : subscriptions_.Find(group) != routing::kNoFilter;
+}
+
+bool Dispatcher::GiveToGroup(const mqtt::MessagePtr& message, std::string_view group,
+                             std::function<void(bool refused)> done) {
+  if (!HasMembers(group)) return false;
+  const PublicationId number = tracker_.Open(message, 0);
+  Gate gate;
+  const bool given = SendToGroup({message, {}, number}, group, &gate);
+  AckTracker::Publication* const publication = tracker_.Find(number);
+  if (given) publication->done = std::move(done);
+  tracker_.Answer(tracker_.Asked(number), gate.lsn, gate.refused);
+  return given;
+}
+
+bool Dispatcher::SendToGroup(const groups::PausedGroups::Held& held, std::string_view group,
+                             Gate* gate) {
+  if (cluster_.has_others())
+    return forwarder_.SendToGroup(held.message, held.dedup, held.number, group, {});
+  Publication publication{held.message, gate};
+  publication.dedup = held.dedup;
+  std::vector<std::string> groups(1, std::string(group));
+  return fanout_.DeliverToGroups(&publication, &groups) && groups.empty();
+}
+
+void Dispatcher::ResumeGroups() {
+  for (const auto& [group, messages] : paused_.TakeDue()) {
+    for (const groups::PausedGroups::Held& held : messages) {
+      Gate gate;
+      if (!SendToGroup(held, group, &gate)) env_.stats.Drop(DropReason::kNoSubscriber);
+      tracker_.Answer(tracker_.Asked(held.number), gate.lsn, gate.refused);
+    }
+  }
+}
+
+bool Dispatcher::CostsTooMuch(std::string_view topic) {
+  const size_t most = env_.limits.max_match_steps + size_t{1};
+  const size_t steps =
+      cluster_.has_others() ? env_.Routes()->Steps(topic, most) : subscriptions_.Steps(topic, most);
+  env_.steps += steps;
+  if (steps < most) return false;
+  env_.stats.Hit(LimitHit::kMaxMatchSteps);
+  return true;
+}
+
+mqtt::MessagePtr Dispatcher::RetainHere(const mqtt::MessagePtr& message, Gate* gate) {
+  if (journal_.disk_full()) {
+    Gate nobody;
+    Refuse(*message, DropReason::kDiskFull, gate == nullptr ? &nobody : gate);
+    return {};
+  }
+  mqtt::MessagePtr kept = message;
+  const RetainedStore::PutResult result =
+      cluster_.clustered() ? env_.ports.retained->PutLatest(&kept) : env_.ports.retained->Put(kept);
+  if (result == RetainedStore::PutResult::kFull) {
+    env_.stats.Drop(DropReason::kRetainedFull);
+    env_.stats.Hit(LimitHit::kMaxRetained);
+    LogNotRetained(*message);
+    if (tracing_.on()) [[unlikely]]
+      TraceDropped(*message, DropReason::kRetainedFull);
+    return {};
+  }
+  if (tracing_.on()) [[unlikely]] {
+    trace::Detail detail;
+    if (message->payload().empty()) detail.why = "what was retained is removed";
+    detail.qos = message->qos();
+    detail.retain = true;
+    tracing_.Message(env_.now, trace::Step::kRetained, *message, detail);
+  }
+  journal_.AppendRetained(kept);
+  if (gate != nullptr) gate->lsn = journal_.last();
+  return kept;
+}
+
+// A publisher of MQTT 3.x or of QoS 0 is not told.
+void Dispatcher::LogNotRetained(const mqtt::Message& message) {
+  const mqtt::Origin origin = message.origin();
+  if (!env_.ports.log->Enabled(LogLevel::kWarn) ||
+      !env_.client_log.Admits(ClientLog::Kind::kPublish, {{}, origin.user_name, origin.client_id},
+                              env_.now))
+    return;
+  env_.Log(
+      LogLevel::kWarn, "retained.refused",
+      {{"client_id", origin.client_id}, {"user", origin.user_name}, {"topic", message.topic()}});
+}
+
+void Dispatcher::TraceMatched(const mqtt::Message& message, const Forwarder::Plan* plan) {
+  tracing_.Published(env_.now, message);
+  if (!tracing_.follows()) return;
+  if (auth::IsDeadLetterTopic(message.topic())) tracing_.NoteDeadLetter(message);
+  std::vector<ShardAddress> others;
+  if (plan != nullptr) {
+    for (const Forwarder::Part& part : plan->parts)
+      others.push_back(part.to);
+  }
+  tracing_.NoteMatch(trace::Step::kMatched, message, fanout_.matches(), others);
+}
+
+void Dispatcher::TraceDropped(const mqtt::Message& message, DropReason reason) {
+  trace::Detail detail;
+  detail.why = DropText(reason);
+  detail.qos = message.qos();
+  detail.retain = message.retain();
+  tracing_.Message(env_.now, trace::Step::kDropped, message, detail);
+}
+
+}  // namespace skein::shard::publish

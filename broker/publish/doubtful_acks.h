@@ -1,0 +1,44 @@
+// Acknowledgements that wait while ClusterMap::InDoubt() lasts.
+//
+// Purpose: nothing is kept for a transient subscriber behind a link that is down. Its publisher is
+// answered once the peer is evicted, or is linked again and so has closed such subscribers. If this
+// node is the one that is out, the connection is closed without an answer. Thread: confined to the
+// shard. Limits: those of all publications that wait for other shards. Source of the rules:
+// docs/adr/0026.
+#pragma once
+
+#include <cstdint>
+#include <utility>
+#include <vector>
+
+#include "broker/publish/ack_tracker.h"
+#include "broker/shard/services.h"
+
+namespace skein::shard::publish {
+
+class DoubtfulAcks : private Uses<Env, ClusterMap> {
+ public:
+  DoubtfulAcks(Uses uses, AckTracker* tracker) : Uses(uses), tracker_(*tracker) {}
+
+  // The publication has one more answer to wait for.
+  void Add(PublicationId number) {
+    tracker_.Await(number);
+    numbers_.push_back(number);
+  }
+  // After a change of links, members or lease, and once a second.
+  void Check() {
+    if (numbers_.empty()) return;
+    const bool refused = !cluster_.MayPromise(env_.now);
+    if (cluster_.InDoubt(env_.now) && !refused) return;
+    for (const PublicationId number : std::exchange(numbers_, {})) {
+      tracker_.Find(number)->half_delivered |= refused;
+      tracker_.Answered(number, refused);
+    }
+  }
+
+ private:
+  AckTracker& tracker_;
+  std::vector<PublicationId> numbers_;
+};
+
+}  // namespace skein::shard::publish

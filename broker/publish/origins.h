@@ -1,0 +1,40 @@
+// Which messages carry the client id and the user name of their publisher.
+//
+// Purpose: a message gets its mqtt::Origin on the publisher's shard, from the session, if its topic
+// matches a filter of a connector that asks for it (docs/adr/0036), or if a user retains it, to
+// whom it then counts (docs/adr/0040). Thread: confined to the shard. Limits: the `from` lists of
+// the connectors, which are searched one by one.
+#pragma once
+
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "absl/algorithm/container.h"
+#include "broker/routing/topic.h"
+#include "broker/session/connector_ids.h"
+#include "broker/shard/env.h"
+
+namespace skein::shard::publish {
+
+// Of a message that this client publishes; not known() if nothing needs it.
+inline mqtt::Origin OriginFor(const Env& env, std::string_view topic, bool retain,
+                              std::string_view client_id, std::string_view user_name) {
+  const bool wanted = (retain && !user_name.empty()) ||
+                      absl::c_any_of(env.origin_filters, [topic](const std::string& filter) {
+                        return routing::TopicMatchesFilter(topic, filter);
+                      });
+  if (!wanted || env.ClusterVersion() < kOriginVersion) return {};
+  return {session::PartitionKey(client_id), user_name};  // a connector's sessions have one name
+}
+
+// The will of that client, with its origin if that is needed.
+inline mqtt::MessagePtr WithOrigin(const Env& env, mqtt::MessagePtr will,
+                                   std::string_view client_id, std::string_view user_name) {
+  if (will->has_origin() || will->from_broker()) return will;
+  const mqtt::Origin origin = OriginFor(env, will->topic(), will->retain(), client_id, user_name);
+  return origin.known() ? will->From(origin) : will;
+}
+
+}  // namespace skein::shard::publish

@@ -1,0 +1,29 @@
+// A message on its way through a shard.
+//
+// Purpose: what the parts that deliver it need to know besides the message, as one argument.
+// Thread: on the stack of the shard that works on it.
+#pragma once
+
+#include "broker/mqtt/message.h"
+#include "broker/routing/share_ref.h"
+#include "broker/shard/replies.h"
+#include "broker/topology/mail.h"
+
+namespace skein::shard::publish {
+
+class ImageCache;
+
+struct Publication {
+  const mqtt::MessagePtr& message;
+  Gate* gate = nullptr;          // what its acknowledgement waits for; null: nobody does
+  ImageCache* images = nullptr;  // its wire images, if it goes to many
+  const routing::ShareRef* share = nullptr;  // the shared group that it comes through
+  const DeliveryScope* scope = nullptr;      // null: for every session that matches
+  DedupId dedup = {};
+  // Who has it now, to be remembered by its id: durable sessions of these, and transient ones.
+  PartitionSet given = {};
+  bool given_to_transient = false;
+  PartitionSet refused = {};  // one of their sessions needs the repetition
+};
+
+}  // namespace skein::shard::publish

@@ -1,0 +1,51 @@
+// No message that a bound costs a session goes quietly.
+//
+// Purpose: counts it for the node and on the session, and names the client and the bound in a
+// warning and an event. Thread: confined to the shard. Limits: one warning a session in
+// kWarnEveryMs, and those of ClientLog for the shard, in a budget of their own.
+#pragma once
+
+#include <string_view>
+
+#include "broker/shard/services.h"
+
+namespace skein::shard::queues {
+
+// The configuration key that sets this bound for a session. rule: the session's, or null.
+std::string KeyOfQueueBound(LimitHit bound, const QueueRule* rule);
+
+class DropReport : private Uses<Env, Tracing, Diagnostics> {
+ public:
+  static constexpr TimeMs kWarnEveryMs = 10'000;
+
+  explicit DropReport(Uses uses) : Uses(uses) {}
+
+  // The session has lost a message to that bound. The first also tells traces which one.
+  void Dropped(session::Session& session, session::Room bound, const mqtt::Message& message);
+  void Dropped(session::Session& session, session::Room bound);
+  // A transient session ends with all that waits for it: Limits::max_session_memory.
+  void Overflowed(session::Session& session);
+  // The session ends with all its messages, since they were sent and cannot be cut.
+  void Evicted(session::Session& session);
+  // What `queue.dropped` says.
+  struct Loss {
+    std::string_view client_id;
+    std::string_view user_name;
+    LimitHit limit;
+    uint64_t dropped = 0;
+    uint64_t queued_messages = 0;
+    uint64_t queued_bytes = 0;
+    const QueueRule* rule = nullptr;  // the session's
+  };
+  // Of a queue that its session has left behind. *next_warning: not before then.
+  void LostWithoutSession(const Loss& loss, TimeMs* next_warning);
+  // Publishers are refused from now on, since the session's queue is at a bound.
+  void Refusing(session::Session& session);
+
+ private:
+  void Lost(session::Session& session, LimitHit limit, uint64_t messages);
+  void Warn(const Loss& loss);
+  bool MayWarn(std::string_view client_id, std::string_view user_name, TimeMs* next_warning);
+};
+
+}  // namespace skein::shard::queues

@@ -1,0 +1,56 @@
+#include "broker/queues/full_queues.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace skein::shard::queues {
+
+using routing::Fullness;
+using session::Session;
+
+bool FullQueues::RunSome() {
+  const bool node_full = quota_.budgets.full();
+  const bool disk_full = journal_.disk_full();
+  if (node_full && !node_full_) WarnNodeFull();
+  if (node_full != node_full_ || disk_full != disk_full_) next_ = 0;
+  node_full_ = node_full;
+  disk_full_ = disk_full;
+  for (const SessionRef& ref : std::exchange(quota_.reviews, {})) {
+    if (Session* const session = sessions_.Find(ref)) Review(*session);
+  }
+  const size_t slots = sessions_.slots();
+  for (size_t left = kSlice; left > 0 && next_ < slots; --left) {
+    if (Session* const session = sessions_.At(static_cast<SessionSlot>(next_++))) Review(*session);
+  }
+  const bool more = next_ < slots;
+  if (!more) next_ = SIZE_MAX;
+  busy_ = more || node_full || disk_full;
+  return more;
+}
+
+void FullQueues::Review(Session& session) {
+  session.in_review = false;
+  // A queue that has refused throttles again on its way down.
+  if (routing::Refuses(session.fullness) || !quota_.IsNearlyFull(session)) {
+    if (session.notes_if_any() != nullptr) session.notes().nearly_full_since = kNever;
+  } else {
+    TimeMs& since = session.notes().nearly_full_since;
+    since = std::min(since, env_.now);
+  }
+  const Fullness fullness = quota_.FullnessOf(session);
+  if (std::exchange(session.fullness, fullness) == fullness) return;
+  if (fullness == Fullness::kQueue) report_.Refusing(session);
+  routes_.OnFullness(session);
+}
+
+void FullQueues::WarnNodeFull() {
+  if (env_.options.id != 0 || env_.now < next_warning_) return;
+  next_warning_ = env_.now + DropReport::kWarnEveryMs;
+  env_.Log(LogLevel::kWarn, "queue.node_full",
+           {{"limit", "max_total_queued_bytes"},
+            {"quota", quota_.budgets.quota()},
+            {"queued_bytes", quota_.budgets.used()},
+            {"action", "messages that would have to wait are refused"}});
+}
+
+}  // namespace skein::shard::queues

@@ -1,0 +1,346 @@
+#include "broker/queues/queue_trimmer.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "broker/publish/delivery_policy.h"
+
+namespace skein::shard::queues {
+namespace {
+
+using session::Delivery;
+using session::QueueExpiry;
+using session::QueuePage;
+using session::Room;
+using session::Session;
+using session::StoredDelivery;
+using session::StoredQueue;
+
+// Sweeps of a long queue take a small part of the time: the next one waits for so long for each
+// page after the first, and a millisecond for so many messages in memory.
+constexpr TimeMs kRestAPageMs = 50;
+constexpr uint64_t kMessagesAMs = 1'000;
+constexpr TimeMs kRestAtMostHolesMs = 60'000;
+constexpr size_t kJobsATurn = 256;
+
+// The lowest sequence that waits in the store only.
+uint64_t FirstStored(const Session& session) {
+  return std::max(session.stored.next, session.stored.oldest);
+}
+
+// The client may have taken it since the page was read.
+bool StillWaits(const Session& session, const StoredDelivery& entry) {
+  return entry.packet_id == 0 && session.stored.messages > 0 &&
+         entry.sequence >= FirstStored(session);
+}
+
+}  // namespace
+
+TimeMs QueueTrimmer::SweepDue(const Session& session, bool thorough) {
+  const StoredQueue::Expiries expiries = session.stored.expiries;
+  const bool unknown = expiries == StoredQueue::Expiries::kUnknown ||
+                       (thorough && expiries == StoredQueue::Expiries::kNoneAtHead);
+  const session::QueueNotes* const notes = session.notes_if_any();
+  if (notes == nullptr) return unknown ? 0 : kNever;
+  return std::max(unknown ? 0 : notes->expiry.earliest, notes->next_sweep);
+}
+
+// --- jobs ---
+
+QueueTrimmer::Job& QueueTrimmer::JobOf(const Session& session) {
+  const auto [found, added] = jobs_.try_emplace(session.token());
+  if (added) {
+    found->second.session = {session.slot(), session.token()};
+    waiting_.push_back(session.token());
+  }
+  return found->second;
+}
+
+void QueueTrimmer::Await(Job* job) {
+  if (!std::exchange(job->awaited, true)) ++awaited_;
+}
+
+bool QueueTrimmer::Defer(Session& session, Room bound) {
+  if (session.stored.messages == 0) return false;
+  const session::QueueBounds bounds = session.Bounds(env_.limits);
+  const auto found = jobs_.find(session.token());
+  // A queue that was just loaded keeps its bound strictly: most have no message that expires.
+  const bool known = session.stored.expiries == StoredQueue::Expiries::kKnown;
+  const bool makes_room = found != jobs_.end()
+                              ? bounds.drops_oldest || found->second.phase != Job::Phase::kCut
+                              : SweepDue(session, false) <= env_.now;
+  if (!(known && makes_room) && !(bounds.drops_oldest && session.stored.holes > 0)) return false;
+  Job& job = JobOf(session);
+  job.thorough = true;
+  if (job.bound != Room::kFree) return true;
+  job.bound = bound;
+  // What it had before the bound was lowered stays.
+  job.keep_messages = std::max(bounds.messages, session.unsent_messages());
+  job.keep_bytes = std::max(bounds.bytes, session.held_bytes());
+  return true;
+}
+
+void QueueTrimmer::Sweep(Session& session, bool thorough) {
+  const bool known = jobs_.contains(session.token());
+  Job& job = JobOf(session);
+  job.thorough = thorough || (known && job.thorough);
+  Await(&job);
+}
+
+void QueueTrimmer::Cut(Session& session, uint64_t keep_bytes, Room bound) {
+  Job& job = JobOf(session);
+  if (job.bound != Room::kGivesWay) job.bound = bound;
+  job.keep_bytes = std::min(job.keep_bytes, keep_bytes);
+  Await(&job);
+}
+
+bool QueueTrimmer::RunSome() {
+  for (size_t left = kJobsATurn; !waiting_.empty() && reads_ < kReads; --left) {
+    if (left == 0) return true;
+    Job& job = jobs_.at(waiting_.front());
+    waiting_.pop_front();
+    GoOn(&job, sessions_.Find(job.session));
+  }
+  return false;
+}
+
+void QueueTrimmer::GoOn(Job* job, Session* session) {
+  if (session == nullptr) return Finish(*job);
+  if (!cluster_.Serves(session->key)) {
+    if (job->phase == Job::Phase::kSweep) {
+      job->left.Append(job->known);
+      EndSweep(job, *session);
+    }
+    quota_.NoteSweep(SweepDue(*session, false), SweepDue(*session, true));
+    return Finish(*job);
+  }
+  if (job->phase == Job::Phase::kWaiting) BeginSweep(job, *session);
+  if (job->phase == Job::Phase::kSweep) {
+    if (session->stored.messages > 0 && job->from <= job->last)
+      return Read(job, *session, job->from);
+    session->stored.expiries = StoredQueue::Expiries::kKnown;
+    EndSweep(job, *session);
+  }
+  if (ReadForCut(job, *session)) return;
+  if (job->bound == Room::kGivesWay && IsOver(*job, *session))
+    session->notes().uncut = session->held_bytes();
+  quota_.NoteSweep(SweepDue(*session, false), SweepDue(*session, true));
+  quota_.Review(*session);
+  Finish(*job);
+}
+
+void QueueTrimmer::Read(Job* job, const Session& session, uint64_t from) {
+  job->from = from;
+  job->unloads = session.stored.unloads;
+  ++reads_;
+  journal_.queues().Read(
+      {.key = session.key,
+       .from = from,
+       .max_messages = kPageMessages,
+       .max_bytes = kPageBytes,
+       .after = session.stored.last_lsn},
+      [this, token = session.token()](const QueuePage* page) { OnPage(token, *page); });
+}
+
+void QueueTrimmer::OnPage(uint64_t session_token, const QueuePage& page) {
+  --reads_;
+  Job& job = jobs_.at(session_token);
+  Session* const session = sessions_.Find(job.session);
+  // Of a client that has come and gone meanwhile the page may show what it has acknowledged.
+  if (session != nullptr && cluster_.Serves(session->key) &&
+      session->stored.unloads == job.unloads) {
+    if (job.phase == Job::Phase::kSweep) {
+      SweepPage(&job, *session, page);
+    } else if (session->Bounds(env_.limits).drops_oldest) {
+      CutOldest(&job, *session, page);
+    } else {
+      CutNewest(&job, *session, page);
+    }
+    if (session->connected()) stored_.Fetch(session);
+  }
+  GoOn(&job, session);
+}
+
+void QueueTrimmer::Finish(const Job& job) {
+  if (job.awaited) --awaited_;
+  const uint64_t token = job.session.token;
+  jobs_.erase(token);
+}
+
+// --- what has expired ---
+
+bool QueueTrimmer::SweepMemory(Session& session) {
+  if (session.stored.messages > 0 || SweepDue(session, true) > env_.now ||
+      jobs_.contains(session.token()))
+    return false;
+  const uint64_t before = session.waiting_messages();
+  session.stored.expiries = StoredQueue::Expiries::kKnown;
+  session.notes().expiry = RemoveExpired(session);
+  session.notes().next_sweep = env_.now + static_cast<TimeMs>(before / kMessagesAMs);
+  return session.waiting_messages() < before;
+}
+
+QueueExpiry QueueTrimmer::RemoveExpired(Session& session) {
+  QueueExpiry left;
+  session::Outbound* const outbound = session.outbound_if_any();
+  if (outbound == nullptr) return left;
+  for (size_t count = outbound->queued(); count > 0; --count) {
+    Delivery delivery = outbound->TakeFront();
+    if (delivery.message->expired(env_.ExpiryNow())) {
+      ReportExpired(session, *delivery.message);
+      stored_.RemoveLoaded(&session, delivery);
+    } else {
+      left.Append(delivery.message->expires_at(), delivery.sequence);
+      outbound->Enqueue(std::move(delivery));
+    }
+  }
+  return left;
+}
+
+// Messages that come from here on are noted apart, and appended in the end.
+void QueueTrimmer::BeginSweep(Job* job, Session& session) {
+  job->last = session.last_sequence();
+  job->below = job->last + 1;
+  job->phase = Job::Phase::kCut;
+  if (SweepDue(session, job->thorough) > env_.now) return;
+  job->phase = Job::Phase::kSweep;
+  if (session.notes_if_any() != nullptr) job->known = std::exchange(session.notes().expiry, {});
+  job->left = RemoveExpired(session);
+  const bool known = session.stored.expiries == StoredQueue::Expiries::kKnown;
+  job->from = std::max(FirstStored(session), known ? job->known.from : 0);
+}
+
+void QueueTrimmer::SweepPage(Job* job, Session& session, const QueuePage& page) {
+  StoredQueue& stored = session.stored;
+  const bool known = stored.expiries == StoredQueue::Expiries::kKnown;
+  bool at_head = job->from <= FirstStored(session);
+  bool any_expires = job->known.earliest != kNever;
+  ++job->pages;
+  for (const StoredDelivery& entry : page.entries) {
+    if (entry.packet_id != 0 || entry.sequence > job->last) continue;
+    const TimeMs at = entry.message->expires_at();
+    const bool waits = StillWaits(session, entry);
+    const bool expired = waits && at <= env_.ExpiryNow();
+    const bool makes_hole = expired && !at_head && !job->in_run;
+    any_expires |= at != kNever;
+    if (waits && at_head) stored_.SkipTo(&session, entry.sequence);
+    if (makes_hole && stored.holes >= kMostHoles) {
+      job->left.Append({at, job->known.latest, job->known.disorder, entry.sequence});
+      return EndSweep(job, session, kRestAtMostHolesMs);
+    }
+    if (known && at != kNever &&
+        at - job->known.disorder > env_.ExpiryNow()) {  // and all behind it live
+      job->left.Append(
+          {at - job->known.disorder, job->known.latest, job->known.disorder, entry.sequence});
+      return EndSweep(job, session);
+    }
+    job->in_run = expired;
+    if (expired) {
+      stored.holes += makes_hole ? 1 : 0;
+      ReportExpired(session, *entry.message);
+      stored_.Remove(&session, entry);
+    } else {
+      job->left.Append(at, entry.sequence);
+      at_head &= !waits;
+    }
+  }
+  job->from = page.end ? job->last + 1 : page.next;
+  if (known || job->thorough || any_expires || job->pages > 1 || page.end) return;
+  stored.expiries = StoredQueue::Expiries::kNoneAtHead;
+  EndSweep(job, session);
+}
+
+void QueueTrimmer::EndSweep(Job* job, Session& session, TimeMs rest_ms) {
+  job->phase = Job::Phase::kCut;
+  job->below = session.last_sequence() + 1;
+  if (session.notes_if_any() == nullptr && job->left.earliest == kNever && rest_ms == 0) return;
+  session::QueueNotes& notes = session.notes();
+  job->left.Append(notes.expiry);
+  notes.expiry = job->left;
+  const uint64_t in_memory = session.waiting_messages() - session.stored.messages;
+  notes.next_sweep = env_.now + rest_ms + static_cast<TimeMs>(in_memory / kMessagesAMs) +
+                     (kRestAPageMs * (std::max(job->pages, 1U) - 1));
+}
+
+void QueueTrimmer::ReportExpired(const Session& session, const mqtt::Message& message) {
+  env_.stats.Drop(DropReason::kExpired);
+  if (tracing_.on()) [[unlikely]]
+    tracing_.NoteDrop(DropReason::kExpired, session, message);
+}
+
+// --- what is over a bound ---
+
+bool QueueTrimmer::IsOver(const Job& job, const Session& session) const {
+  if (session.unsent_messages() <= 1 && session::IsOwnBound(job.bound) &&
+      session.Bounds(env_.limits).keeps_newest())
+    return false;
+  return session.unsent_messages() > job.keep_messages || session.held_bytes() > job.keep_bytes;
+}
+
+bool QueueTrimmer::ReadForCut(Job* job, Session& session) {
+  if (!IsOver(*job, session)) return false;
+  const session::QueueBounds bounds = session.Bounds(env_.limits);
+  if (bounds.refuses) return false;  // its rule has changed
+  const StoredQueue& stored = session.stored;
+  const uint64_t first = FirstStored(session);
+  job->below = std::min(job->below, session.last_sequence() + 1);
+  const bool any_stored = stored.messages > 0 && first < job->below;
+  if (bounds.drops_oldest || !any_stored) CutMemory(*job, session, bounds.drops_oldest);
+  if (!any_stored || !IsOver(*job, session)) return false;
+  if (!bounds.drops_oldest && job->span == 0) {
+    const uint64_t each = std::max<uint64_t>(stored.bytes / stored.messages, 1);
+    const uint64_t bytes = session.held_bytes() - std::min(job->keep_bytes, session.held_bytes());
+    const uint64_t messages =
+        session.unsent_messages() - std::min(job->keep_messages, session.unsent_messages());
+    job->span = std::min({std::max(messages, bytes / each), kPageBytes / each / 2,
+                          uint64_t{kPageMessages} - 1}) +
+                1;
+  }
+  Read(job, session,
+       bounds.drops_oldest ? first : job->below - std::min(job->span, job->below - first));
+  return true;
+}
+
+void QueueTrimmer::CutMemory(const Job& job, Session& session, bool oldest) {
+  session::Outbound* const outbound = session.outbound_if_any();
+  while (outbound != nullptr && !outbound->queue_empty() && IsOver(job, session)) {
+    const Delivery delivery = oldest ? outbound->TakeFront() : outbound->TakeBack();
+    report_.Dropped(session, job.bound, *delivery.message);
+    stored_.RemoveLoaded(&session, delivery);
+  }
+}
+
+void QueueTrimmer::CutOldest(Job* job, Session& session, const QueuePage& page) {
+  if (job->from > FirstStored(session)) return;  // it was read for the other end
+  CutMemory(*job, session, true);
+  job->below = page.end ? 0 : UINT64_MAX;
+  for (const StoredDelivery& entry : page.entries) {
+    if (!StillWaits(session, entry)) continue;
+    job->below = UINT64_MAX;
+    stored_.SkipTo(&session, entry.sequence);
+    if (!IsOver(*job, session)) return;
+    report_.Dropped(session, job->bound, *entry.message);
+    stored_.Remove(&session, entry);
+  }
+}
+
+// Pages are read forwards, and there may be long gaps: the span is doubled after an empty page and
+// halved after one that does not reach the end.
+void QueueTrimmer::CutNewest(Job* job, Session& session, const QueuePage& page) {
+  if (!page.end && page.next < job->below) {
+    job->span = std::clamp<uint64_t>((job->below - job->from) / 2, 1, job->below - page.next);
+    return;
+  }
+  bool any = false;
+  for (auto entry = page.entries.rbegin(); entry != page.entries.rend(); ++entry) {
+    if (entry->sequence >= job->below || !StillWaits(session, *entry)) continue;
+    if (!IsOver(*job, session)) return;
+    if (!std::exchange(any, true) && session.stored.holes == 0) session.stored.holes = 1;
+    report_.Dropped(session, job->bound, *entry->message);
+    stored_.Remove(&session, *entry);
+  }
+  job->span = any ? 0 : 2 * (job->below - job->from);
+  job->below = job->from;
+}
+
+}  // namespace skein::shard::queues

@@ -1,0 +1,319 @@
+#include "broker/queues/quota_enforcer.h"
+
+#include <algorithm>
+#include <functional>
+#include <memory>
+#include <string_view>
+#include <utility>
+
+namespace skein::shard::queues {
+namespace {
+
+using session::Session;
+
+constexpr TimeMs kLookEveryMs = 1'000;
+constexpr TimeMs kUrgentSweepEveryMs = 100;
+// A round frees this part of the quota beyond what is needed, so that the next one is not due at
+// once.
+constexpr uint64_t kStepsOfQuota = 256;
+
+// Other shards' parts are known only of the users who hold most there.
+UserHolding HoldingOf(UserKey user, const Holdings& own, const Holdings& node) {
+  const auto known = own.users.find(user);
+  const UserHolding here = known == own.users.end() ? UserHolding() : known->second;
+  const auto found = node.users.find(user);
+  return found != node.users.end() && found->second.bytes() >= here.bytes() ? found->second : here;
+}
+
+struct Most {
+  uint64_t bytes = 0;           // of the users who have a queue that can give way
+  uint64_t dropping_bytes = 0;  // of all users
+  bool refuses = false;         // the largest queue of the user who holds most
+};
+
+Most MostOf(const Holdings& node) {
+  Most most;
+  for (const auto& [user, holding] : node.users) {
+    most.dropping_bytes = std::max(most.dropping_bytes, holding.dropping.bytes);
+    const bool refuses = holding.refusing.largest > holding.dropping.largest;
+    if (!refuses && holding.dropping.largest == 0) continue;
+    if (std::pair(holding.bytes(), refuses) <= std::pair(most.bytes, most.refuses)) continue;
+    most.bytes = holding.bytes();
+    most.refuses = refuses;
+  }
+  return most;
+}
+
+}  // namespace
+
+bool QuotaEnforcer::RunSome(bool loading) {
+  signal_ = quota_.budgets.node().signal();
+  quota_.budgets.Exchange();
+  if (!quota_.budgets.over_level()) {
+    used_after_round_ = 0;
+    if (!capped_.empty()) LiftCaps();
+  }
+  const bool more = !(loading && phase_ == Phase::kIdle) && Step();
+  next_at_ = phase_ == Phase::kIdle && !loading ? std::min(SweepAt(), RoundAt()) : kNever;
+  look_at_ = more || loading ? 0 : std::min(next_at_, env_.now + kLookEveryMs);
+  return more;
+}
+
+template <class Visit>
+bool QuotaEnforcer::VisitSlice(Visit visit) {
+  const size_t end = std::min(slot_ + kSlice, sessions_.slots());
+  for (; slot_ < end; ++slot_) {
+    if (Session* const session = sessions_.At(static_cast<SessionSlot>(slot_))) visit(*session);
+  }
+  if (slot_ < sessions_.slots()) return false;
+  slot_ = 0;
+  return true;
+}
+
+bool QuotaEnforcer::Step() {
+  switch (phase_) {
+    case Phase::kIdle:
+      return Begin();
+    case Phase::kFindExpired:
+      if (VisitSlice([this](Session& session) { SweepIfDue(session); })) phase_ = Phase::kSweep;
+      return true;
+    case Phase::kSweep:
+      if (trimmer_.awaited() > 0) return false;
+      next_sweep_ = env_.now + kSweepEveryMs;
+      next_urgent_sweep_ = env_.now + kUrgentSweepEveryMs + Rest();
+      phase_ = Phase::kIdle;
+      return true;
+    case Phase::kWeigh:
+      if (VisitSlice([this](const Session& session) { Weigh(session); })) Report();
+      return true;
+    case Phase::kAwaitResult: {
+      const std::shared_ptr<const Holdings> node = quota_.budgets.node().ResultOf(reported_round_);
+      if (node != nullptr) Choose(*node);
+      return node != nullptr;
+    }
+    case Phase::kCut:
+      return CutSome();
+  }
+  return false;
+}
+
+bool QuotaEnforcer::Begin() {
+  NodeQueues& node = quota_.budgets.node();
+  if (RoundAt() <= env_.now) node.OpenRound();
+  const uint64_t round = node.round();
+  if (round == reported_round_) {
+    if (SweepAt() > env_.now) return false;
+    BeginFindExpired(IsRoomShort());
+  } else if (std::exchange(swept_round_, round) != round && quota_.budgets.over_level() &&
+             quota_.thorough_sweep_due <= env_.now) {
+    BeginFindExpired(true);
+  } else {
+    phase_ = Phase::kWeigh;
+  }
+  return true;
+}
+
+// Where queues have bounds of their own, those that were loaded are read at once.
+bool QuotaEnforcer::IsRoomShort() const {
+  const bool bounded = env_.limits.max_queued_messages != Limits::kAnyMessages ||
+                       env_.limits.max_queued_bytes != Limits::kAnyBytes || !quota_.rules.empty();
+  return (bounded && quota_.thorough_sweep_due == 0) || quota_.tight ||
+         quota_.budgets.over_level() || env_.limits.max_user_queued_percent < 100;
+}
+
+TimeMs QuotaEnforcer::SweepAt() const {
+  return IsRoomShort() ? std::max(quota_.thorough_sweep_due, next_urgent_sweep_)
+                       : std::max(quota_.sweep_due, next_sweep_);
+}
+
+TimeMs QuotaEnforcer::RoundAt() const {
+  const QueueBudgets& budgets = quota_.budgets;
+  const TimeMs for_others = scale_.DueAt(Rest());
+  if (!budgets.over_level()) return for_others;
+  const bool grown = budgets.used() > used_after_round_ + (budgets.quota() / kStepsOfQuota);
+  return std::min(for_others, round_ended_ + (grown ? Rest() : kReviseMs));
+}
+
+TimeMs QuotaEnforcer::Rest() const {
+  return static_cast<TimeMs>(sessions_.slots() / kSlice);
+}
+
+// --- expired messages ---
+
+void QuotaEnforcer::BeginFindExpired(bool thorough) {
+  thorough_ = thorough;
+  quota_.sweep_due = quota_.thorough_sweep_due = kNever;
+  phase_ = Phase::kFindExpired;
+}
+
+void QuotaEnforcer::SweepIfDue(Session& session) {
+  if (QueueTrimmer::SweepDue(session, thorough_) <= env_.now) {
+    trimmer_.Sweep(session, thorough_);
+  } else {
+    quota_.NoteSweep(QueueTrimmer::SweepDue(session, false), QueueTrimmer::SweepDue(session, true));
+  }
+}
+
+// --- who gives way ---
+
+void QuotaEnforcer::Weigh(const Session& session) {
+  const UserKey user = KeyOfUser(session.user_name());
+  scale_.Weigh(session, user, &holdings_);
+  const uint64_t bytes = session.held_bytes();
+  if (!session.budgeted() || bytes == 0) return;
+  Queue queue{{session.slot(), session.token()}, 0, user, bytes, session.weight()};
+  if (const session::Outbound* const outbound = session.outbound_if_any())
+    queue.sent = outbound->bytes() - outbound->queued_bytes();
+  if (const session::QueueNotes* const notes = session.notes_if_any();
+      notes && !session.connected())
+    queue.sent = std::min(notes->uncut, bytes);
+  queue.can_be_cut = session.has_queued() && bytes > queue.sent && cluster_.Serves(session.key);
+  queue.refuses = session.RefusesAtQuota(env_.limits);
+  Add(queue);
+}
+
+// A user holds only a part of a shared payload; among the user's queues each has all of it.
+void QuotaEnforcer::Add(const Queue& queue) {
+  if (queue.bytes == 0) return;
+  const uint64_t weight = std::max<uint64_t>(queue.weight, 1);
+  UserHolding& holding = holdings_.users[queue.user];
+  (queue.refuses ? holding.refusing : holding.dropping)
+      .Add({weight, queue.can_be_cut ? queue.bytes : 0, queue.sent / queue.holders(), queue.sent});
+  if (queue.refuses) holdings_.refusing += weight;
+  queues_.push_back(queue);
+}
+
+void QuotaEnforcer::Report() {
+  for (const groups::EndedSessions::Charged& each : ended_.charged())
+    Add({{}, each.id, each.user, each.bytes, each.weight, 0, true, each.refuses});
+  scale_.WeighWithoutSessions(&holdings_);
+  reported_round_ = quota_.budgets.node().round();
+  quota_.budgets.node().Report(holdings_.Shortened());
+  phase_ = Phase::kAwaitResult;
+}
+
+// Queues that refuse cannot be cut. Where such a one is the largest it stops growing, and the
+// others may use the rest of the quota, a sixteenth of it at least.
+void QuotaEnforcer::Choose(const Holdings& node) {
+  const QueueBudgets& budgets = quota_.budgets;
+  const Most most = MostOf(node);
+  cut_ = false;
+  scale_.Judge(node);
+  LiftCapsOfLesserUsers(node, most.dropping_bytes);
+  EvictSome(node, most.dropping_bytes);
+  const bool node_drops = env_.limits.when_node_full == WhenNodeFull::kDrop;
+  const uint64_t step = budgets.quota() / kStepsOfQuota;
+  uint64_t target = budgets.level() - step;
+  if (node_drops && most.refuses)
+    target = std::max(budgets.quota() - step, node.refusing + (budgets.quota() / 16));
+  beyond_quota_ = static_cast<int64_t>(target - budgets.quota());
+  std::erase_if(queues_, [&](const Queue& queue) {
+    if (!queue.can_be_cut || !budgets.over_level()) return true;
+    const UserHolding user = HoldingOf(queue.user, holdings_, node);
+    if (!queue.refuses) {
+      return !IsAbout(user.dropping.bytes, most.dropping_bytes) ||
+             !IsAbout(queue.bytes, user.dropping.largest);
+    }
+    const bool largest =
+        IsAbout(user.bytes(), most.bytes) &&
+        IsAbout(queue.bytes, std::max(user.refusing.largest, user.dropping.largest));
+    Session* const session = sessions_.Find(queue.session);
+    if (node_drops && session != nullptr && (largest || node.refusing > budgets.level()))
+      Cap(*session, queue.bytes);
+    return true;
+  });
+  std::stable_sort(queues_.begin(), queues_.end(),
+                   [](const Queue& a, const Queue& b) { return a.bytes < b.bytes; });
+  holdings_ = {};
+  phase_ = Phase::kCut;
+}
+
+void QuotaEnforcer::LiftCapsOfLesserUsers(const Holdings& node, uint64_t most) {
+  std::erase_if(capped_, [&](const SessionRef& ref) {
+    Session* const session = sessions_.Find(ref);
+    if (session == nullptr) return true;
+    const UserHolding user = HoldingOf(KeyOfUser(session->user_name()), holdings_, node);
+    if (session->RefusesAtQuota(env_.limits) || IsAbout(user.dropping.bytes, most)) return false;
+    LiftCap(*session);
+    return true;
+  });
+}
+
+// Only Session Present 0 tells a client that the packet ids of what it was sent are free again.
+void QuotaEnforcer::EvictSome(const Holdings& node, uint64_t most) {
+  const QueueBudgets& budgets = quota_.budgets;
+  if (!budgets.far_over_quota()) return;
+  size_t left = kSlice;
+  for (const Queue& queue : queues_) {
+    const Holding user = HoldingOf(queue.user, holdings_, node).dropping;
+    if (queue.refuses || !IsAbout(user.bytes, most) || user.sent <= user.bytes / 2 ||
+        !IsAbout(queue.sent, user.largest_sent))
+      continue;
+    Session* const session = sessions_.Find(queue.session);
+    if (session == nullptr || !cluster_.Serves(session->key)) continue;
+    report_.Evicted(*session);
+    lifecycle_.Evict(*session);
+    cut_ = true;
+    if (--left == 0 || budgets.used() <= budgets.quota()) return;
+  }
+}
+
+// A payload that many queues hold is freed when all of them have given it up.
+uint64_t QuotaEnforcer::Cut(const Queue& queue, uint64_t excess) {
+  Session* const session = queue.ended != 0 ? nullptr : sessions_.Find(queue.session);
+  if (queue.ended == 0 && (session == nullptr || !session->has_queued())) return 0;
+  const uint64_t bytes = session == nullptr ? queue.bytes : session->held_bytes();
+  uint64_t cut = std::min({excess, (bytes / 16) + 1, bytes});
+  if (session != nullptr) {
+    Cap(*session, bytes - cut);
+    trimmer_.Cut(*session, bytes - cut);
+    cut = std::max(cut, bytes / session->waiting_messages());
+  } else if (!ended_.Cut(queue.ended, bytes - cut)) {
+    return 0;
+  }
+  cut_ = true;
+  return cut / queue.holders();
+}
+
+// A batch at a time: what it has freed is known before the next one begins.
+bool QuotaEnforcer::CutSome() {
+  if (trimmer_.awaited() + ended_.cutting() > 0) return false;
+  const uint64_t used = quota_.budgets.used();
+  uint64_t excess =
+      used - std::min(used, quota_.budgets.quota() + static_cast<uint64_t>(beyond_quota_));
+  for (; excess > 0 && !queues_.empty() && trimmer_.awaited() < kSlice &&
+         ended_.cutting() < QueueTrimmer::kReads;
+       queues_.pop_back())
+    excess -= std::min(excess, Cut(queues_.back(), excess));
+  if (trimmer_.awaited() + ended_.cutting() > 0) return true;
+  queues_ = {};
+  round_ended_ = env_.now;
+  used_after_round_ = cut_ ? 0 : used;
+  phase_ = Phase::kIdle;
+  return true;
+}
+
+void QuotaEnforcer::Cap(Session& session, uint64_t bytes) {
+  uint64_t& cap = session.notes().cap;
+  if (cap == UINT64_MAX) capped_.push_back({session.slot(), session.token()});
+  cap = std::min(cap, bytes);
+  capped_at_ = env_.now;
+  quota_.Review(session);
+}
+
+void QuotaEnforcer::LiftCaps() {
+  const QueueBudgets& budgets = quota_.budgets;
+  const bool roomy = budgets.used() + (budgets.quota() / 8) <= budgets.level();
+  if (phase_ != Phase::kIdle || (!roomy && env_.now < capped_at_ + kReviseMs)) return;
+  for (const SessionRef& ref : std::exchange(capped_, {})) {
+    if (Session* const session = sessions_.Find(ref)) LiftCap(*session);
+  }
+}
+
+void QuotaEnforcer::LiftCap(Session& session) {
+  session.notes().cap = UINT64_MAX;
+  session.notes().uncut = 0;
+  quota_.Review(session);
+}
+
+}  // namespace skein::shard::queues

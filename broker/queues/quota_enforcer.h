@@ -1,0 +1,136 @@
+// Keeps the node's queues within their quota, and free of expired messages.
+//
+// Purpose: finds the queues in which messages have expired, soon if room is short and else every
+// kSweepEveryMs. When the node holds more than QueueBudgets::level(), it takes part in a round
+// (NodeQueues): first expired messages go, then the largest queues of the users who hold most give
+// way. Such a queue gets a cap, which is a bound like its own, and is cut down to it; one that
+// refuses is only capped. What was sent cannot be cut: where that is most of what the user holds,
+// and the node is well above its quota, the sessions with most of it are evicted. The same rounds
+// serve UserScale. Thread: confined to the shard. Limits: kSlice sessions a turn; a round cuts a
+// sixteenth of a queue at most, and sizes within a sixteenth count as equal.
+#pragma once
+
+#include <algorithm>
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <vector>
+
+#include "broker/clients/lifecycle.h"
+#include "broker/groups/ended_sessions.h"
+#include "broker/queues/queue_trimmer.h"
+#include "broker/queues/user_scale.h"
+#include "broker/shard/services.h"
+#include "broker/topology/node_queues.h"
+
+namespace skein::shard::queues {
+
+class QuotaEnforcer final : public Module, private Uses<Env, ClusterMap, SessionTable, Quota> {
+ public:
+  static constexpr size_t kSlice = 2'000;
+  static constexpr TimeMs kSweepEveryMs = 20'000;
+  // After so long a round is repeated that had no effect, and caps are lifted if there is room.
+  static constexpr TimeMs kReviseMs = 10'000;
+
+  QuotaEnforcer(Uses uses, QueueTrimmer* trimmer, groups::EndedSessions* ended, DropReport* report,
+                clients::Lifecycle* lifecycle, UserScale* scale, std::function<bool()> is_loading)
+      : Uses(uses),
+        trimmer_(*trimmer),
+        ended_(*ended),
+        report_(*report),
+        lifecycle_(*lifecycle),
+        scale_(*scale),
+        is_loading_(std::move(is_loading)),
+        next_sweep_(env_.now + kSweepEveryMs) {}
+
+  bool OnTurn() override {
+    const bool quiet = phase_ == Phase::kIdle && env_.now < look_at_ && !quota_.budgets.untold() &&
+                       signal_ == quota_.budgets.node().signal();
+    return !quiet && RunSome(is_loading_());
+  }
+  // When it has something to do without an event.
+  TimeMs NextWake() const override { return next_at_; }
+
+ private:
+  enum class Phase : uint8_t {
+    kIdle,
+    kFindExpired,  // looks at each session
+    kSweep,        // waits for the trimmer
+    kWeigh,        // looks at each session
+    kAwaitResult,  // waits for the other shards
+    kCut,
+  };
+  struct Queue {
+    SessionRef session;
+    uint64_t ended = 0;  // see EndedSessions::Charged; 0: it has a session
+    UserKey user = 0;
+    uint64_t bytes = 0;
+    uint64_t weight = 0;
+    uint64_t sent = 0;  // of `bytes`
+    bool can_be_cut = false;
+    bool refuses = false;
+
+    // How many queues share one of its payloads, on average.
+    uint64_t holders() const {
+      return std::max<uint64_t>(bytes / std::max<uint64_t>(weight, 1), 1);
+    }
+  };
+
+  bool RunSome(bool loading);
+  // One step of the phase. True: the next one need not wait.
+  bool Step();
+  bool Begin();
+  bool IsRoomShort() const;
+  TimeMs SweepAt() const;
+  TimeMs RoundAt() const;
+  // How long to pause after each session has been looked at.
+  TimeMs Rest() const;
+  // Calls visit(session) for the next kSlice sessions. True: those were the last.
+  template <class Visit>
+  bool VisitSlice(Visit visit);
+
+  void BeginFindExpired(bool thorough);
+  void SweepIfDue(session::Session& session);
+  void Weigh(const session::Session& session);
+  void Add(const Queue& queue);
+  void Report();
+  void Choose(const Holdings& node);
+  void LiftCapsOfLesserUsers(const Holdings& node, uint64_t most);
+  void EvictSome(const Holdings& node, uint64_t most);
+  bool CutSome();
+  // Returns about how many bytes that frees.
+  uint64_t Cut(const Queue& queue, uint64_t excess);
+  void Cap(session::Session& session, uint64_t bytes);
+  void LiftCaps();
+  void LiftCap(session::Session& session);
+
+  QueueTrimmer& trimmer_;
+  groups::EndedSessions& ended_;
+  DropReport& report_;
+  clients::Lifecycle& lifecycle_;
+  UserScale& scale_;
+  // No round begins while sessions are being loaded, because the largest may be among them.
+  const std::function<bool()> is_loading_;
+  Phase phase_ = Phase::kIdle;
+  size_t slot_ = 0;
+  uint64_t signal_ = 0;
+  TimeMs look_at_ = 0;
+  TimeMs next_at_ = kNever;
+
+  bool thorough_ = false;
+  TimeMs next_sweep_;  // while there is room
+  TimeMs next_urgent_sweep_ = 0;
+
+  uint64_t swept_round_ = 0;
+  uint64_t reported_round_ = 0;
+  TimeMs round_ended_ = 0;
+  uint64_t used_after_round_ = 0;  // 0: the next round need not wait for the queues to grow
+  Holdings holdings_;              // of all users of this shard
+  std::vector<Queue> queues_;      // all; then those that give way, the largest last
+  int64_t beyond_quota_ = 0;       // where cutting stops; a partition may raise the quota meanwhile
+  bool cut_ = false;               // in this round
+  std::vector<SessionRef> capped_;
+  TimeMs capped_at_ = 0;
+};
+
+}  // namespace skein::shard::queues

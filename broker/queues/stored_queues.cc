@@ -1,0 +1,192 @@
+#include "broker/queues/stored_queues.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace skein::shard::queues {
+
+using session::Outbound;
+using session::Session;
+using session::StoredQueue;
+
+bool StoredQueues::MustStore(const Session& session) const {
+  if (!session.connected() || session.stored.messages > 0) return true;
+  const Outbound* outbound = session.outbound_if_any();
+  return outbound != nullptr && (outbound->queued() >= env_.limits.queue_page_messages ||
+                                 outbound->queued_bytes() >= env_.limits.queue_page_bytes);
+}
+
+void StoredQueues::Add(Session* session, const session::Delivery& delivery, session::Lsn lsn) {
+  StoredQueue& stored = session->stored;
+  if (stored.messages == 0) {
+    stored.next = delivery.sequence;
+    stored.oldest = delivery.sequence;
+    stored.since = env_.now;
+    if (!session->has_queued()) stored.holes = 0;
+  }
+  ++stored.messages;
+  stored.last_lsn = lsn;
+  session->CountStored(delivery.cost);
+}
+
+void StoredQueues::Uncount(Session* session, uint64_t cost) {
+  session->UncountStored(std::min(cost, session->stored.bytes));
+  if (session->stored.messages > 0) --session->stored.messages;
+}
+
+bool StoredQueues::DropOldest(Session* session) {
+  Outbound* outbound = session->outbound_if_any();
+  if (outbound != nullptr && !outbound->queue_empty()) {
+    const session::Delivery oldest = outbound->TakeFront();
+    if (tracing_.on()) [[unlikely]]
+      tracing_.NoteDrop(DropReason::kQueueFull, *session, *oldest.message);
+    journal_.RecordFinished(*session, {oldest.sequence, oldest.lsn, oldest.cost});
+    return true;
+  }
+  StoredQueue& stored = session->stored;
+  if (stored.messages <= stored.sent || stored.oldest > session->last_sequence()) return false;
+  // What the message costs only the store knows; the sum is exact again once the queue was read.
+  const uint64_t cost = session->OldestStoredCost();
+  if (tracing_.on()) [[unlikely]] {
+    tracing_.NoteClient(
+        trace::Step::kDropped, session->client_id(), nullptr,
+        "the oldest message of the queue, which is full: limits.queue_drop is oldest");
+  }
+  if (stored.next == stored.oldest) ++stored.next;
+  ++stored.oldest;
+  stored.removed_lsn = stored.last_lsn =
+      journal_.Record(*session, session::DroppedOldest{stored.oldest, 1, cost}, nullptr);
+  Uncount(session, cost);
+  return true;
+}
+
+void StoredQueues::Remove(Session* session, const session::StoredDelivery& entry) {
+  StoredQueue& stored = session->stored;
+  stored.removed_lsn = stored.last_lsn =
+      journal_.Record(*session, session::Completed{entry.sequence, entry.cost}, nullptr);
+  stored.read = 0;  // the client's page may have it
+  ++stored.unloads;
+  Uncount(session, stored.messages == 1 ? stored.bytes : entry.cost);
+  if (entry.packet_id != 0 && stored.sent > 0) --stored.sent;
+  if (entry.packet_id != 0 || entry.sequence > std::max(stored.next, stored.oldest)) return;
+  SkipTo(session, std::max(entry.sequence + 1, stored.oldest));
+  stored.since = std::max(stored.since, entry.message->received_at());
+  // The messages in memory come back before it.
+  if (session->waiting_messages() > stored.messages) stored.holes = std::max(stored.holes, 1U);
+}
+
+void StoredQueues::RemoveLoaded(Session* session, const session::Delivery& delivery) {
+  journal_.RecordFinished(*session, {delivery.sequence, delivery.lsn, delivery.cost});
+  session->stored.holes = std::max(session->stored.holes, 1U);
+}
+
+void StoredQueues::SkipTo(Session* session, uint64_t sequence) {
+  StoredQueue& stored = session->stored;
+  if (stored.next >= stored.oldest) stored.next = sequence;  // else some were sent
+  stored.oldest = sequence;
+}
+
+void StoredQueues::Unload(Session* session) {
+  StoredQueue& stored = session->stored;
+  stored.read = 0;
+  ++stored.unloads;
+  if (session->notes_if_any() != nullptr) session->notes().uncut = 0;
+  const Outbound* outbound = session->outbound_if_any();
+  if (outbound == nullptr) return;
+  const Outbound::Contents contents = outbound->contents();
+  if (contents.messages > 0) {
+    if (stored.messages == 0) stored.since = env_.now;
+    if (!outbound->queue_empty())
+      stored.since = std::min(stored.since, outbound->front().message->received_at());
+    if (contents.first_waiting != 0) {
+      stored.oldest = contents.first_waiting;
+    } else if (stored.messages == 0) {
+      stored.oldest = session->last_sequence() + 1;
+    }
+    stored.next = contents.first_sequence;
+    stored.messages += contents.messages;
+    stored.sent += static_cast<uint32_t>(outbound->in_flight());
+    session->CountStored(contents.bytes);
+  }
+  stored.removed_lsn = stored.last_lsn = journal_.last();
+  session->DropOutbound();
+}
+
+uint64_t StoredQueues::Forget(Session* session) {
+  StoredQueue& stored = session->stored;
+  uint64_t lost = stored.messages;
+  session->UncountStored(stored.bytes);
+  stored = StoredQueue();
+  if (const Outbound* outbound = session->outbound_if_any()) lost += outbound->queued();
+  session->DropOutbound();
+  return lost;
+}
+
+void StoredQueues::Fetch(Session* session) {
+  StoredQueue& stored = session->stored;
+  if (stored.messages == 0 || stored.read != 0 || stored.moving > 0) return;
+  const Outbound* outbound = session->outbound_if_any();
+  if (outbound != nullptr && (outbound->queued() > env_.limits.queue_page_messages / 2 ||
+                              outbound->queued_bytes() > env_.limits.queue_page_bytes))
+    return;
+  session::QueueRead request;
+  request.key = session->key;
+  request.from = stored.next;
+  request.max_messages = env_.limits.queue_page_messages;
+  request.max_bytes = env_.limits.queue_page_bytes;
+  // A page of a long queue is durable already: it need not wait for the newest messages.
+  const bool durable_page = stored.messages > journal_.last() -
+                                                  std::min(journal_.durable(), journal_.last()) +
+                                                  request.max_messages;
+  request.after = durable_page
+                      ? std::max(stored.removed_lsn, std::min(journal_.durable(), stored.last_lsn))
+                      : stored.last_lsn;
+  const SessionRef ref{session->slot(), session->token()};
+  stored.read = journal_.queues().Read(
+      request,
+      [this, ref, after = request.after](session::QueuePage* page) { OnPage(ref, after, page); });
+}
+
+void StoredQueues::OnPage(const SessionRef& ref, session::Lsn after, session::QueuePage* page) {
+  Session* session = sessions_.Find(ref);
+  if (session == nullptr || session->stored.read != page->token) return;
+  StoredQueue& stored = session->stored;
+  stored.read = 0;
+  for (session::StoredDelivery& entry : page->entries)
+    TakeEntry(session, &entry);
+  stored.next = page->next;
+  if (page->end && stored.last_lsn <= after) {
+    // What is still counted was an estimate.
+    session->UncountStored(stored.bytes);
+    stored.messages = stored.sent = 0;
+  } else if (stored.messages == 0) {
+    stored.messages = 1;  // there is more, whatever the count says
+  }
+  on_loaded_(*session);
+}
+
+void StoredQueues::TakeEntry(Session* session, session::StoredDelivery* entry) {
+  // One that was dropped while the page was on its way is not counted any more.
+  if (entry->packet_id != 0 || entry->sequence >= session->stored.oldest)
+    Uncount(session, entry->cost);
+  session::Delivery delivery;
+  delivery.message = std::move(entry->message);
+  delivery.ids = session::SubscriptionIds(entry->subscription_ids);
+  delivery.qos = entry->qos;
+  delivery.retain = entry->retain;
+  delivery.cost = static_cast<uint32_t>(entry->cost);
+  delivery.sequence = entry->sequence;
+  delivery.share = std::move(entry->share);
+  if (entry->packet_id != 0) {
+    if (session->stored.sent > 0) --session->stored.sent;
+    session->outbound().Restore(
+        std::move(delivery), entry->packet_id,
+        entry->released ? Outbound::State::kReleased : Outbound::State::kPublished);
+    return;
+  }
+  session->stored.oldest = std::max(session->stored.oldest, entry->sequence + 1);
+  session->stored.since = std::max(session->stored.since, delivery.message->received_at());
+  session->outbound().Enqueue(std::move(delivery));
+}
+
+}  // namespace skein::shard::queues

@@ -1,0 +1,57 @@
+// The parts of durable sessions' queues that are in the store only.
+//
+// Purpose: memory holds what a connected client is about to be sent, at most about a page a
+// session; everything else of a durable session's queue is in the store, and of an offline session
+// all of it. Here is decided what stays where, and pages are asked for and taken. Thread: confined
+// to the shard. Limits: Limits::queue_page_messages and queue_page_bytes; one page on its way a
+// session.
+#pragma once
+
+#include <functional>
+#include <utility>
+
+#include "broker/shard/services.h"
+
+namespace skein::shard::queues {
+
+class StoredQueues : private Uses<Env, Journal, SessionTable, Tracing> {
+ public:
+  // Called when a page of the session's queue has been put into memory.
+  using OnLoaded = std::function<void(session::Session& session)>;
+
+  StoredQueues(Uses uses, OnLoaded on_loaded) : Uses(uses), on_loaded_(std::move(on_loaded)) {}
+
+  // Whether a recorded delivery has to stay in the store only.
+  bool MustStore(const session::Session& session) const;
+  // Counts such a delivery; its record is `lsn`.
+  void Add(session::Session* session, const session::Delivery& delivery, session::Lsn lsn);
+
+  // The queue is full: its oldest waiting message goes. False if there is none.
+  bool DropOldest(session::Session* session);
+
+  // A message goes: one that is in the store only, as a page has shown it; a waiting one that was
+  // taken out of memory.
+  void Remove(session::Session* session, const session::StoredDelivery& entry);
+  void RemoveLoaded(session::Session* session, const session::Delivery& delivery);
+  // No message before this one waits in the store only.
+  static void SkipTo(session::Session* session, uint64_t sequence);
+
+  // The client is gone: what was in memory is left to the store.
+  void Unload(session::Session* session);
+
+  // The session ends. Returns how many messages are lost with it.
+  uint64_t Forget(session::Session* session);
+
+  // Asks for the next page when memory runs low.
+  void Fetch(session::Session* session);
+
+ private:
+  // after: the page shows all records up to this one.
+  void OnPage(const SessionRef& ref, session::Lsn after, session::QueuePage* page);
+  void TakeEntry(session::Session* session, session::StoredDelivery* entry);
+  void Uncount(session::Session* session, uint64_t cost);
+
+  const OnLoaded on_loaded_;
+};
+
+}  // namespace skein::shard::queues

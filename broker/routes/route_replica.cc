@@ -1,0 +1,322 @@
+#include "broker/routes/route_replica.h"
+
+#define XXH_INLINE_ALL
+#include <xxhash.h>
+
+#include <algorithm>
+#include <string>
+
+namespace skein::shard::routes {
+
+using routing::Destination;
+using routing::FilterId;
+using routing::Fullness;
+using session::PartitionId;
+using session::Session;
+
+namespace {
+
+bool IsShared(std::string_view filter) {
+  return filter.starts_with("$share/");
+}
+
+bool IsIn(const PartitionSet& partitions, Destination to) {
+  return ClusterMap::IsPartition(to) && partitions.Has(ClusterMap::PartitionOf(to));
+}
+
+uint64_t HashOf(std::string_view filter, Destination to) {
+  return XXH3_64bits_withSeed(filter.data(), filter.size(), to);
+}
+
+}  // namespace
+
+uint32_t RouteReplica::PlainWeightOf(const Key& route) const {
+  const auto found = marked_routes_.find(route);
+  if (found == marked_routes_.end()) return 1;
+  size_t fullest = routing::kFullnessCount - 1;
+  while (fullest > 0 && found->second[fullest] == 0)
+    --fullest;
+  return routing::WeightOf(static_cast<Fullness>(fullest));
+}
+
+bool RouteReplica::Mark(const Session& session, FilterId filter, Fullness fullness) {
+  const auto old = marks_.extract(std::pair(session.slot(), filter));
+  if (old.empty() && fullness == Fullness::kNone) return false;
+  const Key route(filter, cluster_.RouteTo(session.key));
+  const uint32_t before = PlainWeightOf(route);
+  if (!old.empty()) --marked_routes_[route][static_cast<size_t>(old.mapped())];
+  if (fullness != Fullness::kNone) {
+    marks_[{session.slot(), filter}] = fullness;
+    ++marked_routes_[route][static_cast<size_t>(fullness)];
+  }
+  const uint32_t weight = PlainWeightOf(route);
+  if (weight == 1) marked_routes_.erase(route);
+  return weight != before;
+}
+
+void RouteReplica::OnFullness(const Session& session) {
+  for (const auto& [filter, handle] : session.subscriptions)
+    OnFullness(session, filter);
+}
+
+void RouteReplica::OnFullness(const Session& session, FilterId filter) {
+  if (!cluster_.has_others()) return;
+  const std::string_view text = subscriptions_.text(filter);
+  const Destination to = cluster_.RouteTo(session.key);
+  if (IsShared(text)) return OnGroup(text, to);
+  const bool queues =
+      subscriptions_.options(session.subscriptions.at(filter)).qos != Qos::kAtMostOnce;
+  if (Mark(session, filter, queues ? session.fullness : Fullness::kNone))
+    Announce(text, to, PlainWeightOf({filter, to}));
+}
+
+// No publish passes a new mark: not here, and not on the node's other shards in their next turn.
+void RouteReplica::Set(std::string_view filter, Destination to, uint32_t weight) {
+  env_.ports.routes->Set(filter, to, weight, VersionOf(to));
+  if (routing::FullnessOf(weight) == Fullness::kNone) return;
+  quota_.tight = true;
+  quota_.budgets.node().Signal();
+}
+
+void RouteReplica::OnSubscribed(const Session& session, FilterId filter) {
+  const std::string_view text = subscriptions_.text(filter);
+  if (IsShared(text)) owners_.OnSubscribed(session, filter);
+  if (!cluster_.has_others()) return;
+  const Destination to = cluster_.RouteTo(session.key);
+  if (IsShared(text)) return OnGroup(text, to);
+  if (!counts_.OnSubscribed(session, filter)) return;
+  Loading* const loading = session.recorded() ? loading_.Find(session.key.partition) : nullptr;
+  if (loading == nullptr) return Announce(text, to, 1);
+  loading->untold.push_back(filter);
+  loading->digest += routing::RouteHash(text, 1);
+}
+
+void RouteReplica::OnUnsubscribing(const Session& session, FilterId filter) {
+  const std::string_view text = subscriptions_.text(filter);
+  if (IsShared(text)) owners_.OnUnsubscribing(session, filter);
+  if (!cluster_.has_others()) return;
+  const Destination to = cluster_.RouteTo(session.key);
+  if (IsShared(text)) return Announce(text, to, owners_.WeightOf(text, to, &session));
+  if (session.fullness != Fullness::kNone && Mark(session, filter, Fullness::kNone))
+    Announce(text, to, PlainWeightOf({filter, to}));
+  if (counts_.OnUnsubscribing(session, filter)) Announce(text, to, 0);
+}
+
+void RouteReplica::OnPresence(const Session& session) {
+  if (!session.shares) return;
+  for (const auto& [filter, handle] : session.subscriptions) {
+    const std::string_view text = subscriptions_.text(filter);
+    if (!IsShared(text)) continue;
+    owners_.OnPresence(session, filter);
+    OnGroup(text, cluster_.RouteTo(session.key));
+  }
+}
+
+void RouteReplica::OnGroup(std::string_view group, Destination to) {
+  if (cluster_.has_others()) Announce(group, to, owners_.WeightOf(group, to, nullptr));
+}
+
+void RouteReplica::Announce(std::string_view filter, Destination to, uint32_t weight) {
+  RouteChange change;
+  if (ClusterMap::IsPartition(to)) {
+    change.partition = ClusterMap::PartitionOf(to);
+    // Of a partition that has left us its new owner speaks.
+    if (!cluster_.IsMine(change.partition)) return;
+    if (Loading* const loading = loading_.Find(change.partition)) loading->told = true;
+  }
+  Set(filter, to, weight);
+  change.sequence = cluster_.NextRouteSequence();
+  change.weight = weight;
+  change.filter = filter;
+  mail_.TellPeers(change);
+}
+
+std::vector<NodeRoutes::Route> RouteReplica::Find(
+    absl::FunctionRef<bool(std::string_view filter, Destination to)> wanted) const {
+  std::vector<NodeRoutes::Route> found;
+  for (size_t part = 0; part < routing::RouteTable::kParts; ++part) {
+    env_.Routes()->ForEachIn(part, [&](std::string_view filter, Destination to, uint32_t) {
+      if (wanted(filter, to)) found.push_back({std::string(filter), to, VersionOf(to)});
+    });
+  }
+  return found;
+}
+
+bool RouteReplica::IsWanted(std::string_view filter, Destination to) const {
+  const FilterId id = subscriptions_.Find(filter);
+  if (id == routing::kNoFilter) return false;
+  return IsShared(filter) ? owners_.WeightOf(filter, to, nullptr) > 0 : counts_.IsWanted(id, to);
+}
+
+void RouteReplica::TellKnown(ShardAddress owner, PartitionId partition) {
+  const PartitionView& known = cluster_.partition(partition);
+  if (!known.routes_known || !cluster_.IsPartnerOf(owner) || cluster_.other(owner).resyncing)
+    return;
+  mail_.To(owner).emplace_back(
+      RoutesKnown{partition, known.row.epoch,
+                  env_.ports.routes->Seal(ClusterMap::ToRoute(partition), known.row.epoch)});
+}
+
+void RouteReplica::OnMail(ShardAddress from, const RoutesKnown& known) {
+  Loading* const loading = loading_.Find(known.partition);
+  if (loading != nullptr && known.epoch == VersionOf(ClusterMap::ToRoute(known.partition)))
+    loading->known[from.node()] = known.digest;
+}
+
+// No answer is waited for: a partition that is loaded sooner has few routes.
+bool RouteReplica::EndLoading(PartitionId partition) {
+  const Destination to = ClusterMap::ToRoute(partition);
+  if (!loading_.ids().Has(partition)) return true;
+  const Loading loading = std::move(loading_[partition]);
+  loading_.Erase(partition);
+  const auto has_them = [&](ShardAddress partner) {
+    const auto known = loading.known.find(partner.node());
+    return known != loading.known.end() && known->second == loading.digest;
+  };
+  const std::vector<ShardAddress>& partners = cluster_.partners();
+  if (!loading.told && env_.ports.routes->Seal(to, VersionOf(to)) == loading.digest &&
+      std::all_of(partners.begin(), partners.end(), has_them))
+    return false;
+  for (const FilterId filter : loading.untold) {
+    if (counts_.IsWanted(filter, to))
+      Announce(subscriptions_.text(filter), to, PlainWeightOf({filter, to}));
+  }
+  return true;
+}
+
+void RouteReplica::ClaimLoaded(bool recovered) {
+  const PartitionSet partitions = std::exchange(unclaimed_, {});
+  // Only a node that starts alone has heard of no route.
+  if (partitions.empty() || (!recovered && !had_partners_)) return;
+  for (const NodeRoutes::Route& route : Find([&](std::string_view filter, Destination to) {
+         return IsIn(partitions, to) && !IsWanted(filter, to);
+       }))
+    Announce(route.filter, route.destination, 0);
+}
+
+bool RouteReplica::Tells(Destination to) const {
+  const ClusterMap& cluster = cluster_;
+  if (!ClusterMap::IsPartition(to)) return to == ClusterMap::ToRoute(cluster.self());
+  const PartitionId partition = ClusterMap::PartitionOf(to);
+  // Of one that is not loaded yet it may know nothing. No SUBACK has waited for a node that is no
+  // member, so what it knows of other nodes' partitions may be old.
+  return cluster.IsOurPart(partition) && cluster.partition(partition).routes_known &&
+         (cluster.IsMine(partition) || (cluster.counted() && cluster.MayPromise(env_.now) &&
+                                        !cluster.IsUp(cluster.OwnerOf(partition))));
+}
+
+void RouteReplica::TellAll(ShardAddress to) {
+  had_partners_ = true;
+  std::vector<Mail>& box = mail_.To(to);
+  const ClusterMap& cluster = cluster_;
+  for (PartitionId id = env_.options.id; id < cluster.partitions(); id += env_.options.count) {
+    if (cluster.IsMine(id))
+      box.emplace_back(RowChange{id, cluster.partition(id).row, cluster.partition(id).serving()});
+  }
+  box.emplace_back(RouteReset{cluster_.route_sequence()});
+  const auto tell = [&](std::string_view filter, Destination destination, uint32_t weight) {
+    const bool durable = ClusterMap::IsPartition(destination);
+    // Of a partition that is being loaded only the rest will follow.
+    const bool here = durable && cluster.IsHere(ClusterMap::PartitionOf(destination));
+    if (!here && !Tells(destination)) return;
+    box.emplace_back(RouteChange{cluster_.route_sequence(),
+                                 durable ? ClusterMap::PartitionOf(destination) : kNoPartition,
+                                 weight, std::string(filter)});
+  };
+  for (size_t part = 0; part < routing::RouteTable::kParts; ++part)
+    env_.Routes()->ForEachIn(part, tell);
+  RouteReady ready;
+  for (PartitionId id = env_.options.id; id < cluster.partitions(); id += env_.options.count) {
+    if (Tells(ClusterMap::ToRoute(id))) ready.partitions.Add(id);
+  }
+  box.emplace_back(std::move(ready));
+}
+
+// Only the partner withdraws them: it also hears in order what comes when the peer is back.
+void RouteReplica::OnPeerDown(NodeNumber peer) {
+  absl::erase_if(telling_, [peer](const auto& each) { return each.first.node() == peer; });
+  loading_.ForEach([peer](PartitionId, Loading& loading) { loading.known.erase(peer); });
+  size_t routes = 0;
+  for (ShardId shard = env_.options.id; shard < cluster_.ShardsOf(peer);
+       shard += env_.options.count)
+    routes += env_.Routes()->CountOf(ClusterMap::ToRoute(ShardAddress(peer, shard)));
+  if (routes == 0) return;
+  const auto is_gone = [&](std::string_view, Destination to) {
+    return !ClusterMap::IsPartition(to) && ClusterMap::AddressOf(to).node() == peer &&
+           cluster_.IsPartnerOf(ClusterMap::AddressOf(to));
+  };
+  env_.ports.routes->Withdraw(Find(is_gone));
+}
+
+void RouteReplica::OnMail(ShardAddress from, const RouteReset& reset) {
+  BeginResync(from);
+  telling_[from].clear();
+  Applied(from, reset.sequence);
+}
+
+void RouteReplica::OnMail(ShardAddress from, const RouteChange& change) {
+  const bool durable = change.partition != kNoPartition;
+  const Destination to =
+      durable ? ClusterMap::ToRoute(change.partition) : ClusterMap::ToRoute(from);
+  const auto telling = telling_.find(from);
+  if (telling != telling_.end()) telling->second.insert(HashOf(change.filter, to));
+  if (!durable || Believes(from, change.partition, change.weight > 0))
+    Set(change.filter, to, change.weight);
+  Applied(from, change.sequence);
+}
+
+bool RouteReplica::Believes(ShardAddress from, PartitionId partition, bool added) const {
+  const ClusterMap& cluster = cluster_;
+  if (partition >= cluster.partitions()) return false;
+  const PartitionView& known = cluster.partition(partition);
+  // While nobody serves it, a route too many costs less than one that is missed.
+  if (added && !known.serving()) return true;
+  // It may be the next owner of one that we do not serve, and would not say it again.
+  if (known.claimed.epoch > known.row.epoch && known.claimed.node == from.node() &&
+      !known.serving())
+    return true;
+  return cluster.OwnerShard(partition) == from ||
+         !(cluster.IsMine(partition) || known.routes_known);
+}
+
+// A partition that we think it has may have left it: of that it has told nothing.
+void RouteReplica::OnMail(ShardAddress from, const RouteReady& ready) {
+  ClusterMap& cluster = cluster_;
+  if (!cluster.IsPartnerOf(from)) {  // who is has passed it on
+    cluster.SetRoutesKnown(from, ready.partitions);
+    mail_.To(from).emplace_back(RouteApplied{UINT64_MAX});
+    return;
+  }
+  const auto telling = telling_.find(from);
+  if (telling != telling_.end()) {
+    const absl::flat_hash_set<uint64_t>& told = telling->second;
+    env_.ports.routes->Withdraw(Find([&](std::string_view filter, Destination to) {
+      return cluster.ShardOf(to) == from &&
+             (!ClusterMap::IsPartition(to) || IsIn(ready.partitions, to)) &&
+             !told.contains(HashOf(filter, to));
+    }));
+    telling_.erase(telling);
+  }
+  cluster.other(from).resyncing = false;
+  cluster.SetRoutesKnown(from, ready.partitions);
+  Applied(from, cluster.other(from).routes_told);
+  mail_.PassOn(from, ready);
+}
+
+// What is told at the start counts when all of it is there.
+void RouteReplica::Applied(ShardAddress from, uint64_t sequence) {
+  ClusterMap::Other& other = cluster_.other(from);
+  other.routes_told = sequence;
+  if (!other.routes_known || other.resyncing) return;
+  // One answer a batch is enough: a later one covers the earlier.
+  std::vector<Mail>& box = mail_.To(from);
+  if (!box.empty()) {
+    if (auto* last = std::get_if<RouteApplied>(&box.back())) {
+      last->sequence = sequence;
+      return;
+    }
+  }
+  box.emplace_back(RouteApplied{sequence});
+}
+
+}  // namespace skein::shard::routes

@@ -1,0 +1,121 @@
+// Who subscribes where: what this shard's sessions add to the node's routes, and what peers tell.
+//
+// Purpose: notes in the node's routes who subscribes here, tells the peers, and notes what they
+// tell. A transient session's filter leads to its shard; a durable one's to its partition, wherever
+// that is, so a change of owner changes no route. Each shard speaks to its partner at each peer
+// (ClusterMap): what that has noted all shards there see. When a link comes up each side tells all
+// it has; a shard also tells what it knows of partitions whose owner it cannot reach, for a node
+// that starts meanwhile has nobody else to ask. Thread: confined to the shard. Limits: those of
+// subscriptions.
+#pragma once
+
+#include <array>
+#include <cstdint>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "absl/container/flat_hash_map.h"
+#include "absl/container/flat_hash_set.h"
+#include "absl/functional/function_ref.h"
+#include "broker/groups/backlog_owners.h"
+#include "broker/routes/route_counts.h"
+#include "broker/routing/fullness.h"
+#include "broker/shard/services.h"
+
+namespace skein::shard::routes {
+
+class RouteReplica final
+    : public Module,
+      private Uses<Env, ClusterMap, Partitions, Postbox, SessionTable, SubscriptionTable, Quota> {
+ public:
+  RouteReplica(Uses uses, groups::BacklogOwners* owners) : Uses(uses), owners_(*owners) {}
+
+  // A session of this shard has subscribed; or is about to unsubscribe, or to end.
+  void OnSubscribed(const session::Session& session, routing::FilterId filter);
+  void OnUnsubscribing(const session::Session& session, routing::FilterId filter);
+  // It has connected, or is offline: its shared groups prefer members who can have a message now.
+  void OnPresence(const session::Session& session);
+  // What BacklogOwners has to say of a shared group there has changed.
+  void OnGroup(std::string_view group, routing::Destination to);
+  // Session::fullness has changed; or, while it is not kNone, one subscription has.
+  void OnFullness(const session::Session& session);
+  void OnFullness(const session::Session& session, routing::FilterId filter);
+  // A partition has come from another node. The routes of the sessions that are loaded until
+  // OnPartitionLoaded() are told only if some node has others.
+  void BeginLoading(session::PartitionId partition) { loading_[partition] = {}; }
+  void OnPartitionLoaded(session::PartitionId partition) override {
+    if (cluster_.clustered() && EndLoading(partition)) unclaimed_.Add(partition);
+  }
+  // The other side of that: `owner` does not serve the partition yet.
+  void TellKnown(ShardAddress owner, session::PartitionId partition);
+  // No partition is loading any more: withdraws the routes of those that came which none of their
+  // sessions has. recovered: the shard's start is over.
+  void ClaimLoaded(bool recovered);
+  // Tells a partner everything. To be followed by what changes.
+  void TellAll(ShardAddress to);
+  void OnPeerUp(NodeNumber peer) override { TellAll(cluster_.PartnerAt(peer)); }
+  // The peer is gone, and with it its transient sessions.
+  void OnPeerDown(NodeNumber peer) override;
+
+  void OnMail(ShardAddress from, const RouteReset& reset);
+  void OnMail(ShardAddress from, const RouteChange& change);
+  void OnMail(ShardAddress from, const RouteReady& ready);
+  void OnMail(ShardAddress from, const RoutesKnown& known);
+  void OnMail(ShardAddress from, const RouteAsk& /*ask*/) { TellAll(from); }
+  void OnMail(ShardAddress from, const RouteApplied& applied) {
+    cluster_.SetRoutesApplied(from, applied.sequence);
+  }
+  static void OnMail(ShardAddress /*from*/, const RouteMarker& /*marker*/) {
+    SKEIN_CHECK(false) << "RouteMerger takes the markers";
+  }
+  // What the shard told is known to be wrong here: until it has told all again nothing is applied.
+  void BeginResync(ShardAddress from) { cluster_.other(from).resyncing = true; }
+
+ private:
+  using Key = std::pair<routing::FilterId, routing::Destination>;
+
+  struct Loading {
+    std::vector<routing::FilterId> untold;
+    uint64_t digest = 0;  // of these
+    bool told = false;    // something of it was, so that digests say nothing
+    absl::flat_hash_map<NodeNumber, uint64_t> known;
+  };
+
+  // Returns true if some node has other routes of the partition than its sessions have.
+  bool EndLoading(session::PartitionId partition);
+  // Of a plain route that some session here has: that of the fullest.
+  uint32_t PlainWeightOf(const Key& route) const;
+  // True: the route's weight has changed.
+  bool Mark(const session::Session& session, routing::FilterId filter, routing::Fullness fullness);
+  void Set(std::string_view filter, routing::Destination to, uint32_t weight);
+  void Announce(std::string_view filter, routing::Destination to, uint32_t weight);
+  // Whether a session here subscribes to the filter.
+  bool IsWanted(std::string_view filter, routing::Destination to) const;
+  // 0: nobody else ever speaks of the destination.
+  NodeRoutes::Version VersionOf(routing::Destination to) const {
+    return ClusterMap::IsPartition(to) ? cluster_.partition(ClusterMap::PartitionOf(to)).row.epoch
+                                       : 0;
+  }
+  // The node's routes for which it is true. They are looked at part by part, so that nobody who
+  // changes routes waits for long.
+  std::vector<NodeRoutes::Route> Find(
+      absl::FunctionRef<bool(std::string_view filter, routing::Destination to)> wanted) const;
+  // What the owner of a partition tells counts, and others only while it is silent.
+  bool Believes(ShardAddress from, session::PartitionId partition, bool added) const;
+  bool Tells(routing::Destination to) const;
+  void Applied(ShardAddress from, uint64_t sequence);
+
+  groups::BacklogOwners& owners_;
+  bool had_partners_ = false;  // some peer was linked since the start, and may have told routes
+  PartitionSet unclaimed_;
+  RouteCounts counts_{*this};
+  // Plain subscriptions of sessions that are full, and how many of each fullness a route has.
+  absl::flat_hash_map<std::pair<SessionSlot, routing::FilterId>, routing::Fullness> marks_;
+  absl::flat_hash_map<Key, std::array<uint32_t, routing::kFullnessCount>> marked_routes_;
+  PerPartition<Loading> loading_{partitions_};
+  // Shards that tell all they have, and hashes of what they have said since they began.
+  absl::flat_hash_map<ShardAddress, absl::flat_hash_set<uint64_t>> telling_;
+};
+
+}  // namespace skein::shard::routes
