@@ -32,11 +32,6 @@ struct Encoder {
     out.set_node(change.row.node);
     out.set_serving(change.serving);
   }
-  void operator()(shard::CopiedFrame&) const { NoLetter(); }
-  void operator()(shard::CopiedState&) const { NoLetter(); }
-  void operator()(shard::CopyAnswer&) const { NoLetter(); }
-  void operator()(shard::PayloadWanted&) const { NoLetter(); }
-  void operator()(shard::PayloadSent&) const { NoLetter(); }
   void operator()(shard::CatalogMail& mail) const { letter.set_catalog(std::move(mail.bytes)); }
   void operator()(shard::RetainedChange& change) const {
     v1::Retained& out = *letter.mutable_retained();
