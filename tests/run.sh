@@ -396,6 +396,7 @@ case $mode in
     test_lint
     check_sources_alone
     step "dev: build" - build dev # only there each library links no more than it names
+    step "sample module" - "$root/tests/sample/run.sh"
     check_conformance_page
     QUEUES_FULL_SIZE=1 step "queues at full size" "$results/queues.xml" \
       run_pytest release "$results/queues.xml" tests/integration/test_queues.py tests/integration/test_shared_backlog.py \

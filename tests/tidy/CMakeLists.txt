@@ -10,3 +10,5 @@ add_test(NAME tidy.log-events
 add_test(NAME tidy.log-events-self-test
   COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/log_events_test.py)
 set_tests_properties(tidy.log-events tidy.log-events-self-test PROPERTIES LABELS tidy TIMEOUT 120)
+add_test(NAME tidy.sample-module COMMAND ${PROJECT_SOURCE_DIR}/tests/sample/run.sh --check)
+set_tests_properties(tidy.sample-module PROPERTIES LABELS tidy TIMEOUT 120)
