@@ -45,7 +45,7 @@ shard::NodeNumber CatalogFeed::ChooseSource(bool wants_vouch) const {
   const Position own = history_.position();
   const shard::NodeNumber owner = cluster_.OwnerOf(kCatalogPartition);
   if (const Report* const report = peers_.ReportOf(owner); report != nullptr && report->leads) {
-    if (own.IsNewerThan(report->position)) return shard::kNoNode;  // the owner will fetch this one
+    if (own.IsNewerThan(report->position)) return shard::kNoNode;  // the owner will fetch from us
     return report->position != own || (wants_vouch && report->current) ? owner : shard::kNoNode;
   }
   const shard::NodeNumber newest = peers_.NewestBeyond(own);
@@ -88,7 +88,7 @@ bool CatalogFeed::TakeSnapshot(shard::NodeNumber from, const Part& part) {
   Table whole = std::exchange(coming_, {});
   const Position own = history_.position();
   if (own.IsNewerThan(whole.position())) return false;
-  // A higher revision is of a history that the cluster has left: it went on from an older table.
+  // A higher local revision belongs to an abandoned history: the cluster resumed an older table.
   if (own.revision > whole.revision()) {
     env_.Log(LogLevel::kError, "catalog.diverged",
              {{"revision", whole.revision()}, {"discarded", own.revision}});

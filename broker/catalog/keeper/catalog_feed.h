@@ -1,9 +1,9 @@
-// Brings this node's table up to another node's, and other nodes' tables up to this one's.
+// Copies a newer catalog table from another node, and serves this node's table to others.
 //
-// Purpose: a node fetches steps from the owner, or from any node that has a newer table, since no
-// table has anything uncommitted. If the source cannot continue it, it gets a snapshot, which
-// replaces its table when it is whole. Nothing is merged. Thread: confined to the first shard.
-// Limits: one Fetch on its way, of about kPartBytes; one snapshot for each peer that asks.
+// Purpose: a node fetches steps from the owner, or from any node that has a newer table, since
+// tables hold only commits. If the source lacks the steps, it sends a snapshot, which replaces the
+// table once it is complete. Nothing is merged. Thread: confined to the first shard. Limits: one
+// Fetch in flight, of about kPartBytes; one snapshot for each peer that asks.
 #pragma once
 
 #include <map>
@@ -22,14 +22,14 @@ class CatalogFeed : private shard::Uses<shard::Env, shard::ClusterMap> {
       : Uses(uses), history_(*history), peers_(*peers) {}
 
   void OnLink(shard::NodeNumber peer);
-  // current: this node's gate is open.
+  // current: this node's table is current, see Catalog::IsCurrent().
   void On(shard::NodeNumber from, const Fetch& fetch, bool current);
-  // True: a node whose gate is open has vouched for this node's table.
+  // Returns true if a node with a current table has vouched for this node's table.
   bool On(shard::NodeNumber from, Part part);
 
-  // Asks for what this node lacks. wants_vouch: also if that is nothing.
+  // Fetches the steps that this node lacks. wants_vouch: send a Fetch even if it lacks none.
   void Follow(bool wants_vouch);
-  // The answer to what was asked so far vouches for nothing.
+  // Ignores the vouch in the answer to the Fetch that is in flight.
   void Doubt() { wants_vouch_ = false; }
   bool fetching() const { return source_ != shard::kNoNode; }
 
@@ -41,16 +41,16 @@ class CatalogFeed : private shard::Uses<shard::Env, shard::ClusterMap> {
 
   shard::NodeNumber ChooseSource(bool wants_vouch) const;
   Part NextOfSnapshot(shard::NodeNumber to);
-  // False: the part does not fit this node's table.
+  // Both return true if the part was applied to this node's table.
   bool TakeSteps(Part* part);
   bool TakeSnapshot(shard::NodeNumber from, const Part& part);
 
   History& history_;
   CatalogPeers& peers_;
-  shard::NodeNumber source_ = shard::kNoNode;  // of the Fetch on its way
-  Position had_;                               // when it left
+  shard::NodeNumber source_ = shard::kNoNode;  // of the Fetch in flight
+  Position had_;                               // this node's position when that Fetch was sent
   bool wants_vouch_ = false;
-  Table coming_;  // a snapshot so far
+  Table coming_;  // the received parts of a snapshot
   std::map<shard::NodeNumber, Snapshot> going_;
 };
 

@@ -17,7 +17,7 @@ namespace skein::catalog {
 namespace {
 
 constexpr std::atomic<bool> kNeverAsked{false};
-// While something is open that may end without an event.
+// Poll interval while a request, a proposal or a change of owner can end without an event.
 constexpr TimeMs kCatalogPollMs = 50;
 
 }  // namespace
@@ -83,16 +83,16 @@ class CatalogKeeper::Work
   CatalogProposals proposals_;
   bool loaded_ = false;
   bool begun_ = false;
-  // The gate is open while both hold. caught_up_ ends with the lease.
+  // The table is current while caught_up_ is set and the lease lasts. The lease's end clears it.
   bool caught_up_ = false;
   TimeMs lease_until_ = 0;
   std::optional<Position> published_;
-  std::vector<Write> overlay_;          // that was published
-  std::set<shard::NodeNumber> linked_;  // anew; they have not been told the proposals
+  std::vector<Write> overlay_;          // the proposals' writes, as last published
+  std::set<shard::NodeNumber> linked_;  // newly linked peers, yet to be sent the proposals
   TimeMs next_at_ = kNever;
 };
 
-// A node asks only nodes that have reported, and those are enabled().
+// Requests go only to nodes that have sent a Report, and only enabled() nodes send one.
 void CatalogKeeper::Work::On(shard::NodeNumber from, Message message) {
   if (const auto* const report = std::get_if<Report>(&message)) return peers_.On(from, *report);
   if (!enabled()) return;
@@ -172,8 +172,8 @@ void CatalogKeeper::Work::FollowLease() {
   lease_until_ = !begun_ || unheard ? 0 : until;
 }
 
-// Each part sees what the ones before it have done: the table is published before the gate opens
-// on it, and before a writer or a peer is told that this node has it.
+// The order matters: the table is published before it counts as current, and before a writer or a
+// peer is told that this node has it.
 bool CatalogKeeper::Work::Advance() {
   peers_.Observe();
   FollowLease();
@@ -183,7 +183,7 @@ bool CatalogKeeper::Work::Advance() {
   if (owner_.leads()) {
     caught_up_ = leased;
   } else {
-    // It has stepped down for a newer table, which a restore has made it miss.
+    // The owner has stepped down for a newer table, which it missed because of a restore.
     if (led && cluster_.IsMine(kCatalogPartition)) caught_up_ = false;
     feed_.Follow(leased && !caught_up_);
   }
@@ -212,7 +212,7 @@ void CatalogKeeper::Work::Publish() {
   std::vector<Write> writes;
   for (const Step* const step : *steps)
     writes.insert(writes.end(), step->writes.begin(), step->writes.end());
-  // What a proposal has or had in force is named with what the table says of it now.
+  // For each key that a proposal overrides or used to override, publish its present value.
   proposed.insert(proposed.end(), overlay_.begin(), overlay_.end());
   for (const Write& each : proposed) {
     Write& write = writes.emplace_back(Write{each.kind, each.key, std::nullopt});

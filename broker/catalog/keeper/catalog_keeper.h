@@ -1,10 +1,10 @@
 // The work behind a node's Catalog.
 //
-// Purpose: keeps the node's table in memory and on its disk, publishes it, and opens and closes the
-// gate; its parts follow the owner (CatalogFeed), are the owner (CatalogOwner), and see submitted
-// batches through (CatalogRequests, CatalogProposals). Below cluster version 2 it sends and writes
-// nothing. Thread: confined to the shard; on all but the first one it does nothing. Source of the
-// rules: docs/adr/0030.
+// Purpose: keeps the node's table in memory and on disk, publishes it, and decides whether it is
+// current (Catalog::IsCurrent()). CatalogFeed follows the owner, and CatalogOwner acts as the
+// owner. CatalogRequests and CatalogProposals track submitted batches. Below cluster version 2 the
+// keeper sends and writes nothing. Thread: confined to the shard; idle on all shards but the first.
+// Source of the rules: docs/adr/0030.
 #pragma once
 
 #include <atomic>
@@ -25,7 +25,7 @@ class CatalogKeeper final
   void OnStart() override;
   bool loaded() const;
   void OnRecovered() override;
-  // The gate is closed, and a linked node has a newer table or has not said which it has.
+  // The table is not current, and a linked node has a newer table or has not reported yet.
   bool IsBehind() const;
   // After the shard's last turn: answers the batches that are still open.
   void Stop();
@@ -33,7 +33,7 @@ class CatalogKeeper final
   void OnPeerUp(shard::NodeNumber peer) override { OnLink(peer); }
   void OnPeerDown(shard::NodeNumber peer) override { OnLink(peer); }
   void OnMail(shard::ShardAddress from, const shard::CatalogMail& mail);
-  // Something has changed in the cluster, or a second has passed.
+  // Schedules a run. Call it when the cluster has changed, and once a second.
   void Check() {
     if (work_ != nullptr) run_at_ = next_at_ = 0;
   }
@@ -54,7 +54,7 @@ class CatalogKeeper final
 
   std::unique_ptr<Work> work_;      // null: this shard keeps no catalog
   const std::atomic<bool>* asked_;  // see Catalog
-  TimeMs run_at_ = kNever;          // 0 also while the store is to wake the shard
+  TimeMs run_at_ = kNever;          // also 0 while the keeper waits for the store
   TimeMs next_at_ = kNever;
 };
 

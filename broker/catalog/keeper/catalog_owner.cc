@@ -39,7 +39,7 @@ bool CatalogOwner::Run(const Standing& standing) {
          (partition_.loaded() && !partition_.idle() && journal_.durable() >= journal_.last());
 }
 
-// The keeper publishes the table after this step, and validators rely on what its watchers keep.
+// The keeper publishes the table after Run(). Validators rely on state that its watchers derive.
 bool CatalogOwner::IsPublished() const {
   return env_.ports.catalog->table().position() == history_.position();
 }
@@ -78,7 +78,7 @@ void CatalogOwner::Compare(const Standing& standing) {
              {{"revision", history_.position().revision}, {"before", stored.revision}});
     return partition_.Rewrite(history_.table());
   }
-  if (stored == StoredTable::kPartial) return partition_.Rewrite({});  // no node has a whole one
+  if (stored == StoredTable::kPartial) return partition_.Rewrite({});  // no node has a full table
   if (stored != history_.position()) history_.Replace(partition_.table());
   phase_ = Phase::kLeading;
 }

@@ -1,10 +1,10 @@
 // The catalog on the node that owns its partition.
 //
-// Purpose: judges batches, writes them to the partition's log, and makes each a step of this node's
-// table when all in-sync copies have it. Before it leads, it compares the partition with the tables
-// of all nodes that it can reach: the newest wins, so a lost or restored partition is filled again
-// and never empties a node. Sessions of the partition do not wait for any of this. Thread: confined
-// to the first shard. Limits: one batch is being written, kMaxWaiting wait.
+// Purpose: validates batches and writes them to the partition's log. A batch becomes a step of this
+// node's table when all in-sync copies have it. Before it leads, the owner compares the partition
+// with the tables of all reachable nodes. The newest wins, so a lost or restored partition is
+// refilled and never empties a node. Sessions of the partition do not wait for this. Thread:
+// confined to the first shard. Limits: one batch is being written, kMaxWaiting wait.
 #pragma once
 
 #include <deque>
@@ -22,10 +22,9 @@ class CatalogOwner : private shard::Uses<shard::Env, shard::ClusterMap, shard::J
  public:
   static constexpr size_t kMaxWaiting = 128;
 
-  // What the keeper knows of this node.
   struct Standing {
-    bool leased = false;     // it is serving, and the others wait for it
-    bool caught_up = false;  // its table has every confirmed change
+    bool leased = false;     // the node is serving, and the other nodes wait for it
+    bool caught_up = false;  // the node's table has every confirmed change
   };
 
   CatalogOwner(Uses uses, History* history, CatalogPeers* peers, const CatalogFeed* feed)
@@ -37,19 +36,19 @@ class CatalogOwner : private shard::Uses<shard::Env, shard::ClusterMap, shard::J
 
   void On(shard::NodeNumber from, Request request);
   void OnPage(session::EntryPage page) { partition_.OnPage(std::move(page)); }
-  // True: there is more to do that needs no event.
+  // Returns true if there is more to do that needs no event.
   bool Run(const Standing& standing);
 
   // No table is newer than this node's.
   bool leads() const { return phase_ == Phase::kLeading; }
-  // It will lead, or give the partition away, without an event for the keeper.
+  // This node is about to lead or to give the partition away, and no event will signal that.
   bool unsettled() const { return cluster_.IsMine(kCatalogPartition) && !(leads() && Serves()); }
   bool busy() const { return partition_.busy(); }
 
  private:
   enum class Phase : uint8_t {
     kFollowing,  // another node has the partition, or this one does not serve it yet
-    kComparing,  // the partition is read, newer tables are fetched, and it is filled from this one
+    kComparing,  // reads the partition, fetches newer tables, and refills the partition
     kLeading,
   };
   struct Asked {
@@ -70,7 +69,7 @@ class CatalogOwner : private shard::Uses<shard::Env, shard::ClusterMap, shard::J
   void Compare(const Standing& standing);
   void Lead(const Standing& standing);
   void Begin(Asked asked, const Standing& standing);
-  // Null: it can be written now.
+  // Returns null if the batch can be written now.
   const char* WhyUnavailable(const Batch& batch, const Standing& standing) const;
   void Answer(const Asked& asked, Outcome outcome);
   void Refuse(const Asked& asked, const char* why);

@@ -27,7 +27,7 @@ void CatalogPeers::On(shard::NodeNumber from, const Report& report) {
   peers_[from].lease_ms = report.lease_ms;
 }
 
-// A node that was evicted before this process began may have been so a moment before.
+// Evicted nodes count too: an eviction may have happened just before this process started.
 void CatalogPeers::Observe() {
   const shard::ClusterMap& cluster = cluster_;
   for (const shard::NodeNumber node : cluster.members())

@@ -1,8 +1,8 @@
 // The other nodes, as the catalog's keeper sees them.
 //
-// Purpose: what each has reported on its present link, and which may still decide logins by an
-// older table. A node without a link may do so while it is a member, and for a lease after that:
-// a closed port proves nothing, since a firewall may have closed it. Thread: confined to the first
+// Purpose: records each peer's Report on its present link, and which peers may still decide logins
+// by an older table. An unlinked node may do so while it is a member, and for one more lease. A
+// closed port proves nothing, since a firewall may have closed it. Thread: confined to the first
 // shard. Limits: one entry a node.
 #pragma once
 
@@ -15,32 +15,32 @@
 
 namespace skein::catalog {
 
-// Its owner orders the catalog's changes. It is with the first shard of every node.
+// The owner of this partition orders the catalog's changes. It maps to every node's first shard.
 inline constexpr session::PartitionId kCatalogPartition = 0;
 
 class CatalogPeers : private shard::Uses<shard::Env, shard::ClusterMap, shard::Postbox> {
  public:
   explicit CatalogPeers(Uses uses) : Uses(uses) {}
 
-  // To any node, this one included; it is lost if there is no link.
+  // `to` may be this node. The message is lost if there is no link.
   void Send(shard::NodeNumber to, const Message& message);
-  // Sends it to each linked node that does not have it.
+  // Sends the report to each linked node that does not have it yet.
   void Announce(const Report& own);
 
   // The link to the node has ended or is new.
   void OnLink(shard::NodeNumber peer);
   void On(shard::NodeNumber from, const Report& report);
-  // Notes who is there now. Before the questions below.
+  // Notes which nodes are linked or members now. Call it before the queries below.
   void Observe();
 
-  // Null: there is no link, or it has not reported on it.
+  // Returns null if the node is unlinked, or has not reported on its present link.
   const Report* ReportOf(shard::NodeNumber node) const;
   bool AllLinkedHaveReported() const;
-  // Of the tables that were reported and are newer than this one; kNoNode: none is.
+  // Returns the node with the newest reported table beyond `position`, or kNoNode.
   shard::NodeNumber NewestBeyond(Position position) const;
-  // One whose gate is open at this position; kNoNode: there is none.
+  // Returns a node whose table is current at `position`, or kNoNode.
   shard::NodeNumber CurrentAt(const Position& position) const;
-  // Those that may decide by a table older than this.
+  // Returns the peers that may still decide logins by a table older than `position`.
   std::vector<shard::NodeNumber> Behind(const Position& position) const;
 
  private:
@@ -48,7 +48,7 @@ class CatalogPeers : private shard::Uses<shard::Env, shard::ClusterMap, shard::P
     std::optional<Report> report;
     std::optional<Report> told;
     TimeMs lease_ms = 0;      // as last reported
-    TimeMs gone_at = kNever;  // since when it is neither linked nor a member
+    TimeMs gone_at = kNever;  // since when the peer is neither linked nor a member
   };
 
   std::map<shard::NodeNumber, Peer> peers_;

@@ -9,7 +9,7 @@
 namespace skein::catalog {
 namespace {
 
-// Of one batch, and of one mail.
+// Size limit of one batch, and of one mail.
 constexpr size_t kProposalBytesAtOnce = 128 * 1'024;
 
 size_t ProposalBytes(const Proposal& proposal) {
@@ -19,7 +19,7 @@ size_t ProposalBytes(const Proposal& proposal) {
 
 }  // namespace
 
-// --- where they come from ---
+// --- receiving proposals ---
 
 void CatalogProposals::Restore(const std::vector<session::StoredEntry>& stored) {
   for (const session::StoredEntry& entry : stored) {
@@ -112,7 +112,7 @@ void CatalogProposals::Send(shard::NodeNumber to, const std::vector<Proposal>& p
   }
 }
 
-// --- what they do ---
+// --- their effect on the table ---
 
 std::optional<Entry> CatalogProposals::ReceiptOf(uint64_t id) const {
   return history_.table().Find(EntryKind::kReceipt, EntryKeyOf(id));
@@ -138,7 +138,7 @@ bool CatalogProposals::Prune() {
   return std::exchange(changed_, false);
 }
 
-// Of two proposals that have not seen each other, the one that erases loses.
+// If two proposals for a key have not seen each other, a put wins over an erase.
 std::vector<Write> CatalogProposals::Overlay() const {
   std::vector<Write> writes;
   for (const auto& [name, proposals] : open_) {

@@ -1,9 +1,9 @@
 // Provisional changes: bans that are set or lifted, until they are committed.
 //
-// Purpose: every node that hears of one stores it, decides by it, passes it on to nodes that it
-// links with, and submits it when there is an owner. A receipt in the catalog makes that happen
-// once, however late a node returns with it. Thread: confined to the first shard. Limits: kMaxOpen
-// proposals; beyond kMaxReceipts an arbitrary receipt goes for each new one.
+// Purpose: every node that hears of a proposal stores it, enforces it, sends it to newly linked
+// nodes, and submits it when there is an owner. A receipt in the catalog ensures that it commits
+// only once, however late a node returns with it. Thread: confined to the first shard. Limits:
+// kMaxOpen proposals; beyond kMaxReceipts each new receipt displaces an arbitrary one.
 #pragma once
 
 #include <deque>
@@ -22,7 +22,7 @@ class CatalogProposals : private shard::Uses<shard::Env, shard::ClusterMap, shar
   static constexpr size_t kMaxOpen = 200'000;
   static constexpr size_t kMaxReceipts = 200'000;
   static constexpr TimeMs kRetryMs = 200;
-  // So long an answer waits for the commit, if the owner is linked.
+  // How long an answer waits for the commit, if the owner is linked.
   static constexpr TimeMs kCommitMs = 1'000;
 
   CatalogProposals(Uses uses, const History* history, CatalogPeers* peers,
@@ -30,19 +30,19 @@ class CatalogProposals : private shard::Uses<shard::Env, shard::ClusterMap, shar
       : Uses(uses), history_(*history), peers_(*peers), requests_(*requests) {}
 
   void Restore(const std::vector<session::StoredEntry>& stored);
-  // A batch with Batch::provisional.
+  // The batch must have Batch::provisional set.
   void Submit(const Batch& batch, CatalogRequests::Done done);
   void On(const std::vector<Proposal>& proposals);
-  // The peer has made its first report on a link.
+  // Sends all open proposals. Call it after the peer's first report on a link.
   void Tell(shard::NodeNumber peer);
 
-  // Drops what is committed. True: Overlay() has changed since the last call.
+  // Drops committed proposals. Returns true if Overlay() has changed since the last call.
   bool Prune();
-  // What the proposals do to the committed table.
+  // Returns the writes that the proposals apply on top of the committed table.
   std::vector<Write> Overlay() const;
-  // current: this node's gate is open.
+  // current: this node's table is current, see Catalog::IsCurrent().
   void Run(bool current);
-  // The shard stops.
+  // Answers all waiting callers with kUnknown, because the shard stops.
   void Abandon();
   bool idle() const { return open_.empty() && answers_.empty(); }
   bool changed() const { return changed_; }
@@ -58,13 +58,13 @@ class CatalogProposals : private shard::Uses<shard::Env, shard::ClusterMap, shar
     std::vector<uint64_t> ids = {};
   };
 
-  // False: it is known, superseded or committed.
+  // Returns false if the proposal is already known, superseded or committed.
   bool Add(const Proposal& proposal);
   template <class Predicate>
   void DropIf(std::vector<Proposal>* proposals, const Predicate& predicate);
   void Send(shard::NodeNumber to, const std::vector<Proposal>& proposals);
   std::optional<Entry> ReceiptOf(uint64_t id) const;
-  // The entry that the proposal erases; none: there is none, or it has not seen this one.
+  // Returns the entry that the proposal erases, if it exists and the proposal has seen it.
   std::optional<Entry> ErasedBy(const Proposal& proposal) const;
   void AddToBatch(const Proposal& proposal, Batch* batch) const;
   void SubmitSome();
@@ -75,7 +75,7 @@ class CatalogProposals : private shard::Uses<shard::Env, shard::ClusterMap, shar
   CatalogPeers& peers_;
   CatalogRequests& requests_;
   std::map<Name, std::vector<Proposal>> open_;
-  Position pruned_;  // the table when Prune() last looked
+  Position pruned_;  // the table's position at the last Prune()
   bool changed_ = false;
   TimeMs submit_at_ = 0;  // kNever: a batch is on its way
   std::deque<Answer> answers_;

@@ -80,9 +80,9 @@ void CatalogRequests::Send(uint64_t id, Open* open, const Report& own) {
 
 void CatalogRequests::Confirm(Open* open, const Report& own) {
   std::vector<shard::NodeNumber> silent = peers_.Behind(open->position);
-  // A node whose gate is closed may not know of every member.
+  // A node whose table is not current may not know of every member.
   if (!own.current || open->position.IsNewerThan(own.saved)) silent.push_back(env_.options.node);
-  // In a fixed list a node is never counted out, so only its return would end the wait.
+  // A fixed member list never evicts, so only an offline node's return would end the wait.
   const bool waits_for_offline = !open->batch.provisional && env_.ports.placement != nullptr;
   for (const shard::NodeNumber node : silent) {
     if ((waits_for_offline || cluster_.IsUp(node)) && !IsOver(*open, kPatienceMs)) return;

@@ -1,6 +1,6 @@
 // The batches that were submitted on this node.
 //
-// Purpose: sends each to the owner, and once it is committed waits until no node can decide by an
+// Purpose: sends each batch to the owner. After the commit it waits until no node can decide by an
 // older table. Thread: confined to the first shard. Limits: kMaxOpen batches, each for about 6 s.
 #pragma once
 
@@ -15,8 +15,8 @@ namespace skein::catalog {
 class CatalogRequests : private shard::Uses<shard::Env, shard::ClusterMap> {
  public:
   static constexpr size_t kMaxOpen = 128;
-  // From the submission on: until there is an owner and all nodes have the change; until the
-  // owner's reply. A provisional batch waits a third of these.
+  // Timeouts from the submission on. kPatienceMs: for an owner, and for all nodes to have the
+  // change. kReplyMs: for the owner's reply. A provisional batch waits a third as long.
   static constexpr TimeMs kPatienceMs = 3'000;
   static constexpr TimeMs kReplyMs = 6'000;
   static constexpr TimeMs kRetryMs = 50;
@@ -33,7 +33,7 @@ class CatalogRequests : private shard::Uses<shard::Env, shard::ClusterMap> {
   void On(shard::NodeNumber from, Reply reply);
   // own: what this node reports.
   void Run(const Report& own);
-  // The shard stops.
+  // Answers all open batches, because the shard stops.
   void Abandon();
   bool idle() const { return open_.empty(); }
 
@@ -43,7 +43,7 @@ class CatalogRequests : private shard::Uses<shard::Env, shard::ClusterMap> {
     Batch batch;
     Done done;
     TimeMs submitted_at = 0;
-    Outcome outcome;  // if it ended now
+    Outcome outcome;  // the answer if the request ended now
     Phase phase = Phase::kUnsent;
     TimeMs retry_at = 0;                       // kUnsent
     shard::NodeNumber owner = shard::kNoNode;  // kSent

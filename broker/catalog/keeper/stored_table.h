@@ -1,8 +1,8 @@
 // A table of the catalog in the store: this node's own, or that of the catalog's partition.
 //
-// Purpose: reads it page by page, continues it by steps, and rewrites it in slices to equal another
-// table. The head entry is absent while that lasts, so a crash leaves a table that is known to be
-// partial. Thread: confined to the shard. Limits: one page or slice is on its way at a time.
+// Purpose: reads the table page by page, appends steps, or rewrites it in slices to equal another
+// table. The head entry is absent during a rewrite, so a crash leaves a table that is known to be
+// partial. Thread: confined to the shard. Limits: one page or slice is in flight at a time.
 #pragma once
 
 #include <deque>
@@ -17,16 +17,16 @@ namespace skein::catalog {
 
 class StoredTable : private shard::Uses<shard::Journal> {
  public:
-  // Of entries without a head. No table is older, and no whole one has this position.
+  // The position of a table without a head: older than any other, and never that of a full table.
   static constexpr Position kPartial{0, 1, 0};
   static constexpr size_t kSliceBytes = session::EntryRead::kPageBytes;
 
   StoredTable(Uses uses, session::PartitionId partition) : Uses(uses), partition_(partition) {}
 
-  // If the store's head is that of `known`, no more is read.
+  // Stops early and uses `known` if the stored head has the position of `known`.
   void Load(const Table& known);
   void OnPage(session::EntryPage page);
-  // Ends what is under way, and lets go of the table.
+  // Abandons any load or rewrite, and releases the table.
   void Close();
   // Entries of the kind kProposal that were read.
   std::vector<session::StoredEntry> TakeProposals() { return std::exchange(proposals_, {}); }
@@ -34,16 +34,16 @@ class StoredTable : private shard::Uses<shard::Journal> {
   // Both need idle(). after: table() with the step.
   void Append(const Step& step, const Table& after);
   void Rewrite(const Table& target);
-  // True: there is more to do that needs no event.
+  // Returns true if there is more to do that needs no event.
   bool Run();
 
   bool loaded() const { return phase_ == Phase::kIdle || phase_ == Phase::kRewriting; }
   bool idle() const { return phase_ == Phase::kIdle; }
-  // Something is to come from the store.
+  // A read or a write is outstanding.
   bool busy() const { return asked_ || phase_ == Phase::kRewriting || !heads_.empty(); }
-  // When idle(): what the store has once all is durable.
+  // Needs idle(). The table that the store will hold once all writes are durable.
   const Table& table() const { return table_; }
-  // Of the last head that is durable; on all copies, if it is the partition's.
+  // The position of the last durable head. For the catalog's partition: durable on all copies.
   Position saved() const { return saved_; }
 
  private:
@@ -59,11 +59,11 @@ class StoredTable : private shard::Uses<shard::Journal> {
   const session::PartitionId partition_;
   Phase phase_ = Phase::kClosed;
   Table table_;
-  Table other_;                   // kLoading: the known one; kRewriting: the target
+  Table other_;                   // kLoading: the known table; kRewriting: the target
   std::optional<Position> head_;  // kLoading: as read so far
   Table::Cursor cursor_;          // kRewriting
   bool asked_ = false;            // a page is on its way
-  bool outdated_ = false;         // for an earlier Load()
+  bool outdated_ = false;         // that page belongs to an earlier Load()
   session::Lsn last_ = 0;
   std::deque<std::pair<session::Lsn, Position>> heads_;  // not durable yet
   Position saved_;
