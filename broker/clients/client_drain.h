@@ -1,8 +1,8 @@
 // Sends the clients of a shard to other nodes.
 //
-// Purpose: a node that is out of service or stops sends all clients away at once. A planned drain
-// sends them at the rate of DrainPace, waits for the last packets of those that were on the
-// move, and then says that the shard is empty. Thread: confined to the shard. Source of the rules:
+// Purpose: a node that stops or is out of service disconnects all clients at once. A planned drain
+// disconnects them at the rate of DrainPace, waits for the last packets of moving connections, and
+// then reports the shard as empty. Thread: confined to the shard. Source of the rules:
 // docs/adr/0028.
 #pragma once
 
@@ -17,15 +17,14 @@ namespace skein::shard::clients {
 
 class ClientDrain final : public Module, private Uses<Env, ConnectionTable, SessionTable> {
  public:
-  // The longest wait for connections that follow their sessions, when all others have had their
-  // turn.
+  // The longest wait for connections that follow their sessions, after all others are sent away.
   static constexpr TimeMs kSettleMs = 3'000;
 
   ClientDrain(Uses uses, Lifecycle* lifecycle, Relays* relays)
       : Uses(uses), lifecycle_(*lifecycle), relays_(*relays) {}
 
   void SendAllAway();
-  // May be repeated, for a client that was between two shards.
+  // May be called again, to catch a client that was moving between two shards.
   void BeginPaced();
 
   TimeMs NextWake() const override { return next_at_; }
@@ -38,11 +37,11 @@ class ClientDrain final : public Module, private Uses<Env, ConnectionTable, Sess
   enum class Phase : uint8_t { kNo, kUnderWay, kSettling, kDone };
 
   void Run();
-  // True: every client has had its turn.
+  // Returns true once every client has been visited.
   bool SendSomeAway();
-  // False: it is none to be sent away.
+  // Returns false if the connection is closed, has no session, or has a durable one.
   bool SendAway(Connection& connection);
-  // Sends those away that have come since their turn. True: nobody is waited for any more.
+  // Sends away clients that arrived after their slot's visit. Returns true when the wait is over.
   bool Settle();
 
   Lifecycle& lifecycle_;

@@ -1,8 +1,8 @@
 // Writes presence and wills to the partitions' logs.
 //
 // Purpose: the one place that knows whether such a value is stored as an entry or, below cluster
-// version 2, as a session. Sessions of that kind become entries when their partition is loaded at
-// version 2. Thread: confined to the shard. Limits: one key for each value that is a session.
+// version 2, as a session. Such sessions become entries when their partition is loaded at version
+// 2. Thread: confined to the shard. Limits: one key for each value that is a session.
 #pragma once
 
 #include <set>
@@ -17,15 +17,15 @@ class ClientEntries : private Uses<Env, Partitions, Journal> {
  public:
   explicit ClientEntries(Uses uses) : Uses(uses) {}
 
-  // Both return the last record. Put() replaces a value of the same key.
+  // Both return the LSN of the last record. Put() replaces a value of the same key.
   session::Lsn Put(const session::ClientEntry& entry);
   session::Lsn Erase(EntryKind kind, const session::SessionKey& key);
 
-  // The partition that is being loaded has the value as a session.
+  // The partition that is being loaded stores this value as a session.
   void FoundSession(const session::ClientEntry& entry);
-  // Or as an entry: the cluster has reached version 2, though this node may not have heard of it.
+  // A stored entry proves cluster version 2, even if this node has not heard of that yet.
   void FoundEntry() { found_entry_ = true; }
-  // All of it has been read; what is written from now on cannot be found again by this load.
+  // Converts the found sessions to entries. The load is over, so it cannot read them back.
   void EndLoading();
 
  private:

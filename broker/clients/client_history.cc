@@ -6,7 +6,7 @@
 namespace skein::shard::clients {
 namespace {
 
-// The client has been judged by who it is.
+// The refusal depends on the client's identity.
 bool IsLoginRefusal(mqtt::ReasonCode code) {
   using mqtt::ReasonCode;
   return code == ReasonCode::kNotAuthorized || code == ReasonCode::kBadUserNameOrPassword ||

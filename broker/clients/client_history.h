@@ -22,11 +22,11 @@ class ClientHistory : private Uses<Env, ConnectionTable, SessionTable, Tracing, 
 
   explicit ClientHistory(Uses uses) : Uses(uses) {}
 
-  // The session has got this connection. Returns what its Connected record is to say; null:
-  // nothing.
+  // The connection has attached to the session. Returns the LastSeen for the Connected record, or
+  // null if none is recorded.
   std::shared_ptr<const session::LastSeen> Arrive(const Connection& connection,
                                                   session::Session* session);
-  // The connection leaves its session, which has Session::last_seen from now on.
+  // The connection detaches from its session. Sets Session::last_seen.
   void Depart(const Connection& connection, EndReason why, std::string_view detail);
 
   void NoteConnected(const Connection& connection, const session::Session& session,

@@ -12,7 +12,7 @@ namespace {
 
 constexpr size_t kIovecs = 64;
 
-// Its generation and slot, as far as there is room.
+// Packs the slot and as many bits of the generation as fit.
 uint64_t EventId(const Connection& connection) {
   return IdOf(uint64_t{connection.generation} << 32 | connection.slot);
 }
@@ -87,7 +87,7 @@ void ClientIo::Adopt(std::unique_ptr<MovedConnection> moved) {
   reader_.Receive(connection, moved->unread);
   if (transport == nullptr) return;
   if (transport->has_input()) ReadLater(connection);
-  connections_.MarkDirty(connection);  // it may have something to write
+  connections_.MarkDirty(connection);  // the transport may have output
 }
 
 void ClientIo::Readmit(std::unique_ptr<MovedConnection> client) {
@@ -165,7 +165,7 @@ void ClientIo::CloseIfRevoked(Connection& connection) {
 
 Peer ClientIo::PeerOf(const Connection& connection) const {
   const net::Transport* const transport = TransportOf(connection);
-  // A PROXY header may have been read since.
+  // A PROXY header may have been read since the address was cached.
   const bool told = transport != nullptr && transport->peer() != nullptr;
   if (told || addressed_.slot != connection.slot ||
       addressed_.generation != connection.generation) {
@@ -186,8 +186,8 @@ void ClientIo::OnEvent(uint64_t id, SocketEvents events) {
   // Closed earlier in this turn.
   if (connection.state == Connection::State::kFree || EventId(connection) != id) return;
   if (events.writable) connections_.MarkDirty(connection);
-  // A hang-up is reported whether asked for or not: nothing can be answered any more, so the rest
-  // is not read.
+  // A hang-up is reported even while reading is paused. Nothing can be answered any more, so the
+  // remaining input is not read.
   if (connection.read_paused && events.hung_up) {
     OnGone(connection);
   } else if (events.readable || events.hung_up) {
@@ -246,7 +246,7 @@ void ClientIo::OnReadFailed(Connection& connection, const net::IoResult& result)
   OnGone(connection, failed ? EndReason::kTransportError : EndReason::kClosed);
 }
 
-// A peer that broke the rules of its transport.
+// Counts and logs a client that broke the protocol of its transport.
 void ClientIo::LogTransportFailure(const Connection& connection) {
   const net::Transport* const transport = TransportOf(connection);
   if (transport == nullptr || transport->failure().empty()) return;
@@ -264,7 +264,7 @@ void ClientIo::LogTransportFailure(const Connection& connection) {
            {{"peer", peer.name}, {"listener", listener}, {"rule", transport->failure()}});
 }
 
-// --- what they get -------------------------------------------------------------------------------
+// --- what clients receive ------------------------------------------------------------------------
 
 bool ClientIo::Settle(Connection& connection) {
   if (connection.state == Connection::State::kMoved) return true;
@@ -272,7 +272,7 @@ bool ClientIo::Settle(Connection& connection) {
   net::Transport* const transport = TransportOf(connection);
   if (connection.handshaking && connection.state >= Connection::State::kConnecting) {
     EndHandshake(connection);
-    CloseIfRevoked(connection);  // there may have been a reload since it came
+    CloseIfRevoked(connection);  // a reload may have happened during the handshake
   }
   if (connection.write_shut) connection.out.Clear(connections_.chunks);
   const bool had_output = !connection.out.empty();
@@ -292,7 +292,7 @@ bool ClientIo::Settle(Connection& connection) {
   return true;
 }
 
-// It is dirty if it has output, so Settle() sees to the rest.
+// A connection with output is dirty, so Settle() later writes what remains.
 void ClientIo::Exchange(Connection& connection) {
   if (!connection.read_paused) Read(connection);
   if (connection.state != Connection::State::kServing || connection.out.empty() ||
@@ -322,8 +322,8 @@ bool ClientIo::Write(Connection& connection, net::Transport* transport) {
   return true;
 }
 
-// Our last bytes first; then the write side is shut and the client's end awaited, so that unread
-// input does not make the kernel reset the connection before the client has read why it ends.
+// Writes the last bytes, shuts down the write side and waits for the client to close. Otherwise
+// unread input would make the kernel reset the connection before the client has read the reason.
 void ClientIo::SettleLingering(Connection& connection, net::Transport* transport) {
   if (connection.linger_until > journal_.durable()) return;
   const bool written =
@@ -338,7 +338,7 @@ void ClientIo::SettleLingering(Connection& connection, net::Transport* transport
 void ClientIo::UpdateInterest(Connection& connection, const net::Transport* transport) {
   const bool read = !connection.read_paused;
   const bool write = !connection.out.empty() || (transport != nullptr && transport->wants_write());
-  // Its reader was paused when it had input left.
+  // The transport still buffers input from before reading was paused.
   if (read && !connection.read_armed && transport != nullptr && transport->has_input() &&
       !connection.read_again)
     ReadLater(connection);

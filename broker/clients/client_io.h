@@ -1,11 +1,10 @@
-// The connections of a shard's clients, towards the network.
+// Network I/O for the connections of a shard's clients.
 //
-// Purpose: reads what clients send and gives it to PacketReader; writes their output; closes what
-// has ended, or hands it to whoever goes on with it. Plain TCP is read and written at the
-// descriptor, all else through its net::Transport. A client that is connected to another node has a
-// RelayTransport and no descriptor (fd is -1); RelayedClients moves its bytes. Owner: Clients.
-// Thread: confined to the shard. Limits: one read takes kReadBytes, one turn of a connection
-// Limits::read_slice_bytes.
+// Purpose: passes clients' input to PacketReader, writes their output, and closes or hands over
+// their connections. Plain TCP is read and written at the descriptor, all else through its
+// net::Transport. A client that is connected to another node has a RelayTransport and no descriptor
+// (fd is -1); RelayedClients moves its bytes. Owner: Clients. Thread: confined to the shard.
+// Limits: one read takes kReadBytes, one turn of a connection Limits::read_slice_bytes.
 #pragma once
 
 #include <cstddef>
@@ -30,41 +29,39 @@ class ClientIo
   ClientIo(Uses uses, PacketReader* reader, Lifecycle* lifecycle, publish::Deliverer* deliverer,
            Backlogs* backlogs);
 
-  // A client that counts at its listener already. transport: null for plain TCP. The result is free
-  // if the connection had to be closed at once.
+  // The listener must have counted the client already. transport: null for plain TCP. The returned
+  // connection is in state kFree if it had to be closed at once.
   Connection& Open(int fd, std::unique_ptr<net::Transport> transport, uint16_t listener,
                    TimeMs accepted_at, std::unique_ptr<auth::Decision> login = nullptr);
-  // Goes on with one that another shard has detached.
+  // Takes over a connection that another shard has detached.
   void Adopt(std::unique_ptr<MovedConnection> moved);
-  // The same for a client that has been served, and resumes. Null: nothing is done.
+  // Like Adopt(), for a client that was served before and resumes. Ignores a null client.
   void Readmit(std::unique_ptr<MovedConnection> client);
   void Readmit(ConnectionTable::Departure* move);
-  // The client leaves this shard, and its connection is free. It goes on counting.
+  // Frees the connection's slot, as the client leaves this shard. Its listener still counts it.
   MovedConnection Detach(ConnectionTable::Departure* move);
 
-  // id: of its EventTag.
+  // id: from the event's EventTag.
   void OnEvent(uint64_t id, SocketEvents events);
   void Read(Connection& connection);
-  // What no event announces: input that a transport holds, when its turn was over or its reader
-  // paused.
+  // Reads input that a transport still buffers after a full read slice or a pause. No socket event
+  // announces such input.
   void ReadAgain();
   bool has_unread() const { return !read_again_.empty(); }
 
-  // Writes what the connection has, then shuts or watches it as its state says. False: it is to be
-  // closed.
+  // Writes the output, then shuts down or watches the socket as the connection's state requires.
+  // Returns false if the caller must close the connection.
   bool Settle(Connection& connection);
-  // In the middle of a turn: reads what a serving client has sent, and writes what it is then
-  // given.
+  // Reads a serving client's input and writes the resulting output, in the middle of a turn.
   void Exchange(Connection& connection);
   void Close(Connection& connection);
   // The client is gone; the connection is closed at the end of the turn.
   void OnGone(Connection& connection, EndReason why = EndReason::kClosed);
-  // Unfinished connections that had to give way to new ones, on whichever shard those came.
+  // Closes this shard's handshakes that new connections on any shard have displaced.
   void CloseDisplaced();
 
-  // For walks in slices.
+  // The number of slots, for iterating over the connections in slices.
   size_t slots() const { return transports_.size(); }
-  // After a reload: if its certificate is revoked now.
   void CloseIfRevoked(Connection& connection);
 
   Peer PeerOf(const Connection& connection) const;
@@ -78,12 +75,12 @@ class ClientIo
   Connection& Accept(int fd, uint16_t listener, TimeMs accepted_at,
                      std::unique_ptr<auth::Decision> login);
   void Release(Connection& connection);
-  // Output was written; more may be sent now.
+  // Call after output was written. Sends the session's next messages.
   void OnDrained(Connection& connection);
   ClientSocket SocketOf(const Connection& connection, net::Transport* transport) const {
     return {sockets_, connection.fd, transport};
   }
-  // One read. False: nothing more can be read now.
+  // Returns false if nothing more can be read now.
   bool ReadOnce(Connection& connection, net::Transport* transport, size_t wanted, size_t* left);
   void ReadLater(Connection& connection);
   bool Write(Connection& connection, net::Transport* transport);

@@ -1,9 +1,9 @@
 // All clients of one shard, wherever they are connected.
 //
 // Purpose: a client is served here (ClientIo), is connected here and served by another node
-// (Relays), or is connected to another node and served here (RelayedClients). This class brings
-// events and mail to the right one of them, and moves a client from one to another. Owner: Core.
-// Thread: confined to the shard. Limits: kRecheckSlice certificates a turn.
+// (Relays), or is connected to another node and served here (RelayedClients). This class dispatches
+// events and mail to these three, and moves clients between them. Owner: Core. Thread: confined to
+// the shard. Limits: kRecheckSlice certificates a turn.
 #pragma once
 
 #include <cstddef>
@@ -37,10 +37,10 @@ class Clients final : public Module,
   ClientIo& io() { return io_; }
   Relays& relays() { return relays_; }
   RelayedClients& relayed() { return relayed_; }
-  // Of all three kinds.
+  // Counts local clients and relayed clients in both directions.
   size_t size() const { return connections_.size() + relays_.size(); }
 
-  // --- what comes
+  // --- input
   void OpenConnector(int fd);
   // tag: with EventSource::kClient or kRelay.
   void OnEvent(uint64_t tag, SocketEvents events) {
@@ -58,16 +58,15 @@ class Clients final : public Module,
 
   // After a reload: closes the connections whose certificates are revoked, over the next turns.
   void RecheckCertificates() { recheck_next_ = 0; }
-  // True: the next turn has more to check.
+  // Returns true if certificates remain to be checked in the next turn.
   bool OnTurn() override { return recheck_next_ != kAllChecked && RecheckSome(); }
 
-  // --- what leaves
-  // Carries out ConnectionTable::departures.
+  // --- output
   void Move();
   // Writes or closes the connections of ConnectionTable::dirty. That may make some of them dirty
   // again.
   void Flush();
-  // The process ends: closes what is left, without a word to the clients.
+  // Closes all remaining connections without a DISCONNECT, because the process ends.
   void CloseAll();
 
  private:

@@ -1,9 +1,8 @@
-// Whose descriptor an event of a shard's loop is about.
+// Identifies the owner of the descriptor behind an event of a shard's loop.
 //
-// Purpose: a descriptor is watched with a tag: who has it, and a number by which that one finds it.
-// Shard::Dispatch() tells the sources apart; a new kind of connection gets a
-// line here and one there. Limits: numbers have kEventIdBits and are not all ones (see
-// net::EventLoop::Add).
+// Purpose: a descriptor is watched with a tag, which holds its owner and the owner's id for it. A
+// new kind of connection needs a line here and one in Shard::Dispatch(). Limits: ids have
+// kEventIdBits and are not all ones (see net::EventLoop::Add).
 #pragma once
 
 #include <cstdint>

@@ -35,11 +35,11 @@ class ForcedCloses final : public Module, private Uses<Journal, ConnectionTable,
   }
 
  private:
-  // Clients that would not be let in any more.
+  // Closes clients that would no longer be admitted.
   void CloseUnwelcome();
   // Transient sessions that exceed limits.max_session_memory.
   void CloseOverflowed();
-  // Connections whose end waited for a record, and those that a refused publish ends.
+  // Finishes closes whose record is now durable, and closes connections after a refused publish.
   void EndClosing();
 
   Access& access_;

@@ -1,11 +1,11 @@
-// The listeners of a node, who may connect to them, and how many clients have.
+// The listeners of a node, their admission checks, and their connection counts.
 //
-// Purpose: what the shards have to agree on when a client connects. A connection counts at its
-// listener until CountClosed(), and among the handshakes until it has logged in; it may move to
-// another shard meanwhile. Owner: Broker. Thread: Add() and set_gatekeeper() before the shards run,
-// all else on any. Limits: Limits::max_connections, ListenerInfo::max_connections and
-// max_handshakes. The first two have a reserve (ConnectedUsers); the last is exceeded by those that
-// are displaced, until their shards close them.
+// Purpose: the state that shards share when a client connects. A connection counts at its listener
+// until CountClosed(), and among the handshakes until it has logged in. It may move to another
+// shard meanwhile. Owner: Broker. Thread: Add() and set_gatekeeper() before the shards run, all
+// else on any. Limits: Limits::max_connections, ListenerInfo::max_connections and max_handshakes.
+// The first two have a reserve (ConnectedUsers). Displaced handshakes exceed the last until their
+// shards close them.
 #pragma once
 
 #include <atomic>
@@ -35,31 +35,31 @@ struct Accepted {
   net::FileShare share = net::FileShare::kClients;
 };
 
-// Why a connection may not come in.
+// Why a connection is refused.
 struct Refusal {
-  const char* why = nullptr;  // static storage; null: it may
+  const char* why = nullptr;  // static storage; null: not refused
   ShedReason reason = ShedReason::kOverloaded;
 
   explicit operator bool() const { return why != nullptr; }
 };
 
-// Who may knock: asked on any shard for each new connection, before anything is read from it.
+// Accepts or refuses each new connection before anything is read from it. Called on any shard.
 class Gatekeeper {
  public:
   virtual ~Gatekeeper() = default;
   virtual Refusal Refuse(uint16_t listener, const net::PeerAddress& peer, TimeMs now) = 0;
-  // Asked about connected clients after a reload: whether the certificate is revoked.
+  // Returns true if a connected client's certificate is revoked. Called after a reload.
   virtual bool Revoked(uint16_t listener, const net::Transport& client) = 0;
 };
 
-// Makes what lies between a new connection and MQTT; null for plain TCP. Any shard.
+// Creates the transport of a new connection, or null for plain TCP. Called on any shard.
 using MakeTransport = std::function<std::unique_ptr<net::Transport>(int fd)>;
 
 class Listeners {
  public:
   // make_transport: may be empty.
   void Add(MakeTransport make_transport) { entries_.emplace_back(std::move(make_transport)); }
-  // Null: everybody may.
+  // A null filter refuses nobody.
   void set_gatekeeper(Gatekeeper* gatekeeper) { gatekeeper_ = gatekeeper; }
 
   size_t size() const { return entries_.size(); }
@@ -68,26 +68,25 @@ class Listeners {
     return make ? make(fd) : nullptr;
   }
 
-  // Counts a new connection, and its handshake. At a bound it displaces an old handshake; that lets
-  // it in at max_handshakes, and the next one at the others. Refused: nothing is counted.
+  // Counts a new connection and its handshake, unless it is refused. At a limit, displaces an old
+  // handshake. That admits this connection at max_handshakes, and the next one at other limits.
   Refusal Admit(const Accepted& accepted, const ShardOptions& options, TimeMs now);
-  // Before the descriptor is closed.
+  // Call before the descriptor is closed.
   void CountClosed(int fd, uint16_t listener);
-  // Counts the handshake alone, of a client that is connected to another node. False: there are
-  // too many.
+  // Counts only the handshake, for a client that is connected to another node. Returns false if the
+  // listener has too many handshakes.
   bool BeginHandshake(uint16_t listener, uint32_t max_handshakes, TimeMs now);
   void EndHandshake(uint16_t listener) {
     entries_[listener].handshakes.fetch_sub(1, std::memory_order_relaxed);
   }
   OpenHandshakes& open_handshakes() { return open_handshakes_; }
   ConnectedUsers& users() { return users_; }
-  // Of all listeners.
   uint32_t connections() const { return connections_.load(std::memory_order_relaxed); }
   uint32_t connections(size_t listener) const {
     return entries_[listener].connections.load(std::memory_order_relaxed);
   }
 
-  // By the listener's rules of now. client: null for plain TCP.
+  // Checks the certificate against the listener's present rules. client: null for plain TCP.
   bool Revokes(uint16_t listener, const net::Transport* client) const {
     return client != nullptr && gatekeeper_ != nullptr && gatekeeper_->Revoked(listener, *client);
   }
@@ -98,7 +97,7 @@ class Listeners {
 
     const MakeTransport make_transport;
     std::atomic<uint32_t> connections{0};
-    std::atomic<uint32_t> handshakes{0};  // those that have not sent an accepted CONNECT yet
+    std::atomic<uint32_t> handshakes{0};  // connections without an accepted CONNECT yet
   };
 
   // Counts the connection at the node and at its listener, also if it is refused.

@@ -1,8 +1,7 @@
 // Lets new connections in, or sheds them.
 //
-// Purpose: decides for each new connection, also for one that another node relays, and counts and
-// logs those that are shed. Thread: confined to the shard. Limits: those of Listeners; one line of
-// log a second.
+// Purpose: decides on each new connection, local or relayed, and counts and logs the refused ones.
+// Thread: confined to the shard. Limits: those of Listeners; one line of log a second.
 #pragma once
 
 #include <cstdint>
@@ -16,14 +15,14 @@ class LoadShedder : private Uses<Env, Quota, Diagnostics> {
  public:
   explicit LoadShedder(Uses uses) : Uses(uses), listeners_(*env_.ports.listeners) {}
 
-  // True: the connection counts at its listener.
+  // Returns true if the connection is admitted. Its listener then counts it.
   bool Admit(const Accepted& accepted);
-  // True: a client that is connected to another node counts here, until it has logged in.
+  // The same for a client of another node, which counts here only until it has logged in.
   bool AdmitRelayed(uint16_t listener);
 
-  // The last turn took longer than Limits::max_loop_lag_ms: until the next one all are shed.
+  // Sheds all new connections after a turn that took longer than Limits::max_loop_lag_ms.
   void set_overloaded(bool overloaded) { overloaded_ = overloaded; }
-  // All new connections are shed, or not any more.
+  // A retired node sheds all new connections.
   void set_retired(bool retired) { retired_ = retired; }
   bool retired() const { return retired_; }
 
@@ -35,7 +34,7 @@ class LoadShedder : private Uses<Env, Quota, Diagnostics> {
   bool retired_ = false;
   bool overloaded_ = false;
   TimeMs logged_at_ = 0;
-  uint64_t shed_ = 0;  // since then
+  uint64_t shed_ = 0;  // connections shed since logged_at_
 };
 
 }  // namespace skein::shard::clients

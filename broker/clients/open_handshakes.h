@@ -1,9 +1,9 @@
 // The connections of a node that have not logged in yet, by age.
 //
-// Purpose: Limits::connect_timeout_ms is long, for slow devices. Where a listener has no room, the
-// oldest of its unfinished connections gives way, once it has had kGraceMs. Any shard may choose
-// it; its own shard closes it. Owner: Listeners. Thread: any. Limits: an entry for each connection
-// among a listener's max_handshakes, and for each that is displaced and not yet closed.
+// Purpose: Limits::connect_timeout_ms is long, for slow devices. So a full listener displaces its
+// oldest handshake, if that is kGraceMs old. Any shard may displace a connection; its own shard
+// closes it. Owner: Listeners. Thread: any. Limits: an entry for each connection among a listener's
+// max_handshakes, and for each displaced connection that is not yet closed.
 #pragma once
 
 #include <compare>
@@ -42,7 +42,7 @@ class OpenHandshakes {
     open_.erase(entry);
   }
 
-  // Chooses the listener's oldest. False: none is old enough.
+  // Displaces the listener's oldest handshake. Returns false if none is old enough.
   bool Displace(uint16_t listener, TimeMs now) {
     MutexLock lock(mutex_);
     const auto oldest = open_.lower_bound({.listener = listener});
@@ -54,7 +54,7 @@ class OpenHandshakes {
     return true;
   }
 
-  // Those that the shard has to close, unless they have logged in or gone since.
+  // Returns the connections that the shard has to close, unless they have logged in or ended.
   std::vector<Entry> TakeDisplaced(uint32_t shard) {
     MutexLock lock(mutex_);
     return std::exchange(displaced_[shard], {});

@@ -91,7 +91,7 @@ void PersistedWills::MarkDue(const ClientClaim& claim, NodeNumber edge, uint64_t
   if (number != 0 && (deferred == nullptr || !deferred->contains(number))) entries_.Put(entry);
 }
 
-// --- what was found ---
+// --- wills found in the store ---
 
 void PersistedWills::Restore(const session::ClientEntry& entry) {
   Found found{entry.client_id, entry.key, entry.claim, entry.will};
@@ -145,7 +145,7 @@ uint64_t PersistedWills::OnConnection(PartitionId partition, const std::string& 
     }
     return false;
   });
-  // Two: an owner that was replaced has left one, too.
+  // A replaced owner may have left a second record of the same connection.
   for (size_t i = 1; i < same.size(); ++i)
     End(same[i].key);
   return same.empty() ? 0 : same.front().key.number;
@@ -200,7 +200,7 @@ std::vector<PersistedWills::Found> PersistedWills::ListUnretained(PartitionId pa
   return listed;
 }
 
-// Without the client's return or status, a later message may be another client's will.
+// Unless the client has reconnected or retained a status, a later message may be another's will.
 bool PersistedWills::IsSuperseded(const Found& found) const {
   if (!found.will->retain()) return false;
   if (found.succeeded && found.at_start) return true;

@@ -1,12 +1,12 @@
 // Wills of transient clients in the store, so that they outlive a crash.
 //
-// Purpose: the owner of a client id records the will when the connection begins, and ends the
-// record with it. Nobody waits for that record, but it precedes all that the client publishes.
-// Recorded are retained wills, and with copies all others, too. A record
-// that is found at a start or a failover stays here until the roll call has shown whether its
-// connection still exists, and whether the client has been back (docs/adr/0025). Thread: confined
-// to the shard. Limits: one record a connection. While the disk is full or a partition lacks
-// copies, records wait in memory.
+// Purpose: the owner of a client id records the will when the connection begins, and erases the
+// record when it ends. Nothing waits for the record, but it precedes all that the client publishes.
+// Retained wills are always recorded, other wills only with replication. A record that is found at
+// a start or a failover stays here until the roll call has shown whether its connection still
+// exists, and whether the client has reconnected (docs/adr/0025). Thread: confined to the shard.
+// Limits: one record a connection. Records wait in memory while the disk is full or a partition
+// lacks copies.
 #pragma once
 
 #include <cstdint>
@@ -23,10 +23,9 @@ namespace skein::shard::clients {
 
 class PersistedWills : private Uses<Env, ClusterMap, Partitions, Journal> {
  public:
-  // Without a coordinator nobody says that a node is gone: it is when its link has been for so
-  // long.
+  // Without a coordinator, a node counts as failed when its link has been down for this long.
   static constexpr TimeMs kLinkGraceMs = 3'000;
-  // What a client published so shortly before a crash may be on other nodes' disks only.
+  // A message published this shortly before a crash may be only on other nodes' disks.
   static constexpr TimeMs kUnsyncedMs = 1'000;
 
   // A will that an earlier process or owner has recorded.
@@ -37,11 +36,11 @@ class PersistedWills : private Uses<Env, ClusterMap, Partitions, Journal> {
     mqtt::MessagePtr will;
     NodeNumber edge = kNoNode;  // where the connection may still exist; kNoNode: it has ended
     TimeMs found_at = 0;
-    TimeMs ended_by = 0;         // what is retained later is newer than the will
+    TimeMs ended_by = 0;         // a message retained after this time is newer than the will
     bool at_start = false;       // this node may still lack what was retained while it was down
     bool has_status = false;     // the will replaces what was retained during its connection
     bool succeeded = false;      // a later connection of the client has been served
-    bool retained = false;       // ahead of its delivery
+    bool retained = false;       // the will was stored as retained before its delivery
     std::string user_name = {};  // empty also where release 25255be has recorded the will
   };
 
@@ -49,44 +48,44 @@ class PersistedWills : private Uses<Env, ClusterMap, Partitions, Journal> {
       : Uses(uses), entries_(*entries), started_at_(env_.now) {}
 
   // --- connections that exist ---
-  // Returns the number of the record's key; 0: such a will is not recorded.
+  // Returns the number of the record's key, or 0 if this kind of will is not persisted.
   uint64_t Insure(const ClientClaim& claim, NodeNumber edge);
-  // For a connection that the owner serves without a claim. It is recorded as a session without an
-  // expiry interval, which ends when it is loaded.
+  // For a connection that the owner serves without a claim. The will is recorded as a session
+  // without an expiry interval, which ends when it is loaded.
   void Insure(const session::Session& session);
   bool IsInsured(const session::Session& session) const {
     return of_sessions_.contains(session.token());
   }
-  // True: it was insured.
+  // Erases the session's will. Returns true if that appended a record.
   bool End(const session::Session& session);
-  // Of any kept will. Returns the last record; 0: there is no such key.
+  // Erases any persisted will. Returns the last LSN, or 0 if no such key was written.
   session::Lsn End(const session::SessionKey& key);
-  // If the will is found again, its connection is known to have ended then. number: of Insure().
+  // Records that the connection ended at `since`, for a later recovery. number: from Insure().
   void MarkDue(const ClientClaim& claim, NodeNumber edge, uint64_t number, TimeMs since);
   bool any_deferred() const { return !deferred_.empty(); }
   void WriteDeferred();
 
-  // --- what was found ---
+  // --- wills found in the store ---
   void Restore(const session::ClientEntry& entry);
   void OnPeerDown() { peer_down_at_ = env_.now; }
   PartitionSet partitions_with_found() const { return found_.ids(); }
   bool any_found() const { return !found_.empty(); }
 
-  // Both return the number of the record that was found of this very connection, which is the
-  // caller's from now on; 0: there is none.
+  // Both return the key number of the record that was found for this very connection, or 0. The
+  // caller owns that record from now on.
   uint64_t On(const ClientClaim& claim);
   uint64_t On(const ClientRelease& release);
   void On(NodeNumber edge, const RollCall& call);
 
-  // The rest needs a complete roll call. Nothing is taken while some subscribers are unknown.
-  // Those whose connection has ended, or whose edge is gone.
+  // The methods below need a complete roll call. They take no will while subscribers are unknown.
+  // Takes the wills whose connection has ended, or whose edge node has failed.
   std::vector<Found> TakeDue(session::PartitionId partition);
-  // All of a client id whose next connection is about to be served.
+  // Takes all wills of a client id whose next connection is about to be served.
   std::vector<Found> TakeBeforeSuccessor(session::PartitionId partition,
                                          const std::string& client_id);
   // Retained wills of ended connections that cannot be taken yet; each is returned once.
   std::vector<Found> ListUnretained(session::PartitionId partition);
-  // Subscribers have a newer message of its topic, which has to stay their last one.
+  // Subscribers have a newer message on the will's topic, which has to stay their last one.
   bool IsSuperseded(const Found& found) const;
 
  private:
@@ -120,8 +119,7 @@ class PersistedWills : private Uses<Env, ClusterMap, Partitions, Journal> {
   ClientEntries& entries_;
   const TimeMs started_at_;
   TimeMs peer_down_at_ = 0;
-  absl::flat_hash_map<uint64_t, uint64_t>
-      of_sessions_;  // the number of its key, by Session::token()
+  absl::flat_hash_map<uint64_t, uint64_t> of_sessions_;  // key numbers, by Session::token()
   PerPartition<std::map<uint64_t, Record>> deferred_{partitions_};  // by key, until HasRoom()
   PerPartition<Part> found_{partitions_};
 };

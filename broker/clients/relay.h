@@ -1,13 +1,13 @@
 // Clients of one node whose session lives on another.
 //
 // Purpose: at the edge, where the client is connected, a Relay moves bytes between the network
-// connection and the peer; at the owner, a RelayTransport makes them look like a connection. The
-// protocol is spoken by the owner alone. Thread: confined to the shard. Limits: kRelayWindow bytes
-// each way are under way, fewer from a client that has not logged in, to the owner as many as came
-// with RelayOpen if these are more; the sender then waits for credit, so a client that does not
-// read holds up itself only. A peer that sends more than it may, or gives more credit than there
-// can be, breaks the protocol. The owner uses less of its credit while many clients get much at
-// once: see RelayRoom.
+// connection and the peer. At the owner, a RelayTransport makes the bytes look like a connection.
+// Only the owner speaks MQTT. Thread: confined to the shard. Limits: kRelayWindow bytes are in
+// flight each way, and kRelayLoginWindow from a client that has not logged in. A larger RelayOpen
+// widens the window towards the owner. A sender without credit waits, so a client that does not
+// read delays only itself. A peer that exceeds its credit, or grants more than the window, breaks
+// the protocol. The owner uses less of its credit while many clients get much at once: see
+// RelayRoom.
 #pragma once
 
 #include <algorithm>
@@ -26,19 +26,19 @@ namespace skein::shard::clients {
 
 inline constexpr uint64_t kRelayWindow = 256 * 1024;
 inline constexpr uint64_t kRelayLoginWindow = 16 * 1024;
-// An edge gives credit back when the client has taken so much.
+// An edge returns credit each time it has written this many bytes to the client.
 inline constexpr uint64_t kRelayStep = kRelayWindow / 4;
 
-// What the relayed clients of one shard and one edge may copy together. Without it, one large
-// message for thousands of them would be in memory a window for each, at both ends.
+// The output budget that one shard's relayed clients from one edge share. Without it, one large
+// message for thousands of clients would take a window of memory for each, at both ends.
 struct RelayRoom {
   static constexpr uint64_t kTurnBytes = 512 * 1024;
   static constexpr uint64_t kSpareBytes = 2 * 1024 * 1024;
-  // A write of less needs no room in the turn.
+  // A smaller write does not count against `turn`.
   static constexpr uint64_t kSmallWrite = 8 * 1024;
 
   uint64_t turn = kTurnBytes;    // left in this turn
-  uint64_t spare = kSpareBytes;  // for what clients have under way beyond kRelayStep each
+  uint64_t spare = kSpareBytes;  // for bytes in flight beyond kRelayStep a client
 };
 
 using RelayMail = std::variant<RelayOpen, RelayData, RelayCredit, RelayEnd>;
@@ -51,14 +51,14 @@ inline bool IsForOwner(const RelayMail& mail) {
   return std::get<RelayOpen>(mail).returned_after == 0;
 }
 
-// Bytes that come in at one end and go at the other.
+// A FIFO buffer of bytes.
 class RelayBuffer {
  public:
   size_t size() const { return bytes_.size() - gone_; }
   bool empty() const { return size() == 0; }
   char* data() { return bytes_.data() + gone_; }
   void Append(std::string_view more) {
-    // Thousands of slow clients each have one: it takes little more than what waits.
+    // Grows by only a quarter, because thousands of slow clients may each have a buffer.
     if (bytes_.size() + more.size() > bytes_.capacity()) {
       std::string larger;
       larger.reserve(size() + size() / 4 + more.size());
@@ -76,7 +76,7 @@ class RelayBuffer {
   }
 
  private:
-  static constexpr size_t kKept = 4'096;  // memory of a connection at rest
+  static constexpr size_t kKept = 4'096;  // capacity that an idle connection keeps
 
   std::string bytes_;
   size_t gone_ = 0;
@@ -92,13 +92,13 @@ struct Relay {
   std::string user_name;
   uint64_t proof = 0;              // see auth::Grant
   RelayBuffer out;                 // for the client
-  uint64_t window = kRelayWindow;  // the most that credit can be
+  uint64_t window = kRelayWindow;  // the upper limit of `credit`
   uint64_t credit = 0;             // bytes that may still go to the owner
-  uint64_t earned = 0;             // bytes for the client that are gone, and not told yet
+  uint64_t earned = 0;             // bytes written to the client and not yet credited
   uint64_t sent = 0;               // bytes that have gone to the owner
   bool ending = false;             // the owner has finished
-  bool shut = false;               // and the client has been told
-  bool left = false;               // the client has closed, and the owner has yet to answer that
+  bool shut = false;               // the socket's write side is shut down
+  bool left = false;               // the client has closed; the owner has yet to answer
   bool read_armed = true;
   bool write_armed = false;
 };
@@ -120,7 +120,7 @@ class RelayTransport final : public net::Transport {
   }
   ~RelayTransport() override { SetCredit(kRelayWindow); }
 
-  // From the edge. False: more than it may send.
+  // Adds bytes from the edge. Returns false if they exceed the window.
   bool Feed(std::string_view bytes) {
     if (bytes.size() > window_ - std::min<uint64_t>(window_, in_.size())) return false;
     in_.Append(bytes);
@@ -129,23 +129,23 @@ class RelayTransport final : public net::Transport {
   }
   // The client has closed; what it has sent is read first.
   void EndInput() { ended_ = true; }
-  // False: more than there can be.
+  // Returns false if the credit would exceed the window.
   bool AddCredit(uint64_t bytes) {
     if (bytes > kRelayWindow - credit_) return false;
     SetCredit(credit_ + bytes);
     return true;
   }
-  // The client has logged in.
+  // Call when the client has logged in.
   void WidenWindow() {
     const uint64_t wide = std::max(window_, kRelayWindow);
     consumed_ += wide - std::exchange(window_, wide);
   }
-  // For the edge: what is to be sent now.
+  // Returns the bytes to send to the edge now.
   std::string TakeOutput() { return std::exchange(out_, {}); }
-  // The same of credit; none until a quarter of the window is used.
+  // Returns the credit to send to the edge now: 0 until a quarter of the window is used.
   uint64_t TakeConsumed() { return consumed_ < window_ / 4 ? 0 : std::exchange(consumed_, 0); }
   bool TakeShutdown() { return std::exchange(shut_, false); }
-  // True once when a write has found no room in the turn; again only after EndWait().
+  // Returns true if a write found RelayRoom::turn used up, but only once until EndWait().
   bool BeginWait() { return std::exchange(starved_, false) && !std::exchange(waiting_, true); }
   void EndWait() { waiting_ = false; }
 
@@ -207,7 +207,7 @@ class RelayTransport final : public net::Transport {
   const net::PeerAddress peer_;
   const std::string listener_;
   const std::unique_ptr<CertificateIdentity> certificate_;
-  uint64_t window_;  // what may be under way from the client
+  uint64_t window_;  // bytes that may be in flight from the client
   uint64_t received_;
   bool ended_ = false;
   RelayBuffer in_;

@@ -101,13 +101,13 @@ void RelayedClients::OnEnd(ShardAddress from, const RelayEnd& end) {
     const auto returned = returned_.extract(RelayKey{from, end.relay});
     if (returned && returned.mapped().grown) GiveBack(returned.key(), returned.mapped());
   }
-  // One that is given back in this turn: its node sees to it.
+  // If the connection is being returned in this turn, its edge handles the end.
   if (connection == nullptr || connection->state == Connection::State::kMoved) return;
-  // One that follows its session takes itself for served, and may have sent DISCONNECT.
+  // A client that follows its session believes it is served, and may have sent DISCONNECT.
   const bool follows =
       connection->resumes && connection->session == kNoSession && connection->open();
   if (!end.gone) {
-    // Its node asks again, until the connection has reached its session.
+    // The edge repeats its request until the connection has reached its session.
     if (follows) return;
     lifecycle_.SendAway(*connection, mqtt::ReasonCode::kServerShuttingDown,
                         "the client's node stops");
@@ -150,7 +150,7 @@ void RelayedClients::Settle(const Connection& connection) {
   if (transport.TakeShutdown()) mail.emplace_back(RelayEnd{transport.relay(), false, false});
 }
 
-// A link that is slow gets no more until it has taken what it has; that is an event.
+// A slow link gets no more output until it has drained, which raises an event.
 bool RelayedClients::ResumeSome() {
   bool any = !grown_.empty();
   for (const RelayKey& key : std::exchange(grown_, {})) {
@@ -183,7 +183,7 @@ bool RelayedClients::ResumeSome() {
 
 void RelayedClients::Return(ConnectionTable::Departure* move) {
   Connection& connection = connections_[move->slot];
-  if (connection.state != Connection::State::kMoved) return;  // it has ended in this turn
+  if (connection.state != Connection::State::kMoved) return;  // closed in this turn
   Settle(connection);
   RelayTransport& transport = TransportOf(connection);
   const RelayKey key{transport.edge(), transport.relay()};

@@ -1,10 +1,10 @@
 // Clients that are connected to another node and have their session here.
 //
-// Purpose: brings what other nodes send of their clients to RelayTransports, and sends what the
-// shard has written into these (relay.h has the rules of it). To ClientIo such a client is a
-// connection as any other, without a descriptor. Owner: Clients. Thread: confined to the shard.
-// Life cycle: until Serve() clients wait as those of our own listeners do. Limits: those of
-// relay.h; a client counts among the handshakes of the listener here that is like its own.
+// Purpose: feeds the bytes that edge nodes relay into each client's RelayTransport, and sends the
+// shard's output back (see relay.h). To ClientIo such a client is an ordinary connection without a
+// descriptor. Owner: Clients. Thread: confined to the shard. Life cycle: clients wait until
+// Serve(), as local clients do. Limits: see relay.h; a client counts among the handshakes of the
+// local listener that matches its listener at the edge.
 #pragma once
 
 #include <cstdint>
@@ -30,19 +30,18 @@ class RelayedClients : private Uses<Env, ClusterMap, Postbox, ConnectionTable> {
   static bool Has(const Connection& connection) { return connection.fd < 0; }
 
   void Serve();
-  // What a client's node sends.
   void OnMail(ShardAddress from, RelayMail* mail);
-  // The clients' node is gone.
+  // Ends the clients of an edge node whose link is down.
   void EndOf(NodeNumber node);
 
-  // After ClientIo::Settle(): sends on what was written.
+  // Sends the connection's output to its edge. Call after ClientIo::Settle().
   void Settle(const Connection& connection);
   void Close(Connection& connection);
-  // Gives a client back to its node, see Resumption; and again with any bytes that cross that.
+  // Returns a client to its edge (see Resumption). Repeats that if more bytes were in flight.
   void Return(ConnectionTable::Departure* move);
 
-  // Once a turn, when its mail is sent: there is new room, and connections that have waited for it
-  // are written in the next turn, in order. True: there are some.
+  // Call once a turn, after the mail is sent. Refills RelayRoom::turn, so that waiting connections
+  // are written in the next turn, in order. Returns true if another turn is needed.
   bool Resume() { return spent_ && ResumeSome(); }
 
  private:
@@ -51,13 +50,13 @@ class RelayedClients : private Uses<Env, ClusterMap, Postbox, ConnectionTable> {
     std::deque<SlotAndGeneration> waiting;  // for RelayRoom::turn
   };
 
-  // A client that was given back, until its node has taken it.
+  // A client that was returned to its edge, until the edge confirms that.
   struct Returned {
     std::string unread;
     auth::Decision login;
     uint64_t received = 0;
     uint64_t most_received = 0;
-    bool grown = false;  // its node has yet to hear of the last bytes
+    bool grown = false;  // more bytes have arrived since the last GiveBack()
   };
   using RelayKey = std::pair<ShardAddress, uint64_t>;
 
@@ -68,9 +67,9 @@ class RelayedClients : private Uses<Env, ClusterMap, Postbox, ConnectionTable> {
   void OnCredit(ShardAddress from, const RelayCredit& credit);
   void OnEnd(ShardAddress from, const RelayEnd& end);
 
-  // The listener here whose limits hold for the client; the edge has authenticated it.
+  // Returns the local listener whose limits apply. The edge has authenticated the client.
   uint16_t ListenerFor(const RelayOpen& open) const;
-  // Null: it has ended.
+  // Returns null if the connection has ended.
   Connection* Find(ShardAddress from, uint64_t relay);
   RelayTransport& TransportOf(const Connection& connection) const {
     return static_cast<RelayTransport&>(*clients_.TransportOf(connection));
@@ -85,7 +84,7 @@ class RelayedClients : private Uses<Env, ClusterMap, Postbox, ConnectionTable> {
   std::map<NodeNumber, Edge> edges_;
   std::vector<std::pair<ShardAddress, RelayMail>> held_;  // until Serve()
   bool serving_ = false;
-  bool spent_ = false;  // a RelayRoom::turn may not be whole, or grown_ is not empty
+  bool spent_ = false;  // a RelayRoom::turn may need a refill, or grown_ is not empty
 };
 
 }  // namespace skein::shard::clients

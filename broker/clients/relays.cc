@@ -52,7 +52,7 @@ void Relays::Start(MovedConnection client, ShardAddress owner) {
   relay.listener = client.listener;
   relay.transport = std::move(client.transport);
   relay.owner = owner;
-  // The owner's file may have other hashes: the node that has checked a password watches it.
+  // The owner's password file may have other hashes, so the edge watches for a changed password.
   if (open.login != nullptr) {
     relay.user_name = open.login->grant.user_name;
     relay.proof = std::exchange(open.login->grant.proof, 0);
@@ -61,13 +61,13 @@ void Relays::Start(MovedConnection client, ShardAddress owner) {
   relay.sent = opening;
   relay.window = std::max(kRelayWindow, opening);
   relay.credit = std::max(kRelayLoginWindow, opening) - opening;
-  listeners_.EndHandshake(relay.listener);  // the owner counts it
+  listeners_.EndHandshake(relay.listener);  // the owner counts the handshake from here on
   // The link may have ended in the turn that chose the owner: EndOf() has not seen this client.
   if (!cluster_.IsUp(owner)) return Close(&relay, false);
   mail_.To(owner).emplace_back(std::move(open));
   if (!sockets_.Watch(relay.fd, EventTag(EventSource::kRelay, relay.id)))
     return Close(&relay, true);
-  CloseIfRevoked(relay.id & kSlotMask);  // there may have been a reload since it came
+  CloseIfRevoked(relay.id & kSlotMask);  // a reload may have happened during the handshake
 }
 
 void Relays::CloseIfRevoked(size_t slot) {
@@ -112,8 +112,8 @@ void Relays::Read(Relay* relay) {
   Watch(relay);
 }
 
-// The owner may be giving the client back: its last packets, DISCONNECT among them, then need the
-// connection to reach the session.
+// The owner may be returning the client. The client's last packets, such as DISCONNECT, then need
+// the connection to reach the session.
 void Relays::OnClientEnd(Relay* relay) {
   if (!env_.options.keep_connections || relay->ending || !cluster_.IsUp(relay->owner))
     return Close(relay, true);
@@ -235,7 +235,7 @@ void Relays::OnEnd(ShardAddress from, const RelayEnd& end) {
   if (relay == nullptr) return;
   relay->ending = true;
   if (!relay->left && !Write(relay)) return;
-  // What the client has not taken by now it does not get.
+  // Output that the client has not read by now is discarded.
   if (end.gone) Close(relay, false);
 }
 

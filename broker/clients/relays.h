@@ -1,8 +1,8 @@
 // Clients that are connected here and have their session on another node.
 //
 // Purpose: moves bytes between the clients' network connections and the nodes that own their
-// sessions (relay.h has the rules of it). Owner: Clients. Thread: confined to the shard. Limits:
-// those of relay.h; the connections count with all others of their listener.
+// sessions (see relay.h). Owner: Clients. Thread: confined to the shard. Limits: those of relay.h;
+// the connections count with all others of their listener.
 #pragma once
 
 #include <cstddef>
@@ -23,35 +23,34 @@ class Relays : private Uses<Env, ClusterMap, Postbox, Quota> {
   explicit Relays(Uses uses)
       : Uses(uses), sockets_(*env_.ports.sockets), listeners_(*env_.ports.listeners) {}
 
-  // A client that has sent its CONNECT, with all bytes from there on.
+  // Starts to relay a client that has sent CONNECT. Its unread bytes begin with that packet.
   void Start(MovedConnection client, ShardAddress owner);
-  // id: of its EventTag.
+  // id: from the event's EventTag.
   void OnEvent(uint64_t id, SocketEvents events);
-  // What the owner sends.
   void OnMail(ShardAddress from, const RelayMail& mail);
-  // Ends the relay of a client that its owner gives back. Null: bytes were under way, with which
-  // the owner will give it back again; or its connection is closed.
+  // Ends the relay of a client that its owner returns. Returns null if the connection is closed, or
+  // if bytes were in flight; the owner then returns the client again with those bytes.
   std::unique_ptr<MovedConnection> OnReturn(ShardAddress from, RelayOpen* open);
 
-  // The owner's node is gone.
+  // Closes the relays to a node whose link is down.
   void EndOf(NodeNumber node);
-  // Those whose clients have not read so many bytes, if their users give way.
+  // Closes relays with at least `least` unwritten bytes, if Quota::LosesBacklogs() for the user.
   void EndSlow(uint64_t least);
   void Weigh(Tally* memory) const;
-  // The owner tells the client to go. False: the slot is free, or the client has been told.
+  // Asks the owner to end the client. Returns false if the relay is absent, ending or unlinked.
   bool SendAway(size_t slot);
   void CloseAll();
 
   size_t size() const { return count_; }
-  // For walks in slices.
+  // The number of slots, for iterating over the relays in slices.
   size_t slots() const { return relays_.size(); }
-  // After a reload: if the client's certificate is revoked now.
+  // Call after a reload. Closes the relay if its certificate or its password is no longer valid.
   void CloseIfRevoked(size_t slot);
 
  private:
   static constexpr size_t kReadBytes = 64 * 1024;
 
-  // What the owner has to know of the client.
+  // Builds the mail that describes the client to the owner.
   RelayOpen Introduce(MovedConnection* client) const;
   Relay& Add();
   void OnData(ShardAddress from, const RelayData& data);
@@ -59,13 +58,13 @@ class Relays : private Uses<Env, ClusterMap, Postbox, Quota> {
   void OnEnd(ShardAddress from, const RelayEnd& end);
 
   Relay* Find(uint64_t id);
-  Relay* Find(ShardAddress owner, uint64_t id);  // null if it is not that owner's
+  Relay* Find(ShardAddress owner, uint64_t id);  // null if the relay has another owner
   ClientSocket SocketOf(const Relay& relay) const {
     return {sockets_, relay.fd, relay.transport.get()};
   }
   void Read(Relay* relay);
   void OnClientEnd(Relay* relay);
-  // False: it is gone.
+  // Returns false if the write failed and the relay was closed.
   bool Write(Relay* relay);
   void Watch(Relay* relay);
   void Close(Relay* relay, bool tell);

@@ -10,7 +10,7 @@
 namespace skein::shard::clients {
 namespace {
 
-// The will is not in it: the session keeps that.
+// The CONNECT has no will, because the session keeps the will.
 std::string ResumingConnect(const Connection& connection, const session::Session& session) {
   using mqtt::PropertyId;
   mqtt::Connect connect;
@@ -54,8 +54,8 @@ std::unique_ptr<auth::Decision> ResumingLogin(const Connection& connection,
 
 }  // namespace
 
-// What is in flight could only be sent again, which MQTT allows after a reconnect alone
-// [MQTT-4.4.0-1]. The client's topic aliases and its method of authentication do not travel.
+// Messages in flight would have to be resent, which MQTT allows only after a reconnect
+// [MQTT-4.4.0-1]. The client's topic aliases and its authentication method are not transferred.
 bool Resumption::IsQuiet(const Connection& connection, const session::Session& session) const {
   const session::Outbound* const outbound = session.outbound_if_any();
   return connection.state == Connection::State::kServing && !connection.internal &&

@@ -1,10 +1,10 @@
 // Connections that stay open while their session moves to another node.
 //
-// Purpose: a connection with nothing under way is taken from its session and admitted again at the
-// node where the client is connected, with its login and a CONNECT that is made from its terms. It
-// waits for the partition as any other does, and gets no CONNACK. Thread: confined to the shard.
-// Limits: kHops relays; where anything fails the connection is closed, and the client reconnects.
-// Source of the rules: docs/adr/0028.
+// Purpose: an idle connection is detached from its session and admitted again at the client's edge
+// node, with its login and a CONNECT that is rebuilt from its settings. It waits for the partition
+// like a new connection, and gets no CONNACK. Thread: confined to the shard. Limits: kHops relays;
+// on any failure the connection is closed, and the client reconnects. Source of the rules:
+// docs/adr/0028.
 #pragma once
 
 #include <cstdint>
@@ -18,9 +18,9 @@ namespace skein::shard::clients {
 
 class Resumption : private Uses<Env, ClusterMap, ConnectionTable> {
  public:
-  // The client's node may relay it to the old owner until it has heard of the new one.
+  // The edge may relay the client to the old owner until it has heard of the new owner.
   static constexpr uint8_t kHops = 8;
-  // The will waits so long for the connection, which waits less for its partition.
+  // How long the will is delayed. This is longer than a connection waits for its partition.
   static constexpr TimeMs kWillWaitsMs = 15'000;
   // A session that could expire on the way loses its connection instead.
   static constexpr uint32_t kLeastExpirySeconds = 30;
@@ -28,11 +28,11 @@ class Resumption : private Uses<Env, ClusterMap, ConnectionTable> {
   Resumption(Uses uses, Lifecycle* lifecycle, SessionManager* manager)
       : Uses(uses), lifecycle_(*lifecycle), manager_(*manager) {}
 
-  // The session is connected, and its partition is about to move. True: it is offline now, and its
-  // connection is in ConnectionTable::departures. False: nothing was changed.
+  // Takes a connected session offline before its partition moves, and puts its connection in
+  // ConnectionTable::departures. Returns false and changes nothing if it cannot resume.
   bool Suspend(session::Session& session);
 
-  // The session is as the connection has left it: no other has had it since. It may be null.
+  // Returns true if the session exists and no other connection has used it since Suspend().
   static bool Awaits(const session::Session* session, const auth::Decision& login, TimeMs now);
 
  private:

@@ -32,7 +32,7 @@ class Sockets {
   virtual void Close(int fd) = 0;
   virtual net::PeerAddress PeerOf(int fd) = 0;
 
-  // Watches the descriptor for input. tag: see EventTag(). False: the system has no room for it.
+  // Watches for input. tag: see EventTag(). Returns false if the system cannot watch more.
   virtual bool Watch(int fd, uint64_t tag) = 0;
   virtual void Rewatch(int fd, uint64_t tag, bool read, bool write) = 0;
   virtual void Unwatch(int fd) = 0;
@@ -49,7 +49,7 @@ struct ClientSocket {
   void ShutdownWrite() const {
     transport == nullptr ? sockets.ShutdownWrite(fd) : transport->Shutdown();
   }
-  // The client's address as a proxy has told it, else as the system knows it.
+  // Returns the client's address from the PROXY header, or else from the socket.
   net::PeerAddress Address() const {
     const net::PeerAddress* const told = transport == nullptr ? nullptr : transport->peer();
     return told != nullptr ? *told : sockets.PeerOf(fd);
