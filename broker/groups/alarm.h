@@ -1,7 +1,7 @@
 // When some parts of a shard have to run next.
 //
-// Purpose: parts that are idle most of the time share one alarm, so that a turn of the loop pays
-// one comparison for all of them. Each sets it again when it runs. Thread: confined to the shard.
+// Purpose: parts that are idle most of the time share one alarm, so that a turn pays one comparison
+// for all of them. Each part re-arms it when it runs. Thread: confined to the shard.
 #pragma once
 
 #include <algorithm>

@@ -57,7 +57,7 @@ void BacklogOwners::OnPresence(const Session& session, FilterId group) {
   if (KeepsOrder(text)) {
     const GroupWeight others = Survey(text).sum;
     if (others.moving && next == State::kHolding) next = State::kReceiving;
-    // Even with an empty queue: messages may be on their way to it.
+    // Even with an empty queue, because messages may be on their way to this member.
     if (!others.has_backlog()) next = State::kHolding;
   }
   holder.present_since =
@@ -206,7 +206,7 @@ GroupSurvey BacklogOwners::Survey(std::string_view group) const {
     if (weight.connected > 0)
       survey.connected_digest += routing::RouteHash(std::to_string(to), weight.connected);
   };
-  if (!cluster.has_others()) {  // then nobody keeps routes
+  if (!cluster.has_others()) {  // a single shard keeps no routes
     const routing::Destination here = ClusterMap::ToRoute(cluster.self());
     if (const uint32_t weight = WeightOf(group, here, nullptr); weight != 0) add(here, weight);
     return survey;

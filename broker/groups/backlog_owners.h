@@ -27,12 +27,12 @@ struct GroupSurvey {
   struct Place {
     routing::Destination to = 0;
     routing::GroupWeight weight;
-    bool served = false;  // it can take a message now
+    bool served = false;  // the destination can take a message now
   };
   std::vector<Place> places;
   uint32_t number = 0;  // see SharedRoute
 
-  // These count the places that are served.
+  // These two cover only the served places.
   routing::GroupWeight sum;
   uint64_t connected_digest = 0;
 };
@@ -42,9 +42,9 @@ class BacklogOwners : private Uses<Env, ClusterMap, SessionTable, SubscriptionTa
   using Handle = routing::SubscriptionHandle;
 
   enum class State : uint8_t {
-    kRestored,   // it was just loaded; its queue is not known yet
+    kRestored,   // just loaded; the member's queue is not known yet
     kHolding,    // offline; its messages move when another member is connected
-    kReceiving,  // it went offline while a backlog was moving in order: it gets the rest first
+    kReceiving,  // went offline during an ordered move, and gets the rest of that backlog first
     kMoving,     // its messages are moving
     kUnwanted,   // offline, with messages that none of the connected members may have
     kIdle,
@@ -52,33 +52,33 @@ class BacklogOwners : private Uses<Env, ClusterMap, SessionTable, SubscriptionTa
   struct Holder {
     SessionRef session;
     State state = State::kIdle;
-    // Sequences in its queue: no message that may move is outside of these.
+    // The range of queue sequences that holds all messages that may move.
     uint64_t from = 0;
     uint64_t last = 0;
-    // It has been connected or receiving ever since; kNever: since its last CONNECT.
+    // Since when the member has been connected or receiving. kNever: since its last CONNECT.
     TimeMs present_since = kNever;
     bool pausing = false;   // see GroupWeight
-    bool unwanted = false;  // it has such messages behind `last`
+    bool unwanted = false;  // messages after `last` are unwanted by connected members
   };
   // The memberships of a group that are not idle, by state.
   struct Group {
     std::array<std::set<Handle>, static_cast<size_t>(State::kIdle)> by_state;
-    uint64_t unwanted_by = 0;  // a digest of the connected members and the access rules then
+    uint64_t unwanted_by = 0;  // digest of the connected members and access rules at kUnwanted
 
     const std::set<Handle>& in(State state) const { return by_state[static_cast<size_t>(state)]; }
   };
   using Groups = std::map<std::string, Group, std::less<>>;
-  // A group that keeps its order is paused from some time on.
+  // The pause of a group that keeps its order.
   struct Pause {
     TimeMs since = kNever;
-    uint64_t route = 0;  // the RouteChange that says so; 0: not known yet
+    uint64_t route = 0;  // the RouteChange that announces the pause; 0: not known yet
   };
-  // By group: a transient member has left, and what it had goes to the others first.
+  // Groups that pause because a transient member has left: its messages go to the others first.
   using Departures = std::map<std::string, Pause, std::less<>>;
 
   BacklogOwners(Uses uses, Alarm* alarm) : Uses(uses), alarm_(*alarm) {}
 
-  // False: the cluster may have nodes that know nothing of it.
+  // Returns false if the cluster may have nodes too old to move backlogs.
   bool BacklogsMove() const {
     return !cluster_.clustered() || env_.ClusterVersion() >= kMovingBacklogsVersion;
   }
@@ -88,34 +88,34 @@ class BacklogOwners : private Uses<Env, ClusterMap, SessionTable, SubscriptionTa
   void OnSubscribed(const session::Session& session, routing::FilterId group);
   void OnUnsubscribing(const session::Session& session, routing::FilterId group);
   void OnPresence(const session::Session& session, routing::FilterId group);
-  // A member was given a message of its group. as: its state then, if it is offline and was idle.
+  // The member was given a group message. as: its new state, if it is offline and was idle.
   void OnGiven(const routing::Subscriber& member, const session::Session& session, State as) {
     if (!session.connected() || session.stored.moving > 0) OnQueued(member, session, as);
   }
 
-  // Null: it has never held anything.
+  // Returns null if the member has never held a backlog.
   Holder* Find(Handle member);
   State StateOf(Handle member) const;
   void Set(Handle member, State state, bool pausing = false);
   const Groups& groups() const { return groups_; }
-  // Whoever takes one out announces the group's route.
+  // A caller that removes an entry must announce the group's route.
   Departures& departures() { return departures_; }
 
-  // Some member here holds or receives the backlog of this group, which keeps its order.
+  // Returns true if the group keeps its order, and a member here holds or receives its backlog.
   bool HasBacklog(std::string_view group) const { return !groups_.empty() && FindBacklog(group); }
-  // For new messages of such a group; see Member::precedence.
+  // The member's rank for new messages of a group with a backlog; see Member::precedence.
   uint8_t PrecedenceOf(Handle member) const;
 
-  // For messages of a move that began then: 2 if it has been connected or receiving since, 1 if it
-  // has been receiving later.
+  // The member's rank for a move that began at `since`: 2 if it has been connected or receiving
+  // ever since, 1 if it began to receive later, else 0.
   uint8_t SeniorityOf(Handle member, const session::Session& session, TimeMs since) const;
 
-  // Of this shard's members at the destination; 0: there is none but `without`.
+  // Returns the encoded weight of this shard's members at `to`, except `without`; 0 if none.
   uint32_t WeightOf(std::string_view group, routing::Destination to,
                     const session::Session* without) const;
   GroupSurvey Survey(std::string_view group) const;
 
-  // Something has happened that the group's backlog may have waited for.
+  // Schedules a check of the group, after an event that its backlog may have waited for.
   void Touch(std::string_view group);
   std::set<std::string> TakeTouched() { return std::exchange(touched_, {}); }
   // Members whose routes Set() has outdated.

@@ -1,9 +1,9 @@
-// Takes what is offered to this shard's members of a shared group.
+// Accepts the messages that are offered to this shard's members of a shared group.
 //
-// Purpose: the receiver's side of GroupOffer. A member takes a message only if that costs no
-// message: not at a bound of its queue, not near the node's quota. The answer leaves when what was
-// taken is durable. Thread: confined to the shard. Limits: a transient member is given up to
-// 1/kMemoryParts of what it may hold.
+// Purpose: the receiver's side of GroupOffer. A member takes a message only if no message is
+// dropped for it: not at a queue limit, and not near the node's quota. The answer is sent once the
+// taken messages are durable. Thread: confined to the shard. Limits: a transient member is filled
+// to 1/kMemoryParts of its limit.
 #pragma once
 
 #include <cstdint>
@@ -36,11 +36,11 @@ class BacklogReceiver final : public Module,
   void OnMail(ShardAddress from, const GroupOffer& offer);
 
  private:
-  // The members that an offer is for, as they were when it came.
+  // The members that an offer is for, as of its arrival.
   struct Candidates {
     routing::SharedGroup group;
     bool ordered = false;
-    absl::flat_hash_set<SessionSlot> behind;  // too far for a paced offer
+    absl::flat_hash_set<SessionSlot> behind;  // members that are too far behind for a paced offer
   };
 
   Candidates CandidatesFor(const GroupOffer& offer) const;

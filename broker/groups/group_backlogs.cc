@@ -40,9 +40,9 @@ void GroupBacklogs::Announce() {
 
 // --- when a backlog moves ---
 
-// No event tells of a member that connects on another shard or node.
+// Polls, because no event reports a member that connects on another shard or node.
 void GroupBacklogs::LookAround() {
-  constexpr size_t kLookedAtAMs = 100;  // keeps this a small part of the time
+  constexpr size_t kLookedAtAMs = 100;  // keeps polling a small share of the shard's time
   for (size_t left = kGroupsATurn; left > 0; --left) {
     const auto next = owners_.groups().upper_bound(looked_up_to_);
     if (next == owners_.groups().end()) {
@@ -220,7 +220,7 @@ void GroupBacklogs::OnPage(const std::string& group, uint64_t move_id, session::
   move.phase = Move::Phase::kReady;
   owners_.Touch(group);
   if (HolderOf(move) == nullptr) return;
-  // The page may show what has left the queue since.
+  // If the queue was unloaded during the read, the page may show messages that have left it.
   const Session& session = *sessions_.Find(move.session);
   if (session.stored.unloads == move.unloads && cluster_.Serves(session.key) &&
       (move.ordered || !session.connected()))

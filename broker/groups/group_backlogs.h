@@ -1,12 +1,12 @@
-// Moves what waits for offline members of a shared group to connected ones.
+// Moves the queued messages of a shared group's offline members to connected members.
 //
 // Purpose: makes a group a work queue (docs/adr/0024). When a group has a connected member, its
-// messages leave an offline member's queue a page at a time, for EndedSessions to give away. A QoS
-// 2 message that was sent stays [MQTT-4.8.2-4]. A move ends when its member returns or no other is
-// connected; but in a group that keeps its order it is completed. Thread: confined to the shard.
-// Limits: one move a group, kReads pages read at a time. Members elsewhere are looked for every
-// kLookMs, less often with thousands of groups. A queue gets QueueTrimmer::kMostHoles gaps at most;
-// the group's messages behind those stay with their member.
+// messages leave an offline member's queue a page at a time, through EndedSessions. A QoS 2 message
+// that was sent stays [MQTT-4.8.2-4]. A move ends when its member returns or no other is connected.
+// An ordered move goes on, but blocks a returned member for kMostPauseMs at most. Thread: confined
+// to the shard. Limits: one move a group, kReads pages read at a time. Other shards' members are
+// polled every kLookMs, less often with thousands of groups. A queue gets QueueTrimmer::kMostHoles
+// gaps at most; the group's messages after the last gap stay with their member.
 #pragma once
 
 #include <cstdint>
@@ -33,8 +33,8 @@ class GroupBacklogs : private Uses<Env, ClusterMap, Journal, ConnectionTable, Se
   static constexpr size_t kReads = 16;
   static constexpr TimeMs kLookMs = 50;
   static constexpr size_t kGroupsATurn = 1'000;
-  // A group that keeps its order is paused for its backlog's last kLastMessages: for kLeastPauseMs
-  // at least, so that publishers learn of it; for kMostPauseMs at most, and then not for as long.
+  // An ordered group is paused for its backlog's last kLastMessages. A pause lasts kLeastPauseMs at
+  // least, so that publishers learn of it. After kMostPauseMs it is lifted for equally long.
   static constexpr uint64_t kLastMessages = 4'096;
   static constexpr TimeMs kLeastPauseMs = 20;
   static constexpr TimeMs kMostPauseMs = PausedGroups::kMostMs;
@@ -57,7 +57,7 @@ class GroupBacklogs : private Uses<Env, ClusterMap, Journal, ConnectionTable, Se
   using Holder = BacklogOwners::Holder;
   using State = BacklogOwners::State;
 
-  // Of one member's messages.
+  // The move of one member's backlog.
   struct Move {
     enum class Phase : uint8_t { kReady, kQueued, kReading, kGiving };
 
@@ -67,23 +67,23 @@ class GroupBacklogs : private Uses<Env, ClusterMap, Journal, ConnectionTable, Se
     Phase phase = Phase::kReady;
     bool ordered = false;
     uint32_t unloads = 0;          // StoredQueue::unloads when the page was asked for
-    uint64_t last = 0;             // Holder::last then
-    bool in_run = false;           // the waiting message before the next has left
-    TimeMs blocks_since = kNever;  // its client is back, and waits for the end
-    BacklogOwners::Pause pause;    // the last one
+    uint64_t last = 0;             // Holder::last at that time
+    bool in_run = false;           // the previous waiting message was moved too
+    TimeMs blocks_since = kNever;  // since when the reconnected client has waited
+    BacklogOwners::Pause pause;    // the latest pause
     std::shared_ptr<EndedSessions::Pace> pace = std::make_shared<EndedSessions::Pace>();
   };
 
   void LookAround();
   void Look(const std::string& group);
-  // Makes holders of the members whose reason to wait is over.
+  // Sets members whose reason to wait is over to kHolding, or to kIdle if they hold nothing.
   void Review(const std::string& group, const GroupSurvey& survey);
   void Begin(const std::string& group, const GroupSurvey& survey);
   void GoOn(const std::string& group, Move* move, const GroupSurvey& survey);
-  // Null: the member has left the group.
+  // Returns null if the member has left the group.
   Holder* HolderOf(const Move& move);
   void Pause(const std::string& group, Move* move, bool pausing);
-  // Publishers have had the time to learn of it.
+  // Returns true if publishers have had time to learn of the pause.
   bool IsKnown(const BacklogOwners::Pause& pause);
   void EndDepartures();
   void Read(const std::string& group, Move* move);
@@ -105,8 +105,8 @@ class GroupBacklogs : private Uses<Env, ClusterMap, Journal, ConnectionTable, Se
   std::set<std::string> ending_;       // groups whose move waits until its pause is known
   uint64_t last_id_ = 0;
   TimeMs look_at_ = 0;
-  std::string looked_up_to_;  // empty: no round through the groups is under way
-  size_t looked_at_ = 0;      // groups and holders in that round
+  std::string looked_up_to_;  // empty: no pass over the groups is under way
+  size_t looked_at_ = 0;      // groups and holders visited in this pass
 };
 
 }  // namespace skein::shard::groups

@@ -7,7 +7,7 @@ namespace skein::shard::groups {
 
 void GroupOffers::Give(std::string group, std::vector<GroupOffer::Entry> entries, Terms terms,
                        Done done) {
-  // It begins anywhere: an answer meant for the process before this one finds nothing.
+  // A random start keeps a late answer to this node's previous process from matching an offer.
   if (last_number_ == 0) last_number_ = env_.ports.random() >> 1;
   const uint64_t number = ++last_number_;
   Round& round = rounds_[number];
@@ -142,7 +142,7 @@ void GroupOffers::Send(uint64_t number, Round* round, ShardAddress to,
   }
   ++round->unanswered;
   sent_[offer.token] = {number, to, std::move(entries)};
-  if (to == cluster_.self()) return receiver_.OnMail(to, offer);  // it answers by mail
+  if (to == cluster_.self()) return receiver_.OnMail(to, offer);  // the receiver answers by mail
   mail_.Post(to, std::move(offer));
 }
 

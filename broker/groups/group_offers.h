@@ -2,7 +2,7 @@
 //
 // Purpose: the sender's side of GroupOffer. Unlike a publish, an offer may be declined, and the
 // caller still has the message then. Connected members are asked first, shard after shard; offline
-// ones only for what no connected member may have. Thread: confined to the shard. Limits: the
+// members get only what no connected member may have. Thread: confined to the shard. Limits: the
 // caller's; in each stage a message is offered to a shard once.
 #pragma once
 
@@ -21,34 +21,34 @@
 
 namespace skein::shard::groups {
 
-// The members that were connected when a backlog began to move in order. They get all of it, so
-// that a key is not split between members.
+// The members that were connected when an ordered move began. They get the whole backlog, so that a
+// key is not split between members.
 struct FirstMembers {
-  std::vector<GroupSurvey::Place> places;  // none: those that are receiving
+  std::vector<GroupSurvey::Place> places;  // empty: the members in state kReceiving
   TimeMs since = 0;
 };
 
 class GroupOffers final : public Module, private Uses<Env, ClusterMap, Postbox> {
  public:
-  // A QoS 2 message that may have been taken waits so long for members that cannot be asked.
+  // How long a QoS 2 message that may already be taken waits for unreachable members.
   static constexpr TimeMs kDoubtMs = 10'000;
 
   enum class Fate : uint8_t {
     kOpen,
-    kTaken,   // it is safe with a member
+    kTaken,   // a member has the message safely
     kLater,   // no member can take it now
     kNobody,  // the group has no member that may have it
   };
   struct Terms {
     bool paced = false;           // see GroupOffer
-    TimeMs doubt_since = kNever;  // the answer to an earlier offer was lost then
+    TimeMs doubt_since = kNever;  // when the answer to an earlier offer was lost
     FirstMembers first;
   };
   struct Outcome {
     std::vector<Fate> fates;  // of each message; none is kOpen
     bool answer_lost = false;
-    bool strayed = false;   // some were not taken by Terms::first
-    bool returned = false;  // some were taken by offline members that may hold a backlog
+    bool strayed = false;   // a member outside Terms::first took a message
+    bool returned = false;  // an offline member that may hold a backlog took a message
   };
   // Called once, maybe before Give() returns.
   using Done = std::function<void(Outcome)>;
@@ -100,7 +100,7 @@ class GroupOffers final : public Module, private Uses<Env, ClusterMap, Postbox> 
   void EndStage(Round* round, const GroupSurvey& survey) const;
   void Send(uint64_t number, Round* round, ShardAddress to, std::vector<size_t> entries);
   void Note(Round* round, size_t entry, GroupAnswer::Verdict verdict) const;
-  // As publishes, for nodes that know no offers.
+  // Sends the messages as ordinary publishes, for nodes too old for offers.
   void Publish(uint64_t number);
   void Finish(uint64_t number);
 

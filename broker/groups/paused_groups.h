@@ -1,11 +1,11 @@
 // New messages for shared groups whose backlog is finishing a move in order.
 //
-// Purpose: while a backlog moves, new messages queue behind it at its holder. So that this ends,
-// the holder pauses the group at last (GroupWeight::pausing): the group's copy of each new message
-// then waits here, on its publisher's shard, unacknowledged. It goes on when the pause is over and
-// what this shard sent to the group before has been answered. Thread: confined to the shard.
-// Limits: kMostMessages, kMostMs, and this shard's part of Limits::max_held_bytes; at these,
-// messages go on at once, to the holder.
+// Purpose: while a backlog moves, new messages queue behind it at its holder. To let the move
+// finish, the holder finally pauses the group (GroupWeight::pausing). The group's copy of each new
+// message then waits here, on the publisher's shard, unacknowledged. It is released when the pause
+// is over and this shard's earlier messages to the group are answered. Thread: confined to the
+// shard. Limits: kMostMessages, kMostMs, and this shard's part of Limits::max_held_bytes. At a
+// limit, messages go to the holder at once.
 #pragma once
 
 #include <cstdint>
@@ -31,7 +31,7 @@ class PausedGroups : private Uses<Env, ClusterMap> {
   struct Held {
     mqtt::MessagePtr message;
     DedupId dedup;
-    PublicationId number = kNoPublication;  // AckTracker awaits one answer for it
+    PublicationId number = kNoPublication;  // AckTracker awaits one answer for this entry
     TimeMs since = 0;
   };
   using Messages = std::map<std::string, std::vector<Held>, std::less<>>;  // by group
@@ -41,12 +41,12 @@ class PausedGroups : private Uses<Env, ClusterMap> {
 
   bool any() const { return !groups_.empty(); }
   void Pause(std::string_view group);
-  // Also pauses it here if its route says so.
+  // Also pauses the group on this shard if its route is marked as pausing.
   bool IsPaused(const routing::RouteTable::SharedRoute& route);
 
-  // Keeps the message for those of the groups that are paused, and takes them out. False: none is.
+  // Holds the message for paused groups, and erases them from `groups`. Returns true if it did.
   bool Hold(const Held& held, std::vector<std::string>* groups);
-  // What may go on now; the caller sends it, and answers for it.
+  // Returns the messages to release now. The caller sends them and answers AckTracker.
   Messages TakeDue();
 
  private:
