@@ -20,9 +20,9 @@ class ClientSearch {
   // An empty search matches every name.
   bool MatchesName(std::string_view name) const;
 
-  // False: the text matches no address, so the caller need not find one out.
+  // Returns false if the text can match no address, so the caller need not look one up.
   bool may_be_address() const { return may_be_address_; }
-  // False: no port makes the text match that host.
+  // Returns false if the text cannot match this host with any port.
   bool MayMatchHost(std::string_view host) const;
   // address: "192.0.2.7:51234" or "[2001:db8::7]:51234".
   bool MatchesAddress(std::string_view address) const;

@@ -12,7 +12,7 @@
 namespace skein::shard {
 namespace {
 
-// For so long an incident is a problem although the client has connected again.
+// How long an incident remains a problem after the client has reconnected.
 constexpr TimeMs kRecentMs = 300'000;
 // A loop is Incident::kEnds connections that end within this time. Many devices connect for each
 // reading on purpose, so the time is shorter if the client sends DISCONNECT.

@@ -15,7 +15,7 @@
 
 namespace skein::shard {
 
-// A window is stalled when no message in flight has been acknowledged for so long.
+// A window is stalled when no message in flight has been acknowledged for this long.
 inline constexpr TimeMs kStalledMs = 10'000;
 
 // The newest accepted connection of a client.
@@ -31,7 +31,7 @@ struct Evidence {
   // Adds what another shard or node knows about the same client.
   void Merge(Evidence other);
 
-  TimeMs now = 0;  // when it was collected
+  TimeMs now = 0;  // when the evidence was collected
   LastLogin login = {};
   std::vector<Incident> incidents = {};
 };
@@ -42,16 +42,16 @@ struct Problem {
   uint64_t count = 0;
   TimeMs since = 0;
   TimeMs at = 0;
-  ClientEvent event = {};  // the newest one
+  ClientEvent event = {};  // the newest event
   std::string text = {};   // sentences for operators
 
   DeniedAction action = DeniedAction::kNone;  // of `event`
 };
 
-// In the order of ProblemKind. A problem that is over is left out.
+// Returns the client's current problems, in the order of ProblemKind.
 std::vector<Problem> Diagnose(const Evidence& evidence);
 
-// The evidence of other nodes could make this a reconnect loop.
+// Returns true if evidence from other nodes could complete a reconnect loop.
 bool MayBeLooping(const Evidence& evidence);
 
 }  // namespace skein::shard

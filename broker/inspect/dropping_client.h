@@ -15,7 +15,7 @@ struct DroppingClient {
   static constexpr size_t kMostNamed = 5;  // of a node: those that have lost most
 
   std::string client_id;
-  std::string_view limit;  // one of kLimitNames
+  std::string_view limit;  // of a node: the clients that have lost most
   uint64_t dropped = 0;    // since its session was loaded
 };
 

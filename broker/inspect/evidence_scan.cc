@@ -16,7 +16,7 @@ namespace {
 
 using session::Session;
 
-// Since when the client has acknowledged none of its messages in flight; kNever: it has none.
+// Since when the client has acknowledged none of its messages in flight; kNever: none is in flight.
 // A connector holds its window on purpose, and reports its own state.
 TimeMs UnacknowledgedSince(const Session& session) {
   const session::Outbound* const outbound = session.outbound_if_any();
@@ -32,7 +32,7 @@ const session::QueueNotes* DropsOf(const Session& session) {
   return notes != nullptr && notes->dropped > 0 ? notes : nullptr;
 }
 
-// The rules have changed, and would now allow what they denied.
+// Returns true if the access rules have changed, and now allow the denied action.
 bool IsAllowedNow(const ShardState& state, const Session& session, const Incident& incident) {
   const std::string& topic = incident.subject;
   const bool cut = topic.size() == EventLog::kTextBytes;
@@ -46,7 +46,7 @@ bool IsAllowedNow(const ShardState& state, const Session& session, const Inciden
              .allowed;
 }
 
-// Adds a logged incident as far as the session still bears it out.
+// Adds a logged incident, unless new access rules have resolved it.
 void AddIfStanding(const ShardState& state, const Session& session, Incident incident,
                    Evidence* evidence) {
   if (IsAllowedNow(state, session, incident)) {

@@ -24,7 +24,7 @@ using ClientIds = std::vector<std::string>;
 
 inline constexpr size_t kMaxSuspects = 1'000;
 
-// The lists take turns. Each client id is in the result once.
+// Interleaves the lists. Each client id is in the result once.
 ClientIds MergeSuspects(const std::vector<ClientIds>& lists);
 
 class EvidenceScan {
@@ -33,7 +33,7 @@ class EvidenceScan {
 
   explicit EvidenceScan(ClientIds client_ids) : left_(std::move(client_ids)) {}
 
-  // True: that was all.
+  // Returns true when the scan is complete.
   bool Step(const ShardState& state);
   // Leaves out the clients that the shard does not know.
   EvidenceByClient Take() { return std::move(found_); }
@@ -54,7 +54,7 @@ class SuspectScan {
 
   explicit SuspectScan(const SuspectQuery& query) : kind_(query.kind), search_(query.search) {}
 
-  // True: that was all.
+  // Returns true when the scan is complete.
   bool Step(const ShardState& state);
   ClientIds Take() const { return MergeSuspects({logged_, stalled_, dropping_, may_be_looping_}); }
 

@@ -1,6 +1,6 @@
 // Counts a shard's sessions by the password that their clients logged in with.
 //
-// Thread: Step() on the shard's, uses() on the asker's when the question is answered. Limits:
+// Thread: Step() runs on the shard; the asker reads uses() once the question is answered. Limits:
 // kSlice sessions a step. A session that was loaded from disk does not know its password.
 #pragma once
 
