@@ -21,7 +21,7 @@ Parts::Parts(const ShardOptions& options, const Ports& ports, TimeMs now)
 }
 
 void Parts::Deliver(ShardAddress from, Mail&& mail) {
-  if (!state_.cluster.IsUp(from)) return;  // of a link that is gone
+  if (!state_.cluster.IsUp(from)) return;  // the mail came over a link that has ended
   const auto deliver = [&]<class Kind>(Kind& kind) {
     WithModules([&](auto&... modules) {
       static_assert((TakesMail<decltype(modules), Kind> || ...), "no module takes this mail");

@@ -1,4 +1,4 @@
-// The way of a shard from its disk to its first client.
+// The stages of a shard's start, from loading its partitions to serving clients.
 //
 // Purpose: says when the shard may go from one stage to the next; Core does the work of each.
 // Thread: confined to the shard; the shards of a node meet in NodeProgress.
@@ -12,21 +12,21 @@ namespace skein::shard {
 
 class Startup : private Uses<Env, ClusterMap, Quota> {
  public:
-  // A shard that waits looks again this often.
+  // Poll interval while the shard waits for the next stage.
   static constexpr TimeMs kLookMs = 10;
-  // The longest wait for partitions without an owner: that may take a coordinator that is away.
+  // The longest wait for partitions without an owner, since the coordinator may be offline.
   static constexpr TimeMs kSettleMs = 2'000;
   // The longest wait for a newer catalog; clients of the node's partitions wait as long.
   static constexpr TimeMs kCatalogMs = 5'000;
 
   enum class Stage : uint8_t {
     kLoading,     // reads its partitions
-    kLoaded,      // waits until all shards have: else peers would be told a part of the routes
-    kJoining,     // waits for admission and the peers' routes: else a publish would miss some
+    kLoaded,      // waits for all shards to load: else peers would get incomplete routes
+    kJoining,     // waits for admission and the peers' routes: else publishes miss subscribers
     kSettling,    // waits for the partitions' owners: else its first publishers would be refused
     kRecovering,  // publishes the wills of the connections that died with the process
-    kCatchingUp,  // waits for a newer catalog: else it would let in who was banned meanwhile
-    kRecovered,   // waits until all shards have: a client of another shard may move here
+    kCatchingUp,  // waits for a newer catalog: else it would admit clients banned meanwhile
+    kRecovered,   // waits for all shards to recover: a client of another shard may move here
     kServing,
   };
 
