@@ -95,7 +95,7 @@ std::vector<Copied> PayloadExchange::Run(session::Lsn synced) {
     }
   }
   std::erase_if(lines_, [](const auto& each) { return each.second.held.empty(); });
-  // The first of each line before the second of any, so that no partition waits for a long one.
+  // Asks round-robin over the lines, so that no partition waits for a long line.
   for (size_t depth = 0, asking = lines_.size(); asking > 0; ++depth) {
     asking = 0;
     for (const auto& [key, line] : lines_) {

@@ -1,11 +1,11 @@
 // Large payloads on their way to the copies.
 //
-// Purpose: frames and snapshots only name a large payload. A follower that lacks one holds the
-// frame back, with all that follows it in that partition, and asks the sender; to the rules of
-// replication that is a slow link. The shards of a node ask once together, so a payload crosses to
-// a node once, or not at all if a publish has brought it. Thread: confined to the shard. Limits:
-// of each node kWindowBytes of payloads, or one, are asked for or not yet on the disk; a
-// partition's frames are given up beyond kMostHeldBytes, and the copy then needs a snapshot.
+// Purpose: frames and snapshots only name a large payload. A follower that lacks the payload asks
+// the sender, and holds back the frame and all later frames of that partition. To replication this
+// looks like a slow link. A node's shards share one request, so a payload crosses to a node once,
+// or never if a publish has brought it. Thread: confined to the shard. Limits: for each sending
+// node, kWindowBytes of payloads (or one payload) are requested or not yet on disk. Beyond
+// kMostHeldBytes a partition's frames are discarded, and the copy then needs a snapshot.
 #pragma once
 
 #include <cstdint>
@@ -26,12 +26,12 @@ class PayloadExchange : private Uses<Env, Journal, Postbox> {
  public:
   static constexpr uint64_t kWindowBytes = uint64_t{16} << 20;
   static constexpr uint64_t kMostHeldBytes = uint64_t{64} << 20;
-  // For so long a shard relies on another shard's request, which may be to a node that hangs.
+  // How long a shard relies on another shard's request, which may be to a node that hangs.
   static constexpr TimeMs kOthersAskMs = 750;
 
-  // What an owner has sent, and what holds its payloads.
+  // Replication mail from an owner, with the holds on its payloads.
   struct Copied {
-    struct GivenUp {};  // in place of all that was held back of the partition
+    struct GivenUp {};  // replaces all discarded mail of the partition
 
     ShardAddress from;
     session::PartitionId partition = 0;
@@ -41,8 +41,8 @@ class PayloadExchange : private Uses<Env, Journal, Postbox> {
 
   explicit PayloadExchange(Uses uses) : Uses(uses) {}
 
-  // True: this node has its payloads, and nothing waits before it. Otherwise it is moved from, and
-  // comes back by Run().
+  // Returns true if this node has the payloads and no earlier mail waits. Otherwise takes
+  // `*copied`, and a later Run() returns it.
   bool Admit(Copied* copied);
   void On(ShardAddress from, const PayloadWanted& wanted);
   void On(ShardAddress from, const PayloadSent& sent);
@@ -50,13 +50,13 @@ class PayloadExchange : private Uses<Env, Journal, Postbox> {
   void OnLink(NodeNumber peer);
 
   // Sends the payloads that the store has read, and asks for more. synced: the last record on this
-  // disk. Returns what can go on now, in order.
+  // disk. Returns the mail that is ready now, in order.
   std::vector<Copied> Run(session::Lsn synced);
   bool holding() const { return !lines_.empty(); }
   bool idle() const { return lines_.empty() && readers_.empty() && storing_.empty(); }
 
  private:
-  // What one node has sent of one partition.
+  // The held mail from one node for one partition.
   struct Line {
     std::deque<Copied> held;
     uint64_t bytes = 0;
@@ -72,15 +72,15 @@ class PayloadExchange : private Uses<Env, Journal, Postbox> {
     return env_.ports.logs == nullptr ? nullptr : env_.ports.logs->payloads();
   }
   void SendRead();
-  // False: the window is full.
+  // Returns false if the window is full.
   bool Ask(const Copied& copied);
   static void GiveUp(Line* line);
 
   Lines lines_;
   absl::flat_hash_map<std::pair<PayloadId, NodeNumber>, replication::PayloadHold> asked_;
   std::deque<Storing> storing_;
-  absl::flat_hash_map<NodeNumber, uint64_t> windows_;    // bytes of both
-  absl::flat_hash_map<uint64_t, ShardAddress> readers_;  // by token; none: its link has ended
+  absl::flat_hash_map<NodeNumber, uint64_t> windows_;    // bytes in asked_ and storing_
+  absl::flat_hash_map<uint64_t, ShardAddress> readers_;  // by token; empty: the link has ended
   uint64_t last_read_ = 0;
 };
 

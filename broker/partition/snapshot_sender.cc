@@ -21,7 +21,7 @@ void SnapshotSender::Check() {
   if (env_.now < snapshot_->give_up_at) return;
   if (snapshot_->phase >= Phase::kFrames)
     return GiveUp(follower, "messages come faster than the link or the copy's disk takes them");
-  if (snapshot_->reading) return;  // the node judges its own disk
+  if (snapshot_->reading) return;  // a slow local disk is not the follower's fault
   for (LocalCopy& copy : table_.all()) {
     if (Follower* const same = copy.FindFollower(follower->node))
       same->snapshot_at = env_.now + LogSender::kAnswerMs;
@@ -29,7 +29,7 @@ void SnapshotSender::Check() {
   GiveUp(follower, "the node does not answer; its disk may hang");
 }
 
-// What the row names is never overwritten: it is dropped first.
+// A copy that the partition's row names is never overwritten: it is dropped from the row first.
 void SnapshotSender::BeginNext() {
   for (size_t left = table_.all().size(); left > 0; --left) {
     LocalCopy& copy = table_.all()[turn_++ % table_.all().size()];
@@ -48,7 +48,7 @@ void SnapshotSender::BeginNext() {
   }
 }
 
-// The frames that come during a read stay in memory, so that the last read reaches up to them.
+// Keeps frames written during a read in memory, so that the last read connects to them.
 void SnapshotSender::Pin() {
   snapshot_->reading = table_[snapshot_->partition].pinned = true;
 }
@@ -116,7 +116,7 @@ void SnapshotSender::SendPart(LocalCopy* copy, Follower* follower, replication::
   if (only_part && copy->FramesBegin() <= snapshot.sequence) return Finish(copy, follower);
   sender_.Begin(*copy, follower, bare);
   snapshot.phase = Phase::kInstalling;
-  snapshot.give_up_at += env_.now - snapshot.began;  // the follower writes all of it once more
+  snapshot.give_up_at += env_.now - snapshot.began;  // the follower writes all the state once more
 }
 
 void SnapshotSender::SendFrames(LocalCopy* copy, Follower* follower,
@@ -137,12 +137,12 @@ void SnapshotSender::SendFrames(LocalCopy* copy, Follower* follower,
     return GiveUp(follower, "the owner's disk lacks a frame of the log");
   }
   if (!stored.empty()) snapshot_->batches.push_back(snapshot_->sequence);
-  table_.Advance(copy);  // lets go of what was pinned
+  table_.Advance(copy);  // releases the pinned frames
   ReadFrames();
 }
 
-// Acknowledgements wait for the follower once LogSender has it, but for kCopySilenceMs at most. So
-// what is under way has to be one batch, or what was written in less than that time.
+// Once LogSender takes over, acknowledgements wait for the follower, for kCopySilenceMs at most. So
+// the frames in flight have to be one batch, or have been written in less than that time.
 bool SnapshotSender::IsNear() const {
   return snapshot_->batches.empty() ||
          (snapshot_->sent_all_at && env_.now - *snapshot_->sent_all_at < kCopySilenceMs);

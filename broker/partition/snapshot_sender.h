@@ -22,7 +22,7 @@ namespace skein::shard {
 class SnapshotSender : private Uses<Env, Journal> {
  public:
   static constexpr size_t kBatches = LogSender::kWindowBytes / LogSender::kBatchBytes;
-  // Before a snapshot that was given up is tried again.
+  // The delay before an abandoned snapshot is retried.
   static constexpr TimeMs kPauseMs = 5'000;
 
   SnapshotSender(Uses uses, CopyTable* table, LogSender* sender)
@@ -37,7 +37,7 @@ class SnapshotSender : private Uses<Env, Journal> {
 
  private:
   enum class Phase : uint8_t {
-    kParts,       // each one when the follower asks for it
+    kParts,       // sends each part when the follower asks for it
     kInstalling,  // until the follower says that it has the state
     kFrames,
     kDraining,  // all frames are sent, until the follower has answered for them
@@ -49,18 +49,18 @@ class SnapshotSender : private Uses<Env, Journal> {
     TimeMs give_up_at = 0;
     bool disk_was_full = false;
     Phase phase = Phase::kParts;
-    bool reading = false;  // the store's answer is still to come
+    bool reading = false;  // a read from the store is outstanding
     std::string next{};    // where the next part begins
     // The last frame that the follower was sent, or that its state follows from.
     uint64_t sequence = 0;
     uint64_t chain = 0;
-    std::deque<uint64_t> batches{};   // that are under way, by their last frames
+    std::deque<uint64_t> batches{};   // in flight, each by its last frame
     uint64_t least_lag = UINT64_MAX;  // in frames
     std::optional<TimeMs> sent_all_at{};
-    std::shared_ptr<const void> payloads{};  // that its parts and frames may name
+    std::shared_ptr<const void> payloads{};  // holds the payloads that parts and frames may name
   };
 
-  // Null: the snapshot is of no use any more.
+  // Returns null if the follower no longer needs the snapshot.
   Follower* Target();
   void BeginNext();
   void Pin();
@@ -70,7 +70,7 @@ class SnapshotSender : private Uses<Env, Journal> {
   bool IsNear() const;
   void Finish(LocalCopy* copy, Follower* follower);
   void GiveUp(Follower* follower, const std::string& why);
-  // Once the store has answered.
+  // Ends the snapshot. If a read is outstanding, OnStore() calls this again.
   void End();
 
   CopyTable& table_;
