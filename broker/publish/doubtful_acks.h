@@ -1,10 +1,9 @@
 // Acknowledgements that wait while ClusterMap::InDoubt() lasts.
 //
-// Purpose: nothing is kept for a transient subscriber behind a link that is down. Its publisher is
-// answered once the peer is evicted, or is linked again and so has closed such subscribers. If this
-// node is the one that is out, the connection is closed without an answer. Thread: confined to the
-// shard. Limits: those of all publications that wait for other shards. Source of the rules:
-// docs/adr/0026.
+// Purpose: nothing is kept for a transient subscriber behind a link that is down. The publisher is
+// answered once the peer is evicted, or has relinked and so closed such subscribers. If this node
+// is the one cut off, the connection is closed without an answer. Thread: confined to the shard.
+// Limits: as for all publications that wait for other shards. Source of the rules: docs/adr/0026.
 #pragma once
 
 #include <cstdint>
@@ -20,7 +19,7 @@ class DoubtfulAcks : private Uses<Env, ClusterMap> {
  public:
   DoubtfulAcks(Uses uses, AckTracker* tracker) : Uses(uses), tracker_(*tracker) {}
 
-  // The publication has one more answer to wait for.
+  // Delays the publication's acknowledgement until Check() finds the doubt resolved.
   void Add(PublicationId number) {
     tracker_.Await(number);
     numbers_.push_back(number);

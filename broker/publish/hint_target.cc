@@ -12,7 +12,7 @@ namespace {
 constexpr std::string_view kOutboxPrefix("\0outbox/", 8);
 constexpr std::string_view kUnroutedMark = "*/";
 
-// Takes a number, and the character `end` behind it.
+// Consumes a number and the character `end` after it.
 std::optional<uint64_t> TakeNumberBefore(char end, std::string_view* text) {
   uint64_t number = 0;
   const auto [rest, error] = std::from_chars(text->data(), text->data() + text->size(), number);

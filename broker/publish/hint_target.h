@@ -1,4 +1,4 @@
-// For whom the messages of a hint queue are, and the client id that says so in the store.
+// The recipients of a hint queue's messages, and the client id that encodes them in the store.
 //
 // Purpose: a queue is for one partition, for one shared group there, or for several partitions
 // whose routes were unknown when its messages were published (docs/internals/formats.md). Thread:
@@ -17,7 +17,7 @@
 
 namespace skein::shard::publish {
 
-// Stands for a shared group in a list of those that have a message.
+// Identifies a shared group in the list of groups that already have a message.
 using GroupHash = uint64_t;
 GroupHash HashOfGroup(std::string_view group);
 
@@ -33,9 +33,9 @@ struct HintTarget {
   PartitionSet Ordered() const;
 
   std::string ClientId() const;
-  // No client can have such an id.
+  // Returns true for the id of a hint queue. No client can have such an id.
   static bool IsClientId(std::string_view client_id);
-  // Nothing: it is not the client id of a queue in a cluster with so many partitions.
+  // Returns nullopt if the id does not name a hint queue in a cluster with so many partitions.
   static std::optional<HintTarget> Parse(std::string_view client_id, size_t partitions);
 };
 

@@ -1,9 +1,9 @@
 // Which messages carry the client id and the user name of their publisher.
 //
 // Purpose: a message gets its mqtt::Origin on the publisher's shard, from the session, if its topic
-// matches a filter of a connector that asks for it (docs/adr/0036), or if a user retains it, to
-// whom it then counts (docs/adr/0040). Thread: confined to the shard. Limits: the `from` lists of
-// the connectors, which are searched one by one.
+// matches the filter of a connector that wants origins (docs/adr/0036). A named user's retained
+// message gets one too, and counts against that user (docs/adr/0040). Thread: confined to the
+// shard. Limits: the `from` lists of the connectors, which are searched one by one.
 #pragma once
 
 #include <string>
@@ -18,7 +18,7 @@
 
 namespace skein::shard::publish {
 
-// Of a message that this client publishes; not known() if nothing needs it.
+// Returns the origin for a message of this client. It is not known() if nothing needs it.
 inline mqtt::Origin OriginFor(const Env& env, std::string_view topic, bool retain,
                               std::string_view client_id, std::string_view user_name) {
   const bool wanted = (retain && !user_name.empty()) ||
@@ -29,7 +29,7 @@ inline mqtt::Origin OriginFor(const Env& env, std::string_view topic, bool retai
   return {session::PartitionKey(client_id), user_name};  // a connector's sessions have one name
 }
 
-// The will of that client, with its origin if that is needed.
+// Returns the client's will, with its origin added if that is needed.
 inline mqtt::MessagePtr WithOrigin(const Env& env, mqtt::MessagePtr will,
                                    std::string_view client_id, std::string_view user_name) {
   if (will->has_origin() || will->from_broker()) return will;
