@@ -1,8 +1,8 @@
-// No message that a bound costs a session goes quietly.
+// Reports every message that a session loses to a queue limit.
 //
-// Purpose: counts it for the node and on the session, and names the client and the bound in a
+// Purpose: counts the loss for the node and on the session, and names the client and the bound in a
 // warning and an event. Thread: confined to the shard. Limits: one warning a session in
-// kWarnEveryMs, and those of ClientLog for the shard, in a budget of their own.
+// kWarnEveryMs, and ClientLog's limits, in a separate budget.
 #pragma once
 
 #include <string_view>
@@ -20,14 +20,14 @@ class DropReport : private Uses<Env, Tracing, Diagnostics> {
 
   explicit DropReport(Uses uses) : Uses(uses) {}
 
-  // The session has lost a message to that bound. The first also tells traces which one.
+  // The session has lost a message to `bound`. The first overload also notes it in traces.
   void Dropped(session::Session& session, session::Room bound, const mqtt::Message& message);
   void Dropped(session::Session& session, session::Room bound);
-  // A transient session ends with all that waits for it: Limits::max_session_memory.
+  // A transient session ends with all its messages, at Limits::max_session_memory.
   void Overflowed(session::Session& session);
   // The session ends with all its messages, since they were sent and cannot be cut.
   void Evicted(session::Session& session);
-  // What `queue.dropped` says.
+  // The fields of the log event `queue.dropped`.
   struct Loss {
     std::string_view client_id;
     std::string_view user_name;
@@ -37,7 +37,7 @@ class DropReport : private Uses<Env, Tracing, Diagnostics> {
     uint64_t queued_bytes = 0;
     const QueueRule* rule = nullptr;  // the session's
   };
-  // Of a queue that its session has left behind. *next_warning: not before then.
+  // Reports a loss in the queue of an ended session. Does not warn before *next_warning.
   void LostWithoutSession(const Loss& loss, TimeMs* next_warning);
   // Publishers are refused from now on, since the session's queue is at a bound.
   void Refusing(session::Session& session);

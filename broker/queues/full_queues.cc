@@ -30,7 +30,7 @@ bool FullQueues::RunSome() {
 
 void FullQueues::Review(Session& session) {
   session.in_review = false;
-  // A queue that has refused throttles again on its way down.
+  // Resets the timer of a refusing queue, so that it throttles again while it drains.
   if (routing::Refuses(session.fullness) || !quota_.IsNearlyFull(session)) {
     if (session.notes_if_any() != nullptr) session.notes().nearly_full_since = kNever;
   } else {

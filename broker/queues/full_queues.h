@@ -1,10 +1,10 @@
 // Tells all publishers which of this shard's queues refuse messages.
 //
-// Purpose: keeps Session::fullness true to FullnessOf(), and with it the marks on the session's
-// routes (routing/fullness.h). So a publish is refused where it enters, before anybody has it.
-// Sessions are looked at when their queue has changed (Quota::Review()), and all of them when
-// the node or its disk has become full or has room again. Thread: confined to the shard. Limits:
-// kSlice sessions a turn for the latter.
+// Purpose: keeps Session::fullness equal to FullnessOf(), and updates the marks on the session's
+// routes (routing/fullness.h). So a publish is refused where it enters, before any delivery. A
+// session is reviewed when its queue changes (Quota::Review()). All sessions are reviewed when the
+// node or its disk becomes full or has room again. Thread: confined to the shard. Limits: a full
+// review takes kSlice sessions a turn.
 #pragma once
 
 #include <cstddef>
@@ -23,7 +23,7 @@ class FullQueues final : public Module, private Uses<Env, Journal, SessionTable,
       : Uses(uses), routes_(*routes), report_(*report) {}
 
   bool OnTurn() override { return (quota_.tight || busy_ || !quota_.reviews.empty()) && RunSome(); }
-  // Other rules hold.
+  // Call when the queue rules have changed.
   void ReviewAll() {
     next_ = 0;
     busy_ = true;
@@ -38,8 +38,8 @@ class FullQueues final : public Module, private Uses<Env, Journal, SessionTable,
   DropReport& report_;
   bool node_full_ = false;
   bool disk_full_ = false;
-  bool busy_ = false;       // one of the two is so, or not all sessions have been looked at
-  size_t next_ = SIZE_MAX;  // the slot at which that goes on
+  bool busy_ = false;       // the node or the disk is full, or a full review is under way
+  size_t next_ = SIZE_MAX;  // the next slot of the full review
   TimeMs next_warning_ = 0;
 };
 

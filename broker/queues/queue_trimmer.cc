@@ -16,8 +16,8 @@ using session::Session;
 using session::StoredDelivery;
 using session::StoredQueue;
 
-// Sweeps of a long queue take a small part of the time: the next one waits for so long for each
-// page after the first, and a millisecond for so many messages in memory.
+// Pauses between sweeps keep a long queue cheap: kRestAPageMs for each page after the first, and a
+// millisecond for each kMessagesAMs messages in memory.
 constexpr TimeMs kRestAPageMs = 50;
 constexpr uint64_t kMessagesAMs = 1'000;
 constexpr TimeMs kRestAtMostHolesMs = 60'000;
@@ -28,7 +28,7 @@ uint64_t FirstStored(const Session& session) {
   return std::max(session.stored.next, session.stored.oldest);
 }
 
-// The client may have taken it since the page was read.
+// The client may have received the message since the page was read.
 bool StillWaits(const Session& session, const StoredDelivery& entry) {
   return entry.packet_id == 0 && session.stored.messages > 0 &&
          entry.sequence >= FirstStored(session);
@@ -64,7 +64,7 @@ bool QueueTrimmer::Defer(Session& session, Room bound) {
   if (session.stored.messages == 0) return false;
   const session::QueueBounds bounds = session.Bounds(env_.limits);
   const auto found = jobs_.find(session.token());
-  // A queue that was just loaded keeps its bound strictly: most have no message that expires.
+  // A freshly loaded queue keeps its bound strictly: most queues have no expiring message.
   const bool known = session.stored.expiries == StoredQueue::Expiries::kKnown;
   const bool makes_room = found != jobs_.end()
                               ? bounds.drops_oldest || found->second.phase != Job::Phase::kCut
@@ -74,7 +74,7 @@ bool QueueTrimmer::Defer(Session& session, Room bound) {
   job.thorough = true;
   if (job.bound != Room::kFree) return true;
   job.bound = bound;
-  // What it had before the bound was lowered stays.
+  // Messages that were queued before the bound was lowered stay.
   job.keep_messages = std::max(bounds.messages, session.unsent_messages());
   job.keep_bytes = std::max(bounds.bytes, session.held_bytes());
   return true;
@@ -146,7 +146,7 @@ void QueueTrimmer::OnPage(uint64_t session_token, const QueuePage& page) {
   --reads_;
   Job& job = jobs_.at(session_token);
   Session* const session = sessions_.Find(job.session);
-  // Of a client that has come and gone meanwhile the page may show what it has acknowledged.
+  // If the client connected and left during the read, the page may show acknowledged messages.
   if (session != nullptr && cluster_.Serves(session->key) &&
       session->stored.unloads == job.unloads) {
     if (job.phase == Job::Phase::kSweep) {
@@ -197,7 +197,7 @@ QueueExpiry QueueTrimmer::RemoveExpired(Session& session) {
   return left;
 }
 
-// Messages that come from here on are noted apart, and appended in the end.
+// The expiries of messages that arrive during the sweep are noted apart; EndSweep() adds them.
 void QueueTrimmer::BeginSweep(Job* job, Session& session) {
   job->last = session.last_sequence();
   job->below = job->last + 1;
@@ -229,7 +229,7 @@ void QueueTrimmer::SweepPage(Job* job, Session& session, const QueuePage& page) 
       return EndSweep(job, session, kRestAtMostHolesMs);
     }
     if (known && at != kNever &&
-        at - job->known.disorder > env_.ExpiryNow()) {  // and all behind it live
+        at - job->known.disorder > env_.ExpiryNow()) {  // no later message has expired
       job->left.Append(
           {at - job->known.disorder, job->known.latest, job->known.disorder, entry.sequence});
       return EndSweep(job, session);
@@ -280,7 +280,7 @@ bool QueueTrimmer::IsOver(const Job& job, const Session& session) const {
 bool QueueTrimmer::ReadForCut(Job* job, Session& session) {
   if (!IsOver(*job, session)) return false;
   const session::QueueBounds bounds = session.Bounds(env_.limits);
-  if (bounds.refuses) return false;  // its rule has changed
+  if (bounds.refuses) return false;  // the queue's rule has changed
   const StoredQueue& stored = session.stored;
   const uint64_t first = FirstStored(session);
   job->below = std::min(job->below, session.last_sequence() + 1);
@@ -311,7 +311,7 @@ void QueueTrimmer::CutMemory(const Job& job, Session& session, bool oldest) {
 }
 
 void QueueTrimmer::CutOldest(Job* job, Session& session, const QueuePage& page) {
-  if (job->from > FirstStored(session)) return;  // it was read for the other end
+  if (job->from > FirstStored(session)) return;  // the page was read for CutNewest()
   CutMemory(*job, session, true);
   job->below = page.end ? 0 : UINT64_MAX;
   for (const StoredDelivery& entry : page.entries) {

@@ -1,10 +1,10 @@
-// Takes waiting messages out of queues before their client comes for them.
+// Removes expired and excess messages from queues before they are delivered.
 //
-// Purpose: removes what has expired (a sweep), and then drops what is over a bound, from the end
-// that the session's queue_drop says (a cut). What is in the store is read first, so the bytes that
-// are given back are exact. Messages in flight stay. Thread: confined to the shard. Limits: one job
-// a session, kReads of them read at a time, kPageMessages or kPageBytes each. A sweep leaves
-// kMostHoles gaps in one queue at most; then only its head expires.
+// Purpose: a sweep removes expired messages. A cut then drops messages over a bound, from the end
+// that the session's queue_drop names. Stored messages are read first, so the count of freed bytes
+// is exact. Messages in flight stay. Thread: confined to the shard. Limits: one job a session;
+// kReads jobs read at a time, kPageMessages or kPageBytes each. A sweep leaves kMostHoles gaps in
+// one queue at most; then only the queue's head expires.
 #pragma once
 
 #include <cstdint>
@@ -29,26 +29,25 @@ class QueueTrimmer final : public Module,
   QueueTrimmer(Uses uses, StoredQueues* stored, DropReport* report)
       : Uses(uses), stored_(*stored), report_(*report) {}
 
-  // When a sweep may find something; kNever: no message expires. thorough: also where that is not
-  // known.
+  // Returns when a sweep may first find an expired message, or kNever. thorough: a queue is due at
+  // once if only its head is known not to expire.
   static TimeMs SweepDue(const session::Session& session, bool thorough);
 
-  // A message has met a bound of the session. True: expired messages in memory have made room.
+  // Call when a message meets a queue bound. Returns true if expiry in memory has made room.
   bool SweepMemory(session::Session& session);
-  // The same when only the store can say what has to go. True: the message is to be queued, and the
-  // queue is brought back to its bound soon.
+  // The same for a queue with stored messages. Returns true if the caller should queue the message;
+  // a job soon trims the queue to its bound.
   bool Defer(session::Session& session, session::Room bound);
 
-  // These two count in awaited() until they are done.
-  // thorough: else a queue that was not read since it was loaded is left after a page in which no
-  // message expires.
+  // Sweep() and Cut() count in awaited() until they are done. Without `thorough`, the first sweep
+  // of a loaded queue stops if no message in its first page has an expiry.
   void Sweep(session::Session& session, bool thorough);
-  // The queue gives way at the node's quota, or at another bound in bytes.
+  // Trims the queue to keep_bytes, for the node's quota or another bound in bytes.
   void Cut(session::Session& session, uint64_t keep_bytes,
            session::Room bound = session::Room::kGivesWay);
   size_t awaited() const { return awaited_; }
 
-  // Begins jobs. True: more can begin at once.
+  // Begins jobs. Returns true if more jobs can begin at once.
   bool OnTurn() override { return !waiting_.empty() && RunSome(); }
 
  private:
@@ -62,15 +61,15 @@ class QueueTrimmer final : public Module,
     uint32_t unloads = 0;  // StoredQueue::unloads when the page was asked for
     uint64_t from = 0;     // where that page begins
 
-    // The sweep: it ends behind `last`. What was known of expiries, and what it has left so far.
+    // The sweep ends after `last`. Expiries: `known` before it, `left` of the messages it kept.
     uint64_t last = 0;
     session::QueueExpiry known;
     session::QueueExpiry left;
     uint32_t pages = 0;
-    bool in_run = false;  // the message before the next has expired
+    bool in_run = false;  // the previous message has expired too
 
-    // The cut; kFree: there is none. From the newest end: no message is left from `below` on, and
-    // the next page is looked for `span` sequences before that (0: as many as have to go).
+    // The cut; kFree: there is none. A cut from the newest end has dropped all from `below` on. Its
+    // next page begins `span` sequences earlier (0: estimate that from the excess).
     session::Room bound = session::Room::kFree;
     uint64_t keep_messages = UINT64_MAX;
     uint64_t keep_bytes = UINT64_MAX;
@@ -93,7 +92,7 @@ class QueueTrimmer final : public Module,
   void EndSweep(Job* job, session::Session& session, TimeMs rest_ms = 0);
 
   bool IsOver(const Job& job, const session::Session& session) const;
-  // False: nothing more can go.
+  // Returns false if the cut is done, or nothing more can be dropped.
   bool ReadForCut(Job* job, session::Session& session);
   void CutMemory(const Job& job, session::Session& session, bool oldest);
   void CutOldest(Job* job, session::Session& session, const session::QueuePage& page);
@@ -104,7 +103,7 @@ class QueueTrimmer final : public Module,
   StoredQueues& stored_;
   DropReport& report_;
   absl::node_hash_map<uint64_t, Job> jobs_;  // by the session's token
-  std::deque<uint64_t> waiting_;             // those that have not begun
+  std::deque<uint64_t> waiting_;             // jobs that have not begun
   size_t reads_ = 0;                         // pages that are on their way
   size_t awaited_ = 0;
 };

@@ -13,11 +13,10 @@ using session::Session;
 
 constexpr TimeMs kLookEveryMs = 1'000;
 constexpr TimeMs kUrgentSweepEveryMs = 100;
-// A round frees this part of the quota beyond what is needed, so that the next one is not due at
-// once.
+// A round frees an extra 1/kStepsOfQuota of the quota, so that the next one is not due at once.
 constexpr uint64_t kStepsOfQuota = 256;
 
-// Other shards' parts are known only of the users who hold most there.
+// Other shards report only their heaviest users, so `node` may know less of a user than `own`.
 UserHolding HoldingOf(UserKey user, const Holdings& own, const Holdings& node) {
   const auto known = own.users.find(user);
   const UserHolding here = known == own.users.end() ? UserHolding() : known->second;
@@ -26,9 +25,9 @@ UserHolding HoldingOf(UserKey user, const Holdings& own, const Holdings& node) {
 }
 
 struct Most {
-  uint64_t bytes = 0;           // of the users who have a queue that can give way
-  uint64_t dropping_bytes = 0;  // of all users
-  bool refuses = false;         // the largest queue of the user who holds most
+  uint64_t bytes = 0;           // the maximum among users with a queue to cut or cap
+  uint64_t dropping_bytes = 0;  // the maximum among all users
+  bool refuses = false;         // the heaviest user's largest queue refuses
 };
 
 Most MostOf(const Holdings& node) {
@@ -113,7 +112,7 @@ bool QuotaEnforcer::Begin() {
   return true;
 }
 
-// Where queues have bounds of their own, those that were loaded are read at once.
+// If queues have bounds of their own, freshly loaded queues are swept at once.
 bool QuotaEnforcer::IsRoomShort() const {
   const bool bounded = env_.limits.max_queued_messages != Limits::kAnyMessages ||
                        env_.limits.max_queued_bytes != Limits::kAnyBytes || !quota_.rules.empty();
@@ -154,7 +153,7 @@ void QuotaEnforcer::SweepIfDue(Session& session) {
   }
 }
 
-// --- who gives way ---
+// --- choosing the queues to cut ---
 
 void QuotaEnforcer::Weigh(const Session& session) {
   const UserKey user = KeyOfUser(session.user_name());
@@ -172,7 +171,7 @@ void QuotaEnforcer::Weigh(const Session& session) {
   Add(queue);
 }
 
-// A user holds only a part of a shared payload; among the user's queues each has all of it.
+// A shared payload counts in part towards its user, but in full when queues are compared.
 void QuotaEnforcer::Add(const Queue& queue) {
   if (queue.bytes == 0) return;
   const uint64_t weight = std::max<uint64_t>(queue.weight, 1);
@@ -192,8 +191,8 @@ void QuotaEnforcer::Report() {
   phase_ = Phase::kAwaitResult;
 }
 
-// Queues that refuse cannot be cut. Where such a one is the largest it stops growing, and the
-// others may use the rest of the quota, a sixteenth of it at least.
+// Queues that refuse cannot be cut. If the largest queue refuses, it is capped, and the other
+// queues may use the rest of the quota, a sixteenth at least.
 void QuotaEnforcer::Choose(const Holdings& node) {
   const QueueBudgets& budgets = quota_.budgets;
   const Most most = MostOf(node);
@@ -239,7 +238,7 @@ void QuotaEnforcer::LiftCapsOfLesserUsers(const Holdings& node, uint64_t most) {
   });
 }
 
-// Only Session Present 0 tells a client that the packet ids of what it was sent are free again.
+// Evicts, because only Session Present 0 tells a client that its packet ids are free again.
 void QuotaEnforcer::EvictSome(const Holdings& node, uint64_t most) {
   const QueueBudgets& budgets = quota_.budgets;
   if (!budgets.far_over_quota()) return;
@@ -275,7 +274,7 @@ uint64_t QuotaEnforcer::Cut(const Queue& queue, uint64_t excess) {
   return cut / queue.holders();
 }
 
-// A batch at a time: what it has freed is known before the next one begins.
+// Cuts one batch of queues at a time, so that the freed bytes are known before the next batch.
 bool QuotaEnforcer::CutSome() {
   if (trimmer_.awaited() + ended_.cutting() > 0) return false;
   const uint64_t used = quota_.budgets.used();

@@ -1,13 +1,13 @@
 // Keeps the node's queues within their quota, and free of expired messages.
 //
-// Purpose: finds the queues in which messages have expired, soon if room is short and else every
+// Purpose: finds the queues in which messages have expired, soon if room is short, else every
 // kSweepEveryMs. When the node holds more than QueueBudgets::level(), it takes part in a round
-// (NodeQueues): first expired messages go, then the largest queues of the users who hold most give
-// way. Such a queue gets a cap, which is a bound like its own, and is cut down to it; one that
-// refuses is only capped. What was sent cannot be cut: where that is most of what the user holds,
-// and the node is well above its quota, the sessions with most of it are evicted. The same rounds
-// serve UserScale. Thread: confined to the shard. Limits: kSlice sessions a turn; a round cuts a
-// sixteenth of a queue at most, and sizes within a sixteenth count as equal.
+// (NodeQueues): expired messages go first. Then the largest queues of the heaviest users get a cap,
+// which acts like a queue bound, and are cut down to it. A queue that refuses is only capped. Sent
+// messages cannot be cut. If they are most of a user's bytes and the node is far over its quota,
+// the sessions with the most sent bytes are evicted. The same rounds serve UserScale. Thread:
+// confined to the shard. Limits: kSlice sessions a turn; a round cuts a sixteenth of a queue at
+// most, and sizes within a sixteenth count as equal.
 #pragma once
 
 #include <algorithm>
@@ -29,7 +29,7 @@ class QuotaEnforcer final : public Module, private Uses<Env, ClusterMap, Session
  public:
   static constexpr size_t kSlice = 2'000;
   static constexpr TimeMs kSweepEveryMs = 20'000;
-  // After so long a round is repeated that had no effect, and caps are lifted if there is room.
+  // After this delay a round without effect is repeated, and caps are lifted if there is room.
   static constexpr TimeMs kReviseMs = 10'000;
 
   QuotaEnforcer(Uses uses, QueueTrimmer* trimmer, groups::EndedSessions* ended, DropReport* report,
@@ -48,7 +48,6 @@ class QuotaEnforcer final : public Module, private Uses<Env, ClusterMap, Session
                        signal_ == quota_.budgets.node().signal();
     return !quiet && RunSome(is_loading_());
   }
-  // When it has something to do without an event.
   TimeMs NextWake() const override { return next_at_; }
 
  private:
@@ -62,7 +61,7 @@ class QuotaEnforcer final : public Module, private Uses<Env, ClusterMap, Session
   };
   struct Queue {
     SessionRef session;
-    uint64_t ended = 0;  // see EndedSessions::Charged; 0: it has a session
+    uint64_t ended = 0;  // see EndedSessions::Charged; 0: the queue has a session
     UserKey user = 0;
     uint64_t bytes = 0;
     uint64_t weight = 0;
@@ -77,15 +76,15 @@ class QuotaEnforcer final : public Module, private Uses<Env, ClusterMap, Session
   };
 
   bool RunSome(bool loading);
-  // One step of the phase. True: the next one need not wait.
+  // Runs one step of the phase. Returns true if the next step need not wait.
   bool Step();
   bool Begin();
   bool IsRoomShort() const;
   TimeMs SweepAt() const;
   TimeMs RoundAt() const;
-  // How long to pause after each session has been looked at.
+  // The pause after a pass over all sessions.
   TimeMs Rest() const;
-  // Calls visit(session) for the next kSlice sessions. True: those were the last.
+  // Calls visit(session) for the next kSlice sessions. Returns true after the last session.
   template <class Visit>
   bool VisitSlice(Visit visit);
 
@@ -98,7 +97,7 @@ class QuotaEnforcer final : public Module, private Uses<Env, ClusterMap, Session
   void LiftCapsOfLesserUsers(const Holdings& node, uint64_t most);
   void EvictSome(const Holdings& node, uint64_t most);
   bool CutSome();
-  // Returns about how many bytes that frees.
+  // Returns an estimate of the bytes that the cut frees.
   uint64_t Cut(const Queue& queue, uint64_t excess);
   void Cap(session::Session& session, uint64_t bytes);
   void LiftCaps();
@@ -126,9 +125,9 @@ class QuotaEnforcer final : public Module, private Uses<Env, ClusterMap, Session
   TimeMs round_ended_ = 0;
   uint64_t used_after_round_ = 0;  // 0: the next round need not wait for the queues to grow
   Holdings holdings_;              // of all users of this shard
-  std::vector<Queue> queues_;      // all; then those that give way, the largest last
+  std::vector<Queue> queues_;      // all queues; after Choose() the ones to cut, largest last
   int64_t beyond_quota_ = 0;       // where cutting stops; a partition may raise the quota meanwhile
-  bool cut_ = false;               // in this round
+  bool cut_ = false;               // this round has cut a queue or evicted a session
   std::vector<SessionRef> capped_;
   TimeMs capped_at_ = 0;
 };

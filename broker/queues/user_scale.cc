@@ -5,11 +5,11 @@
 namespace skein::shard::queues {
 namespace {
 
-// What the tables take for each, about.
+// Estimated table memory for one session, subscription and connection.
 constexpr uint64_t kSessionBytes = 768;
 constexpr uint64_t kSubscriptionBytes = 256;
 constexpr uint64_t kConnectionBytes = 512;
-// Weighing takes one part in so many of a shard's time at most.
+// Weighing takes at most 1/kPartsOfTime of a shard's time.
 constexpr TimeMs kPartsOfTime = 20;
 
 }  // namespace

@@ -1,9 +1,8 @@
 // Weighs what users hold of memory, sessions and subscriptions.
 //
-// Purpose: QuotaEnforcer's rounds look at each session. This adds the rest of what the session's
-// user holds, says when such a round is needed, and finds the HeavyUsers in its result. Thread:
-// confined to the shard. Limits: memory is estimated; a message counts for each session that waits
-// for it.
+// Purpose: QuotaEnforcer's rounds weigh each session's queue. This class adds the other resources,
+// says when they need a round, and finds the HeavyUsers in its result. Thread: confined to the
+// shard. Limits: memory is estimated; a message counts for each session that waits for it.
 #pragma once
 
 #include <functional>
@@ -23,11 +22,11 @@ class UserScale : private Uses<Env, ConnectionTable, SessionTable, SubscriptionT
 
   UserScale(Uses uses, WeighRest rest) : Uses(uses), rest_(std::move(rest)) {}
 
-  // When the next round is due; kNever: no bound is near. takes_ms: about how long one takes.
+  // Returns when a round is due, or kNever if no bound is near. takes_ms: a round's duration.
   TimeMs DueAt(TimeMs takes_ms) const;
   void Weigh(const session::Session& session, UserKey user, Holdings* holdings) const;
   void WeighWithoutSessions(Holdings* holdings) const { rest_(&holdings->of(Resource::kMemory)); }
-  // The sum of all shards has come.
+  // Updates the HeavyUsers from the sum of all shards.
   void Judge(const Holdings& node);
 
  private:
