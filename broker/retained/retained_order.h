@@ -1,9 +1,9 @@
-// Of the retained messages of a topic, the newest reaches a subscriber last.
+// Ensures that a topic's newest retained message reaches a subscriber last.
 //
-// Purpose: MQTT keeps order within one QoS only. A QoS 0 message would overtake one that is queued,
-// waits for the disk or is sent again after a reconnect; and clients pass a QoS 2 message on at
-// PUBREL, after those that came behind it. These functions find such an older message. Thread:
-// pure. Limits: a look at the window for each retained message.
+// Purpose: MQTT keeps order within one QoS only. A QoS 0 message would overtake a message that is
+// queued, waits for the disk or is sent again after a reconnect. Clients also release a QoS 2
+// message only at PUBREL, after later messages. These functions find such an older message. Thread:
+// pure. Limits: one scan of the window for each retained message.
 #pragma once
 
 #include <algorithm>
@@ -13,13 +13,13 @@
 
 namespace skein::shard::retained {
 
-// A retained message that goes out with this QoS must not be sent yet.
+// Returns true if a retained message with this QoS must wait for a QoS 2 one on its topic.
 inline bool AwaitsQos2(const session::Outbound& outbound, const mqtt::Message& message, Qos qos) {
   return qos != Qos::kExactlyOnce && outbound.RetainedInFlight(message.topic(), Qos::kExactlyOnce);
 }
 
-// A retained message has to go through the session's queue, though its QoS is 0 or the window is
-// open. granted: the QoS of the subscription.
+// Returns true if a retained message has to go through the session's queue, though its QoS is 0 or
+// the window is open. granted: the QoS of the subscription.
 inline bool FollowsRetained(const session::Session& session, const mqtt::Message& message,
                             Qos granted) {
   if (granted == Qos::kAtMostOnce) return false;
@@ -34,13 +34,13 @@ inline bool FollowsRetained(const session::Session& session, const mqtt::Message
   return session.has_queued() && notes != nullptr && notes->retained.MayHave(message.topic());
 }
 
-// Before the message is queued.
+// Call before the message is queued.
 inline void NoteQueued(session::Session& session, const mqtt::Message& message) {
   if (session.notes_if_any() != nullptr && !session.has_queued()) session.notes().retained.Clear();
   if (message.retain()) session.notes().retained.Add(session::TopicHash(message.topic()));
 }
 
-// Before what is in flight goes back to the queue.
+// Call before the messages in flight return to the queue.
 inline void NoteUnloaded(session::Session& session) {
   if (session.notes_if_any() != nullptr && !session.has_queued()) session.notes().retained.Clear();
   if (session.outbound_if_any() == nullptr) return;
