@@ -17,7 +17,7 @@ class RouteCounts : private Uses<ClusterMap, SessionTable, SubscriptionTable> {
  public:
   explicit RouteCounts(Uses uses) : Uses(uses) {}
 
-  // The subscription is in the table. True: it is the first of its route, or the last.
+  // The subscription must be in the table. They return true if it is its route's first, or last.
   bool OnSubscribed(const session::Session& session, routing::FilterId filter);
   bool OnUnsubscribing(const session::Session& session, routing::FilterId filter);
 
@@ -28,7 +28,7 @@ class RouteCounts : private Uses<ClusterMap, SessionTable, SubscriptionTable> {
   using Key = std::pair<routing::FilterId, routing::Destination>;
 
   Key KeyOf(const session::Session& session, routing::FilterId filter) const;
-  // Of a filter with two subscribers.
+  // Returns the key of the other subscriber of a filter that has exactly two.
   Key KeyOfOther(const session::Session& session, routing::FilterId filter) const;
 
   absl::flat_hash_map<Key, uint32_t> counts_;

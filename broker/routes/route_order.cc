@@ -18,7 +18,7 @@ bool IsRouteMail(const Mail& mail) {
   return KindsOf<RouteMail>::Include(mail);
 }
 
-// Needs route mail.
+// Needs IsRouteMail(*mail).
 RouteMail TakeRouteMail(Mail* mail) {
   return std::visit(
       []<class Kind>(Kind& kind) -> RouteMail {

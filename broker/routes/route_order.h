@@ -1,4 +1,4 @@
-// One order for routes and all other mail, which travel apart between nodes.
+// Keeps route mail and other mail in one order, though they travel apart between nodes.
 //
 // Purpose: the sending shard takes each run of route mail out of its mail, as a numbered batch for
 // the RouteStream, and leaves a RouteMarker in its place (RouteSplitter). The shard that reads the
@@ -50,11 +50,11 @@ class RouteMerger {
     kPaused,    // at kReleaseBytes: call again
     kMismatch,  // the next batch is not the one that the marker names: the link has to end
   };
-  // bytes: as Hold() was given them; 0 for route mail.
+  // bytes: the size that was passed to Hold(); 0 for route mail.
   using Deliver = absl::FunctionRef<void(ShardId to, Mail* mail, size_t bytes)>;
 
-  // For each piece of mail as it is read. False: the caller delivers it now. True: it was taken,
-  // and Release() delivers it. The caller bounds what is held: it stops reading while holding().
+  // Call for each mail as it is read. Returns true if Release() will deliver it, and false if the
+  // caller must. The caller bounds the held mail: it stops reading while holding().
   bool Hold(ShardId to, Mail* mail, size_t bytes) {
     if (held_.empty() && !std::holds_alternative<RouteMarker>(*mail)) [[likely]]
       return false;
