@@ -46,7 +46,7 @@ void ClientLog::BeginSecond(TimeMs now) {
   for (const Budget& budget : budgets_)
     suppressed += budget.suppressed;
   if (suppressed > 0) log_->Log(LogLevel::kWarn, "log.suppressed", {{"lines", suppressed}});
-  // Gaps in the audit trail are also told on their own.
+  // Gaps in the audit trail also get a log event of their own.
   const uint64_t unaudited = Of(Kind::kDenied).suppressed + Of(Kind::kWithheld).suppressed;
   if (unaudited > 0) log_->Log(LogLevel::kWarn, "access.unlogged", {{"lines", unaudited}});
   second_ = now;

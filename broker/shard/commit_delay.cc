@@ -15,10 +15,10 @@ namespace {
 // makes the wait longer, up to this multiple.
 constexpr int64_t kWaitMicrosAMessage = 120;
 constexpr int64_t kLongestWait = 16;
-// So much payload takes as long as one more message.
+// This much payload lengthens the wait as one more message does.
 constexpr size_t kBytesAMessage = 4'096;
-// Load comes in waves, and the first messages of one queue up like the last of the wave before. So
-// a wait shrinks by no more than this fraction of the time that passes.
+// Load comes in waves, and the first messages of a wave queue up like the last of the previous one.
+// So a wait shrinks by no more than this fraction of the time that passes.
 constexpr int64_t kShrinkDivisor = 16;
 
 }  // namespace

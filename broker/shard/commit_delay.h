@@ -19,18 +19,18 @@ namespace skein::shard {
 
 class CommitDelay {
  public:
-  // 0: nothing is held.
+  // A wait of 0 holds no record back.
   explicit CommitDelay(uint32_t wait_ms) : wait_micros_(int64_t{wait_ms} * 1'000) {}
 
   // The message of this Enqueued record goes to a subscriber now. prompt: see OnAcknowledged().
   void OnSent(session::Lsn lsn, bool prompt, size_t payload_bytes = 0);
-  // Its PUBACK is here. True: within the wait, so the subscriber counts as prompt.
+  // The record's PUBACK has come. Returns true if within the wait: the subscriber is then prompt.
   bool OnAcknowledged(session::Lsn lsn, int64_t now_micros);
 
   // Close() would return `last` and do nothing else.
   bool idle() const { return marks_.empty(); }
-  // Ends a batch with the record `last`. Returns the end of the last batch that may be committed;
-  // the store may have that one already.
+  // Ends a batch with the record `last`. Returns the end of the last batch that may be committed,
+  // which the store may have already.
   session::Lsn Close(session::Lsn last, int64_t now_micros);
   // When the wait ends for the first batch that is held.
   TimeMs next_at() const { return next_at_; }
@@ -40,21 +40,21 @@ class CommitDelay {
 
  private:
   struct Mark {
-    uint8_t weight = 0;  // as how many messages the record counts; 0: none is in flight
+    uint8_t weight = 0;  // how many messages the record counts as; 0: none is in flight
     bool awaited = false;
   };
   struct Batch {
     session::Lsn last = 0;
-    int64_t ends_at = 0;  // its wait; microseconds
+    int64_t ends_at = 0;  // the end of the batch's wait, in microseconds
   };
 
   void Expire(int64_t now_micros);
-  // For a batch that ends now.
+  // Returns the wait, in microseconds, for a batch that ends now.
   int64_t NextWait(int64_t now_micros);
 
   int64_t wait_micros_;
   std::deque<Batch> batches_;  // whose wait is not over, committed or not
-  session::Lsn expired_ = 0;   // the end of the batch before them
+  session::Lsn expired_ = 0;   // the last record of the last expired batch
   std::vector<Mark> marks_;    // of the records from `first_` on
   session::Lsn first_ = 0;
   session::Lsn awaited_ = 0;  // no earlier record is awaited

@@ -21,13 +21,13 @@ namespace skein::shard {
 struct Peer {
   std::string name;     // "192.0.2.7:51234", for log lines
   std::string address;  // "192.0.2.7"
-  // What a verified client certificate says; null: there is none. Lives as long as the connection.
+  // From a verified client certificate; null: there is none. Lives as long as the connection.
   const auth::ClientCertificate* certificate = nullptr;
-  // Of a relayed client: the listener that it connected to at its edge. Lives as long, too.
+  // A relayed client's listener at its edge. Lives as long as the connection.
   std::string_view edge_listener = {};
 };
 
-// A connection that may be gone when it is looked for.
+// A weak reference to a connection; see ConnectionTable::Find().
 struct SlotAndGeneration {
   ConnectionSlot slot = 0;
   uint32_t generation = 0;
@@ -69,8 +69,8 @@ class ConnectionTable : private Uses<Env, TimerWheel> {
   NodeNumber EdgeOf(const Connection& connection) const {
     return connection.edge ? connection.edge.node() : env_.options.node;
   }
-  // The listener that the client connected to, for operators. Connection::listener is this node's
-  // counterpart of it, which may have another name.
+  // Returns the name of the listener that the client connected to, for operators. For a relayed
+  // client, Connection::listener is the local counterpart, which may have another name.
   std::string_view ListenerName(const Connection& connection) const;
 
   std::function<Peer(const Connection&)> peer;  // of an open connection; ClientIo sets it
@@ -80,7 +80,7 @@ class ConnectionTable : private Uses<Env, TimerWheel> {
   std::vector<Departure> departures;
   // Subscribers for which kBehind messages have been queued. Clients writes to them and reads their
   // acknowledgements before the shard goes on with publishers. Else a subscriber would get one
-  // window a turn, in which each of many publishers can send one.
+  // window a turn, while each of many publishers can send a window.
   static constexpr uint8_t kBehind = 64;
   std::vector<SlotAndGeneration> behind;
   // ForcedCloses empties these two: transient sessions that exceed Limits::max_session_memory, and

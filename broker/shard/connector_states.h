@@ -1,4 +1,4 @@
-// How the connectors are doing whose sessions this shard has.
+// The reported states of the connectors whose sessions are on this shard.
 //
 // Purpose: to the shard a connector is a connected client, also while its target is down. Explain
 // and traces ask here, so that they do not call such a message delivered. Each connector reports
@@ -20,7 +20,7 @@ namespace skein::shard {
 struct ConnectorReport {
   std::string state;        // as the admin API names it
   bool holds_back = false;  // messages do not reach the target now
-  std::string error = {};   // why, if there is a reason
+  std::string error = {};   // the reason, if one is known
   bool operator==(const ConnectorReport&) const = default;
 };
 
@@ -36,7 +36,7 @@ class ConnectorStates {
     known.valid_until = now + kValidMs;
     return std::exchange(known.report, report) != report;
   }
-  // Null: the client id is not that of a connector that reports.
+  // Returns null if the client id is not that of a connector that reports.
   const ConnectorReport* Find(const std::string& client_id, TimeMs now) const {
     const auto found = reports_.find(client_id);
     return found == reports_.end() || found->second.valid_until <= now ? nullptr

@@ -28,10 +28,10 @@ class DepartedClients {
   DepartedClients(const DepartedClients&) = delete;
   DepartedClients& operator=(const DepartedClients&) = delete;
 
-  // Replaces the entry of the same client id. Its last_seen is not empty.
+  // Replaces the entry of the same client id. entry.last_seen must not be empty.
   void Add(Entry entry);
   void Erase(std::string_view client_id);
-  // Null: the client is not remembered. Valid until the next change.
+  // Returns null if the client is not remembered. Valid until the next change.
   const Entry* Find(std::string_view client_id) const;
 
   uint64_t bytes() const { return bytes_; }

@@ -39,7 +39,7 @@ class Diagnostics : private Uses<Env, ConnectionTable> {
   // connection: null if the client has none.
   void NoteDenial(const Connection* connection, const Denial& denial);
 
-  // For messages that no bound of the queue has cost; DropReport notes the others.
+  // Notes losses that no queue bound has caused. DropReport notes the losses at a bound.
   void NoteLoss(const session::Session& session, DropReason reason, uint64_t messages);
 
   EventLog events{env_.ports.event_numbers};

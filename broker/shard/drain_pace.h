@@ -1,9 +1,9 @@
-// How fast a shard disconnects clients by plan.
+// The rate at which a shard disconnects clients in a planned drain or hand-over.
 //
 // Purpose: clients that are disconnected together reconnect together, with their handshakes and
 // logins. Hand-overs of partitions and the end of a drain therefore share one rate. Failures are
-// not paced. Owner and thread: ConnectionTable. Limits: the clients of one partition go together,
-// and the next ones wait for as long as that has overdrawn the rate.
+// not paced. Owner and thread: ConnectionTable. Limits: the clients of one partition go together;
+// later clients wait until the rate has caught up.
 #pragma once
 
 #include <algorithm>
@@ -16,7 +16,7 @@ namespace skein::shard {
 
 class DrainPace {
  public:
-  // Callers that wait look again this often; as much may go at once.
+  // Poll interval of waiting callers. One step's share of clients may go at once.
   static constexpr TimeMs kStepMs = 50;
 
   // per_second: 0 for no limit.
@@ -26,7 +26,7 @@ class DrainPace {
   void Take(uint64_t clients, TimeMs now) {
     if (per_second_ != 0) rate_.Take(clients, per_second_, now);
   }
-  // Raises the rate until so many clients need no longer than `ms`.
+  // Raises the rate, if needed, so that `clients` are disconnected within `ms`.
   void Fit(uint64_t clients, TimeMs ms) {
     if (per_second_ == 0) return;
     const auto within = static_cast<uint64_t>(std::max<TimeMs>(ms, 1));

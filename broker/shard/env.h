@@ -37,7 +37,7 @@ class Listeners;
 class Sockets;
 }  // namespace clients
 
-// A verdict of an authenticator that answered later.
+// Delivers the verdict of an authenticator that answers asynchronously.
 using AuthAnswer = std::function<void(ConnectionSlot, uint32_t generation, auth::Decision)>;
 
 struct Ports {
@@ -46,9 +46,9 @@ struct Ports {
   clients::Sockets* sockets = nullptr;
   clients::Listeners* listeners = nullptr;  // of the node
   NodeProgress* progress = nullptr;         // of the node
-  // Of the node. Null: it has no authenticator, so all clients are one user.
+  // Of the node. Null if the node has no authenticator, so that all clients are one user.
   ConnectedUsers* users = nullptr;
-  // What came from that peer cannot be right: the link to it ends. why: for the log.
+  // Ends the link to a peer that has sent invalid mail. why: for the log.
   std::function<void(ShardAddress from, std::string why)> refuse_peer;
   SysTopics* sys = nullptr;  // null: the broker says nothing about itself
   auth::Authenticator* authenticator = nullptr;
@@ -56,16 +56,16 @@ struct Ports {
   catalog::Catalog* catalog = nullptr;             // of the node; null: it has none
   Placement* placement = nullptr;                  // null: no partition moves
   replication::Logs* logs = nullptr;               // null: partitions stay, in one copy
-  std::function<void()> deposed;                   // see Copies; the process has to begin anew
+  std::function<void()> deposed;                   // see Copies; the process has to restart
   NodeRoutes* routes = nullptr;                    // of the node; null: there are no others
-  NodeQueues* queues = nullptr;                    // of the node; null: this shard's are all
+  NodeQueues* queues = nullptr;                    // of the node; null: this is the only shard
   std::atomic<uint64_t>* event_numbers = nullptr;  // of the node's EventLogs; null: one shard's own
   // Hears of the bans that other nodes keep as retained messages, below cluster version 2.
   std::function<void(const mqtt::Message&)> on_kept;
   trace::Sink* traces = nullptr;  // null: nothing can be traced
   Logger* log = nullptr;
   ShardStats* stats = nullptr;
-  std::function<uint32_t()> cluster_version;  // that is in force; empty: the newest
+  std::function<uint32_t()> cluster_version;  // the version in force; empty: the newest
   std::function<TimeMs()> wall_clock;         // see Clocks; empty: it is never set
   std::function<uint64_t()> random;           // unpredictable: makes client ids
   std::function<void()> wake;                 // any thread; the shard takes a turn
@@ -116,7 +116,7 @@ struct Env {
   // ClusterMap::has_others(). Change them through ports.routes, while no view is held.
   NodeRoutes::View Routes() const { return ports.routes->Read(options.id); }
 
-  // The user has been removed, or has another password than at the login. proof: see auth::Grant.
+  // Returns true if the user was removed or has a new password. proof: see auth::Grant.
   bool IsOutdated(uint16_t listener, std::string_view user_name, uint64_t proof) const {
     return proof != 0 &&
            !ports.authenticator->StillHolds(options.listeners[listener].name, user_name, proof);

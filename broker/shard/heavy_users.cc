@@ -7,8 +7,8 @@
 namespace skein::shard {
 namespace {
 
-// Memory is weighed by estimates, which may be far too low: so the part of all that was weighed
-// counts, too.
+// Memory estimates may be far too low. So a user with over half of the weighed total is compared
+// with an eighth of the bound.
 bool HoldsMuch(uint64_t amount, uint64_t total, uint64_t bound) {
   return IsMuchOf(amount, amount > total / 2 ? bound / 8 : bound);
 }

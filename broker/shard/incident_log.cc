@@ -11,7 +11,7 @@
 namespace skein::shard {
 namespace {
 
-// Each of these groups is a part of the one before it.
+// Each grouping below subdivides the one before it.
 size_t GroupByKind(const IncidentLog::Entry& entry) {
   return static_cast<size_t>(entry.incident->kind);
 }
@@ -25,7 +25,7 @@ size_t GroupByHost(const IncidentLog::Entry& entry) {
   return Subgroup(GroupByKind(entry), address.substr(0, address.rfind(':')));
 }
 
-// What a reason quotes is the client's choice. An invented client id is not seen twice.
+// Ignores the quoted part of a reason, which the client chooses. Invented ids do not repeat.
 size_t GroupByCause(const IncidentLog::Entry& entry) {
   const std::string_view reason = entry.incident->event.reason;
   const size_t repeated = entry.incident->count > 1 ? 1 : 0;

@@ -20,7 +20,7 @@
 
 namespace skein::shard {
 
-// A cause comes before its usual consequences.
+// Ordered so that a cause comes before its usual consequences.
 enum class ProblemKind : uint8_t {
   kLoginRefused,
   kTakeover,
@@ -46,7 +46,7 @@ struct ConnectionEnd {
 };
 
 struct Incident {
-  // After so long without a repetition, the count begins anew.
+  // After this long without a repetition, the count restarts.
   static constexpr TimeMs kLifeMs = 3'600'000;
   static constexpr TimeMs kEventEveryMs = 10'000;
   static constexpr size_t kEnds = 5;
@@ -58,7 +58,7 @@ struct Incident {
   uint64_t count = 0;
   TimeMs since = 0;
   TimeMs at = 0;
-  ClientEvent event = {};  // the newest one
+  ClientEvent event = {};  // the newest event
   std::string subject =
       {};  // tells incidents of one kind apart: a topic, or why messages were lost
   DeniedAction action = DeniedAction::kNone;

@@ -32,7 +32,7 @@ class Journal : private Uses<Env, ClusterMap, Partitions> {
   bool disk_full() const { return store_.full(); }
   bool MayWrite(session::PartitionId partition) const { return partitions_[partition].MayWrite(); }
 
-  // Appends a record if the session is durable; the gate then waits for it. Returns its LSN, or 0.
+  // Appends a record if the session is durable; `gate` then waits for it. Returns its LSN, or 0.
   session::Lsn Record(session::Session& session, const session::RecordBody& body, Gate* gate) {
     return session.recorded() ? RecordDurable(session, body, gate) : 0;
   }
@@ -68,7 +68,7 @@ class Journal : private Uses<Env, ClusterMap, Partitions> {
   // --- the numbers in SessionKey. In a cluster none is used twice, not even by another owner.
   uint64_t NewKeyNumber() { return ++key_number_; }
   uint64_t key_number() const { return key_number_; }
-  // Numbers up to this one are taken.
+  // Marks the numbers up to `number` as used.
   void SkipKeyNumbers(uint64_t number) { key_number_ = std::max(key_number_, number); }
   // Skips all numbers that an earlier process or owner may have used.
   void SkipEarlierKeyNumbers() { SkipKeyNumbers(FirstKeyNumber(env_.now)); }

@@ -1,8 +1,8 @@
-// A partition, as the shard that can own it has it.
+// One partition, as seen by the shard that can own it.
 //
-// Purpose: names how far the shard has come with owning the partition, and aborts on a change that
-// the life cycle does not have. It owns what the modules keep for it in memory (PerPartition), and
-// destroys that when it has left. Thread: confined to the shard.
+// Purpose: holds the state of this shard's ownership, and aborts on a transition that the life
+// cycle lacks. The partition owns the modules' in-memory data for it (PerPartition), and destroys
+// that data when it leaves. Thread: confined to the shard.
 //
 //   kRemote -> kLoading -> kServing -> kEnding -> kSealed -> kOffered -> kDropping -> kRemote
 //
@@ -103,7 +103,7 @@ class PerPartition {
   }
   bool empty() const { return ids_.empty(); }
   const PartitionSet& ids() const { return ids_; }
-  // Calls visit(id, value) in ascending order. It may add and erase values.
+  // Calls visit(id, value) in ascending order. `visit` may add and erase values.
   template <class Visit>
   void ForEach(Visit visit) const {
     PartitionSet(ids_).ForEach([&](session::PartitionId id) {

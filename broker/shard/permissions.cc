@@ -25,8 +25,8 @@ AccessRules::Verdict Permissions::RuleFor(const Principal& client, auth::Action 
   return rules_->Check(client, action, topic, filter);
 }
 
-// A message does not say which of the session's own subscriptions it came through: any will do.
-// Without one, as after UNSUBSCRIBE, the topic decides.
+// A message does not say which non-shared subscription it matched, so any matching one may allow
+// it. If none matches, as after UNSUBSCRIBE, the topic alone decides.
 AccessRules::Verdict Permissions::RuleForSubscriber(const Session& session, const Principal& client,
                                                     std::string_view topic) const {
   const auto by_filter = [](const auto& rules) {
@@ -80,8 +80,8 @@ bool Permissions::MayDeliver(const Session& session, std::string_view topic,
                              std::string_view group) const {
   if (session.access_epoch == epoch_ && !session.check_each) return true;
   if (IsFree(session.principal.get())) return true;
-  // It is asked again when it leaves the queue, then with the rules and the address that the
-  // client brings.
+  // The check is repeated when the message leaves the queue, with the rules and the address of the
+  // reconnected client.
   if (!session.connected() && (session.rules_unknown || session.principal == nullptr)) return true;
   return RuleForDelivery(session, topic, group).allowed;
 }
@@ -104,7 +104,7 @@ AccessRules::FilterVerdict Permissions::RuleForFilter(const Principal& client,
     AccessRules::FilterVerdict verdict{auth::Access::kAllow, {}};
     if (client.own_rules != nullptr) {
       verdict = client.own_rules->CheckFilter(client, action, split.topic_filter);
-      // Rules of its own that do not cover the filter leave it to the node's, and may deny a part.
+      // If own_rules do not cover the filter, the node's decide. own_rules may still deny a part.
       if (verdict.access == auth::Access::kDeny && verdict.source.empty() && rules_ != nullptr) {
         verdict = rules_->CheckFilter(client, action, split.topic_filter);
         if (verdict.access == auth::Access::kAllow) verdict.access = auth::Access::kCheckEach;

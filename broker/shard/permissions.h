@@ -22,7 +22,7 @@ class Permissions : private Uses<Env, ConnectionTable, SubscriptionTable> {
 
   explicit Permissions(Uses uses) : Uses(uses) {}
 
-  // The node's rules. Null: everything is allowed.
+  // Returns the node's rules, or null if everything is allowed.
   const auth::AccessRules* rules() const { return rules_.get(); }
   void SetRules(std::shared_ptr<const auth::AccessRules> rules) {
     rules_ = std::move(rules);
@@ -31,12 +31,12 @@ class Permissions : private Uses<Env, ConnectionTable, SubscriptionTable> {
   // Changes with the rules.
   uint32_t epoch() const { return epoch_; }
 
-  // No rule has a say: there are none, or the client is a superuser.
+  // Returns true if no rule applies: there are no rules, or the client is a superuser.
   bool IsFree(const auth::Principal* client) const {
     if (client != nullptr && client->superuser) return true;
     return rules_ == nullptr && (client == nullptr || client->own_rules == nullptr);
   }
-  // The session's principal, or one made of what is known.
+  // Returns the session's principal, or builds one from the client id and the connection.
   auth::Principal PrincipalOf(const session::Session& session) const;
 
   // filter: of the subscription, with kSubscribe and kShare.
@@ -50,7 +50,7 @@ class Permissions : private Uses<Env, ConnectionTable, SubscriptionTable> {
   // retained, or through a shared group ("$share/name/filter"; empty: none).
   Verdict RuleForDelivery(const session::Session& session, std::string_view topic,
                           std::string_view group) const;
-  // Asks that rule, unless it is known to allow the message or cannot be asked yet.
+  // Applies RuleForDelivery(). Skips it if it is known to allow, or cannot be evaluated yet.
   bool MayDeliver(const session::Session& session, std::string_view topic,
                   std::string_view group) const;
 

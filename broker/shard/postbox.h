@@ -1,8 +1,8 @@
 // The mail that a shard's parts write in a turn.
 //
-// Purpose: collects it by receiver. The runner sends it at the end of the turn, so that the mail
-// for one node leaves in one write. Thread: confined to the shard. Limits: while the runner cannot
-// send all of it, the shard does not read from publishers.
+// Purpose: collects mail by receiver. The runner sends it at the end of the turn, so that the mail
+// for one node leaves in one write. Thread: confined to the shard. Limits: while the runner has
+// unsent mail, the shard does not read from publishers.
 #pragma once
 
 #include <utility>
@@ -29,13 +29,13 @@ class Postbox : private Uses<Env, ClusterMap> {
   void Post(ShardAddress to, Mail mail) {
     if (cluster_.IsUp(to)) (to == cluster_.self() ? own : To(to)).push_back(std::move(mail));
   }
-  // For this shard's partner at each peer.
+  // Posts to this shard's partner at each peer.
   template <class T>
   void TellPeers(const T& mail) {
     for (const ShardAddress partner : cluster_.partners())
       To(partner).emplace_back(mail);
   }
-  // For the partners, and for the other shards of this node.
+  // Posts to the partners, and to the other shards of this node.
   template <class T>
   void TellAll(const T& mail) {
     for (ShardId shard = 0; shard < env_.options.count; ++shard) {
@@ -62,7 +62,7 @@ class Postbox : private Uses<Env, ClusterMap> {
   std::vector<ShardAddress> addressed;   // all receivers that have mail, and perhaps others
   std::vector<Mail> own;
   std::vector<Heard> heard;  // see PassOn(); each goes behind the sender's earlier mail
-  // The current packet of a client has made mail for this node, which is slow. kNoNode: it has not.
+  // The slow node for which the current client packet has produced mail, or kNoNode.
   NodeNumber slow_node = kNoNode;
   uint64_t unanswered_bytes = 0;  // of forwarded payloads, see AckTracker
 };

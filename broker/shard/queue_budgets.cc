@@ -12,8 +12,8 @@ uint64_t UserMaximum(const ShardOptions& options) {
   return limits.max_total_queued_bytes / options.count / 100 * limits.max_user_queued_percent;
 }
 
-// The room for new messages above inherited queues. Each move of a queue that never stops growing
-// adds it once more, so it is small where the node holds much.
+// The room for new messages above inherited queues. An ever-growing queue gains this room again
+// with each move, so the room is small on a node that holds much.
 uint64_t RoomAbove(uint64_t used, uint64_t quota) {
   return used < 2 * quota ? quota / 16 : used / 128;
 }
@@ -95,8 +95,8 @@ void QueueBudgets::LowerRaised() {
   });
 }
 
-// The margin is for what is under way when publishers begin to be refused. The ceiling is never
-// exceeded, but by what other shards queue in the same turn.
+// The margin covers messages in flight when refusals begin. Only messages that other shards queue
+// in the same turn can exceed the ceiling.
 void QueueBudgets::Judge() {
   const uint64_t step = own_quota_ / 64;
   const uint64_t margin =

@@ -3,7 +3,7 @@
 namespace skein::shard {
 namespace {
 
-// The queue holds at least all but one in `parts` of a bound; parts = 0: all of it.
+// Returns true if the queue is within 1/parts of a bound. parts = 0: the bound must be reached.
 bool Reaches(const session::Session& session, const session::QueueBounds& bounds, uint64_t parts) {
   const auto most = [parts](uint64_t bound) {
     return parts == 0 ? bound : bound - (bound / parts);
@@ -57,7 +57,7 @@ routing::Fullness Quota::FullnessOf(const session::Session& session) const {
       session.Refuses(session::Room::kFullTotal, env_.limits))
     return Fullness::kNode;
   const session::QueueBounds bounds = session.Bounds(env_.limits);
-  // Once full, it stays so until there is room for more than a message.
+  // Hysteresis: a full queue stays full until a sixteenth of its bound is free.
   const uint64_t parts = session.fullness == Fullness::kQueue ? 16 : 0;
   if (bounds.refuses && session.has_queued() && Reaches(session, bounds, parts))
     return Fullness::kQueue;

@@ -1,4 +1,4 @@
-// How near the node is to its bounds, and who gives way there.
+// How near the node is to its bounds, and which users are limited there.
 //
 // Purpose: answers whether a queue holds up its publishers, and whether a user may have more
 // memory, sessions or subscriptions. Beyond each of those three bounds, a reserve of an eighth is
@@ -20,9 +20,8 @@ namespace skein::shard {
 
 class Quota : private Uses<Env, Journal> {
  public:
-  // A queue throttles its publishers for so long at most. A client that has not caught up by then
-  // is
-  // not helped by it.
+  // The longest time for which a queue throttles its publishers. Throttling does not help a client
+  // that has not caught up by then.
   static constexpr TimeMs kThrottleAtMostMs = 5'000;
 
   explicit Quota(Uses uses) : Uses(uses) {}
@@ -31,9 +30,9 @@ class Quota : private Uses<Env, Journal> {
   // The decision behind the marks on routes and the check before a delivery. It does not depend on
   // the message, so other shards and nodes can know it beforehand.
   routing::Fullness FullnessOf(const session::Session& session) const;
-  // The client is connected and behind, and publishers will be refused if it stays so.
+  // Returns true if the client is connected, but lags so far that publishers face refusal.
   bool IsNearlyFull(const session::Session& session) const;
-  // The session's queue has changed: FullQueues looks at it in this turn, if it may be full.
+  // Call when the session's queue has changed. FullQueues checks it this turn, if it may be full.
   void Review(session::Session& session) {
     if ((!tight && session.fullness == routing::Fullness::kNone) || session.in_review) return;
     session.in_review = true;
@@ -49,9 +48,9 @@ class Quota : private Uses<Env, Journal> {
   bool MemoryAdmitsNobody() const;
   // The user may log in and subscribe.
   bool MemoryAdmits(std::string_view user) const;
-  // The user loses what waits for its clients in memory, where that is much.
+  // Returns true if memory pressure ends the large in-memory backlogs of this user's clients.
   bool LosesBacklogs(std::string_view user) const;
-  // From so many sessions or subscriptions on, a shard has the users weighed. bound: the node's.
+  // The count of sessions or subscriptions at which a shard has users weighed. bound: the node's.
   uint64_t CrowdedAt(uint64_t bound) const;
   // The user may have one more session or subscription, of which the shard has `count`.
   bool MayAddOne(Resource resource, uint64_t count, uint64_t bound, std::string_view user) const;
@@ -63,7 +62,7 @@ class Quota : private Uses<Env, Journal> {
   QueueBudgets budgets{env_.options, env_.ports.queues, env_.ports.wake};
   QueueRules rules;                     // changed by SessionManager::SetQueueRules()
   Pressure pressure = Pressure::kNone;  // of the node's memory
-  // Room is short, so each PUBLISH is checked before anybody is given it.
+  // Room is short, so each PUBLISH is checked before its first delivery.
   bool tight = false;
   std::vector<SessionRef> reviews;
   // No queue has to be searched for expired messages before these times.

@@ -2,7 +2,7 @@
 //
 // Purpose: says which record has to be durable for those bytes to be within their bound, so that
 // nothing needs to be counted down. Owner and thread: Journal, confined to the shard. Limits:
-// Limits::max_waiting_bytes, to a kMarks-th of it.
+// Limits::max_waiting_bytes, in steps of 1/kMarks.
 #pragma once
 
 #include <algorithm>
@@ -19,8 +19,8 @@ class WaitingBytes {
  public:
   explicit WaitingBytes(uint64_t bound) : step_(std::max<uint64_t>(bound / kMarks, 1)) {}
 
-  // The record has this message. shared: its payload is written once, for all records in a row that
-  // have it.
+  // Counts the message of record `lsn`. shared: the payload is written once for all consecutive
+  // records that have it.
   void Add(session::Lsn lsn, uint64_t cost, const mqtt::Message& message, bool shared) {
     unmarked_ += cost;
     if (shared) {
@@ -39,7 +39,7 @@ class WaitingBytes {
 
  private:
   static constexpr size_t kMarks = 16;
-  // The next payload may get the address of one that was freed.
+  // Identifies a payload. The time is needed because a freed payload's address may be reused.
   using Seen = std::pair<const char*, TimeMs>;
 
   const uint64_t step_;
