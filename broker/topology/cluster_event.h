@@ -23,10 +23,10 @@ class RouteStream;  // route_stream.h
 struct PlacedRow {
   session::PartitionId partition = 0;
   replication::Row row;
-  uint32_t since = 0;              // the epoch in which its owner became it
-  std::vector<NodeNumber> wanted;  // who should have a copy, the owner-to-be first
-  bool starved = false;            // it is on living nodes, but on fewer than cluster.min_copies
-  NodeNumber home = kNoNode;       // who would own it if all nodes were active
+  uint32_t since = 0;              // the epoch in which the present owner took over
+  std::vector<NodeNumber> wanted;  // the nodes that should have a copy, the next owner first
+  bool starved = false;            // live copies exist, but fewer than cluster.min_copies
+  NodeNumber home = kNoNode;       // the owner if all nodes were active
 };
 
 // All connections of the link to a peer are open. Each follows as a LinkConnection.
@@ -57,7 +57,7 @@ struct RowsChanged {
   std::vector<PlacedRow> rows;
 };
 
-// What needs every member waits for these nodes, also while they are unlinked.
+// Operations that need every member wait for these nodes, also while they are unlinked.
 struct MembersChanged {
   std::vector<NodeNumber> members;
 };

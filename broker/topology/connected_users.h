@@ -2,9 +2,9 @@
 //
 // Purpose: a connection's user is known only after its login. So at a bound of connections, while
 // some user is heavy, a new connection is accepted into the reserve, and is refused at its login if
-// it is a heavy user's (docs/adr/0040). A connection is named by its descriptor, which stays the
-// same while it moves between shards or is relayed. Owner: Listeners. Thread: any. Limits: an entry
-// for each connection that has logged in or is in the reserve.
+// its user is heavy (docs/adr/0040). A connection is named by its descriptor, which stays the same
+// while it moves between shards or is relayed. Owner: Listeners. Thread: any. Limits: an entry for
+// each connection that has logged in or is in the reserve.
 #pragma once
 
 #include <cstdint>
@@ -25,12 +25,12 @@ class ConnectedUsers {
     bool of_listener = false;
   };
 
-  // False: no user is heavy, so the connection is refused like any other.
+  // Returns false if no user is heavy; the connection is then refused as usual.
   bool AdmitToReserve(int fd, uint16_t listener, Excess excess);
-  // Counts the connection to its user, once. False: it is in the reserve, which is not for that
-  // user.
+  // Counts the connection for its user, once. Returns false if the connection is in the reserve and
+  // the user is heavy.
   bool LogIn(int fd, uint16_t listener, std::string_view user_name);
-  // Before the descriptor is closed.
+  // Call before the descriptor is closed.
   void Forget(int fd, uint16_t listener);
 
  private:

@@ -15,7 +15,7 @@
 
 namespace skein::shard {
 
-// A shard reports so many users for each measure.
+// The number of users that a shard reports for each measure.
 inline constexpr size_t kUsersReported = 64;
 
 // Bytes in some queues.
@@ -45,7 +45,7 @@ struct UserHolding {
   }
 };
 
-// An amount by user. Only those who hold most stay known by name.
+// An amount for each user. Only the users with the largest amounts keep their entries.
 class Tally {
  public:
   static constexpr size_t kMostUsers = 4'096;
@@ -69,14 +69,14 @@ enum class Resource : uint8_t { kMemory, kSessions, kSubscriptions };
 inline constexpr size_t kResources = 3;
 
 struct Holdings {
-  absl::flat_hash_map<UserKey, UserHolding> users;  // who have queued bytes
+  absl::flat_hash_map<UserKey, UserHolding> users;  // the users with queued bytes
   uint64_t refusing = 0;                            // bytes in all queues that refuse
   std::array<Tally, kResources> tallies;
 
   Tally& of(Resource resource) { return tallies.at(static_cast<size_t>(resource)); }
   const Tally& of(Resource resource) const { return tallies.at(static_cast<size_t>(resource)); }
   void Add(const Holdings& other);
-  // With the kUsersReported users who hold most of each measure.
+  // Returns a copy with only the kUsersReported heaviest users of each measure.
   Holdings Shortened() const;
 };
 

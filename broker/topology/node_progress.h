@@ -10,10 +10,10 @@
 namespace skein::shard {
 
 struct NodeProgress {
-  std::atomic<uint32_t> loaded{0};     // the other shards know the routes of its stored sessions
-  std::atomic<uint32_t> recovered{0};  // it has ended the connections that died with the process
-  std::atomic<uint32_t> serving{0};    // it lets clients in
-  std::atomic<uint32_t> emptied{0};    // it has sent its clients away by plan
+  std::atomic<uint32_t> loaded{0};     // the other shards know the shard's stored routes
+  std::atomic<uint32_t> recovered{0};  // the shard has ended the last process's connections
+  std::atomic<uint32_t> serving{0};    // the shard admits clients
+  std::atomic<uint32_t> emptied{0};    // the shard has finished a planned drain
   // Linked peers may have retained messages that this node has missed. The first shard sets it.
   std::atomic<bool> lacks_retained{false};
 };

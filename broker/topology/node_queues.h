@@ -1,11 +1,11 @@
 // What the durable sessions of all shards of a node hold.
 //
-// Purpose: the node's quota is one for all shards, so each says here how many bytes it holds. Near
-// a bound a shard opens a round: every shard reports who holds most of its part, and all get the
-// sum. A node that takes over partitions gets extra room for their queues (docs/adr/0039). Thread:
-// any; Publish(), Inherit() and Report() of a shard only on its own. Life cycle: SetWake() for
-// each shard before any of them runs. Limits: one round at a time; what a shard reads of the others
-// is as old as their last turn.
+// Purpose: all shards share the node's quota, so each publishes here how many bytes it holds. Near
+// a bound a shard opens a round: every shard reports its heaviest users, and all get the sum. A
+// node that takes over partitions gets extra room for their queues (docs/adr/0039). Thread: any;
+// Publish(), Inherit() and Report() of a shard only on its own. Life cycle: SetWake() for each
+// shard before any of them runs. Limits: one round at a time; what a shard reads of the others is
+// as old as their last turn.
 #pragma once
 
 #include <atomic>
@@ -29,7 +29,7 @@ class NodeQueues {
  public:
   struct Usage {
     uint64_t bytes = 0;          // without large payloads
-    uint64_t message_bytes = 0;  // of the last message that came for a queue; of several the most
+    uint64_t message_bytes = 0;  // size of the last message for a queue; over shards the maximum
   };
 
   static constexpr size_t kLargestPartitions = 32;
@@ -54,24 +54,24 @@ class NodeQueues {
   // The part of extra() that is the quotas of the nodes whose partitions this node serves.
   uint64_t borrowed() const { return borrowed_.load(std::memory_order_relaxed); }
   void Borrow(uint64_t bytes);
-  // Publish(), after the shard has loaded queues of so many bytes: extra() grows by these.
+  // Like Publish(), after the shard has loaded queues of `bytes`. Raises extra() by `bytes`.
   void Inherit(ShardId shard, const Usage& usage, uint64_t bytes);
   // Lowers extra() to what `needed(used())` says, but not below borrowed().
   void GiveBack(absl::FunctionRef<uint64_t(uint64_t used)> needed);
 
-  // Moves when every shard should look again.
+  // A counter that changes when every shard should check its quota again.
   uint64_t signal() const { return signal_.load(std::memory_order_acquire); }
   void Signal() { signal_.fetch_add(1, std::memory_order_release); }
-  // The same, and those that sleep are woken.
+  // Like Signal(), and also wakes sleeping shards.
   void WakeAll();
 
   // The number of the last round that was opened, from 1.
   uint64_t round() const { return round_.load(std::memory_order_acquire); }
   // Does nothing while a round waits for reports.
   void OpenRound();
-  // Once a shard and round.
+  // Each shard calls this once a round.
   void Report(const Holdings& holdings);
-  // Null: some shard has not reported yet.
+  // Returns null if some shard has not reported yet.
   std::shared_ptr<const Holdings> ResultOf(uint64_t round) const;
 
  private:

@@ -30,13 +30,13 @@ inline constexpr bool kIsKindOf<Kind, std::variant<Kinds...>> = (std::is_same_v<
 template <class Kind>
 concept RouteKind = kIsKindOf<Kind, RouteMail>;
 
-// Route mail that followed each other from one shard to one other.
+// A run of consecutive route mail from one shard to another.
 struct RouteBatch {
   ShardId from = 0;
   ShardId to = 0;
   uint64_t number = 0;  // counts the batches of `from` on this link, from 1
   std::vector<RouteMail> routes;
-  size_t bytes = sizeof(RouteBatch);  // of memory, about; all bounds count these
+  size_t bytes = sizeof(RouteBatch);  // estimated memory; all bounds count this
 
   void Add(RouteMail&& route) {
     const auto* const change = std::get_if<RouteChange>(&route);
@@ -51,10 +51,9 @@ class RouteStream {
 
   // Takes the batches and leaves the vector empty. Never waits: the caller limits Unsent().
   virtual void Send(std::vector<RouteBatch>* batches) = 0;
-  // Bytes of this node's shard that have not left yet.
+  // Returns the bytes that this node's shard `from` has queued and that are not sent yet.
   virtual size_t Unsent(ShardId from) const = 0;
-  // The next batch of the peer's shard. Nothing: it has not arrived; RoutesArrived says
-  // when it has.
+  // Returns the next batch of the peer's shard, or nullopt until RoutesArrived announces one.
   virtual std::optional<RouteBatch> Take(ShardId from) = 0;
 };
 
