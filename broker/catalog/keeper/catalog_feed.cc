@@ -63,7 +63,7 @@ void CatalogFeed::Follow(bool wants_vouch) {
 
 bool CatalogFeed::On(shard::NodeNumber from, Part part) {
   if (from != source_) return false;
-  const bool taken = part.snapshot ? TakeSnapshot(from, part) : TakeSteps(&part);
+  const bool taken = part.snapshot ? ApplySnapshot(from, part) : ApplySteps(&part);
   if (part.snapshot && part.more) {
     peers_.Send(from, Fetch{had_, /*more=*/true});
     return false;
@@ -72,7 +72,7 @@ bool CatalogFeed::On(shard::NodeNumber from, Part part) {
   return taken && part.vouched && wants_vouch_;
 }
 
-bool CatalogFeed::TakeSteps(Part* part) {
+bool CatalogFeed::ApplySteps(Part* part) {
   if (history_.position() != had_) return false;
   for (Step& step : part->steps) {
     if (step.to.revision != history_.position().revision + 1) return false;
@@ -82,7 +82,7 @@ bool CatalogFeed::TakeSteps(Part* part) {
   return true;
 }
 
-bool CatalogFeed::TakeSnapshot(shard::NodeNumber from, const Part& part) {
+bool CatalogFeed::ApplySnapshot(shard::NodeNumber from, const Part& part) {
   coming_ = coming_.With(part.steps.front().writes, part.steps.front().to);
   if (part.more) return false;
   Table whole = std::exchange(coming_, {});

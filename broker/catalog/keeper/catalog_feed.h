@@ -42,8 +42,8 @@ class CatalogFeed : private shard::Uses<shard::Env, shard::ClusterMap> {
   shard::NodeNumber ChooseSource(bool wants_vouch) const;
   Part NextOfSnapshot(shard::NodeNumber to);
   // Both return true if the part was applied to this node's table.
-  bool TakeSteps(Part* part);
-  bool TakeSnapshot(shard::NodeNumber from, const Part& part);
+  bool ApplySteps(Part* part);
+  bool ApplySnapshot(shard::NodeNumber from, const Part& part);
 
   History& history_;
   CatalogPeers& peers_;

@@ -65,13 +65,13 @@ class CatalogKeeper::Work
  private:
   bool enabled() const { return loaded_ && env_.ClusterVersion() >= kEntriesVersion; }
   bool current() const { return caught_up_ && env_.now < lease_until_; }
-  void TakePages();
-  void TakeSubmissions();
+  void DispatchPages();
+  void DispatchSubmissions();
   void FollowLease();
   bool Advance();
   void Publish();
   bool Save();
-  void TellLinked();
+  void SendProposals();
 
   Catalog& catalog_;
   History history_;
@@ -111,8 +111,8 @@ void CatalogKeeper::Work::On(shard::NodeNumber from, Message message) {
 
 bool CatalogKeeper::Work::Run() {
   const session::Lsn last = journal_.last();
-  TakePages();
-  TakeSubmissions();
+  DispatchPages();
+  DispatchSubmissions();
   bool more = false;
   if (enabled()) {
     more = Advance();
@@ -125,7 +125,7 @@ bool CatalogKeeper::Work::Run() {
   return more || journal_.last() != last;
 }
 
-void CatalogKeeper::Work::TakePages() {
+void CatalogKeeper::Work::DispatchPages() {
   std::vector<session::EntryPage> pages;
   journal_.store().TakeEntries(&pages);
   for (session::EntryPage& page : pages) {
@@ -143,7 +143,7 @@ void CatalogKeeper::Work::TakePages() {
     env_.Log(LogLevel::kInfo, "catalog.loaded", {{"revision", history_.position().revision}});
 }
 
-void CatalogKeeper::Work::TakeSubmissions() {
+void CatalogKeeper::Work::DispatchSubmissions() {
   using Result = Outcome::Result;
   for (auto& [batch, done] : catalog_.TakeSubmissions()) {
     if (env_.ClusterVersion() < kEntriesVersion) {
@@ -195,7 +195,7 @@ bool CatalogKeeper::Work::Advance() {
   const Report own{history_.position(), disk_.saved(), owner_.leads(), current(),
                    env_.options.lease_ms};
   peers_.Announce(own);
-  TellLinked();
+  SendProposals();
   proposals_.Run(own.current);
   requests_.Run(own);
   return more || proposals_.changed();
@@ -234,10 +234,10 @@ bool CatalogKeeper::Work::Save() {
   return disk_.Run();
 }
 
-void CatalogKeeper::Work::TellLinked() {
+void CatalogKeeper::Work::SendProposals() {
   std::erase_if(linked_, [this](shard::NodeNumber peer) {
     if (peers_.ReportOf(peer) == nullptr) return false;
-    proposals_.Tell(peer);
+    proposals_.SendOpen(peer);
     return true;
   });
 }

@@ -22,7 +22,7 @@ void CatalogOwner::On(shard::NodeNumber from, Request request) {
   waiting_.push_back(std::move(asked));
 }
 
-bool CatalogOwner::Run(const Standing& standing) {
+bool CatalogOwner::Run(const Readiness& readiness) {
   const bool deposed = !cluster_.IsMine(kCatalogPartition) || epoch_ != Epoch();
   // While the partition is handed over a batch that was written may still become complete.
   if (phase_ != Phase::kFollowing && (deposed || (!leads() && !Serves()))) StepDown();
@@ -32,8 +32,8 @@ bool CatalogOwner::Run(const Standing& standing) {
     partition_.Load(history_.table());
   }
   const bool more = partition_.Run();
-  if (phase_ == Phase::kComparing) Compare(standing);
-  if (phase_ == Phase::kLeading) Lead(standing);
+  if (phase_ == Phase::kComparing) Compare(readiness);
+  if (phase_ == Phase::kLeading) Lead(readiness);
   if (phase_ == Phase::kLeading && !waiting_.empty() && !IsPublished()) return true;
   return more ||
          (partition_.loaded() && !partition_.idle() && journal_.durable() >= journal_.last());
@@ -58,21 +58,21 @@ void CatalogOwner::StepDown() {
   phase_ = Phase::kFollowing;
 }
 
-bool CatalogOwner::KnowsAllTables(const Standing& standing) const {
+bool CatalogOwner::KnowsAllTables(const Readiness& readiness) const {
   const shard::ClusterMap& cluster = cluster_;
-  if (!standing.leased || !peers_.AllLinkedHaveReported() || feed_.fetching() ||
+  if (!readiness.leased || !peers_.AllLinkedHaveReported() || feed_.fetching() ||
       peers_.NewestBeyond(history_.position()) != shard::kNoNode)
     return false;
   if (env_.ports.placement != nullptr) return !cluster.InDoubt(env_.now);
   // In a fixed list an empty partition may be a lost one, and an offline node has the last table.
-  return partition_.table().revision() > 0 || standing.caught_up || cluster.AllMembersUp();
+  return partition_.table().revision() > 0 || readiness.caught_up || cluster.AllMembersUp();
 }
 
-void CatalogOwner::Compare(const Standing& standing) {
+void CatalogOwner::Compare(const Readiness& readiness) {
   if (!partition_.idle() || partition_.busy()) return;
   const Position stored = partition_.table().position();
   if (stored.IsNewerThan(history_.position())) history_.Replace(partition_.table());
-  if (!KnowsAllTables(standing) || cluster_.starved().Has(kCatalogPartition)) return;
+  if (!KnowsAllTables(readiness) || cluster_.starved().Has(kCatalogPartition)) return;
   if (history_.position().IsNewerThan(stored)) {
     env_.Log(LogLevel::kWarn, "catalog.refilled",
              {{"revision", history_.position().revision}, {"before", stored.revision}});
@@ -83,7 +83,7 @@ void CatalogOwner::Compare(const Standing& standing) {
   phase_ = Phase::kLeading;
 }
 
-void CatalogOwner::Lead(const Standing& standing) {
+void CatalogOwner::Lead(const Readiness& readiness) {
   if (writing_ && partition_.busy()) return;
   if (writing_) {
     SKEIN_CHECK(partition_.saved() == writing_->step.to);
@@ -94,12 +94,12 @@ void CatalogOwner::Lead(const Standing& standing) {
   if (peers_.NewestBeyond(history_.position()) != shard::kNoNode) return StepDown();
   if (!IsPublished()) return;
   for (; !writing_ && !waiting_.empty(); waiting_.pop_front())
-    Begin(std::move(waiting_.front()), standing);
+    Begin(std::move(waiting_.front()), readiness);
 }
 
-const char* CatalogOwner::WhyUnavailable(const Batch& batch, const Standing& standing) const {
+const char* CatalogOwner::WhyUnavailable(const Batch& batch, const Readiness& readiness) const {
   if (!Serves()) return kCatalogIsMoving;
-  if (!standing.leased) return "the catalog's owner does not reach all members; retry";
+  if (!readiness.leased) return "the catalog's owner does not reach all members; retry";
   if (batch.changes.empty()) return nullptr;
   if (cluster_.starved().Has(kCatalogPartition))
     return "the catalog has fewer copies than cluster.min_copies; start the offline nodes";
@@ -111,9 +111,9 @@ const char* CatalogOwner::WhyUnavailable(const Batch& batch, const Standing& sta
   return nullptr;
 }
 
-void CatalogOwner::Begin(Asked asked, const Standing& standing) {
+void CatalogOwner::Begin(Asked asked, const Readiness& readiness) {
   const Batch batch = std::move(asked.request.batch);
-  if (const char* const why = WhyUnavailable(batch, standing)) return Refuse(asked, why);
+  if (const char* const why = WhyUnavailable(batch, readiness)) return Refuse(asked, why);
   Plan plan = PlanBatch(batch, history_.table(), env_.ports.catalog->validators(),
                         env_.ports.random(), epoch_);
   if (plan.refusal) return Answer(asked, *std::move(plan.refusal));

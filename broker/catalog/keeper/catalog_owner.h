@@ -22,7 +22,7 @@ class CatalogOwner : private shard::Uses<shard::Env, shard::ClusterMap, shard::J
  public:
   static constexpr size_t kMaxWaiting = 128;
 
-  struct Standing {
+  struct Readiness {
     bool leased = false;     // the node is serving, and the other nodes wait for it
     bool caught_up = false;  // the node's table has every confirmed change
   };
@@ -37,7 +37,7 @@ class CatalogOwner : private shard::Uses<shard::Env, shard::ClusterMap, shard::J
   void On(shard::NodeNumber from, Request request);
   void OnPage(session::EntryPage page) { partition_.OnPage(std::move(page)); }
   // Returns true if there is more to do that needs no event.
-  bool Run(const Standing& standing);
+  bool Run(const Readiness& readiness);
 
   // No table is newer than this node's.
   bool leads() const { return phase_ == Phase::kLeading; }
@@ -65,12 +65,12 @@ class CatalogOwner : private shard::Uses<shard::Env, shard::ClusterMap, shard::J
   uint64_t Epoch() const;
   bool IsPublished() const;
   void StepDown();
-  bool KnowsAllTables(const Standing& standing) const;
-  void Compare(const Standing& standing);
-  void Lead(const Standing& standing);
-  void Begin(Asked asked, const Standing& standing);
+  bool KnowsAllTables(const Readiness& readiness) const;
+  void Compare(const Readiness& readiness);
+  void Lead(const Readiness& readiness);
+  void Begin(Asked asked, const Readiness& readiness);
   // Returns null if the batch can be written now.
-  const char* WhyUnavailable(const Batch& batch, const Standing& standing) const;
+  const char* WhyUnavailable(const Batch& batch, const Readiness& readiness) const;
   void Answer(const Asked& asked, Outcome outcome);
   void Refuse(const Asked& asked, const char* why);
 

@@ -96,7 +96,7 @@ void CatalogProposals::Record(const session::RecordBody& body) {
   journal_.Appended(journal_.store().Append({session::kNodeEntries, 0}, body));
 }
 
-void CatalogProposals::Tell(shard::NodeNumber peer) {
+void CatalogProposals::SendOpen(shard::NodeNumber peer) {
   std::vector<Proposal> all;
   for (const auto& [name, proposals] : open_)
     absl::c_copy(proposals, std::back_inserter(all));

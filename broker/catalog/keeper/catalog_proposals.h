@@ -34,7 +34,7 @@ class CatalogProposals : private shard::Uses<shard::Env, shard::ClusterMap, shar
   void Submit(const Batch& batch, CatalogRequests::Done done);
   void On(const std::vector<Proposal>& proposals);
   // Sends all open proposals. Call it after the peer's first report on a link.
-  void Tell(shard::NodeNumber peer);
+  void SendOpen(shard::NodeNumber peer);
 
   // Drops committed proposals. Returns true if Overlay() has changed since the last call.
   bool Prune();
