@@ -52,12 +52,12 @@ void ClientRegistry::Answer(PartitionId partition, const Entry& entry, ClaimAnsw
 
 void ClientRegistry::Handle(ShardAddress from, const ClientClaim& claim) {
   const PartitionId partition = claim.partition;
-  const uint64_t insured = insured_.On(claim);
+  const uint64_t persisted = persisted_.On(claim);
   Place place = Find(partition, claim.client_id, claim.id);
   if (place == Of(partition).entries.end()) {
     place = Of(partition).entries.emplace(claim.client_id, Entry{from, claim.id, claim.user_name});
     if (env_.options.presence) place->second.origin = std::make_unique<ClientOrigin>(claim.origin);
-    place->second.insured = insured;
+    place->second.persisted = persisted;
     if (claim.served) KeepWill(claim, &place->second);
   }
   Entry& entry = place->second;
@@ -92,7 +92,7 @@ void ClientRegistry::ReportOnline(PartitionId partition, const std::string& clie
 void ClientRegistry::KeepWill(const ClientClaim& claim, Entry* entry) {
   if (!claim.will || entry->will) return;
   entry->will = claim.will;
-  if (entry->insured == 0) entry->insured = wills_.Insure(claim, entry->edge.node());
+  if (entry->persisted == 0) entry->persisted = wills_.Persist(claim, entry->edge.node());
 }
 
 ClaimAnswer ClientRegistry::Judge(const ClientClaim& claim) {
@@ -182,7 +182,8 @@ void ClientRegistry::Handle(ShardAddress from, const ClientRelease& release) {
   Place place = Find(partition, release.client_id, release.id);
   if (place == entries.end()) place = entries.emplace(release.client_id, Entry{from, release.id});
   Entry& entry = place->second;
-  if (const uint64_t insured = insured_.On(release); insured != 0) entry.insured = insured;
+  if (const uint64_t persisted = persisted_.On(release); persisted != 0)
+    entry.persisted = persisted;
   entry.edge = from;
   entry.released = true;
   entry.doubtful = false;
@@ -196,7 +197,7 @@ void ClientRegistry::Handle(ShardAddress from, const ClientRelease& release) {
     entry.ended_at = std::min(entry.ended_at, release.ended_at);
     return End(partition, place, release.late || entry.state == State::kRejected);
   }
-  session::Lsn lsn = EndInsurance(partition, &entry);
+  session::Lsn lsn = EndPersisted(partition, &entry);
   // A hand-over that failed has ended the will's record before, and the copies may not know it yet.
   if (lsn == 0 && env_.ports.logs != nullptr) lsn = journal_.last();
   if (release.answer) Answer(partition, entry, ClaimAnswer::Kind::kReleased, lsn);
@@ -204,8 +205,8 @@ void ClientRegistry::Handle(ShardAddress from, const ClientRelease& release) {
   GrantIfAlone(partition, release.client_id);
 }
 
-session::Lsn ClientRegistry::EndInsurance(PartitionId partition, Entry* entry) {
-  return insured_.End({partition, std::exchange(entry->insured, 0)});
+session::Lsn ClientRegistry::EndPersisted(PartitionId partition, Entry* entry) {
+  return persisted_.End({partition, std::exchange(entry->persisted, 0)});
 }
 
 void ClientRegistry::End(PartitionId partition, Place place, bool late) {
@@ -218,15 +219,15 @@ void ClientRegistry::End(PartitionId partition, Place place, bool late) {
   if (entry.will && !entry.will_allowed &&
       !wills_.IsAllowed(place->first, entry.user_name, *entry.will)) {
     entry.will = {};
-    EndInsurance(partition, &entry);
+    EndPersisted(partition, &entry);
   }
   if (!entry.will) return done();
   late |= env_.now - entry.ended_at >= kClaimPatienceMs;
   if (entry.will->retain()) {
-    insured_.MarkDue({partition, entry.id, place->first, {}, 0, entry.will}, entry.edge.node(),
-                     entry.insured, entry.ended_at);
+    persisted_.MarkDue({partition, entry.id, place->first, {}, 0, entry.will}, entry.edge.node(),
+                       entry.persisted, entry.ended_at);
   }
-  wills_.Publish({{partition, std::exchange(entry.insured, 0)},
+  wills_.Publish({{partition, std::exchange(entry.persisted, 0)},
                   std::exchange(entry.will, {}),
                   entry.id,
                   entry.ended_at,
@@ -235,18 +236,18 @@ void ClientRegistry::End(PartitionId partition, Place place, bool late) {
 }
 
 void ClientRegistry::EndFound(PartitionId partition) {
-  for (const PersistedWills::Found& found : insured_.TakeDue(partition))
+  for (const PersistedWills::Found& found : persisted_.TakeDue(partition))
     EndFound(found);
-  for (const PersistedWills::Found& found : insured_.ListUnretained(partition)) {
+  for (const PersistedWills::Found& found : persisted_.ListUnretained(partition)) {
     if (wills_.IsAllowed(found.client_id, found.user_name, *found.will))
       wills_.RetainLate({{}, found.will, 0, found.ended_by});
   }
-  waits_ |= insured_.any_found();
+  waits_ |= persisted_.any_found();
 }
 
 bool ClientRegistry::EndFoundOf(PartitionId partition, const std::string& client_id) {
-  if (!insured_.any_found() || !AllCalled(Of(partition))) return false;
-  const auto all = insured_.TakeBeforeSuccessor(partition, client_id);
+  if (!persisted_.any_found() || !AllCalled(Of(partition))) return false;
+  const auto all = persisted_.TakeBeforeSuccessor(partition, client_id);
   for (const PersistedWills::Found& found : all)
     EndFound(found);
   return !all.empty();
@@ -264,12 +265,12 @@ void ClientRegistry::EndFound(const PersistedWills::Found& found) {
   entry.doubtful = !ended;
   if (!ended) lost_.try_emplace(found.edge, Lost{env_.now, env_.options.partitions});
   entry.ended_at = found.ended_by;
-  entry.insured = found.key.number;
+  entry.persisted = found.key.number;
   if (!wills_.IsAllowed(found.client_id, found.user_name, *found.will)) {
-    EndInsurance(partition, &entry);
-  } else if (insured_.IsSuperseded(found)) {
+    EndPersisted(partition, &entry);
+  } else if (persisted_.IsSuperseded(found)) {
     wills_.RetainLate({{}, found.will, 0, found.ended_by});
-    EndInsurance(partition, &entry);
+    EndPersisted(partition, &entry);
   } else {
     entry.will = found.will;
   }
@@ -280,7 +281,7 @@ void ClientRegistry::LookAtFound() {
   const bool may_promise = cluster_.MayPromise(env_.now);
   if (std::exchange(might_promise_, may_promise) == may_promise && env_.now < look_at_) return;
   look_at_ = env_.now + kLookMs;
-  insured_.partitions_with_found().ForEach([this](PartitionId partition) {
+  persisted_.partitions_with_found().ForEach([this](PartitionId partition) {
     if (cluster_.IsServedHere(partition) && AllCalled(Of(partition))) EndFound(partition);
   });
 }
@@ -305,7 +306,7 @@ void ClientRegistry::OnPublished(const Published& published) {
 void ClientRegistry::Handle(ShardAddress from, const RollCall& call) {
   Part& part = Of(call.partition);
   part.called.insert(from.node());
-  insured_.On(from.node(), call);
+  persisted_.On(from.node(), call);
   for (Place next = part.entries.begin(); next != part.entries.end();) {
     const Place place = next++;
     Entry& entry = place->second;
@@ -317,7 +318,7 @@ void ClientRegistry::Handle(ShardAddress from, const RollCall& call) {
     if (!edge_knows) NoteNodeLost(place->first, entry);
     if (entry.state == State::kEnding) continue;
     if (edge_knows || entry.state == State::kExpired) {
-      EndInsurance(call.partition, &entry);
+      EndPersisted(call.partition, &entry);
       part.entries.erase(place);
     } else {
       End(call.partition, place, /*late=*/true);
@@ -340,7 +341,7 @@ void ClientRegistry::NoteNodeLost(const std::string& client_id, const Entry& ent
 
 void ClientRegistry::OnPeerDown(NodeNumber peer) {
   std::erase_if(early_, [peer](const auto& each) { return each.first.node() == peer; });
-  insured_.OnPeerDown();
+  persisted_.OnPeerDown();
   waits_ = true;
   lost_[peer] = {env_.now, env_.options.id};
   parts_.ForEach([&](PartitionId id, Part& part) {
@@ -365,7 +366,7 @@ bool ClientRegistry::busy() const {
 
 void ClientRegistry::OnPartitionLeaving(PartitionId partition) {
   for (auto& [client_id, entry] : Of(partition).entries)
-    EndInsurance(partition, &entry);
+    EndPersisted(partition, &entry);
   parts_.Erase(partition);
   presence_.Doubt(partition);
 }
@@ -391,7 +392,7 @@ bool ClientRegistry::ExpireNext(NodeNumber node, Lost* lost) {
 }
 
 bool ClientRegistry::RunWaiting() {
-  if (insured_.any_found()) LookAtFound();
+  if (persisted_.any_found()) LookAtFound();
   bool changed = !published_.empty();
   for (const Published& published : std::exchange(published_, {}))
     OnPublished(published);
@@ -404,7 +405,7 @@ bool ClientRegistry::RunWaiting() {
       std::erase_if(part.entries, [&](const auto& each) {
         if (each.second.edge.node() != lost.first) return false;
         presence_.Lost({id, each.first, each.second.id});
-        insured_.End({id, each.second.insured});
+        persisted_.End({id, each.second.persisted});
         return true;
       });
     });
@@ -412,7 +413,7 @@ bool ClientRegistry::RunWaiting() {
   });
   for (auto& [node, lost] : lost_)
     changed |= ExpireNext(node, &lost);
-  waits_ = !published_.empty() || !answers_.empty() || !lost_.empty() || insured_.any_found();
+  waits_ = !published_.empty() || !answers_.empty() || !lost_.empty() || persisted_.any_found();
   return changed;
 }
 

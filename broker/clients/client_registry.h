@@ -39,7 +39,7 @@ class ClientRegistry final
       : Uses(uses),
         lifecycle_(*lifecycle),
         wills_(*wills),
-        insured_(wills->insured()),
+        persisted_(wills->persisted()),
         presence_(*presence) {}
 
   // Sessions may be touched from now on; what came before is handled.
@@ -81,7 +81,7 @@ class ClientRegistry final
     TimeMs connected_at = 0;
     TimeMs ended_at = kNever;  // or was succeeded
     session::Lsn lsn = 0;      // of the end of a durable session that it replaces
-    uint64_t insured = 0;      // the number of its key, see PersistedWills
+    uint64_t persisted = 0;    // the number of its key, see PersistedWills
     State state = State::kRejected;
     bool any_session = false;
     bool doubtful = false;  // its link has ended since it was said
@@ -141,7 +141,7 @@ class ClientRegistry final
   bool EndFoundOf(session::PartitionId partition, const std::string& client_id);
   void LookAtFound();
   // Returns the record that says so; 0: there is none.
-  session::Lsn EndInsurance(session::PartitionId partition, Entry* entry);
+  session::Lsn EndPersisted(session::PartitionId partition, Entry* entry);
   // The edge cannot tell any more when its client was last seen.
   void NoteNodeLost(const std::string& client_id, const Entry& entry);
   bool RunWaiting();
@@ -151,7 +151,7 @@ class ClientRegistry final
 
   Lifecycle& lifecycle_;
   Wills& wills_;
-  PersistedWills& insured_;
+  PersistedWills& persisted_;
   Presence& presence_;
   PerPartition<Part> parts_{partitions_};
   bool begun_ = false;

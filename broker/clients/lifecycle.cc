@@ -227,7 +227,7 @@ void Lifecycle::Attach(Connection& connection, Session* session, const mqtt::Con
                                      std::move(will), std::string(session->user_name()),
                                      grant.account.id, history_.Arrive(connection, session)},
                   gate);
-  if (connection.claim == 0) wills_.Insure(*session);
+  if (connection.claim == 0) wills_.Persist(*session);
 
   connection.session = session->slot();
   connection.state = Connection::State::kConnecting;
@@ -427,7 +427,7 @@ void Lifecycle::OnDisconnect(Connection& connection, const mqtt::Disconnect& pac
   Detach(connection, EndReason::kClient, want_will,
          want_will ? mqtt::ReasonCodeName(packet.reason) : "");
   Linger(connection);
-  const bool recorded = session.recorded() || wills_.insured().IsInsured(session);
+  const bool recorded = session.recorded() || wills_.persisted().IsPersisted(session);
   manager_.GoOffline(session, want_will);
   // The end of the connection is all that tells the client that its DISCONNECT was heard: after it,
   // no crash may bring the will back.

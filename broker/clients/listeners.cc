@@ -9,8 +9,8 @@ constexpr auto kRelaxed = std::memory_order_relaxed;
 
 Refusal Listeners::Admit(const Accepted& accepted, const ShardOptions& options, TimeMs now) {
   const uint16_t listener = accepted.listener;
-  if (gatekeeper_ != nullptr) {
-    const Refusal refusal = gatekeeper_->Refuse(listener, accepted.peer, now);
+  if (filter_ != nullptr) {
+    const Refusal refusal = filter_->Refuse(listener, accepted.peer, now);
     if (refusal) return refusal;
   }
   Refusal refusal = CountConnection(accepted, options);

@@ -2,7 +2,7 @@
 //
 // Purpose: the state that shards share when a client connects. A connection counts at its listener
 // until CountClosed(), and among the handshakes until it has logged in. It may move to another
-// shard meanwhile. Owner: Broker. Thread: Add() and set_gatekeeper() before the shards run, all
+// shard meanwhile. Owner: Broker. Thread: Add() and set_filter() before the shards run, all
 // else on any. Limits: Limits::max_connections, ListenerInfo::max_connections and max_handshakes.
 // The first two have a reserve (ConnectedUsers). Displaced handshakes exceed the last until their
 // shards close them.
@@ -44,9 +44,9 @@ struct Refusal {
 };
 
 // Accepts or refuses each new connection before anything is read from it. Called on any shard.
-class Gatekeeper {
+class ConnectionFilter {
  public:
-  virtual ~Gatekeeper() = default;
+  virtual ~ConnectionFilter() = default;
   virtual Refusal Refuse(uint16_t listener, const net::PeerAddress& peer, TimeMs now) = 0;
   // Returns true if a connected client's certificate is revoked. Called after a reload.
   virtual bool Revoked(uint16_t listener, const net::Transport& client) = 0;
@@ -60,7 +60,7 @@ class Listeners {
   // make_transport: may be empty.
   void Add(MakeTransport make_transport) { entries_.emplace_back(std::move(make_transport)); }
   // A null filter refuses nobody.
-  void set_gatekeeper(Gatekeeper* gatekeeper) { gatekeeper_ = gatekeeper; }
+  void set_filter(ConnectionFilter* filter) { filter_ = filter; }
 
   size_t size() const { return entries_.size(); }
   std::unique_ptr<net::Transport> TransportFor(uint16_t listener, int fd) const {
@@ -88,7 +88,7 @@ class Listeners {
 
   // Checks the certificate against the listener's present rules. client: null for plain TCP.
   bool Revokes(uint16_t listener, const net::Transport* client) const {
-    return client != nullptr && gatekeeper_ != nullptr && gatekeeper_->Revoked(listener, *client);
+    return client != nullptr && filter_ != nullptr && filter_->Revoked(listener, *client);
   }
 
  private:
@@ -106,7 +106,7 @@ class Listeners {
   std::deque<Entry> entries_;
   OpenHandshakes open_handshakes_;
   ConnectedUsers users_;
-  Gatekeeper* gatekeeper_ = nullptr;
+  ConnectionFilter* filter_ = nullptr;
   std::atomic<uint32_t> connections_{0};
 };
 

@@ -12,7 +12,7 @@ using session::PartitionId;
 
 // --- connections that exist ---
 
-uint64_t PersistedWills::Insure(const ClientClaim& claim, NodeNumber edge) {
+uint64_t PersistedWills::Persist(const ClientClaim& claim, NodeNumber edge) {
   const bool own = edge == env_.options.node;
   const bool wanted = (claim.will->retain() || env_.ports.logs != nullptr) &&
                       (own || env_.ClusterVersion() >= kOtherEdgesVersion);
@@ -29,7 +29,7 @@ session::ClientEntry PersistedWills::EntryOf(const ClientClaim& claim, NodeNumbe
   return entry;
 }
 
-void PersistedWills::Insure(const session::Session& session) {
+void PersistedWills::Persist(const session::Session& session) {
   if (session.recorded() || session.will == nullptr || !session.will->message->retain()) return;
   of_sessions_[session.token()] =
       Add({{.kind = EntryKind::kWill,
@@ -72,9 +72,9 @@ void PersistedWills::WriteDeferred() {
 }
 
 bool PersistedWills::End(const session::Session& session) {
-  const auto insured = of_sessions_.extract(session.token());
-  if (insured.empty()) return false;
-  const session::SessionKey key{session.key.partition, insured.mapped()};
+  const auto persisted = of_sessions_.extract(session.token());
+  if (persisted.empty()) return false;
+  const session::SessionKey key{session.key.partition, persisted.mapped()};
   return !EraseDeferred(key) && journal_.Append(key, session::Ended{}) != 0;
 }
 

@@ -49,18 +49,18 @@ class PersistedWills : private Uses<Env, ClusterMap, Partitions, Journal> {
 
   // --- connections that exist ---
   // Returns the number of the record's key, or 0 if this kind of will is not persisted.
-  uint64_t Insure(const ClientClaim& claim, NodeNumber edge);
+  uint64_t Persist(const ClientClaim& claim, NodeNumber edge);
   // For a connection that the owner serves without a claim. The will is recorded as a session
   // without an expiry interval, which ends when it is loaded.
-  void Insure(const session::Session& session);
-  bool IsInsured(const session::Session& session) const {
+  void Persist(const session::Session& session);
+  bool IsPersisted(const session::Session& session) const {
     return of_sessions_.contains(session.token());
   }
   // Erases the session's will. Returns true if that appended a record.
   bool End(const session::Session& session);
   // Erases any persisted will. Returns the last LSN, or 0 if no such key was written.
   session::Lsn End(const session::SessionKey& key);
-  // Records that the connection ended at `since`, for a later recovery. number: from Insure().
+  // Records that the connection ended at `since`, for a later recovery. number: from Persist().
   void MarkDue(const ClientClaim& claim, NodeNumber edge, uint64_t number, TimeMs since);
   bool any_deferred() const { return !deferred_.empty(); }
   void WriteDeferred();

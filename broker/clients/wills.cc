@@ -59,7 +59,7 @@ mqtt::MessagePtr Wills::TakeAllowed(session::Session* session) {
 
 void Wills::Publish(session::Session* session) {
   session->will_due = kNever;
-  const bool recorded = insured_.End(*session) || session->recorded();
+  const bool recorded = persisted_.End(*session) || session->recorded();
   if (session->will == nullptr) return;
   if (const mqtt::MessagePtr message = TakeAllowed(session)) {
     // The partition's last owner may have given the next number to a will that has ended since.
@@ -166,7 +166,7 @@ void Wills::Keep(Due* due, std::string_view client_id) {
 
 void Wills::EndBehind(const Gate& gate, const Due& due) {
   if (!cluster_.has_others() && gate.publication == kNoPublication) {
-    insured_.End(due.key);  // in one commit with all that it has led to
+    persisted_.End(due.key);  // in one commit with all that it has led to
     return;
   }
   const PublicationId number =
@@ -174,7 +174,7 @@ void Wills::EndBehind(const Gate& gate, const Due& due) {
   sending_.insert(due.key.partition);
   tracker_.Find(number)->done = [this, key = due.key, done = due.done](bool) {
     sending_.erase(sending_.find(key.partition));
-    insured_.End(key);
+    persisted_.End(key);
     if (done) done();
   };
   tracker_.Answer(
@@ -196,13 +196,13 @@ void Wills::SendDurable() {
 
 void Wills::RestoreEntry(const session::ClientEntry& entry) {
   if (entry.kind != EntryKind::kWill) return;
-  if (entry.claim != 0) return insured_.Restore(entry);
+  if (entry.claim != 0) return persisted_.Restore(entry);
   Park({entry.key, entry.will, DedupIdOf(entry.client_id, *entry.will, entry.key.number),
         entry.due});
 }
 
 void Wills::RunWaiting() {
-  insured_.WriteDeferred();
+  persisted_.WriteDeferred();
   parked_.ForEach([this](session::PartitionId partition, std::vector<Due>& wills) {
     if (!MaySend(partition)) return;
     for (Due& due : std::exchange(wills, {})) {
@@ -211,7 +211,7 @@ void Wills::RunWaiting() {
     }
     if (wills.empty()) parked_.Erase(partition);
   });
-  waits_ = !parked_.empty() || insured_.any_deferred();
+  waits_ = !parked_.empty() || persisted_.any_deferred();
 }
 
 }  // namespace skein::shard::clients

@@ -49,7 +49,7 @@ class Wills final : public Module, private Uses<Env, ClusterMap, Partitions, Jou
         tracker_(*tracker),
         feed_(*feed),
         entries_(*entries),
-        insured_(uses, entries) {}
+        persisted_(uses, entries) {}
 
   // The session's will is due, if it has one; it has none afterwards.
   void Publish(session::Session* session);
@@ -74,18 +74,18 @@ class Wills final : public Module, private Uses<Env, ClusterMap, Partitions, Jou
   // A late will is retained as of Due::since; that needs no subscribers, and may be repeated.
   void RetainLate(const Due& due);
   // See PersistedWills; the same for a claim.
-  void Insure(const session::Session& session) {
-    insured_.Insure(session);
-    waits_ |= insured_.any_deferred();
+  void Persist(const session::Session& session) {
+    persisted_.Persist(session);
+    waits_ |= persisted_.any_deferred();
   }
-  uint64_t Insure(const ClientClaim& claim, NodeNumber edge) {
-    const uint64_t number = insured_.Insure(claim, edge);
-    waits_ |= insured_.any_deferred();
+  uint64_t Persist(const ClientClaim& claim, NodeNumber edge) {
+    const uint64_t number = persisted_.Persist(claim, edge);
+    waits_ |= persisted_.any_deferred();
     return number;
   }
   // The record of the last will that waits for the copies.
   session::Lsn last_kept() const { return last_kept_; }
-  PersistedWills& insured() { return insured_; }
+  PersistedWills& persisted() { return persisted_; }
 
   // True, and counted: the topic of a will is beyond a bound.
   bool IsBeyondBound(std::string_view topic);
@@ -135,7 +135,7 @@ class Wills final : public Module, private Uses<Env, ClusterMap, Partitions, Jou
   publish::AckTracker& tracker_;
   retained::RetainedFeed& feed_;
   ClientEntries& entries_;
-  PersistedWills insured_;
+  PersistedWills persisted_;
   session::Lsn last_kept_ = 0;
   bool begun_ = false;
   bool waits_ = false;  // a will is parked, or its record is deferred

@@ -43,7 +43,7 @@ absl::Status Broker::Start() {
     shared_.bound.push_back(std::move(*bound));
     shared_.listeners.Add(listener.make_transport);
   }
-  shared_.listeners.set_gatekeeper(ports_.gatekeeper);
+  shared_.listeners.set_filter(ports_.connection_filter);
   if (ports_.measure_memory) {
     const Limits& limits = options_.limits;
     const uint64_t session_bytes = limits.max_queued_bytes == Limits::kAnyBytes

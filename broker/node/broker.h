@@ -59,14 +59,14 @@ struct BrokerPorts {
   RetainedStore* retained = nullptr;
   SysTopics* sys = nullptr;  // null: nothing below $SYS
   auth::Authenticator* authenticator = nullptr;
-  const auth::BanList* bans = nullptr;                // null: nobody is banned
-  catalog::Catalog* catalog = nullptr;                // null: there is none
-  Placement* placement = nullptr;                     // null: no partition moves
-  std::function<void()> deposed;                      // see Ports; any shard
-  std::function<void(const mqtt::Message&)> on_kept;  // see Ports; any shard
-  trace::Sink* traces = nullptr;                      // null: nothing can be traced
-  clients::Gatekeeper* gatekeeper = nullptr;          // null: everybody may knock
-  std::shared_ptr<const auth::AccessRules> rules;     // null: everything is allowed
+  const auth::BanList* bans = nullptr;                     // null: nobody is banned
+  catalog::Catalog* catalog = nullptr;                     // null: there is none
+  Placement* placement = nullptr;                          // null: no partition moves
+  std::function<void()> deposed;                           // see Ports; any shard
+  std::function<void(const mqtt::Message&)> on_kept;       // see Ports; any shard
+  trace::Sink* traces = nullptr;                           // null: nothing can be traced
+  clients::ConnectionFilter* connection_filter = nullptr;  // null: nobody is refused
+  std::shared_ptr<const auth::AccessRules> rules;          // null: everything is allowed
   Logger* log = nullptr;
   std::function<uint64_t()> random;           // any thread
   std::function<uint32_t()> cluster_version;  // see Ports; any shard

@@ -38,7 +38,7 @@
 
 namespace skein::security {
 
-class Security final : public shard::clients::Gatekeeper {
+class Security final : public shard::clients::ConnectionFilter {
  public:
   // log: hears of back ends that fail; may be null.
   Security(const config::Config& config, catalog::Catalog* catalog, Logger* log);

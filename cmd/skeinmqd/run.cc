@@ -302,7 +302,7 @@ skein::shard::BrokerPorts Node::Ports() {
   });
   if (cluster_ != nullptr) ports.deposed = [this] { cluster_->OnDeposed(); };
   ports.cluster_version = [this] { return versions_.current(); };
-  ports.gatekeeper = &security_;
+  ports.connection_filter = &security_;
   ports.rules = security_.rules();
   ports.traces = admin_.traces().sink();
   ports.log = &log_;

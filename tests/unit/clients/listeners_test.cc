@@ -62,15 +62,15 @@ TEST_F(ListenersTest, TheOldestHandshakeGivesWayAfterItsGrace) {
   EXPECT_EQ(displaced[0].slot, 7u);
 }
 
-TEST_F(ListenersTest, TheGatekeeperIsAskedFirst) {
-  class Closed final : public Gatekeeper {
+TEST_F(ListenersTest, TheFilterIsAskedFirst) {
+  class Closed final : public ConnectionFilter {
    public:
     Refusal Refuse(uint16_t, const net::PeerAddress&, TimeMs) override {
       return {"closed", ShedReason::kDrained};
     }
     bool Revoked(uint16_t, const net::Transport&) override { return false; }
   } closed;
-  listeners_.set_gatekeeper(&closed);
+  listeners_.set_filter(&closed);
   EXPECT_STREQ(Admit(0).why, "closed");
   EXPECT_EQ(listeners_.connections(), 0u);
 }
