@@ -11,7 +11,7 @@ using routing::FilterId;
 using routing::GroupWeight;
 using session::Session;
 
-bool BacklogOwners::KeepsOrder(std::string_view group) const {
+bool BacklogOwners::IsOrdered(std::string_view group) const {
   return IsHash(env_.options.shares.Of(routing::ParseFilter(group).share_name)) && BacklogsMove();
 }
 
@@ -28,7 +28,7 @@ void BacklogOwners::OnUnsubscribing(const Session& session, FilterId group) {
   const Handle member = session.subscriptions.at(group);
   const std::string_view text = subscriptions_.text(group);
   if (!session.recorded() && subscriptions_.options(member).qos != Qos::kAtMostOnce &&
-      KeepsOrder(text) &&
+      IsOrdered(text) &&
       (subscriptions_.subscribers(group) > 1 || Survey(text).places.size() > 1)) {
     departures_[std::string(text)] = {env_.now};
     alarm_.SetNow();
@@ -54,7 +54,7 @@ void BacklogOwners::OnPresence(const Session& session, FilterId group) {
   holder.unwanted = false;
   if (before == State::kMoving) return;
   State next = session.stored.messages > 0 ? State::kHolding : State::kIdle;
-  if (KeepsOrder(text)) {
+  if (IsOrdered(text)) {
     const GroupWeight others = Survey(text).sum;
     if (others.moving && next == State::kHolding) next = State::kReceiving;
     // Even with an empty queue, because messages may be on their way to this member.
@@ -109,7 +109,7 @@ void BacklogOwners::Set(Handle member, State state, bool pausing) {
   holder.pausing = pausing;
   holder.present_since = kNever;
   Enter(member, state);
-  if (!KeepsOrder(GroupOf(member))) return;
+  if (!IsOrdered(GroupOf(member))) return;
   unannounced_.insert(member);
   alarm_.SetNow();
 }
@@ -137,7 +137,7 @@ void BacklogOwners::Touch(std::string_view group) {
 
 bool BacklogOwners::FindBacklog(std::string_view group) const {
   const auto found = groups_.find(group);
-  if (found == groups_.end() || !KeepsOrder(group)) return false;
+  if (found == groups_.end() || !IsOrdered(group)) return false;
   const Group& each = found->second;
   return !each.in(State::kHolding).empty() || !each.in(State::kMoving).empty() ||
          !each.in(State::kReceiving).empty();

@@ -82,7 +82,7 @@ class BacklogOwners : private Uses<Env, ClusterMap, SessionTable, SubscriptionTa
   bool BacklogsMove() const {
     return !cluster_.clustered() || env_.ClusterVersion() >= kMovingBacklogsVersion;
   }
-  bool KeepsOrder(std::string_view group) const;
+  bool IsOrdered(std::string_view group) const;
 
   // The caller announces the group's route after these three.
   void OnSubscribed(const session::Session& session, routing::FilterId group);

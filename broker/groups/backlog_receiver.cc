@@ -22,7 +22,7 @@ void BacklogReceiver::OnMail(ShardAddress from, const GroupOffer& offer) {
     if (entry.dedup_id != 0 && deliverer_.AnybodyHas({entry.dedup_id, true})) {
       answer.verdicts.push_back(Answer::kTaken);
     } else {
-      answer.verdicts.push_back(stopped ? Answer::kBusy : Take(offer, entry, &candidates));
+      answer.verdicts.push_back(stopped ? Answer::kBusy : Accept(offer, entry, &candidates));
     }
     stopped |= candidates.ordered && answer.verdicts.back() == Answer::kBusy;
   }
@@ -39,7 +39,7 @@ BacklogReceiver::Candidates BacklogReceiver::CandidatesFor(const GroupOffer& off
   Candidates candidates;
   const routing::SharedGroup* const group = subscriptions_.FindShared(offer.group);
   if (group == nullptr || offer.kind == GroupOffer::Kind::kAsk) return candidates;
-  candidates.ordered = owners_.KeepsOrder(offer.group);
+  candidates.ordered = owners_.IsOrdered(offer.group);
   candidates.group = *group;
   candidates.group.next = turn_;
   const auto is_out = [&](const routing::Subscriber& member) {
@@ -58,16 +58,17 @@ BacklogReceiver::Candidates BacklogReceiver::CandidatesFor(const GroupOffer& off
   return candidates;
 }
 
-GroupAnswer::Verdict BacklogReceiver::Take(const GroupOffer& offer, const GroupOffer::Entry& entry,
-                                           Candidates* candidates) {
+GroupAnswer::Verdict BacklogReceiver::Accept(const GroupOffer& offer,
+                                             const GroupOffer::Entry& entry,
+                                             Candidates* candidates) {
   const mqtt::Message& message = *entry.message;
   if (candidates->group.members.empty()) return GroupAnswer::Verdict::kAbsent;
   if (clients::IsForged(env_, message)) return GroupAnswer::Verdict::kUnwanted;
-  const auto look = [&](const routing::Subscriber& each) {
-    return Look(offer, *candidates, each, message);
+  const auto assess = [&](const routing::Subscriber& each) {
+    return Assess(offer, *candidates, each, message);
   };
   const routing::Subscriber* const member =
-      picker_.PickMember(&candidates->group, message, look, /*ranked=*/true);
+      picker_.PickMember(&candidates->group, message, assess, /*ranked=*/true);
   if (member == nullptr) return GroupAnswer::Verdict::kUnwanted;
   if (candidates->behind.contains(member->session) || !HasRoomFor(*member, message))
     return GroupAnswer::Verdict::kBusy;
@@ -83,8 +84,9 @@ GroupAnswer::Verdict BacklogReceiver::Take(const GroupOffer& offer, const GroupO
   return GroupAnswer::Verdict::kTaken;
 }
 
-Member BacklogReceiver::Look(const GroupOffer& offer, const Candidates& candidates,
-                             const routing::Subscriber& subscriber, const mqtt::Message& message) {
+Member BacklogReceiver::Assess(const GroupOffer& offer, const Candidates& candidates,
+                               const routing::Subscriber& subscriber,
+                               const mqtt::Message& message) {
   const session::Session& session = sessions_[subscriber.session];
   const Qos qos = std::min(message.qos(), subscriber.qos());
   Member member{MemberState::kUnfit, session.client_hash()};

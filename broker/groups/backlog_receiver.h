@@ -44,10 +44,10 @@ class BacklogReceiver final : public Module,
   };
 
   Candidates CandidatesFor(const GroupOffer& offer) const;
-  GroupAnswer::Verdict Take(const GroupOffer& offer, const GroupOffer::Entry& entry,
-                            Candidates* candidates);
-  Member Look(const GroupOffer& offer, const Candidates& candidates,
-              const routing::Subscriber& subscriber, const mqtt::Message& message);
+  GroupAnswer::Verdict Accept(const GroupOffer& offer, const GroupOffer::Entry& entry,
+                              Candidates* candidates);
+  Member Assess(const GroupOffer& offer, const Candidates& candidates,
+                const routing::Subscriber& subscriber, const mqtt::Message& message);
   bool HasRoomFor(const routing::Subscriber& subscriber, const mqtt::Message& message) const;
 
   clients::Access& access_;

@@ -327,7 +327,7 @@ void EndedSessions::Offer(uint64_t id, Queue* queue) {
         {item.message, named ? DedupIdOfEntry(queue->key, item.sequence, *item.message) : 0});
   }
   GroupOffers::Terms terms;
-  terms.paced = queue->stored() && !owners_.KeepsOrder(group) && !IsStalled(*queue);
+  terms.paced = queue->stored() && !owners_.IsOrdered(group) && !IsStalled(*queue);
   terms.doubt_since = queue->doubt_since;
   terms.first = queue->pace->first;
   offers_.Give(group, std::move(entries), std::move(terms),

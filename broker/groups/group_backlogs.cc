@@ -15,19 +15,19 @@ void GroupBacklogs::Run() {
   std::set<std::string> groups = owners_.TakeTouched();
   groups.merge(std::exchange(ending_, {}));
   for (const std::string& group : groups)
-    Look(group);
-  if (env_.now >= look_at_) LookAround();
+    CheckGroup(group);
+  if (env_.now >= poll_at_) PollGroups();
   while (!queued_.empty() && reads_ < kReads) {
     const std::string group = std::move(queued_.front());
     queued_.pop_front();
     const auto found = moves_.find(group);
     if (found == moves_.end() || found->second.phase != Move::Phase::kQueued) continue;
     found->second.phase = Move::Phase::kReady;
-    Look(group);
+    CheckGroup(group);
   }
   EndDepartures();
   Announce();
-  if (!owners_.groups().empty()) alarm_.SetAt(look_at_);
+  if (!owners_.groups().empty()) alarm_.SetAt(poll_at_);
 }
 
 void GroupBacklogs::Announce() {
@@ -41,23 +41,22 @@ void GroupBacklogs::Announce() {
 // --- when a backlog moves ---
 
 // Polls, because no event reports a member that connects on another shard or node.
-void GroupBacklogs::LookAround() {
-  constexpr size_t kLookedAtAMs = 100;  // keeps polling a small share of the shard's time
+void GroupBacklogs::PollGroups() {
+  constexpr size_t kPolledAMs = 100;  // keeps polling a small share of the shard's time
   for (size_t left = kGroupsATurn; left > 0; --left) {
-    const auto next = owners_.groups().upper_bound(looked_up_to_);
+    const auto next = owners_.groups().upper_bound(polled_up_to_);
     if (next == owners_.groups().end()) {
-      looked_up_to_.clear();
-      look_at_ =
-          env_.now + kLookMs + static_cast<TimeMs>(std::exchange(looked_at_, 0) / kLookedAtAMs);
+      polled_up_to_.clear();
+      poll_at_ = env_.now + kPollMs + static_cast<TimeMs>(std::exchange(polled_, 0) / kPolledAMs);
       return;
     }
-    looked_up_to_ = next->first;
-    looked_at_ += next->second.in(State::kHolding).size() + 4;
-    Look(looked_up_to_);
+    polled_up_to_ = next->first;
+    polled_ += next->second.in(State::kHolding).size() + 4;
+    CheckGroup(polled_up_to_);
   }
 }
 
-void GroupBacklogs::Look(const std::string& group) {
+void GroupBacklogs::CheckGroup(const std::string& group) {
   const GroupSurvey survey = owners_.Survey(group);
   Review(group, survey);
   if (!moves_.contains(group)) Begin(group, survey);
@@ -100,7 +99,7 @@ void GroupBacklogs::Begin(const std::string& group, const GroupSurvey& survey) {
     move.id = ++last_id_;
     move.member = member;
     move.session = ref;
-    move.ordered = owners_.KeepsOrder(group);
+    move.ordered = owners_.IsOrdered(group);
     if (move.ordered) {
       // Another shard's time may be a tick ahead.
       *move.pace = {EndedSessions::kPageMessages, {survey.places, env_.now + 1}};
@@ -142,7 +141,7 @@ void GroupBacklogs::GoOn(const std::string& group, Move* move, const GroupSurvey
   }
   if (move->ordered && !IsKnown(move->pause)) {
     ending_.insert(group);
-    return alarm_.SetAt(env_.now + PausedGroups::kLookMs);
+    return alarm_.SetAt(env_.now + PausedGroups::kPollMs);
   }
   End(group, holder->unwanted ? State::kUnwanted : State::kIdle);
 }
@@ -224,10 +223,10 @@ void GroupBacklogs::OnPage(const std::string& group, uint64_t move_id, session::
   const Session& session = *sessions_.Find(move.session);
   if (session.stored.unloads == move.unloads && cluster_.Serves(session.key) &&
       (move.ordered || !session.connected()))
-    TakePage(group, &move, page);
+    MovePage(group, &move, page);
 }
 
-void GroupBacklogs::TakePage(const std::string& group, Move* move, session::QueuePage* page) {
+void GroupBacklogs::MovePage(const std::string& group, Move* move, session::QueuePage* page) {
   Session& session = *sessions_.Find(move->session);
   session::StoredQueue& stored = session.stored;
   Holder& holder = *HolderOf(*move);

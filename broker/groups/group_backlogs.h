@@ -5,7 +5,7 @@
 // that was sent stays [MQTT-4.8.2-4]. A move ends when its member returns or no other is connected.
 // An ordered move goes on, but blocks a returned member for kMostPauseMs at most. Thread: confined
 // to the shard. Limits: one move a group, kReads pages read at a time. Other shards' members are
-// polled every kLookMs, less often with thousands of groups. A queue gets QueueTrimmer::kMostHoles
+// polled every kPollMs, less often with thousands of groups. A queue gets QueueTrimmer::kMostHoles
 // gaps at most; the group's messages after the last gap stay with their member.
 #pragma once
 
@@ -31,7 +31,7 @@ class GroupBacklogs : private Uses<Env, ClusterMap, Journal, ConnectionTable, Se
                                    SubscriptionTable, Quota, Permissions> {
  public:
   static constexpr size_t kReads = 16;
-  static constexpr TimeMs kLookMs = 50;
+  static constexpr TimeMs kPollMs = 50;
   static constexpr size_t kGroupsATurn = 1'000;
   // An ordered group is paused for its backlog's last kLastMessages. A pause lasts kLeastPauseMs at
   // least, so that publishers learn of it. After kMostPauseMs it is lifted for equally long.
@@ -74,8 +74,8 @@ class GroupBacklogs : private Uses<Env, ClusterMap, Journal, ConnectionTable, Se
     std::shared_ptr<EndedSessions::Pace> pace = std::make_shared<EndedSessions::Pace>();
   };
 
-  void LookAround();
-  void Look(const std::string& group);
+  void PollGroups();
+  void CheckGroup(const std::string& group);
   // Sets members whose reason to wait is over to kHolding, or to kIdle if they hold nothing.
   void Review(const std::string& group, const GroupSurvey& survey);
   void Begin(const std::string& group, const GroupSurvey& survey);
@@ -87,7 +87,7 @@ class GroupBacklogs : private Uses<Env, ClusterMap, Journal, ConnectionTable, Se
   bool IsKnown(const BacklogOwners::Pause& pause);
   void EndDepartures();
   void Read(const std::string& group, Move* move);
-  void TakePage(const std::string& group, Move* move, session::QueuePage* page);
+  void MovePage(const std::string& group, Move* move, session::QueuePage* page);
   void End(const std::string& group, State next);
   void Announce();
   void OnPage(const std::string& group, uint64_t move_id, session::QueuePage* page);
@@ -104,9 +104,9 @@ class GroupBacklogs : private Uses<Env, ClusterMap, Journal, ConnectionTable, Se
   std::deque<std::string> queued_;     // groups whose move waits for one of the kReads
   std::set<std::string> ending_;       // groups whose move waits until its pause is known
   uint64_t last_id_ = 0;
-  TimeMs look_at_ = 0;
-  std::string looked_up_to_;  // empty: no pass over the groups is under way
-  size_t looked_at_ = 0;      // groups and holders visited in this pass
+  TimeMs poll_at_ = 0;
+  std::string polled_up_to_;  // empty: no pass over the groups is under way
+  size_t polled_ = 0;         // groups and holders visited in this pass
 };
 
 }  // namespace skein::shard::groups

@@ -79,7 +79,7 @@ routing::RouteTable::SharedRoute GroupOffers::RouteOf(const Round& round,
     }
     // Behind a holder's backlog these older messages would be out of order.
     if (round.stage == Stage::kIdle) {
-      if (owners_.KeepsOrder(round.group))
+      if (owners_.IsOrdered(round.group))
         route.shares.push_back({place.to, routing::GroupWeight().Encode()});
       continue;
     }
@@ -177,7 +177,7 @@ void GroupOffers::Note(Round* round, size_t entry, GroupAnswer::Verdict verdict)
       break;
     case GroupAnswer::Verdict::kBusy:
       round->progress[entry].busy = true;
-      if (owners_.KeepsOrder(round->group)) fate = Fate::kLater;  // no other member will do
+      if (owners_.IsOrdered(round->group)) fate = Fate::kLater;  // no other member will do
       break;
     case GroupAnswer::Verdict::kUnwanted:
       round->entries[entry].unwanted = true;

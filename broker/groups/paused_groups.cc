@@ -7,7 +7,7 @@ namespace skein::shard::groups {
 
 void PausedGroups::Pause(std::string_view group) {
   groups_.try_emplace(std::string(group));
-  alarm_.SetAt(env_.now + kLookMs);
+  alarm_.SetAt(env_.now + kPollMs);
 }
 
 bool PausedGroups::IsPaused(const routing::RouteTable::SharedRoute& route) {
@@ -54,7 +54,7 @@ PausedGroups::Messages PausedGroups::TakeDue() {
     }
     each = over ? groups_.erase(each) : std::next(each);
   }
-  if (any()) alarm_.SetAt(env_.now + kLookMs);
+  if (any()) alarm_.SetAt(env_.now + kPollMs);
   return due;
 }
 

@@ -26,7 +26,7 @@ class PausedGroups : private Uses<Env, ClusterMap> {
  public:
   static constexpr size_t kMostMessages = 16'384;
   static constexpr TimeMs kMostMs = 3'000;
-  static constexpr TimeMs kLookMs = 2;
+  static constexpr TimeMs kPollMs = 2;
 
   struct Held {
     mqtt::MessagePtr message;
