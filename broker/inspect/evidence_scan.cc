@@ -47,8 +47,8 @@ bool IsAllowedNow(const ShardState& state, const Session& session, const Inciden
 }
 
 // Adds a logged incident, unless new access rules have resolved it.
-void AddIfStanding(const ShardState& state, const Session& session, Incident incident,
-                   Evidence* evidence) {
+void AddIfUnresolved(const ShardState& state, const Session& session, Incident incident,
+                     Evidence* evidence) {
   if (IsAllowedNow(state, session, incident)) {
     if (incident.kind == ProblemKind::kPublishDenied ||
         session.subscriptions.contains(state.subscriptions.Find(incident.subject)))
@@ -78,7 +78,7 @@ Evidence EvidenceOnSession(const ShardState& state, const Session& session) {
   if (session.connected())
     evidence.login.address = state.connections.peer(state.connections[session.connection]).name;
   for (const Incident& incident : state.diagnostics.incidents.Of(session.client_id()))
-    AddIfStanding(state, session, incident, &evidence);
+    AddIfUnresolved(state, session, incident, &evidence);
   if (const session::QueueNotes* const notes = DropsOf(session))
     AddDrops(*notes, session.rule, &evidence.incidents);
   if (const TimeMs since = UnacknowledgedSince(session); since != kNever) {
