@@ -141,7 +141,7 @@ void Core::Tick() {
 TimeMs Core::NextWake() {
   TimeMs at =
       std::min({state_.wheel.NextWake(state_.env.now), state_.journal.commit_delay().next_at(),
-                serving() ? kNever : state_.env.now + Startup::kLookMs});
+                serving() ? kNever : state_.env.now + Startup::kPollMs});
   WithModules([&at](auto&... modules) { ((at = std::min(at, modules.NextWake())), ...); });
   return at;
 }

@@ -13,7 +13,7 @@ namespace skein::shard {
 class Startup : private Uses<Env, ClusterMap, Quota> {
  public:
   // Poll interval while the shard waits for the next stage.
-  static constexpr TimeMs kLookMs = 10;
+  static constexpr TimeMs kPollMs = 10;
   // The longest wait for partitions without an owner, since the coordinator may be offline.
   static constexpr TimeMs kSettleMs = 2'000;
   // The longest wait for a newer catalog; clients of the node's partitions wait as long.
