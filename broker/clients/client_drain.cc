@@ -60,11 +60,11 @@ bool ClientDrain::SendSomeAway() {
   DrainPace& pace = connections_.drain_pace;
   while (next_client_ < connections_.slots()) {
     if (!pace.Allows(env_.now)) return false;
-    if (SendAway(connections_[next_client_++])) pace.Take(1, env_.now);
+    if (SendAway(connections_[next_client_++])) pace.Consume(1, env_.now);
   }
   while (next_relay_ < relays_.slots()) {
     if (!pace.Allows(env_.now)) return false;
-    if (relays_.SendAway(next_relay_++)) pace.Take(1, env_.now);
+    if (relays_.SendAway(next_relay_++)) pace.Consume(1, env_.now);
   }
   return true;
 }

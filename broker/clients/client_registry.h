@@ -49,7 +49,7 @@ class ClientRegistry final
   // Wills are due that the next owner of a partition would not know of, or would publish again.
   bool busy() const;
   // A node that is back has yet to say which of its clients are.
-  bool KeepsPartition(session::PartitionId partition) override { return !AllCalled(Of(partition)); }
+  bool DelaysHandover(session::PartitionId partition) override { return !AllCalled(Of(partition)); }
   void OnPartitionLeaving(session::PartitionId partition) override;
 
   // For a durable client: evicts who has the id. False: that is another user, who stays.

@@ -102,7 +102,7 @@ class Wills final : public Module, private Uses<Env, ClusterMap, Partitions, Jou
     return false;
   }
   // A will of the partition waits for answers; another owner would send it again, or never.
-  bool KeepsPartition(session::PartitionId partition) override {
+  bool DelaysHandover(session::PartitionId partition) override {
     const std::vector<Due>* const parked = parked_.Find(partition);
     const auto is_unkept = [](const Due& due) { return due.key.number == 0; };
     return sending_.contains(partition) ||

@@ -14,7 +14,7 @@ constexpr const char* kSessionMoves = "the session moves to another node";
 void Handover::SetServing(PartitionId partition, bool serving) {
   const PartitionRow row = cluster_.partition(partition).row;
   cluster_.SetServing(partition, row, serving);
-  mail_.TellAll(RowChange{partition, row, serving});
+  mail_.PostToAll(RowChange{partition, row, serving});
 }
 
 std::vector<SessionRef> Handover::SessionsOf(PartitionId partition) {
@@ -40,7 +40,7 @@ void Handover::Begin(PartitionId partition, NodeNumber to) {
     lifecycle_.SendAway(*connection, mqtt::ReasonCode::kUseAnotherServer, kSessionMoves);
     connected.push_back(ref);
   }
-  connections_.drain_pace.Take(connected.size(), env_.now);
+  connections_.drain_pace.Consume(connected.size(), env_.now);
   env_.Log(LogLevel::kDebug, "partition.moving", {{"partition", partition}});
   // The older name.
   env_.Log(LogLevel::kDebug, "partition.freezing", {{"partition", partition}});
@@ -146,10 +146,10 @@ void Handover::Run() {
   if (begun_ && !registry_.busy()) {
     copies_.heirs().ForEach([this](PartitionId partition) {
       if (!connections_.drain_pace.Allows(env_.now)) return copies_.CheckWithin(DrainPace::kStepMs);
-      const auto keeps = [partition](Module* module) { return module->KeepsPartition(partition); };
+      const auto delays = [partition](Module* module) { return module->DelaysHandover(partition); };
       const NodeNumber heir = copies_.HeirOf(partition);
       if (heir != kNoNode && leaving_.ids().size() < kAtOnce && !leaving_.ids().Has(partition) &&
-          absl::c_none_of(modules_, keeps))
+          absl::c_none_of(modules_, delays))
         Begin(partition, heir);
     });
   }

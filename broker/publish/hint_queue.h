@@ -71,7 +71,7 @@ class HintQueue final : public Module,
   // This shard serves a partition that queues can be kept in.
   bool CanKeep() const { return Home() != kNoPartition; }
   // Messages are kept in that partition.
-  bool KeepsPartition(session::PartitionId partition) override {
+  bool DelaysHandover(session::PartitionId partition) override {
     return kept_.ids().Has(partition);
   }
   // The partition has another owner, and what is kept there goes along.

@@ -39,7 +39,7 @@ class RetainedFeed final : public Module, private Uses<Env, ClusterMap, Journal,
   }
 
   // What is retained, or removed, here without being published.
-  void Announce(const mqtt::MessagePtr& message) { mail_.TellPeers(RetainedChange{message}); }
+  void Announce(const mqtt::MessagePtr& message) { mail_.PostToPeers(RetainedChange{message}); }
   // What was published at another node and is retained there as written at that time. Returns the
   // number of the record that has to be durable.
   session::Lsn Retain(const mqtt::Message& message, TimeMs retained_at);

@@ -128,7 +128,7 @@ void RouteReplica::Announce(std::string_view filter, Destination to, uint32_t we
   change.sequence = cluster_.NextRouteSequence();
   change.weight = weight;
   change.filter = filter;
-  mail_.TellPeers(change);
+  mail_.PostToPeers(change);
 }
 
 std::vector<NodeRoutes::Route> RouteReplica::Find(

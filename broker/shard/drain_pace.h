@@ -23,7 +23,7 @@ class DrainPace {
   explicit DrainPace(uint64_t per_second) : per_second_(per_second) {}
 
   bool Allows(TimeMs now) const { return rate_.even_at() <= now + kStepMs; }
-  void Take(uint64_t clients, TimeMs now) {
+  void Consume(uint64_t clients, TimeMs now) {
     if (per_second_ != 0) rate_.Take(clients, per_second_, now);
   }
   // Raises the rate, if needed, so that `clients` are disconnected within `ms`.

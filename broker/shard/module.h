@@ -54,7 +54,7 @@ class Module {
   // The shard is about to serve the partition.
   virtual void OnPartitionLoaded(session::PartitionId /*partition*/) {}
   // Returning true delays a planned hand-over of the partition. A failover does not ask.
-  virtual bool KeepsPartition(session::PartitionId /*partition*/) { return false; }
+  virtual bool DelaysHandover(session::PartitionId /*partition*/) { return false; }
   // A planned hand-over has begun. If it fails, this shard serves the partition again.
   virtual void OnPartitionLeaving(session::PartitionId /*partition*/) {}
   // Another node owns the partition, by plan or not. Its PerPartition data ends after this call.

@@ -31,17 +31,17 @@ class Postbox : private Uses<Env, ClusterMap> {
   }
   // Posts to this shard's partner at each peer.
   template <class T>
-  void TellPeers(const T& mail) {
+  void PostToPeers(const T& mail) {
     for (const ShardAddress partner : cluster_.partners())
       To(partner).emplace_back(mail);
   }
   // Posts to the partners, and to the other shards of this node.
   template <class T>
-  void TellAll(const T& mail) {
+  void PostToAll(const T& mail) {
     for (ShardId shard = 0; shard < env_.options.count; ++shard) {
       if (shard != env_.options.id) To({env_.options.node, shard}).emplace_back(mail);
     }
-    TellPeers(mail);
+    PostToPeers(mail);
   }
   // A peer sends some mail only to its partner here. This passes it on to the node's other shards.
   template <class T>
