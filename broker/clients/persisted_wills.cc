@@ -12,7 +12,7 @@ using session::PartitionId;
 
 // --- connections that exist ---
 
-uint64_t PersistedWills::Insure(const ClientClaim& claim, NodeNumber edge) {
+uint64_t PersistedWills::Persist(const ClientClaim& claim, NodeNumber edge) {
   const bool own = edge == env_.options.node;
   const bool wanted = (claim.will->retain() || env_.ports.logs != nullptr) &&
                       (own || env_.ClusterVersion() >= kOtherEdgesVersion);
@@ -29,7 +29,7 @@ session::ClientEntry PersistedWills::EntryOf(const ClientClaim& claim, NodeNumbe
   return entry;
 }
 
-void PersistedWills::Insure(const session::Session& session) {
+void PersistedWills::Persist(const session::Session& session) {
   if (session.recorded() || session.will == nullptr || !session.will->message->retain()) return;
   of_sessions_[session.token()] =
       Add({{.kind = EntryKind::kWill,
@@ -72,9 +72,9 @@ void PersistedWills::WriteDeferred() {
 }
 
 bool PersistedWills::End(const session::Session& session) {
-  const auto insured = of_sessions_.extract(session.token());
-  if (insured.empty()) return false;
-  const session::SessionKey key{session.key.partition, insured.mapped()};
+  const auto persisted = of_sessions_.extract(session.token());
+  if (persisted.empty()) return false;
+  const session::SessionKey key{session.key.partition, persisted.mapped()};
   return !EraseDeferred(key) && journal_.Append(key, session::Ended{}) != 0;
 }
 
@@ -91,7 +91,7 @@ void PersistedWills::MarkDue(const ClientClaim& claim, NodeNumber edge, uint64_t
   if (number != 0 && (deferred == nullptr || !deferred->contains(number))) entries_.Put(entry);
 }
 
-// --- what was found ---
+// --- wills found in the store ---
 
 void PersistedWills::Restore(const session::ClientEntry& entry) {
   Found found{entry.client_id, entry.key, entry.claim, entry.will};
@@ -145,7 +145,7 @@ uint64_t PersistedWills::OnConnection(PartitionId partition, const std::string& 
     }
     return false;
   });
-  // Two: an owner that was replaced has left one, too.
+  // A replaced owner may have left a second record of the same connection.
   for (size_t i = 1; i < same.size(); ++i)
     End(same[i].key);
   return same.empty() ? 0 : same.front().key.number;
@@ -200,7 +200,7 @@ std::vector<PersistedWills::Found> PersistedWills::ListUnretained(PartitionId pa
   return listed;
 }
 
-// Without the client's return or status, a later message may be another client's will.
+// Unless the client has reconnected or retained a status, a later message may be another's will.
 bool PersistedWills::IsSuperseded(const Found& found) const {
   if (!found.will->retain()) return false;
   if (found.succeeded && found.at_start) return true;

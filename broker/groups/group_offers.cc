@@ -7,7 +7,7 @@ namespace skein::shard::groups {
 
 void GroupOffers::Give(std::string group, std::vector<GroupOffer::Entry> entries, Terms terms,
                        Done done) {
-  // It begins anywhere: an answer meant for the process before this one finds nothing.
+  // A random start keeps a late answer to this node's previous process from matching an offer.
   if (last_number_ == 0) last_number_ = env_.ports.random() >> 1;
   const uint64_t number = ++last_number_;
   Round& round = rounds_[number];
@@ -79,7 +79,7 @@ routing::RouteTable::SharedRoute GroupOffers::RouteOf(const Round& round,
     }
     // Behind a holder's backlog these older messages would be out of order.
     if (round.stage == Stage::kIdle) {
-      if (owners_.KeepsOrder(round.group))
+      if (owners_.IsOrdered(round.group))
         route.shares.push_back({place.to, routing::GroupWeight().Encode()});
       continue;
     }
@@ -142,7 +142,7 @@ void GroupOffers::Send(uint64_t number, Round* round, ShardAddress to,
   }
   ++round->unanswered;
   sent_[offer.token] = {number, to, std::move(entries)};
-  if (to == cluster_.self()) return receiver_.OnMail(to, offer);  // it answers by mail
+  if (to == cluster_.self()) return receiver_.OnMail(to, offer);  // the receiver answers by mail
   mail_.Post(to, std::move(offer));
 }
 
@@ -177,7 +177,7 @@ void GroupOffers::Note(Round* round, size_t entry, GroupAnswer::Verdict verdict)
       break;
     case GroupAnswer::Verdict::kBusy:
       round->progress[entry].busy = true;
-      if (owners_.KeepsOrder(round->group)) fate = Fate::kLater;  // no other member will do
+      if (owners_.IsOrdered(round->group)) fate = Fate::kLater;  // no other member will do
       break;
     case GroupAnswer::Verdict::kUnwanted:
       round->entries[entry].unwanted = true;

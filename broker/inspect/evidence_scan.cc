@@ -16,7 +16,7 @@ namespace {
 
 using session::Session;
 
-// Since when the client has acknowledged none of its messages in flight; kNever: it has none.
+// Since when the client has acknowledged none of its messages in flight; kNever: none is in flight.
 // A connector holds its window on purpose, and reports its own state.
 TimeMs UnacknowledgedSince(const Session& session) {
   const session::Outbound* const outbound = session.outbound_if_any();
@@ -32,7 +32,7 @@ const session::QueueNotes* DropsOf(const Session& session) {
   return notes != nullptr && notes->dropped > 0 ? notes : nullptr;
 }
 
-// The rules have changed, and would now allow what they denied.
+// Returns true if the access rules have changed, and now allow the denied action.
 bool IsAllowedNow(const ShardState& state, const Session& session, const Incident& incident) {
   const std::string& topic = incident.subject;
   const bool cut = topic.size() == EventLog::kTextBytes;
@@ -46,9 +46,9 @@ bool IsAllowedNow(const ShardState& state, const Session& session, const Inciden
              .allowed;
 }
 
-// Adds a logged incident as far as the session still bears it out.
-void AddIfStanding(const ShardState& state, const Session& session, Incident incident,
-                   Evidence* evidence) {
+// Adds a logged incident, unless new access rules have resolved it.
+void AddIfUnresolved(const ShardState& state, const Session& session, Incident incident,
+                     Evidence* evidence) {
   if (IsAllowedNow(state, session, incident)) {
     if (incident.kind == ProblemKind::kPublishDenied ||
         session.subscriptions.contains(state.subscriptions.Find(incident.subject)))
@@ -78,7 +78,7 @@ Evidence EvidenceOnSession(const ShardState& state, const Session& session) {
   if (session.connected())
     evidence.login.address = state.connections.peer(state.connections[session.connection]).name;
   for (const Incident& incident : state.diagnostics.incidents.Of(session.client_id()))
-    AddIfStanding(state, session, incident, &evidence);
+    AddIfUnresolved(state, session, incident, &evidence);
   if (const session::QueueNotes* const notes = DropsOf(session))
     AddDrops(*notes, session.rule, &evidence.incidents);
   if (const TimeMs since = UnacknowledgedSince(session); since != kNever) {

@@ -45,7 +45,7 @@ shard::NodeNumber CatalogFeed::ChooseSource(bool wants_vouch) const {
   const Position own = history_.position();
   const shard::NodeNumber owner = cluster_.OwnerOf(kCatalogPartition);
   if (const Report* const report = peers_.ReportOf(owner); report != nullptr && report->leads) {
-    if (own.IsNewerThan(report->position)) return shard::kNoNode;  // the owner will fetch this one
+    if (own.IsNewerThan(report->position)) return shard::kNoNode;  // the owner will fetch from us
     return report->position != own || (wants_vouch && report->current) ? owner : shard::kNoNode;
   }
   const shard::NodeNumber newest = peers_.NewestBeyond(own);
@@ -63,7 +63,7 @@ void CatalogFeed::Follow(bool wants_vouch) {
 
 bool CatalogFeed::On(shard::NodeNumber from, Part part) {
   if (from != source_) return false;
-  const bool taken = part.snapshot ? TakeSnapshot(from, part) : TakeSteps(&part);
+  const bool taken = part.snapshot ? ApplySnapshot(from, part) : ApplySteps(&part);
   if (part.snapshot && part.more) {
     peers_.Send(from, Fetch{had_, /*more=*/true});
     return false;
@@ -72,7 +72,7 @@ bool CatalogFeed::On(shard::NodeNumber from, Part part) {
   return taken && part.vouched && wants_vouch_;
 }
 
-bool CatalogFeed::TakeSteps(Part* part) {
+bool CatalogFeed::ApplySteps(Part* part) {
   if (history_.position() != had_) return false;
   for (Step& step : part->steps) {
     if (step.to.revision != history_.position().revision + 1) return false;
@@ -82,13 +82,13 @@ bool CatalogFeed::TakeSteps(Part* part) {
   return true;
 }
 
-bool CatalogFeed::TakeSnapshot(shard::NodeNumber from, const Part& part) {
+bool CatalogFeed::ApplySnapshot(shard::NodeNumber from, const Part& part) {
   coming_ = coming_.With(part.steps.front().writes, part.steps.front().to);
   if (part.more) return false;
   Table whole = std::exchange(coming_, {});
   const Position own = history_.position();
   if (own.IsNewerThan(whole.position())) return false;
-  // A higher revision is of a history that the cluster has left: it went on from an older table.
+  // A higher local revision belongs to an abandoned history: the cluster resumed an older table.
   if (own.revision > whole.revision()) {
     env_.Log(LogLevel::kError, "catalog.diverged",
              {{"revision", whole.revision()}, {"discarded", own.revision}});

@@ -17,7 +17,7 @@ namespace skein::catalog {
 namespace {
 
 constexpr std::atomic<bool> kNeverAsked{false};
-// While something is open that may end without an event.
+// Poll interval while a request, a proposal or a change of owner can end without an event.
 constexpr TimeMs kCatalogPollMs = 50;
 
 }  // namespace
@@ -65,13 +65,13 @@ class CatalogKeeper::Work
  private:
   bool enabled() const { return loaded_ && env_.ClusterVersion() >= kEntriesVersion; }
   bool current() const { return caught_up_ && env_.now < lease_until_; }
-  void TakePages();
-  void TakeSubmissions();
+  void DispatchPages();
+  void DispatchSubmissions();
   void FollowLease();
   bool Advance();
   void Publish();
   bool Save();
-  void TellLinked();
+  void SendProposals();
 
   Catalog& catalog_;
   History history_;
@@ -83,16 +83,16 @@ class CatalogKeeper::Work
   CatalogProposals proposals_;
   bool loaded_ = false;
   bool begun_ = false;
-  // The gate is open while both hold. caught_up_ ends with the lease.
+  // The table is current while caught_up_ is set and the lease lasts. The lease's end clears it.
   bool caught_up_ = false;
   TimeMs lease_until_ = 0;
   std::optional<Position> published_;
-  std::vector<Write> overlay_;          // that was published
-  std::set<shard::NodeNumber> linked_;  // anew; they have not been told the proposals
+  std::vector<Write> overlay_;          // the proposals' writes, as last published
+  std::set<shard::NodeNumber> linked_;  // newly linked peers, yet to be sent the proposals
   TimeMs next_at_ = kNever;
 };
 
-// A node asks only nodes that have reported, and those are enabled().
+// Requests go only to nodes that have sent a Report, and only enabled() nodes send one.
 void CatalogKeeper::Work::On(shard::NodeNumber from, Message message) {
   if (const auto* const report = std::get_if<Report>(&message)) return peers_.On(from, *report);
   if (!enabled()) return;
@@ -111,8 +111,8 @@ void CatalogKeeper::Work::On(shard::NodeNumber from, Message message) {
 
 bool CatalogKeeper::Work::Run() {
   const session::Lsn last = journal_.last();
-  TakePages();
-  TakeSubmissions();
+  DispatchPages();
+  DispatchSubmissions();
   bool more = false;
   if (enabled()) {
     more = Advance();
@@ -125,7 +125,7 @@ bool CatalogKeeper::Work::Run() {
   return more || journal_.last() != last;
 }
 
-void CatalogKeeper::Work::TakePages() {
+void CatalogKeeper::Work::DispatchPages() {
   std::vector<session::EntryPage> pages;
   journal_.store().TakeEntries(&pages);
   for (session::EntryPage& page : pages) {
@@ -143,7 +143,7 @@ void CatalogKeeper::Work::TakePages() {
     env_.Log(LogLevel::kInfo, "catalog.loaded", {{"revision", history_.position().revision}});
 }
 
-void CatalogKeeper::Work::TakeSubmissions() {
+void CatalogKeeper::Work::DispatchSubmissions() {
   using Result = Outcome::Result;
   for (auto& [batch, done] : catalog_.TakeSubmissions()) {
     if (env_.ClusterVersion() < kEntriesVersion) {
@@ -172,8 +172,8 @@ void CatalogKeeper::Work::FollowLease() {
   lease_until_ = !begun_ || unheard ? 0 : until;
 }
 
-// Each part sees what the ones before it have done: the table is published before the gate opens
-// on it, and before a writer or a peer is told that this node has it.
+// The order matters: the table is published before it counts as current, and before a writer or a
+// peer is told that this node has it.
 bool CatalogKeeper::Work::Advance() {
   peers_.Observe();
   FollowLease();
@@ -183,7 +183,7 @@ bool CatalogKeeper::Work::Advance() {
   if (owner_.leads()) {
     caught_up_ = leased;
   } else {
-    // It has stepped down for a newer table, which a restore has made it miss.
+    // The owner has stepped down for a newer table, which it missed because of a restore.
     if (led && cluster_.IsMine(kCatalogPartition)) caught_up_ = false;
     feed_.Follow(leased && !caught_up_);
   }
@@ -195,7 +195,7 @@ bool CatalogKeeper::Work::Advance() {
   const Report own{history_.position(), disk_.saved(), owner_.leads(), current(),
                    env_.options.lease_ms};
   peers_.Announce(own);
-  TellLinked();
+  SendProposals();
   proposals_.Run(own.current);
   requests_.Run(own);
   return more || proposals_.changed();
@@ -212,7 +212,7 @@ void CatalogKeeper::Work::Publish() {
   std::vector<Write> writes;
   for (const Step* const step : *steps)
     writes.insert(writes.end(), step->writes.begin(), step->writes.end());
-  // What a proposal has or had in force is named with what the table says of it now.
+  // For each key that a proposal overrides or used to override, publish its present value.
   proposed.insert(proposed.end(), overlay_.begin(), overlay_.end());
   for (const Write& each : proposed) {
     Write& write = writes.emplace_back(Write{each.kind, each.key, std::nullopt});
@@ -234,10 +234,10 @@ bool CatalogKeeper::Work::Save() {
   return disk_.Run();
 }
 
-void CatalogKeeper::Work::TellLinked() {
+void CatalogKeeper::Work::SendProposals() {
   std::erase_if(linked_, [this](shard::NodeNumber peer) {
     if (peers_.ReportOf(peer) == nullptr) return false;
-    proposals_.Tell(peer);
+    proposals_.SendOpen(peer);
     return true;
   });
 }
