@@ -8,9 +8,9 @@ import asyncio
 import time
 
 import mqtt_wire as wire
-from crash.client import Client
-from crash.publisher import Publisher
-from crash.subscriber import Subscriber
+from checked_load.client import Client
+from checked_load.publisher import Publisher
+from checked_load.subscriber import Subscriber
 from crash.wills import WillClient
 
 UNAVAILABLE_V3 = 3  # CONNACK of MQTT 3.1.1: Server unavailable
@@ -103,7 +103,7 @@ class Former:
 class ClusterPublisher(ClusterClient, Publisher):
     def __init__(self, *arguments, **fields):
         super().__init__(*arguments, **fields)
-        self.items = {}  # sequence -> plan.Item, of those under way
+        self.items = {}  # sequence -> Item, of those under way
         self.refused = 0
         self.not_before = 0.0
 

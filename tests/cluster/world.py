@@ -9,8 +9,8 @@ import asyncio
 import time
 
 import clients
+from checked_load.checker import SHARED, check, check_retained
 from crash import plan
-from crash.checker import SHARED, check, check_retained
 from crash.world import Stuck, World
 
 CROWD = 12

@@ -1,10 +1,8 @@
 """Everything of a crash test that is drawn from the seed: who takes part, what is published, when the broker dies."""
 
-from typing import NamedTuple
-
-from crash.checker import matches
-from crash.publisher import Publisher
-from crash.subscriber import FENCE_TOPIC, Subscriber
+from checked_load.checker import matches
+from checked_load.publisher import Item, Publisher
+from checked_load.subscriber import FENCE_TOPIC, Subscriber
 from crash.wills import WillClient
 
 PUBLISHERS, SUBSCRIBERS, RETAINERS, WILL_CLIENTS = 5, 10, 2, 4
@@ -12,16 +10,6 @@ MEMBERS, CROWD = 2, 60  # of a shared subscription; many, so that some share a p
 AREAS, PLACES, EXTRAS = 4, 4, 4
 MOODS = ("steady", "flapping", "asleep", "stopping", "taking over", "undecided", "forgetful")
 GROUP = "$share/g"
-
-
-class Item(NamedTuple):
-    """What a publisher is to send next."""
-
-    topic: str
-    qos: int
-    size: int = 20
-    retain: bool = False
-    deletes: bool = False
 
 
 def make_publishers(world, rng, kind=Publisher):

@@ -2,9 +2,9 @@
 
 import pytest
 
-from crash.checker import check, matches, missing, overdue_wills
-from crash.history import History
-from crash.payload import make_payload, read_payload
+from checked_load.checker import check, matches, missing, overdue_wills
+from checked_load.history import History
+from checked_load.payload import make_payload, read_payload
 
 pytestmark = pytest.mark.release  # it starts no broker
 

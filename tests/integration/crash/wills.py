@@ -9,8 +9,8 @@ import asyncio
 import time
 
 import mqtt_wire as wire
-from crash.client import Client
-from crash.payload import make_payload
+from checked_load.client import Client
+from checked_load.payload import make_payload
 
 
 class WillClient(Client):

@@ -8,12 +8,12 @@ checked, and the next round begins with the same sessions.
 import asyncio
 import time
 
+from checked_load.checker import check, missing, overdue_wills
+from checked_load.history import History
+from checked_load.payload import read_payload
+from checked_load.publisher import Item, Publisher
+from checked_load.subscriber import FENCE_TOPIC
 from crash import plan
-from crash.checker import check, missing, overdue_wills
-from crash.history import History
-from crash.payload import read_payload
-from crash.publisher import Publisher
-from crash.subscriber import FENCE_TOPIC
 from mqtt_client import Client as Prober
 from mqtt_client import sentinel_at
 from mqtt_client import sentinel_at
@@ -184,7 +184,7 @@ class World:
         await self.received("what was owed has come")
         await self.until(lambda: not overdue_wills(self.history), "all wills that must fire have fired")
         # What comes after everything else: nothing is behind it in any queue.
-        self.fencer.plan.append(plan.Item(FENCE_TOPIC, 2))
+        self.fencer.plan.append(Item(FENCE_TOPIC, 2))
         self.fencer.pump()
         await self.until(self.fencer.done, "the fence is published")
         await self.received("the fence has come")

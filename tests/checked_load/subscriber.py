@@ -4,8 +4,8 @@ import asyncio
 import time
 
 import mqtt_wire as wire
-from crash.client import Client
-from crash.payload import read_payload
+from checked_load.client import Client
+from checked_load.payload import read_payload
 
 WILL_TOPICS = "w/"
 FENCE_TOPIC = "fence"

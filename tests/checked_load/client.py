@@ -3,7 +3,7 @@
 import asyncio
 
 import mqtt_wire as wire
-from crash.connection import Connection
+from checked_load.connection import Connection
 
 FOREVER = 0xFFFFFFFF
 SHUTTING_DOWN, TAKEN_OVER = 0x8B, 0x8E

@@ -1,14 +1,25 @@
 """A publisher: sends its plan with a window, and after each reconnect again what was not acknowledged."""
 
 import collections
+from typing import NamedTuple
 
 import mqtt_wire as wire
-from crash.client import Client
-from crash.payload import make_payload
+from checked_load.client import Client
+from checked_load.payload import make_payload
+
+
+class Item(NamedTuple):
+    """What a publisher is to send next."""
+
+    topic: str
+    qos: int
+    size: int = 20
+    retain: bool = False
+    deletes: bool = False
 
 
 class Publisher(Client):
-    """`plan` holds plan.Item, sent in their order. Packet identifiers are used again as soon as they are free."""
+    """`plan` holds Item, sent in their order. Packet identifiers are used again as soon as they are free."""
 
     def __init__(self, world, name, version, window, lowest_id):
         super().__init__(world, name, version)

@@ -1,4 +1,4 @@
-"""What the clients of a crash test did and saw.
+"""What the clients of a test did and saw.
 
 Every entry has a place in one order (`tick`): the clients run in one thread, so an entry with a higher number happened after one
 with a lower number. Times are those of time.monotonic(), in seconds.

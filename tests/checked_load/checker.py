@@ -1,4 +1,4 @@
-"""What must hold of a crash test's history. Pure: a history in, a list of violations out.
+"""What must hold of a history. Pure: a history in, a list of violations out.
 
 The kinds of violations, by the promise they break:
 
