@@ -7,4 +7,7 @@
     client.py       CONNECT, CONNACK, reconnecting
     publisher.py    sends, and resends what was not acknowledged
     subscriber.py   subscribes, receives and acknowledges
+    steady.py       a publisher and a subscriber that retry after every refusal, with a Policy of timeouts and pauses
+    fleet.py        steady clients on a thread of their own: start them, wait for progress, check the history
+    load.py         a fleet for any cluster: `load = Load(cluster)`, faults, `load.finish()`
 """

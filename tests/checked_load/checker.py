@@ -69,9 +69,10 @@ def owed(topics, subscriptions):
     for item in subscriptions:
         if item.leaving is not None or not item.qos:
             continue
-        for topic, messages in topics.items():
+        wildcard = "+" in item.filter or "#" in item.filter
+        for topic in topics if wildcard else topics.keys() & {item.filter}:  # thousands of sessions may have a topic each
             if matches(item.filter, topic):
-                found.update((message.publisher, message.sequence) for message in messages if item.since < message.sent)
+                found.update((message.publisher, message.sequence) for message in topics[topic] if item.since < message.sent)
     return found
 
 
@@ -84,6 +85,22 @@ def missing(history):
         if rest:
             found[session] = rest
     return found
+
+
+class Awaited:
+    """The messages that are missing now, for these sessions or all. Cheap to poll: rest() reads each delivery once."""
+
+    def __init__(self, history, sessions=None):
+        self.history, self.read = history, Counter()
+        self.keys = {session: keys for session, keys in missing(history).items() if sessions is None or session in sessions}
+
+    def rest(self):
+        """Session -> those of them that have still not come."""
+        for session, keys in self.keys.items():
+            came = self.history.deliveries.get(session, [])
+            keys.difference_update((item.publisher, item.sequence) for item in came[self.read[session]:])
+            self.read[session] = len(came)
+        return {session: keys for session, keys in self.keys.items() if keys}
 
 
 def check(history, drained=True):

@@ -20,6 +20,7 @@ class Client:
         self.tried = False      # a CONNECT has been sent at some time
         self.first_try = True   # the CONNECT sent last was the first one
         self.established = False  # a CONNACK has promised the session
+        self.sessions_lost = 0
         self.ghosts = 0  # connections given up before CONNACK: their CONNECT may be read after that of a later one
         self.wanted = asyncio.Event()
         self.changed = asyncio.Event()  # served, wanted or link is another
@@ -28,6 +29,7 @@ class Client:
     # --- what a kind of client adds ------------------------------------------------------------------------------------
 
     clean = False  # whether the next CONNECT starts a new session
+    expiry = FOREVER  # of the session, in seconds; 0: every CONNECT starts a new one
     excused = frozenset({SHUTTING_DOWN})  # reasons that are no problem: it comes again
 
     def connect_fields(self):
@@ -85,7 +87,7 @@ class Client:
 
     def send_connect(self, link):
         fields = self.connect_fields()
-        fields["props"] = list(fields.get("props", ())) + ([(wire.SESSION_EXPIRY, FOREVER)] if self.version >= 5 else [])
+        fields["props"] = list(fields.get("props", ())) + ([(wire.SESSION_EXPIRY, self.expiry)] if self.version >= 5 else [])
         link.send(wire.connect(self.version, self.name, clean=self.clean, **fields))
         self.tried, self.first_try = True, not self.tried
 
@@ -130,12 +132,13 @@ class Client:
     def on_connack(self, packet):
         self.served = True
         if self.established and not packet.session_present and not self.clean:
+            self.sessions_lost += 1
             self.history.problem("session", f"{self.name}: the session is gone")
         if packet.session_present and (self.clean or self.first_try):
             self.history.problem("session", f"{self.name}: a session from nowhere")
         if not packet.session_present:
             self.on_session_gone()
-        self.established, self.clean = True, False
+        self.established, self.clean = True, not self.expiry
         self.on_resumed(packet)
         self.changed.set()
 

@@ -30,12 +30,15 @@ class Connection(asyncio.Protocol):
             length, start = remaining_length(data, at, size)
             if length is None or start + length > size:
                 break
-            packet = decode(self.version, data[at], data[start:start + length])
+            packet = self.decode(self.version, data[at], data[start:start + length])
             at = start + length
             self.owner.on_packet(packet)
         self.unread = data[at:]
         self.corked = False
         self.flush()
+
+    def decode(self, version, first, body):
+        return decode(version, first, body)
 
     def connection_lost(self, exc):
         owner, self.owner = self.owner, None

@@ -16,6 +16,7 @@ class Item(NamedTuple):
     size: int = 20
     retain: bool = False
     deletes: bool = False
+    incompressible: bool = False
 
 
 class Publisher(Client):
@@ -85,7 +86,7 @@ class Publisher(Client):
     def publish(self, item):
         self.sequence += 1
         message = self.history.sent(self.name, self.sequence, item.topic, item.qos, item.retain, item.deletes)
-        payload = b"" if item.deletes else make_payload(self.name, self.sequence, item.size)
+        payload = b"" if item.deletes else make_payload(self.name, self.sequence, item.size, item.incompressible)
         packet_id = self.free_id() if item.qos else 0
         packet = wire.publish(self.version, item.topic, payload, item.qos, packet_id, item.retain)
         if item.qos:

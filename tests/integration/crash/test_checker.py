@@ -2,7 +2,7 @@
 
 import pytest
 
-from checked_load.checker import check, matches, missing, overdue_wills
+from checked_load.checker import Awaited, check, matches, missing, overdue_wills
 from checked_load.history import History
 from checked_load.payload import make_payload, read_payload
 
@@ -175,6 +175,15 @@ def test_what_is_not_drained_may_still_come():
     assert sorted(story.kinds()) == ["lost", "will"]
 
 
+def test_only_what_was_owed_at_first_is_awaited():
+    story = Story().subscribe().subscribe("u", "t/a").send().send().come(1)
+    everybody, one = Awaited(story.history), Awaited(story.history, {"s"})
+    assert one.rest() == {"s": {("p", 2)}}
+    story.send().come(2).come(2, session="u")
+    assert one.rest() == {}
+    assert everybody.rest() == {"u": {("p", 1)}}
+
+
 def test_what_a_client_saw_counts():
     story = Story()
     story.history.problem("session", "c: the session is gone")
@@ -204,6 +213,8 @@ def test_matching(filter_, topic, matched):
 def test_payloads():
     assert read_payload(make_payload("p1", 7, 30)) == ("p1", 7)
     assert read_payload(make_payload("p1", 7, 0)) == ("p1", 7)
+    noise = make_payload("p1", 7, 30, incompressible=True)
+    assert read_payload(noise) == ("p1", 7) and read_payload(noise[:-1] + bytes([noise[-1] ^ 1])) is None
     for wrong in (make_payload("p1", 7, 30)[:-1], make_payload("p1", 7, 30) + b"x", b"", b"p1 7", b"p1 x 0 ",
                   make_payload("p1", 7, 30).replace(b"h", b"i")):
         assert read_payload(wrong) is None

@@ -8,14 +8,13 @@ checked, and the next round begins with the same sessions.
 import asyncio
 import time
 
-from checked_load.checker import check, missing, overdue_wills
+from checked_load.checker import Awaited, check, overdue_wills
 from checked_load.history import History
 from checked_load.payload import read_payload
 from checked_load.publisher import Item, Publisher
 from checked_load.subscriber import FENCE_TOPIC
 from crash import plan
 from mqtt_client import Client as Prober
-from mqtt_client import sentinel_at
 from mqtt_client import sentinel_at
 
 POLL_SECONDS = 0.005
@@ -190,15 +189,10 @@ class World:
         await self.received("the fence has come")
 
     async def received(self, what):
-        rest = missing(self.history)
-        marks = {session: 0 for session in rest}
+        awaited = Awaited(self.history)
 
         def nothing_left():
-            for session, keys in rest.items():
-                came = self.history.deliveries.get(session, [])
-                keys.difference_update((item.publisher, item.sequence) for item in came[marks[session]:])
-                marks[session] = len(came)
-            return not any(rest.values()) and not any(item.taken or item.acks or not item.settled() for item in self.subscribers)
+            return not awaited.rest() and not any(item.taken or item.acks or not item.settled() for item in self.subscribers)
 
         await self.until(nothing_left, what)
 
