@@ -12,7 +12,9 @@ import time
 import unittest.mock
 
 from nodes import SECONDS, Client, cpu_seconds, wait_until, wire, with_etcd
-from etcd import LASTING, Subscriber  # noqa: I100 (nodes.py knows where it is)
+from checked_load.load import SUBSCRIBER, ClusterFleet  # noqa: I100 (nodes.py knows where it is)
+from checked_load.steady import SteadySubscriber
+from etcd import LASTING
 from start import make_sessions
 from support.metrics import value
 
@@ -143,37 +145,23 @@ def handover(options, out):
         leave_sessions(options, cluster, 1000)
         publish(options, cluster, 1000, 16, 30 * options.messages)
         out["messages queued at the node that stops"] = int(value(cluster.nodes["c"], "skeinmq_queued_messages"))
-        clients = [TimedSubscriber(cluster, number, "nothing") for number in range(60)]
-        for client in clients:
-            client.start()
-            client.subscribed.wait(SECONDS)
+        fleet = ClusterFleet(cluster)
+        clients = [SteadySubscriber(fleet, f"s{number}", "nothing", SUBSCRIBER, offset=number) for number in range(60)]
+        fleet.subscribe(clients, SECONDS)
         stops, unserved, waits = [], [], []
         for name in reversed(NAMES):
             for client in clients:
-                client.waits.clear()
+                client.outages.clear()
             begun = time.monotonic()
             log = cluster.drain(name).rpartition("cluster.draining")[2]
             stops.append(time.monotonic() - begun)
             unserved += map(int, re.findall(r"unserved_ms=(\d+)", log))
-            waits += [seconds * 1e3 for client in clients for seconds in client.waits]
+            waits += [seconds * 1e3 for client in clients for seconds in client.outages]
             cluster.start(name)
             cluster.wait_balanced()
-        for client in clients:
-            client.stopping.set()
+        fleet.close()
         out["SIGTERM until the process has ended, longest: s"] = round(max(stops), 2)
         out["a partition is not served: ms"] = {"p50": statistics.median(unserved), "longest": max(unserved)}
         out["a client is without a connection: ms"] = {"p50": round(statistics.median(waits)), "longest": round(max(waits))}
         counts = collections.Counter(client.connects - 1 for client in clients)
         out["clients by disconnects in a rolling restart"] = {f"{times} times": counts[times] for times in sorted(counts)}
-
-
-class TimedSubscriber(Subscriber):
-    def __init__(self, *arguments):
-        super().__init__(*arguments)
-        self.waits = []
-
-    def connect(self, **fields):
-        begun = time.monotonic()
-        connected = super().connect(**fields)
-        self.waits.append(time.monotonic() - begun)
-        return connected

@@ -14,7 +14,8 @@ import types
 import mqtt_wire as wire
 import pytest
 from chart import ROOT, skeinmqctl_of
-from etcd import LASTING, Load
+from checked_load.load import Load
+from etcd import LASTING
 from kubelet import image_of
 from mqtt_client import DEADLINE, Client
 from older import NEEDS_FULL_STOP, OLDER_SKEINMQD, OLDER_SOURCE

@@ -9,7 +9,8 @@ import subprocess
 import pytest
 from admin_client import control
 from chart import render
-from etcd import Etcd, EtcdCluster, Load, b64
+from checked_load.load import Load
+from etcd import Etcd, EtcdCluster, b64
 from lease_api import NAME, RealApi, SmallApi, state_of
 from mqtt_client import DEADLINE
 from support.broker import program, wait_until

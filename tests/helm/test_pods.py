@@ -9,7 +9,7 @@ import re
 import mqtt_wire as wire
 import pytest
 from chart import CHART, render
-from etcd import Load
+from checked_load.load import Load
 from kubelet import Kubernetes
 from mqtt_client import DEADLINE, Client
 from network import why_not

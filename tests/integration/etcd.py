@@ -1,4 +1,4 @@
-"""A real etcd, and nodes that have it as their coordinator; clients that never give up, with books of what they were promised."""
+"""A real etcd, and nodes that have it as their coordinator."""
 
 import base64
 import collections
@@ -6,13 +6,11 @@ import contextlib
 import json
 import shutil
 import subprocess
-import threading
 import time
 import urllib.request
 
 import mqtt_wire as wire
 from mqtt_client import DEADLINE, Client
-from mqtt_wire import PUBACK, PUBLISH, SUBACK
 from support.broker import Broker, free_port, wait_until
 
 LASTING = [(wire.SESSION_EXPIRY, 3600)]
@@ -168,163 +166,3 @@ class EtcdCluster:
             each.callback(self.etcd.stop)
             for name in self.nodes:
                 each.callback(self.kill, name)
-
-
-class Worker(threading.Thread):
-    """A client that comes again whenever it is sent away, until it is told to stop."""
-
-    def __init__(self, cluster, number):
-        super().__init__(daemon=True)
-        self.cluster, self.number = cluster, number
-        self.stopping, self.failure, self.tries = threading.Event(), None, number
-
-    def connect(self, **fields):
-        while True:
-            addresses = [node.address for node in list(self.cluster.nodes.values())]
-            self.tries += 1
-            client = None
-            try:
-                client = Client(addresses[self.tries % len(addresses)], 5)
-                client.send(wire.connect(5, **fields, **getattr(self.cluster, "credentials", {})))
-                answer = client.receive()
-                if answer is not None and answer.reason == 0:
-                    return client, answer
-            except (OSError, AssertionError):
-                pass
-            if client is not None:
-                client.close()
-            self.stopping.wait(0.05)
-
-    def run(self):
-        try:
-            self.work()
-        except BaseException as error:  # told to whoever waits for the thread
-            self.failure = error
-
-
-class Publisher(Worker):
-    """Publishes numbers, one at a time; the next when the one before is acknowledged, on whichever connection."""
-
-    def __init__(self, cluster, number, topic):
-        super().__init__(cluster, number)
-        self.topic, self.acknowledged = topic, []
-        self.longest = 0  # seconds until a message was acknowledged, with all attempts
-
-    def work(self):
-        client, value = None, 0
-        while not self.stopping.is_set():
-            value, began = value + 1, time.monotonic()
-            while True:
-                if client is None:
-                    client, _ = self.connect(client_id=f"p{self.number}")
-                try:
-                    client.send(wire.publish(5, self.topic, b"%d" % value, qos=1, packet_id=1))
-                    answer = client.receive()
-                except (OSError, wire.WireError):
-                    answer = None
-                if answer is not None and answer.kind == PUBACK and answer.reason in (0, 0x10):
-                    self.acknowledged.append(value)
-                    self.longest = max(self.longest, time.monotonic() - began)
-                    break
-                if answer is None or answer.kind != PUBACK:
-                    client.close()
-                    client = None
-                if self.stopping.is_set():
-                    return
-                time.sleep(0.02)
-
-
-class Subscriber(Worker):
-    """A durable session that is never given up."""
-
-    def __init__(self, cluster, number, topic_filter):
-        super().__init__(cluster, number)
-        self.filter, self.got, self.subscribed, self.connects = topic_filter, {}, threading.Event(), 0
-        self.lost_session = False
-
-    def work(self):
-        while not self.stopping.is_set():
-            client, answer = self.connect(client_id=f"s{self.number}", clean=False, props=LASTING)
-            self.connects += 1
-            self.client = client
-            try:
-                if not answer.session_present or not self.subscribed.is_set():
-                    self.lost_session |= self.subscribed.is_set()
-                    client.send(wire.subscribe(5, 1, [(self.filter, 1)]))
-                    answer = client.receive()
-                    if answer is None or answer.kind != SUBACK:
-                        continue  # sent away meanwhile
-                    self.subscribed.set()
-                while not self.stopping.is_set():
-                    try:
-                        packet = client.receive(0.3)
-                    except wire.WireError:
-                        break  # ended inside a packet
-                    except AssertionError:
-                        continue  # nothing came
-                    if packet is None or packet.kind != PUBLISH:
-                        break
-                    self.got.setdefault(packet.topic, []).append(int(packet.payload))
-                    client.acknowledge(packet)
-            except OSError:
-                pass
-            finally:
-                client.close()
-
-
-class Load:
-    """Publishers and durable subscribers, and whether every promise was kept."""
-
-    def __init__(self, cluster, publishers=4, subscribers=8):
-        self.publishers = [Publisher(cluster, number, f"load/{number}") for number in range(publishers)]
-        self.subscribers = [Subscriber(cluster, number, "load/+" if number % 2 else f"load/{number % publishers}")
-                            for number in range(subscribers)]
-        for each in self.subscribers:
-            each.start()
-        for each in self.subscribers:
-            assert each.subscribed.wait(DEADLINE)
-        for each in self.publishers:
-            each.start()
-
-    def progress(self, messages=20):
-        """Everybody's messages are acknowledged again."""
-        before = [len(each.acknowledged) for each in self.publishers]
-        wait_until(lambda: all(len(each.acknowledged) >= was + messages for each, was in zip(self.publishers, before)),
-                   4 * DEADLINE, "every publisher is answered")
-
-    def caught_up(self):
-        """All that is acknowledged by now is delivered: nothing waits for a node any more that was away."""
-        self.delivered({each.topic: set(each.acknowledged) for each in self.publishers})
-
-    def delivered(self, promised):
-        def missing():
-            return {(each.number, topic): sorted(numbers - set(each.got.get(topic, [])))[:5]
-                    for each in self.subscribers for topic, numbers in promised.items()
-                    if (each.filter == topic or each.filter == "load/+") and not numbers <= set(each.got.get(topic, []))}
-        try:
-            wait_until(lambda: not missing(), 2 * DEADLINE, "all that was acknowledged is delivered")
-        except AssertionError:
-            raise AssertionError(f"acknowledged, not delivered: {missing()}")
-
-    def finish(self):
-        """The number of messages that were acknowledged, each of which every subscriber has."""
-        for each in self.publishers:
-            each.stopping.set()
-        for each in self.publishers:
-            each.join(4 * DEADLINE)
-            assert not each.is_alive() and each.failure is None, each.failure
-        promised = {each.topic: set(each.acknowledged) for each in self.publishers}
-        try:
-            self.delivered(promised)
-        finally:
-            for each in self.subscribers:
-                each.stopping.set()
-        for each in self.subscribers:
-            each.join(DEADLINE)
-            assert each.failure is None, each.failure
-            assert not each.lost_session, f"subscriber {each.number} lost its session"
-            for topic, numbers in each.got.items():
-                firsts = list(dict.fromkeys(numbers))
-                late = [(before, number) for before, number in zip(firsts, firsts[1:]) if number < before]
-                assert not late, f"subscriber {each.number}, {topic}: out of order, {late}"
-        return sum(len(numbers) for numbers in promised.values())

@@ -5,7 +5,8 @@ import shutil
 import subprocess
 
 import pytest
-from etcd import EtcdCluster, Load
+from checked_load.load import Load
+from etcd import EtcdCluster
 from s3 import KEYS, SeaweedFs, SmallS3
 from support.broker import program
 from test_cluster_recovery import IDS, expect_everywhere, publish, resume

@@ -13,7 +13,8 @@ import threading
 import time
 
 import pytest
-from etcd import Etcd, EtcdCluster, Load
+from checked_load.load import Load
+from etcd import Etcd, EtcdCluster
 from mqtt_client import DEADLINE
 from secure import Certificates, SecureBroker, openssl
 from support.broker import free_port, wait_until

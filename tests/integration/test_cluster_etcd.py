@@ -9,7 +9,8 @@ import subprocess
 import pytest
 
 from admin_client import ask
-from etcd import Etcd, EtcdCluster, Load
+from checked_load.load import Load
+from etcd import Etcd, EtcdCluster
 from hostile import collect
 from mqtt_client import DEADLINE
 from secure import Certificates

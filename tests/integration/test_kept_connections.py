@@ -9,7 +9,8 @@ import pytest
 
 import mqtt_wire as wire
 from admin_client import ask
-from etcd import LASTING, Load
+from checked_load.load import Load
+from etcd import LASTING
 from link_proxy import LinkProxy
 from mqtt_client import DEADLINE, Client
 from mqtt_wire import PUBLISH

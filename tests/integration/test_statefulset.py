@@ -10,7 +10,8 @@ import urllib.request
 import pytest
 
 from admin_client import ask, cluster_of, control
-from etcd import Etcd, Load
+from checked_load.load import Load
+from etcd import Etcd
 from mqtt_client import DEADLINE
 from statefulset import LEASE, STATEFULSET, Pods, fewest_copies
 from support.broker import wait_until
