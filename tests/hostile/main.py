@@ -1,7 +1,6 @@
 """The command line of tests/hostile.sh: a quiet time, a hostile one, and what is found afterwards."""
 
 import argparse
-import asyncio
 import signal
 import sys
 import tempfile
@@ -21,46 +20,49 @@ def say(text):
     print(text, flush=True)
 
 
-async def besiege(victim, watch, attackers, seconds):
+def besiege(victim, watch, attackers, seconds):
     """The innocent, and when the quiet and the hostile time began and ended."""
     innocents = Innocents(victim.address)
-    await innocents.start()
     times = [time.monotonic()]
-    await asyncio.sleep(QUIET_SECONDS)
+    time.sleep(QUIET_SECONDS)
     times.append(time.monotonic())
     attackers.start()
     begun = None
     while victim.alive() and time.monotonic() < (begun or times[1] + PATIENCE_SECONDS) + seconds:
         if begun is None and all(attackers.made().values()):
             begun = time.monotonic()
-        await asyncio.sleep(0.1)
+        time.sleep(0.1)
     times.append(time.monotonic())
-    await asyncio.to_thread(attackers.end)
-    await innocents.settle(PATIENCE_SECONDS, victim.alive)
-    await asyncio.to_thread(watch.end)
+    attackers.end()
+    innocents.settle(PATIENCE_SECONDS, victim.alive)
+    watch.end()
     return innocents, times
 
 
-async def restart(victim, watch, innocents):
+def restart(victim, watch, innocents):
     """What is wrong with it, or None. What attackers have stored may hurt only now, and what was acknowledged still has to come."""
-    why = await asyncio.to_thread(victim.restart)
-    if not await innocents.served(PATIENCE_SECONDS):
+    why = victim.restart()
+    try:
+        innocents.wait(innocents.served, "clients are served", PATIENCE_SECONDS)
+    except AssertionError:
         return why or "clients are not served"
-    await innocents.settle(PATIENCE_SECONDS, victim.alive)
+    innocents.settle(PATIENCE_SECONDS, victim.alive)
     watch.measure()
     return why
 
 
 def judge(watch, attackers, innocents, memory_mib):
     """[(what has to hold, why it does not, or None)]"""
-    pairs = innocents.pairs
-    lost = {pair.publisher.topic: sorted(pair.lost())[:10] for pair in pairs if pair.lost()}
-    disordered = {pair.publisher.topic: pair.out_of_order()[:10] for pair in pairs if pair.out_of_order()}
-    unanswered = sum(len(pair.publisher.open) for pair in pairs)
+    lost = {session: sorted(messages)[:10] for session, messages in innocents.undelivered(0).items()}
+    violations = innocents.violations()
+    disordered = [each.text for each in violations if each.kind == "order"][:10]
+    others = [each.text for each in violations if each.kind != "order"][:10]
+    unanswered = innocents.unanswered()
     idle = [name for name, count in attackers.made().items() if not count]
     return [
         ("nothing acknowledged is lost", f"lost: {lost}" if lost else None),
         ("messages come in order", f"out of order: {disordered}" if disordered else None),
+        ("sessions are kept, and no packet is unexplained", "; ".join(others) or None),
         ("each message has its answer in the end", f"{unanswered} have none" if unanswered else None),
         ("memory stays below what is allowed",
          None if watch.memory_mib < memory_mib else f"{watch.memory_mib:.0f} MiB, allowed are {memory_mib}"),
@@ -71,7 +73,7 @@ def judge(watch, attackers, innocents, memory_mib):
 
 
 def p99_ms(innocents, begin, end):
-    found = sorted(latency for pair in innocents.pairs for latency in pair.latencies(begin, end))
+    found = sorted(innocents.call(innocents.latencies, begin, end))
     return 1000 * found[len(found) * 99 // 100] if found else float("nan")
 
 
@@ -82,11 +84,10 @@ def report(victim, watch, attackers, innocents, times):
         say("refused, closed or dropped by the broker:")
         for (metric, label), count in sorted(victim.refused().items()):
             say(f"  {metric} {label}: {count}")
-    publishers = [pair.publisher for pair in innocents.pairs]
     quiet, hostile = p99_ms(innocents, *times[:2]), p99_ms(innocents, *times[1:])
-    say(f"innocent messages: {sum(len(each.acknowledged) for each in publishers)} acknowledged, "
-        f"{sum(len(each.refused) for each in publishers)} refused, "
-        f"{sum(client.connections - 1 for pair in innocents.pairs for client in (pair.publisher, pair.subscriber))} reconnects")
+    say(f"innocent messages: {innocents.acknowledged()} acknowledged, "
+        f"{sum(each.refused for each in innocents.publishers)} refused, "
+        f"{sum(client.connects - 1 for client in innocents.clients)} reconnects")
     say(f"latency, p99: {quiet:.1f} ms in quiet, {hostile:.1f} ms under attack ({hostile / quiet:.1f} times)")
     say(f"probes: {watch.asked} asked, {watch.unanswered} without a good answer, the slowest took {watch.slowest:.1f} s")
     say(f"memory: {watch.memory_mib:.0f} MiB at most")
@@ -101,17 +102,17 @@ def write_junit(path, checks):
     ElementTree.ElementTree(suite).write(path)
 
 
-async def play(victim, watch, attackers, options):
+def play(victim, watch, attackers, options):
     """All of it; the checks."""
-    innocents, times = await besiege(victim, watch, attackers, options.minutes * 60)
+    innocents, times = besiege(victim, watch, attackers, options.minutes * 60)
     report(victim, watch, attackers, innocents, times)
     code, log = victim.running.process.poll(), victim.running.log()
     checks = [
         ("the process lives", None if code is None else f"exit code {code}"),
-        ("it stops when it is told to, and serves clients again after its start", await restart(victim, watch, innocents)),
+        ("it stops when it is told to, and serves clients again after its start", restart(victim, watch, innocents)),
         *judge(watch, attackers, innocents, options.memory),
     ]
-    await innocents.end()
+    innocents.close()
     if any(why for _, why in checks):
         for text in (log, victim.running.log()):
             last = {" ".join(line.split()[2:3]): line[:300] for line in text.splitlines()}
@@ -127,7 +128,7 @@ def run(options):
             watch = Watch(victim)
             watch.start()
             say(f"pid {victim.running.pid}: {QUIET_SECONDS} s in quiet, then {options.minutes:g} min with {len(options.attacks)} attacks")
-            return asyncio.run(play(victim, watch, attackers, options))
+            return play(victim, watch, attackers, options)
         finally:
             attackers.end()
             victim.running.discard()
