@@ -68,9 +68,9 @@ def test_the_lease_is_deleted_and_no_second_cluster_forms(release):
 def test_no_puback_is_later_than_3_s_while_the_api_server_is_away(release):
     release.start()
     with faults.api_server_frozen():
-        release.load.latest_puback = 0
+        release.load.forget_pubacks()
         release.load.progress(45)  # several times as long as any timeout of the coordinator
-        latest = release.load.latest_puback
+        latest = release.load.latest_puback()
     assert release.finish(latest_puback_without_api=round(latest, 2))["disconnects_a_client"] == 0
     assert latest <= 3
 
