@@ -44,6 +44,12 @@ bool Blame::Convicts(Suspect* suspect, const Result& error, size_t held, TimeMs 
   return HasFailedEnough(*suspect);
 }
 
+bool Blame::ConvictsNamed(const Delivery& delivery, const Result& error, TimeMs now) {
+  if (!error.named || refusals_.Judge(delivery, error).verdict != Verdict::kRefused) return false;
+  CountFailure(delivery, error, now);
+  return true;
+}
+
 void Blame::CountFailure(const Delivery& delivery, const Result& error, TimeMs now) {
   refused_topics_.OnRefused(delivery.message->topic());
   if (streak_.topics.empty()) streak_.since = now;

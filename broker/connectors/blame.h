@@ -57,6 +57,9 @@ class Blame {
   // The suspect's first message has failed alone. Returns true if it becomes a dead letter, and
   // otherwise sets the suspect's `trouble`. `held` counts the messages of all suspects.
   bool Convicts(Suspect* suspect, const Result& error, size_t held, TimeMs now);
+  // Returns true if the target has named the message in its answer to a batch, and the message
+  // becomes a dead letter without being sent alone.
+  bool ConvictsNamed(const Delivery& delivery, const Result& error, TimeMs now);
   // Returns true if the suspect's next untried message may be sent ahead of those that have failed,
   // because no other topic gives evidence.
   bool GrantOvertake(const Suspect& suspect, TimeMs now);

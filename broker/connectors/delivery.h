@@ -39,6 +39,7 @@ struct Result {
   uint64_t rows = 0;       // that a database has written for the whole batch; in one of its results
   bool ambiguous = false;  // kLater or kBadTarget, but a message may be the cause: see Blame
   bool no_effect = false;  // kDone, but nothing was written, so the target may still be broken
+  bool named = false;      // kRefused, and the answer names this very message
 
   bool ok() const { return verdict == Verdict::kDone; }
 };

@@ -9,6 +9,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "broker/base/absl_view.h"
+#include "broker/base/typed_text.h"
 #include "broker/mqtt/utf8.h"
 
 namespace skein::connectors {
@@ -190,6 +191,14 @@ absl::StatusOr<std::string> WholeLines(std::string_view text) {
   if (whole && !lines.empty()) return lines;
   return absl::InvalidArgumentError(
       "is not line protocol: each line needs a measurement and complete fields");
+}
+
+bool IsOnePointALine(std::string_view lines) {
+  while (!lines.empty()) {
+    const LinePoint point = ParsePoint(WithoutSpaceAround(TakeLine(&lines)));
+    if (!IsWholePoint(point) || point.measurement.starts_with('#')) return false;
+  }
+  return true;
 }
 
 std::string WithTimestamps(std::string_view lines, std::string_view timestamp) {

@@ -24,6 +24,8 @@ absl::StatusOr<std::string> LineBool(std::string_view text);
 // Line protocol that a client has written, without its comments and empty lines. Each line must be
 // complete, so that it cannot run into a line of another client.
 absl::StatusOr<std::string> WholeLines(std::string_view text);
+// False if a line is empty, a comment or incomplete, so that a parser may count lines differently.
+bool IsOnePointALine(std::string_view lines);
 
 // Adds the timestamp to each line that has none.
 std::string WithTimestamps(std::string_view lines, std::string_view timestamp);

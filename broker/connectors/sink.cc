@@ -183,9 +183,14 @@ void Sink::OnBatchResults(Lane* lane, Batch batch, std::vector<Result> results, 
   for (size_t i = 0; i < batch.size(); ++i) {
     Result& result = results[i];
     if (Settle(*lane, batch[i], result, now)) continue;
-    Delivery& failed = again.emplace_back(std::move(batch[i]));
+    Delivery& failed = batch[i];
     if (MayBeCausedByMessage(result)) blame_.Doubt(&failed);
     failed.singled_out |= some_taken && result.verdict == Verdict::kRefused;
+    if (blame_.ConvictsNamed(failed, result, now)) {
+      Bury(failed, result.why);
+      continue;
+    }
+    again.push_back(std::move(failed));
     if (result.verdict > worst.verdict) worst = std::move(result);
   }
   lane->waiting.insert(lane->waiting.begin(), again.begin(), again.end());
@@ -230,6 +235,11 @@ void Sink::OnProbeResult(Lane* lane, const Result& result, TimeMs now) {
   const auto suspect = lane->suspects.find(lane->probed);
   SKEIN_CHECK(suspect != lane->suspects.end());
   if (lane->probed_index > 0) return OnOvertakeResult(lane, suspect, result, now);
+  if (blame_.ConvictsNamed(suspect->second.waiting.front(), result, now)) {
+    Bury(suspect->second.waiting.front(), result.why);
+    PopFirst(&suspect->second);
+    return PutBack(lane, suspect);
+  }
   if (MayBeCausedByMessage(result)) return OnFirstFailed(lane, suspect, result, now);
   const bool recovered = result.ok() && !suspect->second.trouble.ok();
   Batch batch = {suspect->second.waiting.front()};

@@ -4,7 +4,8 @@
 // messages of a topic share a lane; a lane has one batch under way, and what comes meanwhile is its
 // next one. A batch without an answer goes again as it was. A batch that gets an error is halved
 // until a message fails alone, and Blame decides about that message. Its topic is set aside: those
-// messages go one at a time, in turns with the lane's batches, until the target takes one.
+// messages go one at a time, in turns with the lane's batches, until the target takes one. A
+// message that the answer names needs neither halving nor setting aside.
 // Thread: pure. Limits: the connector's window, and the constants below.
 #pragma once
 

@@ -1,9 +1,10 @@
 #!/usr/bin/python3
 """Whether `format: lines` keeps up, by default, with a mock of InfluxDB 3 that answers once a second.
 
-    SKEINMQD=build/release/cmd/skeinmqd/skeinmqd tests/bench/slow_target.py [--rate N] [--seconds N] [--bytes N]
+    SKEINMQD=build/release/cmd/skeinmqd/skeinmqd tests/bench/slow_target.py [--rate N] [--seconds N] [--bytes N] [--refused N]
 
 One client publishes to 1,000 topics with QoS 1. The connector keeps up if its backlog stays near two seconds of messages.
+With --refused, one more device adds N points to each 1,000, and the mock refuses those as /api/v3/write_lp does.
 """
 
 import argparse
@@ -17,15 +18,16 @@ sys.path[:0] = [str(TESTS / folder) for folder in ("", "conformance", "integrati
 
 import mqtt_wire as wire  # noqa: E402
 from connectors import Site, example  # noqa: E402
-from targets import WebServer  # noqa: E402
+from targets import WebServer, write_partially  # noqa: E402
 
 TOPICS = 1000
 PUBACK_BYTES = 4
 
 
-def answer_at_the_next_flush(_request: object) -> int:
+def answer_at_the_next_flush(request: object) -> int:
+    status = write_partially(request, b"device=refused")
     time.sleep(1 - time.monotonic() % 1)
-    return 204
+    return status
 
 
 def main() -> None:
@@ -33,9 +35,11 @@ def main() -> None:
     parser.add_argument("--rate", type=int, default=20_000)
     parser.add_argument("--seconds", type=int, default=30)
     parser.add_argument("--bytes", type=int, default=64)
+    parser.add_argument("--refused", type=int, default=0)
     options = parser.parse_args()
     payload = b'{"temperature": 21.5}'.ljust(options.bytes)
-    burst = b"".join(wire.publish(4, f"fleet/{number}/telemetry", payload, 1, number + 1) for number in range(TOPICS))
+    devices = [*range(TOPICS), *["refused"] * options.refused]
+    burst = b"".join(wire.publish(4, f"fleet/{device}/telemetry", payload, 1, number) for number, device in enumerate(devices, 1))
     with tempfile.TemporaryDirectory() as top, WebServer() as web, \
             Site(pathlib.Path(top), example("influxdb.md", url=web.url), secrets={"influx": "hush"}) as site:
         web.answer = answer_at_the_next_flush
@@ -44,10 +48,12 @@ def main() -> None:
         while published < options.rate * options.seconds:
             time.sleep(max(0.0, began + published / options.rate - time.monotonic()))
             connection.sendall(burst)
-            answers.read(TOPICS * PUBACK_BYTES)
+            answers.read(len(devices) * PUBACK_BYTES)
             published += TOPICS
         rate = published / (time.monotonic() - began)
-        print(f"published {rate:,.0f} a second; backlog at the end: {(published - site.wait()['sent']) / rate:.1f} s")
+        row = site.wait()
+        print(f"published {rate:,.0f} a second; backlog at the end: {(published - row['sent']) / rate:.1f} s; "
+              f"dead letters: {row['dead']} of {published // TOPICS * options.refused}")
 
 
 if __name__ == "__main__":

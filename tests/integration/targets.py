@@ -116,6 +116,17 @@ class WebServer(http.server.ThreadingHTTPServer):
         self.server_close()
 
 
+def write_partially(request, refused, most=None):
+    """Answers as InfluxDB 3's /api/v3/write_lp. It names the first `most` lines that contain `refused`; the rest is `request.stored`."""
+    lines = [line for line in request.body.splitlines() if line]
+    request.stored = [line for line in lines if refused not in line]
+    errors = [{"error_message": f"invalid column type in {line.split()[0].decode()}", "line_number": number,
+               "original_line": line[:20].decode()} for number, line in enumerate(lines, 1) if refused in line]
+    if errors:
+        request.answer_body = json.dumps({"error": "partial write of line protocol occurred", "data": errors[:most]}).encode()
+    return 400 if errors or not lines else 204
+
+
 def has_scram_for_kafka_4():
     """Whether the system's librdkafka, which the broker is linked to, is 2.6.1 or newer."""
     return ctypes.CDLL("librdkafka.so.1").rd_kafka_version() >= 0x02060100

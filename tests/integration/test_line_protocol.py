@@ -6,7 +6,7 @@ from connectors import Site, example
 from databases import publish_all
 from mqtt_client import DEADLINE
 from support.broker import wait_until
-from targets import WebServer
+from targets import WebServer, write_partially
 from test_influxdb import SECRETS, influx, reading  # noqa: F401  (a fixture)
 from test_postgres import in_one_batch, says
 
@@ -63,3 +63,34 @@ def test_batches_are_large_again_once_a_refused_point_is_found(tmp_path):
         bodies = [each.body for each in web.requests if each.body]
         found = next(place for place, body in enumerate(bodies) if b"bad" in body and body.count(b"\n") == 1)
         assert len(bodies[found + 1:]) <= 3
+
+
+def dead_letters(site):
+    return api(site.running, "/api/v1/connectors/influx/dead", limit=100)["messages"]
+
+
+def test_the_lines_that_influxdb_3_names_become_dead_letters_without_another_request(tmp_path):
+    own_lines = ["m v=1\nm v=2", "no point", "m v=3\na bad=1\nm v=4", "m v=5", "b bad=1\nc bad=1", "m v=6"]
+    with WebServer() as web, \
+            Site(tmp_path, example("influxdb.md", url=web.url, concurrency=1, payload="${payload|lines}"), secrets=SECRETS) as site:
+        web.answer = lambda request: write_partially(request, b"bad")
+        with in_one_batch(site):
+            publish_all(site, ((f"fleet/{number}/telemetry", lines) for number, lines in enumerate(own_lines)))
+        site.wait(state="running", sent=3, dead_letters=3)
+        assert len(web.requests) == 1
+        reasons = {each["topic"]: each["reason"] for each in dead_letters(site)}
+        assert "is not line protocol" in reasons.pop("fleet/1/telemetry")
+        assert reasons == {"fleet/2/telemetry": "HTTP 400: invalid column type in a",
+                           "fleet/4/telemetry": "HTTP 400: invalid column type in b"}
+
+
+@pytest.mark.parametrize("payload, bad", [
+    pytest.param("m,device=${topic[2]|tag} v=1 ${time_ns}", 130, id="the list ends at 100 lines"),
+    pytest.param("n v=1 ${time_ns}\n\nm,device=${topic[2]|tag} v=1 ${time_ns}", 3, id="empty lines have no number")])
+def test_a_partial_write_that_proves_nothing_loses_no_message(tmp_path, payload, bad):
+    with WebServer() as web, Site(tmp_path, example("influxdb.md", url=web.url, concurrency=1, payload=payload), secrets=SECRETS) as site:
+        web.answer = lambda request: write_partially(request, b"bad", most=100)
+        with in_one_batch(site):
+            publish_all(site, (reading(device, 1, None) for number in range(bad) for device in (number, "bad")))
+        site.wait(state="running", sent=bad, dead_letters=bad)
+        assert {each["topic"] for each in dead_letters(site)} == {"fleet/bad/telemetry"}

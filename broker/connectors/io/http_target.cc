@@ -14,6 +14,7 @@
 #include "broker/base/time_text.h"
 #include "broker/connectors/confidential.h"
 #include "broker/connectors/message_json.h"
+#include "broker/connectors/partial_write.h"
 #include "broker/mqtt/client_codec.h"
 #include "broker/net/clock.h"
 
@@ -76,18 +77,19 @@ std::string RequestId(const Batch& batch) {
   return absl::BytesToHexString({reinterpret_cast<const char*>(digest), sizeof digest / 2});
 }
 
+Result RefusalOf(int status, std::string_view cause, const Spec& spec) {
+  constexpr size_t kShown = 200;
+  return {Verdict::kRefused, absl::StrCat("HTTP ", status, cause.empty() ? "" : ": ",
+                                          HeaderValue(WithoutSecrets(cause, kShown, spec)))};
+}
+
 Result ResultOf(const absl::StatusOr<net::HttpReply>& reply, const Spec& spec) {
   if (!reply.ok()) return {Verdict::kLater, std::string(reply.status().message())};
   const int status = reply->status;
   if (status / 100 == 2) return {};
+  if (status == 400 || status == 413 || status == 415 || status == 422 || status == 431)
+    return RefusalOf(status, reply->body, spec);
   const std::string why = absl::StrCat("HTTP ", status);
-  if (status == 400 || status == 413 || status == 415 || status == 422 || status == 431) {
-    constexpr size_t kShown = 200;
-    return {Verdict::kRefused,
-            reply->body.empty()
-                ? why
-                : why + ": " + HeaderValue(WithoutSecrets(reply->body, kShown, spec))};
-  }
   const bool later = status == 408 || status == 425 || status == 429 || status >= 500;
   // By their definition these are about the URL, the login or the server's load.
   const bool not_about_body = status / 100 == 3 || status == 401 || status == 407 ||
@@ -163,10 +165,9 @@ void HttpTarget::Sign(const std::string& id, net::HttpCall* call) const {
   }
 }
 
-std::string HttpTarget::BodyOf(const Batch& batch, Batch* sent,
-                               std::vector<Result>* results) const {
+HttpTarget::Request HttpTarget::RequestOf(const Batch& batch, std::vector<Result>* results) const {
   MessageArray array({.origin = spec_.publisher});
-  std::string text;
+  Request request;
   for (size_t i = 0; i < batch.size(); ++i) {
     Values values(batch[i]);
     absl::StatusOr<std::string> payload =
@@ -177,28 +178,31 @@ std::string HttpTarget::BodyOf(const Batch& batch, Batch* sent,
       (*results)[i] = {Verdict::kInvalid, std::string(payload.status().message())};
       continue;
     }
-    sent->push_back(batch[i]);
+    request.sent.push_back(batch[i]);
     if (spec_.format == Format::kJson) {
       array.Add(batch[i], Payload::Read(*payload));
     } else if (spec_.format == Format::kLines) {
-      absl::StrAppend(&text, *payload, payload->ends_with('\n') ? "" : "\n");
+      if (!payload->ends_with('\n')) *payload += '\n';
+      request.body += *payload;
+      const auto lines = static_cast<size_t>(std::ranges::count(*payload, '\n'));
+      request.message_of_line.insert(request.message_of_line.end(), lines, i);
     } else {
-      text = *std::move(payload);
+      request.body = *std::move(payload);
     }
   }
-  if (spec_.format == Format::kJson) return std::move(array).Finish();
-  return text;
+  if (spec_.format == Format::kJson) request.body = std::move(array).Finish();
+  return request;
 }
 
 Trial HttpTarget::Try(const Delivery& delivery) const {
-  Batch sent;
   std::vector<Result> results(1);
-  std::string body = BodyOf({delivery}, &sent, &results);
-  if (sent.empty()) return {results[0]};
-  return {.result = {}, .body = std::move(body)};
+  Request request = RequestOf({delivery}, &results);
+  if (request.sent.empty()) return {results[0]};
+  return {.result = {}, .body = std::move(request.body)};
 }
 
-Result HttpTarget::Post(const Batch& sent, std::string body) {
+absl::StatusOr<net::HttpReply> HttpTarget::Post(const Request& request) {
+  const Batch& sent = request.sent;
   net::HttpCall call{.method = "POST",
                      .url = spec_.url[0],
                      .headers = spec_.headers,
@@ -206,7 +210,7 @@ Result HttpTarget::Post(const Batch& sent, std::string body) {
                      .cert_file = spec_.cert_file,
                      .key_file = spec_.key_file,
                      .total_ms = spec_.timeout_ms};
-  call.body = std::move(body);
+  call.body = request.body;
   if (spec_.format == Format::kRaw) AddRawHeaders(*sent[0].message, spec_.publisher, &call);
   if (spec_.format == Format::kLines)
     AddDefaultHeader("Content-Type", "text/plain; charset=utf-8", &call);
@@ -214,12 +218,24 @@ Result HttpTarget::Post(const Batch& sent, std::string body) {
   AddDefaultHeader("User-Agent", "skeinmqd", &call);
   call.headers.push_back("Expect:");  // libcurl would wait for 100 Continue
   Sign(RequestId(sent), &call);
-  return ResultOf(session_.Perform(call), spec_);
+  return session_.Perform(call);
+}
+
+bool HttpTarget::RefuseNamedLines(const Request& request, const net::HttpReply& reply,
+                                  std::vector<Result>* results) const {
+  const RefusedLines refused = ReadPartialWrite(request.body, reply.body);
+  for (const auto& [line, cause] : refused) {
+    Result& result = (*results)[request.message_of_line[line]];
+    if (result.named) continue;
+    result = RefusalOf(reply.status, cause, spec_);
+    result.named = true;
+  }
+  return !refused.empty();
 }
 
 // Only the same answer counts, because some versions of InfluxDB refuse every empty request.
 Result HttpTarget::CompareWithEmptyRequest(Result error) {
-  if (!empty_answer_) empty_answer_ = Post({}, "").why;
+  if (!empty_answer_) empty_answer_ = ResultOf(Post({}), spec_).why;
   if (*empty_answer_ != error.why) return error;
   // A server that gives no reasons may answer 400 both to an empty request and to a bad line.
   return {.verdict = Verdict::kBadTarget,
@@ -229,14 +245,16 @@ Result HttpTarget::CompareWithEmptyRequest(Result error) {
 
 std::vector<Result> HttpTarget::Send(const Batch& batch) {
   std::vector<Result> results(batch.size());
-  Batch sent;
-  std::string body = BodyOf(batch, &sent, &results);
-  if (sent.empty()) return results;
-  Result result = Post(sent, std::move(body));
+  const Request request = RequestOf(batch, &results);
+  if (request.sent.empty()) return results;
+  const absl::StatusOr<net::HttpReply> reply = Post(request);
+  Result result = ResultOf(reply, spec_);
+  const bool points = spec_.format == Format::kLines && payload_.is_line_protocol();
+  if (points && result.verdict == Verdict::kRefused && RefuseNamedLines(request, *reply, &results))
+    result = {};  // the other messages are stored
   const bool refused = result.verdict == Verdict::kRefused ||
                        (result.verdict == Verdict::kBadTarget && result.ambiguous);
-  if (refused && spec_.format == Format::kLines && payload_.is_line_protocol())
-    result = CompareWithEmptyRequest(std::move(result));
+  if (refused && points) result = CompareWithEmptyRequest(std::move(result));
   // A run of refusals needs only one empty request.
   if (!MayBeCausedByMessage(result)) empty_answer_.reset();
   std::replace_if(results.begin(), results.end(), std::mem_fn(&Result::ok), result);

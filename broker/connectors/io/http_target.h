@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "absl/status/status.h"
+#include "absl/status/statusor.h"
 #include "broker/connectors/control.h"
 #include "broker/connectors/spec.h"
 #include "broker/connectors/target.h"
@@ -32,10 +33,19 @@ class HttpTarget final : public Target {
   Trial Try(const Delivery& delivery) const;
 
  private:
-  // *sent: the messages that are in it; the others have their reason in *results.
-  std::string BodyOf(const Batch& batch, Batch* sent, std::vector<Result>* results) const;
+  struct Request {
+    std::string body;
+    Batch sent;                           // the messages that are in the body
+    std::vector<size_t> message_of_line;  // with `format: lines`; an index into the whole batch
+  };
+
+  // The messages that are not in the request get their reason in *results.
+  Request RequestOf(const Batch& batch, std::vector<Result>* results) const;
   void Sign(const std::string& id, net::HttpCall* call) const;
-  Result Post(const Batch& sent, std::string body);
+  absl::StatusOr<net::HttpReply> Post(const Request& request);
+  // Returns false, and changes no result, unless the reply names all lines that were not stored.
+  bool RefuseNamedLines(const Request& request, const net::HttpReply& reply,
+                        std::vector<Result>* results) const;
   // If a request without points gets the same error, the points are not its cause.
   Result CompareWithEmptyRequest(Result error);
 

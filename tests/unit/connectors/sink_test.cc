@@ -21,6 +21,9 @@ namespace {
 Result BadData() {
   return {Verdict::kRefused, "22P02"};
 }
+Result Named() {
+  return {.verdict = Verdict::kRefused, .why = "invalid column type", .named = true};
+}
 Result UnknownError() {
   return {.verdict = Verdict::kBadTarget, .why = "20000", .ambiguous = true};
 }
@@ -36,6 +39,7 @@ bool HasPayload(const Batch& batch, std::string_view payload) {
 
 struct FakeTarget {
   std::function<Result(const Batch&)> answer = [](const Batch&) { return Result(); };
+  bool names_bad = false;  // instead of `answer`: refuses the bad messages, and takes the others
   // When the answer to a request of this moment arrives.
   std::function<TimeMs(const Batch&)> ready_at = [this](const Batch&) { return now; };
   TimeMs now = 1'000'000;
@@ -51,8 +55,10 @@ class FakeChannel final : public Channel {
     ++target_.requests;
     ready_at_ = target_.ready_at(batch);
     results_.assign(batch.size(), target_.answer(batch));
-    if (!results_[0].ok() || results_[0].no_effect) return;
-    for (const Delivery& each : batch) {
+    for (size_t i = 0; i < batch.size(); ++i) {
+      const Delivery& each = batch[i];
+      if (target_.names_bad) results_[i] = HasPayload({each}, "bad") ? Named() : Result();
+      if (!results_[i].ok() || results_[i].no_effect) continue;
       uint64_t& last = target_.last_taken[std::string(each.message->topic())];
       EXPECT_LT(std::exchange(last, each.sequence), each.sequence) << "order within a topic";
     }
@@ -327,6 +333,61 @@ TEST_F(SinkTest, ABadDeviceSpoilsNoFurtherBatchOfASlowTarget) {
   }
   RunFor(2'000);
   EXPECT_EQ(Summary(), "60000 sent, 12 dead, running");
+}
+
+class PartialWriteSinkTest : public SinkTest {
+ protected:
+  PartialWriteSinkTest() {
+    spec_.concurrency = 1;
+    target_.names_bad = true;
+    target_.ready_at = [this](const Batch&) { return target_.now / 1'000 * 1'000 + 1'000; };
+  }
+};
+
+TEST_F(PartialWriteSinkTest, ADeviceThatKeepsSendingBadMessagesCostsNoRequest) {
+  for (int second = 0; second < 30; ++second) {
+    PublishFleet(200);
+    Publish("odd", "bad", 10);
+    Publish("odd", "good");
+    PublishFleet(200);
+    RunFor(1'000);
+  }
+  RunFor(1'000);
+  EXPECT_EQ(Summary(), "12030 sent, 300 dead, running");
+  EXPECT_EQ(target_.requests, 30U);
+}
+
+TEST_F(PartialWriteSinkTest, ATopicThatWasSetAsideReturnsToTheBatches) {
+  target_.names_bad = false;
+  FailBad(BadData());
+  Publish("odd", "bad");
+  RunFor(2'000);
+  target_.names_bad = true;
+  Publish("odd", "bad", 10);
+  RunFor(10'000);
+  EXPECT_EQ(Summary(), "0 sent, 11 dead, running");
+  EXPECT_LT(target_.requests, 7U);
+}
+
+TEST_F(PartialWriteSinkTest, ATargetThatNamesEveryMessageIsFailing) {
+  PublishFleet(100, 50, "bad");
+  RunFor(2'000);
+  EXPECT_EQ(Summary(), "0 sent, 100 dead, failing");
+}
+
+TEST_F(PartialWriteSinkTest, MaxRefusalsLimitsTheDeadLettersWithoutEvidence) {
+  spec_.max_refusals = 20;
+  PublishFleet(100, 50, "bad");
+  RunFor(60'000);
+  EXPECT_EQ(Summary(), "0 sent, 20 dead, failing");
+}
+
+TEST_F(PartialWriteSinkTest, WithMaxRefusalsZeroANamedMessageWaits) {
+  spec_.max_refusals = 0;
+  Publish("odd", "bad");
+  PublishFleet(100);
+  RunFor(60'000);
+  EXPECT_EQ(Summary(), "100 sent, 0 dead, failing");
 }
 
 }  // namespace
