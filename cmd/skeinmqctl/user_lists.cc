@@ -128,8 +128,11 @@ std::optional<users::Import> ReadUserList(const UserList& list, std::ostream& er
 bool WriteSecrets(const users::Import& import, const std::string& output, std::ostream& out,
                   std::ostream& err) {
   std::string text = "name,password\n";
-  for (const users::ImportedUser& user : import.users())
+  size_t formulas = 0;
+  for (const users::ImportedUser& user : import.users()) {
     absl::StrAppend(&text, users::CsvCell(user.name), ",", user.password, "\n");
+    if (users::MayBeFormula(user.name)) ++formulas;
+  }
   absl::Status status;
   if (std::error_code error; output.empty()) {
     if (!(out << text << std::flush)) status = absl::UnavailableError("standard output has failed");
@@ -139,7 +142,14 @@ bool WriteSecrets(const users::Import& import, const std::string& output, std::o
     status = EditFile(output, 0600, text);
   }
   if (!status.ok()) Fail(absl::StrCat(status.message(), "; no user was added"), err);
+  if (status.ok()) NoteFormulas(formulas, err);
   return status.ok();
+}
+
+void NoteFormulas(size_t count, std::ostream& err) {
+  if (count == 0) return;
+  err << "skeinmqctl: note: a spreadsheet may run " << count
+      << " of these names as a formula; import the CSV there as text, and do not open it\n";
 }
 
 void Progress::Reach(size_t done) {

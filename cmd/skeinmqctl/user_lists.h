@@ -45,6 +45,9 @@ bool ReportErrors(const users::Import& import, std::ostream& err);
 // CSV with name and password. It is written before the users are, so that no password is lost.
 bool WriteSecrets(const users::Import& import, const std::string& output, std::ostream& out,
                   std::ostream& err);
+// `count` names in such a file are users::MayBeFormula(). They are written unchanged, because
+// programs read the file, and a changed name would not log in.
+void NoteFormulas(size_t count, std::ostream& err);
 
 // A line on `err` every few seconds.
 class Progress {

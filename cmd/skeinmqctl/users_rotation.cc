@@ -13,6 +13,7 @@
 #include "broker/users/import/csv.h"
 #include "cmd/skeinmqctl/json.h"
 #include "cmd/skeinmqctl/table.h"
+#include "cmd/skeinmqctl/user_lists.h"
 #include "cmd/skeinmqctl/users_command.h"
 
 namespace skein::ctl {
@@ -25,6 +26,7 @@ constexpr char kRotationsRoute[] = "/api/v1/user-rotations";
 struct RotationTotals {
   uint64_t changed = 0;
   uint64_t skipped = 0;
+  size_t formulas = 0;
 };
 
 // Changes the role's users page by page, and waits for all nodes. New passwords go to `secrets`
@@ -36,8 +38,11 @@ int RotatePages(AskedNode& node, const RotationOptions& options, std::ostream& s
   for (;;) {
     auto page = node.AskJson({"POST", kRotationsRoute, {}, JsonText(body)});
     if (!page) return node.code;
-    for (const RotationJson& row : (*page)["passwords"])
-      secrets << users::CsvCell(row.value("name", "")) << "," << row.value("password", "") << "\n";
+    for (const RotationJson& row : (*page)["passwords"]) {
+      const std::string name = row.value("name", "");
+      secrets << users::CsvCell(name) << "," << row.value("password", "") << "\n";
+      if (users::MayBeFormula(name)) ++totals->formulas;
+    }
     if (!secrets.flush()) return node.Fail("the passwords cannot be written");
     totals->changed += page->value("changed", uint64_t{0});
     totals->skipped += page->value("skipped", uint64_t{0});
@@ -64,6 +69,7 @@ int StartRoleRotation(AskedNode& node, const RotationOptions& options) {
   RotationTotals totals;
   const int code = RotatePages(node, options, secrets, &totals);
   node.err << totals.changed << " users have a new password, and the old one until --finish\n";
+  NoteFormulas(totals.formulas, node.err);
   if (totals.skipped > 0)
     node.err << "skeinmqctl: note: " << totals.skipped
              << " users were skipped, since they have no password or two already\n";

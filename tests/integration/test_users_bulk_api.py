@@ -75,6 +75,18 @@ def test_a_role_of_several_pages_is_imported_rotated_and_rolled_back(node, name,
     assert [answer_to(node.devices, names[-1], each) for each in (OLD, secrets[names[-1]])] == [0, BAD_PASSWORD]
 
 
+def test_names_that_look_like_formulas_stay_unchanged_and_get_a_note(node, name):
+    names = [f"=1+{name}", f"@{name}", f"{name};=1", f"{name}-1=1"]
+    ctl(node, "roles", "set", name, "--no-rules")
+    made = ctl(node, "users", "generate", "--names", "-", "--role", name, given="name\n" + "".join(f'"{each}"\n' for each in names))
+    rotated = ctl(node, "users", "rotate", "--role", name, "--keep-old")
+    for done in made, rotated:
+        assert set(secrets_of(done.stdout)) == set(names)
+        assert "4 users (4 of them exist)" in ctl(node, "users", "import", "-", "--dry-run", "--merge", given=done.stdout).stdout
+        assert "may run 3 of these names as a formula" in done.stderr
+    assert "formula" not in ctl(node, "users", "generate", "--count", 1, "--prefix", f"{name}-plain-").stderr
+
+
 def test_every_node_knows_who_still_uses_the_old_password(tmp_path):
     def uses(node):
         return {row["name"]: row["uses"] for row in api(node, ROTATIONS, role="r")["users"]}

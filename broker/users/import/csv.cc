@@ -78,4 +78,14 @@ std::string CsvCell(std::string_view text) {
   return quoted + '"';
 }
 
+bool MayBeFormula(std::string_view cell) {
+  constexpr std::string_view kFormulaMarks = "=+-@";
+  constexpr std::string_view kBeforeCell = ",;\" \t\r\n";
+  for (size_t at = 0; at < cell.size(); ++at) {
+    const bool begins_cell = at == 0 || kBeforeCell.find(cell[at - 1]) != kBeforeCell.npos;
+    if (begins_cell && kFormulaMarks.find(cell[at]) != kFormulaMarks.npos) return true;
+  }
+  return false;
+}
+
 }  // namespace skein::users

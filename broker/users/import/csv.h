@@ -48,4 +48,7 @@ class CsvReader {
 // Returns the text as a CSV cell, quoted if necessary.
 std::string CsvCell(std::string_view text);
 
+// True if a spreadsheet may take a part of this cell for a formula, whichever separator it expects.
+bool MayBeFormula(std::string_view cell);
+
 }  // namespace skein::users
