@@ -22,6 +22,7 @@
 #include "broker/inspect/client_search.h"
 #include "broker/routing/subscription_table.h"
 #include "broker/session/last_seen.h"
+#include "broker/shard/connection.h"
 #include "broker/shard/session_table.h"
 #include "broker/topology/partition_row.h"
 

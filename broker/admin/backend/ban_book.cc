@@ -141,7 +141,7 @@ void WriteRetained(shard::Broker* broker, std::vector<mqtt::MessagePtr> messages
   broker->Ask(0, std::make_shared<shard::Question>([all = std::move(messages)](shard::Core* core) {
                 shard::ShardState& state = core->state();
                 for (const mqtt::MessagePtr& message : all)
-                  state.journal.last() = state.journal.store().AppendRetained(message);
+                  state.journal.Appended(state.journal.store().AppendRetained(message));
                 return shard::Question::Left::kNothing;
               }));
 }
