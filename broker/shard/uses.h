@@ -42,9 +42,8 @@ template <class... Services>
 struct Uses : Use<Services>... {
   explicit Uses(Services*... services) : Use<Services>{*services}... {}
   template <class... More>
-  Uses(const Uses<More...>& more)
-      : Use<Services>(static_cast<const Use<Services>&>(more))... {
-  }  // NOLINT(google-explicit-constructor)
+  // NOLINTNEXTLINE(google-explicit-constructor): a part is given a larger set than it names
+  Uses(const Uses<More...>& more) : Use<Services>(static_cast<const Use<Services>&>(more))... {}
 };
 
 }  // namespace skein::shard
