@@ -11,7 +11,7 @@ void RateLimiter::NoteRate() {
   env_.stats.Hit(LimitHit::kPublishRate);
 }
 
-bool RateLimiter::Count(Connection& connection, size_t bytes) {
+bool RateLimiter::CountRates(Connection& connection, size_t bytes) {
   const ListenerInfo& listener = env_.options.listeners[connection.listener];
   if (listener.total != nullptr) {
     if (listener.total_publish_rate > 0)
@@ -54,7 +54,7 @@ void RateLimiter::Throttle(Connection& connection) {
   ready = std::max(ready, env_.now + kThrottleMs);
 }
 
-TimeMs RateLimiter::ReadyAt(const Connection& connection) const {
+TimeMs RateLimiter::ReadyAtByRates(const Connection& connection) const {
   const ListenerInfo& listener = env_.options.listeners[connection.listener];
   const TimeMs all = listener.total == nullptr ? 0 : listener.total->ready_at();
   return connection.rates == nullptr

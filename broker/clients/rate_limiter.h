@@ -10,6 +10,7 @@
 #include <cstddef>
 #include <string_view>
 
+#include "absl/algorithm/container.h"
 #include "broker/shard/services.h"
 
 namespace skein::shard::clients {
@@ -21,7 +22,9 @@ class RateLimiter : private Uses<Env> {
   explicit RateLimiter(Uses uses) : Uses(uses) {}
 
   // False: the client has been over its rate for longer than the listener's publish_patience.
-  bool Count(Connection& connection, size_t bytes);
+  bool Count(Connection& connection, size_t bytes) {
+    return !any_rate_ || CountRates(connection, bytes);
+  }
   // The same for the topic of a PUBLISH, which never ends a client: others may have used it up.
   void CountTopic(Connection& connection, std::string_view topic, size_t bytes) {
     if (!env_.options.topic_limits.empty()) CountTopicLimits(connection, topic, bytes);
@@ -29,11 +32,20 @@ class RateLimiter : private Uses<Env> {
   // It has published to a queue that is nearly full.
   void Throttle(Connection& connection);
   // When its next packet may be taken.
-  TimeMs ReadyAt(const Connection& connection) const;
+  TimeMs ReadyAt(const Connection& connection) const {
+    return any_rate_ || connection.rates != nullptr ? ReadyAtByRates(connection) : 0;
+  }
 
  private:
+  bool CountRates(Connection& connection, size_t bytes);
+  TimeMs ReadyAtByRates(const Connection& connection) const;
   void CountTopicLimits(Connection& connection, std::string_view topic, size_t bytes);
   void NoteRate();
+
+  const bool any_rate_ = absl::c_any_of(env_.options.listeners, [](const ListenerInfo& each) {
+    return each.total_publish_rate > 0 || each.total_publish_bytes > 0 || each.publish_rate > 0 ||
+           each.publish_bytes > 0;
+  });
 };
 
 }  // namespace skein::shard::clients

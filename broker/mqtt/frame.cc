@@ -72,8 +72,10 @@ FrameResult NextFrame(std::string_view bytes, uint32_t max_packet_size, Protocol
 
   FrameResult result;
   result.status = FrameStatus::kComplete;
-  result.frame = {static_cast<PacketType>(first >> 4), static_cast<uint8_t>(first & 0x0F),
-                  bytes.substr(head, length), size};
+  result.frame = {static_cast<PacketType>(first >> 4),
+                  static_cast<uint8_t>(first & 0x0F),
+                  {bytes.data() + head, length},
+                  size};
   return result;
 }
 

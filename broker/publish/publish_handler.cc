@@ -328,7 +328,7 @@ void PublishHandler::Deliver(Connection& connection, Session& session) {
   }
   const bool once = publish_.qos == Qos::kExactlyOnce;
   Dispatcher::Options options;
-  options.dedup = DedupIdOf(session);
+  if (once) options.dedup = DedupIdOf(session);
   Gate gate;
   const Dispatcher::Outcome outcome = dispatcher_.Publish(message, &gate, options);
   if (!outcome.matched && !publish_.retain && !outcome.refused)
