@@ -1,4 +1,5 @@
-skein_subdirectories(base catalog mqtt session routing replication auth users trace net metrics connectors config security mosquitto admin)
+skein_subdirectories(base catalog mqtt session routing replication auth users trace net metrics connectors config security mosquitto admin
+  process)
 
 # One shard: its parts in the order in which they may include each other, see docs/internals/architecture.md.
 skein_library(shard_core UNIT core

@@ -22,20 +22,20 @@
 #include "broker/net/file_limit.h"
 #include "broker/net/socket.h"
 #include "broker/node/broker.h"
+#include "broker/process/client_memory.h"
+#include "broker/process/execute_self.h"
+#include "broker/process/process_limits.h"
+#include "broker/process/watchdog.h"
 #include "broker/security/security.h"
 #include "broker/users/import/initial_users.h"
 #include "cluster/coordinator/user_secrets.h"
 #include "cmd/commit.h"
 #include "cmd/skeinmqd/admin_door.h"
-#include "cmd/skeinmqd/client_memory.h"
 #include "cmd/skeinmqd/clustering.h"
-#include "cmd/skeinmqd/execute_self.h"
 #include "cmd/skeinmqd/flags.h"
-#include "cmd/skeinmqd/process_limits.h"
 #include "cmd/skeinmqd/reload.h"
 #include "cmd/skeinmqd/stores.h"
 #include "cmd/skeinmqd/sys_publisher.h"
-#include "cmd/skeinmqd/watchdog.h"
 #include "storage/rocksdb/damage.h"
 #include "storage/rocksdb/disk_space.h"
 #include "storage/rocksdb/inherited_outbox.h"
@@ -90,7 +90,7 @@ skein::shard::ListenerInfo InfoOf(const skein::config::Listener& listener) {
 // Without a disk queues and retained messages are in the memory that clients may use, too, and are
 // not to fill it.
 void FitToMemory(bool on_disk, skein::Limits* limits) {
-  if (limits->max_client_memory == 0) limits->max_client_memory = skein::MemoryLimit() / 2;
+  if (limits->max_client_memory == 0) limits->max_client_memory = skein::process::MemoryLimit() / 2;
   if (on_disk) return;
   const uint64_t part = limits->max_client_memory / 4;
   limits->max_total_queued_bytes = std::min(limits->max_total_queued_bytes, part);
@@ -101,7 +101,7 @@ void FitToMemory(bool on_disk, skein::Limits* limits) {
 skein::shard::BrokerOptions MakeBrokerOptions(const skein::config::Config& config,
                                               skein::security::Security* security) {
   skein::shard::BrokerOptions options;
-  const unsigned cores = skein::CpuLimit();
+  const unsigned cores = skein::process::CpuLimit();
   options.shards = static_cast<skein::ShardId>(config.shards != 0 ? config.shards : cores);
   options.limits = config.limits;
   FitToMemory(!config.data_dir.empty(), &options.limits);
@@ -224,12 +224,12 @@ class Node {
   skein::cluster::VersionKeeper versions_;
   std::unique_ptr<skein::Clustering> cluster_;  // null: the node is alone
   Stores stores_;
-  std::unique_ptr<skein::ClientMemory> client_memory_;
+  std::unique_ptr<skein::process::ClientMemory> client_memory_;
   skein::shard::SysTopics sys_topics_;
   skein::auth::CatalogBans catalog_bans_;
   skein::admin::BanBook bans_;
   std::unique_ptr<skein::shard::Broker> broker_;
-  std::unique_ptr<skein::Watchdog> watchdog_;
+  std::unique_ptr<skein::process::Watchdog> watchdog_;
 };
 
 Node::Exit Node::Open() {
@@ -248,7 +248,7 @@ Node::Exit Node::Open() {
   prepared_ = *std::move(prepared);
   if (options_.repair) return std::nullopt;
   const absl::Status opened = admin_.Open();
-  watchdog_ = skein::Watchdog::Start([this] { return admin_.node().Alive().ok(); });
+  watchdog_ = skein::process::Watchdog::Start([this] { return admin_.node().Alive().ok(); });
   if (opened.ok()) return std::nullopt;
   return Fail("admin.failed", opened,
               absl::IsInvalidArgument(opened) ? ExitCode::kExitUsage : ExitCode::kExitRuntime);
@@ -327,13 +327,14 @@ absl::Status Node::Start() {
 
 Node::Exit Node::Serve() {
   const uint64_t client_memory = broker_options_.limits.max_client_memory;
-  client_memory_ = std::make_unique<skein::ClientMemory>(
+  client_memory_ = std::make_unique<skein::process::ClientMemory>(
       client_memory, [this] { return stores_.memory() + skein::users::BytesOf(catalog_.table()); },
       [this] { return stores_.checkpoint_memory(); });
   log_.Log(LogLevel::kInfo, "memory.limits",
-           {{"process", skein::MemoryLimit()}, {"clients", client_memory}});
+           {{"process", skein::process::MemoryLimit()}, {"clients", client_memory}});
   log_.Log(LogLevel::kInfo, "cpu.limits",
-           {{"cores", uint64_t{skein::CpuLimit()}}, {"shards", uint64_t{broker_options_.shards}}});
+           {{"cores", uint64_t{skein::process::CpuLimit()}},
+            {"shards", uint64_t{broker_options_.shards}}});
   broker_ = std::make_unique<skein::shard::Broker>(broker_options_, Ports());
   std::shared_ptr<void> hold = broker_->HoldListeners();
   if (const absl::Status started = Start(); !started.ok())
@@ -370,7 +371,7 @@ void Node::BeginAnew() {
       LogLevel::kWarn, "broker.begins_anew",
       {{"text", "other nodes have gone on without this one: it starts again as a new process"}});
   std::this_thread::sleep_for(std::chrono::milliseconds(50));  // the line has to be written
-  skein::ExecuteSelf();
+  skein::process::ExecuteSelf();
   _exit(ExitCode::kExitRuntime);  // whoever looks after it starts it again
 }
 

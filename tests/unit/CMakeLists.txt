@@ -1,4 +1,4 @@
-skein_subdirectories(base catalog auth users trace net topology storage admin metrics mosquitto skeinmqd)
+skein_subdirectories(base catalog auth users trace net topology storage admin metrics mosquitto process skeinmqd)
 if(SKEIN_PURE_TESTS)
   skein_subdirectories(mqtt session routing replication shard cluster config connectors)
 endif()

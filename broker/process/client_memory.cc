@@ -1,4 +1,4 @@
-#include "cmd/skeinmqd/client_memory.h"
+#include "broker/process/client_memory.h"
 
 #include <fcntl.h>
 #include <malloc.h>
@@ -8,7 +8,7 @@
 #include <cstdlib>
 #include <utility>
 
-namespace skein {
+namespace skein::process {
 
 ClientMemory::ClientMemory(uint64_t limit, std::function<uint64_t()> store,
                            std::function<uint64_t()> checkpoint)
@@ -74,4 +74,4 @@ uint64_t ClientMemory::Resident() const {
   return (resident - std::min(resident, shared)) * page_bytes_;
 }
 
-}  // namespace skein
+}  // namespace skein::process

@@ -8,7 +8,7 @@
 #include <cstdint>
 #include <string>
 
-namespace skein {
+namespace skein::process {
 
 // Bytes: the least of the machine's memory and of the cgroups' hard and throttling limits.
 uint64_t MemoryLimit(const std::string& root = "");
@@ -19,4 +19,4 @@ unsigned AllowedCores();
 // The least of `cores` and of the cgroups' CPU quotas, rounded up to whole cores.
 unsigned CpuLimit(unsigned cores = AllowedCores(), const std::string& root = "");
 
-}  // namespace skein
+}  // namespace skein::process

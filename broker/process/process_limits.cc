@@ -1,4 +1,4 @@
-#include "cmd/skeinmqd/process_limits.h"
+#include "broker/process/process_limits.h"
 
 #include <sched.h>
 #include <sys/sysinfo.h>
@@ -15,7 +15,7 @@
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_split.h"
 
-namespace skein {
+namespace skein::process {
 namespace {
 
 using Words = std::vector<std::string>;
@@ -125,4 +125,4 @@ unsigned CpuLimit(unsigned cores, const std::string& root) {
   return static_cast<unsigned>(least);
 }
 
-}  // namespace skein
+}  // namespace skein::process

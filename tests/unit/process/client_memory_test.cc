@@ -1,5 +1,5 @@
 // What the process has in use, as Linux tells it.
-#include "cmd/skeinmqd/client_memory.h"
+#include "broker/process/client_memory.h"
 
 #include <gtest/gtest.h>
 
@@ -8,7 +8,7 @@
 #include <memory>
 #include <thread>
 
-namespace skein {
+namespace skein::process {
 namespace {
 
 TEST(ClientMemoryTest, CountsWhatIsInUseAndNotWhatWasFreed) {
@@ -45,4 +45,4 @@ TEST(ClientMemoryTest, ACheckpointRaisesTheFigureOnlyToTheLimit) {
 }
 
 }  // namespace
-}  // namespace skein
+}  // namespace skein::process

@@ -1,5 +1,5 @@
 // What the process may have, as Linux tells it.
-#include "cmd/skeinmqd/process_limits.h"
+#include "broker/process/process_limits.h"
 
 #include <gtest/gtest.h>
 #include <unistd.h>
@@ -9,7 +9,7 @@
 
 #include "tests/support/temp_folder.h"
 
-namespace skein {
+namespace skein::process {
 namespace {
 
 class MemoryLimitTest : public testing::Test {
@@ -119,4 +119,4 @@ TEST_F(CpuLimitTest, Version1AsDockerMountsIt) {
 }
 
 }  // namespace
-}  // namespace skein
+}  // namespace skein::process

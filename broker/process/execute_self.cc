@@ -1,4 +1,4 @@
-#include "cmd/skeinmqd/execute_self.h"
+#include "broker/process/execute_self.h"
 
 #include <fcntl.h>
 #include <unistd.h>
@@ -11,7 +11,7 @@
 #include "absl/strings/numbers.h"
 #include "broker/base/read_file.h"
 
-namespace skein {
+namespace skein::process {
 
 void ExecuteSelf() {
   std::string text = ReadFile("/proc/self/cmdline").value_or("");
@@ -33,4 +33,4 @@ void ExecuteSelf() {
   execv("/proc/self/exe", arguments.data());
 }
 
-}  // namespace skein
+}  // namespace skein::process

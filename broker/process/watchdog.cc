@@ -1,4 +1,4 @@
-#include "cmd/skeinmqd/watchdog.h"
+#include "broker/process/watchdog.h"
 
 #include <sys/socket.h>
 #include <sys/un.h>
@@ -11,7 +11,7 @@
 
 #include "absl/strings/numbers.h"
 
-namespace skein {
+namespace skein::process {
 namespace {
 
 void SendSignOfLife(const std::string& path) {
@@ -52,4 +52,4 @@ Watchdog::~Watchdog() {
   thread_.join();
 }
 
-}  // namespace skein
+}  // namespace skein::process

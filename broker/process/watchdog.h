@@ -13,7 +13,7 @@
 
 #include "absl/synchronization/notification.h"
 
-namespace skein {
+namespace skein::process {
 
 class Watchdog {
  public:
@@ -28,4 +28,4 @@ class Watchdog {
   std::thread thread_;
 };
 
-}  // namespace skein
+}  // namespace skein::process

@@ -12,7 +12,7 @@
 
 #include "broker/shard/memory_watch.h"
 
-namespace skein {
+namespace skein::process {
 
 class ClientMemory {
  public:
@@ -55,4 +55,4 @@ class ClientMemory {
   uint64_t last_ = 0;  // what Measure() has returned
 };
 
-}  // namespace skein
+}  // namespace skein::process
