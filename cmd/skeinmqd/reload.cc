@@ -87,7 +87,8 @@ absl::Status Reloader::RefuseEmptied(const std::set<std::string>& emptied) const
   return absl::OkStatus();
 }
 
-absl::Status Reloader::Take(ReloadPlan plan, security::Security* security, const Apply& apply) {
+absl::Status Reloader::Take(config::ReloadPlan plan, security::Security* security,
+                            const Apply& apply) {
   auto connectors = PrepareConnectors(plan.config, sources_.file, plan.origins);
   if (!connectors.ok()) return connectors.status();
   if (absl::Status loaded = security->Load(plan.config); !loaded.ok()) return loaded;
@@ -98,8 +99,8 @@ absl::Status Reloader::Take(ReloadPlan plan, security::Security* security, const
   return absl::OkStatus();
 }
 
-void Reloader::TakeRevocations(const ReloadPlan& whole, security::Security* security) {
-  ReloadPlan plan = PlanRevocations(running_, origins_, whole);
+void Reloader::TakeRevocations(const config::ReloadPlan& whole, security::Security* security) {
+  config::ReloadPlan plan = config::PlanRevocations(running_, origins_, whole);
   if (!security->LoadBans(plan.config).ok()) plan.config.bans = running_.bans;
   running_ = std::move(plan.config);
   origins_ = std::move(plan.origins);
@@ -116,7 +117,7 @@ bool Reloader::Reload(std::string_view why, security::Security* security, const 
   std::vector<std::string> needs_restart;
   const bool readable = errors.empty();
   if (readable) {
-    const ReloadPlan plan = PlanReload(running_, origins_, refused_, origins);
+    const config::ReloadPlan plan = config::PlanReload(running_, origins_, refused_, origins);
     needs_restart = plan.needs_restart;
     absl::Status taken = RefuseEmptied(problems.emptied);
     if (taken.ok()) taken = Take(plan, security, apply);

@@ -16,10 +16,10 @@
 #include <vector>
 
 #include "broker/base/log.h"
+#include "broker/config/reload_plan.h"
 #include "broker/security/security.h"
 #include "cmd/skeinmqd/connector_set.h"
 #include "cmd/skeinmqd/flags.h"
-#include "cmd/skeinmqd/reload_plan.h"
 
 namespace skein {
 
@@ -57,9 +57,9 @@ class Reloader {
   // A restriction that a reload would lift by an empty value.
   absl::Status RefuseEmptied(const std::set<std::string>& emptied) const;
   // All of it, or nothing.
-  absl::Status Take(ReloadPlan plan, security::Security* security, const Apply& apply);
+  absl::Status Take(config::ReloadPlan plan, security::Security* security, const Apply& apply);
   // After Take() has failed; Security::Refresh() has to follow.
-  void TakeRevocations(const ReloadPlan& whole, security::Security* security);
+  void TakeRevocations(const config::ReloadPlan& whole, security::Security* security);
 
   const config::Sources sources_;
   config::Config running_;

@@ -8,6 +8,7 @@ skein_test(config_test
     logging_test.cc
     origins_test.cc
     queues_test.cc
+    reload_plan_test.cc
     typed_forms_test.cc
     values_test.cc
   DEPS skein::config skein::skeinmqd_flags nlohmann_json::nlohmann_json)

@@ -12,21 +12,21 @@
 #include "broker/config/config.h"
 #include "broker/config/loader.h"
 
-namespace skein {
+namespace skein::config {
 
 struct ReloadPlan {
-  config::Config config;  // the running configuration with every change that needs no restart
-  config::Origins origins;
+  Config config;  // the running configuration with every change that needs no restart
+  Origins origins;
   std::vector<std::string> needs_restart;  // the other keys that differ
 };
 
-ReloadPlan PlanReload(const config::Config& running, const config::Origins& running_origins,
-                      const config::Config& next, const config::Origins& next_origins);
+ReloadPlan PlanReload(const Config& running, const Origins& running_origins, const Config& next,
+                      const Origins& next_origins);
 
 // Returns the part of `whole`, a result of PlanReload(), that applies even if a file that it names
 // has a mistake: new bans, access to the admin API, and listeners that close to anonymous clients.
 // No ban is lifted.
-ReloadPlan PlanRevocations(const config::Config& running, const config::Origins& running_origins,
+ReloadPlan PlanRevocations(const Config& running, const Origins& running_origins,
                            const ReloadPlan& whole);
 
-}  // namespace skein
+}  // namespace skein::config

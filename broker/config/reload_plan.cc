@@ -1,4 +1,4 @@
-#include "cmd/skeinmqd/reload_plan.h"
+#include "broker/config/reload_plan.h"
 
 #include <algorithm>
 #include <utility>
@@ -7,15 +7,11 @@
 #include "broker/config/keys.h"
 #include "broker/config/listener_url.h"
 
-namespace skein {
+namespace skein::config {
 namespace {
 
-using config::Config;
-using config::Field;
-using config::Listener;
-
 std::span<const Field> ListenerFields() {
-  return config::FindKey("listeners")->records->fields;
+  return FindKey("listeners")->records->fields;
 }
 
 // Finds the listener in the new configuration: by name, or else by address unless the port is 0.
@@ -58,12 +54,12 @@ bool PlanListener(const Config& next, Listener* listener, std::vector<std::strin
 
 // Listeners that stay as they are go on asking authenticators that the new configuration has lost.
 void KeepAuthenticators(const Config& running, Config* planned) {
-  for (const config::Authenticator& old : running.authentication) {
+  for (const Authenticator& old : running.authentication) {
     const auto names_it = [&](const Listener& listener) {
       return std::count(listener.authentication.begin(), listener.authentication.end(), old.name) >
              0;
     };
-    const auto is_it = [&](const config::Authenticator& each) { return each.name == old.name; };
+    const auto is_it = [&](const Authenticator& each) { return each.name == old.name; };
     if (std::any_of(planned->listeners.begin(), planned->listeners.end(), names_it) &&
         std::none_of(planned->authentication.begin(), planned->authentication.end(), is_it))
       planned->authentication.push_back(old);
@@ -92,7 +88,7 @@ void PlanListeners(const Config& running, const Config& next, ReloadPlan* plan) 
 // Applies only removed or lowered roles of admin certificates. Added rights wait for a restart:
 // they may be meant for the certificates of another authority.
 void LowerClientRoles(const Config& next, Config* planned) {
-  config::AdminRoles kept;
+  AdminRoles kept;
   for (const auto& [name, role] : planned->admin_client_roles) {
     for (const auto& [next_name, next_role] : next.admin_client_roles) {
       if (name == next_name) kept.insert(kept.end(), {name, std::min(role, next_role)});
@@ -103,11 +99,11 @@ void LowerClientRoles(const Config& next, Config* planned) {
 
 }  // namespace
 
-ReloadPlan PlanReload(const Config& running, const config::Origins& running_origins,
-                      const Config& next, const config::Origins& next_origins) {
+ReloadPlan PlanReload(const Config& running, const Origins& running_origins, const Config& next,
+                      const Origins& next_origins) {
   ReloadPlan plan{running, running_origins, {}};
   LowerClientRoles(next, &plan.config);
-  for (const config::Key& key : config::Keys()) {
+  for (const Key& key : Keys()) {
     const std::string name(key.name);
     if (key.reloads && key.records != nullptr) {
       key.records->copy(next, &plan.config);
@@ -115,7 +111,7 @@ ReloadPlan PlanReload(const Config& running, const config::Origins& running_orig
       key.copy(&next, &plan.config);
     } else if (name == "listeners") {
       continue;
-    } else if (config::GetKey(key, plan.config) != config::GetKey(key, next)) {
+    } else if (GetKey(key, plan.config) != GetKey(key, next)) {
       plan.needs_restart.push_back(name);
       continue;
     }
@@ -127,12 +123,12 @@ ReloadPlan PlanReload(const Config& running, const config::Origins& running_orig
   return plan;
 }
 
-ReloadPlan PlanRevocations(const Config& running, const config::Origins& running_origins,
+ReloadPlan PlanRevocations(const Config& running, const Origins& running_origins,
                            const ReloadPlan& whole) {
   ReloadPlan plan{running, running_origins, {}};
   const Config& next = whole.config;
-  for (const config::Ban& ban : next.bans) {
-    std::erase_if(plan.config.bans, [&](const config::Ban& old) {
+  for (const Ban& ban : next.bans) {
+    std::erase_if(plan.config.bans, [&](const Ban& old) {
       return old.client_id == ban.client_id && old.user_name == ban.user_name &&
              old.address == ban.address;
     });
@@ -149,4 +145,4 @@ ReloadPlan PlanRevocations(const Config& running, const config::Origins& running
   return plan;
 }
 
-}  // namespace skein
+}  // namespace skein::config
