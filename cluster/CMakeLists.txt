@@ -1,1 +1,1 @@
-skein_subdirectories(table version wire link coordinator)
+skein_subdirectories(table version wire link coordinator upgrade)

@@ -46,11 +46,11 @@ NodeEntry Coordinator::Self() const {
   return self;
 }
 
-absl::Status Coordinator::LeaveState1(const std::function<bool()>& give_up) {
-  const State1Upgrade upgrade{shared_.store(),     options_.node,          options_.data_dir,
-                              options_.partitions, options_.prepare_store, options_.log};
+absl::Status Coordinator::AwaitUpgrade(const std::function<bool()>& give_up) {
+  if (!options_.upgrade) return absl::OkStatus();
   for (;;) {
-    const absl::StatusOr<std::string> wait = upgrade.Step(options_.wall_clock());
+    const absl::StatusOr<std::string> wait =
+        options_.upgrade(shared_.store(), options_.wall_clock());
     if (IsFinal(wait.status())) return wait.status();
     if (NoteStore(wait.status())) {
       options_.on_waiting(*wait);
@@ -74,7 +74,7 @@ absl::Status Coordinator::AwaitClusterOrRightToForm(const std::function<bool()>&
 }
 
 absl::StatusOr<Membership> Coordinator::Join(const std::function<bool()>& give_up) {
-  if (absl::Status status = LeaveState1(give_up); !status.ok()) return status;
+  if (absl::Status status = AwaitUpgrade(give_up); !status.ok()) return status;
   if (absl::Status status = shared_.Load(); !status.ok()) return status;
   if (const auto self = state_.nodes.find(options_.node);
       self != state_.nodes.end() && shared_.file().restored)

@@ -25,7 +25,6 @@
 #include "cluster/coordinator/cluster_state.h"
 #include "cluster/coordinator/membership_core.h"
 #include "cluster/coordinator/shared_state.h"
-#include "cluster/coordinator/state1_upgrade.h"
 #include "cluster/link/peer_net.h"
 
 namespace skein::cluster {
@@ -42,8 +41,9 @@ struct CoordinatorOptions {
   TimeMs lease_ms = MembershipOptions().lease_ms;
   TimeMs evict_ms = MembershipOptions().evict_ms;
   uint32_t cluster_version = kNewestClusterVersion;  // of a cluster that this node forms
-  // For a data directory of cluster state 1, see state1_upgrade.h.
-  PrepareStore prepare_store;
+  // Converts the state of an old release before the node joins, see State1Upgrade::Step(). Empty:
+  // nothing is converted.
+  std::function<absl::StatusOr<std::string>(StateStore* store, TimeMs now)> upgrade;
   // Empty: the store is sound. Else it leaves the data directory empty; see
   // storage/rocksdb/damage.h.
   std::function<absl::StatusOr<std::string>()> set_damaged_aside;
@@ -140,7 +140,7 @@ class Coordinator final : public shard::Placement {
   // Has the thread run it before its next step.
   void Post(std::function<void()> input, bool urgent = true);
   NodeEntry Self() const;
-  absl::Status LeaveState1(const std::function<bool()>& give_up);
+  absl::Status AwaitUpgrade(const std::function<bool()>& give_up);
   absl::Status JoinThroughStore();
   absl::Status AwaitClusterOrRightToForm(const std::function<bool()>& give_up);
   StoreVerdict JudgeOwnStore() const;

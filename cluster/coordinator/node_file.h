@@ -25,7 +25,8 @@ struct NodeFile {
   std::string state;      // empty: it has not belonged to a cluster
   bool restored = false;  // this is the first start on a backup
   bool has_data = false;  // a store was there before this start
-  // Of a directory of cluster state 1, whose file has nothing else: the cluster's id. See state1.h.
+  // Of a directory of cluster state 1, whose file has nothing else: the cluster's id. See
+  // cluster/upgrade/state1.h.
   std::string state1_id;
   // How often in a row the node was evicted or stepped aside; written only for the next process.
   uint32_t evictions = 0;

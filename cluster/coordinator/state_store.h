@@ -21,7 +21,7 @@ inline bool IsFinal(const absl::Status& status) {
          absl::IsDataLoss(status) || absl::IsResourceExhausted(status);
 }
 
-// Cluster state 1 was many keys of etcd, see state1.h.
+// Cluster state 1 was many keys of etcd, see cluster/upgrade/state1.h.
 struct State1Keys {
   std::map<std::string, std::string> values;  // by the rest of the key
   int64_t revision = 0;                       // of all of etcd; 1: no key was ever written

@@ -17,8 +17,8 @@
 #include "cluster/coordinator/etcd_store.h"
 #include "cluster/coordinator/kubernetes_api.h"
 #include "cluster/coordinator/kubernetes_store.h"
-#include "cluster/link/old_peers.h"
 #include "cluster/table/rendezvous.h"
+#include "cluster/upgrade/old_peers.h"
 #include "cmd/skeinmqd/flags.h"
 #include "cmd/skeinmqd/node_drain.h"
 #include "storage/rocksdb/damage.h"
@@ -185,7 +185,11 @@ absl::Status Clustering::JoinCoordinator(const sigset_t& signals, shard::BrokerO
     return status;
   if (storage::IsMarkedDamaged(config_.data_dir))
     coordinator.set_damaged_aside = [this] { return storage::SetDamagedAside(config_.data_dir); };
-  coordinator.prepare_store = ports_.prepare_store;
+  coordinator.upgrade = [this, partitions = options->partitions](auto* state_store, TimeMs now) {
+    const cluster::State1Upgrade upgrade{state_store, config_.node_id,      config_.data_dir,
+                                         partitions,  ports_.prepare_store, log_};
+    return upgrade.Step(now);
+  };
   coordinator.on_waiting = [this](const std::string& text) { NoteWaiting(text); };
   GuardFormation(&coordinator);
   coordinator.guards_budget = statefulset_.has_value();

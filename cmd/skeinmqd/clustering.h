@@ -25,9 +25,10 @@
 #include "cluster/coordinator/scale_watch.h"
 #include "cluster/link/grpc_log.h"
 #include "cluster/link/peer_net.h"
+#include "cluster/upgrade/outbox_feeder.h"
+#include "cluster/upgrade/state1_upgrade.h"
 #include "cluster/version/version_keeper.h"
 #include "cmd/skeinmqd/cluster_certificates.h"
-#include "cmd/skeinmqd/outbox_feeder.h"
 
 namespace skein {
 
@@ -153,7 +154,7 @@ class Clustering final : public cluster::VersionPeers {
   Logger* const log_;
   const cluster::GrpcLog grpc_log_;
   ClusterCertificates certificates_;
-  OutboxFeeder outbox_;
+  cluster::OutboxFeeder outbox_;
   std::string waiting_;  // as it was logged last
   cluster::PeerNetOptions net_options_;
   std::unique_ptr<cluster::Coordinator> coordinator_;  // null: a fixed list

@@ -7,7 +7,7 @@
 #include "absl/strings/str_join.h"
 #include "cmd/skeinmqd/clustering.h"
 #include "cmd/skeinmqd/node_drain.h"
-#include "storage/rocksdb/inherited_outbox.h"
+#include "storage/rocksdb/data_dir.h"
 
 namespace skein {
 namespace {

@@ -3,7 +3,7 @@
 #include <ctime>
 
 #include "cluster/coordinator/node_drain.h"
-#include "storage/rocksdb/inherited_outbox.h"
+#include "storage/rocksdb/data_dir.h"
 
 namespace skein {
 namespace {

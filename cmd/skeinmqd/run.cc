@@ -29,6 +29,7 @@
 #include "broker/security/security.h"
 #include "broker/users/import/initial_users.h"
 #include "cluster/coordinator/user_secrets.h"
+#include "cluster/upgrade/inherited_outbox.h"
 #include "cmd/commit.h"
 #include "cmd/skeinmqd/admin_door.h"
 #include "cmd/skeinmqd/clustering.h"
@@ -38,7 +39,6 @@
 #include "cmd/skeinmqd/sys_publisher.h"
 #include "storage/rocksdb/damage.h"
 #include "storage/rocksdb/disk_space.h"
-#include "storage/rocksdb/inherited_outbox.h"
 #include "storage/rocksdb/store.h"
 
 extern char** environ;
@@ -262,7 +262,7 @@ Node::Exit Node::Join() {
     Stores old;
     if (absl::Status opened = old.Open(options_, broker_options_, &log_, nullptr); !opened.ok())
       return opened;
-    return skein::storage::SetOutboxAside(old.disk(), options_.config.data_dir);
+    return skein::cluster::SetOutboxAside(old.disk(), options_.config.data_dir);
   };
   ports.on_waiting = [this](const std::string& text) { admin_.node().SetWaiting(text); };
   cluster_ = std::make_unique<skein::Clustering>(options_.config, std::move(ports), &log_);

@@ -11,8 +11,8 @@
 #include "absl/strings/str_cat.h"
 #include "broker/base/read_file.h"
 #include "broker/base/write_file.h"
+#include "storage/rocksdb/data_dir.h"
 #include "storage/rocksdb/database.h"
-#include "storage/rocksdb/inherited_outbox.h"
 
 namespace skein::storage {
 namespace {

@@ -49,6 +49,19 @@ absl::StatusOr<Format> ReadFormat(const std::string& data_dir) {
   return format;
 }
 
+std::string OutboxFolder(const std::string& data_dir) {
+  return data_dir + "/inherited-outbox";
+}
+
+absl::Status CheckNoOutboxPages(const std::string& data_dir) {
+  const std::string folder = OutboxFolder(data_dir);
+  std::error_code error;
+  if (fs::is_empty(folder, error) || error) return absl::OkStatus();
+  return absl::FailedPreconditionError(absl::StrCat(
+      folder,
+      " has messages from before the upgrade that are not sent yet; try again when it is gone"));
+}
+
 absl::Status RaiseFormat(const std::string& data_dir, uint32_t version) {
   const absl::StatusOr<Format> format = ReadFormat(data_dir);
   if (!format.ok() || format->version >= version) return format.status();

@@ -79,6 +79,8 @@ MAY_INCLUDE = {
     "broker/connectors": (*FOR_CONNECTORS, "broker/connectors"),
     "broker": ("broker",),
     "storage": ("storage", "proto", *PORTS),
+    # A conversion of an old release's data carries it from the store to the shards.
+    "cluster/upgrade": ("cluster", "storage", "broker"),
     "cluster": ("cluster", "proto", "broker/net", *PORTS, *MAIL),
 }
 

@@ -11,11 +11,11 @@
 #include "broker/net/clock.h"
 #include "broker/net/listener.h"
 #include "cluster/link/door.h"
-#include "cluster/link/old_peers.h"
 #include "cluster/link/peer_net.h"
 #include "cluster/link/question_desk.h"
 #include "cluster/link/seeds.h"
 #include "cluster/link/stream.h"
+#include "cluster/upgrade/old_peers.h"
 
 namespace skein::cluster {
 namespace {

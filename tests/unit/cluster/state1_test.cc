@@ -1,5 +1,5 @@
 // What becomes of the keys and the backups of 43dda70.
-#include "cluster/coordinator/state1.h"
+#include "cluster/upgrade/state1.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

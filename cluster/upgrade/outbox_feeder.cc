@@ -1,11 +1,11 @@
-#include "cmd/skeinmqd/outbox_feeder.h"
+#include "cluster/upgrade/outbox_feeder.h"
 
 #include <optional>
 
 #include "broker/admin/backend/shards.h"
-#include "storage/rocksdb/inherited_outbox.h"
+#include "cluster/upgrade/inherited_outbox.h"
 
-namespace skein {
+namespace skein::cluster {
 
 // Hands one page to a shard. Step() may run several times, but adds the messages only once.
 struct OutboxFeeder::Order {
@@ -16,7 +16,7 @@ struct OutboxFeeder::Order {
     return lsn && *lsn > core->state().durable ? Left::kWaits : Left::kNothing;
   }
 
-  storage::OutboxPage page;
+  OutboxPage page;
   std::optional<session::Lsn> lsn;  // none: the shard has no partition to keep them in
 };
 
@@ -34,7 +34,7 @@ bool OutboxFeeder::Offer(shard::Broker* broker) {
 absl::Status OutboxFeeder::Feed(shard::Broker* broker) {
   for (;;) {
     if (order_ == nullptr) {
-      absl::StatusOr<std::optional<storage::OutboxPage>> page = storage::ReadOutboxPage(data_dir_);
+      absl::StatusOr<std::optional<OutboxPage>> page = ReadOutboxPage(data_dir_);
       over_ = !page.ok() || !page->has_value();
       if (over_) return page.status();
       order_ = std::make_shared<Order>(Order{**std::move(page)});
@@ -46,7 +46,7 @@ absl::Status OutboxFeeder::Feed(shard::Broker* broker) {
     if (!Offer(broker)) return absl::OkStatus();
     const std::shared_ptr<Order> done = std::exchange(order_, nullptr);
     log_.Log(LogLevel::kInfo, "outbox.inherited", {{"messages", done->page.messages.size()}});
-    if (absl::Status status = storage::RemoveOutboxPage(done->page); !status.ok()) return status;
+    if (absl::Status status = RemoveOutboxPage(done->page); !status.ok()) return status;
   }
 }
 
@@ -60,4 +60,4 @@ void OutboxFeeder::Run(shard::Broker* broker) {
                                   : std::string(status.message())}});
 }
 
-}  // namespace skein
+}  // namespace skein::cluster

@@ -1,4 +1,4 @@
-#include "storage/rocksdb/inherited_outbox.h"
+#include "cluster/upgrade/inherited_outbox.h"
 
 #include <algorithm>
 #include <filesystem>
@@ -14,20 +14,16 @@
 #include "storage/log/message_codec.h"
 #include "storage/log/records.h"
 
-namespace skein::storage {
+namespace skein::cluster {
 namespace {
 
 constexpr std::string_view kOutboxOf43dda70("\0outbox/", 8);
 constexpr uint32_t kReadAtOnce = 4'096;
 
-std::string OutboxFolder(const std::string& data_dir) {
-  return data_dir + "/inherited-outbox";
-}
-
 // A session store for a thread that has nothing else to do.
 class WaitingStore {
  public:
-  explicit WaitingStore(Store* store)
+  explicit WaitingStore(storage::Store* store)
       : store_(store->MakeSessionStore(0, [woken = woken_] { woken->release(); })) {}
 
   session::SessionPage Sessions(session::PartitionId partition, uint64_t from) {
@@ -70,14 +66,16 @@ absl::Status WritePages(WaitingStore* store, const std::vector<session::SessionI
     session::QueuePage page;
     for (page.next = queue.first_sequence; !page.end;) {
       page = store->Queue(queue.key, page.next);
-      v1::Frame frame;
+      storage::v1::Frame frame;
       // The field for the session's number holds the partition instead; the number is not needed
       // here.
-      EncodeRecord(queue.key.partition, session::Connected{queue.client_id}, frame.add_records());
+      storage::EncodeRecord(queue.key.partition, session::Connected{queue.client_id},
+                            frame.add_records());
       for (const session::StoredDelivery& each : page.entries) {
         if (!each.message) continue;
-        EncodeRecord(0, session::Enqueued{each.sequence, each.message, each.subscription_ids},
-                     frame.add_records());
+        storage::EncodeRecord(0,
+                              session::Enqueued{each.sequence, each.message, each.subscription_ids},
+                              frame.add_records());
       }
       absl::Status status = MakeFolders(folder, 0777);
       status.Update(WriteFile(absl::StrCat(folder, "/", absl::Dec(++files, absl::kZeroPad10)), 0640,
@@ -90,7 +88,7 @@ absl::Status WritePages(WaitingStore* store, const std::vector<session::SessionI
 
 }  // namespace
 
-absl::StatusOr<std::vector<session::PartitionId>> SetOutboxAside(Store* store,
+absl::StatusOr<std::vector<session::PartitionId>> SetOutboxAside(storage::Store* store,
                                                                  const std::string& data_dir) {
   WaitingStore waiting(store);
   std::vector<session::SessionImage> queues;
@@ -107,14 +105,15 @@ absl::StatusOr<std::vector<session::PartitionId>> SetOutboxAside(Store* store,
     }
     if (has_clients) used.push_back(partition);
   }
-  if (absl::Status status = WritePages(&waiting, queues, OutboxFolder(data_dir)); !status.ok())
+  if (absl::Status status = WritePages(&waiting, queues, storage::OutboxFolder(data_dir));
+      !status.ok())
     return status;
   waiting.End(queues);
   return used;
 }
 
 absl::StatusOr<std::optional<OutboxPage>> ReadOutboxPage(const std::string& data_dir) {
-  const std::string folder = OutboxFolder(data_dir);
+  const std::string folder = storage::OutboxFolder(data_dir);
   std::error_code error;
   const std::filesystem::directory_iterator files(folder, error);
   if (error == std::errc::no_such_file_or_directory) return std::nullopt;
@@ -130,28 +129,19 @@ absl::StatusOr<std::optional<OutboxPage>> ReadOutboxPage(const std::string& data
   }
   const absl::StatusOr<std::string> bytes = ReadFile(page.file, INT32_MAX);
   if (!bytes.ok()) return bytes.status();
-  v1::Frame frame;
+  storage::v1::Frame frame;
   if (!frame.ParseFromString(*bytes) || frame.records().empty())
     return absl::DataLossError(absl::StrCat(page.file, " is damaged"));
   page.home = static_cast<session::PartitionId>(frame.records(0).session());
   page.queue = frame.records(0).connected().client_id();
-  for (const v1::Record& record : frame.records()) {
+  for (const storage::v1::Record& record : frame.records()) {
     if (!record.has_enqueued()) continue;
-    const v1::Enqueued& entry = record.enqueued();
+    const storage::v1::Enqueued& entry = record.enqueued();
     page.messages.push_back({entry.sequence(),
-                             DecodeMessage(entry.message()),
+                             storage::DecodeMessage(entry.message()),
                              {entry.subscription_ids().begin(), entry.subscription_ids().end()}});
   }
   return page;
-}
-
-absl::Status CheckNoOutboxPages(const std::string& data_dir) {
-  const std::string folder = OutboxFolder(data_dir);
-  std::error_code error;
-  if (std::filesystem::is_empty(folder, error) || error) return absl::OkStatus();
-  return absl::FailedPreconditionError(absl::StrCat(
-      folder,
-      " has messages from before the upgrade that are not sent yet; try again when it is gone"));
 }
 
 absl::Status RemoveOutboxPage(const OutboxPage& page) {
@@ -161,4 +151,4 @@ absl::Status RemoveOutboxPage(const OutboxPage& page) {
                : absl::OkStatus();
 }
 
-}  // namespace skein::storage
+}  // namespace skein::cluster

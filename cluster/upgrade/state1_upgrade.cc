@@ -1,4 +1,4 @@
-#include "cluster/coordinator/state1_upgrade.h"
+#include "cluster/upgrade/state1_upgrade.h"
 
 #include <optional>
 #include <utility>
@@ -7,8 +7,8 @@
 #include "absl/strings/str_join.h"
 #include "cluster/coordinator/node_file.h"
 #include "cluster/coordinator/shared_state.h"
-#include "cluster/coordinator/state1.h"
-#include "cluster/link/old_peers.h"
+#include "cluster/upgrade/old_peers.h"
+#include "cluster/upgrade/state1.h"
 
 namespace skein::cluster {
 namespace {

@@ -1,6 +1,6 @@
 // Carries an inherited outbox from its files to the shards.
 //
-// Purpose: see storage/rocksdb/inherited_outbox.h. A file is removed when its messages are durable
+// Purpose: see cluster/upgrade/inherited_outbox.h. A file is removed when its messages are durable
 // in a shard's outbox; a crash between the two repeats the messages of that file. Owner and thread:
 // Clustering, the main thread. Errors: they are logged once, and the file stays.
 #pragma once
@@ -14,7 +14,7 @@
 #include "broker/base/log.h"
 #include "broker/node/broker.h"
 
-namespace skein {
+namespace skein::cluster {
 
 class OutboxFeeder {
  public:
@@ -42,4 +42,4 @@ class OutboxFeeder {
   bool over_ = false;
 };
 
-}  // namespace skein
+}  // namespace skein::cluster

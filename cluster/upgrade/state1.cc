@@ -1,4 +1,4 @@
-#include "cluster/coordinator/state1.h"
+#include "cluster/upgrade/state1.h"
 
 #include <map>
 #include <nlohmann/json.hpp>

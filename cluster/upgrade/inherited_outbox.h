@@ -16,13 +16,13 @@
 #include "broker/session/store.h"
 #include "storage/rocksdb/store.h"
 
-namespace skein::storage {
+namespace skein::cluster {
 
 inline constexpr uint64_t kOutboxPageBytes = uint64_t{4} << 20;
 
 // Moves the outbox from the store, which no shard uses, into files; it can be repeated after a
 // crash. Returns the partitions in which clients have sessions.
-absl::StatusOr<std::vector<session::PartitionId>> SetOutboxAside(Store* store,
+absl::StatusOr<std::vector<session::PartitionId>> SetOutboxAside(storage::Store* store,
                                                                  const std::string& data_dir);
 
 // Messages of one queue, in order.
@@ -35,9 +35,7 @@ struct OutboxPage {
 
 // The oldest page; none: there are no more, and the folder is gone.
 absl::StatusOr<std::optional<OutboxPage>> ReadOutboxPage(const std::string& data_dir);
-// FailedPrecondition while there are pages: they are in no backup, and nobody else can send them.
-absl::Status CheckNoOutboxPages(const std::string& data_dir);
 // Call it only when the page's messages are durable elsewhere.
 absl::Status RemoveOutboxPage(const OutboxPage& page);
 
-}  // namespace skein::storage
+}  // namespace skein::cluster

@@ -1,4 +1,4 @@
-#include "cluster/link/old_peers.h"
+#include "cluster/upgrade/old_peers.h"
 
 #include <future>
 #include <memory>
