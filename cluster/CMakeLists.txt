@@ -1,1 +1,1 @@
-skein_subdirectories(table version wire link coordinator upgrade)
+skein_subdirectories(table version wire link coordinator upgrade control)

@@ -19,43 +19,22 @@
 namespace skein {
 namespace {
 
-const char* NameOf(Clustering::Phase phase, bool serving) {
+using Phase = cluster::ClusterAdmin::Phase;
+
+const char* NameOf(Phase phase, bool serving) {
   switch (phase) {
-    case Clustering::Phase::kDraining:
+    case Phase::kDraining:
       return "draining";
-    case Clustering::Phase::kDrained:
+    case Phase::kDrained:
       return "drained";
-    case Clustering::Phase::kLeaving:
+    case Phase::kLeaving:
       return "leaving";
-    case Clustering::Phase::kAside:
+    case Phase::kAside:
       return "out of service";
-    case Clustering::Phase::kMember:
+    case Phase::kMember:
       break;
   }
   return serving ? "serving" : "starting";
-}
-
-std::vector<admin::ClusterMember> MembersOf(const Standing& standing,
-                                            const std::vector<shard::NodeNumber>& linked,
-                                            const std::string& self) {
-  std::vector<admin::ClusterMember> members;
-  for (const NodeStanding& node : standing.nodes) {
-    const shard::NodeNumber number = node.member.number;
-    admin::ClusterMember& member = members.emplace_back();
-    member.node = node.member.node;
-    member.number = number;
-    member.address = node.member.address;
-    member.state = node.state;
-    member.reason = node.reason;
-    member.zone = node.zone;
-    member.machine = node.machine;
-    member.self = node.member.node == self;
-    member.linked = member.self || std::find(linked.begin(), linked.end(), number) != linked.end();
-    member.partitions =
-        static_cast<size_t>(std::count_if(standing.table.begin(), standing.table.end(),
-                                          [&](const auto& row) { return row.node == number; }));
-  }
-  return members;
 }
 
 std::vector<admin::NodeOverview::Door> DoorsOf(const config::Config& config,
@@ -86,8 +65,8 @@ std::vector<admin::NodeOverview::Listener> ListenersOf(const config::Config& con
 
 }  // namespace
 
-void AdminNode::Attach(shard::Broker* broker, Clustering* cluster, const storage::Store* store,
-                       cluster::VersionKeeper* versions) {
+void AdminNode::Attach(shard::Broker* broker, cluster::ClusterAdmin* cluster,
+                       const storage::Store* store, cluster::VersionKeeper* versions) {
   MutexLock lock(mutex_);
   parts_.broker = broker;
   parts_.cluster = cluster;
@@ -204,11 +183,11 @@ admin::Readiness AdminNode::Ready() {
   readiness.joined = now.broker->serving() || (now.cluster == nullptr && now.broker->recovered());
   readiness.lease = true;
   if (now.cluster == nullptr) return readiness;
-  const Standing standing = now.cluster->View();
-  const Clustering::Phase phase = now.cluster->phase();
-  readiness.lease = standing.may_promise;
-  readiness.problem = standing.not_ready;
-  readiness.draining |= phase != Clustering::Phase::kMember && phase != Clustering::Phase::kAside;
+  const cluster::ClusterView view = now.cluster->View();
+  const Phase phase = now.cluster->phase();
+  readiness.lease = view.may_promise;
+  readiness.problem = view.status.not_ready;
+  readiness.draining |= phase != Phase::kMember && phase != Phase::kAside;
   return readiness;
 }
 
@@ -236,16 +215,12 @@ admin::Health AdminNode::Started() {
   if (!now.waiting.empty()) return {{now.waiting}};
   if (now.broker == nullptr) return {{"the node opens its store, or joins its cluster"}};
   if (!now.broker->recovered()) return {{"sessions are read from the disk"}};
-  const std::string waits = now.cluster == nullptr ? "" : now.cluster->View().not_ready;
+  const std::string waits = now.cluster == nullptr ? "" : now.cluster->View().status.not_ready;
   return {{waits.empty() ? "the other nodes' routes are not known yet" : waits}};
 }
 
 admin::ClusterStatus AdminNode::Single(const Parts& now) const {
   admin::ClusterStatus status;
-  status.node = config_.node_id;
-  status.version = config::Version();
-  status.cluster = config_.cluster_name;
-  status.cluster_version = now.versions->Status();
   status.coordinator = "none";
   status.partitions = now.broker->partitions();
   status.state = now.broker->serving() ? "serving" : "starting";
@@ -259,27 +234,15 @@ absl::StatusOr<admin::ClusterStatus> AdminNode::Cluster() {
   const Parts now = parts();
   if (!now.waiting.empty()) return absl::UnavailableError(now.waiting);
   if (now.broker == nullptr) return admin::Starting();
-  admin::ClusterStatus status = Single(now);
+  admin::ClusterStatus status = now.cluster == nullptr ? Single(now) : now.cluster->View().status;
+  status.node = config_.node_id;
+  status.version = config::Version();
+  status.cluster = config_.cluster_name;
+  status.cluster_version = now.versions->Status();
   if (now.cluster == nullptr) return status;
-  const Standing standing = now.cluster->View();
-  const bool coordinated = now.cluster->has_coordinator();
-  status.coordinator = coordinated ? config_.coordinator() : "fixed";
-  if (coordinated) status.lease = standing.counted;
-  const Clustering::Phase phase = now.cluster->phase();
-  const bool stops = now.stopping && phase == Clustering::Phase::kMember;
-  status.state = NameOf(stops ? Clustering::Phase::kDraining : phase, now.broker->serving());
-  status.not_ready = standing.not_ready;
-  status.unfit = standing.unfit;
-  status.clock_disputed = standing.clock_disputed;
-  status.needed_nodes = standing.needed_nodes;
-  status.partitions = standing.table.size();
-  status.moving = standing.moving;
-  status.redundancy = standing.redundancy;
-  status.coordinator_error = standing.coordinator_error;
-  status.members = MembersOf(standing, now.cluster->Linked(), config_.node_id);
-  for (const admin::ClusterMember& member : status.members) {
-    if (member.self) status.number = member.number;
-  }
+  const Phase phase = now.cluster->phase();
+  const bool stops = now.stopping && phase == Phase::kMember;
+  status.state = NameOf(stops ? Phase::kDraining : phase, now.broker->serving());
   return status;
 }
 
@@ -288,11 +251,7 @@ absl::StatusOr<std::vector<admin::PlacedPartition>> AdminNode::Table() {
   if (now.broker == nullptr) return admin::Starting();
   if (now.cluster == nullptr)
     return std::vector<admin::PlacedPartition>(now.broker->partitions(), {{1, 0}, {0}});
-  const Standing standing = now.cluster->View();
-  std::vector<admin::PlacedPartition> table;
-  for (size_t partition = 0; partition < standing.table.size(); ++partition)
-    table.push_back({standing.table[partition], standing.places[partition]});
-  return table;
+  return now.cluster->View().table;
 }
 
 // Any shard knows what all have said; the first is asked.
@@ -315,7 +274,7 @@ absl::StatusOr<ShardStats> AdminNode::Totals() {
   return now.broker->Totals();
 }
 
-absl::StatusOr<Clustering*> AdminNode::Changeable() {
+absl::StatusOr<cluster::ClusterAdmin*> AdminNode::Changeable() {
   const Parts now = parts();
   if (now.broker == nullptr) return admin::Starting();
   if (now.cluster == nullptr)
@@ -324,17 +283,17 @@ absl::StatusOr<Clustering*> AdminNode::Changeable() {
 }
 
 absl::Status AdminNode::Drain() {
-  const absl::StatusOr<Clustering*> cluster = Changeable();
+  const absl::StatusOr<cluster::ClusterAdmin*> cluster = Changeable();
   return cluster.ok() ? (*cluster)->StartDrain() : cluster.status();
 }
 
 absl::Status AdminNode::Leave() {
-  const absl::StatusOr<Clustering*> cluster = Changeable();
+  const absl::StatusOr<cluster::ClusterAdmin*> cluster = Changeable();
   return cluster.ok() ? (*cluster)->StartLeave() : cluster.status();
 }
 
 absl::Status AdminNode::Forget(const std::string& node) {
-  const absl::StatusOr<Clustering*> cluster = Changeable();
+  const absl::StatusOr<cluster::ClusterAdmin*> cluster = Changeable();
   return cluster.ok() ? (*cluster)->Forget(node) : cluster.status();
 }
 
@@ -355,12 +314,12 @@ absl::StatusOr<std::vector<admin::LocalLog>> AdminNode::Logs() {
 }
 
 absl::StatusOr<bool> AdminNode::RestoreState(bool lose_newer) {
-  const absl::StatusOr<Clustering*> cluster = Changeable();
+  const absl::StatusOr<cluster::ClusterAdmin*> cluster = Changeable();
   return cluster.ok() ? (*cluster)->RestoreState(lose_newer) : cluster.status();
 }
 
 absl::Status AdminNode::Recover(const admin::NewOwners& owners) {
-  const absl::StatusOr<Clustering*> cluster = Changeable();
+  const absl::StatusOr<cluster::ClusterAdmin*> cluster = Changeable();
   return cluster.ok() ? (*cluster)->Recover(owners) : cluster.status();
 }
 

@@ -20,7 +20,8 @@
 #include "broker/config/config.h"
 #include "broker/connectors/control.h"
 #include "broker/node/broker.h"
-#include "cmd/skeinmqd/clustering.h"
+#include "cluster/control/cluster_admin.h"
+#include "cluster/version/version_keeper.h"
 #include "storage/rocksdb/store.h"
 
 namespace skein {
@@ -40,7 +41,7 @@ class AdminNode final : public admin::Node, public admin::Peers, public admin::B
   absl::StatusOr<shard::Broker*> serving() override;
 
   // All run; cluster: null if the node is alone; store: null if nothing is written to disk.
-  void Attach(shard::Broker* broker, Clustering* cluster, const storage::Store* store,
+  void Attach(shard::Broker* broker, cluster::ClusterAdmin* cluster, const storage::Store* store,
               cluster::VersionKeeper* versions);
   // Before Attach(): what an operator has to do before the node can start; empty: nothing.
   void SetWaiting(std::string text);
@@ -72,7 +73,7 @@ class AdminNode final : public admin::Node, public admin::Peers, public admin::B
  private:
   struct Parts {
     shard::Broker* broker = nullptr;
-    Clustering* cluster = nullptr;
+    cluster::ClusterAdmin* cluster = nullptr;
     const storage::Store* store = nullptr;
     cluster::VersionKeeper* versions = nullptr;
     bool stopping = false;
@@ -84,7 +85,7 @@ class AdminNode final : public admin::Node, public admin::Peers, public admin::B
   // The node alone.
   admin::ClusterStatus Single(const Parts& parts) const;
   // The cluster, or why there is none that could be changed.
-  absl::StatusOr<Clustering*> Changeable();
+  absl::StatusOr<cluster::ClusterAdmin*> Changeable();
 
   const config::Config& config_;
   const connectors::Control* const connectors_;  // null: there are none

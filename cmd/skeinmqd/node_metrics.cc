@@ -25,12 +25,11 @@ struct Rows {
   size_t unavailable = 0;
 };
 
-Rows CountRows(const Standing& standing, const std::vector<shard::NodeNumber>& linked,
-               size_t self) {
+Rows CountRows(const cluster::ClusterView& view, const std::vector<shard::NodeNumber>& linked) {
   Rows rows;
-  for (const shard::PartitionRow& row : standing.table) {
+  for (const auto& [row, copies] : view.table) {
     ++rows.all;
-    if (row.node == self) {
+    if (row.node == view.status.number) {
       ++rows.led;
     } else if (std::find(linked.begin(), linked.end(), row.node) == linked.end()) {
       ++rows.unavailable;
@@ -59,11 +58,10 @@ void NodeMetrics::NoteReload(bool done) {
 std::vector<std::string> NodeMetrics::PeersOf(const Parts& parts, size_t* self) const {
   std::vector<std::string> peers;
   if (parts.cluster == nullptr) return peers;
-  for (const NodeStanding& node : parts.cluster->View().nodes) {
-    const size_t number = node.member.number;
-    if (peers.size() <= number) peers.resize(number + 1);
-    peers[number] = node.member.node;
-    if (node.member.node == config_.node_id) *self = number;
+  for (const admin::ClusterMember& member : parts.cluster->View().status.members) {
+    if (peers.size() <= member.number) peers.resize(member.number + size_t{1});
+    peers[member.number] = member.node;
+    if (member.self) *self = member.number;
   }
   return peers;
 }
@@ -142,18 +140,13 @@ void NodeMetrics::AddCluster(const Parts& parts, Sheet* sheet) const {
   std::map<std::string, uint64_t> members = {
       {"joining", 0}, {"active", 0}, {"stopping", 0}, {"draining", 0}, {"offline", 0}};
   Rows rows{parts.broker->partitions(), parts.broker->partitions(), 0};
-  bool lease = true;
-  const Standing standing = parts.cluster == nullptr ? Standing() : parts.cluster->View();
+  const auto view = parts.cluster == nullptr ? cluster::ClusterView() : parts.cluster->View();
   if (parts.cluster == nullptr) {
     members["active"] = 1;
   } else {
-    size_t self = 0;
-    for (const NodeStanding& node : standing.nodes) {
-      ++members[node.state];
-      if (node.member.node == config_.node_id) self = node.member.number;
-    }
-    rows = CountRows(standing, parts.cluster->Linked(), self);
-    lease = !parts.cluster->has_coordinator() || standing.counted;
+    for (const admin::ClusterMember& member : view.status.members)
+      ++members[member.state];
+    rows = CountRows(view, parts.cluster->net().Linked());
   }
   members["away"] = members["offline"];
   metrics::Family states = sheet->Gauge("skeinmq_cluster_members",
@@ -166,33 +159,33 @@ void NodeMetrics::AddCluster(const Parts& parts, Sheet* sheet) const {
                "Partitions without an owner that this node can reach.", Value(rows.unavailable));
   sheet->Gauge("skeinmq_partitions_at_risk",
                "Partitions that are on fewer living nodes than cluster.copies.",
-               Value(standing.redundancy.at_risk));
+               Value(view.status.redundancy.at_risk));
   sheet->Gauge("skeinmq_partitions_on_one_machine",
                "Partitions with several living copies that are all on one node.machine.",
-               Value(standing.redundancy.on_one_machine));
+               Value(view.status.redundancy.on_one_machine));
   sheet->Gauge(
       "skeinmq_partitions_below_min_copies",
       "Partitions that refuse messages since they have fewer copies than cluster.min_copies.",
-      Value(standing.redundancy.below_min));
+      Value(view.status.redundancy.below_min));
   sheet->Gauge("skeinmq_partitions_lost",
-               "Partitions whose last copy in sync this process has given up.",
-               Value(standing.lost));
+               "Partitions whose last copy in sync this process has given up.", Value(view.lost));
   sheet->Gauge("skeinmq_queue_leave_excess_bytes",
                "Queued bytes for which their next owners would have no room if this node left.",
                Value(parts.cluster == nullptr ? 0 : parts.cluster->ExcessOfLeaving().bytes));
   sheet->Gauge("skeinmq_coordinator_silent_seconds",
                "For how long the coordinator has not answered; 0 while it does.",
-               static_cast<double>(standing.silent_ms) / 1'000);
+               static_cast<double>(view.silent_ms) / 1'000);
   sheet->Gauge("skeinmq_coordinator_state_missing",
                "1 while the coordinator answers, but has no state of this cluster or an older one.",
-               standing.state_missing ? 1 : 0);
+               view.state_missing ? 1 : 0);
   sheet->Gauge("skeinmq_coordinator_lease",
-               "1 while etcd counts on this node, and always without etcd.", lease ? 1 : 0);
+               "1 while etcd counts on this node, and always without etcd.",
+               view.status.lease.value_or(true) ? 1 : 0);
 }
 
 void NodeMetrics::AddLinks(const Parts& parts, Sheet* sheet) const {
   std::vector<cluster::LinkFigures> links;
-  if (parts.cluster != nullptr) links = parts.cluster->Links();
+  if (parts.cluster != nullptr) links = parts.cluster->net().Figures();
   const auto each = [&](metrics::Family family, const auto& set) {
     for (const cluster::LinkFigures& link : links)
       set(family, link);

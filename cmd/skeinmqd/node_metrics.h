@@ -18,7 +18,7 @@
 #include "broker/metrics/sheet.h"
 #include "broker/node/broker.h"
 #include "broker/security/security.h"
-#include "cmd/skeinmqd/clustering.h"
+#include "cluster/control/cluster_admin.h"
 #include "cmd/skeinmqd/connector_set.h"
 #include "prometheus/collectable.h"
 #include "storage/rocksdb/store.h"
@@ -32,8 +32,8 @@ class NodeMetrics final : public prometheus::Collectable {
   // All outlive it.
   struct Parts {
     shard::Broker* broker = nullptr;
-    Clustering* cluster = nullptr;    // null: the node is alone
-    storage::Store* store = nullptr;  // null: nothing is written to disk
+    cluster::ClusterAdmin* cluster = nullptr;  // null: the node is alone
+    storage::Store* store = nullptr;           // null: nothing is written to disk
     const security::Security* security = nullptr;
     const config::ProcessLogger* log = nullptr;
     const ConnectorSet* connectors = nullptr;

@@ -28,11 +28,11 @@
 #include "broker/process/watchdog.h"
 #include "broker/security/security.h"
 #include "broker/users/import/initial_users.h"
+#include "cluster/control/clustering.h"
 #include "cluster/coordinator/user_secrets.h"
 #include "cluster/upgrade/inherited_outbox.h"
 #include "cmd/commit.h"
 #include "cmd/skeinmqd/admin_door.h"
-#include "cmd/skeinmqd/clustering.h"
 #include "cmd/skeinmqd/flags.h"
 #include "cmd/skeinmqd/reload.h"
 #include "cmd/skeinmqd/stores.h"
@@ -57,7 +57,7 @@ sigset_t BlockSignals() {
   sigaddset(&signals, SIGTERM);
   sigaddset(&signals, SIGINT);
   sigaddset(&signals, SIGHUP);
-  sigaddset(&signals, skein::Clustering::kDeposedSignal);
+  sigaddset(&signals, skein::cluster::Clustering::kDeposedSignal);
   pthread_sigmask(SIG_BLOCK, &signals, nullptr);
   signal(SIGPIPE, SIG_IGN);
   return signals;
@@ -154,7 +154,7 @@ int Check(const Options& options) {
   if (const std::string& file = options.config.initial_users_file; !file.empty())
     skein::config::Tell("warning", skein::users::ReadInitialUsers(file).errors(), std::cerr);
   status.Update(skein::CheckAdminFiles(options.config));
-  status.Update(skein::ClusterCertificates::Check(options.config));
+  status.Update(skein::cluster::ClusterCertificates::Check(options.config));
   status.Update(
       skein::PrepareConnectors(options.config, options.sources.file, options.origins).status());
   if (!status.ok()) {
@@ -222,7 +222,7 @@ class Node {
   skein::AdminDoor admin_;
   skein::shard::BrokerOptions broker_options_;
   skein::cluster::VersionKeeper versions_;
-  std::unique_ptr<skein::Clustering> cluster_;  // null: the node is alone
+  std::unique_ptr<skein::cluster::Clustering> cluster_;  // null: the node is alone
   Stores stores_;
   std::unique_ptr<skein::process::ClientMemory> client_memory_;
   skein::shard::SysTopics sys_topics_;
@@ -256,16 +256,25 @@ Node::Exit Node::Open() {
 
 Node::Exit Node::Join() {
   broker_options_ = MakeBrokerOptions(options_.config, &security_);
-  if (!skein::Clustering::Wanted(options_.config) || options_.repair) return std::nullopt;
-  skein::JoinPorts ports{&versions_};
+  if (!skein::cluster::Clustering::Wanted(options_.config) || options_.repair) return std::nullopt;
+  skein::cluster::ClusteringPorts ports{skein::config::Version(), &versions_};
   ports.prepare_store = [this]() -> absl::StatusOr<std::vector<skein::session::PartitionId>> {
     Stores old;
     if (absl::Status opened = old.Open(options_, broker_options_, &log_, nullptr); !opened.ok())
       return opened;
     return skein::cluster::SetOutboxAside(old.disk(), options_.config.data_dir);
   };
+  const std::string& folder = options_.config.data_dir;
+  using SetAside = skein::cluster::ClusteringPorts::SetAside;
+  ports.find_damage = [&folder]() -> absl::StatusOr<SetAside> {
+    if (absl::Status status = skein::storage::FinishSettingAside(folder); !status.ok())
+      return status;
+    if (!skein::storage::IsMarkedDamaged(folder)) return SetAside();
+    return SetAside([&folder] { return skein::storage::SetDamagedAside(folder); });
+  };
+  ports.may_leave = [&folder] { return skein::storage::CheckNoOutboxPages(folder); };
   ports.on_waiting = [this](const std::string& text) { admin_.node().SetWaiting(text); };
-  cluster_ = std::make_unique<skein::Clustering>(options_.config, std::move(ports), &log_);
+  cluster_ = std::make_unique<skein::cluster::Clustering>(options_.config, std::move(ports), &log_);
   versions_.Attach(cluster_.get());
   const absl::Status joined = cluster_->Join(signals_, &broker_options_);
   if (joined.ok()) return std::nullopt;
@@ -298,7 +307,7 @@ skein::shard::BrokerPorts Node::Ports() {
   ports.bans = security_.bans();
   ports.catalog = &catalog_;
   catalog_.NameNodes([this](uint32_t number) {
-    return cluster_ == nullptr ? options_.config.node_id : cluster_->NameOf(number);
+    return cluster_ == nullptr ? options_.config.node_id : cluster_->admin()->NameOf(number);
   });
   if (cluster_ != nullptr) ports.deposed = [this] { cluster_->OnDeposed(); };
   ports.cluster_version = [this] { return versions_.current(); };
@@ -340,7 +349,7 @@ Node::Exit Node::Serve() {
   if (const absl::Status started = Start(); !started.ok())
     return Fail("broker.failed", started, ExitCode::kExitRuntime);
   bans_.Attach({broker_.get(), &catalog_bans_,
-                [this] { return cluster_ == nullptr || cluster_->AllLinked(); },
+                [this] { return cluster_ == nullptr || cluster_->admin()->AllLinked(); },
                 [this](const auto& message) { return admin_.messages().Keep(message); }});
   security_.users()->OnChange([this] { broker_->RecheckUsers(); });
   broker_->RecheckUsers();
@@ -350,9 +359,10 @@ Node::Exit Node::Serve() {
   hold.reset();
   ShowExpiries();
   admin_.settings().Attach({security_.bans(), &bans_, stores_.backup()});
-  admin_.node().Attach(broker_.get(), cluster_.get(), stores_.disk(), &versions_);
+  skein::cluster::ClusterAdmin* const cluster = cluster_ == nullptr ? nullptr : cluster_->admin();
+  admin_.node().Attach(broker_.get(), cluster, stores_.disk(), &versions_);
   admin_.metrics().Attach(
-      {broker_.get(), cluster_.get(), stores_.disk(), &security_, &log_, &connectors_, &catalog_});
+      {broker_.get(), cluster, stores_.disk(), &security_, &log_, &connectors_, &catalog_});
   TellListeners();
   return std::nullopt;
 }
@@ -435,7 +445,7 @@ void Node::ShowExpiries() {
 
 void Node::WaitAndStop() {
   const int signal_number = WaitForStop();
-  if (signal_number == skein::Clustering::kDeposedSignal && cluster_ != nullptr &&
+  if (signal_number == skein::cluster::Clustering::kDeposedSignal && cluster_ != nullptr &&
       cluster_->MustBeginAnew())
     BeginAnew();
   log_.Log(LogLevel::kInfo, "broker.stopping", {{"signal", signal_number}});

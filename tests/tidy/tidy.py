@@ -81,6 +81,8 @@ MAY_INCLUDE = {
     "storage": ("storage", "proto", *PORTS),
     # A conversion of an old release's data carries it from the store to the shards.
     "cluster/upgrade": ("cluster", "storage", "broker"),
+    # It runs the other folders of cluster/ for a broker, as the configuration says.
+    "cluster/control": ("cluster", "broker"),
     "cluster": ("cluster", "proto", "broker/net", *PORTS, *MAIL),
 }
 

@@ -1,4 +1,4 @@
-#include "cmd/skeinmqd/clustering.h"
+#include "cluster/control/clustering.h"
 
 #include <unistd.h>
 
@@ -17,13 +17,11 @@
 #include "cluster/coordinator/etcd_store.h"
 #include "cluster/coordinator/kubernetes_api.h"
 #include "cluster/coordinator/kubernetes_store.h"
+#include "cluster/coordinator/node_drain.h"
 #include "cluster/table/rendezvous.h"
 #include "cluster/upgrade/old_peers.h"
-#include "cmd/skeinmqd/flags.h"
-#include "cmd/skeinmqd/node_drain.h"
-#include "storage/rocksdb/damage.h"
 
-namespace skein {
+namespace skein::cluster {
 namespace {
 
 bool SignalWaits(const sigset_t& signals) {
@@ -33,10 +31,17 @@ bool SignalWaits(const sigset_t& signals) {
          (sigismember(&signals, SIGINT) != 0 && sigismember(&pending, SIGINT) != 0);
 }
 
-absl::StatusOr<std::unique_ptr<cluster::StateStore>> EtcdOf(
-    const config::Config& config, const cluster::Credentials& credentials) {
-  cluster::EtcdOptions etcd;
-  etcd.key = cluster::EtcdPrefix(config.cluster_name) + "state";
+// Waits a moment. Returns false if a signal ends the drain.
+bool PauseDrain(const sigset_t& signals) {
+  constexpr timespec kLook{0, 10'000'000};
+  const int signal_number = sigtimedwait(&signals, nullptr, &kLook);
+  return signal_number <= 0 || signal_number == SIGHUP;
+}
+
+absl::StatusOr<std::unique_ptr<StateStore>> EtcdOf(const config::Config& config,
+                                                   const Credentials& credentials) {
+  EtcdOptions etcd;
+  etcd.key = EtcdPrefix(config.cluster_name) + "state";
   for (const std::string& url : config.cluster_etcd) {
     etcd.tls = url.starts_with("https://");
     etcd.endpoints.push_back(url.substr(url.find("//") + 2));
@@ -48,21 +53,21 @@ absl::StatusOr<std::unique_ptr<cluster::StateStore>> EtcdOf(
     if (!password.ok()) return password.status();
     etcd.password = std::move(*password);
   }
-  return cluster::MakeEtcdStore(std::move(etcd));
+  return MakeEtcdStore(std::move(etcd));
 }
 
-absl::StatusOr<std::unique_ptr<cluster::StateStore>> KubernetesOf(const config::Config& config) {
-  if (cluster::KubernetesApi().empty()) {
+absl::StatusOr<std::unique_ptr<StateStore>> KubernetesOf(const config::Config& config) {
+  if (KubernetesApi().empty()) {
     return absl::FailedPreconditionError(
         "cluster.kubernetes: KUBERNETES_SERVICE_HOST and KUBERNETES_SERVICE_PORT are not set; "
         "outside a pod use cluster.etcd");
   }
-  return cluster::MakeKubernetesStore({cluster::KubernetesApi(), config.cluster_kubernetes_account,
-                                       config.cluster_kubernetes, config.node_id});
+  return MakeKubernetesStore({KubernetesApi(), config.cluster_kubernetes_account,
+                              config.cluster_kubernetes, config.node_id});
 }
 
-std::vector<cluster::Member> FixedMembers(const config::Config& config) {
-  std::vector<cluster::Member> members;
+std::vector<Member> FixedMembers(const config::Config& config) {
+  std::vector<Member> members;
   for (const config::ClusterPeer& peer : config.cluster_peers)
     members.push_back({peer.node, config::FormatAddress(peer.address)});
   // In the order in which all of them number them.
@@ -70,6 +75,13 @@ std::vector<cluster::Member> FixedMembers(const config::Config& config) {
             [](const auto& a, const auto& b) { return a.node < b.node; });
   for (size_t i = 0; i < members.size(); ++i)
     members[i].number = static_cast<shard::NodeNumber>(i);
+  return members;
+}
+
+std::vector<Member> MembersIn(const ClusterState& state) {
+  std::vector<Member> members;
+  for (const auto& [name, node] : state.nodes)
+    members.push_back({name, node.address, node.number});
   return members;
 }
 
@@ -83,7 +95,7 @@ absl::Status Clustering::Join(const sigset_t& signals, shard::BrokerOptions* opt
     options->shards = shard::kMaxShardsANode;
   }
   net_options_.cluster = config_.cluster_name;
-  net_options_.release = config::Version();
+  net_options_.release = ports_.release;
   net_options_.listen = config::FormatAddress(*config_.cluster_listen);
   net_options_.partitions = options->partitions;
   net_options_.shards = options->shards;
@@ -110,9 +122,9 @@ void Clustering::NoteWaiting(const std::string& text) {
 
 absl::Status Clustering::AwaitOldPeers(const sigset_t& signals) {
   while (!SignalWaits(signals)) {
-    const std::vector<std::string> old = cluster::FindOldPeers(net_options_);
+    const std::vector<std::string> old = FindOldPeers(net_options_);
     const bool waits = !old.empty();
-    NoteWaiting(waits ? cluster::OldNodesRun(old) : "");
+    NoteWaiting(waits ? OldNodesRun(old) : "");
     if (!waits) return absl::OkStatus();
     std::this_thread::sleep_for(std::chrono::seconds(1));
   }
@@ -122,13 +134,13 @@ absl::Status Clustering::AwaitOldPeers(const sigset_t& signals) {
 void Clustering::JoinFixed(shard::BrokerOptions* options) {
   net_options_.members = FixedMembers(config_);
   std::vector<std::string> names;
-  for (const cluster::Member& member : net_options_.members) {
+  for (const Member& member : net_options_.members) {
     if (member.node == config_.node_id) options->node = member.number;
     options->members.push_back(member.number);
     names.push_back(member.node);
   }
   net_options_.self = options->node;
-  for (const uint16_t owner : cluster::RendezvousTable(options->partitions, names))
+  for (const uint16_t owner : RendezvousTable(options->partitions, names))
     options->table.push_back({1, owner});
   fixed_table_ = options->table;
   options->join_timeout_ms = config_.cluster_join_timeout_ms;
@@ -137,17 +149,17 @@ void Clustering::JoinFixed(shard::BrokerOptions* options) {
 absl::Status Clustering::FindStatefulSet() {
   const std::string& name = config_.cluster_kubernetes_statefulset;
   if (name.empty()) return absl::OkStatus();
-  if (cluster::KubernetesApi().empty()) {
+  if (KubernetesApi().empty()) {
     return absl::FailedPreconditionError(
         "cluster.kubernetes_statefulset: KUBERNETES_SERVICE_HOST and KUBERNETES_SERVICE_PORT are "
         "not set; outside a pod leave the key empty");
   }
-  if (!cluster::OrdinalOf(config_.node_id, name)) {
+  if (!OrdinalOf(config_.node_id, name)) {
     return absl::FailedPreconditionError(
         absl::StrCat("cluster.kubernetes_statefulset: node.id is '", config_.node_id,
                      "', and has to be the pod's name, such as ", name, "-0"));
   }
-  statefulset_ = {cluster::KubernetesApi(), config_.cluster_kubernetes_account, name};
+  statefulset_ = {KubernetesApi(), config_.cluster_kubernetes_account, name};
   // The one seed of a StatefulSet is its headless Service, below which each pod has a name.
   if (config_.cluster_seeds.size() == 1 &&
       !net::ParseAddress(config_.cluster_seeds.front()).known())
@@ -155,9 +167,9 @@ absl::Status Clustering::FindStatefulSet() {
   return absl::OkStatus();
 }
 
-void Clustering::GuardFormation(cluster::CoordinatorOptions* options) {
+void Clustering::GuardFormation(CoordinatorOptions* options) {
   if (config_.cluster_seeds.empty() && !statefulset_) return;
-  const auto guard = std::make_shared<cluster::FormationGuard>(cluster::FormationGuard::Options{
+  const auto guard = std::make_shared<FormationGuard>(FormationGuard::Options{
       config_.node_id, config_.cluster_seeds, statefulset_, ports_.on_waiting, log_});
   options->may_form = [guard](bool brings_data) { return guard->MayForm(brings_data); };
 }
@@ -167,7 +179,7 @@ absl::Status Clustering::JoinCoordinator(const sigset_t& signals, shard::BrokerO
   auto store =
       config_.cluster_etcd.empty() ? KubernetesOf(config_) : EtcdOf(config_, certificates_.etcd());
   if (!store.ok()) return store.status();
-  cluster::CoordinatorOptions coordinator;
+  CoordinatorOptions coordinator;
   coordinator.store = *std::move(store);
   coordinator.node = config_.node_id;
   coordinator.zone = config_.node_zone;
@@ -181,13 +193,12 @@ absl::Status Clustering::JoinCoordinator(const sigset_t& signals, shard::BrokerO
   coordinator.lease_ms = TimeMs{config_.cluster_lease_seconds} * 1'000;
   coordinator.evict_ms = net_options_.silence_ms = TimeMs{config_.cluster_evict_after} * 1'000;
   coordinator.cluster_version = ports_.versions->initial();
-  if (absl::Status status = storage::FinishSettingAside(config_.data_dir); !status.ok())
-    return status;
-  if (storage::IsMarkedDamaged(config_.data_dir))
-    coordinator.set_damaged_aside = [this] { return storage::SetDamagedAside(config_.data_dir); };
+  absl::StatusOr<ClusteringPorts::SetAside> set_aside = ports_.find_damage();
+  if (!set_aside.ok()) return set_aside.status();
+  coordinator.set_damaged_aside = *std::move(set_aside);
   coordinator.upgrade = [this, partitions = options->partitions](auto* state_store, TimeMs now) {
-    const cluster::State1Upgrade upgrade{state_store, config_.node_id,      config_.data_dir,
-                                         partitions,  ports_.prepare_store, log_};
+    const State1Upgrade upgrade{state_store, config_.node_id,      config_.data_dir,
+                                partitions,  ports_.prepare_store, log_};
     return upgrade.Step(now);
   };
   coordinator.on_waiting = [this](const std::string& text) { NoteWaiting(text); };
@@ -195,9 +206,9 @@ absl::Status Clustering::JoinCoordinator(const sigset_t& signals, shard::BrokerO
   coordinator.guards_budget = statefulset_.has_value();
   coordinator.log = log_;
   coordinator.wall_clock = net::Clock::Wall;
-  cluster::Member self{config_.node_id, coordinator.address};
-  coordinator_ = std::make_unique<cluster::Coordinator>(std::move(coordinator));
-  absl::StatusOr<cluster::Membership> joined = coordinator_->Join([&] {
+  Member self{config_.node_id, coordinator.address};
+  coordinator_ = std::make_unique<Coordinator>(std::move(coordinator));
+  absl::StatusOr<Membership> joined = coordinator_->Join([&] {
     certificates_.RenewWhileJoining();
     return SignalWaits(signals);
   });
@@ -215,7 +226,7 @@ absl::Status Clustering::JoinCoordinator(const sigset_t& signals, shard::BrokerO
   options->lease_ms = TimeMs{config_.cluster_lease_seconds} * 1'000;
   options->min_copies = config_.cluster_min_copies;
   options->members = joined->members;
-  for (const cluster::RowEntry& entry : joined->rows) {
+  for (const RowEntry& entry : joined->rows) {
     options->table.push_back({entry.since, entry.row.owner});
     options->rows.push_back(entry.row);
   }
@@ -225,7 +236,7 @@ absl::Status Clustering::JoinCoordinator(const sigset_t& signals, shard::BrokerO
   return absl::OkStatus();
 }
 
-void Clustering::Connect(shard::Broker* broker, std::function<cluster::DiskHealth()> disk) {
+void Clustering::Connect(shard::Broker* broker, std::function<DiskHealth()> disk) {
   broker_ = broker;
   disk_ = std::move(disk);
   net_options_.clock = [broker] { return broker->Now(); };
@@ -242,7 +253,10 @@ void Clustering::Connect(shard::Broker* broker, std::function<cluster::DiskHealt
     net_options_.on_state = [this](std::string state) { coordinator_->OnState(std::move(state)); };
     net_options_.on_links = [this] { coordinator_->OnLinks(); };
   }
-  net_ = std::make_unique<cluster::PeerNet>(net_options_);
+  net_ = std::make_unique<PeerNet>(net_options_);
+  admin_ = std::make_unique<ClusterAdmin>(
+      config_, ClusterAdmin::Parts{broker, net_.get(), coordinator_.get(), net_options_.self,
+                                   net_options_.members, fixed_table_, ports_.may_leave, log_});
   broker->SetPeers(net_.get(), coordinator_.get());
 }
 
@@ -254,44 +268,99 @@ absl::Status Clustering::Start() {
     std::this_thread::sleep_for(std::chrono::milliseconds(2));
   outbox_.Run(broker_);  // before clients can publish what would overtake it
   coordinator_->Start(Events());
-  if (statefulset_)
-    scale_ = std::make_unique<cluster::ScaleWatch>(*statefulset_, coordinator_.get(), log_);
+  if (statefulset_) scale_ = std::make_unique<ScaleWatch>(*statefulset_, coordinator_.get(), log_);
   return absl::OkStatus();
 }
 
-cluster::CoordinatorEvents Clustering::Events() {
-  cluster::CoordinatorEvents events;
+CoordinatorEvents Clustering::Events() {
+  CoordinatorEvents events;
   events.observe = [this] {
-    std::vector<cluster::PeerLink> links = net_->Links();  // no time in them is after `now`
-    return cluster::Observation{
+    std::vector<PeerLink> links = net_->Links();  // no time in them is after `now`
+    return Observation{
         broker_->Now(), net::Clock::Wall(), std::move(links),          broker_->serving(),
-        disk_(),        broker_->emptied(), broker_->lacks_retained(), OwnQueues()};
+        disk_(),        broker_->emptied(), broker_->lacks_retained(), admin_->OwnQueues()};
   };
-  events.carry_out = [this](cluster::MembershipEffects effects) { CarryOut(std::move(effects)); };
+  events.carry_out = [this](MembershipEffects effects) { CarryOut(std::move(effects)); };
   events.on_state = [this](uint64_t version, const std::string& text) {
     net_->SetState(version, text);
   };
   return events;
 }
 
-void Clustering::CarryOut(cluster::MembershipEffects effects) {
+void Clustering::CarryOut(MembershipEffects effects) {
   for (const shard::ClusterEvent& event : effects.for_shards)
     broker_->OnCluster(event);
   net_->SetReport(std::move(effects.report));
   if (effects.links) net_->SetMembers(*std::move(effects.links));
   for (const shard::NodeNumber node : effects.end_links)
     net_->End(node);
-  if (effects.fate == cluster::Fate::kLeft) left_ = true;
-  if (effects.fate == cluster::Fate::kReplaced) kill(getpid(), SIGTERM);
-  if (effects.fate == cluster::Fate::kRestart) {
+  if (effects.fate == Fate::kLeft) left_ = true;
+  if (effects.fate == Fate::kReplaced) kill(getpid(), SIGTERM);
+  if (effects.fate == Fate::kRestart) {
     must_begin_anew_ = true;
     kill(getpid(), kDeposedSignal);
   }
 }
 
+std::vector<PeerVersions> Clustering::VersionsOf(const std::vector<Member>& members) const {
+  const std::vector<PeerLink> links = net_ == nullptr ? std::vector<PeerLink>() : net_->Links();
+  std::vector<PeerVersions> peers;
+  for (const Member& member : members) {
+    if (member.number == net_options_.self) continue;
+    peers.push_back({member.node, std::nullopt});
+    for (const PeerLink& link : links) {
+      if (link.node == member.number && link.up) peers.back().versions = link.versions;
+    }
+  }
+  return peers;
+}
+
+std::vector<PeerVersions> Clustering::Versions() const {
+  return VersionsOf(coordinator_ == nullptr ? net_options_.members
+                                            : MembersIn(coordinator_->View().state));
+}
+
+std::optional<uint32_t> Clustering::Committed() const {
+  if (coordinator_ == nullptr) return std::nullopt;
+  return coordinator_->View().state.cluster_version;
+}
+
+absl::Status Clustering::Commit(uint32_t version) {
+  if (coordinator_ == nullptr) return absl::OkStatus();
+  if (broker_ == nullptr) return absl::FailedPreconditionError("the node starts");
+  return coordinator_->RaiseVersion(version, [this, version](const ClusterState& state) {
+    return CheckSupport(version, VersionsOf(MembersIn(state)));
+  });
+}
+
+bool Clustering::Tick() {
+  if (coordinator_ == nullptr) return false;
+  outbox_.Run(broker_);
+  admin_->Tick();
+  return left_;
+}
+
 void Clustering::Drain(const sigset_t& signals, TimeMs signalled_at) {
-  DrainNode({config_, *broker_, *net_, coordinator_.get(), scale_.get(), *log_}, signals,
-            signalled_at);
+  if (config_.cluster_drain_timeout_ms == 0) return;
+  StopOptions options{config_.node_id, config_.cluster_drain_timeout_ms,
+                      TimeMs{config_.cluster_grace_period} * 1'000, scale_ != nullptr};
+  if (options.reads_scale) options.may_leave = ports_.may_leave();
+  options.log = log_;
+  const auto see = [this] {
+    NodeDrain::Seen seen{std::nullopt, !net_->Linked().empty(), broker_->serving(),
+                         broker_->emptied()};
+    if (coordinator_ != nullptr) seen.view = coordinator_->View();
+    return seen;
+  };
+  NodeDrain drain(options, signalled_at);
+  if (scale_ != nullptr) scale_->BeginStop();
+  do {
+    if (const auto scale = scale_ == nullptr ? std::nullopt : scale_->TakeAnswer())
+      drain.OnScale(*scale, broker_->Now());
+    if (const auto event = drain.Step(see(), broker_->Now())) broker_->OnCluster(*event);
+    if (coordinator_ != nullptr) coordinator_->Intend(drain.intent());
+  } while (!drain.over() && PauseDrain(signals));
+  drain.Abort(see());
 }
 
 void Clustering::Stop() {
@@ -300,4 +369,4 @@ void Clustering::Stop() {
   scale_.reset();
 }
 
-}  // namespace skein
+}  // namespace skein::cluster

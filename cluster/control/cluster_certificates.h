@@ -13,7 +13,7 @@
 #include "broker/security/expiries.h"
 #include "cluster/link/credentials.h"
 
-namespace skein {
+namespace skein::cluster {
 
 class ClusterCertificates {
  public:
@@ -31,18 +31,18 @@ class ClusterCertificates {
   // yet, and new certificates may be what it needs to join.
   void RenewWhileJoining();
 
-  const cluster::Credentials& nodes() const { return nodes_; }
-  const cluster::Credentials& etcd() const { return etcd_; }
+  const Credentials& nodes() const { return nodes_; }
+  const Credentials& etcd() const { return etcd_; }
   security::Expiries expiries() const;
 
  private:
-  absl::Status RenewOne(const char* towards, cluster::Credentials* credentials);
+  absl::Status RenewOne(const char* towards, Credentials* credentials);
 
   Logger* const log_;
-  cluster::Credentials nodes_;
-  cluster::Credentials etcd_;
+  Credentials nodes_;
+  Credentials etcd_;
   const net::Clock clock_;
   TimeMs looked_at_ = clock_.Now();
 };
 
-}  // namespace skein
+}  // namespace skein::cluster

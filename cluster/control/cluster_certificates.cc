@@ -1,4 +1,4 @@
-#include "cmd/skeinmqd/cluster_certificates.h"
+#include "cluster/control/cluster_certificates.h"
 
 #include <unistd.h>
 
@@ -7,7 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "broker/base/time_text.h"
 
-namespace skein {
+namespace skein::cluster {
 namespace {
 
 constexpr TimeMs kJoiningLookMs = 1'000;
@@ -41,9 +41,9 @@ absl::Status ClusterCertificates::Check(const config::Config& config) {
 }
 
 absl::Status ClusterCertificates::Read(const config::Config& config) {
-  auto nodes = cluster::Credentials::Read(NodeFilesOf(config), config.node_id);
+  auto nodes = Credentials::Read(NodeFilesOf(config), config.node_id);
   if (!nodes.ok()) return InCluster(nodes.status());
-  auto etcd = cluster::Credentials::Read(EtcdFilesOf(config), "");
+  auto etcd = Credentials::Read(EtcdFilesOf(config), "");
   if (!etcd.ok()) return InCluster(etcd.status());
   nodes_ = *std::move(nodes);
   etcd_ = *std::move(etcd);
@@ -56,7 +56,7 @@ std::vector<absl::Status> ClusterCertificates::Renew() {
   return results;
 }
 
-absl::Status ClusterCertificates::RenewOne(const char* towards, cluster::Credentials* credentials) {
+absl::Status ClusterCertificates::RenewOne(const char* towards, Credentials* credentials) {
   const absl::StatusOr<bool> changed = credentials->Renew();
   if (!changed.value_or(false)) return InCluster(changed.status());
   const std::optional<int64_t> until = credentials->current()->pem.expiry.certificate;
@@ -78,4 +78,4 @@ security::Expiries ClusterCertificates::expiries() const {
   return all;
 }
 
-}  // namespace skein
+}  // namespace skein::cluster
