@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
+#include "cluster/table/rendezvous.h"
 
 namespace skein::cluster {
 namespace {
@@ -42,6 +43,35 @@ v1::Versions ToWire(const NodeVersions& versions) {
 NodeVersions FromWire(const v1::Versions& versions) {
   return {std::max(versions.current(), kFirstClusterVersion),
           std::max(versions.newest(), kFirstClusterVersion), versions.new_installation()};
+}
+
+uint64_t MemberDigest(const PeerNetOptions& options) {
+  if (!options.fixed_members) return 0;
+  std::vector<std::string> names;
+  for (const Member& member : options.members)
+    names.push_back(member.node);
+  std::sort(names.begin(), names.end());
+  return DigestOf(names);
+}
+
+v1::Hello OwnHello(const PeerNetOptions& options, uint64_t process) {
+  v1::Hello hello;
+  hello.set_version(PeerNetOptions::kProtocol);
+  hello.set_oldest(PeerNetOptions::kOldestProtocol);
+  hello.set_cluster(options.cluster);
+  hello.set_node(NameOfSelf(options));
+  hello.set_partitions(options.partitions);
+  hello.set_shards(options.shards);
+  hello.set_members(MemberDigest(options));
+  hello.set_release(options.release);
+  hello.set_route_stream(true);
+  hello.set_witness(true);
+  hello.set_process(process);
+  hello.set_cluster_id(options.cluster_id);
+  hello.set_address(options.advertise);
+  hello.set_timed_publishes(options.clock_micros != nullptr);
+  *hello.mutable_versions() = ToWire(options.versions());
+  return hello;
 }
 
 std::string WhyRefuse(const PeerNetOptions& options, const Numbers& numbers, uint64_t digest,

@@ -23,6 +23,11 @@ inline constexpr const char* kNotTheCallee = "this is not the address of";
 v1::Versions ToWire(const NodeVersions& versions);
 NodeVersions FromWire(const v1::Versions& versions);
 
+// Of a fixed list of nodes; 0 if the list changes.
+uint64_t MemberDigest(const PeerNetOptions& options);
+// What this node says of itself. process: see v1::Hello.
+v1::Hello OwnHello(const PeerNetOptions& options, uint64_t process);
+
 // Empty: it may stay, and *node is who it is. expected: whom we dialed, -1 if it dialed us; digest:
 // of our list of nodes, 0 if that changes.
 std::string WhyRefuse(const PeerNetOptions& options, const Numbers& numbers, uint64_t digest,

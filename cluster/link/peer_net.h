@@ -4,13 +4,13 @@
 // it again when it ends, with growing pauses), on which both say who they are and see that the
 // other lives; opens the gRPC stream for their routes (route_service.h) and the connections over
 // which their shards send each other mail, and tells the shards who is there. Streams and
-// connections end together. Owner: cmd/. Thread: the functions of shard::Peers on any shard's;
-// everything else on one thread of its own; gRPC's threads only hand over. `deliver` is called on
-// that thread, and for kRoutes on that of the route streams. Limits: as many connections to a peer
-// as the node with more shards has of them. Questions of operators go beside the streams, over
-// connections of their own (Ask() waits on the asker's thread; question_desk.h answers). Errors: a
-// peer of another cluster, another list of nodes, another number of partitions or another protocol
-// is refused, and the log says which. One that sends what makes no sense loses its link
+// connections end together. Owner: Clustering. Thread: the functions of shard::Peers on any
+// shard's; everything else on one thread of its own; gRPC's threads only hand over. `deliver` is
+// called on that thread, and for kRoutes on that of the route streams. Limits: as many connections
+// to a peer as the node with more shards has of them. Questions of operators go beside the streams,
+// over connections of their own (Ask() waits on the asker's thread; question_desk.h answers).
+// Errors: a peer of another cluster, another list of nodes, another number of partitions or another
+// protocol is refused, and the log says which. One that sends what makes no sense loses its link
 // (peer.distrusted); no other does.
 #pragma once
 
@@ -33,6 +33,16 @@
 #include "cluster/link/loss_meter.h"
 
 namespace skein::cluster {
+
+namespace v1 {
+class Hello;
+}
+class Door;
+class LinkLoop;
+class PeerAskers;
+class PeerTable;
+class QuestionDesk;
+class StreamServer;
 
 struct Member {
   std::string node;
@@ -121,6 +131,7 @@ struct PeerNetOptions {
   // A link whose peer says nothing for so long ends; so does, 2 s later, one without pings, or
   // with a connection for mail that takes nothing.
   TimeMs silence_ms = 6'000;
+  TimeMs mail_silence_ms() const { return silence_ms + 2'000; }
   // With a certificate, peers show one of its authorities with their node id among its DNS names.
   Credentials credentials;
   Logger* log = nullptr;
@@ -192,8 +203,17 @@ class PeerNet final : public shard::Peers {
                      net::SendQueue queue) override;
 
  private:
-  class Impl;
-  const std::unique_ptr<Impl> impl_;
+  // Returns an empty string if the peer may ask questions. On threads of gRPC's.
+  std::string WhyNoAnswer(const v1::Hello& hello, const std::vector<std::string>& names) const;
+
+  const PeerNetOptions options_;
+  const uint64_t process_;  // see v1::Hello
+  const std::unique_ptr<PeerTable> table_;
+  const std::unique_ptr<PeerAskers> askers_;
+  const std::unique_ptr<QuestionDesk> desk_;
+  const std::unique_ptr<LinkLoop> loop_;
+  std::unique_ptr<StreamServer> server_;
+  std::unique_ptr<Door> door_;
 };
 
 }  // namespace skein::cluster

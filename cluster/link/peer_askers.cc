@@ -1,13 +1,18 @@
-// What nodes ask each other for operators.
+#include "cluster/link/peer_askers.h"
+
 #include <algorithm>
 #include <chrono>
-#include <utility>
+#include <condition_variable>
+#include <mutex>
 
-#include "absl/strings/str_cat.h"
-#include "cluster/link/peer_net_impl.h"
+#include "cluster/link/question_desk.h"
 
 namespace skein::cluster {
 namespace {
+
+// A node that hangs must not make everybody who asks wait: those are threads that probes need.
+constexpr int kMisses = 2;
+constexpr TimeMs kMuteMs = 5'000;
 
 // What comes back after nobody waits any longer finds it still there.
 struct Answers {
@@ -19,20 +24,30 @@ struct Answers {
 
 }  // namespace
 
-std::vector<std::optional<admin::Response>> PeerNet::Impl::Ask(const std::vector<NodeNumber>& nodes,
-                                                               const admin::Request& request,
-                                                               int ms) {
+void PeerAskers::Renew(const Member& member, bool new_link) {
+  std::shared_ptr<Asker> asker = MakeAsker(member.address, options_.credentials, member.node);
+  const MutexLock lock(mutex_);
+  Peer& peer = peers_[member.number];
+  peer.asker.swap(asker);
+  if (new_link) peer = {peer.asker};
+}
+
+void PeerAskers::Remove(shard::NodeNumber node) {
+  const MutexLock lock(mutex_);
+  peers_.erase(node);
+}
+
+std::vector<std::optional<admin::Response>> PeerAskers::Ask(
+    const v1::Hello& hello, const std::vector<shard::NodeNumber>& nodes,
+    const admin::Request& request, int ms) {
   std::vector<std::shared_ptr<Asker>> askers(nodes.size());
-  {
-    const std::lock_guard lock(mutex_);
-    for (size_t i = 0; i < nodes.size(); ++i) {
-      // Without a link nobody is there, or a question would only wait for the same connection.
-      if (nodes[i] >= peers_.size()) continue;
-      const Peer& peer = peers_[nodes[i]];
-      if (peer.up && peer.mute_until <= options_.clock()) askers[i] = peer.asker;
-    }
+  for (size_t i = 0; i < nodes.size(); ++i) {
+    // Without a link nobody is there, or a question would only wait for the same connection.
+    if (nodes[i] >= shard::kMaxNodes || !table_.StatusOf(nodes[i]).up) continue;
+    const MutexLock lock(mutex_);
+    const Peer& peer = peers_[nodes[i]];
+    if (peer.mute_until <= options_.clock()) askers[i] = peer.asker;
   }
-  const v1::Hello hello = OwnHello();
   const v1::Question question = ToQuestion(request);
   const auto answers = std::make_shared<Answers>();
   answers->responses.resize(nodes.size());
@@ -57,7 +72,7 @@ std::vector<std::optional<admin::Response>> PeerNet::Impl::Ask(const std::vector
                           [&] { return answers->missing == 0; });
     responses = answers->responses;
   }
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   for (size_t i = 0; i < nodes.size(); ++i) {
     if (askers[i] == nullptr) continue;
     Peer& peer = peers_[nodes[i]];
@@ -65,25 +80,6 @@ std::vector<std::optional<admin::Response>> PeerNet::Impl::Ask(const std::vector
     if (peer.misses >= kMisses) peer.mute_until = options_.clock() + kMuteMs;
   }
   return responses;
-}
-
-std::string PeerNet::Impl::WhyNoAnswer(const v1::Hello& hello,
-                                       const std::vector<std::string>& names) {
-  std::string why;
-  if (hello.cluster() != options_.cluster) {
-    why = absl::StrCat("cluster '", hello.cluster(), "' instead of '", options_.cluster, "'");
-  } else {
-    const std::lock_guard lock(mutex_);
-    const bool known = std::any_of(peers_.begin(), peers_.end(), [&](const Peer& peer) {
-      return !peer.asks_as.empty() && peer.asks_as == hello.node();
-    });
-    if (!known) why = absl::StrCat("node '", hello.node(), "' ", kNotAMember);
-  }
-  if (why.empty()) why = WhyDoubt(options_, hello, names);
-  if (why.empty()) return why;
-  options_.log->Log(LogLevel::kWarn, "peer.question_refused",
-                    {{"node", hello.node()}, {"why", why}});
-  return why;
 }
 
 }  // namespace skein::cluster
