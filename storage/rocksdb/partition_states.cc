@@ -1,4 +1,3 @@
-// Frames into rows and blind writes; checkpoints and reads.
 #include "storage/rocksdb/partition_states.h"
 
 #include <rocksdb/db.h>
@@ -9,6 +8,7 @@
 #include "storage/rocksdb/body_uses.h"
 #include "storage/rocksdb/database.h"
 #include "storage/rocksdb/fatal.h"
+#include "storage/rocksdb/frame_applier.h"
 #include "storage/rocksdb/keys.h"
 #include "storage/rocksdb/payload_uses.h"
 #include "storage/rocksdb/queue_page.h"
@@ -16,7 +16,6 @@
 #include "storage/rocksdb/sweeper.h"
 
 namespace skein::storage {
-namespace {}  // namespace
 
 PartitionStates::PartitionStates(Database* database, uint32_t partitions, size_t max_clean_rows)
     : database_(database),
@@ -25,6 +24,8 @@ PartitionStates::PartitionStates(Database* database, uint32_t partitions, size_t
       payloads_(std::make_unique<PayloadStore>(database)),
       payload_uses_(std::make_unique<PayloadUses>(database, payloads_.get(), partitions)),
       sweeper_(std::make_unique<Sweeper>(database, rows_.get(), bodies_.get())),
+      applier_(std::make_unique<FrameApplier>(database, rows_.get(), bodies_.get(),
+                                              payload_uses_.get(), sweeper_.get())),
       applied_(partitions),
       moved_(partitions) {}
 
@@ -108,6 +109,15 @@ absl::Status PartitionStates::Reload(session::PartitionId partition) {
   return LoadPartition(partition);
 }
 
+void PartitionStates::Apply(session::PartitionId partition, Position at, const v1::Frame& frame,
+                            rocksdb::WriteBatch* batch) {
+  MutexLock lock(mutex_);
+  SKEIN_CHECK(at.sequence == applied_[partition].sequence + 1) << "a frame is missing";
+  applier_->Apply(partition, at.sequence, frame, batch);
+  applied_[partition] = at;
+  moved_[partition] = true;
+}
+
 bool PartitionStates::Sweep(size_t max_steps, rocksdb::WriteBatch* batch) {
   MutexLock lock(mutex_);
   return sweeper_->Run(max_steps, batch);
@@ -124,9 +134,8 @@ void PartitionStates::Checkpoint(rocksdb::WriteBatch* batch) {
     moved_[partition] = false;
     position.set_sequence(applied_[partition].sequence);
     position.set_chain(applied_[partition].chain);
-    position.SerializeToString(&scratch_);
     batch->Put(database_->family(Family::kState), AsSlice(StateKey(partition, StateKind::kApplied)),
-               scratch_);
+               position.SerializeAsString());
   }
 }
 

@@ -29,7 +29,6 @@
 #include <cstddef>
 #include <cstdint>
 #include <memory>
-#include <string>
 #include <vector>
 
 #include "absl/base/thread_annotations.h"
@@ -41,22 +40,18 @@ namespace rocksdb {
 class WriteBatch;
 }
 namespace skein::storage::v1 {
-class Completed;
-class Enqueued;
 class Frame;
-class Record;
-class Subscribed;
 }  // namespace skein::storage::v1
 
 namespace skein::storage {
 
 class Database;
 class BodyUses;
+class FrameApplier;
 class PayloadStore;
 class PayloadUses;
 class SessionRows;
 class Sweeper;
-struct CachedRow;
 
 class PartitionStates {
  public:
@@ -104,18 +99,6 @@ class PartitionStates {
  private:
   absl::Status LoadPartition(session::PartitionId partition) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   absl::Status LoadNumbers(session::PartitionId partition) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
-  void ApplyRecord(session::PartitionId partition, Position at, const v1::Record& record,
-                   rocksdb::WriteBatch* batch) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
-  void ApplyToSession(CachedRow* cached, Position at, const v1::Record& record,
-                      rocksdb::WriteBatch* batch) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
-  void ApplyEnqueued(CachedRow* cached, Position at, const v1::Enqueued& enqueued,
-                     rocksdb::WriteBatch* batch) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
-  void ApplyCompleted(CachedRow* cached, Position at, const v1::Completed& completed)
-      ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
-  void ApplySubscribed(CachedRow* cached, const v1::Subscribed& subscribed,
-                       rocksdb::WriteBatch* batch) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
-  void KeepBodies(session::PartitionId partition, Position at, const v1::Frame& frame,
-                  rocksdb::WriteBatch* batch) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
 
   Database* const database_;
   mutable Mutex mutex_;
@@ -124,11 +107,9 @@ class PartitionStates {
   const std::unique_ptr<PayloadStore> payloads_;
   const std::unique_ptr<PayloadUses> payload_uses_ ABSL_PT_GUARDED_BY(mutex_);
   const std::unique_ptr<Sweeper> sweeper_ ABSL_PT_GUARDED_BY(mutex_);
+  const std::unique_ptr<FrameApplier> applier_ ABSL_PT_GUARDED_BY(mutex_);
   std::vector<Position> applied_ ABSL_GUARDED_BY(mutex_);
   std::vector<bool> moved_ ABSL_GUARDED_BY(mutex_);  // applied_ changed since the last checkpoint
-  // During Apply(): how often each body of the frame was used; a buffer for values.
-  std::vector<uint64_t> uses_ ABSL_GUARDED_BY(mutex_);
-  std::string scratch_ ABSL_GUARDED_BY(mutex_);
 };
 
 }  // namespace skein::storage

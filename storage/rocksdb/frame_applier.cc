@@ -1,19 +1,13 @@
-// What each record does to the state (PartitionStates::Apply).
+#include "storage/rocksdb/frame_applier.h"
+
 #include <utility>
 
 #include <rocksdb/db.h>
 #include <rocksdb/write_batch.h>
 
-#include "broker/base/check.h"
-#include "skein/storage/v1/record.pb.h"
-#include "storage/rocksdb/body_uses.h"
 #include "storage/rocksdb/database.h"
 #include "storage/rocksdb/entries.h"
 #include "storage/rocksdb/keys.h"
-#include "storage/rocksdb/partition_states.h"
-#include "storage/rocksdb/payload_uses.h"
-#include "storage/rocksdb/session_rows.h"
-#include "storage/rocksdb/sweeper.h"
 
 namespace skein::storage {
 namespace {
@@ -47,24 +41,20 @@ bool IndexInFrame(uint64_t body, uint64_t sequence, size_t count, size_t* index)
 
 }  // namespace
 
-void PartitionStates::Apply(session::PartitionId partition, Position at, const v1::Frame& frame,
-                            rocksdb::WriteBatch* batch) {
-  MutexLock lock(mutex_);
-  SKEIN_CHECK(at.sequence == applied_[partition].sequence + 1) << "a frame is missing";
+void FrameApplier::Apply(session::PartitionId partition, uint64_t sequence, const v1::Frame& frame,
+                         rocksdb::WriteBatch* batch) {
   uses_.assign(static_cast<size_t>(frame.bodies_size()), 0);
   for (const v1::Record& record : frame.records())
-    ApplyRecord(partition, at, record, batch);
-  KeepBodies(partition, at, frame, batch);
-  applied_[partition] = at;
-  moved_[partition] = true;
+    ApplyRecord(partition, sequence, record, batch);
+  KeepBodies(partition, sequence, frame, batch);
 }
 
 // Puts the bodies that a queue took.
-void PartitionStates::KeepBodies(session::PartitionId partition, Position at,
-                                 const v1::Frame& frame, rocksdb::WriteBatch* batch) {
+void FrameApplier::KeepBodies(session::PartitionId partition, uint64_t sequence,
+                              const v1::Frame& frame, rocksdb::WriteBatch* batch) {
   for (const v1::Body& body : frame.bodies()) {
     size_t index = 0;
-    if (!IndexInFrame(body.number(), at.sequence, uses_.size(), &index) || uses_[index] == 0) {
+    if (!IndexInFrame(body.number(), sequence, uses_.size(), &index) || uses_[index] == 0) {
       continue;
     }
     bodies_->Add(partition, body.number(), std::exchange(uses_[index], 0), /*is_new=*/true);
@@ -74,19 +64,19 @@ void PartitionStates::KeepBodies(session::PartitionId partition, Position at,
   }
 }
 
-void PartitionStates::ApplyRecord(session::PartitionId partition, Position at,
-                                  const v1::Record& record, rocksdb::WriteBatch* batch) {
+void FrameApplier::ApplyRecord(session::PartitionId partition, uint64_t sequence,
+                               const v1::Record& record, rocksdb::WriteBatch* batch) {
   if (record.session() == 0 && ApplyEntryRecord(database_, partition, record, batch)) return;
   CachedRow* cached = rows_->Load({partition, record.session()});
   if (cached->life == RowLife::kAbsent && record.has_connected()) rows_->Create(cached);
   if (cached->life != RowLife::kLive) return;
   rows_->Touch(cached);
-  ApplyToSession(cached, at, record, batch);
+  ApplyToSession(cached, sequence, record, batch);
   if (cached->row.may_share_bodies && !cached->row.garbage.empty()) sweeper_->Add(cached->key);
 }
 
-void PartitionStates::ApplyToSession(CachedRow* cached, Position at, const v1::Record& record,
-                                     rocksdb::WriteBatch* batch) {
+void FrameApplier::ApplyToSession(CachedRow* cached, uint64_t sequence, const v1::Record& record,
+                                  rocksdb::WriteBatch* batch) {
   SessionRow& row = cached->row;
   switch (record.record_case()) {
     case v1::Record::kConnected:
@@ -113,7 +103,7 @@ void PartitionStates::ApplyToSession(CachedRow* cached, Position at, const v1::R
                     SubscriptionKey(cached->key, record.unsubscribed().filter()));
       break;
     case v1::Record::kEnqueued:
-      ApplyEnqueued(cached, at, record.enqueued(), batch);
+      ApplyEnqueued(cached, sequence, record.enqueued(), batch);
       break;
     case v1::Record::kSent:
       row.Send(record.sent().sequence(), static_cast<PacketId>(record.sent().packet_id()));
@@ -122,7 +112,7 @@ void PartitionStates::ApplyToSession(CachedRow* cached, Position at, const v1::R
       row.Release(record.released().sequence());
       break;
     case v1::Record::kCompleted:
-      ApplyCompleted(cached, at, record.completed());
+      ApplyCompleted(cached, sequence, record.completed());
       break;
     case v1::Record::kDroppedOldest:
       row.DropOldest(record.dropped_oldest().below(), record.dropped_oldest().cost());
@@ -142,15 +132,15 @@ void PartitionStates::ApplyToSession(CachedRow* cached, Position at, const v1::R
   }
 }
 
-void PartitionStates::ApplyEnqueued(CachedRow* cached, Position at, const v1::Enqueued& enqueued,
-                                    rocksdb::WriteBatch* batch) {
+void FrameApplier::ApplyEnqueued(CachedRow* cached, uint64_t sequence, const v1::Enqueued& enqueued,
+                                 rocksdb::WriteBatch* batch) {
   if (!cached->row.Enqueue(enqueued.sequence(), static_cast<PacketId>(enqueued.packet_id()),
                            enqueued.cost(), enqueued.body())) {
     return;
   }
   if (enqueued.body() != 0) {
     size_t index = 0;
-    if (IndexInFrame(enqueued.body(), at.sequence, uses_.size(), &index)) {
+    if (IndexInFrame(enqueued.body(), sequence, uses_.size(), &index)) {
       ++uses_[index];
     } else {
       bodies_->Add(cached->key.partition, enqueued.body(), 1, /*is_new=*/false);
@@ -163,23 +153,23 @@ void PartitionStates::ApplyEnqueued(CachedRow* cached, Position at, const v1::En
              scratch_);
 }
 
-void PartitionStates::ApplyCompleted(CachedRow* cached, Position at,
-                                     const v1::Completed& completed) {
+void FrameApplier::ApplyCompleted(CachedRow* cached, uint64_t sequence,
+                                  const v1::Completed& completed) {
   uint64_t body = 0;
   cached->row.Complete(completed.sequence(), completed.cost(), &body);
   payload_uses_->Release(cached->key, cached->row.queue, completed.sequence(),
                          completed.sequence());
   size_t index = 0;
   if (body == 0) return;
-  if (IndexInFrame(body, at.sequence, uses_.size(), &index)) {
+  if (IndexInFrame(body, sequence, uses_.size(), &index)) {
     --uses_[index];
   } else {
     bodies_->Release(cached->key.partition, body);
   }
 }
 
-void PartitionStates::ApplySubscribed(CachedRow* cached, const v1::Subscribed& subscribed,
-                                      rocksdb::WriteBatch* batch) {
+void FrameApplier::ApplySubscribed(CachedRow* cached, const v1::Subscribed& subscribed,
+                                   rocksdb::WriteBatch* batch) {
   // The filter is in the key.
   v1::Subscribed options = subscribed;
   options.clear_filter();
