@@ -49,6 +49,14 @@ absl::StatusOr<Format> ReadFormat(const std::string& data_dir) {
   return format;
 }
 
+bool StoreInUse(const std::string& data_dir) {
+  const int fd = open((data_dir + "/LOCK").c_str(), O_RDONLY | O_CLOEXEC);
+  if (fd < 0) return false;
+  const bool free = flock(fd, LOCK_SH | LOCK_NB) == 0;
+  close(fd);
+  return !free;
+}
+
 std::string OutboxFolder(const std::string& data_dir) {
   return data_dir + "/inherited-outbox";
 }

@@ -30,6 +30,9 @@ absl::StatusOr<Format> ReadFormat(const std::string& data_dir);
 // process that has the directory open.
 absl::Status RaiseFormat(const std::string& data_dir, uint32_t version);
 
+// A broker uses the data directory now.
+bool StoreInUse(const std::string& data_dir);
+
 // The folder with the outbox of release 43dda70, see cluster/upgrade/inherited_outbox.h.
 std::string OutboxFolder(const std::string& data_dir);
 // FailedPrecondition while that folder has pages: they are in no backup, and no other node can send

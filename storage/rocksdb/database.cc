@@ -18,7 +18,9 @@
 #include "storage/rocksdb/fatal.h"
 #include "storage/rocksdb/keys.h"
 #include "storage/rocksdb/patient_fs.h"
+#include "storage/rocksdb/read_only_db.h"
 #include "storage/rocksdb/rocks_log.h"
+#include "storage/rocksdb/staged_snapshots.h"
 #include "storage/rocksdb/wal_check.h"
 
 #if __has_include("rocksdb/advanced_cache.h")  // it has class Cache from RocksDB 8 on
@@ -284,6 +286,28 @@ absl::StatusOr<std::unique_ptr<Database>> Database::Open(const DatabaseOptions& 
   if (!opened.ok()) return Explain(opened, path, options.repair);
   database->db_ = opening.TakeDb();
   std::copy(opening.handles().begin(), opening.handles().end(), database->families_.begin());
+  return database;
+}
+
+absl::StatusOr<std::unique_ptr<Database>> Database::OpenForInspection(const std::string& data_dir) {
+  const absl::StatusOr<Format> format = ReadFormat(data_dir);
+  if (!format.ok()) return format.status();
+  if (format->version > kFormatVersion) {
+    return absl::FailedPreconditionError(absl::StrCat(data_dir, " has format ", format->version,
+                                                      ", this program reads up to ", kFormatVersion,
+                                                      ": use the newer one"));
+  }
+  std::unique_ptr<Database> database(new Database);
+  database->env_ = rocksdb::NewCompositeEnv(
+      MakeWatchedFileSystem(rocksdb::FileSystem::Default(), &database->reads_));
+  std::vector<rocksdb::ColumnFamilyHandle*> handles;
+  auto db = OpenReadOnlyDb(database->env_.get(), data_dir, &handles);
+  if (!db.ok()) return db.status();
+  database->db_ = *std::move(db);
+  database->partitions_ = format->partitions;
+  database->flush_at_end_ = false;
+  std::copy(handles.begin(), handles.end(), database->families_.begin());
+  if (absl::Status staged = StagedSnapshots::Recover(database.get()); !staged.ok()) return staged;
   return database;
 }
 

@@ -33,9 +33,6 @@ inline constexpr size_t kFamilies = 6;
 inline constexpr std::array<const char*, kFamilies> kFamilyNames = {
     "default", "log", "state", "queue", "bodies", "retained"};
 
-// A broker uses the data directory now.
-bool StoreInUse(const std::string& data_dir);
-
 struct DatabaseOptions {
   std::string data_dir;
   uint32_t partitions = 256;
