@@ -3,8 +3,8 @@
     python3 tests/tidy/tidy.py ROOT
 
 Prints "path:line: what is wrong" for each violation and exits with 1 when there is one. The rules: who may include whom,
-what the pure folders must not know, sizes, spelling of files, and that every source is built. clang-format is asked when
-it is installed. tidy_test.py plants a violation of each rule.
+what the pure folders must not know, sizes, spelling of files, that a class is implemented in one file, and that every
+source is built. clang-format is asked when it is installed. tidy_test.py plants a violation of each rule.
 """
 
 import os
@@ -109,6 +109,7 @@ ROCKSDB_HOMES = ("storage/rocksdb", "tests/support", "tests/unit/storage/rocksdb
 HEAVY = re.compile(r"^(nlohmann/(?!json_fwd)|spdlog/|CLI/|yaml-cpp/|grpc|rocksdb/|boost/)")
 
 INCLUDE = re.compile(r'^\s*#\s*include\s+["<]([^">]+)[">]')
+METHOD = re.compile(r"^(?![\s/#}])[^(=]*?\b((?:[A-Z]\w*::)+)~?\w+\(")
 FUNCTION_START = re.compile(r"^( {0}| {2})(?! )(?!(namespace|class|struct|union|enum|extern|using)\b).*(?<!=[ ])\{$")
 
 
@@ -193,6 +194,19 @@ def check_includes(path, lines):
                 yield number, f"{header} belongs to {', '.join(folders)} only"
 
 
+def check_methods(path, lines, homes):
+    """A class's methods are defined in one .cc file. homes: by folder and class, the first file that defines one."""
+    reported = set()
+    for number, line in enumerate(lines, 1):
+        match = METHOD.match(line)
+        if not match or match[1] in reported:
+            continue
+        home = homes.setdefault((path.parent, match[1]), path)
+        if home != path:
+            reported.add(match[1])
+            yield number, f"{match[1][:-2]} has methods in {home.name}, too: divide the class, not the file"
+
+
 def check_built(root, path):
     """Every source is named by a CMakeLists.txt of its folder or one above, and nothing is globbed."""
     if path.suffix == ".txt" or path.suffix == ".cmake":
@@ -233,11 +247,14 @@ def violations(root):
     """All of them as (path, line, text)."""
     root = pathlib.Path(root)
     paths = sources(root)
+    homes = {}
     for path in paths:
         lines = (root / path).read_text(encoding="utf-8").splitlines()
         rules = [check_text(path, lines), check_built(root, path)]
         if path.suffix in CPP:
             rules += [check_cpp_form(path, lines), check_includes(path, lines), check_functions(path, lines)]
+        if path.suffix == ".cc" and not inside(path.as_posix(), "tests"):
+            rules.append(check_methods(path, lines, homes))
         for rule in rules:
             for number, text in rule:
                 yield path.as_posix(), number, text

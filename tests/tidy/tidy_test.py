@@ -71,6 +71,14 @@ class TidyTest(unittest.TestCase):
                     self.expect(f"must not include {header}")
             self.write(path, CLEAN[path])
 
+    def test_a_class_is_implemented_in_one_file(self):
+        self.write("storage/CMakeLists.txt", "add_library(store store.cc store_reads.cc)\n")
+        self.add("storage/store.cc", "Store::Store() {}\nvoid Store::Write() {}\n")
+        self.write("storage/store_reads.cc", "Store::Page Reader::Read() {}\nconst int kSize = Store::Size();\n")
+        self.expect()
+        self.write("storage/store_reads.cc", "Store::Page Store::Read() {}\nStore::~Store() {}\n")
+        self.expect("storage/store_reads.cc:1: Store has methods in store.cc, too")
+
     def test_pure_folders_know_no_io(self):
         for header in ("sys/socket.h", "thread", "chrono", "mutex", "random", "unistd.h", "broker/base/mutex.h"):
             with self.subTest(header=header):
