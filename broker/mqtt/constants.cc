@@ -6,12 +6,6 @@ namespace skein::mqtt {
 
 namespace {
 
-constexpr std::array<std::string_view, 16> kPacketTypeNames = {
-    "RESERVED", "CONNECT",  "CONNACK",    "PUBLISH", "PUBACK",      "PUBREC",
-    "PUBREL",   "PUBCOMP",  "SUBSCRIBE",  "SUBACK",  "UNSUBSCRIBE", "UNSUBACK",
-    "PINGREQ",  "PINGRESP", "DISCONNECT", "AUTH",
-};
-
 // From 0x80 on without a gap.
 constexpr std::array<std::string_view, 35> kErrorNames = {
     "Unspecified error",
@@ -52,10 +46,6 @@ constexpr std::array<std::string_view, 35> kErrorNames = {
 };
 
 }  // namespace
-
-std::string_view PacketTypeName(PacketType type) {
-  return kPacketTypeNames[static_cast<size_t>(type) & 0x0F];
-}
 
 std::string_view ReasonCodeName(ReasonCode code) {
   const auto value = static_cast<size_t>(code);

@@ -124,8 +124,7 @@ inline constexpr uint32_t kMaxVarint = 268'435'455;
 // Largest packet, fixed header included.
 inline constexpr uint32_t kMaxPacketBytes = kMaxVarint + 5;
 
-// Names for log lines and metrics: "CONNECT", "Quota exceeded".
-std::string_view PacketTypeName(PacketType type);
+// A name for log lines and metrics: "Quota exceeded".
 std::string_view ReasonCodeName(ReasonCode code);
 
 // The closest CONNACK return code of 3.1/3.1.1 for a v5 reason code >= 0x80.

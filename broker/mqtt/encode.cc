@@ -76,12 +76,4 @@ void EncodeAuth(const Auth& packet, std::string* out) {
   AppendReasonPacket(PacketType::kAuth, packet.reason, packet.properties, out);
 }
 
-void EncodeAckWithReasonString(const Ack& packet, std::string* out) {
-  std::string body;
-  wire::AddTwoByte(&body, packet.packet_id);
-  wire::AddByte(&body, Byte(packet.reason));
-  AppendReasonStringBlock(packet.reason_string, &body);
-  wire::AddPacket(packet.type, packet.type == PacketType::kPubrel ? 2 : 0, body, out);
-}
-
 }  // namespace skein::mqtt

@@ -22,10 +22,9 @@ void EncodeConnack(const Connack& packet, ProtocolVersion version, std::string* 
 void EncodeSuback(const ReasonList& packet, ProtocolVersion version,
                   std::string* out);  // v3: errors become 0x80
 void EncodeUnsuback(const ReasonList& packet, ProtocolVersion version,
-                    std::string* out);                                // v3: packet id alone
-void EncodeDisconnect(const Disconnect& packet, std::string* out);    // v5 only
-void EncodeAuth(const Auth& packet, std::string* out);                // v5 only
-void EncodeAckWithReasonString(const Ack& packet, std::string* out);  // v5 only
+                    std::string* out);                              // v3: packet id alone
+void EncodeDisconnect(const Disconnect& packet, std::string* out);  // v5 only
+void EncodeAuth(const Auth& packet, std::string* out);              // v5 only
 inline constexpr std::string_view kPingresp{"\xD0\x00", 2};
 
 // --- PUBACK, PUBREC, PUBREL, PUBCOMP

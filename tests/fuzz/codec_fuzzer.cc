@@ -48,11 +48,6 @@ void CheckAck(const Ack& ack, ProtocolVersion version) {
   SKEIN_CHECK(!DecodeBytes({bytes, size}, version, &again));
   SKEIN_CHECK(again.ack.type == ack.type && again.ack.packet_id == ack.packet_id &&
               again.ack.reason == ack.reason);
-  if (version != ProtocolVersion::k5) return;
-  std::string longer;
-  EncodeAckWithReasonString(ack, &longer);
-  SKEIN_CHECK(!DecodeBytes(longer, version, &again));
-  SKEIN_CHECK(again.ack.reason_string == ack.reason_string && again.ack.reason == ack.reason);
 }
 
 // What a subscriber gets of a publish: read as a client reads it, and as a server would.

@@ -5,10 +5,7 @@
 namespace skein::mqtt {
 namespace {
 
-TEST(ConstantsTest, NamesOfTypesAndReasons) {
-  EXPECT_EQ(PacketTypeName(PacketType::kConnect), "CONNECT");
-  EXPECT_EQ(PacketTypeName(PacketType::kSubscribe), "SUBSCRIBE");
-  EXPECT_EQ(PacketTypeName(PacketType::kAuth), "AUTH");
+TEST(ConstantsTest, NamesOfReasons) {
   EXPECT_EQ(ReasonCodeName(ReasonCode::kSuccess), "Success");
   EXPECT_EQ(ReasonCodeName(ReasonCode::kMalformedPacket), "Malformed Packet");
   EXPECT_EQ(ReasonCodeName(ReasonCode::kSessionTakenOver), "Session taken over");

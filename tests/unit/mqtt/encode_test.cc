@@ -144,10 +144,6 @@ TEST(EncodeTest, Acks) {
             FromHex("70 03 0003 92"));
   EXPECT_EQ(AckBytes(PacketType::kPuback, 3, ReasonCode::kQuotaExceeded, kV311),
             FromHex("40 02 0003"));
-  std::string bytes;
-  EncodeAckWithReasonString({PacketType::kPubrel, 7, ReasonCode::kPacketIdentifierNotFound, "no"},
-                            &bytes);
-  EXPECT_EQ(bytes, FromHex("62 09 0007 92 05 1f 0002 6e6f"));
 }
 
 }  // namespace
