@@ -8,31 +8,10 @@
 namespace skein::shard {
 
 ShardOptions Broker::OptionsOf(ShardId id) const {
-  ShardOptions shard;
-  shard.id = id;
-  shard.count = options_.shards;
-  shard.partitions = options_.partitions;
-  shard.node = options_.node;
-  shard.members = options_.members;
-  shard.table = options_.table;
-  shard.rows = options_.rows;
-  shard.store = options_.store;
-  shard.damaged = options_.damaged;
-  shard.min_copies = options_.min_copies;
-  shard.lease_ms = options_.lease_ms;
-  shard.join_timeout_ms = options_.join_timeout_ms;
-  shard.digest_interval_ms = options_.digest_interval_ms;
-  shard.drain_rate = options_.drain_rate;
-  shard.keep_connections = options_.keep_connections;
-  shard.limits = options_.limits;
-  shard.shares = options_.shares;
-  shard.topic_limits = options_.topic_limits;
+  ShardOptions shard{options_, id, options_.shards, {}};
   for (const BrokerListener& listener : options_.listeners)
     shard.listeners.push_back(listener.info);
   shard.listeners.push_back({.name = "$connectors", .internal = true});
-  shard.node_name = options_.node_name;
-  shard.client_events = options_.client_events;
-  shard.presence = options_.presence;
   return shard;
 }
 
@@ -68,25 +47,13 @@ absl::Status Broker::Start() {
   shared_.queues = std::make_unique<NodeQueues>(options_.shards);
   for (ShardId id = 0; id < options_.shards; ++id) {
     stores_.push_back(ports_.make_store(id, [loop = loops[id].get()] { loop->Wake(); }));
-    Ports ports;
+    Ports ports{ports_};
     ports.store = stores_.back().get();
-    ports.retained = ports_.retained;
-    ports.sys = ports_.sys;
-    ports.authenticator = ports_.authenticator;
     if (options_.has_users) ports.users = &shared_.listeners.users();
-    ports.bans = ports_.bans;
-    ports.catalog = ports_.catalog;
-    ports.placement = ports_.placement;
     if (!options_.rows.empty()) ports.logs = stores_.back()->logs();
-    ports.deposed = ports_.deposed;
-    ports.cluster_version = ports_.cluster_version;
     ports.routes = shared_.routes.get();
     ports.queues = shared_.queues.get();
-    ports.on_kept = ports_.on_kept;
     ports.event_numbers = &shared_.event_numbers;
-    ports.traces = ports_.traces;
-    ports.log = ports_.log;
-    ports.random = ports_.random;
     shared_.shards.push_back(
         std::make_unique<Shard>(OptionsOf(id), std::move(ports), &shared_, std::move(loops[id])));
   }

@@ -25,51 +25,20 @@ struct BrokerListener {
   clients::MakeTransport make_transport;  // empty: plain TCP
 };
 
-struct BrokerOptions {
+struct BrokerOptions : CommonOptions {
   ShardId shards = 1;
-  uint32_t partitions = 256;
-  NodeNumber node = 0;
-  std::vector<PartitionRow> table;     // empty: there is no cluster
-  std::vector<replication::Row> rows;  // see ShardOptions
-  replication::StoreId store = 0;
-  bool damaged = false;
-  uint32_t min_copies = 1;
-  std::vector<NodeNumber> members;  // of the cluster
-  TimeMs lease_ms = 0;              // see ShardOptions
-  TimeMs join_timeout_ms = 0;       // how long to wait for the other nodes
-  TimeMs digest_interval_ms = 0;    // see ShardOptions
-  uint32_t drain_rate = 0;          // see ShardOptions
-  bool keep_connections = false;    // see ShardOptions
-  bool has_users = false;           // some listener has an authenticator
-  Limits limits;
+  bool has_users = false;  // some listener has an authenticator
   QueueRules queue_rules;
   std::vector<std::string> origin_filters;  // see broker/publish/origins.h
-  ShareStrategies shares;
-  std::vector<TopicLimit> topic_limits;
   std::vector<BrokerListener> listeners;
-  std::string node_name;       // in topics of $SYS
-  bool client_events = false;  // see ClientEvents
-  bool presence = false;       // see Presence
 };
 
-struct BrokerPorts {
+struct BrokerPorts : CommonPorts {
   // wake: to be called, on any thread, when the store has something for the shard.
   std::function<std::unique_ptr<session::SessionStore>(ShardId, std::function<void()> wake)>
       make_store;
-  RetainedStore* retained = nullptr;
-  SysTopics* sys = nullptr;  // null: nothing below $SYS
-  auth::Authenticator* authenticator = nullptr;
-  const auth::BanList* bans = nullptr;                     // null: nobody is banned
-  catalog::Catalog* catalog = nullptr;                     // null: there is none
-  Placement* placement = nullptr;                          // null: no partition moves
-  std::function<void()> deposed;                           // see Ports; any shard
-  std::function<void(const mqtt::Message&)> on_kept;       // see Ports; any shard
-  trace::Sink* traces = nullptr;                           // null: nothing can be traced
   clients::ConnectionFilter* connection_filter = nullptr;  // null: nobody is refused
   std::shared_ptr<const auth::AccessRules> rules;          // null: everything is allowed
-  Logger* log = nullptr;
-  std::function<uint64_t()> random;           // any thread
-  std::function<uint32_t()> cluster_version;  // see Ports; any shard
   // What clients use, compared with Limits::max_client_memory; one thread at a time. Empty: nobody
   // looks.
   MemoryWatch::Measure measure_memory;

@@ -40,9 +40,25 @@ class Sockets;
 // Delivers the verdict of an authenticator that answers asynchronously.
 using AuthAnswer = std::function<void(ConnectionSlot, uint32_t generation, auth::Decision)>;
 
-struct Ports {
-  session::SessionStore* store = nullptr;
+// The ports that a broker is given, and passes on to each of its shards. Any shard may call them.
+struct CommonPorts {
   RetainedStore* retained = nullptr;
+  SysTopics* sys = nullptr;  // null: the broker says nothing about itself
+  auth::Authenticator* authenticator = nullptr;
+  const auth::BanList* bans = nullptr;  // null: nobody is banned
+  catalog::Catalog* catalog = nullptr;  // of the node; null: it has none
+  Placement* placement = nullptr;       // null: no partition moves
+  std::function<void()> deposed;        // see Copies; the process has to restart
+  // Hears of the bans that other nodes keep as retained messages, below cluster version 2.
+  std::function<void(const mqtt::Message&)> on_kept;
+  trace::Sink* traces = nullptr;  // null: nothing can be traced
+  Logger* log = nullptr;
+  std::function<uint32_t()> cluster_version;  // the version in force; empty: the newest
+  std::function<uint64_t()> random;           // unpredictable: makes client ids
+};
+
+struct Ports : CommonPorts {
+  session::SessionStore* store = nullptr;
   clients::Sockets* sockets = nullptr;
   clients::Listeners* listeners = nullptr;  // of the node
   NodeProgress* progress = nullptr;         // of the node
@@ -50,27 +66,15 @@ struct Ports {
   ConnectedUsers* users = nullptr;
   // Ends the link to a peer that has sent invalid mail. why: for the log.
   std::function<void(ShardAddress from, std::string why)> refuse_peer;
-  SysTopics* sys = nullptr;  // null: the broker says nothing about itself
-  auth::Authenticator* authenticator = nullptr;
-  const auth::BanList* bans = nullptr;             // null: nobody is banned
-  catalog::Catalog* catalog = nullptr;             // of the node; null: it has none
-  Placement* placement = nullptr;                  // null: no partition moves
   replication::Logs* logs = nullptr;               // null: partitions stay, in one copy
-  std::function<void()> deposed;                   // see Copies; the process has to restart
   NodeRoutes* routes = nullptr;                    // of the node; null: there are no others
   NodeQueues* queues = nullptr;                    // of the node; null: this is the only shard
   std::atomic<uint64_t>* event_numbers = nullptr;  // of the node's EventLogs; null: one shard's own
-  // Hears of the bans that other nodes keep as retained messages, below cluster version 2.
-  std::function<void(const mqtt::Message&)> on_kept;
-  trace::Sink* traces = nullptr;  // null: nothing can be traced
-  Logger* log = nullptr;
   ShardStats* stats = nullptr;
-  std::function<uint32_t()> cluster_version;  // the version in force; empty: the newest
-  std::function<TimeMs()> wall_clock;         // see Clocks; empty: it is never set
-  std::function<uint64_t()> random;           // unpredictable: makes client ids
-  std::function<void()> wake;                 // any thread; the shard takes a turn
-  AuthAnswer
-      auth_answer;  // any thread; brings the decision back to Core::OnAuthDecision on the shard
+  std::function<TimeMs()> wall_clock;  // see Clocks; empty: it is never set
+  std::function<void()> wake;          // any thread; the shard takes a turn
+  // Any thread; brings the decision back to Core::OnAuthDecision on the shard.
+  AuthAnswer auth_answer;
 };
 
 // Timing every PUBLISH would cost more than all other metrics. So the shard times one PUBLISH in

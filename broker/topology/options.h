@@ -52,9 +52,8 @@ struct ListenerInfo {
   bool internal = false;  // of the connectors; it has no socket
 };
 
-struct ShardOptions {
-  ShardId id = 0;
-  ShardId count = 1;
+// What is the same for a broker and for each of its shards.
+struct CommonOptions {
   uint32_t partitions = 256;
   NodeNumber node = 0;
   // Who belongs to the cluster, as far as it is known at the start.
@@ -75,11 +74,16 @@ struct ShardOptions {
   bool keep_connections = false;  // see Resumption
   Limits limits;
   ShareStrategies shares;
-  std::vector<ListenerInfo> listeners;
   std::vector<TopicLimit> topic_limits;
   std::string node_name;       // in topics of $SYS
   bool client_events = false;  // see ClientEvents
   bool presence = false;       // see Presence
+};
+
+struct ShardOptions : CommonOptions {
+  ShardId id = 0;
+  ShardId count = 1;
+  std::vector<ListenerInfo> listeners;
 };
 
 }  // namespace skein::shard
