@@ -14,12 +14,9 @@ Dispatcher::Outcome Dispatcher::Publish(const mqtt::MessagePtr& message, Gate* g
     return Refuse(*message, DropReason::kDiskFull, gate);
   const Outcome outcome = cluster_.has_others() ? PublishEverywhere(message, gate, options)
                                                 : PublishHere(message, gate, options);
-  if (!outcome.matched && !outcome.refused && tracing_.on()) [[unlikely]] {
-    trace::Detail detail;
-    detail.why = "no subscription on any node matches";
-    detail.qos = message->qos();
-    tracing_.Message(env_.now, trace::Step::kNoRoute, *message, detail);
-  }
+  if (!outcome.matched && !outcome.refused && tracing_.on()) [[unlikely]]
+    tracing_.NoteStep(trace::Step::kNoRoute, *message,
+                      {.why = "no subscription on any node matches"});
   return outcome;
 }
 
@@ -246,11 +243,8 @@ mqtt::MessagePtr Dispatcher::RetainHere(const mqtt::MessagePtr& message, Gate* g
     return {};
   }
   if (tracing_.on()) [[unlikely]] {
-    trace::Detail detail;
-    if (message->payload().empty()) detail.why = "what was retained is removed";
-    detail.qos = message->qos();
-    detail.retain = true;
-    tracing_.Message(env_.now, trace::Step::kRetained, *message, detail);
+    const char* const why = message->payload().empty() ? "what was retained is removed" : "";
+    tracing_.NoteStep(trace::Step::kRetained, *message, {.why = why, .retain = true});
   }
   journal_.AppendRetained(kept);
   if (gate != nullptr) gate->lsn = journal_.last();
@@ -282,11 +276,8 @@ void Dispatcher::TraceMatched(const mqtt::Message& message, const Forwarder::Pla
 }
 
 void Dispatcher::TraceDropped(const mqtt::Message& message, DropReason reason) {
-  trace::Detail detail;
-  detail.why = DropText(reason);
-  detail.qos = message.qos();
-  detail.retain = message.retain();
-  tracing_.Message(env_.now, trace::Step::kDropped, message, detail);
+  tracing_.NoteStep(trace::Step::kDropped, message,
+                    {.why = DropText(reason), .retain = message.retain()});
 }
 
 }  // namespace skein::shard::publish

@@ -138,13 +138,9 @@ groups::Member Fanout::Look(const routing::SharedGroup& group,
 }
 
 void Fanout::TraceNoMember(const mqtt::Message& message, const routing::SharedGroup& group) {
-  trace::Detail detail;
   const std::string why = absl::StrCat("no member of ", std::string(group.text()),
                                        " here is connected, or waits for it, and may have it");
-  detail.why = why;
-  detail.qos = message.qos();
-  detail.retain = message.retain();
-  tracing_.Message(env_.now, trace::Step::kDropped, message, detail);
+  tracing_.NoteStep(trace::Step::kDropped, message, {.why = why, .retain = message.retain()});
 }
 
 void Fanout::TracePicked(const mqtt::Message& message, const routing::SharedGroup& group,

@@ -182,7 +182,6 @@ std::optional<session::Lsn> HintQueue::Adopt(std::string_view client_id,
 
 void HintQueue::Trace(const Queue& queue, const mqtt::Message& message) {
   trace::Detail detail;
-  detail.qos = message.qos();
   if (queue.target.is_unrouted()) {
     detail.why = "the subscriptions of offline partitions are not known on this node";
   } else {
@@ -192,7 +191,7 @@ void HintQueue::Trace(const Queue& queue, const mqtt::Message& message) {
     const NodeNumber owner = cluster_.OwnerOf(queue.target.partition);
     if (owner != kNoNode) detail.nodes = {owner};
   }
-  tracing_.Message(env_.now, trace::Step::kOutbox, message, detail);
+  tracing_.NoteStep(trace::Step::kOutbox, message, detail);
 }
 
 bool HintQueue::MayGo(Queue* queue) {

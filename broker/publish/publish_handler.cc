@@ -449,12 +449,8 @@ void PublishHandler::TraceAnswer(const Session& session, const mqtt::Message& me
   std::string why(mqtt::ReasonCodeName(gate.refused ? ReasonCode::kQuotaExceeded : reason));
   if (gate.publication != kNoPublication) why += ", confirmed by other shards or nodes";
   if (gate.lsn != 0) why += ", synced to disk";
-  trace::Detail detail;
-  detail.client = session.client_id();
-  detail.why = why;
-  detail.qos = message.qos();
-  detail.packet_id = publish_.packet_id;
-  tracing_.Message(env_.now, trace::Step::kAnswered, message, detail);
+  tracing_.NoteStep(trace::Step::kAnswered, message,
+                    {.client = session.client_id(), .why = why, .packet_id = publish_.packet_id});
 }
 
 }  // namespace skein::shard::publish

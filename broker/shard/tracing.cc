@@ -12,28 +12,26 @@ namespace skein::shard {
 using trace::Detail;
 using trace::Step;
 
-void Tracing::Note(Step step, const session::Session& session, const mqtt::Message& message,
-                   std::string_view why) {
-  Detail detail;
-  detail.client = session.client_id();
-  const std::string trouble = step == Step::kQueued ? ConnectorTrouble(session) : "";
-  detail.why = trouble.empty() ? why : trouble;
+void Tracing::NoteStep(Step step, const mqtt::Message& message, Detail detail) {
   detail.qos = message.qos();
   Message(env_.now, step, message, detail);
 }
 
+void Tracing::Note(Step step, const session::Session& session, const mqtt::Message& message,
+                   std::string_view why) {
+  const std::string trouble = step == Step::kQueued ? ConnectorTrouble(session) : "";
+  NoteStep(step, message, {.client = session.client_id(), .why = trouble.empty() ? why : trouble});
+}
+
 void Tracing::NoteDrop(DropReason reason, const session::Session& session,
                        const mqtt::Message& message, std::string_view group) {
-  Detail detail;
-  detail.client = session.client_id();
-  detail.why = DropText(reason);
-  detail.qos = message.qos();
+  Detail detail{.client = session.client_id(), .why = DropText(reason)};
   auth::AccessRules::Verdict verdict;
   if (reason == DropReason::kNotAuthorized) {
     verdict = permissions_.RuleForDelivery(session, message.topic(), group);
     detail.rule = RuleText(verdict);
   }
-  Message(env_.now, Step::kDropped, message, detail);
+  NoteStep(Step::kDropped, message, detail);
 }
 
 void Tracing::NoteSent(const Connection& connection, const mqtt::Message& message,
@@ -90,16 +88,13 @@ void Tracing::NoteMatch(Step step, const mqtt::Message& message,
   if (shards > 0) absl::StrAppend(&why, ", ", shards, " other shards of the node");
   if (!detail.nodes.empty()) absl::StrAppend(&why, ", ", detail.nodes.size(), " other nodes");
   detail.why = why;
-  detail.qos = message.qos();
   detail.retain = message.retain();
-  Message(env_.now, step, message, detail);
+  NoteStep(step, message, detail);
 }
 
 void Tracing::NoteHeld(const mqtt::Message& message) {
-  Detail detail;
-  detail.why = "a partition with subscribers moves, or its node cannot be reached";
-  detail.qos = message.qos();
-  Message(env_.now, Step::kHeld, message, detail);
+  NoteStep(Step::kHeld, message,
+           {.why = "a partition with subscribers moves, or its node cannot be reached"});
 }
 
 void Tracing::NoteForwarded(ShardAddress to, const std::vector<std::string>& groups,
@@ -108,11 +103,7 @@ void Tracing::NoteForwarded(ShardAddress to, const std::vector<std::string>& gro
   std::string why = absl::StrCat("to shard ", to.shard());
   for (const std::string& group : groups)
     absl::StrAppend(&why, ", for ", group);
-  Detail detail;
-  detail.why = why;
-  detail.qos = message.qos();
-  detail.nodes = {to.node()};
-  Message(env_.now, Step::kForwarded, message, detail);
+  NoteStep(Step::kForwarded, message, {.why = why, .nodes = {to.node()}});
 }
 
 void Tracing::NoteTaken(ShardAddress from, const ForwardedPublish& mail,
@@ -127,12 +118,9 @@ void Tracing::NoteTaken(ShardAddress from, const ForwardedPublish& mail,
     absl::StrAppend(&why, here, " subscriptions match");
   }
   if (mail.dedup.repeated) why += "; it may have been sent before";
-  Detail detail;
-  detail.why = why;
-  detail.qos = mail.message->qos();
-  detail.retain = mail.message->retain();
+  Detail detail{.why = why, .retain = mail.message->retain()};
   if (from.node() != cluster_.self().node()) detail.nodes = {from.node()};
-  Message(env_.now, Step::kTaken, *mail.message, detail);
+  NoteStep(Step::kTaken, *mail.message, detail);
 }
 
 std::string Tracing::ConnectorTrouble(const session::Session& session) const {

@@ -59,6 +59,8 @@ class Tracing : public trace::Tracer,
   explicit Tracing(Uses uses) : Tracer(uses.env_.ports.traces, &uses.env_.stats), Uses(uses) {}
 
   // --- these need on()
+  // A step of the message, now and with the message's QoS.
+  void NoteStep(trace::Step step, const mqtt::Message& message, trace::Detail detail);
   // A step that needs nothing but the session and the message.
   void Note(trace::Step step, const session::Session& session, const mqtt::Message& message,
             std::string_view why);
