@@ -32,9 +32,8 @@ void ClusterEvents::CloseTransientSubscribers() {
 void ClusterEvents::Beat() {
   catalog_.Check();
   forwarder_.doubtful().Check();
-  const ClusterMap& cluster = cluster_;
-  if (env_.ports.placement != nullptr && forwarder_.begun() && cluster.Settled() &&
-      !cluster.routes_missing().empty() && !cluster.keeps_unrouted())
+  if (env_.ports.placement != nullptr && forwarder_.begun() && cluster_.Settled() &&
+      !cluster_.routes_missing().empty() && !cluster_.keeps_unrouted())
     env_.ports.placement->ReportRefusing();
 }
 

@@ -182,8 +182,7 @@ void AckTracker::Finish(PublicationId number) {
 }
 
 void AckTracker::CheckInvariants() const {
-  const ClusterMap& cluster = cluster_;
-  std::vector<PartitionView> counts(cluster.partitions());
+  std::vector<PartitionView> counts(cluster_.partitions());
   publications_.ForEach([&](PublicationId number, const Publication& publication) {
     uint32_t unanswered = 0;
     for (const Part& part : publication.parts) {
@@ -191,7 +190,7 @@ void AckTracker::CheckInvariants() const {
       ++unanswered;
       part.partitions.ForEach([&](session::PartitionId id) {
         ++counts[id].unanswered;
-        counts[id].settling += part.sent_at < cluster.partition(id).moved_at ? 1 : 0;
+        counts[id].settling += part.sent_at < cluster_.partition(id).moved_at ? 1 : 0;
       });
     }
     SKEIN_CHECK(publication.open > 0 && publication.open >= unanswered)
@@ -204,9 +203,9 @@ void AckTracker::CheckInvariants() const {
       ++counts[group.partition].held;
   }
   for (session::PartitionId id = 0; id < counts.size(); ++id) {
-    SKEIN_CHECK(cluster.partition(id).unanswered == counts[id].unanswered) << id;
-    SKEIN_CHECK(cluster.partition(id).settling == counts[id].settling) << id;
-    SKEIN_CHECK(cluster.partition(id).held == counts[id].held) << id;
+    SKEIN_CHECK(cluster_.partition(id).unanswered == counts[id].unanswered) << id;
+    SKEIN_CHECK(cluster_.partition(id).settling == counts[id].settling) << id;
+    SKEIN_CHECK(cluster_.partition(id).held == counts[id].held) << id;
   }
 }
 

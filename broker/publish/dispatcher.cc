@@ -150,14 +150,13 @@ Dispatcher::RoomVerdict Dispatcher::CheckRoom(std::string_view topic, Qos qos, u
 
 routing::Fullness Dispatcher::FullnessFor(std::string_view topic, uint64_t cost) {
   using routing::Fullness;
-  const ClusterMap& cluster = cluster_;
   Fullness fullest = fanout_.FullnessFor(topic, cost);
-  if (!cluster.has_others() || routing::Refuses(fullest)) return fullest;
+  if (!cluster_.has_others() || routing::Refuses(fullest)) return fullest;
   // The mark of an owner that has failed says nothing any more: the message waits for the next one.
-  const auto mark_of = [&cluster](const routing::RouteTable::Share& share) {
+  const auto mark_of = [this](const routing::RouteTable::Share& share) {
     const Fullness mark = routing::FullnessOf(share.weight);
     const bool stale = mark != Fullness::kNone && ClusterMap::IsPartition(share.destination) &&
-                       !cluster.IsServed(ClusterMap::PartitionOf(share.destination));
+                       !cluster_.IsServed(ClusterMap::PartitionOf(share.destination));
     return stale ? Fullness::kNone : mark;
   };
   env_.Routes()->ForEachMatch(topic, [&](std::string_view filter, auto shares) {

@@ -58,15 +58,14 @@ void Forwarder::PlanUnrouted() {
 
 // Once it has begun it goes on, also while an owner that returns is still loading.
 void Forwarder::CheckUnrouted() {
-  ClusterMap& cluster = cluster_;
-  if (cluster.routes_missing().empty()) return;
+  if (cluster_.routes_missing().empty()) return;
   bool older = false;  // messages that would be overtaken
-  cluster.routes_missing().ForEach([&](PartitionId id) {
-    older |= cluster.partition(id).held > 0 || cluster.partition(id).unanswered > 0;
+  cluster_.routes_missing().ForEach([&](PartitionId id) {
+    older |= cluster_.partition(id).held > 0 || cluster_.partition(id).unanswered > 0;
   });
   const bool may_begin =
-      begun_ && !older && cluster.Settled() && env_.ClusterVersion() >= kUnroutedHintsVersion;
-  cluster.SetKeepsUnrouted((cluster.keeps_unrouted() || may_begin) && hints_.CanKeep());
+      begun_ && !older && cluster_.Settled() && env_.ClusterVersion() >= kUnroutedHintsVersion;
+  cluster_.SetKeepsUnrouted((cluster_.keeps_unrouted() || may_begin) && hints_.CanKeep());
 }
 
 void Forwarder::PlanPartition(PartitionId partition, const mqtt::Message& message) {
@@ -210,8 +209,7 @@ bool Forwarder::SendToGroup(const mqtt::MessagePtr& message, const DedupId& dedu
 bool Forwarder::PassToGroup(const mqtt::MessagePtr& message, const DedupId& dedup,
                             PublicationId number, std::string_view group,
                             std::vector<ShardAddress> tried) {
-  const ClusterMap& cluster = cluster_;
-  tried.push_back(cluster.self());
+  tried.push_back(cluster_.self());
   if (!dedup.repeated) return SendToGroup(message, dedup, number, group, std::move(tried));
   if (window_.AnybodyHas(GroupDedupId(dedup.id, group))) return true;
   const std::optional<ShardAddress> next = NextOf(group, tried);

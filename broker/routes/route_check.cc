@@ -11,14 +11,13 @@ namespace skein::shard::routes {
 using session::PartitionId;
 
 RouteDigest RouteCheck::DigestOf(ShardAddress shard, uint64_t sequence) const {
-  const ClusterMap& cluster = cluster_;
   RouteDigest digest;
   digest.sequence = sequence;
   const NodeRoutes::View known = env_.Routes();
   digest.transient = known->DigestOf(ClusterMap::ToRoute(shard));
-  for (PartitionId id = 0; id < cluster.partitions(); ++id) {
-    if (cluster.OwnerShard(id) != shard) continue;
-    const uint64_t epoch = cluster.partition(id).row.epoch;
+  for (PartitionId id = 0; id < cluster_.partitions(); ++id) {
+    if (cluster_.OwnerShard(id) != shard) continue;
+    const uint64_t epoch = cluster_.partition(id).row.epoch;
     const uint64_t routes = known->DigestOf(ClusterMap::ToRoute(id));
     digest.rows += XXH3_64bits_withSeed(&epoch, sizeof epoch, id);
     digest.durable += XXH3_64bits_withSeed(&routes, sizeof routes, id);
@@ -78,9 +77,8 @@ void RouteCheck::OnMail(ShardAddress from, const RouteDigest& digest) {
 
 // A shard knows the routes of a partition only when it has loaded its sessions.
 bool RouteCheck::ServesAll(ShardAddress shard) const {
-  const ClusterMap& cluster = cluster_;
-  for (PartitionId id = 0; id < cluster.partitions(); ++id) {
-    if (cluster.OwnerShard(id) == shard && !cluster.partition(id).serving()) return false;
+  for (PartitionId id = 0; id < cluster_.partitions(); ++id) {
+    if (cluster_.OwnerShard(id) == shard && !cluster_.partition(id).serving()) return false;
   }
   return true;
 }

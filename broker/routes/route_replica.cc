@@ -195,29 +195,27 @@ void RouteReplica::ClaimLoaded(bool recovered) {
 }
 
 bool RouteReplica::Tells(Destination to) const {
-  const ClusterMap& cluster = cluster_;
-  if (!ClusterMap::IsPartition(to)) return to == ClusterMap::ToRoute(cluster.self());
+  if (!ClusterMap::IsPartition(to)) return to == ClusterMap::ToRoute(cluster_.self());
   const PartitionId partition = ClusterMap::PartitionOf(to);
   // Of one that is not loaded yet it may know nothing. No SUBACK has waited for a node that is no
   // member, so what it knows of other nodes' partitions may be old.
-  return cluster.IsOurPart(partition) && cluster.partition(partition).routes_known &&
-         (cluster.IsMine(partition) || (cluster.counted() && cluster.MayPromise(env_.now) &&
-                                        !cluster.IsUp(cluster.OwnerOf(partition))));
+  return cluster_.IsOurPart(partition) && cluster_.partition(partition).routes_known &&
+         (cluster_.IsMine(partition) || (cluster_.counted() && cluster_.MayPromise(env_.now) &&
+                                         !cluster_.IsUp(cluster_.OwnerOf(partition))));
 }
 
 void RouteReplica::TellAll(ShardAddress to) {
   had_partners_ = true;
   std::vector<Mail>& box = mail_.To(to);
-  const ClusterMap& cluster = cluster_;
-  for (PartitionId id = env_.options.id; id < cluster.partitions(); id += env_.options.count) {
-    if (cluster.IsMine(id))
-      box.emplace_back(RowChange{id, cluster.partition(id).row, cluster.partition(id).serving()});
+  for (PartitionId id = env_.options.id; id < cluster_.partitions(); id += env_.options.count) {
+    if (cluster_.IsMine(id))
+      box.emplace_back(RowChange{id, cluster_.partition(id).row, cluster_.partition(id).serving()});
   }
   box.emplace_back(RouteReset{cluster_.route_sequence()});
   const auto tell = [&](std::string_view filter, Destination destination, uint32_t weight) {
     const bool durable = ClusterMap::IsPartition(destination);
     // Of a partition that is being loaded only the rest will follow.
-    const bool here = durable && cluster.IsHere(ClusterMap::PartitionOf(destination));
+    const bool here = durable && cluster_.IsHere(ClusterMap::PartitionOf(destination));
     if (!here && !Tells(destination)) return;
     box.emplace_back(RouteChange{cluster_.route_sequence(),
                                  durable ? ClusterMap::PartitionOf(destination) : kNoPartition,
@@ -226,7 +224,7 @@ void RouteReplica::TellAll(ShardAddress to) {
   for (size_t part = 0; part < routing::RouteTable::kParts; ++part)
     env_.Routes()->ForEachIn(part, tell);
   RouteReady ready;
-  for (PartitionId id = env_.options.id; id < cluster.partitions(); id += env_.options.count) {
+  for (PartitionId id = env_.options.id; id < cluster_.partitions(); id += env_.options.count) {
     if (Tells(ClusterMap::ToRoute(id))) ready.partitions.Add(id);
   }
   box.emplace_back(std::move(ready));
@@ -266,24 +264,22 @@ void RouteReplica::OnMail(ShardAddress from, const RouteChange& change) {
 }
 
 bool RouteReplica::Believes(ShardAddress from, PartitionId partition, bool added) const {
-  const ClusterMap& cluster = cluster_;
-  if (partition >= cluster.partitions()) return false;
-  const PartitionView& known = cluster.partition(partition);
+  if (partition >= cluster_.partitions()) return false;
+  const PartitionView& known = cluster_.partition(partition);
   // While nobody serves it, a route too many costs less than one that is missed.
   if (added && !known.serving()) return true;
   // It may be the next owner of one that we do not serve, and would not say it again.
   if (known.claimed.epoch > known.row.epoch && known.claimed.node == from.node() &&
       !known.serving())
     return true;
-  return cluster.OwnerShard(partition) == from ||
-         !(cluster.IsMine(partition) || known.routes_known);
+  return cluster_.OwnerShard(partition) == from ||
+         !(cluster_.IsMine(partition) || known.routes_known);
 }
 
 // A partition that we think it has may have left it: of that it has told nothing.
 void RouteReplica::OnMail(ShardAddress from, const RouteReady& ready) {
-  ClusterMap& cluster = cluster_;
-  if (!cluster.IsPartnerOf(from)) {  // who is has passed it on
-    cluster.SetRoutesKnown(from, ready.partitions);
+  if (!cluster_.IsPartnerOf(from)) {  // who is has passed it on
+    cluster_.SetRoutesKnown(from, ready.partitions);
     mail_.To(from).emplace_back(RouteApplied{UINT64_MAX});
     return;
   }
@@ -291,15 +287,15 @@ void RouteReplica::OnMail(ShardAddress from, const RouteReady& ready) {
   if (telling != telling_.end()) {
     const absl::flat_hash_set<uint64_t>& told = telling->second;
     env_.ports.routes->Withdraw(Find([&](std::string_view filter, Destination to) {
-      return cluster.ShardOf(to) == from &&
+      return cluster_.ShardOf(to) == from &&
              (!ClusterMap::IsPartition(to) || IsIn(ready.partitions, to)) &&
              !told.contains(HashOf(filter, to));
     }));
     telling_.erase(telling);
   }
-  cluster.other(from).resyncing = false;
-  cluster.SetRoutesKnown(from, ready.partitions);
-  Applied(from, cluster.other(from).routes_told);
+  cluster_.other(from).resyncing = false;
+  cluster_.SetRoutesKnown(from, ready.partitions);
+  Applied(from, cluster_.other(from).routes_told);
   mail_.PassOn(from, ready);
 }
 
