@@ -226,10 +226,7 @@ void Shard::OnClusterEvent(const ClusterEvent& event) {
 
 void Shard::OnPeerMail(ShardAddress from, Mail* mail) {
   core_.OnMail(from, std::move(*mail));
-  PassOnHeard();
-}
-
-void Shard::PassOnHeard() {
+  // See Postbox::PassOn().
   for (Postbox::Heard& heard : state_.mail.heard) {
     PassedMail event{.from = heard.from, .epoch = peers_.EpochOf(heard.from.node())};
     event.mail.push_back(std::move(heard.mail));

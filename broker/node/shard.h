@@ -97,7 +97,6 @@ class Shard {
   void OnPeerEvent(PeerEvent* event);
   void OnClusterEvent(const ClusterEvent& event);
   void OnPeerMail(ShardAddress from, Mail* mail);
-  void PassOnHeard();
 
   // --- what leaves
   void CarryOut();

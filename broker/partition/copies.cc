@@ -140,8 +140,8 @@ void Copies::Store(PayloadExchange::Copied copied) {
     state->part.payloads = std::move(payloads);
     receiver_.OnSnapshot(copy, copied.from, *state);
     CheckWithin(kLookMs);
-  } else {
-    receiver_.OnGivenUp(copy, copied.from);
+  } else {  // frames or a part were thrown away: their payloads did not come
+    receiver_.AskForSnapshot(copy, copied.from);
   }
 }
 

@@ -26,14 +26,7 @@ class Copies final
  public:
   static constexpr TimeMs kLookMs = 50;
 
-  explicit Copies(Uses uses)
-      : Uses(uses),
-        table_(uses),
-        sender_(uses, &table_),
-        snapshots_(uses, &table_, &sender_),
-        receiver_(uses, &table_),
-        exchange_(uses),
-        proposer_(uses, &table_) {}
+  explicit Copies(Uses uses) : Uses(uses) {}
 
   // Partitions have copies, and can have another owner.
   bool used() const { return env_.ports.logs != nullptr; }
@@ -107,12 +100,12 @@ class Copies final
   void OnSynced(session::Lsn lsn);
   void CheckAll();
 
-  CopyTable table_;
-  LogSender sender_;
-  SnapshotSender snapshots_;
-  LogReceiver receiver_;
-  PayloadExchange exchange_;
-  RowProposer proposer_;
+  CopyTable table_{*this};
+  LogSender sender_{*this, &table_};
+  SnapshotSender snapshots_{*this, &table_, &sender_};
+  LogReceiver receiver_{*this, &table_};
+  PayloadExchange exchange_{*this};
+  RowProposer proposer_{*this, &table_};
   replication::CommitQueue commits_;
   PartitionSet heirs_;
   TimeMs look_at_ = kNever;

@@ -23,8 +23,7 @@ class LogReceiver : private Uses<Env, ClusterMap, Journal, Postbox> {
   void OnFrame(LocalCopy* copy, ShardAddress from, const CopiedFrame& copied,
                std::shared_ptr<const void> payloads);
   void OnSnapshot(LocalCopy* copy, ShardAddress from, const CopiedState& copied);
-  // Frames or a part of that node were thrown away: their payloads did not come.
-  void OnGivenUp(LocalCopy* copy, ShardAddress from) { AskForSnapshot(copy, from); }
+  void AskForSnapshot(LocalCopy* copy, ShardAddress owner);
   // One answer for all of a partition that has reached the disk.
   void AnswerSynced();
   // Deletes all that this node has of the partition.
@@ -42,7 +41,6 @@ class LogReceiver : private Uses<Env, ClusterMap, Journal, Postbox> {
     uint64_t sequence = 0;
   };
 
-  void AskForSnapshot(LocalCopy* copy, ShardAddress owner);
   void Replace(LocalCopy* copy, replication::StatePart part);
   // The log ends with that frame now: what was on its way behind it never becomes durable.
   void Cut(LocalCopy* copy, uint64_t last);

@@ -56,15 +56,12 @@ const mqtt::PublishImage& ImageCache::Get(const mqtt::Message& message,
     TracePublish(connection, publish);
 }
 
-// What is retained, or sent again, came at another time than it is given to this client.
-[[gnu::noinline]] void Sender::NoteTimed(const Publish& publish) {
-  if (publish.retain || publish.dup) return;
-  env_.timing.book.Note(Timing::kSentOf + static_cast<uint8_t>(publish.qos),
-                        publish.message->received_micros());
-}
-
 [[gnu::noinline]] void Sender::TracePublish(const Connection& connection, const Publish& publish) {
-  if (publish.message->timed()) NoteTimed(publish);
+  // What is retained, or sent again, came at another time than it is given to this client.
+  if (publish.message->timed() && !publish.retain && !publish.dup) {
+    env_.timing.book.Note(Timing::kSentOf + static_cast<uint8_t>(publish.qos),
+                          publish.message->received_micros());
+  }
   if (!tracing_.on()) return;
   trace::Detail detail;
   detail.qos = publish.qos;

@@ -107,7 +107,7 @@ void RouteCheck::Ask(ShardAddress shard) {
   mail_.To(shard).emplace_back(RouteAsk{});
 }
 
-void RouteCheck::Forget(NodeNumber peer) {
+void RouteCheck::OnPeerDown(NodeNumber peer) {
   const auto is_of_peer = [peer](const auto& entry) { return entry.first.node() == peer; };
   absl::erase_if(repairs_, is_of_peer);
   absl::erase_if(checked_rows_, is_of_peer);

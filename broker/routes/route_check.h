@@ -39,12 +39,11 @@ class RouteCheck final : public Module, private Uses<Env, ClusterMap, Postbox> {
   void OnMail(ShardAddress from, const RouteDigest& digest);
   // Called before RouteReplica applies the change.
   void OnMail(ShardAddress from, const RouteChange& change);
-  void OnPeerUp(NodeNumber peer) override { Forget(peer); }
-  void OnPeerDown(NodeNumber peer) override { Forget(peer); }
+  void OnPeerUp(NodeNumber peer) override { OnPeerDown(peer); }
+  void OnPeerDown(NodeNumber peer) override;
 
  private:
   void Tick();
-  void Forget(NodeNumber peer);
   TimeMs NextTelling() const {
     const bool checks = cluster_.clustered() && env_.options.digest_interval_ms > 0;
     return checks ? env_.now + env_.options.digest_interval_ms : kNever;
