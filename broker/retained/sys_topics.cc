@@ -1,6 +1,5 @@
 #include "broker/retained/sys_topics.h"
 
-#include <algorithm>
 #include <utility>
 
 #include "broker/routing/topic.h"
@@ -55,8 +54,6 @@ std::unique_ptr<RetainedReader> SysTopics::Open(std::string_view topic_filter) c
   for (const auto& [topic, message] : topics_) {
     if (routing::TopicMatchesFilter(topic, topic_filter)) found.push_back(message);
   }
-  std::sort(found.begin(), found.end(),
-            [](const auto& one, const auto& other) { return one->topic() < other->topic(); });
   return std::make_unique<Reader>(std::move(found), topics_.size());
 }
 

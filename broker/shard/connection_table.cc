@@ -15,7 +15,6 @@ Connection& ConnectionTable::Open() {
     slot = free_.back();
     free_.pop_back();
   }
-  ++size_;
   Connection& connection = table_[slot];
   connection.state = Connection::State::kAwaitConnect;
   return connection;
@@ -30,7 +29,6 @@ void ConnectionTable::Free(Connection& connection) {
   std::construct_at(&connection, slot);
   connection.generation = generation;
   free_.push_back(slot);
-  --size_;
 }
 
 Connection* ConnectionTable::Find(ConnectionSlot slot, uint32_t generation) {

@@ -53,7 +53,7 @@ class ConnectionTable : private Uses<Env, TimerWheel> {
   const Connection& operator[](ConnectionSlot slot) const { return table_[slot]; }
   // Null if the slot was reused or freed since.
   Connection* Find(ConnectionSlot slot, uint32_t generation);
-  size_t size() const { return size_; }
+  size_t size() const { return table_.size() - free_.size(); }
   size_t slots() const { return table_.size(); }
 
   // The connection has bytes to write, or its state or its wish to read has changed.
@@ -93,7 +93,6 @@ class ConnectionTable : private Uses<Env, TimerWheel> {
  private:
   std::deque<Connection> table_;  // stable addresses
   std::vector<ConnectionSlot> free_;
-  size_t size_ = 0;
 };
 
 }  // namespace skein::shard

@@ -22,13 +22,8 @@ namespace skein::shard {
 using RouteMail = std::variant<RouteChange, RouteApplied, RouteReset, RouteReady, RouteDigest,
                                RouteAsk, RoutesKnown>;
 
-template <class Kind, class Variant>
-inline constexpr bool kIsKindOf = false;
-template <class Kind, class... Kinds>
-inline constexpr bool kIsKindOf<Kind, std::variant<Kinds...>> = (std::is_same_v<Kind, Kinds> ||
-                                                                 ...);
 template <class Kind>
-concept RouteKind = kIsKindOf<Kind, RouteMail>;
+concept RouteKind = std::is_constructible_v<RouteMail, std::in_place_type_t<Kind>>;
 
 // A run of consecutive route mail from one shard to another.
 struct RouteBatch {
