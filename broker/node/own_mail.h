@@ -7,6 +7,7 @@
 #include <utility>
 #include <vector>
 
+#include "broker/shard/module.h"
 #include "broker/topology/mail.h"
 
 namespace skein::shard {

@@ -1,5 +1,7 @@
 #include "broker/node/parts.h"
 
+#include <variant>
+
 namespace skein::shard {
 namespace {
 

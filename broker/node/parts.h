@@ -5,7 +5,6 @@
 #pragma once
 
 #include <utility>
-#include <variant>
 
 #include "broker/catalog/keeper/catalog_keeper.h"
 #include "broker/clients/backlogs.h"

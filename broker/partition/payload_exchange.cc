@@ -1,7 +1,5 @@
 #include "broker/partition/payload_exchange.h"
 
-#include <algorithm>
-
 #include "absl/algorithm/container.h"
 
 namespace skein::shard {

@@ -6,7 +6,6 @@
 // Limits: as for all publications that wait for other shards. Source of the rules: docs/adr/0026.
 #pragma once
 
-#include <cstdint>
 #include <utility>
 #include <vector>
 

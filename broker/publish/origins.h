@@ -8,8 +8,6 @@
 
 #include <string>
 #include <string_view>
-#include <utility>
-#include <vector>
 
 #include "absl/algorithm/container.h"
 #include "broker/routing/topic.h"

@@ -10,7 +10,6 @@
 #include <cstdint>
 #include <deque>
 
-#include "absl/container/flat_hash_map.h"
 #include "absl/container/node_hash_map.h"
 #include "broker/queues/drop_report.h"
 #include "broker/queues/stored_queues.h"

@@ -1,9 +1,7 @@
 #include "broker/queues/quota_enforcer.h"
 
 #include <algorithm>
-#include <functional>
 #include <memory>
-#include <string_view>
 #include <utility>
 
 namespace skein::shard::queues {

@@ -21,7 +21,6 @@
 #include "broker/queues/queue_trimmer.h"
 #include "broker/queues/user_scale.h"
 #include "broker/shard/services.h"
-#include "broker/topology/node_queues.h"
 
 namespace skein::shard::queues {
 
