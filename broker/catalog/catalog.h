@@ -1,7 +1,7 @@
 // The catalog as the rest of a node sees it: bans, users and roles of the whole cluster.
 //
 // Purpose: provides this node's table, says whether the table is current, accepts batches, and
-// notifies watchers of changes. One shard does the work behind this class (shard::CatalogKeeper); a
+// notifies watchers of changes. One shard does the work behind this class (CatalogKeeper); a
 // test may play that part through the last section. Owner: cmd/; it outlives the shards. Thread: as
 // the sections say. Limits: kMaxSubmissions batches and kMaxWaiters waiters; more are refused at
 // once. docs/adr/0030 has the rules.

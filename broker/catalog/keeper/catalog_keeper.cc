@@ -1,17 +1,7 @@
 #include "broker/catalog/keeper/catalog_keeper.h"
 
 #include <algorithm>
-#include <optional>
-#include <set>
 #include <utility>
-#include <vector>
-
-#include "broker/catalog/catalog.h"
-#include "broker/catalog/keeper/catalog_feed.h"
-#include "broker/catalog/keeper/catalog_owner.h"
-#include "broker/catalog/keeper/catalog_proposals.h"
-#include "broker/catalog/keeper/catalog_requests.h"
-#include "broker/catalog/keeper/stored_table.h"
 
 namespace skein::catalog {
 namespace {
@@ -22,78 +12,57 @@ constexpr TimeMs kCatalogPollMs = 50;
 
 }  // namespace
 
-class CatalogKeeper::Work
-    : private shard::Uses<shard::Env, shard::ClusterMap, shard::Journal, shard::Postbox> {
- public:
-  explicit Work(Uses uses)
-      : Uses(uses),
-        catalog_(*env_.ports.catalog),
-        disk_(uses, session::kNodeEntries),
-        peers_(uses),
-        feed_(uses, &history_, &peers_),
-        owner_(uses, &history_, &peers_, &feed_),
-        requests_(uses, &peers_),
-        proposals_(uses, &history_, &peers_, &requests_) {}
-  Work(const Work&) = delete;
-  Work& operator=(const Work&) = delete;
-  ~Work() = default;
+CatalogKeeper::CatalogKeeper(Uses uses)
+    : Uses(uses),
+      catalog_(env_.options.id == 0 ? env_.ports.catalog : nullptr),
+      asked_(catalog_ == nullptr ? &kNeverAsked : &catalog_->asked()),
+      disk_(uses, session::kNodeEntries),
+      peers_(uses),
+      feed_(uses, &history_, &peers_),
+      owner_(uses, &history_, &peers_, &feed_),
+      requests_(uses, &peers_),
+      proposals_(uses, &history_, &peers_, &requests_) {}
 
-  void Load() { disk_.Load({}); }
-  bool loaded() const { return loaded_; }
-  void Begin() { begun_ = true; }
-  bool IsBehind() const {
-    return enabled() && !current() &&
-           (!peers_.AllLinkedHaveReported() ||
-            peers_.NewestBeyond(published_.value_or(Position())) != shard::kNoNode);
-  }
-  void Abandon() {
-    requests_.Abandon();
-    proposals_.Abandon();
-  }
+void CatalogKeeper::OnStart() {
+  if (catalog_ != nullptr) disk_.Load({});
+  Check();
+}
 
-  void OnLink(shard::NodeNumber peer) {
-    peers_.OnLink(peer);
-    feed_.OnLink(peer);
-    requests_.OnLink(peer);
-    linked_.insert(peer);
-  }
-  void On(shard::NodeNumber from, Message message);
-  bool Run();
-  bool busy() const { return disk_.busy() || owner_.busy() || proposals_.busy(); }
-  TimeMs next_at() const { return next_at_; }
+void CatalogKeeper::OnRecovered() {
+  begun_ = true;
+  Check();
+}
 
- private:
-  bool enabled() const { return loaded_ && env_.ClusterVersion() >= kEntriesVersion; }
-  bool current() const { return caught_up_ && env_.now < lease_until_; }
-  void DispatchPages();
-  void DispatchSubmissions();
-  void FollowLease();
-  bool Advance();
-  void Publish();
-  bool Save();
-  void SendProposals();
+bool CatalogKeeper::IsBehind() const {
+  return enabled() && !current() &&
+         (!peers_.AllLinkedHaveReported() ||
+          peers_.NewestBeyond(published_.value_or(Position())) != shard::kNoNode);
+}
 
-  Catalog& catalog_;
-  History history_;
-  StoredTable disk_;
-  CatalogPeers peers_;
-  CatalogFeed feed_;
-  CatalogOwner owner_;
-  CatalogRequests requests_;
-  CatalogProposals proposals_;
-  bool loaded_ = false;
-  bool begun_ = false;
-  // The table is current while caught_up_ is set and the lease lasts. The lease's end clears it.
-  bool caught_up_ = false;
-  TimeMs lease_until_ = 0;
-  std::optional<Position> published_;
-  std::vector<Write> overlay_;          // the proposals' writes, as last published
-  std::set<shard::NodeNumber> linked_;  // newly linked peers, yet to be sent the proposals
-  TimeMs next_at_ = kNever;
-};
+void CatalogKeeper::Stop() {
+  requests_.Abandon();
+  proposals_.Abandon();
+}
+
+void CatalogKeeper::OnLink(shard::NodeNumber peer) {
+  if (catalog_ == nullptr) return;
+  peers_.OnLink(peer);
+  feed_.OnLink(peer);
+  requests_.OnLink(peer);
+  linked_.insert(peer);
+  Check();
+}
+
+void CatalogKeeper::OnMail(shard::ShardAddress from, const shard::CatalogMail& mail) {
+  if (catalog_ == nullptr) return;
+  std::optional<Message> message = DecodeMail(mail.bytes);
+  if (!message) return env_.Log(LogLevel::kError, "catalog.bad_mail", {{"node", from.node()}});
+  On(from.node(), *std::move(message));
+  Check();
+}
 
 // Requests go only to nodes that have sent a Report, and only enabled() nodes send one.
-void CatalogKeeper::Work::On(shard::NodeNumber from, Message message) {
+void CatalogKeeper::On(shard::NodeNumber from, Message message) {
   if (const auto* const report = std::get_if<Report>(&message)) return peers_.On(from, *report);
   if (!enabled()) return;
   if (const auto* const fetch = std::get_if<Fetch>(&message)) {
@@ -109,7 +78,7 @@ void CatalogKeeper::Work::On(shard::NodeNumber from, Message message) {
   }
 }
 
-bool CatalogKeeper::Work::Run() {
+bool CatalogKeeper::Run() {
   const session::Lsn last = journal_.last();
   DispatchPages();
   DispatchSubmissions();
@@ -119,13 +88,15 @@ bool CatalogKeeper::Work::Run() {
   } else if (loaded_) {
     Publish();
   }
-  next_at_ = catalog_.AnswerWaiters();
+  next_at_ = catalog_->AnswerWaiters();
   if (enabled() && (!requests_.idle() || !proposals_.idle() || owner_.unsettled()))
     next_at_ = std::min(next_at_, env_.now + kCatalogPollMs);
-  return more || journal_.last() != last;
+  more |= journal_.last() != last;
+  run_at_ = more || disk_.busy() || owner_.busy() || proposals_.busy() ? 0 : next_at_;
+  return more;
 }
 
-void CatalogKeeper::Work::DispatchPages() {
+void CatalogKeeper::DispatchPages() {
   std::vector<session::EntryPage> pages;
   journal_.store().TakeEntries(&pages);
   for (session::EntryPage& page : pages) {
@@ -143,9 +114,9 @@ void CatalogKeeper::Work::DispatchPages() {
     env_.Log(LogLevel::kInfo, "catalog.loaded", {{"revision", history_.position().revision}});
 }
 
-void CatalogKeeper::Work::DispatchSubmissions() {
+void CatalogKeeper::DispatchSubmissions() {
   using Result = Outcome::Result;
-  for (auto& [batch, done] : catalog_.TakeSubmissions()) {
+  for (auto& [batch, done] : catalog_->TakeSubmissions()) {
     if (env_.ClusterVersion() < kEntriesVersion) {
       done({Result::kNotEnabled,
             absl::FailedPreconditionError("this needs cluster version 2: upgrade and start all "
@@ -162,7 +133,7 @@ void CatalogKeeper::Work::DispatchSubmissions() {
 }
 
 // Without a coordinator no change is confirmed without this node, so its lease does not end.
-void CatalogKeeper::Work::FollowLease() {
+void CatalogKeeper::FollowLease() {
   if (env_.now >= lease_until_) {
     caught_up_ = false;
     feed_.Doubt();
@@ -174,7 +145,7 @@ void CatalogKeeper::Work::FollowLease() {
 
 // The order matters: the table is published before it counts as current, and before a writer or a
 // peer is told that this node has it.
-bool CatalogKeeper::Work::Advance() {
+bool CatalogKeeper::Advance() {
   peers_.Observe();
   FollowLease();
   const bool leased = env_.now < lease_until_;
@@ -189,9 +160,10 @@ bool CatalogKeeper::Work::Advance() {
   }
   Publish();
   more |= Save();
-  catalog_.SetCurrentUntil(caught_up_ ? lease_until_ : 0);
+  catalog_->SetCurrentUntil(caught_up_ ? lease_until_ : 0);
   const Report* const newest = peers_.ReportOf(peers_.NewestBeyond(history_.position()));
-  catalog_.SetNewestRevision((newest != nullptr ? newest->position : history_.position()).revision);
+  catalog_->SetNewestRevision(
+      (newest != nullptr ? newest->position : history_.position()).revision);
   const Report own{history_.position(), disk_.saved(), owner_.leads(), current(),
                    env_.options.lease_ms};
   peers_.Announce(own);
@@ -201,14 +173,14 @@ bool CatalogKeeper::Work::Advance() {
   return more || proposals_.changed();
 }
 
-void CatalogKeeper::Work::Publish() {
+void CatalogKeeper::Publish() {
   const bool proposals_changed = proposals_.Prune();
   if (published_ == history_.position() && !proposals_changed) return;
   const auto steps = published_ ? history_.Since(*published_) : std::nullopt;
   published_ = history_.position();
   std::vector<Write> proposed = std::exchange(overlay_, proposals_.Overlay());
   const Table table = history_.table().With(overlay_, *published_);
-  if (!steps) return catalog_.Replace(table);
+  if (!steps) return catalog_->Replace(table);
   std::vector<Write> writes;
   for (const Step* const step : *steps)
     writes.insert(writes.end(), step->writes.begin(), step->writes.end());
@@ -219,10 +191,10 @@ void CatalogKeeper::Work::Publish() {
     if (const std::optional<Entry> entry = table.Find(each.kind, each.key))
       write = {each.kind, each.key, std::string(entry->value), entry->revision, entry->created};
   }
-  catalog_.Publish(table, writes);
+  catalog_->Publish(table, writes);
 }
 
-bool CatalogKeeper::Work::Save() {
+bool CatalogKeeper::Save() {
   if (disk_.idle() && disk_.table().position() != history_.position()) {
     if (const auto steps = history_.Since(disk_.table().position())) {
       for (const Step* const step : *steps)
@@ -234,62 +206,12 @@ bool CatalogKeeper::Work::Save() {
   return disk_.Run();
 }
 
-void CatalogKeeper::Work::SendProposals() {
+void CatalogKeeper::SendProposals() {
   std::erase_if(linked_, [this](shard::NodeNumber peer) {
     if (peers_.ReportOf(peer) == nullptr) return false;
     proposals_.SendOpen(peer);
     return true;
   });
-}
-
-CatalogKeeper::CatalogKeeper(Uses uses) : Uses(uses), asked_(&kNeverAsked) {
-  if (env_.options.id != 0 || env_.ports.catalog == nullptr) return;
-  work_ = std::make_unique<Work>(uses);
-  asked_ = &env_.ports.catalog->asked();
-}
-
-CatalogKeeper::~CatalogKeeper() = default;
-
-void CatalogKeeper::OnStart() {
-  if (work_ != nullptr) work_->Load();
-  Check();
-}
-
-bool CatalogKeeper::loaded() const {
-  return work_ == nullptr || work_->loaded();
-}
-
-void CatalogKeeper::OnRecovered() {
-  if (work_ != nullptr) work_->Begin();
-  Check();
-}
-
-bool CatalogKeeper::IsBehind() const {
-  return work_ != nullptr && work_->IsBehind();
-}
-
-void CatalogKeeper::Stop() {
-  if (work_ != nullptr) work_->Abandon();
-}
-
-void CatalogKeeper::OnLink(shard::NodeNumber peer) {
-  if (work_ != nullptr) work_->OnLink(peer);
-  Check();
-}
-
-void CatalogKeeper::OnMail(shard::ShardAddress from, const shard::CatalogMail& mail) {
-  if (work_ == nullptr) return;
-  std::optional<Message> message = DecodeMail(mail.bytes);
-  if (!message) return env_.Log(LogLevel::kError, "catalog.bad_mail", {{"node", from.node()}});
-  work_->On(from.node(), *std::move(message));
-  Check();
-}
-
-bool CatalogKeeper::Run() {
-  const bool more = work_->Run();
-  next_at_ = work_->next_at();
-  run_at_ = more || work_->busy() ? 0 : next_at_;
-  return more;
 }
 
 }  // namespace skein::catalog

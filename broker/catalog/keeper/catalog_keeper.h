@@ -8,8 +8,16 @@
 #pragma once
 
 #include <atomic>
-#include <memory>
+#include <optional>
+#include <set>
+#include <vector>
 
+#include "broker/catalog/catalog.h"
+#include "broker/catalog/keeper/catalog_feed.h"
+#include "broker/catalog/keeper/catalog_owner.h"
+#include "broker/catalog/keeper/catalog_proposals.h"
+#include "broker/catalog/keeper/catalog_requests.h"
+#include "broker/catalog/keeper/stored_table.h"
 #include "broker/shard/services.h"
 
 namespace skein::catalog {
@@ -19,11 +27,11 @@ class CatalogKeeper final
       private shard::Uses<shard::Env, shard::ClusterMap, shard::Journal, shard::Postbox> {
  public:
   explicit CatalogKeeper(Uses uses);
-  ~CatalogKeeper();
+  CatalogKeeper(const CatalogKeeper&) = delete;
 
   // Begins to read this node's table. No client may come before loaded().
   void OnStart() override;
-  bool loaded() const;
+  bool loaded() const { return catalog_ == nullptr || loaded_; }
   void OnRecovered() override;
   // The table is not current, and a linked node has a newer table or has not reported yet.
   bool IsBehind() const;
@@ -35,7 +43,7 @@ class CatalogKeeper final
   void OnMail(shard::ShardAddress from, const shard::CatalogMail& mail);
   // Schedules a run. Call it when the cluster has changed, and once a second.
   void Check() {
-    if (work_ != nullptr) run_at_ = next_at_ = 0;
+    if (catalog_ != nullptr) run_at_ = next_at_ = 0;
   }
 
   bool OnDurable(session::Lsn /*durable*/) override {
@@ -46,16 +54,40 @@ class CatalogKeeper final
   TimeMs NextWake() const override { return next_at_; }
 
  private:
+  bool enabled() const { return loaded_ && env_.ClusterVersion() >= kEntriesVersion; }
+  bool current() const { return caught_up_ && env_.now < lease_until_; }
   // The link to the node has ended or is new.
   void OnLink(shard::NodeNumber peer);
+  void On(shard::NodeNumber from, Message message);
   // Returns true if there is more to do that needs no event.
   bool Run();
-  class Work;
+  void DispatchPages();
+  void DispatchSubmissions();
+  void FollowLease();
+  bool Advance();
+  void Publish();
+  bool Save();
+  void SendProposals();
 
-  std::unique_ptr<Work> work_;      // null: this shard keeps no catalog
+  Catalog* const catalog_;          // null: this shard keeps no catalog
   const std::atomic<bool>* asked_;  // see Catalog
   TimeMs run_at_ = kNever;          // also 0 while the keeper waits for the store
   TimeMs next_at_ = kNever;
+  History history_;
+  StoredTable disk_;
+  CatalogPeers peers_;
+  CatalogFeed feed_;
+  CatalogOwner owner_;
+  CatalogRequests requests_;
+  CatalogProposals proposals_;
+  bool loaded_ = false;
+  bool begun_ = false;
+  // The table is current while caught_up_ is set and the lease lasts. The lease's end clears it.
+  bool caught_up_ = false;
+  TimeMs lease_until_ = 0;
+  std::optional<Position> published_;
+  std::vector<Write> overlay_;          // the proposals' writes, as last published
+  std::set<shard::NodeNumber> linked_;  // newly linked peers, yet to be sent the proposals
 };
 
 }  // namespace skein::catalog
