@@ -20,7 +20,7 @@ using PeerService = v1::Peer::WithAsyncMethod_ReplicateRoutes<
     v1::Peer::WithCallbackMethod_Link<v1::Peer::WithCallbackMethod_Ask<v1::Peer::Service>>>;
 
 // Returns a channel with a connection of its own, which keeps the certificates that are in force
-// now. For `name` see MakeDialer().
+// now. For `name` see DialStream().
 std::shared_ptr<grpc::Channel> ChannelTo(const std::string& address, const Credentials& given,
                                          const std::string& name);
 

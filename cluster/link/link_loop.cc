@@ -420,7 +420,7 @@ void LinkLoop::Dial(Peer* peer, TimeMs now) {
   v1::Hello hello = OwnHello(options_, process_);
   hello.set_callee(member.node);
   Stream* const stream =
-      MakeDialer(address, options_.credentials, member.node, StreamPoster())->Dial(hello);
+      DialStream(address, options_.credentials, member.node, hello, StreamPoster());
   StreamState& state = streams_[stream];
   state.peer = peer;
   state.ours = true;

@@ -30,30 +30,6 @@ std::string AddressOf(std::string uri) {
   return absl::StrReplaceAll(uri, {{"%5B", "["}, {"%5D", "]"}, {"%25", "%"}});
 }
 
-// A channel to one peer, which is replaced when the certificates have been renewed. Any thread.
-class RenewedStub {
- public:
-  RenewedStub(std::string address, Credentials credentials, std::string name)
-      : address_(std::move(address)),
-        credentials_(std::move(credentials)),
-        name_(std::move(name)) {}
-
-  std::shared_ptr<v1::Peer::Stub> Get() {
-    const MutexLock lock(mutex_);
-    if (const auto set = credentials_.current(); std::exchange(set_, set) != set)
-      stub_ = v1::Peer::NewStub(ChannelTo(address_, credentials_, name_));
-    return stub_;
-  }
-
- private:
-  const std::string address_;
-  const Credentials credentials_;
-  const std::string name_;
-  Mutex mutex_;
-  std::shared_ptr<const Credentials::Set> set_ ABSL_GUARDED_BY(mutex_);
-  std::shared_ptr<v1::Peer::Stub> stub_ ABSL_GUARDED_BY(mutex_);
-};
-
 class ServerStream final : public Stream, public grpc::ServerBidiReactor<v1::Frame, v1::Frame> {
  public:
   explicit ServerStream(Post post) : post_(std::move(post)) {}
@@ -222,21 +198,6 @@ class ClientStream final : public Stream, public grpc::ClientBidiReactor<v1::Fra
   bool ended_ = false;  // the owner's thread
 };
 
-class Dialer final : public StreamDialer {
- public:
-  Dialer(const std::string& address, const Credentials& given, const std::string& name,
-         Stream::Post post)
-      : post_(std::move(post)), stub_(v1::Peer::NewStub(ChannelTo(address, given, name))) {}
-
-  Stream* Dial(const v1::Hello& hello) override {
-    return new ClientStream(stub_.get(), hello, post_);
-  }
-
- private:
-  const Stream::Post post_;
-  const std::unique_ptr<v1::Peer::Stub> stub_;
-};
-
 // One question on its way, until there is an answer or none.
 class QuestionWriter final : public grpc::ClientWriteReactor<v1::Question> {
  public:
@@ -266,17 +227,32 @@ class QuestionWriter final : public grpc::ClientWriteReactor<v1::Question> {
   Asker::Done done_;
 };
 
+// Replaces its channel when the certificates have been renewed. Any thread.
 class QuestionAsker final : public Asker {
  public:
-  QuestionAsker(const std::string& address, const Credentials& given, const std::string& name)
-      : stub_(address, given, name) {}
+  QuestionAsker(std::string address, Credentials credentials, std::string name)
+      : address_(std::move(address)),
+        credentials_(std::move(credentials)),
+        name_(std::move(name)) {}
 
   void Ask(const v1::Hello& hello, const v1::Question& question, int ms, Done done) override {
-    new QuestionWriter(stub_.Get(), hello, question, ms, std::move(done));  // deletes itself
+    new QuestionWriter(Stub(), hello, question, ms, std::move(done));  // deletes itself
   }
 
  private:
-  RenewedStub stub_;
+  std::shared_ptr<v1::Peer::Stub> Stub() {
+    const MutexLock lock(mutex_);
+    if (const auto set = credentials_.current(); std::exchange(set_, set) != set)
+      stub_ = v1::Peer::NewStub(ChannelTo(address_, credentials_, name_));
+    return stub_;
+  }
+
+  const std::string address_;
+  const Credentials credentials_;
+  const std::string name_;
+  Mutex mutex_;
+  std::shared_ptr<const Credentials::Set> set_ ABSL_GUARDED_BY(mutex_);
+  std::shared_ptr<v1::Peer::Stub> stub_ ABSL_GUARDED_BY(mutex_);
 };
 
 }  // namespace
@@ -332,9 +308,11 @@ std::unique_ptr<StreamServer> ServeStreams(const Credentials& credentials, Strea
   return server;
 }
 
-std::unique_ptr<StreamDialer> MakeDialer(const std::string& address, const Credentials& credentials,
-                                         const std::string& name, Stream::Post post) {
-  return std::make_unique<Dialer>(address, credentials, name, std::move(post));
+Stream* DialStream(const std::string& address, const Credentials& credentials,
+                   const std::string& name, const v1::Hello& hello, Stream::Post post) {
+  // The call keeps the channel, so it may outlive the stub.
+  const auto stub = v1::Peer::NewStub(ChannelTo(address, credentials, name));
+  return new ClientStream(stub.get(), hello, std::move(post));
 }
 
 std::shared_ptr<Asker> MakeAsker(const std::string& address, const Credentials& credentials,

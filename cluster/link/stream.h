@@ -2,7 +2,7 @@
 //
 // Purpose: turns gRPC's callbacks into events for one thread. For .cc files of this folder only.
 // Thread: callbacks on gRPC's, which only post; Read(), Write() and End() on the owner's. Life:
-// from kOpened (or Dial()) to kDone, which is the last event; then it may be deleted.
+// from kOpened (or DialStream()) to kDone, which is the last event; then it may be deleted.
 #pragma once
 
 #include <functional>
@@ -70,17 +70,11 @@ struct QuestionTaker {
 std::unique_ptr<StreamServer> ServeStreams(const Credentials& credentials, Stream::Post post,
                                            QuestionTaker taker);
 
-// A way to one peer, over which streams are opened.
-class StreamDialer {
- public:
-  virtual ~StreamDialer() = default;
-  // hello: who we are. The stream is the caller's from now on; writing may begin at once.
-  virtual Stream* Dial(const v1::Hello& hello) = 0;
-};
-
+// Opens a stream on a channel of its own. The caller owns the stream; writing may begin at once.
 // name: the peer's node id, which its certificate must have; empty: that of the address.
-std::unique_ptr<StreamDialer> MakeDialer(const std::string& address, const Credentials& credentials,
-                                         const std::string& name, Stream::Post post);
+// hello: who we are.
+Stream* DialStream(const std::string& address, const Credentials& credentials,
+                   const std::string& name, const v1::Hello& hello, Stream::Post post);
 
 // A way to one peer, over which questions are asked. It has a connection of its own.
 class Asker {

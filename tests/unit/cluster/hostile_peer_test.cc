@@ -63,8 +63,8 @@ class Lines final : public Logger {
 class RawPeer {
  public:
   RawPeer(const std::string& address, const v1::Hello& hello)
-      : dialer_(MakeDialer(address, {}, {}, [this](Stream*, Stream::Event event) { Note(event); })),
-        stream_(dialer_->Dial(hello)) {}
+      : stream_(DialStream(address, {}, {}, hello,
+                           [this](Stream*, Stream::Event event) { Note(event); })) {}
   ~RawPeer() {
     stream_->End();
     EXPECT_TRUE(Await(Stream::Event::kDone));
@@ -109,7 +109,6 @@ class RawPeer {
   std::mutex mutex_;
   std::condition_variable happened_;
   std::map<Stream::Event, int> seen_;
-  const std::unique_ptr<StreamDialer> dialer_;
   Stream* const stream_;
 };
 
