@@ -12,10 +12,10 @@ namespace skein::shard {
 
 struct DroppingClient {
   static constexpr TimeMs kLatelyMs = 300'000;
-  static constexpr size_t kMostNamed = 5;  // of a node: those that have lost most
+  static constexpr size_t kMostNamed = 5;  // of a node: the clients that have lost most
 
   std::string client_id;
-  std::string_view limit;  // of a node: the clients that have lost most
+  std::string_view limit;  // one of kLimitNames
   uint64_t dropped = 0;    // since its session was loaded
 };
 
