@@ -68,13 +68,12 @@ void Census::Count(const Session& session, const ShardState& state) {
   }
   if (session.recorded() && session.budgeted())
     figures_.partition_bytes[session.key.partition] += session.weight();
-  uint64_t waiting = session.stored.messages;
+  uint64_t waiting = session.waiting_messages();
   figures_.queued_bytes += session.stored.bytes;
   if (const session::Outbound* outbound = session.outbound_if_any()) {
     // A connector holds its window until the target takes it.
     (session.of_connector() ? waiting : figures_.inflight_messages) += outbound->in_flight();
     figures_.queued_bytes += outbound->queued_bytes();
-    waiting += outbound->queued();
   }
   figures_.queued_messages += waiting;
   figures_.queued_since = std::min(figures_.queued_since, session.queued_since());

@@ -10,11 +10,6 @@ namespace {
 
 using session::Session;
 
-uint64_t QueuedOf(const Session& session) {
-  const session::Outbound* const outbound = session.outbound_if_any();
-  return session.stored.messages + (outbound == nullptr ? 0 : outbound->queued());
-}
-
 uint64_t QueuedBytesOf(const Session& session) {
   const session::Outbound* const outbound = session.outbound_if_any();
   return session.stored.bytes + (outbound == nullptr ? 0 : outbound->queued_bytes());
@@ -63,7 +58,7 @@ ClientRow RowOf(const Session& session, const ShardState& state) {
   row.durable = session.durable();
   row.expiry_seconds = session.expiry_seconds;
   row.subscriptions = session.subscriptions.size();
-  row.queued_messages = QueuedOf(session);
+  row.queued_messages = session.waiting_messages();
   row.queued_bytes = QueuedBytesOf(session);
   if (session.outbound_if_any() != nullptr) row.inflight = session.outbound_if_any()->in_flight();
   if (session.notes_if_any() != nullptr) row.dropped_messages = session.notes_if_any()->dropped;
@@ -155,7 +150,7 @@ size_t ClientScan::Visit(const Session& session, const ShardState& state) {
   uint64_t rank = 0;
   if (query_.order != ClientOrder::kClientId) {
     const Connection* const connection = ConnectionOf(session, state);
-    rank = RankIn(query_.order, QueuedOf(session),
+    rank = RankIn(query_.order, session.waiting_messages(),
                   connection == nullptr ? Traffic() : connection->traffic);
     if (rank == UINT64_MAX) return cost;
   }

@@ -4,7 +4,6 @@
 #include <string_view>
 #include <utility>
 
-#include "broker/routing/fullness.h"
 #include "broker/shard/state.h"
 
 namespace skein::shard {
@@ -32,19 +31,13 @@ bool RouteScan::Step(const ShardState& state) {
   return part_ == routing::RouteTable::kParts;
 }
 
-bool RouteScan::Wanted(std::string_view filter, NodeNumber node) const {
-  return filter.starts_with(query_.prefix) && (!query_.node || *query_.node == node);
-}
-
 void RouteScan::Add(std::string_view filter, bool partition, uint32_t number, NodeNumber node,
                     uint64_t weight) {
-  if (!Wanted(filter, node)) return;
+  if (!filter.starts_with(query_.prefix) || (query_.node && *query_.node != node)) return;
   Key key(filter, partition, number);
-  if (rows_.size() >= query_.limit) {
-    if (rows_.empty() || std::prev(rows_.end())->first < key) {
-      truncated_ = true;
-      return;
-    }
+  if (rows_.size() >= query_.limit && (rows_.empty() || std::prev(rows_.end())->first < key)) {
+    truncated_ = true;
+    return;
   }
   Value& value = rows_[std::move(key)];
   value.node = node;

@@ -57,7 +57,6 @@ class RouteScan {
     uint64_t weight = 0;
   };
 
-  bool Wanted(std::string_view filter, NodeNumber node) const;
   void Add(std::string_view filter, bool partition, uint32_t number, NodeNumber node,
            uint64_t weight);
 

@@ -1,9 +1,9 @@
 #include "cluster/control/cluster_admin.h"
 
-#include <algorithm>
 #include <optional>
 #include <utility>
 
+#include "absl/algorithm/container.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "cluster/coordinator/node_drain.h"
@@ -14,10 +14,6 @@ namespace {
 constexpr const char* kFixedList =
     "the nodes are a fixed list (cluster.peers): a node can only hand its partitions over in "
     "a cluster with etcd or Kubernetes as its coordinator";
-
-bool Contains(const std::vector<shard::NodeNumber>& numbers, shard::NodeNumber number) {
-  return std::find(numbers.begin(), numbers.end(), number) != numbers.end();
-}
 
 }  // namespace
 
@@ -42,7 +38,7 @@ ClusterView ClusterAdmin::ViewOfFixedList(const std::vector<shard::NodeNumber>& 
   admin::ClusterStatus& status = view.status;
   status.coordinator = "fixed";
   const auto lives = [&](shard::NodeNumber node) {
-    return node == parts_.self || Contains(linked, node);
+    return node == parts_.self || absl::c_linear_search(linked, node);
   };
   for (const Member& member : parts_.fixed_members) {
     status.members.push_back(
@@ -105,7 +101,7 @@ ClusterView ClusterAdmin::View() const {
   view.status.partitions = view.table.size();
   for (admin::ClusterMember& member : view.status.members) {
     member.self = member.node == config_.node_id;
-    member.linked = member.self || Contains(linked, member.number);
+    member.linked = member.self || absl::c_linear_search(linked, member.number);
     for (const admin::PlacedPartition& placed : view.table)
       member.partitions += placed.row.node == member.number ? 1 : 0;
     if (member.self) view.status.number = member.number;

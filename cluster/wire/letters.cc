@@ -129,12 +129,9 @@ struct Encoder {
   }
   static void Put(const CertificateIdentity& identity, v1::Certificate* out) {
     out->set_common_name(identity.common_name);
-    for (const std::string& name : identity.dns_names)
-      out->add_dns_names(name);
-    for (const std::string& uri : identity.uris)
-      out->add_uris(uri);
-    for (const std::string& email : identity.emails)
-      out->add_emails(email);
+    out->mutable_dns_names()->Add(identity.dns_names.begin(), identity.dns_names.end());
+    out->mutable_uris()->Add(identity.uris.begin(), identity.uris.end());
+    out->mutable_emails()->Add(identity.emails.begin(), identity.emails.end());
     out->set_subject(identity.subject);
     out->set_serial(identity.serial);
     out->set_fingerprint(identity.fingerprint);

@@ -13,12 +13,6 @@ namespace {
 
 using TargetsPtr = std::shared_ptr<const trace::Targets>;
 
-// One shard's copy of what is to be traced.
-struct TraceOrder {
-  explicit TraceOrder(TargetsPtr what) : targets(std::move(what)) {}
-  TargetsPtr targets;
-};
-
 void Merge(shard::Explanation part, shard::Explanation* whole) {
   const bool first = whole->publisher.client_id.empty();
   if (first || part.publisher.rank() > whole->publisher.rank()) {
@@ -53,9 +47,9 @@ absl::Status AdminTraces::TellShards(shard::Broker* broker) {
   if (const TargetsPtr traces = book_.Running(broker->Now())) all = *traces;
   watches_.AddTargets(broker->Now(), &all);
   const auto targets = std::make_shared<const trace::Targets>(std::move(all));
-  return AskShards<TraceOrder, shard::Core*>(broker, targets,
-                                             [](TraceOrder* order, shard::Core* core) {
-                                               core->state().tracing.Set(order->targets);
+  return AskShards<TargetsPtr, shard::Core*>(broker, targets,
+                                             [](TargetsPtr* its, shard::Core* core) {
+                                               core->state().tracing.Set(*its);
                                                return shard::Question::Left::kNothing;
                                              })
       .status();
