@@ -1,6 +1,5 @@
 #include "broker/catalog/catalog.h"
 
-#include <algorithm>
 #include <future>
 #include <memory>
 

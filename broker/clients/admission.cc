@@ -116,19 +116,18 @@ void Admission::FinishClaim(Arrival* arrival, ClaimId claim) {
 // --- all others ---
 
 void Admission::BringToOwner(Arrival* arrival, TimeMs until) {
-  const ClusterMap& cluster = cluster_;
   const PartitionId partition = arrival->partition;
   const auth::Grant& grant = arrival->login.grant;
   // A node that has given its last partition away may be gone before its heir is known here.
-  if (!cluster.IsOwnerUp(partition) && arrival->connection.resumes) return Wait(arrival, kNever);
-  if (!cluster.IsOwnerUp(partition))
+  if (!cluster_.IsOwnerUp(partition) && arrival->connection.resumes) return Wait(arrival, kNever);
+  if (!cluster_.IsOwnerUp(partition))
     return Refuse(*arrival, ReasonCode::kServerUnavailable,
                   "the node that has the client's session cannot be reached");
-  if (cluster.starved().Has(partition))
+  if (cluster_.starved().Has(partition))
     return Refuse(*arrival, ReasonCode::kServerUnavailable,
                   "the session would be on fewer nodes than cluster.min_copies");
-  if (cluster.IsMoving(partition)) return Wait(arrival, kNever);
-  if (!cluster.IsHere(partition)) return Leave(arrival, cluster.OwnerShard(partition));
+  if (cluster_.IsMoving(partition)) return Wait(arrival, kNever);
+  if (!cluster_.IsHere(partition)) return Leave(arrival, cluster_.OwnerShard(partition));
   if (arrival->connection.resumes &&
       !Resumption::Awaits(sessions_.Find(grant.client_id), arrival->login, env_.now))
     return Refuse(*arrival, ReasonCode::kUseAnotherServer,
@@ -192,14 +191,13 @@ void Admission::Wait(Arrival* arrival, TimeMs until) {
 }
 
 bool Admission::IsOver(const Waiting& waiting, const Connection& connection) {
-  const ClusterMap& cluster = cluster_;
   if (env_.now >= waiting.until) return true;
-  if (!cluster.IsOwnerUp(waiting.partition)) return !connection.resumes;
+  if (!cluster_.IsOwnerUp(waiting.partition)) return !connection.resumes;
   if (waiting.claim != 0) return connection.auth->claim.has_value();
-  if (waiting.until == kNever) return !cluster.IsMoving(waiting.partition);
+  if (waiting.until == kNever) return !cluster_.IsMoving(waiting.partition);
   // The roll call may have brought a holder since.
   const auth::Grant& grant = connection.auth->login->grant;
-  return !cluster.IsServedHere(waiting.partition) ||
+  return !cluster_.IsServedHere(waiting.partition) ||
          !registry_.Evict(waiting.partition, grant.client_id, grant) ||
          IsFree(waiting.partition, grant.client_id, connection);
 }

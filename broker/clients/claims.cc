@@ -16,10 +16,9 @@ Claims::Claims(Uses uses, publish::Sender* sender, publish::AckTracker* tracker,
       parts_(cluster_.partitions() / env_.options.count + 1) {}
 
 bool Claims::Tell(PartitionId partition, Mail mail) {
-  const ClusterMap& cluster = cluster_;
-  if (!cluster.IsServed(partition) || Of(partition).told != cluster.partition(partition).servings)
+  if (!cluster_.IsServed(partition) || Of(partition).told != cluster_.partition(partition).servings)
     return false;
-  mail_.Post(cluster.OwnerShard(partition), std::move(mail));
+  mail_.Post(cluster_.OwnerShard(partition), std::move(mail));
   return true;
 }
 
@@ -64,12 +63,11 @@ Connection* Claims::OnAnswer(ShardAddress from, const ClaimAnswer& answer) {
 }
 
 void Claims::AnswerRollCalls() {
-  const ClusterMap& cluster = cluster_;
-  seen_version_ = cluster.version();
-  for (PartitionId id = env_.options.id; id < cluster.partitions(); id += env_.options.count) {
+  seen_version_ = cluster_.version();
+  for (PartitionId id = env_.options.id; id < cluster_.partitions(); id += env_.options.count) {
     Part& part = Of(id);
-    if (part.told == cluster.partition(id).servings || !cluster.IsServed(id)) continue;
-    part.told = cluster.partition(id).servings;
+    if (part.told == cluster_.partition(id).servings || !cluster_.IsServed(id)) continue;
+    part.told = cluster_.partition(id).servings;
     for (const auto& [claim, ended] : part.unanswered)
       Tell(id, ended.release);
     TellUnheard(id);

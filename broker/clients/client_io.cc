@@ -38,8 +38,15 @@ ClientIo::ClientIo(Uses uses, PacketReader* reader, Lifecycle* lifecycle,
 
 // --- how connections come and go -----------------------------------------------------------------
 
-Connection& ClientIo::Accept(int fd, uint16_t listener, TimeMs accepted_at,
-                             std::unique_ptr<auth::Decision> login) {
+void ClientIo::Release(Connection& connection) {
+  backlogs_.Forget(connection);
+  connection.out.Clear(connections_.chunks);
+  wheel_.Cancel(&connection.timer);
+  connections_.Free(connection);
+}
+
+Connection& ClientIo::Open(int fd, std::unique_ptr<net::Transport> transport, uint16_t listener,
+                           TimeMs accepted_at, std::unique_ptr<auth::Decision> login) {
   Connection& connection = connections_.Open();
   connection.fd = fd;
   connection.listener = listener;
@@ -51,19 +58,6 @@ Connection& ClientIo::Accept(int fd, uint16_t listener, TimeMs accepted_at,
     connection.auth->login = std::move(login);
   }
   wheel_.Schedule(&connection.timer, accepted_at + env_.limits.connect_timeout_ms);
-  return connection;
-}
-
-void ClientIo::Release(Connection& connection) {
-  backlogs_.Forget(connection);
-  connection.out.Clear(connections_.chunks);
-  wheel_.Cancel(&connection.timer);
-  connections_.Free(connection);
-}
-
-Connection& ClientIo::Open(int fd, std::unique_ptr<net::Transport> transport, uint16_t listener,
-                           TimeMs accepted_at, std::unique_ptr<auth::Decision> login) {
-  Connection& connection = Accept(fd, listener, accepted_at, std::move(login));
   connection.handshaking = !connection.internal;
   if (connection.handshaking && fd >= 0) {
     const OpenHandshakes::Entry entry{listener, accepted_at, env_.options.id, connection.slot,
@@ -164,12 +158,12 @@ void ClientIo::CloseIfRevoked(Connection& connection) {
 }
 
 Peer ClientIo::PeerOf(const Connection& connection) const {
-  const net::Transport* const transport = TransportOf(connection);
+  net::Transport* const transport = TransportOf(connection);
   // A PROXY header may have been read since the address was cached.
   const bool told = transport != nullptr && transport->peer() != nullptr;
   if (told || addressed_.slot != connection.slot ||
       addressed_.generation != connection.generation) {
-    address_ = SocketOf(connection, TransportOf(connection)).Address();
+    address_ = SocketOf(connection, transport).Address();
     addressed_ = {connection.slot, connection.generation};
   }
   Peer peer{address_.ToString(), address_.AddressText(), nullptr};

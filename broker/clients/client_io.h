@@ -10,7 +10,6 @@
 #include <cstddef>
 #include <cstdint>
 #include <memory>
-#include <string_view>
 #include <unordered_map>
 #include <vector>
 
@@ -72,8 +71,6 @@ class ClientIo
  private:
   static constexpr size_t kReadBytes = 64 * 1024;
 
-  Connection& Accept(int fd, uint16_t listener, TimeMs accepted_at,
-                     std::unique_ptr<auth::Decision> login);
   void Release(Connection& connection);
   // Call after output was written. Sends the session's next messages.
   void OnDrained(Connection& connection);

@@ -1,7 +1,6 @@
 #include "broker/clients/forced_closes.h"
 
 #include <utility>
-#include <vector>
 
 namespace skein::shard::clients {
 

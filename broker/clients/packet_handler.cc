@@ -5,7 +5,6 @@
 namespace skein::shard::clients {
 
 using mqtt::PacketType;
-using mqtt::PropertyId;
 using mqtt::ReasonCode;
 using session::Outbound;
 using session::Session;

@@ -4,11 +4,8 @@
 #include <utility>
 
 namespace skein::shard::clients {
-namespace {
 
 using session::PartitionId;
-
-}  // namespace
 
 // --- connections that exist ---
 
@@ -172,10 +169,9 @@ void PersistedWills::On(NodeNumber edge, const RollCall& call) {
 }
 
 std::vector<PersistedWills::Found> PersistedWills::TakeDue(PartitionId partition) {
-  const ClusterMap& cluster = cluster_;
-  if (!cluster.MayPromise(env_.now)) return {};
+  if (!cluster_.MayPromise(env_.now)) return {};
   return TakeIf(partition, nullptr, [&](const Found* found) {
-    return found->edge == kNoNode || cluster.IsGone(found->edge) ||
+    return found->edge == kNoNode || cluster_.IsGone(found->edge) ||
            (env_.ports.placement == nullptr && env_.now - found->found_at >= kLinkGraceMs);
   });
 }

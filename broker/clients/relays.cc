@@ -39,7 +39,6 @@ Relay& Relays::Add() {
   generation_ = (generation_ + 1) & kGenerations;
   relays_[slot] = std::make_unique<Relay>();
   relays_[slot]->id = uint64_t{generation_} << 32 | slot;
-  ++count_;
   env_.stats.relays.Add(1);
   return *relays_[slot];
 }
@@ -173,7 +172,6 @@ void Relays::Close(Relay* relay, bool tell) {
 }
 
 void Relays::Free(Relay* relay) {
-  --count_;
   env_.stats.relays.Add(-1);
   const auto slot = static_cast<uint32_t>(relay->id & kSlotMask);
   relays_[slot].reset();
@@ -240,17 +238,15 @@ void Relays::OnEnd(ShardAddress from, const RelayEnd& end) {
 }
 
 void Relays::EndOf(NodeNumber node) {
-  for (size_t slot = 0; slot < relays_.size(); ++slot) {
-    Relay* const relay = relays_[slot].get();
-    if (relay != nullptr && relay->owner.node() == node) Close(relay, false);
+  for (const std::unique_ptr<Relay>& relay : relays_) {
+    if (relay != nullptr && relay->owner.node() == node) Close(relay.get(), false);
   }
 }
 
 void Relays::EndSlow(uint64_t least) {
-  for (size_t slot = 0; slot < relays_.size(); ++slot) {
-    Relay* const relay = relays_[slot].get();
+  for (const std::unique_ptr<Relay>& relay : relays_) {
     if (relay != nullptr && relay->out.size() >= least && quota_.LosesBacklogs(relay->user_name))
-      Close(relay, true);
+      Close(relay.get(), true);
   }
 }
 
@@ -269,8 +265,8 @@ bool Relays::SendAway(size_t slot) {
 }
 
 void Relays::CloseAll() {
-  for (size_t slot = 0; slot < relays_.size(); ++slot) {
-    if (relays_[slot] != nullptr) Close(relays_[slot].get(), true);
+  for (const std::unique_ptr<Relay>& relay : relays_) {
+    if (relay != nullptr) Close(relay.get(), true);
   }
 }
 

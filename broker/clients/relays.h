@@ -41,7 +41,7 @@ class Relays : private Uses<Env, ClusterMap, Postbox, Quota> {
   bool SendAway(size_t slot);
   void CloseAll();
 
-  size_t size() const { return count_; }
+  size_t size() const { return relays_.size() - free_.size(); }
   // The number of slots, for iterating over the relays in slices.
   size_t slots() const { return relays_.size(); }
   // Call after a reload. Closes the relay if its certificate or its password is no longer valid.
@@ -75,7 +75,6 @@ class Relays : private Uses<Env, ClusterMap, Postbox, Quota> {
   std::vector<std::unique_ptr<Relay>> relays_;  // by slot
   std::vector<uint32_t> free_;
   std::string buffer_;
-  size_t count_ = 0;
   uint32_t generation_ = 0;
 };
 

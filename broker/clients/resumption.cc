@@ -1,7 +1,7 @@
 #include "broker/clients/resumption.h"
 
 #include <memory>
-#include <utility>
+#include <string>
 
 #include "broker/auth/principal.h"
 #include "broker/base/cluster_version.h"

@@ -8,7 +8,6 @@
 #pragma once
 
 #include <cstdint>
-#include <string>
 
 #include "broker/clients/lifecycle.h"
 #include "broker/clients/session_manager.h"

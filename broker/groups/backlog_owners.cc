@@ -188,14 +188,13 @@ uint32_t BacklogOwners::WeightOf(std::string_view group, routing::Destination to
 }
 
 GroupSurvey BacklogOwners::Survey(std::string_view group) const {
-  const ClusterMap& cluster = cluster_;
   GroupSurvey survey;
   const auto add = [&](routing::Destination to, uint32_t encoded) {
     const GroupWeight weight = GroupWeight::Decode(encoded);
     const session::PartitionId partition = ClusterMap::PartitionOf(to);
     const bool served = ClusterMap::IsPartition(to)
-                            ? cluster.IsServed(partition) && !cluster.starved().Has(partition)
-                            : cluster.IsUp(ClusterMap::AddressOf(to));
+                            ? cluster_.IsServed(partition) && !cluster_.starved().Has(partition)
+                            : cluster_.IsUp(ClusterMap::AddressOf(to));
     survey.places.push_back({to, weight, served});
     if (!served) return;
     survey.sum.connected += weight.connected;
@@ -206,8 +205,8 @@ GroupSurvey BacklogOwners::Survey(std::string_view group) const {
     if (weight.connected > 0)
       survey.connected_digest += routing::RouteHash(std::to_string(to), weight.connected);
   };
-  if (!cluster.has_others()) {  // a single shard keeps no routes
-    const routing::Destination here = ClusterMap::ToRoute(cluster.self());
+  if (!cluster_.has_others()) {  // a single shard keeps no routes
+    const routing::Destination here = ClusterMap::ToRoute(cluster_.self());
     if (const uint32_t weight = WeightOf(group, here, nullptr); weight != 0) add(here, weight);
     return survey;
   }

@@ -96,6 +96,7 @@ class BacklogOwners : private Uses<Env, ClusterMap, SessionTable, SubscriptionTa
   // Returns null if the member has never held a backlog.
   Holder* Find(Handle member);
   State StateOf(Handle member) const;
+  std::string_view GroupOf(Handle member) const;
   void Set(Handle member, State state, bool pausing = false);
   const Groups& groups() const { return groups_; }
   // A caller that removes an entry must announce the group's route.
@@ -125,7 +126,6 @@ class BacklogOwners : private Uses<Env, ClusterMap, SessionTable, SubscriptionTa
   void OnQueued(const routing::Subscriber& member, const session::Session& session, State as);
   bool FindBacklog(std::string_view group) const;
   Holder& HolderOf(Handle member, const session::Session& session);
-  std::string_view GroupOf(Handle member) const;
   void Enter(Handle member, State state);
 
   Alarm& alarm_;

@@ -33,8 +33,7 @@ void GroupBacklogs::Run() {
 void GroupBacklogs::Announce() {
   for (const BacklogOwners::Handle member : owners_.TakeUnannounced()) {
     const Session& session = sessions_[subscriptions_.session(member)];
-    routes_.OnGroup(subscriptions_.text(subscriptions_.filter(member)),
-                    cluster_.RouteTo(session.key));
+    routes_.OnGroup(owners_.GroupOf(member), cluster_.RouteTo(session.key));
   }
 }
 

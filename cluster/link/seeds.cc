@@ -5,7 +5,6 @@
 
 #include <chrono>
 #include <future>
-#include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "broker/net/connect.h"

@@ -7,7 +7,6 @@
 #pragma once
 
 #include <map>
-#include <optional>
 
 #include "broker/catalog/history.h"
 #include "broker/catalog/keeper/catalog_peers.h"

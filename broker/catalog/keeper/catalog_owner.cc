@@ -59,13 +59,12 @@ void CatalogOwner::StepDown() {
 }
 
 bool CatalogOwner::KnowsAllTables(const Readiness& readiness) const {
-  const shard::ClusterMap& cluster = cluster_;
   if (!readiness.leased || !peers_.AllLinkedHaveReported() || feed_.fetching() ||
       peers_.NewestBeyond(history_.position()) != shard::kNoNode)
     return false;
-  if (env_.ports.placement != nullptr) return !cluster.InDoubt(env_.now);
+  if (env_.ports.placement != nullptr) return !cluster_.InDoubt(env_.now);
   // In a fixed list an empty partition may be a lost one, and an offline node has the last table.
-  return partition_.table().revision() > 0 || readiness.caught_up || cluster.AllMembersUp();
+  return partition_.table().revision() > 0 || readiness.caught_up || cluster_.AllMembersUp();
 }
 
 void CatalogOwner::Compare(const Readiness& readiness) {

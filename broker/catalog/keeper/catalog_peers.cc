@@ -29,14 +29,13 @@ void CatalogPeers::On(shard::NodeNumber from, const Report& report) {
 
 // Evicted nodes count too: an eviction may have happened just before this process started.
 void CatalogPeers::Observe() {
-  const shard::ClusterMap& cluster = cluster_;
-  for (const shard::NodeNumber node : cluster.members())
+  for (const shard::NodeNumber node : cluster_.members())
     peers_.try_emplace(node);
-  for (const shard::NodeNumber node : cluster.evicted())
+  for (const shard::NodeNumber node : cluster_.evicted())
     peers_.try_emplace(node);
   peers_.erase(env_.options.node);
   for (auto& [node, peer] : peers_) {
-    const bool there = cluster.IsUp(node) || absl::c_linear_search(cluster.members(), node);
+    const bool there = cluster_.IsUp(node) || absl::c_linear_search(cluster_.members(), node);
     peer.gone_at = there ? kNever : std::min(peer.gone_at, env_.now);
   }
 }

@@ -1,6 +1,5 @@
 #include "broker/catalog/keeper/catalog_proposals.h"
 
-#include <algorithm>
 #include <iterator>
 
 #include "absl/algorithm/container.h"

@@ -61,13 +61,12 @@ void CatalogRequests::Abandon() {
 }
 
 void CatalogRequests::Send(uint64_t id, Open* open, const Report& own) {
-  const shard::ClusterMap& cluster = cluster_;
   if (IsOver(*open, kPatienceMs) ||
-      (open->batch.provisional && !cluster.IsOwnerUp(kCatalogPartition))) {
+      (open->batch.provisional && !cluster_.IsOwnerUp(kCatalogPartition))) {
     open->phase = Phase::kEnded;
     return;
   }
-  const shard::NodeNumber owner = cluster.OwnerOf(kCatalogPartition);
+  const shard::NodeNumber owner = cluster_.OwnerOf(kCatalogPartition);
   const Report* const report = owner == env_.options.node ? &own : peers_.ReportOf(owner);
   if (report == nullptr || !report->leads || env_.now < open->retry_at) return;
   peers_.Send(owner, Request{id, open->batch});

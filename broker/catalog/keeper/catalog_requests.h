@@ -6,7 +6,6 @@
 
 #include <functional>
 #include <map>
-#include <optional>
 
 #include "broker/catalog/keeper/catalog_peers.h"
 
