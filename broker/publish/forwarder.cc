@@ -160,7 +160,7 @@ void Forwarder::Send(const Plan& plan, const mqtt::MessagePtr& message, const De
   plan.held.ForEach([&](PartitionId partition) {
     // Hints that a failed node has left may be there while older messages of ours are not.
     const PartitionView& each = cluster_.partition(partition);
-    if (each.hinted && each.held == 0 && each.settling == 0) {
+    if (each.hinted && each.held == 0 && each.settling == 0 && hints_.CanKeep()) {
       gate->lsn = hints_.Put(partition, {}, message, dedup.id);
     } else {
       hold_.Add(&entry, partition);

@@ -46,13 +46,12 @@ HintQueue::Queue& HintQueue::Add(const session::SessionKey& queue_key, HintTarge
 
 HintQueue::Queue& HintQueue::Open(HintTarget target) {
   home_ = Home();
+  SKEIN_CHECK(home_ != kNoPartition) << "the caller has to ask CanKeep()";
   const auto behind = queues_.lower_bound(Key(target.partition, target.group, UINT64_MAX, 0));
   if (behind != queues_.begin()) {
     Queue& last = *std::prev(behind)->second;
     if (last.target.partition == target.partition && last.target.group == target.group &&
-        last.target.unrouted == target.unrouted && !last.sealed &&
-        (last.key.partition == home_ ||
-         (home_ == kNoPartition && journal_.MayWrite(last.key.partition))))
+        last.target.unrouted == target.unrouted && !last.sealed && last.key.partition == home_)
       return last;
   }
   Queue& queue = Add({home_, journal_.NewKeyNumber()}, std::move(target));
