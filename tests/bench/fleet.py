@@ -42,7 +42,7 @@ RATIOS = {
     **{f"sparse, durable against transient, {setup}": (1, ("sparse, durable", setup), ("sparse, transient", setup), "cpu_us")
        for setup in (ONE, THREE)},
     **{f"three nodes against one, {load}": (3, (load, ONE), (load, THREE), "cpu_us")
-       for load in ("dense, durable", "sparse, durable", "dense, transient", "sparse, transient")},
+       for load in ("sparse, late", "dense, durable", "sparse, durable", "dense, transient", "sparse, transient")},
     **{f"{load} against the baseline, {COLUMNS[figure]}": (1, (load, THREE), (load, BASE + THREE), figure)
        for load, figure in (("telemetry, 300/s", "bytes"), ("telemetry, 3,000/s", "bytes"), (NEAR_SATURATION, "p99_ms"))},
     **{f"{peer} against SkeinMQ, {load}": (1, (load, peer), (load, ours), "cpu_us")

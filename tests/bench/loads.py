@@ -98,6 +98,7 @@ SPARSE = "pairs --qos 1 --clients 999 --window 1 --size 256 --same-pace"
 TELEMETRY = "fanin --qos 1 --clients 5000 --group 6 --size 256 --durable"
 BACK_END = "fanin --qos 1 --clients 1000 --size 256 --durable"
 LATE = "--ack-delay-ms 20"  # a back end that stores a message before it answers
+DISTANT = "--ack-delay-ms 150"  # a device on a mobile network
 SATURATED, NEAR_SATURATION = "telemetry, saturated", "telemetry at 70 %"
 
 # For brokers that go on loading code and settling after their start.
@@ -108,6 +109,8 @@ LOADS = {
     "telemetry, 300/s": Load(f"{TELEMETRY} --rate 300", "one three variant"),
     "one back end, 300/s": Load(f"{BACK_END} --rate 300", "one three storing"),
     "late back end, 300/s": Load(f"{BACK_END} {LATE} --rate 300", "one three storing"),
+    "late group, 3,000/s": Load(f"{TELEMETRY} {LATE} --rate 3000", "one three variant"),
+    "distant devices, 3,000/s": Load(f"pairs --qos 1 --clients 1998 --size 256 --durable {DISTANT} --rate 3000", "one three"),
     "telemetry, 3,000/s": Load(f"{TELEMETRY} --rate 3000", "one three variant"),
     "one in flight, QoS 0": Load("pairs --qos 0 --clients 50 --window 1 --same-pace", "one memory"),
     "one in flight, QoS 1": Load("pairs --qos 1 --clients 50 --window 1 --same-pace", "one memory"),
@@ -118,6 +121,7 @@ LOADS = {
     "sparse, transient": Load(SPARSE, "one three"),
     "one in flight, durable": Load("pairs --qos 1 --clients 198 --window 1 --size 256 --same-pace --durable", "one three storing"),
     "late back end, saturated": Load(f"{BACK_END} {LATE} --window 1 --same-pace", "one three storing"),
+    "sparse, late": Load(f"{SPARSE} --durable {LATE}", "one three"),
     "sparse, durable": Load(f"{SPARSE} --durable", "one three variant"),
     "dense, durable": Load(f"{DENSE} --durable", "one three variant storing"),
     SATURATED: Load(f"{TELEMETRY} --window 1 --same-pace", "three"),
