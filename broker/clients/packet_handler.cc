@@ -64,7 +64,11 @@ void PacketHandler::OnAck(Connection& connection, const mqtt::Frame& frame) {
   outbound->NoteMove(env_.now);
   if (finished.lsn != 0)
     connection.prompt = journal_.commit_delay().OnAcknowledged(finished.lsn, env_.now_micros);
-  journal_.RecordFinished(session, finished);
+  if (ack.type == PacketType::kPuback) {
+    journal_.RecordPuback(session, finished);
+  } else {
+    journal_.RecordFinished(session, finished);
+  }
   deliverer_.Pump(session);
 }
 

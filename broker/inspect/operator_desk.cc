@@ -98,7 +98,7 @@ std::shared_ptr<OperatorDesk::Peek> OperatorDesk::Look(std::string_view client_i
     read.from = outbound->contents().first_sequence;
   read.max_messages = static_cast<uint32_t>(limit);
   read.max_bytes = kMostPeekedBytes;
-  read.after = journal_.last();
+  read.after = journal_.AppendDeferred(read.key.partition);
   ++peeks_;
   journal_.queues().Read(read, [this, peek](session::QueuePage* page) {
     --peeks_;

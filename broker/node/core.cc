@@ -51,7 +51,7 @@ void Core::FinishRecovery() {
 
 void Core::BeginStop() {
   stopping_ = true;
-  state_.journal.commit_delay().Disable();
+  state_.journal.BeginStop();
   drain_.SendAllAway();
 }
 
@@ -139,9 +139,8 @@ void Core::Tick() {
 }
 
 TimeMs Core::NextWake() {
-  TimeMs at =
-      std::min({state_.wheel.NextWake(state_.env.now), state_.journal.commit_delay().next_at(),
-                serving() ? kNever : state_.env.now + Startup::kPollMs});
+  TimeMs at = std::min(state_.wheel.NextWake(state_.env.now),
+                       serving() ? kNever : state_.env.now + Startup::kPollMs);
   WithModules([&at](auto&... modules) { ((at = std::min(at, modules.NextWake())), ...); });
   return at;
 }

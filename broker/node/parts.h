@@ -67,7 +67,7 @@ class Parts {
         // of the routes before any other mail.
         check_, routes_, cluster_events_,
         // Work that is already under way.
-        timers_, fanout_, replay_, feed_,
+        state_.journal, timers_, fanout_, replay_, feed_,
         // Partitions arrive and leave before the modules run that have waited for them.
         copies_, handover_, window_, hints_, ended_,
         // These publish. After a restart, stored wills go out before presence and sessions act.

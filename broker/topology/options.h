@@ -72,6 +72,7 @@ struct CommonOptions {
   TimeMs digest_interval_ms = 0;
   uint32_t drain_rate = 0;        // of the node, see DrainPace
   bool keep_connections = false;  // see Resumption
+  TimeMs defer_acks_ms = 100;     // see Journal
   Limits limits;
   ShareStrategies shares;
   std::vector<TopicLimit> topic_limits;

@@ -44,6 +44,7 @@ Outage::Outage(const OutageOptions& options)
   shard::NodeOptions node;
   node.nodes = nodes_;
   if (options.seed / 7 % 2 == 1) node.limits.ack_wait_ms = 3 * Machines::kTickMs;
+  node.defer_acks_ms = static_cast<TimeMs>(options.seed / 3 % 4) * Machines::kTickMs;
   node.shards = static_cast<ShardId>(1 + Chance(2));
   node.cluster_version = Chance(4) == 0 ? kFirstClusterVersion : kNewestClusterVersion;
   node.digest_interval_ms = Chance(2) == 0 ? 10'000 : 200;  // also while partitions move

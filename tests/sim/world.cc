@@ -50,6 +50,7 @@ Machines::Options Options(const WorldOptions& world) {
   options.shards = kShards;
   options.limits.hold_ms = 2'000;
   if (seed / 7 % 2 == 1) options.limits.ack_wait_ms = 3 * Machines::kTickMs;
+  options.defer_acks_ms = static_cast<TimeMs>(seed / 3 % 4) * Machines::kTickMs;
   options.keep_connections = seed % 11 > 2;
   options.drain_rate = seed % 13 > 6 ? 4 : 0;
   if (HasBacklog(world)) options.limits.max_total_queued_bytes = Backlog::kQuota;

@@ -116,6 +116,7 @@ ShardOptions Node::OptionsOf(ShardId index) const {
   options.node_name = "n" + std::to_string(options.node);
   options.keep_connections = options_.keep_connections;
   options.drain_rate = options_.drain_rate;
+  options.defer_acks_ms = options_.defer_acks_ms;
   options.presence = options_.presence;
   options.client_events = options_.client_events;
   options.listeners = {{"test", true}, {.name = "$connectors", .internal = true}};

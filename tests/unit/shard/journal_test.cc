@@ -1,0 +1,80 @@
+// The record of a subscriber's PUBACK waits for the partition's next write, within a bound.
+#include "broker/shard/journal.h"
+
+#include <gtest/gtest.h>
+
+#include <string>
+
+#include "tests/unit/shard/transcript.h"
+
+namespace skein::shard {
+namespace {
+
+// The message "first" is on disk, and its subscriber has acknowledged it.
+constexpr const char* kAcknowledged = R"(
+    s> connect id=s keep expiry=1000
+    s< connack
+    s> subscribe 1 t q1
+    s< suback 1 0x01
+    p> connect id=p
+    p< connack
+    p> publish 1 t first q1
+    s< publish t first q1 #1
+    p< puback 1
+    s> puback 1
+  )";
+constexpr const char* kComesBack = R"(
+    s> connect id=s keep expiry=1000
+    s< connack present
+  )";
+
+TEST(DeferredAckTest, APubackAloneCausesNoWriteWithinTheBound) {
+  Transcript t({.defer_acks_ms = 100});
+  t.Play(std::string(kAcknowledged) + "wait 99\ncrash" + kComesBack +
+         "s< publish t first q1 #1 dup");
+}
+
+TEST(DeferredAckTest, AfterTheBoundACrashRepeatsNothing) {
+  Transcript({.defer_acks_ms = 100})
+      .Play(std::string(kAcknowledged) + "wait 100\ncrash" + kComesBack);
+}
+
+TEST(DeferredAckTest, ThePubackIsWrittenWithTheNextMessage) {
+  Transcript t({.defer_acks_ms = 100});
+  t.Play(std::string(kAcknowledged) + R"(
+    p> publish 2 t second q1
+    s< publish t second q1 #2
+    p< puback 2
+    crash)" +
+         kComesBack + "s< publish t second q1 #2 dup");
+}
+
+TEST(DeferredAckTest, AFinishedQos2MessageIsWrittenAtOnce) {
+  Transcript({.defer_acks_ms = 100}).Play(R"(
+    s> connect id=s keep expiry=1000
+    s< connack
+    s> subscribe 1 t q2
+    s< suback 1 0x02
+    p> connect id=p
+    p< connack
+    p> publish 1 t first q2
+    s< publish t first q2 #1
+    p< pubrec 1
+    s> pubrec 1
+    s< pubrel 1
+    s> pubcomp 1
+    crash)" + std::string(kComesBack));
+}
+
+TEST(DeferredAckTest, APlannedHandOverRepeatsNothing) {
+  const std::string other = clients::PartitionOf("s", 256) % 2 == 0 ? "1" : "0";
+  Transcript({.nodes = 2, .defer_acks_ms = 10'000})
+      .Play(kAcknowledged + ("give s " + other) + "\ns< disconnect 0x9c\ns< closed" + kComesBack);
+}
+
+TEST(DeferredAckTest, AReconnectRepeatsNothing) {
+  Transcript({.defer_acks_ms = 100}).Play(std::string(kAcknowledged) + "s drops" + kComesBack);
+}
+
+}  // namespace
+}  // namespace skein::shard
