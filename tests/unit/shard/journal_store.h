@@ -77,8 +77,10 @@ class JournalStore final : public session::SessionStore, public replication::Log
     const auto due = [this](const auto& reads) {
       return !reads.empty() && ShowsAll(reads.front().after);
     };
-    return due(queue_reads_) || due(session_reads_) || due(entry_reads_) || due(state_reads_) ||
-           !frame_reads_.empty() || !written_.empty() || durable_ < (holds_ ? committed_ : last_) ||
+    // SnapshotSender leaves its read here until its note is written, which a held commit delays.
+    const bool snapshot = !holds_ && (due(state_reads_) || !frame_reads_.empty());
+    return due(queue_reads_) || due(session_reads_) || due(entry_reads_) || snapshot ||
+           !written_.empty() || durable_ < (holds_ ? committed_ : last_) ||
            (payloads_ != nullptr && payloads_->busy());
   }
   // 0: the disk does not have that frame.
