@@ -133,7 +133,7 @@ EndedSessions::Queue& EndedSessions::Add(const session::SessionKey& key, uint64_
   queue.user_name = user_name;
   if (queue.stored() && !session::IsConnectorId(client_id))
     queue.charge.emplace(quota_.budgets.Of(user_name));
-  if (queue.stored()) queue.after = journal_.AppendDeferred(key.partition);
+  queue.after = journal_.last();
   queue.read_all = !queue.stored();
   Schedule(last_id_, env_.now);
   return queue;

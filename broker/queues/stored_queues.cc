@@ -108,7 +108,8 @@ void StoredQueues::Unload(Session* session) {
     stored.sent += static_cast<uint32_t>(outbound->in_flight());
     session->CountStored(contents.bytes);
   }
-  stored.removed_lsn = stored.last_lsn = journal_.last();
+  // Later pages begin among the sent messages, and must not show an acknowledged one.
+  stored.removed_lsn = stored.last_lsn = journal_.AppendDeferred(session->key.partition);
   session->DropOutbound();
 }
 

@@ -5,6 +5,7 @@
 
 #include <string>
 
+#include "tests/unit/shard/three_nodes.h"
 #include "tests/unit/shard/transcript.h"
 
 namespace skein::shard {
@@ -74,6 +75,39 @@ TEST(DeferredAckTest, APlannedHandOverRepeatsNothing) {
 
 TEST(DeferredAckTest, AReconnectRepeatsNothing) {
   Transcript({.defer_acks_ms = 100}).Play(std::string(kAcknowledged) + "s drops" + kComesBack);
+}
+
+// The group reads the queue of the member that has left, before the other copy has answered.
+TEST(DeferredAckTest, AnAcknowledgedMessageDoesNotMoveToAnotherMember) {
+  Transcript({.nodes = 3, .copies = 2, .defer_acks_ms = 10'000}).Play(Script(R"(
+    s> connect id=@s0 keep expiry=1000
+    s< connack
+    s> subscribe 1 t q2 $share/g/jobs q1
+    s< suback 1 0x02 0x01
+    p> connect id=@p0
+    p< connack
+    p> publish 1 t open q2
+    s< publish t open q2 #1
+    p< pubrec 1
+    p> publish 2 jobs done q1
+    s< publish jobs done q1 #2
+    p< puback 2
+    p> publish 3 jobs begun q1
+    s< publish jobs begun q1 #3
+    p< puback 3
+    s> puback 2
+    other> connect id=@other0
+    other< connack
+    other> subscribe 1 $share/g/jobs q1
+    other< suback 1 0x01
+    hold mail
+    s drops
+    release mail
+    other< publish jobs begun q1 #1
+    s> connect id=@s0 keep expiry=1000
+    s< connack present
+    s< publish t open q2 #1 dup
+  )"));
 }
 
 }  // namespace
