@@ -70,7 +70,7 @@ TEST(SubscriptionTableTest, RemoveMovesTheLastOneIntoTheGap) {
   EXPECT_EQ(table.filters(), 0u);
 }
 
-TEST(SubscriptionTableTest, VersionMovesWithFiltersOnly) {
+TEST(SubscriptionTableTest, VersionMovesWithEachSubscription) {
   SubscriptionTable table;
   const uint64_t empty = table.version();
   const SubscriptionHandle a = table.Add("t/#", 1, {});
