@@ -33,7 +33,7 @@ def logged(root):
     """Events of every level, with their fields."""
     for file in (file for folder in log_events.FOLDERS for suffix in ("h", "cc") for file in (root / folder).rglob(f"*.{suffix}")):
         text = file.read_text(encoding="utf-8")
-        if "Log(" not in text:
+        if "Log(" not in text or file == root / log_events.PASSES_ON:
             continue
         text = log_events.without_comments(text)
         for call in log_events.CALL.finditer(text):
