@@ -92,7 +92,7 @@ def test_from_install_to_the_first_message_the_first_graph_and_five_nodes(place,
     assert {"ServiceMonitor", "PrometheusRule"} <= kinds
     titles = {json.loads(text)["title"] for (kind, _), document in place.api.objects.items() if kind == "ConfigMap"
               for name, text in document["data"].items() if name.endswith(".json")}
-    named = re.search(r'The dashboard "([^"]+)"', PAGE.read_text()).group(1)
+    named = re.search(r'The Grafana dashboard "([^"]+)"', PAGE.read_text()).group(1)
     assert named in titles
 
     place.terminal.paste(more, 4 * DEADLINE)
