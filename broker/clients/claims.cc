@@ -135,7 +135,7 @@ void Claims::OnReleased(const ClaimAnswer& answer) {
   unanswered_bytes_ -= CostOf(ended.mapped().release);
   const SlotAndGeneration slot = ended.mapped().connection;
   if (Connection* const connection = connections_.Find(slot.slot, slot.generation)) {
-    connection->linger_until = 0;
+    connection->linger_until = session::kNoLsn;
     connections_.MarkDirty(*connection);
   }
 }
@@ -149,7 +149,8 @@ void Claims::OnDisconnectTooLate(const Ended& ended) {
   }
   Connection* const connection =
       connections_.Find(ended.connection.slot, ended.connection.generation);
-  if (connection == nullptr || !connection->v5() || connection->linger_until != UINT64_MAX) return;
+  if (connection == nullptr || !connection->v5() || connection->linger_until != session::kMaxLsn)
+    return;
   mqtt::Disconnect packet;
   packet.reason = mqtt::ReasonCode::kSessionTakenOver;
   std::string bytes;

@@ -199,7 +199,7 @@ void ClientRegistry::Handle(ShardAddress from, const ClientRelease& release) {
   }
   session::Lsn lsn = EndPersisted(partition, &entry);
   // A hand-over that failed has ended the will's record before, and the copies may not know it yet.
-  if (lsn == 0 && env_.ports.logs != nullptr) lsn = journal_.last();
+  if (lsn == session::kNoLsn && env_.ports.logs != nullptr) lsn = journal_.last();
   if (release.answer) Answer(partition, entry, ClaimAnswer::Kind::kReleased, lsn);
   entries.erase(place);
   GrantIfAlone(partition, release.client_id);

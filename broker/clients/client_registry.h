@@ -80,7 +80,7 @@ class ClientRegistry final
     std::unique_ptr<ClientOrigin> origin;  // null: presence is not reported
     TimeMs connected_at = 0;
     TimeMs ended_at = kNever;  // or was succeeded
-    session::Lsn lsn = 0;      // of the end of a durable session that it replaces
+    session::Lsn lsn = {};     // of the end of a durable session that it replaces
     uint64_t persisted = 0;    // the number of its key, see PersistedWills
     State state = State::kRejected;
     bool any_session = false;
@@ -103,7 +103,7 @@ class ClientRegistry final
     ClaimId id = 0;
   };
   struct HeldAnswer {
-    session::Lsn lsn = 0;
+    session::Lsn lsn = {};
     ShardAddress to;
     ClaimAnswer answer;
   };
@@ -131,7 +131,7 @@ class ClientRegistry final
                     const Entry& entry);
   void GrantAll(session::PartitionId partition);
   void Answer(session::PartitionId partition, const Entry& entry, ClaimAnswer::Kind kind,
-              session::Lsn lsn = 0);
+              session::Lsn lsn = {});
   // Publishes its will, if it has one.
   void End(session::PartitionId partition, Place place, bool late);
   // Wills that were found in the store, after a complete roll call.

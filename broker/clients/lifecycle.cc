@@ -329,7 +329,7 @@ void Lifecycle::Detach(Connection& connection, EndReason why, bool want_will,
     return presence_.Disconnected({session.key.partition, session.client_id()}, why);
   if (!want_will && session.will != nullptr) {
     session.will.reset();
-    connection.linger_until = UINT64_MAX;  // until the owner of the client id has forgotten it
+    connection.linger_until = session::kMaxLsn;  // until the id's owner has forgotten it
   }
   claims_.End(
       session.key.partition, connection.claim, wills_.TakeAllowed(&session),

@@ -72,11 +72,11 @@ bool PersistedWills::End(const session::Session& session) {
   const auto persisted = of_sessions_.extract(session.token());
   if (persisted.empty()) return false;
   const session::SessionKey key{session.key.partition, persisted.mapped()};
-  return !EraseDeferred(key) && journal_.Append(key, session::Ended{}) != 0;
+  return !EraseDeferred(key) && journal_.Append(key, session::Ended{}) != session::kNoLsn;
 }
 
 session::Lsn PersistedWills::End(const session::SessionKey& key) {
-  if (key.number == 0 || EraseDeferred(key)) return 0;
+  if (key.number == 0 || EraseDeferred(key)) return session::kNoLsn;
   return entries_.Erase(EntryKind::kWill, key);
 }
 

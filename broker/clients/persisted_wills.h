@@ -58,7 +58,7 @@ class PersistedWills : private Uses<Env, ClusterMap, Partitions, Journal> {
   }
   // Erases the session's will. Returns true if that appended a record.
   bool End(const session::Session& session);
-  // Erases any persisted will. Returns the last LSN, or 0 if no such key was written.
+  // Erases any persisted will. Returns the last LSN, or kNoLsn if no such key was written.
   session::Lsn End(const session::SessionKey& key);
   // Records that the connection ended at `since`, for a later recovery. number: from Persist().
   void MarkDue(const ClientClaim& claim, NodeNumber edge, uint64_t number, TimeMs since);

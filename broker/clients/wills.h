@@ -38,7 +38,7 @@ class Wills final : public Module, private Uses<Env, ClusterMap, Partitions, Jou
     std::function<void()> done;  // when all subscribers have it, maybe at once; may be empty
     uint64_t publisher = 0;      // the session's token
     uint32_t client_hash = 0;
-    session::Lsn kept_at = 0;
+    session::Lsn kept_at = {};
   };
 
   Wills(Uses uses, Access* access, publish::Dispatcher* dispatcher, publish::AckTracker* tracker,
@@ -136,7 +136,7 @@ class Wills final : public Module, private Uses<Env, ClusterMap, Partitions, Jou
   retained::RetainedFeed& feed_;
   ClientEntries& entries_;
   PersistedWills persisted_;
-  session::Lsn last_kept_ = 0;
+  session::Lsn last_kept_ = {};
   bool begun_ = false;
   bool waits_ = false;  // a will is parked, or its record is deferred
   PerPartition<std::deque<Due>> waiting_{partitions_};  // for Due::kept_at

@@ -32,7 +32,7 @@ void BacklogReceiver::OnMail(ShardAddress from, const GroupOffer& offer) {
   tracker_.Find(number)->done = [this, from, answer = std::move(answer)](bool) {
     mail_.Post(from, answer);
   };
-  tracker_.Answer(tracker_.Asked(number), taken ? journal_.last() : 0, false);
+  tracker_.Answer(tracker_.Asked(number), taken ? journal_.last() : session::kNoLsn, false);
 }
 
 BacklogReceiver::Candidates BacklogReceiver::CandidatesFor(const GroupOffer& offer) const {

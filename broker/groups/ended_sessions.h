@@ -126,7 +126,7 @@ class EndedSessions final : public Module, private Uses<Env, ClusterMap, Journal
     uint64_t cut_messages = 0;
     TimeMs next_warning = 0;
     TimeMs due = 0;  // its last place on the agenda
-    session::Lsn after = 0;
+    session::Lsn after = {};
     bool read_all = false;
     TimeMs page_since = kNever;  // kNever: it is not one of the kPages
     std::deque<Item> items;      // a page

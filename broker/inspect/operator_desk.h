@@ -44,7 +44,7 @@ class OperatorDesk : private Uses<Env, ClusterMap, Journal, ConnectionTable, Ses
     bool matched = false;        // somebody wants it
     bool retained_full = false;  // it asked to be retained, and there is no room
     bool refused = false;        // a durable session could not take it, or its topic is too large
-    session::Lsn lsn = 0;
+    session::Lsn lsn = {};
     bool answered = true;  // by all it went to
   };
   // As from a client without access rules and rates; received now.

@@ -89,7 +89,7 @@ struct LocalCopy {
   session::PartitionId id = 0;
   replication::Replica replica;
   replication::Kept note;
-  session::Lsn noted_at = 0;  // the record of it
+  session::Lsn noted_at = {};  // the record of it
   PlacedRow placed;
   Proposal proposal;
   std::deque<replication::LogFrame> frames;  // behind the last complete one, or more
@@ -156,7 +156,7 @@ class CopyTable : private Uses<Env, ClusterMap, Partitions, Journal, Quota> {
   static void ForgetApplied(LocalCopy* copy);
 
   std::vector<LocalCopy> copies_;
-  session::Lsn synced_ = 0;
+  session::Lsn synced_ = {};
   uint64_t tail_bytes_ = 0;
   PartitionSet unnoted_;
   PartitionSet whole_;

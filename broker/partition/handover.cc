@@ -32,7 +32,7 @@ void Handover::Begin(PartitionId partition, NodeNumber to) {
   SetServing(partition, false);
   for (Module* const module : modules_)
     module->OnPartitionLeaving(partition);
-  leaving_[partition] = {to, env_.now, fanout_.jobs_begun(), 0};
+  leaving_[partition] = {to, env_.now, fanout_.jobs_begun(), session::kNoLsn};
   std::vector<SessionRef>& connected = leaving_[partition].connected;
   for (const SessionRef& ref : SessionsOf(partition)) {
     Connection* const connection = ConnectionOf(ref);

@@ -65,8 +65,8 @@ class Handover final
   struct Leaving {
     NodeNumber to = kNoNode;
     TimeMs began = 0;
-    uint64_t jobs = 0;      // that have to be done before
-    session::Lsn last = 0;  // of the records that it has
+    uint64_t jobs = 0;       // that have to be done before
+    session::Lsn last = {};  // of the records that it has
     std::vector<SessionRef> connected =
         {};  // whose clients were sent away, and may still say DISCONNECT
   };

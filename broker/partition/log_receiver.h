@@ -36,7 +36,7 @@ class LogReceiver : private Uses<Env, ClusterMap, Journal, Postbox> {
  private:
   // A frame on its way to the disk; 0: one that was there.
   struct Stored {
-    session::Lsn lsn = 0;
+    session::Lsn lsn = {};
     session::PartitionId partition = 0;
     uint64_t sequence = 0;
   };

@@ -17,7 +17,7 @@ void PartitionLoader::Load(PartitionId partition) {
 
 void PartitionLoader::Ask() {
   // Nothing was appended to it before: all that it has was there.
-  journal_.store().ReadSessions({to_load_.front(), next_, kSlice, 0, next_entry_});
+  journal_.store().ReadSessions({to_load_.front(), next_, kSlice, session::kNoLsn, next_entry_});
 }
 
 bool PartitionLoader::OnStore() {

@@ -61,7 +61,7 @@ class PayloadExchange : private Uses<Env, Journal, Postbox> {
     uint64_t bytes = 0;
   };
   struct Storing {
-    session::Lsn lsn = 0;
+    session::Lsn lsn = {};
     NodeNumber from = kNoNode;
     replication::PayloadHold hold;
   };

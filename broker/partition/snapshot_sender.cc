@@ -69,7 +69,7 @@ void SnapshotSender::OnAnswer(NodeNumber from, const CopyAnswer& answer) {
   if (snapshot.phase == Phase::kParts) {
     if (answer.kind != CopyAnswer::Kind::kNext || snapshot.reading) return;
     Pin();
-    return env_.ports.logs->ReadState({snapshot.partition, 0, snapshot.next});
+    return env_.ports.logs->ReadState({snapshot.partition, session::kNoLsn, snapshot.next});
   }
   if (answer.kind == CopyAnswer::Kind::kLacks)
     return GiveUp(follower, "the node could not store what it was sent");

@@ -270,7 +270,7 @@ void Deliverer::SendInFlight(Session& session, Connection& connection, Delivery 
                                 connection.generation, sent.id});
       return;
     }
-    if (!queued && lsn != 0)
+    if (!queued && lsn != session::kNoLsn)
       journal_.commit_delay().OnSent(lsn, connection.prompt, d.message->payload().size());
   }
   sender_.SendPublish(connection, {d.message, d.qos, d.retain, false, sent.id, d.ids.view()},

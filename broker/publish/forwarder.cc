@@ -258,7 +258,7 @@ void Forwarder::OnMail(ShardAddress from, ForwardedPublish mail) {
   if (from.node() != cluster_.self().node())
     env_.stats.forwarded_in[static_cast<size_t>(mail.message->qos())].Add();
   Asker asker{from, mail.token};
-  if (clients::IsForged(env_, *mail.message)) return tracker_.Answer(asker, 0, false);
+  if (clients::IsForged(env_, *mail.message)) return tracker_.Answer(asker, session::kNoLsn, false);
   Gate gate;
   // What it was given before has to be durable, too.
   if (mail.dedup.repeated) gate.lsn = journal_.last();
@@ -284,7 +284,7 @@ Asker Forwarder::PassOn(ForwardedPublish* mail, const Asker& asker, const Partit
     number = tracker_.Open(mail->message, mail->dedup.id);
     // Only the asker can put its messages for these partitions back in order.
     tracker_.Find(number)->done = [this, asker, unserved](bool refused) {
-      tracker_.Answer(asker, 0, refused, unserved);
+      tracker_.Answer(asker, session::kNoLsn, refused, unserved);
     };
   }
   for (const std::string& group : mail->groups) {

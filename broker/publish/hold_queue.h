@@ -27,10 +27,10 @@ class HoldQueue : private Uses<Env, ClusterMap> {
     PartitionSet partitions;
     std::vector<Group> groups;
     TimeMs since = 0;
-    uint64_t cost = 0;     // of the message, for each partition and group
-    uint64_t shared = 0;   // beside that, once
-    uint32_t holders = 0;  // partitions and groups that are counted
-    session::Lsn lsn = 0;  // of what has gone to the disk
+    uint64_t cost = 0;      // of the message, for each partition and group
+    uint64_t shared = 0;    // beside that, once
+    uint32_t holders = 0;   // partitions and groups that are counted
+    session::Lsn lsn = {};  // of what has gone to the disk
 
     bool empty() const { return partitions.empty() && groups.empty(); }
   };

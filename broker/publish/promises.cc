@@ -13,7 +13,7 @@ mqtt::PacketType TypeOf(Qos qos) {
 
 bool Promises::Satisfied(const Gate& gate) const {
   if (gate.publication != kNoPublication) return false;
-  if (gate.lsn > 0 && gate.lsn > journal_.durable()) return false;
+  if (gate.lsn > session::kNoLsn && gate.lsn > journal_.durable()) return false;
   return gate.routes == 0 || cluster_.RoutesApplied(gate.routes - 1);
 }
 

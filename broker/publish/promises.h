@@ -82,7 +82,7 @@ class Promises final : public Module,
   std::vector<ConnectionSlot> looking_at_;
   // Connections whose first reply waits for a record after durable_seen_.
   std::vector<ConnectionSlot> for_disk_;
-  session::Lsn durable_seen_ = 0;
+  session::Lsn durable_seen_ = {};
   std::vector<SlotAndGeneration> refused_;
 };
 

@@ -412,7 +412,8 @@ void PublishHandler::ReleaseDelayed(session::Lsn durable) {
 }
 
 void PublishHandler::Release(Delayed delayed) {
-  if (delayed.refused) return tracker_.Answer(tracker_.Asked(delayed.number), 0, true);
+  if (delayed.refused)
+    return tracker_.Answer(tracker_.Asked(delayed.number), session::kNoLsn, true);
   Gate gate;
   Dispatcher::Options options;
   options.dedup = delayed.dedup;
@@ -448,7 +449,7 @@ void PublishHandler::TraceAnswer(const Session& session, const mqtt::Message& me
                                  const Gate& gate, ReasonCode reason) {
   std::string why(mqtt::ReasonCodeName(gate.refused ? ReasonCode::kQuotaExceeded : reason));
   if (gate.publication != kNoPublication) why += ", confirmed by other shards or nodes";
-  if (gate.lsn != 0) why += ", synced to disk";
+  if (gate.lsn != session::kNoLsn) why += ", synced to disk";
   tracing_.NoteStep(trace::Step::kAnswered, message,
                     {.client = session.client_id(), .why = why, .packet_id = publish_.packet_id});
 }

@@ -51,7 +51,7 @@ class PublishHandler final : public Module,
  private:
   // A message that does not leave its session yet.
   struct Delayed {
-    session::Lsn lsn = 0;
+    session::Lsn lsn = {};
     mqtt::MessagePtr message;
     PublicationId number = kNoPublication;  // none at QoS 0
     DedupId dedup;

@@ -57,14 +57,14 @@ class CommitQueue {
 
  private:
   struct Commit {
-    session::Lsn before = 0;
-    session::Lsn last = 0;
+    session::Lsn before = {};
+    session::Lsn last = {};
     std::vector<FrameId> frames;
   };
 
   std::deque<Commit> commits_;
   size_t on_disk_ = 0;  // so many of them are synced here
-  session::Lsn synced_ = 0;
+  session::Lsn synced_ = {};
 };
 
 }  // namespace skein::replication

@@ -31,8 +31,8 @@ struct LogFrame {
 
 // What is written at once of the shard's records, as far as it is in such logs.
 struct Written {
-  session::Lsn before = 0;  // the last record that is not in it
-  session::Lsn last = 0;    // durable on this disk: so are the frames
+  session::Lsn before = {};  // the last record that is not in it
+  session::Lsn last = {};    // durable on this disk: so are the frames
   std::vector<LogFrame> frames;
 };
 
@@ -46,8 +46,8 @@ struct FoundLog {
 // Of the state that follows from a log, for a node that lacks the log's beginning.
 struct StateRead {
   session::PartitionId partition = 0;
-  session::Lsn after = 0;  // all of the shard's records up to here are in it
-  std::string from;        // where the part before ended; empty: the first one, of a new moment
+  session::Lsn after = {};  // all of the shard's records up to here are in it
+  std::string from;         // where the part before ended; empty: the first one, of a new moment
 };
 struct StatePart {
   session::PartitionId partition = 0;

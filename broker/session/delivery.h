@@ -13,6 +13,7 @@
 #include "broker/base/types.h"
 #include "broker/mqtt/message.h"
 #include "broker/routing/share_ref.h"
+#include "broker/session/lsn.h"
 
 namespace skein::session {
 
@@ -44,7 +45,7 @@ struct Delivery {
   Qos qos = Qos::kAtMostOnce;
   bool retain = false;
   uint32_t cost = 0;  // what the message counts in the queue, also when it is no longer needed
-  uint64_t lsn = 0;   // of its Enqueued record if that may still be cancelled, else 0
+  Lsn lsn = {};       // of its Enqueued record if that may still be cancelled
   // Position in a durable session's queue, from 1; 0 in transient sessions.
   uint64_t sequence = 0;
   routing::ShareRef share;  // the group that it came through, if any

@@ -25,7 +25,7 @@ namespace skein::session {
 // A delivery whose handshake is over.
 struct Finished {
   uint64_t sequence = 0;
-  uint64_t lsn = 0;
+  Lsn lsn = {};
   uint32_t cost = 0;
 };
 

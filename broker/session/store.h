@@ -29,6 +29,7 @@
 #include "broker/routing/subscription_table.h"
 #include "broker/session/delivery.h"
 #include "broker/session/last_seen.h"
+#include "broker/session/lsn.h"
 #include "broker/session/queue_budget.h"
 
 namespace skein::replication {
@@ -36,9 +37,6 @@ class Logs;
 }
 
 namespace skein::session {
-
-// Log sequence number: numbers the records of one shard's store, from 1.
-using Lsn = uint64_t;
 
 // A slice of the durable sessions: hash(client id) % partition count.
 using PartitionId = uint32_t;
@@ -215,7 +213,7 @@ struct QueueRead {
   uint64_t from = 1;
   uint32_t max_messages = 0;
   uint64_t max_bytes = 0;  // at least one message is given
-  Lsn after = 0;           // the page shows all of this shard's records up to here
+  Lsn after = {};          // the page shows all of this shard's records up to here
 };
 
 struct QueuePage {
@@ -248,7 +246,7 @@ struct EntryRead {
   PartitionId partition = 0;
   EntryName from = {};
   EntryKind last = kLastCatalogKind;
-  Lsn after = 0;  // the page shows all of this shard's records up to here
+  Lsn after = {};  // the page shows all of this shard's records up to here
 };
 
 struct EntryPage {
@@ -262,7 +260,7 @@ struct SessionRead {
   PartitionId partition = 0;
   uint64_t from = 0;
   uint32_t max_sessions = 0;
-  Lsn after = 0;  // the page shows all of this shard's records up to here
+  Lsn after = {};  // the page shows all of this shard's records up to here
   // The page with the last session also has the entries of the partition's clients, from here on.
   std::optional<EntryName> entries_from = {};
 };

@@ -45,7 +45,7 @@ void CommitDelay::Expire(int64_t now_micros) {
   for (; !batches_.empty() && batches_.front().ends_at <= now_micros; batches_.pop_front())
     expired_ = batches_.front().last;
   if (expired_ < first_) return;
-  const size_t over = std::min<Lsn>(expired_ - first_ + 1, marks_.size());
+  const size_t over = std::min<uint64_t>(expired_ - first_ + 1, marks_.size());
   for (size_t i = 0; i < over; ++i)
     in_flight_ -= marks_[i].weight;
   marks_.erase(marks_.begin(), marks_.begin() + static_cast<ptrdiff_t>(over));

@@ -44,7 +44,7 @@ class CommitDelay {
     bool awaited = false;
   };
   struct Batch {
-    session::Lsn last = 0;
+    session::Lsn last = {};
     int64_t ends_at = 0;  // the end of the batch's wait, in microseconds
   };
 
@@ -54,11 +54,11 @@ class CommitDelay {
 
   int64_t wait_micros_;
   std::deque<Batch> batches_;  // whose wait is not over, committed or not
-  session::Lsn expired_ = 0;   // the last record of the last expired batch
+  session::Lsn expired_ = {};  // the last record of the last expired batch
   std::vector<Mark> marks_;    // of the records from `first_` on
-  session::Lsn first_ = 0;
-  session::Lsn awaited_ = 0;  // no earlier record is awaited
-  int64_t in_flight_ = 0;     // the sum of the weights
+  session::Lsn first_ = {};
+  session::Lsn awaited_ = {};  // no earlier record is awaited
+  int64_t in_flight_ = 0;      // the sum of the weights
   int64_t last_wait_ = 0;
   int64_t last_wait_at_ = 0;
   TimeMs next_at_ = kNever;

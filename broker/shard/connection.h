@@ -114,7 +114,7 @@ struct Connection {
   std::unique_ptr<PublishRates> rates;  // of a listener that limits them
 
   // Lingering: the client may see the end of its connection when this record is durable.
-  session::Lsn linger_until = 0;
+  session::Lsn linger_until = {};
 
   int fd = -1;
   ConnectionSlot slot;

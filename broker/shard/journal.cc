@@ -26,7 +26,7 @@ void Journal::CountPayloads(const session::RecordBody& body, session::Session* s
 session::Lsn Journal::RecordDurable(session::Session& session, const session::RecordBody& body,
                                     Gate* gate) {
   CountPayloads(body, &session);
-  if (!MayWrite(session.key.partition)) return 0;
+  if (!MayWrite(session.key.partition)) return session::kNoLsn;
   Append(session.key, body);
   if (gate != nullptr) gate->lsn = last_;
   return last_;

@@ -38,9 +38,9 @@ class Journal final : public Module, private Uses<Env, ClusterMap, Partitions> {
   bool disk_full() const { return store_.full(); }
   bool MayWrite(session::PartitionId partition) const { return partitions_[partition].MayWrite(); }
 
-  // Appends a record if the session is durable; `gate` then waits for it. Returns its LSN, or 0.
+  // Appends a record if the session is durable; `gate` then waits for it. Returns its LSN, if any.
   session::Lsn Record(session::Session& session, const session::RecordBody& body, Gate* gate) {
-    return session.recorded() ? RecordDurable(session, body, gate) : 0;
+    return session.recorded() ? RecordDurable(session, body, gate) : session::kNoLsn;
   }
   // A delivery's handshake is over, or it was dropped: the store need not keep it.
   void RecordFinished(session::Session& session, const session::Finished& finished) {
@@ -99,7 +99,7 @@ class Journal final : public Module, private Uses<Env, ClusterMap, Partitions> {
   bool NeedsRecord(session::Session& session, const session::Finished& finished) {
     if (!session.recorded()) return false;
     if (session.has_payloads()) session.RemovePayload(finished.sequence);
-    return finished.lsn == 0 || !store_.Cancel(finished.lsn);
+    return finished.lsn == session::kNoLsn || !store_.Cancel(finished.lsn);
   }
   void Defer(const session::Session& session, const session::Completed& completed);
   void AppendAllDeferred();
@@ -108,8 +108,8 @@ class Journal final : public Module, private Uses<Env, ClusterMap, Partitions> {
   void CountPayloads(const session::RecordBody& body, session::Session* session) const;
 
   session::SessionStore& store_;
-  session::Lsn last_ = 0;
-  session::Lsn durable_ = 0;
+  session::Lsn last_ = {};
+  session::Lsn durable_ = {};
   uint64_t key_number_ = 0;
   WaitingBytes waiting_bytes_{env_.limits.max_waiting_bytes};
   CommitDelay commit_delay_{env_.limits.ack_wait_ms};

@@ -23,8 +23,8 @@ namespace skein::shard {
 
 // What a reply waits for. All zero: nothing.
 struct Gate {
-  session::Lsn lsn = 0;  // records of this shard durable up to here
-  uint64_t routes = 0;   // route changes of this shard applied everywhere before this one
+  session::Lsn lsn = {};  // records of this shard durable up to here
+  uint64_t routes = 0;    // route changes of this shard applied everywhere before this one
   PublicationId publication = kNoPublication;  // others have to answer for it, see AckTracker
   bool refused = false;  // somebody could not take it: there is no positive answer
 };

@@ -27,7 +27,7 @@ class WaitingStore {
       : store_(store->MakeSessionStore(0, [woken = woken_] { woken->release(); })) {}
 
   session::SessionPage Sessions(session::PartitionId partition, uint64_t from) {
-    store_->ReadSessions({partition, from, kReadAtOnce, 0});
+    store_->ReadSessions({partition, from, kReadAtOnce});
     std::vector<session::SessionPage> pages;
     for (store_->TakeSessions(&pages); pages.empty(); store_->TakeSessions(&pages))
       woken_->acquire();
@@ -35,7 +35,7 @@ class WaitingStore {
   }
 
   session::QueuePage Queue(const session::SessionKey& key, uint64_t from) {
-    store_->ReadQueue({key, 0, from, kReadAtOnce, kOutboxPageBytes, 0});
+    store_->ReadQueue({key, 0, from, kReadAtOnce, kOutboxPageBytes});
     std::vector<session::QueuePage> pages;
     for (store_->TakePages(&pages); pages.empty(); store_->TakePages(&pages))
       woken_->acquire();
@@ -44,7 +44,7 @@ class WaitingStore {
 
   // Ends the sessions in one commit, so a crash ends either all of them or none.
   void End(const std::vector<session::SessionImage>& sessions) {
-    session::Lsn last = 0;
+    session::Lsn last = {};
     for (const session::SessionImage& image : sessions)
       last = store_->Append(image.key, session::Ended{});
     store_->Commit();

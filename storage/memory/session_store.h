@@ -73,9 +73,9 @@ class MemorySessionStore final : public session::SessionStore {
   std::deque<session::SessionRead> session_reads_;
   std::map<std::pair<session::PartitionId, session::EntryName>, session::StoredEntry> entries_;
   std::deque<session::EntryRead> entry_reads_;
-  session::Lsn last_ = 0;
-  session::Lsn committed_ = 0;
-  session::Lsn durable_ = 0;
+  session::Lsn last_ = {};
+  session::Lsn committed_ = {};
+  session::Lsn durable_ = {};
   bool full_ = false;
 };
 

@@ -40,7 +40,7 @@ constexpr size_t kMaxStateBatch = size_t{2} << 20;
 constexpr std::chrono::milliseconds kStateLinger(50);  // for another commit
 // Records of a shard that count as durable before they are written (Durability::kMemory);
 // publishers of more wait for their acknowledgements.
-constexpr session::Lsn kMaxAhead = 65'536;
+constexpr uint64_t kMaxAhead = 65'536;
 
 uint64_t MicrosSince(std::chrono::steady_clock::time_point before) {
   const auto took = std::chrono::steady_clock::now() - before;

@@ -90,11 +90,11 @@ class RocksSessionStore final : public session::SessionStore,
 
   const Parts parts_;
   StagedBatch open_;
-  StagedBatch closing_;       // empty but in CommitUpTo()
-  session::Lsn handed_ = 0;   // the committer has it; those between it and open_ were skipped
-  session::Lsn durable_ = 0;  // as of the last hand-over
-  session::Lsn awaited_ = 0;  // see AwaitApplied()
-  uint64_t cancelled_ = 0;    // not yet in the figures
+  StagedBatch closing_;        // empty but in CommitUpTo()
+  session::Lsn handed_ = {};   // the committer has it; those between it and open_ were skipped
+  session::Lsn durable_ = {};  // as of the last hand-over
+  session::Lsn awaited_ = {};  // see AwaitApplied()
+  uint64_t cancelled_ = 0;     // not yet in the figures
 };
 
 }  // namespace skein::storage

@@ -78,9 +78,9 @@ class ShardLink {
   PageBox<replication::PayloadRead> payloads;
 
  private:
-  alignas(64) std::atomic<session::Lsn> durable_{0};
-  std::atomic<session::Lsn> applied_{0};
-  std::atomic<session::Lsn> complete_{0};
+  alignas(64) std::atomic<session::Lsn> durable_{};
+  std::atomic<session::Lsn> applied_{};
+  std::atomic<session::Lsn> complete_{};
   std::atomic<bool> shared_{false};
   std::function<void()> wake_;
 };

@@ -71,7 +71,7 @@ void EncodeStaged(const StagedRecord& staged, v1::Record* out);
 
 // Consecutive records of one shard.
 struct StagedBatch {
-  session::Lsn first = 1;  // number of records[0]
+  session::Lsn first{1};  // number of records[0]
   std::vector<StagedRecord> records;
 
   session::Lsn next() const { return first + records.size(); }

@@ -44,7 +44,8 @@ void StateReader::Stop() {
 void StateReader::Ask(ShardId shard, const session::QueueRead& request) {
   {
     MutexLock lock(mutex_);
-    (request.after == 0 ? asked_[shard].old_queues : asked_[shard].queues).push_back(request);
+    (request.after == session::kNoLsn ? asked_[shard].old_queues : asked_[shard].queues)
+        .push_back(request);
   }
   waiting_.fetch_add(1);
   signal_.Raise();

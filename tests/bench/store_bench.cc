@@ -82,12 +82,12 @@ struct Bench {
   }
 
   void Connect() {
-    skein::session::Lsn last = 0;
+    skein::session::Lsn last = {};
     for (uint64_t i = 0; i < sessions; ++i) {
       const std::string id = "client-" + std::to_string(i);
       store->Append(Key(i), skein::session::Connected{id, UINT32_MAX, 5, {}});
       last = store->Append(Key(i), skein::session::Subscribed{"factory/" + id + "/#", {}});
-      if (last % kRecordsACommit == 0) store->Commit();
+      if (static_cast<uint64_t>(last) % kRecordsACommit == 0) store->Commit();
     }
     store->Commit();
     AwaitDurable(last);
@@ -98,7 +98,7 @@ struct Bench {
     const Clock::time_point start = Clock::now();
     const double cpu = CpuSeconds(CLOCK_PROCESS_CPUTIME_ID);
     const double own = CpuSeconds(CLOCK_THREAD_CPUTIME_ID);
-    skein::session::Lsn last = 0;
+    skein::session::Lsn last = {};
     for (uint64_t i = 0; i < records; ++i) {
       skein::mqtt::Message::Init init;
       init.topic = "factory/line/7/sensor";
@@ -109,9 +109,9 @@ struct Bench {
       enqueued.sequence = i / sessions + 1;
       enqueued.message = skein::mqtt::Message::Make(init);
       last = store->Append(Key(i % sessions), enqueued);
-      if (last % kRecordsACommit != 0) continue;
+      if (static_cast<uint64_t>(last) % kRecordsACommit != 0) continue;
       store->Commit();
-      if (last > kMaxPending) AwaitDurable(last - kMaxPending);
+      if (last > skein::session::Lsn{kMaxPending}) AwaitDurable(last - kMaxPending);
     }
     store->Commit();
     AwaitDurable(last);
@@ -133,7 +133,7 @@ struct Bench {
     uint64_t messages = 0;
     std::vector<skein::session::QueuePage> pages;
     for (uint64_t i = 0; i < sessions; ++i)
-      store->ReadQueue({Key(i), i, 1, 256, 1u << 20, 0});
+      store->ReadQueue({Key(i), i, 1, 256, 1u << 20});
     for (uint64_t open = sessions; open > 0;) {
       woken.acquire();
       store->TakePages(&pages);
@@ -142,7 +142,7 @@ struct Bench {
         if (page.end) {
           --open;
         } else {
-          store->ReadQueue({page.key, page.token, page.next, 256, 1u << 20, 0});
+          store->ReadQueue({page.key, page.token, page.next, 256, 1u << 20});
         }
       }
       pages.clear();
@@ -162,7 +162,7 @@ struct Bench {
     uint64_t count = 0;
     std::vector<skein::session::SessionPage> pages;
     for (uint32_t partition = 0; partition < kPartitions;) {
-      store->ReadSessions({partition, pages.empty() ? 0 : pages[0].next, kSessionsAPage, 0});
+      store->ReadSessions({partition, pages.empty() ? 0 : pages[0].next, kSessionsAPage});
       for (pages.clear(); pages.empty(); store->TakeSessions(&pages))
         woken.acquire();
       count += pages[0].sessions.size();

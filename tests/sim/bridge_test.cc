@@ -83,7 +83,7 @@ class TwoBrokers {
   }
   // The local session, or the remote one.
   void LoseSession(int at) {
-    session::Lsn ignored = 0;
+    session::Lsn ignored = {};
     nodes_[at].core().desk().EndSession(at == 0 ? "$connector/bridge" : "bridge", &ignored);
   }
   // The other broker has taken a QoS 2 message from `at`, and waits for PUBREL.

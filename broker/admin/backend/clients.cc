@@ -95,7 +95,7 @@ struct EndOrder {
 
   const std::string client_id;
   bool begun = false;
-  session::Lsn lsn = 0;
+  session::Lsn lsn = {};
   Result result = Result::kUnknown;
 };
 

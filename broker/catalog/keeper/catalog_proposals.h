@@ -53,7 +53,7 @@ class CatalogProposals : private shard::Uses<shard::Env, shard::ClusterMap, shar
   using Name = std::pair<Kind, std::string>;
   struct Answer {
     CatalogRequests::Done done;
-    session::Lsn lsn = 0;
+    session::Lsn lsn = {};
     TimeMs until = 0;
     std::vector<uint64_t> ids = {};
   };

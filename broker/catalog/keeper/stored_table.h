@@ -64,7 +64,7 @@ class StoredTable : private shard::Uses<shard::Journal> {
   Table::Cursor cursor_;          // kRewriting
   bool asked_ = false;            // a page is on its way
   bool outdated_ = false;         // that page belongs to an earlier Load()
-  session::Lsn last_ = 0;
+  session::Lsn last_ = {};
   std::deque<std::pair<session::Lsn, Position>> heads_;  // not durable yet
   Position saved_;
   std::vector<session::StoredEntry> proposals_;

@@ -134,9 +134,9 @@ TEST(OperatorDeskTest, ASessionThatIsEndedIsGoneForGood) {
   Transcript t;
   t.Play(kClients);
   OperatorDesk& desk = t.node().core().desk();
-  session::Lsn lsn = 0;
+  session::Lsn lsn = {};
   EXPECT_EQ(desk.EndSession("a", &lsn), Result::kDone);
-  EXPECT_GT(lsn, 0u);
+  EXPECT_GT(lsn, session::kNoLsn);
   EXPECT_EQ(desk.EndSession("c", &lsn), Result::kDone);
   EXPECT_EQ(desk.EndSession("b", &lsn), Result::kDone) << "a transient one";
   EXPECT_EQ(desk.EndSession("b", &lsn), Result::kUnknown);

@@ -50,7 +50,7 @@ class HeavyUserTest : public testing::Test {
     scene().Away({name, group, 0, "hog"});
     scene().Publish({name, messages});
     scene().Listen({name + "-slow", group, 0, "hog", false, 1});
-    session::Lsn lsn = 0;
+    session::Lsn lsn = {};
     node().core().desk().EndSession(scene().IdOf(name), &lsn);
     node().Advance(100);
   }

@@ -43,7 +43,7 @@ TEST(ProtocolTest, ACommitIsDurableWhenAllOfItsPartitionsAndAllCommitsBeforeItAr
   do {
     CommitQueue queue;
     for (size_t i = 0; i < commits.size(); ++i)
-      queue.Add(10 * i, 10 * i + 10, commits[i]);
+      queue.Add(session::Lsn{10 * i}, session::Lsn{10 * i + 10}, commits[i]);
     std::array<uint64_t, 3> done = {};
     const auto is_complete = [&](const FrameId& frame) {
       return frame.sequence <= done[frame.partition];
@@ -51,12 +51,12 @@ TEST(ProtocolTest, ACommitIsDurableWhenAllOfItsPartitionsAndAllCommitsBeforeItAr
     size_t synced_frames = 0;
     for (const size_t step : steps) {
       ++done[step];
-      queue.OnSynced(10 * done[kDisk], [&](const FrameId&) { ++synced_frames; });
+      queue.OnSynced(session::Lsn{10 * done[kDisk]}, [&](const FrameId&) { ++synced_frames; });
       size_t whole = 0;
       while (whole < done[kDisk] &&
              std::all_of(commits[whole].begin(), commits[whole].end(), is_complete))
         ++whole;
-      ASSERT_EQ(queue.Release(is_complete), 10 * whole);
+      ASSERT_EQ(queue.Release(is_complete), session::Lsn{10 * whole});
     }
     ASSERT_EQ(synced_frames, 5u);
   } while (std::next_permutation(steps.begin(), steps.end()));

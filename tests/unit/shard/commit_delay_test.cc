@@ -9,6 +9,8 @@
 namespace skein::shard {
 namespace {
 
+using session::Lsn;
+
 class AckWaitTest : public testing::Test {
  protected:
   // The subscriber answers its first message at once, and so counts as prompt.
@@ -90,70 +92,70 @@ TEST_F(AckWaitTest, AnOfflineSessionStillNeedsTheDisk) {
 TEST(CommitDelayTest, BatchesLeaveWholeAndInOrder) {
   CommitDelay delay(3);
   EXPECT_TRUE(delay.idle());
-  delay.OnSent(2, /*prompt=*/true);
-  delay.OnSent(3, /*prompt=*/true);
-  EXPECT_EQ(delay.Close(4, 0), 0U);
-  delay.OnSent(6, /*prompt=*/true);
-  EXPECT_EQ(delay.Close(6, 1'000), 0U);
+  delay.OnSent(Lsn{2}, /*prompt=*/true);
+  delay.OnSent(Lsn{3}, /*prompt=*/true);
+  EXPECT_EQ(delay.Close(Lsn{4}, 0), Lsn{0});
+  delay.OnSent(Lsn{6}, /*prompt=*/true);
+  EXPECT_EQ(delay.Close(Lsn{6}, 1'000), Lsn{0});
   EXPECT_EQ(delay.next_at(), 4);
-  EXPECT_TRUE(delay.OnAcknowledged(2, 1'500));
-  EXPECT_EQ(delay.Close(6, 1'500), 0U);
-  EXPECT_TRUE(delay.OnAcknowledged(3, 1'500));
-  EXPECT_EQ(delay.Close(7, 1'500), 4U);
+  EXPECT_TRUE(delay.OnAcknowledged(Lsn{2}, 1'500));
+  EXPECT_EQ(delay.Close(Lsn{6}, 1'500), Lsn{0});
+  EXPECT_TRUE(delay.OnAcknowledged(Lsn{3}, 1'500));
+  EXPECT_EQ(delay.Close(Lsn{7}, 1'500), Lsn{4});
   EXPECT_EQ(delay.next_at(), 5);
-  EXPECT_EQ(delay.Close(7, 5'000), 7U);
-  EXPECT_FALSE(delay.OnAcknowledged(6, 5'000));
+  EXPECT_EQ(delay.Close(Lsn{7}, 5'000), Lsn{7});
+  EXPECT_FALSE(delay.OnAcknowledged(Lsn{6}, 5'000));
   EXPECT_TRUE(delay.idle());
 }
 
 TEST(CommitDelayTest, ManyMessagesGetLongerButNotWithoutEnd) {
   for (const auto& [messages, wait_ms] : {std::pair(100U, 14), std::pair(10'000U, 32)}) {
     CommitDelay delay(2);
-    for (session::Lsn lsn = 1; lsn <= messages; ++lsn)
+    for (Lsn lsn{1}; lsn <= Lsn{messages}; ++lsn)
       delay.OnSent(lsn, /*prompt=*/true);
-    EXPECT_EQ(delay.Close(messages, 0), 0U);
+    EXPECT_EQ(delay.Close(Lsn{messages}, 0), Lsn{0});
     EXPECT_EQ(delay.next_at(), wait_ms);
-    EXPECT_EQ(delay.Close(messages, int64_t{wait_ms} * 1'000), messages);
+    EXPECT_EQ(delay.Close(Lsn{messages}, int64_t{wait_ms} * 1'000), Lsn{messages});
   }
 }
 
 TEST(CommitDelayTest, ALargeMessageLengthensTheWait) {
   CommitDelay delay(2);
-  delay.OnSent(1, /*prompt=*/true, size_t{99} * 4'096);
-  EXPECT_EQ(delay.Close(1, 0), 0U);
+  delay.OnSent(Lsn{1}, /*prompt=*/true, size_t{99} * 4'096);
+  EXPECT_EQ(delay.Close(Lsn{1}, 0), Lsn{0});
   EXPECT_EQ(delay.next_at(), 14);
-  delay.OnSent(3, /*prompt=*/true);
-  EXPECT_TRUE(delay.OnAcknowledged(1, 13'000));
-  EXPECT_EQ(delay.Close(3, 200'000), 1U);
+  delay.OnSent(Lsn{3}, /*prompt=*/true);
+  EXPECT_TRUE(delay.OnAcknowledged(Lsn{1}, 13'000));
+  EXPECT_EQ(delay.Close(Lsn{3}, 200'000), Lsn{1});
   EXPECT_EQ(delay.next_at(), 203);
 }
 
 TEST(CommitDelayTest, TheWaitOfABusyMomentShrinksSlowly) {
   CommitDelay delay(2);
-  for (session::Lsn lsn = 1; lsn <= 100; ++lsn)
+  for (Lsn lsn{1}; lsn <= Lsn{100}; ++lsn)
     delay.OnSent(lsn, /*prompt=*/true);
-  EXPECT_EQ(delay.Close(100, 0), 0U);
-  for (session::Lsn lsn = 1; lsn <= 100; ++lsn)
+  EXPECT_EQ(delay.Close(Lsn{100}, 0), Lsn{0});
+  for (Lsn lsn{1}; lsn <= Lsn{100}; ++lsn)
     EXPECT_TRUE(delay.OnAcknowledged(lsn, 10'000));
-  EXPECT_EQ(delay.Close(100, 10'000), 100U);
+  EXPECT_EQ(delay.Close(Lsn{100}, 10'000), Lsn{100});
 
   // The first message of the next wave gets nearly the 14 ms of the last.
-  delay.OnSent(101, /*prompt=*/true);
-  EXPECT_EQ(delay.Close(101, 16'000), 100U);
+  delay.OnSent(Lsn{101}, /*prompt=*/true);
+  EXPECT_EQ(delay.Close(Lsn{101}, 16'000), Lsn{100});
   EXPECT_EQ(delay.next_at(), 16 + 13);
-  EXPECT_TRUE(delay.OnAcknowledged(101, 28'000));
+  EXPECT_TRUE(delay.OnAcknowledged(Lsn{101}, 28'000));
 
-  delay.OnSent(102, /*prompt=*/true);
-  EXPECT_EQ(delay.Close(102, 200'000), 101U);
+  delay.OnSent(Lsn{102}, /*prompt=*/true);
+  EXPECT_EQ(delay.Close(Lsn{102}, 200'000), Lsn{101});
   EXPECT_EQ(delay.next_at(), 200 + 3);
 }
 
 TEST(CommitDelayTest, AShardThatStopsHoldsNothing) {
   CommitDelay delay(3);
-  delay.OnSent(1, /*prompt=*/true);
-  EXPECT_EQ(delay.Close(2, 0), 0U);
+  delay.OnSent(Lsn{1}, /*prompt=*/true);
+  EXPECT_EQ(delay.Close(Lsn{2}, 0), Lsn{0});
   delay.Disable();
-  delay.OnSent(3, /*prompt=*/true);
+  delay.OnSent(Lsn{3}, /*prompt=*/true);
   EXPECT_TRUE(delay.idle());
   EXPECT_EQ(delay.next_at(), kNever);
 }

@@ -168,7 +168,7 @@ void JournalStore::Crash() {
   written_.clear();
   last_ = committed_ = durable_;
   shared_ = false;
-  applied_lsn_ = 0;
+  applied_lsn_ = session::kNoLsn;
   ends_.clear();
   complete_.clear();
   states_.clear();
@@ -221,7 +221,7 @@ void JournalStore::TakePages(std::vector<session::QueuePage>* pages) {
   for (; !queue_reads_.empty() && ShowsAll(queue_reads_.front().after); queue_reads_.pop_front()) {
     session::QueueRead request = queue_reads_.front();
     State& state = Apply(request.key.partition);
-    request.after = 0;
+    request.after = session::kNoLsn;
     state.ReadQueue(request);
     state.TakePages(pages);
   }
@@ -232,7 +232,7 @@ void JournalStore::TakeSessions(std::vector<session::SessionPage>* pages) {
        session_reads_.pop_front()) {
     session::SessionRead request = session_reads_.front();
     State& state = Apply(request.partition);
-    request.after = 0;
+    request.after = session::kNoLsn;
     state.ReadSessions(request);
     state.TakeSessions(pages);
   }
@@ -242,7 +242,7 @@ void JournalStore::TakeEntries(std::vector<session::EntryPage>* pages) {
   for (; !entry_reads_.empty() && ShowsAll(entry_reads_.front().after); entry_reads_.pop_front()) {
     session::EntryRead request = entry_reads_.front();
     State& state = Apply(request.partition);
-    request.after = 0;
+    request.after = session::kNoLsn;
     state.ReadEntries(request);
     state.TakeEntries(pages);
   }

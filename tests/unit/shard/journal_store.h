@@ -165,9 +165,9 @@ class JournalStore final : public session::SessionStore, public replication::Log
   std::deque<std::pair<session::Lsn, std::function<void(Disk*)>>> writes_;
   std::deque<std::unique_ptr<Record>> open_;  // since the last commit; null: none of a session
   std::vector<replication::Written> written_;
-  session::Lsn last_ = 0;
-  session::Lsn committed_ = 0;
-  session::Lsn durable_ = 0;
+  session::Lsn last_ = {};
+  session::Lsn committed_ = {};
+  session::Lsn durable_ = {};
   std::set<session::Lsn> cancelled_;  // of open_
   bool holds_ = false;                // the last commit has left records open
   PartitionSet set_aside_;
@@ -176,7 +176,7 @@ class JournalStore final : public session::SessionStore, public replication::Log
 
   // Of the process:
   bool shared_ = false;  // somebody says what is complete
-  session::Lsn applied_lsn_ = 0;
+  session::Lsn applied_lsn_ = {};
   std::map<session::PartitionId, std::pair<uint64_t, uint64_t>> ends_;  // sequence, chain hash
   std::map<session::PartitionId, uint64_t> complete_;
   PartitionSet installing_;

@@ -28,11 +28,11 @@ session::Enqueued Message(uint64_t sequence, std::string_view payload) {
 
 TEST(MemorySessionStoreTest, NumbersAscendAndBecomeDurableWithTheCommit) {
   MemorySessionStore store;
-  EXPECT_EQ(store.Append(kA, session::Connected{"x", 10, 5, {}}), 1u);
-  EXPECT_EQ(store.Append(kB, session::Connected{"x", 10, 5, {}}), 2u);
-  EXPECT_EQ(store.durable(), 0u);
+  EXPECT_EQ(store.Append(kA, session::Connected{"x", 10, 5, {}}), session::Lsn{1});
+  EXPECT_EQ(store.Append(kB, session::Connected{"x", 10, 5, {}}), session::Lsn{2});
+  EXPECT_EQ(store.durable(), session::Lsn{0});
   store.Commit();
-  EXPECT_EQ(store.durable(), 2u);
+  EXPECT_EQ(store.durable(), session::Lsn{2});
 }
 
 TEST(MemorySessionStoreTest, ByHandNothingIsDurableBeforeItIsSaidAndCommitted) {
@@ -40,9 +40,9 @@ TEST(MemorySessionStoreTest, ByHandNothingIsDurableBeforeItIsSaidAndCommitted) {
   store.Append(kA, session::Connected{"a", 60, 5, {}});
   store.Commit();
   store.Append(kA, session::Ended{});
-  EXPECT_EQ(store.durable(), 0u);
-  store.MakeDurable(2);
-  EXPECT_EQ(store.durable(), 1u) << "the second record is not committed";
+  EXPECT_EQ(store.durable(), session::Lsn{0});
+  store.MakeDurable(session::Lsn{2});
+  EXPECT_EQ(store.durable(), session::Lsn{1}) << "the second record is not committed";
 }
 
 TEST(MemorySessionStoreTest, TheImageFollowsTheRecords) {
@@ -97,7 +97,7 @@ TEST(MemorySessionStoreTest, PagesFollowOneAnother) {
   store.Append(kA, session::Sent{1, 9});
   store.Append(kA, session::Released{1});
   store.Append(kA, session::DroppedOldest{4, 2, 0});
-  session::QueueRead request{kA, 77, 1, 2, UINT64_MAX, 8};
+  session::QueueRead request{kA, 77, 1, 2, UINT64_MAX, session::Lsn{8}};
   store.ReadQueue(request);
   std::vector<session::QueuePage> pages;
   store.TakePages(&pages);
@@ -133,7 +133,7 @@ TEST(MemorySessionStoreTest, PagesOfSessionsHoldThoseOfAPartitionThatHaveNotEnde
     return pages.at(0);
   };
   store.Commit();
-  session::SessionPage page = read({1, 0, 2, 5});
+  session::SessionPage page = read({1, 0, 2, session::Lsn{5}});
   EXPECT_EQ(page.partition, 1u);
   EXPECT_EQ(Ids(page), (std::vector<std::string>{"3", "4"}));
   EXPECT_FALSE(page.end);

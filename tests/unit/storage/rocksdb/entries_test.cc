@@ -25,11 +25,13 @@ TEST(EntriesTest, ThoseOfClientsFollowTheSessionsInPagesAndOutliveACrash) {
   ASSERT_TRUE(node.Settle(node.shard().Append(
       {1, 0}, PutEntry{EntryKind::kWill, EntryKeyOf(5), "", StoreNode::Message("gone")})));
   ASSERT_TRUE(node.Crash().ok());
-  const session::SessionPage first = node.ReadSessions({1, 0, 10, 0, session::EntryName()});
+  const session::SessionPage first =
+      node.ReadSessions({1, 0, 10, session::kNoLsn, session::EntryName()});
   EXPECT_EQ(first.sessions.size(), 1u);
   ASSERT_EQ(first.entries.entries.size(), 2u);
   EXPECT_EQ(first.entries.entries[1].name.key, EntryKeyOf(3));
-  const session::SessionPage second = node.ReadSessions({1, first.next, 10, 0, first.entries.next});
+  const session::SessionPage second =
+      node.ReadSessions({1, first.next, 10, session::kNoLsn, first.entries.next});
   EXPECT_TRUE(second.sessions.empty());
   ASSERT_EQ(second.entries.entries.size(), 2u);
   EXPECT_EQ(second.entries.entries[1].message->payload(), "gone");

@@ -67,7 +67,7 @@ class LogsTest : public ::testing::Test {
 
   StoreNode owner_{Shared()};
   StoreNode copy_{Shared()};
-  session::Lsn last_ = 0;
+  session::Lsn last_ = {};
 };
 
 TEST_F(LogsTest, AFrameIsReadWhenItIsComplete) {
@@ -83,7 +83,7 @@ TEST_F(LogsTest, ACopyHasTheSameState) {
   for (const LogFrame& frame : frames)
     Store(frame);
   EXPECT_THAT(copy_.Sessions(), IsEmpty());
-  Complete(&copy_, 2, 0);
+  Complete(&copy_, 2, session::kNoLsn);
   EXPECT_THAT(copy_.Sessions(), SizeIs(1));
   EXPECT_THAT(copy_.Payloads(kSession), ElementsAre("a", "b"));
 }
@@ -111,7 +111,7 @@ TEST_F(LogsTest, ACrashLeavesWhatIsNotCompleteBehindTheState) {
     ASSERT_THAT(found.tail, SizeIs(1));
     EXPECT_EQ(*found.tail[0].bytes, *two.bytes);
     EXPECT_THAT(node->Payloads(kSession), ElementsAre("a"));
-    Complete(node, 2, 0);
+    Complete(node, 2, session::kNoLsn);
     EXPECT_THAT(node->Sessions(), SizeIs(1));  // asks for what is complete by now
     EXPECT_THAT(node->Payloads(kSession), ElementsAre("a", "b"));
   }
@@ -127,7 +127,7 @@ TEST_F(LogsTest, WhatWasNotCompleteIsCut) {
   StoreNode other{Shared()};
   Begin(&other);
   ASSERT_TRUE(other.Settle(Logs(&other).Append(one)));
-  Complete(&other, 1, 0);
+  Complete(&other, 1, session::kNoLsn);
   session::Enqueued record;
   record.sequence = 2;
   record.message = StoreNode::Message("kept");
@@ -138,7 +138,7 @@ TEST_F(LogsTest, WhatWasNotCompleteIsCut) {
   Store(written[0].frames[0]);
   ASSERT_TRUE(copy_.Crash().ok());
   EXPECT_THAT(Begin(&copy_).tail, SizeIs(1));
-  Complete(&copy_, 2, 0);
+  Complete(&copy_, 2, session::kNoLsn);
   EXPECT_THAT(copy_.Sessions(), SizeIs(1));
   EXPECT_THAT(copy_.Payloads(kSession), ElementsAre("a", "kept"));
 }
@@ -213,7 +213,7 @@ TEST_F(LogsTest, TheStateIsCopiedInPartsAndTheLogGoesOnBehindIt) {
   Store(Write(9, "behind"));
   ASSERT_TRUE(copy_.Crash().ok());
   EXPECT_THAT(Begin(&copy_).tail, SizeIs(1));  // the frame says that eight are complete
-  Complete(&copy_, 9, 0);
+  Complete(&copy_, 9, session::kNoLsn);
   EXPECT_THAT(copy_.Sessions(), SizeIs(1));
   const std::vector<std::string> payloads = copy_.Payloads(kSession);
   ASSERT_EQ(payloads.size(), 9u);
@@ -258,7 +258,7 @@ TEST_F(StagedSnapshotTest, ACrashBeforeTheLastPartLeavesTheOldCopy) {
   Stage(parts_.size() - 1);
   ASSERT_TRUE(copy_.Crash().ok());
   Begin(&copy_);
-  Complete(&copy_, 1, 0);
+  Complete(&copy_, 1, session::kNoLsn);
   EXPECT_THAT(copy_.Sessions(), SizeIs(1));
   EXPECT_THAT(copy_.Payloads(kOld), ElementsAre("old"));
   Stage(parts_.size());
@@ -312,18 +312,18 @@ TEST_F(LogsTest, AllPartsAreOfOneMomentWhateverOtherShardsRead) {
   constexpr uint64_t kInPartition0 = 4;
   node.Connect(kInPartition0);
   uint64_t sequence = 0;
-  session::Lsn last = 0;
+  session::Lsn last = {};
   while (sequence < 4)
     ASSERT_TRUE(
         node.Settle(last = node.Enqueue(kInPartition0, ++sequence, std::string(200'000, 'x'))));
   for (int round = 0; round < 20; ++round) {
     Logs(&node).ReadState({0, last, {}});
-    other.ReadState({1, 0, {}});
+    other.ReadState({1, session::kNoLsn, {}});
     StatePart part = take(Logs(&node));
     take(other);
     ASSERT_TRUE(node.Settle(last = node.Enqueue(kInPartition0, ++sequence, "later")));
     while (!part.next.empty()) {
-      Logs(&node).ReadState({0, 0, part.next});
+      Logs(&node).ReadState({0, session::kNoLsn, part.next});
       part = take(Logs(&node));
     }
     ASSERT_EQ(part.sequence, sequence - 1);

@@ -40,7 +40,7 @@ class PayloadsTest : public ::testing::Test {
  protected:
   // Sessions 1 to 6, in all partitions, have the image.
   void EnqueueForAll() {
-    session::Lsn last = 0;
+    session::Lsn last = {};
     for (uint64_t number = 1; number <= 6; ++number) {
       node_.Connect(number, "client" + std::to_string(number));
       last = node_.Enqueue(number, 1, Image('a'));
@@ -204,7 +204,7 @@ TEST_F(CopiedPayloadsTest, ASnapshotNamesItAndCanFetchItAfterTheQueueHasLetGo) {
   replication::Logs& logs = *owner_.shard().logs();
   logs.SetComplete(1, 1);
   std::shared_ptr<const void> lent = PayloadsOf(&owner_).HoldAll(1);
-  logs.ReadState({1, 0, {}});
+  logs.ReadState({1, session::kNoLsn, {}});
   std::vector<replication::StatePart> parts;
   for (; parts.empty(); std::this_thread::yield())
     logs.TakeState(&parts);

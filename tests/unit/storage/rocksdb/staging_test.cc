@@ -16,7 +16,7 @@ class StagingTest : public ::testing::Test {
     mqtt::Message::Init init;
     init.topic = "t";
     StagedEnqueued enqueued;
-    enqueued.sequence = lsn;
+    enqueued.sequence = static_cast<uint64_t>(lsn);
     enqueued.message = mqtt::Message::Make(init);
     open.records.push_back({{0, 1}, std::move(enqueued)});
     return lsn;
@@ -35,7 +35,7 @@ class StagingTest : public ::testing::Test {
 
   Staging staging_{2};
   StagedBatch open_[2];
-  session::Lsn last_[2] = {0, 0};
+  session::Lsn last_[2] = {};
 };
 
 using Lsns = std::pair<session::Lsn, session::Lsn>;
@@ -50,7 +50,7 @@ TEST_F(StagingTest, TakesWhatWasHandedOver) {
   HandOver(0);
   Append(1);
   HandOver(1);
-  EXPECT_EQ(Take(), Lsns(2, 1));
+  EXPECT_EQ(Take(), Lsns(session::Lsn{2}, session::Lsn{1}));
   EXPECT_FALSE(staging_.Take(&taken));
 }
 
@@ -58,12 +58,12 @@ TEST_F(StagingTest, CancelsUntilItIsTaken) {
   Append(0);
   Append(0);
   HandOver(0);
-  EXPECT_TRUE(staging_.Cancel(0, 2));
+  EXPECT_TRUE(staging_.Cancel(0, session::Lsn{2}));
   std::vector<StagedBatch> taken;
   ASSERT_TRUE(staging_.Take(&taken));
   EXPECT_TRUE(std::holds_alternative<StagedEnqueued>(taken[0].records[0].body));
   EXPECT_TRUE(std::holds_alternative<Cancelled>(taken[0].records[1].body));
-  EXPECT_FALSE(staging_.Cancel(0, 1));
+  EXPECT_FALSE(staging_.Cancel(0, session::Lsn{1}));
 }
 
 }  // namespace

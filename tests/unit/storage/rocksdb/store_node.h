@@ -56,9 +56,9 @@ class StoreNode {
                                                ShardId shard = 0);
   // All of them, by number, read by shard 0.
   std::map<uint64_t, session::SessionImage> Sessions();
-  session::QueuePage Read(uint64_t number, session::Lsn after = 0, uint64_t from = 1,
+  session::QueuePage Read(uint64_t number, session::Lsn after = {}, uint64_t from = 1,
                           ShardId shard = 0);
-  std::vector<std::string> Payloads(uint64_t number, session::Lsn after = 0);
+  std::vector<std::string> Payloads(uint64_t number, session::Lsn after = {});
 
  private:
   absl::Status Open();

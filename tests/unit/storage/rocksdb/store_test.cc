@@ -42,19 +42,19 @@ size_t FramesInLog(Database* database) {
 
 TEST(Store, NumbersRecordsFromOneAndMakesThemDurableInOrder) {
   StoreNode node;
-  EXPECT_EQ(node.shard().durable(), 0u);
-  EXPECT_EQ(node.Connect(1), 1u);
-  EXPECT_EQ(node.Connect(2), 2u);
-  ASSERT_TRUE(node.Settle(2));
-  EXPECT_EQ(node.shard().durable(), 2u);
+  EXPECT_EQ(node.shard().durable(), session::Lsn{0});
+  EXPECT_EQ(node.Connect(1), session::Lsn{1});
+  EXPECT_EQ(node.Connect(2), session::Lsn{2});
+  ASSERT_TRUE(node.Settle(session::Lsn{2}));
+  EXPECT_EQ(node.shard().durable(), session::Lsn{2});
   ASSERT_TRUE(node.Settle(node.Enqueue(1, 1, "a")));
-  EXPECT_EQ(node.shard().durable(), 3u);
+  EXPECT_EQ(node.shard().durable(), session::Lsn{3});
 }
 
 TEST(Store, NothingIsDurableBeforeItIsCommitted) {
   StoreNode node;
   node.Connect(1);
-  ASSERT_TRUE(node.Settle(1));
+  ASSERT_TRUE(node.Settle(session::Lsn{1}));
   node.Enqueue(1, 1, "lost");
   ASSERT_TRUE(node.Crash().ok());
   EXPECT_THAT(node.Payloads(1), IsEmpty());
@@ -160,9 +160,9 @@ TEST(Store, WhatIsCancelledInTimeIsNeverWritten) {
   const session::Lsn first = node.Enqueue(1, 1, "a");
   node.Enqueue(1, 2, "b");
   EXPECT_TRUE(node.shard().Cancel(first));
-  ASSERT_TRUE(node.Settle(3));
-  EXPECT_FALSE(node.shard().Cancel(3)) << "it is on disk";
-  EXPECT_THAT(node.Payloads(1, 3), ElementsAre("b"));
+  ASSERT_TRUE(node.Settle(session::Lsn{3}));
+  EXPECT_FALSE(node.shard().Cancel(session::Lsn{3})) << "it is on disk";
+  EXPECT_THAT(node.Payloads(1, session::Lsn{3}), ElementsAre("b"));
   EXPECT_EQ(node.store().stats().records_cancelled, 1u);
   ASSERT_TRUE(node.Crash().ok());
   EXPECT_THAT(node.Payloads(1), ElementsAre("b"));
@@ -275,7 +275,7 @@ TEST(Store, PagesOfSessionsComeInTheOrderInWhichTheyWereAskedFor) {
   node.shard().Commit();
   std::vector<session::SessionRead> asked;
   for (uint32_t i = 0; i < 40; ++i)
-    asked.push_back({i * 7 % StoreNode::kPartitions, i + 1, 1, 44});
+    asked.push_back({i * 7 % StoreNode::kPartitions, i + 1, 1, session::Lsn{44}});
   const std::vector<session::SessionPage> came = node.ReadAtOnce(asked);
   for (size_t i = 0; i < asked.size(); ++i) {
     EXPECT_EQ(came[i].partition, asked[i].partition);
@@ -288,12 +288,12 @@ TEST(Store, AMessageOfSeveralQueuesStandsOnceInThePartition) {
   const std::string payload(4'096, 'p');
   for (uint64_t number = 4; number <= 400; number += 4)
     node.Connect(number);  // one partition
-  ASSERT_TRUE(node.Settle(100));
+  ASSERT_TRUE(node.Settle(session::Lsn{100}));
   const uint64_t before = node.store().stats().bytes_written;
   session::Enqueued record;
   record.sequence = 1;
   record.message = StoreNode::Message(payload);
-  session::Lsn last = 0;
+  session::Lsn last = {};
   for (uint64_t number = 4; number <= 400; number += 4)
     last = node.shard().Append(StoreNode::Key(number), record);
   ASSERT_TRUE(node.Settle(last));
@@ -418,7 +418,7 @@ TEST(Store, AMissingFrameStopsTheStart) {
   StoreNode node;
   for (uint64_t sequence = 1; sequence <= 3; ++sequence) {
     node.Connect(1);
-    ASSERT_TRUE(node.Settle(sequence));
+    ASSERT_TRUE(node.Settle(session::Lsn{sequence}));
   }
   Database* database = node.store().database();
   ASSERT_TRUE(
