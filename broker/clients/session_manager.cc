@@ -141,10 +141,10 @@ Session& SessionManager::Restore(session::SessionImage& image) {
     routes_.OnSubscribed(session, id);
   }
   session.RestoreSequence(image.last_sequence);
-  session.stored = {.messages = image.queued_messages,
-                    .next = image.first_sequence,
-                    .oldest = std::max(image.first_sequence, image.last_sent + 1),
-                    .since = env_.now};
+  session.stored.messages = image.queued_messages;
+  session.stored.cursor.Seek(image.first_sequence);
+  session.stored.oldest = std::max(image.first_sequence, image.last_sent + 1);
+  session.stored.since = env_.now;
   if (image.queued_messages > 0) {
     session.stored.expiries = session::StoredQueue::Expiries::kUnknown;
     session.stored.sent = image.sent_messages;

@@ -39,7 +39,7 @@ bool EndedSessions::TakeOver(Session* session) {
   // From here on it is a queue without a session, see RestoreQueue().
   journal_.Record(*session, session::Disconnected{env_.now, 0, kNever}, nullptr);
   Queue& queue =
-      Add(session->key, session->stored.next, session->client_id(), session->user_name());
+      Add(session->key, session->stored.cursor.next(), session->client_id(), session->user_name());
   if (!queue.charge) return true;
   queue.charge->Add(session->stored.bytes);
   if (session->has_payloads()) queue.charge->payloads().AddAll(*session->payloads());
@@ -128,7 +128,7 @@ EndedSessions::Queue& EndedSessions::Add(const session::SessionKey& key, uint64_
                                          std::string_view client_id, std::string_view user_name) {
   Queue& queue = queues_[++last_id_];
   queue.key = key;
-  queue.next = next;
+  queue.cursor.Seek(next);
   queue.client_id = client_id;
   queue.user_name = user_name;
   if (queue.stored() && !session::IsConnectorId(client_id))
@@ -252,12 +252,8 @@ void EndedSessions::Run() {
 void EndedSessions::ReadPage(uint64_t id, Queue* queue) {
   ++pages_;
   queue->page_since = env_.now;
-  journal_.queues().Read({.key = queue->key,
-                          .from = queue->next,
-                          .max_messages = kPageMessages,
-                          .max_bytes = kPageBytes,
-                          .after = queue->after},
-                         [this, id](session::QueuePage* page) { OnPage(id, page); });
+  journal_.queues().Read(queue->key, queue->after, &queue->cursor, &page_budget_,
+                         [this, id](CursorPage* page) { OnPage(id, page); });
 }
 
 void EndedSessions::GoOn(uint64_t id, Queue* queue) {
@@ -292,11 +288,8 @@ void EndedSessions::GoOn(uint64_t id, Queue* queue) {
 }
 
 void EndedSessions::OnPage(uint64_t id, session::QueuePage* page) {
-  const auto found = queues_.find(id);
-  if (found == queues_.end()) return;
-  Queue& queue = found->second;
+  Queue& queue = queues_.at(id);
   queue.read_all = page->end;
-  queue.next = page->next;
   for (session::StoredDelivery& entry : page->entries) {
     const bool begun = entry.packet_id != 0 && entry.qos == Qos::kExactlyOnce;
     Item item{std::move(entry.message), std::move(entry.share), static_cast<uint32_t>(entry.cost),
@@ -379,7 +372,7 @@ bool EndedSessions::Settle(Queue* queue) {
 void EndedSessions::Rest(uint64_t id, Queue* queue) {
   queue->stalled_since = std::min(queue->stalled_since, env_.now);
   if (!unread_.empty() && queue->page_since <= env_.now - kPatienceMs) {  // others go first
-    queue->next = queue->items.front().sequence;
+    queue->cursor.Seek(queue->items.front().sequence);
     queue->after = journal_.last();
     queue->read_all = false;
     queue->items.clear();

@@ -118,8 +118,8 @@ class EndedSessions final : public Module, private Uses<Env, ClusterMap, Journal
   // It is on the agenda, or waits for one of: a page's room, a page, the outcome of an offer.
   struct Queue {
     session::SessionKey key;  // number 0: it is in memory only
-    uint64_t next = 1;        // the next page begins here
-    std::string client_id;    // of its session
+    session::QueueCursor cursor;
+    std::string client_id;  // of its session
     std::string user_name;
     std::optional<session::QueueCharge> charge;  // of a stored one, but for a connector's
     uint64_t keep_bytes = UINT64_MAX;            // less while it is being cut
@@ -182,6 +182,7 @@ class EndedSessions final : public Module, private Uses<Env, ClusterMap, Journal
   std::set<std::pair<TimeMs, uint64_t>> agenda_;
   std::deque<uint64_t> unread_;  // those that wait for a page's room
   size_t pages_ = 0;
+  PageBudget page_budget_{kPageMessages, kPageBytes};
   // The queue that Return() adds to, until it has its first step: so messages keep their order.
   struct Returns {
     uint64_t queue = 0;

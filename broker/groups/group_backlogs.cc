@@ -17,7 +17,7 @@ void GroupBacklogs::Run() {
   for (const std::string& group : groups)
     CheckGroup(group);
   if (env_.now >= poll_at_) PollGroups();
-  while (!queued_.empty() && reads_ < kReads) {
+  while (!queued_.empty() && pages_.free_reads > 0) {
     const std::string group = std::move(queued_.front());
     queued_.pop_front();
     const auto found = moves_.find(group);
@@ -122,7 +122,7 @@ void GroupBacklogs::GoOn(const std::string& group, Move* move, const GroupSurvey
   move->blocks_since = session.connected() ? std::min(move->blocks_since, env_.now) : kNever;
   if (session.connected() && (!move->ordered || move->blocks_since <= env_.now - kMostPauseMs))
     return End(group, State::kIdle);
-  const uint64_t from = std::max(holder->from, session.stored.next);
+  const uint64_t from = std::max(holder->from, session.stored.cursor.next());
   const uint64_t left =
       from > holder->last ? 0 : std::min(holder->last - from + 1, session.stored.messages);
   const bool ready = move->phase == Move::Phase::kReady;
@@ -175,7 +175,8 @@ void GroupBacklogs::EndDepartures() {
 }
 
 void GroupBacklogs::End(const std::string& group, State next) {
-  const Move move = std::move(moves_.extract(group).mapped());
+  const auto ended = moves_.extract(group);
+  const Move& move = ended.mapped();
   Session* const session = sessions_.Find(move.session);
   if (HolderOf(move) != nullptr)
     owners_.Set(move.member, session->connected() ? State::kIdle : next);
@@ -188,53 +189,41 @@ void GroupBacklogs::End(const std::string& group, State next) {
 // --- a page ---
 
 void GroupBacklogs::Read(const std::string& group, Move* move) {
-  if (reads_ >= kReads) {
+  if (pages_.free_reads == 0) {
     move->phase = Move::Phase::kQueued;
     queued_.push_back(group);
     return;
   }
   const Session& session = *sessions_.Find(move->session);
   Holder& holder = *HolderOf(*move);
-  holder.from = std::max(holder.from, session.stored.next);
+  holder.from = std::max(holder.from, session.stored.cursor.next());
   move->phase = Move::Phase::kReading;
-  move->unloads = session.stored.unloads;
   move->last = holder.last;
-  ++reads_;
-  journal_.queues().Read(
-      {.key = session.key,
-       .from = holder.from,
-       .max_messages = EndedSessions::kPageMessages,
-       .max_bytes = EndedSessions::kPageBytes,
-       .after = session.stored.last_lsn},
-      [this, group, id = move->id](session::QueuePage* page) { OnPage(group, id, page); });
+  move->cursor.Seek(holder.from);
+  journal_.queues().Read(session, session.stored.last_lsn, &move->cursor, &pages_,
+                         [this, group, move](CursorPage* page) { OnPage(group, move, page); });
 }
 
-void GroupBacklogs::OnPage(const std::string& group, uint64_t move_id, session::QueuePage* page) {
-  --reads_;
+void GroupBacklogs::OnPage(const std::string& group, Move* move, CursorPage* page) {
   alarm_.SetNow();
-  const auto found = moves_.find(group);
-  if (found == moves_.end() || found->second.id != move_id) return;
-  Move& move = found->second;
-  move.phase = Move::Phase::kReady;
+  move->phase = Move::Phase::kReady;
   owners_.Touch(group);
-  if (HolderOf(move) == nullptr) return;
-  // If the queue was unloaded during the read, the page may show messages that have left it.
-  const Session& session = *sessions_.Find(move.session);
-  if (session.stored.unloads == move.unloads && cluster_.Serves(session.key) &&
-      (move.ordered || !session.connected()))
-    MovePage(group, &move, page);
+  if (page->stale || HolderOf(*move) == nullptr) return;
+  const Session& session = *sessions_.Find(move->session);
+  if (cluster_.Serves(session.key) && (move->ordered || !session.connected()))
+    MovePage(group, move, page);
 }
 
 void GroupBacklogs::MovePage(const std::string& group, Move* move, session::QueuePage* page) {
   Session& session = *sessions_.Find(move->session);
   session::StoredQueue& stored = session.stored;
   Holder& holder = *HolderOf(*move);
-  bool at_head = holder.from <= std::max(stored.next, stored.oldest);
+  bool at_head = holder.from <= std::max(stored.cursor.next(), stored.oldest);
   holder.from = std::max(page->next, page->end ? move->last + 1 : 0);
   std::vector<StoredDelivery> taken;
   for (StoredDelivery& entry : page->entries) {
     const bool waits = entry.packet_id == 0;
-    if (stored.messages == 0 || entry.sequence < stored.next ||
+    if (stored.messages == 0 || entry.sequence < stored.cursor.next() ||
         (waits && entry.sequence < stored.oldest))
       continue;
     if (waits && at_head) queues::StoredQueues::SkipTo(&session, entry.sequence);

@@ -66,8 +66,8 @@ class GroupBacklogs : private Uses<Env, ClusterMap, Journal, ConnectionTable, Se
     SessionRef session;
     Phase phase = Phase::kReady;
     bool ordered = false;
-    uint32_t unloads = 0;          // StoredQueue::unloads when the page was asked for
-    uint64_t last = 0;             // Holder::last at that time
+    session::QueueCursor cursor;
+    uint64_t last = 0;             // Holder::last when the page was asked for
     bool in_run = false;           // the previous waiting message was moved too
     TimeMs blocks_since = kNever;  // since when the reconnected client has waited
     BacklogOwners::Pause pause;    // the latest pause
@@ -90,7 +90,7 @@ class GroupBacklogs : private Uses<Env, ClusterMap, Journal, ConnectionTable, Se
   void MovePage(const std::string& group, Move* move, session::QueuePage* page);
   void End(const std::string& group, State next);
   void Announce();
-  void OnPage(const std::string& group, uint64_t move_id, session::QueuePage* page);
+  void OnPage(const std::string& group, Move* move, CursorPage* page);
 
   BacklogOwners& owners_;
   queues::StoredQueues& stored_;
@@ -100,9 +100,9 @@ class GroupBacklogs : private Uses<Env, ClusterMap, Journal, ConnectionTable, Se
   EndedSessions& ended_;
   Alarm& alarm_;
   std::map<std::string, Move> moves_;  // by group
-  size_t reads_ = 0;                   // pages that are on their way
-  std::deque<std::string> queued_;     // groups whose move waits for one of the kReads
-  std::set<std::string> ending_;       // groups whose move waits until its pause is known
+  PageBudget pages_{EndedSessions::kPageMessages, EndedSessions::kPageBytes, kReads};
+  std::deque<std::string> queued_;  // groups whose move waits for one of the kReads
+  std::set<std::string> ending_;    // groups whose move waits until its pause is known
   uint64_t last_id_ = 0;
   TimeMs poll_at_ = 0;
   std::string polled_up_to_;  // empty: no pass over the groups is under way

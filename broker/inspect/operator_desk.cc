@@ -6,7 +6,6 @@
 namespace skein::shard {
 namespace {
 
-constexpr uint64_t kMostPeekedBytes = 4u << 20;
 constexpr const char* kWhy = "an operator has ended the connection";
 
 }  // namespace
@@ -89,22 +88,16 @@ std::shared_ptr<OperatorDesk::Peek> OperatorDesk::Look(std::string_view client_i
     });
     return peek;
   }
-  *busy = peeks_ >= kPeeks;
+  *busy = pages_.free_reads == 0;
   if (*busy) return nullptr;
-  session::QueueRead read;
-  read.key = session->key;
-  read.from = session->stored.next;
-  if (outbound != nullptr && outbound->contents().first_sequence != 0)
-    read.from = outbound->contents().first_sequence;
-  read.max_messages = static_cast<uint32_t>(limit);
-  read.max_bytes = kMostPeekedBytes;
-  read.after = journal_.AppendDeferred(read.key.partition);
-  ++peeks_;
-  journal_.queues().Read(read, [this, peek](session::QueuePage* page) {
-    --peeks_;
-    peek->messages = std::move(page->entries);
-    peek->done = true;
-  });
+  const uint64_t first_loaded = outbound == nullptr ? 0 : outbound->contents().first_sequence;
+  peek->cursor.Seek(first_loaded != 0 ? first_loaded : session->stored.cursor.next());
+  pages_.messages = static_cast<uint32_t>(limit);
+  journal_.queues().Read(*session, journal_.last(), &peek->cursor, &pages_,
+                         [peek](CursorPage* page) {
+                           peek->messages = std::move(page->entries);
+                           peek->done = true;
+                         });
   return peek;
 }
 

@@ -22,6 +22,7 @@ namespace skein::shard {
 class OperatorDesk : private Uses<Env, ClusterMap, Journal, ConnectionTable, SessionTable, Quota> {
  public:
   static constexpr size_t kPeeks = 16;
+  static constexpr uint64_t kMostPeekedBytes = 4u << 20;
 
   OperatorDesk(Uses uses, publish::Dispatcher* dispatcher, publish::AckTracker* tracker,
                clients::Lifecycle* lifecycle, clients::SessionManager* manager)
@@ -57,6 +58,7 @@ class OperatorDesk : private Uses<Env, ClusterMap, Journal, ConnectionTable, Ses
   struct Peek {
     std::vector<session::StoredDelivery> messages;
     bool done = false;
+    session::QueueCursor cursor;
   };
   // Null: there is no such session, or too many look already (*busy).
   std::shared_ptr<Peek> Look(std::string_view client_id, size_t limit, bool* busy);
@@ -70,7 +72,7 @@ class OperatorDesk : private Uses<Env, ClusterMap, Journal, ConnectionTable, Ses
   publish::AckTracker& tracker_;
   clients::Lifecycle& lifecycle_;
   clients::SessionManager& manager_;
-  size_t peeks_ = 0;  // whose page is on its way
+  PageBudget pages_{.bytes = kMostPeekedBytes, .free_reads = kPeeks};
 };
 
 }  // namespace skein::shard

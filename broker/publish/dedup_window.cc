@@ -48,35 +48,25 @@ bool DedupWindow::RestoreQueue(const session::SessionImage& image) {
   window.key = image.key;
   window.first_sequence = image.first_sequence;
   window.last_sequence = image.last_sequence;
-  window.loaded = image.queued_messages == 0;
-  if (!window.loaded) Ask(window, window.first_sequence);
+  window.cursor.Seek(image.first_sequence);
+  if (image.queued_messages > 0) Load(&window);
   return true;
 }
 
-void DedupWindow::Ask(const Window& window, uint64_t from) {
-  session::QueueRead read;
-  read.key = window.key;
-  read.from = from;
-  read.max_messages = kMaxAPartition;
-  read.max_bytes = UINT64_MAX;
-  journal_.queues().Read(read, [this](session::QueuePage* page) { OnPage(page); });
-}
-
-void DedupWindow::OnPage(session::QueuePage* page) {
-  Window* const found = windows_.Find(page->key.partition);
-  if (found == nullptr || found->loaded || found->key != page->key) return;
-  Window& window = *found;
-  for (const session::StoredDelivery& entry : page->entries) {
-    if (entry.subscription_ids.size() != 2) continue;
-    window.ids.Add(JoinDedupId(entry.subscription_ids), kMaxAPartition + kDroppedAtOnce);
-  }
-  window.loaded = page->end;
-  if (!page->end) Ask(window, page->next);
+void DedupWindow::Load(Window* window) {
+  const auto on_page = [this, window](const CursorPage* page) {
+    for (const session::StoredDelivery& entry : page->entries) {
+      if (entry.subscription_ids.size() != 2) continue;
+      window->ids.Add(JoinDedupId(entry.subscription_ids), kMaxAPartition + kDroppedAtOnce);
+    }
+    if (!page->end) Load(window);
+  };
+  journal_.queues().Read(window->key, session::kNoLsn, &window->cursor, &pages_, on_page);
 }
 
 bool DedupWindow::IsLoading(PartitionId partition) const {
   const Window* const window = windows_.Find(partition);
-  return window != nullptr && !window->loaded;
+  return window != nullptr && window->cursor.reading();
 }
 
 bool DedupWindow::Has(uint64_t id, PartitionId partition) const {

@@ -58,17 +58,17 @@ class DedupWindow final : public Module, private Uses<Partitions, Journal> {
     session::SessionKey key;
     uint64_t first_sequence = 1;
     uint64_t last_sequence = 0;
-    bool loaded = true;
+    session::QueueCursor cursor;
     Ids ids;
   };
 
   Window& Open(session::PartitionId partition);
-  void Ask(const Window& window, uint64_t from);
-  void OnPage(session::QueuePage* page);
+  void Load(Window* window);
 
   const mqtt::MessagePtr entry_;  // stands for each message
   PerPartition<Window> windows_{partitions_};
   Ids transient_;
+  PageBudget pages_{kMaxAPartition, UINT64_MAX};
 };
 
 }  // namespace skein::shard::publish

@@ -12,15 +12,14 @@ using session::PartitionId;
 bool HintQueue::RestoreQueue(const session::SessionImage& image) {
   std::optional<HintTarget> target = HintTarget::Parse(image.client_id, cluster_.partitions());
   if (!target) return HintTarget::IsClientId(image.client_id);
-  if (queues_.contains({target->partition, target->group, image.key.number, image.key.partition}))
-    return true;
+  if (queues_.contains(KeyOf(*target, image.key))) return true;
   // What is under way may come back, and goes first.
   if (!target->is_unrouted()) cluster_.NoteStopped(target->partition);
   target->unrouted.ForEach([this](PartitionId id) { cluster_.NoteStopped(id); });
   Queue& queue = Add(image.key, *std::move(target));
   queue.sealed |= queue.target.is_unrouted();
   queue.last_sequence = image.last_sequence;
-  queue.read_from = image.first_sequence;
+  queue.cursor.Seek(image.first_sequence);
   for (const session::QueuedPayload& payload : image.payloads)
     queue.payloads.Add(payload);
   Count(&queue, static_cast<int>(image.queued_messages), static_cast<int64_t>(image.queued_bytes));
@@ -29,18 +28,17 @@ bool HintQueue::RestoreQueue(const session::SessionImage& image) {
 }
 
 HintQueue::Queue& HintQueue::Add(const session::SessionKey& queue_key, HintTarget target) {
-  Queue* const queue = &kept_[queue_key.partition].emplace_back();
+  Queue* const queue = &queues_[KeyOf(target, queue_key)];
   queue->key = queue_key;
   queue->target = std::move(target);
   queue->id = next_id_++;
   queue->payloads.SetBudget(&budget_);
   const PartitionSet ordered = queue->target.Ordered();
   ordered.ForEach([this](PartitionId id) { cluster_.partition(id).hinted = true; });
-  for (const auto& [key, other] : queues_) {
-    if (other->target.Ordered().Intersects(ordered))
-      (other->key.number < queue->key.number ? other : queue)->sealed = true;
+  for (auto& [key, other] : queues_) {
+    if (&other != queue && other.target.Ordered().Intersects(ordered))
+      (other.key.number < queue->key.number ? &other : queue)->sealed = true;
   }
-  by_id_[queue->id] = queues_[KeyOf(*queue)] = queue;
   return *queue;
 }
 
@@ -49,7 +47,7 @@ HintQueue::Queue& HintQueue::Open(HintTarget target) {
   SKEIN_CHECK(home_ != kNoPartition) << "the caller has to ask CanKeep()";
   const auto behind = queues_.lower_bound(Key(target.partition, target.group, UINT64_MAX, 0));
   if (behind != queues_.begin()) {
-    Queue& last = *std::prev(behind)->second;
+    Queue& last = std::prev(behind)->second;
     if (last.target.partition == target.partition && last.target.group == target.group &&
         last.target.unrouted == target.unrouted && !last.sealed && last.key.partition == home_)
       return last;
@@ -72,9 +70,15 @@ PartitionId HintQueue::Home() const {
   return kNoPartition;
 }
 
+bool HintQueue::DelaysHandover(PartitionId home) {
+  return absl::c_any_of(queues_,
+                        [home](const auto& each) { return each.second.key.partition == home; });
+}
+
 void HintQueue::OnPartitionLeft(PartitionId home) {
-  while (std::list<Queue>* const kept = kept_.Find(home)) {
-    Queue* const queue = &kept->front();
+  for (auto next = queues_.begin(); next != queues_.end();) {
+    Queue* const queue = &(next++)->second;
+    if (queue->key.partition != home) continue;
     queue->payloads.SetBudget(nullptr);
     Count(queue, -static_cast<int>(queue->messages), -queue->bytes);
     Erase(queue);
@@ -88,11 +92,7 @@ void HintQueue::Close(Queue* queue) {
 
 void HintQueue::Erase(Queue* queue) {
   const PartitionSet ordered = queue->target.Ordered();
-  by_id_.erase(queue->id);
-  queues_.erase(KeyOf(*queue));
-  const PartitionId home = queue->key.partition;
-  kept_[home].remove_if([queue](const Queue& each) { return &each == queue; });
-  if (kept_[home].empty()) kept_.Erase(home);
+  queues_.erase(KeyOf(queue->target, queue->key));
   NoteHinted(ordered);
   NoteSince();
 }
@@ -101,7 +101,7 @@ void HintQueue::NoteHinted(const PartitionSet& partitions) {
   if (partitions.empty()) return;
   partitions.ForEach([this](PartitionId id) { cluster_.partition(id).hinted = false; });
   for (const auto& [key, queue] : queues_) {
-    queue->target.Ordered().ForEach(
+    queue.target.Ordered().ForEach(
         [this](PartitionId id) { cluster_.partition(id).hinted = true; });
   }
   cluster_.NoteOpened();
@@ -112,22 +112,21 @@ bool HintQueue::IsBehindAnother(const Queue& queue, PartitionId partition) const
   const auto first = queues_.lower_bound(
       Key(queue.target.is_unrouted() ? partition : kNoPartition, std::string(), 0, 0));
   return std::any_of(first, queues_.end(), [&](const auto& each) {
-    return each.second->key.number < queue.key.number &&
-           each.second->target.Ordered().Has(partition);
+    return each.second.key.number < queue.key.number && each.second.target.Ordered().Has(partition);
   });
 }
 
 void HintQueue::NoteSince() {
   TimeMs since = 0;
   for (const auto& [key, queue] : queues_) {
-    if (queue->since != 0 && (since == 0 || queue->since < since)) since = queue->since;
+    if (queue.since != 0 && (since == 0 || queue.since < since)) since = queue.since;
   }
   env_.stats.outbox_since.Set(since);
 }
 
-HintQueue::Queue* HintQueue::Find(uint64_t id) {
-  const auto found = by_id_.find(id);
-  return found == by_id_.end() ? nullptr : found->second;
+HintQueue::Queue* HintQueue::Find(const Ticket& ticket) {
+  const auto found = queues_.find(ticket.key);
+  return found == queues_.end() || found->second.id != ticket.queue ? nullptr : &found->second;
 }
 
 void HintQueue::Count(Queue* queue, int messages, int64_t bytes) {
@@ -201,20 +200,21 @@ bool HintQueue::MayGo(Queue* queue) {
     return false;
   }
   if (queue->rewind_to == 0) return true;
-  if (!queue->under_way.empty() || queue->page_waits || env_.now < queue->rests_until) return false;
-  queue->read_from = std::exchange(queue->rewind_to, 0);
+  if (!queue->under_way.empty() || queue->cursor.reading() || env_.now < queue->rests_until)
+    return false;
+  queue->cursor.Seek(std::exchange(queue->rewind_to, 0));
   queue->page.clear();
   return true;
 }
 
 bool HintQueue::BeginPass(Queue* queue) {
-  if (queue->page_waits) return false;
+  if (queue->cursor.reading()) return false;
   queue->target.unrouted.ForEach([&](PartitionId id) {
     if (cluster_.TakesHeld(id) && !IsBehindAnother(*queue, id)) queue->pass.partitions.Add(id);
   });
   if (queue->pass.partitions.empty()) return false;
   queue->sealed = true;
-  queue->read_from = 1;
+  queue->cursor.Seek(1);
   queue->rewind_to = 0;
   queue->page.clear();
   return true;
@@ -246,7 +246,7 @@ void HintQueue::EndPass(Queue* queue) {
 }
 
 void HintQueue::NoteGroup(const Ticket& ticket, GroupHash group) {
-  Queue* const queue = Find(ticket.queue);
+  Queue* const queue = Find(ticket);
   if (queue != nullptr && !absl::c_linear_search(queue->pass.groups, group))
     queue->pass.groups.push_back(group);
 }
@@ -256,15 +256,15 @@ bool HintQueue::Next(Hint* hint) {
   bool found = false;
   const Queue* older = nullptr;
   for (auto& [key, queue] : queues_) {
-    const Queue* const before = std::exchange(older, queue);
-    const HintTarget& target = queue->target;
+    const Queue* const before = std::exchange(older, &queue);
+    const HintTarget& target = queue.target;
     const bool waits = before != nullptr && !target.is_unrouted() &&
                        before->target.partition == target.partition &&
                        before->target.group == target.group;
-    if (waits || !MayGo(queue)) continue;
-    found = Take(queue, hint);
+    if (waits || !MayGo(&queue)) continue;
+    found = Take(&queue, hint);
     if (found) break;
-    if (queue->messages == 0) empty.push_back(queue);  // all that was left has expired
+    if (queue.messages == 0) empty.push_back(&queue);  // all that was left has expired
   }
   for (Queue* const queue : empty)
     Close(queue);
@@ -276,7 +276,8 @@ bool HintQueue::Take(Queue* queue, Hint* hint) {
   DropExpired(queue);
   if (queue->page.empty()) {
     Fetch(queue);
-    if (!queue->page_waits && queue->under_way.empty() && !queue->is_last_pass()) EndPass(queue);
+    if (!queue->cursor.reading() && queue->under_way.empty() && !queue->is_last_pass())
+      EndPass(queue);
     return false;
   }
   // A large payload crosses the link once for each partition; not for all of them at once.
@@ -285,7 +286,6 @@ bool HintQueue::Take(Queue* queue, Hint* hint) {
     return false;
   session::StoredDelivery entry = std::move(queue->page.front());
   queue->page.pop_front();
-  queue->read_from = entry.sequence + 1;
   queue->under_way.push_back({entry.sequence, entry.message->cost()});
   hint->target = queue->target;
   hint->target.unrouted = queue->pass.partitions;
@@ -295,7 +295,7 @@ bool HintQueue::Take(Queue* queue, Hint* hint) {
   hint->message = std::move(entry.message);
   hint->dedup.id = JoinDedupId(entry.subscription_ids);
   hint->dedup.repeated = hint->dedup.id != 0;
-  hint->ticket = {queue->id, entry.sequence};
+  hint->ticket = {KeyOf(queue->target, queue->key), queue->id, entry.sequence};
   return true;
 }
 
@@ -303,35 +303,21 @@ void HintQueue::DropExpired(Queue* queue) {
   while (!queue->page.empty() && queue->page.front().message->expired(env_.ExpiryNow())) {
     const session::StoredDelivery& entry = queue->page.front();
     env_.stats.Drop(DropReason::kExpired);
-    queue->read_from = entry.sequence + 1;
     Finish(queue, entry.sequence, entry.message->cost());
     queue->page.pop_front();
   }
 }
 
 void HintQueue::Fetch(Queue* queue) {
-  if (queue->page_waits || queue->read_from > queue->last_sequence) return;
-  queue->page_waits = true;
-  queue->asked_for = queue->last_sequence;
-  session::QueueRead read;
-  read.key = queue->key;
-  read.from = queue->read_from;
-  read.max_messages = env_.limits.queue_page_messages;
-  read.max_bytes = env_.limits.queue_page_bytes;
-  read.after = journal_.last();
-  journal_.queues().Read(read,
-                         [this, id = queue->id](session::QueuePage* page) { OnPage(id, page); });
-}
-
-void HintQueue::OnPage(uint64_t queue_id, session::QueuePage* page) {
-  Queue* const queue = Find(queue_id);
-  if (queue == nullptr) return;
-  queue->page_waits = false;
-  for (session::StoredDelivery& entry : page->entries) {
-    if (entry.message) queue->page.push_back(std::move(entry));
-  }
-  // Nothing is left there but what is under way.
-  if (page->entries.empty() && page->end) queue->read_from = queue->asked_for + 1;
+  if (queue->cursor.reading() || queue->cursor.next() > queue->last_sequence) return;
+  const auto on_page = [queue, last = queue->last_sequence](CursorPage* page) {
+    for (session::StoredDelivery& entry : page->entries) {
+      if (entry.message) queue->page.push_back(std::move(entry));
+    }
+    // Nothing is left there but what is under way.
+    if (page->entries.empty() && page->end) queue->cursor.Seek(last + 1);
+  };
+  journal_.queues().Read(queue->key, journal_.last(), &queue->cursor, &pages_, on_page);
 }
 
 void HintQueue::Finish(Queue* queue, uint64_t sequence, uint64_t cost) {
@@ -342,7 +328,7 @@ void HintQueue::Finish(Queue* queue, uint64_t sequence, uint64_t cost) {
 }
 
 void HintQueue::OnAnswer(const Ticket& ticket, bool refused) {
-  Queue* const queue = Find(ticket.queue);
+  Queue* const queue = Find(ticket);
   if (queue == nullptr) return;
   const auto found =
       std::find_if(queue->under_way.begin(), queue->under_way.end(),

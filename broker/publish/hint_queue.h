@@ -22,7 +22,6 @@
 
 #include <cstdint>
 #include <deque>
-#include <list>
 #include <map>
 #include <optional>
 #include <span>
@@ -32,23 +31,24 @@
 #include <utility>
 #include <vector>
 
-#include "absl/container/flat_hash_map.h"
 #include "broker/publish/hint_target.h"
 #include "broker/session/queue_payloads.h"
 #include "broker/shard/services.h"
 
 namespace skein::shard::publish {
 
-class HintQueue final : public Module,
-                        private Uses<Env, ClusterMap, Partitions, Journal, Postbox, Tracing> {
+class HintQueue final : public Module, private Uses<Env, ClusterMap, Journal, Postbox, Tracing> {
  public:
   static constexpr size_t kWindow = 256;
   // After a refusal a queue rests.
   static constexpr TimeMs kRestMs = 500;
 
+  // For which partition and group; then by age, and in which partition it is kept.
+  using Key = std::tuple<session::PartitionId, std::string, uint64_t, session::PartitionId>;
   // Names a message that is under way, for OnAnswer().
   struct Ticket {
-    uint64_t queue = 0;
+    Key key;
+    uint64_t queue = 0;  // Queue::id, which is new if the partition has left and returned
     uint64_t sequence = 0;
   };
   // What is to be sent to the partition's owner now.
@@ -71,9 +71,7 @@ class HintQueue final : public Module,
   // This shard serves a partition that queues can be kept in.
   bool CanKeep() const { return Home() != kNoPartition; }
   // Messages are kept in that partition.
-  bool DelaysHandover(session::PartitionId partition) override {
-    return kept_.ids().Has(partition);
-  }
+  bool DelaysHandover(session::PartitionId home) override;
   // The partition has another owner, and what is kept there goes along.
   void OnPartitionLeft(session::PartitionId home) override;
   // For the partition's sessions that match, or for one member of a group. Returns the record that
@@ -98,8 +96,6 @@ class HintQueue final : public Module,
   void OnAnswer(const Ticket& ticket, bool refused);
 
  private:
-  // For which partition and group; then by age, and in which partition it is kept.
-  using Key = std::tuple<session::PartitionId, std::string, uint64_t, session::PartitionId>;
   struct UnderWay {
     uint64_t sequence = 0;
     uint64_t cost = 0;
@@ -119,11 +115,9 @@ class HintQueue final : public Module,
     uint64_t messages = 0;  // stored, those under way included
     int64_t bytes = 0;      // of them
     session::QueuePayloads payloads{nullptr};
-    uint64_t read_from = 1;
+    session::QueueCursor cursor;
     std::deque<session::StoredDelivery> page;  // read, not sent
-    bool page_waits = false;
     std::deque<UnderWay> under_way;
-    uint64_t asked_for = 0;  // the page on its way has all up to there, if there is room for it
     uint64_t rewind_to = 0;  // refused: all from there on that is left is to be sent again; 0: none
     TimeMs rests_until = 0;
     TimeMs since = 0;  // it is not empty; of one from before a start: since then
@@ -132,8 +126,8 @@ class HintQueue final : public Module,
     bool is_last_pass() const { return pass.partitions == target.unrouted; }
   };
 
-  static Key KeyOf(const Queue& queue) {
-    return {queue.target.partition, queue.target.group, queue.key.number, queue.key.partition};
+  static Key KeyOf(const HintTarget& target, const session::SessionKey& key) {
+    return {target.partition, target.group, key.number, key.partition};
   }
   // Where messages are added; kNoPartition: nowhere now. It stays the same for as long as it can,
   // so that after a failure one node finds them all, and sends them in order.
@@ -149,7 +143,7 @@ class HintQueue final : public Module,
   void NoteHinted(const PartitionSet& partitions);
   // An unrouted queue and another one have messages for the partition; the other one is older.
   bool IsBehindAnother(const Queue& queue, session::PartitionId partition) const;
-  Queue* Find(uint64_t id);
+  Queue* Find(const Ticket& ticket);
   void Fetch(Queue* queue);
   bool MayGo(Queue* queue);
   // False: no partition of the unrouted queue can take its messages now.
@@ -163,12 +157,10 @@ class HintQueue final : public Module,
   void Count(Queue* queue, int messages, int64_t bytes);
   void NoteSince();
   void Trace(const Queue& queue, const mqtt::Message& message);
-  void OnPage(uint64_t queue_id, session::QueuePage* page);
 
-  session::QueueBudget budget_;                       // outlives the queues
-  PerPartition<std::list<Queue>> kept_{partitions_};  // by the partition that stores them
-  std::map<Key, Queue*> queues_;
-  absl::flat_hash_map<uint64_t, Queue*> by_id_;
+  session::QueueBudget budget_;  // outlives the queues
+  std::map<Key, Queue> queues_;
+  PageBudget pages_{env_.limits.queue_page_messages, env_.limits.queue_page_bytes};
   uint64_t next_id_ = 1;
   session::PartitionId home_ = kNoPartition;  // as messages were last added
 };

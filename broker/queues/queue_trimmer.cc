@@ -10,7 +10,6 @@ namespace {
 
 using session::Delivery;
 using session::QueueExpiry;
-using session::QueuePage;
 using session::Room;
 using session::Session;
 using session::StoredDelivery;
@@ -25,7 +24,7 @@ constexpr size_t kJobsATurn = 256;
 
 // The lowest sequence that waits in the store only.
 uint64_t FirstStored(const Session& session) {
-  return std::max(session.stored.next, session.stored.oldest);
+  return std::max(session.stored.cursor.next(), session.stored.oldest);
 }
 
 // The client may have received the message since the page was read.
@@ -95,7 +94,7 @@ void QueueTrimmer::Cut(Session& session, uint64_t keep_bytes, Room bound) {
 }
 
 bool QueueTrimmer::RunSome() {
-  for (size_t left = kJobsATurn; !waiting_.empty() && reads_ < kReads; --left) {
+  for (size_t left = kJobsATurn; !waiting_.empty() && pages_.free_reads > 0; --left) {
     if (left == 0) return true;
     Job& job = jobs_.at(waiting_.front());
     waiting_.pop_front();
@@ -116,8 +115,7 @@ void QueueTrimmer::GoOn(Job* job, Session* session) {
   }
   if (job->phase == Job::Phase::kWaiting) BeginSweep(job, *session);
   if (job->phase == Job::Phase::kSweep) {
-    if (session->stored.messages > 0 && job->from <= job->last)
-      return Read(job, *session, job->from);
+    if (session->stored.messages > 0 && job->cursor.next() <= job->last) return Read(job, *session);
     session->stored.expiries = StoredQueue::Expiries::kKnown;
     EndSweep(job, *session);
   }
@@ -129,36 +127,24 @@ void QueueTrimmer::GoOn(Job* job, Session* session) {
   Finish(*job);
 }
 
-void QueueTrimmer::Read(Job* job, const Session& session, uint64_t from) {
-  job->from = from;
-  job->unloads = session.stored.unloads;
-  ++reads_;
-  journal_.queues().Read(
-      {.key = session.key,
-       .from = from,
-       .max_messages = kPageMessages,
-       .max_bytes = kPageBytes,
-       .after = session.stored.last_lsn},
-      [this, token = session.token()](const QueuePage* page) { OnPage(token, *page); });
+void QueueTrimmer::Read(Job* job, const Session& session) {
+  journal_.queues().Read(session, session.stored.last_lsn, &job->cursor, &pages_,
+                         [this, job](const CursorPage* page) { OnPage(job, *page); });
 }
 
-void QueueTrimmer::OnPage(uint64_t session_token, const QueuePage& page) {
-  --reads_;
-  Job& job = jobs_.at(session_token);
-  Session* const session = sessions_.Find(job.session);
-  // If the client connected and left during the read, the page may show acknowledged messages.
-  if (session != nullptr && cluster_.Serves(session->key) &&
-      session->stored.unloads == job.unloads) {
-    if (job.phase == Job::Phase::kSweep) {
-      SweepPage(&job, *session, page);
+void QueueTrimmer::OnPage(Job* job, const CursorPage& page) {
+  Session* const session = sessions_.Find(job->session);
+  if (session != nullptr && cluster_.Serves(session->key) && !page.stale) {
+    if (job->phase == Job::Phase::kSweep) {
+      SweepPage(job, *session, page);
     } else if (session->Bounds(env_.limits).drops_oldest) {
-      CutOldest(&job, *session, page);
+      CutOldest(job, *session, page);
     } else {
-      CutNewest(&job, *session, page);
+      CutNewest(job, *session, page);
     }
     if (session->connected()) stored_.Fetch(session);
   }
-  GoOn(&job, session);
+  GoOn(job, session);
 }
 
 void QueueTrimmer::Finish(const Job& job) {
@@ -207,13 +193,13 @@ void QueueTrimmer::BeginSweep(Job* job, Session& session) {
   if (session.notes_if_any() != nullptr) job->known = std::exchange(session.notes().expiry, {});
   job->left = RemoveExpired(session);
   const bool known = session.stored.expiries == StoredQueue::Expiries::kKnown;
-  job->from = std::max(FirstStored(session), known ? job->known.from : 0);
+  job->cursor.Seek(std::max(FirstStored(session), known ? job->known.from : 0));
 }
 
-void QueueTrimmer::SweepPage(Job* job, Session& session, const QueuePage& page) {
+void QueueTrimmer::SweepPage(Job* job, Session& session, const CursorPage& page) {
   StoredQueue& stored = session.stored;
   const bool known = stored.expiries == StoredQueue::Expiries::kKnown;
-  bool at_head = job->from <= FirstStored(session);
+  bool at_head = page.from <= FirstStored(session);
   bool any_expires = job->known.earliest != kNever;
   ++job->pages;
   for (const StoredDelivery& entry : page.entries) {
@@ -244,7 +230,7 @@ void QueueTrimmer::SweepPage(Job* job, Session& session, const QueuePage& page) 
       at_head &= !waits;
     }
   }
-  job->from = page.end ? job->last + 1 : page.next;
+  if (page.end) job->cursor.Seek(job->last + 1);
   if (known || job->thorough || any_expires || job->pages > 1 || page.end) return;
   stored.expiries = StoredQueue::Expiries::kNoneAtHead;
   EndSweep(job, session);
@@ -296,8 +282,9 @@ bool QueueTrimmer::ReadForCut(Job* job, Session& session) {
                           uint64_t{kPageMessages} - 1}) +
                 1;
   }
-  Read(job, session,
-       bounds.drops_oldest ? first : job->below - std::min(job->span, job->below - first));
+  job->cursor.Seek(bounds.drops_oldest ? first
+                                       : job->below - std::min(job->span, job->below - first));
+  Read(job, session);
   return true;
 }
 
@@ -310,8 +297,8 @@ void QueueTrimmer::CutMemory(const Job& job, Session& session, bool oldest) {
   }
 }
 
-void QueueTrimmer::CutOldest(Job* job, Session& session, const QueuePage& page) {
-  if (job->from > FirstStored(session)) return;  // the page was read for CutNewest()
+void QueueTrimmer::CutOldest(Job* job, Session& session, const CursorPage& page) {
+  if (page.from > FirstStored(session)) return;  // the page was read for CutNewest()
   CutMemory(*job, session, true);
   job->below = page.end ? 0 : UINT64_MAX;
   for (const StoredDelivery& entry : page.entries) {
@@ -326,9 +313,9 @@ void QueueTrimmer::CutOldest(Job* job, Session& session, const QueuePage& page) 
 
 // Pages are read forwards, and there may be long gaps: the span is doubled after an empty page and
 // halved after one that does not reach the end.
-void QueueTrimmer::CutNewest(Job* job, Session& session, const QueuePage& page) {
+void QueueTrimmer::CutNewest(Job* job, Session& session, const CursorPage& page) {
   if (!page.end && page.next < job->below) {
-    job->span = std::clamp<uint64_t>((job->below - job->from) / 2, 1, job->below - page.next);
+    job->span = std::clamp<uint64_t>((job->below - page.from) / 2, 1, job->below - page.next);
     return;
   }
   bool any = false;
@@ -339,8 +326,8 @@ void QueueTrimmer::CutNewest(Job* job, Session& session, const QueuePage& page) 
     report_.Dropped(session, job->bound, *entry->message);
     stored_.Remove(&session, *entry);
   }
-  job->span = any ? 0 : 2 * (job->below - job->from);
-  job->below = job->from;
+  job->span = any ? 0 : 2 * (job->below - page.from);
+  job->below = page.from;
 }
 
 }  // namespace skein::shard::queues

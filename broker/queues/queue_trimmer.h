@@ -57,8 +57,7 @@ class QueueTrimmer final : public Module,
     Phase phase = Phase::kWaiting;
     bool awaited = false;
     bool thorough = true;
-    uint32_t unloads = 0;  // StoredQueue::unloads when the page was asked for
-    uint64_t from = 0;     // where that page begins
+    session::QueueCursor cursor;
 
     // The sweep ends after `last`. Expiries: `known` before it, `left` of the messages it kept.
     uint64_t last = 0;
@@ -81,29 +80,29 @@ class QueueTrimmer final : public Module,
   bool RunSome();
   // Asks for the next page, or ends the job.
   void GoOn(Job* job, session::Session* session);
-  void Read(Job* job, const session::Session& session, uint64_t from);
+  void Read(Job* job, const session::Session& session);
   void Finish(const Job& job);
 
   void BeginSweep(Job* job, session::Session& session);
   // Returns when the messages that stay expire.
   session::QueueExpiry RemoveExpired(session::Session& session);
-  void SweepPage(Job* job, session::Session& session, const session::QueuePage& page);
+  void SweepPage(Job* job, session::Session& session, const CursorPage& page);
   void EndSweep(Job* job, session::Session& session, TimeMs rest_ms = 0);
 
   bool IsOver(const Job& job, const session::Session& session) const;
   // Returns false if the cut is done, or nothing more can be dropped.
   bool ReadForCut(Job* job, session::Session& session);
   void CutMemory(const Job& job, session::Session& session, bool oldest);
-  void CutOldest(Job* job, session::Session& session, const session::QueuePage& page);
-  void CutNewest(Job* job, session::Session& session, const session::QueuePage& page);
+  void CutOldest(Job* job, session::Session& session, const CursorPage& page);
+  void CutNewest(Job* job, session::Session& session, const CursorPage& page);
   void ReportExpired(const session::Session& session, const mqtt::Message& message);
-  void OnPage(uint64_t session_token, const session::QueuePage& page);
+  void OnPage(Job* job, const CursorPage& page);
 
   StoredQueues& stored_;
   DropReport& report_;
   absl::node_hash_map<uint64_t, Job> jobs_;  // by the session's token
   std::deque<uint64_t> waiting_;             // jobs that have not begun
-  size_t reads_ = 0;                         // pages that are on their way
+  PageBudget pages_{kPageMessages, kPageBytes, kReads};
   size_t awaited_ = 0;
 };
 

@@ -19,7 +19,7 @@ bool StoredQueues::MustStore(const Session& session) const {
 void StoredQueues::Add(Session* session, const session::Delivery& delivery, session::Lsn lsn) {
   StoredQueue& stored = session->stored;
   if (stored.messages == 0) {
-    stored.next = delivery.sequence;
+    stored.cursor.Seek(delivery.sequence);
     stored.oldest = delivery.sequence;
     stored.since = env_.now;
     if (!session->has_queued()) stored.holes = 0;
@@ -52,7 +52,7 @@ bool StoredQueues::DropOldest(Session* session) {
         trace::Step::kDropped, session->client_id(), nullptr,
         "the oldest message of the queue, which is full: limits.queue_drop is oldest");
   }
-  if (stored.next == stored.oldest) ++stored.next;
+  if (stored.cursor.next() == stored.oldest) stored.cursor.Seek(stored.oldest + 1);
   ++stored.oldest;
   stored.removed_lsn = stored.last_lsn =
       journal_.Record(*session, session::DroppedOldest{stored.oldest, 1, cost}, nullptr);
@@ -64,15 +64,20 @@ void StoredQueues::Remove(Session* session, const session::StoredDelivery& entry
   StoredQueue& stored = session->stored;
   stored.removed_lsn = stored.last_lsn =
       journal_.Record(*session, session::Completed{entry.sequence, entry.cost}, nullptr);
-  stored.read = 0;  // the client's page may have it
-  ++stored.unloads;
+  OutdatePages(session);
   Uncount(session, stored.messages == 1 ? stored.bytes : entry.cost);
   if (entry.packet_id != 0 && stored.sent > 0) --stored.sent;
-  if (entry.packet_id != 0 || entry.sequence > std::max(stored.next, stored.oldest)) return;
+  if (entry.packet_id != 0 || entry.sequence > std::max(stored.cursor.next(), stored.oldest))
+    return;
   SkipTo(session, std::max(entry.sequence + 1, stored.oldest));
   stored.since = std::max(stored.since, entry.message->received_at());
   // The messages in memory come back before it.
   if (session->waiting_messages() > stored.messages) stored.holes = std::max(stored.holes, 1U);
+}
+
+void StoredQueues::OutdatePages(Session* session) {
+  session->stored.cursor.Cancel();  // so that Fetch() can read again at once
+  journal_.queues().MarkStale(session->key);
 }
 
 void StoredQueues::RemoveLoaded(Session* session, const session::Delivery& delivery) {
@@ -82,14 +87,13 @@ void StoredQueues::RemoveLoaded(Session* session, const session::Delivery& deliv
 
 void StoredQueues::SkipTo(Session* session, uint64_t sequence) {
   StoredQueue& stored = session->stored;
-  if (stored.next >= stored.oldest) stored.next = sequence;  // else some were sent
+  if (stored.cursor.next() >= stored.oldest) stored.cursor.Seek(sequence);  // else some were sent
   stored.oldest = sequence;
 }
 
 void StoredQueues::Unload(Session* session) {
   StoredQueue& stored = session->stored;
-  stored.read = 0;
-  ++stored.unloads;
+  OutdatePages(session);
   if (session->notes_if_any() != nullptr) session->notes().uncut = 0;
   const Outbound* outbound = session->outbound_if_any();
   if (outbound == nullptr) return;
@@ -103,13 +107,12 @@ void StoredQueues::Unload(Session* session) {
     } else if (stored.messages == 0) {
       stored.oldest = session->last_sequence() + 1;
     }
-    stored.next = contents.first_sequence;
+    stored.cursor.Seek(contents.first_sequence);
     stored.messages += contents.messages;
     stored.sent += static_cast<uint32_t>(outbound->in_flight());
     session->CountStored(contents.bytes);
   }
-  // Later pages begin among the sent messages, and must not show an acknowledged one.
-  stored.removed_lsn = stored.last_lsn = journal_.AppendDeferred(session->key.partition);
+  stored.removed_lsn = stored.last_lsn = journal_.last();
   session->DropOutbound();
 }
 
@@ -117,7 +120,8 @@ uint64_t StoredQueues::Forget(Session* session) {
   StoredQueue& stored = session->stored;
   uint64_t lost = stored.messages;
   session->UncountStored(stored.bytes);
-  stored = StoredQueue();
+  stored.messages = stored.sent = 0;
+  OutdatePages(session);
   if (const Outbound* outbound = session->outbound_if_any()) lost += outbound->queued();
   session->DropOutbound();
   return lost;
@@ -125,37 +129,26 @@ uint64_t StoredQueues::Forget(Session* session) {
 
 void StoredQueues::Fetch(Session* session) {
   StoredQueue& stored = session->stored;
-  if (stored.messages == 0 || stored.read != 0 || stored.moving > 0) return;
+  if (stored.messages == 0 || stored.cursor.reading() || stored.moving > 0) return;
   const Outbound* outbound = session->outbound_if_any();
   if (outbound != nullptr && (outbound->queued() > env_.limits.queue_page_messages / 2 ||
                               outbound->queued_bytes() > env_.limits.queue_page_bytes))
     return;
-  session::QueueRead request;
-  request.key = session->key;
-  request.from = stored.next;
-  request.max_messages = env_.limits.queue_page_messages;
-  request.max_bytes = env_.limits.queue_page_bytes;
   // A page of a long queue is durable already: it need not wait for the newest messages.
-  const bool durable_page = stored.messages > journal_.last() -
-                                                  std::min(journal_.durable(), journal_.last()) +
-                                                  request.max_messages;
-  request.after = durable_page
-                      ? std::max(stored.removed_lsn, std::min(journal_.durable(), stored.last_lsn))
-                      : stored.last_lsn;
-  const SessionRef ref{session->slot(), session->token()};
-  stored.read = journal_.queues().Read(
-      request,
-      [this, ref, after = request.after](session::QueuePage* page) { OnPage(ref, after, page); });
+  const uint64_t not_durable = journal_.last() - std::min(journal_.durable(), journal_.last());
+  const session::Lsn after =
+      stored.messages > not_durable + pages_.messages
+          ? std::max(stored.removed_lsn, std::min(journal_.durable(), stored.last_lsn))
+          : stored.last_lsn;
+  journal_.queues().Read(
+      *session, after, &stored.cursor, &pages_,
+      [this, session, after](CursorPage* page) { OnPage(session, after, page); });
 }
 
-void StoredQueues::OnPage(const SessionRef& ref, session::Lsn after, session::QueuePage* page) {
-  Session* session = sessions_.Find(ref);
-  if (session == nullptr || session->stored.read != page->token) return;
+void StoredQueues::OnPage(Session* session, session::Lsn after, CursorPage* page) {
   StoredQueue& stored = session->stored;
-  stored.read = 0;
   for (session::StoredDelivery& entry : page->entries)
     TakeEntry(session, &entry);
-  stored.next = page->next;
   if (page->end && stored.last_lsn <= after) {
     // What is still counted was an estimate.
     session->UncountStored(stored.bytes);

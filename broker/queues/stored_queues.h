@@ -14,7 +14,7 @@
 
 namespace skein::shard::queues {
 
-class StoredQueues : private Uses<Env, Journal, SessionTable, Tracing> {
+class StoredQueues : private Uses<Env, Journal, Tracing> {
  public:
   // Called when a page of the session's queue has been put into memory.
   using OnLoaded = std::function<void(session::Session& session)>;
@@ -47,11 +47,13 @@ class StoredQueues : private Uses<Env, Journal, SessionTable, Tracing> {
 
  private:
   // after: the page shows all records up to this one.
-  void OnPage(const SessionRef& ref, session::Lsn after, session::QueuePage* page);
+  void OnPage(session::Session* session, session::Lsn after, CursorPage* page);
+  void OutdatePages(session::Session* session);
   void TakeEntry(session::Session* session, session::StoredDelivery* entry);
   void Uncount(session::Session* session, uint64_t cost);
 
   const OnLoaded on_loaded_;
+  PageBudget pages_{env_.limits.queue_page_messages, env_.limits.queue_page_bytes};
 };
 
 }  // namespace skein::shard::queues

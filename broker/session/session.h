@@ -24,6 +24,7 @@
 #include "broker/session/delivery.h"
 #include "broker/session/inbound.h"
 #include "broker/session/outbound.h"
+#include "broker/session/queue_cursor.h"
 #include "broker/session/queue_notes.h"
 #include "broker/session/store.h"
 
@@ -50,14 +51,12 @@ struct Will {
 struct StoredQueue {
   uint64_t messages = 0;
   uint64_t bytes = 0;
-  uint64_t next = 1;    // sequence from which the next page is read
+  QueueCursor cursor;   // of the client's pages
   uint64_t oldest = 1;  // no waiting message has a lower sequence
   Lsn last_lsn = {};    // of the newest record about it
-  uint64_t read = 0;    // the page that was asked for, 0 = none
   TimeMs since = 0;     // about when its oldest message came; not earlier than the broker's start
 
   Lsn removed_lsn = {};  // of the newest record about it that added no message
-  uint32_t unloads = 0;  // how often its pages were outdated: by Unload() or Remove()
   uint32_t holes = 0;    // gaps that were made between its waiting messages
   // Whether QueueNotes::expiry covers it: not when it was loaded, until it has been read.
   enum class Expiries : uint8_t { kKnown, kUnknown, kNoneAtHead };

@@ -113,7 +113,7 @@ class Journal final : public Module, private Uses<Env, ClusterMap, Partitions> {
   uint64_t key_number_ = 0;
   WaitingBytes waiting_bytes_{env_.limits.max_waiting_bytes};
   CommitDelay commit_delay_{env_.limits.ack_wait_ms};
-  QueueReader queues_{&store_};
+  QueueReader queues_{this, &store_};
   TimeMs defer_ms_ = env_.options.defer_acks_ms;
   PerPartition<std::vector<Deferred>> deferred_{partitions_};
   TimeMs deferred_until_ = kNever;

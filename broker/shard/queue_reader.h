@@ -1,27 +1,50 @@
-// Reads pages of stored queues for all parts of a shard.
+// Moves the cursors of a shard's parts through stored queues.
 //
-// Purpose: asks the store for a page, and hands the page to the part that asked for it. Thread:
-// confined to the shard. Limits: none here; each part bounds its own reads. The queue may change or
-// end while its page is read, so a handler has to look its subject up again.
+// Purpose: asks the store for the page at a cursor, and gives the page to the read's handler. The
+// rules for what a page shows, and for when it is stale, are here. Thread: confined to the shard.
+// Limits: each part has its own PageBudget.
 #pragma once
 
 #include <cstdint>
 #include <functional>
+#include <map>
+#include <utility>
 #include <vector>
 
-#include "absl/container/flat_hash_map.h"
-#include "broker/session/store.h"
+#include "broker/session/queue_cursor.h"
+#include "broker/session/session.h"
 
 namespace skein::shard {
 
+class Journal;
+
+// The size of a part's pages, and how many of them the store reads at a time.
+struct PageBudget {
+  uint32_t messages = 0;
+  uint64_t bytes = 0;
+  size_t free_reads = SIZE_MAX;  // a cancelled read counts until the store has answered
+};
+
+struct CursorPage : session::QueuePage {
+  uint64_t from = 0;   // where the page begins
+  bool stale = false;  // it may show messages that have left the queue; the cursor has not moved
+};
+
 class QueueReader {
  public:
-  using Handler = std::function<void(session::QueuePage* page)>;
+  using Handler = std::function<void(CursorPage* page)>;
 
-  explicit QueueReader(session::SessionStore* store) : store_(store) {}
+  QueueReader(Journal* journal, session::SessionStore* store) : journal_(journal), store_(store) {}
 
-  // Sets the request's token, and returns it; it is never 0. A later Deliver() calls the handler.
-  uint64_t Read(session::QueueRead request, Handler handler);
+  // Reads a queue that has no session. The page shows the records up to `after`. A later Deliver()
+  // moves the cursor behind the page and calls the handler. The budget must have a free read.
+  void Read(const session::SessionKey& queue, session::Lsn after, session::QueueCursor* cursor,
+            PageBudget* budget, Handler handler);
+  // The same for a session's queue. The page shows no message that the client has acknowledged.
+  void Read(const session::Session& session, session::Lsn after, session::QueueCursor* cursor,
+            PageBudget* budget, Handler handler);
+  // Marks the queue's pages that are on their way as stale.
+  void MarkStale(const session::SessionKey& queue);
 
   // Calls the handlers of the pages that have arrived. Returns true if there were any.
   bool Deliver() {
@@ -32,11 +55,22 @@ class QueueReader {
   }
 
  private:
+  struct Pending {
+    explicit Pending(session::QueueCursor* cursor) : from(cursor->next()), link(cursor) {}
+
+    uint64_t from;
+    bool stale = false;
+    PageBudget* budget = nullptr;
+    Handler handler;
+    session::QueueCursor::Link link;
+  };
+
   void CallHandlers();
 
+  Journal* const journal_;
   session::SessionStore* const store_;
   uint64_t last_token_ = 0;
-  absl::flat_hash_map<uint64_t, Handler> handlers_;  // by token
+  std::map<std::pair<session::SessionKey, uint64_t>, Pending> pending_;  // by queue and token
   std::vector<session::QueuePage> pages_;
 };
 

@@ -4,6 +4,8 @@
 #include <gtest/gtest.h>
 
 #include <string>
+#include <utility>
+#include <vector>
 
 #include "tests/unit/shard/three_nodes.h"
 #include "tests/unit/shard/transcript.h"
@@ -75,6 +77,74 @@ TEST(DeferredAckTest, APlannedHandOverRepeatsNothing) {
 
 TEST(DeferredAckTest, AReconnectRepeatsNothing) {
   Transcript({.defer_acks_ms = 100}).Play(std::string(kAcknowledged) + "s drops" + kComesBack);
+}
+
+TEST(DeferredAckTest, AnOperatorSeesNoAcknowledgedMessage) {
+  Transcript t({.defer_acks_ms = 100});
+  t.Play(kAcknowledged);
+  bool busy = false;
+  const auto peek = t.node().core().desk().Look("s", 10, &busy);
+  t.Play("wait 1");
+  ASSERT_TRUE(peek->done);
+  EXPECT_TRUE(peek->messages.empty());
+}
+
+// The message "first" is acknowledged, and "second" waits in the store only.
+class QueueCursorTest : public testing::Test {
+ protected:
+  void SetUp() override {
+    t_.Play(std::string(kAcknowledged) + "s drops\np> publish 2 t second q1\np< puback 2");
+    session_ = t_.node().core().state().sessions.Find("s");
+  }
+  Journal& journal() { return t_.node().core().state().journal; }
+  session::Session& queue() { return *session_; }
+  void Read(session::QueueCursor* cursor) {
+    journal().queues().Read(queue(), journal().last(), cursor, &budget_,
+                            [this](const CursorPage* page) { stale_.push_back(page->stale); });
+  }
+  // Returns for each page that arrives whether it is stale.
+  std::vector<bool> AwaitPages() {
+    t_.Play("wait 1");
+    EXPECT_EQ(budget_.free_reads, 2U);
+    return std::exchange(stale_, {});
+  }
+
+ private:
+  Transcript t_{{.defer_acks_ms = 100}};
+  session::Session* session_ = nullptr;
+  PageBudget budget_{10, UINT64_MAX, 2};
+  std::vector<bool> stale_;
+};
+
+TEST_F(QueueCursorTest, OnlyACurrentPageMovesTheCursor) {
+  session::QueueCursor early;
+  session::QueueCursor late;
+  Read(&early);
+  journal().queues().MarkStale(queue().key);
+  Read(&late);
+  EXPECT_EQ(AwaitPages(), std::vector({true, false}));
+  EXPECT_EQ(early.next(), 1U);
+  EXPECT_EQ(late.next(), 3U);
+}
+
+TEST_F(QueueCursorTest, ACursorThatEndsCancelsItsRead) {
+  {
+    session::QueueCursor cursor;
+    Read(&cursor);
+  }
+  EXPECT_TRUE(AwaitPages().empty());
+}
+
+TEST_F(QueueCursorTest, OnlyAReadOfSentMessagesAppendsDeferredRecords) {
+  journal().RecordPuback(queue(), {.sequence = 1});
+  const session::Lsn before = journal().last();
+  session::QueueCursor refill;
+  refill.Seek(2);
+  Read(&refill);
+  EXPECT_EQ(journal().last(), before);
+  session::QueueCursor from_head;
+  Read(&from_head);
+  EXPECT_EQ(journal().last(), before + 1);
 }
 
 // The group reads the queue of the member that has left, before the other copy has answered.
