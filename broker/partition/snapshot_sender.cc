@@ -42,8 +42,7 @@ void SnapshotSender::BeginNext() {
       env_.ports.logs->KeepFrames(copy.id, true);
       if (replication::Payloads* const payloads = env_.ports.logs->payloads())
         snapshot_->payloads = payloads->HoldAll(copy.id);
-      Pin();
-      return env_.ports.logs->ReadState({copy.id, journal_.durable(), {}});
+      return ReadPart(journal_.durable());
     }
   }
 }
@@ -53,13 +52,26 @@ void SnapshotSender::Pin() {
   snapshot_->reading = table_[snapshot_->partition].pinned = true;
 }
 
+void SnapshotSender::ReadPart(session::Lsn after) {
+  Pin();
+  env_.ports.logs->ReadState(
+      {snapshot_->partition, after, snapshot_->next, snapshot_->size.bytes()});
+}
+
 void SnapshotSender::ReadFrames() {
   if (snapshot_->reading || snapshot_->phase != Phase::kFrames ||
       snapshot_->batches.size() >= kBatches)
     return;
   Pin();
   env_.ports.logs->ReadFrames({snapshot_->partition, snapshot_->sequence, snapshot_->chain,
-                               table_[snapshot_->partition].FramesBegin(), LogSender::kBatchBytes});
+                               table_[snapshot_->partition].FramesBegin(),
+                               snapshot_->size.bytes()});
+}
+
+void SnapshotSender::EndBatches(uint64_t last) {
+  std::deque<Batch>& batches = snapshot_->batches;
+  for (; !batches.empty() && batches.front().last <= last; batches.pop_front())
+    snapshot_->size.OnAnswer(batches.front().bytes, env_.now - batches.front().sent_at);
 }
 
 void SnapshotSender::OnAnswer(NodeNumber from, const CopyAnswer& answer) {
@@ -68,15 +80,15 @@ void SnapshotSender::OnAnswer(NodeNumber from, const CopyAnswer& answer) {
   if (follower == nullptr || from != snapshot.to || answer.partition != snapshot.partition) return;
   if (snapshot.phase == Phase::kParts) {
     if (answer.kind != CopyAnswer::Kind::kNext || snapshot.reading) return;
-    Pin();
-    return env_.ports.logs->ReadState({snapshot.partition, session::kNoLsn, snapshot.next});
+    EndBatches(0);
+    return ReadPart(session::kNoLsn);
   }
   if (answer.kind == CopyAnswer::Kind::kLacks)
     return GiveUp(follower, "the node could not store what it was sent");
   if (answer.kind != CopyAnswer::Kind::kHas) return;
   const uint64_t has = answer.answer.sequence;
   if (snapshot.phase == Phase::kInstalling && has < snapshot.sequence) return;
-  std::erase_if(snapshot.batches, [has](uint64_t last) { return last <= has; });
+  EndBatches(has);
   if (snapshot.batches.empty()) snapshot.phase = Phase::kFrames;
   const uint64_t end = table_[snapshot.partition].replica.end();
   if (const uint64_t lag = end - std::min(has, end); lag < snapshot.least_lag) {
@@ -109,6 +121,7 @@ void SnapshotSender::SendPart(LocalCopy* copy, Follower* follower, replication::
   snapshot.next = part.next;
   snapshot.give_up_at = env_.now + LogSender::kAnswerMs;
   const bool only_part = part.first;
+  if (!part.next.empty()) snapshot.batches.push_back({0, part.bytes.size(), env_.now});
   env_.stats.copied_snapshot_bytes.Add(part.bytes.size());
   sender_.MailTo(copy->id, follower->node)
       .emplace_back(CopiedState{bare.epoch, bare.life, std::move(part)});
@@ -122,13 +135,15 @@ void SnapshotSender::SendPart(LocalCopy* copy, Follower* follower, replication::
 void SnapshotSender::SendFrames(LocalCopy* copy, Follower* follower,
                                 const replication::StoredFrames& stored) {
   std::vector<Mail>& box = sender_.MailTo(copy->id, follower->node);
+  uint64_t bytes = 0;
   for (const replication::LogFrame& frame : stored) {
     box.emplace_back(CopiedFrame{
         copy->id, copy->replica.Describe(frame.sequence, frame.chain, frame.before), frame.bytes});
-    env_.stats.copied_frame_bytes.Add(frame.bytes->size());
+    bytes += frame.bytes->size();
     snapshot_->sequence = frame.sequence;
     snapshot_->chain = frame.chain;
   }
+  env_.stats.copied_frame_bytes.Add(bytes);
   if (copy->FramesBegin() <= snapshot_->sequence) {
     if (IsNear()) return Finish(copy, follower);
     snapshot_->phase = Phase::kDraining;
@@ -136,7 +151,7 @@ void SnapshotSender::SendFrames(LocalCopy* copy, Follower* follower,
   } else if (stored.empty()) {
     return GiveUp(follower, "the owner's disk lacks a frame of the log");
   }
-  if (!stored.empty()) snapshot_->batches.push_back(snapshot_->sequence);
+  if (!stored.empty()) snapshot_->batches.push_back({snapshot_->sequence, bytes, env_.now});
   table_.Advance(copy);  // releases the pinned frames
   ReadFrames();
 }

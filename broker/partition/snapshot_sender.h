@@ -4,7 +4,8 @@
 // LogSender has the rest in memory. The partition is served all the time. These frames wait on the
 // disk, so a snapshot ends whenever the link is faster than the inflow. Thread: confined to the
 // shard. Limits: one snapshot at a time, and the partitions take turns; kBatches batches of frames
-// are under way. A snapshot that makes no progress for LogSender::kAnswerMs is given up.
+// are under way, see BatchSize. A snapshot that makes no progress for LogSender::kAnswerMs is given
+// up.
 #pragma once
 
 #include <cstddef>
@@ -14,13 +15,14 @@
 #include <optional>
 #include <string>
 
+#include "broker/partition/batch_size.h"
 #include "broker/partition/log_sender.h"
 
 namespace skein::shard {
 
 class SnapshotSender : private Uses<Env, Journal> {
  public:
-  static constexpr size_t kBatches = LogSender::kWindowBytes / LogSender::kBatchBytes;
+  static constexpr size_t kBatches = 4;
   // The delay before an abandoned snapshot is retried.
   static constexpr TimeMs kPauseMs = 5'000;
 
@@ -41,6 +43,12 @@ class SnapshotSender : private Uses<Env, Journal> {
     kFrames,
     kDraining,  // all frames are sent, until the follower has answered for them
   };
+  // A part, or a run of frames, that the follower has not answered for.
+  struct Batch {
+    uint64_t last = 0;  // its last frame; 0 for a part
+    uint64_t bytes = 0;
+    TimeMs sent_at = 0;
+  };
   struct Snapshot {
     session::PartitionId partition = 0;
     NodeNumber to = kNoNode;
@@ -53,7 +61,8 @@ class SnapshotSender : private Uses<Env, Journal> {
     // The last frame that the follower was sent, or that its state follows from.
     uint64_t sequence = 0;
     uint64_t chain = 0;
-    std::deque<uint64_t> batches{};   // in flight, each by its last frame
+    std::deque<Batch> batches{};
+    BatchSize size{};
     uint64_t least_lag = UINT64_MAX;  // in frames
     std::optional<TimeMs> sent_all_at{};
     std::shared_ptr<const void> payloads{};  // holds the payloads that parts and frames may name
@@ -63,7 +72,10 @@ class SnapshotSender : private Uses<Env, Journal> {
   Follower* Target();
   void BeginNext();
   void Pin();
+  void ReadPart(session::Lsn after);
   void ReadFrames();
+  // The follower has answered for the batches up to this frame.
+  void EndBatches(uint64_t last);
   void SendPart(LocalCopy* copy, Follower* follower, replication::StatePart part);
   void SendFrames(LocalCopy* copy, Follower* follower, const replication::StoredFrames& stored);
   bool IsNear() const;

@@ -48,6 +48,7 @@ struct StateRead {
   session::PartitionId partition = 0;
   session::Lsn after = {};  // all of the shard's records up to here are in it
   std::string from;         // where the part before ended; empty: the first one, of a new moment
+  uint64_t bytes = uint64_t{256} << 10;  // no entry follows the one that reaches these
 };
 struct StatePart {
   session::PartitionId partition = 0;

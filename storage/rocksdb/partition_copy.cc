@@ -97,7 +97,7 @@ replication::StatePart ReadStatePart(Database* database, const rocksdb::Snapshot
     for (each->Seek(from); each->Valid(); each->Next()) {
       if (each->key() == AsSlice(applied))
         continue;  // it comes last: before, the copy is not whole
-      if (part.bytes.size() >= kPartBytes || named.bytes >= kPartPayloadBytes) {
+      if (part.bytes.size() >= request.bytes || named.bytes >= kPartPayloadBytes) {
         part.next = static_cast<char>(family) + each->key().ToString();
         return part;
       }

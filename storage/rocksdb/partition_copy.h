@@ -3,7 +3,7 @@
 // Purpose: what a node needs that lacks the beginning of a partition's log: all keys of the
 // partition as of one moment, in parts. They are what a crash would leave then, so the frames after
 // the position that they name can follow. Thread: any; plain functions over the database. Limits: a
-// part has about kPartBytes, and names about kPartPayloadBytes of large payloads at most. Errors: a
+// part names about kPartPayloadBytes of large payloads at most. Errors: a
 // failing read ends the process, with advice.
 #pragma once
 
@@ -23,7 +23,6 @@ namespace skein::storage {
 
 class Database;
 
-inline constexpr size_t kPartBytes = size_t{256} << 10;
 inline constexpr size_t kPartPayloadBytes = size_t{32} << 20;
 
 replication::StatePart ReadStatePart(Database* database, const rocksdb::Snapshot* snapshot,

@@ -204,6 +204,23 @@ TEST_F(GrowingQueueTest, IsCopiedWhileItsFramesWaitOnTheDisk) {
   EXPECT_EQ(test_.scene().Drain("s"), Numbers(1, last_));
 }
 
+// Each answer takes a sync on a slow disk, in which time 3 MB more are queued.
+TEST_F(GrowingQueueTest, OnAFastLinkSlowAnswersDoNotLimitTheCopy) {
+  Node& node = test_.node();
+  for (int steps = 0; !IsCopied() && steps < 60; ++steps) {
+    Grow(30);
+    node.Advance(kStepMs / 5);
+    for (int round = 0; round < (Sender().gets_snapshot ? 1 : 10); ++round) {
+      for (ShardId from = 0; from < node.shards(); ++from) {
+        for (ShardId to = 0; to < node.shards(); ++to)
+          node.DeliverMail(from, to);
+        node.Settle();
+      }
+    }
+  }
+  EXPECT_TRUE(IsCopied());
+}
+
 TEST_F(GrowingQueueTest, FasterThanTheLinkItIsGivenUpAloudAndTheOthersAreCopied) {
   for (int steps = 0; steps < 110; ++steps)
     Step(5);

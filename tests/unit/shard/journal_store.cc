@@ -335,7 +335,7 @@ void JournalStore::TakeState(std::vector<replication::StatePart>* parts) {
     part.first = state_reads_.front().from.empty();
     if (part.first) moment_ = MomentOf(part.partition);
     if (part.first || moment_.bytes_left > 0) {
-      part.bytes.assign(std::min<uint64_t>(moment_.bytes_left, kPartBytes), '\xFF');
+      part.bytes.assign(std::min<uint64_t>(moment_.bytes_left, state_reads_.front().bytes), '\xFF');
       moment_.bytes_left -= part.bytes.size();
       part.next = "+";
     } else {

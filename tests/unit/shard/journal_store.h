@@ -26,8 +26,6 @@ namespace skein::shard {
 
 class JournalStore final : public session::SessionStore, public replication::Logs {
  public:
-  static constexpr size_t kPartBytes = 256 * 1024;  // of a snapshot
-
   // names_payloads: see JournalPayloads.
   explicit JournalStore(bool names_payloads = false);
   ~JournalStore() override;
