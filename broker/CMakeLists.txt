@@ -5,7 +5,7 @@ skein_subdirectories(base catalog mqtt session routing replication auth users tr
 skein_library(shard_core UNIT core
   SOURCES
     topology/cluster_map.cc topology/node_queues.cc topology/node_routes.cc
-    shard/commit_delay.cc shard/connection_table.cc shard/departed_clients.cc shard/incident_log.cc shard/journal.cc shard/permissions.cc
+    shard/ack_wait.cc shard/connection_table.cc shard/departed_clients.cc shard/incident_log.cc shard/journal.cc shard/permissions.cc
     shard/queue_budgets.cc shard/queue_reader.cc shard/quota.cc shard/session_table.cc
     publish/ack_tracker.cc publish/dedup_window.cc publish/deliverer.cc publish/dispatcher.cc publish/fanout.cc publish/forwarder.cc
     publish/hint_queue.cc publish/hint_target.cc publish/promises.cc publish/publish_handler.cc publish/sender.cc

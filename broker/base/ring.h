@@ -14,7 +14,9 @@
 
 namespace skein {
 
-template <typename T>
+// A busy ring that empties for a moment keeps a block of up to kKeptWhenEmpty values, so that it
+// does not allocate once a message.
+template <typename T, size_t kKeptWhenEmpty = 64>
 class Ring {
  public:
   Ring() = default;
@@ -59,10 +61,6 @@ class Ring {
   }
 
  private:
-  // A busy ring that empties for a moment keeps a small block, so that it does not allocate once a
-  // message.
-  static constexpr size_t kKeptWhenEmpty = 64;
-
   T* At(size_t index) const { return block_ + ((head_ + index) & (capacity_ - 1)); }
 
   void Grow() {

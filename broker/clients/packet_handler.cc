@@ -62,10 +62,8 @@ void PacketHandler::OnAck(Connection& connection, const mqtt::Frame& frame) {
   if (result == Outbound::AckResult::kMismatch) return AckMismatch(connection);
   if (result == Outbound::AckResult::kUnknown) return;
   outbound->NoteMove(env_.now);
-  if (finished.lsn != session::kNoLsn)
-    connection.prompt = journal_.commit_delay().OnAcknowledged(finished.lsn, env_.now_micros);
-  if (ack.type == PacketType::kPuback) {
-    journal_.RecordPuback(session, finished);
+  if (ack.type == PacketType::kPuback && session.recorded()) {
+    journal_.RecordPuback(connection, session, finished);
   } else {
     journal_.RecordFinished(session, finished);
   }

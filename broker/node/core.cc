@@ -168,16 +168,8 @@ void Core::CarryOut() {
 }
 
 void Core::Commit() {
-  if (state_.journal.commit_delay().idle()) {
-    state_.journal.store().Commit();
-    return OnDurable();
-  }
-  const session::Lsn before = state_.journal.durable();
-  state_.journal.store().CommitUpTo(
-      state_.journal.commit_delay().Close(state_.journal.last(), state_.env.now_micros));
+  state_.journal.store().Commit();
   OnDurable();
-  more_work_ |= state_.journal.durable() !=
-                before;  // the store does not wake the shard for cancelled records
 }
 
 void Core::OnStore() {

@@ -117,7 +117,7 @@ class Core : private Parts {
     return more_work_ || fanout_.can_run() || groups_alarm_.at() <= state_.env.now ||
            !state_.mail.own.empty() || !state_.quota.reviews.empty() ||
            !state_.connections.overflowed.empty() || !state_.connections.dirty.empty() ||
-           clients_.io().has_unread();
+           !state_.journal.settled.empty() || clients_.io().has_unread();
   }
 
   // The store made records durable or brought messages since.

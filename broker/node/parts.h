@@ -96,9 +96,12 @@ class Parts {
   publish::DedupWindow window_{uses_};
   queues::DropReport report_{uses_};
   queues::QueueTrimmer trimmer_{uses_, &stored_, &report_};
+  publish::HoldQueue hold_{uses_};
+  publish::AckTracker tracker_{uses_, &hold_};
   publish::Deliverer deliverer_{uses_,
                                 &access_,
                                 &sender_,
+                                &tracker_,
                                 &stored_,
                                 &window_,
                                 &trimmer_,
@@ -106,8 +109,6 @@ class Parts {
                                 [this](const auto& session, const auto& delivery) {
                                   return ended_.Return(session, delivery);
                                 }};
-  publish::HoldQueue hold_{uses_};
-  publish::AckTracker tracker_{uses_, &hold_};
   groups::SharePicker picker_{state_.env.options.shares, &state_.cluster, state_.env.ports.random,
                               [this] { return owners_.BacklogsMove(); }};
   groups::Alarm groups_alarm_;  // of GroupTurns

@@ -57,7 +57,26 @@ void AckTracker::Close(Part* part) {
   part->at = ShardAddress();
 }
 
+PublicationId AckTracker::AwaitDeferred(Gate* gate) {
+  if (Publication* const deferred = Find(gate->publication)) {
+    ++deferred->open;
+  } else {
+    gate->publication = publications_.Add().first;
+  }
+  return gate->publication;
+}
+
+void AckTracker::AnswerSettled() {
+  // NOLINTNEXTLINE(modernize-loop-convert): an answer may settle more records
+  for (size_t i = 0; i < journal_.settled.size(); ++i) {
+    const auto [number, lsn] = journal_.settled[i];
+    lsn == session::kNoLsn ? Answered(number, false) : Answer(Asked(number), lsn, false);
+  }
+  journal_.settled.clear();
+}
+
 void AckTracker::Leave(PublicationId number, Gate* gate) {
+  if (gate->publication != kNoPublication) At(gate->publication).asker = Await(number);
   Publication& publication = At(number);
   if (--publication.open > 0) {
     gate->publication = number;
@@ -149,6 +168,15 @@ void AckTracker::Answer(const Asker& asker, session::Lsn lsn, bool refused, Part
   }
 }
 
+void AckTracker::Answer(const Asker& asker, const Gate& gate, PartitionSet unserved) {
+  Publication* const deferred = Find(gate.publication);
+  if (deferred == nullptr) return Answer(asker, gate.lsn, gate.refused, std::move(unserved));
+  SKEIN_CHECK(unserved.empty());
+  deferred->asker = asker;
+  deferred->refused |= gate.refused;
+  if (gate.lsn != session::kNoLsn) Answer(Await(gate.publication), gate.lsn, false);
+}
+
 void AckTracker::Tell(const Asker& asker, PublishDone done) {
   if (asker.at == cluster_.self()) {
     OnMail(asker.at, done);
@@ -177,7 +205,9 @@ void AckTracker::Finish(PublicationId number) {
   if (over.reply.slot != UINT32_MAX || over.packet_id != 0) on_client_answer_(over);
   const std::function<void(bool refused)> done = std::move(over.done);
   const bool refused = over.refused;
+  const Asker asker = over.asker;
   Erase(number);
+  if (asker.token != kNoToken) Tell(asker, {asker.token, refused});
   if (done) done(refused);
 }
 

@@ -58,6 +58,7 @@ class AckTracker final : public Module, private Uses<Env, ClusterMap, Journal, P
     absl::InlinedVector<Part, 1> parts;
     // Who waits:
     ReplyRef reply;
+    Asker asker;
     std::function<void(bool refused)> done;
     // A QoS 2 message of a client keeps its packet id taken until then.
     SessionRef publisher;
@@ -81,6 +82,8 @@ class AckTracker final : public Module, private Uses<Env, ClusterMap, Journal, P
     ++At(number).open;
     return Asked(number);
   }
+  // Makes the gate wait for one more deferred record. Returns the publication that counts them.
+  PublicationId AwaitDeferred(Gate* gate);
   // The opener has done its part: the gate waits for the others, if there are any.
   void Leave(PublicationId number, Gate* gate);
 
@@ -95,7 +98,10 @@ class AckTracker final : public Module, private Uses<Env, ClusterMap, Journal, P
 
   // Tells the asker, once the record is durable.
   void Answer(const Asker& asker, session::Lsn lsn, bool refused, PartitionSet unserved = {});
+  // The same for all that the gate waits for.
+  void Answer(const Asker& asker, const Gate& gate, PartitionSet unserved = {});
   bool OnDurable(session::Lsn durable) override {
+    if (!journal_.settled.empty()) AnswerSettled();
     if (!waiting_.empty()) TellWaiting(durable);
     return false;
   }
@@ -133,6 +139,7 @@ class AckTracker final : public Module, private Uses<Env, ClusterMap, Journal, P
   Publication& At(PublicationId number);
   void Erase(PublicationId number);
   void OnPartDone(ShardAddress from, const PublishDone& done);
+  void AnswerSettled();
   void TellWaiting(session::Lsn durable);
   void Tell(const Asker& asker, PublishDone done);
   void Close(Part* part);

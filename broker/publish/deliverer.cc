@@ -217,11 +217,7 @@ void Deliverer::Queue(Session& session, Delivery delivery, Gate* gate) {
   quota_.Review(session);
   if (!session.recorded()) return session.outbound().Enqueue(std::move(delivery));
   if (session.budgeted()) quota_.budgets.NoteMessage(delivery.cost);
-  delivery.lsn = journal_.Record(
-      session,
-      session::Enqueued{delivery.sequence, delivery.message, delivery.ids.view(), delivery.qos,
-                        delivery.retain, 0, delivery.share, delivery.cost},
-      gate);
+  delivery.lsn = journal_.Record(session, EnqueuedOf(delivery, 0), gate);
   if (stored_.MustStore(session)) {
     stored_.Add(&session, delivery, delivery.lsn);
   } else {
@@ -252,26 +248,27 @@ void Deliverer::SendInFlight(Session& session, Connection& connection, Delivery 
   Outbound::InFlight& sent = outbound.Send(std::move(delivery));
   Delivery& d = sent.delivery;
   if (session.recorded()) {
-    session::Lsn lsn;
-    if (queued) {
-      lsn = journal_.Record(session, session::Sent{d.sequence, sent.id}, nullptr);
-    } else {
-      lsn = d.lsn = journal_.Record(session,
-                                    session::Enqueued{d.sequence, d.message, d.ids.view(), d.qos,
-                                                      d.retain, sent.id, d.share, d.cost},
-                                    gate);
-    }
     // What follows such a message waits behind it, so that order holds. A connector's
     // messages wait, too: after a crash they have the same receipt, and only its window is
     // repeated.
-    if (d.qos == Qos::kExactlyOnce || connection.waiting_sends > 0 || connection.internal) {
+    const bool waits =
+        d.qos == Qos::kExactlyOnce || connection.waiting_sends > 0 || connection.internal;
+    const Journal::Deferral deferral =
+        queued || waits ? Journal::Deferral::kNone : journal_.OnSent(connection, session, &sent);
+    session::Lsn lsn = session::kNoLsn;
+    if (queued) {
+      lsn = journal_.Record(session, session::Sent{d.sequence, sent.id}, nullptr);
+    } else if (deferral != Journal::Deferral::kNone && gate != nullptr && gate->may_defer) {
+      journal_.DeferSent(deferral, session, sent, tracker_.AwaitDeferred(gate));
+    } else {
+      lsn = d.lsn = journal_.Record(session, EnqueuedOf(d, sent.id), gate);
+    }
+    if (waits) {
       ++connection.waiting_sends;
       waiting_sends_.push_back({lsn, SessionRef{session.slot(), session.token()}, connection.slot,
                                 connection.generation, sent.id});
       return;
     }
-    if (!queued && lsn != session::kNoLsn)
-      journal_.commit_delay().OnSent(lsn, connection.prompt, d.message->payload().size());
   }
   sender_.SendPublish(connection, {d.message, d.qos, d.retain, false, sent.id, d.ids.view()},
                       images);

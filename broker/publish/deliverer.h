@@ -14,6 +14,7 @@
 #include <vector>
 
 #include "broker/clients/access.h"
+#include "broker/publish/ack_tracker.h"
 #include "broker/publish/dedup_window.h"
 #include "broker/publish/delivery_policy.h"
 #include "broker/publish/publication.h"
@@ -33,12 +34,13 @@ class Deliverer final
   // group. It gives nothing to anybody during the call. False: there are none.
   using ReturnToGroup = std::function<bool(const session::Session&, const session::Delivery&)>;
 
-  Deliverer(Uses uses, clients::Access* access, Sender* sender, queues::StoredQueues* stored,
-            DedupWindow* window, queues::QueueTrimmer* trimmer, queues::DropReport* report,
-            ReturnToGroup return_to_group)
+  Deliverer(Uses uses, clients::Access* access, Sender* sender, AckTracker* tracker,
+            queues::StoredQueues* stored, DedupWindow* window, queues::QueueTrimmer* trimmer,
+            queues::DropReport* report, ReturnToGroup return_to_group)
       : Uses(uses),
         access_(*access),
         sender_(*sender),
+        tracker_(*tracker),
         stored_(*stored),
         window_(*window),
         trimmer_(*trimmer),
@@ -123,6 +125,7 @@ class Deliverer final
 
   clients::Access& access_;
   Sender& sender_;
+  AckTracker& tracker_;
   queues::StoredQueues& stored_;
   DedupWindow& window_;
   queues::QueueTrimmer& trimmer_;

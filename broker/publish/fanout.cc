@@ -257,7 +257,10 @@ void Fanout::StartJob(const Publication& publication, const Asker& asker,
   job.dedup = publication.dedup;
   job.asker = asker;
   job.unserved = unserved;
-  if (publication.gate != nullptr) job.gate = *publication.gate;
+  if (publication.gate != nullptr) {
+    job.gate = *publication.gate;
+    publication.gate->publication = kNoPublication;  // the job answers for the deferred records
+  }
   ++jobs_begun_;
   ++job_topics_[AsAbsl(job.message->topic())];
 }
@@ -290,7 +293,7 @@ void Fanout::RunSomeJobs() {
     jobs_.pop_front();
     const auto topic = job_topics_.find(AsAbsl(done.message->topic()));
     if (--topic->second == 0) job_topics_.erase(topic);
-    tracker_.Answer(done.asker, done.gate.lsn, done.gate.refused, done.unserved);
+    tracker_.Answer(done.asker, done.gate, done.unserved);
   }
   if (jobs_.empty()) last_list_.reset();
 }

@@ -264,6 +264,8 @@ void Forwarder::OnMail(ShardAddress from, ForwardedPublish mail) {
   if (mail.dedup.repeated) gate.lsn = journal_.last();
   if (mail.retained_at != 0) gate.lsn = feed_.Retain(*mail.message, mail.retained_at);
   PartitionSet unserved = TakeUnserved(from, &mail);
+  gate.may_defer = mail.message->qos() == Qos::kAtLeastOnce && mail.dedup.id == 0 &&
+                   mail.token != kNoToken && unserved.empty();
   const bool sliced = fanout_.Match(*mail.message);
   if (tracing_.on()) [[unlikely]]
     tracing_.NoteTaken(from, mail, fanout_.matches());
@@ -275,7 +277,7 @@ void Forwarder::OnMail(ShardAddress from, ForwardedPublish mail) {
     publication.scope = mail.scope.all ? nullptr : &mail.scope;
     if (fanout_.Deliver(&publication, asker, unserved) && sliced) return;
   }
-  tracker_.Answer(asker, gate.lsn, gate.refused, std::move(unserved));
+  tracker_.Answer(asker, gate, std::move(unserved));
 }
 
 Asker Forwarder::PassOn(ForwardedPublish* mail, const Asker& asker, const PartitionSet& unserved) {

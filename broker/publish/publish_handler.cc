@@ -329,7 +329,7 @@ void PublishHandler::Deliver(Connection& connection, Session& session) {
   const bool once = publish_.qos == Qos::kExactlyOnce;
   Dispatcher::Options options;
   if (once) options.dedup = DedupIdOf(session);
-  Gate gate;
+  Gate gate{.may_defer = !once};
   const Dispatcher::Outcome outcome = dispatcher_.Publish(message, &gate, options);
   if (!outcome.matched && !publish_.retain && !outcome.refused)
     env_.stats.Drop(DropReason::kNoSubscriber);
@@ -448,7 +448,8 @@ void PublishHandler::OnPubrel(Connection& connection, const mqtt::Ack& ack) {
 void PublishHandler::TraceAnswer(const Session& session, const mqtt::Message& message,
                                  const Gate& gate, ReasonCode reason) {
   std::string why(mqtt::ReasonCodeName(gate.refused ? ReasonCode::kQuotaExceeded : reason));
-  if (gate.publication != kNoPublication) why += ", confirmed by other shards or nodes";
+  if (gate.publication != kNoPublication)
+    why += ", confirmed by subscribers, other shards or nodes";
   if (gate.lsn != session::kNoLsn) why += ", synced to disk";
   tracing_.NoteStep(trace::Step::kAnswered, message,
                     {.client = session.client_id(), .why = why, .packet_id = publish_.packet_id});

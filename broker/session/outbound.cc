@@ -108,7 +108,8 @@ Outbound::InFlight* Outbound::Find(PacketId id) {
 }
 
 Finished Outbound::Finish(InFlight* entry) {
-  const Finished finished{entry->delivery.sequence, entry->delivery.lsn, entry->delivery.cost};
+  const Finished finished{entry->delivery.sequence, entry->delivery.lsn, entry->delivery.cost,
+                          entry->ticket};
   Uncount(finished.cost);
   if (qos0_ > 0 && entry != &window_.front()) [[unlikely]]
     review_qos0_ |= entry->delivery.message && entry->delivery.message->retain();

@@ -27,6 +27,7 @@ struct Finished {
   uint64_t sequence = 0;
   Lsn lsn = {};
   uint32_t cost = 0;
+  uint64_t ticket = 0;  // see InFlight
 };
 
 class Outbound {
@@ -42,6 +43,7 @@ class Outbound {
     State state = State::kDone;
     bool outstanding = false;     // it counts against the Receive Maximum of this connection
     uint32_t retained_topic = 0;  // kReleased: the TopicHash() of a message that was retained
+    uint64_t ticket = 0;          // by which the shard times its PUBACK; 0: it does not
   };
   enum class AckResult : uint8_t {
     kOk,

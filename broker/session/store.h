@@ -289,12 +289,13 @@ class SessionStore {
   // The Enqueued record with this number need not be written any more: its subscriber has
   // acknowledged. False: too late, it is being written or has been; append Completed then.
   virtual bool Cancel(Lsn lsn) = 0;
+  // Counts such a record that was never appended.
+  virtual void CountSpared() {}
 
   // Closes the batch and starts to make it durable.
   virtual void Commit() = 0;
-  // The same for the records up to this one; the later ones stay open, and can be cancelled. A
-  // store that cancels nothing commits all.
-  virtual void CommitUpTo(Lsn /*last*/) { Commit(); }
+  // A commit is durable only after a write, so it pays to defer a record that may become needless.
+  virtual bool waits_for_disk() const { return false; }
 
   // All records up to this one are durable, or were cancelled.
   virtual Lsn durable() const = 0;

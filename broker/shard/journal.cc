@@ -1,5 +1,6 @@
 #include "broker/shard/journal.h"
 
+#include <utility>
 #include <variant>
 
 namespace skein::shard {
@@ -26,56 +27,134 @@ void Journal::CountPayloads(const session::RecordBody& body, session::Session* s
 session::Lsn Journal::RecordDurable(session::Session& session, const session::RecordBody& body,
                                     Gate* gate) {
   CountPayloads(body, &session);
-  if (!MayWrite(session.key.partition)) return session::kNoLsn;
-  Append(session.key, body);
+  const session::Lsn before = last_;
+  if (Append(session.key, body) == before) return session::kNoLsn;
   if (gate != nullptr) gate->lsn = last_;
   return last_;
 }
 
 session::Lsn Journal::Append(const session::SessionKey& key, const session::RecordBody& body) {
   if (!MayWrite(key.partition)) return last_;
-  if (deferred_until_ != kNever) AppendDeferred(key.partition);
+  if (pubacks_at_ != kNever || ack_wait_.held_bytes() > 0) AppendDeferred(key.partition);
+  AppendToStore(key, body);
+  return last_;
+}
+
+void Journal::AppendToStore(const session::SessionKey& key, const session::RecordBody& body) {
   last_ = store_.Append(key, body);
   if (const auto* enqueued = std::get_if<session::Enqueued>(&body))
     waiting_bytes_.Add(last_, enqueued->cost(), *enqueued->message,
                        SharedBytes(*enqueued->message) > 0);
-  return last_;
+}
+
+// --- deferred records ---
+
+Journal::Deferral Journal::OnSent(const Connection& connection, const session::Session& session,
+                                  session::Outbound::InFlight* sent) {
+  // With fewer messages within one wait, a batch would spare too few syncs.
+  constexpr size_t kLeastForBatch = 3;
+  if (!defers_sent_ || ack_wait_.size() >= env_.limits.max_waiting_records / 2)
+    return Deferral::kNone;
+  const mqtt::Message& message = *sent->delivery.message;
+  sent->ticket = ack_wait_.Time(message.payload().size(), env_.now_micros);
+  if (ack_wait_.held_bytes() >= env_.limits.max_waiting_bytes / 2 || !cluster_.Serves(session.key))
+    return Deferral::kNone;
+  if (connection.prompt) return Deferral::kForPuback;
+  const bool paused = pace_.NoteAfterPause(message.client_hash(), env_.now);
+  return paused && ack_wait_.size() >= kLeastForBatch ? Deferral::kForBatch : Deferral::kNone;
+}
+
+void Journal::DeferSent(Deferral why, session::Session& session,
+                        const session::Outbound::InFlight& sent, PublicationId publication) {
+  const session::Delivery& d = sent.delivery;
+  if (d.message->has_large_payload()) CountPayloads(EnqueuedOf(d, sent.id), &session);
+  int64_t until_micros = 0;
+  if (why == Deferral::kForBatch) {
+    // All shards and nodes end their batches at the same times, so that they share syncs, too.
+    const TimeMs period = 2 * TimeMs{env_.limits.ack_wait_ms};
+    batch_at_ = std::min(batch_at_, (env_.now / period + 1) * period);
+    batch_.Add(session.key.partition);
+    until_micros = batch_at_ * 1'000;
+  }
+  ack_wait_.Hold({session.key,
+                  {d.message, session::SubscriptionIds(d.ids.view()), d.qos, d.retain, d.cost,
+                   d.lsn, d.sequence, d.share},
+                  sent.id,
+                  publication},
+                 until_micros);
+}
+
+void Journal::RecordPuback(Connection& connection, session::Session& session,
+                           const session::Finished& finished) {
+  const AckWait::Acknowledged timed = ack_wait_.OnPuback(finished.ticket, env_.now_micros);
+  if (finished.ticket != 0) connection.prompt = timed.prompt;
+  if (!NeedsRecord(session, finished)) return;
+  if (timed.spared == kNoPublication)
+    return DeferPuback(session, {finished.sequence, finished.cost});
+  store_.CountSpared();
+  settled.push_back({timed.spared, session::kNoLsn});
 }
 
 // A connector's PUBACKs come in batches, and its `window` bounds what a crash repeats.
-void Journal::Defer(const session::Session& session, const session::Completed& completed) {
+void Journal::DeferPuback(const session::Session& session, const session::Completed& completed) {
   const session::PartitionId partition = session.key.partition;
   if (defer_ms_ == 0 || session.of_connector() || !cluster_.IsServedHere(partition)) {
     Append(session.key, completed);
     return;
   }
-  std::vector<Deferred>& deferred = deferred_[partition];
-  deferred.push_back({session.key, completed});
-  deferred_until_ = std::min(deferred_until_, env_.now + defer_ms_);
-  if (deferred.size() >= kMostDeferred) AppendDeferred(partition);
+  std::vector<Puback>& pubacks = pubacks_[partition];
+  pubacks.push_back({session.key, completed});
+  pubacks_at_ = std::min(pubacks_at_, env_.now + defer_ms_);
+  if (pubacks.size() >= kMostPubacks) AppendPubacks(partition);
+}
+
+void Journal::AppendPubacks(session::PartitionId partition) {
+  std::vector<Puback>* const pubacks = pubacks_.Find(partition);
+  if (pubacks == nullptr || !MayWrite(partition)) return;
+  for (const Puback& each : *pubacks)
+    last_ = store_.Append(each.key, each.completed);
+  pubacks->clear();
+}
+
+// A planned hand-over leaves no record held. After any other change of owner the process restarts,
+// and the publisher gets no PUBACK.
+void Journal::AppendHeld() {
+  for (const AckWait::Held& held : due_) {
+    if (!MayWrite(held.key.partition)) continue;
+    AppendPubacks(held.key.partition);
+    AppendToStore(held.key, EnqueuedOf(held.delivery, held.packet_id));
+    settled.push_back({held.publication, last_});
+  }
+  due_.clear();
 }
 
 session::Lsn Journal::AppendDeferred(session::PartitionId partition) {
-  std::vector<Deferred>* const deferred = deferred_.Find(partition);
-  if (deferred == nullptr || !MayWrite(partition)) return last_;
-  for (const Deferred& each : *deferred)
-    last_ = store_.Append(each.key, each.completed);
-  deferred->clear();
+  AppendPubacks(partition);
+  ack_wait_.TakeAllOf(partition, &due_);
+  AppendHeld();
   return last_;
 }
 
-void Journal::AppendAllDeferred() {
-  deferred_.ForEach([this](session::PartitionId partition, const std::vector<Deferred>&) {
-    AppendDeferred(partition);
-    deferred_.Erase(partition);
+void Journal::AppendDue() {
+  ack_wait_.TakeExpired(env_.now_micros, &due_);
+  AppendHeld();
+  if (env_.now >= batch_at_) {
+    batch_at_ = kNever;
+    std::exchange(batch_, {}).ForEach([this](session::PartitionId id) { AppendDeferred(id); });
+  }
+  if (env_.now < pubacks_at_) return;
+  pubacks_at_ = kNever;
+  pubacks_.ForEach([this](session::PartitionId partition, const std::vector<Puback>&) {
+    AppendPubacks(partition);
+    pubacks_.Erase(partition);
   });
-  deferred_until_ = kNever;
 }
 
 void Journal::BeginStop() {
-  commit_delay_.Disable();
+  defers_sent_ = false;
   defer_ms_ = 0;
-  AppendAllDeferred();
+  for (session::PartitionId partition = 0; partition < env_.options.partitions; ++partition)
+    AppendDeferred(partition);
 }
 
 session::Lsn Journal::AppendRetained(const mqtt::MessagePtr& message) {

@@ -1,10 +1,11 @@
 // The records that a shard appends to its partitions' logs, and how far they are durable.
 //
 // Purpose: the parts' way to the store. Only the owner of a partition writes its log, so a record
-// for a partition that has left is discarded here. Nobody waits for the record of a subscriber's
-// PUBACK, so that record is deferred until the partition's next write (docs/adr/0043). Thread:
-// confined to the shard. Limits: PacketReader stops reading at Limits::max_waiting_records and
-// max_waiting_bytes; a partition defers kMostDeferred records, for ShardOptions::defer_acks_ms.
+// for a partition that has left is discarded here. Two kinds of record are deferred, at most until
+// the partition's next record: that of a subscriber's PUBACK (docs/adr/0043), and that of a message
+// which has been sent (docs/adr/0037). Thread: confined to the shard. Limits: PacketReader stops
+// reading at Limits::max_waiting_records and max_waiting_bytes, and half as much is deferred; a
+// partition defers kMostPubacks PUBACKs, for ShardOptions::defer_acks_ms.
 #pragma once
 
 #include <algorithm>
@@ -12,10 +13,11 @@
 #include <vector>
 
 #include "broker/session/session.h"
-#include "broker/shard/commit_delay.h"
+#include "broker/shard/ack_wait.h"
 #include "broker/shard/env.h"
 #include "broker/shard/module.h"
 #include "broker/shard/partition.h"
+#include "broker/shard/publisher_pace.h"
 #include "broker/shard/queue_reader.h"
 #include "broker/shard/uses.h"
 #include "broker/shard/waiting_bytes.h"
@@ -28,9 +30,13 @@ constexpr uint64_t FirstKeyNumber(TimeMs start) {
   return static_cast<uint64_t>(start / 1'000) << 22;
 }
 
+inline session::Enqueued EnqueuedOf(const session::Delivery& d, PacketId packet_id) {
+  return {d.sequence, d.message, d.ids.view(), d.qos, d.retain, packet_id, d.share, d.cost};
+}
+
 class Journal final : public Module, private Uses<Env, ClusterMap, Partitions> {
  public:
-  static constexpr size_t kMostDeferred = 256;
+  static constexpr size_t kMostPubacks = 256;
 
   explicit Journal(Uses uses);
 
@@ -48,9 +54,28 @@ class Journal final : public Module, private Uses<Env, ClusterMap, Partitions> {
       Append(session.key, session::Completed{finished.sequence, finished.cost});
   }
   // The same for a PUBACK. If the node crashes while the record is deferred, the message repeats.
-  void RecordPuback(session::Session& session, const session::Finished& finished) {
-    if (NeedsRecord(session, finished)) Defer(session, {finished.sequence, finished.cost});
-  }
+  void RecordPuback(Connection& connection, session::Session& session,
+                    const session::Finished& finished);
+
+  // --- a QoS 1 message that goes to a durable session's client without having been queued
+  enum class Deferral : uint8_t {
+    kNone,
+    kForPuback,  // the subscriber is prompt, so its PUBACK will probably spare the write
+    kForBatch,   // the publisher is in no hurry, so the record can share a sync with others
+  };
+  // Begins to time the PUBACK. Returns why the message's record may be deferred.
+  Deferral OnSent(const Connection& connection, const session::Session& session,
+                  session::Outbound::InFlight* sent);
+  // Call right after OnSent(), in the place of Record().
+  void DeferSent(Deferral why, session::Session& session, const session::Outbound::InFlight& sent,
+                 PublicationId publication);
+  // A record of DeferSent() has been appended, or with kNoLsn is not needed any more.
+  struct Settled {
+    PublicationId publication;
+    session::Lsn lsn;
+  };
+  std::vector<Settled> settled;  // emptied by AckTracker
+
   // Appends the partition's deferred records. Returns last().
   session::Lsn AppendDeferred(session::PartitionId partition);
   // Both return last().
@@ -64,16 +89,17 @@ class Journal final : public Module, private Uses<Env, ClusterMap, Partitions> {
   session::Lsn durable() const { return durable_; }
   void set_durable(session::Lsn lsn) { durable_ = lsn; }
   bool too_many_bytes() const { return waiting_bytes_.Exceeded(durable_); }
-  CommitDelay& commit_delay() { return commit_delay_; }
   QueueReader& queues() { return queues_; }
-  // From now on no record is deferred or held back.
+  // From now on no record is deferred.
   void BeginStop();
 
   bool OnTurn() override {
-    if (env_.now >= deferred_until_) AppendAllDeferred();
+    if (ack_wait_.size() > 0 || env_.now >= std::min(pubacks_at_, batch_at_)) AppendDue();
     return false;
   }
-  TimeMs NextWake() const override { return std::min(deferred_until_, commit_delay_.next_at()); }
+  TimeMs NextWake() const override {
+    return std::min({pubacks_at_, batch_at_, ack_wait_.next_at()});
+  }
   void OnPartitionLeaving(session::PartitionId partition) override { AppendDeferred(partition); }
 
   // The part of the message's cost that the store keeps once, however many queues have it.
@@ -90,7 +116,7 @@ class Journal final : public Module, private Uses<Env, ClusterMap, Partitions> {
   void SkipEarlierKeyNumbers() { SkipKeyNumbers(FirstKeyNumber(env_.now)); }
 
  private:
-  struct Deferred {
+  struct Puback {
     session::SessionKey key;
     session::Completed completed;
   };
@@ -101,8 +127,12 @@ class Journal final : public Module, private Uses<Env, ClusterMap, Partitions> {
     if (session.has_payloads()) session.RemovePayload(finished.sequence);
     return finished.lsn == session::kNoLsn || !store_.Cancel(finished.lsn);
   }
-  void Defer(const session::Session& session, const session::Completed& completed);
-  void AppendAllDeferred();
+  void DeferPuback(const session::Session& session, const session::Completed& completed);
+  void AppendPubacks(session::PartitionId partition);
+  void AppendDue();
+  // Appends and clears due_.
+  void AppendHeld();
+  void AppendToStore(const session::SessionKey& key, const session::RecordBody& body);
   session::Lsn RecordDurable(session::Session& session, const session::RecordBody& body,
                              Gate* gate);
   void CountPayloads(const session::RecordBody& body, session::Session* session) const;
@@ -112,11 +142,16 @@ class Journal final : public Module, private Uses<Env, ClusterMap, Partitions> {
   session::Lsn durable_ = {};
   uint64_t key_number_ = 0;
   WaitingBytes waiting_bytes_{env_.limits.max_waiting_bytes};
-  CommitDelay commit_delay_{env_.limits.ack_wait_ms};
   QueueReader queues_{this, &store_};
   TimeMs defer_ms_ = env_.options.defer_acks_ms;
-  PerPartition<std::vector<Deferred>> deferred_{partitions_};
-  TimeMs deferred_until_ = kNever;
+  PerPartition<std::vector<Puback>> pubacks_{partitions_};
+  TimeMs pubacks_at_ = kNever;
+  bool defers_sent_ = env_.limits.ack_wait_ms > 0 && store_.waits_for_disk();
+  AckWait ack_wait_{env_.limits.ack_wait_ms};
+  std::vector<AckWait::Held> due_;
+  PublisherPace pace_;
+  PartitionSet batch_;  // with records of Deferral::kForBatch
+  TimeMs batch_at_ = kNever;
 };
 
 }  // namespace skein::shard

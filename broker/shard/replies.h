@@ -27,6 +27,8 @@ struct Gate {
   uint64_t routes = 0;    // route changes of this shard applied everywhere before this one
   PublicationId publication = kNoPublication;  // others have to answer for it, see AckTracker
   bool refused = false;  // somebody could not take it: there is no positive answer
+  // Its records may be deferred, and `publication` then waits for them (Journal::DeferSent()).
+  bool may_defer = false;
 };
 
 class HeldReplies {

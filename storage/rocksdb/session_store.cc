@@ -1,7 +1,5 @@
 #include "storage/rocksdb/session_store.h"
 
-#include <algorithm>
-#include <iterator>
 #include <utility>
 
 #include "broker/base/check.h"
@@ -50,65 +48,20 @@ bool RocksSessionStore::Cancel(session::Lsn lsn) {
 }
 
 void RocksSessionStore::Commit() {
-  if (!open_.records.empty() || cancelled_ > 0) CommitUpTo(open_.next() - 1);
-}
-
-void RocksSessionStore::CommitUpTo(session::Lsn last) {
   if (cancelled_ > 0)
     StoreStats::Add(&parts_.stats->records_cancelled, std::exchange(cancelled_, 0));
-  // Nothing waits for a write then, so there is none to spare.
-  if (parts_.committer->durability() == Durability::kMemory) last = open_.next() - 1;
-  if (last < open_.first) return;
-  SKEIN_CHECK(last < open_.next());
-  const size_t count = last + 1 - open_.first;
-  if (Skip(count)) return HandOverSkipped();
-  durable_ = durable();
-  if (count == open_.records.size()) return HandOver(&open_);
-  const auto end = open_.records.begin() + static_cast<ptrdiff_t>(count);
-  closing_.first = std::exchange(open_.first, last + 1);
-  closing_.records.assign(std::make_move_iterator(open_.records.begin()),
-                          std::make_move_iterator(end));
-  open_.records.erase(open_.records.begin(), end);
-  HandOver(&closing_);
+  if (open_.records.empty()) return;
+  const session::Lsn last = open_.next() - 1;
+  parts_.committer->staging()->HandOver(parts_.shard, &open_);
+  parts_.committer->HandedOver(parts_.shard, last);
 }
 
-// Not while the committer has records to take: Staging keeps a shard's records without a gap.
-bool RocksSessionStore::Skip(size_t count) {
-  const auto end = open_.records.begin() + static_cast<ptrdiff_t>(count);
-  const auto cancelled = [](const StagedRecord& record) {
-    return std::holds_alternative<Cancelled>(record.body);
-  };
-  if (!std::all_of(open_.records.begin(), end, cancelled) ||
-      parts_.committer->staging()->taken(parts_.shard) <= handed_)
-    return false;
-  open_.records.erase(open_.records.begin(), end);
-  open_.first += count;
-  return true;
-}
-
-void RocksSessionStore::HandOver(StagedBatch* batch) {
-  handed_ = batch->next() - 1;
-  parts_.committer->staging()->HandOver(parts_.shard, batch);
-  parts_.committer->HandedOver(parts_.shard, handed_);
-}
-
-// Only the committer moves the position that pages wait for.
-void RocksSessionStore::AwaitApplied(session::Lsn after) {
-  awaited_ = std::max(awaited_, after);
-  HandOverSkipped();
-}
-
-void RocksSessionStore::HandOverSkipped() {
-  if (awaited_ <= handed_ || open_.first == handed_ + 1) return;
-  durable_ = durable();
-  closing_.first = open_.first - 1;
-  closing_.records.push_back({{}, Cancelled{}});
-  HandOver(&closing_);
+bool RocksSessionStore::waits_for_disk() const {
+  return parts_.committer->durability() != Durability::kMemory;
 }
 
 session::Lsn RocksSessionStore::durable() const {
-  const session::Lsn written = parts_.link->durable();
-  return written >= handed_ ? open_.first - 1 : std::max(written, durable_);
+  return parts_.link->durable();
 }
 
 bool RocksSessionStore::full() const {
@@ -121,7 +74,6 @@ bool RocksSessionStore::shares_payloads() const {
 
 void RocksSessionStore::ReadQueue(const session::QueueRead& request) {
   parts_.reader->Ask(parts_.shard, request);
-  AwaitApplied(request.after);
   if (request.after > parts_.link->applied()) parts_.committer->Wake();
 }
 
@@ -131,7 +83,6 @@ void RocksSessionStore::TakePages(std::vector<session::QueuePage>* pages) {
 
 void RocksSessionStore::ReadSessions(const session::SessionRead& request) {
   parts_.reader->Ask(parts_.shard, request);
-  AwaitApplied(request.after);
   parts_.committer->Wake();
 }
 
@@ -141,7 +92,6 @@ void RocksSessionStore::TakeSessions(std::vector<session::SessionPage>* pages) {
 
 void RocksSessionStore::ReadEntries(const session::EntryRead& request) {
   parts_.reader->Ask(parts_.shard, request);
-  AwaitApplied(request.after);
   parts_.committer->Wake();
 }
 
@@ -192,7 +142,6 @@ bool RocksSessionStore::Fits(const replication::LogFrame& frame) const {
 
 void RocksSessionStore::ReadState(const replication::StateRead& request) {
   parts_.reader->Ask(parts_.shard, request);
-  AwaitApplied(request.after);
   parts_.committer->Wake();
 }
 

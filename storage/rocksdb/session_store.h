@@ -43,8 +43,9 @@ class RocksSessionStore final : public session::SessionStore,
   session::Lsn Append(const session::SessionKey& key, const session::RecordBody& body) override;
   session::Lsn AppendRetained(const mqtt::MessagePtr& message) override;
   bool Cancel(session::Lsn lsn) override;
+  void CountSpared() override { ++cancelled_; }
   void Commit() override;
-  void CommitUpTo(session::Lsn last) override;
+  bool waits_for_disk() const override;
   session::Lsn durable() const override;
   bool full() const override;
   bool shares_payloads() const override;
@@ -81,20 +82,10 @@ class RocksSessionStore final : public session::SessionStore,
 
  private:
   session::Lsn Add(LogChange change);
-  // Drops the first records if all of them are cancelled: the committer never hears of them.
-  bool Skip(size_t count);
-  void HandOver(StagedBatch* batch);
-  // A page is to show all records up to this one.
-  void AwaitApplied(session::Lsn after);
-  void HandOverSkipped();
 
   const Parts parts_;
   StagedBatch open_;
-  StagedBatch closing_;        // empty but in CommitUpTo()
-  session::Lsn handed_ = {};   // the committer has it; those between it and open_ were skipped
-  session::Lsn durable_ = {};  // as of the last hand-over
-  session::Lsn awaited_ = {};  // see AwaitApplied()
-  uint64_t cancelled_ = 0;     // not yet in the figures
+  uint64_t cancelled_ = 0;  // not yet in the figures
 };
 
 }  // namespace skein::storage

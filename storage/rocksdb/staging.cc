@@ -19,8 +19,7 @@ void Staging::HandOver(ShardId shard, StagedBatch* open) {
   {
     MutexLock lock(mutex_);
     StagedBatch& handed = handed_[shard];
-    SKEIN_CHECK(handed.records.empty() ? handed.first <= open->first
-                                       : handed.next() == open->first);
+    SKEIN_CHECK(handed.next() == open->first);
     if (handed.records.empty()) {
       std::swap(handed, *open);
     } else {

@@ -22,8 +22,7 @@ class Staging {
  public:
   explicit Staging(ShardId shards) : handed_(shards), taken_(shards) {}
 
-  // Takes the open batch over and leaves it empty. Numbers may be left out before it, if all
-  // earlier records were taken.
+  // Takes the open batch over and leaves it empty.
   void HandOver(ShardId shard, StagedBatch* open);
 
   // The Enqueued record will not be written. False: it has been taken.

@@ -4,7 +4,7 @@ if(SKEIN_PURE_TESTS)
   # The tests of the shard's subjects share the harness, so they are compiled as one program.
   skein_test(shard_test
     SOURCES
-      shard/client_log_test.cc shard/cluster_test.cc shard/commit_delay_test.cc shard/counts_test.cc shard/partition_test.cc
+      shard/client_log_test.cc shard/cluster_test.cc shard/ack_wait_test.cc shard/counts_test.cc shard/partition_test.cc
       shard/journal_test.cc
       shard/queue_scene.cc shard/shards_and_restart_test.cc shard/trace_test.cc shard/transcript.cc
       clients/access_model_test.cc clients/access_test.cc clients/connection_life_test.cc clients/edge_test.cc clients/listeners_test.cc

@@ -96,22 +96,16 @@ Lsn JournalStore::AppendRetained(const mqtt::MessagePtr& message) {
 bool JournalStore::Cancel(Lsn lsn) {
   if (lsn <= committed_) return false;
   open_[lsn - committed_ - 1].reset();
-  cancelled_.insert(lsn);
   return true;
 }
 
-void JournalStore::CommitUpTo(Lsn last) {
-  last = std::max(last, committed_);
-  holds_ = last < last_;
+void JournalStore::Commit() {
   std::map<PartitionId, Records> records;
-  bool needs_disk = durable_ < committed_;
-  replication::Written written{committed_, last, {}};
-  for (; committed_ < last; open_.pop_front()) {
-    needs_disk |= cancelled_.erase(++committed_) == 0;
+  replication::Written written{committed_, last_, {}};
+  for (; committed_ < last_; open_.pop_front(), ++committed_) {
     std::unique_ptr<Record>& record = open_.front();
     if (record != nullptr) records[record->key.partition].push_back(std::move(record));
   }
-  if (!needs_disk) durable_ = committed_;
   for (auto& [partition, each] : records)
     Write(partition, std::move(each), &written);
   if (shared_ && !written.frames.empty()) written_.push_back(std::move(written));
@@ -136,11 +130,7 @@ void JournalStore::Write(PartitionId partition, Records records, replication::Wr
                     std::make_shared<const std::string>(std::move(bytes))};
   names.frames.push_back(frame);
   if (payloads_ != nullptr) payloads_->Made(NameOf(name));
-  const auto held = std::partition_point(writes_.begin(), writes_.end(), [this](const auto& each) {
-    return each.first <= committed_;
-  });
-  writes_.emplace(held, committed_,
-                  [partition, frame](Disk* disk) { (*disk)[partition].frames.push_back(frame); });
+  OnDisk([partition, frame](Disk* disk) { (*disk)[partition].frames.push_back(frame); });
   if (partition == session::kNodeEntries) return;
   written->frames.push_back({partition, sequence, chain, before, frame.bytes});
 }
@@ -164,7 +154,6 @@ void JournalStore::Crash() {
   if (payloads_ != nullptr) payloads_->Crash();
   writes_.clear();
   open_.clear();
-  cancelled_.clear();
   written_.clear();
   last_ = committed_ = durable_;
   shared_ = false;

@@ -43,8 +43,8 @@ class JournalStore final : public session::SessionStore, public replication::Log
   void TakeSessions(std::vector<session::SessionPage>* pages) override;
   void ReadEntries(const session::EntryRead& request) override { entry_reads_.push_back(request); }
   void TakeEntries(std::vector<session::EntryPage>* pages) override;
-  void Commit() override { CommitUpTo(last_); }
-  void CommitUpTo(session::Lsn last) override;
+  void Commit() override;
+  bool waits_for_disk() const override { return true; }
   session::Lsn durable() const override { return durable_; }
   replication::Logs* logs() override { return this; }
 
@@ -75,11 +75,9 @@ class JournalStore final : public session::SessionStore, public replication::Log
     const auto due = [this](const auto& reads) {
       return !reads.empty() && ShowsAll(reads.front().after);
     };
-    // SnapshotSender leaves its read here until its note is written, which a held commit delays.
-    const bool snapshot = !holds_ && (due(state_reads_) || !frame_reads_.empty());
+    const bool snapshot = due(state_reads_) || !frame_reads_.empty();
     return due(queue_reads_) || due(session_reads_) || due(entry_reads_) || snapshot ||
-           !written_.empty() || durable_ < (holds_ ? committed_ : last_) ||
-           (payloads_ != nullptr && payloads_->busy());
+           !written_.empty() || durable_ < last_ || (payloads_ != nullptr && payloads_->busy());
   }
   // 0: the disk does not have that frame.
   uint64_t ChainOnDisk(session::PartitionId partition, uint64_t sequence) {
@@ -166,8 +164,6 @@ class JournalStore final : public session::SessionStore, public replication::Log
   session::Lsn last_ = {};
   session::Lsn committed_ = {};
   session::Lsn durable_ = {};
-  std::set<session::Lsn> cancelled_;  // of open_
-  bool holds_ = false;                // the last commit has left records open
   PartitionSet set_aside_;
   PartitionSet hinted_;
   std::map<std::string, TimeMs> retained_;

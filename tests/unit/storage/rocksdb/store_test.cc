@@ -192,24 +192,6 @@ TEST(Store, CancelledRecordsAloneBecomeDurableWithoutAWrite) {
   EXPECT_EQ(node.store().stats().commits, commits);
 }
 
-TEST(Store, RecordsBehindAPartialCommitCanStillBeCancelled) {
-  StoreNode node;
-  node.Connect(1);
-  const session::Lsn written = node.Enqueue(1, 1, "a");
-  const session::Lsn cancelled = node.Enqueue(1, 2, "b");
-  node.shard().CommitUpTo(written);
-  EXPECT_TRUE(node.shard().Cancel(cancelled));
-  ASSERT_TRUE(node.Settle(cancelled));
-  const session::Lsn skipped = node.Enqueue(1, 3, "c");
-  const session::Lsn last = node.Enqueue(1, 4, "d");
-  EXPECT_TRUE(node.shard().Cancel(skipped));
-  node.shard().CommitUpTo(skipped);
-  EXPECT_EQ(node.shard().durable(), skipped) << "without waiting for the committer";
-  ASSERT_TRUE(node.Settle(last));
-  ASSERT_TRUE(node.Crash().ok());
-  EXPECT_THAT(node.Payloads(1), ElementsAre("a", "d"));
-}
-
 TEST(Store, PagesOfSessionsGoOnWhereTheLastOneEnded) {
   StoreNode node;
   for (const uint64_t number : {4, 8, 12, 16, 20})

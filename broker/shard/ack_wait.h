@@ -1,0 +1,79 @@
+// QoS 1 messages that were just sent to durable subscribers, and the records that wait with them.
+//
+// Purpose: a message that its subscriber has acknowledged need not be stored. So the record of a
+// message for a prompt subscriber is held here, outside the log, until the PUBACK comes or the wait
+// is over. Only that message's publisher waits for it (docs/adr/0037). The other messages are only
+// timed, to find out which subscribers are prompt. Owner and thread: Journal, confined to the
+// shard. Limits: 16 times Limits::ack_wait_ms; Journal bounds the number and the bytes.
+#pragma once
+
+#include <array>
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <vector>
+
+#include "broker/base/ring.h"
+#include "broker/session/outbound.h"
+#include "broker/topology/mail.h"
+
+namespace skein::shard {
+
+class AckWait {
+ public:
+  // Names a sent message. 0 is no ticket.
+  using Ticket = uint64_t;
+
+  // An Enqueued record that is not in the log yet.
+  struct Held {
+    session::SessionKey key;
+    session::Delivery delivery;
+    PacketId packet_id = 0;
+    PublicationId publication = kNoPublication;  // waits for the record or for the PUBACK
+  };
+  struct Acknowledged {
+    bool prompt = false;                    // the PUBACK has come within the wait
+    PublicationId spared = kNoPublication;  // of a record that was still held
+  };
+
+  explicit AckWait(uint32_t wait_ms) : least_micros_(int64_t{wait_ms} * 1'000) {}
+
+  // A message with this payload goes to a subscriber now.
+  Ticket Time(size_t payload_bytes, int64_t now_micros);
+  // Holds the record of the message that was timed last, at least until `until_micros`.
+  void Hold(Held&& held, int64_t until_micros);
+  Acknowledged OnPuback(Ticket ticket, int64_t now_micros);
+
+  // Both append the records that have to be written now, in their order.
+  void TakeExpired(int64_t now_micros, std::vector<Held>* due);
+  void TakeAllOf(session::PartitionId partition, std::vector<Held>* due);
+
+  // When TakeExpired() may have a record next.
+  TimeMs next_at() const { return held_bytes_ == 0 ? kNever : (EndOf(sent_[0]) + 999) / 1'000; }
+  size_t size() const { return sent_.size(); }
+  uint64_t held_bytes() const { return held_bytes_; }
+
+ private:
+  struct Sent {
+    int64_t sent_at = 0;  // in microseconds, as is `held_until`
+    uint32_t weight = 0;  // how many messages it counts as; 0: it was acknowledged
+    int64_t held_until = 0;
+    Ticket previous = 0;  // the partition's held record before this one
+    std::optional<Held> held{};
+  };
+  static constexpr size_t kKeptSlots = 4'096;
+
+  int64_t EndOf(const Sent& sent) const;
+  void Take(Sent* sent, std::vector<Held>* due);
+
+  const int64_t least_micros_;
+  int64_t wait_micros_ = least_micros_;
+  int64_t shrunk_at_ = 0;
+  Ring<Sent, kKeptSlots> sent_;
+  Ticket first_ = 1;       // of sent_[0]
+  int64_t in_flight_ = 0;  // the sum of the weights
+  uint64_t held_bytes_ = 0;
+  std::array<Ticket, kMaxPartitions> last_held_{};
+};
+
+}  // namespace skein::shard

@@ -1,0 +1,38 @@
+// Which publishers send so rarely that a later PUBACK cannot slow them down.
+//
+// Purpose: remembers, by a hash of the client id, when a shard last had a message of a publisher.
+// Publishers whose hashes collide look busy, which only costs a sync. Owner and thread: Journal,
+// confined to the shard. Limits: kSlots bytes.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <utility>
+#include <vector>
+
+#include "broker/base/types.h"
+
+namespace skein::shard {
+
+class PublisherPace {
+ public:
+  // Notes a message. Returns true if its publisher had paused for at least 128 ms before it. The
+  // deliveries of one message to several subscribers get the same answer.
+  bool NoteAfterPause(uint32_t client_hash, TimeMs now) {
+    if (std::exchange(last_, {client_hash, now}) == last_) return paused_;
+    const auto period = static_cast<uint8_t>(now / kPeriodMs);
+    const uint8_t before = std::exchange(periods_[client_hash % kSlots], period);
+    return paused_ = static_cast<uint8_t>(period - before) > kPausePeriods;
+  }
+
+ private:
+  static constexpr size_t kSlots = 65'536;
+  static constexpr TimeMs kPeriodMs = 64;
+  static constexpr uint8_t kPausePeriods = 2;
+
+  std::vector<uint8_t> periods_ = std::vector<uint8_t>(kSlots);
+  std::pair<uint32_t, TimeMs> last_;
+  bool paused_ = false;
+};
+
+}  // namespace skein::shard
