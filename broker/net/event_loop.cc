@@ -28,7 +28,8 @@ absl::StatusOr<std::unique_ptr<EventLoop>> EventLoop::Create() {
   if (!epoll.valid()) return ErrnoStatus(errno, "cannot make an epoll instance");
   Fd wake(::eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC));
   if (!wake.valid()) return ErrnoStatus(errno, "cannot make an event descriptor");
-  epoll_event event = MakeEvent(EPOLLIN, kWakeTag);
+  // Each write is an edge, so the counter is never read.
+  epoll_event event = MakeEvent(EPOLLIN | EPOLLET, kWakeTag);
   if (::epoll_ctl(epoll.get(), EPOLL_CTL_ADD, wake.get(), &event) != 0) {
     return ErrnoStatus(errno, "cannot watch an event descriptor");
   }
@@ -69,13 +70,8 @@ std::span<const EventLoop::Event> EventLoop::Wait(int timeout_ms) {
 
   size_t reported = 0;
   for (int i = 0; i < count; ++i) {
-    if (ready_[i].data.u64 != kWakeTag) {
+    if (ready_[i].data.u64 != kWakeTag)
       events_[reported++] = {ready_[i].data.u64, ready_[i].events};
-      continue;
-    }
-    uint64_t unused;
-    while (::read(wake_.get(), &unused, sizeof(unused)) < 0 && errno == EINTR) {
-    }
   }
   return {events_.data(), reported};
 }

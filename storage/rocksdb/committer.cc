@@ -21,7 +21,6 @@
 #include "storage/rocksdb/retained_store.h"
 #include "storage/rocksdb/shard_link.h"
 #include "storage/rocksdb/shared_logs.h"
-#include "storage/rocksdb/sorted_batch.h"
 #include "storage/rocksdb/state_reader.h"
 #include "storage/rocksdb/store_stats.h"
 
@@ -35,8 +34,10 @@ constexpr uint64_t kFreeSeconds = 5;  // between looks for payloads that nothing
 // A batch keeps its memory when it is cleared.
 constexpr size_t kKeptLogBatch = size_t{8} << 20;
 // What follows from several commits is written together, the more the cheaper, unless a page waits
-// for it.
+// for it. In bytes of the log.
 constexpr size_t kMaxStateBatch = size_t{2} << 20;
+// A fast writer fills much of the disk in a second, so free space is also checked after these.
+constexpr size_t kDiskCheckBytes = size_t{64} << 10;
 constexpr std::chrono::milliseconds kStateLinger(50);  // for another commit
 // Records of a shard that count as durable before they are written (Durability::kMemory);
 // publishers of more wait for their acknowledgements.
@@ -138,7 +139,6 @@ bool Committer::CommitOnce() {
   parts_.stats->commit.Observe(MicrosSince(before));
   if (records_ > 0) parts_.stats->batch_records.Observe(records_);
   ApplyFrames();
-  ApplyComplete();
   Release();
   return true;
 }
@@ -311,9 +311,11 @@ void Committer::WriteLog() {
     StoreStats::Add(&parts_.stats->fsyncs, 1);
     parts_.stats->fsync.Observe(MicrosSince(before));
   }
+  const size_t checks = logged_bytes_ / kDiskCheckBytes;
+  logged_bytes_ += log_batch_.GetDataSize();
+  if (checks != logged_bytes_ / kDiskCheckBytes) parts_.database->disk()->Check();
   if (log_batch_.GetDataSize() > kKeptLogBatch) log_batch_ = rocksdb::WriteBatch();
   log_batch_.Clear();
-  parts_.database->disk()->Check();  // a fast writer fills much of it in a second
   if (parts_.retained != nullptr) parts_.retained->Written();
   StoreStats::Add(&parts_.stats->commits, 1);
   StoreStats::Add(&parts_.stats->records_written, records_);
@@ -361,8 +363,8 @@ void Committer::Release() {
 }
 
 bool Committer::StateIsDue() const {
-  return state_batch_.GetDataSize() >= kMaxStateBatch || parts_.reader->waiting() ||
-         BackupIsAsked() || Clock::now() >= next_second_;
+  return logged_bytes_ >= kMaxStateBatch || parts_.reader->waiting() || BackupIsAsked() ||
+         Clock::now() >= next_second_;
 }
 
 // Writes what follows from the frames that were applied, and tells the reader.
@@ -371,6 +373,7 @@ void Committer::WriteState() {
   const bool wants_snapshot = parts_.reader->NoteWanted();
   ApplyComplete();
   WriteStateBatch();
+  if (std::exchange(logged_bytes_, 0) > 0) parts_.database->disk()->Check();
   state_waits_ = false;
   for (size_t shard = 0; shard < applied_.size(); ++shard)
     (*parts_.links)[shard]->set_applied(applied_[shard]);
@@ -378,8 +381,7 @@ void Committer::WriteState() {
 }
 
 void Committer::WriteStateBatch() {
-  const rocksdb::Status status =
-      SortBatch(state_batch_, parts_.database->all_families(), &sorted_batch_);
+  const rocksdb::Status status = parts_.states->Condense(state_batch_, &sorted_batch_);
   if (!status.ok()) parts_.database->Fail("sorting a batch", status.ToString());
   state_batch_.Clear();
   parts_.checkpointer->Write(&sorted_batch_);

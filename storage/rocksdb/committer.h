@@ -136,6 +136,7 @@ class Committer {
   rocksdb::WriteBatch sorted_batch_;   // empty but in WriteState()
   std::vector<session::Lsn> applied_;  // by shard: the last record that state_batch_ covers
   bool state_waits_ = false;           // state_batch_ and applied_ are not written and told yet
+  size_t logged_bytes_ = 0;            // since the state was written
   std::string value_;
   uint64_t records_ = 0;
   Clock::time_point next_second_{};

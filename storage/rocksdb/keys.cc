@@ -82,6 +82,11 @@ std::optional<uint64_t> ParseQueueKey(std::string_view key) {
   return ReadU64(key.substr(kPartitionSize + kNumberSize));
 }
 
+session::SessionKey SessionOfQueueKey(std::string_view key) {
+  return {static_cast<session::PartitionId>(ReadU64(key) >> 8 * (kNumberSize - kPartitionSize)),
+          ReadU64(key.substr(kPartitionSize))};
+}
+
 std::string PrefixEnd(std::string_view prefix) {
   std::string end(prefix);
   while (!end.empty() && static_cast<uint8_t>(end.back()) == 0xFF)

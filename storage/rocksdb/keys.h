@@ -99,6 +99,8 @@ std::optional<PayloadUse> ParsePayloadUseKey(std::string_view key);
 uint64_t ParseLogKey(const rocksdb::Slice& key);
 // The sequence of a queue key.
 std::optional<uint64_t> ParseQueueKey(std::string_view key);
+// Needs a key that QueueKey() has made.
+session::SessionKey SessionOfQueueKey(std::string_view key);
 
 // The smallest key that is greater than all that begin with this; empty: there is none.
 std::string PrefixEnd(std::string_view prefix);

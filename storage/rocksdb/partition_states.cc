@@ -13,6 +13,7 @@
 #include "storage/rocksdb/payload_uses.h"
 #include "storage/rocksdb/queue_page.h"
 #include "storage/rocksdb/session_rows.h"
+#include "storage/rocksdb/sorted_batch.h"
 #include "storage/rocksdb/sweeper.h"
 
 namespace skein::storage {
@@ -116,6 +117,18 @@ void PartitionStates::Apply(session::PartitionId partition, Position at, const v
   applier_->Apply(partition, at.sequence, frame, batch);
   applied_[partition] = at;
   moved_[partition] = true;
+}
+
+rocksdb::Status PartitionStates::Condense(const rocksdb::WriteBatch& applied,
+                                          rocksdb::WriteBatch* to) const {
+  const uint32_t queues = database_->family(Family::kQueue)->GetID();
+  const auto is_needed = [&](uint32_t family, std::string_view key) {
+    if (family != queues) return true;
+    MutexLock lock(mutex_);
+    const CachedRow* const cached = rows_->Peek(SessionOfQueueKey(key));
+    return cached == nullptr || cached->row.NeedsEntry(*ParseQueueKey(key));
+  };
+  return SortBatch(applied, database_->all_families(), to, is_needed);
 }
 
 bool PartitionStates::Sweep(size_t max_steps, rocksdb::WriteBatch* batch) {

@@ -37,8 +37,9 @@
 #include "broker/session/store.h"
 
 namespace rocksdb {
+class Status;
 class WriteBatch;
-}
+}  // namespace rocksdb
 namespace skein::storage::v1 {
 class Frame;
 }  // namespace skein::storage::v1
@@ -81,6 +82,10 @@ class PartitionStates {
   // Applies the frame that follows applied(partition). Appends its blind writes to *batch.
   void Apply(session::PartitionId partition, Position at, const v1::Frame& frame,
              rocksdb::WriteBatch* batch);
+
+  // Appends a batch of Apply() to *to, sorted, and without the entries of messages that have left
+  // their queues since. After a crash the replay puts these entries, and deletes them again.
+  rocksdb::Status Condense(const rocksdb::WriteBatch& applied, rocksdb::WriteBatch* to) const;
 
   // Housekeeping: gives up the bodies of messages that left their queues, deletes what ended
   // sessions leave behind. A step is about one entry read. True: there is more to do. What it found

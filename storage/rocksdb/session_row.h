@@ -110,6 +110,10 @@ struct SessionRow {
 
   // Without shared bodies nothing has to be read before it is deleted.
   void DoomUnshared();
+  // A page or the sweeper may still read the message's entry.
+  bool NeedsEntry(uint64_t sequence) const {
+    return queue.Queued(sequence) || (may_share_bodies && garbage.Contains(sequence));
+  }
 
   size_t MemoryBytes() const;
   bool operator==(const SessionRow&) const = default;

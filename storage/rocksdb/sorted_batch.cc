@@ -56,10 +56,13 @@ class Collector : public rocksdb::WriteBatch::Handler {
 
 rocksdb::Status SortBatch(const rocksdb::WriteBatch& from,
                           std::span<rocksdb::ColumnFamilyHandle* const> families,
-                          rocksdb::WriteBatch* to) {
+                          rocksdb::WriteBatch* to, const PutFilter& keeps) {
   Collector collector;
   collector.changes.reserve(from.Count());
   rocksdb::Status status = from.Iterate(&collector);
+  std::erase_if(collector.changes, [&keeps](const Change& change) {
+    return change.put && keeps && !keeps(change.family, change.key.ToStringView());
+  });
   std::sort(collector.changes.begin(), collector.changes.end(),
             [](const Change& a, const Change& b) { return Before(a, b); });
   auto family = families.end();
