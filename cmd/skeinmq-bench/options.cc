@@ -79,6 +79,8 @@ void Declare(CLI::App* app, Options* options) {
   app->add_flag("--durable", options->durable,
                 "Subscribers, or the clients of connect, have durable sessions. These stay in the "
                 "broker after the run; with MQTT 5 they expire after a minute");
+  app->add_flag("--durable-publishers", options->durable_publishers,
+                "Publishers have durable sessions");
   add("--ack-delay-ms", &options->ack_delay_ms, "Subscribers answer a message after so long (0)")
       ->check(Range(0, 5'000));
   add("--count", &options->count, "End after so many messages, not after --seconds")

@@ -32,8 +32,9 @@ struct Options {
   double warmup = 1;
   double stall_seconds = 10;  // no progress for so long is a failure
   uint16_t keep_alive = 0;
-  uint32_t ack_delay_ms = 0;     // subscribers answer a message so much later
-  bool durable = false;          // the sessions of subscribers
+  uint32_t ack_delay_ms = 0;  // subscribers answer a message so much later
+  bool durable = false;       // the sessions of subscribers
+  bool durable_publishers = false;
   bool same_pace = false;        // no publisher gets more than a window ahead of another
   std::string topic;             // prefix; empty: one of this run's own
   std::vector<int> broker_pids;  // of all nodes; empty: nothing is said about the broker

@@ -58,6 +58,23 @@ std::optional<BrokerFigures> FiguresOf(const Report& report) {
   out += '\n';
 }
 
+void AppendLatency(std::string& out, const char* title, const Histogram& latency) {
+  if (latency.count() == 0) return;
+  Line(out, "%-17s p50 %.1f  p90 %.1f  p99 %.1f  p99.9 %.1f  max %.1f", title,
+       Micros(latency.Percentile(50)), Micros(latency.Percentile(90)),
+       Micros(latency.Percentile(99)), Micros(latency.Percentile(99.9)), Micros(latency.max()));
+}
+
+nlohmann::ordered_json LatencyJson(const Histogram& latency) {
+  return {{"count", latency.count()},
+          {"mean", latency.mean() / 1e3},
+          {"p50", Micros(latency.Percentile(50))},
+          {"p90", Micros(latency.Percentile(90))},
+          {"p99", Micros(latency.Percentile(99))},
+          {"p99.9", Micros(latency.Percentile(99.9))},
+          {"max", Micros(latency.max())}};
+}
+
 void AppendBroker(std::string& out, const Report& report) {
   const std::optional<BrokerFigures> figures = FiguresOf(report);
   if (!figures) return;
@@ -96,12 +113,8 @@ std::string ToTable(const Options& options, const Report& report) {
          static_cast<unsigned long long>(report.unacknowledged));
   }
   if (report.fetch_seconds > 0) Line(out, "fetched in        %12.3f s", report.fetch_seconds);
-  if (report.latency.count() > 0) {
-    Line(out, "latency us        p50 %.1f  p90 %.1f  p99 %.1f  p99.9 %.1f  max %.1f",
-         Micros(report.latency.Percentile(50)), Micros(report.latency.Percentile(90)),
-         Micros(report.latency.Percentile(99)), Micros(report.latency.Percentile(99.9)),
-         Micros(report.latency.max()));
-  }
+  AppendLatency(out, "latency us", report.latency);
+  AppendLatency(out, "wait for ack us", report.ack_latency);
   AppendBroker(out, report);
   Line(out, "generator CPU     %12.3f s", report.generator_cpu_seconds);
   return out;
@@ -129,14 +142,8 @@ std::string ToJson(const Options& options, const Report& report) {
       {"pings_answered", report.pings_answered},
       {"messages_per_second", Ratio(static_cast<double>(report.messages()), report.seconds)},
       {"generator_cpu_seconds", report.generator_cpu_seconds},
-      {"latency_us",
-       {{"count", report.latency.count()},
-        {"mean", report.latency.mean() / 1e3},
-        {"p50", Micros(report.latency.Percentile(50))},
-        {"p90", Micros(report.latency.Percentile(90))},
-        {"p99", Micros(report.latency.Percentile(99))},
-        {"p99.9", Micros(report.latency.Percentile(99.9))},
-        {"max", Micros(report.latency.max())}}},
+      {"latency_us", LatencyJson(report.latency)},
+      {"ack_latency_us", LatencyJson(report.ack_latency)},
   };
   if (const std::optional<BrokerFigures> figures = FiguresOf(report)) {
     json["broker"] = {

@@ -25,7 +25,8 @@ struct Report {
   double fetch_seconds = 0;    // `backlog`: from the last PUBACK to the last delivery
   uint64_t pings_answered = 0;
   double generator_cpu_seconds = 0;
-  Histogram latency;  // publish to delivery (pub: to acknowledgement; connect: to CONNACK)
+  Histogram latency;      // publish to delivery (pub: to acknowledgement; connect: to CONNACK)
+  Histogram ack_latency;  // publish to its acknowledgement
   std::optional<BrokerUsage> broker_before;
   std::optional<BrokerUsage> broker_after;
 

@@ -64,7 +64,7 @@ class Traffic : public FleetHandler {
     PublishImage image;
     uint64_t owed = 0;             // with a rate: messages due and not yet sent
     bool wakened = false;          // is in wakened_
-    std::vector<uint64_t> stamps;  // `pub` with QoS > 0: when each outstanding message was sent
+    std::vector<uint64_t> stamps;  // with QoS > 0: when each outstanding message was sent
   };
 
   absl::Status OpenEverybody();
@@ -81,6 +81,10 @@ class Traffic : public FleetHandler {
   uint64_t WaitNanos(uint64_t now, uint64_t end_ns) const;
   void Refill(Client& client);
   uint64_t RoundEnd() const;
+  // Of one publisher. The window of a backlog is all of it.
+  uint32_t MostUnacknowledged() const {
+    return options_.scenario == Scenario::kBacklog ? kBacklogInFlight : options_.window;
+  }
   void SendAll();
   void SendFrom(Source& source, uint64_t now);
   void Measure(bool begin);
@@ -134,10 +138,11 @@ absl::Status Traffic::OpenEverybody() {
   if (absl::Status status = OpenSubscribers(); !status.ok()) return status;
   sources_.reserve(wiring_.publishers);
   for (uint32_t number = 0; number < wiring_.publishers; ++number) {
-    Client& client = fleet_.Add({.role = Role::kPublisher, .number = number});
+    Client& client = fleet_.Add(
+        {.role = Role::kPublisher, .number = number, .durable = options_.durable_publishers});
     Source source{&client,
                   PublishImage(options_.version, TopicOf(number), options_.qos, options_.size)};
-    if (wiring_.fan == 0 && options_.qos > 0) source.stamps.resize(options_.window);
+    if (options_.qos > 0) source.stamps.resize(MostUnacknowledged());
     sources_.push_back(std::move(source));
   }
   return Open(fleet_, wiring_.subscribers, fleet_.clients().size(), 0, options_.stall_seconds);
@@ -184,7 +189,7 @@ void Traffic::OnAcknowledged(Client& client) {
   if (!source.stamps.empty()) {
     const uint64_t now = NowNanos();
     const uint64_t sent = source.stamps[(client.completed - 1) % source.stamps.size()];
-    report_.latency.Record(now - std::min(sent, now));
+    report_.ack_latency.Record(now - std::min(sent, now));
   }
   Refill(client);
 }
@@ -235,9 +240,7 @@ void Traffic::SendFrom(Source& source, uint64_t now) {
   const uint32_t publisher = client.spec.number;
   const bool paced = options_.rate > 0;
   const uint64_t round_end = RoundEnd();
-  // The window of a backlog is all of it.
-  const uint32_t most_unacknowledged =
-      options_.scenario == Scenario::kBacklog ? kBacklogInFlight : UINT32_MAX;
+  const uint32_t most_unacknowledged = options_.qos > 0 ? MostUnacknowledged() : UINT32_MAX;
   while (ledger_.MaySend(publisher) && ledger_.sent(publisher) < round_end &&
          client.unwritten() < kMaxUnwritten && ledger_.sent() < sent_limit_ &&
          ledger_.sent(publisher) - client.completed < most_unacknowledged &&
@@ -328,6 +331,7 @@ void Traffic::Measure(bool begin) {
   if (begin) {
     measured_from_ns_ = clock;
     report_.latency.Clear();
+    report_.ack_latency.Clear();
     report_.broker_before = usage;
     return;
   }
@@ -394,6 +398,7 @@ absl::StatusOr<Report> Traffic::Run() {
   absl::Status status = OpenEverybody();
   if (status.ok()) status = options_.scenario == Scenario::kBacklog ? RunBacklog() : RunPhases();
   if (!status.ok()) return status;
+  if (options_.scenario == Scenario::kPub) report_.latency = report_.ack_latency;
   report_.lost = ledger_.missing();
   report_.repeated = ledger_.repeated();
   report_.unacknowledged = ledger_.unacknowledged();
