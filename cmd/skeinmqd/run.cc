@@ -31,6 +31,7 @@
 #include "cluster/control/clustering.h"
 #include "cluster/coordinator/user_secrets.h"
 #include "cluster/upgrade/inherited_outbox.h"
+#include "cluster/upgrade/old_bans.h"
 #include "cmd/commit.h"
 #include "cmd/skeinmqd/admin_door.h"
 #include "cmd/skeinmqd/flags.h"
@@ -302,7 +303,7 @@ skein::shard::BrokerPorts Node::Ports() {
   stores_.Connect(&ports);
   ports.sys = &sys_topics_;
   ports.authenticator = security_.authenticator();
-  bans_.Load(ports.retained, skein::net::Clock().Now());
+  bans_.Load(ports.retained, skein::net::Clock().Now(), skein::cluster::ConvertOldBans);
   ports.on_kept = [this](const skein::mqtt::Message& message) { bans_.Apply(message); };
   ports.bans = security_.bans();
   ports.catalog = &catalog_;

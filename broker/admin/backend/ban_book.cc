@@ -3,17 +3,11 @@
 #define XXH_INLINE_ALL
 #include <xxhash.h>
 
-#include <algorithm>
-#include <array>
 #include <nlohmann/json.hpp>
-#include <optional>
 #include <semaphore>
-#include <set>
-#include <tuple>
 #include <utility>
 #include <vector>
 
-#include "absl/numeric/int128.h"
 #include "absl/strings/escaping.h"
 #include "broker/base/absl_view.h"
 #include "broker/base/json_reader.h"
@@ -25,91 +19,8 @@ namespace skein::admin {
 namespace {
 
 constexpr std::string_view kBans = "$skeinmq/bans/";
-constexpr std::array<std::string_view, 3> kKinds = {"client_id", "user_name", "address"};
 
-struct Name {
-  auth::BanKind kind;
-  std::string who;
-};
-
-std::optional<Name> NameOf(std::string_view topic) {
-  if (!topic.starts_with(kBans)) return std::nullopt;
-  topic.remove_prefix(kBans.size());
-  const std::string_view kind = topic.substr(0, topic.find('/'));
-  for (size_t i = 0; i < kKinds.size(); ++i) {
-    if (kind != kKinds[i] || topic.size() <= kind.size()) continue;
-    const std::string_view encoded = topic.substr(kind.size() + 1);
-    Name name{static_cast<auth::BanKind>(i), {}};
-    if (absl::WebSafeBase64Unescape(AsAbsl(encoded), &name.who)) return name;
-  }
-  return std::nullopt;
-}
-
-absl::uint128 NumberOf(const IpBytes& address) {
-  absl::uint128 number = 0;
-  for (const uint8_t byte : address)
-    number = number << 8 | byte;
-  return number;
-}
-
-struct BannedRange {
-  absl::uint128 first;
-  absl::uint128 last;
-  std::string_view topic;
-};
-
-// In ascending order; of two that begin alike the wider one first.
-std::vector<BannedRange> RangesOf(const std::vector<mqtt::MessagePtr>& bans) {
-  std::vector<BannedRange> ranges;
-  for (const mqtt::MessagePtr& ban : bans) {
-    const std::optional<Name> name = NameOf(ban->topic());
-    if (!name || name->kind != auth::BanKind::kAddress) continue;
-    const std::optional<AddressRange> range = AddressRange::Parse(name->who);
-    if (!range) continue;
-    const absl::uint128 first = NumberOf(range->first());
-    const absl::uint128 hosts = range->bits() == 128 ? 0 : absl::Uint128Max() >> range->bits();
-    ranges.push_back({first, first | hosts, ban->topic()});
-  }
-  std::sort(ranges.begin(), ranges.end(), [](const BannedRange& a, const BannedRange& b) {
-    return std::tie(a.first, b.last) < std::tie(b.first, a.last);
-  });
-  return ranges;
-}
-
-using Topics = std::set<std::string_view>;
-
-// The widest ranges that together have all addresses from `next` to `last`; none: there is a gap.
-Topics Cover(const std::vector<BannedRange>& ranges, const Topics& left_out, absl::uint128 next,
-             absl::uint128 last) {
-  Topics cover;
-  for (const BannedRange& range : ranges) {
-    if (range.last < next || left_out.contains(range.topic)) continue;
-    if (range.first > next) break;
-    cover.insert(range.topic);
-    if (range.last >= last) return cover;
-    next = range.last + 1;
-  }
-  return {};
-}
-
-// The bans that, alone or together, have all unicast addresses of IPv4, or all of IPv6 that are in
-// use. Narrower ones within them are not among them, unless they do the same.
-Topics BansOfEverybody(const std::vector<mqtt::MessagePtr>& bans) {
-  const std::vector<BannedRange> ranges = RangesOf(bans);
-  Topics left_out;
-  for (const auto& [first, end] :
-       {std::pair("1.0.0.0", "224.0.0.0"), std::pair("2000::", "4000::")}) {
-    for (;;) {
-      Topics cover =
-          Cover(ranges, left_out, NumberOf(*ParseIp(first)), NumberOf(*ParseIp(end)) - 1);
-      if (cover.empty()) break;
-      left_out.merge(cover);
-    }
-  }
-  return left_out;
-}
-
-auth::Ban BanOf(const Name& name, const mqtt::Message& message) {
+auth::Ban BanOf(const BanBook::Name& name, const mqtt::Message& message) {
   const nlohmann::json json = ReadJson(message.payload()).value_or(nlohmann::json());
   auth::Ban ban;
   ban.kind = name.kind;
@@ -148,6 +59,19 @@ void WriteRetained(shard::Broker* broker, std::vector<mqtt::MessagePtr> messages
 
 }  // namespace
 
+std::optional<BanBook::Name> BanBook::NameOf(std::string_view topic) {
+  if (!topic.starts_with(kBans)) return std::nullopt;
+  topic.remove_prefix(kBans.size());
+  const std::string_view kind = topic.substr(0, topic.find('/'));
+  for (size_t i = 0; i < kKinds.size(); ++i) {
+    if (kind != kKinds[i] || topic.size() <= kind.size()) continue;
+    const std::string_view encoded = topic.substr(kind.size() + 1);
+    Name name{static_cast<auth::BanKind>(i), {}};
+    if (absl::WebSafeBase64Unescape(AsAbsl(encoded), &name.who)) return name;
+  }
+  return std::nullopt;
+}
+
 std::string BanBook::TopicOf(auth::BanKind kind, const std::string& who) {
   return std::string(kBans) + std::string(kKinds[static_cast<size_t>(kind)]) + '/' +
          absl::WebSafeBase64Escape(who);
@@ -176,42 +100,12 @@ void BanBook::Apply(const mqtt::Message& message) {
   }
 }
 
-// One millisecond younger on every node: it replaces the original, and no later change.
-mqtt::MessagePtr BanBook::Import(const mqtt::Message& message, bool everybody) {
-  const std::optional<Name> name = NameOf(message.topic());
-  if (!name) return {};
-  const std::string_view kind = kKinds[static_cast<size_t>(name->kind)];
-  if (everybody) {
-    log_.Log(LogLevel::kWarn, "ban.ignored",
-             {{"banned", name->who},
-              {"why",
-               "this ban of release 43dda70 would ban everybody, alone or with others, and a "
-               "client may have forged it; it is removed"}});
-  } else {
-    log_.Log(LogLevel::kWarn, "ban.imported",
-             {{"kind", kind},
-              {"banned", name->who},
-              {"text",
-               "in release 43dda70 a client could forge a ban; if no operator has set this one, "
-               "lift it with `skeinmqctl bans remove`"}});
-  }
-  mqtt::Message::Init init;
-  init.topic = message.topic();
-  if (!everybody) init.payload = message.payload();
-  if (!everybody && message.has_expiry()) init.expiry_seconds = message.expiry_seconds();
-  init.qos = message.qos();
-  init.retain = true;
-  init.received_at = message.received_at() + 1;
-  init.from_broker = true;
-  return mqtt::Message::Make(init);
-}
-
 void BanBook::Attach(Ports ports) {
   ports_ = std::move(ports);
   if (!imported_.empty()) WriteRetained(ports_.broker, std::exchange(imported_, {}));
 }
 
-void BanBook::Load(shard::RetainedStore* retained, TimeMs now) {
+void BanBook::Load(shard::RetainedStore* retained, TimeMs now, Convert convert) {
   std::vector<mqtt::MessagePtr> unmarked;
   for (const mqtt::MessagePtr& message : ReadBans(retained, now)) {
     if (message->from_broker()) {
@@ -220,11 +114,8 @@ void BanBook::Load(shard::RetainedStore* retained, TimeMs now) {
       unmarked.push_back(message);
     }
   }
-  const Topics of_everybody = BansOfEverybody(unmarked);
-  for (const mqtt::MessagePtr& old : unmarked) {
-    const mqtt::MessagePtr message = Import(*old, of_everybody.contains(old->topic()));
-    if (!message) continue;
-    imported_.push_back(message);
+  imported_ = convert(unmarked, &log_);
+  for (const mqtt::MessagePtr& message : imported_) {
     retained->Merge(message, now);
     Apply(*message);
   }

@@ -6,9 +6,11 @@
 // the rest on any other. Limits: auth::Bans's; what is more is logged and not kept on this node.
 #pragma once
 
+#include <array>
 #include <atomic>
 #include <functional>
 #include <map>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -33,10 +35,10 @@ class BanBook {
       std::function<uint32_t()> cluster_version = [] { return kFirstClusterVersion; })
       : bans_(*bans), log_(*log), cluster_version_(std::move(cluster_version)) {}
 
-  // Those that the store has. Release 43dda70 did not note that a node had made a ban, and let
-  // clients write them too: each of those is imported and logged, unless it would ban everybody,
-  // alone or together with others.
-  void Load(shard::RetainedStore* retained, TimeMs now);
+  // Applies the bans that the store has. `convert` returns replacements for those that no node has
+  // marked as its own (cluster/upgrade/old_bans.h).
+  using Convert = std::vector<mqtt::MessagePtr> (*)(const std::vector<mqtt::MessagePtr>&, Logger*);
+  void Load(shard::RetainedStore* retained, TimeMs now, Convert convert);
   struct Ports {  // all outlive it
     shard::Broker* broker = nullptr;
     auth::CatalogBans* catalog = nullptr;
@@ -54,12 +56,16 @@ class BanBook {
   // Once a second. True: bans have changed, and clients that are connected have to be looked at.
   bool Tick();
 
+  static constexpr std::array<std::string_view, 3> kKinds = {"client_id", "user_name", "address"};
+  struct Name {
+    auth::BanKind kind;
+    std::string who;
+  };
+  static std::optional<Name> NameOf(std::string_view topic);
   static std::string TopicOf(auth::BanKind kind, const std::string& who);
 
  private:
   bool HasCatalog() const { return cluster_version_() >= kEntriesVersion; }
-  // What takes the place of a ban of 43dda70 in the store; null: it is no ban.
-  mqtt::MessagePtr Import(const mqtt::Message& message, bool everybody);
   absl::Status Retain(const auth::Ban& ban, bool lifted);
   // False: the lifting counts.
   bool Outlives(const mqtt::Message& lifting);

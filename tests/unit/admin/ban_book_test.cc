@@ -7,6 +7,7 @@
 
 #include <gtest/gtest.h>
 
+#include "cluster/upgrade/old_bans.h"
 #include "storage/memory/retained_store.h"
 
 namespace skein::admin {
@@ -42,7 +43,7 @@ TEST(BanBookTest, OfTheOldReleaseAllAreImportedButThoseOfEverybody) {
   }
   auth::Bans bans([] { return TimeMs{0}; });
   NullLogger log;
-  BanBook(&bans, &log).Load(&store, 5);
+  BanBook(&bans, &log).Load(&store, 5, cluster::ConvertOldBans);
   ASSERT_EQ(bans.List().size(), 1u);
   EXPECT_EQ(bans.List()[0].who, "10.0.0.0/8");
   // Another node has lifted it since, before this one was upgraded.
@@ -61,7 +62,7 @@ Ranges Imported(const Ranges& ranges) {
   }
   auth::Bans bans([] { return TimeMs{0}; });
   NullLogger log;
-  BanBook(&bans, &log).Load(&store, 5);
+  BanBook(&bans, &log).Load(&store, 5, cluster::ConvertOldBans);
   Ranges imported;
   for (const auth::Ban& ban : bans.List())
     imported.insert(ban.who);
