@@ -4,14 +4,14 @@
 
 namespace skein::shard::clients {
 
-void ClientDrain::SendAllAway() {
+void ClientDrain::DisconnectAll() {
   lifecycle_.CloseAll(mqtt::ReasonCode::kServerShuttingDown);
   for (size_t slot = 0; slot < relays_.slots(); ++slot)
     relays_.SendAway(slot);
 }
 
 void ClientDrain::BeginPaced() {
-  if (phase_ == Phase::kDone) return SendAllAway();
+  if (phase_ == Phase::kDone) return DisconnectAll();
   if (phase_ == Phase::kNo) phase_ = Phase::kUnderWay;
   connections_.draining = true;
   next_at_ = env_.now;
@@ -20,20 +20,20 @@ void ClientDrain::BeginPaced() {
 void ClientDrain::Run() {
   next_at_ = env_.now + DrainPace::kStepMs;
   if (phase_ == Phase::kUnderWay) {
-    if (!SendSomeAway()) return;
+    if (!DisconnectSome()) return;
     phase_ = Phase::kSettling;
     last_told_at_ = env_.now;
     settle_until_ = env_.now + kSettleMs;
   }
   if (!Settle()) return;
-  SendAllAway();
+  DisconnectAll();
   phase_ = Phase::kDone;
   next_at_ = kNever;
   env_.ports.progress->emptied.fetch_add(1);
 }
 
 // The client of a durable session that is still here would only be relayed back.
-bool ClientDrain::SendAway(Connection& connection) {
+bool ClientDrain::Disconnect(Connection& connection) {
   if (!connection.open() || connection.session == kNoSession ||
       sessions_[connection.session].recorded())
     return false;
@@ -47,7 +47,7 @@ bool ClientDrain::Settle() {
     Connection& connection = connections_[slot];
     const bool follows =
         connection.open() && connection.resumes && connection.session == kNoSession;
-    if (follows || SendAway(connection)) last_told_at_ = env_.now;
+    if (follows || Disconnect(connection)) last_told_at_ = env_.now;
     any_left |= follows || connection.state == Connection::State::kSentAway;
   }
   for (size_t slot = 0; slot < relays_.slots(); ++slot) {
@@ -56,11 +56,11 @@ bool ClientDrain::Settle() {
   return !any_left || env_.now >= std::min(settle_until_, last_told_at_ + Lifecycle::kCrossingMs);
 }
 
-bool ClientDrain::SendSomeAway() {
+bool ClientDrain::DisconnectSome() {
   DrainPace& pace = connections_.drain_pace;
   while (next_client_ < connections_.slots()) {
     if (!pace.Allows(env_.now)) return false;
-    if (SendAway(connections_[next_client_++])) pace.Consume(1, env_.now);
+    if (Disconnect(connections_[next_client_++])) pace.Consume(1, env_.now);
   }
   while (next_relay_ < relays_.slots()) {
     if (!pace.Allows(env_.now)) return false;

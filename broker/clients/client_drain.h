@@ -23,7 +23,7 @@ class ClientDrain final : public Module, private Uses<Env, ConnectionTable, Sess
   ClientDrain(Uses uses, Lifecycle* lifecycle, Relays* relays)
       : Uses(uses), lifecycle_(*lifecycle), relays_(*relays) {}
 
-  void SendAllAway();
+  void DisconnectAll();
   // May be called again, to catch a client that was moving between two shards.
   void BeginPaced();
 
@@ -38,9 +38,9 @@ class ClientDrain final : public Module, private Uses<Env, ConnectionTable, Sess
 
   void Run();
   // Returns true once every client has been visited.
-  bool SendSomeAway();
+  bool DisconnectSome();
   // Returns false if the connection is closed, has no session, or has a durable one.
-  bool SendAway(Connection& connection);
+  bool Disconnect(Connection& connection);
   // Sends away clients that arrived after their slot's visit. Returns true when the wait is over.
   bool Settle();
 

@@ -28,8 +28,8 @@ ProblemKind ProblemOfRefusal(mqtt::ReasonCode code, bool logged_in) {
 
 }  // namespace
 
-session::LastSeen ClientHistory::Sight(const Connection& connection,
-                                       const session::Session& session) const {
+session::LastSeen ClientHistory::LastSeenOf(const Connection& connection,
+                                            const session::Session& session) const {
   return {.connected_at = session.connected_at,
           .at = std::max(connection.last_activity, session.connected_at),
           .node = connections_.EdgeOf(connection),
@@ -42,12 +42,12 @@ std::shared_ptr<const session::LastSeen> ClientHistory::Arrive(const Connection&
   session->last_seen = {};
   diagnostics_.departed.Erase(session->client_id());
   if (!session->recorded() || env_.ClusterVersion() < kLastSeenVersion) return nullptr;
-  return std::make_shared<const session::LastSeen>(Sight(connection, *session));
+  return std::make_shared<const session::LastSeen>(LastSeenOf(connection, *session));
 }
 
 void ClientHistory::Depart(const Connection& connection, EndReason why, std::string_view detail) {
   session::Session& session = sessions_[connection.session];
-  session::LastSeen seen = Sight(connection, session);
+  session::LastSeen seen = LastSeenOf(connection, session);
   seen.disconnected_at = env_.now;
   seen.reason = kEndReasonNames[static_cast<size_t>(why)];
   seen.detail = detail;

@@ -44,7 +44,7 @@ class ClientHistory : private Uses<Env, ConnectionTable, SessionTable, Tracing, 
   void CountEnd(const session::Session& session, const ClientEvent& event, bool orderly);
   const ClientEvent& Add(EventKind kind, const Connection& connection, std::string_view client_id,
                          std::string_view user_name, std::string_view reason);
-  session::LastSeen Sight(const Connection& connection, const session::Session& session) const;
+  session::LastSeen LastSeenOf(const Connection& connection, const session::Session& session) const;
 };
 
 }  // namespace skein::shard::clients

@@ -151,7 +151,7 @@ void EndedSessions::Keep(const Session& session, std::vector<Delivery> deliverie
   for (const Delivery& delivery : deliveries)
     Append(delivery, &queue);
   // At once: what is on its way to the member that has left must not overtake these.
-  if (begun_ && agenda_.erase({env_.now, last_id_}) == 1) GoOn(last_id_, &queue);
+  if (begun_ && agenda_.erase({env_.now, last_id_}) == 1) Advance(last_id_, &queue);
 }
 
 bool EndedSessions::HasUnstored(std::string_view group) const {
@@ -240,7 +240,7 @@ void EndedSessions::Run() {
     const auto [at, id] = *agenda_.begin();
     if (at > env_.now) break;
     agenda_.erase(agenda_.begin());
-    if (const auto found = queues_.find(id); found != queues_.end()) GoOn(id, &found->second);
+    if (const auto found = queues_.find(id); found != queues_.end()) Advance(id, &found->second);
   }
   for (; pages_ < kPages && !unread_.empty(); unread_.pop_front()) {
     const auto found = queues_.find(unread_.front());
@@ -256,7 +256,7 @@ void EndedSessions::ReadPage(uint64_t id, Queue* queue) {
                          [this, id](CursorPage* page) { OnPage(id, page); });
 }
 
-void EndedSessions::GoOn(uint64_t id, Queue* queue) {
+void EndedSessions::Advance(uint64_t id, Queue* queue) {
   if (returns_.queue == id) returns_ = {};
   // What is recorded of a partition that is leaving may be lost.
   if (queue->stored() && !cluster_.IsServedHere(queue->key.partition))

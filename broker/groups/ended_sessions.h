@@ -155,7 +155,7 @@ class EndedSessions final : public Module, private Uses<Env, ClusterMap, Journal
   void CutItems(Queue* queue);
   bool GivesUp(const Queue& queue) const;
   void Schedule(uint64_t id, TimeMs at);
-  void GoOn(uint64_t id, Queue* queue);
+  void Advance(uint64_t id, Queue* queue);
   void Offer(uint64_t id, Queue* queue);
   // False: some of the offer was declined.
   bool Settle(Queue* queue);

@@ -60,7 +60,7 @@ void GroupBacklogs::CheckGroup(const std::string& group) {
   Review(group, survey);
   if (!moves_.contains(group)) Begin(group, survey);
   if (const auto found = moves_.find(group); found != moves_.end())
-    GoOn(group, &found->second, survey);
+    Advance(group, &found->second, survey);
 }
 
 void GroupBacklogs::Review(const std::string& group, const GroupSurvey& survey) {
@@ -115,7 +115,7 @@ GroupBacklogs::Holder* GroupBacklogs::HolderOf(const Move& move) {
   return same ? holder : nullptr;
 }
 
-void GroupBacklogs::GoOn(const std::string& group, Move* move, const GroupSurvey& survey) {
+void GroupBacklogs::Advance(const std::string& group, Move* move, const GroupSurvey& survey) {
   const Holder* const holder = HolderOf(*move);
   if (holder == nullptr) return End(group, State::kIdle);
   const Session& session = *sessions_.Find(move->session);

@@ -79,7 +79,7 @@ class GroupBacklogs : private Uses<Env, ClusterMap, Journal, ConnectionTable, Se
   // Sets members whose reason to wait is over to kHolding, or to kIdle if they hold nothing.
   void Review(const std::string& group, const GroupSurvey& survey);
   void Begin(const std::string& group, const GroupSurvey& survey);
-  void GoOn(const std::string& group, Move* move, const GroupSurvey& survey);
+  void Advance(const std::string& group, Move* move, const GroupSurvey& survey);
   // Returns null if the member has left the group.
   Holder* HolderOf(const Move& move);
   void Pause(const std::string& group, Move* move, bool pausing);

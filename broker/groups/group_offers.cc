@@ -18,13 +18,13 @@ void GroupOffers::Give(std::string group, std::vector<GroupOffer::Entry> entries
   round.terms = std::move(terms);
   round.done = std::move(done);
   if (owners_.BacklogsMove()) {
-    GoOn(number);
+    Advance(number);
   } else {
     Publish(number);
   }
 }
 
-void GroupOffers::GoOn(uint64_t number) {
+void GroupOffers::Advance(uint64_t number) {
   Round& round = rounds_.at(number);
   const GroupSurvey survey = owners_.Survey(round.group);
   while (round.stage != Stage::kOver) {
@@ -162,7 +162,7 @@ void GroupOffers::OnMail(ShardAddress from, const GroupAnswer& answer) {
   if (round.outcome.answer_lost) {
     Finish(sent.round);
   } else {
-    GoOn(sent.round);
+    Advance(sent.round);
   }
 }
 

@@ -91,7 +91,7 @@ class GroupOffers final : public Module, private Uses<Env, ClusterMap, Postbox> 
   using Wave = std::map<uint16_t, std::vector<size_t>>;  // entries by ShardAddress::index()
 
   // Sends the next offers, or ends the round.
-  void GoOn(uint64_t number);
+  void Advance(uint64_t number);
   Wave PlanAsking(Round* round, const GroupSurvey& survey) const;
   Wave PlanGiving(const Round& round, const GroupSurvey& survey);
   // The part of the group's route that the stage chooses from.

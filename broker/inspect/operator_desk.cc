@@ -69,8 +69,8 @@ std::shared_ptr<OperatorDesk::Sent> OperatorDesk::Keep(const mqtt::MessagePtr& m
 }
 
 // A durable session's messages are all in the store, also those in memory.
-std::shared_ptr<OperatorDesk::Peek> OperatorDesk::Look(std::string_view client_id, size_t limit,
-                                                       bool* busy) {
+std::shared_ptr<OperatorDesk::Peek> OperatorDesk::PeekQueue(std::string_view client_id,
+                                                            size_t limit, bool* busy) {
   const session::Session* const session = sessions_.Find(client_id);
   if (session == nullptr) return nullptr;
   auto peek = std::make_shared<Peek>();

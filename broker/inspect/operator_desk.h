@@ -61,7 +61,7 @@ class OperatorDesk : private Uses<Env, ClusterMap, Journal, ConnectionTable, Ses
     session::QueueCursor cursor;
   };
   // Null: there is no such session, or too many look already (*busy).
-  std::shared_ptr<Peek> Look(std::string_view client_id, size_t limit, bool* busy);
+  std::shared_ptr<Peek> PeekQueue(std::string_view client_id, size_t limit, bool* busy);
 
  private:
   // The bounds of a client's topic.

@@ -98,12 +98,12 @@ bool QueueTrimmer::RunSome() {
     if (left == 0) return true;
     Job& job = jobs_.at(waiting_.front());
     waiting_.pop_front();
-    GoOn(&job, sessions_.Find(job.session));
+    Advance(&job, sessions_.Find(job.session));
   }
   return false;
 }
 
-void QueueTrimmer::GoOn(Job* job, Session* session) {
+void QueueTrimmer::Advance(Job* job, Session* session) {
   if (session == nullptr) return Finish(*job);
   if (!cluster_.Serves(session->key)) {
     if (job->phase == Job::Phase::kSweep) {
@@ -144,7 +144,7 @@ void QueueTrimmer::OnPage(Job* job, const CursorPage& page) {
     }
     if (session->connected()) stored_.Fetch(session);
   }
-  GoOn(job, session);
+  Advance(job, session);
 }
 
 void QueueTrimmer::Finish(const Job& job) {

@@ -79,7 +79,7 @@ class QueueTrimmer final : public Module,
   void Await(Job* job);
   bool RunSome();
   // Asks for the next page, or ends the job.
-  void GoOn(Job* job, session::Session* session);
+  void Advance(Job* job, session::Session* session);
   void Read(Job* job, const session::Session& session);
   void Finish(const Job& job);
 

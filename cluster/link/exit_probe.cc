@@ -10,10 +10,10 @@
 namespace skein::cluster {
 namespace {
 
-constexpr int kKnockPatienceMs = 20;
+constexpr int kProbeTimeoutMs = 20;
 
-// Where the peer listens, without a look at names: who has called comes from another port.
-net::PeerAddress DoorOf(const shard::PeerConnection& connection, const Member& member) {
+// Needs no name lookup. A peer that has dialed connects from another port than it listens on.
+net::PeerAddress ListenAddressOf(const shard::PeerConnection& connection, const Member& member) {
   uint32_t port = 0;
   (void)absl::SimpleAtoi(member.address.substr(member.address.rfind(':') + 1), &port);
   const net::PeerAddress other = net::PeerAddress::Of(connection.fd.get());
@@ -23,11 +23,11 @@ net::PeerAddress DoorOf(const shard::PeerConnection& connection, const Member& m
 }  // namespace
 
 ExitProbe::ExitProbe(const Member& member, const shard::PeerConnection& connection, net::Fd witness)
-    : door_(DoorOf(connection, member)), witness_(std::move(witness)) {}
+    : address_(ListenAddressOf(connection, member)), witness_(std::move(witness)) {}
 
-ExitProbe::Port ExitProbe::Knock(TimeMs now) {
-  knock_at_ = now + kKnockMs;
-  const auto opened = net::Connect(door_, 1, kKnockPatienceMs);
+ExitProbe::Port ExitProbe::ProbePort(TimeMs now) {
+  probe_at_ = now + kIntervalMs;
+  const auto opened = net::Connect(address_, 1, kProbeTimeoutMs);
   WatchWitness(now);
   if (opened.ok()) return Port::kOpen;
   const bool refused = absl::StrContains(opened.status().message(), std::strerror(ECONNREFUSED));

@@ -2,7 +2,7 @@
 //
 // Purpose: after a link has ended, tries the port at which the peer listened, and watches the
 // link's witness (see v1::Hello). The two give PeerLink::refused and PeerLink::ended. Owner and
-// thread: LinkLoop. Life: from one link to the peer until the next. Limits: Knock() waits 20 ms.
+// thread: LinkLoop. Life: from one link to the peer until the next. Limits: a probe waits 20 ms.
 #pragma once
 
 #include <cstdint>
@@ -14,23 +14,23 @@ namespace skein::cluster {
 
 class ExitProbe {
  public:
-  static constexpr TimeMs kKnockMs = 200;  // between attempts
+  static constexpr TimeMs kIntervalMs = 200;  // between attempts
   enum class Port : uint8_t { kOpen, kRefused, kSilent };
 
   ExitProbe() = default;
   // connection: any of the new link. witness: empty if the link has none.
   ExitProbe(const Member& member, const shard::PeerConnection& connection, net::Fd witness);
 
-  TimeMs knock_at() const { return door_.known() ? knock_at_ : kNever; }
-  Port Knock(TimeMs now);
+  TimeMs probe_at() const { return address_.known() ? probe_at_ : kNever; }
+  Port ProbePort(TimeMs now);
   // Notes when the witness was closed. Call it once a second, also while the link is up.
   void WatchWitness(TimeMs now);
   // Whether the peer has closed the witness, and was not heard afterwards.
   bool HasHungUp(TimeMs heard_at) const;
 
  private:
-  net::PeerAddress door_;
-  TimeMs knock_at_ = 0;
+  net::PeerAddress address_;
+  TimeMs probe_at_ = 0;
   net::Fd witness_;
   TimeMs witness_closed_at_ = kNever;  // as first seen: a keepalive later resets the connection
 };

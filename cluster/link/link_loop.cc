@@ -42,9 +42,9 @@ void LinkLoop::Run() {
   for (;;) {
     TimeMs next = kNever;
     for (const Peer& peer : peers_)
-      next = std::min({next, KnockAt(peer), DialAt(peer)});
+      next = std::min({next, ProbeAt(peer), DialAt(peer)});
     std::unique_lock lock(mutex_);
-    const TimeMs wait = std::clamp<TimeMs>(next - options_.clock(), 0, ExitProbe::kKnockMs);
+    const TimeMs wait = std::clamp<TimeMs>(next - options_.clock(), 0, ExitProbe::kIntervalMs);
     wake_.wait_for(lock, std::chrono::milliseconds(wait), [this] { return inbox_.work; });
     Inbox inbox = std::exchange(inbox_, {});
     const bool closed = closed_;
@@ -96,7 +96,7 @@ void LinkLoop::RunTimers(TimeMs now) {
     if (silent && now - state.opened_at > kHelloMs) stream->End();
   }
   for (Peer& peer : peers_) {
-    if (KnockAt(peer) <= now) Knock(&peer, now);
+    if (ProbeAt(peer) <= now) ProbePort(&peer, now);
   }
   for (auto& [stream, state] : streams_) {
     if (!state.IsLink(stream) || state.writing || !state.heartbeat->Write(&stream->out)) continue;
@@ -387,13 +387,13 @@ void LinkLoop::EndSilent(TimeMs now) {
   }
 }
 
-TimeMs LinkLoop::KnockAt(const Peer& peer) const {
-  return options_.on_links && peer.stream == nullptr ? peer.probe.knock_at() : kNever;
+TimeMs LinkLoop::ProbeAt(const Peer& peer) const {
+  return options_.on_links && peer.stream == nullptr ? peer.probe.probe_at() : kNever;
 }
 
-void LinkLoop::Knock(Peer* peer, TimeMs now) {
+void LinkLoop::ProbePort(Peer* peer, TimeMs now) {
   const PeerTable::Status before = table_.StatusOf(peer->member.number);
-  const ExitProbe::Port port = peer->probe.Knock(now);
+  const ExitProbe::Port port = peer->probe.ProbePort(now);
   if (before.refused && port == ExitProbe::Port::kOpen) {  // the peer is back
     peer->dial_at = 0;
     peer->pause = kFirstPauseMs;

@@ -157,11 +157,11 @@ class LinkLoop {
   void Distrust(Peer* peer, const std::string& why);
   void Lost(Stream* stream, StreamState* state, const std::string& why);
   void EndSilent(TimeMs now);
-  void Knock(Peer* peer, TimeMs now);
+  void ProbePort(Peer* peer, TimeMs now);
   void Dial(Peer* peer, TimeMs now);
   // These two return kNever if there is no reason to.
   TimeMs DialAt(const Peer& peer) const;
-  TimeMs KnockAt(const Peer& peer) const;
+  TimeMs ProbeAt(const Peer& peer) const;
   void DeliverToAll(const shard::ClusterEvent& event);
 
   const PeerNetOptions& options_;

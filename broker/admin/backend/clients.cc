@@ -66,7 +66,7 @@ struct QueueLook {
       if (session == nullptr) return Left::kNothing;
       const shard::ClientRow row = shard::RowOf(*session, core->state());
       total = session->connected() ? row.queued_messages + row.inflight : row.queued_messages;
-      peek = core->desk().Look(query.client_id, query.limit, &busy);
+      peek = core->desk().PeekQueue(query.client_id, query.limit, &busy);
       if (peek == nullptr) return Left::kNothing;
     }
     return peek->done ? Left::kNothing : Left::kWaits;

@@ -9,7 +9,7 @@ void StoredTable::Load(const Table& known) {
   Close();
   phase_ = Phase::kLoading;
   other_ = known;
-  if (!asked_) Ask({EntryKind::kProposal});
+  if (!asked_) ReadPage({EntryKind::kProposal});
 }
 
 void StoredTable::Close() {
@@ -21,7 +21,7 @@ void StoredTable::Close() {
   outdated_ = asked_;
 }
 
-void StoredTable::Ask(session::EntryName from) {
+void StoredTable::ReadPage(session::EntryName from) {
   asked_ = true;
   journal_.store().ReadEntries({partition_, std::move(from), kLastCatalogKind, last_});
 }
@@ -29,7 +29,7 @@ void StoredTable::Ask(session::EntryName from) {
 void StoredTable::OnPage(session::EntryPage page) {
   asked_ = false;
   if (std::exchange(outdated_, false)) {
-    if (phase_ == Phase::kLoading) Ask({EntryKind::kProposal});
+    if (phase_ == Phase::kLoading) ReadPage({EntryKind::kProposal});
     return;
   }
   SKEIN_CHECK(phase_ == Phase::kLoading);
@@ -46,7 +46,7 @@ void StoredTable::OnPage(session::EntryPage page) {
     }
   }
   // The store reads the next page while this one is worked on.
-  if (page.next) Ask(*std::move(page.next));
+  if (page.next) ReadPage(*std::move(page.next));
   const Position headless = writes.empty() ? table_.position() : kPartial;
   table_ = table_.With(writes, head_.value_or(headless));
   if (!asked_) EndLoading(table_);

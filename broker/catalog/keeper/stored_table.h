@@ -49,7 +49,7 @@ class StoredTable : private shard::Uses<shard::Journal> {
  private:
   enum class Phase : uint8_t { kClosed, kLoading, kIdle, kRewriting };
 
-  void Ask(session::EntryName from);
+  void ReadPage(session::EntryName from);
   void EndLoading(Table table);
   void WriteAll(const std::vector<Write>& writes);
   void WriteHead(const Position& position);

@@ -209,8 +209,8 @@ TEST(OperatorDeskTest, LooksIntoQueuesWithoutTouchingThem) {
   )");
   OperatorDesk& desk = t.node().core().desk();
   bool busy = false;
-  EXPECT_EQ(desk.Look("nobody", 2, &busy), nullptr);
-  const auto peek = desk.Look("c", 2, &busy);
+  EXPECT_EQ(desk.PeekQueue("nobody", 2, &busy), nullptr);
+  const auto peek = desk.PeekQueue("c", 2, &busy);
   ASSERT_NE(peek, nullptr);
   t.node().Settle();
   ASSERT_TRUE(peek->done);
@@ -224,11 +224,11 @@ TEST(OperatorDeskTest, LooksIntoQueuesWithoutTouchingThem) {
     c< publish u m2 q1 #2
     c< publish u m3 q1 #3
   )");
-  const auto again = desk.Look("c", 10, &busy);
+  const auto again = desk.PeekQueue("c", 10, &busy);
   t.node().Settle();
   ASSERT_EQ(again->messages.size(), 3u) << "in flight counts";
   EXPECT_EQ(again->messages[2].packet_id, 3);
-  const auto transient = desk.Look("b", 10, &busy);
+  const auto transient = desk.PeekQueue("b", 10, &busy);
   EXPECT_TRUE(transient->done);
 }
 

@@ -83,7 +83,7 @@ TEST(DeferredAckTest, AnOperatorSeesNoAcknowledgedMessage) {
   Transcript t({.defer_acks_ms = 100});
   t.Play(kAcknowledged);
   bool busy = false;
-  const auto peek = t.node().core().desk().Look("s", 10, &busy);
+  const auto peek = t.node().core().desk().PeekQueue("s", 10, &busy);
   t.Play("wait 1");
   ASSERT_TRUE(peek->done);
   EXPECT_TRUE(peek->messages.empty());
