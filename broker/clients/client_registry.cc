@@ -55,7 +55,8 @@ void ClientRegistry::Handle(ShardAddress from, const ClientClaim& claim) {
   const uint64_t persisted = persisted_.On(claim);
   Place place = Find(partition, claim.client_id, claim.id);
   if (place == Of(partition).entries.end()) {
-    place = Of(partition).entries.emplace(claim.client_id, Entry{from, claim.id, claim.user_name});
+    place =
+        parts_[partition].entries.emplace(claim.client_id, Entry{from, claim.id, claim.user_name});
     if (env_.options.presence) place->second.origin = std::make_unique<ClientOrigin>(claim.origin);
     place->second.persisted = persisted;
     if (claim.served) KeepWill(claim, &place->second);
@@ -177,7 +178,7 @@ void ClientRegistry::GrantAll(PartitionId partition) {
 
 void ClientRegistry::Handle(ShardAddress from, const ClientRelease& release) {
   const PartitionId partition = release.partition;
-  Entries& entries = Of(partition).entries;
+  Entries& entries = parts_[partition].entries;
   presence_.Disconnected({partition, release.client_id, release.id}, release.why);
   Place place = Find(partition, release.client_id, release.id);
   if (place == entries.end()) place = entries.emplace(release.client_id, Entry{from, release.id});
@@ -258,7 +259,7 @@ bool ClientRegistry::EndFoundOf(PartitionId partition, const std::string& client
 void ClientRegistry::EndFound(const PersistedWills::Found& found) {
   const PartitionId partition = found.key.partition;
   const bool ended = found.edge == kNoNode;
-  const Place place = Of(partition).entries.emplace(
+  const Place place = parts_[partition].entries.emplace(
       found.client_id, Entry{ended ? cluster_.self() : ShardAddress(found.edge, 0), found.claim});
   Entry& entry = place->second;
   entry.released = ended;
@@ -304,7 +305,7 @@ void ClientRegistry::OnPublished(const Published& published) {
 // --- nodes and partitions that come and go ---
 
 void ClientRegistry::Handle(ShardAddress from, const RollCall& call) {
-  Part& part = Of(call.partition);
+  Part& part = parts_[call.partition];
   part.called.insert(from.node());
   persisted_.On(from.node(), call);
   for (Place next = part.entries.begin(); next != part.entries.end();) {

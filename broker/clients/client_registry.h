@@ -113,7 +113,11 @@ class ClientRegistry final
     session::PartitionId next = 0;
   };
 
-  Part& Of(session::PartitionId partition) { return parts_[partition]; }
+  // Creates nothing, so new entries go to parts_ itself.
+  Part& Of(session::PartitionId partition) {
+    Part* const part = parts_.Find(partition);
+    return part != nullptr ? *part : empty_;
+  }
   // end(): there is none.
   Place Find(session::PartitionId partition, const std::string& client_id, ClaimId id);
   Place FindHolder(session::PartitionId partition, const std::string& client_id);
@@ -154,6 +158,7 @@ class ClientRegistry final
   PersistedWills& persisted_;
   Presence& presence_;
   PerPartition<Part> parts_{partitions_};
+  Part empty_;  // stands for each partition without a Part
   bool begun_ = false;
   bool waits_ = false;          // RunWaiting() may have work
   TimeMs look_at_ = 0;          // for wills that were found in the store

@@ -33,9 +33,10 @@ Presence::Presence(Uses uses, Wills* wills, ClientEntries* entries)
 }
 
 Presence::Online* Presence::Find(PartitionId partition, const std::string& client_id) {
-  if (!Reports(partition)) return nullptr;
-  const auto found = online_[partition].find(client_id);
-  return found == online_[partition].end() ? nullptr : &found->second;
+  auto* const clients = Reports(partition) ? online_.Find(partition) : nullptr;
+  if (clients == nullptr) return nullptr;
+  const auto found = clients->find(client_id);
+  return found == clients->end() ? nullptr : &found->second;
 }
 
 void Presence::Connected(const Who& who, std::string_view user_name, const ClientOrigin& origin,
@@ -185,12 +186,13 @@ void Presence::RestoreEntry(const session::ClientEntry& entry) {
 
 void Presence::Doubt(PartitionId partition) {
   deferred_.Erase(partition);
+  if (!online_.ids().Has(partition)) return;
   for (auto& [client_id, online] : online_[partition])
     online.doubtful = true;
 }
 
 void Presence::Settle(PartitionId partition) {
-  if (!Reports(partition)) return;
+  if (!Reports(partition) || !online_.ids().Has(partition)) return;
   auto& clients = online_[partition];
   for (auto next = clients.begin(); next != clients.end();) {
     const auto& [client_id, online] = *next++;

@@ -27,7 +27,7 @@ ClusterAdmin::Phase ClusterAdmin::phase() const {
 }
 
 std::string ClusterAdmin::NameOf(uint32_t number) const {
-  for (const admin::ClusterMember& member : View().status.members) {
+  for (const Member& member : Members()) {
     if (member.number == number) return member.node;
   }
   return "#" + std::to_string(number);
@@ -112,7 +112,7 @@ ClusterView ClusterAdmin::View() const {
 admin::PeerAnswers ClusterAdmin::Ask(const admin::Request& request, const std::string& node) const {
   std::vector<std::string> asked;
   std::vector<shard::NodeNumber> numbers;
-  for (const admin::ClusterMember& each : View().status.members) {
+  for (const Member& each : Members()) {
     if (each.number == parts_.self || (!node.empty() && each.node != node)) continue;
     asked.push_back(each.node);
     numbers.push_back(each.number);

@@ -444,6 +444,14 @@ void Coordinator::Publish() {
   view_ = std::move(view);
 }
 
+std::vector<Member> Coordinator::Nodes() const {
+  const std::lock_guard lock(mutex_);
+  std::vector<Member> nodes;
+  for (const auto& [name, node] : view_.state.nodes)
+    nodes.push_back({name, node.address, node.number});
+  return nodes;
+}
+
 CoordinatorView Coordinator::View() const {
   const std::lock_guard lock(mutex_);
   return view_;

@@ -97,6 +97,8 @@ class Coordinator final : public shard::Placement {
   void Intend(Intent intent);
   void OnDeposed();
   CoordinatorView View() const;
+  // All nodes of View(), the offline ones included.
+  std::vector<Member> Nodes() const;
   // An operator's word that another node is gone for good: what only it had is lost. Waits for the
   // answer. FailedPrecondition: it lives; NotFound.
   absl::Status Forget(const std::string& node);
