@@ -8,6 +8,7 @@
 #include "broker/admin/render.h"
 #include "broker/admin/router.h"
 #include "broker/base/absl_view.h"
+#include "broker/base/typed_text.h"
 #include "broker/net/http_head.h"
 
 namespace skein::admin {
@@ -50,8 +51,7 @@ Response Refusal(int status, const std::string& why) {
 std::multimap<std::string, std::string> QueryOf(std::string_view text) {
   std::multimap<std::string, std::string> query;
   while (!text.empty()) {
-    std::string part(text.substr(0, text.find('&')));
-    text.remove_prefix(std::min(text.size(), part.size() + 1));
+    std::string part(TakeField(&text, '&'));
     std::replace(part.begin(), part.end(), '+', ' ');
     const size_t equals = std::min(part.find('='), part.size());
     if (part.empty()) continue;

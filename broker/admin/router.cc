@@ -3,6 +3,7 @@
 #include <array>
 
 #include "absl/strings/str_cat.h"
+#include "broker/base/typed_text.h"
 
 namespace skein::admin {
 namespace {
@@ -15,19 +16,13 @@ int HexOf(char c) {
   return c >= 'A' && c <= 'F' ? c - 'A' + 10 : -1;
 }
 
-std::string_view TakeSegment(std::string_view* path) {
-  const std::string_view segment = path->substr(0, path->find('/'));
-  path->remove_prefix(std::min(path->size(), segment.size() + 1));
-  return segment;
-}
-
 // A {name} takes one segment that is not empty.
 bool Matches(std::string_view pattern, std::string_view path, Values* values) {
   values->clear();
   if (path.ends_with('/') != pattern.ends_with('/')) return false;
   while (!pattern.empty() && !path.empty()) {
-    const std::string_view wanted = TakeSegment(&pattern);
-    const std::string_view given = TakeSegment(&path);
+    const std::string_view wanted = TakeField(&pattern, '/');
+    const std::string_view given = TakeField(&path, '/');
     if (!wanted.starts_with('{')) {
       if (wanted != given) return false;
     } else if (given.empty()) {

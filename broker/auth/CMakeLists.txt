@@ -1,5 +1,5 @@
 skein_library(auth UNIT core
-  SOURCES access_rules.cc address_block.cc bans.cc connection_rates.cc
+  SOURCES access_rules.cc bans.cc connection_rates.cc
   COLD_SOURCES
     acl_file.cc answer_cache.cc catalog_bans.cc certificate_authenticator.cc chain.cc claim_rules.cc fetcher.cc http_backend.cc
     key_source.cc password_check.cc password_file.cc password_hash.cc rule_text.cc rules_file.cc scram_conversation.cc scram_credential.cc

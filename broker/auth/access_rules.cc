@@ -8,9 +8,9 @@
 #include "absl/container/flat_hash_map.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
-#include "broker/auth/address_block.h"
 #include "broker/auth/principal.h"
 #include "broker/auth/topic_rules.h"
+#include "broker/base/address_range.h"
 
 namespace skein::auth {
 namespace {
@@ -205,7 +205,7 @@ class Pattern {
 struct Compiled {
   Rule rule;  // its filters only if they are literal
   std::vector<Levels> filters;
-  std::vector<AddressBlock> blocks;
+  std::vector<AddressRange> blocks;
 };
 
 bool MatchesId(const std::string& pattern, std::string_view id) {
@@ -233,13 +233,11 @@ bool Names(const Compiled& compiled, const Principal& client) {
                    [&](const std::string& id) { return MatchesId(id, client.client_id); }))
     return false;
   if (compiled.blocks.empty()) return true;
-  std::array<uint8_t, 16> bytes{};
-  bool ipv4 = false;
+  const std::optional<IpBytes> address = ParseIp(client.address);
   // Where the address is not known an allowing rule does not help, and a denying one holds.
-  if (!ParseAddress(client.address, &bytes, &ipv4))
-    return rule.allow == (client.address == kAnyAddress);
+  if (!address) return rule.allow == (client.address == kAnyAddress);
   return std::any_of(compiled.blocks.begin(), compiled.blocks.end(),
-                     [&](const AddressBlock& block) { return block.Contains(bytes); });
+                     [&](const AddressRange& block) { return block.Contains(*address); });
 }
 
 bool HasWildcard(std::string_view filter) {
@@ -330,8 +328,11 @@ absl::Status AccessRules::Add(const Rule& rule) {
     if (!rule.literal || IsPlainText(*levels)) compiled.filters.push_back(std::move(*levels));
   }
   for (const std::string& address : rule.addresses) {
-    absl::StatusOr<AddressBlock> block = ParseBlock(address);
-    if (!block.ok()) return block.status();
+    const std::optional<AddressRange> block = AddressRange::Parse(address);
+    if (!block) {
+      return absl::InvalidArgumentError(absl::StrCat(
+          "'", address, "' is no address; allowed: 192.0.2.7, 192.0.2.0/24, 2001:db8::/32"));
+    }
     compiled.blocks.push_back(*block);
   }
   if (!rule.literal) compiled.rule.filters.clear();

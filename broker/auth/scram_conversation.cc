@@ -8,18 +8,11 @@
 
 #include "absl/strings/str_cat.h"
 #include "broker/base/base64.h"
+#include "broker/base/typed_text.h"
 #include "broker/mqtt/utf8.h"
 
 namespace skein::auth {
 namespace {
-
-// The text up to the next comma, which is taken off too.
-std::string_view TakePart(std::string_view* text) {
-  const size_t at = std::min(text->find(','), text->size());
-  const std::string_view part = text->substr(0, at);
-  text->remove_prefix(std::min(at + 1, text->size()));
-  return part;
-}
 
 // The value of "x=value".
 std::optional<std::string_view> ValueOf(std::string_view part, char name) {
@@ -54,7 +47,7 @@ bool IsNonce(std::string_view text) {
 bool AreExtensions(std::string_view text) {
   while (!text.empty()) {
     const bool more = text.find(',') != text.npos;
-    const std::string_view part = TakePart(&text);
+    const std::string_view part = TakeField(&text, ',');
     const bool letter =
         !part.empty() && ((part[0] >= 'a' && part[0] <= 'z') || (part[0] >= 'A' && part[0] <= 'Z'));
     if (!letter || part.size() < 3 || part[1] != '=' || part[0] == 'm') return false;
@@ -66,9 +59,9 @@ bool AreExtensions(std::string_view text) {
 // "n,," or "y,,", with "a=name" between the commas.
 std::optional<std::string_view> TakeHeader(std::string_view* message, std::string* authorized) {
   const std::string_view whole = *message;
-  const std::string_view flag = TakePart(message);
+  const std::string_view flag = TakeField(message, ',');
   if ((flag != "n" && flag != "y") || message->find(',') == message->npos) return std::nullopt;
-  const std::string_view identity = TakePart(message);
+  const std::string_view identity = TakeField(message, ',');
   if (!identity.empty()) {
     const auto value = ValueOf(identity, 'a');
     if (!value.has_value()) return std::nullopt;
@@ -107,9 +100,9 @@ std::optional<ScramFirst> ScramFirst::Read(std::string_view message) {
   if (!header.has_value()) return std::nullopt;
   first.gs2_header = *header;
   first.bare = message;
-  const auto user = ValueOf(TakePart(&message), 'n');
+  const auto user = ValueOf(TakeField(&message, ','), 'n');
   const bool more = !message.empty();
-  const auto nonce = ValueOf(TakePart(&message), 'r');
+  const auto nonce = ValueOf(TakeField(&message, ','), 'r');
   if (!user.has_value() || !more || !nonce.has_value() || !IsNonce(*nonce)) return std::nullopt;
   if (first.bare.ends_with(',') || !AreExtensions(message)) return std::nullopt;
   std::optional<std::string> name = ReadName(*user);
@@ -143,8 +136,8 @@ std::optional<std::string> ScramConversation::Finish(std::string_view message) {
 
   std::string signed_text = absl::StrCat(bare_, ",", challenge_, ",");
   signed_text.append(rest);
-  const auto binding = ValueOf(TakePart(&rest), 'c');
-  const auto nonce = ValueOf(TakePart(&rest), 'r');
+  const auto binding = ValueOf(TakeField(&rest, ','), 'c');
+  const auto nonce = ValueOf(TakeField(&rest, ','), 'r');
   if (!binding.has_value() || StrictBase64(*binding) != header_ || nonce != nonce_ ||
       signed_text.ends_with(',') || !AreExtensions(rest))
     return std::nullopt;

@@ -12,6 +12,7 @@
 #include "broker/base/absl_view.h"
 #include "broker/base/base64.h"
 #include "broker/base/octets.h"
+#include "broker/base/typed_text.h"
 
 namespace skein::auth {
 namespace {
@@ -25,21 +26,9 @@ bool ReadKey(std::string_view text, ScramKey* key) {
   return true;
 }
 
-// The part before `end`, which is taken off together with it.
-std::optional<std::string_view> Take(std::string_view* text, char end) {
-  const size_t at = text->find(end);
-  if (at == text->npos) return std::nullopt;
-  const std::string_view part = text->substr(0, at);
-  text->remove_prefix(at + 1);
-  return part;
-}
-
 // Digits only: no sign, no space.
 bool ReadIterations(std::string_view text, uint32_t* number) {
-  const bool digits =
-      !text.empty() && text.size() <= 8 &&
-      std::all_of(text.begin(), text.end(), [](char c) { return c >= '0' && c <= '9'; });
-  return digits && absl::SimpleAtoi(AsAbsl(text), number) &&
+  return text.size() <= 8 && ParseDigits(text) && absl::SimpleAtoi(AsAbsl(text), number) &&
          *number >= ScramCredential::kMinIterations && *number <= ScramCredential::kMaxIterations;
 }
 
@@ -56,18 +45,16 @@ ScramKey ScramHmac(std::string_view key, std::string_view text) {
 std::optional<ScramCredential> ScramCredential::Parse(std::string_view text) {
   if (!text.starts_with(kPrefix)) return std::nullopt;
   text.remove_prefix(kPrefix.size());
-  const auto iterations = Take(&text, ':');
-  if (!iterations.has_value()) return std::nullopt;
-  const auto salt = Take(&text, '$');
-  if (!salt.has_value()) return std::nullopt;
-  const auto stored = Take(&text, ':');
-  if (!stored.has_value()) return std::nullopt;
+  // Without a separator the later fields are empty, which no key is.
+  const std::string_view iterations = TakeField(&text, ':');
+  const std::string_view salt = TakeField(&text, '$');
+  const std::string_view stored = TakeField(&text, ':');
 
   ScramCredential credential;
-  const std::optional<std::string> salt_bytes = StrictBase64(*salt);
-  if (!ReadIterations(*iterations, &credential.iterations) || !salt_bytes.has_value() ||
+  const std::optional<std::string> salt_bytes = StrictBase64(salt);
+  if (!ReadIterations(iterations, &credential.iterations) || !salt_bytes.has_value() ||
       salt_bytes->size() < kMinSaltBytes || salt_bytes->size() > kMaxSaltBytes ||
-      !ReadKey(*stored, &credential.stored_key) || !ReadKey(text, &credential.server_key))
+      !ReadKey(stored, &credential.stored_key) || !ReadKey(text, &credential.server_key))
     return std::nullopt;
   credential.salt = *salt_bytes;
   return credential;

@@ -1,6 +1,7 @@
 #include "broker/base/typed_text.h"
 
 #include <algorithm>
+#include <charconv>
 #include <cstdint>
 #include <utility>
 
@@ -142,6 +143,19 @@ std::string_view TakeLine(std::string_view* text) {
   const size_t line_end = text->starts_with("\r\r\n") ? 3 : text->starts_with("\r\n") ? 2 : 1;
   text->remove_prefix(std::min(line_end, text->size()));
   return line;
+}
+
+std::string_view TakeField(std::string_view* text, char separator) {
+  const std::string_view field = text->substr(0, text->find(separator));
+  text->remove_prefix(std::min(text->size(), field.size() + 1));
+  return field;
+}
+
+std::optional<uint64_t> ParseDigits(std::string_view text) {
+  uint64_t number = 0;
+  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
+  if (error != std::errc() || end != text.data() + text.size()) return std::nullopt;
+  return number;
 }
 
 std::string_view WithoutBlanks(std::string_view text) {

@@ -6,6 +6,7 @@
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -41,6 +42,12 @@ std::string DecodeSecret(std::string_view bytes);
 
 // Takes the first line off `text`; without its line end.
 std::string_view TakeLine(std::string_view* text);
+
+// Removes the text up to and including the next separator. Returns it without the separator.
+std::string_view TakeField(std::string_view* text, char separator);
+
+// Decimal digits and nothing else, as in a port.
+std::optional<uint64_t> ParseDigits(std::string_view text);
 
 std::string_view WithoutBlanks(std::string_view text);
 

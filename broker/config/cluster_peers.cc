@@ -5,6 +5,7 @@
 #include <set>
 #include <utility>
 
+#include "broker/base/typed_text.h"
 #include "broker/config/fields.h"
 #include "broker/config/listener_url.h"
 

@@ -51,9 +51,7 @@ const Field& NearestField(std::span<const Field> fields, std::string_view name) 
 }
 
 std::string_view TakeElement(std::string_view* list) {
-  const std::string_view element = list->substr(0, list->find(','));
-  list->remove_prefix(std::min(list->size(), element.size() + 1));
-  return WithoutBlanks(element);
+  return WithoutBlanks(TakeField(list, ','));
 }
 
 std::vector<std::string> SplitList(std::string_view text) {

@@ -6,6 +6,9 @@
 #include <algorithm>
 #include <map>
 
+#include "absl/strings/ascii.h"
+#include "broker/base/typed_text.h"
+#include "broker/config/cluster_peers.h"
 #include "broker/config/record_lists.h"
 
 namespace skein::config {
@@ -41,13 +44,7 @@ bool IsIpv6(const std::string& host) {
 // Letters, digits, dots and dashes with at least one letter, so that "1.2.3" is not taken for a
 // name.
 bool IsHostName(std::string_view host) {
-  bool letter = false;
-  for (const char c : host) {
-    const bool alpha = (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z');
-    letter = letter || alpha;
-    if (!alpha && !(c >= '0' && c <= '9') && c != '.' && c != '-' && c != '_') return false;
-  }
-  return letter && host.size() <= 253;
+  return IsMachineName(host) && std::any_of(host.begin(), host.end(), absl::ascii_isalpha);
 }
 
 bool IsName(std::string_view text) {
@@ -208,8 +205,7 @@ constexpr Field kListenerFields[] = {
 std::optional<std::string> SetQuery(std::string_view query, ListenerDraft* draft) {
   std::map<const Field*, std::string_view> given;
   while (!query.empty()) {
-    const std::string_view pair = query.substr(0, query.find('&'));
-    query.remove_prefix(std::min(query.size(), pair.size() + 1));
+    const std::string_view pair = TakeField(&query, '&');
     const size_t equals = pair.find('=');
     const Field* const field =
         FindField(std::span(kListenerFields).subspan(1), pair.substr(0, equals));

@@ -2,7 +2,6 @@
 #include "broker/config/values.h"
 
 #include <algorithm>
-#include <charconv>
 #include <span>
 #include <vector>
 
@@ -104,13 +103,6 @@ std::optional<absl::uint128> TakeTerm(Unit unit, bool first, std::string_view* t
 }
 
 }  // namespace
-
-std::optional<uint64_t> ParseDigits(std::string_view text) {
-  uint64_t number = 0;
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
-  if (error != std::errc() || end != text.data() + text.size()) return std::nullopt;
-  return number;
-}
 
 std::optional<uint64_t> ParseNumber(std::string_view text, Unit unit) {
   text = WithoutBlanks(text);

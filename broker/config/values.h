@@ -35,9 +35,6 @@ std::string DescribeNumber(Unit unit, Range range);
 // What follows that in a refusal: ", in seconds or with s, m, h, d or w".
 std::string_view DescribeUnits(Unit unit);
 
-// Decimal digits and nothing else, as in a port.
-std::optional<uint64_t> ParseDigits(std::string_view text);
-
 // Number of single-character edits between two words; bounded by their lengths.
 size_t EditDistance(std::string_view a, std::string_view b);
 

@@ -9,12 +9,13 @@
 #include <algorithm>
 #include <array>
 #include <cerrno>
-#include <charconv>
 #include <chrono>
 #include <cstring>
 #include <string>
 
 #include "absl/strings/str_cat.h"
+#include "broker/base/address_range.h"
+#include "broker/base/typed_text.h"
 
 namespace skein::net {
 namespace {
@@ -69,19 +70,13 @@ int Finish(int fd, std::chrono::steady_clock::time_point until) {
 PeerAddress ParseAddress(std::string_view text) {
   const size_t colon = text.rfind(':');
   if (colon == std::string_view::npos) return PeerAddress();
-  uint16_t port = 0;
-  const std::string_view digits = text.substr(colon + 1);
-  const auto [end, error] = std::from_chars(digits.data(), digits.data() + digits.size(), port);
-  if (error != std::errc() || end != digits.data() + digits.size()) return PeerAddress();
-  std::string host(text.substr(0, colon));
-  sockaddr_in v4{};
-  v4.sin_port = htons(port);
-  if (::inet_pton(AF_INET, host.c_str(), &v4.sin_addr) == 1) return PeerAddress(v4);
-  if (!host.starts_with('[') || !host.ends_with(']')) return PeerAddress();
-  host = host.substr(1, host.size() - 2);
-  sockaddr_in6 v6{};
-  v6.sin6_port = htons(port);
-  return ::inet_pton(AF_INET6, host.c_str(), &v6.sin6_addr) == 1 ? PeerAddress(v6) : PeerAddress();
+  const std::optional<uint64_t> port = ParseDigits(text.substr(colon + 1));
+  const std::string_view host = text.substr(0, colon);
+  const bool ipv6 = host.find(':') != host.npos;
+  if (ipv6 && !(host.starts_with('[') && host.ends_with(']'))) return PeerAddress();
+  const std::optional<IpBytes> ip = ParseIp(ipv6 ? host.substr(1, host.size() - 2) : host);
+  if (!ip || !port || *port > UINT16_MAX) return PeerAddress();
+  return PeerAddress(*ip, static_cast<uint16_t>(*port));
 }
 
 absl::StatusOr<Fd> Connect(const Endpoint& to, int patience_ms) {

@@ -13,14 +13,12 @@
 
 #include "absl/strings/str_cat.h"
 #include "broker/base/check.h"
+#include "broker/base/deleter.h"
 
 namespace skein::net {
 namespace {
 
-struct FreeAddresses {
-  void operator()(addrinfo* list) const { ::freeaddrinfo(list); }
-};
-using AddressList = std::unique_ptr<addrinfo, FreeAddresses>;
+using AddressList = std::unique_ptr<addrinfo, Deleter<addrinfo, ::freeaddrinfo>>;
 
 absl::Status UrlError(std::string_view url, std::string_view why) {
   return absl::InvalidArgumentError(
@@ -197,10 +195,8 @@ PeerAddress PeerAddress::Of(int fd) {
   if (getpeername(fd, reinterpret_cast<sockaddr*>(&address), &size) != 0 &&
       !after_reset(sizeof(sockaddr_in6)) && !after_reset(sizeof(sockaddr_in)))
     return PeerAddress();
-  if (address.ss_family == AF_INET6)
-    return PeerAddress(reinterpret_cast<const sockaddr_in6&>(address));
-  if (address.ss_family != AF_INET) return PeerAddress();
-  return PeerAddress(reinterpret_cast<const sockaddr_in&>(address));
+  return address.ss_family == AF_INET || address.ss_family == AF_INET6 ? PeerOf(address)
+                                                                       : PeerAddress();
 }
 
 std::string PeerAddress::ToString() const {

@@ -1,10 +1,11 @@
 #include "broker/net/proxy_header.h"
+#include "absl/strings/str_split.h"
+#include "broker/base/typed_text.h"
 
 #include <arpa/inet.h>
 
 #include <algorithm>
 #include <cerrno>
-#include <charconv>
 #include <cstring>
 #include <string>
 #include <vector>
@@ -41,35 +42,15 @@ ProxyHeader Complete(std::optional<PeerAddress> source) {
   return header;
 }
 
-// Digits only.
-bool ParseNumber(std::string_view text, int* number) {
-  const auto read = std::from_chars(text.data(), text.data() + text.size(), *number);
-  return !text.empty() && text.front() != '-' && read.ec == std::errc() &&
-         read.ptr == text.data() + text.size();
-}
-
 std::optional<PeerAddress> Make(int family, const void* bytes, uint16_t port) {
-  if (family == AF_INET) {
-    sockaddr_in address{};
-    address.sin_family = AF_INET;
-    address.sin_port = htons(port);
-    std::memcpy(&address.sin_addr, bytes, sizeof address.sin_addr);
-    return PeerAddress(address);
-  }
-  sockaddr_in6 address{};
-  address.sin6_family = AF_INET6;
-  address.sin6_port = htons(port);
-  std::memcpy(&address.sin6_addr, bytes, sizeof address.sin6_addr);
-  return PeerAddress(address);
+  std::array<uint8_t, 16> mapped{0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0xff, 0xff};
+  const size_t size = family == AF_INET ? 4 : 16;
+  std::memcpy(&mapped[mapped.size() - size], bytes, size);
+  return PeerAddress(mapped, port);
 }
 
 ProxyHeader ParseText(std::string_view line) {
-  std::vector<std::string> words;
-  for (size_t at = 0; at <= line.size();) {
-    const size_t space = std::min(line.find(' ', at), line.size());
-    words.emplace_back(line.substr(at, space - at));
-    at = space + 1;
-  }
+  const std::vector<std::string> words = absl::StrSplit(std::string(line), ' ');
   if (words.size() >= 2 && words[1] == "UNKNOWN") return Complete(std::nullopt);
   const bool ipv4 = words.size() == 6 && words[1] == "TCP4";
   if (!ipv4 && (words.size() != 6 || words[1] != "TCP6"))
@@ -77,12 +58,12 @@ ProxyHeader ParseText(std::string_view line) {
   const int family = ipv4 ? AF_INET : AF_INET6;
   std::array<unsigned char, 16> source{};
   std::array<unsigned char, 16> target{};
-  int port = 0;
-  int target_port = 0;
+  const uint64_t port = ParseDigits(words[4]).value_or(UINT64_MAX);
+  const uint64_t target_port = ParseDigits(words[5]).value_or(UINT64_MAX);
   if (line.find('\0') != line.npos) return Fail("proxy: malformed header of version 1");
   if (inet_pton(family, words[2].c_str(), source.data()) != 1 ||
-      inet_pton(family, words[3].c_str(), target.data()) != 1 || !ParseNumber(words[4], &port) ||
-      !ParseNumber(words[5], &target_port) || port > UINT16_MAX || target_port > UINT16_MAX)
+      inet_pton(family, words[3].c_str(), target.data()) != 1 || port > UINT16_MAX ||
+      target_port > UINT16_MAX)
     return Fail("proxy: bad address in a header of version 1");
   return Complete(Make(family, source.data(), static_cast<uint16_t>(port)));
 }

@@ -48,8 +48,7 @@ std::set<std::string_view> SetUsers(const UserLines& lines, std::string* text) {
   changed.reserve(text->size());
   std::set<std::string_view> known;
   for (std::string_view rest = *text; !rest.empty();) {
-    const std::string_view each = rest.substr(0, rest.find('\n'));
-    rest.remove_prefix(std::min(rest.size(), each.size() + 1));
+    const std::string_view each = TakeField(&rest, '\n');
     const auto found = lines.find(auth::UserOfLine(each));
     if (found == lines.end()) {
       changed.append(each).append("\n");
