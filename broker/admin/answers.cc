@@ -6,6 +6,7 @@
 #include "absl/strings/escaping.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
 #include "broker/base/absl_view.h"
 #include "broker/base/json_reader.h"
@@ -113,10 +114,7 @@ absl::StatusOr<std::map<std::string, uint64_t>> AfterOf(const Request& request) 
 }
 
 std::string AfterText(const std::map<std::string, uint64_t>& last) {
-  std::string text;
-  for (const auto& [node, number] : last)
-    absl::StrAppend(&text, text.empty() ? "" : ",", node, ":", number);
-  return text;
+  return absl::StrJoin(last, ",", absl::PairFormatter(":"));
 }
 
 Json OrNull(const std::string& text) {

@@ -19,29 +19,9 @@ std::optional<std::string> StrictBase64(std::string_view text) {
 
 std::optional<std::string> DecodeBase64Url(std::string_view text) {
   std::string bytes;
-  uint32_t bits = 0;
-  int count = 0;
-  for (const char c : text) {
-    uint32_t value = 0;
-    if (c >= 'A' && c <= 'Z') {
-      value = static_cast<uint32_t>(c - 'A');
-    } else if (c >= 'a' && c <= 'z') {
-      value = static_cast<uint32_t>(c - 'a' + 26);
-    } else if (c >= '0' && c <= '9') {
-      value = static_cast<uint32_t>(c - '0' + 52);
-    } else if (c == '-' || c == '_') {
-      value = c == '-' ? 62 : 63;
-    } else {
-      return std::nullopt;
-    }
-    bits = bits << 6 | value;
-    count += 6;
-    if (count < 8) continue;
-    count -= 8;
-    bytes += static_cast<char>(bits >> count & 0xff);
-  }
-  // No single letter at the end, and no bits that say nothing: one text, one value.
-  if (count >= 6 || (bits & ((1u << count) - 1)) != 0) return std::nullopt;
+  if (!absl::WebSafeBase64Unescape(AsAbsl(text), &bytes) ||
+      absl::WebSafeBase64Escape(bytes) != text)
+    return std::nullopt;
   return bytes;
 }
 

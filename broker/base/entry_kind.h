@@ -68,9 +68,9 @@ inline std::string EntryKeyOf(uint64_t number) {
   return key;
 }
 
-constexpr uint64_t NumberOfEntryKey(std::string_view key) {
+constexpr uint64_t BigEndianOf(std::string_view bytes) {
   uint64_t number = 0;
-  for (const char byte : key)
+  for (const char byte : bytes)
     number = number << 8 | static_cast<uint8_t>(byte);
   return number;
 }

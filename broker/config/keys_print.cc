@@ -1,6 +1,7 @@
 // The printed forms of the key table, see keys.h.
 #include <string>
 
+#include "absl/strings/str_replace.h"
 #include "broker/config/keys.h"
 #include "yaml-cpp/yaml.h"
 
@@ -24,10 +25,7 @@ void EmitValue(YAML::Emitter& out, const Key& key, const Config& config) {
 
 // A table cell: `|` would end it.
 std::string Cell(std::string_view text) {
-  std::string cell;
-  for (const char c : text)
-    cell += c == '|' ? std::string("\\|") : std::string(1, c);
-  return cell;
+  return absl::StrReplaceAll(std::string(text), {{"|", "\\|"}});
 }
 
 void AppendRow(const std::string& name, const std::string& usual, const Field& field,

@@ -1,9 +1,9 @@
 // See log_format.h.
 #include "broker/config/log_format.h"
+#include "broker/base/time_text.h"
 
 #include <algorithm>
 #include <cstdio>
-#include <ctime>
 #include <nlohmann/json.hpp>
 
 namespace skein::config {
@@ -13,15 +13,7 @@ constexpr std::string_view kUpper[] = {"TRACE", "DEBUG", "INFO", "WARN", "ERROR"
 constexpr std::string_view kLower[] = {"trace", "debug", "info", "warn", "error"};
 
 std::string FormatTime(LogTime time) {
-  const auto since = time.time_since_epoch();
-  const auto milliseconds = std::chrono::duration_cast<std::chrono::milliseconds>(since).count();
-  const auto seconds = static_cast<std::time_t>(milliseconds / 1000);
-  std::tm parts{};
-  gmtime_r(&seconds, &parts);
-  char text[40];
-  const size_t size = std::strftime(text, sizeof text, "%Y-%m-%dT%H:%M:%S", &parts);
-  std::snprintf(text + size, sizeof text - size, ".%03dZ", static_cast<int>(milliseconds % 1000));
-  return text;
+  return TimeText(absl::ToUnixMillis(absl::FromChrono(time)));
 }
 
 // What of a value is written. Clients choose most of what is told below a warning; a character of

@@ -43,7 +43,7 @@ std::optional<ClientEntry> DecodeClientEntry(PartitionId partition, const Stored
   entries::v1::ClientEntry value;
   if (!value.ParseFromString(stored.value)) return std::nullopt;
   return ClientEntry{stored.name.kind,
-                     {partition, NumberOfEntryKey(stored.name.key)},
+                     {partition, BigEndianOf(stored.name.key)},
                      value.client_id(),
                      value.claim(),
                      value.user_name(),

@@ -1,24 +1,16 @@
 #include "cluster/coordinator/shared_state.h"
 
 #include <chrono>
-#include <random>
 #include <thread>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "broker/base/random.h"
 
 namespace skein::cluster {
-namespace {
-
-uint64_t Random() {
-  std::random_device source;
-  return uint64_t{source()} << 32 | source();
-}
-
-}  // namespace
 
 std::string RandomId() {
-  return absl::StrCat(absl::Hex(Random()));
+  return absl::StrCat(absl::Hex(RandomUint64()));
 }
 
 SharedState::SharedState(std::unique_ptr<StateStore> store, std::string data_dir,
@@ -31,7 +23,7 @@ absl::Status SharedState::Load() {
   file_ = {file_.data_dir};
   state_ = {.cluster_version = state_.cluster_version};
   if (absl::Status status = file_.Load(); !status.ok()) return status;
-  if (file_.store == 0) file_.store = Random() | 1;
+  if (file_.store == 0) file_.store = RandomUint64() | 1;
   evictions_ = std::exchange(file_.evictions, 0);
   if (file_.state.empty()) return absl::OkStatus();
   absl::StatusOr<ClusterState> known = ParseState(file_.state);
@@ -118,7 +110,7 @@ absl::Status SharedState::Commit(const Edit& edit) {
     if (absl::Status status = edit(&next); !status.ok() || next == state_) return status;
     if (absl::Status status = Write(text(), std::move(next)); !absl::IsAborted(status))
       return status;
-    std::this_thread::sleep_for(std::chrono::milliseconds(Random() % (4 * tries + 1)));
+    std::this_thread::sleep_for(std::chrono::milliseconds(RandomUint64() % (4 * tries + 1)));
     if (absl::Status status = Read(); !status.ok()) return status;
   }
   return absl::UnavailableError(absl::StrCat(

@@ -9,10 +9,7 @@ constexpr size_t kKindSize = 1;
 constexpr size_t kNumberSize = 8;
 
 uint64_t ReadU64(std::string_view bytes) {
-  uint64_t value = 0;
-  for (size_t i = 0; i < kNumberSize; ++i)
-    value = value << 8 | static_cast<uint8_t>(bytes[i]);
-  return value;
+  return BigEndianOf(bytes.substr(0, kNumberSize));
 }
 
 Key PartitionKey(session::PartitionId partition) {
@@ -71,10 +68,7 @@ std::optional<PayloadUse> ParsePayloadUseKey(std::string_view key) {
 }
 
 uint64_t ParseLogKey(const rocksdb::Slice& key) {
-  uint64_t sequence = 0;
-  for (size_t i = kPartitionSize; i < key.size(); ++i)
-    sequence = sequence << 8 | static_cast<uint8_t>(key[i]);
-  return sequence;
+  return key.size() < kPartitionSize ? 0 : BigEndianOf(key.ToStringView().substr(kPartitionSize));
 }
 
 std::optional<uint64_t> ParseQueueKey(std::string_view key) {

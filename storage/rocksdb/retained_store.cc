@@ -2,7 +2,6 @@
 #include "storage/rocksdb/retained_store.h"
 
 #include <optional>
-#include <random>
 #include <utility>
 
 #include <rocksdb/db.h>
@@ -12,9 +11,11 @@
 
 #include "absl/status/status.h"
 #include "absl/strings/str_cat.h"
+#include "broker/base/random.h"
 #include "storage/rocksdb/database.h"
 #include "storage/rocksdb/fatal.h"
 #include "storage/rocksdb/keys.h"
+#include "storage/rocksdb/prefix_scan.h"
 #include "storage/rocksdb/retained_reader.h"
 #include "storage/rocksdb/retained_value.h"
 
@@ -25,11 +26,6 @@ using routing::RetainedScan;
 
 // Changes a reader looks at in one go.
 constexpr size_t kMaxChanges = 256;
-
-uint64_t RandomSeed() {
-  std::random_device device;
-  return uint64_t{device()} << 32 | device();
-}
 
 }  // namespace
 
@@ -42,22 +38,18 @@ absl::StatusOr<std::unique_ptr<RocksRetainedStore>> RocksRetainedStore::Create(
 
 RocksRetainedStore::RocksRetainedStore(Database* database, const Limits& limits)
     : database_(database),
-      seed_(RandomSeed()),
+      seed_(RandomUint64()),
       room_(limits),
       prefetcher_(std::make_unique<RetainedPrefetcher>(database, this)) {}
 
 RocksRetainedStore::~RocksRetainedStore() = default;
 
 absl::Status RocksRetainedStore::Load() {
-  rocksdb::ReadOptions options;
-  options.fill_cache = false;
-  options.total_order_seek = true;
-  const std::unique_ptr<rocksdb::Iterator> each(
-      database_->db()->NewIterator(options, database_->family(Family::kRetained)));
   MutexLock lock(mutex_);
-  for (each->SeekToFirst(); each->Valid(); each->Next()) {
-    const std::string_view key = each->key().ToStringView();
-    const mqtt::MessagePtr message = DecodeRetained(key, each->value().ToStringView());
+  PrefixScan each(database_, Family::kRetained, {});
+  for (; each.valid(); each.Next()) {
+    const std::string_view key = each.key();
+    const mqtt::MessagePtr message = DecodeRetained(key, each.value());
     if (!message) {
       return absl::DataLossError(absl::StrCat("the retained message of topic '",
                                               routing::DecodeRetainedKey(key), "' is damaged",
@@ -69,9 +61,9 @@ absl::Status RocksRetainedStore::Load() {
       Insert(key, index_.try_emplace(Hash(key)).first, *message);
     }
   }
-  if (each->status().ok()) return absl::OkStatus();
-  return absl::DataLossError("reading retained messages: " + each->status().ToString() +
-                             ReadAdvice(each->status().ToString()));
+  if (each.status().ok()) return absl::OkStatus();
+  return absl::DataLossError("reading retained messages: " + each.status().ToString() +
+                             ReadAdvice(each.status().ToString()));
 }
 
 uint64_t RocksRetainedStore::Hash(std::string_view key) const {

@@ -26,13 +26,6 @@ Key StagedKey(PartitionId partition, uint64_t number) {
   return Key().AddU8(kStagedKind).AddU16(static_cast<uint16_t>(partition)).AddU64(number);
 }
 
-uint64_t BigEndianOf(std::string_view bytes) {
-  uint64_t number = 0;
-  for (const char byte : bytes)
-    number = number << 8 | static_cast<uint8_t>(byte);
-  return number;
-}
-
 std::string EncodeStagedPart(const StatePart& part) {
   const Key head = Key().AddU8(part.next.empty() ? 1 : 0).AddU64(part.sequence).AddU64(part.chain);
   return std::string(head.view()) + part.bytes;

@@ -63,17 +63,16 @@ void VerifyTablesIn(const std::string& folder, bool running, VerifyReport* repor
 }
 
 void VerifyRetained(Database* database, VerifyReport* report) {
-  const std::unique_ptr<rocksdb::Iterator> each(
-      database->db()->NewIterator(rocksdb::ReadOptions(), database->family(Family::kRetained)));
-  for (each->SeekToFirst(); each->Valid(); each->Next()) {
+  PrefixScan each(database, Family::kRetained, {});
+  for (; each.valid(); each.Next()) {
     ++report->retained;
-    const std::string_view key = each->key().ToStringView();
-    if (DecodeRetained(key, each->value().ToStringView())) continue;
+    const std::string_view key = each.key();
+    if (DecodeRetained(key, each.value())) continue;
     report->Problem(absl::StrCat("the retained message of topic '", routing::DecodeRetainedKey(key),
                                  "' is damaged"));
   }
-  if (!each->status().ok())
-    report->Problem("reading retained messages: " + each->status().ToString());
+  if (!each.status().ok())
+    report->Problem("reading retained messages: " + each.status().ToString());
 }
 
 // The node's own table. Its head comes first, and is absent while it is being replaced.

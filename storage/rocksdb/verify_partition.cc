@@ -17,6 +17,7 @@
 #include "storage/rocksdb/keys.h"
 #include "storage/rocksdb/parse_proto.h"
 #include "storage/rocksdb/payload_uses.h"
+#include "storage/rocksdb/prefix_scan.h"
 
 namespace skein::storage {
 namespace {
@@ -24,10 +25,7 @@ namespace {
 // The number behind the partition; nothing: the key is not long enough.
 std::optional<uint64_t> NumberAt(std::string_view key, size_t at = 2) {
   if (key.size() < at + 8) return std::nullopt;
-  uint64_t number = 0;
-  for (size_t i = at; i < at + 8; ++i)
-    number = number << 8 | static_cast<uint8_t>(key[i]);
-  return number;
+  return BigEndianOf(key.substr(at, 8));
 }
 
 }  // namespace
@@ -48,20 +46,12 @@ void PartitionVerifier::Problem(std::string_view what, std::string_view why) {
 }
 
 void PartitionVerifier::Scan(Family family, const Visit& visit) {
-  const Key begin = Key().AddU16(static_cast<uint16_t>(partition_));
-  const std::string end = PrefixEnd(begin.view());
-  const rocksdb::Slice bound(end);
-  rocksdb::ReadOptions options;
-  if (!end.empty()) options.iterate_upper_bound = &bound;
-  options.fill_cache = false;
-  options.readahead_size = 1 << 20;
-  const std::unique_ptr<rocksdb::Iterator> each(
-      database_->db()->NewIterator(options, database_->family(family)));
-  for (each->Seek(AsSlice(begin.view())); each->Valid(); each->Next())
-    visit(each->key().ToStringView(), each->value().ToStringView());
-  if (!each->status().ok()) {
+  PrefixScan each(database_, family, Key().AddU16(static_cast<uint16_t>(partition_)).view());
+  for (; each.valid(); each.Next())
+    visit(each.key(), each.value());
+  if (!each.status().ok()) {
     Problem(absl::StrCat("family '", kFamilyNames[static_cast<size_t>(family)], "'"),
-            each->status().ToString());
+            each.status().ToString());
   }
 }
 
