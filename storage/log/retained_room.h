@@ -38,6 +38,7 @@ class RetainedRoom {
   void Add(const RetainedCharge& charge);
   void Remove(const RetainedCharge& charge);
 
+  uint64_t messages() const { return messages_.total(); }
   uint64_t bytes() const { return bytes_.total(); }
   uint64_t refused() const { return refused_; }
 

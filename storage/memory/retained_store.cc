@@ -9,87 +9,32 @@ namespace skein::storage {
 
 using routing::RetainedScan;
 
-MemoryRetainedStore::MemoryRetainedStore(const Limits& limits) : room_(limits) {}
+MemoryRetainedStore::MemoryRetainedStore(const Limits& limits) : StampedRetainedStore(limits) {}
 
-shard::RetainedStore::PutResult MemoryRetainedStore::Put(const mqtt::MessagePtr& message) {
-  mqtt::MessagePtr replaced;  // freed after the lock
-  MutexLock lock(mutex_);
-  return Store(message, RetainedRoom::Source::kClient, &replaced);
-}
-
-shard::RetainedStore::PutResult MemoryRetainedStore::PutLatest(mqtt::MessagePtr* message) {
-  const std::string key = routing::EncodeRetainedKey((*message)->topic());
-  mqtt::MessagePtr replaced;
-  MutexLock lock(mutex_);
-  const RetainedStamp last = StampOf(key);
-  if ((*message)->received_at() <= last.time) *message = (*message)->ReceivedAt(last.time + 1);
-  return StoreStamped(key, *message, RetainedRoom::Source::kClient, &replaced);
-}
-
-shard::RetainedStore::PutResult MemoryRetainedStore::Merge(const mqtt::MessagePtr& message,
-                                                           TimeMs now) {
-  const std::string key = routing::EncodeRetainedKey(message->topic());
-  mqtt::MessagePtr replaced;
-  MutexLock lock(mutex_);
-  if (RetainedStamp::Of(*message) <= StampOf(key)) return PutResult::kOlder;
-  const bool ended = message->payload().empty()
-                         ? !tombstones_.WouldKeep(key, message->received_at())
-                         : message->expired(now);
-  if (ended && !messages_.contains(key)) return PutResult::kOlder;
-  return StoreStamped(key, message, RetainedRoom::Source::kPeer, &replaced);
-}
-
-void MemoryRetainedStore::RememberExpired() {
-  MutexLock lock(mutex_);
-  remembers_expired_ = true;
-}
-
-TimeMs MemoryRetainedStore::WrittenAt(std::string_view topic) const {
-  const std::string key = routing::EncodeRetainedKey(topic);
-  MutexLock lock(mutex_);
-  return StampOf(key).time;
-}
-
-std::vector<mqtt::MessagePtr> MemoryRetainedStore::Removed(
-    const shard::RetainedBuckets& buckets) const {
-  MutexLock lock(mutex_);
-  return tombstones_.AsMessages(buckets);
-}
-
-shard::RetainedDigest MemoryRetainedStore::Digest(TimeMs now) {
-  MutexLock lock(mutex_);
-  return sums_.AsOf(now);
-}
-
-RetainedStamp MemoryRetainedStore::StampOf(const std::string& key) const {
+std::optional<RetainedStamp> MemoryRetainedStore::FindStamp(const std::string& key) const {
   if (const auto entry = messages_.find(key); entry != messages_.end())
     return RetainedStamp::Of(*entry->second);
-  return {tombstones_.Find(key).value_or(0), 0};
+  return std::nullopt;
 }
 
-shard::RetainedStore::PutResult MemoryRetainedStore::StoreStamped(const std::string& key,
-                                                                  const mqtt::MessagePtr& message,
-                                                                  RetainedRoom::Source source,
-                                                                  mqtt::MessagePtr* replaced) {
-  const PutResult result = Store(message, source, replaced);
-  if (result == PutResult::kStored) tombstones_.Erase(key);
-  if (result == PutResult::kRemoved) tombstones_.Set(key, message->received_at());
-  return result;
+shard::RetainedStore::PutResult MemoryRetainedStore::Remove(const std::string& key,
+                                                            std::optional<TimeMs> tombstone,
+                                                            mqtt::MessagePtr* replaced) {
+  if (const auto entry = messages_.find(key); entry != messages_.end())
+    *replaced = Replace(entry, mqtt::MessagePtr());
+  if (tombstone) tombstones_.Set(key, *tombstone);
+  return PutResult::kRemoved;
 }
 
-shard::RetainedStore::PutResult MemoryRetainedStore::Store(const mqtt::MessagePtr& message,
+shard::RetainedStore::PutResult MemoryRetainedStore::Store(const std::string& key,
+                                                           const mqtt::MessagePtr& message,
                                                            RetainedRoom::Source source,
                                                            mqtt::MessagePtr* replaced) {
-  std::string key = routing::EncodeRetainedKey(message->topic());
   auto entry = messages_.find(key);
   const bool known = entry != messages_.end();
-  if (message->payload().empty()) {
-    if (known) *replaced = Replace(entry, mqtt::MessagePtr());
-    return PutResult::kRemoved;
-  }
   const auto before = known ? std::optional(RetainedCharge::Of(*entry->second)) : std::nullopt;
   if (!room_.Admits(RetainedCharge::Of(*message), before, source)) return PutResult::kFull;
-  if (!known) entry = messages_.try_emplace(std::move(key)).first;
+  if (!known) entry = messages_.try_emplace(key).first;
   *replaced = Replace(entry, message);
   return PutResult::kStored;
 }
@@ -153,11 +98,6 @@ void MemoryRetainedStore::Sweep(TimeMs now, size_t max_steps) {
     if (remembers_expired_) tombstones_.Set(entry->first, entry->second->received_at());
     dropped.push_back(Replace(entry, mqtt::MessagePtr()));
   }
-}
-
-shard::RetainedStore::Stats MemoryRetainedStore::stats() const {
-  MutexLock lock(mutex_);
-  return {messages_.size(), room_.bytes(), room_.refused(), tombstones_.forgotten_until()};
 }
 
 mqtt::MessagePtr MemoryRetainedStore::Replace(Messages::iterator entry, mqtt::MessagePtr message) {

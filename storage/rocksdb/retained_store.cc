@@ -37,9 +37,9 @@ absl::StatusOr<std::unique_ptr<RocksRetainedStore>> RocksRetainedStore::Create(
 }
 
 RocksRetainedStore::RocksRetainedStore(Database* database, const Limits& limits)
-    : database_(database),
+    : StampedRetainedStore(limits),
+      database_(database),
       seed_(RandomUint64()),
-      room_(limits),
       prefetcher_(std::make_unique<RetainedPrefetcher>(database, this)) {}
 
 RocksRetainedStore::~RocksRetainedStore() = default;
@@ -70,75 +70,10 @@ uint64_t RocksRetainedStore::Hash(std::string_view key) const {
   return XXH3_64bits_withSeed(key.data(), key.size(), seed_);
 }
 
-shard::RetainedStore::PutResult RocksRetainedStore::Put(const mqtt::MessagePtr& message) {
-  const std::string key = routing::EncodeRetainedKey(message->topic());
-  mqtt::MessagePtr replaced;  // freed after the lock
-  MutexLock lock(mutex_);
-  if (message->payload().empty()) return Remove(key, false, &replaced);
-  return Store(key, message, RetainedRoom::Source::kClient, &replaced);
-}
-
-shard::RetainedStore::PutResult RocksRetainedStore::PutLatest(mqtt::MessagePtr* message) {
-  const std::string key = routing::EncodeRetainedKey((*message)->topic());
-  mqtt::MessagePtr replaced;
-  MutexLock lock(mutex_);
-  const RetainedStamp last = StampOf(key);
-  if ((*message)->received_at() <= last.time) *message = (*message)->ReceivedAt(last.time + 1);
-  return StoreStamped(key, *message, RetainedRoom::Source::kClient, &replaced);
-}
-
-shard::RetainedStore::PutResult RocksRetainedStore::Merge(const mqtt::MessagePtr& message,
-                                                          TimeMs now) {
-  const std::string key = routing::EncodeRetainedKey(message->topic());
-  mqtt::MessagePtr replaced;
-  MutexLock lock(mutex_);
-  if (RetainedStamp::Of(*message) <= StampOf(key)) return PutResult::kOlder;
-  const bool ended = message->payload().empty()
-                         ? !tombstones_.WouldKeep(key, message->received_at())
-                         : message->expired(now);
-  if (ended && !index_.contains(Hash(key))) return PutResult::kOlder;
-  return StoreStamped(key, message, RetainedRoom::Source::kPeer, &replaced);
-}
-
-void RocksRetainedStore::RememberExpired() {
-  MutexLock lock(mutex_);
-  remembers_expired_ = true;
-}
-
-TimeMs RocksRetainedStore::WrittenAt(std::string_view topic) const {
-  const std::string key = routing::EncodeRetainedKey(topic);
-  MutexLock lock(mutex_);
-  return StampOf(key).time;
-}
-
-std::vector<mqtt::MessagePtr> RocksRetainedStore::Removed(
-    const shard::RetainedBuckets& buckets) const {
-  MutexLock lock(mutex_);
-  return tombstones_.AsMessages(buckets);
-}
-
-shard::RetainedDigest RocksRetainedStore::Digest(TimeMs now) {
-  MutexLock lock(mutex_);
-  return sums_.AsOf(now);
-}
-
-RetainedStamp RocksRetainedStore::StampOf(const std::string& key) const {
+std::optional<RetainedStamp> RocksRetainedStore::FindStamp(const std::string& key) const {
   if (const auto entry = index_.find(Hash(key)); entry != index_.end())
-    return {entry->second.time, entry->second.tie};
-  return {tombstones_.Find(key).value_or(0), 0};
-}
-
-shard::RetainedStore::PutResult RocksRetainedStore::StoreStamped(const std::string& key,
-                                                                 const mqtt::MessagePtr& message,
-                                                                 RetainedRoom::Source source,
-                                                                 mqtt::MessagePtr* replaced) {
-  if (!message->payload().empty()) {
-    const PutResult result = Store(key, message, source, replaced);
-    if (result == PutResult::kStored) tombstones_.Erase(key);
-    return result;
-  }
-  SetTombstone(key, message->received_at());
-  return Remove(key, true, replaced);
+    return RetainedStamp{entry->second.time, entry->second.tie};
+  return std::nullopt;
 }
 
 void RocksRetainedStore::SetTombstone(std::string_view key, TimeMs stamp) {
@@ -146,10 +81,12 @@ void RocksRetainedStore::SetTombstone(std::string_view key, TimeMs stamp) {
     expired_.push_back(std::move(forgotten));
 }
 
-shard::RetainedStore::PutResult RocksRetainedStore::Remove(const std::string& key, bool must_record,
+shard::RetainedStore::PutResult RocksRetainedStore::Remove(const std::string& key,
+                                                           std::optional<TimeMs> tombstone,
                                                            mqtt::MessagePtr* replaced) {
+  if (tombstone) SetTombstone(key, *tombstone);
   const auto entry = index_.find(Hash(key));
-  if (entry == index_.end() && !must_record) return PutResult::kRemoved;
+  if (entry == index_.end() && !tombstone) return PutResult::kRemoved;
   if (entry != index_.end()) Erase(key, entry);
   Change& change = overlay_[key];
   *replaced = std::exchange(change.message, {});
@@ -213,15 +150,10 @@ void RocksRetainedStore::Sweep(TimeMs now, size_t max_steps) {
   for (size_t step = 0; step < max_steps; ++step) {
     if (expiries_.empty() || expiries_.begin()->first > now) break;
     std::string key = expiries_.begin()->second;
-    if (remembers_expired_) SetTombstone(key, StampOf(key).time);
-    Remove(key, true, &dropped.emplace_back());
+    const auto tombstone = remembers_expired_ ? std::optional(StampOf(key).time) : std::nullopt;
+    Remove(key, tombstone, &dropped.emplace_back());
     expired_.push_back(std::move(key));
   }
-}
-
-shard::RetainedStore::Stats RocksRetainedStore::stats() const {
-  MutexLock lock(mutex_);
-  return {index_.size(), room_.bytes(), room_.refused(), tombstones_.forgotten_until()};
 }
 
 void RocksRetainedStore::Collect(std::string_view topic, rocksdb::WriteBatch* batch) {

@@ -30,17 +30,10 @@
 #include <utility>
 #include <vector>
 
-#include "absl/base/thread_annotations.h"
 #include "absl/container/flat_hash_map.h"
 #include "absl/status/statusor.h"
-#include "broker/base/limits.h"
-#include "broker/base/mutex.h"
-#include "broker/retained/retained_store.h"
 #include "broker/routing/retained_scan.h"
-#include "storage/log/retained_room.h"
-#include "storage/log/retained_stamp.h"
-#include "storage/log/retained_sums.h"
-#include "storage/log/tombstones.h"
+#include "storage/log/stamped_retained_store.h"
 
 namespace rocksdb {
 class WriteBatch;
@@ -51,7 +44,7 @@ namespace skein::storage {
 class Database;
 class RetainedPrefetcher;
 
-class RocksRetainedStore : public shard::RetainedStore {
+class RocksRetainedStore : public StampedRetainedStore {
  public:
   // Expired messages one Collect() deletes besides its own.
   static constexpr size_t kExpiredAtOnce = 64;
@@ -61,17 +54,9 @@ class RocksRetainedStore : public shard::RetainedStore {
                                                                     const Limits& limits);
   ~RocksRetainedStore() override;
 
-  PutResult Put(const mqtt::MessagePtr& message) override;
-  PutResult PutLatest(mqtt::MessagePtr* message) override;
-  PutResult Merge(const mqtt::MessagePtr& message, TimeMs now) override;
-  void RememberExpired() override;
-  TimeMs WrittenAt(std::string_view topic) const override;
-  std::vector<mqtt::MessagePtr> Removed(const shard::RetainedBuckets& buckets) const override;
-  shard::RetainedDigest Digest(TimeMs now) override;
   std::unique_ptr<shard::RetainedReader> Open(std::string_view topic_filter,
                                               std::function<void()> wake) override;
   void Sweep(TimeMs now, size_t max_steps) override;
-  Stats stats() const override;
 
   // Appends what is retained under the topic now, unless the database has it.
   void Collect(std::string_view topic, rocksdb::WriteBatch* batch);
@@ -122,17 +107,14 @@ class RocksRetainedStore : public shard::RetainedStore {
   RocksRetainedStore(Database* database, const Limits& limits);
 
   absl::Status Load();
+  std::optional<RetainedStamp> FindStamp(const std::string& key) const override
+      ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   PutResult Store(const std::string& key, const mqtt::MessagePtr& message,
-                  RetainedRoom::Source source, mqtt::MessagePtr* replaced)
+                  RetainedRoom::Source source, mqtt::MessagePtr* replaced) override
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
-  PutResult Remove(const std::string& key, bool must_record, mqtt::MessagePtr* replaced)
-      ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  PutResult Remove(const std::string& key, std::optional<TimeMs> tombstone,
+                   mqtt::MessagePtr* replaced) override ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   void SetTombstone(std::string_view key, TimeMs stamp) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
-  // Of what was last set or removed there.
-  RetainedStamp StampOf(const std::string& key) const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
-  PutResult StoreStamped(const std::string& key, const mqtt::MessagePtr& message,
-                         RetainedRoom::Source source, mqtt::MessagePtr* replaced)
-      ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   uint64_t Hash(std::string_view key) const;
   void Insert(std::string_view key, Index::iterator entry, const mqtt::Message& message)
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
@@ -146,20 +128,14 @@ class RocksRetainedStore : public shard::RetainedStore {
   Database* const database_;
   const uint64_t seed_;  // so that nobody can make topics collide in the index
 
-  mutable Mutex mutex_;
   Index index_ ABSL_GUARDED_BY(mutex_);  // by hash of the key
   Overlay overlay_ ABSL_GUARDED_BY(mutex_);
   // Keys of those with an expiry, by when they expire.
   std::set<std::pair<TimeMs, std::string>> expiries_ ABSL_GUARDED_BY(mutex_);
-  RetainedSums sums_ ABSL_GUARDED_BY(mutex_);  // of all that is there
-  Tombstones tombstones_ ABSL_GUARDED_BY(mutex_){
-      &sums_};  // as rows of the family without a payload
   // Keys of expired messages that are to be deleted from the database.
   std::vector<std::string> expired_ ABSL_GUARDED_BY(mutex_);
   std::vector<std::pair<std::string, uint64_t>> collected_ ABSL_GUARDED_BY(mutex_);
   uint64_t version_ ABSL_GUARDED_BY(mutex_) = 0;
-  RetainedRoom room_ ABSL_GUARDED_BY(mutex_);
-  bool remembers_expired_ ABSL_GUARDED_BY(mutex_) = false;
 
   std::unique_ptr<RetainedPrefetcher> prefetcher_;
 };

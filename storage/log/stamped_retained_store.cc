@@ -1,0 +1,79 @@
+#include "storage/log/stamped_retained_store.h"
+
+#include "broker/routing/retained_scan.h"
+
+namespace skein::storage {
+
+shard::RetainedStore::PutResult StampedRetainedStore::Put(const mqtt::MessagePtr& message) {
+  const std::string key = routing::EncodeRetainedKey(message->topic());
+  mqtt::MessagePtr replaced;  // freed after the lock
+  MutexLock lock(mutex_);
+  if (message->payload().empty()) return Remove(key, std::nullopt, &replaced);
+  return Store(key, message, RetainedRoom::Source::kClient, &replaced);
+}
+
+shard::RetainedStore::PutResult StampedRetainedStore::PutLatest(mqtt::MessagePtr* message) {
+  const std::string key = routing::EncodeRetainedKey((*message)->topic());
+  mqtt::MessagePtr replaced;
+  MutexLock lock(mutex_);
+  const RetainedStamp last = StampOf(key);
+  if ((*message)->received_at() <= last.time) *message = (*message)->ReceivedAt(last.time + 1);
+  return StoreStamped(key, *message, RetainedRoom::Source::kClient, &replaced);
+}
+
+shard::RetainedStore::PutResult StampedRetainedStore::Merge(const mqtt::MessagePtr& message,
+                                                            TimeMs now) {
+  const std::string key = routing::EncodeRetainedKey(message->topic());
+  mqtt::MessagePtr replaced;
+  MutexLock lock(mutex_);
+  if (RetainedStamp::Of(*message) <= StampOf(key)) return PutResult::kOlder;
+  const bool ended = message->payload().empty()
+                         ? !tombstones_.WouldKeep(key, message->received_at())
+                         : message->expired(now);
+  if (ended && !FindStamp(key)) return PutResult::kOlder;
+  return StoreStamped(key, message, RetainedRoom::Source::kPeer, &replaced);
+}
+
+void StampedRetainedStore::RememberExpired() {
+  MutexLock lock(mutex_);
+  remembers_expired_ = true;
+}
+
+TimeMs StampedRetainedStore::WrittenAt(std::string_view topic) const {
+  const std::string key = routing::EncodeRetainedKey(topic);
+  MutexLock lock(mutex_);
+  return StampOf(key).time;
+}
+
+std::vector<mqtt::MessagePtr> StampedRetainedStore::Removed(
+    const shard::RetainedBuckets& buckets) const {
+  MutexLock lock(mutex_);
+  return tombstones_.AsMessages(buckets);
+}
+
+shard::RetainedDigest StampedRetainedStore::Digest(TimeMs now) {
+  MutexLock lock(mutex_);
+  return sums_.AsOf(now);
+}
+
+shard::RetainedStore::Stats StampedRetainedStore::stats() const {
+  MutexLock lock(mutex_);
+  return {room_.messages(), room_.bytes(), room_.refused(), tombstones_.forgotten_until()};
+}
+
+RetainedStamp StampedRetainedStore::StampOf(const std::string& key) const {
+  if (const std::optional<RetainedStamp> stamp = FindStamp(key)) return *stamp;
+  return {tombstones_.Find(key).value_or(0), 0};
+}
+
+shard::RetainedStore::PutResult StampedRetainedStore::StoreStamped(const std::string& key,
+                                                                   const mqtt::MessagePtr& message,
+                                                                   RetainedRoom::Source source,
+                                                                   mqtt::MessagePtr* replaced) {
+  if (message->payload().empty()) return Remove(key, message->received_at(), replaced);
+  const PutResult result = Store(key, message, source, replaced);
+  if (result == PutResult::kStored) tombstones_.Erase(key);
+  return result;
+}
+
+}  // namespace skein::storage
