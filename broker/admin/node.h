@@ -170,8 +170,6 @@ class Node {
   // Those that are not empty; none where partitions have no copies.
   virtual absl::StatusOr<std::vector<LocalLog>> Logs() = 0;
   virtual absl::StatusOr<shard::RouteList> Routes(const shard::RouteQuery& query) = 0;
-  // What the node has counted since it started. Asks no shard.
-  virtual absl::StatusOr<ShardStats> Totals() = 0;
 
   // Both return when it has begun.
   virtual absl::Status Drain() = 0;

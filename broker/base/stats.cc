@@ -54,12 +54,12 @@ void ShardStats::Merge(const ShardStats& other) {
   using S = ShardStats;
   up(&S::bytes_in, &S::bytes_out, &S::packets_in, &S::packets_out, &S::payload_in, &S::payload_out,
      &S::publish_ack, &S::publish_deliver, &S::loop_lag, &S::forwarded_in, &S::forwarded_out);
-  up(&S::connections_accepted, &S::connections_closed, &S::connections_refused,
-     &S::transport_failures, &S::connect_timeouts, &S::keep_alive_timeouts, &S::takeovers,
-     &S::sessions_expired, &S::disconnects, &S::sessions, &S::subscriptions, &S::relays);
-  up(&S::messages_dropped, &S::limit_hits, &S::refusals, &S::auth_refused, &S::access_refused,
-     &S::publish_allowed, &S::subscribe_allowed, &S::mailbox_full, &S::publish_rate_limited,
-     &S::reads_paused, &S::wills_sent, &S::messages_redispatched);
+  up(&S::connections_accepted, &S::connections_closed, &S::transport_failures, &S::connect_timeouts,
+     &S::keep_alive_timeouts, &S::takeovers, &S::sessions_expired, &S::disconnects, &S::sessions,
+     &S::subscriptions, &S::relays);
+  up(&S::messages_dropped, &S::limit_hits, &S::refusals, &S::access_refused, &S::publish_allowed,
+     &S::subscribe_allowed, &S::mailbox_full, &S::publish_rate_limited, &S::reads_paused,
+     &S::wills_sent, &S::messages_redispatched);
   up(&S::held_publishes, &S::outbox_messages, &S::outbox_bytes, &S::outbox_stored, &S::outbox_sent,
      &S::route_divergence, &S::retained_divergence, &S::trace_events, &S::trace_events_lost,
      &S::handovers_out, &S::handovers_in, &S::handovers_failed, &S::handover);

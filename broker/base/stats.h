@@ -265,9 +265,8 @@ struct alignas(64) ShardStats {
   // --- connections and sessions
   Counter connections_accepted;
   Counter connections_closed;
-  Counter connections_refused;  // at accept
-  Counter transport_failures;   // TLS, WebSocket or PROXY header: the peer broke its rules
-  Counter connect_timeouts;     // connect_timeout_ms
+  Counter transport_failures;  // TLS, WebSocket or PROXY header: the peer broke its rules
+  Counter connect_timeouts;    // connect_timeout_ms
   Counter keep_alive_timeouts;
   Counter takeovers;
   Counter presence_unreported;
@@ -281,8 +280,7 @@ struct alignas(64) ShardStats {
   // --- drops, refusals, limits
   CountersBy<DropReason, kDropReasonNames.size()> messages_dropped;
   CountersBy<LimitHit, kLimitNames.size()> limit_hits;
-  std::array<Counter, 256> refusals;  // connections and publishes we refused, by reason code
-  Counter auth_refused;
+  std::array<Counter, 256> refusals;         // connections and publishes we refused, by reason code
   Counter access_refused;                    // by the access rules
   std::array<Counter, 2> publish_allowed;    // the rules were asked: no, yes
   std::array<Counter, 2> subscribe_allowed;  // the same

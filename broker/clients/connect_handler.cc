@@ -264,7 +264,6 @@ void ConnectHandler::DecideKept(Connection& connection, const Decision& decision
 }
 
 void ConnectHandler::NoteDenied(const Connection& connection, ReasonCode reason) {
-  env_.stats.auth_refused.Add();
   env_.stats.listeners[connection.listener].authentications.Add(ResultOf(reason));
 }
 

@@ -38,7 +38,6 @@ Refusal LoadShedder::Judge(const Accepted& accepted) {
 void LoadShedder::Shed(uint16_t listener, const Refusal& refusal) {
   constexpr TimeMs kLogEveryMs = 1'000;
   ShardStats& stats = env_.stats;
-  stats.connections_refused.Add();
   stats.listeners[listener].shed.Add(refusal.reason);
   if (refusal.reason == ShedReason::kOverloaded) stats.Hit(LimitHit::kMaxLoopLag);
   if (refusal.reason == ShedReason::kMaxConnections) stats.Hit(LimitHit::kMaxConnections);

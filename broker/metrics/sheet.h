@@ -77,7 +77,6 @@ class Sheet {
 inline constexpr double kMicro = 1e-6;
 inline constexpr double kMilli = 1e-3;
 
-inline constexpr std::string_view kContentType = "text/plain; version=0.0.4; charset=utf-8";
 std::string TextOf(const std::vector<prometheus::MetricFamily>& families);
 
 }  // namespace skein::metrics

@@ -36,14 +36,6 @@ bool HasNamesOf(const X509* other, const X509* first) {
   return true;
 }
 
-std::string SubjectOf(const X509* certificate) {
-  const BioPtr out(BIO_new(BIO_s_mem()));
-  X509_NAME_print_ex(out.get(), X509_get_subject_name(certificate), 0, XN_FLAG_RFC2253);
-  char* text = nullptr;
-  const auto size = BIO_get_mem_data(out.get(), &text);
-  return {text, static_cast<size_t>(size)};
-}
-
 }  // namespace
 
 absl::StatusOr<ServerCertificates::Entry> ServerCertificates::Read(const TlsCertificate& files) {
@@ -121,12 +113,11 @@ int ServerCertificates::Choose(SSL* ssl, void* self) {
   return 1;
 }
 
-std::vector<CertificateInfo> ServerCertificates::Describe() const {
-  std::vector<CertificateInfo> infos;
+int64_t ServerCertificates::FirstExpiry() const {
+  int64_t first = INT64_MAX;
   for (const Entry& entry : entries_)
-    infos.push_back(
-        {entry.file, SubjectOf(entry.leaf.get()), ExpiryOf(entry.leaf.get(), entry.chain)});
-  return infos;
+    first = std::min(first, ExpiryOf(entry.leaf.get(), entry.chain));
+  return first;
 }
 
 }  // namespace skein::net

@@ -28,7 +28,8 @@ class ServerCertificates {
   // is too weak for the security level of `ctx`.
   absl::Status Serve(SSL_CTX* ctx) const;
 
-  std::vector<CertificateInfo> Describe() const;
+  // Of all certificates and their chains, in seconds since 1970.
+  int64_t FirstExpiry() const;
 
  private:
   struct Entry {

@@ -213,9 +213,7 @@ absl::StatusOr<std::shared_ptr<const TlsContext>> TlsContext::Make(
   Impl& impl = *made->impl_;
   impl.certificates = std::move(certificates);
   if (absl::Status built = impl.Build(options); !built.ok()) return built;
-  made->infos_ = impl.certificates->Describe();
-  for (const CertificateInfo& each : made->infos_)
-    LowerTo(each.not_after, &impl.expiry.certificate);
+  impl.expiry.certificate = impl.certificates->FirstExpiry();
   if (previous != nullptr && previous->impl_->policy == impl.policy) {
     impl.ticket_keys = previous->impl_->ticket_keys;
   } else {

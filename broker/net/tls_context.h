@@ -48,13 +48,6 @@ struct TlsOptions {
   std::string alpn = "mqtt";  // chosen when the client offers it; "http/1.1" for WebSocket
 };
 
-// Of one loaded certificate, for metrics and logs.
-struct CertificateInfo {
-  std::string file;
-  std::string subject;
-  int64_t not_after = 0;  // its own or its chain's, seconds since 1970
-};
-
 class TlsContext {
  public:
   // INVALID_ARGUMENT names the file and what is wrong with it. previous: the context that this one
@@ -75,7 +68,6 @@ class TlsContext {
   // it has shown none and one is required. That a certificate has expired since does not count.
   bool Revokes(ssl_st* connection, const TlsContext& then) const;
 
-  const std::vector<CertificateInfo>& certificates() const { return infos_; }
   // Of each kind of file, the first that expires; of revocation lists their next update.
   const TlsExpiry& expiry() const;
   // What loads, but is weak or cannot work.
@@ -89,7 +81,6 @@ class TlsContext {
       const TlsContext* previous);
 
   std::unique_ptr<Impl> impl_;
-  std::vector<CertificateInfo> infos_;
 };
 
 }  // namespace skein::net

@@ -68,13 +68,6 @@ void Outbound::BuildOrdinals() {
   if (unfinished_ == 0) ordinals_.reset();
 }
 
-void Outbound::Rewind() {
-  for (size_t i = 0; i < window_.size(); ++i)
-    window_[i].outstanding = false;
-  next_to_send_ = first_;
-  outstanding_ = 0;
-}
-
 Outbound::InFlight* Outbound::NextToResend(size_t window) {
   while (next_to_send_ < End() && outstanding_ < window) {
     InFlight& entry = window_[next_to_send_++ - first_];

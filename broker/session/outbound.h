@@ -85,8 +85,6 @@ class Outbound {
 
   // What is in flight with this packet id, null if nothing.
   InFlight* Find(PacketId id);
-  // A new connection: nothing of what is in flight has been sent on it yet.
-  void Rewind();
   // The next one to send again, in the order of first sending; null when there is none or the
   // window is full.
   InFlight* NextToResend(size_t window);

@@ -268,12 +268,6 @@ absl::StatusOr<shard::RouteList> AdminNode::Routes(const shard::RouteQuery& quer
   return scan->Take();
 }
 
-absl::StatusOr<ShardStats> AdminNode::Totals() {
-  const Parts now = parts();
-  if (now.broker == nullptr) return admin::Starting();
-  return now.broker->Totals();
-}
-
 absl::StatusOr<cluster::ClusterAdmin*> AdminNode::Changeable() {
   const Parts now = parts();
   if (now.broker == nullptr) return admin::Starting();

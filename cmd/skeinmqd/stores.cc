@@ -41,8 +41,7 @@ void Stores::Connect(shard::BrokerPorts* ports) {
   if (disk_ == nullptr) {
     ports->retained = memory_.get();
     ports->make_store = [](ShardId, std::function<void()> wake) {
-      return std::make_unique<storage::MemorySessionStore>(
-          storage::MemorySessionStore::Durability::kAtCommit, std::move(wake));
+      return std::make_unique<storage::MemorySessionStore>(std::move(wake));
     };
     return;
   }

@@ -14,11 +14,11 @@ session::PackedLastSeen Packed(const session::LastSeen* seen) {
   return seen == nullptr ? session::PackedLastSeen() : session::PackedLastSeen(*seen);
 }
 
-// One overload a record; each returns whether the session lives on.
+// One overload a record.
 struct Apply {
   MemorySession& session;
 
-  bool operator()(const session::Connected& record) const {
+  void operator()(const session::Connected& record) const {
     SessionImage& image = session.image;
     image.client_id = record.client_id;
     image.user_name = record.user_name;
@@ -29,35 +29,30 @@ struct Apply {
     image.will_due = kNever;
     image.disconnected_at = kNever;
     image.last_seen = Packed(record.last_seen.get());
-    return true;
   }
-  bool operator()(const session::Disconnected& record) const {
+  void operator()(const session::Disconnected& record) const {
     SessionImage& image = session.image;
     image.disconnected_at = record.at;
     image.last_seen = Packed(record.last_seen.get());
     image.expiry_seconds = record.expiry_seconds;
     image.will_due = record.will_due;
     if (record.will_due == kNever) image.will.reset();
-    return true;
   }
-  bool operator()(const session::WillDone&) const {
+  void operator()(const session::WillDone&) const {
     session.image.will.reset();
     session.image.will_due = kNever;
-    return true;
   }
-  bool operator()(const session::Ended&) const { return false; }
-  bool operator()(const session::Subscribed& record) const {
+  void operator()(const session::Ended&) const {}  // Append() erases the session
+  void operator()(const session::Subscribed& record) const {
     session.subscriptions[std::string(record.filter)] = record.options;
     session.replays.erase(std::string(record.filter));
     if (record.replay_after) session.replays.emplace(record.filter, *record.replay_after);
-    return true;
   }
-  bool operator()(const session::Unsubscribed& record) const {
+  void operator()(const session::Unsubscribed& record) const {
     session.subscriptions.erase(std::string(record.filter));
     session.replays.erase(std::string(record.filter));
-    return true;
   }
-  bool operator()(const session::Enqueued& record) const {
+  void operator()(const session::Enqueued& record) const {
     StoredDelivery& stored = session.queue[record.sequence];
     stored.sequence = record.sequence;
     stored.message = record.message;
@@ -68,42 +63,33 @@ struct Apply {
     stored.share = record.share;
     stored.cost = record.cost();
     session.image.last_sequence = std::max(session.image.last_sequence, record.sequence);
-    return true;
   }
-  bool operator()(const session::Sent& record) const {
+  void operator()(const session::Sent& record) const {
     if (StoredDelivery* stored = Find(record.sequence)) stored->packet_id = record.packet_id;
-    return true;
   }
-  bool operator()(const session::Released& record) const {
+  void operator()(const session::Released& record) const {
     if (StoredDelivery* stored = Find(record.sequence)) {
       stored->released = true;
       stored->message = mqtt::MessagePtr();
     }
-    return true;
   }
-  bool operator()(const session::Completed& record) const {
-    session.queue.erase(record.sequence);
-    return true;
-  }
-  bool operator()(const session::DroppedOldest& record) const {
+  void operator()(const session::Completed& record) const { session.queue.erase(record.sequence); }
+  void operator()(const session::DroppedOldest& record) const {
     const auto end = session.queue.lower_bound(record.below);
     for (auto entry = session.queue.begin(); entry != end;)
       entry = entry->second.packet_id == 0 ? session.queue.erase(entry) : std::next(entry);
-    return true;
   }
-  bool operator()(const session::InboundTaken& record) const {
+  void operator()(const session::InboundTaken& record) const {
     (*this)(session::InboundReleased{record.packet_id});
     session.image.inbound.push_back(record);
-    return true;
   }
-  bool operator()(const session::InboundReleased& record) const {
+  void operator()(const session::InboundReleased& record) const {
     std::erase_if(session.image.inbound, [&](const session::InboundTaken& taken) {
       return taken.packet_id == record.packet_id;
     });
-    return true;
   }
-  bool operator()(const session::PutEntry&) const { return true; }  // these two are of no session
-  bool operator()(const session::EraseEntry&) const { return true; }
+  void operator()(const session::PutEntry&) const {}  // these two are of no session
+  void operator()(const session::EraseEntry&) const {}
 
   StoredDelivery* Find(uint64_t sequence) const {
     const auto found = session.queue.find(sequence);
@@ -112,10 +98,6 @@ struct Apply {
 };
 
 }  // namespace
-
-bool ApplyRecord(const session::RecordBody& body, MemorySession* session) {
-  return std::visit(Apply{*session}, body);
-}
 
 SessionImage Describe(const MemorySession& session) {
   SessionImage image = session.image;
@@ -157,17 +139,9 @@ session::Lsn MemorySessionStore::Append(const session::SessionKey& key,
     found = sessions_.emplace(key, MemorySession()).first;
     found->second.image.key = key;
   }
-  if (!ApplyRecord(body, &found->second)) sessions_.erase(found);
+  std::visit(Apply{found->second}, body);
+  if (std::holds_alternative<session::Ended>(body)) sessions_.erase(found);
   return ++last_;
-}
-
-void MemorySessionStore::Commit() {
-  committed_ = last_;
-  if (durability_ == Durability::kAtCommit) durable_ = committed_;
-}
-
-void MemorySessionStore::MakeDurable(session::Lsn lsn) {
-  durable_ = std::max(durable_, std::min(lsn, committed_));
 }
 
 void MemorySessionStore::ReadQueue(const session::QueueRead& request) {

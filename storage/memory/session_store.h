@@ -1,9 +1,9 @@
 // The in-memory twin of the session store.
 //
 // Purpose: the same contract as a store on disk, without the disk: applies records to sessions and
-// yields them, and their queues, in pages. Used by tests and the simulator, which also decide when
-// records become durable and pages come, and by a node that keeps nothing. Thread: confined to its
-// shard, like the port. Limits: none of its own; it holds what the shard's limits let in.
+// yields them, and their queues, in pages. A commit is durable at once. Used by a node that keeps
+// nothing, and inside the store of the tests' harness. Thread: confined to its shard, like the
+// port. Limits: none of its own; it holds what the shard's limits let in.
 #pragma once
 
 #include <deque>
@@ -24,28 +24,19 @@ struct MemorySession {
   std::map<uint64_t, session::StoredDelivery> queue;  // by sequence; also what is in flight
 };
 
-// Applies one record. False: the session is over.
-bool ApplyRecord(const session::RecordBody& body, MemorySession* session);
-
 // What a page of sessions has to tell of it.
 session::SessionImage Describe(const MemorySession& session);
 
 class MemorySessionStore final : public session::SessionStore {
  public:
-  // kAtCommit: a commit is durable at once. kByHand: when MakeDurable() says so, as with a disk
-  // that takes its time.
-  enum class Durability { kAtCommit, kByHand };
-
-  explicit MemorySessionStore(Durability durability = Durability::kAtCommit,
-                              std::function<void()> wake = {})
-      : durability_(durability), wake_(std::move(wake)) {}
+  explicit MemorySessionStore(std::function<void()> wake = {}) : wake_(std::move(wake)) {}
 
   session::Lsn Append(const session::SessionKey& key, const session::RecordBody& body) override;
   session::Lsn AppendRetained(const mqtt::MessagePtr&) override { return ++last_; }
   bool Cancel(session::Lsn) override { return false; }
-  void Commit() override;
+  void Commit() override { durable_ = last_; }
   session::Lsn durable() const override { return durable_; }
-  bool full() const override { return full_; }
+  bool full() const override { return false; }
   bool shares_payloads() const override { return true; }
   void ReadQueue(const session::QueueRead& request) override;
   void TakePages(std::vector<session::QueuePage>* pages) override;
@@ -54,10 +45,6 @@ class MemorySessionStore final : public session::SessionStore {
   void ReadEntries(const session::EntryRead& request) override;
   void TakeEntries(std::vector<session::EntryPage>* pages) override;
 
-  session::Lsn committed() const { return committed_; }
-  void MakeDurable(session::Lsn lsn);
-  void set_full(bool full) { full_ = full; }
-
   const std::map<session::SessionKey, MemorySession>& sessions() const { return sessions_; }
 
  private:
@@ -65,7 +52,6 @@ class MemorySessionStore final : public session::SessionStore {
   session::SessionPage Read(const session::SessionRead& request) const;
   session::EntryPage Read(const session::EntryRead& request) const;
 
-  const Durability durability_;
   const std::function<void()> wake_;
   std::map<session::SessionKey, MemorySession> sessions_;
   std::map<session::PartitionId, uint64_t> highest_;  // number of a session
@@ -74,9 +60,7 @@ class MemorySessionStore final : public session::SessionStore {
   std::map<std::pair<session::PartitionId, session::EntryName>, session::StoredEntry> entries_;
   std::deque<session::EntryRead> entry_reads_;
   session::Lsn last_ = {};
-  session::Lsn committed_ = {};
   session::Lsn durable_ = {};
-  bool full_ = false;
 };
 
 }  // namespace skein::storage

@@ -34,7 +34,6 @@ class FakeNode final : public Node {
     asked = query;
     return routes;
   }
-  absl::StatusOr<ShardStats> Totals() override { return ShardStats(); }
   absl::StatusOr<std::vector<LocalLog>> Logs() override { return std::vector<LocalLog>(); }
   absl::StatusOr<bool> RestoreState(bool) override { return false; }
   absl::Status Recover(const NewOwners&) override { return answer; }

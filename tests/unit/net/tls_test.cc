@@ -156,8 +156,6 @@ TEST_F(TlsTest, TheNameAskedForChoosesTheCertificate) {
   options.certificates = {authority_.Issue("first", "DNS:one.example"),
                           authority_.Issue("second", "DNS:two.example,DNS:*.wild.example")};
   const auto context = Load(options);
-  EXPECT_EQ(context->certificates().size(), 2u);
-  EXPECT_EQ(context->certificates()[1].subject, "CN=second");
   const std::pair<const char*, const char*> rows[] = {{"", "first"},
                                                       {"one.example", "first"},
                                                       {"two.example", "second"},

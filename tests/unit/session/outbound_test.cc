@@ -1,5 +1,6 @@
 #include "broker/session/outbound.h"
 
+#include <memory>
 #include <string>
 #include <vector>
 
@@ -35,6 +36,22 @@ class OutboundTest : public testing::Test {
   }
   AckResult Pubcomp(PacketId id) { return outbound_.OnPubcomp(id, &finished_); }
   void Queue(const std::string& text) { outbound_.Enqueue(Make(text)); }
+
+  // The messages in flight leave memory, and come back from the store for the next connection.
+  void Reconnect() {
+    std::vector<PacketId> ids;
+    outbound_.ForEach([&ids](const Delivery&, PacketId id) {
+      ids.push_back(id);
+      return true;
+    });
+    std::vector<Outbound::InFlight> stored;
+    for (const PacketId id : ids)
+      stored.push_back(std::move(*outbound_.Find(id)));
+    std::destroy_at(&outbound_);
+    std::construct_at(&outbound_, &budget_);
+    for (Outbound::InFlight& each : stored)
+      outbound_.Restore(std::move(each.delivery), each.id, each.state);
+  }
 
   std::vector<std::string> Resend(size_t window) {
     std::vector<std::string> sent;
@@ -78,7 +95,7 @@ TEST_F(OutboundTest, TheIdsOfOpenHandshakesAreSkipped) {
   }
   EXPECT_EQ(outbound_.sent(), 140'002u);
   const PacketId last = Send("last");
-  outbound_.Rewind();
+  Reconnect();
   EXPECT_EQ(Resend(3), (std::vector<std::string>{"first", "PUBREL 2", "last"}));
   EXPECT_EQ(Puback(first), AckResult::kOk);
   EXPECT_EQ(Puback(last), AckResult::kOk);
@@ -174,7 +191,7 @@ TEST_F(OutboundTest, ANewConnectionGetsWhatWasInFlightInOrder) {
   Send("c");
   Puback(1);
   Pubrec(2);
-  outbound_.Rewind();
+  Reconnect();
   EXPECT_FALSE(outbound_.WindowOpen(100)) << "nothing new before the old";
   EXPECT_EQ(Resend(100), (std::vector<std::string>{"PUBREL 2", "c"}));
   EXPECT_TRUE(outbound_.WindowOpen(100));
@@ -183,7 +200,7 @@ TEST_F(OutboundTest, ANewConnectionGetsWhatWasInFlightInOrder) {
 TEST_F(OutboundTest, ResendingRespectsASmallerReceiveMaximum) {
   for (const char* text : {"a", "b", "c", "d"})
     Send(text);
-  outbound_.Rewind();
+  Reconnect();
   EXPECT_EQ(Resend(2), (std::vector<std::string>{"a", "b"}));
   EXPECT_TRUE(Resend(2).empty());
   Puback(1);
@@ -199,7 +216,7 @@ TEST_F(OutboundTest, ResendingRespectsASmallerReceiveMaximum) {
 TEST_F(OutboundTest, AnAcknowledgementOfWhatWasNotSentAgainYetCounts) {
   for (const char* text : {"a", "b", "c"})
     Send(text);
-  outbound_.Rewind();
+  Reconnect();
   EXPECT_EQ(Resend(1), (std::vector<std::string>{"a"}));
   EXPECT_EQ(Puback(2), AckResult::kOk);
   Puback(1);
@@ -211,7 +228,7 @@ TEST_F(OutboundTest, AnAcknowledgementOfWhatWasNotSentAgainYetCounts) {
 TEST_F(OutboundTest, DiscardLeavesTheOthers) {
   for (const char* text : {"a", "b"})
     Send(text);
-  outbound_.Rewind();
+  Reconnect();
   outbound_.Discard(outbound_.NextToResend(10));
   EXPECT_EQ(Resend(10), (std::vector<std::string>{"b"}));
   EXPECT_EQ(outbound_.in_flight(), 1u);
@@ -220,7 +237,6 @@ TEST_F(OutboundTest, DiscardLeavesTheOthers) {
 TEST_F(OutboundTest, RestoreKeepsIdsStatesAndGaps) {
   outbound_.Restore(Make("a", Qos::kAtLeastOnce, 1), 65'534, State::kPublished);
   outbound_.Restore(Make("b", Qos::kExactlyOnce, 4), 2, State::kReleased);
-  outbound_.Rewind();
   EXPECT_EQ(Resend(10), (std::vector<std::string>{"a", "PUBREL 2"}));
   EXPECT_EQ(Puback(1), AckResult::kUnknown);
   EXPECT_EQ(Pubcomp(2), AckResult::kOk);

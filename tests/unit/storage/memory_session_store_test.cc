@@ -35,16 +35,6 @@ TEST(MemorySessionStoreTest, NumbersAscendAndBecomeDurableWithTheCommit) {
   EXPECT_EQ(store.durable(), session::Lsn{2});
 }
 
-TEST(MemorySessionStoreTest, ByHandNothingIsDurableBeforeItIsSaidAndCommitted) {
-  MemorySessionStore store(MemorySessionStore::Durability::kByHand);
-  store.Append(kA, session::Connected{"a", 60, 5, {}});
-  store.Commit();
-  store.Append(kA, session::Ended{});
-  EXPECT_EQ(store.durable(), session::Lsn{0});
-  store.MakeDurable(session::Lsn{2});
-  EXPECT_EQ(store.durable(), session::Lsn{1}) << "the second record is not committed";
-}
-
 TEST(MemorySessionStoreTest, TheImageFollowsTheRecords) {
   MemorySessionStore store;
   const routing::SubscriptionOptions options{Qos::kExactlyOnce, true, false, 1, 7};
