@@ -63,12 +63,12 @@ std::optional<std::string> ParameterOf(const Request& request, const char* name)
   return found == request.query.end() ? std::nullopt : std::optional(found->second);
 }
 
-absl::StatusOr<size_t> LimitOf(const Request& request, size_t usual) {
+absl::StatusOr<size_t> LimitOf(const Request& request, size_t usual, size_t most) {
   const auto text = ParameterOf(request, "limit");
   if (!text) return usual;
   uint32_t rows = 0;
-  if (!absl::SimpleAtoi(*text, &rows) || rows == 0 || rows > kMostRows)
-    return absl::InvalidArgumentError(absl::StrCat("limit: a number from 1 to ", kMostRows));
+  if (!absl::SimpleAtoi(*text, &rows) || rows == 0 || rows > most)
+    return absl::InvalidArgumentError(absl::StrCat("limit: a number from 1 to ", most));
   return rows;
 }
 

@@ -34,8 +34,9 @@ std::string ErrorOf(const Response& response);
 
 // Of the query; nothing: it is not there.
 std::optional<std::string> ParameterOf(const Request& request, const char* name);
-// "limit", from 1 to kMostRows.
-absl::StatusOr<size_t> LimitOf(const Request& request, size_t usual = kDefaultRows);
+// "limit", from 1 to `most`.
+absl::StatusOr<size_t> LimitOf(const Request& request, size_t usual = kDefaultRows,
+                               size_t most = kMostRows);
 // true or false; nothing: it is not there.
 absl::StatusOr<std::optional<bool>> FlagOf(const Request& request, const char* name);
 // The body as an object; an empty one counts as {}. The limits are those of json_reader.h.

@@ -241,21 +241,13 @@ Response Api::Routes(const Request& request) {
   const auto cluster = options_.node->Cluster();
   if (!cluster.ok()) return Fail(cluster.status());
   shard::RouteQuery query;
-  query.limit = kDefaultRoutes;
   query.prefix = ParameterOf(request, "prefix").value_or("");
-  if (const auto limit = ParameterOf(request, "limit")) {
-    uint32_t rows = 0;
-    if (!absl::SimpleAtoi(*limit, &rows) || rows == 0 || rows > kMostRoutes)
-      return Fail(400, absl::StrCat("limit: a number from 1 to ", kMostRoutes));
-    query.limit = rows;
-  }
+  const absl::StatusOr<size_t> limit = LimitOf(request, kDefaultRoutes, kMostRoutes);
+  if (!limit.ok()) return Fail(limit.status());
+  query.limit = *limit;
   if (const auto name = ParameterOf(request, "node")) {
-    const auto& members = cluster->members;
-    const auto found = std::find_if(members.begin(), members.end(),
-                                    [&](const auto& member) { return member.node == *name; });
-    if (found == members.end())
-      return Fail(404, absl::StrCat("node: there is no node '", *name, "'"));
-    query.node = found->number;
+    query.node = NumberOfNode(*name, *cluster);
+    if (!query.node) return Fail(404, absl::StrCat("node: there is no node '", *name, "'"));
   }
   const auto routes = options_.node->Routes(query);
   if (!routes.ok()) return Fail(routes.status());

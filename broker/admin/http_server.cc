@@ -7,9 +7,9 @@
 #include <array>
 #include <tuple>
 
+#include "broker/admin/answers.h"
 #include "broker/admin/gzip.h"
 #include "broker/admin/http_text.h"
-#include "broker/admin/render.h"
 
 namespace skein::admin {
 namespace {
@@ -157,7 +157,7 @@ void HttpServer::Advance(uint64_t id) {
 }
 
 void HttpServer::JudgeHead(std::string_view text, Client* client) {
-  if (text.empty()) return Answer({431, RenderError("the headers are too long"), {}}, client);
+  if (text.empty()) return Answer(Fail(431, "the headers are too long"), client);
   RequestHead head = ReadRequestHead(text);
   client->request = std::move(head.request);
   const net::PeerAddress& peer = client->connection.peer();
@@ -171,8 +171,7 @@ void HttpServer::JudgeHead(std::string_view text, Client* client) {
   for (const auto& [id, each] : clients_)
     bodies += each->body_bytes;
   if (head.body_bytes > kMaxBodyBytes && bodies > 3 * kMaxPublishBodyBytes)
-    return Answer({503, RenderError("other large messages are being published; try again"), {}},
-                  client);
+    return Answer(Fail(503, "other large messages are being published; try again"), client);
   client->body_bytes = head.body_bytes;
   client->handle = std::move(verdict.handle);
   client->known = verdict.known;
@@ -188,7 +187,7 @@ void HttpServer::Post(uint64_t id, Client* client) {
     if (!each->known) ++strangers;
   }
   if (jobs > kJobs || (!client->known && strangers > kStrangersJobs))
-    return Answer({503, RenderError("too many requests at once; try again"), {}}, client);
+    return Answer(Fail(503, "too many requests at once; try again"), client);
   workers_->Post({[this, id, request = client->request, handle = std::move(client->handle)] {
     Response response = handle(request);
     Pack(request, &response);

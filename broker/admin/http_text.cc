@@ -5,7 +5,7 @@
 
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
-#include "broker/admin/render.h"
+#include "broker/admin/answers.h"
 #include "broker/admin/router.h"
 #include "broker/base/absl_view.h"
 #include "broker/base/typed_text.h"
@@ -44,10 +44,6 @@ std::string_view ReasonOf(int status) {
   return found == std::end(kReasons) ? "" : found->second;
 }
 
-Response Refusal(int status, const std::string& why) {
-  return {status, RenderError(why), {}};
-}
-
 std::multimap<std::string, std::string> QueryOf(std::string_view text) {
   std::multimap<std::string, std::string> query;
   while (!text.empty()) {
@@ -63,10 +59,10 @@ std::multimap<std::string, std::string> QueryOf(std::string_view text) {
 
 std::optional<Response> ReadLength(std::string_view value, size_t most, size_t* bytes) {
   if (value.empty() || value.find_first_not_of("0123456789") != value.npos)
-    return Refusal(400, "Content-Length is no number");
+    return Fail(400, "Content-Length is no number");
   if (!absl::SimpleAtoi(AsAbsl(value), bytes) || *bytes > most) {
-    return Refusal(413, absl::StrCat("the body is too large: ", AsAbsl(value.substr(0, 20)),
-                                     " bytes; allowed: ", most));
+    return Fail(413, absl::StrCat("the body is too large: ", AsAbsl(value.substr(0, 20)),
+                                  " bytes; allowed: ", most));
   }
   return std::nullopt;
 }
@@ -98,19 +94,19 @@ std::optional<Response> ReadHeader(std::string_view name, std::string_view value
                                    RequestHead* head) {
   const auto is = [&](std::string_view known) { return EqualsIgnoringCase(name, known); };
   if (std::string* const field = FieldOf(name, &head->request); field != nullptr) {
-    if (!field->empty()) return Refusal(400, "a header is given twice");
+    if (!field->empty()) return Fail(400, "a header is given twice");
     *field = value;
   } else if (is("X-Forwarded-For")) {
     head->request.forwarded_for.append(",").append(value);
   } else if (is("Content-Length")) {
-    if (head->body_bytes > 0) return Refusal(400, "a header is given twice");
+    if (head->body_bytes > 0) return Fail(400, "a header is given twice");
     return ReadLength(value, LargestBodyFor(head->request.path), &head->body_bytes);
   } else if (is("Transfer-Encoding")) {
-    return Refusal(411, "a body needs a Content-Length");
+    return Fail(411, "a body needs a Content-Length");
   } else if (is("Content-Encoding") && !EqualsIgnoringCase(value, "identity")) {
-    return Refusal(415, "a body is taken as it is, not packed");
+    return Fail(415, "a body is taken as it is, not packed");
   } else if (is("Content-Type") && EqualsIgnoringCase(value.substr(0, 10), "multipart/")) {
-    return Refusal(415, "a body is taken as a whole, not in parts");
+    return Fail(415, "a body is taken as a whole, not in parts");
   } else if (is("Expect")) {
     head->asks_first = EqualsIgnoringCase(value, "100-continue");
   }
@@ -123,13 +119,13 @@ RequestHead ReadRequestHead(std::string_view text) {
   RequestHead head;
   net::HttpHead parts;
   if (!net::ParseHttpHead(text, &parts).empty()) {
-    head.refusal = Refusal(400, "the request is not understood");
+    head.refusal = Fail(400, "the request is not understood");
     return head;
   }
   // As it was sent: a client id may have a slash in it, as %2F.
   const std::string_view path = parts.target.substr(0, parts.target.find('?'));
   if (parts.target.size() > kMaxTargetBytes || path.size() > kMaxPathBytes) {
-    head.refusal = Refusal(414, "the path is too long");
+    head.refusal = Fail(414, "the path is too long");
     return head;
   }
   head.request.method = parts.method;

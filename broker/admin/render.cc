@@ -6,10 +6,6 @@
 namespace skein::admin {
 namespace {
 
-std::string Text(const Json& json) {
-  return TextOf(json);
-}
-
 Json NumberOrNull(const std::optional<double>& number) {
   return number ? Json(*number) : Json();
 }
@@ -121,16 +117,12 @@ Json HistoryJson(const std::string& node, const std::vector<NodeFigures>& minute
   return {{"nodes", Json::array({row})}};
 }
 
-std::string RenderError(const std::string& text) {
-  return Text({{"error", text}});
-}
-
 std::string RenderHealth(const Health& health) {
-  return Text({{"ok", health.ok()}, {"reasons", health.reasons}});
+  return TextOf({{"ok", health.ok()}, {"reasons", health.reasons}});
 }
 
 std::string RenderLiveness(const Health& health) {
-  return Text({{"ok", health.ok()}, {"reasons", health.reasons}, {"live", health.ok()}});
+  return TextOf({{"ok", health.ok()}, {"reasons", health.reasons}, {"live", health.ok()}});
 }
 
 std::string RenderReadiness(const Readiness& readiness) {
@@ -152,7 +144,7 @@ std::string RenderReadiness(const Readiness& readiness) {
   json["lease"] = readiness.lease;
   json["draining"] = readiness.draining;
   if (!readiness.waiting.empty()) json["waiting"] = readiness.waiting;
-  return Text(json);
+  return TextOf(json);
 }
 
 std::string RenderCluster(const ClusterStatus& status, bool ready) {
@@ -199,7 +191,7 @@ std::string RenderCluster(const ClusterStatus& status, bool ready) {
     each["partitions"] = member.partitions;
     json["members"].push_back(std::move(each));
   }
-  return Text(json);
+  return TextOf(json);
 }
 
 std::string RenderTable(const std::vector<PlacedPartition>& table, const ClusterStatus& cluster) {
@@ -215,7 +207,7 @@ std::string RenderTable(const std::vector<PlacedPartition>& table, const Cluster
                                   {"node", NodeJson(row.node, cluster)},
                                   {"copies", std::move(nodes)}});
   }
-  return Text(json);
+  return TextOf(json);
 }
 
 std::string RenderRoutes(const shard::RouteList& routes, const ClusterStatus& cluster) {
@@ -230,7 +222,7 @@ std::string RenderRoutes(const shard::RouteList& routes, const ClusterStatus& cl
     json["routes"].push_back(std::move(each));
   }
   json["truncated"] = routes.truncated;
-  return Text(json);
+  return TextOf(json);
 }
 
 }  // namespace skein::admin

@@ -2,8 +2,8 @@
 
 #include <algorithm>
 
+#include "broker/admin/answers.h"
 #include "broker/admin/gzip.h"
-#include "broker/admin/render.h"
 
 namespace skein::admin {
 namespace {
@@ -56,14 +56,15 @@ std::optional<Response> StaticFiles::Answer(const Request& request) const {
   const bool root = path == "/" || path == kPath.substr(0, kPath.size() - 1);
   if (files_.empty() || (!root && !path.starts_with(kPath))) return std::nullopt;
   if (request.method != "GET" && request.method != "HEAD") {
-    Response wrong{405, RenderError("only GET is possible"), "GET, HEAD"};
+    Response wrong = Fail(405, "only GET is possible");
+    wrong.allow = "GET, HEAD";
     return wrong;
   }
   if (root) return Redirect(kPath);
   const std::string_view name = path.substr(kPath.size());
   const auto found = std::find_if(files_.begin(), files_.end(),
                                   [&](const StaticFile& file) { return file.name == name; });
-  if (found == files_.end()) return Response{404, RenderError("there is no such file"), {}};
+  if (found == files_.end()) return Fail(404, "there is no such file");
   return Serve(*found, request);
 }
 

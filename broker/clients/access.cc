@@ -139,14 +139,7 @@ void Access::Judge(Session& session) {
 
 const Principal& Access::Of(const Session& session) const {
   if (session.principal != nullptr) return *session.principal;
-  unknown_.client_id = session.client_id();
-  unknown_.address.clear();
-  unknown_.listener.clear();
-  if (session.connected()) {
-    const Connection& connection = connections_[session.connection];
-    unknown_.address = connections_.peer(connection).address;
-    unknown_.listener = env_.options.listeners[connection.listener].name;
-  }
+  unknown_ = permissions_.PrincipalOf(session);
   return unknown_;
 }
 

@@ -37,30 +37,18 @@ const char* NameOf(Phase phase, bool serving) {
   return serving ? "serving" : "starting";
 }
 
-std::vector<admin::NodeOverview::Door> DoorsOf(const config::Config& config,
-                                               const std::vector<net::Endpoint>& endpoints) {
-  std::vector<admin::NodeOverview::Door> doors;
+void AddListeners(const config::Config& config, const shard::Broker& broker,
+                  admin::NodeOverview* overview) {
+  const std::vector<net::Endpoint> endpoints = broker.endpoints();
   for (size_t i = 0; i < endpoints.size(); ++i) {
     config::Listener listener = config.listeners[i];
-    if (!listener.websocket()) continue;
     listener.address.port = endpoints[i].port;
+    const std::string url = config::FormatUrl(listener);
+    overview->listeners.push_back({listener.name, url, broker.connections(i)});
     // Without any named each will do.
     const std::string path = listener.paths.empty() ? "/mqtt" : listener.paths.front();
-    doors.push_back({listener.name, config::FormatUrl(listener) + path});
+    if (listener.websocket()) overview->websocket_listeners.push_back({listener.name, url + path});
   }
-  return doors;
-}
-
-std::vector<admin::NodeOverview::Listener> ListenersOf(const config::Config& config,
-                                                       const shard::Broker& broker) {
-  const std::vector<net::Endpoint> endpoints = broker.endpoints();
-  std::vector<admin::NodeOverview::Listener> listeners;
-  for (size_t i = 0; i < endpoints.size(); ++i) {
-    config::Listener listener = config.listeners[i];
-    listener.address.port = endpoints[i].port;
-    listeners.push_back({listener.name, config::FormatUrl(listener), broker.connections(i)});
-  }
-  return listeners;
 }
 
 }  // namespace
@@ -163,8 +151,7 @@ absl::StatusOr<admin::NodeOverview> AdminNode::Overview() {
   overview.reload_refused = reload_refused_;
   overview.outbox_messages = static_cast<uint64_t>(totals.outbox_messages.value());
   overview.history = history_.All();
-  overview.websocket_listeners = DoorsOf(config_, broker.endpoints());
-  overview.listeners = ListenersOf(config_, broker);
+  AddListeners(config_, broker, &overview);
   if (std::error_code error; !config_.data_dir.empty()) {
     const std::filesystem::space_info disk = std::filesystem::space(config_.data_dir, error);
     overview.disk_free_bytes = error ? 0 : disk.available;

@@ -20,39 +20,6 @@ absl::Status Unknown(const std::string& client_id) {
   return absl::NotFoundError(absl::StrCat("there is no client '", client_id, "'"));
 }
 
-struct DetailScan {
-  explicit DetailScan(std::string id) : client_id(std::move(id)) {}
-
-  bool Step(const shard::ShardState& state) {
-    const session::Session* const session = state.sessions.Find(client_id);
-    if (session == nullptr) return true;
-    detail.emplace().row = shard::RowOf(*session, state);
-    shard::SubscriptionQuery query;
-    query.client_id = client_id;
-    query.limit = AdminClients::kShownSubscriptions;
-    shard::SubscriptionScan subscriptions(query);
-    subscriptions.Step(state);
-    detail->subscriptions = subscriptions.Take();
-    return true;
-  }
-
-  const std::string client_id;
-  std::optional<admin::ClientDetail> detail;
-};
-
-struct DepartedScan {
-  explicit DepartedScan(std::string id) : client_id(std::move(id)) {}
-
-  bool Step(const shard::ShardState& state) {
-    if (const auto* const entry = state.diagnostics.departed.Find(client_id))
-      client = {entry->user_name, entry->last_seen.Unpack()};
-    return true;
-  }
-
-  const std::string client_id;
-  std::optional<admin::DepartedClient> client;
-};
-
 struct QueueLook {
   struct Query {
     std::string client_id;
@@ -76,12 +43,6 @@ struct QueueLook {
   uint64_t total = 0;
   bool busy = false;
   std::shared_ptr<shard::OperatorDesk::Peek> peek;
-};
-
-struct KickOrder {
-  explicit KickOrder(std::string id) : client_id(std::move(id)) {}
-  const std::string client_id;
-  Result result = Result::kUnknown;
 };
 
 struct EndOrder {
@@ -142,21 +103,27 @@ absl::StatusOr<shard::ClientList> AdminClients::List(const shard::ClientQuery& q
 }
 
 absl::StatusOr<admin::ClientDetail> AdminClients::Find(const std::string& client_id) {
-  const auto scans = ScanShards<DetailScan>(node_.broker(), client_id);
-  if (!scans.ok()) return scans.status();
-  for (const auto& scan : *scans) {
-    if (scan->detail) return *scan->detail;
-  }
-  return Unknown(client_id);
+  const auto find = [client_id](shard::Core* core) -> std::optional<admin::ClientDetail> {
+    const shard::ShardState& state = core->state();
+    const session::Session* const session = state.sessions.Find(client_id);
+    if (session == nullptr) return std::nullopt;
+    shard::SubscriptionQuery query;
+    query.client_id = client_id;
+    query.limit = kShownSubscriptions;
+    shard::SubscriptionScan subscriptions(query);
+    subscriptions.Step(state);
+    return admin::ClientDetail{shard::RowOf(*session, state), subscriptions.Take()};
+  };
+  return FindOnShards<admin::ClientDetail>(node_.broker(), find, Unknown(client_id));
 }
 
 absl::StatusOr<admin::DepartedClient> AdminClients::FindDeparted(const std::string& client_id) {
-  const auto scans = ScanShards<DepartedScan>(node_.broker(), client_id);
-  if (!scans.ok()) return scans.status();
-  for (const auto& scan : *scans) {
-    if (scan->client) return *scan->client;
-  }
-  return Unknown(client_id);
+  const auto find = [client_id](shard::Core* core) -> std::optional<admin::DepartedClient> {
+    const auto* const entry = core->state().diagnostics.departed.Find(client_id);
+    if (entry == nullptr) return std::nullopt;
+    return admin::DepartedClient{entry->user_name, entry->last_seen.Unpack()};
+  };
+  return FindOnShards<admin::DepartedClient>(node_.broker(), find, Unknown(client_id));
 }
 
 absl::StatusOr<admin::ClientQueue> AdminClients::Queue(const std::string& client_id, size_t limit) {
@@ -232,17 +199,11 @@ absl::StatusOr<shard::EvidenceByClient> AdminClients::EvidenceOn(
 }
 
 absl::Status AdminClients::Kick(const std::string& client_id) {
-  const auto orders = AskShards<KickOrder, shard::Core*>(
-      node_.serving(), client_id, [](KickOrder* order, shard::Core* core) {
-        order->result = core->desk().Kick(order->client_id);
-        return Left::kNothing;
-      });
-  if (!orders.ok()) return orders.status();
-  const bool kicked = std::any_of(orders->begin(), orders->end(),
-                                  [](const auto& order) { return order->result == Result::kDone; });
-  return kicked ? absl::OkStatus()
-                : absl::NotFoundError(
-                      absl::StrCat("there is no client '", client_id, "' that is connected"));
+  const auto kick = [client_id](shard::Core* core) {
+    return core->desk().Kick(client_id) == Result::kDone ? std::optional(true) : std::nullopt;
+  };
+  const std::string why = absl::StrCat("there is no client '", client_id, "' that is connected");
+  return FindOnShards<bool>(node_.serving(), kick, absl::NotFoundError(why)).status();
 }
 
 absl::Status AdminClients::EndSession(const std::string& client_id) {

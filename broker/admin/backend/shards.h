@@ -57,6 +57,22 @@ absl::StatusOr<std::vector<std::shared_ptr<Scan>>> AskShards(
   return scans;
 }
 
+// Calls ask(Core*) once on each shard. Returns the first answer that is not empty, or `otherwise`.
+template <typename T, typename Ask>
+absl::StatusOr<T> FindOnShards(const absl::StatusOr<shard::Broker*>& broker, Ask ask,
+                               absl::Status otherwise) {
+  const auto answers = AskShards<std::optional<T>, shard::Core*>(
+      broker, std::nullopt, [ask](std::optional<T>* answer, shard::Core* core) {
+        *answer = ask(core);
+        return shard::Question::Left::kNothing;
+      });
+  if (!answers.ok()) return answers.status();
+  for (const auto& answer : *answers) {
+    if (*answer) return **answer;
+  }
+  return otherwise;
+}
+
 // For scans with Step(state).
 template <typename Scan, typename Query>
 absl::StatusOr<std::vector<std::shared_ptr<Scan>>> ScanShards(
