@@ -16,6 +16,7 @@ skein_library(shard_core UNIT core
     routes/route_counts.cc routes/route_order.cc routes/route_replica.cc
     clients/access.cc clients/admission.cc clients/backlogs.cc clients/claims.cc clients/client_entries.cc clients/client_history.cc
     clients/client_io.cc clients/client_registry.cc clients/clients.cc clients/connect_handler.cc clients/forced_closes.cc
+    clients/edge_permits.cc clients/edge_router.cc
     clients/lifecycle.cc clients/load_shedder.cc clients/packet_handler.cc clients/packet_reader.cc clients/persisted_wills.cc
     clients/rate_limiter.cc clients/relayed_clients.cc clients/relays.cc clients/session_manager.cc clients/subscribe_handler.cc
     clients/timers.cc clients/wills.cc

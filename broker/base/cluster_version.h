@@ -16,7 +16,7 @@ namespace skein {
 
 // Releases that have no cluster version count as this version.
 inline constexpr uint32_t kFirstClusterVersion = 1;
-inline constexpr uint32_t kNewestClusterVersion = 2;
+inline constexpr uint32_t kNewestClusterVersion = 3;
 
 // From this version on, a large payload is stored apart from the frames that name it.
 inline constexpr uint32_t kLargePayloadVersion = 2;
@@ -43,6 +43,8 @@ inline constexpr uint32_t kMovingBacklogsVersion = 2;
 // From this version on, an owner stores the wills of other nodes' clients. An older owner would
 // publish such a will while its client is still connected.
 inline constexpr uint32_t kOtherEdgesVersion = 2;
+// From this version on, the owner of a session can permit its client's edge to route publishes.
+inline constexpr uint32_t kEdgeRoutingVersion = 3;
 
 // A feature that needs a cluster version, named for operators.
 struct VersionedFeature {
@@ -64,6 +66,7 @@ inline constexpr std::array kVersionedFeatures = {
     VersionedFeature{kEntriesVersion, "the catalog of bans, users and roles"},
     VersionedFeature{kResumptionVersion, "connections kept while their sessions move"},
     VersionedFeature{kLastSeenVersion, "last seen that outlives a restart or failover"},
+    VersionedFeature{kEdgeRoutingVersion, "publishes of relayed clients routed where they arrive"},
 };
 
 // What a node tells its peers.

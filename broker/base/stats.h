@@ -275,7 +275,8 @@ struct alignas(64) ShardStats {
   std::vector<ListenerStats> listeners;  // made before the shard runs
   Gauge sessions;                        // without those of connectors
   Gauge subscriptions;
-  Gauge relays;  // clients of other nodes' sessions that are connected here
+  Gauge relays;            // clients of other nodes' sessions that are connected here
+  Counter routed_at_edge;  // publishes of these clients that did not cross to their owners
 
   // --- drops, refusals, limits
   CountersBy<DropReason, kDropReasonNames.size()> messages_dropped;

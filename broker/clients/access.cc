@@ -114,6 +114,11 @@ std::optional<Access::Unwelcome> Access::CheckLogin(const Connection& connection
 
 void Access::Judge(Session& session) {
   session.access_epoch = permissions_.epoch();
+  if (session.connected() && connections_[session.connection].edge) {
+    Connection& relayed = connections_[session.connection];
+    relayed.permits_void = relayed.traffic.messages_in > 0;
+    connections_.MarkDirty(relayed);
+  }
   if (session.rules_unknown || permissions_.IsFree(session.principal.get())) {
     session.check_each = session.rules_unknown;
     return;

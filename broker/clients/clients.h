@@ -26,12 +26,12 @@ class Clients final : public Module,
   static constexpr size_t kRecheckSlice = 500;
 
   Clients(Uses uses, PacketReader* reader, Lifecycle* lifecycle, publish::Deliverer* deliverer,
-          Backlogs* backlogs)
+          Backlogs* backlogs, EdgeRouter* router, EdgePermits* permits)
       : Uses(uses),
         shedder_(uses),
         io_(uses, reader, lifecycle, deliverer, backlogs),
-        relays_(uses),
-        relayed_(uses, lifecycle, &io_, &shedder_) {}
+        relays_(uses, router),
+        relayed_(uses, lifecycle, &io_, &shedder_, permits) {}
 
   LoadShedder& shedder() { return shedder_; }
   ClientIo& io() { return io_; }
@@ -62,6 +62,8 @@ class Clients final : public Module,
   bool OnTurn() override { return recheck_next_ != kAllChecked && RecheckSome(); }
 
   // --- output
+  bool OnDurable(session::Lsn /*durable*/) override { return relays_.RunRouter(); }
+  TimeMs NextWake() const override { return relays_.next_at(); }
   void Move();
   // Writes or closes the connections of ConnectionTable::dirty. That may make some of them dirty
   // again.

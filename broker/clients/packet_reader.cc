@@ -142,9 +142,8 @@ bool PacketReader::MustPause(const Connection& connection) const {
   if (connection.auth != nullptr && connection.auth->pending) return true;
   if (rates_.ReadyAt(connection) > env_.now) return true;
   if (connection.slow_node != kNoNode && cluster_.IsSlow(connection.slow_node)) return true;
-  return mail_congested_ || fanout_.congested() || publish_handler_.congested() ||
-         (journal_.last() > journal_.durable() && StoreBehind()) ||
-         publish::Promises::TooMany(connection) || OthersBehind(connection) || Stalls(connection);
+  return IsCongested() || publish::Promises::TooMany(connection) || OthersBehind(connection) ||
+         Stalls(connection);
 }
 
 bool PacketReader::Stalls(const Connection& connection) const {

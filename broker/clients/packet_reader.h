@@ -53,6 +53,11 @@ class PacketReader final : public Module,
   TimeMs ExcusedUntil(Connection& connection);
   // Other shards cannot take our mail fast enough: publishers have to wait.
   void set_mail_congested(bool congested) { mail_congested_ = congested; }
+  // All clients of the shard have to wait.
+  bool IsCongested() const {
+    return mail_congested_ || fanout_.congested() || publish_handler_.congested() ||
+           (journal_.last() > journal_.durable() && StoreBehind());
+  }
 
  private:
   // Handles whole packets at the front of `bytes`, returns how many bytes they had.

@@ -29,6 +29,8 @@ class RateLimiter : private Uses<Env> {
   void CountTopic(Connection& connection, std::string_view topic, size_t bytes) {
     if (!env_.options.topic_limits.empty()) CountTopicLimits(connection, topic, bytes);
   }
+  // Some listener or topic has a rate.
+  bool any_limit() const { return any_rate_ || !env_.options.topic_limits.empty(); }
   // It has published to a queue that is nearly full.
   void Throttle(Connection& connection);
   // When its next packet may be taken.

@@ -2,12 +2,12 @@
 //
 // Purpose: at the edge, where the client is connected, a Relay moves bytes between the network
 // connection and the peer. At the owner, a RelayTransport makes the bytes look like a connection.
-// Only the owner speaks MQTT. Thread: confined to the shard. Limits: kRelayWindow bytes are in
-// flight each way, and kRelayLoginWindow from a client that has not logged in. A larger RelayOpen
-// widens the window towards the owner. A sender without credit waits, so a client that does not
-// read delays only itself. A peer that exceeds its credit, or grants more than the window, breaks
-// the protocol. The owner uses less of its credit while many clients get much at once: see
-// RelayRoom.
+// The owner speaks MQTT, except for the publishes that EdgeRouter takes. Thread: confined to the
+// shard. Limits: kRelayWindow bytes are in flight each way, and kRelayLoginWindow from a client
+// that has not logged in. A larger RelayOpen widens the window towards the owner. A sender without
+// credit waits, so a client that does not read delays only itself. A peer that exceeds its credit,
+// or grants more than the window, breaks the protocol. The owner uses less of its credit while many
+// clients get much at once: see RelayRoom.
 #pragma once
 
 #include <algorithm>
@@ -17,7 +17,10 @@
 #include <string>
 #include <utility>
 #include <variant>
+#include <vector>
 
+#include "broker/base/ring.h"
+#include "broker/mqtt/packet_ends.h"
 #include "broker/net/transport.h"
 #include "broker/topology/mail.h"
 #include "broker/topology/peers.h"
@@ -41,14 +44,16 @@ struct RelayRoom {
   uint64_t spare = kSpareBytes;  // for bytes in flight beyond kRelayStep a client
 };
 
-using RelayMail = std::variant<RelayOpen, RelayData, RelayCredit, RelayEnd>;
+using RelayMail =
+    std::variant<RelayOpen, RelayData, RelayCredit, RelayEnd, RelayPermit, RelayTraffic>;
 
 // Mail of a relay is for RelayedClients at the owner, or else for Relays at the edge.
 inline bool IsForOwner(const RelayMail& mail) {
   if (const auto* data = std::get_if<RelayData>(&mail)) return data->to_owner;
   if (const auto* credit = std::get_if<RelayCredit>(&mail)) return credit->to_owner;
   if (const auto* end = std::get_if<RelayEnd>(&mail)) return end->to_owner;
-  return std::get<RelayOpen>(mail).returned_after == 0;
+  if (const auto* open = std::get_if<RelayOpen>(&mail)) return open->returned_after == 0;
+  return std::holds_alternative<RelayTraffic>(mail);
 }
 
 // A FIFO buffer of bytes.
@@ -82,8 +87,46 @@ class RelayBuffer {
   size_t gone_ = 0;
 };
 
+// What EdgeRouter keeps of a client, from its first permit on.
+struct Bypass {
+  enum class State : uint8_t {
+    kRelaying,  // all bytes go to the owner
+    kRouting,   // the permit is in force
+    kEnding,    // it is not, but some publishes still wait for their PUBACK
+    kBlocked,   // the same, and other input waits behind them
+  };
+  // A PUBLISH that the edge has routed and not acknowledged.
+  struct Routed {
+    uint32_t serial = 0;
+    uint32_t bytes = 0;
+    PacketId packet_id = 0;
+    bool matched = false;
+    bool safe = false;
+    int64_t since = 0;  // in microseconds; 0: it is not timed
+  };
+
+  mqtt::ProtocolVersion version() const {
+    return permit.v5 ? mqtt::ProtocolVersion::k5 : mqtt::ProtocolVersion::k311;
+  }
+
+  State state = State::kRelaying;
+  bool listed = false;       // for the next report
+  uint32_t rules_epoch = 0;  // of the edge's access rules, when `topics` were permitted
+  mqtt::PacketEnds output;
+  Ring<Routed> routed;
+  RelayBuffer kept;  // the packets of `routed`, and then the blocked input
+  TimeMs blocked_since = 0;
+  RelayTraffic unreported;
+  RelayPermit permit;
+  std::vector<std::string> topics;
+};
+
 // At the edge.
 struct Relay {
+  uint32_t slot() const { return static_cast<uint32_t>(id); }
+  // Bytes that may be read from the client. What the edge keeps may still have to go to the owner.
+  uint64_t readable() const { return credit - (bypass == nullptr ? 0 : bypass->kept.size()); }
+
   uint64_t id = 0;  // generation and slot
   int fd = -1;
   std::unique_ptr<net::Transport> transport;  // null: plain TCP
@@ -96,9 +139,11 @@ struct Relay {
   uint64_t credit = 0;             // bytes that may still go to the owner
   uint64_t earned = 0;             // bytes written to the client and not yet credited
   uint64_t sent = 0;               // bytes that have gone to the owner
-  bool ending = false;             // the owner has finished
-  bool shut = false;               // the socket's write side is shut down
-  bool left = false;               // the client has closed; the owner has yet to answer
+  uint64_t inserted = 0;  // bytes of `out` that the edge has added, and that earn no credit
+  std::unique_ptr<Bypass> bypass;
+  bool ending = false;  // the owner has finished
+  bool shut = false;    // the socket's write side is shut down
+  bool left = false;    // the client has closed; the owner has yet to answer
   bool read_armed = true;
   bool write_armed = false;
 };

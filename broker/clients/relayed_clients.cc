@@ -23,6 +23,8 @@ void RelayedClients::OnMail(ShardAddress from, RelayMail* mail) {
     OnCredit(from, *credit);
   } else if (auto* end = std::get_if<RelayEnd>(mail)) {
     OnEnd(from, *end);
+  } else if (auto* traffic = std::get_if<RelayTraffic>(mail)) {
+    OnTraffic(from, *traffic);
   }
 }
 
@@ -120,6 +122,15 @@ void RelayedClients::OnEnd(ShardAddress from, const RelayEnd& end) {
   connections_.MarkDirty(*connection);
 }
 
+void RelayedClients::OnTraffic(ShardAddress from, const RelayTraffic& traffic) {
+  Connection* const connection = Find(from, traffic.relay);
+  if (connection == nullptr) return;
+  connection->last_activity = env_.now;
+  connection->traffic.messages_in += traffic.messages_in;
+  connection->traffic.bytes_in += traffic.bytes_in;
+  connection->traffic.bytes_out += traffic.bytes_out;
+}
+
 void RelayedClients::EndOf(NodeNumber node) {
   std::erase_if(held_, [node](const auto& held) { return held.first.node() == node; });
   absl::erase_if(returned_, [node](const auto& each) { return each.first.first.node() == node; });
@@ -135,7 +146,7 @@ void RelayedClients::EndOf(NodeNumber node) {
   }
 }
 
-void RelayedClients::Settle(const Connection& connection) {
+void RelayedClients::Settle(Connection& connection) {
   RelayTransport& transport = TransportOf(connection);
   if (connection.open() && !connection.handshaking) transport.WidenWindow();
   if (transport.BeginWait())
@@ -148,6 +159,7 @@ void RelayedClients::Settle(const Connection& connection) {
   const uint64_t consumed = transport.TakeConsumed();
   if (consumed > 0) mail.emplace_back(RelayCredit{transport.relay(), false, consumed});
   if (transport.TakeShutdown()) mail.emplace_back(RelayEnd{transport.relay(), false, false});
+  permits_.Update(connection, transport);
 }
 
 // A slow link gets no more output until it has drained, which raises an event.

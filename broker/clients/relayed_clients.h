@@ -16,6 +16,7 @@
 
 #include "absl/container/flat_hash_map.h"
 #include "broker/clients/client_io.h"
+#include "broker/clients/edge_permits.h"
 #include "broker/clients/load_shedder.h"
 #include "broker/clients/relay.h"
 
@@ -23,8 +24,13 @@ namespace skein::shard::clients {
 
 class RelayedClients : private Uses<Env, ClusterMap, Postbox, ConnectionTable> {
  public:
-  RelayedClients(Uses uses, Lifecycle* lifecycle, ClientIo* clients, LoadShedder* shedder)
-      : Uses(uses), lifecycle_(*lifecycle), clients_(*clients), shedder_(*shedder) {}
+  RelayedClients(Uses uses, Lifecycle* lifecycle, ClientIo* clients, LoadShedder* shedder,
+                 EdgePermits* permits)
+      : Uses(uses),
+        lifecycle_(*lifecycle),
+        clients_(*clients),
+        shedder_(*shedder),
+        permits_(*permits) {}
 
   static bool Has(const Connection& connection) { return connection.fd < 0; }
 
@@ -34,7 +40,7 @@ class RelayedClients : private Uses<Env, ClusterMap, Postbox, ConnectionTable> {
   void EndOf(NodeNumber node);
 
   // Sends the connection's output to its edge. Call after ClientIo::Settle().
-  void Settle(const Connection& connection);
+  void Settle(Connection& connection);
   void Close(Connection& connection);
   // Returns a client to its edge (see Resumption). Repeats that if more bytes were in flight.
   void Return(ConnectionTable::Departure* move);
@@ -65,6 +71,7 @@ class RelayedClients : private Uses<Env, ClusterMap, Postbox, ConnectionTable> {
   void OnData(ShardAddress from, const RelayData& data);
   void OnCredit(ShardAddress from, const RelayCredit& credit);
   void OnEnd(ShardAddress from, const RelayEnd& end);
+  void OnTraffic(ShardAddress from, const RelayTraffic& traffic);
 
   // Returns the local listener whose limits apply. The edge has authenticated the client.
   uint16_t ListenerFor(const RelayOpen& open) const;
@@ -77,6 +84,7 @@ class RelayedClients : private Uses<Env, ClusterMap, Postbox, ConnectionTable> {
   Lifecycle& lifecycle_;
   ClientIo& clients_;
   LoadShedder& shedder_;
+  EdgePermits& permits_;
   absl::flat_hash_map<RelayKey, SlotAndGeneration> relayed_;
   absl::flat_hash_map<RelayKey, Returned> returned_;
   std::vector<RelayKey> grown_;  // given back again once a turn

@@ -66,7 +66,7 @@ void Relays::Start(MovedConnection client, ShardAddress owner) {
   mail_.To(owner).emplace_back(std::move(open));
   if (!sockets_.Watch(relay.fd, EventTag(EventSource::kRelay, relay.id)))
     return Close(&relay, true);
-  CloseIfRevoked(relay.id & kSlotMask);  // a reload may have happened during the handshake
+  CloseIfRevoked(relay.slot());  // a reload may have happened during the handshake
 }
 
 void Relays::CloseIfRevoked(size_t slot) {
@@ -97,15 +97,12 @@ void Relays::OnEvent(uint64_t id, SocketEvents events) {
 
 void Relays::Read(Relay* relay) {
   if (buffer_.empty()) buffer_.resize(kReadBytes);
-  while (relay->credit > 0) {
-    const size_t wanted = std::min<uint64_t>(kReadBytes, relay->credit);
+  while (relay->readable() > 0) {
+    const size_t wanted = std::min<uint64_t>(kReadBytes, relay->readable());
     const net::IoResult got = SocketOf(*relay).Read(buffer_.data(), wanted);
     if (got.status == net::IoStatus::kWouldBlock) break;
     if (got.status != net::IoStatus::kOk) return OnClientEnd(relay);
-    relay->credit -= got.bytes;
-    relay->sent += got.bytes;
-    mail_.To(relay->owner)
-        .emplace_back(RelayData{relay->id, true, std::string(buffer_.data(), got.bytes)});
+    router_.OnInput(relay, {buffer_.data(), got.bytes});
     if (!net::ShouldReadAgain(relay->transport.get(), got.bytes, wanted)) break;
   }
   Watch(relay);
@@ -114,6 +111,7 @@ void Relays::Read(Relay* relay) {
 // The owner may be returning the client. The client's last packets, such as DISCONNECT, then need
 // the connection to reach the session.
 void Relays::OnClientEnd(Relay* relay) {
+  router_.OnEnd(relay);
   if (!env_.options.keep_connections || relay->ending || !cluster_.IsUp(relay->owner))
     return Close(relay, true);
   mail_.To(relay->owner).emplace_back(RelayEnd{relay->id, true, true});
@@ -137,7 +135,9 @@ bool Relays::Write(Relay* relay) {
       return false;
     }
     relay->out.Consume(wrote.bytes);
-    relay->earned += wrote.bytes;
+    const uint64_t inserted = std::min<uint64_t>(relay->inserted, wrote.bytes);
+    relay->inserted -= inserted;
+    relay->earned += wrote.bytes - inserted;
   }
   if (relay->earned >= kRelayStep) {
     mail_.To(relay->owner)
@@ -151,7 +151,7 @@ bool Relays::Write(Relay* relay) {
 }
 
 void Relays::Watch(Relay* relay) {
-  const bool read = relay->credit > 0;
+  const bool read = relay->readable() > 0;
   const bool write =
       !relay->out.empty() || (relay->transport != nullptr && relay->transport->wants_write());
   if (read == relay->read_armed && write == relay->write_armed) return;
@@ -161,6 +161,7 @@ void Relays::Watch(Relay* relay) {
 }
 
 void Relays::Close(Relay* relay, bool tell) {
+  if (tell) router_.OnEnd(relay);
   if (tell && cluster_.IsUp(relay->owner))
     mail_.To(relay->owner).emplace_back(RelayEnd{relay->id, true, true});
   if (!relay->left) sockets_.Unwatch(relay->fd);
@@ -173,7 +174,7 @@ void Relays::Close(Relay* relay, bool tell) {
 
 void Relays::Free(Relay* relay) {
   env_.stats.relays.Add(-1);
-  const auto slot = static_cast<uint32_t>(relay->id & kSlotMask);
+  const auto slot = relay->slot();
   relays_[slot].reset();
   free_.push_back(slot);
 }
@@ -185,11 +186,28 @@ void Relays::OnMail(ShardAddress from, const RelayMail& mail) {
     OnCredit(from, *credit);
   } else if (const auto* end = std::get_if<RelayEnd>(&mail)) {
     OnEnd(from, *end);
+  } else if (const auto* permit = std::get_if<RelayPermit>(&mail)) {
+    if (Relay* const relay = Find(from, permit->relay)) router_.OnPermit(relay, *permit);
   }
+}
+
+bool Relays::ServeRouted() {
+  router_.Run(relays_, &changed_);
+  for (const uint64_t id : changed_) {
+    if (Relay* const relay = Find(id); relay != nullptr && !relay->left) Serve(relay);
+  }
+  changed_.clear();
+  return router_.has_work();
+}
+
+void Relays::Serve(Relay* relay) {
+  const bool paused = !relay->read_armed;
+  if (Write(relay) && paused) Read(relay);
 }
 
 std::unique_ptr<MovedConnection> Relays::OnReturn(ShardAddress from, RelayOpen* open) {
   Relay* const relay = Find(from, open->relay);
+  if (relay != nullptr) router_.YieldToOwner(relay);
   if (relay != nullptr && relay->sent > open->returned_after) {
     relay->credit = 0;
     if (!relay->left) Watch(relay);
@@ -213,10 +231,10 @@ std::unique_ptr<MovedConnection> Relays::OnReturn(ShardAddress from, RelayOpen* 
 void Relays::OnData(ShardAddress from, const RelayData& data) {
   Relay* const relay = Find(from, data.relay);
   if (relay == nullptr || relay->left) return;
-  if (data.bytes.size() > kRelayWindow - std::min<uint64_t>(kRelayWindow, relay->out.size()))
+  if (relay->out.size() - relay->inserted + data.bytes.size() > kRelayWindow)
     return env_.ports.refuse_peer(from, "bytes for a client without credit");
-  relay->out.Append(data.bytes);
-  Write(relay);
+  router_.OnOutput(relay, data.bytes);
+  Serve(relay);
 }
 
 void Relays::OnCredit(ShardAddress from, const RelayCredit& credit) {
@@ -232,6 +250,7 @@ void Relays::OnEnd(ShardAddress from, const RelayEnd& end) {
   Relay* const relay = Find(from, end.relay);
   if (relay == nullptr) return;
   relay->ending = true;
+  router_.OnEnd(relay);
   if (!relay->left && !Write(relay)) return;
   // Output that the client has not read by now is discarded.
   if (end.gone) Close(relay, false);

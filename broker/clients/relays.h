@@ -11,6 +11,7 @@
 #include <string>
 #include <vector>
 
+#include "broker/clients/edge_router.h"
 #include "broker/clients/listeners.h"
 #include "broker/clients/relay.h"
 #include "broker/clients/sockets.h"
@@ -20,8 +21,11 @@ namespace skein::shard::clients {
 
 class Relays : private Uses<Env, ClusterMap, Postbox, Quota> {
  public:
-  explicit Relays(Uses uses)
-      : Uses(uses), sockets_(*env_.ports.sockets), listeners_(*env_.ports.listeners) {}
+  Relays(Uses uses, EdgeRouter* router)
+      : Uses(uses),
+        router_(*router),
+        sockets_(*env_.ports.sockets),
+        listeners_(*env_.ports.listeners) {}
 
   // Starts to relay a client that has sent CONNECT. Its unread bytes begin with that packet.
   void Start(MovedConnection client, ShardAddress owner);
@@ -31,6 +35,10 @@ class Relays : private Uses<Env, ClusterMap, Postbox, Quota> {
   // Ends the relay of a client that its owner returns. Returns null if the connection is closed, or
   // if bytes were in flight; the owner then returns the client again with those bytes.
   std::unique_ptr<MovedConnection> OnReturn(ShardAddress from, RelayOpen* open);
+
+  // Writes the PUBACKs of EdgeRouter. Returns true if it needs another turn.
+  bool RunRouter() { return router_.has_work() && ServeRouted(); }
+  TimeMs next_at() const { return router_.next_at(); }
 
   // Closes the relays to a node whose link is down.
   void EndOf(NodeNumber node);
@@ -53,6 +61,9 @@ class Relays : private Uses<Env, ClusterMap, Postbox, Quota> {
   // Builds the mail that describes the client to the owner.
   RelayOpen Introduce(MovedConnection* client) const;
   Relay& Add();
+  bool ServeRouted();
+  // Writes, and reads again if the PUBACKs of EdgeRouter have freed credit.
+  void Serve(Relay* relay);
   void OnData(ShardAddress from, const RelayData& data);
   void OnCredit(ShardAddress from, const RelayCredit& credit);
   void OnEnd(ShardAddress from, const RelayEnd& end);
@@ -70,9 +81,11 @@ class Relays : private Uses<Env, ClusterMap, Postbox, Quota> {
   void Close(Relay* relay, bool tell);
   void Free(Relay* relay);
 
+  EdgeRouter& router_;
   Sockets& sockets_;
   Listeners& listeners_;
-  std::vector<std::unique_ptr<Relay>> relays_;  // by slot
+  EdgeRouter::RelayTable relays_;
+  std::vector<uint64_t> changed_;  // by EdgeRouter::Run()
   std::vector<uint32_t> free_;
   std::string buffer_;
   uint32_t generation_ = 0;

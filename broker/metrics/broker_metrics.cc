@@ -78,6 +78,9 @@ void AddConnections(const BrokerFigures& figures, Sheet* sheet) {
                  Value(totals.takeovers));
   sheet->Gauge("skeinmq_relayed_connections",
                "Clients connected here whose session lives on another node.", Value(totals.relays));
+  sheet->Counter("skeinmq_edge_routed_messages_total",
+                 "Publishes of relayed clients that this node has routed itself.",
+                 Value(totals.routed_at_edge));
   sheet->Counter(
       "skeinmq_reads_paused_total",
       "Times that reading from a connection was paused because too much from it was waiting.",

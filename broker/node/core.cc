@@ -52,7 +52,7 @@ void Core::FinishRecovery() {
 void Core::BeginStop() {
   stopping_ = true;
   state_.journal.BeginStop();
-  drain_.SendAllAway();
+  drain_.DisconnectAll();
 }
 
 void Core::OnClusterEvent(const ClusterEvent& event) {
@@ -83,7 +83,7 @@ void Core::OnClusterEvent(const ClusterEvent& event) {
 void Core::Retire(bool by_plan) {
   clients_.shedder().set_retired(true);
   if (!startup_.admitted()) return;
-  by_plan ? drain_.BeginPaced() : drain_.SendAllAway();
+  by_plan ? drain_.BeginPaced() : drain_.DisconnectAll();
 }
 
 void Core::Beat() {

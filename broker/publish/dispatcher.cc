@@ -86,6 +86,7 @@ Dispatcher::Outcome Dispatcher::PublishEverywhere(const mqtt::MessagePtr& messag
   Forwarder::Plan& plan = forwarder_.MakePlan(*message, options.node_only);
   if (gate != nullptr && !options.anyhow) {
     const std::optional<DropReason> reason = forwarder_.WhyNoPromise(plan, *message);
+    if (options.at_edge && (reason || !forwarder_.LeavesAtOnce(plan))) return {.refused = true};
     if (reason) return Refuse(*message, *reason, gate);
   }
   const bool sliced = fanout_.Match(*message);
@@ -129,9 +130,9 @@ Dispatcher::Outcome Dispatcher::Publish(const mqtt::MessagePtr& message, const O
   Options known = options;
   known.number = tracker_.Open(message, options.dedup.id);
   tracker_.Find(known.number)->done = std::move(done);
-  Gate gate;
+  Gate gate{.may_defer = options.at_edge};
   const Outcome outcome = Publish(message, &gate, known);
-  tracker_.Answer(tracker_.Asked(known.number), gate.lsn, gate.refused);
+  tracker_.Answer(tracker_.Asked(known.number), gate);
   return outcome;
 }
 

@@ -38,6 +38,8 @@ class Dispatcher : private Uses<Env, ClusterMap, Journal, SubscriptionTable, Quo
     bool node_only = false;                 // not for subscribers on other nodes
     bool anyhow = false;    // nobody can be told of a refusal: whoever can have it gets it
     bool retained = false;  // it has been retained already
+    // From EdgeRouter: it is refused, and not counted, unless all its destinations can take it now.
+    bool at_edge = false;
   };
   struct Outcome {
     bool matched = false;        // somebody, here or elsewhere, wants it

@@ -117,6 +117,12 @@ std::optional<DropReason> Forwarder::WhyNoPromise(const Plan& plan,
   return journal_.disk_full() ? DropReason::kDiskFull : DropReason::kOutboxFull;
 }
 
+bool Forwarder::LeavesAtOnce(const Plan& plan) const {
+  return !plan.waits() && !plan.unrouted && absl::c_none_of(plan.parts, [this](const Part& part) {
+    return cluster_.IsSlow(part.to.node());
+  });
+}
+
 // --- to others ---
 
 void Forwarder::SendPart(const Part& part, const mqtt::MessagePtr& message, const DedupId& dedup,

@@ -82,6 +82,8 @@ class Forwarder final : public Module, private Uses<Env, ClusterMap, Journal, Po
   Plan& MakePlan(const mqtt::Message& message, bool node_only);
   // Why the publisher cannot be promised what the plan says; nothing: it can.
   std::optional<DropReason> WhyNoPromise(const Plan& plan, const mqtt::Message& message) const;
+  // No part of the plan has to wait for an owner or for a slow link.
+  bool LeavesAtOnce(const Plan& plan) const;
   // Every peer is to retain it, as this node has at that time.
   void PlanRetained(TimeMs retained_at) {
     for (const ShardAddress partner : cluster_.partners())

@@ -6,7 +6,9 @@
 
 #include "absl/strings/str_cat.h"
 #include "broker/auth/topic_rules.h"
+#include "broker/clients/edge_permits.h"
 #include "broker/mqtt/utf8.h"
+#include "broker/publish/message_init.h"
 #include "broker/publish/origins.h"
 
 namespace skein::shard::publish {
@@ -46,6 +48,7 @@ void PublishHandler::OnPublish(Connection& connection, const mqtt::Frame& frame)
     return;
   if (connection.refusing && IsBehindRefusal(connection, session)) [[unlikely]]
     return;
+  if (connection.edge) connection.permit_due = clients::IsRoutableAtEdge(publish_);
   Deliver(connection, session);
 }
 
@@ -285,21 +288,8 @@ void PublishHandler::RefuseForNow(Connection& connection, Session& session) {
 
 inline mqtt::MessagePtr PublishHandler::MakeMessage(const Connection& connection,
                                                     const Session& session) {
-  mqtt::Message::Init init;
-  init.topic = publish_.topic;
-  if (publish_.properties.present != 0) {
-    init.properties = mqtt::ForwardableProperties(publish_.properties, &scratch_);
-    if (publish_.properties.Has(PropertyId::kMessageExpiryInterval)) {
-      // The largest value stands for "none" inside; a second less of 136 years.
-      init.expiry_seconds =
-          std::min(publish_.properties.message_expiry_interval, mqtt::Message::kNoExpiry - 1);
-    }
-  }
-  init.payload = publish_.payload;
-  init.qos = publish_.qos;
-  init.retain = publish_.retain;
+  mqtt::Message::Init init = InitOf(publish_, env_.now, &scratch_);
   init.from_broker = connection.internal;
-  init.received_at = env_.now;
   init.publisher = session.token();
   init.client_hash = session.client_hash();
   if (env_.timing.next || publish_.retain || !env_.origin_filters.empty()) [[unlikely]]

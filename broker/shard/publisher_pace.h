@@ -19,9 +19,10 @@ class PublisherPace {
   // Notes a message. Returns true if its publisher had paused for at least 128 ms before it. The
   // deliveries of one message to several subscribers get the same answer.
   bool NoteAfterPause(uint32_t client_hash, TimeMs now) {
-    if (std::exchange(last_, {client_hash, now}) == last_) return paused_;
+    if (last_ == std::pair(client_hash, now)) return paused_;
+    last_ = {client_hash, now};
     const auto period = static_cast<uint8_t>(now / kPeriodMs);
-    const uint8_t before = std::exchange(periods_[client_hash % kSlots], period);
+    const uint8_t before = std::exchange(periods_[client_hash >> 16], period);
     return paused_ = static_cast<uint8_t>(period - before) > kPausePeriods;
   }
 

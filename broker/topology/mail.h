@@ -332,16 +332,38 @@ struct RelayEnd {
   bool gone = false;
 };
 
+// From the owner: the edge may route the client's QoS 1 publishes itself, if it has relayed no more
+// than `received` bytes. See EdgeRouter. From cluster version 3 on, as is RelayTraffic.
+struct RelayPermit {
+  uint64_t relay = 0;
+  uint64_t received = 0;   // 0: all permits for this client are revoked
+  std::string topic = {};  // beside those of earlier permits; empty: no access rule applies
+  uint64_t publisher = 0;  // these four describe the session, see mqtt::Message
+  uint32_t client_hash = 0;
+  std::string client_id = {};
+  std::string user_name = {};
+  bool v5 = false;
+};
+
+// From the edge: the client is alive, and this traffic has bypassed the owner.
+struct RelayTraffic {
+  uint64_t relay = 0;
+  uint64_t messages_in = 0;
+  uint64_t bytes_in = 0;
+  uint64_t bytes_out = 0;
+};
+
 // Between the first shards of two nodes: a catalog::Message. From cluster version 2 on.
 struct CatalogMail {
   std::string bytes;
 };
 
-using Mail = std::variant<std::unique_ptr<MovedConnection>, RouteChange, RouteApplied, RouteReset,
-                          RouteReady, RouteDigest, RouteAsk, ForwardedPublish, PublishDone,
-                          RetainedChange, RetainedDigestMail, RelayOpen, RelayData, RelayCredit,
-                          RelayEnd, RowChange, CopiedFrame, CopiedState, CopyAnswer, ClientClaim,
-                          ClientRelease, ClaimAnswer, RollCall, RoutesKnown, RouteMarker,
-                          GroupOffer, GroupAnswer, PayloadWanted, PayloadSent, CatalogMail>;
+using Mail =
+    std::variant<std::unique_ptr<MovedConnection>, RouteChange, RouteApplied, RouteReset,
+                 RouteReady, RouteDigest, RouteAsk, ForwardedPublish, PublishDone, RetainedChange,
+                 RetainedDigestMail, RelayOpen, RelayData, RelayCredit, RelayEnd, RowChange,
+                 CopiedFrame, CopiedState, CopyAnswer, ClientClaim, ClientRelease, ClaimAnswer,
+                 RollCall, RoutesKnown, RouteMarker, GroupOffer, GroupAnswer, PayloadWanted,
+                 PayloadSent, CatalogMail, RelayPermit, RelayTraffic>;
 
 }  // namespace skein::shard

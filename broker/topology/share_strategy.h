@@ -9,6 +9,7 @@
 #include <string>
 #include <string_view>
 
+#include "absl/algorithm/container.h"
 #include "absl/container/flat_hash_map.h"
 #include "broker/base/absl_view.h"
 
@@ -39,6 +40,10 @@ struct ShareStrategies {
     if (groups.empty()) return usual;
     const auto found = groups.find(AsAbsl(share_name));
     return found == groups.end() ? usual : found->second;
+  }
+  bool Uses(ShareStrategy strategy) const {
+    return usual == strategy ||
+           absl::c_any_of(groups, [strategy](const auto& each) { return each.second == strategy; });
   }
 };
 

@@ -154,6 +154,12 @@ bool DecodeOpen(v1::RelayOpen* relay, TimeMs now, Mail* mail) {
   return true;
 }
 
+bool DecodePermit(const v1::RelayPermit& in, Mail* mail) {
+  *mail = shard::RelayPermit{in.relay(),       in.received(),  in.topic(),     in.publisher(),
+                             in.client_hash(), in.client_id(), in.user_name(), in.v5()};
+  return IsOrigin({in.client_id(), in.user_name()}) && IsName(in.topic());
+}
+
 bool DecodeKnown(v1::Letter* letter, shard::NodeNumber from, uint32_t partitions, TimeMs now,
                  Mail* mail) {
   switch (letter->kind_case()) {
@@ -163,6 +169,13 @@ bool DecodeKnown(v1::Letter* letter, shard::NodeNumber from, uint32_t partitions
       return DecodeDigest(letter->retained_digest(), mail);
     case v1::Letter::kRelayOpen:
       return DecodeOpen(letter->mutable_relay_open(), now, mail);
+    case v1::Letter::kRelayPermit:
+      return DecodePermit(letter->relay_permit(), mail);
+    case v1::Letter::kRelayTraffic: {
+      const v1::RelayTraffic& in = letter->relay_traffic();
+      *mail = shard::RelayTraffic{in.relay(), in.messages_in(), in.bytes_in(), in.bytes_out()};
+      return true;
+    }
     case v1::Letter::kClientClaim:
       return DecodeClaim(letter->client_claim(), mail);
     case v1::Letter::kClientRelease:

@@ -57,6 +57,24 @@ struct Encoder {
     Put(*open.login, out.mutable_login());
     out.set_returned_after(open.returned_after);
   }
+  void operator()(shard::RelayPermit& permit) const {
+    v1::RelayPermit& out = *letter.mutable_relay_permit();
+    out.set_relay(permit.relay);
+    out.set_received(permit.received);
+    out.set_topic(std::move(permit.topic));
+    out.set_publisher(permit.publisher);
+    out.set_client_hash(permit.client_hash);
+    out.set_client_id(std::move(permit.client_id));
+    out.set_user_name(std::move(permit.user_name));
+    out.set_v5(permit.v5);
+  }
+  void operator()(shard::RelayTraffic& traffic) const {
+    v1::RelayTraffic& out = *letter.mutable_relay_traffic();
+    out.set_relay(traffic.relay);
+    out.set_messages_in(traffic.messages_in);
+    out.set_bytes_in(traffic.bytes_in);
+    out.set_bytes_out(traffic.bytes_out);
+  }
   void operator()(shard::ClientClaim& claim) const {
     v1::ClientClaim& out = *letter.mutable_client_claim();
     out.set_partition(claim.partition);

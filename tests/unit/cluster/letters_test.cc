@@ -467,6 +467,8 @@ TEST(BadRecordTest, DamagedOnes) {
   all.emplace_back(FullPublish());
   all.emplace_back(shard::PublishDone{shard::AnswerToken{1}, true, {}, 1});
   all.emplace_back(shard::RelayCredit{9, true, 100});
+  all.emplace_back(shard::RelayPermit{9, 100, "t", 7, 5, "id", "user", true});
+  all.emplace_back(shard::RelayTraffic{9, 1, 20, 4});
   all.emplace_back(shard::RelayEnd{9, true, true});
   all.emplace_back(shard::RouteApplied{9});
   all.emplace_back(shard::CopyAnswer{9, shard::CopyAnswer::Kind::kHas, 3, {1, 2, 3}});

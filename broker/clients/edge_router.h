@@ -1,0 +1,84 @@
+// Routes a relayed client's QoS 1 publishes at its edge, so that they need not cross to its owner.
+//
+// Purpose: sees all bytes of a relay. While the owner's permit is in force (EdgePermits), it gives
+// ordinary publishes to this shard's Dispatcher and inserts their PUBACKs into the owner's output.
+// It refuses nothing: whatever is unusual ends the permit, waits for the routed publishes, and goes
+// to the owner (docs/adr/0044). Thread: confined to the shard. Limits: see the constants; kept
+// bytes count against the relay's credit.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "broker/clients/packet_reader.h"
+#include "broker/clients/relay.h"
+#include "broker/publish/dispatcher.h"
+
+namespace skein::shard::clients {
+
+class EdgeRouter : private Uses<Env, ClusterMap, Postbox, Quota, Permissions, Tracing> {
+ public:
+  using RelayTable = std::vector<std::unique_ptr<Relay>>;  // by slot
+
+  // For each client.
+  static constexpr size_t kMostRouted = 256;
+  static constexpr size_t kMostTopics = 8;
+  // Well within the half second that the shortest keep alive leaves.
+  static constexpr TimeMs kReportMs = 200;
+  // After this time blocked input goes to the owner, behind a second copy of the routed publishes.
+  static constexpr TimeMs kBlockedMs = 1'000;
+
+  EdgeRouter(Uses uses, publish::Dispatcher* dispatcher, const publish::HintQueue* outbox,
+             const PacketReader* reader)
+      : Uses(uses), dispatcher_(*dispatcher), outbox_(*outbox), reader_(*reader) {}
+
+  void OnPermit(Relay* relay, const RelayPermit& permit);
+  // Takes at most Relay::readable() bytes of the client.
+  void OnInput(Relay* relay, std::string_view bytes);
+  // Appends the owner's bytes to Relay::out.
+  void OnOutput(Relay* relay, std::string_view bytes);
+  // Ends the permit, and relays all that is unacknowledged as if the client had sent it again.
+  void YieldToOwner(Relay* relay);
+  // The client will get no more PUBACKs. Its blocked input, such as a DISCONNECT, is relayed.
+  void OnEnd(Relay* relay);
+
+  bool has_work() const { return !answers_.empty() || env_.now >= report_at_; }
+  TimeMs next_at() const { return report_at_; }
+  // Acknowledges and reports. Appends the ids of the relays that may have output or more credit.
+  void Run(const RelayTable& relays, std::vector<uint64_t>* changed);
+
+ private:
+  struct Answer {
+    uint32_t slot = 0;
+    uint32_t serial = 0;
+    bool safe = false;
+  };
+
+  void SendToOwner(Relay* relay, std::string_view bytes);
+  // Returns false if the packet has to wait for the routed publishes and go to the owner.
+  bool Take(Relay* relay, const mqtt::Frame& frame, std::string_view packet);
+  bool IsShardCalm() const;
+  bool IsOrdinary(const mqtt::Publish& publish) const;
+  bool IsPermitted(const Bypass& bypass, std::string_view topic) const;
+  bool Route(Relay* relay, std::string_view packet);
+  void EndPermit(Relay* relay);
+  void OnAnswer(Relay* relay, const Answer& answer);
+  void Acknowledge(Relay* relay);
+  void ListForReport(Relay* relay);
+  void Report(Relay* relay);
+
+  publish::Dispatcher& dispatcher_;
+  const publish::HintQueue& outbox_;
+  const PacketReader& reader_;
+  mqtt::Publish publish_;  // the packet at hand
+  std::string scratch_;
+  uint32_t serial_ = 0;
+  std::vector<Answer> answers_;
+  std::vector<uint32_t> listed_;  // slots
+  TimeMs report_at_ = kNever;
+};
+
+}  // namespace skein::shard::clients

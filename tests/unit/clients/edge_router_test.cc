@@ -1,0 +1,296 @@
+// The device "d" is connected to node 0 and has its session on node 1. Its subscriber "s" is on
+// node 2. Each node has one shard.
+#include "broker/clients/edge_router.h"
+
+#include <gtest/gtest.h>
+
+#include "broker/auth/access_rules.h"
+#include "tests/unit/shard/three_nodes.h"
+#include "tests/unit/shard/transcript.h"
+
+namespace skein::shard::clients {
+namespace {
+
+std::shared_ptr<const auth::AccessRules> RulesThatAllow(std::vector<std::string> filters) {
+  auth::Rule rule;
+  rule.allow = true;
+  rule.actions = auth::kAllActions;
+  rule.filters = std::move(filters);
+  auto rules = std::make_shared<auth::AccessRules>(false);
+  EXPECT_TRUE(rules->Add(rule).ok());
+  return rules;
+}
+
+// The owner has routed the device's first message.
+class RelayedDevice {
+ public:
+  explicit RelayedDevice(const NodeOptions& options = {.nodes = 3},
+                         std::shared_ptr<const auth::AccessRules> rules = nullptr)
+      : transcript_(options) {
+    node().SetRules(std::move(rules));
+    Play(R"(
+      s> connect keep expiry=100 at=2 id=@s2
+      s< connack
+      s> subscribe 1 t/# q1
+      s< suback 1 0x01
+      d> connect keep expiry=100 keepalive=2 at=0 id=@d1 will=t/will:gone
+      d< connack
+      d> publish 1 t/a first q1
+      s< publish t/a first q1 #1
+      d< puback 1
+    )");
+  }
+
+  void Play(const std::string& script) { transcript_.Play(Script(script)); }
+  Node& node() { return transcript_.node(); }
+  uint64_t routed() { return node().stats(0).routed_at_edge.value(); }
+  // Leaves a routed message waiting for the subscriber's disk.
+  void PublishWhileTheDiskIsHeld() {
+    Play(R"(
+      hold disk
+      d> publish 2 t/a second q1
+      s< publish t/a second q1 #2
+    )");
+    EXPECT_EQ(routed(), 1U);
+  }
+
+ private:
+  Transcript transcript_;
+};
+
+TEST(EdgeRouterTest, APublishDoesNotCrossToTheOwnerAndItsPubackWaitsForTheDisk) {
+  RelayedDevice test;
+  test.node().on_mail = [](ShardId from, ShardId to, Mail* /*mail*/) {
+    EXPECT_TRUE(from != 1 && to != 1);
+    return true;
+  };
+  test.PublishWhileTheDiskIsHeld();
+  test.Play(R"(
+    d> publish 3 nobody third q1
+    disk 2
+    d< puback 2
+    d< puback 3 0x10
+  )");
+}
+
+TEST(EdgeRouterTest, AnOlderClusterVersionARateOrStickyGroupsKeepTheOwnerInThePath) {
+  for (const NodeOptions& options :
+       {NodeOptions{.nodes = 3, .cluster_version = kEdgeRoutingVersion - 1},
+        NodeOptions{.nodes = 3, .publish_rate = 100},
+        NodeOptions{.nodes = 3, .shares = {.usual = ShareStrategy::kSticky}}}) {
+    RelayedDevice test(options);
+    test.Play(R"(
+      d> publish 2 t/a second q1
+      s< publish t/a second q1 #2
+      d< puback 2
+    )");
+    EXPECT_EQ(test.routed(), 0U);
+  }
+}
+
+TEST(EdgeRouterTest, AMessageForTheOwnerWaitsForThoseThatTheEdgeHasRouted) {
+  RelayedDevice test;
+  test.PublishWhileTheDiskIsHeld();
+  test.Play(R"(
+    d> publish 3 t/a third q1 retain
+    d> publish 4 t/a fourth q1
+    release disk
+    s< publish t/a third q1 #3
+    s< publish t/a fourth q1 #4
+    d< puback 2
+    d< puback 3
+    d< puback 4
+  )");
+  EXPECT_EQ(test.routed(), 1U);
+}
+
+TEST(EdgeRouterTest, APermitThatHasCrossedAMessageIsVoid) {
+  RelayedDevice test;
+  test.Play(R"(
+    d> publish - t/a ends-the-permit
+    s< publish t/a ends-the-permit
+    hold mail
+    d> publish 2 nobody x q1
+    mail 0 1
+    d> publish 3 t/a second q1
+    mail 1 0
+    d< puback 2 0x10
+    d> publish 4 t/a third q1
+    mail 0 2
+    release mail
+    s< publish t/a second q1 #2
+    s< publish t/a third q1 #3
+    d< puback 3
+    d< puback 4
+  )");
+}
+
+TEST(EdgeRouterTest, PingsQos0AndDisconnectDoNotWait) {
+  RelayedDevice test;
+  test.PublishWhileTheDiskIsHeld();
+  test.Play(R"(
+    d> ping
+    d< pingresp
+    d> publish - t/a quick
+    s< publish t/a quick
+    d> disconnect
+    d drops
+    release disk
+    wait 5000
+  )");
+}
+
+TEST(EdgeRouterTest, ABlockedDisconnectStillCancelsTheWill) {
+  RelayedDevice test;
+  test.PublishWhileTheDiskIsHeld();
+  test.Play(R"(
+    d> subscribe 1 x
+    d> disconnect
+    d drops
+    s< publish t/a second q1 #3
+    release disk
+    wait 5000
+  )");
+}
+
+TEST(EdgeRouterTest, BlockedInputReachesTheOwnerAfterASecond) {
+  RelayedDevice test;
+  test.PublishWhileTheDiskIsHeld();
+  test.Play(R"(
+    d> subscribe 1 x
+    d> ping
+    wait 800
+    wait 200
+    d< pingresp
+    s< publish t/a second q1 #3
+    release disk
+    d< puback 2
+    d< suback 1 0x00
+  )");
+}
+
+TEST(EdgeRouterTest, RoutedMessagesKeepTheClientAliveAndAreCounted) {
+  RelayedDevice test;
+  for (int i = 0; i < 4; ++i) {
+    test.Play(R"(
+      d> publish 2 nobody x q1
+      d< puback 2 0x10
+      wait 200
+      wait 1800
+    )");
+  }
+  EXPECT_EQ(test.routed(), 4U);
+  const session::Session& session = *test.node().session(shard::IdOf(1, "d"));
+  EXPECT_EQ(test.node().core(1).state().connections[session.connection].traffic.messages_in, 5U);
+}
+
+TEST(EdgeRouterTest, TheOwnerChecksEachNewTopic) {
+  RelayedDevice test({.nodes = 3}, RulesThatAllow({"t/#", "nobody"}));
+  test.Play(R"(
+    d> publish 2 secret x q1
+    d< puback 2 0x87
+    d> publish 3 nobody x q1
+    d< puback 3 0x10
+    d> publish 4 t/a second q1
+    s< publish t/a second q1 #2
+    d< puback 4
+    d> publish 5 nobody x q1
+    d< puback 5 0x10
+    d> publish 6 secret x q1
+    d< puback 6 0x87
+  )");
+  EXPECT_EQ(test.routed(), 2U);
+}
+
+TEST(EdgeRouterTest, TheBrokersTopicsNeedNoRuleToBeDenied) {
+  RelayedDevice().Play(R"(
+    d> publish 2 $SYS/x forged q1
+    d< puback 2 0x87
+  )");
+}
+
+TEST(EdgeRouterTest, NewRulesAtTheOwnerRevokeItsPermits) {
+  for (const auto& before : {RulesThatAllow({"#"}), std::shared_ptr<const auth::AccessRules>()}) {
+    RelayedDevice test({.nodes = 3}, before);
+    test.node().core(1).SetRules(RulesThatAllow({"nobody"}));
+    test.Play(R"(
+      wait 1
+      d> publish 2 t/a x q1
+      d< puback 2 0x87
+      d> publish 3 nobody x q1
+      d< puback 3 0x10
+      d> publish 4 t/a x q1
+      d< puback 4 0x87
+    )");
+  }
+}
+
+TEST(EdgeRouterTest, NewRulesAtTheEdgeNeedNoRevocation) {
+  RelayedDevice test;
+  test.Play("hold mail");
+  test.node().SetRules(RulesThatAllow({"t/other"}));
+  test.Play(R"(
+    d> publish 2 t/a x q1
+    release mail
+    d< puback 2 0x87
+  )");
+}
+
+TEST(EdgeRouterTest, NoLocalHolds) {
+  RelayedDevice test;
+  test.Play(R"(
+    d> subscribe 1 own q1 nl
+    d< suback 1 0x01
+    d> publish 2 own x q1
+    d< puback 2
+    d> publish 3 own x q1
+    d< puback 3
+  )");
+  EXPECT_EQ(test.routed(), 1U);
+}
+
+TEST(EdgeRouterTest, TheOwnerAnswersARefusedMessage) {
+  RelayedDevice test;
+  test.node().SetFull(true, 2);
+  test.Play(R"(
+    d> publish 2 t/a x q1
+    d< puback 2 0x97
+  )");
+  EXPECT_EQ(test.routed(), 1U);
+}
+
+TEST(EdgeRouterTest, APubackIsNotInsertedIntoAPacket) {
+  RelayedDevice test;
+  test.Play(R"(
+    d> subscribe 1 large
+    d< suback 1 0x00
+    d> publish 9 nobody x q1
+    d< puback 9 0x10
+  )");
+  test.PublishWhileTheDiskIsHeld();
+  test.Play(R"(
+    d sleeps
+    s> publish - large bytes:600000
+    release disk
+    d wakes
+    d< publish large bytes:600000
+    d< puback 2
+  )");
+}
+
+TEST(PacketEndsTest, FindsEachEndWhereverTheStreamIsCut) {
+  const std::string stream =
+      std::string("\xD0\x00", 2) + "\x30\x82\x01" + std::string(130, '\xFF') + "\x40\x02xy";
+  for (size_t piece = 1; piece <= stream.size(); ++piece) {
+    mqtt::PacketEnds ends;
+    std::vector<size_t> found;
+    for (size_t at = 0; at < stream.size();) {
+      at += ends.Skip(std::string_view(stream).substr(at, piece - (at % piece)));
+      if (ends.at_end()) found.push_back(at);
+    }
+    EXPECT_EQ(found, (std::vector<size_t>{2, 135, 139})) << piece;
+  }
+}
+
+}  // namespace
+}  // namespace skein::shard::clients
