@@ -6,7 +6,8 @@
 Brokers and etcd share core 0; the generator has core 1. In each round every setup is started anew. Setups that are compared run side by
 side and take turns at each load, since a shared machine changes its speed within minutes. A figure is the median of the rounds, and a
 ratio the median of the rounds' ratios. CPU, syncs and bytes are of all nodes, for one delivered message; the syncs include those of
-connecting. The gap is the longest pause of deliveries after a node has failed. Exit code 1 when a run of SkeinMQ fails, as by a lost
+connecting. PUBACK is the publishers' median wait for it, and "bystander" is that wait for publishers with other subscribers.
+The gap is the longest pause of deliveries after a node has failed. Exit code 1 when a run of SkeinMQ fails, as by a lost
 or repeated message; the failure of another broker is reported in its row.
 """
 
@@ -27,18 +28,20 @@ import tempfile
 import arguments
 import plot
 from compare import BENCH, BROKER_CORE, GENERATOR_CORE, Failure, raise_descriptor_limit, show_progress
-from loads import LOADS, NEAR_SATURATION, SATURATED, STORM_USERS, WARM_UP, Outage
+from loads import LOADS, NEAR_SATURATION, SATURATED, STORM_USERS, WARM_UP, WATCHED, Outage
 from offline import fdatasyncs
 from peers import FlashMq, Mosquitto, Nats, RabbitMq
 from setups import DATA, Skein
 
 ONE, THREE, BASE = "1 node", "3 nodes", "baseline, "
+UNWAITED = "1 node, ack_wait 0"
 WARM_UP_SECONDS = 16  # and a quarter more
 COLUMNS = {"cpu_us": "CPU us", "per_second": "a second", "p99_ms": "p99 ms", "memory_mib": "MiB", "syncs": "syncs", "bytes": "bytes",
-           "gap_s": "gap s"}
+           "puback_ms": "PUBACK ms", "bystander_ms": "bystander", "gap_s": "gap s"}
 
 # name: (factor, (load, setup) divided by (load, setup), figure)
 RATIOS = {
+    "a bystander's wait for PUBACK against ack_wait 0": (1, (WATCHED, ONE), (WATCHED, UNWAITED), "bystander_ms"),
     **{f"sparse, durable against transient, {setup}": (1, ("sparse, durable", setup), ("sparse, transient", setup), "cpu_us")
        for setup in (ONE, THREE)},
     **{f"three nodes against one, {load}": (3, (load, ONE), (load, THREE), "cpu_us")
@@ -68,11 +71,11 @@ def setups_of(options):
             "3 nodes, mutual TLS": ({"nodes": 3, "tls_between_nodes": True}, "variant"),
             "3 nodes, 2 shards, mutual TLS": ({"nodes": 3, "shards": 2, "tls_between_nodes": True}, "variant"),
             "3 nodes, 2 ms a sync": ({"nodes": 3, "preload": slow_sync}, "variant"),
-            "3 nodes, all written": ({"nodes": 3, "settings": ("storage.ack_wait=0ms",)}, "variant")}
+            UNWAITED: ({"nodes": 1, "settings": ("storage.ack_wait=0ms",)}, "unwaited")}
     found = {}
     for name, (fields, group) in ours.items():
-        if options.baseline:  # which may not know a newer setting
-            found[BASE + name] = (Skein(options.baseline, **fields | {"settings": ()}), group)
+        if options.baseline and name != UNWAITED:
+            found[BASE + name] = (Skein(options.baseline, **fields), group)
         found[name] = (Skein(options.skeinmqd, **fields), group)
     if options.mosquitto:
         found |= {"mosquitto": (Mosquitto(options.mosquitto), "memory"),
@@ -92,7 +95,7 @@ def parties_of(options, setups):
         for name, (_, groups) in setups.items():
             if set(groups.split()).isdisjoint(load.groups.split()) or (options.load and not any(text in title for text in options.load)):
                 continue
-            party = "" if groups in ("one", "three", "memory") else name.removeprefix(BASE)
+            party = "" if groups in ("one", "three", "unwaited", "memory") else name.removeprefix(BASE)
             parties[(title, name) if isinstance(load, Outage) else party].append((title, name))
     return parties.values()
 

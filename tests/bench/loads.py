@@ -21,13 +21,15 @@ class Load:
 
     arguments: str
     groups: str
+    warmup: float = dataclasses.field(default=0, kw_only=True)  # seconds in which each device sends its first message
 
     def run(self, bench, running, seconds):
-        timing = ["--seconds", seconds, "--warmup", seconds / 4]
+        warmup = self.warmup or seconds / 4
+        timing = ["--seconds", seconds, "--warmup", warmup]
         syncs = running.total(SYNCS)
         report = json.loads(output_of(start_generator(bench, running, [*self.arguments.split(), *timing])))
         # The syncs are counted from outside, so they include the warm-up, and those of connecting and subscribing.
-        share = 1 if "--count" in self.arguments else 0.8
+        share = 1 if "--count" in self.arguments else seconds / (seconds + warmup)
         return figures_of(report, report["delivered"], running, share * (running.total(SYNCS) - syncs))
 
 
@@ -72,6 +74,18 @@ class Beside(Load):
                 "per_second": backlog["delivered"] / backlog["fetch_seconds"], "p99_ms": live["latency_us"]["p99"] / 1e3}
 
 
+class Watched(Load):
+    """A load beside a bystander: a few pairs on other topics, whose subscribers answer at once."""
+
+    def run(self, bench, running, seconds):
+        bystander = start_generator(bench, running, [*BYSTANDER.split(), "--seconds", seconds * 3 / 4, "--warmup", seconds / 2])
+        try:
+            figures = super().run(bench, running, seconds)
+            return figures | {"bystander_ms": json.loads(output_of(bystander))["ack_latency_us"]["p50"] / 1e3}
+        finally:
+            bystander.kill()
+
+
 @dataclasses.dataclass(frozen=True)
 class Outage:
     """It needs a cluster of its own, since it ends a node."""
@@ -89,6 +103,8 @@ def figures_of(report, count, running, syncs):
     figures = {"cpu_us": broker["cpu_seconds"] / count * 1e6, "per_second": count / report["seconds"],
                "p99_ms": report["latency_us"]["p99"] / 1e3, "memory_mib": broker["rss_bytes"] / 2**20,
                "bytes": broker["written_bytes"] / count}
+    if report["ack_latency_us"]["count"]:
+        figures["puback_ms"] = report["ack_latency_us"]["p50"] / 1e3
     return figures | ({"syncs": syncs / count} if running.nodes else {})
 
 
@@ -99,19 +115,25 @@ TELEMETRY = "fanin --qos 1 --clients 5000 --group 6 --size 256 --durable"
 BACK_END = "fanin --qos 1 --clients 1000 --size 256 --durable"
 LATE = "--ack-delay-ms 20"  # a back end that stores a message before it answers
 DISTANT = "--ack-delay-ms 150"  # a device on a mobile network
+DEVICES = "--durable-publishers"  # a cluster relays two of three
+BYSTANDER = "pairs --qos 1 --clients 5 --size 256 --durable --rate 100"
+WATCHED = "late back end beside a bystander"
 SATURATED, NEAR_SATURATION = "telemetry, saturated", "telemetry at 70 %"
 
 # For brokers that go on loading code and settling after their start.
 WARM_UP = Load("pairs --qos 1 --clients 9 --size 256 --durable --rate 300", "")
 
+# Subscribers answer at once unless the name says "late" or "distant".
 # In the order of a run: a low rate first, since what a heavy load leaves to do in the background would be charged to it.
 LOADS = {
-    "telemetry, 300/s": Load(f"{TELEMETRY} --rate 300", "one three variant"),
+    "late back end, 300/s": Load(f"{BACK_END} {DEVICES} {LATE} --rate 300", "one three variant storing", warmup=3.4),
     "one back end, 300/s": Load(f"{BACK_END} --rate 300", "one three storing"),
-    "late back end, 300/s": Load(f"{BACK_END} {LATE} --rate 300", "one three storing"),
-    "late group, 3,000/s": Load(f"{TELEMETRY} {LATE} --rate 3000", "one three variant"),
-    "distant devices, 3,000/s": Load(f"pairs --qos 1 --clients 1998 --size 256 --durable {DISTANT} --rate 3000", "one three"),
-    "telemetry, 3,000/s": Load(f"{TELEMETRY} --rate 3000", "one three variant"),
+    "telemetry, 300/s": Load(f"{TELEMETRY} --rate 300", "one three"),
+    "late group, 3,000/s": Load(f"{TELEMETRY} {DEVICES} {LATE} --rate 3000", "one three variant", warmup=1.7),
+    "distant devices, 3,000/s": Load(f"pairs --qos 1 --clients 1998 --size 256 --durable {DEVICES} {DISTANT} --rate 3000", "one three",
+                                     warmup=0.7),
+    WATCHED: Watched("fanin --qos 1 --clients 100 --size 256 --durable --ack-delay-ms 10 --rate 5000", "one three unwaited"),
+    "telemetry, 3,000/s": Load(f"{TELEMETRY} --rate 3000", "one three"),
     "one in flight, QoS 0": Load("pairs --qos 0 --clients 50 --window 1 --same-pace", "one memory"),
     "one in flight, QoS 1": Load("pairs --qos 1 --clients 50 --window 1 --same-pace", "one memory"),
     "dense, QoS 0": Load("pairs --qos 0 --clients 54 --window 64 --same-pace", "one memory"),
@@ -121,8 +143,8 @@ LOADS = {
     "sparse, transient": Load(SPARSE, "one three"),
     "one in flight, durable": Load("pairs --qos 1 --clients 198 --window 1 --size 256 --same-pace --durable", "one three storing"),
     "late back end, saturated": Load(f"{BACK_END} {LATE} --window 1 --same-pace", "one three storing"),
-    "sparse, late": Load(f"{SPARSE} --durable {LATE}", "one three"),
-    "sparse, durable": Load(f"{SPARSE} --durable", "one three variant"),
+    "sparse, late": Load(f"{SPARSE} --durable {DEVICES} {LATE}", "one three variant"),
+    "sparse, durable": Load(f"{SPARSE} --durable", "one three"),
     "dense, durable": Load(f"{DENSE} --durable", "one three variant storing"),
     SATURATED: Load(f"{TELEMETRY} --window 1 --same-pace", "three"),
     NEAR_SATURATION: Load(TELEMETRY + " --rate {rate}", "three"),
