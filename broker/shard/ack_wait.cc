@@ -32,7 +32,7 @@ AckWait::Ticket AckWait::Time(size_t payload_bytes, int64_t now_micros) {
 void AckWait::Hold(Held&& held, int64_t until_micros) {
   Sent& sent = sent_.back();
   sent.held_until = until_micros;
-  sent.previous = std::exchange(last_held_[held.key.partition], first_ + sent_.size() - 1);
+  sent.previous = std::exchange(chain_ends_[held.key.number % kChains], first_ + sent_.size() - 1);
   held_bytes_ += held.delivery.cost;
   sent.held.emplace(std::move(held));
 }
@@ -66,12 +66,17 @@ void AckWait::TakeExpired(int64_t now_micros, std::vector<Held>* due) {
   }
 }
 
-void AckWait::TakeAllOf(session::PartitionId partition, std::vector<Held>* due) {
+void AckWait::TakeAllOf(const session::SessionKey& key, std::vector<Held>* due) {
   const auto before = static_cast<ptrdiff_t>(due->size());
-  for (Ticket ticket = std::exchange(last_held_[partition], 0); ticket >= first_;
+  for (Ticket ticket = std::exchange(chain_ends_[key.number % kChains], 0); ticket >= first_;
        ticket = sent_[ticket - first_].previous)
     Take(&sent_[ticket - first_], due);
   std::reverse(due->begin() + before, due->end());
+}
+
+void AckWait::TakeAll(std::vector<Held>* due) {
+  for (size_t i = 0; held_bytes_ > 0; ++i)
+    Take(&sent_[i], due);
 }
 
 }  // namespace skein::shard

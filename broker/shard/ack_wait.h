@@ -7,7 +7,6 @@
 // shard. Limits: 16 times Limits::ack_wait_ms; Journal bounds the number and the bytes.
 #pragma once
 
-#include <array>
 #include <cstddef>
 #include <cstdint>
 #include <optional>
@@ -44,9 +43,11 @@ class AckWait {
   void Hold(Held&& held, int64_t until_micros);
   Acknowledged OnPuback(Ticket ticket, int64_t now_micros);
 
-  // Both append the records that have to be written now, in their order.
+  // These append the records that have to be written now, in their order.
   void TakeExpired(int64_t now_micros, std::vector<Held>* due);
-  void TakeAllOf(session::PartitionId partition, std::vector<Held>* due);
+  // It may take those of a few other sessions, too.
+  void TakeAllOf(const session::SessionKey& key, std::vector<Held>* due);
+  void TakeAll(std::vector<Held>* due);
 
   // When TakeExpired() may have a record next.
   TimeMs next_at() const { return held_bytes_ == 0 ? kNever : (EndOf(sent_[0]) + 999) / 1'000; }
@@ -58,10 +59,11 @@ class AckWait {
     int64_t sent_at = 0;  // in microseconds, as is `held_until`
     uint32_t weight = 0;  // how many messages it counts as; 0: it was acknowledged
     int64_t held_until = 0;
-    Ticket previous = 0;  // the partition's held record before this one
+    Ticket previous = 0;  // the record before this one in its chain
     std::optional<Held> held{};
   };
   static constexpr size_t kKeptSlots = 4'096;
+  static constexpr size_t kChains = 4'096;  // of held records, by SessionKey::number
 
   int64_t EndOf(const Sent& sent) const;
   void Take(Sent* sent, std::vector<Held>* due);
@@ -73,7 +75,7 @@ class AckWait {
   Ticket first_ = 1;       // of sent_[0]
   int64_t in_flight_ = 0;  // the sum of the weights
   uint64_t held_bytes_ = 0;
-  std::array<Ticket, kMaxPartitions> last_held_{};
+  std::vector<Ticket> chain_ends_ = std::vector<Ticket>(kChains);
 };
 
 }  // namespace skein::shard

@@ -149,7 +149,7 @@ struct Connection {
   uint8_t queued_behind =
       0;                   // messages that had to wait since it was last in ConnectionTable::behind
   bool may_linger = true;  // false: it is closed as soon as its refusal is written
-  bool prompt = false;     // its last PUBACK came within the wait, see AckWait
+  uint8_t promptness = 0;  // its recent PUBACKs within the wait, less the late ones; see AckWait
   bool overflowed = false;   // is in ConnectionTable::overflowed
   bool dirty = false;        // is in ConnectionTable::dirty
   bool read_paused = false;  // the runner must not read

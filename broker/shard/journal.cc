@@ -35,7 +35,7 @@ session::Lsn Journal::RecordDurable(session::Session& session, const session::Re
 
 session::Lsn Journal::Append(const session::SessionKey& key, const session::RecordBody& body) {
   if (!MayWrite(key.partition)) return last_;
-  if (pubacks_at_ != kNever || ack_wait_.held_bytes() > 0) AppendDeferred(key.partition);
+  if (pubacks_at_ != kNever || ack_wait_.held_bytes() > 0) AppendDeferred(key);
   AppendToStore(key, body);
   return last_;
 }
@@ -59,7 +59,7 @@ Journal::Deferral Journal::OnSent(const Connection& connection, const session::S
   sent->ticket = ack_wait_.Time(message.payload().size(), env_.now_micros);
   if (ack_wait_.held_bytes() >= env_.limits.max_waiting_bytes / 2 || !cluster_.Serves(session.key))
     return Deferral::kNone;
-  if (connection.prompt) return Deferral::kForPuback;
+  if (connection.promptness > 0) return Deferral::kForPuback;
   const bool paused = pace_.NoteAfterPause(message.client_hash(), env_.now);
   return paused && ack_wait_.size() >= kLeastForBatch ? Deferral::kForBatch : Deferral::kNone;
 }
@@ -73,7 +73,7 @@ void Journal::DeferSent(Deferral why, session::Session& session,
     // All shards and nodes end their batches at the same times, so that they share syncs, too.
     const TimeMs period = 2 * TimeMs{env_.limits.ack_wait_ms};
     batch_at_ = std::min(batch_at_, (env_.now / period + 1) * period);
-    batch_.Add(session.key.partition);
+    batch_.push_back(session.key);
     until_micros = batch_at_ * 1'000;
   }
   ack_wait_.Hold({session.key,
@@ -87,7 +87,12 @@ void Journal::DeferSent(Deferral why, session::Session& session,
 void Journal::RecordPuback(Connection& connection, session::Session& session,
                            const session::Finished& finished) {
   const AckWait::Acknowledged timed = ack_wait_.OnPuback(finished.ticket, env_.now_micros);
-  if (finished.ticket != 0) connection.prompt = timed.prompt;
+  // One stall of the machine makes all answers late, and must not turn the next wave into writes.
+  constexpr int kMostPromptness = 4;
+  if (finished.ticket != 0) {
+    connection.promptness = static_cast<uint8_t>(
+        std::clamp(connection.promptness + (timed.prompt ? 1 : -1), 0, kMostPromptness));
+  }
   if (!NeedsRecord(session, finished)) return;
   if (timed.spared == kNoPublication)
     return DeferPuback(session, {finished.sequence, finished.cost});
@@ -128,33 +133,43 @@ void Journal::AppendHeld() {
   due_.clear();
 }
 
-session::Lsn Journal::AppendDeferred(session::PartitionId partition) {
-  AppendPubacks(partition);
-  ack_wait_.TakeAllOf(partition, &due_);
+session::Lsn Journal::AppendDeferred(const session::SessionKey& key) {
+  AppendPubacks(key.partition);
+  ack_wait_.TakeAllOf(key, &due_);
   AppendHeld();
   return last_;
 }
 
 void Journal::AppendDue() {
   ack_wait_.TakeExpired(env_.now_micros, &due_);
-  AppendHeld();
   if (env_.now >= batch_at_) {
+    for (const session::SessionKey& key : batch_)
+      ack_wait_.TakeAllOf(key, &due_);
+    batch_.clear();
     batch_at_ = kNever;
-    std::exchange(batch_, {}).ForEach([this](session::PartitionId id) { AppendDeferred(id); });
   }
-  if (env_.now < pubacks_at_) return;
-  pubacks_at_ = kNever;
+  AppendHeld();
+  if (env_.now >= pubacks_at_) AppendAllPubacks();
+}
+
+void Journal::AppendAllPubacks() {
   pubacks_.ForEach([this](session::PartitionId partition, const std::vector<Puback>&) {
     AppendPubacks(partition);
     pubacks_.Erase(partition);
   });
+  pubacks_at_ = kNever;
+}
+
+void Journal::AppendAllDeferred() {
+  AppendAllPubacks();
+  ack_wait_.TakeAll(&due_);
+  AppendHeld();
 }
 
 void Journal::BeginStop() {
   defers_sent_ = false;
   defer_ms_ = 0;
-  for (session::PartitionId partition = 0; partition < env_.options.partitions; ++partition)
-    AppendDeferred(partition);
+  AppendAllDeferred();
 }
 
 session::Lsn Journal::AppendRetained(const mqtt::MessagePtr& message) {

@@ -2,7 +2,7 @@
 //
 // Purpose: the parts' way to the store. Only the owner of a partition writes its log, so a record
 // for a partition that has left is discarded here. Two kinds of record are deferred, at most until
-// the partition's next record: that of a subscriber's PUBACK (docs/adr/0043), and that of a message
+// the session's next record: that of a subscriber's PUBACK (docs/adr/0043), and that of a message
 // which has been sent (docs/adr/0037). Thread: confined to the shard. Limits: PacketReader stops
 // reading at Limits::max_waiting_records and max_waiting_bytes, and half as much is deferred; a
 // partition defers kMostPubacks PUBACKs, for ShardOptions::defer_acks_ms.
@@ -76,8 +76,8 @@ class Journal final : public Module, private Uses<Env, ClusterMap, Partitions> {
   };
   std::vector<Settled> settled;  // emptied by AckTracker
 
-  // Appends the partition's deferred records. Returns last().
-  session::Lsn AppendDeferred(session::PartitionId partition);
+  // Appends the session's deferred records. Returns last().
+  session::Lsn AppendDeferred(const session::SessionKey& key);
   // Both return last().
   session::Lsn Append(const session::SessionKey& key, const session::RecordBody& body);
   session::Lsn AppendRetained(const mqtt::MessagePtr& message);
@@ -100,7 +100,7 @@ class Journal final : public Module, private Uses<Env, ClusterMap, Partitions> {
   TimeMs NextWake() const override {
     return std::min({pubacks_at_, batch_at_, ack_wait_.next_at()});
   }
-  void OnPartitionLeaving(session::PartitionId partition) override { AppendDeferred(partition); }
+  void OnPartitionLeaving(session::PartitionId /*partition*/) override { AppendAllDeferred(); }
 
   // The part of the message's cost that the store keeps once, however many queues have it.
   uint64_t SharedBytes(const mqtt::Message& message) const {
@@ -129,6 +129,8 @@ class Journal final : public Module, private Uses<Env, ClusterMap, Partitions> {
   }
   void DeferPuback(const session::Session& session, const session::Completed& completed);
   void AppendPubacks(session::PartitionId partition);
+  void AppendAllPubacks();
+  void AppendAllDeferred();
   void AppendDue();
   // Appends and clears due_.
   void AppendHeld();
@@ -150,7 +152,7 @@ class Journal final : public Module, private Uses<Env, ClusterMap, Partitions> {
   AckWait ack_wait_{env_.limits.ack_wait_ms};
   std::vector<AckWait::Held> due_;
   PublisherPace pace_;
-  PartitionSet batch_;  // with records of Deferral::kForBatch
+  std::vector<session::SessionKey> batch_;  // with records of Deferral::kForBatch
   TimeMs batch_at_ = kNever;
 };
 

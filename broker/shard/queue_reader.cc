@@ -20,7 +20,7 @@ void QueueReader::Read(const session::SessionKey& queue, session::Lsn after,
 void QueueReader::Read(const session::Session& session, session::Lsn after,
                        session::QueueCursor* cursor, PageBudget* budget, Handler handler) {
   const bool behind_sent = session.stored.messages > 0 && cursor->next() >= session.stored.oldest;
-  if (!behind_sent) after = journal_->AppendDeferred(session.key.partition);
+  if (!behind_sent) after = journal_->AppendDeferred(session.key);
   Read(session.key, after, cursor, budget, std::move(handler));
 }
 

@@ -5,6 +5,7 @@
 #include <gtest/gtest.h>
 
 #include "broker/shard/state.h"
+#include "storage/memory/session_store.h"
 
 namespace skein::shard {
 namespace {
@@ -19,6 +20,7 @@ class RouteScanTest : public testing::Test {
     options_.table = {{1, 0}, {1, 5}, {1, 0}, {0, kNoNode}};
     options_.members = {0, 5};
     ports_.stats = &stats_;
+    ports_.store = &store_;
     ports_.routes = &routes_;
     state_.emplace(options_, ports_, 0);
     state_->cluster.PeerUp(5, 4);
@@ -48,6 +50,7 @@ class RouteScanTest : public testing::Test {
   ShardOptions options_;
   ShardStats stats_;
   NodeRoutes routes_{2};
+  storage::MemorySessionStore store_;
   Ports ports_;
   std::optional<ShardState> state_;
 };

@@ -14,6 +14,7 @@
 #include "broker/node/peer_links.h"
 #include "cluster/link/route_queues.h"
 #include "cluster/wire/records.h"
+#include "storage/memory/session_store.h"
 
 namespace skein::shard {
 namespace {
@@ -112,6 +113,7 @@ class Side {
   Ports PortsOf() {
     Ports ports;
     ports.stats = &stats_;
+    ports.store = &store_;
     return ports;
   }
   void Take(ShardAddress from, const Mail* mail) {
@@ -128,6 +130,7 @@ class Side {
   }
 
   ShardStats stats_;
+  storage::MemorySessionStore store_;
   ShardState state_;
   const std::unique_ptr<net::EventLoop> loop_;
   PeerLinks links_;

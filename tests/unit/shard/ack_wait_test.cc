@@ -73,6 +73,25 @@ TEST_F(AckWaitTest, ASubscriberThatWasLateIsNotWaitedFor) {
   )");
 }
 
+TEST_F(AckWaitTest, OneLateAnswerAfterSeveralPromptOnesIsForgiven) {
+  Play(R"(
+    p> publish 2 t second q1
+    s< publish t second q1 #2
+    s> puback 2
+    p< puback 2
+    p> publish 3 t third q1
+    s< publish t third q1 #3
+    wait 50
+    p< puback 3
+    s> puback 3
+    hold disk
+    p> publish 4 t fourth q1
+    s< publish t fourth q1 #4
+    s> puback 4
+    p< puback 4
+  )");
+}
+
 TEST_F(AckWaitTest, AnOfflineSessionStillNeedsTheDisk) {
   Play(R"(
     o> connect keep expiry=100

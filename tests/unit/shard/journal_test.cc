@@ -136,7 +136,8 @@ TEST_F(QueueCursorTest, ACursorThatEndsCancelsItsRead) {
 }
 
 TEST_F(QueueCursorTest, OnlyAReadOfSentMessagesAppendsDeferredRecords) {
-  journal().RecordPuback(queue(), {.sequence = 1});
+  Connection connection(0);
+  journal().RecordPuback(connection, queue(), {.sequence = 1});
   const session::Lsn before = journal().last();
   session::QueueCursor refill;
   refill.Seek(2);
