@@ -46,6 +46,24 @@ def test_a_trickle_to_a_near_subscriber_needs_no_sync_on_any_node(tmp_path):
         wait_until(no_sync, 3 * DEADLINE, "ten messages pass without a sync")
 
 
+def test_a_stranger_is_answered_while_a_publisher_waits_for_its_subscriber(tmp_path):
+    """A busy machine may need longer than the wait, so it looks for one such round."""
+    with Broker.start(data_dir=tmp_path, shards=1, settings=LONG_WAIT) as node:
+        subscriber, publisher = subscribe(node.address), Client(node.address, 5).handshake()
+        stranger = Client(node.address, 5).handshake()
+
+        def spared_though_the_stranger_was_answered_first():
+            exchange(publisher, subscriber)
+            before = value(node, "skeinmq_log_bytes_written_total")
+            publisher.send(wire.publish(5, "t", bytes(10_000), 1, 1))
+            message = subscriber.expect(wire.PUBLISH)
+            stranger.publish("other", b"x", qos=1, retain=True, ok=(0, 0x10))
+            subscriber.acknowledge(message)
+            publisher.expect(wire.PUBACK)
+            return value(node, "skeinmq_log_bytes_written_total") - before < 10_000
+        wait_until(spared_though_the_stranger_was_answered_first, DEADLINE, "the stranger's write leaves the message unwritten")
+
+
 @pytest.mark.parametrize("end", ["kill", "stop"])
 def test_what_a_prompt_subscriber_leaves_unanswered_is_kept(tmp_path, end):
     node = Broker.start(data_dir=tmp_path, settings=LONG_WAIT)

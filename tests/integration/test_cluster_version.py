@@ -12,6 +12,7 @@ from support.broker import wait_until
 pytestmark = pytest.mark.release
 
 KINDS = ["single", "fixed", "etcd"]
+NEWEST = 3
 
 
 def wait_version(site, version):
@@ -21,7 +22,7 @@ def wait_version(site, version):
         assert (site.folder / name / "FORMAT").read_text().startswith(f"version {version}\n")
     if site.etcd:
         state = site.etcd.values(PREFIX)["state"]
-        assert (state["format"], state.get("cluster_version")) == {1: (2, None), 2: (3, 2)}[version]
+        assert (state["format"], state.get("cluster_version")) == {1: (2, None), 2: (3, 2), 3: (3, 3)}[version]
 
 
 def finalize(site, code=0):
@@ -31,10 +32,10 @@ def finalize(site, code=0):
 @pytest.mark.parametrize("kind", KINDS)
 def test_a_new_installation_has_the_newest(kind, tmp_path):
     with Deployment(tmp_path, kind) as site:
-        wait_version(site.start(), 2)
+        wait_version(site.start(), NEWEST)
         shown = control("status", "--server", site.nodes["a"].admin_url())
-        assert "formats      cluster version 2" in shown and "NOT FINALIZED" not in shown
-        assert finalize(site) == "the cluster version is 2 already\n"
+        assert f"formats      cluster version {NEWEST}" in shown and "NOT FINALIZED" not in shown
+        assert finalize(site) == f"the cluster version is {NEWEST} already\n"
 
 
 @pytest.mark.parametrize("kind", KINDS)
@@ -43,14 +44,14 @@ def test_an_existing_one_rises_by_the_command_and_stays_there(kind, tmp_path):
     with site:
         wait_version(site.start().wait_whole(), 1)
         shown = control("status", "--server", site.nodes["a"].admin_url())
-        assert "wait for cluster version 2: data directory format 2" in shown and "`skeinmqctl cluster finalize` raises it" in shown
+        assert f"wait for cluster version {NEWEST}: data directory format 2" in shown and "`skeinmqctl cluster finalize` raises it" in shown
         wait_until(lambda: "cluster finalize" in site.nodes["a"].log(), DEADLINE, "the log says what waits")
         assert "finalize" in api(site.nodes["a"], "/api/v1/users", "POST", {"name": "pump"}, status=409)["error"]
-        assert api(site.nodes["a"], "/api/v1/cluster/finalize", "POST") == {"cluster_version": 2, "raised": True}
-        wait_version(site, 2)
+        assert api(site.nodes["a"], "/api/v1/cluster/finalize", "POST") == {"cluster_version": NEWEST, "raised": True}
+        wait_version(site, NEWEST)
         wait_until(lambda: ask(site.nodes["a"], "/api/v1/users", "POST", '{"name": "pump"}')[0] < 300, DEADLINE, "a user is added")
         site.kill()
-        wait_version(site.start(settings={"cluster.version": 1}).wait_whole(), 2)
+        wait_version(site.start(settings={"cluster.version": 1}).wait_whole(), NEWEST)
 
 
 @pytest.mark.parametrize("kind", KINDS[1:])
@@ -62,10 +63,10 @@ def test_an_offline_member_holds_it_back_and_an_empty_one_follows_the_others(kin
         assert "stays at 1: node 'c' is not linked" in finalize(site, code=3)
         (tmp_path / "c").rename(tmp_path / "c-lost")
         wait_version(site.start("c").wait_whole(), 1)
-        assert finalize(site) == "the cluster version is 2 now\n"
+        assert finalize(site) == f"the cluster version is {NEWEST} now\n"
         site.kill("c")
         (tmp_path / "c").rename(tmp_path / "c-lost-again")
-        wait_version(site.start("c"), 2)
+        wait_version(site.start("c"), NEWEST)
 
 
 @pytest.mark.nightly

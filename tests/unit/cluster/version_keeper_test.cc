@@ -8,9 +8,9 @@ namespace skein::cluster {
 namespace {
 
 constexpr NodeVersions kReleaseBefore{1, 1, false};
-constexpr NodeVersions kUpgraded{1, 2, false};
-constexpr NodeVersions kEmpty{1, 2, true};
-constexpr NodeVersions kFinalized{2, 2, false};
+constexpr NodeVersions kUpgraded{1, kNewestClusterVersion, false};
+constexpr NodeVersions kEmpty{1, kNewestClusterVersion, true};
+constexpr NodeVersions kFinalized{kNewestClusterVersion, kNewestClusterVersion, false};
 
 class VersionKeeperTest : public testing::Test, public VersionPeers {
  protected:
@@ -44,7 +44,7 @@ class VersionKeeperTest : public testing::Test, public VersionPeers {
 TEST_F(VersionKeeperTest, MembersThatCannotAreNamedAndNothingChanges) {
   peers_ = {{"b", kReleaseBefore}, {"c", std::nullopt}, {"d", kUpgraded}};
   committed_ = 1;
-  VersionKeeper& keeper = Start(1, 2);
+  VersionKeeper& keeper = Start(1, kNewestClusterVersion);
   EXPECT_EQ(keeper.Finalize().status().message(),
             "the cluster version stays at 1: node 'b' supports only cluster version 1: upgrade it; "
             "node 'c' is not linked: start it");
@@ -53,8 +53,8 @@ TEST_F(VersionKeeperTest, MembersThatCannotAreNamedAndNothingChanges) {
   EXPECT_EQ(committed_, 1U);
   peers_ = {{"b", kUpgraded}};
   keeper.Tick();
-  EXPECT_EQ(keeper.current(), 2U);
-  EXPECT_EQ(committed_, 2U);
+  EXPECT_EQ(keeper.current(), kNewestClusterVersion);
+  EXPECT_EQ(committed_, kNewestClusterVersion);
 }
 
 TEST_F(VersionKeeperTest, ItDoesNotRiseByItself) {
@@ -71,7 +71,7 @@ TEST_F(VersionKeeperTest, EmptyNodesAreANewInstallationOnlyIfAllAre) {
   EXPECT_EQ(Start(std::nullopt).current(), 1U);
   peers_ = {{"b", kEmpty}, {"c", kEmpty}};
   EXPECT_EQ(Start(std::nullopt, 1).current(), 1U);
-  EXPECT_EQ(Start(std::nullopt).current(), 2U);
+  EXPECT_EQ(Start(std::nullopt).current(), kNewestClusterVersion);
   committed_ = 1;
   EXPECT_EQ(Start(std::nullopt).current(), 1U);
 }
@@ -87,9 +87,9 @@ TEST_F(VersionKeeperTest, ARollingUpgradeOfNodesWithoutDataIsNoNewInstallation) 
 
 TEST_F(VersionKeeperTest, ANodeFollowsOneMemberOfAFixedListButOnlyTheCoordinatorOtherwise) {
   peers_ = {{"b", kFinalized}, {"c", std::nullopt}};
-  EXPECT_EQ(Start(1).current(), 2U);
+  EXPECT_EQ(Start(1).current(), kNewestClusterVersion);
   committed_ = 1;
-  EXPECT_EQ(Start(2).current(), 1U);
+  EXPECT_EQ(Start(kNewestClusterVersion).current(), 1U);
 }
 
 TEST_F(VersionKeeperTest, TheCoordinatorComesFirstThenTheDiskThenNewRecords) {
@@ -103,8 +103,8 @@ TEST_F(VersionKeeperTest, TheCoordinatorComesFirstThenTheDiskThenNewRecords) {
   EXPECT_EQ(keeper.current(), 1U);
   disk_ = absl::OkStatus();
   keeper.Tick();
-  EXPECT_EQ(format_, 2U);
-  EXPECT_EQ(keeper.current(), 2U);
+  EXPECT_EQ(format_, kNewestClusterVersion);
+  EXPECT_EQ(keeper.current(), kNewestClusterVersion);
 }
 
 }  // namespace

@@ -342,5 +342,18 @@ TEST_F(PartitionStatesTest, ACheckpointLeavesNothingDirty) {
   EXPECT_EQ(node_.states().dirty_bytes(), 0u);
 }
 
+TEST(Condense, AMessageThatHasLeftItsQueueGetsNoEntry) {
+  StateNode node;
+  node.Connect(1, "a");
+  node.EnqueueOwn(1, 1, "acknowledged");
+  node.EnqueueOwn(1, 2, "waiting");
+  node.Complete(1, 1);
+  node.Commit();
+  EXPECT_EQ(node.Family(Family::kQueue).size(), 1U);
+  node.Flush();
+  node.Crash();
+  EXPECT_EQ(Payloads(node.Read(1)), std::vector<std::string>{"waiting"});
+}
+
 }  // namespace
 }  // namespace skein::storage

@@ -88,7 +88,9 @@ void StateNode::Apply(session::PartitionId partition, const v1::Frame& frame) {
   const uint64_t sequence = states_->applied(partition).sequence + 1;
   rocksdb::WriteBatch batch;
   states_->Apply(partition, {sequence, sequence * 7}, frame, &batch);
-  Write(&batch);
+  rocksdb::WriteBatch condensed;
+  ASSERT_TRUE(states_->Condense(batch, &condensed).ok());
+  Write(&condensed);
 }
 
 void StateNode::Write(rocksdb::WriteBatch* batch) {

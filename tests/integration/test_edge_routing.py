@@ -1,0 +1,49 @@
+"""Durable devices whose sessions are on other nodes: their edge routes their QoS 1 messages, from cluster version 3 on."""
+
+import contextlib
+
+import mqtt_wire as wire
+import pytest
+from admin_client import ask, control
+from etcd import LASTING, EtcdCluster
+from mqtt_client import DEADLINE, Client
+from support.broker import wait_until
+from support.metrics import value
+
+pytestmark = pytest.mark.asan
+
+ROUTED = "skeinmq_edge_routed_messages_total"
+DEVICES = [f"device-{number}" for number in range(12)]
+
+
+def test_after_finalize_the_edge_routes_and_order_and_counts_hold(tmp_path):
+    with contextlib.ExitStack() as stack:
+        cluster = EtcdCluster(tmp_path, settings={"cluster.version": 2})
+        stack.callback(cluster.stop)
+        edge = cluster.nodes["a"]
+
+        def connect(client_id):
+            return stack.enter_context(contextlib.closing(Client(edge.address, 5).handshake(client_id, clean=False, props=LASTING)))
+        backend, devices, sent = connect("backend"), {name: connect(name) for name in DEVICES}, []
+        backend.subscribe("fleet/#", qos=1)
+
+        def exchange():
+            """The third message of each burst is retained, so it and the fourth go through the owner."""
+            burst = [b"%d" % (len(sent) + number) for number in range(4)]
+            sent.extend(burst)
+            for name, device in devices.items():
+                device.send(b"".join(wire.publish(5, f"fleet/{name}", payload, 1, 1 + number, retain=number == 2)
+                                     for number, payload in enumerate(burst)))
+                first_arrivals = {}
+                while len(first_arrivals) < len(burst):
+                    first_arrivals[backend.take().payload] = True
+                assert list(first_arrivals) == burst
+                assert [device.expect(wire.PUBACK).packet_id for _ in burst] == [1, 2, 3, 4]
+            return value(edge, ROUTED)
+
+        assert [exchange(), exchange()] == [0, 0]
+        control("finalize", "--server", edge.admin_url())
+        wait_until(lambda: exchange() > len(DEVICES), 2 * DEADLINE, "the edge routes")
+        for name in DEVICES:
+            wait_until(lambda name=name: ask(edge, f"/api/v1/clients/{name}")[1]["messages_in"] >= len(sent), DEADLINE,
+                       "the owner counts what has bypassed it")
