@@ -2,6 +2,8 @@
 
 #include <string>
 
+#include "absl/algorithm/container.h"
+
 namespace skein::shard::clients {
 
 // Both streams are at the end of a packet, and each message of the client is with its subscribers.
@@ -10,6 +12,15 @@ bool EdgePermits::IsIdle(const Connection& connection, RelayTransport& transport
          connection.partial.empty() && transport.unread().empty() &&
          (connection.held == nullptr || connection.held->empty()) && !connection.refusing &&
          connection.auth == nullptr && outbox_.empty();
+}
+
+// A session has another token after a hand-over, and would get its own routed messages back.
+bool EdgePermits::MayHaveNoLocal(const session::Session& session) const {
+  constexpr size_t kMostChecked = 64;
+  return session.subscriptions.size() > kMostChecked ||
+         absl::c_any_of(session.subscriptions, [this](const auto& each) {
+           return subscriptions_.options(each.second).no_local;
+         });
 }
 
 void EdgePermits::Update(Connection& connection, RelayTransport& transport) {
@@ -22,6 +33,7 @@ void EdgePermits::Update(Connection& connection, RelayTransport& transport) {
   if (!due) return;
   connection.permit_due = false;
   const session::Session& session = sessions_[connection.session];
+  if (MayHaveNoLocal(session)) return;
   const bool free = permissions_.IsFree(session.principal.get());
   const AllowedPublish* const allowed = connection.allowed_publish.get();
   if (!free && (allowed == nullptr || allowed->epoch != permissions_.epoch())) return;

@@ -20,7 +20,7 @@ inline bool IsRoutableAtEdge(const mqtt::Publish& publish) {
          !publish.properties.Has(mqtt::PropertyId::kTopicAlias);
 }
 
-class EdgePermits : private Uses<Env, Postbox, SessionTable, Permissions> {
+class EdgePermits : private Uses<Env, Postbox, SessionTable, SubscriptionTable, Permissions> {
  public:
   // Rates are counted, and the choices of `sticky` are remembered, on one shard for each client.
   EdgePermits(Uses uses, const RateLimiter& rates, const publish::HintQueue* outbox)
@@ -33,6 +33,7 @@ class EdgePermits : private Uses<Env, Postbox, SessionTable, Permissions> {
 
  private:
   bool IsIdle(const Connection& connection, RelayTransport& transport) const;
+  bool MayHaveNoLocal(const session::Session& session) const;
 
   const publish::HintQueue& outbox_;
   const bool possible_;

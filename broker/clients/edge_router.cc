@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <array>
+#include <functional>
 #include <utility>
 
 #include "absl/algorithm/container.h"
@@ -13,6 +14,33 @@
 namespace skein::shard::clients {
 
 using mqtt::PacketType;
+
+namespace {
+
+void BlockPacket(Bypass* bypass, std::string_view packet, bool holds_qos0) {
+  bypass->state = Bypass::State::kDraining;
+  bypass->kept.Append(packet);
+  bypass->blocked.bytes += packet.size();
+  bypass->blocked.holds_qos0 |= holds_qos0;
+}
+
+template <class Test>
+bool AnyRouted(const Bypass& bypass, const Test& test) {
+  for (size_t i = 0; i < bypass.routed.size(); ++i) {
+    if (test(bypass.routed[i])) return true;
+  }
+  return false;
+}
+
+// The routed publishes go on unacknowledged. If a blocked message could overtake one of them, the
+// owner gets them too, as if the client had sent them again.
+void ForgetRouted(Bypass* bypass) {
+  if (!bypass->blocked.follows_routed)
+    bypass->kept.Consume(bypass->kept.size() - bypass->blocked.bytes);
+  bypass->routed.clear();
+}
+
+}  // namespace
 
 // --- the permit ---
 
@@ -43,27 +71,27 @@ bool EdgeRouter::IsPermitted(const Bypass& bypass, std::string_view topic) const
 }
 
 void EdgeRouter::EndPermit(Relay* relay) {
-  Bypass& bypass = *relay->bypass;
-  if (bypass.state != Bypass::State::kRouting) return;
-  bypass.state = bypass.routed.empty() ? Bypass::State::kRelaying : Bypass::State::kEnding;
-  Report(relay);
+  if (relay->bypass == nullptr || relay->bypass->state == Bypass::State::kRelaying) return;
+  relay->bypass->state = Bypass::State::kDraining;
+  Acknowledge(relay);
+  FinishDraining(relay);
 }
 
-void EdgeRouter::YieldToOwner(Relay* relay) {
-  if (relay->bypass == nullptr) return;
+void EdgeRouter::Abandon(Relay* relay) {
+  if (relay->has_routed()) ForgetRouted(relay->bypass.get());
   EndPermit(relay);
-  Bypass& bypass = *relay->bypass;
-  SendToOwner(relay, {bypass.kept.data(), bypass.kept.size()});
-  bypass.kept.Consume(bypass.kept.size());
-  bypass.routed.clear();
-  bypass.state = Bypass::State::kRelaying;
 }
 
-void EdgeRouter::OnEnd(Relay* relay) {
-  Bypass* const bypass = relay->bypass.get();
-  if (bypass != nullptr && bypass->state != Bypass::State::kBlocked)
-    bypass->kept.Consume(bypass->kept.size());
-  YieldToOwner(relay);
+void EdgeRouter::FinishDraining(Relay* relay) {
+  Bypass& bypass = *relay->bypass;
+  if (bypass.state != Bypass::State::kDraining || !bypass.routed.empty()) return;
+  bypass.state = Bypass::State::kRelaying;
+  bypass.blocked = {};
+  Report(relay);
+  for (RelayBuffer* const input : {&bypass.kept, &bypass.partial}) {
+    SendToOwner(relay, input->view());
+    input->Consume(input->size());
+  }
 }
 
 // --- from the client ---
@@ -82,49 +110,64 @@ void EdgeRouter::SendToOwner(Relay* relay, std::string_view bytes) {
 }
 
 void EdgeRouter::OnInput(Relay* relay, std::string_view bytes) {
-  if (relay->bypass == nullptr) return SendToOwner(relay, bytes);
+  if (relay->bypass == nullptr || relay->bypass->state == Bypass::State::kRelaying)
+    return SendToOwner(relay, bytes);
   Bypass& bypass = *relay->bypass;
+  const bool joined = !bypass.partial.empty();
+  if (joined) {
+    bypass.partial.Append(bytes);
+    bytes = bypass.partial.view();
+  }
   const uint64_t enough = env_.steps + env_.limits.max_match_steps;
-  while (bypass.state == Bypass::State::kRouting || bypass.state == Bypass::State::kEnding) {
-    if (bytes.empty()) return;
-    const auto next = mqtt::NextFrame(bytes, env_.limits.max_packet_size, bypass.version());
-    if (next.status != mqtt::FrameStatus::kComplete || env_.steps >= enough ||
-        !Take(relay, next.frame, bytes.substr(0, next.frame.size)))
-      break;
+  const uint32_t largest = std::min<uint32_t>(env_.limits.max_packet_size, kRelayStep);
+  while (!bytes.empty() && (bypass.state == Bypass::State::kRouting || relay->has_routed())) {
+    const mqtt::FrameResult next = mqtt::NextFrame(bytes, largest, bypass.version());
+    if (next.status == mqtt::FrameStatus::kError || env_.steps >= enough)
+      bypass.state = Bypass::State::kDraining;
+    if (next.status != mqtt::FrameStatus::kComplete) break;
+    OnPacket(relay, next.frame, bytes.substr(0, next.frame.size));
     bytes.remove_prefix(next.frame.size);
   }
-  EndPermit(relay);
-  if (bypass.state == Bypass::State::kRelaying) return SendToOwner(relay, bytes);
-  if (std::exchange(bypass.state, Bypass::State::kBlocked) != Bypass::State::kBlocked)
-    bypass.blocked_since = env_.now;
-  bypass.kept.Append(bytes);
-  ListForReport(relay);
+  joined ? bypass.partial.Consume(bypass.partial.size() - bytes.size())
+         : bypass.partial.Append(bytes);
+  FinishDraining(relay);
+  if (bypass.input_bytes() > 0) ListForReport(relay);
 }
 
-bool EdgeRouter::Take(Relay* relay, const mqtt::Frame& frame, std::string_view packet) {
-  const Bypass& bypass = *relay->bypass;
-  switch (frame.type) {
-    case PacketType::kPublish:
-      if (mqtt::DecodePublish(frame, bypass.version(), &publish_)) return false;
-      if (publish_.qos != Qos::kAtMostOnce) return Route(relay, packet);
-      [[fallthrough]];  // QoS 0 waits for no disk, and later messages follow it through the owner
-    case PacketType::kDisconnect:
-      EndPermit(relay);
-      [[fallthrough]];
-    case PacketType::kPuback:
-    case PacketType::kPubrec:
-    case PacketType::kPubcomp:
-    case PacketType::kPingreq:
-      SendToOwner(relay, packet);
-      return true;
-    default:
-      return false;
+void EdgeRouter::OnPacket(Relay* relay, const mqtt::Frame& frame, std::string_view packet) {
+  Bypass& bypass = *relay->bypass;
+  const PacketType type = frame.type;
+  if (type == PacketType::kPublish && !mqtt::DecodePublish(frame, bypass.version(), &publish_))
+    return OnPublish(relay, packet);
+  if (type == PacketType::kPuback || type == PacketType::kPubrec || type == PacketType::kPubcomp ||
+      type == PacketType::kPingreq)
+    return SendToOwner(relay, packet);
+  BlockPacket(&bypass, packet, /*holds_qos0=*/type != PacketType::kPubrel);
+  // It must reach the owner before the client's next CONNECT, or the will is published.
+  if (type == PacketType::kDisconnect && (frame.body.empty() || frame.body[0] == 0))
+    ForgetRouted(&bypass);
+}
+
+void EdgeRouter::OnPublish(Relay* relay, std::string_view packet) {
+  if (Route(relay, packet)) return;
+  Bypass& bypass = *relay->bypass;
+  const bool qos0 = publish_.qos == Qos::kAtMostOnce;
+  const bool aliased = publish_.properties.Has(mqtt::PropertyId::kTopicAlias);
+  const bool may_overtake = !publish_.retain && !aliased && !bypass.blocked.holds_qos0;
+  if (qos0 && (may_overtake || bypass.blocked.bytes == 0)) {
+    bypass.state = Bypass::State::kDraining;  // so that later messages do not overtake this one
+    return SendToOwner(relay, packet);
   }
+  BlockPacket(&bypass, packet, qos0);
+  const size_t hash = std::hash<std::string_view>()(publish_.topic);
+  const auto has_topic = [hash](const Bypass::Routed& each) { return each.topic_hash == hash; };
+  if (publish_.qos == Qos::kAtLeastOnce && (aliased || AnyRouted(bypass, has_topic)))
+    bypass.blocked.follows_routed = true;
 }
 
 // Nothing would slow down, refuse or trace a PUBLISH of this shard's own clients.
 bool EdgeRouter::IsShardCalm() const {
-  return !quota_.tight && !tracing_.on() && !reader_.IsCongested() && outbox_.empty() &&
+  return !quota_.tight && !tracing_.on() && !reader_.IsCongested() &&
          mail_.unanswered_bytes <= env_.limits.max_waiting_bytes && !cluster_.InDoubt(env_.now);
 }
 
@@ -133,7 +176,8 @@ bool EdgeRouter::IsOrdinary(const mqtt::Publish& publish) const {
   const Limits& limits = env_.limits;
   const mqtt::Properties& properties = publish.properties;
   return IsRoutableAtEdge(publish) && auth::ClientMayPublishTo(publish.topic) &&
-         publish.topic_levels <= std::min<uint32_t>(limits.max_topic_levels, dispatcher_.shallow_levels()) &&
+         publish.topic_levels <=
+             std::min<uint32_t>(limits.max_topic_levels, dispatcher_.shallow_levels()) &&
          std::max(publish.topic.size(), properties.response_topic.size()) <=
              limits.max_topic_bytes &&
          properties.raw.size() <= limits.max_property_bytes &&
@@ -154,19 +198,21 @@ bool EdgeRouter::Route(Relay* relay, std::string_view packet) {
   if (timed) init.fraction = mqtt::Message::FractionOf(env_.now_micros);
   const mqtt::Origin origin =
       publish::OriginFor(env_, init.topic, init.retain, permit.client_id, permit.user_name);
-  // A message in this node's outbox could be overtaken by a later one that goes through the owner.
   const auto done = [this, slot = relay->slot(), serial = ++serial_](bool refused) {
-    answers_.push_back({slot, serial, !refused && outbox_.empty()});
+    answers_.push_back({slot, serial, refused});
   };
   const publish::Dispatcher::Outcome outcome =
       dispatcher_.Publish(mqtt::Message::Make(init, origin), {.at_edge = true}, done);
   if (outcome.refused) return false;
-  bypass.routed.push_back({serial_, static_cast<uint32_t>(packet.size()), publish_.packet_id,
-                           outcome.matched, false, timed ? env_.now_micros : 0});
+  bypass.routed.push_back({.serial = serial_,
+                           .bytes = static_cast<uint32_t>(packet.size()),
+                           .topic_hash = std::hash<std::string_view>()(publish_.topic),
+                           .packet_id = publish_.packet_id,
+                           .matched = outcome.matched,
+                           .since = timed ? env_.now_micros : 0});
   bypass.kept.Append(packet);
   ++bypass.unreported.messages_in;
   bypass.unreported.bytes_in += packet.size();
-  ListForReport(relay);
   env_.stats.routed_at_edge.Add();
   env_.stats.packets_in.Add(static_cast<uint8_t>(packet[0]));
   env_.stats.bytes_in.Add(packet.size());
@@ -183,7 +229,8 @@ void EdgeRouter::OnOutput(Relay* relay, std::string_view bytes) {
   size_t end = 0;
   while (bypass != nullptr && bypass->state != Bypass::State::kRelaying && end < bytes.size()) {
     end += bypass->output.Skip(bytes.substr(end));
-    if (bypass->routed.empty() || !bypass->routed.front().safe) continue;
+    if (bypass->routed.empty() || bypass->routed.front().answer == Bypass::Routed::Answer::kNone)
+      continue;
     relay->out.Append(bytes.substr(0, end));
     bytes.remove_prefix(std::exchange(end, 0));
     Acknowledge(relay);
@@ -195,33 +242,44 @@ void EdgeRouter::OnAnswer(Relay* relay, const Answer& answer) {
   Ring<Bypass::Routed>& routed = relay->bypass->routed;
   for (size_t i = 0; i < routed.size(); ++i) {
     if (routed[i].serial != answer.serial) continue;
-    routed[i].safe = answer.safe;
-    return answer.safe ? Acknowledge(relay) : YieldToOwner(relay);
+    routed[i].answer =
+        answer.refused ? Bypass::Routed::Answer::kRefused : Bypass::Routed::Answer::kSafe;
+    if (answer.refused) relay->bypass->state = Bypass::State::kDraining;
+    return Acknowledge(relay);
   }
 }
 
-// In the order of the publishes [MQTT-4.6.0-2].
+// In the order of the publishes [MQTT-4.6.0-2]. From a refused one on, the owner gets them instead.
 void EdgeRouter::Acknowledge(Relay* relay) {
   Bypass& bypass = *relay->bypass;
-  if (!bypass.output.at_end()) return;
-  for (; !bypass.routed.empty() && bypass.routed.front().safe; bypass.routed.pop_front()) {
-    const Bypass::Routed& routed = bypass.routed.front();
-    const mqtt::ReasonCode reason = routed.matched || !bypass.permit.v5
-                                        ? mqtt::ReasonCode::kSuccess
-                                        : mqtt::ReasonCode::kNoMatchingSubscribers;
-    std::array<char, mqtt::kMaxAckSize> puback{};
-    const size_t size = mqtt::EncodeAck(PacketType::kPuback, routed.packet_id, reason,
-                                        bypass.version(), puback.data());
-    relay->out.Append({puback.data(), size});
-    relay->inserted += size;
-    bypass.kept.Consume(routed.bytes);
-    bypass.unreported.bytes_out += size;
-    env_.stats.packets_out.Add(static_cast<uint8_t>(puback[0]));
-    env_.stats.bytes_out.Add(size);
-    if (routed.since != 0)
-      env_.timing.book.Note(static_cast<uint8_t>(Qos::kAtLeastOnce), routed.since);
+  if (!bypass.output.at_end() && !relay->left) return;
+  while (relay->has_routed() && bypass.routed.front().answer == Bypass::Routed::Answer::kSafe) {
+    if (!relay->left) InsertPuback(relay, bypass.routed.front());
+    bypass.kept.Consume(bypass.routed.front().bytes);
+    bypass.routed.pop_front();
   }
-  if (bypass.routed.empty() && bypass.state != Bypass::State::kRouting) YieldToOwner(relay);
+  const auto is_open = [](const Bypass::Routed& each) {
+    return each.answer == Bypass::Routed::Answer::kNone;
+  };
+  if (relay->has_routed() && !AnyRouted(bypass, is_open)) bypass.routed.clear();
+  FinishDraining(relay);
+}
+
+void EdgeRouter::InsertPuback(Relay* relay, const Bypass::Routed& routed) {
+  Bypass& bypass = *relay->bypass;
+  const mqtt::ReasonCode reason = routed.matched || !bypass.permit.v5
+                                      ? mqtt::ReasonCode::kSuccess
+                                      : mqtt::ReasonCode::kNoMatchingSubscribers;
+  std::array<char, mqtt::kMaxAckSize> puback{};
+  const size_t size = mqtt::EncodeAck(PacketType::kPuback, routed.packet_id, reason,
+                                      bypass.version(), puback.data());
+  relay->out.Append({puback.data(), size});
+  relay->inserted += size;
+  bypass.unreported.bytes_out += size;
+  env_.stats.packets_out.Add(static_cast<uint8_t>(puback[0]));
+  env_.stats.bytes_out.Add(size);
+  if (routed.since != 0)
+    env_.timing.book.Note(static_cast<uint8_t>(Qos::kAtLeastOnce), routed.since);
 }
 
 // --- to the owner ---
@@ -234,7 +292,7 @@ void EdgeRouter::ListForReport(Relay* relay) {
 
 void EdgeRouter::Report(Relay* relay) {
   Bypass& bypass = *relay->bypass;
-  if (bypass.unreported.messages_in == 0 && bypass.state != Bypass::State::kBlocked) return;
+  if (bypass.unreported.messages_in == 0 && bypass.state != Bypass::State::kDraining) return;
   bypass.unreported.relay = relay->id;
   mail_.Post(relay->owner, std::exchange(bypass.unreported, {}));
 }
@@ -254,9 +312,14 @@ void EdgeRouter::Run(const RelayTable& relays, std::vector<uint64_t>* changed) {
     if (relay == nullptr || relay->bypass == nullptr) continue;
     Bypass& bypass = *relay->bypass;
     bypass.listed = false;
+    // The owner applies limits.packet_timeout_ms.
+    if (!bypass.partial.empty() && !relay->has_routed()) EndPermit(relay);
     Report(relay);
-    if (bypass.state != Bypass::State::kBlocked) continue;
-    env_.now - bypass.blocked_since >= kBlockedMs ? YieldToOwner(relay) : ListForReport(relay);
+    // A client that is not read while its messages wait has not been silent.
+    const bool unread = relay->readable() == 0 && relay->has_routed() && bypass.output.at_end();
+    if (unread) bypass.state = Bypass::State::kDraining;
+    if (unread || (!bypass.partial.empty() && bypass.state == Bypass::State::kRouting))
+      ListForReport(relay);
   }
 }
 

@@ -28,22 +28,19 @@ class EdgeRouter : private Uses<Env, ClusterMap, Postbox, Quota, Permissions, Tr
   static constexpr size_t kMostTopics = 8;
   // Well within the half second that the shortest keep alive leaves.
   static constexpr TimeMs kReportMs = 200;
-  // After this time blocked input goes to the owner, behind a second copy of the routed publishes.
-  static constexpr TimeMs kBlockedMs = 1'000;
 
-  EdgeRouter(Uses uses, publish::Dispatcher* dispatcher, const publish::HintQueue* outbox,
-             const PacketReader* reader)
-      : Uses(uses), dispatcher_(*dispatcher), outbox_(*outbox), reader_(*reader) {}
+  EdgeRouter(Uses uses, publish::Dispatcher* dispatcher, const PacketReader* reader)
+      : Uses(uses), dispatcher_(*dispatcher), reader_(*reader) {}
 
   void OnPermit(Relay* relay, const RelayPermit& permit);
   // Takes at most Relay::readable() bytes of the client.
   void OnInput(Relay* relay, std::string_view bytes);
   // Appends the owner's bytes to Relay::out.
   void OnOutput(Relay* relay, std::string_view bytes);
-  // Ends the permit, and relays all that is unacknowledged as if the client had sent it again.
-  void YieldToOwner(Relay* relay);
-  // The client will get no more PUBACKs. Its blocked input, such as a DISCONNECT, is relayed.
-  void OnEnd(Relay* relay);
+  // The client's input goes to the owner again, as soon as the routed publishes are answered.
+  void EndPermit(Relay* relay);
+  // The same at once, for a client that will get no more PUBACKs.
+  void Abandon(Relay* relay);
 
   bool has_work() const { return !answers_.empty() || env_.now >= report_at_; }
   TimeMs next_at() const { return report_at_; }
@@ -54,24 +51,24 @@ class EdgeRouter : private Uses<Env, ClusterMap, Postbox, Quota, Permissions, Tr
   struct Answer {
     uint32_t slot = 0;
     uint32_t serial = 0;
-    bool safe = false;
+    bool refused = false;
   };
 
   void SendToOwner(Relay* relay, std::string_view bytes);
-  // Returns false if the packet has to wait for the routed publishes and go to the owner.
-  bool Take(Relay* relay, const mqtt::Frame& frame, std::string_view packet);
+  void OnPacket(Relay* relay, const mqtt::Frame& frame, std::string_view packet);
+  void OnPublish(Relay* relay, std::string_view packet);
   bool IsShardCalm() const;
   bool IsOrdinary(const mqtt::Publish& publish) const;
   bool IsPermitted(const Bypass& bypass, std::string_view topic) const;
   bool Route(Relay* relay, std::string_view packet);
-  void EndPermit(Relay* relay);
+  void FinishDraining(Relay* relay);
   void OnAnswer(Relay* relay, const Answer& answer);
   void Acknowledge(Relay* relay);
+  void InsertPuback(Relay* relay, const Bypass::Routed& routed);
   void ListForReport(Relay* relay);
   void Report(Relay* relay);
 
   publish::Dispatcher& dispatcher_;
-  const publish::HintQueue& outbox_;
   const PacketReader& reader_;
   mqtt::Publish publish_;  // the packet at hand
   std::string scratch_;

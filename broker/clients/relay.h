@@ -61,6 +61,7 @@ class RelayBuffer {
  public:
   size_t size() const { return bytes_.size() - gone_; }
   bool empty() const { return size() == 0; }
+  std::string_view view() const { return std::string_view(bytes_).substr(gone_); }
   char* data() { return bytes_.data() + gone_; }
   void Append(std::string_view more) {
     // Grows by only a quarter, because thousands of slow clients may each have a buffer.
@@ -92,19 +93,35 @@ struct Bypass {
   enum class State : uint8_t {
     kRelaying,  // all bytes go to the owner
     kRouting,   // the permit is in force
-    kEnding,    // it is not, but some publishes still wait for their PUBACK
-    kBlocked,   // the same, and other input waits behind them
+    kDraining,  // it has ended, but some routed publishes still wait for their answers
   };
   // A PUBLISH that the edge has routed and not acknowledged.
   struct Routed {
+    enum class Answer : uint8_t { kNone, kSafe, kRefused };
+
     uint32_t serial = 0;
     uint32_t bytes = 0;
+    size_t topic_hash = 0;
     PacketId packet_id = 0;
     bool matched = false;
-    bool safe = false;
+    Answer answer = Answer::kNone;
     int64_t since = 0;  // in microseconds; 0: it is not timed
   };
 
+  // Packets for the owner that wait until the routed publishes are answered.
+  struct Blocked {
+    size_t bytes = 0;
+    bool holds_qos0 = false;      // QoS 0 must not overtake one of them
+    bool follows_routed = false;  // one of them has the topic and QoS of a routed publish
+  };
+
+  size_t input_bytes() const { return kept.size() + partial.size(); }
+  size_t memory() const {
+    size_t bytes = sizeof(Bypass) + input_bytes() + (routed.size() * sizeof(Routed));
+    for (const std::string& topic : topics)
+      bytes += topic.size();
+    return bytes;
+  }
   mqtt::ProtocolVersion version() const {
     return permit.v5 ? mqtt::ProtocolVersion::k5 : mqtt::ProtocolVersion::k311;
   }
@@ -114,8 +131,9 @@ struct Bypass {
   uint32_t rules_epoch = 0;  // of the edge's access rules, when `topics` were permitted
   mqtt::PacketEnds output;
   Ring<Routed> routed;
-  RelayBuffer kept;  // the packets of `routed`, and then the blocked input
-  TimeMs blocked_since = 0;
+  RelayBuffer kept;     // the packets of `routed`, and then the blocked ones
+  RelayBuffer partial;  // the beginning of a packet
+  Blocked blocked;
   RelayTraffic unreported;
   RelayPermit permit;
   std::vector<std::string> topics;
@@ -125,7 +143,8 @@ struct Bypass {
 struct Relay {
   uint32_t slot() const { return static_cast<uint32_t>(id); }
   // Bytes that may be read from the client. What the edge keeps may still have to go to the owner.
-  uint64_t readable() const { return credit - (bypass == nullptr ? 0 : bypass->kept.size()); }
+  uint64_t readable() const { return credit - (bypass == nullptr ? 0 : bypass->input_bytes()); }
+  bool has_routed() const { return bypass != nullptr && !bypass->routed.empty(); }
 
   uint64_t id = 0;  // generation and slot
   int fd = -1;
@@ -141,9 +160,11 @@ struct Relay {
   uint64_t sent = 0;               // bytes that have gone to the owner
   uint64_t inserted = 0;  // bytes of `out` that the edge has added, and that earn no credit
   std::unique_ptr<Bypass> bypass;
-  bool ending = false;  // the owner has finished
-  bool shut = false;    // the socket's write side is shut down
-  bool left = false;    // the client has closed; the owner has yet to answer
+  bool ending = false;        // the owner has finished
+  bool shut = false;          // the socket's write side is shut down
+  bool left = false;          // the client has closed; the owner has yet to answer
+  bool end_waits = false;     // the owner hears of `left` when has_routed() is false
+  bool return_waits = false;  // the owner is then asked to return the client again
   bool read_armed = true;
   bool write_armed = false;
 };

@@ -111,19 +111,25 @@ void Relays::Read(Relay* relay) {
 // The owner may be returning the client. The client's last packets, such as DISCONNECT, then need
 // the connection to reach the session.
 void Relays::OnClientEnd(Relay* relay) {
-  router_.OnEnd(relay);
+  if (DelaysEnd(relay)) return;
   if (!env_.options.keep_connections || relay->ending || !cluster_.IsUp(relay->owner))
     return Close(relay, true);
   mail_.To(relay->owner).emplace_back(RelayEnd{relay->id, true, true});
-  relay->left = true;
-  sockets_.Unwatch(relay->fd);
+}
+
+// The client's will must not overtake the messages that this node has routed.
+bool Relays::DelaysEnd(Relay* relay) {
+  if (!std::exchange(relay->left, true)) sockets_.Unwatch(relay->fd);
+  router_.EndPermit(relay);
+  relay->end_waits = relay->has_routed();
+  return relay->end_waits;
 }
 
 bool Relays::Write(Relay* relay) {
   net::Transport* const transport = relay->transport.get();
   if (transport != nullptr && transport->wants_write() &&
       transport->Flush().status == net::IoStatus::kError) {
-    Close(relay, true);
+    if (!DelaysEnd(relay)) Close(relay, true);
     return false;
   }
   while (!relay->out.empty()) {
@@ -131,7 +137,7 @@ bool Relays::Write(Relay* relay) {
     const net::IoResult wrote = SocketOf(*relay).Write(&part, 1);
     if (wrote.status == net::IoStatus::kWouldBlock) break;
     if (wrote.status != net::IoStatus::kOk) {
-      Close(relay, true);
+      if (!DelaysEnd(relay)) Close(relay, true);
       return false;
     }
     relay->out.Consume(wrote.bytes);
@@ -161,7 +167,6 @@ void Relays::Watch(Relay* relay) {
 }
 
 void Relays::Close(Relay* relay, bool tell) {
-  if (tell) router_.OnEnd(relay);
   if (tell && cluster_.IsUp(relay->owner))
     mail_.To(relay->owner).emplace_back(RelayEnd{relay->id, true, true});
   if (!relay->left) sockets_.Unwatch(relay->fd);
@@ -194,20 +199,29 @@ void Relays::OnMail(ShardAddress from, const RelayMail& mail) {
 bool Relays::ServeRouted() {
   router_.Run(relays_, &changed_);
   for (const uint64_t id : changed_) {
-    if (Relay* const relay = Find(id); relay != nullptr && !relay->left) Serve(relay);
+    if (Relay* const relay = Find(id)) Serve(relay);
   }
   changed_.clear();
   return router_.has_work();
 }
 
 void Relays::Serve(Relay* relay) {
+  // Any RelayData makes the owner return the client again.
+  if (!relay->has_routed() && std::exchange(relay->return_waits, false))
+    mail_.Post(relay->owner, RelayData{relay->id, true, {}});
+  if (relay->end_waits) return OnClientEnd(relay);
+  if (relay->left) return;
   const bool paused = !relay->read_armed;
   if (Write(relay) && paused) Read(relay);
 }
 
 std::unique_ptr<MovedConnection> Relays::OnReturn(ShardAddress from, RelayOpen* open) {
   Relay* const relay = Find(from, open->relay);
-  if (relay != nullptr) router_.YieldToOwner(relay);
+  if (relay != nullptr) {
+    router_.EndPermit(relay);
+    relay->return_waits = relay->has_routed();
+    if (relay->return_waits) return nullptr;
+  }
   if (relay != nullptr && relay->sent > open->returned_after) {
     relay->credit = 0;
     if (!relay->left) Watch(relay);
@@ -250,7 +264,8 @@ void Relays::OnEnd(ShardAddress from, const RelayEnd& end) {
   Relay* const relay = Find(from, end.relay);
   if (relay == nullptr) return;
   relay->ending = true;
-  router_.OnEnd(relay);
+  router_.Abandon(relay);
+  if (relay->end_waits) return Close(relay, !end.gone);
   if (!relay->left && !Write(relay)) return;
   // Output that the client has not read by now is discarded.
   if (end.gone) Close(relay, false);
@@ -271,8 +286,9 @@ void Relays::EndSlow(uint64_t least) {
 
 void Relays::Weigh(Tally* memory) const {
   for (const std::unique_ptr<Relay>& relay : relays_) {
-    if (relay != nullptr)
-      memory->Add(KeyOfUser(relay->user_name), sizeof(Relay) + relay->out.size());
+    if (relay == nullptr) continue;
+    const size_t bypass = relay->bypass == nullptr ? 0 : relay->bypass->memory();
+    memory->Add(KeyOfUser(relay->user_name), sizeof(Relay) + relay->out.size() + bypass);
   }
 }
 

@@ -62,7 +62,7 @@ class Relays : private Uses<Env, ClusterMap, Postbox, Quota> {
   RelayOpen Introduce(MovedConnection* client) const;
   Relay& Add();
   bool ServeRouted();
-  // Writes, and reads again if the PUBACKs of EdgeRouter have freed credit.
+  // Writes, and goes on with whatever has waited for the publishes of EdgeRouter.
   void Serve(Relay* relay);
   void OnData(ShardAddress from, const RelayData& data);
   void OnCredit(ShardAddress from, const RelayCredit& credit);
@@ -75,7 +75,9 @@ class Relays : private Uses<Env, ClusterMap, Postbox, Quota> {
   }
   void Read(Relay* relay);
   void OnClientEnd(Relay* relay);
-  // Returns false if the write failed and the relay was closed.
+  // Notes that the client has left. Returns true if the owner must not hear of that yet.
+  bool DelaysEnd(Relay* relay);
+  // Returns false if the write failed. The relay may then be gone.
   bool Write(Relay* relay);
   void Watch(Relay* relay);
   void Close(Relay* relay, bool tell);

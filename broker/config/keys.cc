@@ -73,10 +73,9 @@ constexpr Field kKeys[] = {
         "process, not a power cut); in memory (survives a clean stop only)."),
     Number<&Limits::ack_wait_ms>(
         "storage.ack_wait", Unit::kMilliseconds, {0, 100},
-        "How long the write of a message waits for the PUBACK of a durable subscriber that answers "
-        "so fast; with many or large messages in flight up to 16 times as long. For slower "
-        "subscribers, the writes of publishers that send rarely wait up to twice as long, to share "
-        "a sync. 0: no write waits."),
+        "How long a message's write waits for the PUBACK of a subscriber that answers so fast; "
+        "under load up to 16 times as long. Other writes may wait twice as long to share a sync, "
+        "if their publishers send rarely. 0: no write waits."),
     Number<&Config::storage_reserve_bytes>(
         "storage.reserve_bytes", Unit::kBytes, {0, kTiB},
         "Free space on the disk below which new durable work is refused with 0x97: at least 16 "

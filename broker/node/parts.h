@@ -180,7 +180,7 @@ class Parts {
   catalog::CatalogKeeper catalog_{uses_};
   ClusterEvents cluster_events_{uses_,      &routes_,    &forwarder_, &copies_,
                                 &handover_, &lifecycle_, &catalog_,   &modules_};
-  clients::EdgeRouter edge_router_{uses_, &dispatcher_, &hints_, &reader_};
+  clients::EdgeRouter edge_router_{uses_, &dispatcher_, &reader_};
   clients::EdgePermits edge_permits_{uses_, rates_, &hints_};
   clients::Clients clients_{uses_,      &reader_,      &lifecycle_,   &deliverer_,
                             &backlogs_, &edge_router_, &edge_permits_};

@@ -55,6 +55,9 @@ class AckTracker final : public Module, private Uses<Env, ClusterMap, Journal, P
     bool unwanted = false;        // nobody has subscribed to it
     // It is sent from the disk, and again if it is not taken (HintQueue).
     bool stored = false;
+    // It is refused where another would enter the outbox, because its publisher's later messages
+    // may take another path (EdgeRouter).
+    bool at_edge = false;
     absl::InlinedVector<Part, 1> parts;
     // Who waits:
     ReplyRef reply;

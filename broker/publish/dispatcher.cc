@@ -129,7 +129,9 @@ Dispatcher::Outcome Dispatcher::Publish(const mqtt::MessagePtr& message, const O
                                         std::function<void(bool refused)> done) {
   Options known = options;
   known.number = tracker_.Open(message, options.dedup.id);
-  tracker_.Find(known.number)->done = std::move(done);
+  AckTracker::Publication& publication = *tracker_.Find(known.number);
+  publication.done = std::move(done);
+  publication.at_edge = options.at_edge;
   Gate gate{.may_defer = options.at_edge};
   const Outcome outcome = Publish(message, &gate, known);
   tracker_.Answer(tracker_.Asked(known.number), gate);

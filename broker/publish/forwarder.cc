@@ -373,9 +373,13 @@ void Forwarder::RunHeld() {
 }
 
 void Forwarder::RunEntry(PublicationId number, HoldQueue::Entry* entry, const PartitionSet& late) {
-  const AckTracker::Publication& publication = *tracker_.Find(number);
+  AckTracker::Publication& publication = *tracker_.Find(number);
   const mqtt::MessagePtr message = publication.message;
   const DedupId dedup{publication.dedup_id, publication.dedup_id != 0};
+  const auto put_into_outbox = [&](PartitionId partition, std::string_view group) {
+    publication.refused |= publication.at_edge;
+    if (!publication.at_edge) entry->lsn = hints_.Put(partition, group, message, dedup.id);
+  };
   plan_.Clear();
   const PartitionSet partitions = entry->partitions;
   partitions.ForEach([&](PartitionId partition) {
@@ -383,7 +387,7 @@ void Forwarder::RunEntry(PublicationId number, HoldQueue::Entry* entry, const Pa
     const bool hinted = cluster_.partition(partition).hinted;
     if (hinted && (!hints_.CanKeep() || cluster_.partition(partition).settling > 0)) return;
     if (hinted || late.Has(partition)) {
-      entry->lsn = hints_.Put(partition, {}, message, dedup.id);
+      put_into_outbox(partition, {});
     } else if (cluster_.TakesHeld(partition)) {
       PartFor(cluster_.OwnerShard(partition)).scope.partitions.Add(partition);
     } else {
@@ -396,7 +400,7 @@ void Forwarder::RunEntry(PublicationId number, HoldQueue::Entry* entry, const Pa
     if (cluster_.TakesHeld(group.partition)) {
       PartFor(cluster_.OwnerShard(group.partition)).groups.push_back(group.text);
     } else if (late.Has(group.partition)) {
-      entry->lsn = hints_.Put(group.partition, group.text, message, dedup.id);
+      put_into_outbox(group.partition, group.text);
     } else {
       return false;
     }

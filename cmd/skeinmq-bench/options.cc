@@ -40,6 +40,22 @@ spread evenly, the two of a pair independently of each other.
 
 Exit code: 0 all well, 1 lost or repeated messages or a protocol error, 2 wrong usage.)";
 
+void DeclareLogin(CLI::App* app, Options* options) {
+  app->add_option(
+      "--id", options->id,
+      "Client ids begin with this, and go on with p, s or c (publisher, subscriber, connect) and a "
+      "number");
+  app->add_option("--password", options->password,
+                  "Log in with it, and with the client id as user name");
+  app->add_option("--tls", options->ca_file,
+                  "Use TLS, and trust this file's authorities for any host name")
+      ->type_name("CA_FILE")
+      ->check(CLI::ExistingFile.description(""));
+  app->add_option("--tls-groups", options->tls_groups,
+                  "Key exchanges to offer; the first decides what a handshake costs "
+                  "(X25519:P-256:P-384:P-521)");
+}
+
 void Declare(CLI::App* app, Options* options) {
   using CLI::Range;
   const std::map<std::string, Scenario> scenarios(std::begin(kScenarios), std::end(kScenarios));
@@ -95,16 +111,7 @@ void Declare(CLI::App* app, Options* options) {
   add("--topic", &options->topic, "PREFIX")->check([](const std::string& topic) {
     return topic.find_first_of("+#") == topic.npos ? "" : "a topic has no wildcards";
   });
-  add("--id", &options->id,
-      "Client ids begin with this, and go on with p, s or c (publisher, subscriber, connect) and a "
-      "number");
-  add("--password", &options->password, "Log in with it, and with the client id as user name");
-  add("--tls", &options->ca_file, "Use TLS, and trust this file's authorities for any host name")
-      ->type_name("CA_FILE")
-      ->check(CLI::ExistingFile.description(""));
-  add("--tls-groups", &options->tls_groups,
-      "Key exchanges to offer; the first decides what a handshake costs "
-      "(X25519:P-256:P-384:P-521)");
+  DeclareLogin(app, options);
   app->add_flag("--subscribe", options->subscribe, "connect: client I subscribes to PREFIX/I");
   app->add_flag("--leave", options->leave, "connect: each client disconnects when it is ready");
   add_list("--broker-pid", &options->broker_pids,

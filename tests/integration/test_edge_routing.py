@@ -34,10 +34,7 @@ def test_after_finalize_the_edge_routes_and_order_and_counts_hold(tmp_path):
             for name, device in devices.items():
                 device.send(b"".join(wire.publish(5, f"fleet/{name}", payload, 1, 1 + number, retain=number == 2)
                                      for number, payload in enumerate(burst)))
-                first_arrivals = {}
-                while len(first_arrivals) < len(burst):
-                    first_arrivals[backend.take().payload] = True
-                assert list(first_arrivals) == burst
+                assert [backend.take().payload for _ in burst] == burst
                 assert [device.expect(wire.PUBACK).packet_id for _ in burst] == [1, 2, 3, 4]
             return value(edge, ROUTED)
 

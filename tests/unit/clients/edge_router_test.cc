@@ -140,33 +140,105 @@ TEST(EdgeRouterTest, PingsQos0AndDisconnectDoNotWait) {
   )");
 }
 
-TEST(EdgeRouterTest, ABlockedDisconnectStillCancelsTheWill) {
+TEST(EdgeRouterTest, ALastMessageAndDisconnectRepeatNothing) {
   RelayedDevice test;
   test.PublishWhileTheDiskIsHeld();
   test.Play(R"(
-    d> subscribe 1 x
+    d> publish 3 t/state offline q1 retain
     d> disconnect
+    s< publish t/state offline q1 #3
     d drops
-    s< publish t/a second q1 #3
     release disk
     wait 5000
   )");
 }
 
-TEST(EdgeRouterTest, BlockedInputReachesTheOwnerAfterASecond) {
+TEST(EdgeRouterTest, PingsAndQos0PassABlockedMessage) {
   RelayedDevice test;
   test.PublishWhileTheDiskIsHeld();
   test.Play(R"(
-    d> subscribe 1 x
+    d> publish 3 t/a third q1 retain
     d> ping
-    wait 800
-    wait 200
     d< pingresp
-    s< publish t/a second q1 #3
+    d> publish - t/a quick
+    s< publish t/a quick
+    wait 2000
     release disk
+    s< publish t/a third q1 #3
     d< puback 2
-    d< suback 1 0x00
+    d< puback 3
   )");
+}
+
+TEST(EdgeRouterTest, TheWillFollowsTheRoutedMessages) {
+  RelayedDevice().Play(R"(
+    hold mail
+    d> publish 2 t/a last q1
+    d drops
+    mail 0 1
+    mail 1 2
+    release mail
+    s< publish t/a last q1 #2
+    s< publish t/will gone
+  )");
+}
+
+TEST(EdgeRouterTest, AKeptConnectionMovesWithoutARepeatedMessage) {
+  RelayedDevice test({.nodes = 3, .copies = 3, .keep_connections = true});
+  test.Play("wait 100");
+  std::optional<Mail> answer;
+  test.node().on_mail = [&answer](ShardId /*from*/, ShardId /*to*/, Mail* mail) {
+    if (answer || !std::holds_alternative<PublishDone>(*mail)) return true;
+    answer = std::move(*mail);
+    return false;
+  };
+  test.Play("d> publish 2 t/a second q1\n s< publish t/a second q1 #2");
+  const session::PartitionId partition = test.node().PartitionOf(shard::IdOf(1, "d"));
+  test.node().Give(partition, 0);
+  test.Play("wait 100");
+  ASSERT_EQ(test.node().OwnerOf(partition), 0);
+  test.node().Bring(2, 0, std::move(answer).value());
+  test.Play(R"(
+    wait 1
+    d< puback 2
+    d> publish 3 t/a third q1
+    s< publish t/a third q1 #3
+    d< puback 3
+  )");
+}
+
+TEST(EdgeRouterTest, MessagesForAFailedNodeKeepTheirOrderInOneOutbox) {
+  RelayedDevice test({.nodes = 3, .fixed = true, .limits = {.ack_wait_ms = 0, .hold_ms = 500}});
+  test.Play(R"(
+    s> puback 1
+    s drops
+    hold mail
+    d> publish 2 t/a second q1
+    crash 2
+    release mail
+    d> publish 3 t/a third q1
+    wait 750
+    wait 750
+    d< puback 2
+    d< puback 3
+  )");
+  EXPECT_TRUE(test.node().core(0).hints().empty());
+  test.Play(R"(
+    revive 2
+    s> connect keep expiry=100 at=2 id=@s2
+    s< connack present
+    s< publish t/a second q1 #1
+    s< publish t/a third q1 #2
+  )");
+}
+
+TEST(EdgeRouterTest, APacketThatArrivesInPiecesIsRouted) {
+  RelayedDevice test;
+  const int link = static_cast<int>(test.node().links()) - 1;
+  for (const char byte : std::string("\x32\x09\x00\x03t/a\x00\x02\x00x", 11))
+    test.node().Feed(link, {&byte, 1});
+  test.Play("wait 1\n s< publish t/a x q1 #2\n d< puback 2");
+  EXPECT_EQ(test.routed(), 1U);
 }
 
 TEST(EdgeRouterTest, RoutedMessagesKeepTheClientAliveAndAreCounted) {
@@ -236,7 +308,7 @@ TEST(EdgeRouterTest, NewRulesAtTheEdgeNeedNoRevocation) {
   )");
 }
 
-TEST(EdgeRouterTest, NoLocalHolds) {
+TEST(EdgeRouterTest, ASessionWithNoLocalGetsNoPermit) {
   RelayedDevice test;
   test.Play(R"(
     d> subscribe 1 own q1 nl
@@ -246,7 +318,7 @@ TEST(EdgeRouterTest, NoLocalHolds) {
     d> publish 3 own x q1
     d< puback 3
   )");
-  EXPECT_EQ(test.routed(), 1U);
+  EXPECT_EQ(test.routed(), 0U);
 }
 
 TEST(EdgeRouterTest, TheOwnerAnswersARefusedMessage) {

@@ -343,15 +343,6 @@ TEST(LettersTest, Relays) {
   EXPECT_TRUE(end.gone);
 }
 
-// These bytes are those of cluster version 3.
-TEST(EdgeRoutingLetterTest, KeepsItsBytes) {
-  const auto permit = Cross(shard::RelayPermit{9, 100, "t", 7, 5, "i", "u", true});
-  EXPECT_EQ(RecordOf(permit).substr(2),
-            "\xCA\x02\x13\x08\x09\x10\x64\x1A\x01t\x20\x07\x28\x05\x32\x01i\x3A\x01u\x40\x01");
-  EXPECT_EQ(RecordOf(Cross(shard::RelayTraffic{9, 1, 20, 4})).substr(2),
-            "\xD2\x02\x08\x08\x09\x10\x01\x18\x14\x20\x04");
-}
-
 // What is wrong with a letter, each time one thing.
 class BadLetterTest : public testing::Test {
  protected:

@@ -120,7 +120,9 @@ TEST_F(RouteScanTest, WhatComesAndGoesBetweenSlicesDoesNoHarm) {
 
 TEST(RouteScanAlone, ANodeWithOneShardIsAskedForItsSubscriptions) {
   ShardStats stats;
+  storage::MemorySessionStore store;
   Ports ports;
+  ports.store = &store;
   ports.stats = &stats;
   ShardState state(ShardOptions{}, ports, 0);
   const routing::SubscriptionHandle gone = state.subscriptions.Add("gone", 1, {});

@@ -1,0 +1,33 @@
+// The letters of cluster version 3 keep their bytes.
+#include <gtest/gtest.h>
+
+#include <string>
+
+#include "cluster/wire/letters.h"
+#include "skein/cluster/v1/peer.pb.h"
+
+namespace skein::cluster {
+namespace {
+
+void ExpectLetterBytes(shard::Mail mail, const std::string& bytes) {
+  for (int crossing = 0; crossing < 2; ++crossing) {
+    v1::Letter letter;
+    EncodeLetter(&mail, 0, &letter);
+    EXPECT_EQ(letter.SerializeAsString(), bytes);
+    ASSERT_EQ(DecodeLetter(&letter, 1, shard::kMaxPartitions, 0, &mail), shard::Decoded::kOk);
+  }
+}
+
+TEST(RelayLettersTest, Permit) {
+  ExpectLetterBytes(
+      shard::RelayPermit{9, 100, "t", 7, 5, "i", "u", true},
+      "\xCA\x02\x13\x08\x09\x10\x64\x1A\x01t\x20\x07\x28\x05\x32\x01i\x3A\x01u\x40\x01");
+}
+
+TEST(RelayLettersTest, Traffic) {
+  ExpectLetterBytes(shard::RelayTraffic{9, 1, 20, 4},
+                    "\xD2\x02\x08\x08\x09\x10\x01\x18\x14\x20\x04");
+}
+
+}  // namespace
+}  // namespace skein::cluster
