@@ -6,6 +6,7 @@
 
 #include <cstddef>
 #include <map>
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -14,8 +15,17 @@ namespace skein::connectors {
 // InfluxDB's cause for each line that it has refused. The first line of the request is 0.
 using RefusedLines = std::map<size_t, std::string>;
 
-// Each line of `request` ends with a line break. Returns no lines unless the answer proves that all
-// other lines are stored.
-RefusedLines ReadPartialWrite(std::string_view request, std::string_view answer);
+// `request` has so many `lines`. Returns no lines unless the answer proves that all others are
+// stored.
+RefusedLines ReadPartialWrite(std::string_view request, size_t lines, std::string_view answer);
+
+struct WriteEndpoint {
+  std::string url;
+  std::string token = {};  // for the header Authorization; empty: none
+};
+
+// If `answer` is InfluxDB 3's refusal of a whole request at /write or /api/v2/write, returns
+// /api/v3/write_lp of the same server, with the same database and precision.
+std::optional<WriteEndpoint> PartialWriteEndpoint(const std::string& url, std::string_view answer);
 
 }  // namespace skein::connectors

@@ -4,7 +4,7 @@
     SKEINMQD=build/release/cmd/skeinmqd/skeinmqd tests/bench/slow_target.py [--rate N] [--seconds N] [--bytes N] [--refused N]
 
 One client publishes to 1,000 topics with QoS 1. The connector keeps up if its backlog stays near two seconds of messages.
-With --refused, one more device adds N points to each 1,000, and the mock refuses those as /api/v3/write_lp does.
+With --refused, one more device adds N points to each 1,000, and the mock refuses those as the endpoint at --path does.
 """
 
 import argparse
@@ -18,15 +18,16 @@ sys.path[:0] = [str(TESTS / folder) for folder in ("", "conformance", "integrati
 
 import mqtt_wire as wire  # noqa: E402
 from connectors import Site, example  # noqa: E402
-from targets import WebServer, write_partially  # noqa: E402
+from targets import WebServer, write_to_influxdb_3  # noqa: E402
 
 TOPICS = 1000
 PUBACK_BYTES = 4
 
 
 def answer_at_the_next_flush(request: object) -> int:
-    status = write_partially(request, b"device=refused")
-    time.sleep(1 - time.monotonic() % 1)
+    status = write_to_influxdb_3(request, b"device=refused")
+    if request.stored:
+        time.sleep(1 - time.monotonic() % 1)
     return status
 
 
@@ -36,12 +37,13 @@ def main() -> None:
     parser.add_argument("--seconds", type=int, default=30)
     parser.add_argument("--bytes", type=int, default=64)
     parser.add_argument("--refused", type=int, default=0)
+    parser.add_argument("--path", default="/api/v3/write_lp?db=raw")
     options = parser.parse_args()
     payload = b'{"temperature": 21.5}'.ljust(options.bytes)
     devices = [*range(TOPICS), *["refused"] * options.refused]
     burst = b"".join(wire.publish(4, f"fleet/{device}/telemetry", payload, 1, number) for number, device in enumerate(devices, 1))
     with tempfile.TemporaryDirectory() as top, WebServer() as web, \
-            Site(pathlib.Path(top), example("influxdb.md", url=web.url), secrets={"influx": "hush"}) as site:
+            Site(pathlib.Path(top), example("influxdb.md", url=web.url + options.path), secrets={"influx": "hush"}) as site:
         web.answer = answer_at_the_next_flush
         connection = site.join("", version=4, clean=True).socket
         answers, began, published = connection.makefile("rb"), time.monotonic(), 0

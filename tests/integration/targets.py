@@ -127,6 +127,19 @@ def write_partially(request, refused, most=None):
     return 400 if errors or not lines else 204
 
 
+def write_to_influxdb_3(request, refused):
+    """At /write and /api/v2/write, InfluxDB 3 Core stores all lines or none."""
+    status = write_partially(request, refused)
+    if "/api/v3/write_lp" in request.path or not request.answer_body:
+        return status
+    first = json.loads(request.answer_body)["data"][0]
+    answer = {"error": "line protocol parsing error", "data": first}
+    if "/api/v2/write" in request.path:
+        answer = {"code": "invalid", "message": f"write buffer error: line protocol parse failed: {first['error_message']}"}
+    request.stored, request.answer_body = [], json.dumps(answer).encode()
+    return status
+
+
 def has_scram_for_kafka_4():
     """Whether the system's librdkafka, which the broker is linked to, is 2.6.1 or newer."""
     return ctypes.CDLL("librdkafka.so.1").rd_kafka_version() >= 0x02060100

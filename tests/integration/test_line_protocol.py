@@ -6,7 +6,7 @@ from connectors import Site, example
 from databases import publish_all
 from mqtt_client import DEADLINE
 from support.broker import wait_until
-from targets import WebServer, write_partially
+from targets import WebServer, write_partially, write_to_influxdb_3
 from test_influxdb import SECRETS, influx, reading  # noqa: F401  (a fixture)
 from test_postgres import in_one_batch, says
 
@@ -94,3 +94,29 @@ def test_a_partial_write_that_proves_nothing_loses_no_message(tmp_path, payload,
             publish_all(site, (reading(device, 1, None) for number in range(bad) for device in (number, "bad")))
         site.wait(state="running", sent=bad, dead_letters=bad)
         assert {each["topic"] for each in dead_letters(site)} == {"fleet/bad/telemetry"}
+
+
+@pytest.mark.parametrize("path, fields", [
+    ("/api/v2/write?org=fleet&bucket=raw&precision=ns", {}),
+    ("/write?db=raw&u=any&p=${secret:influx}", {"headers": {"a": "b"}}),
+    ("/write?db=raw", {"payload": "n v=1 ${time_ns}\n\nm,device=${topic[2]|tag} v=1 ${time_ns}"})], ids=["v2", "v1", "empty line"])
+def test_the_older_endpoints_of_influxdb_3_need_one_more_request(tmp_path, path, fields):
+    with WebServer() as web, \
+            Site(tmp_path, example("influxdb.md", url=web.url + path, concurrency=1, **fields), secrets=SECRETS) as site:
+        web.answer = lambda request: write_to_influxdb_3(request, b"bad")
+        with in_one_batch(site):
+            publish_all(site, (reading(device, 1, None) for number in range(20) for device in (number, f"bad{number}")))
+        site.wait(state="running", sent=20, dead_letters=20)
+        refused, repeated = web.requests
+        assert repeated.path == "/hook/api/v3/write_lp?precision=nanosecond&db=raw"
+        assert (repeated.body, repeated.headers["Authorization"]) == (refused.body, "Token hush")
+
+
+@pytest.mark.parametrize("status", [200, 404])
+def test_a_proxy_that_hides_the_newer_endpoint_loses_no_point(tmp_path, status):
+    with WebServer() as web, Site(tmp_path, example("influxdb.md", url=web.url + "/write?db=raw", concurrency=1), secrets=SECRETS) as site:
+        web.answer = lambda request: status if "/v3/" in request.path else write_to_influxdb_3(request, b"bad")
+        with in_one_batch(site):
+            publish_all(site, (reading(device, 1, None) for device in (1, "bad", 2)))
+        site.wait(state="running", sent=2, dead_letters=1)
+        assert sum(len(each.stored) for each in web.requests if each.status == 204) == 2

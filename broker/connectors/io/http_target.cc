@@ -12,9 +12,9 @@
 #include "broker/base/base64.h"
 #include "broker/base/octets.h"
 #include "broker/base/time_text.h"
+#include "broker/base/typed_text.h"
 #include "broker/connectors/confidential.h"
 #include "broker/connectors/message_json.h"
-#include "broker/connectors/partial_write.h"
 #include "broker/mqtt/client_codec.h"
 #include "broker/net/clock.h"
 
@@ -181,13 +181,17 @@ HttpTarget::Request HttpTarget::RequestOf(const Batch& batch, std::vector<Result
     request.sent.push_back(batch[i]);
     if (spec_.format == Format::kJson) {
       array.Add(batch[i], Payload::Read(*payload));
-    } else if (spec_.format == Format::kLines) {
-      if (!payload->ends_with('\n')) *payload += '\n';
-      request.body += *payload;
-      const auto lines = static_cast<size_t>(std::ranges::count(*payload, '\n'));
-      request.message_of_line.insert(request.message_of_line.end(), lines, i);
-    } else {
+    } else if (spec_.format == Format::kRaw) {
       request.body = *std::move(payload);
+    } else if (!payload_.is_line_protocol()) {
+      absl::StrAppend(&request.body, *payload, payload->ends_with('\n') ? "" : "\n");
+    } else {
+      for (std::string_view rest = *payload; !rest.empty();) {
+        const std::string_view line = TakeLine(&rest);
+        if (WithoutBlanks(line).empty()) continue;  // InfluxDB would not number it
+        request.body.append(line) += '\n';
+        request.message_of_line.push_back(i);
+      }
     }
   }
   if (spec_.format == Format::kJson) request.body = std::move(array).Finish();
@@ -201,16 +205,17 @@ Trial HttpTarget::Try(const Delivery& delivery) const {
   return {.result = {}, .body = std::move(request.body)};
 }
 
-absl::StatusOr<net::HttpReply> HttpTarget::Post(const Request& request) {
+absl::StatusOr<net::HttpReply> HttpTarget::Post(const Request& request, const WriteEndpoint& to) {
   const Batch& sent = request.sent;
   net::HttpCall call{.method = "POST",
-                     .url = spec_.url[0],
+                     .url = to.url,
                      .headers = spec_.headers,
                      .ca_file = spec_.ca_file,
                      .cert_file = spec_.cert_file,
                      .key_file = spec_.key_file,
                      .total_ms = spec_.timeout_ms};
   call.body = request.body;
+  if (!to.token.empty()) AddDefaultHeader("Authorization", "Token " + to.token, &call);
   if (spec_.format == Format::kRaw) AddRawHeaders(*sent[0].message, spec_.publisher, &call);
   if (spec_.format == Format::kLines)
     AddDefaultHeader("Content-Type", "text/plain; charset=utf-8", &call);
@@ -221,9 +226,12 @@ absl::StatusOr<net::HttpReply> HttpTarget::Post(const Request& request) {
   return session_.Perform(call);
 }
 
-bool HttpTarget::RefuseNamedLines(const Request& request, const net::HttpReply& reply,
-                                  std::vector<Result>* results) const {
-  const RefusedLines refused = ReadPartialWrite(request.body, reply.body);
+bool HttpTarget::RefuseNamedLines(const Request& request, net::HttpReply reply,
+                                  std::vector<Result>* results) {
+  if (const std::optional<WriteEndpoint> other = PartialWriteEndpoint(spec_.url[0], reply.body))
+    reply = Post(request, *other).value_or(net::HttpReply());
+  const RefusedLines refused =
+      ReadPartialWrite(request.body, request.message_of_line.size(), reply.body);
   for (const auto& [line, cause] : refused) {
     Result& result = (*results)[request.message_of_line[line]];
     if (result.named) continue;
@@ -235,7 +243,7 @@ bool HttpTarget::RefuseNamedLines(const Request& request, const net::HttpReply& 
 
 // Only the same answer counts, because some versions of InfluxDB refuse every empty request.
 Result HttpTarget::CompareWithEmptyRequest(Result error) {
-  if (!empty_answer_) empty_answer_ = ResultOf(Post({}), spec_).why;
+  if (!empty_answer_) empty_answer_ = ResultOf(Post({}, {spec_.url[0]}), spec_).why;
   if (*empty_answer_ != error.why) return error;
   // A server that gives no reasons may answer 400 both to an empty request and to a bad line.
   return {.verdict = Verdict::kBadTarget,
@@ -247,7 +255,7 @@ std::vector<Result> HttpTarget::Send(const Batch& batch) {
   std::vector<Result> results(batch.size());
   const Request request = RequestOf(batch, &results);
   if (request.sent.empty()) return results;
-  const absl::StatusOr<net::HttpReply> reply = Post(request);
+  const absl::StatusOr<net::HttpReply> reply = Post(request, {spec_.url[0]});
   Result result = ResultOf(reply, spec_);
   const bool points = spec_.format == Format::kLines && payload_.is_line_protocol();
   if (points && result.verdict == Verdict::kRefused && RefuseNamedLines(request, *reply, &results))

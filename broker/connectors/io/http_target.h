@@ -11,6 +11,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "broker/connectors/control.h"
+#include "broker/connectors/partial_write.h"
 #include "broker/connectors/spec.h"
 #include "broker/connectors/target.h"
 #include "broker/connectors/template.h"
@@ -36,16 +37,16 @@ class HttpTarget final : public Target {
   struct Request {
     std::string body;
     Batch sent;                           // the messages that are in the body
-    std::vector<size_t> message_of_line;  // with `format: lines`; an index into the whole batch
+    std::vector<size_t> message_of_line;  // of line protocol; an index into the whole batch
   };
 
   // The messages that are not in the request get their reason in *results.
   Request RequestOf(const Batch& batch, std::vector<Result>* results) const;
   void Sign(const std::string& id, net::HttpCall* call) const;
-  absl::StatusOr<net::HttpReply> Post(const Request& request);
-  // Returns false, and changes no result, unless the reply names all lines that were not stored.
-  bool RefuseNamedLines(const Request& request, const net::HttpReply& reply,
-                        std::vector<Result>* results) const;
+  absl::StatusOr<net::HttpReply> Post(const Request& request, const WriteEndpoint& to);
+  // Returns false, and changes no result, unless InfluxDB names all lines that it has not stored.
+  // For that it may repeat the request at another endpoint.
+  bool RefuseNamedLines(const Request& request, net::HttpReply reply, std::vector<Result>* results);
   // If a request without points gets the same error, the points are not its cause.
   Result CompareWithEmptyRequest(Result error);
 

@@ -25,7 +25,7 @@ std::string Partial(const std::string& lines) {
 }
 
 TEST(PartialWriteTest, NamesLinesWithTheirCauses) {
-  EXPECT_THAT(ReadPartialWrite(kThreeLines, Partial(Line("2") + "," + Line("3"))),
+  EXPECT_THAT(ReadPartialWrite(kThreeLines, 3, Partial(Line("2") + "," + Line("3"))),
               ElementsAre(Pair(1, "why 2"), Pair(2, "why 3")));
 }
 
@@ -43,7 +43,7 @@ TEST(PartialWriteTest, OtherAnswersProveNothing) {
       Partial(Line("2") + "," + Line("4")), Partial(Line("2") + "," + Line("2")),
       Partial(Line("2")).substr(0, 70), "[]", ""};
   for (const std::string& answer : answers)
-    EXPECT_THAT(ReadPartialWrite(kThreeLines, answer), IsEmpty()) << answer;
+    EXPECT_THAT(ReadPartialWrite(kThreeLines, 3, answer), IsEmpty()) << answer;
 }
 
 TEST(PartialWriteTest, AListOf100LinesMayBeCutShort) {
@@ -52,14 +52,33 @@ TEST(PartialWriteTest, AListOf100LinesMayBeCutShort) {
     request += "m v=1\n";
   for (size_t count = 1; count <= 101; ++count) {
     lines += (count > 1 ? "," : "") + Line(std::to_string(count));
-    EXPECT_EQ(ReadPartialWrite(request, Partial(lines)).size(), count == 100 ? 0 : count);
+    EXPECT_EQ(ReadPartialWrite(request, 200, Partial(lines)).size(), count == 100 ? 0 : count);
   }
 }
 
 TEST(PartialWriteTest, NumbersCountOnlyIfEachLineIsOnePoint) {
   for (const char* request : {"m v=1\n\nm v=2\n", "m v=1\n # m v=0\nm v=2\n",
                               "m s=\"a\nb\"\nm v=2\n", "m v=1\\\nm v=2\nm v=3\n"})
-    EXPECT_THAT(ReadPartialWrite(request, Partial(Line("2"))), IsEmpty()) << request;
+    EXPECT_THAT(ReadPartialWrite(request, 3, Partial(Line("2"))), IsEmpty()) << request;
+}
+
+std::string OtherUrl(const std::string& url, const char* answer = "write buffer error: parsing") {
+  return PartialWriteEndpoint(url, answer).value_or(WriteEndpoint()).url;
+}
+
+TEST(PartialWriteTest, TheOtherEndpointHasTheSameDatabaseAndPrecision) {
+  const std::string start = "http://h/api/v3/write_lp?precision=";
+  EXPECT_EQ(OtherUrl("http://h/api/v2/write?org=&bucket=a%2Fb&rp=x"),
+            start + "nanosecond&db=a%2Fb");
+  EXPECT_EQ(OtherUrl("http://h/write?precision=ms&db=a&rp=Week"), start + "millisecond&db=a/week");
+  EXPECT_EQ(OtherUrl("http://h/write?db=a&rp=autogen&precision=s"), start + "second&db=a");
+  EXPECT_EQ(OtherUrl("http://h/write?db=a&flag&precision=u"), start + "microsecond&db=a");
+}
+
+TEST(PartialWriteTest, OtherServersAndPathsGetNoSecondRequest) {
+  EXPECT_EQ(OtherUrl("http://h/write?db=a", R"({"error":"unable to parse 'm v=x'"})"), "");
+  EXPECT_EQ(OtherUrl("http://h/api/v3/write_lp?db=a&accept_partial=false"), "");
+  EXPECT_EQ(OtherUrl("http://write?db=a"), "");
 }
 
 }  // namespace
