@@ -6,15 +6,11 @@
 #include "absl/strings/ascii.h"
 #include "broker/base/json_reader.h"
 #include "broker/base/json_text.h"
+#include "broker/base/typed_text.h"
 #include "broker/mqtt/utf8.h"
 
 namespace skein::connectors {
 namespace {
-
-bool OpensWith(std::string_view text, char bracket) {
-  const size_t first = text.find_first_not_of(" \t\r\n");
-  return first != text.npos && text[first] == bracket;
-}
 
 bool IsPrintableText(std::string_view text) {
   const auto is_binary = [](unsigned char c) {
@@ -33,7 +29,8 @@ std::string_view PayloadText(std::string_view payload) {
   if (text.size() == payload.size()) return payload;
   const bool only_nuls_follow = payload.find_first_not_of('\0', nul) == payload.npos;
   if (only_nuls_follow && IsPrintableText(text)) return text;
-  return (OpensWith(text, '{') || OpensWith(text, '[')) && IsJson(text) ? text : payload;
+  const bool structured = WithoutBlanks(text).find_first_of("{[") == 0;
+  return structured && IsJson(text) ? text : payload;
 }
 
 Payload Payload::Read(std::string_view bytes) {
@@ -42,7 +39,8 @@ Payload Payload::Read(std::string_view bytes) {
 }
 
 absl::Status Payload::CheckObject() const {
-  if (is_json || !OpensWith(text, '{')) return absl::OkStatus();
+  const size_t first = text.find_first_not_of("[ \t\r\n");
+  if (is_json || first == text.npos || text[first] != '{') return absl::OkStatus();
   return CheckJson(text, {.subject = "the payload", .payload = true});
 }
 

@@ -18,7 +18,7 @@ std::string_view PayloadText(std::string_view payload);
 struct Payload {
   static Payload Read(std::string_view bytes);
 
-  // Returns the cause if the text begins like a JSON object but cannot be read as JSON.
+  // Returns the cause if the text begins like a JSON object or a list of objects, but is no JSON.
   absl::Status CheckObject() const;
 
   std::string_view bytes;

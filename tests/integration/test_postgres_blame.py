@@ -92,6 +92,12 @@ def test_broken_json_is_a_dead_letter_however_the_statement_reads_keys(tmp_path,
         site.wait(sent=1, dead_letters=1)
 
 
+def test_a_broken_list_of_readings_is_a_dead_letter(tmp_path, db):
+    with Site(tmp_path, db.connector("INSERT INTO numbers SELECT id, 1 FROM messages WHERE payload->0 ? 't'")) as site:
+        publish_all(site, [("t/a", payload) for payload in ('[ {"t": 1, "h": nan}]', "[INFO] started", '[{"t": 1}]')])
+        site.wait(rows=1, sent=2, dead_letters=1)
+
+
 def test_the_first_example_drops_no_message(tmp_path, db):
     with Site(tmp_path, recipe(db, 0)) as site:
         publish_all(site, [("fleet/7/telemetry", payload) for payload in ("offline", '{"temp": 1}', '{"temperature": "21.5"}')])
