@@ -87,8 +87,7 @@ bool Flow::Send(TimeMs now, bool publishing) {
   now_ = now;
   SendReleases();
   if (publishing && !held_.empty()) RetryHeld(now);
-  if (silent_refusals_.any_set_aside() && unanswered_.empty() &&
-      std::none_of(entries_.begin(), entries_.end(), std::bind_front(&Flow::IsDue, this))) {
+  if (silent_refusals_.any_set_aside() && unanswered_.empty() && !AnyDue()) {
     silent_refusals_.ReleaseAll();
     sent_ = answered_;
   }
@@ -105,6 +104,10 @@ bool Flow::Send(TimeMs now, bool publishing) {
 bool Flow::IsDue(const Entry& entry) const {
   return entry.state == State::kWaiting &&
          !silent_refusals_.IsSetAside(entry.delivery.message->topic());
+}
+
+bool Flow::AnyDue() const {
+  return std::ranges::any_of(entries_, std::bind_front(&Flow::IsDue, this));
 }
 
 // Newer messages follow a fresh refusal only. Else the first one after the destination's rules were
@@ -138,6 +141,8 @@ void Flow::SendEntry(uint64_t ordinal, TimeMs now) {
     if (const auto objection = local_.Objection(message)) return Bury(ordinal, *objection);
   } else if (MeasurePublish(message, shape).total > terms.maximum_packet_size) {
     return Bury(ordinal, "larger than the remote broker's Maximum Packet Size");
+  } else if (silent_refusals_.IsBlocked(entry.delivery, now)) {
+    return Bury(ordinal, "not sent: the remote broker keeps refusing this topic without an answer");
   }
   // A source that has lost its session uses ids again that the destination would take for
   // repetitions. PUBREL frees such an id, and is harmless for any other [MQTT-4.3.3-11].
@@ -178,6 +183,7 @@ void Flow::OnAnswer(const mqtt::Ack& ack) {
     releases_.try_emplace(id, Release::kAwaited);
   probing_ = false;
   ++decided_;
+  newest_taken_ = std::max(newest_taken_, sent.mapped());
   refusals_.Reset();
   refused_topics_.OnAccepted(At(sent.mapped()).delivery.message->topic());
   ResolveHeld(sent.mapped());
@@ -205,7 +211,8 @@ void Flow::OnRefused(uint64_t ordinal, ReasonCode reason) {
   held_.insert(ordinal);
   held_for_ = why;
   refusal_ = std::move(result);
-  if (refused_topics_.CrowdOutOthers(sent_ - answered_)) BuryHeld(held_for_);
+  if (refused_topics_.CrowdOutOthers(local_.WindowUse(sent_ - answered_, bytes_)))
+    BuryHeld(held_for_);
 }
 
 void Flow::OnOverload() {
@@ -269,6 +276,7 @@ void Flow::Pass(uint64_t ordinal) {
 void Flow::Bury(uint64_t ordinal, std::string_view why) {
   At(ordinal).state = State::kBurying;
   At(ordinal).mapped = mqtt::MessagePtr();  // the destination does not get it
+  clean_[At(ordinal).delivery.packet_id] = false;
   local_.dead_letters().Add(At(ordinal).delivery, why, [this, ordinal] { Finish(ordinal); });
 }
 
@@ -332,10 +340,23 @@ void Flow::OnLostAlone(uint64_t ordinal, ReasonCode reason) {
   if (BlamesTheMessage(reason)) return OnRefused(ordinal, reason);
   if (inbound_ || !holds_refused_ || !held_.empty() || BlamesTheRate(reason)) return;
   const Delivery& delivery = At(ordinal).delivery;
-  if (!silent_refusals_.OnLostAlone(delivery.message->topic())) return;
-  clean_[delivery.packet_id] = false;
+  refused_topics_.OnRefused(delivery.message->topic());
+  if (!silent_refusals_.OnLostAlone(delivery, ordinal < newest_taken_, now_)) return MakeRoom();
   ++decided_;
   Bury(ordinal, "the remote broker takes other topics, but ends the connection or stays silent");
+}
+
+// While one device's messages fill the window, no evidence can arrive.
+void Flow::MakeRoom() {
+  if (AnyDue() || refused_topics_.OnlyTheseWereAccepted() ||
+      !refused_topics_.CrowdOutOthers(local_.WindowUse(open_.count(), bytes_)))
+    return;
+  const uint64_t end = answered_ + silent_refusals_.GrantRoom(entries_.size());
+  for (uint64_t ordinal = answered_; ordinal < end; ++ordinal) {
+    if (At(ordinal).state >= State::kBurying) continue;
+    ++decided_;
+    Bury(ordinal, "the remote broker does not acknowledge this topic, which fills the window");
+  }
 }
 
 void Flow::OnSourceLost() {

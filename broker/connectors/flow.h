@@ -113,8 +113,10 @@ class Flow {
   void OnOverload();
   // The connection has ended, and this message was its only one.
   void OnLostAlone(uint64_t ordinal, mqtt::ReasonCode reason);
+  void MakeRoom();
   // One that waits, and whose topic is not set aside.
   bool IsDue(const Entry& entry) const;
+  bool AnyDue() const;
   void RetryHeld(TimeMs now);
   // The destination has taken the message with that ordinal.
   void ResolveHeld(uint64_t taken);
@@ -150,6 +152,7 @@ class Flow {
   std::bitset<65'536> open_;   // ids of the entries
   std::bitset<65'536> clean_;  // ids under which the destination has no older QoS 2 message
   bool probing_ = false;
+  uint64_t newest_taken_ = 0;  // the highest ordinal that the destination has acknowledged
   uint64_t decided_ = 0;
   uint64_t pubcomps_ = 0;
   uint64_t received_pubrels_ = 0;

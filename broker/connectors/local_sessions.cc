@@ -102,6 +102,11 @@ void LocalSessions::SubscribeAgain(const mqtt::SubscribeEntry& entry) {
   queue_.Subscribe(entry, kWithReceipts);
 }
 
+size_t LocalSessions::WindowUse(size_t messages, size_t bytes) const {
+  const uint64_t most_bytes = std::min(limits_.max_session_memory, limits_.max_queued_bytes);
+  return std::max<size_t>(messages, bytes * spec_.window / most_bytes);
+}
+
 Delivery LocalSessions::Read(const mqtt::Publish& packet) {
   mqtt::Message::Init init = InitOf(packet, 0, &scratch_);
   Delivery delivery{{}, packet.packet_id, packet.dup};

@@ -51,6 +51,8 @@ class LocalSessions {
   Client& dead() { return dead_; }
   DeadLetters& dead_letters() { return letters_; }
   Tally& tally() { return tally_; }
+  // How many places of `window` so many messages take. The queue also limits the bytes in flight.
+  size_t WindowUse(size_t messages, size_t bytes) const;
   // Subscriptions and notes are durable.
   bool settled() const { return queue_.settled() && dead_.settled(); }
   const Result& failure() const {

@@ -28,6 +28,7 @@ class RefusedTopics {
   bool CrowdOutOthers(size_t waiting) const;
   // True if the target has accepted a topic outside the common prefix of the refused ones.
   bool OthersWereAccepted() const;
+  bool OnlyTheseWereAccepted() const { return accepted_ && !OthersWereAccepted(); }
 
  private:
   const bool one_topic_only_;  // the connector subscribes to a single topic

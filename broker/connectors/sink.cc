@@ -295,11 +295,13 @@ void Sink::OnOvertakeResult(Lane* lane, Suspects::iterator suspect, const Result
 
 size_t Sink::CountSuspected() const {
   size_t waiting = 0;
+  bool only_suspects = true;
   for (const Lane& lane : lanes_) {
+    only_suspects &= lane.waiting.empty() && (lane.probing || lane.under_way.empty());
     for (const auto& [topic, suspect] : lane.suspects)
       waiting += suspect.waiting.size();
   }
-  return waiting;
+  return only_suspects ? local_.WindowUse(waiting, bytes_) : waiting;
 }
 
 Sink::Suspects::iterator Sink::SetAside(Lane* lane, const std::string& topic) const {

@@ -132,7 +132,7 @@ class SinkTest : public testing::Test {
   }
 
   Spec spec_;
-  const Limits limits_{};
+  Limits limits_;
   Tally tally_{};
   LocalSessions local_{spec_, limits_, &tally_};
   FakeTarget target_;
@@ -297,6 +297,16 @@ TEST_P(SinkErrorTest, ADeviceThatFillsTheWindowHoldsUpNoOther) {
   PublishFleet(100);
   RunFor(60'000);
   EXPECT_EQ(Summary(), "105 sent, 1500 dead, running");
+}
+
+TEST_P(SinkErrorTest, AWindowThatIsFullInBytesIsFreedToo) {
+  FailBad(Error());
+  PublishFleet(5);
+  RunFor(100);
+  Publish("odd", "bad", 100);
+  limits_.max_session_memory = uint64_t{100} * queue_.back().message->cost();
+  RunFor(60'000);
+  EXPECT_GE(Dead(), 25U);
 }
 
 TEST_F(SinkTest, AFleetWithACommonPrefixIsNotOneDevice) {
