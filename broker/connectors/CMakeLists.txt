@@ -11,7 +11,7 @@ skein_library(connectors_core UNIT adapters
 skein_library(connectors UNIT adapters
   SOURCES io/connector.cc io/http_target.cc io/kafka_target.cc io/threaded_channel.cc io/workers.cc
   COLD_SOURCES
-    io/kafka_client.cc io/kafka_files.cc io/kafka_source.cc io/postgres_connection.cc io/postgres_target.cc io/postgres_url.cc io/stream.cc
+    io/kafka_client.cc io/kafka_source.cc io/postgres_connection.cc io/postgres_target.cc io/postgres_url.cc io/stream.cc
     io/tcp_link.cc
   PUBLIC_DEPS skein::connectors_core skein::net skein::net_http
   DEPS absl::strings absl::time OpenSSL::Crypto PostgreSQL::PostgreSQL Threads::Threads "${RDKAFKA_LIBRARY}")

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <utility>
-#include <vector>
 
 #include "absl/strings/str_cat.h"
 
@@ -166,7 +165,7 @@ void Bridge::CheckDeadlines() {
   if (pubcomp_deadline_.Passed(out_.AwaitedPubcomp(), now_)) missing = "PUBREL";
   if (answer_deadline_.Passed(out_.AwaitedAnswer(), now_)) {
     missing = "PUBLISH";
-    out_.OnUnanswered();
+    out_.OnOverload();
   }
   if (missing == nullptr) return;
   remote_.Fail({Verdict::kLater, absl::StrCat("the remote broker answers PINGREQ, but not ",

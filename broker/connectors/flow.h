@@ -62,8 +62,8 @@ class Flow {
   // While the destination is not connected.
   bool Skip();
 
-  // The destination leaves messages unanswered, as brokers do beyond their rate limit.
-  void OnUnanswered() { OnOverload(); }
+  // The destination refuses or ignores messages, as brokers do beyond their rate limit.
+  void OnOverload();
 
   // Each names the oldest packet that is awaited, for an AnswerDeadline.
   uint64_t AwaitedAnswer() const;
@@ -110,7 +110,6 @@ class Flow {
   void SendReleases();
   void SendEntry(uint64_t ordinal, TimeMs now);
   void OnRefused(uint64_t ordinal, mqtt::ReasonCode reason);
-  void OnOverload();
   // The connection has ended, and this message was its only one.
   void OnLostAlone(uint64_t ordinal, mqtt::ReasonCode reason);
   void MakeRoom();

@@ -7,6 +7,7 @@
 #include "absl/algorithm/container.h"
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_replace.h"
 #include "absl/strings/str_split.h"
 #include "broker/base/absl_view.h"
 #include "broker/base/typed_text.h"
@@ -14,11 +15,6 @@
 
 namespace skein::connectors {
 namespace {
-
-// A payload that is one value often ends with a line break.
-std::string WithoutSpaceAround(std::string_view text) {
-  return std::string(absl::StripAsciiWhitespace(AsAbsl(text)));
-}
 
 // Accepts JSON's number syntax, which every version of InfluxDB reads.
 bool IsDecimalNumber(std::string_view text) {
@@ -59,7 +55,7 @@ LinePoint ParsePoint(std::string_view line) {
   LinePoint point;
   LinePlace place;
   std::string* piece = &point.measurement;
-  for (const char c : line) {
+  for (const char c : WithoutBlanks(line)) {
     const bool literal = place.escaped() || place.in_string() || place.in_timestamp();
     place.Pass({&c, 1});
     std::vector<LinePoint::Pair>& pairs = place.in_series() ? point.tags : point.fields;
@@ -74,7 +70,7 @@ LinePoint ParsePoint(std::string_view line) {
       *piece += c;
     }
   }
-  point.timestamp = WithoutSpaceAround(point.timestamp);
+  point.timestamp = std::string(WithoutBlanks(point.timestamp));
   point.open = place.escaped() || place.in_string();
   return point;
 }
@@ -83,7 +79,7 @@ LinePoint ParsePoint(std::string_view line) {
 template <typename Visit>
 void ForEachPoint(std::string_view lines, Visit visit) {
   for (const absl::string_view line : absl::StrSplit(AsAbsl(lines), '\n', absl::SkipWhitespace()))
-    visit(ParsePoint(WithoutSpaceAround({line.data(), line.size()})));
+    visit(ParsePoint({line.data(), line.size()}));
 }
 
 void AppendPoint(const LinePoint& point, std::string* lines) {
@@ -148,16 +144,11 @@ absl::StatusOr<std::string> LineTag(std::string_view text) {
 absl::StatusOr<std::string> LineString(std::string_view text) {
   if (!mqtt::IsUtf8(text) || text.find_first_of("\r\n") != text.npos)
     return absl::InvalidArgumentError("has a line break or is not UTF-8");
-  std::string quoted = "\"";
-  for (const char c : text) {
-    if (c == '"' || c == '\\') quoted += '\\';
-    quoted += c;
-  }
-  return quoted + '"';
+  return '"' + absl::StrReplaceAll(AsAbsl(text), {{"\"", "\\\""}, {"\\", "\\\\"}}) + '"';
 }
 
 absl::StatusOr<std::string> LineNumber(std::string_view text) {
-  std::string number = WithoutSpaceAround(text);
+  std::string number(WithoutBlanks(text));  // a payload often ends with a line break
   if (!IsDecimalNumber(number)) return absl::InvalidArgumentError("is not a number");
   return number;
 }
@@ -173,7 +164,7 @@ absl::StatusOr<std::string> LineInteger(std::string_view text) {
 }
 
 absl::StatusOr<std::string> LineBool(std::string_view text) {
-  std::string word = WithoutSpaceAround(text);
+  std::string word(WithoutBlanks(text));
   if (word != "true" && word != "false")
     return absl::InvalidArgumentError("is neither true nor false");
   return word;
@@ -195,7 +186,7 @@ absl::StatusOr<std::string> WholeLines(std::string_view text) {
 
 bool IsOnePointALine(std::string_view lines) {
   while (!lines.empty()) {
-    const LinePoint point = ParsePoint(WithoutSpaceAround(TakeLine(&lines)));
+    const LinePoint point = ParsePoint(TakeLine(&lines));
     if (!IsWholePoint(point) || point.measurement.starts_with('#')) return false;
   }
   return true;
@@ -212,9 +203,7 @@ std::string WithTimestamps(std::string_view lines, std::string_view timestamp) {
 
 bool HasTimestamps(std::string_view lines) {
   bool all = true;
-  ForEachPoint(lines, [&all](const LinePoint& point) {
-    if (point.timestamp.empty()) all = false;
-  });
+  ForEachPoint(lines, [&all](const LinePoint& point) { all &= !point.timestamp.empty(); });
   return all;
 }
 

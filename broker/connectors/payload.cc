@@ -4,6 +4,8 @@
 #include <nlohmann/json.hpp>
 
 #include "absl/strings/ascii.h"
+#include "absl/strings/str_replace.h"
+#include "broker/base/absl_view.h"
 #include "broker/base/json_reader.h"
 #include "broker/base/json_text.h"
 #include "broker/base/typed_text.h"
@@ -45,13 +47,7 @@ absl::Status Payload::CheckObject() const {
 }
 
 std::string WithNulReplaced(std::string_view text) {
-  std::string replaced;
-  for (size_t nul = text.find('\0'); nul != text.npos; nul = text.find('\0')) {
-    replaced.append(text.substr(0, nul)).append("\xEF\xBF\xBD");
-    text.remove_prefix(nul + 1);
-  }
-  replaced.append(text);
-  return replaced;
+  return absl::StrReplaceAll(AsAbsl(text), {{absl::string_view("\0", 1), "\xEF\xBF\xBD"}});
 }
 
 // Only the escapes are rewritten, so numbers keep all of their digits.

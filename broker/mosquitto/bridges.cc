@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "absl/strings/str_split.h"
+#include "broker/base/typed_text.h"
 #include "broker/config/cluster_peers.h"
 #include "broker/connectors/bridge_routes.h"
 #include "broker/connectors/topic_pattern.h"
@@ -41,7 +42,7 @@ std::vector<std::string> BridgeTopics(const MosquittoSettings& bridge, Mosquitto
   for (const MosquittoSetting& setting : bridge.all()) {
     if (setting.option->name != "topic") continue;
     const size_t comment = std::min(setting.value.find(" #"), setting.value.find("\t#"));
-    const std::string line(Trimmed(std::string_view(setting.value).substr(0, comment)));
+    const std::string line(WithoutBlanks(std::string_view(setting.value).substr(0, comment)));
     if (connectors::TopicPattern::Parse(line))
       topics.push_back(line);
     else

@@ -12,8 +12,8 @@ namespace skein::mosquitto {
 namespace {
 
 std::string_view TakeWord(std::string_view* text) {
-  const std::string_view word = TakeUntil(kBlanks, text);
-  *text = Trimmed(*text);
+  const std::string_view word = TakeUntil(" \t", text);
+  *text = WithoutBlanks(*text);
   return word;
 }
 

@@ -331,12 +331,7 @@ class ListenerImport {
     if (!name.empty()) return name;
     ++password_files_;
     name = password_files_ == 1 ? "users" : Concat("users-", std::to_string(password_files_));
-    YamlRecord record;
-    SetText("name", name, &record);
-    SetText("type", "password_file", &record);
-    SetText("file", file, &record);
-    imported_.authentication.push_back(std::move(record));
-    return name;
+    return Authenticator(name, {{"type", {"password_file"}}, {"file", {file}}});
   }
 
   // One file for the node if all listeners have the same, or else one for each listener.

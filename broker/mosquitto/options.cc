@@ -339,21 +339,6 @@ constexpr Option kOptions[] = {
     Needless(Text("threshold", kBridge), "see start_type"),
 };
 
-}  // namespace
-
-std::span<const MosquittoOption> MosquittoOptions() {
-  return kOptions;
-}
-
-const MosquittoOption* FindMosquittoOption(std::string_view name) {
-  const auto found = std::find_if(std::begin(kOptions), std::end(kOptions), [&](const Option& row) {
-    // The rest of the name is the plugin's or the bridge's.
-    return row.name.ends_with('_') ? name.starts_with(row.name) && name != row.name
-                                   : name == row.name;
-  });
-  return found == std::end(kOptions) ? nullptr : found;
-}
-
 std::string AllowedFor(const MosquittoOption& option) {
   if (option.build == ClientExpiration) return "a number with s, h, d, w, m or y, as in 14d";
   switch (option.value) {
@@ -367,6 +352,21 @@ std::string AllowedFor(const MosquittoOption& option) {
       break;
   }
   return "a text";
+}
+
+}  // namespace
+
+std::span<const MosquittoOption> MosquittoOptions() {
+  return kOptions;
+}
+
+const MosquittoOption* FindMosquittoOption(std::string_view name) {
+  const auto found = std::find_if(std::begin(kOptions), std::end(kOptions), [&](const Option& row) {
+    // The rest of the name is the plugin's or the bridge's.
+    return row.name.ends_with('_') ? name.starts_with(row.name) && name != row.name
+                                   : name == row.name;
+  });
+  return found == std::end(kOptions) ? nullptr : found;
 }
 
 void MosquittoResult::Differs(const MosquittoSetting& setting, std::string_view why) {

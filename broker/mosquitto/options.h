@@ -82,9 +82,6 @@ std::span<const MosquittoOption> MosquittoOptions();
 // Null: there is none of that name.
 const MosquittoOption* FindMosquittoOption(std::string_view name);
 
-// For messages: "true or false", "one of: mqtt, websockets".
-std::string AllowedFor(const MosquittoOption& option);
-
 // Does what the row of the option says.
 void Carry(const MosquittoSetting& setting, MosquittoResult* result);
 

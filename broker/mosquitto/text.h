@@ -17,13 +17,6 @@ std::string Concat(const Parts&... parts) {
   return text;
 }
 
-inline constexpr std::string_view kBlanks = " \t\r";
-
-inline std::string_view Trimmed(std::string_view text) {
-  text.remove_prefix(std::min(text.find_first_not_of(kBlanks), text.size()));
-  return text.substr(0, text.find_last_not_of(kBlanks) + 1);
-}
-
 // The text up to `end`, which is taken off `rest` with it.
 inline std::string_view TakeUntil(std::string_view end, std::string_view* rest) {
   const size_t at = std::min(rest->find_first_of(end), rest->size());

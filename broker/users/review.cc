@@ -1,7 +1,6 @@
 #include "broker/users/review.h"
 
 #include <algorithm>
-#include <optional>
 #include <string_view>
 
 #include "absl/strings/str_cat.h"

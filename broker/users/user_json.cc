@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
 #include "absl/strings/str_replace.h"
 #include "broker/auth/rule_text.h"
 #include "broker/auth/rules_file.h"
@@ -104,9 +105,7 @@ absl::Status CheckFields(const Json& json, const std::vector<std::string_view>& 
   if (!json.is_object()) return absl::InvalidArgumentError("a JSON object is expected");
   for (auto field = json.begin(); field != json.end(); ++field) {
     if (std::ranges::find(known, field.key()) != known.end()) continue;
-    std::string names;
-    for (const std::string_view name : known)
-      names.append(names.empty() ? "" : ", ").append(name);
+    const std::string names = absl::StrJoin(known, ", ", absl::StreamFormatter());
     return absl::InvalidArgumentError(
         absl::StrCat("unknown field ", auth::Quoted(field.key()), "; allowed: ", names));
   }

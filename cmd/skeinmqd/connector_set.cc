@@ -11,7 +11,7 @@
 #include "broker/admin/backend/shards.h"
 #include "broker/base/mask_url.h"
 #include "broker/base/read_file.h"
-#include "broker/connectors/io/kafka_files.h"
+#include "broker/connectors/io/kafka_client.h"
 #include "broker/connectors/io/workers.h"
 #include "broker/node/core.h"
 #include "broker/shard/state.h"

@@ -1,6 +1,9 @@
 #include "broker/connectors/io/kafka_client.h"
 
+#include <sys/mman.h>
+#include <unistd.h>
 #include <chrono>
+#include <filesystem>
 #include <future>
 #include <map>
 #include <string>
@@ -9,8 +12,9 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "broker/base/read_file.h"
 #include "broker/base/system_authorities.h"
-#include "broker/connectors/io/kafka_files.h"
+#include "broker/net/socket.h"
 
 namespace skein::connectors {
 namespace {
@@ -36,9 +40,6 @@ Settings UsualSettings(const Spec& spec) {
                        {"topic.metadata.refresh.interval.ms", "30000"}};
   if (!spec.brokers.empty()) settings["bootstrap.servers"] = absl::StrJoin(spec.brokers, ",");
   if (!spec.ca_file.empty() || !spec.cert_file.empty()) settings["security.protocol"] = "SSL";
-  if (!spec.ca_file.empty()) settings["ssl.ca.location"] = spec.ca_file;
-  if (!spec.cert_file.empty()) settings["ssl.certificate.location"] = spec.cert_file;
-  if (!spec.key_file.empty()) settings["ssl.key.location"] = spec.key_file;
   if (spec.type == Type::kKafkaConsumer) {
     settings.insert({
         {"group.instance.id", "skeinmq-" + spec.name},  // its successor need not wait for a timeout
@@ -56,10 +57,26 @@ Settings UsualSettings(const Spec& spec) {
   return settings;
 }
 
-void TrustSystemByDefault(Settings* settings) {
-  if (settings->contains("ssl.ca.location") || settings->contains("ssl.ca.pem")) return;
-  if (std::string bundle = SystemCaFileUnknownToOpenSsl(); !bundle.empty())
-    settings->emplace("ssl.ca.location", std::move(bundle));
+// librdkafka opens files by their path, and takes no chain of certificates from memory. A file that
+// is not plain PEM (UTF-16, indented) is given to it as a copy in memory, which has a path.
+absl::Status AddCertificates(const Spec& spec, Settings* settings, std::vector<net::Fd>* copies) {
+  const absl::StatusOr<PemTexts> texts = net::ReadPemFiles(PemFilesOf(spec));
+  if (!texts.ok()) return texts.status();
+  const bool own_ca = !spec.ca_file.empty() || settings->contains("ssl.ca.pem");
+  const std::string ca_file = own_ca ? spec.ca_file : SystemCaFileUnknownToOpenSsl();
+  for (auto [name, path, text] :
+       {std::tuple("ssl.ca.location", ca_file, texts->ca),
+        std::tuple("ssl.certificate.location", spec.cert_file, texts->cert),
+        std::tuple("ssl.key.location", spec.key_file, texts->key)}) {
+    if (!text.empty() && ReadFile(path).value_or("") != text) {
+      const int copy = copies->emplace_back(memfd_create("pem", MFD_CLOEXEC)).get();
+      if (copy < 0 || write(copy, text.data(), text.size()) != std::ssize(text))
+        return net::ErrnoStatus(errno, path);
+      path = absl::StrCat("/proc/self/fd/", copy);
+    }
+    if (!path.empty()) settings->emplace(name, path);
+  }
+  return absl::OkStatus();
 }
 
 // Before 2.6.1 librdkafka sends its nonce twice, which Kafka 4 answers like a wrong password.
@@ -77,6 +94,15 @@ std::string ScramAdvice(rd_kafka_t* handle) {
 }
 
 }  // namespace
+
+net::PemFiles PemFilesOf(const Spec& spec) {
+  net::PemFiles files{spec.ca_file, spec.cert_file, spec.key_file};
+  if (spec.type != Type::kKafka && spec.type != Type::kKafkaConsumer) return files;
+  files.library_decrypts_key = true;
+  std::error_code no_folder;
+  if (files.ca == "probe" || std::filesystem::is_directory(files.ca, no_folder)) files.ca.clear();
+  return files;
+}
 
 Result KafkaTrouble(rd_kafka_resp_err_t error, std::string why) {
   switch (error) {
@@ -108,11 +134,9 @@ absl::Status KafkaClient::Open(const Spec& spec, OnReport on_report) {
     if (name == "transactional.id" || settings.emplace(name, value).first->second != value)
       return absl::InvalidArgumentError("properties: " + name + " cannot be changed");
   }
-  KafkaFiles files;
-  const absl::StatusOr<Spec> prepared = files.Prepare(spec);
-  if (!prepared.ok()) return prepared.status();
-  settings.merge(UsualSettings(*prepared));
-  TrustSystemByDefault(&settings);
+  settings.merge(UsualSettings(spec));
+  std::vector<net::Fd> copies;  // open until rd_kafka_new() has returned
+  if (absl::Status added = AddCertificates(spec, &settings, &copies); !added.ok()) return added;
   std::unique_ptr<rd_kafka_conf_t, void (*)(rd_kafka_conf_t*)> conf(rd_kafka_conf_new(),
                                                                     rd_kafka_conf_destroy);
   char error[512] = "";

@@ -7,16 +7,19 @@
 
 #include <librdkafka/rdkafka.h>
 #include <functional>
-#include <memory>
 #include <utility>
 
 #include "absl/status/status.h"
 #include "broker/base/mutex.h"
 #include "broker/connectors/delivery.h"
 #include "broker/connectors/spec.h"
+#include "broker/net/pem_files.h"
 
 namespace skein::connectors {
 
+// Returns those files of a connector, of any type, that ReadPemFiles() has to read. Kafka also
+// takes a folder or "probe" as its authorities, and an encrypted key.
+net::PemFiles PemFilesOf(const Spec& spec);
 // What an error means that is not about one message.
 Result KafkaTrouble(rd_kafka_resp_err_t error, std::string why);
 

@@ -15,10 +15,6 @@ PostgresTarget::PostgresTarget(const Spec& spec)
       servers_(PostgresServersOf(spec).value()),
       connection_(spec.timeout_ms, &cancelled_) {}
 
-std::vector<Result> PostgresTarget::Send(const Batch& batch) {
-  return Write(batch, End::kCommit);
-}
-
 Trial PostgresTarget::Try(const Delivery& delivery) {
   Trial trial{Write({delivery}, End::kRollback).front()};
   if (!trial.result.ok()) return trial;

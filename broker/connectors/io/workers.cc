@@ -77,14 +77,10 @@ absl::Status CheckSpec(const Spec& spec) {
   if (!kafka && !(spec.ca_file + spec.cert_file).empty())
     status.Update(net::MakeClientTransport({spec.ca_file, spec.cert_file, spec.key_file}, -1, "any")
                       .status());
-  if (spec.type == Type::kPostgres) {
-    status.Update(PostgresTarget::Check(spec));
-    return status;
-  }
-  status.Update(kafka                      ? KafkaClient::Check(spec)
-                : spec.type == Type::kMqtt ? CheckBridge(spec)
-                                           : HttpTarget::Check(spec));
-  return status;
+  if (!status.ok()) return status;
+  if (kafka) return KafkaClient::Check(spec);
+  if (spec.type == Type::kPostgres) return PostgresTarget::Check(spec);
+  return spec.type == Type::kMqtt ? CheckBridge(spec) : HttpTarget::Check(spec);
 }
 
 std::vector<std::string> SpecWarnings(const Spec& spec) {
@@ -99,20 +95,17 @@ std::unique_ptr<Worker> MakeWorker(const Spec& spec, LocalSessions* local, net::
     return std::make_unique<Bridge>(spec, local, std::make_unique<TcpLink>(spec, loop));
   if (spec.type == Type::kKafkaConsumer)
     return std::make_unique<Intake>(spec, local, std::make_unique<KafkaSource>(spec, wake));
-  std::vector<std::unique_ptr<Channel>> channels;
-  if (spec.type == Type::kKafka) {
-    channels.push_back(
-        std::make_unique<ThreadedChannel>(std::make_unique<KafkaTarget>(spec), wake));
-    return std::make_unique<Sink>(spec, local, std::move(channels), spec.window);
-  }
-  const auto make_target = [&spec]() -> std::unique_ptr<Target> {
+  const bool kafka = spec.type == Type::kKafka;
+  const auto make_target = [&]() -> std::unique_ptr<Target> {
+    if (kafka) return std::make_unique<KafkaTarget>(spec);
     if (spec.type == Type::kPostgres) return std::make_unique<PostgresTarget>(spec);
     return std::make_unique<HttpTarget>(spec);
   };
-  while (channels.size() < spec.concurrency)
+  std::vector<std::unique_ptr<Channel>> channels;
+  while (channels.size() < (kafka ? 1 : spec.concurrency))
     channels.push_back(std::make_unique<ThreadedChannel>(make_target(), wake));
-  return std::make_unique<Sink>(spec, local, std::move(channels),
-                                spec.format == Format::kRaw ? 1 : spec.batch);
+  const size_t batch = spec.format == Format::kRaw ? 1 : spec.batch;
+  return std::make_unique<Sink>(spec, local, std::move(channels), kafka ? spec.window : batch);
 }
 
 absl::StatusOr<Trial> TryMessage(Spec spec, mqtt::MessagePtr message) {

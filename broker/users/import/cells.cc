@@ -17,6 +17,8 @@ constexpr std::string_view kDoubtfulMarks[] = {"none", "nil",  "nan",       "na"
 // The errors that end with neither '!' nor '?'.
 constexpr std::string_view kPlainErrorMarks[] = {"#N/A", "#NV",           "#N/D",   "#N/B",
                                                  "#Н/Д", "#GETTING_DATA", "#Error", "#Deleted"};
+constexpr std::string_view kTrueWords[] = {"wahr", "vrai", "verdadero", "vero", "waar", "t"};
+constexpr std::string_view kFalseWords[] = {"falsch", "faux", "falso", "onwaar", "f", ""};
 constexpr char kUseJsonLines[] = "; if that text is meant, import this user from JSON Lines";
 
 bool ConsistsOf(std::string_view text, std::string_view characters) {
@@ -91,12 +93,8 @@ std::string CleanCell(TableColumn column, bool quoted, std::string* cell) {
 
 std::optional<bool> ParseCellFlag(const std::string& cell) {
   const std::string word = absl::AsciiStrToLower(cell);
-  for (const char* const yes : {"wahr", "vrai", "verdadero", "vero", "waar", "t"}) {
-    if (word == yes) return true;
-  }
-  for (const char* const no : {"falsch", "faux", "falso", "onwaar", "f", ""}) {
-    if (word == no) return false;
-  }
+  if (std::ranges::count(kTrueWords, word) > 0) return true;
+  if (std::ranges::count(kFalseWords, word) > 0) return false;
   return ParseBool(cell);
 }
 

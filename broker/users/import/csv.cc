@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "absl/strings/str_replace.h"
 #include "broker/base/typed_text.h"
 
 namespace skein::users {
@@ -72,10 +73,7 @@ std::optional<CsvReader::Row> CsvReader::Next() {
 
 std::string CsvCell(std::string_view text) {
   if (text.find_first_of(",;\"\t\n") == text.npos) return std::string(text);
-  std::string quoted = "\"";
-  for (const char c : text)
-    quoted.append(c == '"' ? 2 : 1, c);
-  return quoted + '"';
+  return '"' + absl::StrReplaceAll(std::string(text), {{"\"", "\"\""}}) + '"';
 }
 
 bool MayBeFormula(std::string_view cell) {

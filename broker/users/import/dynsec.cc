@@ -36,7 +36,7 @@ const PluginJson& MemberOf(const PluginJson& object, const char* key) {
 
 // The plugin takes nothing else for true.
 bool IsTrue(const PluginJson& object, const char* key) {
-  return MemberOf(object, key).is_boolean() && MemberOf(object, key).get<bool>();
+  return MemberOf(object, key) == true;
 }
 
 double PriorityOf(const PluginJson& object, double usual) {
@@ -116,11 +116,10 @@ class PluginRole {
   }
 
   void Add(bool allow, uint8_t actions, const std::string& topic, bool literal = false) {
-    FittedFilter fitted = FitFilter(topic, allow, literal, placeholders_);
-    if (!fitted.note.empty()) Note(fitted.note);
-    if (fitted.filter.empty()) return;
-    role_.rules.push_back(RuleOf(allow, actions, {fitted.filter}));
-    role_.rules.back().literal = literal && fitted.note.empty();
+    auth::Rule rule = RuleOf(allow, actions);
+    rule.literal = literal;
+    if (const std::string note = FitFilter(topic, placeholders_, &rule); !note.empty()) Note(note);
+    if (!rule.filters.empty()) role_.rules.push_back(std::move(rule));
   }
 
   void ReadAcl(const PluginJson& acl) {

@@ -112,14 +112,11 @@ void EmqxRules::ReadRule(const std::string& place, const nlohmann::json& json,
                                        rule.allow ? " is not granted" : " is always denied"));
     if (rule.allow) return;
   }
-  const bool literal = topic.starts_with("eq ");
-  if (literal) topic.erase(0, 3);
-  const FittedFilter fitted = FitFilter(topic, rule.allow, literal, {"${username}", "${clientid}"});
-  if (!fitted.note.empty()) import_.NoteAt(place, fitted.note);
-  if (fitted.filter.empty()) return;
-  rule.filters = {fitted.filter};
-  rule.literal = literal && fitted.note.empty();
-  rules->push_back(std::move(rule));
+  rule.literal = topic.starts_with("eq ");
+  if (rule.literal) topic.erase(0, 3);
+  const std::string note = FitFilter(topic, {"${username}", "${clientid}"}, &rule);
+  if (!note.empty()) import_.NoteAt(place, note);
+  if (!rule.filters.empty()) rules->push_back(std::move(rule));
 }
 
 void EmqxRules::GiveTo(User* user) {

@@ -1,8 +1,8 @@
 #include "broker/users/import/foreign_rules.h"
 
+#include <utility>
 #include <vector>
 
-#include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
 #include "broker/auth/rule_text.h"
@@ -12,11 +12,8 @@
 namespace skein::users {
 namespace {
 
-bool IsUsableFilter(const std::string& filter, bool allow, bool literal) {
-  auth::Rule rule;
-  rule.allow = allow;
-  rule.filters = {filter};
-  rule.literal = literal;
+bool IsUsableRule(auth::Rule rule) {
+  rule.actions = auth::kAllActions;  // only the filter is judged here
   return Check(Role{"trial", {rule}}).ok();
 }
 
@@ -27,11 +24,11 @@ bool IsPlainLevel(const std::string& level) {
 
 }  // namespace
 
-FittedFilter FitFilter(std::string_view filter, bool allow, bool literal,
-                       const Placeholders& placeholders) {
-  if (literal && IsUsableFilter(std::string(filter), allow, true)) return {std::string(filter), {}};
+std::string FitFilter(std::string_view filter, const Placeholders& placeholders, auth::Rule* rule) {
+  rule->filters = {std::string(filter)};
+  if (rule->literal && IsUsableRule(*rule)) return {};
   std::vector<std::string> levels = absl::StrSplit(AsAbsl(filter), '/');
-  bool same = !literal;
+  bool same = !std::exchange(rule->literal, false);
   for (std::string& level : levels) {
     if (!level.empty() && (level == placeholders.user || level == placeholders.client)) {
       level = level == placeholders.user ? "%u" : "%c";
@@ -40,15 +37,16 @@ FittedFilter FitFilter(std::string_view filter, bool allow, bool literal,
       same = false;
     }
   }
-  std::string fitted = absl::StrJoin(levels, "/");
-  if (!IsUsableFilter(fitted, allow, false)) {
-    fitted = "#";
+  rule->filters = {absl::StrJoin(levels, "/")};
+  if (!IsUsableRule(*rule)) {
+    rule->filters = {"#"};
     same = false;
   }
-  if (same) return {fitted, {}};
+  if (same) return {};
   const std::string cause = auth::Quoted(filter) + " has no counterpart here, so ";
-  if (allow) return {{}, cause + "this grant is left out"};
-  return {fitted, absl::StrCat(cause, auth::Quoted(fitted), " is denied")};
+  if (!rule->allow) return cause + auth::Quoted(rule->filters[0]) + " is denied";
+  rule->filters.clear();
+  return cause + "this grant is left out";
 }
 
 }  // namespace skein::users

@@ -21,13 +21,8 @@ struct Placeholders {
   std::string_view client;
 };
 
-struct FittedFilter {
-  std::string filter;  // empty: the rule is left out
-  std::string note;    // empty: the translation means the same as the original
-};
-
-// If the filter has no exact translation, a grant is left out, and a denial gets wider.
-FittedFilter FitFilter(std::string_view filter, bool allow, bool literal,
-                       const Placeholders& placeholders);
+// Gives the rule its filter. If that has no exact translation, a denial gets a wider one, a grant
+// gets none and has to be left out, and the result is a note for the operator.
+std::string FitFilter(std::string_view filter, const Placeholders& placeholders, auth::Rule* rule);
 
 }  // namespace skein::users

@@ -5,7 +5,6 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "broker/auth/rule_text.h"
 #include "broker/auth/user_lines.h"
 #include "broker/base/json_reader.h"
 #include "broker/base/typed_text.h"

@@ -55,6 +55,18 @@ class TableReader {
   explicit TableReader(Import* import)
       : import_(*import), settings_(import->settings()), rules_(import) {}
 
+  void Read(std::string_view text) {
+    if (WithoutBlanks(text).starts_with('[')) {
+      ReadList(text);
+    } else if (WithoutBlanks(text).starts_with('{')) {
+      ReadObjectLines(text);
+    } else {
+      ReadCsv(text);
+    }
+    rules_.ReportUnused();
+  }
+
+ private:
   void ReadCsv(std::string_view text) {
     std::optional<CsvReader> reader = FindHeader(text);
     if (!reader.has_value()) return;
@@ -85,9 +97,6 @@ class TableReader {
     }
   }
 
-  void Finish() { rules_.ReportUnused(); }
-
- private:
   bool Has(TableColumn column) const { return std::ranges::count(columns_, column) > 0; }
 
   TableColumn UsedColumnOf(const std::string& title) const {
@@ -295,17 +304,7 @@ class TableReader {
 }  // namespace
 
 void ReadTable(std::string_view text, Import* import) {
-  TableReader reader(import);
-  const std::string_view content =
-      text.substr(std::min(text.size(), text.find_first_not_of(" \t\n")));
-  if (content.starts_with('[')) {
-    reader.ReadList(text);
-  } else if (content.starts_with('{')) {
-    reader.ReadObjectLines(text);
-  } else {
-    reader.ReadCsv(text);
-  }
-  reader.Finish();
+  TableReader(import).Read(text);
 }
 
 }  // namespace skein::users
