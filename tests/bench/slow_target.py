@@ -4,7 +4,7 @@
     SKEINMQD=build/release/cmd/skeinmqd/skeinmqd tests/bench/slow_target.py [--rate N] [--seconds N] [--bytes N] [--refused N]
 
 One client publishes to 1,000 topics with QoS 1. The connector keeps up if its backlog stays near two seconds of messages.
-With --refused, one more device adds N points to each 1,000, and the mock refuses those as the endpoint at --path does.
+With --refused, a new device adds N points to each 1,000, and the mock refuses those as the endpoint at --path does.
 """
 
 import argparse
@@ -40,7 +40,7 @@ def main() -> None:
     parser.add_argument("--path", default="/api/v3/write_lp?db=raw")
     options = parser.parse_args()
     payload = b'{"temperature": 21.5}'.ljust(options.bytes)
-    devices = [*range(TOPICS), *["refused"] * options.refused]
+    devices = [*range(TOPICS), *["refused-00000"] * options.refused]
     burst = b"".join(wire.publish(4, f"fleet/{device}/telemetry", payload, 1, number) for number, device in enumerate(devices, 1))
     with tempfile.TemporaryDirectory() as top, WebServer() as web, \
             Site(pathlib.Path(top), example("influxdb.md", url=web.url + options.path), secrets={"influx": "hush"}) as site:
@@ -49,7 +49,7 @@ def main() -> None:
         answers, began, published = connection.makefile("rb"), time.monotonic(), 0
         while published < options.rate * options.seconds:
             time.sleep(max(0.0, began + published / options.rate - time.monotonic()))
-            connection.sendall(burst)
+            connection.sendall(burst.replace(b"-00000", b"-%05d" % (published // TOPICS % 100_000)))
             answers.read(len(devices) * PUBACK_BYTES)
             published += TOPICS
         rate = published / (time.monotonic() - began)
