@@ -115,6 +115,8 @@ Import ReadUsers(const SourceFile& file, const ImportSettings& settings) {
   const ImportFormat format = FormatOf(file.text, settings);
   if (const std::string flaw = FlawOfHashSettings(settings); !flaw.empty()) {
     import.Refuse(0, flaw);
+  } else if (WithoutBlanks(file.text).empty()) {
+    import.Refuse(0, "it has no users: the file is empty");
   } else if (file.text.starts_with("```")) {
     import.Refuse(1, "the file has Markdown's fences (```); remove those lines");
   } else if (format != ImportFormat::kEmqx && format != ImportFormat::kCsv &&

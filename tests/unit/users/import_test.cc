@@ -59,6 +59,7 @@ TEST(ImportTest, ABadRowIsNamedByItsLine) {
            {"{\"name\":\"a\"\n{\"name\":\"c\",\"password\":\"b\"}\n", "f:1: not a JSON object"},
            {"a,b\nc,d\n", "f:1: there is no header"},
            {"name,password\n", "f: it has no users"},
+           {"\n", "f: it has no users: the file is empty"},
            {"a:$6$x\n", "f:1: not a hash of a known form"},
            {"{\"name\":\"a\",\"password\":\"b\"}\n\n{\"name\":\"c\"", "f:3: not a JSON object"},
            {"{\"name\":\"a\",\"password\":\"b\",\"enabled\":false}",
