@@ -62,8 +62,8 @@ class Flow {
   // While the destination is not connected.
   bool Skip();
 
-  // The destination leaves messages unanswered, as brokers do beyond their rate limit.
-  void OnUnanswered() { OnOverload(); }
+  // The destination refuses or ignores messages, as brokers do beyond their rate limit.
+  void OnOverload();
 
   // Each names the oldest packet that is awaited, for an AnswerDeadline.
   uint64_t AwaitedAnswer() const;
@@ -110,11 +110,12 @@ class Flow {
   void SendReleases();
   void SendEntry(uint64_t ordinal, TimeMs now);
   void OnRefused(uint64_t ordinal, mqtt::ReasonCode reason);
-  void OnOverload();
   // The connection has ended, and this message was its only one.
   void OnLostAlone(uint64_t ordinal, mqtt::ReasonCode reason);
+  void MakeRoom();
   // One that waits, and whose topic is not set aside.
   bool IsDue(const Entry& entry) const;
+  bool AnyDue() const;
   void RetryHeld(TimeMs now);
   // The destination has taken the message with that ordinal.
   void ResolveHeld(uint64_t taken);
@@ -150,6 +151,7 @@ class Flow {
   std::bitset<65'536> open_;   // ids of the entries
   std::bitset<65'536> clean_;  // ids under which the destination has no older QoS 2 message
   bool probing_ = false;
+  uint64_t newest_taken_ = 0;  // the highest ordinal that the destination has acknowledged
   uint64_t decided_ = 0;
   uint64_t pubcomps_ = 0;
   uint64_t received_pubrels_ = 0;
