@@ -43,6 +43,10 @@ inline constexpr uint32_t kMovingBacklogsVersion = 2;
 // From this version on, an owner stores the wills of other nodes' clients. An older owner would
 // publish such a will while its client is still connected.
 inline constexpr uint32_t kOtherEdgesVersion = 2;
+// From this version on, the cluster's state has format 3 and says why a node is offline.
+inline constexpr uint32_t kStateFormat3Version = 2;
+// From this version on, every node holds its acknowledgements while a member answers no ping.
+inline constexpr uint32_t kPeerLeaseVersion = 2;
 // From this version on, the owner of a session can permit its client's edge to route publishes.
 inline constexpr uint32_t kEdgeRoutingVersion = 3;
 
@@ -53,7 +57,7 @@ struct VersionedFeature {
 };
 inline constexpr std::array kVersionedFeatures = {
     VersionedFeature{2, "data directory format 2"},
-    VersionedFeature{2, "cluster state format 3"},
+    VersionedFeature{kStateFormat3Version, "cluster state format 3"},
     VersionedFeature{kReplayMarksVersion, "retained replays that outlive a restart or failover"},
     VersionedFeature{kMovingBacklogsVersion,
                      "backlogs of shared groups that move to connected members"},

@@ -212,7 +212,7 @@ std::string Format(const ClusterState& state) {
     if (!node.machine.empty())
       nodes[name].update({{"machine", node.machine}, {"machine_of", ProcessOf(node)}});
     if (node.suspected != 0) nodes[name]["suspected"] = node.suspected;
-    if (!node.why.empty() && state.cluster_version > kFirstClusterVersion)
+    if (!node.why.empty() && state.cluster_version >= kStateFormat3Version)
       nodes[name]["why"] = node.why;
     nodes[name] = WithUnknown(nodes[name], node.unknown);
   }
@@ -224,7 +224,7 @@ std::string Format(const ClusterState& state) {
               {"version", state.version},
               {"nodes", std::move(nodes)},
               {"rows", rows}};
-  if (state.cluster_version > kFirstClusterVersion) {
+  if (state.cluster_version >= kStateFormat3Version) {
     object["format"] = ClusterState::kFormat;
     object["cluster_version"] = state.cluster_version;
   }

@@ -37,7 +37,7 @@ bool MemberFeed::MayStillAcknowledge(const NodeEntry& node, const PeerLink& link
     return now < std::min(link.heard_at, out_since_.at(node.number)) + link.report.lease_ms;
   // A node that this member has never answered also holds its acknowledgements, unless it may run
   // release 8d1647b.
-  if (link.heard_at == 0 && cluster_version > kFirstClusterVersion)
+  if (link.heard_at == 0 && cluster_version >= kPeerLeaseVersion)
     return now < std::min(counted_since_, out_since_.at(node.number)) + lease_ms_;
   return now < out_since_.at(node.number) +
                    (link.heard_at == 0 ? lease_ms_ : std::max(lease_ms_, kUnreportedLeaseMs));
