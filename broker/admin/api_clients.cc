@@ -15,6 +15,7 @@
 #include "broker/admin/render.h"
 #include "broker/admin/subscription_json.h"
 #include "broker/base/base64.h"
+#include "broker/base/typed_text.h"
 #include "broker/routing/topic.h"
 
 namespace skein::admin {
@@ -28,8 +29,7 @@ absl::StatusOr<std::optional<Enum>> ChoiceOf(const Request& request, const char*
                                              const std::array<std::string_view, N>& names) {
   const auto text = ParameterOf(request, parameter);
   if (!text) return std::optional<Enum>();
-  const auto found = std::find(names.begin(), names.end(), *text);
-  if (found != names.end()) return std::optional(static_cast<Enum>(found - names.begin()));
+  if (const auto choice = ParseEnum<Enum>(*text, names)) return choice;
   return absl::InvalidArgumentError(
       absl::StrCat(parameter, ": one of ", absl::StrJoin(names, ", ", absl::StreamFormatter())));
 }

@@ -12,6 +12,7 @@
 #include "absl/strings/str_join.h"
 #include "broker/admin/problem_json.h"
 #include "broker/base/take_turns.h"
+#include "broker/base/typed_text.h"
 
 namespace skein::admin {
 namespace {
@@ -27,7 +28,7 @@ absl::StatusOr<shard::SuspectQuery> SuspectQueryOf(const Request& request) {
   query.search = ParameterOf(request, "search").value_or("");
   const auto kind = ParameterOf(request, "kind");
   if (!kind) return query;
-  query.kind = ProblemKindOf(*kind);
+  query.kind = ParseEnum<shard::ProblemKind>(*kind, shard::kProblemNames);
   if (query.kind) return query;
   return absl::InvalidArgumentError(
       "kind: one of " + absl::StrJoin(shard::kProblemNames, ", ", absl::StreamFormatter()));

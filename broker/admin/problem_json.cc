@@ -1,8 +1,8 @@
 #include "broker/admin/problem_json.h"
+#include "broker/base/typed_text.h"
 
 #include <algorithm>
 #include <nlohmann/json.hpp>
-#include <utility>
 
 namespace skein::admin {
 namespace {
@@ -10,13 +10,6 @@ namespace {
 // Null for kNone.
 Json DeniedActionJson(shard::DeniedAction action) {
   return OrNull(std::string(shard::kDeniedActionNames[static_cast<size_t>(action)]));
-}
-
-shard::DeniedAction DeniedActionOf(std::string_view name) {
-  const auto& names = shard::kDeniedActionNames;
-  const auto found = std::find(names.begin(), names.end(), name);
-  if (found == names.end()) return shard::DeniedAction::kNone;
-  return static_cast<shard::DeniedAction>(found - names.begin());
 }
 
 Json IncidentJson(const shard::Incident& incident) {
@@ -66,7 +59,9 @@ shard::Incident ReadIncident(shard::ProblemKind kind, const Json& json) {
   incident.event.reason = StringOf(json, "reason");
   incident.event.topic = StringOf(json, "topic");
   incident.event.rule = StringOf(json, "rule");
-  incident.action = DeniedActionOf(StringOf(json, "action"));
+  incident.action =
+      ParseEnum<shard::DeniedAction>(StringOf(json, "action"), shard::kDeniedActionNames)
+          .value_or(shard::DeniedAction::kNone);
   for (const Json& end : json.value("ends", Json()))
     incident.ends.push_back({MillisecondsOf(end, "at"), IsTrueIn(end, "orderly")});
   return incident;
@@ -78,8 +73,9 @@ shard::Evidence ReadEvidence(const Json& json) {
       {MillisecondsOf(json, "login_at"), IsTrueIn(json, "connected"), IsTrueIn(json, "durable"),
        StringOf(json, "username"), StringOf(json, "address")}};
   for (const Json& incident : json.value("incidents", Json())) {
-    if (const auto kind = ProblemKindOf(StringOf(incident, "kind")))
-      evidence.incidents.push_back(ReadIncident(*kind, incident));
+    const auto kind =
+        ParseEnum<shard::ProblemKind>(StringOf(incident, "kind"), shard::kProblemNames);
+    if (kind) evidence.incidents.push_back(ReadIncident(*kind, incident));
   }
   return evidence;
 }
@@ -98,12 +94,6 @@ Json ProblemJson(const shard::Problem& problem) {
 }
 
 }  // namespace
-
-std::optional<shard::ProblemKind> ProblemKindOf(std::string_view name) {
-  const auto found = std::find(shard::kProblemNames.begin(), shard::kProblemNames.end(), name);
-  if (found == shard::kProblemNames.end()) return std::nullopt;
-  return static_cast<shard::ProblemKind>(found - shard::kProblemNames.begin());
-}
 
 Response WithEvidence(Json part, const shard::ClientIds& client_ids, Clients& clients, int status) {
   const absl::StatusOr<shard::EvidenceByClient> found = clients.EvidenceOn(client_ids);

@@ -5,9 +5,7 @@
 // an unknown form is skipped.
 #pragma once
 
-#include <optional>
 #include <string>
-#include <string_view>
 #include <vector>
 
 #include "broker/admin/answers.h"
@@ -16,8 +14,6 @@
 #include "broker/inspect/evidence_scan.h"
 
 namespace skein::admin {
-
-std::optional<shard::ProblemKind> ProblemKindOf(std::string_view name);
 
 // This node's part of an answer, with its evidence on those clients; 503 if the shards are busy.
 Response WithEvidence(Json part, const shard::ClientIds& client_ids, Clients& clients,

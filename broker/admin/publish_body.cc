@@ -7,8 +7,10 @@
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "broker/auth/topic_rules.h"
+#include "broker/mqtt/client_codec.h"
 #include "broker/mqtt/constants.h"
 #include "broker/mqtt/utf8.h"
+#include "broker/mqtt/wire.h"
 #include "broker/routing/topic.h"
 
 namespace skein::admin {
@@ -24,15 +26,9 @@ absl::Status Wrong(std::string_view field, std::string_view allowed) {
   return absl::InvalidArgumentError(absl::StrCat(std::string(field), ": ", std::string(allowed)));
 }
 
-void AddLength(size_t size, std::string* out) {
-  out->push_back(static_cast<char>(size >> 8));
-  out->push_back(static_cast<char>(size));
-}
-
 void AddField(mqtt::PropertyId id, std::string_view value, std::string* out) {
   out->push_back(static_cast<char>(id));
-  AddLength(value.size(), out);
-  out->append(value);
+  mqtt::wire::AddBinary(out, value);
 }
 
 // Reads a text if it is there.
@@ -74,10 +70,7 @@ absl::Status ReadUserProperties(const Json& body, std::string* out) {
   if (!list.is_array() || !std::all_of(list.begin(), list.end(), good))
     return Wrong("user_properties", "a list of pairs of texts, [[\"name\", \"value\"]]");
   for (const Json& pair : list) {
-    AddField(mqtt::PropertyId::kUserProperty, pair[0].get_ref<const std::string&>(), out);
-    const std::string& value = pair[1].get_ref<const std::string&>();
-    AddLength(value.size(), out);
-    out->append(value);
+    mqtt::AppendUserProperty(pair[0].get<std::string>(), pair[1].get<std::string>(), out);
   }
   return absl::OkStatus();
 }

@@ -5,9 +5,10 @@
 
 #include <algorithm>
 #include <array>
-#include <cctype>
 
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "broker/base/absl_view.h"
 #include "broker/base/octets.h"
 #include "broker/base/read_file.h"
 #include "broker/base/typed_text.h"
@@ -28,13 +29,6 @@ Hash HashOf(std::string_view text) {
   return hash;
 }
 
-bool IsScheme(std::string_view text) {
-  return text.size() == kScheme.size() &&
-         std::equal(text.begin(), text.end(), kScheme.begin(), [](unsigned char a, char b) {
-           return std::tolower(a) == static_cast<unsigned char>(b);
-         });
-}
-
 }  // namespace
 
 absl::StatusOr<std::string> ReadToken(const std::string& file) {
@@ -53,7 +47,8 @@ absl::StatusOr<std::string> ReadToken(const std::string& file) {
 }
 
 bool ShowsToken(std::string_view authorization, std::string_view token) {
-  if (authorization.size() <= kScheme.size() || !IsScheme(authorization.substr(0, kScheme.size())))
+  if (authorization.size() <= kScheme.size() ||
+      !absl::StartsWithIgnoreCase(AsAbsl(authorization), AsAbsl(kScheme)))
     return false;
   const Hash shown = HashOf(authorization.substr(kScheme.size()));
   const Hash wanted = HashOf(token);

@@ -69,16 +69,12 @@ std::optional<uint8_t> Retained(const json& rule, bool allow, uint8_t actions) {
 }
 
 absl::Status ReadRule(const json& rule, AccessRules* rules) {
-  const auto text = [&](const char* name) {
-    const auto found = rule.find(name);
-    return found != rule.end() && found->is_string() ? found->get<std::string>() : std::string();
-  };
   for (const auto& [name, value] : rule.items()) {
     if (name != "permission" && name != "action" && name != "topic" && name != "retain")
       return NotUnderstood("acl: a rule has permission, action, topic and retain");
   }
-  const std::string permission = text("permission"), topic = text("topic");
-  const std::optional<uint8_t> actions = ActionsOf(text("action"));
+  const std::string permission = TextMember(rule, "permission"), topic = TextMember(rule, "topic");
+  const std::optional<uint8_t> actions = ActionsOf(TextMember(rule, "action"));
   if ((permission != "allow" && permission != "deny") || topic.empty() || !actions.has_value())
     return NotUnderstood("acl: permission, action or topic is missing or unknown");
   const bool allow = permission == "allow";

@@ -65,9 +65,7 @@ KeyKind KindOf(TokenAlgorithm algorithm) {
 
 // A text field of a JWK, decoded; empty if it is not there or not base64url.
 std::string Field(const json& jwk, const char* name) {
-  const auto found = jwk.find(name);
-  if (found == jwk.end() || !found->is_string()) return {};
-  return DecodeBase64Url(found->get_ref<const std::string&>()).value_or("");
+  return DecodeBase64Url(TextMember(jwk, name)).value_or("");
 }
 
 KeyPtr FromParams(const char* type, OSSL_PARAM_BLD* builder) {

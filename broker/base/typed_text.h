@@ -5,6 +5,7 @@
 // INVALID_ARGUMENT with "FILE:LINE: cause".
 #pragma once
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <optional>
@@ -53,6 +54,14 @@ std::string_view WithoutBlanks(std::string_view text);
 
 // true, yes, on, y, 1 and their opposites, in any case.
 std::optional<bool> ParseBool(std::string_view text);
+
+// The enumerator with that name. `names` is in the order of the enumeration.
+template <typename Enum>
+std::optional<Enum> ParseEnum(std::string_view name, const auto& names) {
+  const auto found = std::find(names.begin(), names.end(), name);
+  if (found == names.end()) return std::nullopt;
+  return static_cast<Enum>(found - names.begin());
+}
 
 // The first "${NAME}", "{{ NAME }}" or "<no value>" that a templating tool has left; empty: none.
 std::string_view FindPlaceholder(std::string_view text);

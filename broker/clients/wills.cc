@@ -113,14 +113,7 @@ void Wills::Park(Due due) {
 
 mqtt::MessagePtr Wills::MessageOf(const Due& due, TimeMs at) {
   const mqtt::Message& given = *due.message;
-  mqtt::Message::Init init;
-  init.topic = given.topic();
-  init.properties = given.properties();
-  init.payload = given.payload();
-  init.qos = given.qos();
-  init.retain = given.retain();
-  init.from_broker = given.from_broker();
-  init.expiry_seconds = given.expiry_seconds();
+  mqtt::Message::Init init = given.ToInit();
   init.received_at = at;
   init.publisher = due.publisher;
   init.client_hash = due.client_hash;

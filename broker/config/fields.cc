@@ -63,10 +63,6 @@ std::vector<std::string> SplitList(std::string_view text) {
   return list;
 }
 
-std::string JoinList(const std::vector<std::string>& list) {
-  return absl::StrJoin(list, ",");
-}
-
 bool ReadValue(const Field& field, std::string_view text, std::string* value) {
   if (field.valid != nullptr && !field.valid(text)) return false;
   *value = text;
@@ -134,7 +130,7 @@ std::string WriteValue(const Field&, const std::string& value) {
 }
 
 std::string WriteValue(const Field&, const std::vector<std::string>& value) {
-  return JoinList(value);
+  return absl::StrJoin(value, ",");
 }
 
 std::string WriteValue(const Field&, const std::optional<Address>& value) {

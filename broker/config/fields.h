@@ -92,7 +92,6 @@ std::string_view TakeElement(std::string_view* list);
 std::vector<std::string> SplitList(std::string_view text);
 // A list of addresses and ranges of them.
 bool AreRanges(std::string_view text);
-std::string JoinList(const std::vector<std::string>& list);
 
 // --- values as text, by their type ---
 

@@ -2,8 +2,6 @@
 #include "broker/config/keys.h"
 #include "broker/base/cluster_version.h"
 
-#include <algorithm>
-
 #include "broker/config/cluster_peers.h"
 #include "broker/config/listener_url.h"
 #include "broker/config/record_lists.h"

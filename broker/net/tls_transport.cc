@@ -12,6 +12,7 @@
 #include <string>
 #include <utility>
 
+#include "absl/strings/escaping.h"
 #include "broker/base/mutex.h"
 #include "broker/base/system_authorities.h"
 #include "broker/net/tls_files.h"
@@ -39,13 +40,7 @@ std::string TextOf(const ASN1_STRING* string) {
 }
 
 std::string Hex(const unsigned char* bytes, size_t size) {
-  constexpr char kDigits[] = "0123456789abcdef";
-  std::string text;
-  for (size_t i = 0; i < size; ++i) {
-    text += kDigits[bytes[i] >> 4];
-    text += kDigits[bytes[i] & 15];
-  }
-  return text;
+  return absl::BytesToHexString({reinterpret_cast<const char*>(bytes), size});
 }
 
 void ReadNames(X509* certificate, CertificateIdentity* identity) {

@@ -1,6 +1,5 @@
 #include "broker/publish/dedup_window.h"
 
-#include <algorithm>
 #include <array>
 #include <string_view>
 

@@ -11,6 +11,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "broker/base/absl_view.h"
+#include "broker/base/typed_text.h"
 
 namespace skein::cluster {
 namespace {
@@ -20,8 +21,9 @@ using replication::Copy;
 using replication::Row;
 using shard::NodeNumber;
 
-constexpr std::array kStatuses = {NodeStatus::kJoining, NodeStatus::kActive, NodeStatus::kStopping,
-                                  NodeStatus::kDraining, NodeStatus::kAway};
+// In the order of NodeStatus.
+constexpr std::array kStatusNames = {"joining", "active", "stopping", "draining", "away"};
+static_assert(kStatusNames.size() == static_cast<size_t>(NodeStatus::kAway) + 1);
 
 absl::Status Nonsense(std::string_view what) {
   return absl::DataLossError(absl::StrCat("the cluster's state makes no sense: ", AsAbsl(what)));
@@ -56,11 +58,9 @@ std::optional<NodeEntry> ParseEntry(const json& object) {
   if (!object.is_object()) return std::nullopt;
   NodeEntry entry;
   const auto number = object.value("number", uint64_t{UINT64_MAX});
-  const auto name = object.value("state", std::string());
-  const auto status = std::find_if(kStatuses.begin(), kStatuses.end(),
-                                   [&](NodeStatus each) { return name == NameOf(each); });
+  const auto status = ParseEnum<NodeStatus>(object.value("state", std::string()), kStatusNames);
   entry.address = object.value("address", std::string());
-  if (number >= shard::kMaxNodes || status == kStatuses.end() || !IsAddress(entry.address) ||
+  if (number >= shard::kMaxNodes || !status || !IsAddress(entry.address) ||
       !absl::SimpleHexAtoi(object.value("store", std::string()), &entry.store))
     return std::nullopt;
   entry.number = static_cast<NodeNumber>(number);
@@ -163,19 +163,7 @@ std::string ClusterState::NameOf(NodeNumber number) const {
 }
 
 const char* NameOf(NodeStatus status) {
-  switch (status) {
-    case NodeStatus::kJoining:
-      return "joining";
-    case NodeStatus::kActive:
-      return "active";
-    case NodeStatus::kStopping:
-      return "stopping";
-    case NodeStatus::kDraining:
-      return "draining";
-    case NodeStatus::kAway:
-      return "away";
-  }
-  return "";
+  return kStatusNames[static_cast<size_t>(status)];
 }
 
 const NodeEntry* ClusterState::Find(NodeNumber number) const {

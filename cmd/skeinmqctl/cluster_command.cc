@@ -8,17 +8,12 @@
 #include "cmd/skeinmqctl/ask.h"
 #include "cmd/skeinmqctl/cluster_tables.h"
 #include "cmd/skeinmqctl/commands.h"
+#include "cmd/skeinmqctl/table.h"
 
 namespace skein::ctl {
 namespace {
 
 using Json = nlohmann::json;
-
-std::string NodeState(const std::string& body) {
-  const Json json = Json::parse(body, nullptr, false);
-  const bool known = json.is_object() && json.contains("state") && json["state"].is_string();
-  return known ? json["state"].get<std::string>() : "";
-}
 
 // print: of cluster_tables.h.
 int Show(AskedNode& node, const HttpRequest& request,
@@ -93,7 +88,7 @@ int ClusterDrain(AskedNode& node, uint32_t wait_seconds) {
   while (wait_seconds > 0 && !drained) {
     answer = node.Ask({"GET", "/api/v1/cluster", {}, {}});
     if (!answer) return node.code;
-    drained = NodeState(answer->body) == "drained";
+    drained = TextOf(Json::parse(answer->body, nullptr, false), "state") == "drained";
     if (drained) break;
     if (std::chrono::steady_clock::now() > deadline) {
       return node.Fail("the node has not handed over all of its partitions within " +

@@ -195,12 +195,9 @@ bool PrintFinalized(const Json& json, std::ostream& out, std::ostream& /*err*/) 
 bool PrintRoutes(const Json& json, std::ostream& out, std::ostream& err) {
   const Json* const routes = ListOf(json, "routes");
   if (routes == nullptr) return false;
-  std::vector<Row> rows = {{"NODE", "PARTITION", "WEIGHT", "FILTER"}};
-  for (const Json& row : *routes) {
-    rows.push_back({TextOf(row, "node"), TextOf(row, "partition"), TextOf(row, "weight"),
-                    TextOf(row, "filter")});
-  }
-  PrintRows(rows, out);
+  PrintTable(
+      {{"NODE", "node"}, {"PARTITION", "partition"}, {"WEIGHT", "weight"}, {"FILTER", "filter"}},
+      *routes, out);
   if (Is(json, "truncated"))
     err << "skeinmqctl: there are more; see --limit, --prefix and --node\n";
   return true;

@@ -69,11 +69,8 @@ void PrintStore(const StoreView& view, const std::vector<PartitionSummary>& part
 
 int InspectAll(StoreView* view, bool json, std::ostream& out, std::ostream& err) {
   std::vector<PartitionSummary> partitions;
-  for (session::PartitionId partition = 0; partition < view->partitions(); ++partition) {
-    const auto summary = view->Summarize(partition);
-    if (!summary.ok()) return Fail(std::string(summary.status().message()), err);
-    partitions.push_back(*summary);
-  }
+  for (session::PartitionId partition = 0; partition < view->partitions(); ++partition)
+    partitions.push_back(view->Summarize(partition));
   const auto retained = view->SummarizeRetained();
   if (!retained.ok()) return Fail(std::string(retained.status().message()), err);
   if (!json) {
@@ -104,9 +101,7 @@ int InspectPartition(StoreView* view, session::PartitionId partition, bool json,
                     std::to_string(view->partitions()),
                 err);
   }
-  const auto summary = view->Summarize(partition);
-  if (!summary.ok()) return Fail(std::string(summary.status().message()), err);
-  OrderedJson result = PartitionJson(*summary);
+  OrderedJson result = PartitionJson(view->Summarize(partition));
   result["clients"] = OrderedJson::array();
   view->ForEachSession(partition, [&](const session::SessionImage& image) {
     if (image.client_id.starts_with('\0')) return;  // the broker's own

@@ -94,9 +94,9 @@ void NodeMetrics::AddBroker(const Parts& parts, Sheet* sheet) const {
 void NodeMetrics::AddStore(const storage::Store* store, Sheet* sheet) const {
   storage::StoreFigures figures;
   if (store != nullptr) figures = store->Figures();
-  const auto count = [&](const char* name, const char* help, const auto& read) {
+  const auto count = [&](const char* name, const char* help, auto member) {
     metrics::Family family = sheet->Counter(name, help);
-    if (store != nullptr) family.Set(Value(read(store->stats())));
+    if (store != nullptr) family.Set(Value((store->stats().*member).load()));
   };
   const auto gauge = [&](const char* name, const char* help, uint64_t value) {
     metrics::Family family = sheet->Gauge(name, help);
@@ -114,17 +114,15 @@ void NodeMetrics::AddStore(const storage::Store* store, Sheet* sheet) const {
   histogram("skeinmq_fsync_seconds", "Writing records to the log and syncing it.", &Stats::fsync,
             metrics::kMicro);
   count("skeinmq_records_written_total", "Records that were made durable.",
-        [](const Stats& stats) { return stats.records_written.load(); });
+        &Stats::records_written);
   count("skeinmq_records_cancelled_total", "Records acknowledged before they were written.",
-        [](const Stats& stats) { return stats.records_cancelled.load(); });
-  count("skeinmq_log_bytes_written_total", "Bytes of the partitions' logs.",
-        [](const Stats& stats) { return stats.bytes_written.load(); });
-  count("skeinmq_checkpoints_total", "Checkpoints of the state.",
-        [](const Stats& stats) { return stats.checkpoints.load(); });
+        &Stats::records_cancelled);
+  count("skeinmq_log_bytes_written_total", "Bytes of the partitions' logs.", &Stats::bytes_written);
+  count("skeinmq_checkpoints_total", "Checkpoints of the state.", &Stats::checkpoints);
   count("skeinmq_queue_pages_read_total", "Pages of queues read from the disk.",
-        [](const Stats& stats) { return stats.pages_read.load(); });
+        &Stats::pages_read);
   count("skeinmq_write_stalls_total", "Times that the database slowed or stopped writing.",
-        [](const Stats& stats) { return stats.write_stalls.load(); });
+        &Stats::write_stalls);
   gauge("skeinmq_write_stopped",
         "1 while new durable work is not taken: the disk is nearly full, or the database stopped.",
         figures.write_stopped ? 1 : 0);

@@ -87,7 +87,7 @@ absl::Status StoreView::Replay(session::PartitionId partition) {
   return DamagedLog(partition, at.sequence + 1, each->status().ToString());
 }
 
-absl::StatusOr<PartitionSummary> StoreView::Summarize(session::PartitionId partition) {
+PartitionSummary StoreView::Summarize(session::PartitionId partition) {
   PartitionSummary summary;
   summary.partition = partition;
   summary.first_frame = logs_[partition].first;

@@ -50,7 +50,7 @@ class StoreView {
   uint32_t partitions() const;
   bool running() const { return running_; }  // a broker used the store when it was opened
 
-  absl::StatusOr<PartitionSummary> Summarize(session::PartitionId partition);
+  PartitionSummary Summarize(session::PartitionId partition);
 
   using SessionVisit = std::function<void(const session::SessionImage&)>;
   void ForEachSession(session::PartitionId partition, const SessionVisit& visit);

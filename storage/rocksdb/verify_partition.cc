@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <climits>
-#include <memory>
 #include <optional>
 
 #include <rocksdb/db.h>

@@ -115,13 +115,12 @@ void ExpectAllThere(StoreView* view) {
   EXPECT_TRUE(view->ForEachQueued(StoreNode::Key(9), collect).ok());
   EXPECT_THAT(payloads, ElementsAre(kShared, "own", "later", kShared));
   const auto summary = view->Summarize(1);
-  ASSERT_TRUE(summary.ok());
-  EXPECT_EQ(summary->sessions, 2u);
-  EXPECT_EQ(summary->connected, 2u);
-  EXPECT_EQ(summary->subscriptions, 1u);
-  EXPECT_EQ(summary->queued_messages, 4u);
-  EXPECT_EQ(summary->last_frame, summary->applied_frame + 1);
-  EXPECT_EQ(summary->first_frame, summary->last_frame);
+  EXPECT_EQ(summary.sessions, 2u);
+  EXPECT_EQ(summary.connected, 2u);
+  EXPECT_EQ(summary.subscriptions, 1u);
+  EXPECT_EQ(summary.queued_messages, 4u);
+  EXPECT_EQ(summary.last_frame, summary.applied_frame + 1);
+  EXPECT_EQ(summary.first_frame, summary.last_frame);
   const auto retained = view->SummarizeRetained();
   ASSERT_TRUE(retained.ok());
   EXPECT_EQ(retained->messages, 1u);
@@ -154,7 +153,7 @@ TEST_F(InspectTest, WhatNeighboursHaveInTheLogOnlyIsNotShownAsOnesOwn) {
   ASSERT_TRUE(node_.Settle(node_.Enqueue(2, 1, "the neighbour's")));
   const auto view = StoreView::Open(Copy());
   ASSERT_TRUE(view.ok()) << std::string(view.status().message());
-  ASSERT_EQ((*view)->Summarize(2)->queued_messages, 1u);
+  ASSERT_EQ((*view)->Summarize(2).queued_messages, 1u);
   ExpectAllThere(view->get());
 }
 
