@@ -1,8 +1,9 @@
 #include "broker/admin/problem_json.h"
-#include "broker/base/typed_text.h"
 
 #include <algorithm>
 #include <nlohmann/json.hpp>
+
+#include "broker/base/typed_text.h"
 
 namespace skein::admin {
 namespace {

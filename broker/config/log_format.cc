@@ -1,10 +1,11 @@
 // See log_format.h.
 #include "broker/config/log_format.h"
-#include "broker/base/time_text.h"
 
 #include <algorithm>
 #include <cstdio>
 #include <nlohmann/json.hpp>
+
+#include "broker/base/time_text.h"
 
 namespace skein::config {
 namespace {

@@ -1,6 +1,4 @@
 #include "broker/net/proxy_header.h"
-#include "absl/strings/str_split.h"
-#include "broker/base/typed_text.h"
 
 #include <arpa/inet.h>
 
@@ -9,6 +7,9 @@
 #include <cstring>
 #include <string>
 #include <vector>
+
+#include "absl/strings/str_split.h"
+#include "broker/base/typed_text.h"
 
 namespace skein::net {
 namespace {
