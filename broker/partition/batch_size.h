@@ -22,12 +22,13 @@ class BatchSize {
 
   uint64_t bytes() const { return bytes_; }
 
-  // The follower has answered for a batch of `sent` bytes.
+  // The follower has answered for a batch. sent: its bytes, but at most bytes() of that time.
   void OnAnswer(uint64_t sent, TimeMs round_trip) {
-    quickest_ = std::min(quickest_, round_trip);
-    const TimeMs queued = round_trip - quickest_;
-    if (queued < kQueueMs) bytes_ = std::clamp(2 * sent, bytes_, kMostBytes);
-    if (queued > 2 * kQueueMs) bytes_ = std::clamp(sent / 2, kLeastBytes, bytes_);
+    // If even the smallest batches are slow, their size is not the cause.
+    const bool smallest = std::max(sent, bytes_) == kLeastBytes;
+    quickest_ = smallest ? round_trip : std::min(quickest_, round_trip);
+    bytes_ = round_trip - quickest_ < kQueueMs ? std::clamp(2 * sent, bytes_, kMostBytes)
+                                               : std::clamp(sent / 2, kLeastBytes, bytes_);
   }
 
  private:

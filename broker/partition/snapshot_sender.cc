@@ -68,6 +68,10 @@ void SnapshotSender::ReadFrames() {
                                snapshot_->size.bytes()});
 }
 
+void SnapshotSender::BeginBatch(uint64_t last, uint64_t bytes) {
+  snapshot_->batches.push_back({last, std::min(bytes, snapshot_->size.bytes()), env_.now});
+}
+
 void SnapshotSender::EndBatches(uint64_t last) {
   std::deque<Batch>& batches = snapshot_->batches;
   for (; !batches.empty() && batches.front().last <= last; batches.pop_front())
@@ -121,7 +125,7 @@ void SnapshotSender::SendPart(LocalCopy* copy, Follower* follower, replication::
   snapshot.next = part.next;
   snapshot.give_up_at = env_.now + LogSender::kAnswerMs;
   const bool only_part = part.first;
-  if (!part.next.empty()) snapshot.batches.push_back({0, part.bytes.size(), env_.now});
+  if (!part.next.empty()) BeginBatch(0, part.bytes.size());
   env_.stats.copied_snapshot_bytes.Add(part.bytes.size());
   sender_.MailTo(copy->id, follower->node)
       .emplace_back(CopiedState{bare.epoch, bare.life, std::move(part)});
@@ -151,7 +155,7 @@ void SnapshotSender::SendFrames(LocalCopy* copy, Follower* follower,
   } else if (stored.empty()) {
     return GiveUp(follower, "the owner's disk lacks a frame of the log");
   }
-  if (!stored.empty()) snapshot_->batches.push_back({snapshot_->sequence, bytes, env_.now});
+  if (!stored.empty()) BeginBatch(snapshot_->sequence, bytes);
   table_.Advance(copy);  // releases the pinned frames
   ReadFrames();
 }

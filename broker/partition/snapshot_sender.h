@@ -74,6 +74,7 @@ class SnapshotSender : private Uses<Env, Journal> {
   void Pin();
   void ReadPart(session::Lsn after);
   void ReadFrames();
+  void BeginBatch(uint64_t last, uint64_t bytes);
   // The follower has answered for the batches up to this frame.
   void EndBatches(uint64_t last);
   void SendPart(LocalCopy* copy, Follower* follower, replication::StatePart part);
