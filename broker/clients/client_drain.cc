@@ -7,7 +7,7 @@ namespace skein::shard::clients {
 void ClientDrain::DisconnectAll() {
   lifecycle_.CloseAll(mqtt::ReasonCode::kServerShuttingDown);
   for (size_t slot = 0; slot < relays_.slots(); ++slot)
-    relays_.SendAway(slot);
+    relays_.AskOwnerToDisconnect(slot);
 }
 
 void ClientDrain::BeginPaced() {
@@ -51,7 +51,7 @@ bool ClientDrain::Settle() {
     any_left |= follows || connection.state == Connection::State::kSentAway;
   }
   for (size_t slot = 0; slot < relays_.slots(); ++slot) {
-    if (relays_.SendAway(slot)) last_told_at_ = env_.now;
+    if (relays_.AskOwnerToDisconnect(slot)) last_told_at_ = env_.now;
   }
   return !any_left || env_.now >= std::min(settle_until_, last_told_at_ + Lifecycle::kCrossingMs);
 }
@@ -64,7 +64,7 @@ bool ClientDrain::DisconnectSome() {
   }
   while (next_relay_ < relays_.slots()) {
     if (!pace.Allows(env_.now)) return false;
-    if (relays_.SendAway(next_relay_++)) pace.Consume(1, env_.now);
+    if (relays_.AskOwnerToDisconnect(next_relay_++)) pace.Consume(1, env_.now);
   }
   return true;
 }

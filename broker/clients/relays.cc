@@ -292,7 +292,7 @@ void Relays::Weigh(Tally* memory) const {
   }
 }
 
-bool Relays::SendAway(size_t slot) {
+bool Relays::AskOwnerToDisconnect(size_t slot) {
   const Relay* const relay = relays_[slot].get();
   if (relay == nullptr || relay->ending || !cluster_.IsUp(relay->owner)) return false;
   mail_.To(relay->owner).emplace_back(RelayEnd{relay->id, true, false});

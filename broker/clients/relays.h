@@ -46,7 +46,7 @@ class Relays : private Uses<Env, ClusterMap, Postbox, Quota> {
   void EndSlow(uint64_t least);
   void Weigh(Tally* memory) const;
   // Asks the owner to end the client. Returns false if the relay is absent, ending or unlinked.
-  bool SendAway(size_t slot);
+  bool AskOwnerToDisconnect(size_t slot);
   void CloseAll();
 
   size_t size() const { return relays_.size() - free_.size(); }

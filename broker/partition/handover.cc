@@ -52,7 +52,7 @@ Connection* Handover::ConnectionOf(const SessionRef& ref) {
   return &connections_[session->connection];
 }
 
-void Handover::GoOn(PartitionId partition, Leaving* leaving) {
+void Handover::Advance(PartitionId partition, Leaving* leaving) {
   while (!leaving->connected.empty() && ConnectionOf(leaving->connected.back()) == nullptr)
     leaving->connected.pop_back();
   Partition& own = partitions_[partition];
@@ -153,7 +153,8 @@ void Handover::Run() {
         Begin(partition, heir);
     });
   }
-  leaving_.ForEach([this](PartitionId partition, Leaving& leaving) { GoOn(partition, &leaving); });
+  leaving_.ForEach(
+      [this](PartitionId partition, Leaving& leaving) { Advance(partition, &leaving); });
 }
 
 }  // namespace skein::shard

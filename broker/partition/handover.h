@@ -73,7 +73,7 @@ class Handover final
 
   void Run();
   void Begin(session::PartitionId partition, NodeNumber to);
-  void GoOn(session::PartitionId partition, Leaving* leaving);
+  void Advance(session::PartitionId partition, Leaving* leaving);
   void ServeAgain(session::PartitionId partition);
   // It is another node's.
   void LetGo(session::PartitionId partition);
