@@ -1,7 +1,7 @@
 // A question about a shard's tables, or an order to it, from another thread.
 //
 // Purpose: the shard's thread answers it in slices, between two turns of its loop, so no state is
-// shared and no client waits long. Thread: made and awaited on the asker's; `step` runs on the
+// shared and no client waits long. Thread: made and awaited on the asker's; `order` runs on the
 // shard's. Limits: kMaxQuestions wait for a shard; more are refused (Shard::Ask). Errors: an asker
 // that does not wait any longer abandons the question, and the shard drops it.
 #pragma once
@@ -18,7 +18,6 @@
 namespace skein::shard {
 
 class Core;
-struct ShardState;
 
 class Question {
  public:
@@ -26,12 +25,9 @@ class Question {
   // What is left after a slice, of a millisecond or so. kWaits: nothing can be done until something
   // happens that wakes the shard anyway.
   enum class Left : uint8_t { kNothing, kMore, kWaits };
-  // True: that was all.
-  using Step = std::function<bool(const ShardState&)>;
   // What it changes leaves with the rest of the tick.
   using Order = std::function<Left(Core*)>;
 
-  explicit Question(Step step) : step_(std::move(step)) {}
   explicit Question(Order order) : order_(std::move(order)) {}
 
   // False: there is no answer within that time, and there will be none.
@@ -42,10 +38,9 @@ class Question {
   }
 
   // The shard's. kNothing: it is over.
-  Left Answer(Core* core, const ShardState& state);
+  Left Answer(Core* core);
 
  private:
-  const Step step_;
   const Order order_;
   std::atomic<bool> abandoned_{false};
   std::binary_semaphore done_{0};

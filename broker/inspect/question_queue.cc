@@ -5,14 +5,9 @@
 
 namespace skein::shard {
 
-Question::Left Question::Answer(Core* core, const ShardState& state) {
+Question::Left Question::Answer(Core* core) {
   if (abandoned_.load(std::memory_order_relaxed)) return Left::kNothing;
-  Left left = Left::kNothing;
-  if (order_ != nullptr) {
-    left = order_(core);
-  } else if (!step_(state)) {
-    left = Left::kMore;
-  }
+  const Left left = order_(core);
   if (left == Left::kNothing) done_.release();
   return left;
 }
@@ -26,7 +21,7 @@ bool QuestionQueue::Add(std::shared_ptr<Question> question) {
 }
 
 // Those that wait for something are looked at each turn.
-bool QuestionQueue::RunFirst(Core* core, const ShardState& state) {
+bool QuestionQueue::RunFirst(Core* core) {
   size_t unseen = SIZE_MAX;
   while (unseen > 0) {
     std::shared_ptr<Question> first;
@@ -36,7 +31,7 @@ bool QuestionQueue::RunFirst(Core* core, const ShardState& state) {
       first = questions_.front();
     }
     --unseen;
-    const Question::Left left = first->Answer(core, state);
+    const Question::Left left = first->Answer(core);
     if (left == Question::Left::kMore) return true;
     MutexLock lock(mutex_);
     questions_.pop_front();

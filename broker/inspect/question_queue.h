@@ -20,12 +20,10 @@ class QuestionQueue {
   // False: too many wait already.
   bool Add(std::shared_ptr<Question> question);
   // One slice. True: there is more to do.
-  bool Run(Core* core, const ShardState& state) {
-    return waiting_.load(std::memory_order_acquire) && RunFirst(core, state);
-  }
+  bool Run(Core* core) { return waiting_.load(std::memory_order_acquire) && RunFirst(core); }
 
  private:
-  bool RunFirst(Core* core, const ShardState& state);
+  bool RunFirst(Core* core);
 
   Mutex mutex_;
   std::deque<std::shared_ptr<Question>> questions_ ABSL_GUARDED_BY(mutex_);

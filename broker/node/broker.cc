@@ -117,8 +117,9 @@ std::optional<CensusFigures> Broker::TakeCensus(TimeMs patience) const {
   std::vector<Asked> all;
   for (const auto& shard : shared_.shards) {
     Asked& asked = all.emplace_back();
-    asked.question = std::make_shared<Question>(
-        [census = asked.census](const ShardState& state) { return census->Step(state); });
+    asked.question = std::make_shared<Question>([census = asked.census](Core* core) {
+      return census->Step(core->state()) ? Question::Left::kNothing : Question::Left::kMore;
+    });
     if (!shard->Ask(asked.question)) return std::nullopt;
   }
   CensusFigures sum;

@@ -105,7 +105,7 @@ void Shard::Turn(int timeout_ms) {
   peers_.ReadAgain();
   TakeInbox();
   core_.OnStore();
-  more_work_ = questions_.Run(&core_, state_);
+  more_work_ = questions_.Run(&core_);
   core_.Tick();
   if (state_.env.now >= next_beat_) {
     next_beat_ = state_.env.now + kBeatMs;

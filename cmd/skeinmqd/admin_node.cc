@@ -105,10 +105,8 @@ admin::NodeHistory::Sample AdminNode::Measure(const shard::Broker& broker,
   figures.retained_messages = broker.retained()->stats().messages;
   figures.messages_in = totals.packets_in.publishes();
   figures.messages_out = totals.packets_out.publishes();
-  if (connectors_ != nullptr) {
-    for (const connectors::Status& connector : connectors_->List())
-      figures.messages_out += connector.tally.Of(connectors::Outcome::kSent);
-  }
+  for (const connectors::Status& connector : connectors_->List())
+    figures.messages_out += connector.tally.Of(connectors::Outcome::kSent);
   figures.cpu_ms = static_cast<uint64_t>(std::clock()) / (CLOCKS_PER_SEC / 1'000);
   figures.memory_bytes = metrics::ReadMemory().resident_bytes;
   figures.bytes_in = totals.bytes_in.value();
@@ -247,7 +245,7 @@ absl::StatusOr<shard::RouteList> AdminNode::Routes(const shard::RouteQuery& quer
   if (now.broker == nullptr) return admin::Starting();
   const auto scan = std::make_shared<shard::RouteScan>(query);
   const auto question = std::make_shared<shard::Question>(
-      [scan](const shard::ShardState& state) { return scan->Step(state); });
+      [scan](shard::Core* core) { return admin::StepScan(scan.get(), core); });
   if (!now.broker->Ask(0, question))
     return absl::UnavailableError("too many questions wait already; try again");
   if (!question->Await(kAnswerMs))
@@ -280,13 +278,12 @@ absl::Status AdminNode::Forget(const std::string& node) {
 
 absl::StatusOr<std::vector<admin::LocalLog>> AdminNode::Logs() {
   using Rows = std::vector<admin::LocalLog>;
-  const auto parts =
-      admin::AskShards<Rows, shard::Core*>(broker(), Rows(), [](Rows* rows, shard::Core* core) {
-        for (const shard::LocalCopy& copy : core->copies().table().all()) {
-          if (copy.replica.end() > 0) rows->push_back({copy.id, copy.replica.end()});
-        }
-        return shard::Question::Left::kNothing;
-      });
+  const auto parts = admin::AskShards<Rows>(broker(), Rows(), [](Rows* rows, shard::Core* core) {
+    for (const shard::LocalCopy& copy : core->copies().table().all()) {
+      if (copy.replica.end() > 0) rows->push_back({copy.id, copy.replica.end()});
+    }
+    return shard::Question::Left::kNothing;
+  });
   if (!parts.ok()) return parts.status();
   Rows all;
   for (const auto& rows : *parts)

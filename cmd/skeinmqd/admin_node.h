@@ -87,7 +87,7 @@ class AdminNode final : public admin::Node, public admin::Peers, public admin::B
   absl::StatusOr<cluster::ClusterAdmin*> Changeable();
 
   const config::Config& config_;
-  const connectors::Control* const connectors_;  // null: there are none
+  const connectors::Control* const connectors_;
   const std::chrono::steady_clock::time_point began_ = std::chrono::steady_clock::now();
   admin::NodeHistory history_;
   std::atomic<bool> reload_refused_{false};

@@ -21,28 +21,23 @@ absl::Status Unknown(const std::string& client_id) {
 }
 
 struct QueueLook {
-  struct Query {
-    std::string client_id;
-    size_t limit = 0;
-  };
-  explicit QueueLook(Query q) : query(std::move(q)) {}
-
   Left Step(shard::Core* core) {
     if (peek == nullptr) {
-      const session::Session* const session = core->state().sessions.Find(query.client_id);
+      const session::Session* const session = core->state().sessions.Find(client_id);
       if (session == nullptr) return Left::kNothing;
       const shard::ClientRow row = shard::RowOf(*session, core->state());
       total = session->connected() ? row.queued_messages + row.inflight : row.queued_messages;
-      peek = core->desk().PeekQueue(query.client_id, query.limit, &busy);
+      peek = core->desk().PeekQueue(client_id, limit, &busy);
       if (peek == nullptr) return Left::kNothing;
     }
     return peek->done ? Left::kNothing : Left::kWaits;
   }
 
-  const Query query;
+  const std::string client_id;
+  const size_t limit;
   uint64_t total = 0;
   bool busy = false;
-  std::shared_ptr<shard::OperatorDesk::Peek> peek;
+  std::shared_ptr<shard::OperatorDesk::Peek> peek = {};
 };
 
 struct EndOrder {
@@ -127,9 +122,8 @@ absl::StatusOr<admin::DepartedClient> AdminClients::FindDeparted(const std::stri
 }
 
 absl::StatusOr<admin::ClientQueue> AdminClients::Queue(const std::string& client_id, size_t limit) {
-  const auto looks = AskShards<QueueLook, shard::Core*>(
-      node_.broker(), QueueLook::Query{client_id, limit},
-      [](QueueLook* look, shard::Core* core) { return look->Step(core); });
+  const auto looks =
+      AskShards<QueueLook>(node_.broker(), QueueLook{client_id, limit}, &QueueLook::Step);
   if (!looks.ok()) return looks.status();
   for (const auto& look : *looks) {
     if (look->busy) return absl::UnavailableError("too many look into queues; try again");
@@ -207,9 +201,7 @@ absl::Status AdminClients::Kick(const std::string& client_id) {
 }
 
 absl::Status AdminClients::EndSession(const std::string& client_id) {
-  const auto orders = AskShards<EndOrder, shard::Core*>(
-      node_.serving(), client_id,
-      [](EndOrder* order, shard::Core* core) { return order->Step(core); });
+  const auto orders = AskShards<EndOrder>(node_.serving(), client_id, &EndOrder::Step);
   if (!orders.ok()) return orders.status();
   absl::Status status = Unknown(client_id);
   for (const auto& order : *orders) {

@@ -12,6 +12,7 @@
 #include <utility>
 #include <vector>
 
+#include <functional>
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "broker/node/broker.h"
@@ -33,9 +34,9 @@ inline absl::Status AwaitAll(const std::vector<std::shared_ptr<shard::Question>>
              : absl::UnavailableError("the node is too busy to answer; try again");
 }
 
-// One Scan a shard, made from the query; `step(scan, what)` runs until it is done: what is a const
-// ShardState& or, with Left as its result, a Core*. running: as BrokerSource has it.
-template <typename Scan, typename What, typename Query, typename Step>
+// One Scan a shard, made from the query; `step(scan, core)` runs until nothing is left of it.
+// running: as BrokerSource has it.
+template <typename Scan, typename Query, typename Step>
 absl::StatusOr<std::vector<std::shared_ptr<Scan>>> AskShards(
     const absl::StatusOr<shard::Broker*>& running, const Query& query, Step step) {
   if (!running.ok()) return running.status();
@@ -46,7 +47,7 @@ absl::StatusOr<std::vector<std::shared_ptr<Scan>>> AskShards(
     auto scan = std::make_shared<Scan>(query);
     scans.push_back(scan);
     questions.push_back(std::make_shared<shard::Question>(
-        [scan, step](What what) { return step(scan.get(), what); }));
+        [scan, step](shard::Core* core) { return std::invoke(step, scan.get(), core); }));
     if (!broker->Ask(id, questions.back())) {
       for (const auto& asked : questions)
         asked->Await(0);  // nobody waits for them
@@ -61,7 +62,7 @@ absl::StatusOr<std::vector<std::shared_ptr<Scan>>> AskShards(
 template <typename T, typename Ask>
 absl::StatusOr<T> FindOnShards(const absl::StatusOr<shard::Broker*>& broker, Ask ask,
                                absl::Status otherwise) {
-  const auto answers = AskShards<std::optional<T>, shard::Core*>(
+  const auto answers = AskShards<std::optional<T>>(
       broker, std::nullopt, [ask](std::optional<T>* answer, shard::Core* core) {
         *answer = ask(core);
         return shard::Question::Left::kNothing;
@@ -74,11 +75,15 @@ absl::StatusOr<T> FindOnShards(const absl::StatusOr<shard::Broker*>& broker, Ask
 }
 
 // For scans with Step(state).
+template <typename Scan>
+shard::Question::Left StepScan(Scan* scan, shard::Core* core) {
+  return scan->Step(core->state()) ? shard::Question::Left::kNothing : shard::Question::Left::kMore;
+}
+
 template <typename Scan, typename Query>
 absl::StatusOr<std::vector<std::shared_ptr<Scan>>> ScanShards(
     const absl::StatusOr<shard::Broker*>& broker, const Query& query) {
-  return AskShards<Scan, const shard::ShardState&>(
-      broker, query, [](Scan* scan, const shard::ShardState& state) { return scan->Step(state); });
+  return AskShards<Scan>(broker, query, &StepScan<Scan>);
 }
 
 // The rows of all shards in order, and whether there are more than `limit`.

@@ -47,12 +47,11 @@ absl::Status AdminTraces::TellShards(shard::Broker* broker) {
   if (const TargetsPtr traces = book_.Running(broker->Now())) all = *traces;
   watches_.AddTargets(broker->Now(), &all);
   const auto targets = std::make_shared<const trace::Targets>(std::move(all));
-  return AskShards<TargetsPtr, shard::Core*>(broker, targets,
-                                             [](TargetsPtr* its, shard::Core* core) {
-                                               core->state().tracing.Set(*its);
-                                               return shard::Question::Left::kNothing;
-                                             })
-      .status();
+  const auto set = [](TargetsPtr* its, shard::Core* core) {
+    core->state().tracing.Set(*its);
+    return shard::Question::Left::kNothing;
+  };
+  return AskShards<TargetsPtr>(broker, targets, set).status();
 }
 
 absl::Status AdminTraces::StartTrace(const trace::Spec& spec) {
