@@ -20,9 +20,7 @@ struct PublishOrder {
   Left Step(shard::Core* core) {
     shard::OperatorDesk& desk = core->desk();
     for (size_t i = 0; i < kSlice && sent.size() < messages.size(); ++i) {
-      mqtt::Message::Init& init = messages[sent.size()];
-      init.received_at = core->state().env.now;
-      const mqtt::MessagePtr message = mqtt::Message::Make(init);
+      const mqtt::MessagePtr message = messages[sent.size()]->ReceivedAt(core->state().env.now);
       sent.push_back(keep ? desk.Keep(message) : desk.Publish(message));
     }
     if (sent.size() < messages.size()) return Left::kMore;
@@ -32,9 +30,7 @@ struct PublishOrder {
     return Left::kNothing;
   }
 
-  // What the inits refer to.
-  std::vector<std::string> texts;
-  std::vector<mqtt::Message::Init> messages;
+  std::vector<mqtt::MessagePtr> messages;
   bool keep = false;
   std::vector<std::shared_ptr<Sent>> sent;
   size_t arrived = 0;
@@ -63,17 +59,6 @@ absl::Status Run(shard::Broker* broker, const std::shared_ptr<PublishOrder>& ord
     }
   }
   return absl::OkStatus();
-}
-
-// The order owns what a message is made of, for the asker may give up.
-void Add(const mqtt::Message::Init& message, PublishOrder* order) {
-  order->texts.reserve(3);
-  mqtt::Message::Init init = message;
-  for (std::string_view* part : {&init.topic, &init.properties, &init.payload}) {
-    order->texts.emplace_back(*part);
-    *part = order->texts.back();
-  }
-  order->messages.push_back(init);
 }
 
 }  // namespace
@@ -115,7 +100,7 @@ absl::StatusOr<admin::Published> AdminMessages::Publish(const mqtt::Message::Ini
                                       " bytes; limits.max_packet_size is " + std::to_string(most));
   }
   const auto order = std::make_shared<PublishOrder>();
-  Add(message, order.get());
+  order->messages = {mqtt::Message::Make(message)};
   if (absl::Status status = Run(*broker, order); !status.ok()) return status;
   return admin::Published{order->sent.front()->matched};
 }
@@ -124,13 +109,9 @@ absl::Status AdminMessages::Remove(const std::vector<std::string>& topics) {
   const auto broker = node_.serving();
   if (!broker.ok()) return broker.status();
   const auto order = std::make_shared<PublishOrder>();
-  order->texts = topics;
-  for (const std::string& topic : order->texts) {
-    mqtt::Message::Init init;
-    init.topic = topic;
-    init.qos = Qos::kAtLeastOnce;
-    init.retain = true;
-    order->messages.push_back(init);
+  for (const std::string& topic : topics) {
+    order->messages.push_back(
+        mqtt::Message::Make({.topic = topic, .qos = Qos::kAtLeastOnce, .retain = true}));
   }
   return Run(*broker, order);
 }
@@ -140,7 +121,7 @@ absl::Status AdminMessages::Keep(const mqtt::Message::Init& message) {
   if (!broker.ok()) return broker.status();
   const auto order = std::make_shared<PublishOrder>();
   order->keep = true;
-  Add(message, order.get());
+  order->messages = {mqtt::Message::Make(message)};
   return Run(*broker, order);
 }
 
