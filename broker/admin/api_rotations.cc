@@ -7,6 +7,7 @@
 #include <utility>
 #include <vector>
 
+#include "absl/functional/function_ref.h"
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_join.h"
 #include "broker/admin/answers.h"
@@ -14,6 +15,19 @@
 #include "broker/users/field_reader.h"
 
 namespace skein::admin {
+
+struct PasswordSurvey {
+  // `index` is that of the password in user.passwords.
+  auth::PasswordUse UseOf(const users::User& user, size_t index) const {
+    const auto found =
+        uses.find(auth::PasswordKey(user.name, users::DigestOf(user.passwords[index])));
+    return found == uses.end() ? auth::PasswordUse() : found->second;
+  }
+
+  auth::PasswordUses uses;
+  std::vector<std::string> silent_nodes;
+};
+
 namespace {
 
 using users::PasswordInUse;
@@ -21,6 +35,30 @@ using users::PasswordInUse;
 // Indexes into User::passwords during a rotation.
 constexpr size_t kNewPassword = 0;
 constexpr size_t kOldPassword = 1;
+
+// Question and answer are both a list of [user, digest, sessions, client id, time of login].
+Json PasswordUsesJson(const auth::PasswordUses& uses) {
+  Json rows = Json::array();
+  for (const auto& [password, use] : uses)
+    rows.push_back(
+        Json::array({password.first, password.second, use.sessions, use.client_id, use.login_at}));
+  return rows;
+}
+
+// Returns false if the text is no such list.
+bool MergePasswordUses(const std::string& text, auth::PasswordUses* uses) {
+  const Json rows = Json::parse(text, nullptr, false);
+  if (!rows.is_array()) return false;
+  for (const Json& row : rows) {
+    if (!row.is_array() || row.size() < 5 || !row[0].is_string() || !row[1].is_number_unsigned() ||
+        !row[2].is_number_unsigned() || !row[3].is_string() || !row[4].is_number_integer())
+      return false;
+    const auth::PasswordKey password(row[0].get<std::string>(), row[1].get<uint64_t>());
+    (*uses)[password].Merge(
+        {row[2].get<uint64_t>(), row[3].get<std::string>(), row[4].get<TimeMs>()});
+  }
+  return true;
+}
 
 struct RotationQuery {
   std::string role = {};  // empty: any
@@ -58,7 +96,7 @@ absl::StatusOr<RotationPage> FindRotationPage(const catalog::Table& table,
   return page;
 }
 
-Json RotationRow(const users::User& user, const PasswordSurvey::Result& survey) {
+Json RotationRow(const users::User& user, const PasswordSurvey& survey) {
   constexpr const char* kWords[] = {"unknown", "old", "new"};  // by PasswordInUse
   const auth::PasswordUse old_use = survey.UseOf(user, kOldPassword);
   const auth::PasswordUse new_use = survey.UseOf(user, kNewPassword);
@@ -113,11 +151,12 @@ absl::Status StartRotations(std::vector<users::User>* changed, Json* passwords) 
 
 // Leaves each user one password. Unless forced, first removes from *changed the users whose devices
 // might be locked out by that.
-absl::Status EndRotations(const RotationOrder& order, const std::string& who,
-                          PasswordSurvey* survey, std::vector<users::User>* changed) {
+absl::Status EndRotations(const RotationOrder& order,
+                          absl::FunctionRef<absl::StatusOr<PasswordSurvey>()> survey,
+                          std::vector<users::User>* changed) {
   const bool finish = order.action == "finish";
   if (!order.force) {
-    const absl::StatusOr<PasswordSurvey::Result> result = survey->Run(who, *changed);
+    const absl::StatusOr<PasswordSurvey> result = survey();
     if (!result.ok()) return result.status();
     if (!result->silent_nodes.empty()) {
       return absl::UnavailableError("these nodes do not say which passwords their clients use: " +
@@ -143,8 +182,45 @@ const char* AuditActionOf(const RotationOrder& order) {
 
 }  // namespace
 
+absl::Status ApiRotations::AddOwnPart(auth::PasswordUses* uses) {
+  for (auto& [password, use] : *uses)
+    use.login_at = directory_->rotation_logins().LastLogin(password);
+  return clients_->CountPasswords(uses);
+}
+
+Response ApiRotations::AnswerNode(const Request& request) {
+  auth::PasswordUses uses;
+  if (!MergePasswordUses(request.body, &uses)) return Fail(400, "a list of passwords is expected");
+  const absl::Status counted = AddOwnPart(&uses);
+  return counted.ok() ? Ok(PasswordUsesJson(uses)) : Fail(counted);
+}
+
+absl::StatusOr<PasswordSurvey> ApiRotations::Survey(const std::string& who,
+                                                    const std::vector<users::User>& users) {
+  PasswordSurvey result;
+  if (users.empty()) return result;
+  for (const users::User& user : users) {
+    for (const auth::PasswordHash& hash : user.passwords)
+      result.uses.try_emplace(auth::PasswordKey(user.name, users::DigestOf(hash)));
+  }
+  Request question;
+  question.method = "GET";
+  question.path = kRotationsPath;
+  question.body = TextOf(PasswordUsesJson(result.uses));
+  question.who = who;
+  if (absl::Status counted = AddOwnPart(&result.uses); !counted.ok()) return counted;
+  if (peers_ == nullptr) return result;
+  PeerAnswers others = peers_->Ask(question);
+  result.silent_nodes = std::move(others.silent);
+  for (const PeerAnswer& each : others.answers) {
+    if (each.response.status != 200 || !MergePasswordUses(each.response.body, &result.uses))
+      result.silent_nodes.push_back(each.node);
+  }
+  return result;
+}
+
 Response ApiRotations::List(const Request& request) {
-  if (request.from_node) return survey_.AnswerNode(request);
+  if (request.from_node) return AnswerNode(request);
   const absl::StatusOr<size_t> limit = LimitOf(request, kMostRows);
   if (!limit.ok()) return Fail(limit.status());
   const absl::StatusOr<std::string> from = PlaceOf(request);
@@ -154,7 +230,7 @@ Response ApiRotations::List(const Request& request) {
                             ParameterOf(request, "prefix").value_or(""), *from, *limit};
   const absl::StatusOr<RotationPage> page = FindRotationPage(directory_->catalog().table(), query);
   if (!page.ok()) return Fail(page.status());
-  const absl::StatusOr<PasswordSurvey::Result> survey = survey_.Run(request.who, page->users);
+  const absl::StatusOr<PasswordSurvey> survey = Survey(request.who, page->users);
   if (!survey.ok()) return Fail(survey.status());
   Json rows = Json::array();
   for (const users::User& user : page->users)
@@ -174,8 +250,9 @@ Response ApiRotations::Change(const Request& request) {
         if (!page.ok()) return page.status();
         std::vector<users::User> changed = page->users;
         Json passwords = Json::array();
-        absl::Status planned = start ? StartRotations(&changed, &passwords)
-                                     : EndRotations(*order, request.who, &survey_, &changed);
+        const auto survey = [&] { return Survey(request.who, changed); };
+        absl::Status planned =
+            start ? StartRotations(&changed, &passwords) : EndRotations(*order, survey, &changed);
         if (!planned.ok()) return planned;
         for (const users::User& user : changed) {
           plan->batch.changes.push_back({EntryKind::kUser, user.name, users::Encode(user),
