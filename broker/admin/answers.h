@@ -10,9 +10,13 @@
 #include <string>
 #include <string_view>
 
+#include <array>
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
 #include "broker/admin/http.h"
+#include "broker/base/typed_text.h"
 #include "broker/base/types.h"
 
 namespace skein::admin {
@@ -39,6 +43,16 @@ absl::StatusOr<size_t> LimitOf(const Request& request, size_t usual = kDefaultRo
                                size_t most = kMostRows);
 // true or false; nothing: it is not there.
 absl::StatusOr<std::optional<bool>> FlagOf(const Request& request, const char* name);
+// The value of a parameter, which is one of the names of an enumeration.
+template <typename Enum, size_t N>
+absl::StatusOr<std::optional<Enum>> ChoiceOf(const Request& request, const char* parameter,
+                                             const std::array<std::string_view, N>& names) {
+  const auto text = ParameterOf(request, parameter);
+  if (!text) return std::optional<Enum>();
+  if (const auto choice = ParseEnum<Enum>(*text, names)) return choice;
+  return absl::InvalidArgumentError(
+      absl::StrCat(parameter, ": one of ", absl::StrJoin(names, ", ", absl::StreamFormatter())));
+}
 // The body as an object; an empty one counts as {}. The limits are those of json_reader.h.
 absl::StatusOr<Json> BodyOf(const Request& request);
 

@@ -7,7 +7,6 @@
 #include <tuple>
 
 #include "absl/strings/str_cat.h"
-#include "absl/strings/str_join.h"
 #include "broker/admin/answers.h"
 #include "broker/admin/gather.h"
 #include "broker/admin/last_seen_json.h"
@@ -15,24 +14,12 @@
 #include "broker/admin/render.h"
 #include "broker/admin/subscription_json.h"
 #include "broker/base/base64.h"
-#include "broker/base/typed_text.h"
 #include "broker/routing/topic.h"
 
 namespace skein::admin {
 namespace {
 
 constexpr size_t kMostPeeked = 100;
-
-// The value of a parameter, which is one of the names of an enumeration.
-template <typename Enum, size_t N>
-absl::StatusOr<std::optional<Enum>> ChoiceOf(const Request& request, const char* parameter,
-                                             const std::array<std::string_view, N>& names) {
-  const auto text = ParameterOf(request, parameter);
-  if (!text) return std::optional<Enum>();
-  if (const auto choice = ParseEnum<Enum>(*text, names)) return choice;
-  return absl::InvalidArgumentError(
-      absl::StrCat(parameter, ": one of ", absl::StrJoin(names, ", ", absl::StreamFormatter())));
-}
 
 const char* VersionOf(uint8_t version) {
   return version == 5 ? "5.0" : version == 4 ? "3.1.1" : "3.1";

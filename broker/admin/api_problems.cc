@@ -9,10 +9,8 @@
 #include <vector>
 
 #include "absl/algorithm/container.h"
-#include "absl/strings/str_join.h"
 #include "broker/admin/problem_json.h"
 #include "broker/base/take_turns.h"
-#include "broker/base/typed_text.h"
 
 namespace skein::admin {
 namespace {
@@ -22,17 +20,6 @@ struct FaultyClient {
   shard::LastLogin login;
   std::vector<shard::Problem> problems;  // not empty
 };
-
-absl::StatusOr<shard::SuspectQuery> SuspectQueryOf(const Request& request) {
-  shard::SuspectQuery query;
-  query.search = ParameterOf(request, "search").value_or("");
-  const auto kind = ParameterOf(request, "kind");
-  if (!kind) return query;
-  query.kind = ParseEnum<shard::ProblemKind>(*kind, shard::kProblemNames);
-  if (query.kind) return query;
-  return absl::InvalidArgumentError(
-      "kind: one of " + absl::StrJoin(shard::kProblemNames, ", ", absl::StreamFormatter()));
-}
 
 shard::ClientIds SuspectsIn(const Json& object) {
   shard::ClientIds client_ids;
@@ -47,7 +34,7 @@ std::vector<FaultyClient> FaultyAmong(const shard::ClientIds& suspects,
                                       shard::EvidenceByClient evidence,
                                       const shard::SuspectQuery& query) {
   const auto wanted = [&](const shard::Problem& problem) {
-    return !query.kind || problem.kind == *query.kind;
+    return !query.kind || problem.kind == query.kind;
   };
   std::vector<FaultyClient> faulty;
   for (const std::string& client_id : suspects) {
@@ -112,22 +99,23 @@ Parts ApiProblems::GatherEvidence(Request request, const shard::ClientIds& suspe
 }
 
 Response ApiProblems::List(const Request& request) {
-  const auto query = SuspectQueryOf(request);
-  if (!query.ok()) return Fail(query.status());
+  const auto kind = ChoiceOf<shard::ProblemKind>(request, "kind", shard::kProblemNames);
+  if (!kind.ok()) return Fail(kind.status());
+  const shard::SuspectQuery query{*kind, ParameterOf(request, "search").value_or("")};
   const auto limit = LimitOf(request);
   if (!limit.ok()) return Fail(limit.status());
-  if (request.from_node) return request.body.empty() ? MySuspects(*query) : MyEvidence(request);
+  if (request.from_node) return request.body.empty() ? MySuspects(query) : MyEvidence(request);
 
   Request told = request;
   told.body.clear();
-  const Parts named = Gather(told, peers_, node_.name(), MySuspects(*query));
+  const Parts named = Gather(told, peers_, node_.name(), MySuspects(query));
   std::vector<shard::ClientIds> lists;
   for (const Part& part : named.parts)
     lists.push_back(SuspectsIn(*part.json));
   const shard::ClientIds suspects = shard::MergeSuspects(lists);
   if (!named.silent.empty()) told.patience_ms = kShortPatienceMs;
   Parts examined = GatherEvidence(told, suspects);
-  const std::vector<FaultyClient> faulty = FaultyAmong(suspects, TakeEvidence(&examined), *query);
+  const std::vector<FaultyClient> faulty = FaultyAmong(suspects, TakeEvidence(&examined), query);
 
   std::set<std::string> silent;
   AddUnanswered(named, &silent);

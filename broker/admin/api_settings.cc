@@ -14,6 +14,7 @@
 #include "broker/admin/gather.h"
 #include "broker/base/json_text.h"
 #include "broker/base/time_text.h"
+#include "broker/base/typed_text.h"
 
 namespace skein::admin {
 namespace {
@@ -23,21 +24,16 @@ constexpr std::array<const char*, 3> kBanFields = {"client_id", "user_name", "ad
 constexpr size_t kLongestNote = 256;
 constexpr int kPatienceMs = 4'000;  // for what takes longer than a look
 
-struct BanName {
-  auth::BanKind kind = auth::BanKind::kClientId;
-  std::string who;
-};
-
 // Exactly one of the three.
 template <typename Find>
-absl::StatusOr<BanName> NameOfBan(Find find) {
-  std::optional<BanName> name;
+absl::StatusOr<auth::Ban> NameOfBan(Find find) {
+  std::optional<auth::Ban> name;
   bool wrong = false;
   for (size_t i = 0; i < kBanFields.size(); ++i) {
     const std::optional<std::string> who = find(kBanFields[i]);
     if (!who) continue;
     wrong |= name.has_value() || who->empty();
-    name = BanName{static_cast<auth::BanKind>(i), *who};
+    name = auth::Ban{static_cast<auth::BanKind>(i), *who};
   }
   if (!name || wrong)
     return absl::InvalidArgumentError("one of client_id, user_name and address is needed");
@@ -98,13 +94,7 @@ void ApiSettings::AddTo(Router* router) {
               &ApiSettings::RemoveBackup);
 }
 
-bool ApiSettings::IsForOther(const Request& request) const {
-  const auto node = ParameterOf(request, "node");
-  return node && *node != node_.name() && !request.from_node;
-}
-
-Response ApiSettings::AskOther(const Request& request) {
-  const std::string node = *ParameterOf(request, "node");
+Response ApiSettings::AskOther(const Request& request, const std::string& node) {
   const PeerAnswers answers = peers_ == nullptr ? PeerAnswers() : peers_->Ask(request, node);
   if (!answers.answers.empty()) return answers.answers.front().response;
   if (!answers.silent.empty()) return Fail(503, absl::StrCat("node '", node, "' is silent"));
@@ -172,14 +162,12 @@ Response ApiSettings::AddBan(const Request& request) {
   if (!body.ok()) return Fail(body.status());
   const auto name = NameOfBan([&](const char* field) -> std::optional<std::string> {
     if (!body->contains(field) || (*body)[field].is_null()) return std::nullopt;
-    return (*body)[field].is_string() ? (*body)[field].get<std::string>() : "";
+    return StringOf(*body, field);
   });
   if (!name.ok()) return Fail(name.status());
   const auto until = EndOf(*body);
   if (!until.ok()) return Fail(until.status());
-  auth::Ban ban;
-  ban.kind = name->kind;
-  ban.who = name->who;
+  auth::Ban ban = *name;
   ban.until = *until;
   if (body->contains("note")) {
     if (!(*body)["note"].is_string() || (*body)["note"].get<std::string>().size() > kLongestNote)
@@ -197,13 +185,14 @@ Response ApiSettings::RemoveBan(const Request& request) {
   const auto name = NameOfBan([&](const char* field) { return ParameterOf(request, field); });
   if (!name.ok()) return Fail(name.status());
   const absl::Status status = settings_.RemoveBan(name->kind, name->who);
-  AuditBan(request, "ban.remove", {name->kind, name->who}, status);
+  AuditBan(request, "ban.remove", *name, status);
   // A ban for flapping is of one node only.
   return FirstOf(request, peers_, status.ok() ? Ok({{"deleted", true}}) : Fail(status));
 }
 
 Response ApiSettings::Config(const Request& request) {
-  if (IsForOther(request)) return AskOther(request);
+  const std::string node = ParameterOf(request, "node").value_or(node_.name());
+  if (node != node_.name() && !request.from_node) return AskOther(request, node);
   Json json;
   json["node"] = node_.name();
   json["values"] = Json::array();
@@ -232,16 +221,15 @@ Response ApiSettings::LogLevel(const Request& request) {
 Response ApiSettings::SetLogLevel(const Request& request) {
   const auto body = BodyOf(request);
   if (!body.ok()) return Fail(body.status());
-  const bool text = body->contains("level") && (*body)["level"].is_string();
-  const std::string name = text ? (*body)["level"].get<std::string>() : "";
-  const auto found = std::find(kLevels.begin(), kLevels.end(), name);
-  if (found == kLevels.end()) return Fail(400, "level: trace, debug, info, warn or error");
+  const std::string name = StringOf(*body, "level");
+  const auto level = ParseEnum<skein::LogLevel>(name, kLevels);
+  if (!level) return Fail(400, "level: trace, debug, info, warn or error");
   log_.Log(skein::LogLevel::kAudit, "log.level_changed",
            {{"operator", request.who},
             {"peer", request.peer},
             {"from", NameOf(settings_.log_level())},
             {"to", name}});
-  settings_.set_log_level(static_cast<skein::LogLevel>(found - kLevels.begin()));
+  settings_.set_log_level(*level);
   return LogLevel(request);
 }
 

@@ -33,9 +33,8 @@ class ApiSettings {
   void AuditBan(const Request& request, const char* action, const auth::Ban& ban,
                 const absl::Status& outcome);
 
-  // For a request with ?node=NAME of another node: what that one says. Nothing: it is for this one.
-  bool IsForOther(const Request& request) const;
-  Response AskOther(const Request& request);
+  // For a request with ?node=NAME of another node: what that one says.
+  Response AskOther(const Request& request, const std::string& node);
   // This node's answer and those of all others: {"nodes": [...], "silent_nodes": [...]}, each with
   // its name; 409 if one of them has refused.
   Response OnAll(const Request& request, const Response& mine);

@@ -10,6 +10,7 @@
 #include "broker/admin/user_batch.h"
 #include "broker/auth/rule_text.h"
 #include "broker/users/directory.h"
+#include "broker/users/field_reader.h"
 #include "broker/users/user_json.h"
 
 namespace skein::admin {
@@ -105,19 +106,6 @@ void PlanUserWrite(const char* action, const users::User& user, catalog::Revisio
   plan->batch.revokes = expect != catalog::kAbsent;
   plan->notes.push_back({action, user.name, DescribeUser(user)});
   *answer = users::UserJson(user);
-}
-
-absl::Status CheckRotation(const Json& body) {
-  if (absl::Status known = users::CheckFields(body, {"password", "keep_old", "finish"});
-      !known.ok())
-    return known;
-  for (const char* const flag : {"keep_old", "finish"}) {
-    if (body.contains(flag) && !body[flag].is_boolean())
-      return absl::InvalidArgumentError(absl::StrCat(flag, ": allowed: true or false"));
-  }
-  if (body.value("finish", false) && (body.contains("password") || body.value("keep_old", false)))
-    return absl::InvalidArgumentError("finish: goes with neither password nor keep_old");
-  return absl::OkStatus();
 }
 
 }  // namespace
@@ -230,9 +218,15 @@ Response ApiUsers::ChangeUser(const Request& request, const std::string& name) {
 Response ApiUsers::Rotate(const Request& request, const std::string& name) {
   const absl::StatusOr<Json> body = BodyOf(request);
   if (!body.ok()) return Fail(body.status());
-  if (const absl::Status checked = CheckRotation(*body); !checked.ok()) return Fail(checked);
-  const bool finish = body->value("finish", false);
-  const bool keep_old = body->value("keep_old", false);
+  users::FieldReader fields(*body);
+  fields.Update(users::CheckFields(*body, {"password", "keep_old", "finish"}));
+  bool keep_old = false;
+  bool finish = false;
+  fields.Read("keep_old", &keep_old);
+  fields.Read("finish", &finish);
+  if (finish && (keep_old || body->contains("password")))
+    fields.Refuse("finish", "goes with neither password nor keep_old");
+  if (!fields.status().ok()) return Fail(fields.status());
   const absl::StatusOr<NewPassword> password = NewPasswordOf(*body);
   if (!password.ok()) return Fail(password.status());
   return writer_.Write(request, [&](const catalog::Table& table, WritePlan* plan, Json* answer) {

@@ -39,9 +39,11 @@ void RouteScan::Add(std::string_view filter, bool partition, uint32_t number, No
     truncated_ = true;
     return;
   }
-  Value& value = rows_[std::move(key)];
-  value.node = node;
-  value.weight += weight;
+  RouteRow& row = rows_[std::move(key)];
+  row.filter = filter;
+  if (partition) row.partition = number;
+  row.node = node;
+  row.weight += weight;
   if (rows_.size() <= query_.limit) return;
   rows_.erase(std::prev(rows_.end()));
   truncated_ = true;
@@ -51,14 +53,8 @@ RouteList RouteScan::Take() {
   RouteList list;
   list.truncated = truncated_;
   list.rows.reserve(rows_.size());
-  for (const auto& [key, value] : rows_) {
-    const auto& [filter, partition, number] = key;
-    RouteRow& row = list.rows.emplace_back();
-    row.filter = filter;
-    if (partition) row.partition = number;
-    row.node = value.node;
-    row.weight = value.weight;
-  }
+  for (const auto& [key, row] : rows_)
+    list.rows.push_back(row);
   return list;
 }
 

@@ -52,10 +52,6 @@ class RouteScan {
  private:
   // Filter, whether a partition, its number or the node's.
   using Key = std::tuple<std::string, bool, uint32_t>;
-  struct Value {
-    NodeNumber node = 0;
-    uint64_t weight = 0;
-  };
 
   void Add(std::string_view filter, bool partition, uint32_t number, NodeNumber node,
            uint64_t weight);
@@ -63,7 +59,7 @@ class RouteScan {
   const RouteQuery query_;
   size_t part_ = 0;
   bool truncated_ = false;
-  std::map<Key, Value> rows_;
+  std::map<Key, RouteRow> rows_;
 };
 
 }  // namespace skein::shard

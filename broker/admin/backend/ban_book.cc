@@ -12,6 +12,7 @@
 #include "broker/base/absl_view.h"
 #include "broker/base/json_reader.h"
 #include "broker/base/json_text.h"
+#include "broker/base/typed_text.h"
 #include "broker/net/clock.h"
 #include "broker/node/broker.h"
 
@@ -62,14 +63,11 @@ void WriteRetained(shard::Broker* broker, std::vector<mqtt::MessagePtr> messages
 std::optional<BanBook::Name> BanBook::NameOf(std::string_view topic) {
   if (!topic.starts_with(kBans)) return std::nullopt;
   topic.remove_prefix(kBans.size());
-  const std::string_view kind = topic.substr(0, topic.find('/'));
-  for (size_t i = 0; i < kKinds.size(); ++i) {
-    if (kind != kKinds[i] || topic.size() <= kind.size()) continue;
-    const std::string_view encoded = topic.substr(kind.size() + 1);
-    Name name{static_cast<auth::BanKind>(i), {}};
-    if (absl::WebSafeBase64Unescape(AsAbsl(encoded), &name.who)) return name;
-  }
-  return std::nullopt;
+  if (topic.find('/') == topic.npos) return std::nullopt;
+  const auto kind = ParseEnum<auth::BanKind>(TakeField(&topic, '/'), kKinds);
+  std::string who;
+  if (!kind || !absl::WebSafeBase64Unescape(AsAbsl(topic), &who)) return std::nullopt;
+  return Name{*kind, who};
 }
 
 std::string BanBook::TopicOf(auth::BanKind kind, const std::string& who) {
