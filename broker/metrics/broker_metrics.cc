@@ -44,28 +44,29 @@ std::string NameOfPeer(const BrokerFigures& figures, size_t number) {
   return number < figures.peers.size() ? figures.peers[number] : std::string();
 }
 
+// The label "listener", and one with the values of an enumeration. counters: of ListenerStats.
+template <typename Member, typename Names>
+void SetByListener(Family family, const BrokerFigures& figures, const std::string& label,
+                   Member counters, const Names& names) {
+  for (size_t i = 0; i < std::min(figures.listeners.size(), figures.totals.listeners.size()); ++i) {
+    for (size_t each = 0; each < names.size(); ++each)
+      family.Set({{"listener", figures.listeners[i]}, {label, std::string(names[each])}},
+                 Value((figures.totals.listeners[i].*counters)[each]));
+  }
+}
+
 void AddConnections(const BrokerFigures& figures, Sheet* sheet) {
   const ShardStats& totals = figures.totals;
   const size_t listeners = std::min(figures.listeners.size(), totals.listeners.size());
-  Family connections = sheet->Gauge("skeinmq_connections", "Clients that are served.");
-  for (size_t i = 0; i < listeners; ++i) {
-    for (size_t version = 0; version < kVersionLabels.size(); ++version)
-      connections.Set({{"listener", figures.listeners[i]},
-                       {"protocol_version", std::string(kVersionLabels[version])}},
-                      Value(totals.listeners[i].connected[version]));
-  }
+  SetByListener(sheet->Gauge("skeinmq_connections", "Clients that are served."), figures,
+                "protocol_version", &ListenerStats::connected, kVersionLabels);
   Family accepted =
       sheet->Counter("skeinmq_connections_accepted_total", "Network connections accepted.");
   for (size_t i = 0; i < listeners; ++i)
     accepted.Set({{"listener", figures.listeners[i]}}, Value(totals.listeners[i].accepted));
-  Family refused =
-      sheet->Counter("skeinmq_connections_refused_total", "Network connections closed at accept.");
-  for (size_t i = 0; i < listeners; ++i) {
-    for (size_t reason = 0; reason < kShedReasonNames.size(); ++reason)
-      refused.Set(
-          {{"listener", figures.listeners[i]}, {"reason", std::string(kShedReasonNames[reason])}},
-          Value(totals.listeners[i].shed[reason]));
-  }
+  SetByListener(
+      sheet->Counter("skeinmq_connections_refused_total", "Network connections closed at accept."),
+      figures, "reason", &ListenerStats::shed, kShedReasonNames);
   sheet->Counter("skeinmq_connections_closed_total", "Network connections that ended.",
                  Value(totals.connections_closed));
   SetEach(sheet->Counter("skeinmq_disconnects_total", "Clients that are not served any more."),
@@ -85,6 +86,8 @@ void AddConnections(const BrokerFigures& figures, Sheet* sheet) {
       "skeinmq_reads_paused_total",
       "Times that reading from a connection was paused because too much from it was waiting.",
       Value(totals.reads_paused));
+  SetByListener(sheet->Counter("skeinmq_authentications_total", "CONNECT packets by result."),
+                figures, "result", &ListenerStats::authentications, kAuthResultNames);
 }
 
 void AddSessions(const BrokerFigures& figures, Sheet* sheet) {
@@ -192,17 +195,6 @@ void AddRefusals(const ShardStats& totals, Sheet* sheet) {
                  Value(totals.mailbox_full));
 }
 
-void AddAuthentications(const BrokerFigures& figures, Sheet* sheet) {
-  Family family = sheet->Counter("skeinmq_authentications_total", "CONNECT packets by result.");
-  const size_t listeners = std::min(figures.listeners.size(), figures.totals.listeners.size());
-  for (size_t i = 0; i < listeners; ++i) {
-    for (size_t result = 0; result < kAuthResultNames.size(); ++result)
-      family.Set(
-          {{"listener", figures.listeners[i]}, {"result", std::string(kAuthResultNames[result])}},
-          Value(figures.totals.listeners[i].authentications[result]));
-  }
-}
-
 void AddLatencies(const BrokerFigures& figures, Sheet* sheet) {
   const ShardStats& totals = figures.totals;
   Family acks =
@@ -281,7 +273,6 @@ void AddCluster(const BrokerFigures& figures, Sheet* sheet) {
 
 void AddBroker(const BrokerFigures& figures, Sheet* sheet) {
   AddConnections(figures, sheet);
-  AddAuthentications(figures, sheet);
   AddSessions(figures, sheet);
   AddTraffic(figures.totals, sheet);
   AddRefusals(figures.totals, sheet);

@@ -29,19 +29,19 @@ class Family {
   // unit: what one of the histogram's units is in the base unit of the metric.
   template <int kFirst, int kLast>
   Family& Set(const Labels& labels, const Histogram<kFirst, kLast>& histogram, double unit) {
-    std::vector<double> bounds;
-    std::vector<uint64_t> counts;
+    prometheus::ClientMetric::Histogram& shown = Add(labels).histogram;
     for (size_t i = 0; i < histogram.kBuckets; ++i) {
-      counts.push_back(histogram.bucket(i));
-      if (i + 1 < histogram.kBuckets) bounds.push_back(histogram.BoundOf(i) * unit);
+      shown.sample_count += histogram.bucket(i);
+      // The last count has no bound: the serializer adds that bucket.
+      if (i + 1 < histogram.kBuckets)
+        shown.bucket.push_back({shown.sample_count, histogram.BoundOf(i) * unit});
     }
-    return SetBuckets(labels, bounds, counts, static_cast<double>(histogram.sum()) * unit);
+    shown.sample_sum = static_cast<double>(histogram.sum()) * unit;
+    return *this;
   }
 
  private:
   prometheus::ClientMetric& Add(const Labels& labels);
-  Family& SetBuckets(const Labels& labels, const std::vector<double>& bounds,
-                     const std::vector<uint64_t>& counts, double sum);
 
   prometheus::MetricFamily& family_;
 };

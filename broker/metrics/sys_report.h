@@ -24,7 +24,6 @@ struct SysFigures {
   ShardStats totals;
   shard::CensusFigures census;
   uint64_t retained_messages = 0;
-  uint64_t retained_bytes = 0;
   MemoryFigures memory;
   TimeMs now = 0;
 };

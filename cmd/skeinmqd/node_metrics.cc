@@ -184,32 +184,27 @@ void NodeMetrics::AddCluster(const Parts& parts, Sheet* sheet) const {
 void NodeMetrics::AddLinks(const Parts& parts, Sheet* sheet) const {
   std::vector<cluster::LinkFigures> links;
   if (parts.cluster != nullptr) links = parts.cluster->net().Figures();
-  const auto each = [&](metrics::Family family, const auto& set) {
-    for (const cluster::LinkFigures& link : links)
-      set(family, link);
+  using Link = cluster::LinkFigures;
+  const auto by_peer = [&](metrics::Family family, auto figure) {
+    for (const Link& link : links)
+      family.Set({{"peer", link.member.node}}, Value(link.*figure));
   };
-  each(sheet->Gauge("skeinmq_peer_up", "1 while there is a link to the peer."),
-       [](auto& family, const auto& link) {
-         family.Set({{"peer", link.member.node}}, link.up ? 1 : 0);
-       });
-  each(sheet->Counter("skeinmq_peer_bytes_total", "Approximate bytes to and from the peer."),
-       [](auto& family, const auto& link) {
-         family.Set({{"peer", link.member.node}, {"direction", "in"}}, Value(link.bytes_in));
-         family.Set({{"peer", link.member.node}, {"direction", "out"}}, Value(link.bytes_out));
-       });
-  each(sheet->Counter("skeinmq_peer_segments_total", "TCP segments with mail sent to the peer."),
-       [](auto& family, const auto& link) {
-         family.Set({{"peer", link.member.node}}, Value(link.segments_sent));
-       });
-  each(sheet->Counter("skeinmq_peer_lost_segments_total", "Those of them that were lost."),
-       [](auto& family, const auto& link) {
-         family.Set({{"peer", link.member.node}}, Value(link.segments_lost));
-       });
-  each(sheet->Histogram("skeinmq_peer_round_trip_seconds",
-                        "From a question on the link to its answer, once a second."),
-       [](auto& family, const auto& link) {
-         family.Set({{"peer", link.member.node}}, link.round_trip, metrics::kMicro);
-       });
+  by_peer(sheet->Gauge("skeinmq_peer_up", "1 while there is a link to the peer."), &Link::up);
+  metrics::Family bytes =
+      sheet->Counter("skeinmq_peer_bytes_total", "Approximate bytes to and from the peer.");
+  for (const Link& link : links) {
+    bytes.Set({{"peer", link.member.node}, {"direction", "in"}}, Value(link.bytes_in));
+    bytes.Set({{"peer", link.member.node}, {"direction", "out"}}, Value(link.bytes_out));
+  }
+  by_peer(sheet->Counter("skeinmq_peer_segments_total", "TCP segments with mail sent to the peer."),
+          &Link::segments_sent);
+  by_peer(sheet->Counter("skeinmq_peer_lost_segments_total", "Those of them that were lost."),
+          &Link::segments_lost);
+  metrics::Family round_trips =
+      sheet->Histogram("skeinmq_peer_round_trip_seconds",
+                       "From a question on the link to its answer, once a second.");
+  for (const Link& link : links)
+    round_trips.Set({{"peer", link.member.node}}, link.round_trip, metrics::kMicro);
   sheet->Gauge("skeinmq_cluster_version_mismatch", "Linked peers that run another version.",
                Value(static_cast<uint64_t>(
                    std::count_if(links.begin(), links.end(), [](const cluster::LinkFigures& link) {

@@ -20,12 +20,11 @@
 #include "broker/security/security.h"
 #include "cluster/control/cluster_admin.h"
 #include "cmd/skeinmqd/connector_set.h"
-#include "prometheus/collectable.h"
 #include "storage/rocksdb/store.h"
 
 namespace skein {
 
-class NodeMetrics final : public prometheus::Collectable {
+class NodeMetrics {
  public:
   static constexpr TimeMs kCensusMs = 2'000;
 
@@ -47,7 +46,7 @@ class NodeMetrics final : public prometheus::Collectable {
   void NoteReload(bool done);
   void SetExpiries(security::Expiries expiries);
 
-  std::vector<prometheus::MetricFamily> Collect() const override;
+  std::vector<prometheus::MetricFamily> Collect() const;
   std::string Text() const { return metrics::TextOf(Collect()); }
 
  private:

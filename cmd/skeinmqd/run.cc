@@ -64,14 +64,6 @@ sigset_t BlockSignals() {
   return signals;
 }
 
-void TellReload(const skein::Reloader& reloader, bool by_operator, skein::AdminDoor* admin) {
-  absl::Status status;
-  if (!reloader.error().empty()) status = absl::FailedPreconditionError(reloader.error());
-  admin->board().Post(reloader.running(), reloader.origins());
-  admin->node().NoteReload(reloader.error().empty());
-  if (by_operator) admin->board().Answer(status);
-}
-
 skein::shard::ListenerInfo InfoOf(const skein::config::Listener& listener) {
   skein::shard::ListenerInfo info;
   info.name = listener.name;
@@ -428,8 +420,13 @@ void Node::Reload(std::string_view why, bool by_operator) {
     ShowExpiries();
     return results;
   };
-  admin_.metrics().NoteReload(reloader_.Reload(why, &security_, apply, renew));
-  TellReload(reloader_, by_operator, &admin_);
+  const bool whole = reloader_.Reload(why, &security_, apply, renew);
+  admin_.metrics().NoteReload(whole);
+  admin_.board().Post(reloader_.running(), reloader_.origins());
+  admin_.node().NoteReload(whole);
+  if (by_operator)
+    admin_.board().Answer(whole ? absl::OkStatus()
+                                : absl::FailedPreconditionError(reloader_.error()));
   if (!connectors) return;
   // After the answer: one that is replaced may wait seconds for its target.
   connectors_.Apply(*std::move(connectors));

@@ -18,9 +18,7 @@ void SysPublisher::Tick() {
   metrics::SysFigures figures;
   figures.totals = broker_.Totals();
   figures.census = census_;
-  const auto retained = broker_.retained()->stats();
-  figures.retained_messages = retained.messages;
-  figures.retained_bytes = retained.bytes;
+  figures.retained_messages = broker_.retained()->stats().messages;
   figures.memory = metrics::ReadMemory();
   figures.now = now;
   broker_.PublishOwn(report_.Make(figures, interval_));
