@@ -36,8 +36,7 @@ int VerifyStore(const VerifyOptions& options, std::ostream& out, std::ostream& e
 struct ExportOptions {
   std::string data_dir;
   std::optional<std::string> client_id;  // only this session
-  bool sessions = true;
-  bool retained = true;
+  bool only_retained = false;
 };
 int ExportStore(const ExportOptions& options, std::ostream& out, std::ostream& err);
 

@@ -8,66 +8,49 @@
 namespace skein::ctl {
 namespace {
 
-class Export {
- public:
-  Export(storage::StoreView* view, const ExportOptions& options, std::ostream& out)
-      : view_(*view), options_(options), out_(out) {}
-
-  absl::Status Run() {
-    for (session::PartitionId partition = 0; options_.sessions && partition < view_.partitions();
-         ++partition) {
-      view_.ForEachSession(partition,
-                           [this](const session::SessionImage& image) { Session(image); });
-      view_.ForEachEntry(partition, [&](const session::StoredEntry& stored) {
-        if (const auto entry = DecodeClientEntry(partition, stored)) Entry(*entry);
+absl::Status ExportSessions(storage::StoreView& view, const ExportOptions& options,
+                            std::ostream& out) {
+  absl::Status status;
+  uint64_t sessions = 0;
+  const auto print_entry = [&](const session::ClientEntry& entry) {
+    if (!options.client_id) out << ClientEntryJson(entry);
+  };
+  for (session::PartitionId partition = 0; partition < view.partitions(); ++partition) {
+    view.ForEachSession(partition, [&](const session::SessionImage& image) {
+      if (!status.ok()) return;
+      if (const auto entry = LegacyEntryOf(image)) return print_entry(*entry);
+      if (options.client_id && *options.client_id != image.client_id) return;
+      ++sessions;
+      out << SessionJson(image, /*pretty=*/false);
+      status = view.ForEachQueued(image.key, [&](const session::StoredDelivery& delivery) {
+        out << QueuedJson(image.client_id, delivery);
       });
-    }
-    if (options_.sessions && options_.retained) {
-      view_.ForEachEntry(session::kNodeEntries, [this](const session::StoredEntry& entry) {
-        out_ << CatalogEntryJson(entry);
-      });
-    }
-    if (!status_.ok() || !options_.retained) return status_;
-    return view_.ForEachRetained(
-        [this](const mqtt::Message& message) { out_ << RetainedJson(message); });
-  }
-
-  uint64_t sessions() const { return sessions_; }
-
- private:
-  void Entry(const session::ClientEntry& entry) {
-    if (!options_.client_id) out_ << ClientEntryJson(entry);
-  }
-
-  void Session(const session::SessionImage& image) {
-    if (!status_.ok()) return;
-    if (const auto entry = LegacyEntryOf(image)) return Entry(*entry);
-    if (options_.client_id && *options_.client_id != image.client_id) return;
-    ++sessions_;
-    out_ << SessionJson(image, /*pretty=*/false);
-    status_ = view_.ForEachQueued(image.key, [&](const session::StoredDelivery& delivery) {
-      out_ << QueuedJson(image.client_id, delivery);
+    });
+    view.ForEachEntry(partition, [&](const session::StoredEntry& stored) {
+      if (const auto entry = DecodeClientEntry(partition, stored)) print_entry(*entry);
     });
   }
-
-  storage::StoreView& view_;
-  const ExportOptions& options_;
-  std::ostream& out_;
-  absl::Status status_;
-  uint64_t sessions_ = 0;
-};
+  if (!options.client_id) {
+    view.ForEachEntry(session::kNodeEntries,
+                      [&](const session::StoredEntry& entry) { out << CatalogEntryJson(entry); });
+  } else if (status.ok() && sessions == 0) {
+    return absl::NotFoundError("no session of client id '" + *options.client_id + "'");
+  }
+  return status;
+}
 
 }  // namespace
 
 int ExportStore(const ExportOptions& options, std::ostream& out, std::ostream& err) {
   const auto view = storage::StoreView::Open(options.data_dir);
   if (!view.ok()) return Fail(std::string(view.status().message()), err);
-  Export run(view->get(), options, out);
-  if (const absl::Status status = run.Run(); !status.ok())
-    return Fail(std::string(status.message()), err);
-  if (options.client_id && run.sessions() == 0)
-    return Fail("no session of client id '" + *options.client_id + "'", err);
-  return kExitOk;
+  absl::Status status;
+  if (!options.only_retained) status = ExportSessions(**view, options, out);
+  if (status.ok() && !options.client_id) {
+    status = (*view)->ForEachRetained(
+        [&](const mqtt::Message& message) { out << RetainedJson(message); });
+  }
+  return status.ok() ? kExitOk : Fail(std::string(status.message()), err);
 }
 
 }  // namespace skein::ctl

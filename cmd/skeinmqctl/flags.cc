@@ -28,7 +28,6 @@ struct CommandLine {
   UserList passwd_list;
   ImportOptions import;
   RestoreOptions restore;
-  bool only_retained = false;
   bool all = false;
 };
 
@@ -126,7 +125,7 @@ Commands Declare(CLI::App* app, CommandLine* line) {
           ->add_option("--client-id", line->copy.client_id, "Only this session and its queue")
           ->type_name("ID");
   auto* retained =
-      commands.copy->add_flag("--retained", line->only_retained, "Only the retained messages");
+      commands.copy->add_flag("--retained", line->copy.only_retained, "Only the retained messages");
   auto* all = commands.copy->add_flag("--all", line->all, "Everything (the default)");
   one->excludes(retained)->excludes(all);
   retained->excludes(all);
@@ -198,11 +197,7 @@ int Run(int argc, const char* const* argv, std::ostream& out, std::ostream& err)
     return ChangePasswords(line.passwd, line.passwd_list, out, err);
   if (commands.passwd->parsed()) return ChangePassword(line.passwd, out, err);
   if (commands.import->parsed()) return ImportConfiguration(line.import, out, err);
-  if (commands.copy->parsed()) {
-    line.copy.sessions = !line.only_retained;
-    line.copy.retained = !line.copy.client_id.has_value();
-    return ExportStore(line.copy, out, err);
-  }
+  if (commands.copy->parsed()) return ExportStore(line.copy, out, err);
   err << app.help();
   return kExitUsage;
 }

@@ -26,16 +26,12 @@
 namespace skein::ctl {
 namespace {
 
-std::optional<std::string> GetPassword(const PasswdOptions& options, std::ostream& err) {
+absl::StatusOr<std::string> GetPassword(const PasswdOptions& options, std::ostream& err) {
   if (options.password_file.empty()) return AskPassword(err);
   const absl::StatusOr<std::string> text = ReadLine(options.password_file);
-  if (!text.ok()) {
-    Fail(std::string(text.status().message()), err);
-    return std::nullopt;
-  }
+  if (!text.ok()) return text.status();
   if (std::string_view lines = *text; !lines.empty()) return std::string(TakeLine(&lines));
-  err << "skeinmqctl: " << options.password_file << ": has no first line\n";
-  return std::nullopt;
+  return absl::InvalidArgumentError(options.password_file + ": has no first line");
 }
 
 // By user; an empty line removes the user.
@@ -96,29 +92,22 @@ int Check(const PasswdOptions& options, std::ostream& out, std::ostream& err) {
   return kExitOk;
 }
 
-// "user:hash". Nothing: the reason is on err.
-std::optional<std::string> MakeLine(const PasswdOptions& options, std::ostream& err) {
-  const std::optional<std::string> password = GetPassword(options, err);
-  if (!password.has_value()) return std::nullopt;
+// "user:hash".
+absl::StatusOr<std::string> MakeLine(const PasswdOptions& options, std::ostream& err) {
+  const absl::StatusOr<std::string> password = GetPassword(options, err);
+  if (!password.ok()) return password.status();
+  if (password->empty()) return absl::InvalidArgumentError("an empty password is not taken");
+  if (options.scram && !auth::ScramPasswordFits(*password))
+    return absl::InvalidArgumentError(
+        "a password for SCRAM is printable ASCII of at most 1024 characters");
   std::optional<std::string> hash;
-  if (password->empty()) {
-    err << "skeinmqctl: an empty password is not taken\n";
-    return std::nullopt;
-  }
-  if (options.scram && !auth::ScramPasswordFits(*password)) {
-    err << "skeinmqctl: a password for SCRAM is printable ASCII of at most 1024 characters\n";
-    return std::nullopt;
-  }
   if (options.scram) {
     const auto made = auth::ScramCredential::Make(*password, options.iterations);
     if (made.has_value()) hash = made->ToString();
   } else {
     hash = auth::PasswordHash::Make(*password);
   }
-  if (!hash.has_value()) {
-    err << "skeinmqctl: the password cannot be hashed\n";
-    return std::nullopt;
-  }
+  if (!hash.has_value()) return absl::UnavailableError("the password cannot be hashed");
   return options.user + ":" + *hash;
 }
 
@@ -249,9 +238,8 @@ int ChangePassword(const PasswdOptions& options, std::ostream& out, std::ostream
     return kExitUsage;
   }
   if (options.generate) return GenerateOne(options, out, err);
-  std::optional<std::string> line = "";
-  if (!options.remove) line = MakeLine(options, err);
-  if (!line.has_value()) return kExitProblem;
+  const absl::StatusOr<std::string> line = options.remove ? std::string() : MakeLine(options, err);
+  if (!line.ok()) return Fail(std::string(line.status().message()), err);
   const absl::Status edited =
       WithFileLocked(options.file, [&] { return EditUsers(options, *line, out); });
   return edited.ok() ? kExitOk : Fail(std::string(edited.message()), err);

@@ -32,7 +32,7 @@ class EchoOff {
 
 }  // namespace
 
-std::optional<std::string> AskPassword(std::ostream& err) {
+absl::StatusOr<std::string> AskPassword(std::ostream& err) {
   const EchoOff echo_off;
   std::string password;
   std::string again;
@@ -40,15 +40,14 @@ std::optional<std::string> AskPassword(std::ostream& err) {
     if (echo_off.terminal()) err << prompt << std::flush;
     const bool good = std::getline(std::cin, *line).good() || !line->empty();
     if (echo_off.terminal()) err << "\n";
-    if (!good) err << "skeinmqctl: no password was given\n";
     return good;
   };
-  if (!read("Password: ", &password)) return std::nullopt;
+  constexpr char kMissing[] = "no password was given";
+  if (!read("Password: ", &password)) return absl::InvalidArgumentError(kMissing);
   if (!echo_off.terminal()) return DecodeSecret(password);  // a pipe on Windows adds CR and a BOM
-  if (!read("Again: ", &again)) return std::nullopt;
+  if (!read("Again: ", &again)) return absl::InvalidArgumentError(kMissing);
   if (again == password) return password;
-  err << "skeinmqctl: the two differ\n";
-  return std::nullopt;
+  return absl::InvalidArgumentError("the two differ");
 }
 
 }  // namespace skein::ctl

@@ -28,9 +28,12 @@ namespace {
 using BulkJson = nlohmann::ordered_json;
 
 bool TryPassword(AskedNode& node, const users::Import& import, const std::string& name) {
-  const std::optional<std::string> password =
-      import.Find(name) == nullptr ? "" : AskPassword(node.err);
-  if (!password) return node.Fail("--try needs the password on standard input"), false;
+  const absl::StatusOr<std::string> password =
+      import.Find(name) == nullptr ? std::string() : AskPassword(node.err);
+  if (!password.ok()) {
+    node.Fail(std::string(password.status().message()));
+    return node.Fail("--try needs the password on standard input"), false;
+  }
   const absl::StatusOr<std::string> login = import.TryLogin(name, *password);
   if (login.ok()) {
     node.err << "skeinmqctl: " << *login << "\n";

@@ -76,11 +76,10 @@ std::optional<UserBody> BodyOfUser(AskedNode& node, const UserOptions& user) {
   if (user.finish) body["finish"] = true;
   if (!AddRules(node, user.rules, &body)) return std::nullopt;
   if (!user.password_stdin) return body;
-  const std::optional<std::string> password = AskPassword(node.err);
-  node.code = password.has_value() ? kExitOk : kExitProblem;
-  if (password.has_value() && UserBody::parse(JsonText(UserBody(*password))) != *password)
-    node.Fail("the password is not UTF-8");
-  if (node.code != kExitOk) return std::nullopt;
+  absl::StatusOr<std::string> password = AskPassword(node.err);
+  if (password.ok() && UserBody::parse(JsonText(UserBody(*password))) != *password)
+    password = absl::InvalidArgumentError("the password is not UTF-8");
+  if (!password.ok()) return node.Fail(std::string(password.status().message())), std::nullopt;
   body["password"] = *password;
   return body;
 }
