@@ -3,6 +3,7 @@
 // Purpose: one way to say what is wrong, to page through a list and to write a time. Thread: pure.
 #pragma once
 
+#include <array>
 #include <cstdint>
 #include <map>
 #include <nlohmann/json_fwd.hpp>
@@ -10,7 +11,6 @@
 #include <string>
 #include <string_view>
 
-#include <array>
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"

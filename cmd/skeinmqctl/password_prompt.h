@@ -5,6 +5,7 @@
 
 #include <iosfwd>
 #include <string>
+
 #include "absl/status/statusor.h"
 
 namespace skein::ctl {

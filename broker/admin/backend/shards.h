@@ -7,12 +7,12 @@
 
 #include <algorithm>
 #include <chrono>
+#include <functional>
 #include <iterator>
 #include <memory>
 #include <utility>
 #include <vector>
 
-#include <functional>
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "broker/node/broker.h"
