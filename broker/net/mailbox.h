@@ -2,7 +2,7 @@
 //
 // Purpose: a bounded queue without locks for exactly one producer and one consumer. Shards exchange
 // batches through it, so that one push, and one EventLoop::Wake(), serves everything a tick has for
-// the other side. Thread: TryPush()/Push() on the producer's, TryPop()/Pop() on the consumer's;
+// the other side. Thread: Push() on the producer's, Pop() on the consumer's;
 // construction and destruction while neither runs. Limits: the capacity; at the bound a push
 // returns false and takes nothing, the producer keeps the value and tries again.
 #pragma once
@@ -19,19 +19,23 @@ namespace skein::net {
 
 // T: default-constructible and movable.
 template <class T>
-class SpscRing {
+class Mailbox {
  public:
+  static constexpr size_t kDefaultCapacity = 1024;
+
   // capacity: a power of two.
-  explicit SpscRing(size_t capacity) : mask_(capacity - 1), slots_(new T[capacity]) {
+  explicit Mailbox(size_t capacity = kDefaultCapacity)
+      : mask_(capacity - 1), slots_(new T[capacity]) {
     SKEIN_CHECK(std::has_single_bit(capacity));
   }
-  SpscRing(const SpscRing&) = delete;
-  SpscRing& operator=(const SpscRing&) = delete;
+  Mailbox(const Mailbox&) = delete;
+  Mailbox& operator=(const Mailbox&) = delete;
 
   size_t capacity() const { return mask_ + 1; }
 
-  // Moves from `value` only when it returns true.
-  bool TryPush(T&& value) {
+  // Moves from `value` only when it returns true. The producer then calls the consumer's
+  // EventLoop::Wake().
+  bool Push(T&& value) {
     const size_t tail = tail_.load(std::memory_order_relaxed);
     if (tail - cached_head_ > mask_) {
       cached_head_ = head_.load(std::memory_order_acquire);
@@ -42,7 +46,8 @@ class SpscRing {
     return true;
   }
 
-  bool TryPop(T* value) {
+  // False when empty.
+  bool Pop(T* value) {
     const size_t head = head_.load(std::memory_order_relaxed);
     if (head == cached_tail_) {
       cached_tail_ = tail_.load(std::memory_order_acquire);
@@ -64,25 +69,6 @@ class SpscRing {
   size_t cached_head_ = 0;
   alignas(kCacheLine) std::atomic<size_t> head_{0};  // the consumer's line
   size_t cached_tail_ = 0;
-};
-
-// Batches (a vector of mail each) from one shard to one other.
-template <class Batch>
-class Mailbox {
- public:
-  static constexpr size_t kDefaultCapacity = 1024;
-
-  explicit Mailbox(size_t capacity = kDefaultCapacity) : ring_(capacity) {}
-
-  // Producer. False when full: the batch is left as it was. After a true the producer calls the
-  // consumer's EventLoop::Wake().
-  bool Push(Batch&& batch) { return ring_.TryPush(std::move(batch)); }
-
-  // Consumer. False when empty.
-  bool Pop(Batch* batch) { return ring_.TryPop(batch); }
-
- private:
-  SpscRing<Batch> ring_;
 };
 
 }  // namespace skein::net

@@ -118,7 +118,7 @@ class WakeStress {
  public:
   WakeStress(int producers, uint64_t items, bool bursts) : items_(items), bursts_(bursts) {
     for (int i = 0; i < producers; ++i)
-      rings_.push_back(std::make_unique<SpscRing<uint64_t>>(8));
+      rings_.push_back(std::make_unique<Mailbox<uint64_t>>(8));
   }
 
   // The sum the consumer saw, or 0 when it hung.
@@ -148,9 +148,9 @@ class WakeStress {
   uint64_t expected() const { return rings_.size() * items_ * (items_ + 1) / 2; }
 
  private:
-  void Produce(SpscRing<uint64_t>& ring) {
+  void Produce(Mailbox<uint64_t>& ring) {
     for (uint64_t i = 1; i <= items_ && !done_.load(std::memory_order_relaxed); ++i) {
-      while (!ring.TryPush(uint64_t{i}) && !done_.load(std::memory_order_relaxed)) {
+      while (!ring.Push(uint64_t{i}) && !done_.load(std::memory_order_relaxed)) {
         loop_->Wake();
         std::this_thread::yield();
       }
@@ -167,7 +167,7 @@ class WakeStress {
       turns_.fetch_add(1);
       uint64_t item;
       for (auto& ring : rings_) {
-        while (ring->TryPop(&item)) {
+        while (ring->Pop(&item)) {
           sum_ += item;
           --left;
         }
@@ -179,7 +179,7 @@ class WakeStress {
   const uint64_t items_;
   const bool bursts_;
   std::unique_ptr<EventLoop> loop_ = MakeLoop();
-  std::vector<std::unique_ptr<SpscRing<uint64_t>>> rings_;
+  std::vector<std::unique_ptr<Mailbox<uint64_t>>> rings_;
   uint64_t sum_ = 0;                // the consumer's until it is joined
   std::atomic<uint64_t> turns_{0};  // of the consumer
   std::atomic<bool> done_{false};

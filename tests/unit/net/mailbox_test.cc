@@ -9,62 +9,62 @@
 namespace skein::net {
 namespace {
 
-TEST(SpscRingTest, FirstInFirstOutUpToItsCapacity) {
-  SpscRing<std::unique_ptr<int>> ring(4);
+TEST(MailboxTest, FirstInFirstOutUpToItsCapacity) {
+  Mailbox<std::unique_ptr<int>> ring(4);
   EXPECT_EQ(ring.capacity(), 4u);
   std::unique_ptr<int> out;
-  EXPECT_FALSE(ring.TryPop(&out));
+  EXPECT_FALSE(ring.Pop(&out));
   for (int round = 0; round < 3; ++round) {
     for (int i = 0; i < 4; ++i)
-      ASSERT_TRUE(ring.TryPush(std::make_unique<int>(i)));
+      ASSERT_TRUE(ring.Push(std::make_unique<int>(i)));
     auto extra = std::make_unique<int>(99);
-    EXPECT_FALSE(ring.TryPush(std::move(extra)));
+    EXPECT_FALSE(ring.Push(std::move(extra)));
     ASSERT_NE(extra, nullptr) << "a refused push must leave its value";
     for (int i = 0; i < 4; ++i) {
-      ASSERT_TRUE(ring.TryPop(&out));
+      ASSERT_TRUE(ring.Pop(&out));
       EXPECT_EQ(*out, i);
     }
-    EXPECT_FALSE(ring.TryPop(&out));
+    EXPECT_FALSE(ring.Pop(&out));
   }
 }
 
-TEST(SpscRingTest, PoppedSlotsHoldNothing) {
-  SpscRing<std::shared_ptr<int>> ring(2);
+TEST(MailboxTest, PoppedSlotsHoldNothing) {
+  Mailbox<std::shared_ptr<int>> ring(2);
   auto value = std::make_shared<int>(1);
-  ASSERT_TRUE(ring.TryPush(std::shared_ptr<int>(value)));
+  ASSERT_TRUE(ring.Push(std::shared_ptr<int>(value)));
   std::shared_ptr<int> out;
-  ASSERT_TRUE(ring.TryPop(&out));
+  ASSERT_TRUE(ring.Pop(&out));
   out.reset();
   EXPECT_EQ(value.use_count(), 1);
 }
 
-TEST(SpscRingDeathTest, CapacityIsAPowerOfTwo) {
-  EXPECT_DEATH(SpscRing<int>(3), "check failed");
-  EXPECT_DEATH(SpscRing<int>(0), "check failed");
+TEST(MailboxDeathTest, CapacityIsAPowerOfTwo) {
+  EXPECT_DEATH(Mailbox<int>(3), "check failed");
+  EXPECT_DEATH(Mailbox<int>(0), "check failed");
 }
 
-TEST(SpscRingTest, TwoThreadsKeepOrderAndLoseNothing) {
+TEST(MailboxTest, TwoThreadsKeepOrderAndLoseNothing) {
   for (const size_t capacity : {1, 2, 64}) {
     // With little room every item costs a change of threads.
     const uint64_t items = 5'000 * capacity;
-    SpscRing<std::unique_ptr<uint64_t>> ring(capacity);
+    Mailbox<std::unique_ptr<uint64_t>> ring(capacity);
     std::thread producer([&ring, items] {
       for (uint64_t i = 0; i < items; ++i) {
         auto item = std::make_unique<uint64_t>(i);
-        while (!ring.TryPush(std::move(item)))
+        while (!ring.Push(std::move(item)))
           std::this_thread::yield();
       }
     });
     uint64_t wrong = 0;
     std::unique_ptr<uint64_t> item;
     for (uint64_t i = 0; i < items; ++i) {
-      while (!ring.TryPop(&item))
+      while (!ring.Pop(&item))
         std::this_thread::yield();
       if (item == nullptr || *item != i) ++wrong;
     }
     producer.join();
     EXPECT_EQ(wrong, 0u);
-    EXPECT_FALSE(ring.TryPop(&item));
+    EXPECT_FALSE(ring.Pop(&item));
   }
 }
 
