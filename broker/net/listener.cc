@@ -7,16 +7,18 @@
 
 #include <algorithm>
 #include <cerrno>
-#include <charconv>
 #include <cstring>
 #include <memory>
 
 #include "absl/strings/str_cat.h"
 #include "broker/base/check.h"
 #include "broker/base/deleter.h"
+#include "broker/base/typed_text.h"
 
 namespace skein::net {
 namespace {
+
+constexpr int kBacklog = 4096;
 
 using AddressList = std::unique_ptr<addrinfo, Deleter<addrinfo, ::freeaddrinfo>>;
 
@@ -44,11 +46,6 @@ bool IsHostText(const std::string& host) {
     return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || c == '-' ||
            c == '_' || c == '.';
   });
-}
-
-bool ParsePort(std::string_view text, uint16_t* port) {
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), *port);
-  return error == std::errc() && end == text.data() + text.size();
 }
 
 absl::Status BindError(const Endpoint& endpoint, std::string_view why) {
@@ -83,7 +80,7 @@ void SetOption(int fd, int level, int name, int value) {
 
 // A listening socket, or the errno in `error`. both_families: an IPv6 socket takes IPv4 connections
 // too.
-Fd Open(const sockaddr* address, socklen_t length, bool both_families, int backlog, int* error) {
+Fd Open(const sockaddr* address, socklen_t length, bool both_families, int* error) {
   Fd fd(::socket(address->sa_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0));
   if (fd.valid()) {
     SetOption(fd.get(), SOL_SOCKET, SO_REUSEADDR, 1);
@@ -91,23 +88,23 @@ Fd Open(const sockaddr* address, socklen_t length, bool both_families, int backl
     if (address->sa_family == AF_INET6) {
       SetOption(fd.get(), IPPROTO_IPV6, IPV6_V6ONLY, both_families ? 0 : 1);
     }
-    if (::bind(fd.get(), address, length) == 0 && ::listen(fd.get(), backlog) == 0) return fd;
+    if (::bind(fd.get(), address, length) == 0 && ::listen(fd.get(), kBacklog) == 0) return fd;
   }
   *error = errno;
   return Fd();
 }
 
 // Every address of both families, or of IPv4 where the machine has no IPv6.
-Fd OpenAny(uint16_t port, int backlog, int* error) {
+Fd OpenAny(uint16_t port, int* error) {
   sockaddr_in6 any6{};
   any6.sin6_family = AF_INET6;
   any6.sin6_port = htons(port);
-  Fd fd = Open(reinterpret_cast<const sockaddr*>(&any6), sizeof(any6), true, backlog, error);
+  Fd fd = Open(reinterpret_cast<const sockaddr*>(&any6), sizeof(any6), true, error);
   if (fd.valid() || (*error != EAFNOSUPPORT && *error != EADDRNOTAVAIL)) return fd;
   sockaddr_in any4{};
   any4.sin_family = AF_INET;
   any4.sin_port = htons(port);
-  return Open(reinterpret_cast<const sockaddr*>(&any4), sizeof(any4), false, backlog, error);
+  return Open(reinterpret_cast<const sockaddr*>(&any4), sizeof(any4), false, error);
 }
 
 PeerAddress PeerOf(const sockaddr_storage& address) {
@@ -141,9 +138,10 @@ absl::StatusOr<Endpoint> ParseListenUrl(std::string_view url) {
   if (colon == std::string_view::npos || rest.ends_with(']')) {
     return UrlError(url, "the port is missing");
   }
-  if (!ParsePort(rest.substr(colon + 1), &endpoint.port)) {
+  const std::optional<uint64_t> port = ParseDigits(rest.substr(colon + 1));
+  if (!port || *port > UINT16_MAX)
     return UrlError(url, "the port must be a number from 0 to 65535");
-  }
+  endpoint.port = static_cast<uint16_t>(*port);
   std::string_view host = rest.substr(0, colon);
   if (host.starts_with('[') && host.ends_with(']')) {
     endpoint.host = host.substr(1, host.size() - 2);
@@ -206,16 +204,16 @@ std::string PeerAddress::ToString() const {
               : absl::StrCat("[", AddressText(), "]:", port_);
 }
 
-absl::StatusOr<Listener> Listener::Bind(const Endpoint& endpoint, int backlog) {
+absl::StatusOr<Listener> Listener::Bind(const Endpoint& endpoint) {
   int error = 0;
   Fd fd;
   if (endpoint.host.empty()) {
-    fd = OpenAny(endpoint.port, backlog, &error);
+    fd = OpenAny(endpoint.port, &error);
   } else {
     absl::StatusOr<AddressList> list = Resolve(endpoint);
     if (!list.ok()) return list.status();
     const addrinfo& chosen = Preferred(**list);
-    fd = Open(chosen.ai_addr, chosen.ai_addrlen, false, backlog, &error);
+    fd = Open(chosen.ai_addr, chosen.ai_addrlen, false, &error);
   }
   if (!fd.valid()) return BindError(endpoint, ErrnoText(error));
   const uint16_t port = LocalPort(fd.get());

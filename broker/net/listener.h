@@ -85,7 +85,7 @@ struct AcceptResult {
 class Listener {
  public:
   // "cannot listen on tcp://127.0.0.1:1883: Address already in use".
-  static absl::StatusOr<Listener> Bind(const Endpoint& endpoint, int backlog = 4096);
+  static absl::StatusOr<Listener> Bind(const Endpoint& endpoint);
 
   int fd() const { return fd_.get(); }
   // The actual port, also when 0 was asked for.

@@ -174,9 +174,7 @@ const BIO_METHOD* TlsTransport::Method() {
 int TlsTransport::BioRead(BIO* bio, char* buffer, int size) {
   auto* const self = static_cast<TlsTransport*>(BIO_get_data(bio));
   BIO_clear_retry_flags(bio);
-  const auto wanted = static_cast<size_t>(size);
-  const IoResult got = self->below_ == nullptr ? net::Read(self->fd_, buffer, wanted)
-                                               : self->below_->Read(buffer, wanted);
+  const IoResult got = net::Read(self->fd_, self->below_.get(), buffer, static_cast<size_t>(size));
   if (got.status == IoStatus::kOk) {
     if (!std::exchange(self->heard_, true)) self->plain_text_ = IsPlainText(buffer[0]);
     return static_cast<int>(got.bytes);
@@ -190,8 +188,7 @@ int TlsTransport::BioWrite(BIO* bio, const char* data, int size) {
   auto* const self = static_cast<TlsTransport*>(BIO_get_data(bio));
   BIO_clear_retry_flags(bio);
   const iovec part{const_cast<char*>(data), static_cast<size_t>(size)};
-  const IoResult put =
-      self->below_ == nullptr ? net::Writev(self->fd_, &part, 1) : self->below_->Write(&part, 1);
+  const IoResult put = Writev(self->fd_, self->below_.get(), &part, 1);
   if (put.status == IoStatus::kOk) return static_cast<int>(put.bytes);
   if (put.status == IoStatus::kWouldBlock) BIO_set_retry_write(bio);
   self->error_ = put.error;

@@ -52,12 +52,6 @@ class WebSocketTransport final : public Transport {
 
  private:
   bool in_frame() const { return frame_left_ > 0 || header_at_ < header_size_; }
-  IoResult ReadBelow(char* buffer, size_t size) {
-    return below_ == nullptr ? net::Read(fd_, buffer, size) : below_->Read(buffer, size);
-  }
-  IoResult WriteBelow(const iovec* parts, int count) {
-    return below_ == nullptr ? net::Writev(fd_, parts, count) : below_->Write(parts, count);
-  }
   IoResult Upgrade(char* buffer, size_t size, size_t* rest);
   // Decodes what is in the buffer. kWouldBlock: there was no payload in it.
   IoResult Decode(char* buffer, size_t size);
@@ -98,7 +92,7 @@ class WebSocketTransport final : public Transport {
 IoResult WebSocketTransport::Upgrade(char* buffer, size_t size, size_t* rest) {
   *rest = 0;
   for (;;) {
-    const IoResult got = ReadBelow(buffer, std::min(size, kHandshakeRead));
+    const IoResult got = net::Read(fd_, below_.get(), buffer, std::min(size, kHandshakeRead));
     if (got.status != IoStatus::kOk) return Pass(got);
     const size_t seen = head_.size();
     head_.append(buffer, got.bytes);
@@ -163,7 +157,7 @@ IoResult WebSocketTransport::Read(char* buffer, size_t size) {
     }
   }
   for (int i = 0; i < kReadsWithoutPayload; ++i) {
-    const IoResult got = ReadBelow(buffer, size);
+    const IoResult got = net::Read(fd_, below_.get(), buffer, size);
     if (got.status != IoStatus::kOk) return Pass(got);
     const IoResult decoded = Decode(buffer, got.bytes);
     if (decoded.status != IoStatus::kWouldBlock) return decoded;
@@ -189,7 +183,7 @@ void WebSocketTransport::QueueClose(uint16_t code) {
 IoResult WebSocketTransport::FlushControl() {
   while (!control_.empty() && !in_frame()) {
     const iovec part{control_.data(), control_.size()};
-    const IoResult put = WriteBelow(&part, 1);
+    const IoResult put = Writev(fd_, below_.get(), &part, 1);
     if (put.status != IoStatus::kOk) return put;
     control_.erase(0, put.bytes);
     if (control_.empty()) {
@@ -223,7 +217,7 @@ IoResult WebSocketTransport::Write(const iovec* parts, int count) {
     all[used].iov_len = static_cast<size_t>(std::min<uint64_t>(parts[i].iov_len, room));
     room -= all[used++].iov_len;
   }
-  const IoResult put = WriteBelow(all.data(), static_cast<int>(used));
+  const IoResult put = Writev(fd_, below_.get(), all.data(), static_cast<int>(used));
   if (put.status != IoStatus::kOk) return Pass(put);
   const size_t header = std::min<size_t>(put.bytes, header_size_ - header_at_);
   header_at_ = static_cast<uint8_t>(header_at_ + header);

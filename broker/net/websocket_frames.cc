@@ -35,7 +35,7 @@ size_t WebSocketDecoder::HeaderMissing() const {
 
 WebSocketDecoder::Status WebSocketDecoder::BeginFrame() {
   opcode_ = header_[0] & 0x0F;
-  final_ = (header_[0] & 0x80) != 0;
+  const bool is_final = (header_[0] & 0x80) != 0;
   uint64_t length = header_[1] & 0x7F;
   const size_t extra = length == 126 ? 2 : length == 127 ? 8 : 0;
   if (extra > 0) {
@@ -53,7 +53,7 @@ WebSocketDecoder::Status WebSocketDecoder::BeginFrame() {
   left_ = length;
   in_frame_ = true;
   if (opcode_ >= kOpClose) {
-    if (length > kMaxControl || !final_)
+    if (length > kMaxControl || !is_final)
       return Fail(kProtocolError, "websocket: control frame too long or cut (RFC 6455 5.5)");
     control_.clear();
     return Status::kOk;
@@ -61,7 +61,7 @@ WebSocketDecoder::Status WebSocketDecoder::BeginFrame() {
   if ((opcode_ == kOpContinuation) != in_message_)
     return Fail(kProtocolError, "websocket: fragments out of order (RFC 6455 5.4)");
   if (opcode_ != kOpContinuation) message_bytes_ = 0;
-  in_message_ = !final_;
+  in_message_ = !is_final;
   if (length > max_message_bytes_ - message_bytes_)
     return Fail(kMessageTooBig, "websocket: message larger than the limit");
   message_bytes_ += length;

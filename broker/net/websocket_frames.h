@@ -60,7 +60,6 @@ class WebSocketDecoder {
   uint16_t close_code_ = 1000;
   bool in_frame_ = false;
   bool in_message_ = false;  // a fragmented message waits for its continuation
-  bool final_ = false;
   bool pong_due_ = false;
 };
 

@@ -9,6 +9,7 @@
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "broker/base/absl_view.h"
+#include "broker/base/typed_text.h"
 #include "broker/net/http_head.h"
 
 namespace skein::net {
@@ -16,21 +17,12 @@ namespace {
 
 constexpr char kGuid[] = "258EAFA5-E914-47DA-95CA-C5AB0DC85B11";  // RFC 6455 1.3
 
-// Calls visit(element) for the elements of a comma-separated list.
-template <typename Visit>
-void EachElement(std::string_view list, Visit visit) {
-  while (!list.empty()) {
-    const size_t comma = list.find(',');
-    visit(TrimBlanks(list.substr(0, comma)));
-    list.remove_prefix(comma == list.npos ? list.size() : comma + 1);
-  }
-}
-
+// `list` is separated by commas.
 bool HasElement(std::string_view list, std::string_view wanted) {
-  bool found = false;
-  EachElement(list,
-              [&](std::string_view element) { found |= EqualsIgnoringCase(element, wanted); });
-  return found;
+  while (!list.empty()) {
+    if (EqualsIgnoringCase(TrimBlanks(TakeField(&list, ',')), wanted)) return true;
+  }
+  return false;
 }
 
 struct Request {
@@ -120,14 +112,11 @@ Refusal JudgeRequest(const Request& request, const WebSocketOptions& options) {
 
 // The first of ours that is offered; empty: none.
 std::string_view ChooseProtocol(std::string_view offered) {
-  std::string_view chosen;
-  EachElement(offered, [&](std::string_view element) {
-    if (!chosen.empty()) return;
-    for (const std::string_view ours : {"mqtt", "mqttv3.1"}) {
-      if (element == ours) chosen = ours;
-    }
-  });
-  return chosen;
+  while (!offered.empty()) {
+    const std::string_view element = TrimBlanks(TakeField(&offered, ','));
+    if (element == "mqtt" || element == "mqttv3.1") return element;
+  }
+  return {};
 }
 
 std::string AcceptKey(std::string_view key) {
