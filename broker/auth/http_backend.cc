@@ -98,80 +98,61 @@ Decision DecideByAnswer(const FetchAnswer& answer, const std::string& user, bool
   return *std::move(decision);
 }
 
-struct HttpBackend::Core : std::enable_shared_from_this<Core> {
-  Core(HttpBackendOptions o, std::shared_ptr<Fetcher> f, Logger* l, Clocks c)
-      : options(std::move(o)),
-        fetcher(std::move(f)),
-        log(l),
-        clocks(std::move(c)),
-        breaker(options.breaker_failures, options.breaker_pause_ms) {}
+HttpBackend::HttpBackend(HttpBackendOptions options, std::shared_ptr<Fetcher> fetcher, Logger* log,
+                         Clocks clocks)
+    : options_(std::move(options)),
+      fetcher_(std::move(fetcher)),
+      log_(log),
+      clocks_(std::move(clocks)),
+      breaker_(options_.breaker_failures, options_.breaker_pause_ms) {}
 
-  FetchRequest Question(std::string body) const;
-  // With a question that no client can spoil.
-  void Probe();
-  Decision OnAnswer(const FetchAnswer& answer, const std::string& user, const std::string& key);
-  std::optional<Decision> Remembered(const std::string& key);
-
-  const HttpBackendOptions options;
-  const std::shared_ptr<Fetcher> fetcher;
-  Logger* const log;
-  const Clocks clocks;
-  Breaker breaker;
-  AnswerCache cache{kCached};
-};
-
-FetchRequest HttpBackend::Core::Question(std::string body) const {
+FetchRequest HttpBackend::Question(std::string body) const {
   FetchRequest ask;
-  ask.url = options.url;
+  ask.url = options_.url;
   ask.body = std::move(body);
-  ask.headers = options.headers;
+  ask.headers = options_.headers;
   ask.headers.emplace_back("Content-Type: application/json");
   ask.headers.emplace_back("Accept: application/json");
-  ask.tls = options.tls;
-  ask.timeout_ms = options.timeout_ms;
+  ask.tls = options_.tls;
+  ask.timeout_ms = options_.timeout_ms;
   return ask;
 }
 
-void HttpBackend::Core::Probe() {
+void HttpBackend::Probe() {
   ConnectRequest nobody;
   nobody.client_id = kProbeUser;
   nobody.user_name = kProbeUser;
   nobody.password = "";
   FetchRequest ask = Question(BodyOf(nobody));
   ask.turn.first = true;
-  fetcher->Send(std::move(ask), [self = shared_from_this()](const FetchAnswer& answer) {
+  fetcher_->Send(std::move(ask), [self = shared_from_this()](const FetchAnswer& answer) {
     bool failed = false;
     const Decision decision = DecideByAnswer(answer, {}, &failed);
-    if (!self->breaker.Probed(failed, self->clocks.steady()) || self->log == nullptr) return;
-    self->log->Log(
+    if (!self->breaker_.Probed(failed, self->clocks_.steady()) || self->log_ == nullptr) return;
+    self->log_->Log(
         LogLevel::kError, "http_backend.open",
-        {{"url", MaskUrl(self->options.url)}, {"why", decision.why}, {"error", answer.error}});
+        {{"url", MaskUrl(self->options_.url)}, {"why", decision.why}, {"error", answer.error}});
   });
 }
 
-Decision HttpBackend::Core::OnAnswer(const FetchAnswer& answer, const std::string& user,
-                                     const std::string& key) {
+Decision HttpBackend::OnAnswer(const FetchAnswer& answer, const std::string& user,
+                               const std::string& key) {
   bool failed = false;
   Decision decision = DecideByAnswer(answer, user, &failed);
   if (answer.crowded_out) return decision;
-  const TimeMs now = clocks.steady();
-  if (breaker.Answered(failed, now)) Probe();
+  const TimeMs now = clocks_.steady();
+  if (breaker_.Answered(failed, now)) Probe();
   const TimeMs keep =
-      decision.kind == Kind::kAllow ? options.cache_allowed_ms : options.cache_denied_ms;
-  if (!failed && keep > 0 && decision.kind != Kind::kIgnore) cache.Keep(key, decision, now + keep);
+      decision.kind == Kind::kAllow ? options_.cache_allowed_ms : options_.cache_denied_ms;
+  if (!failed && keep > 0 && decision.kind != Kind::kIgnore) cache_.Keep(key, decision, now + keep);
   return decision;
 }
 
-std::optional<Decision> HttpBackend::Core::Remembered(const std::string& key) {
-  std::optional<Decision> known = cache.Find(key, clocks.steady());
-  if (known.has_value() && known->grant.expires_at <= clocks.wall()) return std::nullopt;
+std::optional<Decision> HttpBackend::Remembered(const std::string& key) {
+  std::optional<Decision> known = cache_.Find(key, clocks_.steady());
+  if (known.has_value() && known->grant.expires_at <= clocks_.wall()) return std::nullopt;
   return known;
 }
-
-HttpBackend::HttpBackend(HttpBackendOptions options, std::shared_ptr<Fetcher> fetcher, Logger* log,
-                         Clocks clocks)
-    : core_(
-          std::make_shared<Core>(std::move(options), std::move(fetcher), log, std::move(clocks))) {}
 
 Decision HttpBackend::Begin(const ConnectRequest& request, const Done& done,
                             std::unique_ptr<Exchange>*) {
@@ -181,22 +162,22 @@ Decision HttpBackend::Begin(const ConnectRequest& request, const Done& done,
   if (user.size() > kMaxNameBytes || request.client_id.size() > kMaxNameBytes ||
       request.password.value_or("").size() > kMaxPasswordBytes)
     return Decision::Deny(ReasonCode::kBadUserNameOrPassword, "http: a name or password too long");
-  Core& core = *core_;
   std::string body = BodyOf(request);
-  const bool caching = core.options.cache_allowed_ms > 0 || core.options.cache_denied_ms > 0;
-  const std::string key = caching ? core.cache.KeyOf({body}) : std::string();
+  const bool caching = options_.cache_allowed_ms > 0 || options_.cache_denied_ms > 0;
+  const std::string key = caching ? cache_.KeyOf({body}) : std::string();
   if (caching) {
-    if (auto known = core.Remembered(key)) return *std::move(known);
+    if (auto known = Remembered(key)) return *std::move(known);
   }
-  const Breaker::Verdict verdict = core.breaker.Judge(core.clocks.steady());
+  const Breaker::Verdict verdict = breaker_.Judge(clocks_.steady());
   if (verdict == Breaker::Verdict::kRefuse)
     return Unavailable("http: the back end has failed; no requests for breaker_pause");
-  if (verdict == Breaker::Verdict::kProbe) core.Probe();
-  FetchRequest ask = core.Question(std::move(body));
-  ask.turn = {SourceOf(request.address), caching && core.cache.Knows(key)};
-  core.fetcher->Send(std::move(ask), [kept = core_, key, done, user](const FetchAnswer& answer) {
-    done(kept->OnAnswer(answer, user, key));
-  });
+  if (verdict == Breaker::Verdict::kProbe) Probe();
+  FetchRequest ask = Question(std::move(body));
+  ask.turn = {SourceOf(request.address), caching && cache_.Knows(key)};
+  fetcher_->Send(std::move(ask),
+                 [self = shared_from_this(), key, done, user](const FetchAnswer& answer) {
+                   done(self->OnAnswer(answer, user, key));
+                 });
   return Decision::Pending();
 }
 

@@ -38,7 +38,8 @@ struct HttpBackendOptions {
   TimeMs breaker_pause_ms = 10'000;
 };
 
-class HttpBackend final : public Authenticator {
+// Must be owned by a shared_ptr: an open request keeps the object alive.
+class HttpBackend final : public Authenticator, public std::enable_shared_from_this<HttpBackend> {
  public:
   static constexpr size_t kCached = 100'000;
   static constexpr size_t kMaxNameBytes = 1'024;
@@ -53,8 +54,18 @@ class HttpBackend final : public Authenticator {
                  std::unique_ptr<Exchange>* exchange) override;
 
  private:
-  struct Core;
-  const std::shared_ptr<Core> core_;
+  FetchRequest Question(std::string body) const;
+  // With a question that no client can spoil.
+  void Probe();
+  Decision OnAnswer(const FetchAnswer& answer, const std::string& user, const std::string& key);
+  std::optional<Decision> Remembered(const std::string& key);
+
+  const HttpBackendOptions options_;
+  const std::shared_ptr<Fetcher> fetcher_;
+  Logger* const log_;
+  const Clocks clocks_;
+  Breaker breaker_;
+  AnswerCache cache_{kCached};
 };
 
 // What an answer says. `user`: of CONNECT. *failed: it is no decision; the back end may be down.

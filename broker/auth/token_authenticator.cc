@@ -20,22 +20,6 @@ Decision Deny(const char* why) {
 
 }  // namespace
 
-struct TokenAuthenticator::Core : std::enable_shared_from_this<Core> {
-  Core(TokenAuthenticatorOptions o, std::shared_ptr<KeySource> k, Clocks c)
-      : options(std::move(o)), keys(std::move(k)), clocks(std::move(c)) {}
-
-  // key: in `remembered`.
-  void Decide(const std::string& token, const std::string& key, const TokenKeys& set,
-              const Done& done);
-  Decision DecideWithNewKeys(const std::string& token, bool current);
-  Decision DecisionOf(const TokenVerdict& verdict) const;
-
-  const TokenAuthenticatorOptions options;
-  const std::shared_ptr<KeySource> keys;
-  const Clocks clocks;
-  AnswerCache remembered{kRemembered};
-};
-
 Decision DecideByClaims(const std::string& text, const TokenAuthenticatorOptions& options,
                         int64_t expires_at_seconds) {
   const absl::StatusOr<json> claims = ReadJson(text);
@@ -61,36 +45,36 @@ Decision DecideByClaims(const std::string& text, const TokenAuthenticatorOptions
   return Decision::Allow(std::move(grant));
 }
 
-Decision TokenAuthenticator::Core::DecisionOf(const TokenVerdict& verdict) const {
+Decision TokenAuthenticator::DecisionOf(const TokenVerdict& verdict) const {
   if (verdict.why != nullptr) return Deny(verdict.why);
   // A token that the leeway lets in must not end its connection at once.
-  const int64_t leeway = verdict.expires_at > 0 ? options.token.leeway_seconds : 0;
-  return DecideByClaims(verdict.claims, options, verdict.expires_at + leeway);
+  const int64_t leeway = verdict.expires_at > 0 ? options_.token.leeway_seconds : 0;
+  return DecideByClaims(verdict.claims, options_, verdict.expires_at + leeway);
 }
 
-void TokenAuthenticator::Core::Decide(const std::string& token, const std::string& key,
-                                      const TokenKeys& set, const Done& done) {
-  const TokenVerdict verdict = VerifyToken(token, set, options.token, clocks.wall() / 1'000);
+void TokenAuthenticator::Decide(const std::string& token, const std::string& key,
+                                const TokenKeys& set, const Done& done) {
+  const TokenVerdict verdict = VerifyToken(token, set, options_.token, clocks_.wall() / 1'000);
   if (verdict.unknown_key) {
     // A provider may sign with a key as soon as it has published it.
-    return keys->KeyMissing(
-        [core = shared_from_this(), done, copy = std::string(token)](bool current) mutable {
-          Decision later = core->DecideWithNewKeys(copy, current);
+    return keys_->KeyMissing(
+        [self = shared_from_this(), done, copy = std::string(token)](bool current) mutable {
+          Decision later = self->DecideWithNewKeys(copy, current);
           OPENSSL_cleanse(copy.data(), copy.size());
           done(std::move(later));
         });
   }
   Decision decision = DecisionOf(verdict);
   if (decision.kind == Decision::Kind::kAllow)
-    remembered.Keep(key, decision, clocks.steady() + kRememberMs);
+    remembered_.Keep(key, decision, clocks_.steady() + kRememberMs);
   done(std::move(decision));
 }
 
-Decision TokenAuthenticator::Core::DecideWithNewKeys(const std::string& token, bool current) {
+Decision TokenAuthenticator::DecideWithNewKeys(const std::string& token, bool current) {
   uint64_t version = 0;
-  const std::shared_ptr<const TokenKeys> set = keys->Keys(&version);
+  const std::shared_ptr<const TokenKeys> set = keys_->Keys(&version);
   if (set != nullptr) {
-    const TokenVerdict verdict = VerifyToken(token, *set, options.token, clocks.wall() / 1'000);
+    const TokenVerdict verdict = VerifyToken(token, *set, options_.token, clocks_.wall() / 1'000);
     if (current || !verdict.unknown_key) return DecisionOf(verdict);
   }
   return Decision::Deny(ReasonCode::kServerUnavailable,
@@ -100,36 +84,38 @@ Decision TokenAuthenticator::Core::DecideWithNewKeys(const std::string& token, b
 TokenAuthenticator::TokenAuthenticator(TokenAuthenticatorOptions options,
                                        std::shared_ptr<KeySource> keys, WorkerPool* pool,
                                        Clocks clocks)
-    : core_(std::make_shared<Core>(std::move(options), std::move(keys), std::move(clocks))),
-      pool_(pool) {}
+    : options_(std::move(options)),
+      keys_(std::move(keys)),
+      pool_(pool),
+      clocks_(std::move(clocks)) {}
 
 Decision TokenAuthenticator::Begin(const ConnectRequest& request, const Done& done,
                                    std::unique_ptr<Exchange>*) {
   if (!request.method.empty()) return Decision::Ignore();
   const std::optional<std::string_view> given =
-      core_->options.from_user_name ? request.user_name : request.password;
+      options_.from_user_name ? request.user_name : request.password;
   if (!given.has_value() || !LooksLikeToken(*given)) return Decision::Ignore();
   if (given->size() > kMaxTokenBytes) return Deny("jwt: too long");
   uint64_t version = 0;
-  std::shared_ptr<const TokenKeys> keys = core_->keys->Keys(&version);
+  std::shared_ptr<const TokenKeys> keys = keys_->Keys(&version);
   if (keys == nullptr) {
-    core_->keys->KeyMissing();
+    keys_->KeyMissing();
     return Decision::Deny(ReasonCode::kServerUnavailable, "jwt: there are no current keys");
   }
-  const std::string key = core_->remembered.KeyOf({*given, std::to_string(version)});
-  if (auto known = core_->remembered.Find(key, core_->clocks.steady())) {
-    if (known->grant.expires_at > core_->clocks.wall()) return *std::move(known);
+  const std::string key = remembered_.KeyOf({*given, std::to_string(version)});
+  if (auto known = remembered_.Find(key, clocks_.steady())) {
+    if (known->grant.expires_at > clocks_.wall()) return *std::move(known);
   }
   WorkerPool::Job job;
-  job.run = [core = core_, keys = std::move(keys), key, done,
+  job.run = [self = shared_from_this(), keys = std::move(keys), key, done,
              token = std::string(*given)]() mutable {
-    core->Decide(token, key, *keys, done);
+    self->Decide(token, key, *keys, done);
     OPENSSL_cleanse(token.data(), token.size());
   };
   job.refuse = [done] {
     done(Decision::Deny(ReasonCode::kServerBusy, "jwt: too many logins at once"));
   };
-  pool_->Post(std::move(job), {SourceOf(request.address), core_->remembered.Knows(key)});
+  pool_->Post(std::move(job), {SourceOf(request.address), remembered_.Knows(key)});
   return Decision::Pending();
 }
 

@@ -28,7 +28,9 @@ struct TokenAuthenticatorOptions {
   std::string acl_claim = "acl";
 };
 
-class TokenAuthenticator final : public Authenticator {
+// Must be owned by a shared_ptr: a job on the pool keeps the object alive.
+class TokenAuthenticator final : public Authenticator,
+                                 public std::enable_shared_from_this<TokenAuthenticator> {
  public:
   static constexpr size_t kRemembered = 100'000;
   static constexpr TimeMs kRememberMs = 300'000;
@@ -41,10 +43,17 @@ class TokenAuthenticator final : public Authenticator {
                  std::unique_ptr<Exchange>* exchange) override;
 
  private:
-  // Everything that a job on the pool needs, so that it may outlive the authenticator.
-  struct Core;
-  const std::shared_ptr<Core> core_;
+  // key: in remembered_.
+  void Decide(const std::string& token, const std::string& key, const TokenKeys& set,
+              const Done& done);
+  Decision DecideWithNewKeys(const std::string& token, bool current);
+  Decision DecisionOf(const TokenVerdict& verdict) const;
+
+  const TokenAuthenticatorOptions options_;
+  const std::shared_ptr<KeySource> keys_;
   WorkerPool* const pool_;
+  const Clocks clocks_;
+  AnswerCache remembered_{kRemembered};
 };
 
 // What the claims of a good token grant, or why not.
