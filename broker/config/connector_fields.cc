@@ -14,10 +14,6 @@ constexpr std::string_view kBridgeVersions[] = {"3.1.1", "5"};
 constexpr std::string_view kRetainedFrom[] = {"remote", "local", "none"};
 constexpr std::string_view kBodyFormats[] = {"json", "raw", "lines"};
 
-bool IsGiven(std::string_view text) {
-  return !text.empty();
-}
-
 bool IsPair(std::string_view line) {
   return !connectors::SplitLine(line).first.empty();
 }

@@ -90,6 +90,9 @@ const Field& NearestField(std::span<const Field> fields, std::string_view name);
 // Removes the first element of a list with commas, and returns it without blanks around it.
 std::string_view TakeElement(std::string_view* list);
 std::vector<std::string> SplitList(std::string_view text);
+inline bool IsGiven(std::string_view text) {
+  return !text.empty();
+}
 // A list of addresses and ranges of them.
 bool AreRanges(std::string_view text);
 

@@ -1,6 +1,8 @@
 // See keys.h: keys by their names.
 #include <algorithm>
 
+#include "absl/strings/ascii.h"
+#include "absl/strings/str_replace.h"
 #include "broker/config/keys.h"
 
 namespace skein::config {
@@ -16,12 +18,8 @@ bool IsSection(std::string_view name) {
 }
 
 std::string EnvironmentName(std::string_view key) {
-  std::string name = "SKEINMQ_";
-  for (const char c : key) {
-    const bool lower = c >= 'a' && c <= 'z';
-    name += c == '.' || c == '-' ? '_' : lower ? static_cast<char>(c - 'a' + 'A') : c;
-  }
-  return name;
+  const std::string name = absl::StrReplaceAll(std::string(key), {{".", "_"}, {"-", "_"}});
+  return "SKEINMQ_" + absl::AsciiStrToUpper(name);
 }
 
 }  // namespace skein::config

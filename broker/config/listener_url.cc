@@ -66,8 +66,7 @@ ListenerDraft* DraftOf(void* record) {
 template <auto kSaid>
 constexpr Field Drafted(Field field) {
   field.set = [](const Field& self, std::string_view text, void* record) -> Refusal {
-    if (ReadValue(self, text, &(DraftOf(record)->*kSaid).emplace())) return std::nullopt;
-    return Allowed(self);
+    return RefusalUnless(ReadValue(self, text, &(DraftOf(record)->*kSaid).emplace()), self);
   };
   return field;
 }

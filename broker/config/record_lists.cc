@@ -22,10 +22,6 @@ constexpr std::string_view kRuleDrops[] = {"default", "newest", "oldest"};
 constexpr std::string_view kRuleWhenFull[] = {"default", "drop", "refuse"};
 constexpr std::string_view kNamePattern = "a name, or the beginning of names and a *";
 
-bool IsSaid(std::string_view text) {
-  return !text.empty();
-}
-
 bool IsNamePattern(std::string_view text) {
   return !text.empty() && text.find('*') >= text.size() - 1;
 }
@@ -67,8 +63,7 @@ constexpr Field UntilField(Field field) {
   field.set = [](const Field& self, std::string_view text, void* record) -> Refusal {
     std::string time(text);
     if (time.size() > 10 && time[10] == ' ') time[10] = 'T';
-    if (ReadValue(self, time, &static_cast<Ban*>(record)->until)) return std::nullopt;
-    return Allowed(self);
+    return RefusalUnless(ReadValue(self, time, &static_cast<Ban*>(record)->until), self);
   };
   return field;
 }
@@ -122,7 +117,7 @@ constexpr Field kAuthenticatorFields[] = {
                                "Lines of `user:hash`, made by `skeinmqctl passwd` (`--scram` for "
                                "scram_file) or mosquitto_passwd. For password_file also a folder "
                                "with a file for each user, which has the password.",
-                               IsSaid)
+                               IsGiven)
         .Usually("required for password_file and scram_file"),
     UnknownUserField(
         Word<&Authenticator::unknown_user_denied>("unknown_user", kUnknownUser,
@@ -217,8 +212,8 @@ constexpr Field kAuthenticatorFields[] = {
 };
 
 constexpr Field kBanFields[] = {
-    Text<&Ban::client_id>("client_id", "a text", "The client id.", IsSaid).Usually("one of three"),
-    Text<&Ban::user_name>("user_name", "a text", "The user name.", IsSaid).Usually("one of three"),
+    Text<&Ban::client_id>("client_id", "a text", "The client id.", IsGiven).Usually("one of three"),
+    Text<&Ban::user_name>("user_name", "a text", "The user name.", IsGiven).Usually("one of three"),
     Text<&Ban::address>(
         "address", "an address or a range, 192.0.2.0/24",
         "Where the client connects from; behind a load balancer, what its PROXY header says.",
@@ -227,7 +222,7 @@ constexpr Field kBanFields[] = {
     UntilField(
         Text<&Ban::until>("until", "a time, 2030-12-31T23:59:59Z", "When the ban is over.", IsTime))
         .Usually("permanent"),
-    Text<&Ban::note>("note", "a text", "For people.", IsSaid),
+    Text<&Ban::note>("note", "a text", "For people.", IsGiven),
 };
 
 constexpr Field kTopicLimitFields[] = {
@@ -271,8 +266,9 @@ constexpr Field kAdminTokenFields[] = {
         .Usually("required without users"),
     Flag<&AdminToken::users>(
         "users", "It may read and change built-in users and roles; without a role, nothing else."),
-    Text<&AdminToken::file>(
-        "file", "a path", "File whose first line is the token. It is read at each request.", IsSaid)
+    Text<&AdminToken::file>("file", "a path",
+                            "File whose first line is the token. It is read at each request.",
+                            IsGiven)
         .Usually("required"),
 };
 

@@ -6,13 +6,10 @@
 #include "absl/strings/str_cat.h"
 #include "broker/config/keys.h"
 #include "broker/config/listener_url.h"
+#include "broker/config/record_lists.h"
 
 namespace skein::config {
 namespace {
-
-std::span<const Field> ListenerFields() {
-  return FindKey("listeners")->records->fields;
-}
 
 // Finds the listener in the new configuration: by name, or else by address unless the port is 0.
 // Returns null if the new configuration has no such listener.
@@ -41,7 +38,7 @@ bool PlanListener(const Config& next, Listener* listener, std::vector<std::strin
   }
   const bool alike = ServesAlike(*listener, *successor);
   if (alike) listener->allow_anonymous = successor->allow_anonymous;
-  for (const Field& field : ListenerFields()) {
+  for (const Field& field : kListeners.fields) {
     if (alike && field.reloads) {
       field.copy(successor, listener);
     } else if (field.get(field, listener) != field.get(field, successor)) {
@@ -56,8 +53,7 @@ bool PlanListener(const Config& next, Listener* listener, std::vector<std::strin
 void KeepAuthenticators(const Config& running, Config* planned) {
   for (const Authenticator& old : running.authentication) {
     const auto names_it = [&](const Listener& listener) {
-      return std::count(listener.authentication.begin(), listener.authentication.end(), old.name) >
-             0;
+      return std::ranges::count(listener.authentication, old.name) > 0;
     };
     const auto is_it = [&](const Authenticator& each) { return each.name == old.name; };
     if (std::any_of(planned->listeners.begin(), planned->listeners.end(), names_it) &&
@@ -90,9 +86,8 @@ void PlanListeners(const Config& running, const Config& next, ReloadPlan* plan) 
 void LowerClientRoles(const Config& next, Config* planned) {
   AdminRoles kept;
   for (const auto& [name, role] : planned->admin_client_roles) {
-    for (const auto& [next_name, next_role] : next.admin_client_roles) {
-      if (name == next_name) kept.insert(kept.end(), {name, std::min(role, next_role)});
-    }
+    const auto found = next.admin_client_roles.find(name);
+    if (found != next.admin_client_roles.end()) kept[name] = std::min(role, found->second);
   }
   planned->admin_client_roles = std::move(kept);
 }
