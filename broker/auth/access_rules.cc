@@ -236,8 +236,7 @@ bool Names(const Compiled& compiled, const Principal& client) {
   const std::optional<IpBytes> address = ParseIp(client.address);
   // Where the address is not known an allowing rule does not help, and a denying one holds.
   if (!address) return rule.allow == (client.address == kAnyAddress);
-  return std::any_of(compiled.blocks.begin(), compiled.blocks.end(),
-                     [&](const AddressRange& block) { return block.Contains(*address); });
+  return AnyContains(compiled.blocks, *address);
 }
 
 bool HasWildcard(std::string_view filter) {
@@ -342,14 +341,10 @@ absl::Status AccessRules::Add(const Rule& rule) {
       return name.ends_with('*');
     });
   };
-  if (exact(rule.users)) {
-    for (const std::string& user : rule.users) {
-      Impl::Order& order = impl_->by_user[user];
-      if (order.empty() || order.back() != index) order.push_back(index);
-    }
-  } else if (exact(rule.client_ids)) {
-    for (const std::string& id : rule.client_ids) {
-      Impl::Order& order = impl_->by_client[id];
+  const bool by_user = exact(rule.users);
+  if (by_user || exact(rule.client_ids)) {
+    for (const std::string& name : by_user ? rule.users : rule.client_ids) {
+      Impl::Order& order = by_user ? impl_->by_user[name] : impl_->by_client[name];
       if (order.empty() || order.back() != index) order.push_back(index);
     }
   } else {

@@ -46,6 +46,9 @@ enum Action : uint8_t {
   // built-in users and dynamic security have such rules, and where none applies it is allowed.
   kReceive = 32,
 };
+// What other brokers call publishing and subscribing.
+inline constexpr uint8_t kAnyPublish = kPublish | kRetain | kWill;
+inline constexpr uint8_t kAnySubscribe = kSubscribe | kShare;
 
 enum class Access : uint8_t { kAllow, kDeny, kCheckEach };
 

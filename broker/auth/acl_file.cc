@@ -11,9 +11,6 @@
 namespace skein::auth {
 namespace {
 
-constexpr uint8_t kAclRead = kSubscribe | kShare;
-constexpr uint8_t kAclWrite = kPublish | kRetain | kWill;
-
 // Takes the first word off `line`, with the blanks behind it.
 std::string_view TakeAclWord(std::string_view* line) {
   const std::string_view word = line->substr(0, line->find_first_of(" \t"));
@@ -23,7 +20,9 @@ std::string_view TakeAclWord(std::string_view* line) {
 
 bool SetAccess(std::string_view word, Rule* rule) {
   rule->allow = word != "deny";
-  rule->actions = word == "read" ? kAclRead : word == "write" ? kAclWrite : uint8_t{kAllActions};
+  rule->actions = word == "read"    ? kAnySubscribe
+                  : word == "write" ? kAnyPublish
+                                    : uint8_t{kAllActions};
   return word == "read" || word == "write" || word == "readwrite" || word == "deny";
 }
 
@@ -123,7 +122,7 @@ class AclFile {
     if (rule->syntax == Rule::Syntax::kAclTopic && HasPlaceholder(filter))
       warn("is taken as it is; %u and %c are replaced in lines that begin with 'pattern'");
     // mosquitto reserves every topic that begins with $SYS, not only those below $SYS/.
-    if (rule->allow && filter.starts_with("$SYS")) rule->actions &= kAclRead;
+    if (rule->allow && filter.starts_with("$SYS")) rule->actions &= kAnySubscribe;
     return true;
   }
 

@@ -114,7 +114,8 @@ void CatalogBans::OnUpdate(const catalog::Update& update) {
     const std::optional<catalog::Entry> before = update.before.Find(EntryKind::kBan, key);
     const std::optional<catalog::Entry> after = update.after.Find(EntryKind::kBan, key);
     if (after && after != before) Enforce(*after);
-    if (before && !after) Forget(*before);
+    const std::optional<Ban> lifted = before && !after ? BanOfValue(before->value) : std::nullopt;
+    if (lifted) Forget(*lifted);
     return true;
   };
   for (const catalog::Write& write : update.writes) {
@@ -135,10 +136,6 @@ void CatalogBans::Enforce(const catalog::Entry& entry) {
     log_.Log(LogLevel::kError, "ban.not_kept",
              {{"banned", ban->who}, {"who", ban->who}, {"error", std::string(status.message())}});
   }
-}
-
-void CatalogBans::Forget(const catalog::Entry& entry) {
-  if (const std::optional<Ban> ban = BanOfValue(entry.value)) Forget(*ban);
 }
 
 void CatalogBans::Forget(const Ban& ban) {

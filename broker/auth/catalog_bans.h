@@ -45,7 +45,6 @@ class CatalogBans {
   void OnUpdate(const catalog::Update& update);
   // `entry` is of the kind kBan.
   void Enforce(const catalog::Entry& entry);
-  void Forget(const catalog::Entry& entry);
   void Forget(const Ban& ban);
 
   catalog::Catalog& catalog_;

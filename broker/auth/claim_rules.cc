@@ -31,12 +31,9 @@ Rule MakeRule(bool allow, uint8_t actions, const std::string& topic) {
   return rule;
 }
 
-constexpr uint8_t kToPublish = kPublish | kRetain | kWill;
-constexpr uint8_t kToSubscribe = kSubscribe | kShare;
-
 std::optional<uint8_t> ActionsOf(std::string_view word) {
-  if (word == "publish" || word == "pub") return kToPublish;
-  if (word == "subscribe" || word == "sub") return kToSubscribe;
+  if (word == "publish" || word == "pub") return kAnyPublish;
+  if (word == "subscribe" || word == "sub") return kAnySubscribe;
   if (word == "all") return kAllActions;
   return std::nullopt;
 }

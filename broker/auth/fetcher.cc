@@ -167,7 +167,7 @@ void Fetcher::Send(FetchRequest request, Done done) {
     const Turn turn = transfer->request.turn;
     out = waiting_.Push(turn, std::move(transfer));
     // Nobody who does without HTTP pays for a thread.
-    if (!std::exchange(started_, true)) thread_ = std::thread([this] { Run(); });
+    if (!thread_.joinable()) thread_ = std::thread([this] { Run(); });
   }
   curl_multi_wakeup(loop_->multi);
   if (out.has_value()) (*out)->CrowdOut();

@@ -65,7 +65,6 @@ class Fetcher {
   std::mutex mutex_;  // guards waiting_ and stopping_
   TurnQueue<std::unique_ptr<Transfer>> waiting_;
   bool stopping_ = false;
-  bool started_ = false;
   std::thread thread_;
 };
 

@@ -85,17 +85,6 @@ std::string_view PasswordFile::Keep(std::string_view text) {
   return {copy, text.copy(copy, text.size())};
 }
 
-Decision PasswordFile::Verdict(bool good, std::string_view user, uint64_t proof) {
-  if (!good) {
-    return Decision::Deny(mqtt::ReasonCode::kBadUserNameOrPassword,
-                          "password file: wrong user name or password");
-  }
-  Grant grant;
-  grant.user_name = user;
-  grant.proof = proof;
-  return Decision::Allow(std::move(grant));
-}
-
 bool PasswordFile::StillHolds(std::string_view, std::string_view user_name, uint64_t proof) {
   const auto found = users_.find(user_name);
   return found != users_.end() && ProofOf(found->second) == proof;
@@ -116,7 +105,10 @@ Decision PasswordFile::Begin(const ConnectRequest& request, const Done& done,
     stored.push_back({*std::move(hash), ProofOf(text), !known});
   const auto decide = [name = std::string(*request.user_name),
                        denies = known || options_.unknown_user_denied](uint64_t proof) {
-    return proof != 0 || denies ? Verdict(proof != 0, name, proof) : Decision::Ignore();
+    if (proof != 0) return Decision::Allow({.user_name = name, .proof = proof});
+    if (!denies) return Decision::Ignore();
+    return Decision::Deny(mqtt::ReasonCode::kBadUserNameOrPassword,
+                          "password file: wrong user name or password");
   };
   return check_.Run(request, std::move(stored), decide, done);
 }

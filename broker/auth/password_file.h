@@ -53,7 +53,6 @@ class PasswordFile final : public Authenticator {
         check_(pool, memory, options.remember_seconds, "password file: too many logins at once") {}
   // A copy in texts_.
   std::string_view Keep(std::string_view text);
-  static Decision Verdict(bool good, std::string_view user, uint64_t proof);
 
   const PasswordFileOptions options_;
   const PasswordCheck check_;

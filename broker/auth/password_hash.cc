@@ -21,6 +21,7 @@
 #include "broker/base/absl_view.h"
 #include "broker/base/base64.h"
 #include "broker/base/octets.h"
+#include "broker/base/typed_text.h"
 
 namespace skein::auth {
 namespace {
@@ -170,9 +171,7 @@ std::string_view NameOf(PasswordHash::Kind kind) {
 }
 
 std::optional<PasswordHash::Digest> ParseDigest(std::string_view name) {
-  const auto* const found = std::find(kDigestNames.begin(), kDigestNames.end(), name);
-  if (found == kDigestNames.end()) return std::nullopt;
-  return static_cast<PasswordHash::Digest>(found - kDigestNames.begin());
+  return ParseEnum<PasswordHash::Digest>(name, kDigestNames);
 }
 
 std::optional<PasswordHash> PasswordHash::FromParts(Parts parts) {

@@ -42,9 +42,9 @@ class VerneMqAcl {
     rule.syntax = pattern ? Rule::Syntax::kOurs : Rule::Syntax::kAclTopic;
     if (!pattern && !user_.empty()) rule.users = {user_};
     if (TakeKeyword("read", &line)) {
-      rule.actions = kSubscribe | kShare;
+      rule.actions = kAnySubscribe;
     } else if (TakeKeyword("write", &line)) {
-      rule.actions = kPublish | kRetain | kWill;
+      rule.actions = kAnyPublish;
     }
     if (line.empty()) return "a topic is missing";
     if (rules_.size() == kMaxRulesOfFile) return "more than 100000 rules";
@@ -69,7 +69,7 @@ class VerneMqAcl {
       rule.filters = {"#", "$SYS/#"};
     } else if (filter == "$share/#" || filter.starts_with(kAnyGroup)) {
       rule.filters = {filter == "$share/#" ? "#" : filter.substr(kAnyGroup.size())};
-      rule.actions &= kSubscribe | kShare;
+      rule.actions &= kAnySubscribe;
     } else if (filter.starts_with("$share/")) {
       return "a rule cannot name one shared group; write $share/+/ to allow any group";
     } else {

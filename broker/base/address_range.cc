@@ -67,10 +67,13 @@ std::optional<std::vector<AddressRange>> ParseRanges(const std::vector<std::stri
   return ranges;
 }
 
+bool AnyContains(const std::vector<AddressRange>& ranges, const IpBytes& address) {
+  return std::ranges::any_of(ranges, [&](const auto& range) { return range.Contains(address); });
+}
+
 IpBytes ForwardedFor(IpBytes peer, std::string_view header,
                      const std::vector<AddressRange>& proxies) {
-  const auto has_peer = [&peer](const AddressRange& range) { return range.Contains(peer); };
-  while (std::any_of(proxies.begin(), proxies.end(), has_peer)) {
+  while (AnyContains(proxies, peer)) {
     header = header.substr(0, header.find_last_not_of(", \t") + 1);
     std::string_view last = header.substr(header.find_last_of(", \t") + 1);
     header.remove_suffix(last.size());

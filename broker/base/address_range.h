@@ -44,6 +44,8 @@ class AddressRange {
   int bits_;
 };
 
+bool AnyContains(const std::vector<AddressRange>& ranges, const IpBytes& address);
+
 // Nothing: one of them is no range.
 std::optional<std::vector<AddressRange>> ParseRanges(const std::vector<std::string>& texts);
 

@@ -4,6 +4,7 @@
 #include <map>
 #include <utility>
 
+#include "absl/algorithm/container.h"
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
 #include "broker/auth/certificate_authenticator.h"
@@ -180,9 +181,7 @@ absl::StatusOr<std::shared_ptr<auth::Authenticator>> Security::MakeAuthenticator
   }
   if (authenticator.type == config::AuthenticatorType::kScramFile) {
     if (scram_secret_.empty()) return absl::InternalError("no random numbers");
-    auto loaded = auth::ScramFile::Load({authenticator.file, scram_secret_}, &remarks_);
-    if (!loaded.ok()) return loaded.status();
-    return std::shared_ptr<auth::Authenticator>(std::move(*loaded));
+    return auth::ScramFile::Load({authenticator.file, scram_secret_}, &remarks_);
   }
   if (authenticator.type == config::AuthenticatorType::kJwt) return MakeTokens(authenticator);
   if (authenticator.type == config::AuthenticatorType::kHttp) return MakeHttp(authenticator);
@@ -190,9 +189,7 @@ absl::StatusOr<std::shared_ptr<auth::Authenticator>> Security::MakeAuthenticator
   options.file = authenticator.file;
   options.unknown_user_denied = authenticator.unknown_user_denied;
   options.remember_seconds = static_cast<int>(authenticator.remember_seconds);
-  auto loaded = auth::PasswordFile::Load(options, &workers_, &passwords_, &remarks_);
-  if (!loaded.ok()) return loaded.status();
-  return std::shared_ptr<auth::Authenticator>(std::move(*loaded));
+  return auth::PasswordFile::Load(options, &workers_, &passwords_, &remarks_);
 }
 
 absl::StatusOr<std::shared_ptr<const PemTexts>> Security::ReadTls(
@@ -463,9 +460,7 @@ shard::clients::Refusal Security::Refuse(uint16_t listener, const net::PeerAddre
     if (!peer.known() || door->IsForwarder(peer.bytes())) return {};
     return {door->rates->AdmitSource(peer.bytes(), now), ShedReason::kSourceRate};
   }
-  for (const AddressRange& range : door->proxy_from) {
-    if (peer.known() && range.Contains(peer.bytes())) return {};
-  }
+  if (peer.known() && AnyContains(door->proxy_from, peer.bytes())) return {};
   return {"not one of the listener's load balancers (proxy_from)", ShedReason::kNotALoadBalancer};
 }
 

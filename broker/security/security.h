@@ -12,7 +12,6 @@
 #include <string>
 #include <vector>
 
-#include "absl/algorithm/container.h"
 #include "absl/status/statusor.h"
 #include "broker/auth/bans.h"
 #include "broker/auth/chain.h"
@@ -89,9 +88,7 @@ class Security final : public shard::clients::ConnectionFilter {
     std::vector<AddressRange> proxy_from;                    // empty: no PROXY header
     // The client's address is not the socket's, and shows later.
     bool IsForwarder(const IpBytes& peer) const {
-      return websocket != nullptr &&
-             absl::c_any_of(websocket->forwarded_from,
-                            [&](const AddressRange& range) { return range.Contains(peer); });
+      return websocket != nullptr && AnyContains(websocket->forwarded_from, peer);
     }
     bool proxied() const {
       return !proxy_from.empty() || (websocket != nullptr && !websocket->forwarded_from.empty());

@@ -11,7 +11,6 @@
 #include "broker/auth/rules_file.h"
 #include "broker/base/json_text.h"
 #include "broker/base/read_file.h"
-#include "broker/users/import/foreign_rules.h"
 #include "broker/users/user_json.h"
 #include "cmd/skeinmqctl/json.h"
 #include "cmd/skeinmqctl/password_prompt.h"
@@ -45,8 +44,8 @@ bool AddRules(AskedNode& node, const RuleOptions& options, UserBody* body) {
     for (const std::string& warning : remarks.warnings)
       node.err << "skeinmqctl: warning: " << warning << "\n";
   }
-  for (const auto& [actions, filters] : {std::pair(users::kAnyPublish, &options.publish),
-                                         std::pair(users::kAnySubscribe, &options.subscribe)}) {
+  for (const auto& [actions, filters] : {std::pair(auth::kAnyPublish, &options.publish),
+                                         std::pair(auth::kAnySubscribe, &options.subscribe)}) {
     if (filters->empty()) continue;
     auth::Rule& rule = rules->emplace_back();
     rule.allow = true;

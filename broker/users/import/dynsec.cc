@@ -100,7 +100,7 @@ class PluginRole {
              std::pair(TypeOf(*b) == "subscribeliteral", PriorityOf(*b, 0));
     });
     if (MemberOf(json_, "allowwildcardsubs") == false)
-      role_.rules.emplace_back(RuleOf(false, kAnySubscribe)).wildcards_only = true;
+      role_.rules.emplace_back(RuleOf(false, auth::kAnySubscribe)).wildcards_only = true;
     for (const PluginJson* const acl : acls)
       ReadAcl(*acl);
     return std::move(role_);
@@ -130,7 +130,7 @@ class PluginRole {
       if (allow && type == "publishclientsend")
         Note("there is no $CONTROL topic here; users are managed by the admin API");
     } else if (type == "publishclientsend") {
-      Add(allow, kAnyPublish, topic);
+      Add(allow, auth::kAnyPublish, topic);
     } else if (type == "publishclientreceive") {
       Add(allow, auth::kReceive, topic);
     } else if (type == "subscribeliteral" || type == "subscribepattern") {
@@ -148,8 +148,9 @@ class PluginRole {
   void ReadSubscribe(bool allow, const std::string& topic, bool literal) {
     if (topic.starts_with("$share/")) return ReadShared(allow, topic, literal);
     const bool all = !literal && (topic == "#" || topic == "+/#");
-    if (all && allow) return role_.rules.push_back(RuleOf(true, kAnySubscribe, {"#", "$SYS/#"}));
-    if (all) return role_.rules.push_back(RuleOf(false, kAnySubscribe, {"#"}));
+    if (all && allow)
+      return role_.rules.push_back(RuleOf(true, auth::kAnySubscribe, {"#", "$SYS/#"}));
+    if (all) return role_.rules.push_back(RuleOf(false, auth::kAnySubscribe, {"#"}));
     Add(allow, auth::kSubscribe, topic, literal);
     if (allow) return;
     if (!literal && topic.starts_with("+/")) role_.rules.push_back(RuleOf(false, auth::kShare));
@@ -179,9 +180,10 @@ class PluginRole {
 Role DefaultsOf(const PluginJson& root) {
   const PluginJson& access = MemberOf(root, "defaultACLAccess");
   Role role{kDefaultsRole, {}, "defaultACLAccess of mosquitto's dynamic security"};
-  if (IsTrue(access, "publishClientSend")) role.rules.push_back(RuleOf(true, kAnyPublish, {"#"}));
+  if (IsTrue(access, "publishClientSend"))
+    role.rules.push_back(RuleOf(true, auth::kAnyPublish, {"#"}));
   if (IsTrue(access, "subscribe"))
-    role.rules.push_back(RuleOf(true, kAnySubscribe, {"#", "$SYS/#"}));
+    role.rules.push_back(RuleOf(true, auth::kAnySubscribe, {"#", "$SYS/#"}));
   if (!IsTrue(access, "publishClientReceive")) role.rules.push_back(RuleOf(false, auth::kReceive));
   return role;
 }

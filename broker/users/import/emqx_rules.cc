@@ -94,8 +94,8 @@ void EmqxRules::ReadRule(const std::string& place, const nlohmann::json& json,
   }
   auth::Rule rule;
   rule.allow = permission == "allow";
-  rule.actions = static_cast<uint8_t>((action == "subscribe" ? 0 : kAnyPublish) |
-                                      (action == "publish" ? 0 : kAnySubscribe));
+  rule.actions = static_cast<uint8_t>((action == "subscribe" ? 0 : auth::kAnyPublish) |
+                                      (action == "publish" ? 0 : auth::kAnySubscribe));
   std::string condition = ForeignConditionOf(json);
   if (json.contains("retain") && !json["retain"].is_boolean() && json["retain"] != "all")
     condition = "retain";
@@ -104,7 +104,7 @@ void EmqxRules::ReadRule(const std::string& place, const nlohmann::json& json,
     // retained ones.
     if (json["retain"].get<bool>() == rule.allow) condition = "retain";
     if (condition.empty())
-      rule.actions &= rule.allow ? ~auth::kRetain : kAnySubscribe | auth::kRetain;
+      rule.actions &= rule.allow ? ~auth::kRetain : auth::kAnySubscribe | auth::kRetain;
   }
   if (!condition.empty()) {
     import_.NoteAt(place, absl::StrCat("no rule here depends on ", auth::Quoted(condition), ", so ",

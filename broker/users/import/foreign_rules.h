@@ -11,10 +11,6 @@
 
 namespace skein::users {
 
-// What other brokers call publishing and subscribing.
-inline constexpr uint8_t kAnyPublish = auth::kPublish | auth::kRetain | auth::kWill;
-inline constexpr uint8_t kAnySubscribe = auth::kSubscribe | auth::kShare;
-
 // How the other broker writes the user name and the client id; empty: it has no placeholders.
 struct Placeholders {
   std::string_view user;

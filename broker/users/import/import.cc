@@ -6,13 +6,12 @@
 #include "absl/container/flat_hash_map.h"
 #include "absl/strings/str_cat.h"
 #include "broker/auth/rule_text.h"
+#include "broker/base/typed_text.h"
 
 namespace skein::users {
 
 std::optional<ImportFormat> ParseImportFormat(const std::string& word) {
-  const auto found = std::ranges::find(kImportFormats, word);
-  if (found == kImportFormats.end()) return std::nullopt;
-  return static_cast<ImportFormat>(found - kImportFormats.begin());
+  return ParseEnum<ImportFormat>(word, kImportFormats);
 }
 
 std::string Import::PlaceOf(size_t line) const {
@@ -57,9 +56,8 @@ void Import::AddRole(size_t line, Role role) {
   const std::string name = role.name;
   if (const absl::Status checked = Check(role); !checked.ok())
     return Refuse(line, absl::StrCat("role ", auth::Quoted(name), ": ", checked.message()));
-  if (roles_.contains(name))
-    return Refuse(line, absl::StrCat("the role ", auth::Quoted(name), " is given twice"));
-  roles_[name] = std::move(role);
+  if (!roles_.try_emplace(name, std::move(role)).second)
+    Refuse(line, absl::StrCat("the role ", auth::Quoted(name), " is given twice"));
 }
 
 void Import::Finish() {
