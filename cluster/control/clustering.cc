@@ -78,13 +78,6 @@ std::vector<Member> FixedMembers(const config::Config& config) {
   return members;
 }
 
-std::vector<Member> MembersIn(const ClusterState& state) {
-  std::vector<Member> members;
-  for (const auto& [name, node] : state.nodes)
-    members.push_back({name, node.address, node.number});
-  return members;
-}
-
 }  // namespace
 
 absl::Status Clustering::Join(const sigset_t& signals, shard::BrokerOptions* options) {
@@ -316,8 +309,7 @@ std::vector<PeerVersions> Clustering::VersionsOf(const std::vector<Member>& memb
 }
 
 std::vector<PeerVersions> Clustering::Versions() const {
-  return VersionsOf(coordinator_ == nullptr ? net_options_.members
-                                            : MembersIn(coordinator_->View().state));
+  return VersionsOf(coordinator_ == nullptr ? net_options_.members : coordinator_->Nodes());
 }
 
 std::optional<uint32_t> Clustering::Committed() const {

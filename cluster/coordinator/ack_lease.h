@@ -25,9 +25,7 @@ class AckLease {
  private:
   TimeMs right_ms_;
   TimeMs until_ = 0;
-  bool told_counted_ = false;
-  TimeMs told_until_ = -1;
-  TimeMs told_confirmed_ = 0;
+  std::optional<shard::LeaseChanged> told_;  // the last event
 };
 
 }  // namespace skein::cluster

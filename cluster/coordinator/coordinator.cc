@@ -446,10 +446,7 @@ void Coordinator::Publish() {
 
 std::vector<Member> Coordinator::Nodes() const {
   const std::lock_guard lock(mutex_);
-  std::vector<Member> nodes;
-  for (const auto& [name, node] : view_.state.nodes)
-    nodes.push_back({name, node.address, node.number});
-  return nodes;
+  return MembersIn(view_.state);
 }
 
 CoordinatorView Coordinator::View() const {

@@ -22,6 +22,13 @@ bool IsClogged(const PeerLink& link, shard::NodeNumber self, TimeMs now) {
 
 }  // namespace
 
+std::vector<Member> MembersIn(const ClusterState& state) {
+  std::vector<Member> members;
+  for (const auto& [name, node] : state.nodes)
+    members.push_back({name, node.address, node.number});
+  return members;
+}
+
 bool MemberFeed::WasMember(const NodeEntry& node) const {
   const auto life = lives_.find(node.number);
   return life != lives_.end() && life->second == node.life;
@@ -47,14 +54,13 @@ MemberFeed::News MemberFeed::Update(const ClusterState& state, const FailureDete
                                     bool store_silent, TimeMs now) {
   News news;
   counted_since_ = state.Find(self_)->counted() ? std::min(counted_since_, now) : kNever;
-  std::vector<Member> nodes;
+  std::vector<Member> nodes = MembersIn(state);
   std::vector<shard::NodeNumber> members;
   // While the coordinator's store is silent, no node can be evicted. The shards need not wait for a
   // process that has ended, since it has no clients.
   const std::vector<shard::NodeNumber> excused =
       store_silent ? detector.Ended(state) : std::vector<shard::NodeNumber>();
   for (const auto& [name, node] : state.nodes) {
-    nodes.push_back({name, node.address, node.number});
     const PeerLink& link = detector.LinkTo(node.number);
     if (node.number == self_ || node.counted()) {
       if (out_since_.erase(node.number) > 0)

@@ -15,6 +15,9 @@
 
 namespace skein::cluster {
 
+// All nodes of the state, the offline ones included.
+std::vector<Member> MembersIn(const ClusterState& state);
+
 class MemberFeed {
  public:
   // A node that is out of service ends its links after this delay, so that its peers first learn

@@ -395,9 +395,9 @@ void MembershipCore::OnCommitted() {
   }
   if (done.out_of_sync) log_.Log(LogLevel::kError, "store.reverted");
   deposed_ |= done.out_of_sync;
-  if (done.from_older_copies + done.empty == 0) return;
+  if (done.adopted.from_older_copies + done.adopted.empty == 0) return;
   log_.Log(LogLevel::kError, "cluster.partitions_reset",
-           {{"from_older_copies", done.from_older_copies}, {"empty", done.empty}});
+           {{"from_older_copies", done.adopted.from_older_copies}, {"empty", done.adopted.empty}});
 }
 
 void MembershipCore::Wish(ClusterState* state) {
@@ -479,9 +479,7 @@ void MembershipCore::WishHeirsOfOrphans(ClusterState* state) {
     if (!node.counted() || !detector_.Hears(link)) return;  // it may have the newest copy
     if (link.report.lease_ms != 0) logs[node.number] = link.report.logs;
   }
-  const Adopted adopted = AdoptOrphans(logs, options_.policy, wall_, state);
-  wished_.from_older_copies = adopted.from_older_copies;
-  wished_.empty = adopted.empty;
+  wished_.adopted = AdoptOrphans(logs, options_.policy, wall_, state);
 }
 
 }  // namespace skein::cluster

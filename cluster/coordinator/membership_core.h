@@ -237,8 +237,7 @@ class MembershipCore {
   struct Wished {
     std::map<std::string, NodeEntry> evicted;
     size_t changes = 0;  // how many of changes_, from the front, were applied
-    size_t from_older_copies = 0;
-    size_t empty = 0;
+    Adopted adopted;
     bool out_of_sync = false;  // this node's store was taken out of the in-sync sets
   } wished_;
 };

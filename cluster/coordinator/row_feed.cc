@@ -7,16 +7,6 @@
 
 namespace skein::cluster {
 
-PartitionHealth HealthOf(const replication::Row& row, const ClusterState& state,
-                         const CopyPolicy& policy) {
-  if (row.owner == shard::kNoNode)
-    return row.epoch == 0 ? PartitionHealth::kUnassigned : PartitionHealth::kOrphaned;
-  const size_t living = state.LivingCopies(row);
-  if (living == 0) return PartitionHealth::kOffline;
-  if (living < policy.min_copies) return PartitionHealth::kStarved;
-  return living < policy.copies ? PartitionHealth::kAtRisk : PartitionHealth::kReplicated;
-}
-
 bool RowFeed::Ranking::Update(const ClusterState& state, const CopyPolicy& policy, TimeMs wall) {
   std::vector<Candidate> now = CandidatesOf(state, policy, wall);
   if (now == candidates && !wanted.empty()) return false;
@@ -38,7 +28,8 @@ std::vector<shard::PlacedRow> RowFeed::Update(const ClusterState& state, TimeMs 
   rows_.resize(state.rows.size());
   for (uint32_t partition = 0; partition < state.rows.size(); ++partition) {
     const RowEntry& entry = state.rows[partition];
-    const bool starved = HealthOf(entry.row, state, policy_) == PartitionHealth::kStarved;
+    const size_t living = state.LivingCopies(entry.row);
+    const bool starved = living > 0 && living < policy_.min_copies;
     shard::PlacedRow& told = rows_[partition];
     const std::vector<shard::NodeNumber>& wanted = today_.wanted[partition];
     const std::vector<shard::NodeNumber>& homes = whole_.wanted[partition];
@@ -58,19 +49,19 @@ void RowFeed::Count(const ClusterState& state, TimeMs wall) {
   const TimeMs at_risk_before = std::exchange(counts_, {}).at_risk_since;
   TimeMs since = kNever;
   for (const shard::PlacedRow& placed : rows_) {
-    const PartitionHealth health = HealthOf(placed.row, state, policy_);
+    const size_t living = state.LivingCopies(placed.row);
     const bool in_sync = placed.row.Has({self_, own.store});
     if (placed.row.owner == self_) {
       ++counts_.owned;
       counts_.moving += !placed.wanted.empty() && placed.wanted.front() != self_ ? 1 : 0;
-      counts_.takeable += state.LivingCopies(placed.row) > (own.counted() ? 1 : 0) ? 1 : 0;
+      counts_.takeable += living > (own.counted() ? 1 : 0) ? 1 : 0;
     }
-    const bool has_source = health > PartitionHealth::kOffline;
+    const bool has_source = living > 0;
     counts_.awaited +=
         has_source && !in_sync && absl::c_linear_search(placed.wanted, self_) ? 1 : 0;
-    counts_.needed += health == PartitionHealth::kOffline && in_sync ? 1 : 0;
-    counts_.unassigned += health == PartitionHealth::kUnassigned ? 1 : 0;
-    if (health == PartitionHealth::kReplicated) continue;
+    counts_.needed += !has_source && in_sync ? 1 : 0;
+    counts_.unassigned += placed.row.owner == shard::kNoNode && placed.row.epoch == 0 ? 1 : 0;
+    if (living >= std::max(policy_.copies, policy_.min_copies)) continue;
     since = std::min(since, wall);
     counts_.unplaced += has_source && placed.wanted.size() < policy_.copies ? 1 : 0;
     // A node may have failed before this process began.

@@ -14,18 +14,6 @@
 
 namespace skein::cluster {
 
-// How a partition stands in the cluster's state.
-enum class PartitionHealth : uint8_t {
-  kUnassigned,  // the cluster is still forming
-  kOrphaned,    // every in-sync store is gone: the newest older copy is being looked for
-  kOffline,     // no in-sync copy is on a member
-  kStarved,     // members have fewer in-sync copies than cluster.min_copies
-  kAtRisk,      // members have fewer in-sync copies than cluster.copies
-  kReplicated,
-};
-PartitionHealth HealthOf(const replication::Row& row, const ClusterState& state,
-                         const CopyPolicy& policy);
-
 class RowFeed {
  public:
   struct Counts {
