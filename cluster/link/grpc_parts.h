@@ -33,17 +33,8 @@ v1::Hello HelloOf(const grpc::ServerContextBase& context);
 // Returns the names in the caller's certificate.
 std::vector<std::string> NamesOf(const grpc::ServerContextBase& context);
 
-// A RouteService as its server runs it.
-class RouteRunner : public RouteService {
- public:
-  // Before the server shuts down, which waits for its calls: ends all streams, and any later one.
-  virtual void EndStreams() = 0;
-  // After the server has shut down: waits for the thread.
-  virtual void Join() = 0;
-};
-
 // Needs a server that has started with the service and the queue; both outlive the result.
-std::unique_ptr<RouteRunner> RunRoutes(PeerService* service, grpc::ServerCompletionQueue* queue,
-                                       Credentials credentials);
+std::unique_ptr<RouteService> RunRoutes(PeerService* service, grpc::ServerCompletionQueue* queue,
+                                        Credentials credentials);
 
 }  // namespace skein::cluster

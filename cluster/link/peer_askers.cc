@@ -1,9 +1,7 @@
 #include "cluster/link/peer_askers.h"
 
-#include <algorithm>
 #include <chrono>
-#include <condition_variable>
-#include <mutex>
+#include <future>
 
 #include "cluster/link/question_desk.h"
 
@@ -13,14 +11,6 @@ namespace {
 // A node that hangs must not make everybody who asks wait: those are threads that probes need.
 constexpr int kMisses = 2;
 constexpr TimeMs kMuteMs = 5'000;
-
-// What comes back after nobody waits any longer finds it still there.
-struct Answers {
-  std::mutex mutex;
-  std::condition_variable all;
-  std::vector<std::optional<admin::Response>> responses;
-  size_t missing = 0;
-};
 
 }  // namespace
 
@@ -49,28 +39,23 @@ std::vector<std::optional<admin::Response>> PeerAskers::Ask(
     if (peer.mute_until <= options_.clock()) askers[i] = peer.asker;
   }
   const v1::Question question = ToQuestion(request);
-  const auto answers = std::make_shared<Answers>();
-  answers->responses.resize(nodes.size());
-  answers->missing =
-      nodes.size() - static_cast<size_t>(std::count(askers.begin(), askers.end(), nullptr));
+  std::vector<std::future<std::optional<admin::Response>>> answers(nodes.size());
   for (size_t i = 0; i < nodes.size(); ++i) {
     if (askers[i] == nullptr) continue;
-    askers[i]->Ask(hello, question, ms, [answers, i](const v1::Answer* answer, const auto&) {
-      const std::lock_guard lock(answers->mutex);
-      if (answer != nullptr) {
-        admin::Response& response = answers->responses[i].emplace();
-        response.status = static_cast<int>(answer->status());
-        response.body = answer->body();
-      }
-      if (--answers->missing == 0) answers->all.notify_all();
+    // An answer may come after nobody waits any longer.
+    const auto promise = std::make_shared<std::promise<std::optional<admin::Response>>>();
+    answers[i] = promise->get_future();
+    askers[i]->Ask(hello, question, ms, [promise](const v1::Answer* answer, const auto&) {
+      if (answer == nullptr) return promise->set_value(std::nullopt);
+      promise->set_value(
+          admin::Response{.status = static_cast<int>(answer->status()), .body = answer->body()});
     });
   }
-  std::vector<std::optional<admin::Response>> responses;
-  {
-    std::unique_lock lock(answers->mutex);
-    answers->all.wait_for(lock, std::chrono::milliseconds(ms + ms / 4),
-                          [&] { return answers->missing == 0; });
-    responses = answers->responses;
+  const auto deadline = std::chrono::steady_clock::now() + std::chrono::milliseconds(ms + ms / 4);
+  std::vector<std::optional<admin::Response>> responses(nodes.size());
+  for (size_t i = 0; i < nodes.size(); ++i) {
+    if (answers[i].valid() && answers[i].wait_until(deadline) == std::future_status::ready)
+      responses[i] = answers[i].get();
   }
   const MutexLock lock(mutex_);
   for (size_t i = 0; i < nodes.size(); ++i) {

@@ -65,7 +65,7 @@ class RouteRequests {
   bool alarm_set_ ABSL_GUARDED_BY(mutex_) = false;
 };
 
-class RouteThread final : public RouteRunner {
+class RouteThread final : public RouteService {
  public:
   RouteThread(PeerService* service, grpc::ServerCompletionQueue* queue, Credentials credentials)
       : service_(service),
@@ -171,8 +171,8 @@ class RouteThread final : public RouteRunner {
 
 }  // namespace
 
-std::unique_ptr<RouteRunner> RunRoutes(PeerService* service, grpc::ServerCompletionQueue* queue,
-                                       Credentials credentials) {
+std::unique_ptr<RouteService> RunRoutes(PeerService* service, grpc::ServerCompletionQueue* queue,
+                                        Credentials credentials) {
   return std::make_unique<RouteThread>(service, queue, std::move(credentials));
 }
 

@@ -42,6 +42,10 @@ class RouteService {
   // Calls the peer, or expects one call with the link's key. The queues take batches at once. The
   // caller closes them when the link ends.
   virtual std::shared_ptr<RouteQueues> Open(RouteLink link) = 0;
+  // Before the server shuts down, which waits for its calls: ends all streams, and any later one.
+  virtual void EndStreams() = 0;
+  // After the server has shut down: waits for the thread.
+  virtual void Join() = 0;
 };
 
 }  // namespace skein::cluster

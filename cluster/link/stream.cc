@@ -155,7 +155,7 @@ class Server final : public StreamServer {
   std::shared_ptr<grpc::ServerCredentials> credentials_;
   Service service_;
   std::unique_ptr<grpc::ServerCompletionQueue> queue_;
-  std::unique_ptr<RouteRunner> routes_;
+  std::unique_ptr<RouteService> routes_;
   std::unique_ptr<grpc::experimental::ExternalConnectionAcceptor> acceptor_;
   std::unique_ptr<grpc::Server> server_;
 };
