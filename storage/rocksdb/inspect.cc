@@ -12,6 +12,7 @@
 #include "storage/rocksdb/entries.h"
 #include "storage/rocksdb/keys.h"
 #include "storage/rocksdb/partition_states.h"
+#include "storage/rocksdb/prefix_scan.h"
 #include "storage/rocksdb/retained_value.h"
 #include "storage/rocksdb/session_page.h"
 
@@ -146,16 +147,14 @@ absl::Status StoreView::ForEachQueued(
 }
 
 absl::Status StoreView::ForEachRetained(const std::function<void(const mqtt::Message&)>& visit) {
-  const std::unique_ptr<rocksdb::Iterator> each(
-      database_->db()->NewIterator(rocksdb::ReadOptions(), database_->family(Family::kRetained)));
-  for (each->SeekToFirst(); each->Valid(); each->Next()) {
-    const mqtt::MessagePtr message =
-        DecodeRetained(each->key().ToStringView(), each->value().ToStringView());
+  PrefixScan each(database_.get(), Family::kRetained, {});
+  for (; each.valid(); each.Next()) {
+    const mqtt::MessagePtr message = DecodeRetained(each.key(), each.value());
     if (!message) return absl::DataLossError("a retained message is damaged");
     if (!message->payload().empty()) visit(*message);
   }
-  if (each->status().ok()) return absl::OkStatus();
-  return absl::DataLossError("reading retained messages: " + each->status().ToString());
+  if (each.status().ok()) return absl::OkStatus();
+  return absl::DataLossError("reading retained messages: " + each.status().ToString());
 }
 
 absl::StatusOr<RetainedSummary> StoreView::SummarizeRetained() {

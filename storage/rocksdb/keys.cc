@@ -12,11 +12,11 @@ uint64_t ReadU64(std::string_view bytes) {
   return BigEndianOf(bytes.substr(0, kNumberSize));
 }
 
+}  // namespace
+
 Key PartitionKey(session::PartitionId partition) {
   return Key().AddU16(static_cast<uint16_t>(partition));
 }
-
-}  // namespace
 
 Key LogKey(session::PartitionId partition, uint64_t sequence) {
   return PartitionKey(partition).AddU64(sequence);

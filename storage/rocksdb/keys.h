@@ -60,6 +60,8 @@ enum class StateKind : uint8_t {
 // In place of a partition, for what belongs to the node.
 inline constexpr session::PartitionId kNoPartition = session::kNodeEntries;
 
+// The prefix of all keys of the partition.
+Key PartitionKey(session::PartitionId partition);
 // Family "log".
 Key LogKey(session::PartitionId partition, uint64_t sequence);
 

@@ -15,6 +15,7 @@
 #include "storage/rocksdb/database.h"
 #include "storage/rocksdb/keys.h"
 #include "storage/rocksdb/payload_uses.h"
+#include "storage/rocksdb/prefix_scan.h"
 
 namespace skein::storage {
 namespace {
@@ -38,14 +39,10 @@ bool TakeText(std::string_view* in, std::string_view* text) {
   return true;
 }
 
-std::string PrefixOf(session::PartitionId partition) {
-  return std::string(Key().AddU16(static_cast<uint16_t>(partition)).view());
-}
-
 // Calls put(family, key, value) for each entry; false: the bytes make no sense.
 template <class Put>
 bool ForEachEntry(const replication::StatePart& part, const Put& put) {
-  const std::string prefix = PrefixOf(part.partition);
+  const std::string prefix(PartitionKey(part.partition).view());
   std::string_view left = part.bytes;
   while (!left.empty()) {
     const auto family = static_cast<uint8_t>(left.front());
@@ -79,35 +76,30 @@ replication::StatePart ReadStatePart(Database* database, const rocksdb::Snapshot
   replication::StatePart part;
   part.partition = request.partition;
   part.first = request.from.empty();
-  const std::string prefix = PrefixOf(request.partition);
-  const std::string end = PrefixEnd(prefix);
-  const rocksdb::Slice bound(end);
+  const std::string prefix(PartitionKey(request.partition).view());
   const Key applied = StateKey(request.partition, StateKind::kApplied);
-  rocksdb::ReadOptions options;
-  options.snapshot = snapshot;
-  options.iterate_upper_bound = &bound;
-  options.fill_cache = false;
   // A place is a family and a key in it.
   size_t family = part.first ? 0 : static_cast<size_t>(request.from.front());
   std::string from = part.first ? prefix : request.from.substr(1);
   Named named;
   for (; family < kStateFamilies.size(); ++family, from = prefix) {
-    const std::unique_ptr<rocksdb::Iterator> each(
-        database->db()->NewIterator(options, database->family(kStateFamilies[family])));
-    for (each->Seek(from); each->Valid(); each->Next()) {
-      if (each->key() == AsSlice(applied))
-        continue;  // it comes last: before, the copy is not whole
+    PrefixScan each(database, kStateFamilies[family], prefix, snapshot, from);
+    for (; each.valid(); each.Next()) {
+      if (each.key() == applied.view()) continue;  // it comes last: before, the copy is not whole
       if (part.bytes.size() >= request.bytes || named.bytes >= kPartPayloadBytes) {
-        part.next = static_cast<char>(family) + each->key().ToString();
+        part.next = static_cast<char>(family) + std::string(each.key());
         return part;
       }
       part.bytes.push_back(static_cast<char>(family));
-      PutText(each->key().ToStringView(), &part.bytes);
-      PutText(each->value().ToStringView(), &part.bytes);
-      named.Add(kStateFamilies[family], each->key().ToStringView(), each->value().ToStringView());
+      PutText(each.key(), &part.bytes);
+      PutText(each.value(), &part.bytes);
+      named.Add(kStateFamilies[family], each.key(), each.value());
     }
-    database->CheckRead(each->status(), "copying a partition");
+    database->CheckRead(each.status(), "copying a partition");
   }
+  rocksdb::ReadOptions options;
+  options.snapshot = snapshot;
+  options.fill_cache = false;
   std::string value;
   const rocksdb::Status status =
       database->db()->Get(options, database->family(Family::kState), AsSlice(applied), &value);
@@ -153,7 +145,7 @@ std::vector<PayloadId> PayloadsOf(const replication::StatePart& part) {
 
 void DeletePartition(Database* database, session::PartitionId partition,
                      rocksdb::WriteBatch* batch) {
-  const std::string begin = PrefixOf(partition);
+  const std::string begin(PartitionKey(partition).view());
   const std::string end = PrefixEnd(begin);
   for (const Family family : {Family::kLog, Family::kState, Family::kQueue, Family::kBodies})
     batch->DeleteRange(database->family(family), begin, end);

@@ -11,6 +11,7 @@
 #include "storage/rocksdb/frame_applier.h"
 #include "storage/rocksdb/keys.h"
 #include "storage/rocksdb/payload_uses.h"
+#include "storage/rocksdb/prefix_scan.h"
 #include "storage/rocksdb/queue_page.h"
 #include "storage/rocksdb/session_rows.h"
 #include "storage/rocksdb/sorted_batch.h"
@@ -63,20 +64,14 @@ absl::Status PartitionStates::LoadPartition(session::PartitionId partition) {
 
 // The sessions with something to sweep, and the highest number of those that did not end.
 absl::Status PartitionStates::LoadNumbers(session::PartitionId partition) {
-  const Key begin = StateKey(partition, StateKind::kGarbage);
-  const std::string end = PrefixEnd(begin.view());
-  const rocksdb::Slice bound(end);
-  rocksdb::ReadOptions options;
-  options.iterate_upper_bound = &bound;
-  rocksdb::ColumnFamilyHandle* family = database_->family(Family::kState);
-  const std::unique_ptr<rocksdb::Iterator> ended(database_->db()->NewIterator(options, family));
-  for (ended->Seek(AsSlice(begin)); ended->Valid(); ended->Next()) {
-    const auto key = ParseStateKey(ended->key().ToStringView());
+  PrefixScan ended(database_, Family::kState, StateKey(partition, StateKind::kGarbage).view());
+  for (; ended.valid(); ended.Next()) {
+    const auto key = ParseStateKey(ended.key());
     if (!key) return absl::DataLossError("a key of the state family is damaged");
     sweeper_->Add({partition, key->number});
   }
   const std::unique_ptr<rocksdb::Iterator> live(
-      database_->db()->NewIterator(rocksdb::ReadOptions(), family));
+      database_->db()->NewIterator(rocksdb::ReadOptions(), database_->family(Family::kState)));
   const Key first = StateKey(partition, StateKind::kSession);
   live->SeekForPrev(AsSlice(StateKey(partition, StateKind::kSession, UINT64_MAX)));
   if (live->Valid() && live->key().starts_with(AsSlice(first))) {
@@ -84,7 +79,7 @@ absl::Status PartitionStates::LoadNumbers(session::PartitionId partition) {
     if (!key) return absl::DataLossError("a key of the state family is damaged");
     rows_->SetHighest(partition, key->number);
   }
-  const rocksdb::Status status = ended->status().ok() ? live->status() : ended->status();
+  const rocksdb::Status status = ended.status().ok() ? live->status() : ended.status();
   if (status.ok()) return absl::OkStatus();
   return absl::DataLossError("reading the session numbers: " + status.ToString() +
                              ReadAdvice(status.ToString()));

@@ -27,35 +27,21 @@ class PrefixScan {
     options.fill_cache = false;
     iterator_.reset(database->db()->NewIterator(options, database->family(family)));
     iterator_->Seek(AsSlice(from.empty() ? prefix : from));
-    LoadKey();
   }
   PrefixScan(const PrefixScan&) = delete;
   PrefixScan& operator=(const PrefixScan&) = delete;
   ~PrefixScan() = default;
 
-  bool valid() const { return valid_; }
-  std::string_view key() const { return key_; }
+  bool valid() const { return iterator_->Valid(); }
+  std::string_view key() const { return iterator_->key().ToStringView(); }
   std::string_view value() const { return iterator_->value().ToStringView(); }
   rocksdb::Status status() const { return iterator_->status(); }
-  void Next() {
-    iterator_->Next();
-    LoadKey();
-  }
+  void Next() { iterator_->Next(); }
 
  private:
-  void LoadKey() {
-    valid_ = iterator_->Valid();
-    if (!valid_) return;
-    key_ = iterator_->key().ToStringView();
-    // The iterator of OverlayDb may go one key beyond its bound.
-    valid_ = end_.empty() || key_ < end_;
-  }
-
   const std::string end_;
   const rocksdb::Slice bound_;
   std::unique_ptr<rocksdb::Iterator> iterator_;
-  std::string_view key_;
-  bool valid_ = false;
 };
 
 }  // namespace skein::storage

@@ -102,10 +102,9 @@ void VerifyCatalog(Database* database, VerifyReport* report) {
 
 // Partitions beyond the number in FORMAT would not be checked.
 void VerifyPartitionCount(Database* database, VerifyReport* report) {
-  const std::unique_ptr<rocksdb::Iterator> each(
-      database->db()->NewIterator(rocksdb::ReadOptions(), database->family(Family::kState)));
-  each->Seek(AsSlice(Key().AddU16(static_cast<uint16_t>(database->partitions()))));
-  if (!each->Valid() || each->key().starts_with(AsSlice(Key().AddU16(kNoPartition)))) return;
+  const PrefixScan each(database, Family::kState, {}, nullptr,
+                        PartitionKey(database->partitions()).view());
+  if (!each.valid() || each.key().starts_with(PartitionKey(kNoPartition).view())) return;
   report->Problem(absl::StrCat("FORMAT names ", database->partitions(),
                                " partitions, but the database has more"));
 }

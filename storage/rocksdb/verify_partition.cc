@@ -45,7 +45,7 @@ void PartitionVerifier::Problem(std::string_view what, std::string_view why) {
 }
 
 void PartitionVerifier::Scan(Family family, const Visit& visit) {
-  PrefixScan each(database_, family, Key().AddU16(static_cast<uint16_t>(partition_)).view());
+  PrefixScan each(database_, family, PartitionKey(partition_).view());
   for (; each.valid(); each.Next())
     visit(each.key(), each.value());
   if (!each.status().ok()) {

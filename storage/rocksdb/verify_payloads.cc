@@ -49,7 +49,7 @@ void PayloadVerifier::ReadPlaces() {
 }
 
 void PayloadVerifier::CheckBytes() {
-  PrefixScan each(&database_, Family::kBodies, Key().AddU16(kNoPartition).view());
+  PrefixScan each(&database_, Family::kBodies, PartitionKey(kNoPartition).view());
   for (; each.valid(); each.Next()) {
     const auto place = places_.extract(std::string(each.key()));
     if (place.empty()) {
