@@ -7,6 +7,15 @@
 
 namespace skein::storage {
 
+mqtt::MessagePtr RemovalOf(std::string_view key, TimeMs stamp) {
+  const std::string topic = routing::DecodeRetainedKey(key);
+  mqtt::Message::Init init;
+  init.topic = topic;
+  init.retain = true;
+  init.received_at = stamp;
+  return mqtt::Message::Make(init);
+}
+
 // A ban that comes back locks a client out, and there are few of them.
 Tombstones::Rank Tombstones::RankOf(std::string_view key, TimeMs stamp) {
   static const std::string own_prefix = routing::EncodeRetainedKey("$skeinmq/");
@@ -45,12 +54,7 @@ std::vector<mqtt::MessagePtr> Tombstones::AsMessages(const shard::RetainedBucket
   std::vector<mqtt::MessagePtr> removals;
   for (const auto& [rank, key] : ranks_) {
     if (!buckets[routing::RetainedBucket(key)]) continue;
-    const std::string topic = routing::DecodeRetainedKey(key);
-    mqtt::Message::Init init;
-    init.topic = topic;
-    init.retain = true;
-    init.received_at = stamps_.find(AsAbsl(key))->second;
-    removals.push_back(mqtt::Message::Make(init));
+    removals.push_back(RemovalOf(key, stamps_.find(AsAbsl(key))->second));
   }
   return removals;
 }

@@ -23,6 +23,9 @@
 
 namespace skein::storage {
 
+// The message without a payload that stands for a removal.
+mqtt::MessagePtr RemovalOf(std::string_view key, TimeMs stamp);
+
 class Tombstones {
  public:
   // For so long one counts in the digest. Release 8d1647b forgets it then, and compares with us.

@@ -67,16 +67,6 @@ void Checkpointer::WriteRows() {
   Write(&batch);
 }
 
-void Checkpointer::Run() {
-  WriteCheckpoint();
-  Flush(/*wait=*/false);
-}
-
-void Checkpointer::RunAndWait() {
-  WriteCheckpoint();
-  Flush(/*wait=*/true);
-}
-
 void Checkpointer::WriteCheckpoint() {
   const Checkpointing checkpointing(database_);
   rocksdb::WriteBatch batch;
@@ -95,7 +85,8 @@ void Checkpointer::WriteCheckpoint() {
   StoreStats::Add(&stats_->checkpoints, 1);
 }
 
-void Checkpointer::Flush(bool wait) {
+void Checkpointer::WriteAndFlush(bool wait) {
+  WriteCheckpoint();
   rocksdb::FlushOptions options;
   options.wait = wait;
   options.allow_write_stall = true;

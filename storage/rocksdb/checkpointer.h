@@ -55,13 +55,13 @@ class Checkpointer {
   // Writes the rows that changed and no more: who reads the database sees all that was applied.
   void WriteRows();
   // Makes a checkpoint; its flush goes on in the background.
-  void Run();
+  void Run() { WriteAndFlush(/*wait=*/false); }
   // Makes a checkpoint and waits for its flush.
-  void RunAndWait();
+  void RunAndWait() { WriteAndFlush(/*wait=*/true); }
 
  private:
   void WriteCheckpoint();
-  void Flush(bool wait);
+  void WriteAndFlush(bool wait);
 
   Database* const database_;
   PartitionStates* const states_;

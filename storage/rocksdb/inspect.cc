@@ -60,8 +60,8 @@ uint32_t StoreView::partitions() const {
 
 absl::Status StoreView::Replay(session::PartitionId partition) {
   PartitionStates::Position at = states_->applied(partition);
-  LogRange& log = logs_[partition];
-  log.applied = log.last = at.sequence;
+  PartitionSummary& log = logs_[partition];
+  log.applied_frame = at.sequence;
   const Key end = LogKey(partition, UINT64_MAX);
   const rocksdb::Slice bound = AsSlice(end);
   rocksdb::ReadOptions options;
@@ -69,7 +69,7 @@ absl::Status StoreView::Replay(session::PartitionId partition) {
   const std::unique_ptr<rocksdb::Iterator> each(
       database_->db()->NewIterator(options, database_->family(Family::kLog)));
   each->Seek(AsSlice(LogKey(partition, 0)));
-  if (each->Valid()) log.first = ParseLogKey(each->key());
+  if (each->Valid()) log.first_frame = ParseLogKey(each->key());
   v1::Frame frame;
   rocksdb::WriteBatch batch;
   for (each->Seek(AsSlice(LogKey(partition, at.sequence + 1))); each->Valid(); each->Next()) {
@@ -83,17 +83,14 @@ absl::Status StoreView::Replay(session::PartitionId partition) {
     database_->db()->Write(rocksdb::WriteOptions(), &batch);
     batch.Clear();
   }
-  log.last = at.sequence;
+  log.last_frame = at.sequence;
   if (each->status().ok()) return absl::OkStatus();
   return DamagedLog(partition, at.sequence + 1, each->status().ToString());
 }
 
 PartitionSummary StoreView::Summarize(session::PartitionId partition) {
-  PartitionSummary summary;
+  PartitionSummary summary = logs_[partition];
   summary.partition = partition;
-  summary.first_frame = logs_[partition].first;
-  summary.last_frame = logs_[partition].last;
-  summary.applied_frame = logs_[partition].applied;
   ForEachSession(partition, [&](const session::SessionImage& image) {
     const bool of_client =
         !image.client_id.starts_with('\0');  // docs/internals/formats.md has the others

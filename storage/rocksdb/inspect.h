@@ -74,12 +74,7 @@ class StoreView {
   std::unique_ptr<Database> database_;
   const bool running_;
   std::unique_ptr<PartitionStates> states_;
-  struct LogRange {
-    uint64_t first = 0;
-    uint64_t last = 0;
-    uint64_t applied = 0;
-  };
-  std::vector<LogRange> logs_;  // by partition
+  std::vector<PartitionSummary> logs_;  // by partition; only the frames are set
   uint32_t format_version_ = 0;
 };
 

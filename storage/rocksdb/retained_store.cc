@@ -87,7 +87,10 @@ shard::RetainedStore::PutResult RocksRetainedStore::Remove(const std::string& ke
   if (tombstone) SetTombstone(key, *tombstone);
   const auto entry = index_.find(Hash(key));
   if (entry == index_.end() && !tombstone) return PutResult::kRemoved;
-  if (entry != index_.end()) Erase(key, entry);
+  if (entry != index_.end()) {
+    Forget(key, entry->second);
+    index_.erase(entry);
+  }
   Change& change = overlay_[key];
   *replaced = std::exchange(change.message, {});
   change.version = ++version_;
@@ -130,11 +133,6 @@ void RocksRetainedStore::Forget(std::string_view key, const Entry& entry) {
   room_.Remove(entry.charge);
   sums_.Flip(key, {entry.time, entry.tie}, entry.expires_at);
   if (entry.expires_at != kNever) expiries_.erase({entry.expires_at, std::string(key)});
-}
-
-void RocksRetainedStore::Erase(std::string_view key, Index::iterator entry) {
-  Forget(key, entry->second);
-  index_.erase(entry);
 }
 
 std::unique_ptr<shard::RetainedReader> RocksRetainedStore::Open(std::string_view topic_filter,
@@ -188,7 +186,8 @@ bool RocksRetainedStore::CollectChange(std::string_view key, rocksdb::WriteBatch
   if (change.message) {
     batch->Put(database_->family(Family::kRetained), AsSlice(key), EncodeRetained(*change.message));
   } else if (const std::optional<TimeMs> stamp = tombstones_.Find(key)) {
-    batch->Put(database_->family(Family::kRetained), AsSlice(key), EncodeRemoval(key, *stamp));
+    batch->Put(database_->family(Family::kRetained), AsSlice(key),
+               EncodeRetained(*RemovalOf(key, *stamp)));
   } else {
     batch->Delete(database_->family(Family::kRetained), AsSlice(key));
   }

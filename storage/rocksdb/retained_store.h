@@ -118,7 +118,6 @@ class RocksRetainedStore : public StampedRetainedStore {
   uint64_t Hash(std::string_view key) const;
   void Insert(std::string_view key, Index::iterator entry, const mqtt::Message& message)
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
-  void Erase(std::string_view key, Index::iterator entry) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   void Forget(std::string_view key, const Entry& entry) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   bool CollectChange(std::string_view key, rocksdb::WriteBatch* batch)
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);

@@ -20,15 +20,6 @@ std::string EncodeRetained(const mqtt::Message& message) {
   return value;
 }
 
-std::string EncodeRemoval(std::string_view key, TimeMs time) {
-  const std::string topic = routing::DecodeRetainedKey(key);
-  mqtt::Message::Init init;
-  init.topic = topic;
-  init.retain = true;
-  init.received_at = time;
-  return EncodeRetained(*mqtt::Message::Make(init));
-}
-
 mqtt::MessagePtr DecodeRetained(std::string_view key, std::string_view value) {
   if (value.empty() || value[0] != kFormat) return {};
   v1::Message stored;
