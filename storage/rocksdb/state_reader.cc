@@ -25,20 +25,13 @@ constexpr size_t kReadsInARow = 16;
 
 }  // namespace
 
-StateReader::StateReader(const Parts& parts) : parts_(parts), asked_(parts.links->size()) {}
+StateReader::StateReader(const Parts& parts)
+    : parts_(parts), asked_(parts.links->size()), thread_([this] { Run(); }) {}
 
 StateReader::~StateReader() {
-  Stop();
-}
-
-void StateReader::Start() {
-  thread_ = std::thread([this] { Run(); });
-}
-
-void StateReader::Stop() {
   stop_.store(true);
   signal_.Raise();
-  if (thread_.joinable()) thread_.join();
+  thread_.join();
 }
 
 void StateReader::Ask(ShardId shard, const session::QueueRead& request) {
@@ -168,7 +161,8 @@ bool StateReader::ServeSome() {
     for (const session::QueueRead& request : ready.queues)
       Serve(request, link);
     for (const auto& asked : ready.sessions)
-      Serve(asked, link);
+      link->session_pages.Put(
+          ReadSessionPage(parts_.database, asked.snapshot->snapshot(), asked.request));
     for (const auto& asked : ready.entries)
       link->entry_pages.Put(
           ReadEntryPage(parts_.database, asked.snapshot->snapshot(), asked.request));
@@ -210,11 +204,6 @@ void StateReader::Serve(const session::QueueRead& request, ShardLink* link) {
   if (!status.ok()) parts_.database->Fail("reading a queue", status.ToString());
   StoreStats::Add(&parts_.stats->pages_read, 1);
   link->queue_pages.Put(std::move(page));
-}
-
-void StateReader::Serve(const AtOnce<session::SessionRead>& asked, ShardLink* link) {
-  link->session_pages.Put(
-      ReadSessionPage(parts_.database, asked.snapshot->snapshot(), asked.request));
 }
 
 void StateReader::Serve(const AtOnce<replication::StateRead>& asked, size_t shard) {

@@ -4,9 +4,9 @@
 // requests of a kind are answered in their order, each when the state shows what the shard had
 // recorded up to request.after. Sessions are read at a snapshot: the committer takes one when it
 // has written all that it applied, so a page is a view of one moment. Thread: Ask() any; Applied()
-// and NoteWanted() the committer's; Start(), Stop() the store's. Life: started before the first
-// Ask(); after Stop() what was not answered never is. Limits: a session asks for one page at a
-// time, a shard for one a partition. Errors: a read that fails aborts the process.
+// and NoteWanted() the committer's. Life: a request that is open at the destruction is never
+// answered. Limits: a session asks for one page at a time, a shard for one a partition. Errors: a
+// read that fails aborts the process.
 #pragma once
 
 #include <atomic>
@@ -51,9 +51,6 @@ class StateReader {
   explicit StateReader(const Parts& parts);
   ~StateReader();
 
-  void Start();
-  void Stop();
-
   void Ask(ShardId shard, const session::QueueRead& request);
   void Ask(ShardId shard, const replication::PayloadRead& request);
   void Ask(ShardId shard, const replication::FramesRead& request);
@@ -95,7 +92,6 @@ class StateReader {
   bool ServeSome();
   Asked TakeReady(size_t shard);
   void Serve(const session::QueueRead& request, ShardLink* link);
-  void Serve(const AtOnce<session::SessionRead>& asked, ShardLink* link);
   void Serve(const AtOnce<replication::StateRead>& asked, size_t shard);
 
   const Parts parts_;

@@ -100,7 +100,6 @@ void Store::Start() {
   parts.logger = logger_;
   committer_ = std::make_unique<Committer>(parts, options_.durability);
   database_->disk()->set_patient(true);
-  reader_->Start();
   committer_->Start();
 }
 
@@ -166,7 +165,6 @@ void Store::Stop() {
   if (committer_ == nullptr) return;
   database_->disk()->set_patient(false);
   committer_->Stop();
-  reader_->Stop();
   committer_.reset();
   reader_.reset();
   checkpointer_.reset();
