@@ -203,3 +203,10 @@ def test_a_new_ban_outlives_an_earlier_lifting_on_a_node_whose_clock_was_ahead(t
         assert refused(cluster.nodes["a"], "pump")
     finally:
         cluster.stop()
+
+
+def test_at_version_1_a_name_that_fits_no_topic_is_refused(tmp_path):
+    with Broker.start(data_dir=tmp_path, settings=OLD) as node:
+        status, answer = ask(node, "/api/v1/bans", "POST", json.dumps({"client_id": "x" * 55_000}))
+        assert status == 400 and "too long" in answer["error"]
+        ban(node)

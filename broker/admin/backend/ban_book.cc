@@ -151,6 +151,10 @@ absl::Status BanBook::Lift(const auth::Ban& ban) {
 
 absl::Status BanBook::Retain(const auth::Ban& ban, bool lifted) {
   const std::string topic = TopicOf(ban.kind, ban.who);
+  if (topic.size() > UINT16_MAX) {
+    return absl::InvalidArgumentError(
+        "the name is too long for a ban at cluster version 1: run `skeinmqctl cluster finalize`");
+  }
   const nlohmann::json json = {
       {"until", ban.until == kNever ? nlohmann::json() : nlohmann::json(ban.until)},
       {"note", ban.note}};
