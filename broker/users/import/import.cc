@@ -56,8 +56,9 @@ void Import::AddRole(size_t line, Role role) {
   const std::string name = role.name;
   if (const absl::Status checked = Check(role); !checked.ok())
     return Refuse(line, absl::StrCat("role ", auth::Quoted(name), ": ", checked.message()));
-  if (!roles_.try_emplace(name, std::move(role)).second)
-    Refuse(line, absl::StrCat("the role ", auth::Quoted(name), " is given twice"));
+  if (roles_.contains(name))
+    return Refuse(line, absl::StrCat("the role ", auth::Quoted(name), " is given twice"));
+  roles_[name] = std::move(role);
 }
 
 void Import::Finish() {
