@@ -119,10 +119,11 @@ void EdgeRouter::OnInput(Relay* relay, std::string_view bytes) {
     bytes = bypass.partial.view();
   }
   const uint64_t enough = env_.steps + env_.limits.max_match_steps;
-  const uint32_t largest = std::min<uint32_t>(env_.limits.max_packet_size, kRelayStep);
   while (!bytes.empty() && (bypass.state == Bypass::State::kRouting || relay->has_routed())) {
-    const mqtt::FrameResult next = mqtt::NextFrame(bytes, largest, bypass.version());
-    if (next.status == mqtt::FrameStatus::kError || env_.steps >= enough)
+    const mqtt::FrameResult next =
+        mqtt::NextFrame(bytes, env_.limits.max_packet_size, bypass.version());
+    if (next.status == mqtt::FrameStatus::kError || next.needed > kRelayStep ||
+        env_.steps >= enough)
       bypass.state = Bypass::State::kDraining;
     if (next.status != mqtt::FrameStatus::kComplete) break;
     OnPacket(relay, next.frame, bytes.substr(0, next.frame.size));

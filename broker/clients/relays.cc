@@ -92,6 +92,8 @@ void Relays::OnEvent(uint64_t id, SocketEvents events) {
   Relay* const relay = Find(id);
   if (relay == nullptr || relay->left) return;
   if (events.writable && !Write(relay)) return;
+  // A hang-up is reported in every turn, even while the client is not read.
+  if (events.hung_up && relay->readable() == 0) return OnClientEnd(relay);
   if (events.readable || events.hung_up) Read(relay);
 }
 

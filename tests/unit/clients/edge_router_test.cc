@@ -153,6 +153,26 @@ TEST(EdgeRouterTest, ALastMessageAndDisconnectRepeatNothing) {
   )");
 }
 
+TEST(EdgeRouterTest, ADisconnectBehindALargePacketDoesNotWait) {
+  RelayedDevice test;
+  test.PublishWhileTheDiskIsHeld();
+  test.Play(R"(
+    d> publish 3 nobody bytes:100000 q1
+    d> disconnect
+  )");
+  EXPECT_FALSE(test.node().session(shard::IdOf(1, "d"))->connected());
+}
+
+TEST(RelayedResetTest, EndsAClientThatHasNoCredit) {
+  RelayedDevice test;
+  test.Play(R"(
+    hold mail
+    d> publish - nobody bytes:300000
+    d drops
+  )");
+  EXPECT_EQ(test.node().core(0).clients().relays().size(), 0U);
+}
+
 TEST(EdgeRouterTest, PingsAndQos0PassABlockedMessage) {
   RelayedDevice test;
   test.PublishWhileTheDiskIsHeld();
