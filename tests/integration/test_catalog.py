@@ -207,6 +207,7 @@ def test_a_new_ban_outlives_an_earlier_lifting_on_a_node_whose_clock_was_ahead(t
 
 def test_at_version_1_a_name_that_fits_no_topic_is_refused(tmp_path):
     with Broker.start(data_dir=tmp_path, settings=OLD) as node:
+        wait_until(lambda: ask(node, "/readyz")[0] == 200, DEADLINE, "the node is ready")
         status, answer = ask(node, "/api/v1/bans", "POST", json.dumps({"client_id": "x" * 55_000}))
         assert status == 400 and "too long" in answer["error"]
         ban(node)
