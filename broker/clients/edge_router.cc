@@ -214,6 +214,7 @@ bool EdgeRouter::Route(Relay* relay, std::string_view packet) {
   bypass.kept.Append(packet);
   ++bypass.unreported.messages_in;
   bypass.unreported.bytes_in += packet.size();
+  if (bypass.topics.size() > 1) bypass.unreported.last_topic = publish_.topic;
   env_.stats.routed_at_edge.Add();
   env_.stats.packets_in.Add(static_cast<uint8_t>(packet[0]));
   env_.stats.bytes_in.Add(packet.size());

@@ -129,6 +129,9 @@ void RelayedClients::OnTraffic(ShardAddress from, const RelayTraffic& traffic) {
   connection->traffic.messages_in += traffic.messages_in;
   connection->traffic.bytes_in += traffic.bytes_in;
   connection->traffic.bytes_out += traffic.bytes_out;
+  // Operators see this topic. No rules have that epoch, so it allows nothing.
+  if (!traffic.last_topic.empty() && connection->allowed_publish != nullptr)
+    *connection->allowed_publish = {.topic = traffic.last_topic, .epoch = UINT32_MAX};
 }
 
 void RelayedClients::EndOf(NodeNumber node) {

@@ -351,6 +351,7 @@ struct RelayTraffic {
   uint64_t messages_in = 0;
   uint64_t bytes_in = 0;
   uint64_t bytes_out = 0;
+  std::string last_topic = {};  // empty: that of the last permit
 };
 
 // Between the first shards of two nodes: a catalog::Message. From cluster version 2 on.

@@ -74,6 +74,7 @@ struct Encoder {
     out.set_messages_in(traffic.messages_in);
     out.set_bytes_in(traffic.bytes_in);
     out.set_bytes_out(traffic.bytes_out);
+    out.set_last_topic(std::move(traffic.last_topic));
   }
   void operator()(shard::ClientClaim& claim) const {
     v1::ClientClaim& out = *letter.mutable_client_claim();

@@ -196,6 +196,8 @@ def test_search_and_order_by_traffic(fleet):
     fleet.clients += devices
     pumps = ["x-Pump-1", "x-Pump-2", "x-Pump-3"]
     assert found(search="pump") == found(search="bo") == found(search="127.0.9.") == found(address="127.0.9.0/24") == pumps
+    wait_until(lambda: [api(fleet.nodes["c"], f"/api/v1/clients/{name}")["messages_in"] for name in pumps] == [1, 2, 3], DEADLINE,
+               "the edges have reported what they routed")
     assert found(search="pump", order="traffic", limit=2) == ["x-Pump-3", "x-Pump-2"]
     devices[0].subscribe("plant/pump")
     devices[2].publish("plant/pump", qos=1)

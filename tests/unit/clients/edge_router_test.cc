@@ -159,6 +159,7 @@ TEST(EdgeRouterTest, ADisconnectBehindALargePacketDoesNotWait) {
   test.Play(R"(
     d> publish 3 nobody bytes:100000 q1
     d> disconnect
+    d< puback 3 0x10
   )");
   EXPECT_FALSE(test.node().session(shard::IdOf(1, "d"))->connected());
 }
@@ -292,6 +293,21 @@ TEST(EdgeRouterTest, TheOwnerChecksEachNewTopic) {
     d< puback 6 0x87
   )");
   EXPECT_EQ(test.routed(), 2U);
+}
+
+TEST(EdgeRouterTest, TheOwnerLearnsTheLastTopic) {
+  RelayedDevice test({.nodes = 3}, RulesThatAllow({"#"}));
+  test.Play(R"(
+    d> publish 2 nobody x q1
+    d< puback 2 0x10
+    d> publish 3 t/a second q1
+    s< publish t/a second q1 #2
+    d< puback 3
+    wait 200
+  )");
+  const session::Session& session = *test.node().session(shard::IdOf(1, "d"));
+  EXPECT_EQ(test.node().core(1).state().connections[session.connection].allowed_publish->topic,
+            "t/a");
 }
 
 TEST(EdgeRouterTest, TheBrokersTopicsNeedNoRuleToBeDenied) {

@@ -25,8 +25,8 @@ TEST(RelayLettersTest, Permit) {
 }
 
 TEST(RelayLettersTest, Traffic) {
-  ExpectLetterBytes(shard::RelayTraffic{9, 1, 20, 4},
-                    "\xD2\x02\x08\x08\x09\x10\x01\x18\x14\x20\x04");
+  ExpectLetterBytes(shard::RelayTraffic{9, 1, 20, 4, "t"},
+                    "\xD2\x02\x0B\x08\x09\x10\x01\x18\x14\x20\x04\x2A\x01t");
 }
 
 }  // namespace
