@@ -188,7 +188,9 @@ def go_back_in_vain(release):
         pod = release.world.pods.get(LAST_POD)
         return pod if pod and pod.container["image"] == OLDER_IMAGE and pod.restarts >= 2 else None
     pod = wait_until(refused, 2 * DEADLINE, "the older program ends again and again")
-    assert pod.exit_code == 1 and re.search(r"has format \d+, this version (knows|of skeinmqd reads up to) \d+", pod.log_path.read_text())
+    newer_format = r"has format \d+, this version (knows|of skeinmqd reads up to) \d+"
+    newer_cluster = r"cluster version \d+; this skeinmqd supports up to format \d+ and cluster version \d+"
+    assert pod.exit_code == 1 and re.search(f"{newer_format}|{newer_cluster}", pod.log_path.read_text())
     release.load.progress()
     release.paste("helm rollback mq --wait\n")
     assert len(digests) == 2 and digests[0] and digests[0] == digests[1], "only the last pod was replaced, and its volume is unchanged"
