@@ -183,7 +183,8 @@ void Outage::Act(Device* device) {
     return client.Publish("r", Qos::kAtLeastOnce, true, std::exchange(to_retain_, {})->empty());
   if (client.unacknowledged() >= 2 || (Chance(5) != 0 && now() - device->acknowledged_at < 500))
     return;
-  const Qos qos = Chance(2) == 0 ? Qos::kAtLeastOnce : Qos::kExactlyOnce;
+  const Qos qos =
+      Chance(MostlyQos1(options_.seed) ? 24 : 2) == 1 ? Qos::kExactlyOnce : Qos::kAtLeastOnce;
   // A subscription that was acknowledged a moment ago holds on every node.
   const Device& other = devices_[Chance(devices_.size())];
   if (only_new &&

@@ -254,6 +254,8 @@ void World::ClientActs() {
       break;
   }
   if (client.unacknowledged() >= 8) return;
+  if (MostlyQos1(options_.seed) && !OneIn(8))
+    return client.Publish(TopicOf("t", Chance(kTopics)), Qos::kAtLeastOnce, false, false);
   const Qos qos = OneIn(2) ? Qos::kAtLeastOnce : Qos::kExactlyOnce;
   switch (Chance(6)) {
     case 0:
