@@ -26,18 +26,18 @@ void ClientRegistry::OnMail(ShardAddress from, Request request) {
 
 ClientRegistry::Place ClientRegistry::Find(PartitionId partition, const std::string& client_id,
                                            ClaimId id) {
-  const auto [first, last] = Of(partition).entries.equal_range(client_id);
+  const auto [first, last] = parts_[partition].entries.equal_range(client_id);
   const auto found =
       std::find_if(first, last, [id](const auto& each) { return each.second.id == id; });
-  return found == last ? Of(partition).entries.end() : found;
+  return found == last ? parts_[partition].entries.end() : found;
 }
 
 ClientRegistry::Place ClientRegistry::FindHolder(PartitionId partition,
                                                  const std::string& client_id) {
-  const auto [first, last] = Of(partition).entries.equal_range(client_id);
+  const auto [first, last] = parts_[partition].entries.equal_range(client_id);
   const auto found =
       std::find_if(first, last, [](const auto& each) { return each.second.holds(); });
-  return found == last ? Of(partition).entries.end() : found;
+  return found == last ? parts_[partition].entries.end() : found;
 }
 
 void ClientRegistry::Answer(PartitionId partition, const Entry& entry, ClaimAnswer::Kind kind,
@@ -54,7 +54,7 @@ void ClientRegistry::Handle(ShardAddress from, const ClientClaim& claim) {
   const PartitionId partition = claim.partition;
   const uint64_t persisted = persisted_.On(claim);
   Place place = Find(partition, claim.client_id, claim.id);
-  if (place == Of(partition).entries.end()) {
+  if (place == parts_[partition].entries.end()) {
     place =
         parts_[partition].entries.emplace(claim.client_id, Entry{from, claim.id, claim.user_name});
     if (env_.options.presence) place->second.origin = std::make_unique<ClientOrigin>(claim.origin);
@@ -100,7 +100,7 @@ ClaimAnswer ClientRegistry::Judge(const ClientClaim& claim) {
   ClaimAnswer verdict{claim.partition, claim.id, ClaimAnswer::Kind::kGranted};
   std::string_view user_name;
   if (const Place holder = FindHolder(claim.partition, claim.client_id);
-      holder != Of(claim.partition).entries.end()) {
+      holder != parts_[claim.partition].entries.end()) {
     const Entry& entry = holder->second;
     // Another user got the id while there was no owner to refuse it.
     if (claim.served && claim.connected_at < entry.connected_at &&
@@ -124,8 +124,9 @@ ClaimAnswer ClientRegistry::Judge(const ClientClaim& claim) {
 
 bool ClientRegistry::Evict(PartitionId partition, const std::string& client_id,
                            const auth::Grant& grant) {
+  if (!parts_.ids().Has(partition)) return true;
   const Place holder = FindHolder(partition, client_id);
-  if (holder != Of(partition).entries.end() &&
+  if (holder != parts_[partition].entries.end() &&
       !MayTakeOver(grant.user_name, grant.any_session, holder->second.user_name))
     return false;
   EvictHolder(partition, client_id, env_.now);
@@ -134,7 +135,7 @@ bool ClientRegistry::Evict(PartitionId partition, const std::string& client_id,
 
 void ClientRegistry::EvictHolder(PartitionId partition, const std::string& client_id, TimeMs at) {
   const Place holder = FindHolder(partition, client_id);
-  if (holder == Of(partition).entries.end()) return;
+  if (holder == parts_[partition].entries.end()) return;
   Entry& entry = holder->second;
   entry.state = State::kEvicted;
   entry.ended_at = at;
@@ -144,21 +145,21 @@ void ClientRegistry::EvictHolder(PartitionId partition, const std::string& clien
 }
 
 bool ClientRegistry::IsFree(PartitionId partition, const std::string& client_id) {
+  if (!AllCalled(partition)) return false;
   EndFoundOf(partition, client_id);
-  const auto [first, last] = Of(partition).entries.equal_range(client_id);
-  return AllCalled(Of(partition)) && std::all_of(first, last, [](const auto& each) {
-           return each.second.state == State::kExpired;
-         });
+  const auto [first, last] = parts_[partition].entries.equal_range(client_id);
+  return std::all_of(first, last,
+                     [](const auto& each) { return each.second.state == State::kExpired; });
 }
 
 void ClientRegistry::GrantIfAlone(PartitionId partition, const std::string& client_id) {
   Entry* waiting = nullptr;
-  for (auto [each, last] = Of(partition).entries.equal_range(client_id); each != last; ++each) {
+  for (auto [each, last] = parts_[partition].entries.equal_range(client_id); each != last; ++each) {
     if (each->second.state == State::kExpired) continue;
     if (each->second.state != State::kWaiting) return;
     waiting = &each->second;
   }
-  if (waiting == nullptr || !AllCalled(Of(partition))) return;
+  if (waiting == nullptr || !AllCalled(partition)) return;
   if (EndFoundOf(partition, client_id)) return;  // it is granted when these are out
   waiting->state = State::kGranted;
   ReportOnline(partition, client_id, *waiting);
@@ -166,8 +167,8 @@ void ClientRegistry::GrantIfAlone(PartitionId partition, const std::string& clie
 }
 
 void ClientRegistry::GrantAll(PartitionId partition) {
-  if (!AllCalled(Of(partition))) return;
-  for (const auto& [client_id, entry] : Of(partition).entries) {
+  if (!AllCalled(partition)) return;
+  for (const auto& [client_id, entry] : parts_[partition].entries) {
     if (entry.state == State::kWaiting) GrantIfAlone(partition, client_id);
   }
   EndFound(partition);
@@ -247,7 +248,7 @@ void ClientRegistry::EndFound(PartitionId partition) {
 }
 
 bool ClientRegistry::EndFoundOf(PartitionId partition, const std::string& client_id) {
-  if (!persisted_.any_found() || !AllCalled(Of(partition))) return false;
+  if (!persisted_.any_found() || !AllCalled(partition)) return false;
   const auto all = persisted_.TakeBeforeSuccessor(partition, client_id);
   for (const PersistedWills::Found& found : all)
     EndFound(found);
@@ -283,19 +284,20 @@ void ClientRegistry::LookAtFound() {
   if (std::exchange(might_promise_, may_promise) == may_promise && env_.now < look_at_) return;
   look_at_ = env_.now + kLookMs;
   persisted_.partitions_with_found().ForEach([this](PartitionId partition) {
-    if (cluster_.IsServedHere(partition) && AllCalled(Of(partition))) EndFound(partition);
+    if (cluster_.IsServedHere(partition) && AllCalled(partition)) EndFound(partition);
   });
 }
 
 void ClientRegistry::OnPublished(const Published& published) {
+  if (!parts_.ids().Has(published.partition)) return;  // the partition has left
   const Place place = Find(published.partition, published.client_id, published.id);
-  if (place == Of(published.partition).entries.end()) return;
+  if (place == parts_[published.partition].entries.end()) return;
   Entry& entry = place->second;
   entry.state = State::kExpired;
   // An edge that does not hear it releases the claim again.
   if (entry.released && !entry.doubtful) {
     Answer(published.partition, entry, ClaimAnswer::Kind::kReleased);
-    Of(published.partition).entries.erase(place);
+    parts_[published.partition].entries.erase(place);
     answered_.push_back(published.id);
     if (answered_.size() > kMostAnswered) answered_.pop_front();
   }
@@ -366,7 +368,7 @@ bool ClientRegistry::busy() const {
 }
 
 void ClientRegistry::OnPartitionLeaving(PartitionId partition) {
-  for (auto& [client_id, entry] : Of(partition).entries)
+  for (auto& [client_id, entry] : parts_[partition].entries)
     EndPersisted(partition, &entry);
   parts_.Erase(partition);
   presence_.Doubt(partition);
@@ -377,7 +379,8 @@ bool ClientRegistry::ExpireNext(NodeNumber node, Lost* lost) {
                     (env_.ports.placement == nullptr && env_.now - lost->since >= kLinkGraceMs);
   if (!gone || lost->next >= cluster_.partitions()) return false;
   const PartitionId id = std::exchange(lost->next, lost->next + env_.options.count);
-  Entries& entries = Of(id).entries;
+  if (!parts_.ids().Has(id)) return true;
+  Entries& entries = parts_[id].entries;
   for (Place next = entries.begin(); next != entries.end();) {
     const Place place = next++;
     if (place->second.edge.node() != node || place->second.ended()) continue;

@@ -49,7 +49,7 @@ class ClientRegistry final
   // Wills are due that the next owner of a partition would not know of, or would publish again.
   bool busy() const;
   // A node that is back has yet to say which of its clients are.
-  bool DelaysHandover(session::PartitionId partition) override { return !AllCalled(Of(partition)); }
+  bool DelaysHandover(session::PartitionId partition) override { return !AllCalled(partition); }
   void OnPartitionLeaving(session::PartitionId partition) override;
 
   // For a durable client: evicts who has the id. False: that is another user, who stays.
@@ -113,15 +113,13 @@ class ClientRegistry final
     session::PartitionId next = 0;
   };
 
-  // Creates nothing, so new entries go to parts_ itself.
-  Part& Of(session::PartitionId partition) {
-    Part* const part = parts_.Find(partition);
-    return part != nullptr ? *part : empty_;
-  }
   // end(): there is none.
   Place Find(session::PartitionId partition, const std::string& client_id, ClaimId id);
   Place FindHolder(session::PartitionId partition, const std::string& client_id);
-  bool AllCalled(const Part& part) const { return part.called.size() > cluster_.partners().size(); }
+  bool AllCalled(session::PartitionId partition) const {
+    const Part* const part = parts_.Find(partition);
+    return part != nullptr && part->called.size() > cluster_.partners().size();
+  }
 
   void Handle(ShardAddress from, const ClientClaim& claim);
   void Handle(ShardAddress from, const ClientRelease& release);
@@ -158,7 +156,6 @@ class ClientRegistry final
   PersistedWills& persisted_;
   Presence& presence_;
   PerPartition<Part> parts_{partitions_};
-  Part empty_;  // stands for each partition without a Part
   bool begun_ = false;
   bool waits_ = false;          // RunWaiting() may have work
   TimeMs look_at_ = 0;          // for wills that were found in the store
