@@ -240,7 +240,7 @@ Response Api::Partitions(const Request& /*request*/) {
 Response Api::Routes(const Request& request) {
   const auto cluster = options_.node->Cluster();
   if (!cluster.ok()) return Fail(cluster.status());
-  shard::RouteQuery query;
+  shard::inspect::RouteQuery query;
   query.prefix = ParameterOf(request, "prefix").value_or("");
   const absl::StatusOr<size_t> limit = LimitOf(request, kDefaultRoutes, kMostRoutes);
   if (!limit.ok()) return Fail(limit.status());

@@ -25,7 +25,7 @@ const char* VersionOf(uint8_t version) {
   return version == 5 ? "5.0" : version == 4 ? "3.1.1" : "3.1";
 }
 
-Json ClientJson(const shard::ClientRow& row, const ClusterStatus& cluster) {
+Json ClientJson(const shard::inspect::ClientRow& row, const ClusterStatus& cluster) {
   Json json;
   json["client_id"] = row.client_id;
   json["node"] = row.connected ? NodeJson(row.node, cluster) : Json();
@@ -105,9 +105,9 @@ std::string SubscriptionPlace(const Json& row) {
   return StringOf(row, "client_id") + '\0' + StringOf(row, "filter");
 }
 
-absl::StatusOr<shard::ClientQuery> ClientQueryOf(const Request& request,
-                                                 const ClusterStatus& cluster) {
-  shard::ClientQuery query;
+absl::StatusOr<shard::inspect::ClientQuery> ClientQueryOf(const Request& request,
+                                                          const ClusterStatus& cluster) {
+  shard::inspect::ClientQuery query;
   query.prefix = ParameterOf(request, "prefix").value_or("");
   query.user_name = ParameterOf(request, "username");
   if (const auto search = ParameterOf(request, "search")) query.search.emplace(*search);
@@ -124,10 +124,11 @@ absl::StatusOr<shard::ClientQuery> ClientQueryOf(const Request& request,
   auto place = PlaceOf(request);
   if (!place.ok()) return place.status();
   query.after = std::move(*place);
-  const auto order = ChoiceOf<shard::ClientOrder>(request, "order", shard::kClientOrderNames);
+  const auto order =
+      ChoiceOf<shard::inspect::ClientOrder>(request, "order", shard::inspect::kClientOrderNames);
   if (!order.ok()) return order.status();
-  query.order = order->value_or(shard::ClientOrder::kClientId);
-  if (query.order != shard::ClientOrder::kClientId && !query.after.empty())
+  query.order = order->value_or(shard::inspect::ClientOrder::kClientId);
+  if (query.order != shard::inspect::ClientOrder::kClientId && !query.after.empty())
     return absl::InvalidArgumentError("cursor: only order=client_id has one");
   if (const auto name = ParameterOf(request, "node")) {
     const auto number = NumberOfNode(*name, cluster);
@@ -190,7 +191,7 @@ Response ApiClients::MyList(const Request& request) {
   if (!list.ok()) return Fail(list.status());
   Json json;
   json["clients"] = Json::array();
-  for (const shard::ClientRow& row : list->rows)
+  for (const shard::inspect::ClientRow& row : list->rows)
     json["clients"].push_back(ClientJson(row, *cluster));
   json["more"] = list->more;
   return Ok(json);
@@ -202,15 +203,16 @@ Response ApiClients::List(const Request& request) {
   Parts parts = Gather(request, peers_, node_.name(), mine);
   AddRefusals(&parts);
   const auto limit = LimitOf(request);
-  const auto named = ChoiceOf<shard::ClientOrder>(request, "order", shard::kClientOrderNames);
+  const auto named =
+      ChoiceOf<shard::inspect::ClientOrder>(request, "order", shard::inspect::kClientOrderNames);
   if (!limit.ok() || !named.ok()) return mine;
-  const shard::ClientOrder order = named->value_or(shard::ClientOrder::kClientId);
-  if (order == shard::ClientOrder::kClientId)
+  const shard::inspect::ClientOrder order = named->value_or(shard::inspect::ClientOrder::kClientId);
+  if (order == shard::inspect::ClientOrder::kClientId)
     return Ok(Merge(&parts, "clients", *limit, ClientPlace));
   Json json = Merge(&parts, "clients", *limit, [order](const Json& row) {
     const uint64_t rank =
-        shard::RankIn(order, CountOf(row, "queued_messages"),
-                      {CountOf(row, "messages_in"), CountOf(row, "messages_out")});
+        shard::inspect::RankIn(order, CountOf(row, "queued_messages"),
+                               {CountOf(row, "messages_in"), CountOf(row, "messages_out")});
     return absl::StrCat(absl::Hex(rank, absl::kZeroPad16), ClientPlace(row));
   });
   json["next"] = Json();
@@ -230,7 +232,7 @@ Response ApiClients::FindHere(const std::string& client_id) {
   if (!detail.ok()) return Fail(detail.status());
   Json json = ClientJson(detail->row, *cluster);
   json["subscription_list"] = Json::array();
-  for (const shard::SubscriptionRow& row : detail->subscriptions.rows)
+  for (const shard::inspect::SubscriptionRow& row : detail->subscriptions.rows)
     json["subscription_list"].push_back(SubscriptionRow(row.filter, row.options));
   return WithEvidence(std::move(json), {client_id}, clients_);
 }
@@ -267,7 +269,7 @@ Response ApiClients::Queue(const Request& request, const std::string& client_id)
 }
 
 Response ApiClients::MySubscriptions(const Request& request) {
-  shard::SubscriptionQuery query;
+  shard::inspect::SubscriptionQuery query;
   query.client_id = ParameterOf(request, "client_id");
   query.filter = ParameterOf(request, "filter");
   const auto limit = LimitOf(request);
@@ -281,7 +283,7 @@ Response ApiClients::MySubscriptions(const Request& request) {
   if (!list.ok()) return Fail(list.status());
   Json json;
   json["subscriptions"] = Json::array();
-  for (const shard::SubscriptionRow& row : list->rows) {
+  for (const shard::inspect::SubscriptionRow& row : list->rows) {
     Json each;
     each["client_id"] = row.client_id;
     each["node"] = node_.name();

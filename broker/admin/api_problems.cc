@@ -17,12 +17,12 @@ namespace {
 
 struct FaultyClient {
   std::string client_id;
-  shard::LastLogin login;
-  std::vector<shard::Problem> problems;  // not empty
+  shard::inspect::LastLogin login;
+  std::vector<shard::inspect::Problem> problems;  // not empty
 };
 
-shard::ClientIds SuspectsIn(const Json& object) {
-  shard::ClientIds client_ids;
+shard::inspect::ClientIds SuspectsIn(const Json& object) {
+  shard::inspect::ClientIds client_ids;
   for (const Json& client_id : object.value("suspects", Json())) {
     if (client_id.is_string()) client_ids.push_back(client_id.get<std::string>());
   }
@@ -30,15 +30,15 @@ shard::ClientIds SuspectsIn(const Json& object) {
 }
 
 // In the order of the suspects.
-std::vector<FaultyClient> FaultyAmong(const shard::ClientIds& suspects,
-                                      shard::EvidenceByClient evidence,
-                                      const shard::SuspectQuery& query) {
-  const auto wanted = [&](const shard::Problem& problem) {
+std::vector<FaultyClient> FaultyAmong(const shard::inspect::ClientIds& suspects,
+                                      shard::inspect::EvidenceByClient evidence,
+                                      const shard::inspect::SuspectQuery& query) {
+  const auto wanted = [&](const shard::inspect::Problem& problem) {
     return !query.kind || problem.kind == query.kind;
   };
   std::vector<FaultyClient> faulty;
   for (const std::string& client_id : suspects) {
-    std::vector<shard::Problem> problems = shard::Diagnose(evidence[client_id]);
+    std::vector<shard::inspect::Problem> problems = shard::inspect::Diagnose(evidence[client_id]);
     if (absl::c_any_of(problems, wanted))
       faulty.push_back({client_id, evidence[client_id].login, std::move(problems)});
   }
@@ -81,8 +81,8 @@ void ApiProblems::AddTo(Router* router) {
               &ApiProblems::List);
 }
 
-Response ApiProblems::MySuspects(const shard::SuspectQuery& query) {
-  const absl::StatusOr<shard::ClientIds> suspects = clients_.Suspects(query);
+Response ApiProblems::MySuspects(const shard::inspect::SuspectQuery& query) {
+  const absl::StatusOr<shard::inspect::ClientIds> suspects = clients_.Suspects(query);
   return suspects.ok() ? Ok({{"suspects", *suspects}}) : Fail(suspects.status());
 }
 
@@ -92,7 +92,7 @@ Response ApiProblems::MyEvidence(const Request& request) {
   return WithEvidence(Json::object(), SuspectsIn(*body), clients_);
 }
 
-Parts ApiProblems::GatherEvidence(Request request, const shard::ClientIds& suspects) {
+Parts ApiProblems::GatherEvidence(Request request, const shard::inspect::ClientIds& suspects) {
   if (suspects.empty()) return {};
   request.body = TextOf({{"suspects", suspects}});
   return Gather(request, peers_, node_.name(), MyEvidence(request));
@@ -101,7 +101,7 @@ Parts ApiProblems::GatherEvidence(Request request, const shard::ClientIds& suspe
 Response ApiProblems::List(const Request& request) {
   const auto kind = ChoiceOf<shard::ProblemKind>(request, "kind", shard::kProblemNames);
   if (!kind.ok()) return Fail(kind.status());
-  const shard::SuspectQuery query{*kind, ParameterOf(request, "search").value_or("")};
+  const shard::inspect::SuspectQuery query{*kind, ParameterOf(request, "search").value_or("")};
   const auto limit = LimitOf(request);
   if (!limit.ok()) return Fail(limit.status());
   if (request.from_node) return request.body.empty() ? MySuspects(query) : MyEvidence(request);
@@ -109,10 +109,10 @@ Response ApiProblems::List(const Request& request) {
   Request told = request;
   told.body.clear();
   const Parts named = Gather(told, peers_, node_.name(), MySuspects(query));
-  std::vector<shard::ClientIds> lists;
+  std::vector<shard::inspect::ClientIds> lists;
   for (const Part& part : named.parts)
     lists.push_back(SuspectsIn(*part.json));
-  const shard::ClientIds suspects = shard::MergeSuspects(lists);
+  const shard::inspect::ClientIds suspects = shard::inspect::MergeSuspects(lists);
   if (!named.silent.empty()) told.patience_ms = kShortPatienceMs;
   Parts examined = GatherEvidence(told, suspects);
   const std::vector<FaultyClient> faulty = FaultyAmong(suspects, TakeEvidence(&examined), query);
@@ -120,10 +120,11 @@ Response ApiProblems::List(const Request& request) {
   std::set<std::string> silent;
   AddUnanswered(named, &silent);
   AddUnanswered(examined, &silent);
-  return Ok({{"clients", FaultyJson(faulty, *limit)},
-             {"total", faulty.size()},
-             {"truncated", faulty.size() > *limit || suspects.size() > shard::kMaxSuspects},
-             {"silent_nodes", silent}});
+  return Ok(
+      {{"clients", FaultyJson(faulty, *limit)},
+       {"total", faulty.size()},
+       {"truncated", faulty.size() > *limit || suspects.size() > shard::inspect::kMaxSuspects},
+       {"silent_nodes", silent}});
 }
 
 }  // namespace skein::admin

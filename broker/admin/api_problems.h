@@ -1,7 +1,8 @@
 // The list of clients that have a problem.
 //
 // Purpose: GET /api/v1/problems. It asks all nodes for their suspects, and then for their evidence
-// on these. Owner: Api. Thread: any of the API's. Limits: shard::kMaxSuspects clients are examined.
+// on these. Owner: Api. Thread: any of the API's. Limits: shard::inspect::kMaxSuspects clients are
+// examined.
 #pragma once
 
 #include "broker/admin/clients.h"
@@ -22,10 +23,10 @@ class ApiProblems {
 
  private:
   Response List(const Request& request);
-  Response MySuspects(const shard::SuspectQuery& query);
+  Response MySuspects(const shard::inspect::SuspectQuery& query);
   // On the suspects in the body.
   Response MyEvidence(const Request& request);
-  Parts GatherEvidence(Request request, const shard::ClientIds& suspects);
+  Parts GatherEvidence(Request request, const shard::inspect::ClientIds& suspects);
 
   Clients& clients_;
   Node& node_;

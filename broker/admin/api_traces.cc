@@ -18,7 +18,7 @@ namespace skein::admin {
 namespace {
 
 // What is wrong with the topic or filter; empty: nothing.
-std::string CheckTopic(const shard::ExplainQuery& query) {
+std::string CheckTopic(const shard::inspect::ExplainQuery& query) {
   const std::string& topic = query.topic;
   if (topic.empty()) return "topic: is needed";
   if (topic.size() > ApiTraces::kMostTopic) return "topic: is too long";
@@ -41,8 +41,8 @@ absl::StatusOr<uint32_t> NumberParameter(const Request& request, const char* nam
   return number;
 }
 
-absl::StatusOr<shard::ExplainQuery> ExplainQueryOf(const Request& request) {
-  shard::ExplainQuery query;
+absl::StatusOr<shard::inspect::ExplainQuery> ExplainQueryOf(const Request& request) {
+  shard::inspect::ExplainQuery query;
   query.topic = ParameterOf(request, "topic").value_or("");
   query.publisher = ParameterOf(request, "client_id").value_or("");
   query.user_name = ParameterOf(request, "username").value_or("");
@@ -71,7 +71,7 @@ absl::StatusOr<shard::ExplainQuery> ExplainQueryOf(const Request& request) {
   return query;
 }
 
-Json RowOf(const shard::ExplainRow& row, const ClusterStatus& cluster) {
+Json RowOf(const shard::inspect::ExplainRow& row, const ClusterStatus& cluster) {
   Json json;
   json["client_id"] = OrNull(row.client_id);
   json["node"] = NodeJson(row.node, cluster);
@@ -83,7 +83,7 @@ Json RowOf(const shard::ExplainRow& row, const ClusterStatus& cluster) {
   json["strategy"] = OrNull(row.strategy);
   json["connected"] = row.connected;
   json["durable"] = row.durable;
-  json["would"] = shard::kWouldNames[static_cast<size_t>(row.would)];
+  json["would"] = shard::inspect::kWouldNames[static_cast<size_t>(row.would)];
   json["why"] = row.why;
   json["rule"] = OrNull(row.rule);
   json["connector"] = row.connector_state.empty() ? Json()
@@ -92,7 +92,7 @@ Json RowOf(const shard::ExplainRow& row, const ClusterStatus& cluster) {
   return json;
 }
 
-Json VerdictJson(const shard::ExplainPublisher& client, const ClusterStatus& cluster) {
+Json VerdictJson(const shard::inspect::ExplainPublisher& client, const ClusterStatus& cluster) {
   return {{"client_id", client.client_id},
           {"username", OrNull(client.user_name)},
           {"node", client.known ? Json(cluster.node) : Json()},
@@ -104,7 +104,7 @@ Json VerdictJson(const shard::ExplainPublisher& client, const ClusterStatus& clu
 }
 
 // role: "publisher" or "subscriber".
-// Of the node that knows most about the client, see shard::ExplainPublisher::rank().
+// Of the node that knows most about the client, see shard::inspect::ExplainPublisher::rank().
 Json BestVerdict(Parts* parts, const char* role) {
   const auto rank = [](Json& publisher) {
     return std::tuple(publisher["known"] == true, publisher["username"].is_string(),
@@ -176,8 +176,9 @@ void ApiTraces::AddTo(Router* router) {
   router->Add("DELETE", "/api/v1/traces/{id}", Role::kOperate, {}, this, &ApiTraces::End);
 }
 
-Response ApiTraces::ExplainHere(const shard::ExplainQuery& query, const ClusterStatus& cluster) {
-  const absl::StatusOr<shard::Explanation> told = traces_.Explain(query);
+Response ApiTraces::ExplainHere(const shard::inspect::ExplainQuery& query,
+                                const ClusterStatus& cluster) {
+  const absl::StatusOr<shard::inspect::Explanation> told = traces_.Explain(query);
   if (!told.ok()) return FailOf(told.status());
   Json json;
   json["topic"] = query.topic;
@@ -190,14 +191,14 @@ Response ApiTraces::ExplainHere(const shard::ExplainQuery& query, const ClusterS
   }
   json["retained"] = told->retained;
   json["receivers"] = Json::array();
-  for (const shard::ExplainRow& row : told->rows)
+  for (const shard::inspect::ExplainRow& row : told->rows)
     json["receivers"].push_back(RowOf(row, cluster));
   json["truncated"] = told->truncated;
   return query.publisher.empty() ? Ok(json) : WithEvidence(json, {query.publisher}, clients_);
 }
 
 Response ApiTraces::Explain(const Request& request) {
-  const absl::StatusOr<shard::ExplainQuery> query = ExplainQueryOf(request);
+  const absl::StatusOr<shard::inspect::ExplainQuery> query = ExplainQueryOf(request);
   if (!query.ok()) return Fail(query.status());
   const auto cluster = node_.Cluster();
   if (!cluster.ok()) return Fail(cluster.status());

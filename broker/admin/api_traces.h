@@ -2,8 +2,8 @@
 //
 // Purpose: reads the requests, asks this node and the others, and puts their answers together.
 // docs/troubleshooting.md says what the answers mean. Owner: Api. Thread: any of the API's. Limits:
-// shard::ExplainQuery and trace::Book; kMostTopic bytes of a topic or client id. Errors: as the
-// API's; nodes that do not answer are named.
+// shard::inspect::ExplainQuery and trace::Book; kMostTopic bytes of a topic or client id. Errors:
+// as the API's; nodes that do not answer are named.
 #pragma once
 
 #include <map>
@@ -35,7 +35,7 @@ class ApiTraces {
   using After = std::map<std::string, uint64_t>;  // by node
 
   Response Explain(const Request& request);
-  Response ExplainHere(const shard::ExplainQuery& query, const ClusterStatus& cluster);
+  Response ExplainHere(const shard::inspect::ExplainQuery& query, const ClusterStatus& cluster);
   Response Start(const Request& request);
   Response Read(const Request& request, const std::string& id);
   Response ReadHere(const std::string& id, uint64_t after, const ClusterStatus& cluster);

@@ -20,8 +20,8 @@
 namespace skein::admin {
 
 struct ClientDetail {
-  shard::ClientRow row;
-  shard::SubscriptionList subscriptions;  // the first of them
+  shard::inspect::ClientRow row;
+  shard::inspect::SubscriptionList subscriptions;  // the first of them
 };
 
 // A client that has no session any more.
@@ -52,17 +52,19 @@ class Clients {
  public:
   virtual ~Clients() = default;
 
-  virtual absl::StatusOr<shard::ClientList> List(const shard::ClientQuery& query) = 0;
+  virtual absl::StatusOr<shard::inspect::ClientList> List(
+      const shard::inspect::ClientQuery& query) = 0;
   virtual absl::StatusOr<ClientDetail> Find(const std::string& client_id) = 0;
   // NotFound: this node does not remember it.
   virtual absl::StatusOr<DepartedClient> FindDeparted(const std::string& client_id) = 0;
   virtual absl::StatusOr<ClientQueue> Queue(const std::string& client_id, size_t limit) = 0;
-  virtual absl::StatusOr<shard::SubscriptionList> Subscriptions(
-      const shard::SubscriptionQuery& query) = 0;
+  virtual absl::StatusOr<shard::inspect::SubscriptionList> Subscriptions(
+      const shard::inspect::SubscriptionQuery& query) = 0;
   virtual absl::StatusOr<Events> EventsOf(const EventQuery& query) = 0;
-  virtual absl::StatusOr<shard::ClientIds> Suspects(const shard::SuspectQuery& query) = 0;
-  virtual absl::StatusOr<shard::EvidenceByClient> EvidenceOn(
-      const shard::ClientIds& client_ids) = 0;
+  virtual absl::StatusOr<shard::inspect::ClientIds> Suspects(
+      const shard::inspect::SuspectQuery& query) = 0;
+  virtual absl::StatusOr<shard::inspect::EvidenceByClient> EvidenceOn(
+      const shard::inspect::ClientIds& client_ids) = 0;
   // NotFound: it is not connected, or its session is not here.
   virtual absl::Status Kick(const std::string& client_id) = 0;
   // Returns when it is gone for good.

@@ -22,7 +22,8 @@ class Traces {
   virtual ~Traces() = default;
 
   virtual TimeMs Now() = 0;
-  virtual absl::StatusOr<shard::Explanation> Explain(const shard::ExplainQuery& query) = 0;
+  virtual absl::StatusOr<shard::inspect::Explanation> Explain(
+      const shard::inspect::ExplainQuery& query) = 0;
 
   // On return every shard of the node follows it. Has no effect if there is one with that id.
   virtual absl::Status StartTrace(const trace::Spec& spec) = 0;

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-namespace skein::shard {
+namespace skein::shard::inspect {
 
 using session::Session;
 
@@ -106,4 +106,4 @@ void Census::CountRoutes(const ShardState& state) {
   }
 }
 
-}  // namespace skein::shard
+}  // namespace skein::shard::inspect

@@ -14,7 +14,7 @@
 #include "broker/inspect/dropping_client.h"
 #include "broker/shard/state.h"
 
-namespace skein::shard {
+namespace skein::shard::inspect {
 
 struct CensusFigures {
   struct Kind {
@@ -61,4 +61,4 @@ class Census {
   CensusFigures figures_;
 };
 
-}  // namespace skein::shard
+}  // namespace skein::shard::inspect

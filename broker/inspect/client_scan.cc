@@ -5,7 +5,7 @@
 
 #include "broker/shard/state.h"
 
-namespace skein::shard {
+namespace skein::shard::inspect {
 namespace {
 
 using session::Session;
@@ -210,4 +210,4 @@ SubscriptionList SubscriptionScan::Take() {
   return list;
 }
 
-}  // namespace skein::shard
+}  // namespace skein::shard::inspect

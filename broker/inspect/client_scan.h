@@ -27,8 +27,10 @@
 #include "broker/topology/partition_row.h"
 
 namespace skein::shard {
-
 struct ShardState;
+}
+
+namespace skein::shard::inspect {
 
 // All but kClientId put the largest first, and leave out the clients with 0.
 enum class ClientOrder : uint8_t { kClientId, kQueued, kTraffic, kMessagesIn, kMessagesOut };
@@ -185,4 +187,4 @@ class SubscriptionScan {
   std::map<Key, routing::SubscriptionOptions> found_;
 };
 
-}  // namespace skein::shard
+}  // namespace skein::shard::inspect

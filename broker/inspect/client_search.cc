@@ -5,7 +5,7 @@
 #include "absl/strings/ascii.h"
 #include "broker/base/absl_view.h"
 
-namespace skein::shard {
+namespace skein::shard::inspect {
 
 ClientSearch::ClientSearch(std::string_view text)
     : text_(absl::AsciiStrToLower(AsAbsl(text))),
@@ -39,4 +39,4 @@ bool ClientSearch::MatchesAddress(std::string_view address) const {
   return MatchesHost(host) || (!range_ && address.starts_with(text_));
 }
 
-}  // namespace skein::shard
+}  // namespace skein::shard::inspect

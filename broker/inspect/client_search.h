@@ -11,7 +11,7 @@
 
 #include "broker/base/address_range.h"
 
-namespace skein::shard {
+namespace skein::shard::inspect {
 
 class ClientSearch {
  public:
@@ -35,4 +35,4 @@ class ClientSearch {
   bool may_be_address_;
 };
 
-}  // namespace skein::shard
+}  // namespace skein::shard::inspect

@@ -9,7 +9,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 
-namespace skein::shard {
+namespace skein::shard::inspect {
 namespace {
 
 // How long an incident remains a problem after the client has reconnected.
@@ -157,4 +157,4 @@ bool MayBeLooping(const Evidence& evidence) {
   return LoopSpan(evidence, 2).has_value();
 }
 
-}  // namespace skein::shard
+}  // namespace skein::shard::inspect

@@ -13,7 +13,7 @@
 #include "broker/base/types.h"
 #include "broker/shard/incident_log.h"
 
-namespace skein::shard {
+namespace skein::shard::inspect {
 
 // A window is stalled when no message in flight has been acknowledged for this long.
 inline constexpr TimeMs kStalledMs = 10'000;
@@ -54,4 +54,4 @@ std::vector<Problem> Diagnose(const Evidence& evidence);
 // Returns true if evidence from other nodes could complete a reconnect loop.
 bool MayBeLooping(const Evidence& evidence);
 
-}  // namespace skein::shard
+}  // namespace skein::shard::inspect

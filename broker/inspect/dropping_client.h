@@ -8,7 +8,7 @@
 
 #include "broker/base/types.h"
 
-namespace skein::shard {
+namespace skein::shard::inspect {
 
 struct DroppingClient {
   static constexpr TimeMs kLatelyMs = 300'000;
@@ -19,4 +19,4 @@ struct DroppingClient {
   uint64_t dropped = 0;    // since its session was loaded
 };
 
-}  // namespace skein::shard
+}  // namespace skein::shard::inspect

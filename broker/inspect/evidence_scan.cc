@@ -11,7 +11,7 @@
 #include "broker/queues/drop_report.h"
 #include "broker/shard/state.h"
 
-namespace skein::shard {
+namespace skein::shard::inspect {
 namespace {
 
 using session::Session;
@@ -187,4 +187,4 @@ bool SuspectScan::Matches(const std::string& client_id, const Evidence& evidence
                         [&](const Incident& incident) { return matches(incident.event); });
 }
 
-}  // namespace skein::shard
+}  // namespace skein::shard::inspect

@@ -17,8 +17,10 @@
 #include "broker/inspect/diagnosis.h"
 
 namespace skein::shard {
-
 struct ShardState;
+}
+
+namespace skein::shard::inspect {
 
 using ClientIds = std::vector<std::string>;
 
@@ -76,4 +78,4 @@ class SuspectScan {
   ClientIds may_be_looping_;
 };
 
-}  // namespace skein::shard
+}  // namespace skein::shard::inspect

@@ -7,7 +7,7 @@
 #include "broker/routing/topic.h"
 #include "broker/shard/state.h"
 
-namespace skein::shard {
+namespace skein::shard::inspect {
 namespace {
 
 using session::Outbound;
@@ -301,4 +301,4 @@ bool Explain::Retained(const ShardState& state) {
   return result == RetainedReader::Result::kDone || result_.retained;
 }
 
-}  // namespace skein::shard
+}  // namespace skein::shard::inspect

@@ -25,8 +25,10 @@
 #include "broker/topology/mail.h"
 
 namespace skein::shard {
-
 struct ShardState;
+}
+
+namespace skein::shard::inspect {
 
 struct ExplainQuery {
   std::string topic;
@@ -133,4 +135,4 @@ class Explain {
   Explanation result_;
 };
 
-}  // namespace skein::shard
+}  // namespace skein::shard::inspect

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-namespace skein::shard {
+namespace skein::shard::inspect {
 namespace {
 
 constexpr const char* kWhy = "an operator has ended the connection";
@@ -101,4 +101,4 @@ std::shared_ptr<OperatorDesk::Peek> OperatorDesk::PeekQueue(std::string_view cli
   return peek;
 }
 
-}  // namespace skein::shard
+}  // namespace skein::shard::inspect

@@ -17,7 +17,7 @@
 #include "broker/session/store.h"
 #include "broker/shard/services.h"
 
-namespace skein::shard {
+namespace skein::shard::inspect {
 
 class OperatorDesk : private Uses<Env, ClusterMap, Journal, ConnectionTable, SessionTable, Quota> {
  public:
@@ -75,4 +75,4 @@ class OperatorDesk : private Uses<Env, ClusterMap, Journal, ConnectionTable, Ses
   PageBudget pages_{.bytes = kMostPeekedBytes, .free_reads = kPeeks};
 };
 
-}  // namespace skein::shard
+}  // namespace skein::shard::inspect

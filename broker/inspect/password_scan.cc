@@ -5,7 +5,7 @@
 #include "broker/auth/principal.h"
 #include "broker/shard/state.h"
 
-namespace skein::shard {
+namespace skein::shard::inspect {
 
 PasswordScan::PasswordScan(const auth::PasswordUses& wanted) {
   for (const auto& [password, use] : wanted) {
@@ -26,4 +26,4 @@ bool PasswordScan::Step(const ShardState& state) {
   return next_ >= state.sessions.slots();
 }
 
-}  // namespace skein::shard
+}  // namespace skein::shard::inspect

@@ -11,8 +11,10 @@
 #include "broker/auth/password_use.h"
 
 namespace skein::shard {
-
 struct ShardState;
+}
+
+namespace skein::shard::inspect {
 
 class PasswordScan {
  public:
@@ -32,4 +34,4 @@ class PasswordScan {
   size_t next_ = 0;
 };
 
-}  // namespace skein::shard
+}  // namespace skein::shard::inspect

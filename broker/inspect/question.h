@@ -16,8 +16,10 @@
 #include "broker/base/types.h"
 
 namespace skein::shard {
-
 class Core;
+}
+
+namespace skein::shard::inspect {
 
 class Question {
  public:
@@ -46,4 +48,4 @@ class Question {
   std::binary_semaphore done_{0};
 };
 
-}  // namespace skein::shard
+}  // namespace skein::shard::inspect

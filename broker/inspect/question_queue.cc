@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-namespace skein::shard {
+namespace skein::shard::inspect {
 
 Question::Left Question::Answer(Core* core) {
   if (abandoned_.load(std::memory_order_relaxed)) return Left::kNothing;
@@ -42,4 +42,4 @@ bool QuestionQueue::RunFirst(Core* core) {
   return false;
 }
 
-}  // namespace skein::shard
+}  // namespace skein::shard::inspect

@@ -13,7 +13,7 @@
 #include "broker/base/mutex.h"
 #include "broker/inspect/question.h"
 
-namespace skein::shard {
+namespace skein::shard::inspect {
 
 class QuestionQueue {
  public:
@@ -30,4 +30,4 @@ class QuestionQueue {
   std::atomic<bool> waiting_{false};  // there are some
 };
 
-}  // namespace skein::shard
+}  // namespace skein::shard::inspect

@@ -6,7 +6,7 @@
 
 #include "broker/shard/state.h"
 
-namespace skein::shard {
+namespace skein::shard::inspect {
 
 bool RouteScan::Step(const ShardState& state) {
   const size_t part = part_++;
@@ -58,4 +58,4 @@ RouteList RouteScan::Take() {
   return list;
 }
 
-}  // namespace skein::shard
+}  // namespace skein::shard::inspect

@@ -17,8 +17,10 @@
 #include "broker/topology/partition_row.h"
 
 namespace skein::shard {
-
 struct ShardState;
+}
+
+namespace skein::shard::inspect {
 
 struct RouteQuery {
   std::string prefix;              // of the filter, as text
@@ -62,4 +64,4 @@ class RouteScan {
   std::map<Key, RouteRow> rows_;
 };
 
-}  // namespace skein::shard
+}  // namespace skein::shard::inspect

@@ -91,8 +91,8 @@ void AddConnections(const BrokerFigures& figures, Sheet* sheet) {
 }
 
 void AddSessions(const BrokerFigures& figures, Sheet* sheet) {
-  const shard::CensusFigures& census = figures.census;
-  const std::array<std::pair<std::string, const shard::CensusFigures::Kind*>, 2> kinds = {
+  const shard::inspect::CensusFigures& census = figures.census;
+  const std::array<std::pair<std::string, const shard::inspect::CensusFigures::Kind*>, 2> kinds = {
       {{"transient", &census.transient}, {"durable", &census.durable}}};
   Family sessions = sheet->Gauge("skeinmq_sessions", "Sessions of this node.");
   for (const auto& [name, kind] : kinds) {
@@ -124,7 +124,7 @@ void AddSessions(const BrokerFigures& figures, Sheet* sheet) {
       "skeinmq_client_dropped_messages",
       "Messages that a bound has cost a client; of the five that have lost most, and some in the "
       "last five minutes.");
-  for (const shard::DroppingClient& client : census.dropping) {
+  for (const shard::inspect::DroppingClient& client : census.dropping) {
     dropping.Set({{"client_id", client.client_id}, {"limit", std::string(client.limit)}},
                  Value(client.dropped));
   }

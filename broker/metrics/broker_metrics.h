@@ -16,7 +16,7 @@ struct BrokerFigures {
   ShardStats totals;
   std::vector<const ShardStats*> shards;
   std::vector<std::string> listeners;  // their names, as totals.listeners
-  shard::CensusFigures census;
+  shard::inspect::CensusFigures census;
   std::vector<std::string> peers;  // by node number; empty: there is none
   size_t self = 0;                 // this node's number
   uint64_t retained_messages = 0;

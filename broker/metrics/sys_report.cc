@@ -49,7 +49,7 @@ void SysReport::AddLoad(const std::string& name, uint64_t value, double minutes,
 
 SysReport::Values SysReport::ValuesOf(const SysFigures& figures) {
   const ShardStats& totals = figures.totals;
-  const shard::CensusFigures& census = figures.census;
+  const shard::inspect::CensusFigures& census = figures.census;
   const uint64_t connected = census.transient.connected + census.durable.connected;
   const uint64_t offline = census.transient.offline + census.durable.offline;
   most_clients_ = std::max(most_clients_, connected);

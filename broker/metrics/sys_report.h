@@ -22,7 +22,7 @@ namespace skein::metrics {
 
 struct SysFigures {
   ShardStats totals;
-  shard::CensusFigures census;
+  shard::inspect::CensusFigures census;
   uint64_t retained_messages = 0;
   MemoryFigures memory;
   TimeMs now = 0;

@@ -109,20 +109,21 @@ void Broker::Stop() {
   if (ports_.catalog != nullptr) ports_.catalog->Detach();
 }
 
-std::optional<CensusFigures> Broker::TakeCensus(TimeMs patience) const {
+std::optional<inspect::CensusFigures> Broker::TakeCensus(TimeMs patience) const {
   struct Asked {
-    std::shared_ptr<Census> census = std::make_shared<Census>();
-    std::shared_ptr<Question> question;
+    std::shared_ptr<inspect::Census> census = std::make_shared<inspect::Census>();
+    std::shared_ptr<inspect::Question> question;
   };
   std::vector<Asked> all;
   for (const auto& shard : shared_.shards) {
     Asked& asked = all.emplace_back();
-    asked.question = std::make_shared<Question>([census = asked.census](Core* core) {
-      return census->Step(core->state()) ? Question::Left::kNothing : Question::Left::kMore;
+    asked.question = std::make_shared<inspect::Question>([census = asked.census](Core* core) {
+      return census->Step(core->state()) ? inspect::Question::Left::kNothing
+                                         : inspect::Question::Left::kMore;
     });
     if (!shard->Ask(asked.question)) return std::nullopt;
   }
-  CensusFigures sum;
+  inspect::CensusFigures sum;
   const TimeMs deadline = Now() + patience;
   for (const Asked& asked : all) {
     if (!asked.question->Await(std::max<TimeMs>(deadline - Now(), 0))) return std::nullopt;

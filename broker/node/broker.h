@@ -89,7 +89,7 @@ class Broker {
   }
 
   // Any thread, after Start(). False: too many questions wait for the shard.
-  bool Ask(ShardId shard, std::shared_ptr<Question> question) {
+  bool Ask(ShardId shard, std::shared_ptr<inspect::Question> question) {
     return shared_.shards[shard]->Ask(std::move(question));
   }
 
@@ -100,7 +100,7 @@ class Broker {
 
   // Counts what the shards have, which costs them a look at each session. Any thread but theirs,
   // after Start(). Nothing if one of them does not answer in time; milliseconds.
-  std::optional<CensusFigures> TakeCensus(TimeMs patience) const;
+  std::optional<inspect::CensusFigures> TakeCensus(TimeMs patience) const;
   // What the broker says about itself. Any thread, after Start().
   void PublishOwn(std::vector<OwnMessage> messages) {
     shared_.shards.front()->inbox().SetOwnMessages(std::move(messages));

@@ -25,11 +25,6 @@ Core::~Core() {
 void Core::Start() {
   for (Module* const module : modules_)
     module->OnStart();
-  // They come one by one, when all that their logs have is complete.
-  if (copies_.used()) return copies_.Open();
-  for (session::PartitionId partition = state_.env.options.id;
-       partition < state_.env.options.partitions; partition += state_.env.options.count)
-    loader_.Load(partition);
 }
 
 // One stage a turn, so that the mail of a stage has left before the next one begins.
@@ -184,7 +179,7 @@ void Core::OnDurable() {
   const session::Lsn last = state_.journal.last();
   WithModules([&](auto&... modules) { ((more_work_ |= modules.OnDurable(durable)), ...); });
   if (!replay_.idle()) more_work_ |= replay_.Run();  // those that waited for their SUBACK
-  more_work_ |= reader_.CanResume() || state_.journal.last() != last || copies_.any_whole();
+  more_work_ |= reader_.CanResume() || state_.journal.last() != last;
 }
 
 }  // namespace skein::shard

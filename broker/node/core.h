@@ -10,10 +10,12 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <string_view>
 #include <vector>
 
+#include "absl/algorithm/container.h"
 #include "broker/node/parts.h"
 
 namespace skein::shard {
@@ -42,8 +44,8 @@ class Core : private Parts {
   clients::Clients& clients() { return clients_; }
   const groups::EndedSessions& ended_sessions() const { return ended_; }
   const clients::Backlogs& backlogs() const { return backlogs_; }
-  const Copies& copies() const { return copies_; }
-  OperatorDesk& desk() { return desk_; }
+  const partition::Copies& copies() const { return copies_; }
+  inspect::OperatorDesk& desk() { return desk_; }
   catalog::CatalogKeeper& catalog_keeper() { return catalog_; }
   publish::HintQueue& hints() { return hints_; }
   // Between turns. It takes time in proportion to what is under way, so a shard calls it once a
@@ -147,7 +149,7 @@ class Core : private Parts {
  private:
   // All is loaded, and the other shards know the routes of it.
   bool IsLoaded() {
-    return !copies_.opening() && !copies_.any_whole() && loader_.idle() && catalog_.loaded() &&
+    return absl::c_none_of(modules_, std::mem_fn(&Module::IsStarting)) &&
            state_.cluster.RoutesApplied(state_.cluster.route_sequence());
   }
   void RunStartup();

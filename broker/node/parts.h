@@ -170,16 +170,16 @@ class Parts {
                                 &rates_,
                                 &wills_};
   clients::Timers timers_{uses_, &lifecycle_, &manager_, &backlogs_, &reader_};
-  Copies copies_{uses_};
-  PartitionLoader loader_{uses_, &manager_, &lifecycle_, &entries_, &modules_};
+  partition::Copies copies_{uses_};
+  partition::PartitionLoader loader_{uses_, &manager_, &lifecycle_, &entries_, &modules_};
   clients::Resumption resumption_{uses_, &lifecycle_, &manager_};
-  Handover handover_{uses_,      &fanout_, &lifecycle_, &manager_,    &routes_,
-                     &registry_, &copies_, &loader_,    &resumption_, &modules_};
-  OperatorDesk desk_{uses_, &dispatcher_, &tracker_, &lifecycle_, &manager_};
+  partition::Handover handover_{uses_,      &fanout_, &lifecycle_, &manager_,    &routes_,
+                                &registry_, &copies_, &loader_,    &resumption_, &modules_};
+  inspect::OperatorDesk desk_{uses_, &dispatcher_, &tracker_, &lifecycle_, &manager_};
   routes::RouteCheck check_{uses_, &routes_};
   catalog::CatalogKeeper catalog_{uses_};
-  ClusterEvents cluster_events_{uses_,      &routes_,    &forwarder_, &copies_,
-                                &handover_, &lifecycle_, &catalog_,   &modules_};
+  partition::ClusterEvents cluster_events_{uses_,      &routes_,    &forwarder_, &copies_,
+                                           &handover_, &lifecycle_, &catalog_,   &modules_};
   clients::EdgeRouter edge_router_{uses_, &dispatcher_, &reader_};
   clients::EdgePermits edge_permits_{uses_, rates_, &hints_};
   clients::Clients clients_{uses_,      &reader_,      &lifecycle_,   &deliverer_,

@@ -72,7 +72,7 @@ class Shard {
 
   // Any thread: answered in the shard's next turns, one question after the other. False: too many
   // wait already.
-  bool Ask(std::shared_ptr<Question> question) {
+  bool Ask(std::shared_ptr<inspect::Question> question) {
     if (!questions_.Add(std::move(question))) return false;
     loop_->Wake();
     return true;
@@ -109,7 +109,7 @@ class Shard {
   SystemSockets sockets_;
   ShardStats stats_;
   Inbox inbox_;
-  QuestionQueue questions_;
+  inspect::QuestionQueue questions_;
 
   // In the order in which they use each other.
   Core core_;

@@ -11,7 +11,7 @@
 
 #include "broker/base/types.h"
 
-namespace skein::shard {
+namespace skein::shard::partition {
 
 class BatchSize {
  public:
@@ -36,4 +36,4 @@ class BatchSize {
   TimeMs quickest_ = kNever;
 };
 
-}  // namespace skein::shard
+}  // namespace skein::shard::partition

@@ -3,7 +3,7 @@
 #include "absl/algorithm/container.h"
 #include "broker/catalog/keeper/catalog_peers.h"
 
-namespace skein::shard {
+namespace skein::shard::partition {
 
 void ClusterEvents::On(const LinkUp& up) {
   const NodeNumber peer = up.node;
@@ -110,4 +110,4 @@ void ClusterEvents::OnMail(ShardAddress from, const RowChange& change) {
     routes_.TellKnown(from, change.partition);
 }
 
-}  // namespace skein::shard
+}  // namespace skein::shard::partition

@@ -15,7 +15,7 @@
 #include "broker/routes/route_replica.h"
 #include "broker/shard/services.h"
 
-namespace skein::shard {
+namespace skein::shard::partition {
 
 class ClusterEvents final : public Module,
                             private Uses<Env, ClusterMap, Postbox, ConnectionTable, SessionTable,
@@ -71,4 +71,4 @@ class ClusterEvents final : public Module,
   std::vector<NodeNumber> homes_;  // by partition, see PlacedRow::home
 };
 
-}  // namespace skein::shard
+}  // namespace skein::shard::partition

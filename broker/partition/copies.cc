@@ -2,12 +2,13 @@
 
 #include "absl/algorithm/container.h"
 
-namespace skein::shard {
+namespace skein::shard::partition {
 
 using replication::CommitQueue;
 using session::PartitionId;
 
-void Copies::Open() {
+void Copies::OnStart() {
+  if (!used()) return;
   table_.Open();
   for (LocalCopy& copy : table_.all()) {
     OnRow({copy.id, env_.options.rows[copy.id], env_.options.table[copy.id].epoch});
@@ -212,4 +213,4 @@ void Copies::OnSynced(session::Lsn lsn) {
   });
 }
 
-}  // namespace skein::shard
+}  // namespace skein::shard::partition

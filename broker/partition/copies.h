@@ -18,7 +18,7 @@
 #include "broker/partition/snapshot_sender.h"
 #include "broker/replication/commit_queue.h"
 
-namespace skein::shard {
+namespace skein::shard::partition {
 
 class Copies final
     : public Module,
@@ -30,10 +30,9 @@ class Copies final
 
   // Partitions have copies, and can have another owner.
   bool used() const { return env_.ports.logs != nullptr; }
-  // At the start: what the logs have, and the rows that are known.
-  void Open();
-  // What that led to is not on the disk yet.
-  bool opening() const { return !table_.all_noted(); }
+  // Reads what the logs have, and applies the rows that are known.
+  void OnStart() override;
+  bool IsStarting() const override { return !table_.all_noted() || any_whole(); }
   const CopyTable& table() const { return table_; }
 
   void OnRow(const PlacedRow& placed);
@@ -51,6 +50,7 @@ class Copies final
     if (env_.now >= look_at_) CheckAll();
     return false;
   }
+  bool OnDurable(session::Lsn /*durable*/) override { return any_whole(); }
   TimeMs NextWake() const override { return look_at_; }
   void CheckInvariants() const override {
     if (!deposed()) table_.CheckInvariants();
@@ -113,4 +113,4 @@ class Copies final
   std::vector<replication::Written> written_;
 };
 
-}  // namespace skein::shard
+}  // namespace skein::shard::partition

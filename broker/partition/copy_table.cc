@@ -6,7 +6,7 @@
 #include "broker/base/check.h"
 #include "broker/replication/payloads.h"
 
-namespace skein::shard {
+namespace skein::shard::partition {
 
 using session::PartitionId;
 
@@ -141,4 +141,4 @@ void CopyTable::CheckInvariants() const {
   SKEIN_CHECK(tail_bytes == tail_bytes_);
 }
 
-}  // namespace skein::shard
+}  // namespace skein::shard::partition

@@ -17,7 +17,7 @@
 
 #include "broker/shard/services.h"
 
-namespace skein::shard {
+namespace skein::shard::partition {
 
 // A copy that does not answer for so long is reported, and a learner is sent nothing more.
 inline constexpr TimeMs kCopySilenceMs = 2'000;
@@ -162,4 +162,4 @@ class CopyTable : private Uses<Env, ClusterMap, Partitions, Journal, Quota> {
   PartitionSet whole_;
 };
 
-}  // namespace skein::shard
+}  // namespace skein::shard::partition

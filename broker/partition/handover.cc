@@ -4,7 +4,7 @@
 
 #include "absl/algorithm/container.h"
 
-namespace skein::shard {
+namespace skein::shard::partition {
 
 using session::PartitionId;
 using session::Session;
@@ -109,6 +109,13 @@ void Handover::OnRow(PartitionId partition, bool left) {
 
 // --- in ---
 
+// With copies, partitions come one by one instead, each when its log is complete.
+void Handover::OnStart() {
+  if (copies_.used()) return;
+  for (PartitionId id = env_.options.id; id < env_.options.partitions; id += env_.options.count)
+    loader_.Load(id);
+}
+
 void Handover::LoadWhole() {
   copies_.TakeWhole().ForEach([this](PartitionId partition) {
     if (!cluster_.IsMine(partition)) return;  // another node says that it has it by now
@@ -157,4 +164,4 @@ void Handover::Run() {
       [this](PartitionId partition, Leaving& leaving) { Advance(partition, &leaving); });
 }
 
-}  // namespace skein::shard
+}  // namespace skein::shard::partition

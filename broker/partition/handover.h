@@ -21,7 +21,7 @@
 #include "broker/publish/fanout.h"
 #include "broker/shard/services.h"
 
-namespace skein::shard {
+namespace skein::shard::partition {
 
 class Handover final
     : public Module,
@@ -44,6 +44,8 @@ class Handover final
         resumption_(*resumption),
         modules_(*modules) {}
 
+  void OnStart() override;
+  bool IsStarting() const override { return !loader_.idle(); }
   // A new row of a partition of this shard. left: it has had another owner since it was ours.
   void OnRow(session::PartitionId partition, bool left);
   // It is on its way to that node.
@@ -99,4 +101,4 @@ class Handover final
   PerPartition<Leaving> leaving_{partitions_};
 };
 
-}  // namespace skein::shard
+}  // namespace skein::shard::partition

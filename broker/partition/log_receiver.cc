@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-namespace skein::shard {
+namespace skein::shard::partition {
 
 using Divergence = LocalCopy::Divergence;
 using Learning = LocalCopy::Learning;
@@ -140,4 +140,4 @@ void LogReceiver::Answer(const LocalCopy& copy, CopyAnswer::Kind kind, ShardAddr
                                        copy.replica.complete()});
 }
 
-}  // namespace skein::shard
+}  // namespace skein::shard::partition

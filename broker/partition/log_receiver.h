@@ -13,7 +13,7 @@
 
 #include "broker/partition/copy_table.h"
 
-namespace skein::shard {
+namespace skein::shard::partition {
 
 class LogReceiver : private Uses<Env, ClusterMap, Journal, Postbox> {
  public:
@@ -50,4 +50,4 @@ class LogReceiver : private Uses<Env, ClusterMap, Journal, Postbox> {
   std::deque<Stored> stored_;
 };
 
-}  // namespace skein::shard
+}  // namespace skein::shard::partition

@@ -5,7 +5,7 @@
 
 #include "broker/base/check.h"
 
-namespace skein::shard {
+namespace skein::shard::partition {
 
 using replication::LogFrame;
 using session::PartitionId;
@@ -187,4 +187,4 @@ void LogSender::NeedSnapshot(LocalCopy* copy, Follower* follower) {
   copy->replica.ForgetLearner(follower->node);
 }
 
-}  // namespace skein::shard
+}  // namespace skein::shard::partition

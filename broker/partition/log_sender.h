@@ -11,7 +11,7 @@
 
 #include "broker/partition/copy_table.h"
 
-namespace skein::shard {
+namespace skein::shard::partition {
 
 class LogSender : private Uses<Env, ClusterMap, Postbox> {
  public:
@@ -52,4 +52,4 @@ class LogSender : private Uses<Env, ClusterMap, Postbox> {
   CopyTable& table_;
 };
 
-}  // namespace skein::shard
+}  // namespace skein::shard::partition

@@ -6,7 +6,7 @@
 #include "absl/algorithm/container.h"
 #include "broker/base/check.h"
 
-namespace skein::shard {
+namespace skein::shard::partition {
 
 using session::PartitionId;
 
@@ -108,4 +108,4 @@ PartitionSet PartitionLoader::TakeLoaded() {
   return loaded;
 }
 
-}  // namespace skein::shard
+}  // namespace skein::shard::partition

@@ -14,7 +14,7 @@
 #include "broker/clients/session_manager.h"
 #include "broker/shard/services.h"
 
-namespace skein::shard {
+namespace skein::shard::partition {
 
 class PartitionLoader
     : private Uses<Env, Journal, ConnectionTable, SessionTable, SubscriptionTable, Quota> {
@@ -58,4 +58,4 @@ class PartitionLoader
   std::vector<session::SessionPage> pages_;
 };
 
-}  // namespace skein::shard
+}  // namespace skein::shard::partition

@@ -2,7 +2,7 @@
 
 #include "absl/algorithm/container.h"
 
-namespace skein::shard {
+namespace skein::shard::partition {
 namespace {
 
 using Copied = PayloadExchange::Copied;
@@ -131,4 +131,4 @@ void PayloadExchange::SendRead() {
   }
 }
 
-}  // namespace skein::shard
+}  // namespace skein::shard::partition

@@ -19,7 +19,7 @@
 #include "broker/replication/payloads.h"
 #include "broker/shard/services.h"
 
-namespace skein::shard {
+namespace skein::shard::partition {
 
 class PayloadExchange : private Uses<Env, Journal, Postbox> {
  public:
@@ -83,4 +83,4 @@ class PayloadExchange : private Uses<Env, Journal, Postbox> {
   uint64_t last_read_ = 0;
 };
 
-}  // namespace skein::shard
+}  // namespace skein::shard::partition

@@ -5,7 +5,7 @@
 
 #include "absl/algorithm/container.h"
 
-namespace skein::shard {
+namespace skein::shard::partition {
 
 using replication::Copy;
 
@@ -136,4 +136,4 @@ void RowProposer::AskIfNoted(LocalCopy* copy) {
   env_.ports.placement->Ask(copy->id, *std::exchange(copy->proposal.change, std::nullopt));
 }
 
-}  // namespace skein::shard
+}  // namespace skein::shard::partition

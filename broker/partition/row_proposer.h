@@ -9,7 +9,7 @@
 
 #include "broker/partition/copy_table.h"
 
-namespace skein::shard {
+namespace skein::shard::partition {
 
 class RowProposer : private Uses<Env, ClusterMap> {
  public:
@@ -42,4 +42,4 @@ class RowProposer : private Uses<Env, ClusterMap> {
   CopyTable& table_;
 };
 
-}  // namespace skein::shard
+}  // namespace skein::shard::partition

@@ -5,7 +5,7 @@
 
 #include "broker/replication/payloads.h"
 
-namespace skein::shard {
+namespace skein::shard::partition {
 
 Follower* SnapshotSender::Target() {
   Follower* const follower = table_[snapshot_->partition].FindFollower(snapshot_->to);
@@ -194,4 +194,4 @@ void SnapshotSender::End() {
   BeginNext();
 }
 
-}  // namespace skein::shard
+}  // namespace skein::shard::partition

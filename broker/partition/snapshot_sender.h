@@ -18,7 +18,7 @@
 #include "broker/partition/batch_size.h"
 #include "broker/partition/log_sender.h"
 
-namespace skein::shard {
+namespace skein::shard::partition {
 
 class SnapshotSender : private Uses<Env, Journal> {
  public:
@@ -91,4 +91,4 @@ class SnapshotSender : private Uses<Env, Journal> {
   size_t turn_ = 0;  // of CopyTable::all()
 };
 
-}  // namespace skein::shard
+}  // namespace skein::shard::partition

@@ -36,6 +36,8 @@ class Module {
 
   // Called once, before the first turn.
   virtual void OnStart() {}
+  // Returning true delays OnRecovered(), while the module waits for the store.
+  virtual bool IsStarting() const { return false; }
   // Called once. The stored sessions are loaded and the other shards' routes are known, so the
   // module may publish. No client is served yet.
   virtual void OnRecovered() {}

@@ -9,7 +9,7 @@ namespace skein::cluster {
 
 // Hands one page to a shard. Step() may run several times, but adds the messages only once.
 struct OutboxFeeder::Order {
-  using Left = shard::Question::Left;
+  using Left = shard::inspect::Question::Left;
 
   Left Step(shard::Core* core) {
     if (!lsn) lsn = core->hints().Adopt(page.queue, page.messages);
@@ -22,7 +22,7 @@ struct OutboxFeeder::Order {
 
 bool OutboxFeeder::Offer(shard::Broker* broker) {
   for (ShardId left = broker->shards(); left > 0; --left) {
-    const auto question = std::make_shared<shard::Question>(
+    const auto question = std::make_shared<shard::inspect::Question>(
         [order = order_](shard::Core* core) { return order->Step(core); });
     if (!broker->Ask(shard_, question) || !question->Await(admin::kShardsMs)) return false;
     if (order_->lsn) return true;

@@ -240,11 +240,12 @@ absl::StatusOr<std::vector<admin::PlacedPartition>> AdminNode::Table() {
 }
 
 // Any shard knows what all have said; the first is asked.
-absl::StatusOr<shard::RouteList> AdminNode::Routes(const shard::RouteQuery& query) {
+absl::StatusOr<shard::inspect::RouteList> AdminNode::Routes(
+    const shard::inspect::RouteQuery& query) {
   const Parts now = parts();
   if (now.broker == nullptr) return admin::Starting();
-  const auto scan = std::make_shared<shard::RouteScan>(query);
-  const auto question = std::make_shared<shard::Question>(
+  const auto scan = std::make_shared<shard::inspect::RouteScan>(query);
+  const auto question = std::make_shared<shard::inspect::Question>(
       [scan](shard::Core* core) { return admin::StepScan(scan.get(), core); });
   if (!now.broker->Ask(0, question))
     return absl::UnavailableError("too many questions wait already; try again");
@@ -279,10 +280,10 @@ absl::Status AdminNode::Forget(const std::string& node) {
 absl::StatusOr<std::vector<admin::LocalLog>> AdminNode::Logs() {
   using Rows = std::vector<admin::LocalLog>;
   const auto parts = admin::AskShards<Rows>(broker(), Rows(), [](Rows* rows, shard::Core* core) {
-    for (const shard::LocalCopy& copy : core->copies().table().all()) {
+    for (const shard::partition::LocalCopy& copy : core->copies().table().all()) {
       if (copy.replica.end() > 0) rows->push_back({copy.id, copy.replica.end()});
     }
-    return shard::Question::Left::kNothing;
+    return shard::inspect::Question::Left::kNothing;
   });
   if (!parts.ok()) return parts.status();
   Rows all;

@@ -59,7 +59,8 @@ class AdminNode final : public admin::Node, public admin::Peers, public admin::B
   admin::Health Started() override;
   absl::StatusOr<admin::ClusterStatus> Cluster() override;
   absl::StatusOr<std::vector<admin::PlacedPartition>> Table() override;
-  absl::StatusOr<shard::RouteList> Routes(const shard::RouteQuery& query) override;
+  absl::StatusOr<shard::inspect::RouteList> Routes(
+      const shard::inspect::RouteQuery& query) override;
   absl::Status Drain() override;
   absl::Status Leave() override;
   absl::Status Forget(const std::string& node) override;

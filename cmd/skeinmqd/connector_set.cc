@@ -160,14 +160,14 @@ std::optional<connectors::ConnectorFacts> ConnectorSet::Look(const std::string& 
   const session::PartitionId partition = PartitionOf(connector);
   const shard::ConnectorReport report = ReportOf(StatusOf(connector));
   const auto facts = std::make_shared<std::optional<connectors::ConnectorFacts>>();
-  const auto question = std::make_shared<shard::Question>([=](shard::Core* core) {
+  const auto question = std::make_shared<shard::inspect::Question>([=](shard::Core* core) {
     shard::ShardState& state = core->state();
     if (state.cluster.IsServedHere(partition) && !state.connections.draining) {
       state.tracing.ReportConnector(connectors::QueueIdOf(connector), report);
       *facts = {FactsOf(state, connectors::QueueIdOf(connector)),
                 FactsOf(state, connectors::DeadIdOf(connector))};
     }
-    return shard::Question::Left::kNothing;
+    return shard::inspect::Question::Left::kNothing;
   });
   const bool answered =
       broker_->Ask(partition % broker_->shards(), question) && question->Await(admin::kShardsMs);

@@ -67,7 +67,7 @@ class NodeMetrics {
   std::atomic<uint64_t> failed_reloads_{0};
   std::atomic<bool> last_reload_done_{true};
   mutable Mutex scrape_;  // one at a time: each asks all shards
-  mutable shard::CensusFigures census_ ABSL_GUARDED_BY(scrape_);
+  mutable shard::inspect::CensusFigures census_ ABSL_GUARDED_BY(scrape_);
 };
 
 }  // namespace skein

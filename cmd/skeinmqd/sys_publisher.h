@@ -24,7 +24,7 @@ class SysPublisher {
   const TimeMs interval_;  // 0: nothing is published
   shard::Broker& broker_;
   metrics::SysReport report_;
-  shard::CensusFigures census_;
+  shard::inspect::CensusFigures census_;
   TimeMs next_ = 0;
 };
 

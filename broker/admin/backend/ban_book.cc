@@ -50,12 +50,13 @@ std::vector<mqtt::MessagePtr> ReadBans(shard::RetainedStore* retained, TimeMs no
 
 // The messages, which the retained store has by now, go to the disk.
 void WriteRetained(shard::Broker* broker, std::vector<mqtt::MessagePtr> messages) {
-  broker->Ask(0, std::make_shared<shard::Question>([all = std::move(messages)](shard::Core* core) {
-                shard::ShardState& state = core->state();
-                for (const mqtt::MessagePtr& message : all)
-                  state.journal.Appended(state.journal.store().AppendRetained(message));
-                return shard::Question::Left::kNothing;
-              }));
+  broker->Ask(
+      0, std::make_shared<shard::inspect::Question>([all = std::move(messages)](shard::Core* core) {
+        shard::ShardState& state = core->state();
+        for (const mqtt::MessagePtr& message : all)
+          state.journal.Appended(state.journal.store().AppendRetained(message));
+        return shard::inspect::Question::Left::kNothing;
+      }));
 }
 
 }  // namespace

@@ -13,8 +13,8 @@
 namespace skein::admin {
 namespace {
 
-using Left = shard::Question::Left;
-using Result = shard::OperatorDesk::Result;
+using Left = shard::inspect::Question::Left;
+using Result = shard::inspect::OperatorDesk::Result;
 
 absl::Status Unknown(const std::string& client_id) {
   return absl::NotFoundError(absl::StrCat("there is no client '", client_id, "'"));
@@ -25,7 +25,7 @@ struct QueueLook {
     if (peek == nullptr) {
       const session::Session* const session = core->state().sessions.Find(client_id);
       if (session == nullptr) return Left::kNothing;
-      const shard::ClientRow row = shard::RowOf(*session, core->state());
+      const shard::inspect::ClientRow row = shard::inspect::RowOf(*session, core->state());
       total = session->connected() ? row.queued_messages + row.inflight : row.queued_messages;
       peek = core->desk().PeekQueue(client_id, limit, &busy);
       if (peek == nullptr) return Left::kNothing;
@@ -37,7 +37,7 @@ struct QueueLook {
   const size_t limit;
   uint64_t total = 0;
   bool busy = false;
-  std::shared_ptr<shard::OperatorDesk::Peek> peek = {};
+  std::shared_ptr<shard::inspect::OperatorDesk::Peek> peek = {};
 };
 
 struct EndOrder {
@@ -86,14 +86,15 @@ struct EventScan {
 
 }  // namespace
 
-absl::StatusOr<shard::ClientList> AdminClients::List(const shard::ClientQuery& query) {
-  const auto scans = ScanShards<shard::ClientScan>(node_.broker(), query);
+absl::StatusOr<shard::inspect::ClientList> AdminClients::List(
+    const shard::inspect::ClientQuery& query) {
+  const auto scans = ScanShards<shard::inspect::ClientScan>(node_.broker(), query);
   if (!scans.ok()) return scans.status();
-  const auto key = [&](const shard::ClientRow& row) {
-    const uint64_t order = shard::RankIn(query.order, row.queued_messages, row.traffic);
+  const auto key = [&](const shard::inspect::ClientRow& row) {
+    const uint64_t order = shard::inspect::RankIn(query.order, row.queued_messages, row.traffic);
     return std::tuple(order, std::string_view(row.client_id));
   };
-  return MergeRows<shard::ClientList>(
+  return MergeRows<shard::inspect::ClientList>(
       *scans, query.limit, [&](const auto& a, const auto& b) { return key(a) < key(b); });
 }
 
@@ -102,12 +103,12 @@ absl::StatusOr<admin::ClientDetail> AdminClients::Find(const std::string& client
     const shard::ShardState& state = core->state();
     const session::Session* const session = state.sessions.Find(client_id);
     if (session == nullptr) return std::nullopt;
-    shard::SubscriptionQuery query;
+    shard::inspect::SubscriptionQuery query;
     query.client_id = client_id;
     query.limit = kShownSubscriptions;
-    shard::SubscriptionScan subscriptions(query);
+    shard::inspect::SubscriptionScan subscriptions(query);
     subscriptions.Step(state);
-    return admin::ClientDetail{shard::RowOf(*session, state), subscriptions.Take()};
+    return admin::ClientDetail{shard::inspect::RowOf(*session, state), subscriptions.Take()};
   };
   return FindOnShards<admin::ClientDetail>(node_.broker(), find, Unknown(client_id));
 }
@@ -136,13 +137,14 @@ absl::StatusOr<admin::ClientQueue> AdminClients::Queue(const std::string& client
   return Unknown(client_id);
 }
 
-absl::StatusOr<shard::SubscriptionList> AdminClients::Subscriptions(
-    const shard::SubscriptionQuery& query) {
-  const auto scans = ScanShards<shard::SubscriptionScan>(node_.broker(), query);
+absl::StatusOr<shard::inspect::SubscriptionList> AdminClients::Subscriptions(
+    const shard::inspect::SubscriptionQuery& query) {
+  const auto scans = ScanShards<shard::inspect::SubscriptionScan>(node_.broker(), query);
   if (!scans.ok()) return scans.status();
-  return MergeRows<shard::SubscriptionList>(*scans, query.limit, [](const auto& a, const auto& b) {
-    return std::tie(a.client_id, a.filter) < std::tie(b.client_id, b.filter);
-  });
+  return MergeRows<shard::inspect::SubscriptionList>(
+      *scans, query.limit, [](const auto& a, const auto& b) {
+        return std::tie(a.client_id, a.filter) < std::tie(b.client_id, b.filter);
+      });
 }
 
 absl::StatusOr<admin::Events> AdminClients::EventsOf(const admin::EventQuery& query) {
@@ -171,20 +173,21 @@ absl::StatusOr<admin::Events> AdminClients::EventsOf(const admin::EventQuery& qu
   return all;
 }
 
-absl::StatusOr<shard::ClientIds> AdminClients::Suspects(const shard::SuspectQuery& query) {
-  const auto scans = ScanShards<shard::SuspectScan>(node_.broker(), query);
+absl::StatusOr<shard::inspect::ClientIds> AdminClients::Suspects(
+    const shard::inspect::SuspectQuery& query) {
+  const auto scans = ScanShards<shard::inspect::SuspectScan>(node_.broker(), query);
   if (!scans.ok()) return scans.status();
-  std::vector<shard::ClientIds> lists;
+  std::vector<shard::inspect::ClientIds> lists;
   for (const auto& scan : *scans)
     lists.push_back(scan->Take());
-  return shard::MergeSuspects(lists);
+  return shard::inspect::MergeSuspects(lists);
 }
 
-absl::StatusOr<shard::EvidenceByClient> AdminClients::EvidenceOn(
-    const shard::ClientIds& client_ids) {
-  const auto scans = ScanShards<shard::EvidenceScan>(node_.broker(), client_ids);
+absl::StatusOr<shard::inspect::EvidenceByClient> AdminClients::EvidenceOn(
+    const shard::inspect::ClientIds& client_ids) {
+  const auto scans = ScanShards<shard::inspect::EvidenceScan>(node_.broker(), client_ids);
   if (!scans.ok()) return scans.status();
-  shard::EvidenceByClient all;
+  shard::inspect::EvidenceByClient all;
   for (const auto& scan : *scans) {
     for (auto& [client_id, evidence] : scan->Take())
       all[client_id].Merge(std::move(evidence));
@@ -213,7 +216,7 @@ absl::Status AdminClients::EndSession(const std::string& client_id) {
 }
 
 absl::Status AdminClients::CountPasswords(auth::PasswordUses* uses) {
-  const auto scans = ScanShards<shard::PasswordScan>(node_.broker(), *uses);
+  const auto scans = ScanShards<shard::inspect::PasswordScan>(node_.broker(), *uses);
   if (!scans.ok()) return scans.status();
   for (const auto& scan : *scans) {
     for (const auto& [password, use] : scan->uses())

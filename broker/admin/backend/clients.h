@@ -17,15 +17,18 @@ class AdminClients final : public admin::Clients {
 
   explicit AdminClients(BrokerSource* node) : node_(*node) {}
 
-  absl::StatusOr<shard::ClientList> List(const shard::ClientQuery& query) override;
+  absl::StatusOr<shard::inspect::ClientList> List(
+      const shard::inspect::ClientQuery& query) override;
   absl::StatusOr<admin::ClientDetail> Find(const std::string& client_id) override;
   absl::StatusOr<admin::DepartedClient> FindDeparted(const std::string& client_id) override;
   absl::StatusOr<admin::ClientQueue> Queue(const std::string& client_id, size_t limit) override;
-  absl::StatusOr<shard::SubscriptionList> Subscriptions(
-      const shard::SubscriptionQuery& query) override;
+  absl::StatusOr<shard::inspect::SubscriptionList> Subscriptions(
+      const shard::inspect::SubscriptionQuery& query) override;
   absl::StatusOr<admin::Events> EventsOf(const admin::EventQuery& query) override;
-  absl::StatusOr<shard::ClientIds> Suspects(const shard::SuspectQuery& query) override;
-  absl::StatusOr<shard::EvidenceByClient> EvidenceOn(const shard::ClientIds& client_ids) override;
+  absl::StatusOr<shard::inspect::ClientIds> Suspects(
+      const shard::inspect::SuspectQuery& query) override;
+  absl::StatusOr<shard::inspect::EvidenceByClient> EvidenceOn(
+      const shard::inspect::ClientIds& client_ids) override;
   absl::Status Kick(const std::string& client_id) override;
   absl::Status EndSession(const std::string& client_id) override;
   absl::Status CountPasswords(auth::PasswordUses* uses) override;

@@ -10,15 +10,15 @@
 namespace skein::admin {
 namespace {
 
-using Left = shard::Question::Left;
-using Sent = shard::OperatorDesk::Sent;
+using Left = shard::inspect::Question::Left;
+using Sent = shard::inspect::OperatorDesk::Sent;
 
 // Publishes in an order, a slice at a time, and waits for what has to be durable and answered.
 struct PublishOrder {
   static constexpr size_t kSlice = 50;
 
   Left Step(shard::Core* core) {
-    shard::OperatorDesk& desk = core->desk();
+    shard::inspect::OperatorDesk& desk = core->desk();
     for (size_t i = 0; i < kSlice && sent.size() < messages.size(); ++i) {
       const mqtt::MessagePtr message = messages[sent.size()]->ReceivedAt(core->state().env.now);
       sent.push_back(keep ? desk.Keep(message) : desk.Publish(message));
@@ -37,8 +37,8 @@ struct PublishOrder {
 };
 
 absl::Status Run(shard::Broker* broker, const std::shared_ptr<PublishOrder>& order) {
-  const auto question =
-      std::make_shared<shard::Question>([order](shard::Core* core) { return order->Step(core); });
+  const auto question = std::make_shared<shard::inspect::Question>(
+      [order](shard::Core* core) { return order->Step(core); });
   if (!broker->Ask(0, question))
     return absl::UnavailableError("too many questions wait already; try again");
   if (absl::Status status = AwaitAll({question}); !status.ok()) {

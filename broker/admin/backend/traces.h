@@ -25,7 +25,8 @@ class AdminTraces final : public admin::Traces {
   trace::Sink* sink() { return &book_; }
 
   TimeMs Now() override;
-  absl::StatusOr<shard::Explanation> Explain(const shard::ExplainQuery& query) override;
+  absl::StatusOr<shard::inspect::Explanation> Explain(
+      const shard::inspect::ExplainQuery& query) override;
   absl::Status StartTrace(const trace::Spec& spec) override;
   bool EndTrace(const std::string& id) override;
   std::optional<trace::Reading> ReadTrace(const std::string& id, uint64_t after,

@@ -29,9 +29,9 @@ class CatalogKeeper final
   explicit CatalogKeeper(Uses uses);
   CatalogKeeper(const CatalogKeeper&) = delete;
 
-  // Begins to read this node's table. No client may come before loaded().
+  // Begins to read this node's table. No client may come before it is loaded.
   void OnStart() override;
-  bool loaded() const { return catalog_ == nullptr || loaded_; }
+  bool IsStarting() const override { return catalog_ != nullptr && !loaded_; }
   void OnRecovered() override;
   // The table is not current, and a linked node has a newer table or has not reported yet.
   bool IsBehind() const;

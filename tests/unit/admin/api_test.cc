@@ -325,7 +325,7 @@ TEST_F(ApiTest, RolesAreLadders) {
 
 TEST_F(ApiTest, NodesArePutTogether) {
   const auto row = [](const std::string& id) {
-    shard::ClientRow made;
+    shard::inspect::ClientRow made;
     made.client_id = id;
     return made;
   };

@@ -41,9 +41,9 @@ class ApiTracesTest : public testing::Test {
 };
 
 TEST_F(ApiTracesTest, AnExplanationCoversAllNodes) {
-  shard::ExplainRow row;
+  shard::inspect::ExplainRow row;
   row.client_id = "z";
-  row.would = shard::Would::kQueue;
+  row.would = shard::inspect::Would::kQueue;
   row.filter = "t";
   traces_.explanation.rows = {row};
   traces_.explanation.publisher.allowed = true;
@@ -65,7 +65,7 @@ TEST_F(ApiTracesTest, AnExplanationCoversAllNodes) {
 }
 
 TEST_F(ApiTracesTest, WhoMayNotPublishReachesNobody) {
-  shard::ExplainRow row;
+  shard::inspect::ExplainRow row;
   row.client_id = "c";
   traces_.explanation.rows = {row};
   traces_.explanation.publisher.allowed = false;

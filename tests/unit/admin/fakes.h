@@ -30,7 +30,8 @@ class FakeNode final : public Node {
     return cluster;
   }
   absl::StatusOr<std::vector<PlacedPartition>> Table() override { return table; }
-  absl::StatusOr<shard::RouteList> Routes(const shard::RouteQuery& query) override {
+  absl::StatusOr<shard::inspect::RouteList> Routes(
+      const shard::inspect::RouteQuery& query) override {
     asked = query;
     return routes;
   }
@@ -51,15 +52,16 @@ class FakeNode final : public Node {
   NodeOverview overview;
   ClusterStatus cluster;
   std::vector<PlacedPartition> table;
-  shard::RouteList routes;
+  shard::inspect::RouteList routes;
   absl::Status answer;
-  std::optional<shard::RouteQuery> asked;
+  std::optional<shard::inspect::RouteQuery> asked;
   std::string forgotten;
 };
 
 class FakeClients final : public Clients {
  public:
-  absl::StatusOr<shard::ClientList> List(const shard::ClientQuery& query) override {
+  absl::StatusOr<shard::inspect::ClientList> List(
+      const shard::inspect::ClientQuery& query) override {
     asked = query;
     return list;
   }
@@ -67,18 +69,20 @@ class FakeClients final : public Clients {
   absl::StatusOr<DepartedClient> FindDeparted(const std::string&) override { return departed; }
   absl::Status CountPasswords(auth::PasswordUses*) override { return answer; }
   absl::StatusOr<ClientQueue> Queue(const std::string&, size_t) override { return answer; }
-  absl::StatusOr<shard::SubscriptionList> Subscriptions(const shard::SubscriptionQuery&) override {
-    return shard::SubscriptionList();
+  absl::StatusOr<shard::inspect::SubscriptionList> Subscriptions(
+      const shard::inspect::SubscriptionQuery&) override {
+    return shard::inspect::SubscriptionList();
   }
   absl::StatusOr<Events> EventsOf(const EventQuery& query) override {
     events_asked = query;
     return Events{{}, 7};
   }
-  absl::StatusOr<shard::ClientIds> Suspects(const shard::SuspectQuery&) override {
-    return shard::ClientIds();
+  absl::StatusOr<shard::inspect::ClientIds> Suspects(const shard::inspect::SuspectQuery&) override {
+    return shard::inspect::ClientIds();
   }
-  absl::StatusOr<shard::EvidenceByClient> EvidenceOn(const shard::ClientIds&) override {
-    return shard::EvidenceByClient();
+  absl::StatusOr<shard::inspect::EvidenceByClient> EvidenceOn(
+      const shard::inspect::ClientIds&) override {
+    return shard::inspect::EvidenceByClient();
   }
   absl::Status Kick(const std::string& client_id) override {
     kicked = client_id;
@@ -86,10 +90,10 @@ class FakeClients final : public Clients {
   }
   absl::Status EndSession(const std::string&) override { return answer; }
 
-  shard::ClientList list;
+  shard::inspect::ClientList list;
   absl::StatusOr<DepartedClient> departed = absl::NotFoundError("there is none");
   absl::Status answer = absl::NotFoundError("there is none");
-  std::optional<shard::ClientQuery> asked;
+  std::optional<shard::inspect::ClientQuery> asked;
   std::optional<EventQuery> events_asked;
   std::string kicked;
 };
@@ -139,7 +143,8 @@ class FakeSettings final : public Settings {
 class FakeTraces final : public Traces {
  public:
   TimeMs Now() override { return 1'000'000; }
-  absl::StatusOr<shard::Explanation> Explain(const shard::ExplainQuery& query) override {
+  absl::StatusOr<shard::inspect::Explanation> Explain(
+      const shard::inspect::ExplainQuery& query) override {
     asked = query;
     return explanation;
   }
@@ -160,8 +165,8 @@ class FakeTraces final : public Traces {
   }
 
   absl::Status answer;
-  shard::ExplainQuery asked;
-  shard::Explanation explanation;
+  shard::inspect::ExplainQuery asked;
+  shard::inspect::Explanation explanation;
   std::vector<trace::Spec> started;
   trace::Book book;
 };

@@ -12,7 +12,7 @@
 #include "broker/inspect/evidence_scan.h"
 #include "tests/unit/shard/transcript.h"
 
-namespace skein::shard {
+namespace skein::shard::inspect {
 namespace {
 
 using testing::ElementsAre;
@@ -191,4 +191,4 @@ TEST(ClientSearchTest, AnAddressMatchesByRangeOrByItsBeginning) {
 }
 
 }  // namespace
-}  // namespace skein::shard
+}  // namespace skein::shard::inspect

@@ -8,7 +8,7 @@
 #include "tests/unit/shard/three_nodes.h"
 #include "tests/unit/shard/transcript.h"
 
-namespace skein::shard {
+namespace skein::shard::inspect {
 namespace {
 
 using testing::ElementsAre;
@@ -278,4 +278,4 @@ TEST(ExplainTest, ANodeOutOfReachIsWaitedFor) {
 }
 
 }  // namespace
-}  // namespace skein::shard
+}  // namespace skein::shard::inspect

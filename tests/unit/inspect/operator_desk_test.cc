@@ -7,7 +7,7 @@
 #include "broker/inspect/client_scan.h"
 #include "tests/unit/shard/transcript.h"
 
-namespace skein::shard {
+namespace skein::shard::inspect {
 namespace {
 
 using ::testing::ElementsAre;
@@ -245,4 +245,4 @@ TEST(OperatorDeskTest, ClientsNeitherReadNorWriteWhatTheBrokerKeeps) {
 }
 
 }  // namespace
-}  // namespace skein::shard
+}  // namespace skein::shard::inspect

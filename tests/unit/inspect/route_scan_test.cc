@@ -7,7 +7,7 @@
 #include "broker/shard/state.h"
 #include "storage/memory/session_store.h"
 
-namespace skein::shard {
+namespace skein::shard::inspect {
 namespace {
 
 using ::testing::ElementsAre;
@@ -138,4 +138,4 @@ TEST(RouteScanAlone, ANodeWithOneShardIsAskedForItsSubscriptions) {
 }
 
 }  // namespace
-}  // namespace skein::shard
+}  // namespace skein::shard::inspect

@@ -7,7 +7,7 @@
 
 #include "broker/inspect/client_scan.h"
 
-namespace skein::shard {
+namespace skein::shard::inspect {
 namespace {
 
 class SessionWalkTest : public testing::Test {
@@ -71,4 +71,4 @@ TEST_F(SessionWalkTest, NoSessionIsLeftOutWhileOthersComeAndGo) {
 }
 
 }  // namespace
-}  // namespace skein::shard
+}  // namespace skein::shard::inspect

@@ -9,7 +9,7 @@
 #include "tests/unit/shard/queue_scene.h"
 #include "tests/unit/shard/three_nodes.h"
 
-namespace skein::shard {
+namespace skein::shard::partition {
 namespace {
 
 // The session "s" is on shard 2, of node 1; node 2 has its copy.
@@ -269,4 +269,4 @@ TEST_P(SetAsideTest, ACopyWithFramesThatTheOwnerLacksIsSetAside) {
 INSTANTIATE_TEST_SUITE_P(Frames, SetAsideTest, testing::Values(1, 25));
 
 }  // namespace
-}  // namespace skein::shard
+}  // namespace skein::shard::partition

@@ -7,7 +7,7 @@
 #include "tests/unit/shard/three_nodes.h"
 #include "tests/unit/shard/transcript.h"
 
-namespace skein::shard {
+namespace skein::shard::partition {
 namespace {
 
 NodeOptions TwoCopies() {
@@ -285,4 +285,4 @@ TEST(LastNodeTest, WithdrawsTheRouteOfASubscriptionThatNoCopyHas) {
 }
 
 }  // namespace
-}  // namespace skein::shard
+}  // namespace skein::shard::partition

@@ -4,7 +4,7 @@
 #include "tests/unit/shard/three_nodes.h"
 #include "tests/unit/shard/transcript.h"
 
-namespace skein::shard {
+namespace skein::shard::partition {
 namespace {
 
 class MoveTest : public ::testing::Test {
@@ -462,4 +462,4 @@ TEST_F(MoveTest, APartitionIsTakenAwayUnderATransientClient) {
 }
 
 }  // namespace
-}  // namespace skein::shard
+}  // namespace skein::shard::partition

@@ -17,8 +17,8 @@ class CountsTest : public testing::Test {
   }
   uint64_t Hits(LimitHit limit) { return stats().limit_hits[static_cast<size_t>(limit)].value(); }
   int64_t Connected(size_t version) { return stats().listeners[0].connected[version].value(); }
-  CensusFigures Take(ShardId shard = 0) {
-    Census census;
+  inspect::CensusFigures Take(ShardId shard = 0) {
+    inspect::Census census;
     while (!census.Step(t_.node().core(shard).state())) {
     }
     return census.figures();
@@ -214,7 +214,7 @@ TEST_F(CountsTest, CensusFindsWhatWaits) {
     p< puback 2
     p< puback 3
   )");
-  const CensusFigures here = Take();
+  const inspect::CensusFigures here = Take();
   EXPECT_EQ(here.durable.connected, 1u);
   EXPECT_EQ(here.transient.connected, 2u);
   EXPECT_EQ(here.durable.subscriptions, 1u);
@@ -226,11 +226,11 @@ TEST_F(CountsTest, CensusFindsWhatWaits) {
   EXPECT_EQ(here.routes.at(0), 3u);
   const TimeMs since = t_.node().now();
   Play("s drops\nwait 5000");
-  const CensusFigures away = Take();
+  const inspect::CensusFigures away = Take();
   EXPECT_EQ(away.durable.offline, 1u);
   EXPECT_EQ(away.queued_messages, 3u) << "what was in flight waits again";
   EXPECT_EQ(away.queued_since, since);
-  CensusFigures sum = here;
+  inspect::CensusFigures sum = here;
   sum.Merge(away);
   EXPECT_EQ(sum.transient.connected, 4u);
   EXPECT_EQ(sum.queued_messages, 5u);

@@ -77,7 +77,7 @@ void Node::Copy(session::PartitionId partition, NodeNumber to) {
   Want(partition, {OwnerOf(partition), to});
   for (int rounds = 0; !HasCopy(partition, to); ++rounds) {
     SKEIN_CHECK(rounds < kMaxRounds / 100);
-    Advance(Copies::kLookMs);
+    Advance(partition::Copies::kLookMs);
   }
 }
 
@@ -86,7 +86,7 @@ void Node::Give(session::PartitionId partition, NodeNumber to) {
   const bool hears = std::exchange(table_runs, true);
   Want(partition, {to});
   table_runs = hears;
-  Advance(Copies::kLookMs);
+  Advance(partition::Copies::kLookMs);
 }
 
 void Node::Take(session::PartitionId partition, NodeNumber to) {
