@@ -93,9 +93,7 @@ bool IsForTables(const ImportSettings& settings) {
 ImportFormat FormatOf(std::string_view text, const ImportSettings& settings) {
   if (settings.format.has_value()) return *settings.format;
   if (IsForTables(settings)) return ImportFormat::kEmqx;
-  std::string_view first;
-  while ((first.empty() || first.starts_with('#') || first.starts_with("//")) && !text.empty())
-    first = WithoutBlanks(TakeLine(&text));
+  const std::string_view first = TakeContentLine(&text);
   if (first.starts_with('{')) {
     const absl::StatusOr<nlohmann::json> json = ReadJson(first, kLineJson);
     if (json.ok()) return json->contains("clients") ? ImportFormat::kDynsec : ImportFormat::kJsonl;
@@ -109,6 +107,13 @@ ImportFormat FormatOf(std::string_view text, const ImportSettings& settings) {
 }
 
 }  // namespace
+
+std::string_view TakeContentLine(std::string_view* text) {
+  std::string_view line;
+  while ((line.empty() || line.starts_with('#') || line.starts_with("//")) && !text->empty())
+    line = WithoutBlanks(TakeLine(text));
+  return line;
+}
 
 Import ReadUsers(const SourceFile& file, const ImportSettings& settings) {
   Import import(file.name, settings);

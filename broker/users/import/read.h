@@ -21,4 +21,7 @@ absl::StatusOr<auth::RulesPtr> AnonymousRulesOfDynsec(const SourceFile& file);
 // users.
 void ReadTable(std::string_view text, Import* import);
 
+// Takes lines from the text up to the first that is neither empty nor a comment, and returns it.
+std::string_view TakeContentLine(std::string_view* text);
+
 }  // namespace skein::users

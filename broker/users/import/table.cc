@@ -56,9 +56,11 @@ class TableReader {
       : import_(*import), settings_(import->settings()), rules_(import) {}
 
   void Read(std::string_view text) {
-    if (WithoutBlanks(text).starts_with('[')) {
+    std::string_view rest = text;
+    const std::string_view first = TakeContentLine(&rest);
+    if (first.starts_with('[')) {
       ReadList(text);
-    } else if (WithoutBlanks(text).starts_with('{')) {
+    } else if (first.starts_with('{')) {
       ReadObjectLines(text);
     } else {
       ReadCsv(text);

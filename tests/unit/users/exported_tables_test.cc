@@ -86,6 +86,7 @@ TEST(ExportedTablesTest, ADoubtfulCellIsRefusedWithLineAndCause) {
            {"'name','password'\n'ann','pw'", "f:1: the cells have single quotes"},
            {"```\nname,password\nann,pw\n```", "f:1: the file has Markdown's fences"},
            {"// old\n{\n\"clients\": []}", "f: line 1 is not JSON"},
+           {"// old\n[{\"user_id\": \"ann\", \"password\": \"pw\"}]", "f: line 1 is not JSON"},
            {"name,password\nann,NULL", "f:2: the password is empty or NULL"},
            {"name,password\nann,\"NULL\"", "f:2: 'NULL' may stand for an empty cell"},
            {"name,password\nNULL,pw", "f:2: 'NULL' may stand for an empty cell"},
