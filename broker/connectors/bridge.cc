@@ -208,7 +208,9 @@ void Bridge::OnFailure() {
                                      "rate limit, set `max_rate`")});
   }
   if (flowed && !out_.overloaded() && out_.MayHaveLostRetained()) retained_.OnChangeMayBeLost();
-  if (out_.decided() != decided_before_) backoff_.Reset();  // this attempt has not failed
+  if (flowed && out_.takes_nothing())
+    trouble_ = {Verdict::kBadTarget, "the remote broker takes no message: " + trouble_.why};
+  if (out_.decided() != decided_before_ || out_.moved_on()) backoff_.Reset();
   backoff_.Fail(now_);
 }
 

@@ -87,8 +87,8 @@ bool Flow::Send(TimeMs now, bool publishing) {
   now_ = now;
   SendReleases();
   if (publishing && !held_.empty()) RetryHeld(now);
-  if (silent_refusals_.any_set_aside() && unanswered_.empty() && !AnyDue()) {
-    silent_refusals_.ReleaseAll();
+  if (silent_refusals_.RetryIsDue(now) && unanswered_.empty() && !AnyDue()) {
+    silent_refusals_.Retry(now);
     sent_ = answered_;
   }
   const uint64_t first = sent_;
@@ -103,7 +103,8 @@ bool Flow::Send(TimeMs now, bool publishing) {
 
 bool Flow::IsDue(const Entry& entry) const {
   return entry.state == State::kWaiting &&
-         !silent_refusals_.IsSetAside(entry.delivery.message->topic());
+         (!silent_refusals_.IsSetAside(entry.delivery.message->topic()) ||
+          entry.delivery.packet_id == smaller_);
 }
 
 bool Flow::AnyDue() const {
@@ -176,7 +177,8 @@ void Flow::OnAnswer(const mqtt::Ack& ack) {
   // A new connection begins with the oldest message again.
   if (silent_refusals_.any_set_aside())
     destination_.Fail({Verdict::kLater, "one topic ends the connection or gets no answer"});
-  silent_refusals_.OnAnswered(At(sent.mapped()).delivery.message->topic());
+  const mqtt::Message& message = *At(sent.mapped()).delivery.message;
+  silent_refusals_.OnAnswered(message);
   if (mqtt::IsError(ack.reason)) return OnRefused(sent.mapped(), ack.reason);
   // The id counts against the destination's Receive Maximum until PUBCOMP.
   if (ack.type == PacketType::kPubrec && source_.connected())
@@ -184,8 +186,9 @@ void Flow::OnAnswer(const mqtt::Ack& ack) {
   probing_ = false;
   ++decided_;
   newest_taken_ = std::max(newest_taken_, sent.mapped());
+  largest_taken_ = std::max(largest_taken_, message.payload().size());
   refusals_.Reset();
-  refused_topics_.OnAccepted(At(sent.mapped()).delivery.message->topic());
+  refused_topics_.OnAccepted(message.topic());
   ResolveHeld(sent.mapped());
   Pass(sent.mapped());
 }
@@ -312,6 +315,8 @@ void Flow::OnDestinationConnected() {
 
 void Flow::OnDestinationLost(ReasonCode reason) {
   if (BlamesTheRate(reason)) OnOverload();
+  smaller_.reset();
+  moved_on_ = false;
   if (std::exchange(forwarded_, 0) == 1 && !unanswered_.empty())
     OnLostAlone(unanswered_.begin()->second, reason);
   std::set<std::string> retained_later;  // topics
@@ -321,7 +326,7 @@ void Flow::OnDestinationLost(ReasonCode reason) {
     if (entry.mapped.ok() && *entry.mapped && (*entry.mapped)->retain()) {
       const std::string topic((*entry.mapped)->topic());
       if (entry.state == State::kDone) retained_later.insert(topic);
-      if (entry.state == State::kSent && retained_later.contains(topic))
+      if (entry.state <= State::kSent && retained_later.contains(topic))
         entry.mapped = WithoutRetain(**entry.mapped);
     }
     // Its PUBREC waits behind one that goes again, and would keep that out of the window.
@@ -341,9 +346,27 @@ void Flow::OnLostAlone(uint64_t ordinal, ReasonCode reason) {
   if (inbound_ || !holds_refused_ || !held_.empty() || BlamesTheRate(reason)) return;
   const Delivery& delivery = At(ordinal).delivery;
   refused_topics_.OnRefused(delivery.message->topic());
-  if (!silent_refusals_.OnLostAlone(delivery, ordinal < newest_taken_, now_)) return MakeRoom();
-  ++decided_;
-  Bury(ordinal, "the remote broker takes other topics, but ends the connection or stays silent");
+  if (silent_refusals_.OnLostAlone(delivery, {ordinal < newest_taken_, overloaded_, now_})) {
+    ++decided_;
+    Bury(ordinal,
+         "the remote broker takes other messages, but ends the connection or stays silent");
+  } else if (silent_refusals_.IsSetAside(delivery.message->topic())) {
+    moved_on_ = silent_refusals_.few_set_aside();
+    ChooseSmaller(ordinal);
+    MakeRoom();
+  }
+}
+
+// If the size is refused, all messages before the next smaller one fail too, so the order holds.
+void Flow::ChooseSmaller(uint64_t lost) {
+  const mqtt::Message& large = *At(lost).delivery.message;
+  if (large.payload().size() <= largest_taken_) return;
+  const auto found = std::ranges::find_if(entries_, [&](const Entry& entry) {
+    const mqtt::Message& message = *entry.delivery.message;
+    return entry.state == State::kWaiting && entry.delivery.packet_id != 0 &&
+           message.topic() == large.topic() && message.payload().size() < large.payload().size();
+  });
+  if (found != entries_.end()) smaller_ = found->delivery.packet_id;
 }
 
 // While one device's messages fill the window, no evidence can arrive.
@@ -380,6 +403,7 @@ bool Flow::Skip() {
   }
   if (entries_.empty() || entries_.front().state != State::kWaiting) return false;
   refusals_.Reset();
+  silent_refusals_.OnSkipped();
   refusal_ = {};
   Bury(answered_, kSkipped);
   return true;

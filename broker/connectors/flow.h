@@ -10,6 +10,7 @@
 
 #include <bitset>
 #include <deque>
+#include <optional>
 #include <set>
 #include <string>
 #include <string_view>
@@ -71,12 +72,16 @@ class Flow {
   uint64_t AwaitedPubrel() const;
 
   bool busy() const {
-    return awaited_pubcomps_ > 0 || (held_.empty() ? answered_ < sent_ : !unanswered_.empty());
+    const bool holds = !held_.empty() || silent_refusals_.any_set_aside();
+    return awaited_pubcomps_ > 0 || (holds ? !unanswered_.empty() : answered_ < sent_);
   }
   // Why messages are held; ok: none is.
   const Result& refusal() const { return refusal_; }
   // Counts the messages that the destination has taken, or has refused for their own sake.
   uint64_t decided() const { return decided_; }
+  // The last connection has ended by setting a topic aside, so the next one serves other topics.
+  bool moved_on() const { return moved_on_; }
+  bool takes_nothing() const { return stuck() && silent_refusals_.takes_nothing(); }
   uint32_t rate() const { return pacer_.rate(); }
   // Of the destination's last connection.
   bool overloaded() const { return overloaded_; }
@@ -112,8 +117,9 @@ class Flow {
   void OnRefused(uint64_t ordinal, mqtt::ReasonCode reason);
   // The connection has ended, and this message was its only one.
   void OnLostAlone(uint64_t ordinal, mqtt::ReasonCode reason);
+  void ChooseSmaller(uint64_t lost);
   void MakeRoom();
-  // One that waits, and whose topic is not set aside.
+  // One that waits, and is not set aside.
   bool IsDue(const Entry& entry) const;
   bool AnyDue() const;
   void RetryHeld(TimeMs now);
@@ -151,7 +157,10 @@ class Flow {
   std::bitset<65'536> open_;   // ids of the entries
   std::bitset<65'536> clean_;  // ids under which the destination has no older QoS 2 message
   bool probing_ = false;
-  uint64_t newest_taken_ = 0;  // the highest ordinal that the destination has acknowledged
+  uint64_t newest_taken_ = 0;        // the highest ordinal that the destination has acknowledged
+  size_t largest_taken_ = 0;         // payload bytes
+  std::optional<PacketId> smaller_;  // is tried although its topic is set aside
+  bool moved_on_ = false;
   uint64_t decided_ = 0;
   uint64_t pubcomps_ = 0;
   uint64_t received_pubrels_ = 0;

@@ -127,6 +127,35 @@ def test_a_message_that_the_remote_broker_disconnects_for_is_a_dead_letter(tmp_p
         assert [far.take().topic for _ in range(2)] == ["r/a", "r/b"]
 
 
+@pytest.fixture
+def small_packets_only(tmp_path):
+    """With MQTT 3.1.1 mosquitto closes the connection for a larger packet."""
+    with Mosquitto(tmp_path / "remote", "allow_anonymous true\nmax_packet_size 200\n") as running:
+        yield running
+
+
+@pytest.mark.parametrize("qos", [1, 2])
+def test_a_message_that_is_too_large_for_mosquitto_does_not_stop_its_topic(tmp_path, small_packets_only, qos):
+    with Site(tmp_path, bridge(small_packets_only, "camera out 2", version="3.1.1")) as site:
+        far, publisher = guest(small_packets_only, "#"), guest(site)
+        for payload in (b"x" * 400, b"x" * 300, b"first", b"2nd"):
+            publisher.publish("camera", payload, qos=qos)
+        site.wait(state="running", sent=2, dead_letters=2, queued_messages=0)
+        assert [far.take().payload for _ in range(2)] == [b"first", b"2nd"]
+
+
+def test_both_directions_go_on_while_mosquitto_refuses_many_topics(tmp_path, small_packets_only):
+    with Site(tmp_path, bridge(small_packets_only, "up/# out 1", "down in 1", version="3.1.1")) as site:
+        far, near = guest(small_packets_only, "up/#"), guest(site, "down")
+        for device in range(12):
+            near.publish(f"up/{device}", b"x" * 300, qos=1)
+        site.wait(state="failing", last_error=lambda why: "takes no message" in why, dead_letters=0)
+        far.publish("down", qos=1)
+        assert near.take().topic == "down"
+        near.publish("up/good", qos=1)
+        assert far.take().topic == "up/good"
+
+
 def test_what_this_broker_would_not_take_is_a_dead_letter(tmp_path, remote):
     with Site(tmp_path, bridge(remote, '# in 2 "" r/'), limits={"max_topic_levels": 8}) as site:
         site.wait(state="running")

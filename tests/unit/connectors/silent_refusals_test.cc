@@ -181,6 +181,34 @@ TEST_P(SilentRefusalsTest, SmallerMessagesOfTheTopicAreStillSent) {
   EXPECT_EQ(Summary(), "6 sent, 30 dead");
 }
 
+TEST_P(SilentRefusalsTest, ALargeMessageDoesNotStopTheOnlyTopic) {
+  Publish("t/camera", 1);
+  Publish("t/camera", 2, "too large");
+  Publish("t/camera", 300);
+  RunUntilDecided();
+  EXPECT_EQ(Summary(), "301 sent, 2 dead");
+}
+
+TEST_P(SilentRefusalsTest, OtherTopicsDoNotWaitForTheNextRetry) {
+  for (int i = 0; i < 15; ++i)
+    Publish("t/bad/" + std::to_string(i), 1);
+  RunSeconds(600);
+  EXPECT_EQ(bridge_->Look(now_).trouble.verdict, Verdict::kBadTarget);
+  Publish("t/good", 1);
+  RunSeconds(remote_.disconnects ? 1 : 1 + spec_.timeout_ms / 1'000);
+  EXPECT_EQ(Sent(), 1U);
+}
+
+TEST_P(SilentRefusalsTest, ABlockEndsByItself) {
+  for (int second = 0; second < 1'000; ++second) {
+    if (second == 400) RefuseAll(false);
+    Publish("t/bad", 1);
+    Publish("t/good", 1);
+    RunSeconds(1);
+  }
+  EXPECT_LE(tally_.Of(Outcome::kDead), remote_.disconnects ? 405U : 800U);
+}
+
 TEST_P(SilentRefusalsTest, AReplayEndsTheBlockOfATopic) {
   for (int second = 0; second < 400; ++second) {
     Publish("t/bad", 1);
