@@ -51,6 +51,10 @@ Response Fail(const absl::Status& status) {
   }
 }
 
+Response ResponseOf(Reply reply) {
+  return reply.ok() ? *std::move(reply) : Fail(reply.status());
+}
+
 std::string ErrorOf(const Response& response) {
   const Json json = Json::parse(response.body, nullptr, false);
   if (json.is_object() && json.contains("error") && json["error"].is_string())

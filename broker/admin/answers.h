@@ -33,6 +33,9 @@ Response Ok(const Json& json, int status = 200);
 Response Fail(int status, const std::string& why);
 // InvalidArgument: 400; NotFound: 404; FailedPrecondition: 409; PermissionDenied: 403; others: 503.
 Response Fail(const absl::Status& status);
+// An answer, or the error that Fail() turns into one.
+using Reply = absl::StatusOr<Response>;
+Response ResponseOf(Reply reply);
 // "error" of an answer, or its status.
 std::string ErrorOf(const Response& response);
 

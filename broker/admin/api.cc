@@ -31,24 +31,16 @@ std::string Unknown(const Request& request, const Route& route) {
 Api::Api(ApiOptions options)
     : options_(std::move(options)),
       gate_(options_.gate, options_.log),
-      clients_(options_.clients, options_.node, options_.peers),
-      connectors_(options_.connectors, options_.clients, options_.node, options_.peers),
-      copies_(options_.node, options_.peers),
-      messages_(options_.messages),
-      problems_(options_.clients, options_.node, options_.peers),
-      settings_(options_.settings, options_.node, options_.peers, options_.log),
-      topics_(options_.traces, options_.node, options_.peers),
-      traces_(options_.traces, options_.clients, options_.node, options_.peers),
       users_(options_.users, options_.clients, options_.peers, options_.on_disk, options_.log) {
   AddRoutes();
-  clients_.AddTo(&router_);
-  connectors_.AddTo(&router_);
-  copies_.AddTo(&router_);
-  messages_.AddTo(&router_);
-  problems_.AddTo(&router_);
-  settings_.AddTo(&router_);
-  topics_.AddTo(&router_);
-  traces_.AddTo(&router_);
+  AddClientRoutes(options_, &router_);
+  AddConnectorRoutes(options_, &router_);
+  AddCopyRoutes(options_, &router_);
+  AddMessageRoutes(options_, &router_);
+  AddProblemRoutes(options_, &router_);
+  AddSettingsRoutes(options_, &router_);
+  AddTopicRoutes(options_, &router_);
+  AddTraceRoutes(options_, &router_);
   users_.AddTo(&router_);
 }
 
@@ -240,7 +232,7 @@ Response Api::Partitions(const Request& /*request*/) {
 Response Api::Routes(const Request& request) {
   const auto cluster = options_.node->Cluster();
   if (!cluster.ok()) return Fail(cluster.status());
-  shard::inspect::RouteQuery query;
+  inspect::RouteQuery query;
   query.prefix = ParameterOf(request, "prefix").value_or("");
   const absl::StatusOr<size_t> limit = LimitOf(request, kDefaultRoutes, kMostRoutes);
   if (!limit.ok()) return Fail(limit.status());

@@ -12,20 +12,18 @@
 #include <optional>
 #include <string>
 
-#include "broker/admin/api_clients.h"
-#include "broker/admin/api_connectors.h"
-#include "broker/admin/api_copies.h"
-#include "broker/admin/api_messages.h"
-#include "broker/admin/api_problems.h"
-#include "broker/admin/api_settings.h"
-#include "broker/admin/api_topics.h"
-#include "broker/admin/api_traces.h"
 #include "broker/admin/api_users.h"
+#include "broker/admin/clients.h"
 #include "broker/admin/gate.h"
 #include "broker/admin/http.h"
+#include "broker/admin/messages.h"
 #include "broker/admin/node.h"
+#include "broker/admin/peers.h"
 #include "broker/admin/router.h"
+#include "broker/admin/settings.h"
+#include "broker/admin/traces.h"
 #include "broker/base/log.h"
+#include "broker/connectors/control.h"
 
 namespace skein::admin {
 
@@ -47,10 +45,20 @@ struct ApiOptions {
   Logger* log = nullptr;
   MetricsAccess metrics_access = MetricsAccess::kOpen;
   std::function<std::string()> metrics = {};  // the text of a scrape, on the API's thread
-  connectors::Control* connectors = nullptr;
-  users::Directory* users = nullptr;  // null: there are no built-in users
-  bool on_disk = false;               // the node has a data directory
+  connectors::Control* connectors = nullptr;  // null: there are none
+  users::Directory* users = nullptr;          // null: there are no built-in users
+  bool on_disk = false;                       // the node has a data directory
 };
+
+// The routes of each subject, in api_*.cc. `api` outlives the router.
+void AddClientRoutes(const ApiOptions& api, Router* router);
+void AddConnectorRoutes(const ApiOptions& api, Router* router);
+void AddCopyRoutes(const ApiOptions& api, Router* router);
+void AddMessageRoutes(const ApiOptions& api, Router* router);
+void AddProblemRoutes(const ApiOptions& api, Router* router);
+void AddSettingsRoutes(const ApiOptions& api, Router* router);
+void AddTopicRoutes(const ApiOptions& api, Router* router);
+void AddTraceRoutes(const ApiOptions& api, Router* router);
 
 class Api {
  public:
@@ -95,14 +103,6 @@ class Api {
 
   const ApiOptions options_;
   Gate gate_;
-  ApiClients clients_;
-  ApiConnectors connectors_;
-  ApiCopies copies_;
-  ApiMessages messages_;
-  ApiProblems problems_;
-  ApiSettings settings_;
-  ApiTopics topics_;
-  ApiTraces traces_;
   ApiUsers users_;
   Router router_;
 };

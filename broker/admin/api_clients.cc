@@ -1,5 +1,7 @@
-#include "broker/admin/api_clients.h"
-
+// Requests about clients, subscriptions and events.
+//
+// Purpose: GET /api/v1/clients and what is below it, /subscriptions, /events; each for the whole
+// cluster. Thread: any of the API's.
 #include <algorithm>
 #include <array>
 #include <map>
@@ -8,6 +10,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "broker/admin/answers.h"
+#include "broker/admin/api.h"
 #include "broker/admin/gather.h"
 #include "broker/admin/last_seen_json.h"
 #include "broker/admin/problem_json.h"
@@ -25,7 +28,7 @@ const char* VersionOf(uint8_t version) {
   return version == 5 ? "5.0" : version == 4 ? "3.1.1" : "3.1";
 }
 
-Json ClientJson(const shard::inspect::ClientRow& row, const ClusterStatus& cluster) {
+Json ClientJson(const inspect::ClientRow& row, const ClusterStatus& cluster) {
   Json json;
   json["client_id"] = row.client_id;
   json["node"] = row.connected ? NodeJson(row.node, cluster) : Json();
@@ -105,9 +108,9 @@ std::string SubscriptionPlace(const Json& row) {
   return StringOf(row, "client_id") + '\0' + StringOf(row, "filter");
 }
 
-absl::StatusOr<shard::inspect::ClientQuery> ClientQueryOf(const Request& request,
-                                                          const ClusterStatus& cluster) {
-  shard::inspect::ClientQuery query;
+absl::StatusOr<inspect::ClientQuery> ClientQueryOf(const Request& request,
+                                                   const ClusterStatus& cluster) {
+  inspect::ClientQuery query;
   query.prefix = ParameterOf(request, "prefix").value_or("");
   query.user_name = ParameterOf(request, "username");
   if (const auto search = ParameterOf(request, "search")) query.search.emplace(*search);
@@ -124,11 +127,10 @@ absl::StatusOr<shard::inspect::ClientQuery> ClientQueryOf(const Request& request
   auto place = PlaceOf(request);
   if (!place.ok()) return place.status();
   query.after = std::move(*place);
-  const auto order =
-      ChoiceOf<shard::inspect::ClientOrder>(request, "order", shard::inspect::kClientOrderNames);
+  const auto order = ChoiceOf<inspect::ClientOrder>(request, "order", inspect::kClientOrderNames);
   if (!order.ok()) return order.status();
-  query.order = order->value_or(shard::inspect::ClientOrder::kClientId);
-  if (query.order != shard::inspect::ClientOrder::kClientId && !query.after.empty())
+  query.order = order->value_or(inspect::ClientOrder::kClientId);
+  if (query.order != inspect::ClientOrder::kClientId && !query.after.empty())
     return absl::InvalidArgumentError("cursor: only order=client_id has one");
   if (const auto name = ParameterOf(request, "node")) {
     const auto number = NumberOfNode(*name, cluster);
@@ -162,88 +164,67 @@ Response MissingClient(const Response& mine, const Parts& parts, const Json& dia
   return Ok(json, miss.status);
 }
 
-}  // namespace
-
-void ApiClients::AddTo(Router* router) {
-  router->Add("GET", "/api/v1/clients", Role::kRead,
-              {"prefix", "username", "listener", "connected", "node", "order", "limit", "cursor",
-               "search", "address"},
-              this, &ApiClients::List);
-  router->Add("GET", "/api/v1/clients/{client_id}", Role::kRead, {}, this, &ApiClients::Find);
-  router->Add("GET", "/api/v1/clients/{client_id}/queue", Role::kRead, {"limit"}, this,
-              &ApiClients::Queue);
-  router->Add("DELETE", "/api/v1/clients/{client_id}/connection", Role::kOperate, {}, this,
-              &ApiClients::Kick);
-  router->Add("DELETE", "/api/v1/clients/{client_id}/session", Role::kAdmin, {}, this,
-              &ApiClients::EndSession);
-  router->Add("GET", "/api/v1/subscriptions", Role::kRead,
-              {"filter", "client_id", "limit", "cursor"}, this, &ApiClients::Subscriptions);
-  router->Add("GET", "/api/v1/events", Role::kRead,
-              {"after", "kind", "client_id", "username", "limit"}, this, &ApiClients::Events);
-}
-
-Response ApiClients::MyList(const Request& request) {
-  const auto cluster = node_.Cluster();
+Response MyClients(const ApiOptions& api, const Request& request) {
+  const auto cluster = api.node->Cluster();
   if (!cluster.ok()) return Fail(cluster.status());
   const auto query = ClientQueryOf(request, *cluster);
   if (!query.ok()) return Fail(query.status());
-  const auto list = clients_.List(*query);
+  const auto list = api.clients->List(*query);
   if (!list.ok()) return Fail(list.status());
   Json json;
   json["clients"] = Json::array();
-  for (const shard::inspect::ClientRow& row : list->rows)
+  for (const inspect::ClientRow& row : list->rows)
     json["clients"].push_back(ClientJson(row, *cluster));
   json["more"] = list->more;
   return Ok(json);
 }
 
-Response ApiClients::List(const Request& request) {
-  const Response mine = MyList(request);
+Response ListClients(const ApiOptions& api, const Request& request) {
+  const Response mine = MyClients(api, request);
   if (request.from_node || (mine.status != 200 && mine.status < 500)) return mine;
-  Parts parts = Gather(request, peers_, node_.name(), mine);
+  Parts parts = Gather(request, api.peers, api.node->name(), mine);
   AddRefusals(&parts);
   const auto limit = LimitOf(request);
-  const auto named =
-      ChoiceOf<shard::inspect::ClientOrder>(request, "order", shard::inspect::kClientOrderNames);
+  const auto named = ChoiceOf<inspect::ClientOrder>(request, "order", inspect::kClientOrderNames);
   if (!limit.ok() || !named.ok()) return mine;
-  const shard::inspect::ClientOrder order = named->value_or(shard::inspect::ClientOrder::kClientId);
-  if (order == shard::inspect::ClientOrder::kClientId)
+  const inspect::ClientOrder order = named->value_or(inspect::ClientOrder::kClientId);
+  if (order == inspect::ClientOrder::kClientId)
     return Ok(Merge(&parts, "clients", *limit, ClientPlace));
   Json json = Merge(&parts, "clients", *limit, [order](const Json& row) {
     const uint64_t rank =
-        shard::inspect::RankIn(order, CountOf(row, "queued_messages"),
-                               {CountOf(row, "messages_in"), CountOf(row, "messages_out")});
+        inspect::RankIn(order, CountOf(row, "queued_messages"),
+                        {CountOf(row, "messages_in"), CountOf(row, "messages_out")});
     return absl::StrCat(absl::Hex(rank, absl::kZeroPad16), ClientPlace(row));
   });
   json["next"] = Json();
   return Ok(json);
 }
 
-Response ApiClients::FindHere(const std::string& client_id) {
-  const auto cluster = node_.Cluster();
+Response FindClientHere(const ApiOptions& api, const std::string& client_id) {
+  const auto cluster = api.node->Cluster();
   if (!cluster.ok()) return Fail(cluster.status());
-  const auto detail = clients_.Find(client_id);
+  const auto detail = api.clients->Find(client_id);
   if (absl::IsNotFound(detail.status())) {
     Json miss = {{"error", std::string(detail.status().message())}};
-    if (const auto departed = clients_.FindDeparted(client_id); departed.ok())
+    if (const auto departed = api.clients->FindDeparted(client_id); departed.ok())
       miss["last_seen"] = LastSeenJson(departed->last_seen, departed->user_name, *cluster);
-    return WithEvidence(std::move(miss), {client_id}, clients_, 404);
+    return WithEvidence(std::move(miss), {client_id}, *api.clients, 404);
   }
   if (!detail.ok()) return Fail(detail.status());
   Json json = ClientJson(detail->row, *cluster);
   json["subscription_list"] = Json::array();
-  for (const shard::inspect::SubscriptionRow& row : detail->subscriptions.rows)
+  for (const inspect::SubscriptionRow& row : detail->subscriptions.rows)
     json["subscription_list"].push_back(SubscriptionRow(row.filter, row.options));
-  return WithEvidence(std::move(json), {client_id}, clients_);
+  return WithEvidence(std::move(json), {client_id}, *api.clients);
 }
 
 // Every node is asked, because any of them may have refused or served the client before.
-Response ApiClients::Find(const Request& request, const std::string& client_id) {
-  const Response mine = FindHere(client_id);
+Response FindClient(const ApiOptions& api, const Request& request, const std::string& client_id) {
+  const Response mine = FindClientHere(api, client_id);
   if (request.from_node || (mine.status != 200 && mine.status != 404)) return mine;
   Request told = request;
   if (mine.status == 200) told.patience_ms = kShortPatienceMs;
-  Parts parts = Gather(told, peers_, node_.name(), mine);
+  Parts parts = Gather(told, api.peers, api.node->name(), mine);
   AddRefusals(&parts);
   const Json diagnosis = TakeDiagnosis(&parts, client_id);
   for (const Part& part : parts.parts) {
@@ -255,11 +236,11 @@ Response ApiClients::Find(const Request& request, const std::string& client_id) 
   return MissingClient(mine, parts, diagnosis);
 }
 
-Response ApiClients::Queue(const Request& request, const std::string& client_id) {
+Response ShowQueue(const ApiOptions& api, const Request& request, const std::string& client_id) {
   const auto limit = LimitOf(request, 20);
   if (!limit.ok()) return Fail(limit.status());
-  const auto queue = clients_.Queue(client_id, std::min(*limit, kMostPeeked));
-  if (!queue.ok()) return FirstOf(request, peers_, Fail(queue.status()));
+  const auto queue = api.clients->Queue(client_id, std::min(*limit, kMostPeeked));
+  if (!queue.ok()) return FirstOf(request, api.peers, Fail(queue.status()));
   Json json;
   json["messages"] = Json::array();
   for (const session::StoredDelivery& delivery : queue->messages)
@@ -268,8 +249,8 @@ Response ApiClients::Queue(const Request& request, const std::string& client_id)
   return Ok(json);
 }
 
-Response ApiClients::MySubscriptions(const Request& request) {
-  shard::inspect::SubscriptionQuery query;
+Response MySubscriptions(const ApiOptions& api, const Request& request) {
+  inspect::SubscriptionQuery query;
   query.client_id = ParameterOf(request, "client_id");
   query.filter = ParameterOf(request, "filter");
   const auto limit = LimitOf(request);
@@ -279,14 +260,14 @@ Response ApiClients::MySubscriptions(const Request& request) {
   if (!place.ok()) return Fail(place.status());
   const size_t end = place->find('\0');
   if (end != place->npos) query.after = {place->substr(0, end), place->substr(end + 1)};
-  const auto list = clients_.Subscriptions(query);
+  const auto list = api.clients->Subscriptions(query);
   if (!list.ok()) return Fail(list.status());
   Json json;
   json["subscriptions"] = Json::array();
-  for (const shard::inspect::SubscriptionRow& row : list->rows) {
+  for (const inspect::SubscriptionRow& row : list->rows) {
     Json each;
     each["client_id"] = row.client_id;
-    each["node"] = node_.name();
+    each["node"] = api.node->name();
     each.update(SubscriptionRow(row.filter, row.options));
     json["subscriptions"].push_back(std::move(each));
   }
@@ -294,14 +275,14 @@ Response ApiClients::MySubscriptions(const Request& request) {
   return Ok(json);
 }
 
-Response ApiClients::Subscriptions(const Request& request) {
-  const Response mine = MySubscriptions(request);
+Response ListSubscriptions(const ApiOptions& api, const Request& request) {
+  const Response mine = MySubscriptions(api, request);
   if (request.from_node || (mine.status != 200 && mine.status < 500)) return mine;
-  Parts parts = Gather(request, peers_, node_.name(), mine);
+  Parts parts = Gather(request, api.peers, api.node->name(), mine);
   return Ok(Merge(&parts, "subscriptions", LimitOf(request).value(), SubscriptionPlace));
 }
 
-Response ApiClients::MyEvents(const Request& request) {
+Response MyEvents(const ApiOptions& api, const Request& request) {
   EventQuery query;
   const auto limit = LimitOf(request);
   if (!limit.ok()) return Fail(limit.status());
@@ -309,13 +290,14 @@ Response ApiClients::MyEvents(const Request& request) {
   const auto after = AfterOf(request);
   if (!after.ok()) return Fail(after.status());
   // A node that was not there before begins at its beginning.
-  if (!after->empty()) query.after = after->contains(node_.name()) ? after->at(node_.name()) : 0;
+  if (!after->empty())
+    query.after = after->contains(api.node->name()) ? after->at(api.node->name()) : 0;
   const auto kind = ChoiceOf<shard::EventKind>(request, "kind", shard::kEventNames);
   if (!kind.ok()) return Fail(kind.status());
   query.kind = *kind;
   query.client_id = ParameterOf(request, "client_id");
   query.user_name = ParameterOf(request, "username");
-  const auto events = clients_.EventsOf(query);
+  const auto events = api.clients->EventsOf(query);
   if (!events.ok()) return Fail(events.status());
   Json json;
   json["events"] = Json::array();
@@ -323,7 +305,7 @@ Response ApiClients::MyEvents(const Request& request) {
     Json each;
     each["id"] = event.number;
     each["time"] = TimeOf(event.time);
-    each["node"] = node_.name();
+    each["node"] = api.node->name();
     each["kind"] = shard::kEventNames[static_cast<size_t>(event.kind)];
     each["client_id"] = OrNull(event.client_id);
     each["username"] = OrNull(event.user_name);
@@ -335,13 +317,13 @@ Response ApiClients::MyEvents(const Request& request) {
     json["events"].push_back(std::move(each));
   }
   json["last"] = events->last;
-  return query.client_id ? WithEvidence(json, {*query.client_id}, clients_) : Ok(json);
+  return query.client_id ? WithEvidence(json, {*query.client_id}, *api.clients) : Ok(json);
 }
 
-Response ApiClients::Events(const Request& request) {
-  const Response mine = MyEvents(request);
+Response ListEvents(const ApiOptions& api, const Request& request) {
+  const Response mine = MyEvents(api, request);
   if (request.from_node || (mine.status != 200 && mine.status < 500)) return mine;
-  Parts parts = Gather(request, peers_, node_.name(), mine);
+  Parts parts = Gather(request, api.peers, api.node->name(), mine);
   AddRefusals(&parts);
   // A silent node goes on where it was.
   std::map<std::string, uint64_t> last = *AfterOf(request);
@@ -366,14 +348,32 @@ Response ApiClients::Events(const Request& request) {
   return Ok(json);
 }
 
-Response ApiClients::Kick(const Request& request, const std::string& client_id) {
-  const absl::Status status = clients_.Kick(client_id);
-  return FirstOf(request, peers_, status.ok() ? Ok({{"disconnected", true}}) : Fail(status));
+Response KickClient(const ApiOptions& api, const Request& request, const std::string& client_id) {
+  const absl::Status status = api.clients->Kick(client_id);
+  return FirstOf(request, api.peers, status.ok() ? Ok({{"disconnected", true}}) : Fail(status));
 }
 
-Response ApiClients::EndSession(const Request& request, const std::string& client_id) {
-  const absl::Status status = clients_.EndSession(client_id);
-  return FirstOf(request, peers_, status.ok() ? Ok({{"deleted", true}}) : Fail(status));
+Response EndSession(const ApiOptions& api, const Request& request, const std::string& client_id) {
+  const absl::Status status = api.clients->EndSession(client_id);
+  return FirstOf(request, api.peers, status.ok() ? Ok({{"deleted", true}}) : Fail(status));
+}
+
+}  // namespace
+
+void AddClientRoutes(const ApiOptions& api, Router* router) {
+  router->Add("GET", "/api/v1/clients", Role::kRead,
+              {"prefix", "username", "listener", "connected", "node", "order", "limit", "cursor",
+               "search", "address"},
+              &api, ListClients);
+  router->Add("GET", "/api/v1/clients/{client_id}", Role::kRead, {}, &api, FindClient);
+  router->Add("GET", "/api/v1/clients/{client_id}/queue", Role::kRead, {"limit"}, &api, ShowQueue);
+  router->Add("DELETE", "/api/v1/clients/{client_id}/connection", Role::kOperate, {}, &api,
+              KickClient);
+  router->Add("DELETE", "/api/v1/clients/{client_id}/session", Role::kAdmin, {}, &api, EndSession);
+  router->Add("GET", "/api/v1/subscriptions", Role::kRead,
+              {"filter", "client_id", "limit", "cursor"}, &api, ListSubscriptions);
+  router->Add("GET", "/api/v1/events", Role::kRead,
+              {"after", "kind", "client_id", "username", "limit"}, &api, ListEvents);
 }
 
 }  // namespace skein::admin

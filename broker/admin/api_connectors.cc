@@ -1,9 +1,11 @@
-#include "broker/admin/api_connectors.h"
-
+// The admin API's requests about connectors.
+//
+// Purpose: any node answers for the one that runs a connector. Thread: any of the API's.
 #include <map>
 #include <nlohmann/json.hpp>
 
 #include "broker/admin/answers.h"
+#include "broker/admin/api.h"
 #include "broker/admin/gather.h"
 #include "broker/admin/publish_body.h"
 #include "broker/base/base64.h"
@@ -83,39 +85,13 @@ Response NoConnector(const std::string& name) {
   return Fail(404, "there is no connector '" + name + "'");
 }
 
-}  // namespace
-
-void ApiConnectors::AddTo(Router* router) {
-  router->Add("GET", "/api/v1/connectors", Role::kRead, {}, this, &ApiConnectors::List);
-  router->Add("GET", "/api/v1/connectors/{name}", Role::kRead, {}, this, &ApiConnectors::Show);
-  router->Add("GET", "/api/v1/connectors/{name}/dead", Role::kRead, {"limit"}, this,
-              &ApiConnectors::Dead);
-  router->Add("POST", "/api/v1/connectors/{name}/try", Role::kOperate, {}, this,
-              &ApiConnectors::Try);
-  const auto add = [&](const char* method, const std::string& path, Role role, Order order) {
-    router->Add({method,
-                 "/api/v1/connectors/{name}/" + path,
-                 role,
-                 {},
-                 [this, order](const Request& request, const Values& values) {
-                   return Carry(request, values[0], order);
-                 }});
-  };
-  add("POST", "pause", Role::kOperate, Order::kPause);
-  add("POST", "resume", Role::kOperate, Order::kResume);
-  add("POST", "skip", Role::kOperate, Order::kSkip);
-  add("POST", "copy", Role::kOperate, Order::kCopy);
-  add("POST", "dead/replay", Role::kOperate, Order::kReplay);
-  add("DELETE", "dead", Role::kAdmin, Order::kDrop);
-}
-
-Response ApiConnectors::List(const Request& request) {
+Response ListConnectors(const ApiOptions& api, const Request& request) {
   Json json = {{"connectors", Json::array()}};
   for (const connectors::Status& status :
-       control_ ? control_->List() : std::vector<connectors::Status>())
-    json["connectors"].push_back(ConnectorJson(status, node_->name()));
+       api.connectors ? api.connectors->List() : std::vector<connectors::Status>())
+    json["connectors"].push_back(ConnectorJson(status, api.node->name()));
   if (request.from_node) return Ok(json);
-  Parts parts = Gather(request, peers_, node_->name(), Ok(json));
+  Parts parts = Gather(request, api.peers, api.node->name(), Ok(json));
   std::map<Json, Json> by_name;
   for (Json& row : RowsOf(&parts, "connectors")) {
     if (Json& known = by_name[row["name"]]; known.is_null() || !row["node"].is_null())
@@ -128,22 +104,22 @@ Response ApiConnectors::List(const Request& request) {
   return Ok(json);
 }
 
-Response ApiConnectors::Show(const Request& request, const std::string& name) {
+Response ShowConnector(const ApiOptions& api, const Request& request, const std::string& name) {
   Request all = request;
   all.path = "/api/v1/connectors";
-  Json list = Json::parse(List(all).body, nullptr, false);
+  Json list = Json::parse(ListConnectors(api, all).body, nullptr, false);
   for (Json& row : list["connectors"]) {
     if (row["name"] == name) return Ok(row);
   }
   return NoConnector(name);
 }
 
-Response ApiConnectors::Dead(const Request& request, const std::string& name) {
+Response ListDeadLetters(const ApiOptions& api, const Request& request, const std::string& name) {
   const auto limit = LimitOf(request, 20);
   if (!limit.ok()) return Fail(limit.status());
-  const auto queue = clients_->Queue(connectors::DeadIdOf(name), *limit);
+  const auto queue = api.clients->Queue(connectors::DeadIdOf(name), *limit);
   if (!queue.ok())
-    return FirstOf(request, peers_,
+    return FirstOf(request, api.peers,
                    absl::IsNotFound(queue.status()) ? NoConnector(name) : Fail(queue.status()));
   Json json = {{"messages", Json::array()}, {"total", queue->total}};
   for (const session::StoredDelivery& each : queue->messages) {
@@ -154,8 +130,8 @@ Response ApiConnectors::Dead(const Request& request, const std::string& name) {
   return Ok(json);
 }
 
-Response ApiConnectors::Try(const Request& request, const std::string& name) {
-  if (control_ == nullptr) return NoConnector(name);
+Response TryConnector(const ApiOptions& api, const Request& request, const std::string& name) {
+  if (api.connectors == nullptr) return NoConnector(name);
   absl::StatusOr<Json> body = BodyOf(request);
   if (!body.ok()) return Fail(body.status());
   const absl::StatusOr<std::string> client_id = TakePublisherField("client_id", &*body);
@@ -165,16 +141,42 @@ Response ApiConnectors::Try(const Request& request, const std::string& name) {
   if (client_id->empty() && !user_name->empty()) return Fail(400, "user_name: it needs client_id");
   const absl::StatusOr<PublishBody> message = ReadPublish(*body, /*any_topic=*/true);
   if (!message.ok()) return Fail(message.status());
-  const absl::StatusOr<connectors::Trial> trial = control_->Try(
+  const absl::StatusOr<connectors::Trial> trial = api.connectors->Try(
       name, mqtt::Message::Make(message->init(), mqtt::Origin{*client_id, *user_name}));
   return trial.ok() ? Ok(TrialJson(*trial)) : Fail(trial.status());
 }
 
-Response ApiConnectors::Carry(const Request& request, const std::string& name, Order order) {
-  if (control_ == nullptr) return NoConnector(name);
-  const absl::StatusOr<uint64_t> letters = control_->Carry(name, order);
-  return FirstOf(request, peers_,
+Response OrderConnector(const ApiOptions& api, const Request& request, const std::string& name,
+                        Order order) {
+  if (api.connectors == nullptr) return NoConnector(name);
+  const absl::StatusOr<uint64_t> letters = api.connectors->Carry(name, order);
+  return FirstOf(request, api.peers,
                  letters.ok() ? Ok({{"dead_letters", *letters}}) : Fail(letters.status()));
+}
+
+}  // namespace
+
+void AddConnectorRoutes(const ApiOptions& api, Router* router) {
+  router->Add("GET", "/api/v1/connectors", Role::kRead, {}, &api, ListConnectors);
+  router->Add("GET", "/api/v1/connectors/{name}", Role::kRead, {}, &api, ShowConnector);
+  router->Add("GET", "/api/v1/connectors/{name}/dead", Role::kRead, {"limit"}, &api,
+              ListDeadLetters);
+  router->Add("POST", "/api/v1/connectors/{name}/try", Role::kOperate, {}, &api, TryConnector);
+  const auto add = [&](const char* method, const std::string& path, Role role, Order order) {
+    router->Add({method,
+                 "/api/v1/connectors/{name}/" + path,
+                 role,
+                 {},
+                 [&api, order](const Request& request, const Values& values) {
+                   return OrderConnector(api, request, values[0], order);
+                 }});
+  };
+  add("POST", "pause", Role::kOperate, Order::kPause);
+  add("POST", "resume", Role::kOperate, Order::kResume);
+  add("POST", "skip", Role::kOperate, Order::kSkip);
+  add("POST", "copy", Role::kOperate, Order::kCopy);
+  add("POST", "dead/replay", Role::kOperate, Order::kReplay);
+  add("DELETE", "dead", Role::kAdmin, Order::kDrop);
 }
 
 }  // namespace skein::admin

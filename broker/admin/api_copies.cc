@@ -1,11 +1,15 @@
-#include "broker/admin/api_copies.h"
-
+// The admin API's requests about the copies of partitions.
+//
+// Purpose: shows what each node has of each partition, and brings partitions back whose copies in
+// sync are all lost. Thread: any of the API's. Errors: as Api. Nothing is given up unless the
+// request says so, and not while a living node does not say what it has.
 #include <map>
 #include <nlohmann/json.hpp>
 #include <utility>
 
 #include "absl/algorithm/container.h"
 #include "absl/strings/str_cat.h"
+#include "broker/admin/api.h"
 #include "broker/admin/gather.h"
 #include "broker/admin/render.h"
 
@@ -18,9 +22,7 @@ bool Lives(const ClusterMember& member) {
   return member.state != "offline";
 }
 
-}  // namespace
-
-struct ApiCopies::Survey {
+struct Survey {
   uint64_t SequenceAt(const ClusterMember& member, uint32_t partition) const {
     const auto found = sequences.find({member.node, partition});
     return found == sequences.end() ? 0 : found->second;
@@ -69,29 +71,26 @@ struct ApiCopies::Survey {
   std::map<std::pair<std::string, uint32_t>, uint64_t> sequences;  // by node and partition
 };
 
-void ApiCopies::AddTo(Router* router) {
-  router->Add("GET", kCopiesPath, Role::kRead, {}, this, &ApiCopies::List);
-  router->Add("POST", "/api/v1/cluster/recover", Role::kAdmin, {}, this, &ApiCopies::Recover);
-}
-
-Response ApiCopies::OwnLogs() {
-  const absl::StatusOr<std::vector<LocalLog>> logs = node_->Logs();
+// This node's part of a survey.
+Response OwnLogs(const ApiOptions& api) {
+  const absl::StatusOr<std::vector<LocalLog>> logs = api.node->Logs();
   if (!logs.ok()) return Fail(logs.status());
   Json rows = Json::array();
   for (const LocalLog& log : *logs)
     rows.push_back(
-        {{"node", node_->name()}, {"partition", log.partition}, {"sequence", log.sequence}});
+        {{"node", api.node->name()}, {"partition", log.partition}, {"sequence", log.sequence}});
   return Ok({{"logs", std::move(rows)}});
 }
 
-absl::StatusOr<ApiCopies::Survey> ApiCopies::TakeSurvey(Request request) {
-  const auto cluster = node_->Cluster();
-  const auto table = node_->Table();
+// Asks all nodes, on behalf of that request's sender.
+absl::StatusOr<Survey> TakeSurvey(const ApiOptions& api, Request request) {
+  const auto cluster = api.node->Cluster();
+  const auto table = api.node->Table();
   if (!cluster.ok() || !table.ok()) return cluster.ok() ? table.status() : cluster.status();
   request.method = "GET";
   request.path = kCopiesPath;
   request.body.clear();
-  Parts parts = Gather(request, peers_, node_->name(), OwnLogs());
+  Parts parts = Gather(request, api.peers, api.node->name(), OwnLogs(api));
   Survey survey{*cluster, *table, parts.silent};
   for (Json& row : RowsOf(&parts, "logs")) {
     if (row.is_object() && row["node"].is_string() && row["partition"].is_number_unsigned() &&
@@ -102,9 +101,9 @@ absl::StatusOr<ApiCopies::Survey> ApiCopies::TakeSurvey(Request request) {
   return survey;
 }
 
-Response ApiCopies::List(const Request& request) {
-  if (request.from_node) return OwnLogs();
-  const absl::StatusOr<Survey> survey = TakeSurvey(request);
+Response ListCopies(const ApiOptions& api, const Request& request) {
+  if (request.from_node) return OwnLogs(api);
+  const absl::StatusOr<Survey> survey = TakeSurvey(api, request);
   if (!survey.ok()) return Fail(survey.status());
   Json rows = Json::array();
   for (uint32_t partition = 0; partition < survey->table.size(); ++partition)
@@ -112,15 +111,15 @@ Response ApiCopies::List(const Request& request) {
   return Ok({{"partitions", std::move(rows)}, {"silent_nodes", survey->silent}});
 }
 
-Response ApiCopies::Recover(const Request& request) {
+Response RecoverPartitions(const ApiOptions& api, const Request& request) {
   const absl::StatusOr<Json> body = BodyOf(request);
   if (!body.ok()) return Fail(body.status());
   const bool lose_newer = *body == Json{{"lose_newer", true}};
   if (!lose_newer && !body->empty() && *body != Json{{"lose_newer", false}})
     return Fail(400, "the body may only have \"lose_newer\": true or false");
-  const absl::StatusOr<bool> restored = node_->RestoreState(lose_newer);
+  const absl::StatusOr<bool> restored = api.node->RestoreState(lose_newer);
   if (!restored.ok()) return Fail(restored.status());
-  const absl::StatusOr<Survey> survey = TakeSurvey(request);
+  const absl::StatusOr<Survey> survey = TakeSurvey(api, request);
   if (!survey.ok()) return Fail(survey.status());
   NewOwners owners;
   Json rows = Json::array();
@@ -138,10 +137,18 @@ Response ApiCopies::Recover(const Request& request) {
       return Fail(503,
                   absl::StrCat("node '", member.node, "' does not say what it has; try again"));
   }
-  if (const absl::Status status = recover ? node_->Recover(owners) : absl::OkStatus(); !status.ok())
+  if (const absl::Status status = recover ? api.node->Recover(owners) : absl::OkStatus();
+      !status.ok())
     return Fail(status);
   return Ok(
       {{"state_restored", *restored}, {"recovered", recover}, {"partitions", std::move(rows)}});
+}
+
+}  // namespace
+
+void AddCopyRoutes(const ApiOptions& api, Router* router) {
+  router->Add("GET", kCopiesPath, Role::kRead, {}, &api, ListCopies);
+  router->Add("POST", "/api/v1/cluster/recover", Role::kAdmin, {}, &api, RecoverPartitions);
 }
 
 }  // namespace skein::admin

@@ -1,8 +1,12 @@
-#include "broker/admin/api_messages.h"
-
+// Requests about retained messages, and publishing.
+//
+// Purpose: /api/v1/retained and /api/v1/publish. Every node has all retained messages, so this one
+// answers alone. Thread: any of the API's. Limits: one request removes up to
+// kMostRemoved messages, and says if there are more.
 #include <nlohmann/json.hpp>
 
 #include "broker/admin/answers.h"
+#include "broker/admin/api.h"
 #include "broker/admin/publish_body.h"
 #include "broker/auth/topic_rules.h"
 #include "broker/base/base64.h"
@@ -11,14 +15,15 @@
 namespace skein::admin {
 namespace {
 
+constexpr size_t kMostRemoved = 5'000;
+constexpr uint32_t kMostLevels = 128;
 constexpr size_t kRemovedAtOnce = 500;
 
 // A filter for retained messages, without "$share/".
 absl::StatusOr<std::string> FilterOf(const Request& request) {
   const auto filter = ParameterOf(request, "filter");
-  const bool good =
-      filter && !filter->starts_with("$share/") &&
-      routing::ValidateTopicFilter(*filter, ApiMessages::kMostLevels) == routing::FilterError::kOk;
+  const bool good = filter && !filter->starts_with("$share/") &&
+                    routing::ValidateTopicFilter(*filter, kMostLevels) == routing::FilterError::kOk;
   if (!good) return absl::InvalidArgumentError("filter: a topic filter is needed, as plant/+/temp");
   if (auth::IsOwnTopic(*filter))
     return absl::PermissionDeniedError("filter: these topics are the broker's own");
@@ -36,23 +41,14 @@ Json RetainedJson(const mqtt::Message& message) {
   return json;
 }
 
-}  // namespace
-
-void ApiMessages::AddTo(Router* router) {
-  router->Add("GET", "/api/v1/retained", Role::kRead, {"filter", "limit", "cursor"}, this,
-              &ApiMessages::Retained);
-  router->Add("DELETE", "/api/v1/retained", Role::kOperate, {"filter"}, this, &ApiMessages::Remove);
-  router->Add("POST", "/api/v1/publish", Role::kOperate, {}, this, &ApiMessages::Publish);
-}
-
-Response ApiMessages::Retained(const Request& request) {
+Response ListRetained(const ApiOptions& api, const Request& request) {
   const auto filter = FilterOf(request);
   if (!filter.ok()) return Fail(filter.status());
   const auto limit = LimitOf(request);
   if (!limit.ok()) return Fail(limit.status());
   const auto after = PlaceOf(request);
   if (!after.ok()) return Fail(after.status());
-  const auto page = messages_.Retained(*filter, *after, *limit);
+  const auto page = api.messages->Retained(*filter, *after, *limit);
   if (!page.ok()) return Fail(page.status());
   Json json;
   json["messages"] = Json::array();
@@ -64,35 +60,44 @@ Response ApiMessages::Retained(const Request& request) {
   return Ok(json);
 }
 
-Response ApiMessages::Remove(const Request& request) {
+Response RemoveRetained(const ApiOptions& api, const Request& request) {
   const auto filter = FilterOf(request);
   if (!filter.ok()) return Fail(filter.status());
   size_t removed = 0;
   bool more = true;
   std::string after;
   while (more && removed < kMostRemoved) {
-    const auto page = messages_.Retained(*filter, after, kRemovedAtOnce);
+    const auto page = api.messages->Retained(*filter, after, kRemovedAtOnce);
     if (!page.ok()) return Fail(page.status());
     more = page->more;
     if (page->messages.empty()) break;
     std::vector<std::string> topics;
     for (const mqtt::MessagePtr& message : page->messages)
       topics.emplace_back(message->topic());
-    if (const absl::Status status = messages_.Remove(topics); !status.ok()) return Fail(status);
+    if (const absl::Status status = api.messages->Remove(topics); !status.ok()) return Fail(status);
     removed += topics.size();
     after = topics.back();
   }
   return Ok({{"deleted", removed}, {"more", more}});
 }
 
-Response ApiMessages::Publish(const Request& request) {
+Response PublishMessage(const ApiOptions& api, const Request& request) {
   const auto body = BodyOf(request);
   if (!body.ok()) return Fail(body.status());
   const auto publish = ReadPublish(*body);
   if (!publish.ok()) return Fail(publish.status());
-  const auto published = messages_.Publish(publish->init());
+  const auto published = api.messages->Publish(publish->init());
   if (!published.ok()) return Fail(published.status());
   return Ok({{"accepted", true}, {"no_subscriber", !published->matched}});
+}
+
+}  // namespace
+
+void AddMessageRoutes(const ApiOptions& api, Router* router) {
+  router->Add("GET", "/api/v1/retained", Role::kRead, {"filter", "limit", "cursor"}, &api,
+              ListRetained);
+  router->Add("DELETE", "/api/v1/retained", Role::kOperate, {"filter"}, &api, RemoveRetained);
+  router->Add("POST", "/api/v1/publish", Role::kOperate, {}, &api, PublishMessage);
 }
 
 }  // namespace skein::admin

@@ -1,5 +1,8 @@
-#include "broker/admin/api_problems.h"
-
+// The list of clients that have a problem.
+//
+// Purpose: GET /api/v1/problems. It asks all nodes for their suspects, and then for their evidence
+// on these. Thread: any of the API's. Limits: inspect::kMaxSuspects clients are
+// examined.
 #include <algorithm>
 #include <nlohmann/json.hpp>
 #include <set>
@@ -9,6 +12,8 @@
 #include <vector>
 
 #include "absl/algorithm/container.h"
+#include "broker/admin/api.h"
+#include "broker/admin/gather.h"
 #include "broker/admin/problem_json.h"
 #include "broker/base/take_turns.h"
 
@@ -17,12 +22,12 @@ namespace {
 
 struct FaultyClient {
   std::string client_id;
-  shard::inspect::LastLogin login;
-  std::vector<shard::inspect::Problem> problems;  // not empty
+  inspect::LastLogin login;
+  std::vector<inspect::Problem> problems;  // not empty
 };
 
-shard::inspect::ClientIds SuspectsIn(const Json& object) {
-  shard::inspect::ClientIds client_ids;
+inspect::ClientIds SuspectsIn(const Json& object) {
+  inspect::ClientIds client_ids;
   for (const Json& client_id : object.value("suspects", Json())) {
     if (client_id.is_string()) client_ids.push_back(client_id.get<std::string>());
   }
@@ -30,15 +35,15 @@ shard::inspect::ClientIds SuspectsIn(const Json& object) {
 }
 
 // In the order of the suspects.
-std::vector<FaultyClient> FaultyAmong(const shard::inspect::ClientIds& suspects,
-                                      shard::inspect::EvidenceByClient evidence,
-                                      const shard::inspect::SuspectQuery& query) {
-  const auto wanted = [&](const shard::inspect::Problem& problem) {
+std::vector<FaultyClient> FaultyAmong(const inspect::ClientIds& suspects,
+                                      inspect::EvidenceByClient evidence,
+                                      const inspect::SuspectQuery& query) {
+  const auto wanted = [&](const inspect::Problem& problem) {
     return !query.kind || problem.kind == query.kind;
   };
   std::vector<FaultyClient> faulty;
   for (const std::string& client_id : suspects) {
-    std::vector<shard::inspect::Problem> problems = shard::inspect::Diagnose(evidence[client_id]);
+    std::vector<inspect::Problem> problems = inspect::Diagnose(evidence[client_id]);
     if (absl::c_any_of(problems, wanted))
       faulty.push_back({client_id, evidence[client_id].login, std::move(problems)});
   }
@@ -74,57 +79,58 @@ void AddUnanswered(const Parts& parts, std::set<std::string>* nodes) {
   }
 }
 
-}  // namespace
-
-void ApiProblems::AddTo(Router* router) {
-  router->Add("GET", "/api/v1/problems", Role::kRead, {"kind", "search", "limit"}, this,
-              &ApiProblems::List);
-}
-
-Response ApiProblems::MySuspects(const shard::inspect::SuspectQuery& query) {
-  const absl::StatusOr<shard::inspect::ClientIds> suspects = clients_.Suspects(query);
+Response MySuspects(const ApiOptions& api, const inspect::SuspectQuery& query) {
+  const absl::StatusOr<inspect::ClientIds> suspects = api.clients->Suspects(query);
   return suspects.ok() ? Ok({{"suspects", *suspects}}) : Fail(suspects.status());
 }
 
-Response ApiProblems::MyEvidence(const Request& request) {
+// On the suspects in the body.
+Response MyEvidence(const ApiOptions& api, const Request& request) {
   const absl::StatusOr<Json> body = BodyOf(request);
   if (!body.ok()) return Fail(body.status());
-  return WithEvidence(Json::object(), SuspectsIn(*body), clients_);
+  return WithEvidence(Json::object(), SuspectsIn(*body), *api.clients);
 }
 
-Parts ApiProblems::GatherEvidence(Request request, const shard::inspect::ClientIds& suspects) {
+Parts GatherEvidence(const ApiOptions& api, Request request, const inspect::ClientIds& suspects) {
   if (suspects.empty()) return {};
   request.body = TextOf({{"suspects", suspects}});
-  return Gather(request, peers_, node_.name(), MyEvidence(request));
+  return Gather(request, api.peers, api.node->name(), MyEvidence(api, request));
 }
 
-Response ApiProblems::List(const Request& request) {
+Response ListProblems(const ApiOptions& api, const Request& request) {
   const auto kind = ChoiceOf<shard::ProblemKind>(request, "kind", shard::kProblemNames);
   if (!kind.ok()) return Fail(kind.status());
-  const shard::inspect::SuspectQuery query{*kind, ParameterOf(request, "search").value_or("")};
+  const inspect::SuspectQuery query{*kind, ParameterOf(request, "search").value_or("")};
   const auto limit = LimitOf(request);
   if (!limit.ok()) return Fail(limit.status());
-  if (request.from_node) return request.body.empty() ? MySuspects(query) : MyEvidence(request);
+  if (request.from_node)
+    return request.body.empty() ? MySuspects(api, query) : MyEvidence(api, request);
 
   Request told = request;
   told.body.clear();
-  const Parts named = Gather(told, peers_, node_.name(), MySuspects(query));
-  std::vector<shard::inspect::ClientIds> lists;
+  const Parts named = Gather(told, api.peers, api.node->name(), MySuspects(api, query));
+  std::vector<inspect::ClientIds> lists;
   for (const Part& part : named.parts)
     lists.push_back(SuspectsIn(*part.json));
-  const shard::inspect::ClientIds suspects = shard::inspect::MergeSuspects(lists);
+  const inspect::ClientIds suspects = inspect::MergeSuspects(lists);
   if (!named.silent.empty()) told.patience_ms = kShortPatienceMs;
-  Parts examined = GatherEvidence(told, suspects);
+  Parts examined = GatherEvidence(api, told, suspects);
   const std::vector<FaultyClient> faulty = FaultyAmong(suspects, TakeEvidence(&examined), query);
 
   std::set<std::string> silent;
   AddUnanswered(named, &silent);
   AddUnanswered(examined, &silent);
-  return Ok(
-      {{"clients", FaultyJson(faulty, *limit)},
-       {"total", faulty.size()},
-       {"truncated", faulty.size() > *limit || suspects.size() > shard::inspect::kMaxSuspects},
-       {"silent_nodes", silent}});
+  return Ok({{"clients", FaultyJson(faulty, *limit)},
+             {"total", faulty.size()},
+             {"truncated", faulty.size() > *limit || suspects.size() > inspect::kMaxSuspects},
+             {"silent_nodes", silent}});
+}
+
+}  // namespace
+
+void AddProblemRoutes(const ApiOptions& api, Router* router) {
+  router->Add("GET", "/api/v1/problems", Role::kRead, {"kind", "search", "limit"}, &api,
+              ListProblems);
 }
 
 }  // namespace skein::admin

@@ -1,5 +1,7 @@
-#include "broker/admin/api_settings.h"
-
+// Requests about how nodes are set up.
+//
+// Purpose: bans, configuration, reload, log level, backup. What changes nodes is done on all of
+// them, and the answer says how each has taken it. Thread: any of the API's.
 #include <algorithm>
 #include <array>
 #include <nlohmann/json.hpp>
@@ -11,6 +13,7 @@
 #include "absl/time/clock.h"
 #include "absl/time/time.h"
 #include "broker/admin/answers.h"
+#include "broker/admin/api.h"
 #include "broker/admin/gather.h"
 #include "broker/base/json_text.h"
 #include "broker/base/time_text.h"
@@ -72,41 +75,26 @@ absl::StatusOr<TimeMs> EndOf(const Json& body) {
   return absl::ToUnixMillis(until);
 }
 
-}  // namespace
-
-std::string_view NameOf(skein::LogLevel level) {
+std::string_view NameOfLevel(LogLevel level) {
   return kLevels[static_cast<size_t>(level)];
 }
 
-void ApiSettings::AddTo(Router* router) {
-  router->Add("GET", "/api/v1/bans", Role::kRead, {}, this, &ApiSettings::Bans);
-  router->Add("POST", "/api/v1/bans", Role::kOperate, {}, this, &ApiSettings::AddBan);
-  router->Add("DELETE", "/api/v1/bans", Role::kOperate, {"client_id", "user_name", "address"}, this,
-              &ApiSettings::RemoveBan);
-  router->Add("GET", "/api/v1/config", Role::kRead, {"node"}, this, &ApiSettings::Config);
-  router->Add("POST", "/api/v1/config/reload", Role::kOperate, {}, this, &ApiSettings::Reload);
-  router->Add("GET", "/api/v1/log-level", Role::kRead, {}, this, &ApiSettings::LogLevel);
-  router->Add("PUT", "/api/v1/log-level", Role::kOperate, {}, this, &ApiSettings::SetLogLevel);
-  router->Add("POST", "/api/v1/backup", Role::kOperate, {}, this, &ApiSettings::Backup);
-  router->Add("GET", "/api/v1/backup/{name}", Role::kAdmin, {"node", "file", "offset"}, this,
-              &ApiSettings::ReadBackup);
-  router->Add("DELETE", "/api/v1/backup/{name}", Role::kAdmin, {}, this,
-              &ApiSettings::RemoveBackup);
-}
-
-Response ApiSettings::AskOther(const Request& request, const std::string& node) {
-  const PeerAnswers answers = peers_ == nullptr ? PeerAnswers() : peers_->Ask(request, node);
+// For a request with ?node=NAME of another node: what that one says.
+Response AskOther(const ApiOptions& api, const Request& request, const std::string& node) {
+  const PeerAnswers answers = api.peers == nullptr ? PeerAnswers() : api.peers->Ask(request, node);
   if (!answers.answers.empty()) return answers.answers.front().response;
   if (!answers.silent.empty()) return Fail(503, absl::StrCat("node '", node, "' is silent"));
   return Fail(404, absl::StrCat("node: there is no node '", node, "'"));
 }
 
-Response ApiSettings::OnAll(const Request& request, const Response& mine) {
+// This node's answer and those of all others: {"nodes": [...], "silent_nodes": [...]}, each with
+// its name; 409 if one of them has refused.
+Response OnAll(const ApiOptions& api, const Request& request, const Response& mine) {
   if (request.from_node || (mine.status != 200 && mine.status != 409 && mine.status != 503))
     return mine;
   Request patient = request;
   patient.patience_ms = kPatienceMs;
-  Parts parts = Gather(patient, peers_, node_.name(), mine);
+  Parts parts = Gather(patient, api.peers, api.node->name(), mine);
   Json json;
   bool refused = mine.status != 200;
   json["nodes"] = Json::array();
@@ -123,14 +111,14 @@ Response ApiSettings::OnAll(const Request& request, const Response& mine) {
   return Ok(json, refused ? 409 : 200);
 }
 
-Response ApiSettings::Bans(const Request& request) {
-  const absl::StatusOr<std::vector<auth::Ban>> bans = settings_.Bans();
+Response ListBans(const ApiOptions& api, const Request& request) {
+  const absl::StatusOr<std::vector<auth::Ban>> bans = api.settings->Bans();
   if (!bans.ok()) return Fail(bans.status());
   Json mine;
   mine["bans"] = Json::array();
   for (const auth::Ban& ban : *bans)
-    mine["bans"].push_back(BanJson(ban, node_.name()));
-  Parts parts = Gather(request, peers_, node_.name(), Ok(mine));
+    mine["bans"].push_back(BanJson(ban, api.node->name()));
+  Parts parts = Gather(request, api.peers, api.node->name(), Ok(mine));
   if (request.from_node) return Ok(mine);
   // What all nodes have is told once.
   std::set<std::string> seen;
@@ -144,20 +132,20 @@ Response ApiSettings::Bans(const Request& request) {
 }
 
 // A ban that could not be stored may be in force all the same.
-void ApiSettings::AuditBan(const Request& request, const char* action, const auth::Ban& ban,
-                           const absl::Status& outcome) {
+void AuditBan(const ApiOptions& api, const Request& request, const char* action,
+              const auth::Ban& ban, const absl::Status& outcome) {
   if (!outcome.ok() && !absl::IsUnavailable(outcome)) return;
-  log_.Log(skein::LogLevel::kAudit, "ban.changed",
-           {{"operator", request.who},
-            {"peer", request.peer},
-            {"action", action},
-            {"kind", kBanFields[static_cast<size_t>(ban.kind)]},
-            {"banned", ban.who},
-            {"until", ban.until == kNever ? "" : TimeText(ban.until)},
-            {"outcome", outcome.ok() ? "applied" : "unknown"}});
+  api.log->Log(LogLevel::kAudit, "ban.changed",
+               {{"operator", request.who},
+                {"peer", request.peer},
+                {"action", action},
+                {"kind", kBanFields[static_cast<size_t>(ban.kind)]},
+                {"banned", ban.who},
+                {"until", ban.until == kNever ? "" : TimeText(ban.until)},
+                {"outcome", outcome.ok() ? "applied" : "unknown"}});
 }
 
-Response ApiSettings::AddBan(const Request& request) {
+Response AddBan(const ApiOptions& api, const Request& request) {
   const auto body = BodyOf(request);
   if (!body.ok()) return Fail(body.status());
   const auto name = NameOfBan([&](const char* field) -> std::optional<std::string> {
@@ -175,65 +163,66 @@ Response ApiSettings::AddBan(const Request& request) {
     ban.note = (*body)["note"].get<std::string>();
   }
   ban.shared = true;
-  const absl::Status status = settings_.AddBan(ban);
-  AuditBan(request, "ban.add", ban, status);
+  const absl::Status status = api.settings->AddBan(ban);
+  AuditBan(api, request, "ban.add", ban, status);
   if (!status.ok()) return Fail(status);
-  return Ok(BanJson(ban, node_.name()), 201);
+  return Ok(BanJson(ban, api.node->name()), 201);
 }
 
-Response ApiSettings::RemoveBan(const Request& request) {
+Response RemoveBan(const ApiOptions& api, const Request& request) {
   const auto name = NameOfBan([&](const char* field) { return ParameterOf(request, field); });
   if (!name.ok()) return Fail(name.status());
-  const absl::Status status = settings_.RemoveBan(name->kind, name->who);
-  AuditBan(request, "ban.remove", *name, status);
+  const absl::Status status = api.settings->RemoveBan(name->kind, name->who);
+  AuditBan(api, request, "ban.remove", *name, status);
   // A ban for flapping is of one node only.
-  return FirstOf(request, peers_, status.ok() ? Ok({{"deleted", true}}) : Fail(status));
+  return FirstOf(request, api.peers, status.ok() ? Ok({{"deleted", true}}) : Fail(status));
 }
 
-Response ApiSettings::Config(const Request& request) {
-  const std::string node = ParameterOf(request, "node").value_or(node_.name());
-  if (node != node_.name() && !request.from_node) return AskOther(request, node);
+Response ShowConfig(const ApiOptions& api, const Request& request) {
+  const std::string node = ParameterOf(request, "node").value_or(api.node->name());
+  if (node != api.node->name() && !request.from_node) return AskOther(api, request, node);
   Json json;
-  json["node"] = node_.name();
+  json["node"] = api.node->name();
   json["values"] = Json::array();
-  for (const ConfigValue& value : settings_.Config())
+  for (const ConfigValue& value : api.settings->Config())
     json["values"].push_back(
         {{"key", value.key}, {"value", value.value}, {"source", value.source}});
   return Ok(json);
 }
 
-Response ApiSettings::Reload(const Request& request) {
-  const absl::Status status = settings_.Reload();
-  if (status.ok()) return OnAll(request, Ok({{"reloaded", true}}));
+Response Reload(const ApiOptions& api, const Request& request) {
+  const absl::Status status = api.settings->Reload();
+  if (status.ok()) return OnAll(api, request, Ok({{"reloaded", true}}));
   const int code = absl::IsFailedPrecondition(status) ? 409 : 503;
-  return OnAll(request, Ok({{"reloaded", false}, {"error", std::string(status.message())}}, code));
+  return OnAll(api, request,
+               Ok({{"reloaded", false}, {"error", std::string(status.message())}}, code));
 }
 
-Response ApiSettings::LogLevel(const Request& request) {
-  const Json mine = {{"level", NameOf(settings_.log_level())}};
-  Response response = OnAll(request, Ok(mine));
+Response ShowLogLevel(const ApiOptions& api, const Request& request) {
+  const Json mine = {{"level", NameOfLevel(api.settings->log_level())}};
+  Response response = OnAll(api, request, Ok(mine));
   if (request.from_node) return response;
   Json json = mine;
   json.update(Json::parse(response.body));
   return Ok(json);
 }
 
-Response ApiSettings::SetLogLevel(const Request& request) {
+Response SetLogLevel(const ApiOptions& api, const Request& request) {
   const auto body = BodyOf(request);
   if (!body.ok()) return Fail(body.status());
   const std::string name = StringOf(*body, "level");
-  const auto level = ParseEnum<skein::LogLevel>(name, kLevels);
+  const auto level = ParseEnum<LogLevel>(name, kLevels);
   if (!level) return Fail(400, "level: trace, debug, info, warn or error");
-  log_.Log(skein::LogLevel::kAudit, "log.level_changed",
-           {{"operator", request.who},
-            {"peer", request.peer},
-            {"from", NameOf(settings_.log_level())},
-            {"to", name}});
-  settings_.set_log_level(*level);
-  return LogLevel(request);
+  api.log->Log(LogLevel::kAudit, "log.level_changed",
+               {{"operator", request.who},
+                {"peer", request.peer},
+                {"from", NameOfLevel(api.settings->log_level())},
+                {"to", name}});
+  api.settings->set_log_level(*level);
+  return ShowLogLevel(api, request);
 }
 
-Response ApiSettings::Backup(const Request& request) {
+Response MakeBackup(const ApiOptions& api, const Request& request) {
   const auto body = BodyOf(request);
   if (!body.ok()) return Fail(body.status());
   if (!body->contains("name") || !(*body)["name"].is_string())
@@ -243,31 +232,31 @@ Response ApiSettings::Backup(const Request& request) {
   // It replaces the one that an admin may be fetching.
   if (temporary.get<bool>() && request.below_admin)
     return Fail(403, "temporary: the role admin is needed, which alone can fetch such a backup");
-  const auto made = settings_.Backup((*body)["name"].get<std::string>(), temporary.get<bool>());
+  const auto made = api.settings->Backup((*body)["name"].get<std::string>(), temporary.get<bool>());
   if (made.ok()) {
     return OnAll(
-        request,
+        api, request,
         Ok({{"done", true}, {"path", made->path}, {"bytes", made->bytes}, {"files", made->files}}));
   }
   if (absl::IsInvalidArgument(made.status())) return Fail(made.status());
-  return OnAll(request,
+  return OnAll(api, request,
                Ok({{"done", false}, {"error", std::string(made.status().message())}}, 409));
 }
 
-Response ApiSettings::ReadBackup(const Request& request, const std::string& name) {
-  const std::string node = ParameterOf(request, "node").value_or(node_.name());
+Response ReadBackup(const ApiOptions& api, const Request& request, const std::string& name) {
+  const std::string node = ParameterOf(request, "node").value_or(api.node->name());
   uint64_t offset = 0;
   if (!absl::SimpleAtoi(ParameterOf(request, "offset").value_or("0"), &offset))
     return Fail(400, "offset: a number of bytes");
   Response response;
-  if (node == node_.name()) {
-    auto piece = settings_.ReadBackup(name, ParameterOf(request, "file").value_or(""), offset);
+  if (node == api.node->name()) {
+    auto piece = api.settings->ReadBackup(name, ParameterOf(request, "file").value_or(""), offset);
     if (!piece.ok()) return Fail(piece.status());
     response.body = *std::move(piece);
   } else {
     PeerAnswers other;
-    if (peers_ != nullptr && !request.from_node && !node.empty())
-      other = peers_->Ask(request, node);
+    if (api.peers != nullptr && !request.from_node && !node.empty())
+      other = api.peers->Ask(request, node);
     if (!other.silent.empty()) return Fail(503, "the node does not answer");
     if (other.answers.empty()) return Fail(404, "the cluster has no such node");
     response = std::move(other.answers.front().response);
@@ -276,9 +265,26 @@ Response ApiSettings::ReadBackup(const Request& request, const std::string& name
   return response;
 }
 
-Response ApiSettings::RemoveBackup(const Request& request, const std::string& name) {
-  const absl::Status status = settings_.RemoveBackup(name);
-  return OnAll(request, status.ok() ? Ok({{"done", true}}) : Fail(status));
+Response RemoveBackup(const ApiOptions& api, const Request& request, const std::string& name) {
+  const absl::Status status = api.settings->RemoveBackup(name);
+  return OnAll(api, request, status.ok() ? Ok({{"done", true}}) : Fail(status));
+}
+
+}  // namespace
+
+void AddSettingsRoutes(const ApiOptions& api, Router* router) {
+  router->Add("GET", "/api/v1/bans", Role::kRead, {}, &api, ListBans);
+  router->Add("POST", "/api/v1/bans", Role::kOperate, {}, &api, AddBan);
+  router->Add("DELETE", "/api/v1/bans", Role::kOperate, {"client_id", "user_name", "address"}, &api,
+              RemoveBan);
+  router->Add("GET", "/api/v1/config", Role::kRead, {"node"}, &api, ShowConfig);
+  router->Add("POST", "/api/v1/config/reload", Role::kOperate, {}, &api, Reload);
+  router->Add("GET", "/api/v1/log-level", Role::kRead, {}, &api, ShowLogLevel);
+  router->Add("PUT", "/api/v1/log-level", Role::kOperate, {}, &api, SetLogLevel);
+  router->Add("POST", "/api/v1/backup", Role::kOperate, {}, &api, MakeBackup);
+  router->Add("GET", "/api/v1/backup/{name}", Role::kAdmin, {"node", "file", "offset"}, &api,
+              ReadBackup);
+  router->Add("DELETE", "/api/v1/backup/{name}", Role::kAdmin, {}, &api, RemoveBackup);
 }
 
 }  // namespace skein::admin

@@ -1,9 +1,13 @@
-#include "broker/admin/api_topics.h"
-
+// GET /api/v1/topics: the topics that are being published to, on all nodes.
+//
+// Purpose: the dashboard's live topic tree reads it once a second, so it needs no MQTT listener and
+// no MQTT user. Thread: any of the API's. Limits: those of trace::TopicWatch and
+// trace::TopicWatches.
 #include <nlohmann/json.hpp>
 #include <utility>
 
 #include "broker/admin/answers.h"
+#include "broker/admin/api.h"
 #include "broker/admin/gather.h"
 #include "broker/base/base64.h"
 #include "broker/mqtt/client_codec.h"
@@ -51,35 +55,28 @@ Json WatchedTopicJson(const trace::WatchedTopic& topic, const std::string& node)
           {"messages", std::move(messages)}};
 }
 
-}  // namespace
-
-void ApiTopics::AddTo(Router* router) {
-  router->Add("GET", "/api/v1/topics", Role::kOperate, {"filter", "after"}, this,
-              &ApiTopics::Watch);
-}
-
-Response ApiTopics::WatchHere(const std::string& filter, uint64_t after) {
-  const absl::StatusOr<trace::TopicChanges> changes = traces_->WatchTopics(filter, after);
+Response WatchHere(const ApiOptions& api, const std::string& filter, uint64_t after) {
+  const absl::StatusOr<trace::TopicChanges> changes = api.traces->WatchTopics(filter, after);
   if (absl::IsResourceExhausted(changes.status()))
     return Fail(429, std::string(changes.status().message()));
   if (!changes.ok()) return Fail(changes.status());
   Json topics = Json::array();
   for (const trace::WatchedTopic& topic : changes->topics)
-    topics.push_back(WatchedTopicJson(topic, node_->name()));
+    topics.push_back(WatchedTopicJson(topic, api.node->name()));
   return Ok(
       {{"topics", std::move(topics)}, {"last", changes->last}, {"evicted", changes->evicted}});
 }
 
-Response ApiTopics::Watch(const Request& request) {
+Response WatchTopics(const ApiOptions& api, const Request& request) {
   const std::string filter = ParameterOf(request, "filter").value_or("#");
   if (filter.starts_with("$share/") ||
       routing::ValidateTopicFilter(filter, UINT32_MAX) != routing::FilterError::kOk)
     return Fail(400, "filter: a topic filter without $share/ is needed, such as plant/+/temp");
   auto after = AfterOf(request);
   if (!after.ok()) return Fail(after.status());
-  Response mine = WatchHere(filter, (*after)[node_->name()]);
+  Response mine = WatchHere(api, filter, (*after)[api.node->name()]);
   if (request.from_node || mine.status != 200) return mine;
-  Parts parts = Gather(request, peers_, node_->name(), mine);
+  Parts parts = Gather(request, api.peers, api.node->name(), mine);
   uint64_t evicted = 0;
   for (const Part& part : parts.parts) {
     if (part.status != 200) {
@@ -93,6 +90,12 @@ Response ApiTopics::Watch(const Request& request) {
              {"last", AfterText(*after)},
              {"evicted", evicted},
              {"silent_nodes", parts.silent}});
+}
+
+}  // namespace
+
+void AddTopicRoutes(const ApiOptions& api, Router* router) {
+  router->Add("GET", "/api/v1/topics", Role::kOperate, {"filter", "after"}, &api, WatchTopics);
 }
 
 }  // namespace skein::admin

@@ -1,5 +1,9 @@
-#include "broker/admin/api_traces.h"
-
+// The admin API's requests about the way of messages: explain and traces.
+//
+// Purpose: reads the requests, asks this node and the others, and puts their answers together.
+// docs/troubleshooting.md says what the answers mean. Thread: any of the API's. Limits:
+// inspect::ExplainQuery and trace::Book; kMostTopic bytes of a topic or client id. Errors:
+// as the API's; nodes that do not answer are named.
 #include <algorithm>
 #include <nlohmann/json.hpp>
 #include <tuple>
@@ -8,6 +12,7 @@
 
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
+#include "broker/admin/api.h"
 #include "broker/admin/gather.h"
 #include "broker/admin/problem_json.h"
 #include "broker/admin/render.h"
@@ -17,11 +22,16 @@
 namespace skein::admin {
 namespace {
 
+constexpr size_t kMostTopic = 65'535;
+constexpr uint32_t kUsualSeconds = 60;
+constexpr size_t kMostEvents = 1'000;           // of a node, in one answer
+using After = std::map<std::string, uint64_t>;  // by node
+
 // What is wrong with the topic or filter; empty: nothing.
-std::string CheckTopic(const shard::inspect::ExplainQuery& query) {
+std::string CheckTopic(const inspect::ExplainQuery& query) {
   const std::string& topic = query.topic;
   if (topic.empty()) return "topic: is needed";
-  if (topic.size() > ApiTraces::kMostTopic) return "topic: is too long";
+  if (topic.size() > kMostTopic) return "topic: is too long";
   if (query.subscribes && query.publisher.empty() && query.user_name.empty())
     return "topic: a subscription, such as one with '+' or '#', needs client_id or username";
   if (query.subscribes &&
@@ -41,8 +51,8 @@ absl::StatusOr<uint32_t> NumberParameter(const Request& request, const char* nam
   return number;
 }
 
-absl::StatusOr<shard::inspect::ExplainQuery> ExplainQueryOf(const Request& request) {
-  shard::inspect::ExplainQuery query;
+absl::StatusOr<inspect::ExplainQuery> ExplainQueryOf(const Request& request) {
+  inspect::ExplainQuery query;
   query.topic = ParameterOf(request, "topic").value_or("");
   query.publisher = ParameterOf(request, "client_id").value_or("");
   query.user_name = ParameterOf(request, "username").value_or("");
@@ -52,9 +62,9 @@ absl::StatusOr<shard::inspect::ExplainQuery> ExplainQueryOf(const Request& reque
   query.subscribes = subscribe->value_or(false) || routing::HasWildcard(query.topic);
   if (std::string wrong = CheckTopic(query); !wrong.empty())
     return absl::InvalidArgumentError(wrong);
-  if (query.publisher.size() > ApiTraces::kMostTopic)
+  if (query.publisher.size() > kMostTopic)
     return absl::InvalidArgumentError("client_id: is too long");
-  if (query.user_name.size() > ApiTraces::kMostTopic)
+  if (query.user_name.size() > kMostTopic)
     return absl::InvalidArgumentError("username: is too long");
   const auto qos = NumberParameter(request, "qos", 1, 2);
   if (!qos.ok()) return qos.status();
@@ -71,7 +81,7 @@ absl::StatusOr<shard::inspect::ExplainQuery> ExplainQueryOf(const Request& reque
   return query;
 }
 
-Json RowOf(const shard::inspect::ExplainRow& row, const ClusterStatus& cluster) {
+Json RowOf(const inspect::ExplainRow& row, const ClusterStatus& cluster) {
   Json json;
   json["client_id"] = OrNull(row.client_id);
   json["node"] = NodeJson(row.node, cluster);
@@ -83,7 +93,7 @@ Json RowOf(const shard::inspect::ExplainRow& row, const ClusterStatus& cluster) 
   json["strategy"] = OrNull(row.strategy);
   json["connected"] = row.connected;
   json["durable"] = row.durable;
-  json["would"] = shard::inspect::kWouldNames[static_cast<size_t>(row.would)];
+  json["would"] = inspect::kWouldNames[static_cast<size_t>(row.would)];
   json["why"] = row.why;
   json["rule"] = OrNull(row.rule);
   json["connector"] = row.connector_state.empty() ? Json()
@@ -92,7 +102,7 @@ Json RowOf(const shard::inspect::ExplainRow& row, const ClusterStatus& cluster) 
   return json;
 }
 
-Json VerdictJson(const shard::inspect::ExplainPublisher& client, const ClusterStatus& cluster) {
+Json VerdictJson(const inspect::ExplainPublisher& client, const ClusterStatus& cluster) {
   return {{"client_id", client.client_id},
           {"username", OrNull(client.user_name)},
           {"node", client.known ? Json(cluster.node) : Json()},
@@ -104,7 +114,7 @@ Json VerdictJson(const shard::inspect::ExplainPublisher& client, const ClusterSt
 }
 
 // role: "publisher" or "subscriber".
-// Of the node that knows most about the client, see shard::inspect::ExplainPublisher::rank().
+// Of the node that knows most about the client, see inspect::ExplainPublisher::rank().
 Json BestVerdict(Parts* parts, const char* role) {
   const auto rank = [](Json& publisher) {
     return std::tuple(publisher["known"] == true, publisher["username"].is_string(),
@@ -163,22 +173,9 @@ Response FailOf(const absl::Status& status) {
   return Fail(429, std::string(status.message()));
 }
 
-}  // namespace
-
-void ApiTraces::AddTo(Router* router) {
-  router->Add(
-      "GET", "/api/v1/explain", Role::kRead,
-      {"topic", "client_id", "username", "qos", "retain", "payload_bytes", "limit", "subscribe"},
-      this, &ApiTraces::Explain);
-  router->Add("POST", "/api/v1/traces", Role::kOperate, {}, this, &ApiTraces::Start);
-  router->Add("GET", "/api/v1/traces", Role::kOperate, {}, this, &ApiTraces::List);
-  router->Add("GET", "/api/v1/traces/{id}", Role::kOperate, {"after"}, this, &ApiTraces::Read);
-  router->Add("DELETE", "/api/v1/traces/{id}", Role::kOperate, {}, this, &ApiTraces::End);
-}
-
-Response ApiTraces::ExplainHere(const shard::inspect::ExplainQuery& query,
-                                const ClusterStatus& cluster) {
-  const absl::StatusOr<shard::inspect::Explanation> told = traces_.Explain(query);
+Response ExplainHere(const ApiOptions& api, const inspect::ExplainQuery& query,
+                     const ClusterStatus& cluster) {
+  const absl::StatusOr<inspect::Explanation> told = api.traces->Explain(query);
   if (!told.ok()) return FailOf(told.status());
   Json json;
   json["topic"] = query.topic;
@@ -191,23 +188,23 @@ Response ApiTraces::ExplainHere(const shard::inspect::ExplainQuery& query,
   }
   json["retained"] = told->retained;
   json["receivers"] = Json::array();
-  for (const shard::inspect::ExplainRow& row : told->rows)
+  for (const inspect::ExplainRow& row : told->rows)
     json["receivers"].push_back(RowOf(row, cluster));
   json["truncated"] = told->truncated;
-  return query.publisher.empty() ? Ok(json) : WithEvidence(json, {query.publisher}, clients_);
+  return query.publisher.empty() ? Ok(json) : WithEvidence(json, {query.publisher}, *api.clients);
 }
 
-Response ApiTraces::Explain(const Request& request) {
-  const absl::StatusOr<shard::inspect::ExplainQuery> query = ExplainQueryOf(request);
+Response Explain(const ApiOptions& api, const Request& request) {
+  const absl::StatusOr<inspect::ExplainQuery> query = ExplainQueryOf(request);
   if (!query.ok()) return Fail(query.status());
-  const auto cluster = node_.Cluster();
+  const auto cluster = api.node->Cluster();
   if (!cluster.ok()) return Fail(cluster.status());
-  const Response mine = ExplainHere(*query, *cluster);
+  const Response mine = ExplainHere(api, *query, *cluster);
   if (request.from_node || mine.status != 200) return mine;
   // Any node can judge a user, and older releases do not know the parameter.
   Request told = request;
   if (!query->subscribes) told.query.erase("username");
-  Parts parts = Gather(told, peers_, cluster->node, mine);
+  Parts parts = Gather(told, api.peers, cluster->node, mine);
   AddRefusals(&parts);
   Json json;
   json["topic"] = query->topic;
@@ -239,7 +236,7 @@ Response ApiTraces::Explain(const Request& request) {
   return Ok(json);
 }
 
-absl::StatusOr<trace::Spec> ApiTraces::SpecOf(const Json& body, bool from_node) {
+absl::StatusOr<trace::Spec> SpecOf(const ApiOptions& api, const Json& body, bool from_node) {
   trace::Spec spec;
   const auto text = [&](const char* name, std::string* to) {
     if (!body.contains(name)) return true;
@@ -257,7 +254,7 @@ absl::StatusOr<trace::Spec> ApiTraces::SpecOf(const Json& body, bool from_node) 
         !body["milliseconds"].is_number_unsigned())
       return absl::InvalidArgumentError("not what a node says about a trace");
     const uint64_t left = std::min(body["milliseconds"].get<uint64_t>(), kMost * 1'000);
-    spec.ends_at = traces_.Now() + static_cast<TimeMs>(left);
+    spec.ends_at = api.traces->Now() + static_cast<TimeMs>(left);
     return spec;
   }
   uint64_t seconds = kUsualSeconds;
@@ -271,42 +268,45 @@ absl::StatusOr<trace::Spec> ApiTraces::SpecOf(const Json& body, bool from_node) 
     if (name != "client_id" && name != "topic" && name != "seconds")
       return absl::InvalidArgumentError("'" + name + "' is not known here");
   }
-  spec.id = traces_.NewTraceId();
-  spec.ends_at = traces_.Now() + static_cast<TimeMs>(seconds) * 1'000;
+  spec.id = api.traces->NewTraceId();
+  spec.ends_at = api.traces->Now() + static_cast<TimeMs>(seconds) * 1'000;
   return spec;
 }
 
-Response ApiTraces::Start(const Request& request) {
+Response StartTrace(const ApiOptions& api, const Request& request) {
   const absl::StatusOr<Json> body = BodyOf(request);
   if (!body.ok()) return Fail(body.status());
-  const absl::StatusOr<trace::Spec> spec = SpecOf(*body, request.from_node);
+  const absl::StatusOr<trace::Spec> spec = SpecOf(api, *body, request.from_node);
   if (!spec.ok()) return Fail(spec.status());
-  const auto cluster = node_.Cluster();
+  const auto cluster = api.node->Cluster();
   if (!cluster.ok()) return Fail(cluster.status());
-  if (const absl::Status started = traces_.StartTrace(*spec); !started.ok()) return FailOf(started);
+  if (const absl::Status started = api.traces->StartTrace(*spec); !started.ok())
+    return FailOf(started);
   Json json;
   json["id"] = spec->id;
-  json["seconds"] = (spec->ends_at - traces_.Now() + 500) / 1'000;
+  json["seconds"] = (spec->ends_at - api.traces->Now() + 500) / 1'000;
   Request told = request;
-  told.body = ToPeers(*spec, traces_.Now()).dump();
-  Parts parts = Gather(told, peers_, cluster->node, Ok(json));
+  told.body = ToPeers(*spec, api.traces->Now()).dump();
+  Parts parts = Gather(told, api.peers, cluster->node, Ok(json));
   AddRefusals(&parts);
   json["silent_nodes"] = parts.silent;
   return Ok(json, 201);
 }
 
-absl::Status ApiTraces::Ensure(const Json& body) {
-  const absl::StatusOr<trace::Spec> spec = SpecOf(body, true);
+// Has the trace that another node speaks of, which this one may have missed.
+absl::Status EnsureTrace(const ApiOptions& api, const Json& body) {
+  const absl::StatusOr<trace::Spec> spec = SpecOf(api, body, true);
   if (!spec.ok()) return spec.status();
-  if (spec->ends_at <= traces_.Now()) return absl::OkStatus();
-  return traces_.StartTrace(*spec);
+  if (spec->ends_at <= api.traces->Now()) return absl::OkStatus();
+  return api.traces->StartTrace(*spec);
 }
 
-Response ApiTraces::ReadHere(const std::string& id, uint64_t after, const ClusterStatus& cluster) {
-  const auto reading = traces_.ReadTrace(id, after, kMostEvents);
+Response ReadHere(const ApiOptions& api, const std::string& id, uint64_t after,
+                  const ClusterStatus& cluster) {
+  const auto reading = api.traces->ReadTrace(id, after, kMostEvents);
   if (!reading) return Fail(404, "there is no such trace");
   Json json;
-  json["spec"] = ToPeers(reading->spec, traces_.Now());
+  json["spec"] = ToPeers(reading->spec, api.traces->Now());
   json["events"] = Json::array();
   for (const trace::Event& event : reading->events)
     json["events"].push_back(EventOf(event, cluster));
@@ -316,23 +316,23 @@ Response ApiTraces::ReadHere(const std::string& id, uint64_t after, const Cluste
   return Ok(json);
 }
 
-Response ApiTraces::Read(const Request& request, const std::string& id) {
+Response ReadTrace(const ApiOptions& api, const Request& request, const std::string& id) {
   absl::StatusOr<After> after = AfterOf(request);
   if (!after.ok()) return Fail(after.status());
-  const auto cluster = node_.Cluster();
+  const auto cluster = api.node->Cluster();
   if (!cluster.ok()) return Fail(cluster.status());
   if (request.from_node && !request.body.empty()) {
     const absl::StatusOr<Json> body = BodyOf(request);
     if (!body.ok()) return Fail(body.status());
-    if (const absl::Status has = Ensure(*body); !has.ok()) return FailOf(has);
+    if (const absl::Status has = EnsureTrace(api, *body); !has.ok()) return FailOf(has);
   }
-  const Response mine = ReadHere(id, (*after)[cluster->node], *cluster);
+  const Response mine = ReadHere(api, id, (*after)[cluster->node], *cluster);
   if (request.from_node) return mine;
   // A node that was started since is told of the trace by this.
   Request told = request;
   told.body.clear();
   if (mine.status == 200) told.body = Json::parse(mine.body)["spec"].dump();
-  Parts parts = Gather(told, peers_, cluster->node, mine);
+  Parts parts = Gather(told, api.peers, cluster->node, mine);
   AddRefusals(&parts);
   Json json;
   json["id"] = id;
@@ -369,13 +369,13 @@ Response ApiTraces::Read(const Request& request, const std::string& id) {
   return Ok(json);
 }
 
-Response ApiTraces::End(const Request& request, const std::string& id) {
-  const auto cluster = node_.Cluster();
+Response EndTrace(const ApiOptions& api, const Request& request, const std::string& id) {
+  const auto cluster = api.node->Cluster();
   if (!cluster.ok()) return Fail(cluster.status());
   const Response gone = Ok({{"deleted", true}});
-  const Response mine = traces_.EndTrace(id) ? gone : Fail(404, "there is no such trace");
+  const Response mine = api.traces->EndTrace(id) ? gone : Fail(404, "there is no such trace");
   if (request.from_node) return mine;
-  Parts parts = Gather(request, peers_, cluster->node, mine);
+  Parts parts = Gather(request, api.peers, cluster->node, mine);
   const bool found = std::any_of(parts.parts.begin(), parts.parts.end(),
                                  [](const Part& part) { return part.status == 200; });
   if (!found && parts.silent.empty()) return mine;
@@ -383,11 +383,11 @@ Response ApiTraces::End(const Request& request, const std::string& id) {
 }
 
 // Those that this node follows: all of the cluster's, but for what it missed.
-Response ApiTraces::List(const Request& /*request*/) {
-  const TimeMs now = traces_.Now();
+Response ListTraces(const ApiOptions& api, const Request& /*request*/) {
+  const TimeMs now = api.traces->Now();
   Json json;
   json["traces"] = Json::array();
-  for (const trace::Spec& spec : traces_.All()) {
+  for (const trace::Spec& spec : api.traces->All()) {
     json["traces"].push_back(
         {{"id", spec.id},
          {"client_id", OrNull(spec.client_id)},
@@ -395,6 +395,19 @@ Response ApiTraces::List(const Request& /*request*/) {
          {"seconds_left", std::max<TimeMs>(spec.ends_at - now + 999, 0) / 1'000}});
   }
   return Ok(json);
+}
+
+}  // namespace
+
+void AddTraceRoutes(const ApiOptions& api, Router* router) {
+  router->Add(
+      "GET", "/api/v1/explain", Role::kRead,
+      {"topic", "client_id", "username", "qos", "retain", "payload_bytes", "limit", "subscribe"},
+      &api, Explain);
+  router->Add("POST", "/api/v1/traces", Role::kOperate, {}, &api, StartTrace);
+  router->Add("GET", "/api/v1/traces", Role::kOperate, {}, &api, ListTraces);
+  router->Add("GET", "/api/v1/traces/{id}", Role::kOperate, {"after"}, &api, ReadTrace);
+  router->Add("DELETE", "/api/v1/traces/{id}", Role::kOperate, {}, &api, EndTrace);
 }
 
 }  // namespace skein::admin

@@ -11,6 +11,7 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "broker/admin/node.h"
 #include "broker/auth/password_use.h"
 #include "broker/inspect/client_scan.h"
 #include "broker/inspect/evidence_scan.h"
@@ -20,8 +21,8 @@
 namespace skein::admin {
 
 struct ClientDetail {
-  shard::inspect::ClientRow row;
-  shard::inspect::SubscriptionList subscriptions;  // the first of them
+  inspect::ClientRow row;
+  inspect::SubscriptionList subscriptions;  // the first of them
 };
 
 // A client that has no session any more.
@@ -52,19 +53,17 @@ class Clients {
  public:
   virtual ~Clients() = default;
 
-  virtual absl::StatusOr<shard::inspect::ClientList> List(
-      const shard::inspect::ClientQuery& query) = 0;
+  virtual absl::StatusOr<inspect::ClientList> List(const inspect::ClientQuery& query) = 0;
   virtual absl::StatusOr<ClientDetail> Find(const std::string& client_id) = 0;
   // NotFound: this node does not remember it.
   virtual absl::StatusOr<DepartedClient> FindDeparted(const std::string& client_id) = 0;
   virtual absl::StatusOr<ClientQueue> Queue(const std::string& client_id, size_t limit) = 0;
-  virtual absl::StatusOr<shard::inspect::SubscriptionList> Subscriptions(
-      const shard::inspect::SubscriptionQuery& query) = 0;
+  virtual absl::StatusOr<inspect::SubscriptionList> Subscriptions(
+      const inspect::SubscriptionQuery& query) = 0;
   virtual absl::StatusOr<Events> EventsOf(const EventQuery& query) = 0;
-  virtual absl::StatusOr<shard::inspect::ClientIds> Suspects(
-      const shard::inspect::SuspectQuery& query) = 0;
-  virtual absl::StatusOr<shard::inspect::EvidenceByClient> EvidenceOn(
-      const shard::inspect::ClientIds& client_ids) = 0;
+  virtual absl::StatusOr<inspect::ClientIds> Suspects(const inspect::SuspectQuery& query) = 0;
+  virtual absl::StatusOr<inspect::EvidenceByClient> EvidenceOn(
+      const inspect::ClientIds& client_ids) = 0;
   // NotFound: it is not connected, or its session is not here.
   virtual absl::Status Kick(const std::string& client_id) = 0;
   // Returns when it is gone for good.

@@ -23,6 +23,8 @@
 
 namespace skein::admin {
 
+namespace inspect = shard::inspect;
+
 // What a load balancer has to know. Each of them: true is good, but for `draining`.
 struct Readiness {
   bool serving = false;  // clients are let in
@@ -129,7 +131,7 @@ struct NodeFigures {
 struct NodeOverview : NodeFigures {
   uint64_t routes = 0;  // filters that somebody has subscribed to, on any node
   uint64_t outbox_messages = 0;
-  std::vector<shard::inspect::DroppingClient> dropping_clients;
+  std::vector<inspect::DroppingClient> dropping_clients;
   bool reload_refused = false;       // the last one, whole or in part
   std::vector<NodeFigures> history;  // of the last minutes, the oldest first
   struct Door {
@@ -169,8 +171,7 @@ class Node {
   virtual absl::StatusOr<std::vector<PlacedPartition>> Table() = 0;
   // Those that are not empty; none where partitions have no copies.
   virtual absl::StatusOr<std::vector<LocalLog>> Logs() = 0;
-  virtual absl::StatusOr<shard::inspect::RouteList> Routes(
-      const shard::inspect::RouteQuery& query) = 0;
+  virtual absl::StatusOr<inspect::RouteList> Routes(const inspect::RouteQuery& query) = 0;
 
   // Both return when it has begun.
   virtual absl::Status Drain() = 0;

@@ -30,7 +30,7 @@ Json IncidentJson(const shard::Incident& incident) {
   return json;
 }
 
-Json EvidenceJson(const std::string& client_id, const shard::inspect::Evidence& evidence) {
+Json EvidenceJson(const std::string& client_id, const inspect::Evidence& evidence) {
   Json json;
   json["client_id"] = client_id;
   json["now"] = evidence.now;
@@ -68,8 +68,8 @@ shard::Incident ReadIncident(shard::ProblemKind kind, const Json& json) {
   return incident;
 }
 
-shard::inspect::Evidence ReadEvidence(const Json& json) {
-  shard::inspect::Evidence evidence{
+inspect::Evidence ReadEvidence(const Json& json) {
+  inspect::Evidence evidence{
       MillisecondsOf(json, "now"),
       {MillisecondsOf(json, "login_at"), IsTrueIn(json, "connected"), IsTrueIn(json, "durable"),
        StringOf(json, "username"), StringOf(json, "address")}};
@@ -81,7 +81,7 @@ shard::inspect::Evidence ReadEvidence(const Json& json) {
   return evidence;
 }
 
-Json ProblemJson(const shard::inspect::Problem& problem) {
+Json ProblemJson(const inspect::Problem& problem) {
   Json json;
   json["kind"] = shard::kProblemNames[static_cast<size_t>(problem.kind)];
   json["text"] = problem.text;
@@ -96,17 +96,17 @@ Json ProblemJson(const shard::inspect::Problem& problem) {
 
 }  // namespace
 
-Response WithEvidence(Json part, const shard::inspect::ClientIds& client_ids, Clients& clients,
+Response WithEvidence(Json part, const inspect::ClientIds& client_ids, Clients& clients,
                       int status) {
-  const absl::StatusOr<shard::inspect::EvidenceByClient> found = clients.EvidenceOn(client_ids);
+  const absl::StatusOr<inspect::EvidenceByClient> found = clients.EvidenceOn(client_ids);
   if (!found.ok()) return Fail(found.status());
   for (const auto& [client_id, evidence] : *found)
     part["evidence"].push_back(EvidenceJson(client_id, evidence));
   return Ok(part, status);
 }
 
-shard::inspect::EvidenceByClient TakeEvidence(Parts* parts) {
-  shard::inspect::EvidenceByClient all;
+inspect::EvidenceByClient TakeEvidence(Parts* parts) {
+  inspect::EvidenceByClient all;
   for (const Json& row : RowsOf(parts, "evidence"))
     all[StringOf(row, "client_id")].Merge(ReadEvidence(row));
   for (Part& part : parts->parts)
@@ -114,22 +114,21 @@ shard::inspect::EvidenceByClient TakeEvidence(Parts* parts) {
   return all;
 }
 
-Json DiagnosisJson(const shard::inspect::LastLogin& login,
-                   const std::vector<shard::inspect::Problem>& problems) {
+Json DiagnosisJson(const inspect::LastLogin& login, const std::vector<inspect::Problem>& problems) {
   const bool of_login = login.connected || login.durable || problems.empty();
   Json json;
   json["username"] = OrNull(of_login ? login.user_name : problems.front().event.user_name);
   json["address"] = OrNull(of_login ? login.address : problems.front().event.address);
   json["connected"] = login.connected;
   json["problems"] = Json::array();
-  for (const shard::inspect::Problem& problem : problems)
+  for (const inspect::Problem& problem : problems)
     json["problems"].push_back(ProblemJson(problem));
   return json;
 }
 
 Json TakeDiagnosis(Parts* parts, const std::string& client_id) {
-  const shard::inspect::Evidence evidence = TakeEvidence(parts)[client_id];
-  return DiagnosisJson(evidence.login, shard::inspect::Diagnose(evidence));
+  const inspect::Evidence evidence = TakeEvidence(parts)[client_id];
+  return DiagnosisJson(evidence.login, inspect::Diagnose(evidence));
 }
 
 }  // namespace skein::admin

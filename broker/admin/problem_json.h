@@ -16,16 +16,15 @@
 namespace skein::admin {
 
 // This node's part of an answer, with its evidence on those clients; 503 if the shards are busy.
-Response WithEvidence(Json part, const shard::inspect::ClientIds& client_ids, Clients& clients,
+Response WithEvidence(Json part, const inspect::ClientIds& client_ids, Clients& clients,
                       int status = 200);
 
 // Takes the evidence out of the parts, and merges it.
-shard::inspect::EvidenceByClient TakeEvidence(Parts* parts);
+inspect::EvidenceByClient TakeEvidence(Parts* parts);
 
 // "username", "address", "connected" and "problems" of a client. Without a session, user and
 // address are those of its first problem.
-Json DiagnosisJson(const shard::inspect::LastLogin& login,
-                   const std::vector<shard::inspect::Problem>& problems);
+Json DiagnosisJson(const inspect::LastLogin& login, const std::vector<inspect::Problem>& problems);
 // The same from the parts of an answer about one client.
 Json TakeDiagnosis(Parts* parts, const std::string& client_id);
 

@@ -84,7 +84,7 @@ Json OverviewJson(const NodeOverview& overview, const ClusterStatus& cluster, bo
   row["outbox_messages"] = overview.outbox_messages;
   row["reload_refused"] = overview.reload_refused;
   row["dropping_clients"] = Json::array();
-  for (const shard::inspect::DroppingClient& client : overview.dropping_clients) {
+  for (const inspect::DroppingClient& client : overview.dropping_clients) {
     row["dropping_clients"].push_back({{"client_id", client.client_id},
                                        {"limit", std::string(client.limit)},
                                        {"dropped_messages", client.dropped}});
@@ -210,10 +210,10 @@ std::string RenderTable(const std::vector<PlacedPartition>& table, const Cluster
   return TextOf(json);
 }
 
-std::string RenderRoutes(const shard::inspect::RouteList& routes, const ClusterStatus& cluster) {
+std::string RenderRoutes(const inspect::RouteList& routes, const ClusterStatus& cluster) {
   Json json;
   json["routes"] = Json::array();
-  for (const shard::inspect::RouteRow& row : routes.rows) {
+  for (const inspect::RouteRow& row : routes.rows) {
     Json each;
     each["filter"] = row.filter;
     each["partition"] = row.partition ? Json(*row.partition) : Json();

@@ -27,6 +27,6 @@ std::string RenderReadiness(const Readiness& readiness);
 std::string RenderCluster(const ClusterStatus& status, bool ready);
 // cluster: for the nodes' names.
 std::string RenderTable(const std::vector<PlacedPartition>& table, const ClusterStatus& cluster);
-std::string RenderRoutes(const shard::inspect::RouteList& routes, const ClusterStatus& cluster);
+std::string RenderRoutes(const inspect::RouteList& routes, const ClusterStatus& cluster);
 
 }  // namespace skein::admin

@@ -11,7 +11,7 @@
 #include <utility>
 #include <vector>
 
-#include "broker/admin/http.h"
+#include "broker/admin/answers.h"
 
 namespace skein::admin {
 
@@ -36,15 +36,16 @@ struct Route {
 class Router {
  public:
   void Add(Route route) { routes_.push_back(std::move(route)); }
-  // A method of `api` answers; it may take what stands for the {name} of the path.
-  template <typename Api, typename... Value>
+  // `handle` is a method of `api`, or takes it first. It may take what stands for the {name} of the
+  // path, and returns a Response or a Reply.
+  template <typename Api, typename Handle>
   void Add(const char* method, const char* path, Role role, std::vector<std::string> parameters,
-           Api* api, Response (Api::*handle)(const Request&, Value...), bool at_once = false) {
+           Api* api, Handle handle, bool at_once = false) {
     const auto call = [api, handle](const Request& request, const Values& values) {
-      if constexpr (sizeof...(Value) == 0) {
-        return (api->*handle)(request);
+      if constexpr (std::is_invocable_v<Handle, Api&, Request>) {
+        return ResponseOf(std::invoke(handle, *api, request));
       } else {
-        return (api->*handle)(request, values[0]);
+        return ResponseOf(std::invoke(handle, *api, request, values[0]));
       }
     };
     Add({method, path, role, std::move(parameters), call, at_once});

@@ -11,6 +11,7 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "broker/admin/node.h"
 #include "broker/inspect/explain.h"
 #include "broker/trace/book.h"
 #include "broker/trace/topic_watch.h"
@@ -22,8 +23,7 @@ class Traces {
   virtual ~Traces() = default;
 
   virtual TimeMs Now() = 0;
-  virtual absl::StatusOr<shard::inspect::Explanation> Explain(
-      const shard::inspect::ExplainQuery& query) = 0;
+  virtual absl::StatusOr<inspect::Explanation> Explain(const inspect::ExplainQuery& query) = 0;
 
   // On return every shard of the node follows it. Has no effect if there is one with that id.
   virtual absl::Status StartTrace(const trace::Spec& spec) = 0;

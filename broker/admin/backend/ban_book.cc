@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "absl/strings/escaping.h"
+#include "broker/admin/node.h"
 #include "broker/base/absl_view.h"
 #include "broker/base/json_reader.h"
 #include "broker/base/json_text.h"
@@ -50,13 +51,13 @@ std::vector<mqtt::MessagePtr> ReadBans(shard::RetainedStore* retained, TimeMs no
 
 // The messages, which the retained store has by now, go to the disk.
 void WriteRetained(shard::Broker* broker, std::vector<mqtt::MessagePtr> messages) {
-  broker->Ask(
-      0, std::make_shared<shard::inspect::Question>([all = std::move(messages)](shard::Core* core) {
-        shard::ShardState& state = core->state();
-        for (const mqtt::MessagePtr& message : all)
-          state.journal.Appended(state.journal.store().AppendRetained(message));
-        return shard::inspect::Question::Left::kNothing;
-      }));
+  broker->Ask(0,
+              std::make_shared<inspect::Question>([all = std::move(messages)](shard::Core* core) {
+                shard::ShardState& state = core->state();
+                for (const mqtt::MessagePtr& message : all)
+                  state.journal.Appended(state.journal.store().AppendRetained(message));
+                return inspect::Question::Left::kNothing;
+              }));
 }
 
 }  // namespace

@@ -13,8 +13,8 @@
 namespace skein::admin {
 namespace {
 
-using Left = shard::inspect::Question::Left;
-using Result = shard::inspect::OperatorDesk::Result;
+using Left = inspect::Question::Left;
+using Result = inspect::OperatorDesk::Result;
 
 absl::Status Unknown(const std::string& client_id) {
   return absl::NotFoundError(absl::StrCat("there is no client '", client_id, "'"));
@@ -25,7 +25,7 @@ struct QueueLook {
     if (peek == nullptr) {
       const session::Session* const session = core->state().sessions.Find(client_id);
       if (session == nullptr) return Left::kNothing;
-      const shard::inspect::ClientRow row = shard::inspect::RowOf(*session, core->state());
+      const inspect::ClientRow row = inspect::RowOf(*session, core->state());
       total = session->connected() ? row.queued_messages + row.inflight : row.queued_messages;
       peek = core->desk().PeekQueue(client_id, limit, &busy);
       if (peek == nullptr) return Left::kNothing;
@@ -37,7 +37,7 @@ struct QueueLook {
   const size_t limit;
   uint64_t total = 0;
   bool busy = false;
-  std::shared_ptr<shard::inspect::OperatorDesk::Peek> peek = {};
+  std::shared_ptr<inspect::OperatorDesk::Peek> peek = {};
 };
 
 struct EndOrder {
@@ -56,7 +56,7 @@ struct EndOrder {
 };
 
 struct EventScan {
-  explicit EventScan(admin::EventQuery q) : query(std::move(q)) {}
+  explicit EventScan(EventQuery q) : query(std::move(q)) {}
 
   bool Step(const shard::ShardState& state) {
     for (const shard::ClientEvent& event : state.diagnostics.events.events())
@@ -80,56 +80,55 @@ struct EventScan {
     return !wanted || wanted->compare(0, shard::EventLog::kTextBytes, logged) == 0;
   }
 
-  const admin::EventQuery query;
+  const EventQuery query;
   std::vector<shard::ClientEvent> events;
 };
 
 }  // namespace
 
-absl::StatusOr<shard::inspect::ClientList> AdminClients::List(
-    const shard::inspect::ClientQuery& query) {
-  const auto scans = ScanShards<shard::inspect::ClientScan>(node_.broker(), query);
+absl::StatusOr<inspect::ClientList> AdminClients::List(const inspect::ClientQuery& query) {
+  const auto scans = ScanShards<inspect::ClientScan>(node_.broker(), query);
   if (!scans.ok()) return scans.status();
-  const auto key = [&](const shard::inspect::ClientRow& row) {
-    const uint64_t order = shard::inspect::RankIn(query.order, row.queued_messages, row.traffic);
+  const auto key = [&](const inspect::ClientRow& row) {
+    const uint64_t order = inspect::RankIn(query.order, row.queued_messages, row.traffic);
     return std::tuple(order, std::string_view(row.client_id));
   };
-  return MergeRows<shard::inspect::ClientList>(
+  return MergeRows<inspect::ClientList>(
       *scans, query.limit, [&](const auto& a, const auto& b) { return key(a) < key(b); });
 }
 
-absl::StatusOr<admin::ClientDetail> AdminClients::Find(const std::string& client_id) {
-  const auto find = [client_id](shard::Core* core) -> std::optional<admin::ClientDetail> {
+absl::StatusOr<ClientDetail> AdminClients::Find(const std::string& client_id) {
+  const auto find = [client_id](shard::Core* core) -> std::optional<ClientDetail> {
     const shard::ShardState& state = core->state();
     const session::Session* const session = state.sessions.Find(client_id);
     if (session == nullptr) return std::nullopt;
-    shard::inspect::SubscriptionQuery query;
+    inspect::SubscriptionQuery query;
     query.client_id = client_id;
     query.limit = kShownSubscriptions;
-    shard::inspect::SubscriptionScan subscriptions(query);
+    inspect::SubscriptionScan subscriptions(query);
     subscriptions.Step(state);
-    return admin::ClientDetail{shard::inspect::RowOf(*session, state), subscriptions.Take()};
+    return ClientDetail{inspect::RowOf(*session, state), subscriptions.Take()};
   };
-  return FindOnShards<admin::ClientDetail>(node_.broker(), find, Unknown(client_id));
+  return FindOnShards<ClientDetail>(node_.broker(), find, Unknown(client_id));
 }
 
-absl::StatusOr<admin::DepartedClient> AdminClients::FindDeparted(const std::string& client_id) {
-  const auto find = [client_id](shard::Core* core) -> std::optional<admin::DepartedClient> {
+absl::StatusOr<DepartedClient> AdminClients::FindDeparted(const std::string& client_id) {
+  const auto find = [client_id](shard::Core* core) -> std::optional<DepartedClient> {
     const auto* const entry = core->state().diagnostics.departed.Find(client_id);
     if (entry == nullptr) return std::nullopt;
-    return admin::DepartedClient{entry->user_name, entry->last_seen.Unpack()};
+    return DepartedClient{entry->user_name, entry->last_seen.Unpack()};
   };
-  return FindOnShards<admin::DepartedClient>(node_.broker(), find, Unknown(client_id));
+  return FindOnShards<DepartedClient>(node_.broker(), find, Unknown(client_id));
 }
 
-absl::StatusOr<admin::ClientQueue> AdminClients::Queue(const std::string& client_id, size_t limit) {
+absl::StatusOr<ClientQueue> AdminClients::Queue(const std::string& client_id, size_t limit) {
   const auto looks =
       AskShards<QueueLook>(node_.broker(), QueueLook{client_id, limit}, &QueueLook::Step);
   if (!looks.ok()) return looks.status();
   for (const auto& look : *looks) {
     if (look->busy) return absl::UnavailableError("too many look into queues; try again");
     if (look->peek == nullptr) continue;
-    admin::ClientQueue queue;
+    ClientQueue queue;
     queue.messages = std::move(look->peek->messages);
     queue.total = std::max<uint64_t>(look->total, queue.messages.size());
     return queue;
@@ -137,20 +136,20 @@ absl::StatusOr<admin::ClientQueue> AdminClients::Queue(const std::string& client
   return Unknown(client_id);
 }
 
-absl::StatusOr<shard::inspect::SubscriptionList> AdminClients::Subscriptions(
-    const shard::inspect::SubscriptionQuery& query) {
-  const auto scans = ScanShards<shard::inspect::SubscriptionScan>(node_.broker(), query);
+absl::StatusOr<inspect::SubscriptionList> AdminClients::Subscriptions(
+    const inspect::SubscriptionQuery& query) {
+  const auto scans = ScanShards<inspect::SubscriptionScan>(node_.broker(), query);
   if (!scans.ok()) return scans.status();
-  return MergeRows<shard::inspect::SubscriptionList>(
+  return MergeRows<inspect::SubscriptionList>(
       *scans, query.limit, [](const auto& a, const auto& b) {
         return std::tie(a.client_id, a.filter) < std::tie(b.client_id, b.filter);
       });
 }
 
-absl::StatusOr<admin::Events> AdminClients::EventsOf(const admin::EventQuery& query) {
+absl::StatusOr<Events> AdminClients::EventsOf(const EventQuery& query) {
   const auto broker = node_.broker();
   if (!broker.ok()) return broker.status();
-  admin::Events all;
+  Events all;
   // A shard that is asked later may have newer ones, and another one of in between may be missing.
   all.last = (*broker)->last_event();
   const auto scans = ScanShards<EventScan>(*broker, query);
@@ -173,21 +172,20 @@ absl::StatusOr<admin::Events> AdminClients::EventsOf(const admin::EventQuery& qu
   return all;
 }
 
-absl::StatusOr<shard::inspect::ClientIds> AdminClients::Suspects(
-    const shard::inspect::SuspectQuery& query) {
-  const auto scans = ScanShards<shard::inspect::SuspectScan>(node_.broker(), query);
+absl::StatusOr<inspect::ClientIds> AdminClients::Suspects(const inspect::SuspectQuery& query) {
+  const auto scans = ScanShards<inspect::SuspectScan>(node_.broker(), query);
   if (!scans.ok()) return scans.status();
-  std::vector<shard::inspect::ClientIds> lists;
+  std::vector<inspect::ClientIds> lists;
   for (const auto& scan : *scans)
     lists.push_back(scan->Take());
-  return shard::inspect::MergeSuspects(lists);
+  return inspect::MergeSuspects(lists);
 }
 
-absl::StatusOr<shard::inspect::EvidenceByClient> AdminClients::EvidenceOn(
-    const shard::inspect::ClientIds& client_ids) {
-  const auto scans = ScanShards<shard::inspect::EvidenceScan>(node_.broker(), client_ids);
+absl::StatusOr<inspect::EvidenceByClient> AdminClients::EvidenceOn(
+    const inspect::ClientIds& client_ids) {
+  const auto scans = ScanShards<inspect::EvidenceScan>(node_.broker(), client_ids);
   if (!scans.ok()) return scans.status();
-  shard::inspect::EvidenceByClient all;
+  inspect::EvidenceByClient all;
   for (const auto& scan : *scans) {
     for (auto& [client_id, evidence] : scan->Take())
       all[client_id].Merge(std::move(evidence));
@@ -216,7 +214,7 @@ absl::Status AdminClients::EndSession(const std::string& client_id) {
 }
 
 absl::Status AdminClients::CountPasswords(auth::PasswordUses* uses) {
-  const auto scans = ScanShards<shard::inspect::PasswordScan>(node_.broker(), *uses);
+  const auto scans = ScanShards<inspect::PasswordScan>(node_.broker(), *uses);
   if (!scans.ok()) return scans.status();
   for (const auto& scan : *scans) {
     for (const auto& [password, use] : scan->uses())

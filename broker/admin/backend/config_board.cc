@@ -10,9 +10,8 @@
 #include "broker/config/problems.h"
 
 namespace skein::admin {
-std::vector<admin::ConfigValue> ValuesOf(const config::Config& config,
-                                         const config::Origins& origins) {
-  std::vector<admin::ConfigValue> values;
+std::vector<ConfigValue> ValuesOf(const config::Config& config, const config::Origins& origins) {
+  std::vector<ConfigValue> values;
   for (const config::Key& key : config::Keys()) {
     const std::string name(key.name);
     const auto origin = origins.find(name);
@@ -34,7 +33,7 @@ std::vector<admin::ConfigValue> ValuesOf(const config::Config& config,
 }
 
 void ConfigBoard::Post(const config::Config& config, const config::Origins& origins) {
-  std::vector<admin::ConfigValue> values = ValuesOf(config, origins);
+  std::vector<ConfigValue> values = ValuesOf(config, origins);
   const std::lock_guard lock(mutex_);
   values_.swap(values);
 }
@@ -51,7 +50,7 @@ void ConfigBoard::Answer(const absl::Status& status) {
   answered_.notify_all();
 }
 
-std::vector<admin::ConfigValue> ConfigBoard::Values() const {
+std::vector<ConfigValue> ConfigBoard::Values() const {
   const std::lock_guard lock(mutex_);
   return values_;
 }

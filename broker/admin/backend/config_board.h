@@ -18,8 +18,7 @@
 namespace skein::admin {
 
 // Each key with its value; lists of maps as a key a field, `listeners[0].url`.
-std::vector<admin::ConfigValue> ValuesOf(const config::Config& config,
-                                         const config::Origins& origins);
+std::vector<ConfigValue> ValuesOf(const config::Config& config, const config::Origins& origins);
 
 class ConfigBoard {
  public:
@@ -29,13 +28,13 @@ class ConfigBoard {
   bool TakeAsked();
   void Answer(const absl::Status& status);
 
-  std::vector<admin::ConfigValue> Values() const;
+  std::vector<ConfigValue> Values() const;
   absl::Status Reload();
 
  private:
   mutable std::mutex mutex_;
   std::condition_variable answered_;
-  std::vector<admin::ConfigValue> values_;
+  std::vector<ConfigValue> values_;
   bool asked_ = false;
   uint64_t answers_ = 0;
   absl::Status last_;

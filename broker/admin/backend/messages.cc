@@ -10,15 +10,15 @@
 namespace skein::admin {
 namespace {
 
-using Left = shard::inspect::Question::Left;
-using Sent = shard::inspect::OperatorDesk::Sent;
+using Left = inspect::Question::Left;
+using Sent = inspect::OperatorDesk::Sent;
 
 // Publishes in an order, a slice at a time, and waits for what has to be durable and answered.
 struct PublishOrder {
   static constexpr size_t kSlice = 50;
 
   Left Step(shard::Core* core) {
-    shard::inspect::OperatorDesk& desk = core->desk();
+    inspect::OperatorDesk& desk = core->desk();
     for (size_t i = 0; i < kSlice && sent.size() < messages.size(); ++i) {
       const mqtt::MessagePtr message = messages[sent.size()]->ReceivedAt(core->state().env.now);
       sent.push_back(keep ? desk.Keep(message) : desk.Publish(message));
@@ -37,8 +37,8 @@ struct PublishOrder {
 };
 
 absl::Status Run(shard::Broker* broker, const std::shared_ptr<PublishOrder>& order) {
-  const auto question = std::make_shared<shard::inspect::Question>(
-      [order](shard::Core* core) { return order->Step(core); });
+  const auto question =
+      std::make_shared<inspect::Question>([order](shard::Core* core) { return order->Step(core); });
   if (!broker->Ask(0, question))
     return absl::UnavailableError("too many questions wait already; try again");
   if (absl::Status status = AwaitAll({question}); !status.ok()) {
@@ -63,16 +63,15 @@ absl::Status Run(shard::Broker* broker, const std::shared_ptr<PublishOrder>& ord
 
 }  // namespace
 
-absl::StatusOr<admin::RetainedPage> AdminMessages::Retained(const std::string& filter,
-                                                            const std::string& after,
-                                                            size_t limit) {
+absl::StatusOr<RetainedPage> AdminMessages::Retained(const std::string& filter,
+                                                     const std::string& after, size_t limit) {
   const auto broker = node_.broker();
   if (!broker.ok()) return broker.status();
   const auto woken = std::make_shared<std::counting_semaphore<>>(0);
   const auto reader = (*broker)->retained()->Open(filter, [woken] { woken->release(); });
   if (!after.empty()) reader->StartAfter(after);
   const auto end = std::chrono::steady_clock::now() + std::chrono::milliseconds(kReadMs);
-  admin::RetainedPage page;
+  RetainedPage page;
   page.more = true;
   // One more than is asked for tells whether there are more.
   while (page.messages.size() <= limit && std::chrono::steady_clock::now() < end) {
@@ -91,7 +90,7 @@ absl::StatusOr<admin::RetainedPage> AdminMessages::Retained(const std::string& f
   return page;
 }
 
-absl::StatusOr<admin::Published> AdminMessages::Publish(const mqtt::Message::Init& message) {
+absl::StatusOr<Published> AdminMessages::Publish(const mqtt::Message::Init& message) {
   const auto broker = node_.serving();
   if (!broker.ok()) return broker.status();
   const size_t size = message.topic.size() + message.properties.size() + message.payload.size();
@@ -102,7 +101,7 @@ absl::StatusOr<admin::Published> AdminMessages::Publish(const mqtt::Message::Ini
   const auto order = std::make_shared<PublishOrder>();
   order->messages = {mqtt::Message::Make(message)};
   if (absl::Status status = Run(*broker, order); !status.ok()) return status;
-  return admin::Published{order->sent.front()->matched};
+  return Published{order->sent.front()->matched};
 }
 
 absl::Status AdminMessages::Remove(const std::vector<std::string>& topics) {

@@ -7,7 +7,7 @@ namespace skein::admin {
 namespace {
 
 // What was observed between two readings of a histogram.
-admin::Latency LatencyBetween(const LatencyHistogram& before, const LatencyHistogram& after) {
+Latency LatencyBetween(const LatencyHistogram& before, const LatencyHistogram& after) {
   constexpr double kMicroseconds = 1e-6;
   LatencyHistogram gained;
   for (size_t i = 0; i < LatencyHistogram::kBuckets; ++i) {
@@ -28,7 +28,7 @@ void NodeHistory::Add(Sample sample) {
   MutexLock lock(mutex_);
   sample.figures = WithLatencies(sample);
   if (minutes_.empty() || sample.figures.time / 60'000 != minutes_.back().time / 60'000) {
-    admin::NodeFigures& minute = minutes_.emplace_back(sample.figures);
+    NodeFigures& minute = minutes_.emplace_back(sample.figures);
     minute.publish_ack = LatencyBetween(last_minute_.ack, sample.ack);
     minute.publish_deliver = LatencyBetween(last_minute_.deliver, sample.deliver);
     last_minute_ = sample;
@@ -38,30 +38,30 @@ void NodeHistory::Add(Sample sample) {
   if (samples_.size() > kSamples) samples_.pop_front();
 }
 
-admin::NodeFigures NodeHistory::FiguresOf(const Sample& sample) const {
+NodeFigures NodeHistory::FiguresOf(const Sample& sample) const {
   MutexLock lock(mutex_);
   return WithLatencies(sample);
 }
 
-std::vector<admin::NodeFigures> NodeHistory::All() const {
+std::vector<NodeFigures> NodeHistory::All() const {
   MutexLock lock(mutex_);
-  std::vector<admin::NodeFigures> all;
+  std::vector<NodeFigures> all;
   for (const Sample& sample : samples_)
     all.push_back(sample.figures);
   return all;
 }
 
-std::vector<admin::NodeFigures> NodeHistory::Minutes() const {
+std::vector<NodeFigures> NodeHistory::Minutes() const {
   MutexLock lock(mutex_);
   return {minutes_.begin(), minutes_.end()};
 }
 
-admin::NodeFigures NodeHistory::WithLatencies(const Sample& sample) const {
+NodeFigures NodeHistory::WithLatencies(const Sample& sample) const {
   static const Sample kStart{};
   const Sample& before =
       samples_.empty() ? kStart
                        : samples_[samples_.size() - std::min(samples_.size(), kLatencySamples)];
-  admin::NodeFigures figures = sample.figures;
+  NodeFigures figures = sample.figures;
   figures.publish_ack = LatencyBetween(before.ack, sample.ack);
   figures.publish_deliver = LatencyBetween(before.deliver, sample.deliver);
   return figures;

@@ -23,7 +23,7 @@ class NodeHistory {
   static constexpr size_t kLatencySamples = 10;  // what a latency is measured over
 
   struct Sample {
-    admin::NodeFigures figures;
+    NodeFigures figures;
     // Since the node started.
     LatencyHistogram ack;
     LatencyHistogram deliver;
@@ -31,19 +31,18 @@ class NodeHistory {
 
   // The latencies of its figures are filled in.
   void Add(Sample sample);
-  admin::NodeFigures FiguresOf(const Sample& sample) const;
+  NodeFigures FiguresOf(const Sample& sample) const;
   // The oldest first.
-  std::vector<admin::NodeFigures> All() const;
+  std::vector<NodeFigures> All() const;
   // The same by minute; latencies are those of the whole minute.
-  std::vector<admin::NodeFigures> Minutes() const;
+  std::vector<NodeFigures> Minutes() const;
 
  private:
-  admin::NodeFigures WithLatencies(const Sample& sample) const
-      ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  NodeFigures WithLatencies(const Sample& sample) const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
 
   mutable Mutex mutex_;
   std::deque<Sample> samples_ ABSL_GUARDED_BY(mutex_);
-  std::deque<admin::NodeFigures> minutes_ ABSL_GUARDED_BY(mutex_);
+  std::deque<NodeFigures> minutes_ ABSL_GUARDED_BY(mutex_);
   Sample last_minute_ ABSL_GUARDED_BY(mutex_);
 };
 

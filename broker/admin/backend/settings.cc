@@ -58,7 +58,7 @@ absl::Status AdminSettings::RemoveBan(auth::BanKind kind, const std::string& who
   return absl::OkStatus();
 }
 
-absl::StatusOr<admin::BackupResult> AdminSettings::Backup(const std::string& name, bool temporary) {
+absl::StatusOr<BackupResult> AdminSettings::Backup(const std::string& name, bool temporary) {
   const Parts now = parts();
   if (config_.backup_directory.empty() && !temporary)
     return absl::FailedPreconditionError("backup.directory is not set: backups are off");
@@ -68,7 +68,7 @@ absl::StatusOr<admin::BackupResult> AdminSettings::Backup(const std::string& nam
   if (!config::IsBackupName(name))
     return absl::InvalidArgumentError(
         "name: 1 to 64 of letters, digits, '-', '_' and '.', no '.' first");
-  admin::BackupResult result;
+  BackupResult result;
   result.path = absl::StrCat(config_.backup_directory, "/", name, "/", config_.node_id);
   std::error_code error;
   if (temporary) {
@@ -99,8 +99,8 @@ absl::StatusOr<std::string> AdminSettings::ReadBackup(const std::string& name,
   if (!config_.data_dir.empty() && config::IsBackupName(name) && config::IsBackupFile(file))
     in.open(config_.data_dir + kTemporaryBackups + name + "/" + file, std::ios::binary);
   if (!in.is_open()) return absl::NotFoundError("no temporary backup has such a file");
-  std::string piece(admin::kBackupPiece, '\0');
-  in.seekg(static_cast<std::streamoff>(offset)).read(piece.data(), admin::kBackupPiece);
+  std::string piece(kBackupPiece, '\0');
+  in.seekg(static_cast<std::streamoff>(offset)).read(piece.data(), kBackupPiece);
   if (in.bad()) return absl::UnavailableError(absl::StrCat("cannot read ", file));
   piece.resize(static_cast<size_t>(in.gcount()));
   return piece;

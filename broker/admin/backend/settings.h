@@ -2,7 +2,7 @@
 //
 // Purpose: bans, configuration, log level and backup, over the parts that have them. Thread: any of
 // the admin API's. Life: Attach() when the broker runs; what it names outlives the API. Errors: as
-// admin::Settings has them.
+// Settings has them.
 #pragma once
 
 #include <functional>
@@ -17,7 +17,7 @@
 
 namespace skein::admin {
 
-class AdminSettings final : public admin::Settings {
+class AdminSettings final : public Settings {
  public:
   // Makes a copy of the store in a folder that is not there yet; returns its bytes.
   using MakeBackup = std::function<absl::StatusOr<uint64_t>(const std::string& path)>;
@@ -35,11 +35,11 @@ class AdminSettings final : public admin::Settings {
   absl::StatusOr<std::vector<auth::Ban>> Bans() override;
   absl::Status AddBan(const auth::Ban& ban) override;
   absl::Status RemoveBan(auth::BanKind kind, const std::string& who) override;
-  std::vector<admin::ConfigValue> Config() override { return board_.Values(); }
+  std::vector<ConfigValue> Config() override { return board_.Values(); }
   absl::Status Reload() override { return board_.Reload(); }
   LogLevel log_level() override { return log_.level(); }
   void set_log_level(LogLevel level) override { log_.set_level(level); }
-  absl::StatusOr<admin::BackupResult> Backup(const std::string& name, bool temporary) override;
+  absl::StatusOr<BackupResult> Backup(const std::string& name, bool temporary) override;
   absl::StatusOr<std::string> ReadBackup(const std::string& name, const std::string& file,
                                          uint64_t offset) override;
   absl::Status RemoveBackup(const std::string& name) override;

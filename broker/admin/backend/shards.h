@@ -15,6 +15,7 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "broker/admin/node.h"
 #include "broker/node/broker.h"
 
 namespace skein::admin {
@@ -22,8 +23,7 @@ namespace skein::admin {
 inline constexpr TimeMs kShardsMs = 1'500;
 
 // Waits for questions that were asked already.
-inline absl::Status AwaitAll(
-    const std::vector<std::shared_ptr<shard::inspect::Question>>& questions) {
+inline absl::Status AwaitAll(const std::vector<std::shared_ptr<inspect::Question>>& questions) {
   const auto end = std::chrono::steady_clock::now() + std::chrono::milliseconds(kShardsMs);
   bool all = true;
   for (const auto& question : questions) {
@@ -43,11 +43,11 @@ absl::StatusOr<std::vector<std::shared_ptr<Scan>>> AskShards(
   if (!running.ok()) return running.status();
   shard::Broker* const broker = *running;
   std::vector<std::shared_ptr<Scan>> scans;
-  std::vector<std::shared_ptr<shard::inspect::Question>> questions;
+  std::vector<std::shared_ptr<inspect::Question>> questions;
   for (ShardId id = 0; id < broker->shards(); ++id) {
     auto scan = std::make_shared<Scan>(query);
     scans.push_back(scan);
-    questions.push_back(std::make_shared<shard::inspect::Question>(
+    questions.push_back(std::make_shared<inspect::Question>(
         [scan, step](shard::Core* core) { return std::invoke(step, scan.get(), core); }));
     if (!broker->Ask(id, questions.back())) {
       for (const auto& asked : questions)
@@ -66,7 +66,7 @@ absl::StatusOr<T> FindOnShards(const absl::StatusOr<shard::Broker*>& broker, Ask
   const auto answers = AskShards<std::optional<T>>(
       broker, std::nullopt, [ask](std::optional<T>* answer, shard::Core* core) {
         *answer = ask(core);
-        return shard::inspect::Question::Left::kNothing;
+        return inspect::Question::Left::kNothing;
       });
   if (!answers.ok()) return answers.status();
   for (const auto& answer : *answers) {
@@ -77,9 +77,9 @@ absl::StatusOr<T> FindOnShards(const absl::StatusOr<shard::Broker*>& broker, Ask
 
 // For scans with Step(state).
 template <typename Scan>
-shard::inspect::Question::Left StepScan(Scan* scan, shard::Core* core) {
-  return scan->Step(core->state()) ? shard::inspect::Question::Left::kNothing
-                                   : shard::inspect::Question::Left::kMore;
+inspect::Question::Left StepScan(Scan* scan, shard::Core* core) {
+  return scan->Step(core->state()) ? inspect::Question::Left::kNothing
+                                   : inspect::Question::Left::kMore;
 }
 
 template <typename Scan, typename Query>

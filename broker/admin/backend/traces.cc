@@ -13,7 +13,7 @@ namespace {
 
 using TargetsPtr = std::shared_ptr<const trace::Targets>;
 
-void Merge(shard::inspect::Explanation part, shard::inspect::Explanation* whole) {
+void Merge(inspect::Explanation part, inspect::Explanation* whole) {
   const bool first = whole->publisher.client_id.empty();
   if (first || part.publisher.rank() > whole->publisher.rank()) {
     whole->publisher = std::move(part.publisher);
@@ -21,7 +21,7 @@ void Merge(shard::inspect::Explanation part, shard::inspect::Explanation* whole)
   }
   whole->retained |= part.retained;
   whole->truncated |= part.truncated;
-  for (shard::inspect::ExplainRow& row : part.rows)
+  for (inspect::ExplainRow& row : part.rows)
     whole->rows.push_back(std::move(row));
 }
 
@@ -32,11 +32,10 @@ TimeMs AdminTraces::Now() {
   return broker.ok() ? (*broker)->Now() : 0;
 }
 
-absl::StatusOr<shard::inspect::Explanation> AdminTraces::Explain(
-    const shard::inspect::ExplainQuery& query) {
-  const auto parts = ScanShards<shard::inspect::Explain>(node_.broker(), query);
+absl::StatusOr<inspect::Explanation> AdminTraces::Explain(const inspect::ExplainQuery& query) {
+  const auto parts = ScanShards<inspect::Explain>(node_.broker(), query);
   if (!parts.ok()) return parts.status();
-  shard::inspect::Explanation whole;
+  inspect::Explanation whole;
   for (const auto& part : *parts)
     Merge(part->Take(), &whole);
   return whole;
@@ -50,7 +49,7 @@ absl::Status AdminTraces::TellShards(shard::Broker* broker) {
   const auto targets = std::make_shared<const trace::Targets>(std::move(all));
   const auto set = [](TargetsPtr* its, shard::Core* core) {
     core->state().tracing.Set(*its);
-    return shard::inspect::Question::Left::kNothing;
+    return inspect::Question::Left::kNothing;
   };
   return AskShards<TargetsPtr>(broker, targets, set).status();
 }

@@ -2,7 +2,7 @@
 //
 // Purpose: asks the node's shards and keeps what they see (broker/trace/book.h). Thread: any of the
 // admin API's; the shards write to sink(). Limits: those of shards.h and of the book. Errors: as
-// admin::Traces has them.
+// Traces has them.
 #pragma once
 
 #include <atomic>
@@ -18,15 +18,14 @@
 
 namespace skein::admin {
 
-class AdminTraces final : public admin::Traces {
+class AdminTraces final : public Traces {
  public:
   explicit AdminTraces(BrokerSource* node) : node_(*node) {}
 
   trace::Sink* sink() { return &book_; }
 
   TimeMs Now() override;
-  absl::StatusOr<shard::inspect::Explanation> Explain(
-      const shard::inspect::ExplainQuery& query) override;
+  absl::StatusOr<inspect::Explanation> Explain(const inspect::ExplainQuery& query) override;
   absl::Status StartTrace(const trace::Spec& spec) override;
   bool EndTrace(const std::string& id) override;
   std::optional<trace::Reading> ReadTrace(const std::string& id, uint64_t after,

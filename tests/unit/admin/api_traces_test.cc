@@ -1,10 +1,9 @@
 // Explain and traces, as the admin API puts the answers of all nodes together.
-#include "broker/admin/api_traces.h"
-
 #include <gtest/gtest.h>
 
 #include <nlohmann/json.hpp>
 
+#include "broker/admin/api.h"
 #include "tests/unit/admin/fakes.h"
 
 namespace skein::admin {
@@ -16,7 +15,7 @@ class ApiTracesTest : public testing::Test {
     node_.cluster.node = "a";
     node_.cluster.members = {{"a", 0, "h:1", "active", true, true, 2},
                              {"b", 3, "h:2", "active", false, true, 1}};
-    api_.AddTo(&router_);
+    AddTraceRoutes(api_, &router_);
   }
   Response Send(const std::string& method, const std::string& path, const std::string& body = "") {
     request_.body = body;
@@ -35,7 +34,7 @@ class ApiTracesTest : public testing::Test {
   FakeTraces traces_;
   FakePeers peers_;
   FakeClients clients_;
-  ApiTraces api_{&traces_, &clients_, &node_, &peers_};
+  const ApiOptions api_{.node = &node_, .clients = &clients_, .traces = &traces_, .peers = &peers_};
   Router router_;
   Request request_;
 };
