@@ -1,14 +1,15 @@
 #include "cmd/skeinmqctl/admin_command.h"
 
-#include <unistd.h>
-
+#include <CLI/CLI.hpp>
 #include <chrono>
+#include <memory>
 #include <nlohmann/json.hpp>
 #include <ostream>
 #include <thread>
 
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_replace.h"
+#include "broker/shard/incident_log.h"
 #include "cmd/skeinmqctl/json.h"
 #include "cmd/skeinmqctl/table.h"
 #include "cmd/skeinmqctl/terminal_text.h"
@@ -16,6 +17,16 @@
 
 namespace skein::ctl {
 namespace {
+
+struct ClientLine {
+  ListOptions list;
+  std::string subject;  // a client or a user
+  size_t peeked = 20;
+  bool connected = false;
+  bool offline = false;
+  bool by_queue = false;
+  bool follow = false;
+};
 
 using Json = nlohmann::json;
 using OrderedJson = nlohmann::ordered_json;
@@ -38,22 +49,10 @@ const std::vector<Column> kClientColumns = {{"CLIENT", "client_id"},
                                             {"OUT", "messages_out"}};
 const std::vector<Column> kSubscriptionColumns = {
     {"CLIENT", "client_id"}, {"NODE", "node"}, {"QOS", "qos"}, {"FILTER", "filter"}};
-const std::vector<Column> kRetainedColumns = {
-    {"STORED", "stored_at"}, {"QOS", "qos"}, {"BYTES", "payload_bytes"}, {"TOPIC", "topic"}};
 // What explains most comes first: terminals are narrow.
 const std::vector<Column> kEventColumns = {
     {"TIME", "time"}, {"EVENT", "kind"},        {"CLIENT", "client_id"}, {"REASON", "reason"},
     {"NODE", "node"}, {"LISTENER", "listener"}, {"ADDRESS", "address"},  {"USER", "username"}};
-const std::vector<Column> kBanColumns = {
-    {"CLIENT", "client_id"}, {"USER", "user_name"}, {"ADDRESS", "address"}, {"UNTIL", "until"},
-    {"SOURCE", "source"},    {"NODE", "node"},      {"NOTE", "note"}};
-
-void TellSilent(const Json& json, std::ostream& err) {
-  if (!json.contains("silent_nodes") || !json["silent_nodes"].is_array()) return;
-  for (const Json& node : json["silent_nodes"])
-    err << "skeinmqctl: node " << (node.is_string() ? node.get<std::string>() : node.dump())
-        << " does not answer: its part is missing here\n";
-}
 
 // Columns and fields know no objects: the members of "last_seen" become "last_seen.at" and so on.
 Json WithFlatLastSeen(Json row) {
@@ -74,7 +73,7 @@ std::optional<OrderedJson> AskPages(AskedNode& node, const char* path, const cha
   do {
     const size_t have = all ? (*all)[list].size() : 0;
     const size_t page = wanted.all ? kMostRowsAPage : std::min(wanted.rows - have, kMostRowsAPage);
-    HttpRequest request{"GET", path, wanted.query, {}};
+    HttpRequest request{"GET", path, wanted.query};
     request.query.emplace_back("limit", std::to_string(page));
     if (next.is_string()) request.query.emplace_back("cursor", next.get<std::string>());
     std::optional<OrderedJson> part = node.AskJson(request);
@@ -95,48 +94,12 @@ std::optional<OrderedJson> AskPages(AskedNode& node, const char* path, const cha
   return all;
 }
 
-int ShowList(AskedNode& node, const char* path, const char* list, const ListOptions& wanted,
-             const std::vector<Column>& columns) {
-  const auto json = AskPages(node, path, list, wanted);
-  if (!json) return node.code;
-  if (node.json) {
-    node.out << JsonLine(*json);
-    return kExitOk;
-  }
-  Json rows((*json)[list]);
-  for (Json& row : rows)
-    row = WithFlatLastSeen(std::move(row));
-  PrintTable(columns, rows, node.out);
-  TellSilent(*json, node.err);
-  if (json->contains("next") && (*json)["next"].is_string())
-    node.err << "skeinmqctl: there are more (--limit, --all)\n";
-  return kExitOk;
-}
-
-// What has no more to say than that it is done.
-int Do(AskedNode& node, const HttpRequest& request, const std::string& done) {
-  const auto json = node.AskJson(request);
-  if (!json) return node.code;
-  node.out << (node.json ? JsonLine(*json) : done + "\n");
-  return kExitOk;
-}
-
 std::string PathOf(const std::string& client_id, const char* rest = "") {
   return "/api/v1/clients/" + EscapeSegment(client_id) + rest;
 }
 
-std::string ConnectorPath(const std::string& name, const char* rest = "") {
-  return "/api/v1/connectors/" + EscapeSegment(name) + rest;
-}
-
-}  // namespace
-
-int ListClients(AskedNode& node, const ListOptions& list) {
-  return ShowList(node, "/api/v1/clients", "clients", list, kClientColumns);
-}
-
 int ListProblems(AskedNode& node, const ListOptions& list) {
-  return node.Show({"GET", "/api/v1/problems", list.query, {}}, [&](const Json& answer) {
+  return node.Show({"GET", "/api/v1/problems", list.query}, [&](const Json& answer) {
     if (!answer.contains("clients")) return false;
     std::vector<TextRow> rows = {{"CLIENT", "KIND", "COUNT", "PROBLEM"}};
     for (const Json& client : answer["clients"]) {
@@ -155,7 +118,7 @@ int ListProblems(AskedNode& node, const ListOptions& list) {
 }
 
 int ShowClient(AskedNode& node, const std::string& client_id) {
-  const auto answer = HttpClient(node.server).Ask({"GET", PathOf(client_id), {}, {}});
+  const auto answer = HttpClient(node.server).Ask({"GET", PathOf(client_id)});
   if (!answer.ok()) return node.Fail(std::string(answer.status().message()));
   const Json client = Json::parse(answer->body, nullptr, false);
   if (answer->status != 200) {
@@ -179,11 +142,11 @@ int ShowClient(AskedNode& node, const std::string& client_id) {
 }
 
 int KickClient(AskedNode& node, const std::string& client_id) {
-  return Do(node, {"DELETE", PathOf(client_id, "/connection"), {}, {}}, "disconnected");
+  return Do(node, {"DELETE", PathOf(client_id, "/connection")}, "disconnected");
 }
 
 int DeleteClient(AskedNode& node, const std::string& client_id) {
-  return Do(node, {"DELETE", PathOf(client_id, "/session"), {}, {}}, "session deleted");
+  return Do(node, {"DELETE", PathOf(client_id, "/session")}, "session deleted");
 }
 
 int DeleteClientsOf(AskedNode& node, const std::string& user_name) {
@@ -197,8 +160,7 @@ int DeleteClientsOf(AskedNode& node, const std::string& user_name) {
   uint64_t deleted = 0;
   for (const OrderedJson& client : (*json)["clients"]) {
     const auto answer =
-        HttpClient(node.server)
-            .Ask({"DELETE", PathOf(client.value("client_id", ""), "/session"), {}, {}});
+        HttpClient(node.server).Ask({"DELETE", PathOf(client.value("client_id", ""), "/session")});
     if (!answer.ok()) return node.Fail(std::string(answer.status().message()));
     if (answer->status == kGoneMeanwhile) continue;
     if (answer->status / 100 != 2) return node.Refuse(*answer);
@@ -211,8 +173,7 @@ int DeleteClientsOf(AskedNode& node, const std::string& user_name) {
 }
 
 int ShowQueue(AskedNode& node, const std::string& client_id, size_t limit) {
-  const HttpRequest request{
-      "GET", PathOf(client_id, "/queue"), {{"limit", std::to_string(limit)}}, {}};
+  const HttpRequest request{"GET", PathOf(client_id, "/queue"), {{"limit", std::to_string(limit)}}};
   return node.Show(request, [&](const Json& queue) {
     if (!queue.contains("messages")) return false;
     PrintTable({{"RECEIVED", "received_at"},
@@ -227,69 +188,11 @@ int ShowQueue(AskedNode& node, const std::string& client_id, size_t limit) {
   });
 }
 
-int ListUsers(AskedNode& node, const ListOptions& list) {
-  return ShowList(node, "/api/v1/users", "users", list,
-                  {{"USER", "name"},
-                   {"ROLES", "roles"},
-                   {"CLIENT", "client_id"},
-                   {"PASSWORDS", "passwords"},
-                   {"DISABLED", "disabled"},
-                   {"SUPERUSER", "superuser"},
-                   {"NOTE", "note"}});
-}
-
-int ListRoles(AskedNode& node, const ListOptions& list) {
-  return ShowList(node, "/api/v1/roles", "roles", list,
-                  {{"ROLE", "name"}, {"USERS", "users"}, {"NOTE", "note"}});
-}
-
-int ListSubscriptions(AskedNode& node, const ListOptions& list) {
-  return ShowList(node, "/api/v1/subscriptions", "subscriptions", list, kSubscriptionColumns);
-}
-
-int ListRetained(AskedNode& node, const ListOptions& list) {
-  return ShowList(node, "/api/v1/retained", "messages", list, kRetainedColumns);
-}
-
-int GetRetained(AskedNode& node, const std::string& topic) {
-  const auto json = node.AskJson({"GET", "/api/v1/retained", {{"filter", topic}}, {}});
-  if (!json) return node.code;
-  if (!json->contains("messages") || !(*json)["messages"].is_array()) return node.NotUnderstood();
-  if ((*json)["messages"].empty())
-    return node.Fail("nothing is retained under '" + topic + "'", kExitRefused);
-  const OrderedJson& message = (*json)["messages"][0];
-  if (node.json) {
-    node.out << JsonLine(message);
-    return kExitOk;
-  }
-  std::string payload;
-  absl::Base64Unescape(message.value("payload_base64", ""), &payload);
-  node.out << (isatty(STDOUT_FILENO) == 1 ? EscapeControlsInLines(payload) : payload);
-  if (message.value("payload_bytes", size_t{0}) > payload.size())
-    node.err << "skeinmqctl: these are the first " << payload.size() << " bytes of it\n";
-  return kExitOk;
-}
-
-int DeleteRetained(AskedNode& node, const std::string& filter) {
-  uint64_t deleted = 0;
-  for (bool more = true; more;) {
-    const auto json = node.AskJson({"DELETE", "/api/v1/retained", {{"filter", filter}}, {}});
-    if (!json) return node.code;
-    deleted += json->value("deleted", uint64_t{0});
-    more = json->value("more", false);
-  }
-  if (node.json) {
-    node.out << JsonLine({{"deleted", deleted}});
-  } else {
-    node.out << deleted << " removed\n";
-  }
-  return kExitOk;
-}
-
+// follow: goes on until the process is ended.
 int ShowEvents(AskedNode& node, const ListOptions& list, bool follow) {
   std::string after;
   do {
-    HttpRequest request{"GET", "/api/v1/events", list.query, {}};
+    HttpRequest request{"GET", "/api/v1/events", list.query};
     request.query.emplace_back("limit", std::to_string(std::min(list.rows, kMostRowsAPage)));
     if (!after.empty()) request.query.emplace_back("after", after);
     const auto json = node.AskJson(request);
@@ -313,93 +216,138 @@ int ShowEvents(AskedNode& node, const ListOptions& list, bool follow) {
   return kExitOk;
 }
 
-int ListBans(AskedNode& node) {
-  return node.Show({"GET", "/api/v1/bans", {}, {}}, [&](const Json& answer) {
-    if (!answer.contains("bans")) return false;
-    PrintTable(kBanColumns, answer["bans"], node.out);
-    TellSilent(answer, node.err);
-    return true;
-  });
+template <size_t N>
+CLI::IsMember IsOneOf(const std::array<std::string_view, N>& names) {
+  return CLI::IsMember(std::vector<std::string>(names.begin(), names.end()));
 }
 
-int AddBan(AskedNode& node, const BanOptions& ban) {
-  OrderedJson body;
-  if (!ban.client_id.empty()) body["client_id"] = ban.client_id;
-  if (!ban.user_name.empty()) body["user_name"] = ban.user_name;
-  if (!ban.address.empty()) body["address"] = ban.address;
-  if (ban.seconds) body["seconds"] = *ban.seconds;
-  if (!ban.until.empty()) body["until"] = ban.until;
-  if (!ban.note.empty()) body["note"] = ban.note;
-  return Do(node, {"POST", "/api/v1/bans", {}, JsonLine(body)}, "banned");
+void AddClientLists(CLI::App* clients, NodeCommands* commands) {
+  constexpr const char* kSearchHelp = "A part of the client id or user name, or an address";
+  const auto line = std::make_shared<ClientLine>();
+  CLI::App* const list =
+      commands->Add(clients, "list", "Show clients, by client id", [line](AskedNode& node) {
+        if (line->connected) line->list.query.emplace_back("connected", "true");
+        if (line->offline) line->list.query.emplace_back("connected", "false");
+        if (line->by_queue) line->list.query.emplace_back("order", "queued");
+        return ShowList(node, "/api/v1/clients", "clients", line->list, kClientColumns);
+      });
+  line->list.AddQuery(list, "--search", "search", "TEXT", kSearchHelp);
+  line->list.AddQuery(list, "--address", "address", "ADDRESS",
+                      "Only this IP address or CIDR range");
+  line->list.AddQuery(list, "--prefix", "prefix", "TEXT", "Only client ids that begin with it");
+  line->list.AddQuery(list, "--username", "username", "NAME", "Only this user's");
+  line->list.AddQuery(list, "--listener", "listener", "NAME", "Only clients of this listener");
+  line->list.AddQuery(list, "--node", "node", "ID", "Only clients connected to this node");
+  auto* const connected = list->add_flag("--connected", line->connected, "Only connected clients");
+  list->add_flag("--offline", line->offline, "Only offline clients")->excludes(connected);
+  auto* const slow = list->add_flag("--slow", line->by_queue, "Longest queues first");
+  line->list
+      .AddQuery(list, "--sort", "order", "ORDER",
+                "queued, traffic, messages_in or messages_out: largest first")
+      ->excludes(slow);
+  line->list.AddRows(list);
+  CLI::App* const problems =
+      commands->Add(clients, "problems", "Show the clients that have a problem, and what it is",
+                    [line](AskedNode& node) { return ListProblems(node, line->list); });
+  line->list
+      .AddQuery(problems, "--kind", "kind", "KIND", "Only clients with a problem of this kind")
+      ->check(IsOneOf(shard::kProblemNames));
+  line->list.AddQuery(problems, "--search", "search", "TEXT", kSearchHelp);
+  line->list.AddQuery(problems, "--limit", "limit", "N", "Show at most N clients (default: 100)")
+      ->check(CLI::Range(1, 1'000));
 }
 
-int RemoveBan(AskedNode& node, const BanOptions& ban) {
-  HttpRequest request{"DELETE", "/api/v1/bans", {}, {}};
-  if (!ban.client_id.empty()) request.query.emplace_back("client_id", ban.client_id);
-  if (!ban.user_name.empty()) request.query.emplace_back("user_name", ban.user_name);
-  if (!ban.address.empty()) request.query.emplace_back("address", ban.address);
-  return Do(node, request, "no longer banned");
+}  // namespace
+
+void ListOptions::AddRows(CLI::App* command) {
+  auto* const limit =
+      AddOption(command, "--limit", "N", &rows, "Show at most N rows (default: 100)")
+          ->check(CLI::Range(1, 10'000'000));
+  command->add_flag("--all", all, "Show all rows")->excludes(limit);
+}
+CLI::Option* ListOptions::AddQuery(CLI::App* command, const char* flag, const char* name,
+                                   const char* type, const char* help) {
+  const auto set = [this, name](const std::string& text) { query.emplace_back(name, text); };
+  return command->add_option_function<std::string>(flag, set, help)->type_name(type);
 }
 
-int ListConnectors(AskedNode& node) {
-  return node.Show({"GET", "/api/v1/connectors", {}, {}}, [&](const Json& answer) {
-    if (!answer.contains("connectors")) return false;
-    std::vector<Column> columns = {{"NAME", "name"},
-                                   {"TYPE", "type"},
-                                   {"NODE", "node"},
-                                   {"STATE", "state"},
-                                   {"SENT", "sent"},
-                                   {"RECEIVED", "received"},
-                                   {"QUEUED", "queued_messages"},
-                                   {"DEAD", "dead_letters"},
-                                   {"ERROR", "last_error"}};
-    Json rows = answer["connectors"];
-    bool any_database = false;
-    for (Json& row : rows) {
-      if (TextOf(row, "state") == "running") row["last_error"] = row.value("warning", Json());
-      any_database |= TextOf(row, "type") == "postgres";
-    }
-    if (any_database) columns.insert(columns.begin() + 5, {"ROWS", "rows"});
-    PrintTable(columns, rows, node.out);
-    for (const Json& row : rows) {
-      if (TextOf(row, "last_notice") == "-") continue;
-      node.out << "notice of " << TextOf(row, "name") << " at " << TextOf(row, "last_notice_at")
-               << ": " << TextOf(row, "last_notice") << "\n";
-    }
-    TellSilent(answer, node.err);
-    return true;
-  });
+void TellSilent(const Json& json, std::ostream& err) {
+  if (!json.contains("silent_nodes") || !json["silent_nodes"].is_array()) return;
+  for (const Json& node : json["silent_nodes"])
+    err << "skeinmqctl: node " << (node.is_string() ? node.get<std::string>() : node.dump())
+        << " does not answer: its part is missing here\n";
 }
 
-int ShowConnector(AskedNode& node, const std::string& name) {
-  return node.Show({"GET", ConnectorPath(name), {}, {}}, [&](const Json& connector) {
-    PrintFields(connector, node.out);
-    return true;
-  });
+int ShowList(AskedNode& node, const char* path, const char* list, const ListOptions& wanted,
+             const std::vector<Column>& columns) {
+  const auto json = AskPages(node, path, list, wanted);
+  if (!json) return node.code;
+  if (node.json) {
+    node.out << JsonLine(*json);
+    return kExitOk;
+  }
+  Json rows((*json)[list]);
+  for (Json& row : rows)
+    row = WithFlatLastSeen(std::move(row));
+  PrintTable(columns, rows, node.out);
+  TellSilent(*json, node.err);
+  if (json->contains("next") && (*json)["next"].is_string())
+    node.err << "skeinmqctl: there are more (--limit, --all)\n";
+  return kExitOk;
 }
 
-int ShowDeadLetters(AskedNode& node, const std::string& name, size_t limit) {
-  const HttpRequest request{
-      "GET", ConnectorPath(name, "/dead"), {{"limit", std::to_string(limit)}}, {}};
-  return node.Show(request, [&](const Json& dead) {
-    if (!dead.contains("messages")) return false;
-    PrintTable({{"REFUSED", "refused_at"},
-                {"WAY", "direction"},
-                {"BYTES", "payload_bytes"},
-                {"TOPIC", "topic"},
-                {"REASON", "reason"}},
-               dead["messages"], node.out);
-    node.out << TextOf(dead, "total") << " in all\n";
-    return true;
-  });
+int Do(AskedNode& node, const HttpRequest& request, const std::string& done) {
+  const auto json = node.AskJson(request);
+  if (!json) return node.code;
+  node.out << (node.json ? JsonLine(*json) : done + "\n");
+  return kExitOk;
 }
 
-int OrderConnector(AskedNode& node, const std::string& name, const ConnectorOrder& order) {
-  return node.Show({order.method, ConnectorPath(name, order.path), {}, {}}, [&](const Json&
-                                                                                    answer) {
-    node.out << absl::StrReplaceAll(order.done, {{"$0", TextOf(answer, "dead_letters")}}) << "\n";
-    return true;
-  });
+void AddClientCommands(CLI::App* app, NodeCommands* commands) {
+  const auto line = std::make_shared<ClientLine>();
+  CLI::App* const clients = AddGroup(app, "clients", "Clients of the whole cluster");
+  AddClientLists(clients, commands);
+  const auto add = [&](const char* name, const char* help,
+                       int (*command)(AskedNode&, const std::string&)) {
+    commands
+        ->Add(clients, name, help,
+              [line, command](AskedNode& node) { return command(node, line->subject); })
+        ->add_option("CLIENT", line->subject, "Its client id")
+        ->required();
+  };
+  add("show", "Show one client, its problems and its subscriptions", &ShowClient);
+  add("kick", "Disconnect a client; it may reconnect", &KickClient);
+  add("delete", "End a client's session, with subscriptions and queue", &DeleteClient);
+  commands
+      ->Add(clients, "delete-all", "End all sessions of a user, with subscriptions and queues",
+            [line](AskedNode& node) { return DeleteClientsOf(node, line->subject); })
+      ->add_option("--username", line->subject, "The user")
+      ->type_name("NAME")
+      ->required();
+  CLI::App* const queue = commands->Add(
+      app, "queue", "Show the first messages that wait for a client",
+      [line](AskedNode& node) { return ShowQueue(node, line->subject, line->peeked); });
+  queue->add_option("CLIENT", line->subject, "Its client id")->required();
+  AddOption(queue, "--limit", "N", &line->peeked, "Show at most N rows (default: 20)")
+      ->check(CLI::Range(1, 100));
+  CLI::App* const subscriptions = commands->Add(
+      app, "subscriptions", "Show subscriptions with their clients", [line](AskedNode& node) {
+        return ShowList(node, "/api/v1/subscriptions", "subscriptions", line->list,
+                        kSubscriptionColumns);
+      });
+  line->list.AddQuery(subscriptions, "--filter", "filter", "FILTER", "Only this very filter");
+  line->list.AddQuery(subscriptions, "--client", "client_id", "ID", "Only this client's");
+  line->list.AddRows(subscriptions);
+  CLI::App* const events =
+      commands->Add(app, "events", "Show connects, disconnects, refused logins, denials and drops",
+                    [line](AskedNode& node) { return ShowEvents(node, line->list, line->follow); });
+  line->list.AddQuery(events, "--kind", "kind", "KIND", "Only events of this kind")
+      ->check(IsOneOf(shard::kEventNames));
+  line->list.AddQuery(events, "--client", "client_id", "ID", "Only this client's");
+  line->list.AddQuery(events, "--user,--username", "username", "NAME", "Only this user's");
+  AddOption(events, "--limit", "N", &line->list.rows, "The newest so many (default: 100)")
+      ->check(CLI::Range(1, 1'000));
+  events->add_flag("--follow", line->follow, "Then show new ones as they come");
 }
 
 }  // namespace skein::ctl

@@ -11,10 +11,17 @@
 #include <string>
 #include <string_view>
 
-#include "cmd/skeinmqctl/commands.h"
 #include "cmd/skeinmqctl/http_client.h"
 
 namespace skein::ctl {
+
+// Documented in docs/admin-api.md.
+enum ExitCode : int {
+  kExitOk = 0,
+  kExitProblem = 1,  // the store or the node cannot be read, or verify found something
+  kExitUsage = 2,    // a wrong command line
+  kExitRefused = 3,  // the node says no: 401, 403, 404 or 409
+};
 
 int Fail(const std::string& why, std::ostream& err, ExitCode code = kExitProblem);
 

@@ -1,11 +1,16 @@
-#include "cmd/skeinmqctl/backup_command.h"
-
+// `skeinmqctl backup --to` and `skeinmqctl restore`.
+//
+// Purpose: a backup in an Archive is NAME/NODE/ for each node, a data directory, and then
+// NAME/manifest.json with the checksum of each file: without that it is incomplete. Thread: called
+// from main. Limits: a mebibyte in memory; three tries a file. Errors: one line, and an exit code.
 #define XXH_INLINE_ALL
 #include <xxhash.h>
 
+#include <CLI/CLI.hpp>
 #include <algorithm>
 #include <filesystem>
 #include <map>
+#include <memory>
 #include <nlohmann/json.hpp>
 #include <ostream>
 #include <set>
@@ -16,10 +21,24 @@
 #include "broker/config/cluster_peers.h"
 #include "cmd/skeinmqctl/admin_command.h"
 #include "cmd/skeinmqctl/archive.h"
+#include "cmd/skeinmqctl/node_commands.h"
 #include "storage/rocksdb/verify.h"
 
 namespace skein::ctl {
 namespace {
+
+struct BackupOptions {
+  std::string name;  // empty: the time
+  std::string to;    // empty: it stays on the nodes
+  size_t keep = 0;   // so many of those in a folder that are named by their time; 0: all
+};
+
+struct RestoreOptions {
+  std::string from;  // with the name of the backup
+  std::string node;
+  std::string data_dir;
+  bool if_empty = false;  // a data directory that is in use is no error
+};
 
 namespace fs = std::filesystem;
 using Json = nlohmann::json;
@@ -64,7 +83,7 @@ class BackupCopier {
  public:
   BackupCopier(const ServerOptions& server, Archive* archive)
       : client_(server), archive_(*archive) {}
-  ~BackupCopier() { client_.Ask({"DELETE", "/api/v1/backup/" + name_, {}, {}}).IgnoreError(); }
+  ~BackupCopier() { client_.Ask({"DELETE", "/api/v1/backup/" + name_}).IgnoreError(); }
 
   // Returns the bytes of each node.
   absl::StatusOr<std::map<std::string, uint64_t>> Run() {
@@ -109,8 +128,7 @@ class BackupCopier {
   absl::StatusOr<std::string> Fetch(const std::string& node, const std::string& file, uint64_t at) {
     return Ask({"GET",
                 "/api/v1/backup/" + name_,
-                {{"node", node}, {"file", file}, {"offset", std::to_string(at)}},
-                {}});
+                {{"node", node}, {"file", file}, {"offset", std::to_string(at)}}});
   }
 
   absl::StatusOr<std::vector<Json>> Make() {
@@ -256,8 +274,6 @@ absl::Status RestoreNode(const RestoreOptions& options) {
   return absl::OkStatus();
 }
 
-}  // namespace
-
 int MakeBackup(AskedNode& node, BackupOptions options) {
   if (options.name.empty())
     options.name = absl::FormatTime(kTimeAsName, absl::Now(), absl::UTCTimeZone());
@@ -316,6 +332,34 @@ int RestoreBackup(const RestoreOptions& options, std::ostream& out, std::ostream
   err << "note: if every node is restored, users, roles and bans are as of the backup: repeat the "
          "revocations that were made since\n";
   return kExitOk;
+}
+
+}  // namespace
+
+void AddBackupCommand(CLI::App* app, NodeCommands* commands) {
+  const auto options = std::make_shared<BackupOptions>();
+  CLI::App* const backup =
+      commands->Add(app, "backup", "Make a backup of each node",
+                    [options](AskedNode& node) { return MakeBackup(node, *options); });
+  backup->add_option("NAME", options->name, "Of the backup (default: the time)");
+  auto* const to =
+      AddOption(backup, "--to", "PLACE", &options->to,
+                "s3://BUCKET/PREFIX or a folder here (default: each node's backup.directory)");
+  AddOption(backup, "--keep", "N", &options->keep,
+            "Remove all but the newest N that are named by their time")
+      ->needs(to);
+}
+
+void AddRestoreCommand(CLI::App* app, NodeCommands* commands) {
+  const auto options = std::make_shared<RestoreOptions>();
+  CLI::App* const command = commands->AddLocal(
+      app, "restore", "Fill an empty data directory from a backup that was made with --to", options,
+      RestoreBackup);
+  AddDataDir(command, &options->data_dir);
+  AddOption(command, "--from", "BACKUP", &options->from, "s3://BUCKET/PREFIX/NAME or FOLDER/NAME")
+      ->required();
+  AddOption(command, "--node", "ID", &options->node, "The node.id")->required();
+  command->add_flag("--if-empty", options->if_empty, "A directory that has data is no error");
 }
 
 }  // namespace skein::ctl

@@ -90,7 +90,7 @@ constexpr char kZsh[] = R"sh(_skeinmqctl() {
 compdef _skeinmqctl skeinmqctl
 )sh";
 
-void PrintTable(const char* name, const CLI::App& app,
+void PrintCases(const char* name, const CLI::App& app,
                 std::vector<std::string> (*list)(const CLI::App&), std::ostream& out) {
   out << name << "() {\n  case \"$1\" in\n";
   Walk("", app, [&](const std::string& path, const CLI::App& each) {
@@ -107,8 +107,8 @@ void PrintCompletion(const CLI::App& app, const std::string& shell, std::ostream
            "as "
            "_skeinmqctl, or source it.\n";
   }
-  PrintTable("_skeinmqctl_words", app, &WordsOf, out);
-  PrintTable("_skeinmqctl_files", app, &FilesOf, out);
+  PrintCases("_skeinmqctl_words", app, &WordsOf, out);
+  PrintCases("_skeinmqctl_files", app, &FilesOf, out);
   out << (shell == "zsh" ? kZsh : kBash);
 }
 

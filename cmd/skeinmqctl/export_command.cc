@@ -1,12 +1,19 @@
+#include <CLI/CLI.hpp>
+#include <memory>
 #include <ostream>
 
-#include "cmd/skeinmqctl/ask.h"
-#include "cmd/skeinmqctl/commands.h"
 #include "cmd/skeinmqctl/json.h"
+#include "cmd/skeinmqctl/node_commands.h"
 #include "storage/rocksdb/inspect.h"
 
 namespace skein::ctl {
 namespace {
+
+struct ExportOptions {
+  std::string data_dir;
+  std::optional<std::string> client_id;  // only this session
+  bool only_retained = false;
+};
 
 absl::Status ExportSessions(storage::StoreView& view, const ExportOptions& options,
                             std::ostream& out) {
@@ -39,8 +46,6 @@ absl::Status ExportSessions(storage::StoreView& view, const ExportOptions& optio
   return status;
 }
 
-}  // namespace
-
 int ExportStore(const ExportOptions& options, std::ostream& out, std::ostream& err) {
   const auto view = storage::StoreView::Open(options.data_dir);
   if (!view.ok()) return Fail(std::string(view.status().message()), err);
@@ -51,6 +56,23 @@ int ExportStore(const ExportOptions& options, std::ostream& out, std::ostream& e
         [&](const mqtt::Message& message) { out << RetainedJson(message); });
   }
   return status.ok() ? kExitOk : Fail(std::string(status.message()), err);
+}
+
+}  // namespace
+
+void AddExportCommand(CLI::App* store, NodeCommands* commands) {
+  const auto options = std::make_shared<ExportOptions>();
+  CLI::App* const command = commands->AddLocal(
+      store, "export", "Print sessions, queues and retained messages as JSON lines", options,
+      ExportStore);
+  AddDataDir(command, &options->data_dir);
+  auto* one = AddOption(command, "--client-id", "ID", &options->client_id,
+                        "Only this session and its queue");
+  auto* retained =
+      command->add_flag("--retained", options->only_retained, "Only the retained messages");
+  auto* all = command->add_flag("--all")->description("Everything (the default)");
+  one->excludes(retained, all);
+  retained->excludes(all);
 }
 
 }  // namespace skein::ctl

@@ -30,8 +30,8 @@ struct ServerOptions {
 struct HttpRequest {
   std::string method = "GET";
   std::string path;
-  std::vector<std::pair<std::string, std::string>> query;
-  std::string body;
+  std::vector<std::pair<std::string, std::string>> query = {};
+  std::string body = {};
 };
 
 using HttpAnswer = net::HttpReply;

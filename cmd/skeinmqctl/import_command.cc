@@ -2,8 +2,10 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include <CLI/CLI.hpp>
 #include <algorithm>
 #include <filesystem>
+#include <memory>
 #include <ostream>
 #include <utility>
 
@@ -14,12 +16,19 @@
 #include "broker/config/node_rules.h"
 #include "broker/mosquitto/import.h"
 #include "broker/users/import/initial_users.h"
-#include "cmd/skeinmqctl/ask.h"
-#include "cmd/skeinmqctl/commands.h"
+#include "cmd/skeinmqctl/node_commands.h"
 #include "cmd/skeinmqctl/user_lists.h"
 
 namespace skein::ctl {
 namespace {
+
+// mosquitto.conf as our configuration, on `out` or in a file. What differs and what has no
+// counterpart is told on `err`, a line each.
+struct ImportOptions {
+  std::string file;
+  std::string output;  // empty: `out`
+  bool force = false;  // replaces the output if it is there
+};
 
 using mosquitto::SourceFile;
 
@@ -92,8 +101,6 @@ bool ReviewInitialUsers(const std::string& file, std::ostream& err) {
   return true;
 }
 
-}  // namespace
-
 int ImportConfiguration(const ImportOptions& options, std::ostream& out, std::ostream& err) {
   absl::StatusOr<std::string> text = ReadFile(options.file);
   if (!text.ok()) return Fail(std::string(text.status().message()), err);
@@ -121,6 +128,19 @@ int ImportConfiguration(const ImportOptions& options, std::ostream& out, std::os
   out << options.output << ": written; check it with skeinmqd --check-config --config "
       << options.output << "\n";
   return kExitOk;
+}
+
+}  // namespace
+
+void AddImportCommand(CLI::App* app, NodeCommands* commands) {
+  const auto options = std::make_shared<ImportOptions>();
+  CLI::App* const command = commands->AddLocal(
+      app, "import", "Write the configuration of a mosquitto.conf, and say what has no counterpart",
+      options, ImportConfiguration);
+  command->add_option("FILE", options->file, "The mosquitto.conf")->required();
+  auto* const output = AddOption(command, "--output", "FILE", &options->output,
+                                 "Write this file, not standard output");
+  command->add_flag("--force", options->force, "Replace the file if it is there")->needs(output);
 }
 
 }  // namespace skein::ctl

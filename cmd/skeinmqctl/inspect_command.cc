@@ -1,15 +1,23 @@
+#include <CLI/CLI.hpp>
 #include <iomanip>
+#include <memory>
 #include <nlohmann/json.hpp>
 #include <ostream>
 #include <vector>
 
-#include "cmd/skeinmqctl/ask.h"
-#include "cmd/skeinmqctl/commands.h"
 #include "cmd/skeinmqctl/json.h"
+#include "cmd/skeinmqctl/node_commands.h"
 #include "storage/rocksdb/inspect.h"
 
 namespace skein::ctl {
 namespace {
+
+struct InspectOptions {
+  std::string data_dir;
+  std::optional<std::string> client_id;
+  std::optional<uint32_t> partition;
+  bool json = false;
+};
 
 using OrderedJson = nlohmann::ordered_json;
 using storage::PartitionSummary;
@@ -128,8 +136,6 @@ int InspectSession(StoreView* view, const std::string& client_id, bool json, std
   return found ? kExitOk : Fail("no session of client id '" + client_id + "'", err);
 }
 
-}  // namespace
-
 int InspectStore(const InspectOptions& options, std::ostream& out, std::ostream& err) {
   const auto view = StoreView::Open(options.data_dir);
   if (!view.ok()) return Fail(std::string(view.status().message()), err);
@@ -138,6 +144,20 @@ int InspectStore(const InspectOptions& options, std::ostream& out, std::ostream&
   if (options.partition)
     return InspectPartition(view->get(), *options.partition, options.json, out, err);
   return InspectAll(view->get(), options.json, out, err);
+}
+
+}  // namespace
+
+void AddInspectCommand(CLI::App* store, NodeCommands* commands) {
+  const auto options = std::make_shared<InspectOptions>();
+  CLI::App* const command = commands->AddLocal(
+      store, "inspect", "Show what the store holds, or one session", options, InspectStore);
+  AddDataDir(command, &options->data_dir);
+  auto* id =
+      AddOption(command, "--client-id", "ID", &options->client_id, "Show this session in detail");
+  AddOption(command, "--partition", "N", &options->partition, "Show the sessions of this partition")
+      ->excludes(id);
+  command->add_flag("--json", options->json, "Print one JSON object");
 }
 
 }  // namespace skein::ctl

@@ -4,28 +4,17 @@
 
 namespace skein::ctl {
 
-NodeCommands::NodeCommands(CLI::App* app) {
-  AddServerOptions(app);
-  AddClusterCommands(app, this);
-  AddAdminCommands(app, this);
-  AddUserCommands(app, this);
-  AddTraceCommands(app, this);
-}
-
 void NodeCommands::AddServerOptions(CLI::App* sub) {
-  sub->add_option("--server", server_.url,
-                  "The node's admin.listen (default: http://127.0.0.1:9883)")
-      ->type_name("URL");
-  sub->add_option("--token-file", server_.token_file,
-                  "File whose first line is the token, as in admin.token_file or admin.tokens "
-                  "(default, without --server: /etc/skeinmq/admin-token if it may be read)")
-      ->type_name("FILE");
-  sub->add_option("--ca", server_.ca_file,
-                  "With https: the authority of the node's certificate (default: the system's)")
-      ->type_name("FILE");
-  auto* const cert = sub->add_option("--cert", server_.cert_file, "PEM: the client certificate")
-                         ->type_name("FILE");
-  auto* const key = sub->add_option("--key", server_.key_file, "Its key")->type_name("FILE");
+  AddOption(sub, "--server", "URL", &server_.url,
+            "The node's admin.listen (default: http://127.0.0.1:9883)");
+  AddOption(sub, "--token-file", "FILE", &server_.token_file,
+            "File whose first line is the token, as in admin.token_file or admin.tokens "
+            "(default, without --server: /etc/skeinmq/admin-token if it may be read)");
+  AddOption(sub, "--ca", "FILE", &server_.ca_file,
+            "With https: the authority of the node's certificate (default: the system's)");
+  auto* const cert =
+      AddOption(sub, "--cert", "FILE", &server_.cert_file, "PEM: the client certificate");
+  auto* const key = AddOption(sub, "--key", "FILE", &server_.key_file, "Its key");
   cert->needs(key);
   key->needs(cert);
   sub->add_flag("--json", json_, "Print what the node answers");
@@ -45,6 +34,14 @@ std::optional<int> NodeCommands::Run(std::ostream& out, std::ostream& err) const
     return command(node);
   }
   return std::nullopt;
+}
+
+void AddDataDir(CLI::App* command, std::string* data_dir) {
+  AddOption(command, "--data-dir", "DIR", data_dir, "The data directory of the node")->required();
+}
+
+CLI::App* AddGroup(CLI::App* to, const char* name, const char* help) {
+  return to->add_subcommand(name, help)->require_subcommand(1);
 }
 
 }  // namespace skein::ctl

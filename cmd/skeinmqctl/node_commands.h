@@ -1,7 +1,7 @@
-// The command line of what asks a running node.
+// The commands of skeinmqctl.
 //
-// Purpose: declares the commands, each with the options that say which node, and runs the one that
-// was given. Thread: called once, at start.
+// Purpose: keeps the commands that each *_command.cc declares, and runs the one that was given.
+// Thread: called once, at start.
 #pragma once
 
 #include <functional>
@@ -14,6 +14,7 @@
 
 namespace CLI {
 class App;
+class Option;
 }  // namespace CLI
 
 namespace skein::ctl {
@@ -21,11 +22,16 @@ namespace skein::ctl {
 class NodeCommands {
  public:
   // app: of skeinmqctl; it outlives this.
-  explicit NodeCommands(CLI::App* app);
+  explicit NodeCommands(CLI::App* app) { AddServerOptions(app); }
 
-  // A command below `to`. It keeps alive what its options are read into.
+  // A command below `to` that asks a node. It keeps alive what its options are read into.
   using Command = std::function<int(AskedNode& node)>;
   CLI::App* Add(CLI::App* to, const char* name, const char* help, Command command);
+  // A command that works on local files: run(*options, out, err).
+  CLI::App* AddLocal(auto* to, const char* name, const char* help, const auto& options, auto run) {
+    const auto command = [=](AskedNode& node) { return run(*options, node.out, node.err); };
+    return commands_.emplace_back(to->add_subcommand(name, help), command).first;
+  }
 
   // The exit code; nothing if the command line names another command.
   std::optional<int> Run(std::ostream& out, std::ostream& err) const;
@@ -39,13 +45,29 @@ class NodeCommands {
   std::vector<std::pair<CLI::App*, Command>> commands_;
 };
 
-// Clients, messages, bans and settings.
-void AddAdminCommands(CLI::App* app, NodeCommands* commands);
-// `skeinmqctl cluster`.
+// type: what --help calls the value. Each use takes one value, so that a name may follow it.
+CLI::Option* AddOption(auto* command, const char* flag, const char* type, auto* value,
+                       const char* help) {
+  return command->add_option(flag, *value, help)->type_name(type)->allow_extra_args(false);
+}
+void AddDataDir(CLI::App* command, std::string* data_dir);
+// A command that only has others below it.
+CLI::App* AddGroup(CLI::App* to, const char* name, const char* help);
+
+void AddInspectCommand(CLI::App* store, NodeCommands* commands);
+void AddVerifyCommand(CLI::App* store, NodeCommands* commands);
+void AddExportCommand(CLI::App* store, NodeCommands* commands);
+void AddPasswdCommand(CLI::App* app, NodeCommands* commands);
+void AddImportCommand(CLI::App* app, NodeCommands* commands);
+void AddRestoreCommand(CLI::App* app, NodeCommands* commands);
 void AddClusterCommands(CLI::App* app, NodeCommands* commands);
-// `skeinmqctl users` and `skeinmqctl roles`.
+void AddBackupCommand(CLI::App* app, NodeCommands* commands);
+void AddClientCommands(CLI::App* app, NodeCommands* commands);
+void AddMessageCommands(CLI::App* app, NodeCommands* commands);
+void AddBanCommands(CLI::App* app, NodeCommands* commands);
+void AddConnectorCommands(CLI::App* app, NodeCommands* commands);
+void AddSettingsCommands(CLI::App* app, NodeCommands* commands);
 void AddUserCommands(CLI::App* app, NodeCommands* commands);
-// `skeinmqctl trace` and `skeinmqctl explain`.
 void AddTraceCommands(CLI::App* app, NodeCommands* commands);
 
 }  // namespace skein::ctl

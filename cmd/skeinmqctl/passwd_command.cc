@@ -1,9 +1,11 @@
 // `skeinmqctl passwd`. The file is replaced as a whole, so that a broker never reads half of it,
 // and under a lock, so that no run undoes another. The password is asked for before that.
+#include <CLI/CLI.hpp>
 #include <algorithm>
 #include <filesystem>
 #include <iostream>
 #include <map>
+#include <memory>
 #include <set>
 #include <utility>
 
@@ -18,13 +20,29 @@
 #include "broker/auth/user_lines.h"
 #include "broker/base/read_file.h"
 #include "broker/base/write_file.h"
-#include "cmd/skeinmqctl/ask.h"
-#include "cmd/skeinmqctl/commands.h"
+#include "cmd/skeinmqctl/node_commands.h"
 #include "cmd/skeinmqctl/password_prompt.h"
 #include "cmd/skeinmqctl/user_lists.h"
 
 namespace skein::ctl {
 namespace {
+
+// Adds, changes or removes one user of a password file. The password comes from a file or, twice
+// and without echo, from the terminal, or from standard input: never from the command line, which
+// others can see. A file that a node would refuse afterwards is not written; of two such commands
+// at a time on one file the later one counts.
+struct PasswdOptions {
+  std::string file;
+  std::string user;
+  std::string password_file;  // first line; empty: terminal or standard input
+  bool remove = false;
+  bool check = false;            // only read the file as a node would; no user
+  bool scram = false;            // credentials for SCRAM-SHA-256 instead of argon2id hashes
+  uint32_t iterations = 65'536;  // with scram
+  bool generate = false;         // random passwords with a quick hash, which are printed
+  bool dry_run = false;          // of an import
+  UserList list;
+};
 
 absl::StatusOr<std::string> GetPassword(const PasswdOptions& options, std::ostream& err) {
   if (options.password_file.empty()) return AskPassword(err);
@@ -189,8 +207,7 @@ int GenerateOne(const PasswdOptions& options, std::ostream& out, std::ostream& e
   return kExitOk;
 }
 
-}  // namespace
-
+// Changes all users of a list in one step: they are imported, or get generated passwords.
 int ChangePasswords(const PasswdOptions& options, UserList list, std::ostream& out,
                     std::ostream& err) {
   if (list.file.empty() && list.count == 0)
@@ -231,6 +248,8 @@ int ChangePasswords(const PasswdOptions& options, UserList list, std::ostream& o
 }
 
 int ChangePassword(const PasswdOptions& options, std::ostream& out, std::ostream& err) {
+  if (options.user.empty() && (options.generate || !options.list.file.empty()))
+    return ChangePasswords(options, options.list, out, err);
   if (options.check) return Check(options, out, err);
   if (options.user.empty() || !ValidUser(options.user)) {
     err << "skeinmqctl: a user name is UTF-8 of 1 to 1024 bytes without ':' and control "
@@ -243,6 +262,51 @@ int ChangePassword(const PasswdOptions& options, std::ostream& out, std::ostream
   const absl::Status edited =
       WithFileLocked(options.file, [&] { return EditUsers(options, *line, out); });
   return edited.ok() ? kExitOk : Fail(std::string(edited.message()), err);
+}
+
+// Many users at once, beside the options for one.
+void DeclareBulkPasswd(CLI::App* passwd, PasswdOptions* options) {
+  auto* const generate = passwd->add_flag(
+      "--generate", options->generate,
+      "Make and print random passwords with a quick hash: for USER, --count or --names");
+  auto* const import = AddOption(passwd, "--import", "LIST", &options->list.file,
+                                 "Add or change the users of this list")
+                           ->excludes(generate)
+                           ->excludes("USER");
+  for (const char* const single : {"--password-file", "--delete", "--scram", "--check"}) {
+    generate->excludes(single);
+    import->excludes(single);
+  }
+  for (CLI::Option* const each : AddGenerateFlags(passwd, &options->list))
+    each->needs(generate)->excludes("USER");
+  for (CLI::Option* const each : AddImportFlags(passwd, &options->list))
+    each->needs(import);
+  AddColumnFlag(passwd, &options->list);
+  passwd->add_flag("--dry-run", options->dry_run, "Check the list, and write nothing")
+      ->needs(import);
+}
+
+}  // namespace
+
+void AddPasswdCommand(CLI::App* app, NodeCommands* commands) {
+  const auto options = std::make_shared<PasswdOptions>();
+  CLI::App* const command = commands->AddLocal(
+      app, "passwd", "Add, change or remove a user of a password file", options, ChangePassword);
+  command->add_option("FILE", options->file, "The file; made if it is not there")->required();
+  auto* user = command->add_option("USER", options->user, "The user name");
+  auto* from = AddOption(command, "--password-file", "FILE", &options->password_file,
+                         "Take the password from the first line of this file");
+  auto* remove = command->add_flag("--delete", options->remove, "Remove the user")->excludes(from);
+  auto* scram =
+      command->add_flag("--scram", options->scram, "The file has credentials for SCRAM-SHA-256");
+  AddOption(command, "--iterations", "N", &options->iterations,
+            "PBKDF2 rounds, 4096 to 10000000 (default: 65536)")
+      ->check(CLI::Range(4096, 10'000'000))
+      ->needs(scram)
+      ->excludes(remove);
+  command->add_flag("--check", options->check, "Only check each line of the file")
+      ->excludes(user, from, remove);
+  DeclareBulkPasswd(command, options.get());
 }
 
 }  // namespace skein::ctl

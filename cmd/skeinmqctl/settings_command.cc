@@ -1,17 +1,33 @@
 // Commands about publishing, settings and backups; see admin_command.h.
+#include <CLI/CLI.hpp>
 #include <fstream>
 #include <iostream>
 #include <iterator>
+#include <memory>
 #include <nlohmann/json.hpp>
 
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_split.h"
 #include "broker/base/json_text.h"
 #include "cmd/skeinmqctl/admin_command.h"
+#include "cmd/skeinmqctl/json.h"
 #include "cmd/skeinmqctl/table.h"
 
 namespace skein::ctl {
 namespace {
+
+struct BanOptions {
+  std::string client_id, user_name, address;
+  std::optional<uint64_t> seconds;
+  std::string until;
+  std::string note;
+};
+
+struct SettingsLine {
+  std::string subject;  // a node or a level
+  bool changed = false;
+  bool once = false;
+};
 
 using Json = nlohmann::json;
 
@@ -33,81 +49,9 @@ int ShowNodes(AskedNode& node, const HttpRequest& request, const std::vector<Col
   return silent ? kExitProblem : kExitOk;
 }
 
-std::optional<std::string> PayloadOf(AskedNode& node, const PublishOptions& publish) {
-  if (publish.message) return *publish.message;
-  if (publish.file.empty()) return std::string();
-  std::ifstream file;
-  if (publish.file != "-") {
-    file.open(publish.file, std::ios::binary);
-    if (!file) {
-      node.Fail("cannot read " + publish.file);
-      return std::nullopt;
-    }
-  }
-  std::istream& in = publish.file == "-" ? std::cin : file;
-  return std::string(std::istreambuf_iterator<char>(in), std::istreambuf_iterator<char>());
-}
-
-Json MessageBody(const PublishOptions& publish, const std::string& payload) {
-  Json body = {{"topic", publish.topic},
-               {"payload_base64", absl::Base64Escape(payload)},
-               {"qos", publish.qos},
-               {"retain", publish.retain}};
-  if (!publish.content_type.empty()) body["content_type"] = publish.content_type;
-  if (publish.expiry_seconds) body["expiry_seconds"] = *publish.expiry_seconds;
-  for (const std::string& property : publish.user_properties) {
-    const size_t equals = property.find('=');
-    body["user_properties"].push_back(
-        {property.substr(0, equals), equals == property.npos ? "" : property.substr(equals + 1)});
-  }
-  return body;
-}
-
-}  // namespace
-
-int TryConnector(AskedNode& node, const std::string& name, const TrialOptions& trial) {
-  const std::optional<std::string> payload = PayloadOf(node, trial.message);
-  if (!payload) return node.code;
-  Json body = MessageBody(trial.message, *payload);
-  body["client_id"] = trial.client_id;
-  body["user_name"] = trial.user_name;
-  const std::optional<HttpAnswer> answer =
-      node.Ask({"POST", "/api/v1/connectors/" + EscapeSegment(name) + "/try", {}, JsonText(body)});
-  if (!answer) return node.code;
-  const Json json = Json::parse(answer->body, nullptr, false);
-  if (!json.is_object() || !json.contains("warnings")) return node.NotUnderstood();
-  const std::string result = TextOf(json, "result");
-  if (node.json) {
-    node.out << answer->body;
-  } else if (result != "sent") {
-    node.out << (result == "dead" ? "it would be a dead letter"
-                                  : "the connector would be " + result)
-             << ": " << TextOf(json, "error") << "\n";
-  } else if (const Json shown = json.value("body", Json()); shown.is_string()) {
-    for (const absl::string_view line :
-         absl::StrSplit(shown.get<std::string>(), '\n', absl::SkipEmpty()))
-      node.out << TextOf({{"line", std::string(line)}}, "line") << "\n";
-  } else {
-    node.out << "rows: " << TextOf(json, "rows") << " (rolled back)\n";
-  }
-  for (const Json& warning : json["warnings"])
-    node.err << "skeinmqctl: warning: " << TextOf({{"text", warning}}, "text") << "\n";
-  return result == "sent" ? kExitOk : kExitProblem;
-}
-
-int Publish(AskedNode& node, const PublishOptions& publish) {
-  const std::optional<std::string> payload = PayloadOf(node, publish);
-  if (!payload) return node.code;
-  const std::string text = JsonText(MessageBody(publish, *payload));
-  return node.Show({"POST", "/api/v1/publish", {}, text}, [&](const Json& answer) {
-    node.out << (answer.value("no_subscriber", false) ? "published; no subscription matches\n"
-                                                      : "published\n");
-    return true;
-  });
-}
-
+// of: a node; empty: the one that is asked. changed: without what has its default.
 int ShowConfig(AskedNode& node, const std::string& of, bool changed) {
-  HttpRequest request{"GET", "/api/v1/config", {}, {}};
+  HttpRequest request{"GET", "/api/v1/config"};
   if (!of.empty()) request.query.emplace_back("node", of);
   return node.Show(request, [&](const Json& answer) {
     if (!answer.contains("values") || !answer["values"].is_array()) return false;
@@ -121,12 +65,13 @@ int ShowConfig(AskedNode& node, const std::string& of, bool changed) {
 }
 
 int ReloadConfig(AskedNode& node) {
-  return ShowNodes(node, {"POST", "/api/v1/config/reload", {}, {}},
+  return ShowNodes(node, {"POST", "/api/v1/config/reload"},
                    {{"NODE", "node"}, {"RELOADED", "reloaded"}, {"ERROR", "error"}});
 }
 
+// level: empty: show it.
 int LogLevelOf(AskedNode& node, const std::string& level) {
-  HttpRequest request{"GET", "/api/v1/log-level", {}, {}};
+  HttpRequest request{"GET", "/api/v1/log-level"};
   if (!level.empty()) {
     request.method = "PUT";
     request.body = Json{{"level", level}}.dump();
@@ -134,8 +79,42 @@ int LogLevelOf(AskedNode& node, const std::string& level) {
   return ShowNodes(node, request, {{"NODE", "node"}, {"LEVEL", "level"}});
 }
 
+const std::vector<Column> kBanColumns = {
+    {"CLIENT", "client_id"}, {"USER", "user_name"}, {"ADDRESS", "address"}, {"UNTIL", "until"},
+    {"SOURCE", "source"},    {"NODE", "node"},      {"NOTE", "note"}};
+
+int ListBans(AskedNode& node) {
+  return node.Show({"GET", "/api/v1/bans"}, [&](const Json& answer) {
+    if (!answer.contains("bans")) return false;
+    PrintTable(kBanColumns, answer["bans"], node.out);
+    TellSilent(answer, node.err);
+    return true;
+  });
+}
+
+int AddBan(AskedNode& node, const BanOptions& ban) {
+  nlohmann::ordered_json body;
+  if (!ban.client_id.empty()) body["client_id"] = ban.client_id;
+  if (!ban.user_name.empty()) body["user_name"] = ban.user_name;
+  if (!ban.address.empty()) body["address"] = ban.address;
+  if (ban.seconds) body["seconds"] = *ban.seconds;
+  if (!ban.until.empty()) body["until"] = ban.until;
+  if (!ban.note.empty()) body["note"] = ban.note;
+  return Do(node, {"POST", "/api/v1/bans", {}, JsonLine(body)}, "banned");
+}
+
+int RemoveBan(AskedNode& node, const BanOptions& ban) {
+  HttpRequest request{"DELETE", "/api/v1/bans"};
+  if (!ban.client_id.empty()) request.query.emplace_back("client_id", ban.client_id);
+  if (!ban.user_name.empty()) request.query.emplace_back("user_name", ban.user_name);
+  if (!ban.address.empty()) request.query.emplace_back("address", ban.address);
+  return Do(node, request, "no longer banned");
+}
+
+}  // namespace
+
 int Backup(AskedNode& node, const std::string& name) {
-  HttpRequest request{"POST", "/api/v1/backup", {}, {}};
+  HttpRequest request{"POST", "/api/v1/backup"};
   request.body = JsonText(Json{{"name", name}});
   return ShowNodes(node, request,
                    {{"NODE", "node"},
@@ -143,6 +122,49 @@ int Backup(AskedNode& node, const std::string& name) {
                     {"BYTES", "bytes"},
                     {"PATH", "path"},
                     {"ERROR", "error"}});
+}
+
+void AddBanCommands(CLI::App* app, NodeCommands* commands) {
+  const auto ban = std::make_shared<BanOptions>();
+  CLI::App* const bans = AddGroup(app, "bans", "Clients, users and addresses that may not connect");
+  commands->Add(bans, "list", "Show all bans", ListBans);
+  CLI::App* const add =
+      commands->Add(bans, "add", "Ban a client id, a user or an address on all nodes",
+                    [ban](AskedNode& node) { return AddBan(node, *ban); });
+  CLI::App* const remove = commands->Add(bans, "remove", "Lift a ban",
+                                         [ban](AskedNode& node) { return RemoveBan(node, *ban); });
+  for (CLI::App* const command : {add, remove}) {
+    auto* const who = command->add_option_group("target");
+    AddOption(who, "--client-id", "ID", &ban->client_id, "A client id");
+    AddOption(who, "--user-name", "NAME", &ban->user_name, "A user");
+    AddOption(who, "--address", "ADDRESS", &ban->address, "An address or a range");
+    who->require_option(1);
+  }
+  auto* const seconds =
+      add->add_option("--seconds", ban->seconds, "For so long (default: permanently)");
+  seconds->type_name("N");
+  AddOption(add, "--until", "TIME", &ban->until, "Until then, as 2027-01-31T12:00:00Z")
+      ->excludes(seconds);
+  AddOption(add, "--note", "TEXT", &ban->note, "The reason, for other operators");
+}
+
+void AddSettingsCommands(CLI::App* app, NodeCommands* commands) {
+  const auto line = std::make_shared<SettingsLine>();
+  CLI::App* const config = commands->Add(
+      app, "config", "Show the configuration in force, and where each value comes from",
+      [line](AskedNode& node) { return ShowConfig(node, line->subject, line->changed); });
+  AddOption(config, "--node", "ID", &line->subject, "Of this node (default: the one of --server)");
+  config->add_flag("--changed", line->changed, "Leave out keys that have their default");
+  commands->Add(app, "reload", "Read the configuration again, on all nodes", ReloadConfig);
+  commands
+      ->Add(app, "log-level", "Show the log level of all nodes, or set it until the next reload",
+            [line](AskedNode& node) { return LogLevelOf(node, line->subject); })
+      ->add_option("LEVEL", line->subject, "trace, debug, info, warn or error")
+      ->check(CLI::IsMember({"trace", "debug", "info", "warn", "error"}));
+  commands
+      ->Add(app, "top", "Show the load of all nodes, updated every second",
+            [line](AskedNode& node) { return Top(node, line->once); })
+      ->add_flag("--once", line->once, "Print once, without rates");
 }
 
 }  // namespace skein::ctl

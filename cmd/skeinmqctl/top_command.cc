@@ -77,7 +77,7 @@ int Top(AskedNode& node, bool once) {
   std::map<std::string, Totals> before;
   const bool screen = !once && !node.json && isatty(STDOUT_FILENO) != 0;
   do {
-    const auto answer = node.Ask({"GET", "/api/v1/overview", {}, {}});
+    const auto answer = node.Ask({"GET", "/api/v1/overview"});
     if (!answer) return node.code;
     const Json json = Json::parse(answer->body, nullptr, false);
     if (!json.is_object() || !json.contains("nodes") || !json["nodes"].is_array())

@@ -1,18 +1,40 @@
-#include "cmd/skeinmqctl/trace_command.h"
-
+// `skeinmqctl trace` and `skeinmqctl explain`: why a message arrives, or does not.
+//
+// Purpose: one function a command, over a node's admin API, which asks all nodes. Thread: called
+// once, at start. Errors: one line on `err`; kExitRefused when the node says no.
+#include <CLI/CLI.hpp>
 #include <atomic>
 #include <chrono>
 #include <csignal>
+#include <memory>
 #include <nlohmann/json.hpp>
 #include <ostream>
 #include <thread>
 
 #include "broker/base/json_text.h"
+#include "cmd/skeinmqctl/node_commands.h"
 #include "cmd/skeinmqctl/terminal_text.h"
 #include "cmd/skeinmqctl/trace_tables.h"
 
 namespace skein::ctl {
 namespace {
+
+struct ExplainOptions {
+  std::string topic;
+  std::string client_id;  // of the publisher; empty: not asked about
+  std::string user_name;  // of the publisher; empty: that of its session
+  uint32_t qos = 1;
+  bool retain = false;
+  bool subscribe = false;  // the client is judged only as a subscriber
+  uint32_t payload_bytes = 0;
+  std::optional<uint32_t> limit;
+};
+
+struct TraceOptions {
+  std::string client_id;  // or:
+  std::string topic;
+  uint32_t seconds = 60;
+};
 
 using Json = nlohmann::json;
 constexpr auto kPause = std::chrono::milliseconds(300);
@@ -54,7 +76,7 @@ int Follow(AskedNode& node, const std::string& path) {
   for (bool last = false;;) {
     // Once more after the signal, for what happened until then.
     last = interrupted;
-    HttpRequest request{"GET", path, {}, {}};
+    HttpRequest request{"GET", path};
     if (!after.empty()) request.query.emplace_back("after", after);
     const auto answer = node.AskJson(request);
     if (!answer) return node.code;
@@ -66,10 +88,8 @@ int Follow(AskedNode& node, const std::string& path) {
   }
 }
 
-}  // namespace
-
 int ExplainTopic(AskedNode& node, const ExplainOptions& options) {
-  HttpRequest request{"GET", "/api/v1/explain", {{"topic", options.topic}}, {}};
+  HttpRequest request{"GET", "/api/v1/explain", {{"topic", options.topic}}};
   if (!options.client_id.empty()) request.query.emplace_back("client_id", options.client_id);
   if (!options.user_name.empty()) request.query.emplace_back("username", options.user_name);
   request.query.emplace_back("qos", std::to_string(options.qos));
@@ -82,6 +102,7 @@ int ExplainTopic(AskedNode& node, const ExplainOptions& options) {
       request, [&](const Json& answer) { return PrintExplanation(answer, node.out, node.err); });
 }
 
+// Prints what happens until the time is over or SIGINT or SIGTERM comes; then the trace is deleted.
 int TraceMessages(AskedNode& node, const TraceOptions& options) {
   CatchSignals();
   Json body = {{"seconds", options.seconds}};
@@ -94,8 +115,41 @@ int TraceMessages(AskedNode& node, const TraceOptions& options) {
   node.err << "following for " << options.seconds << " s; Ctrl-C ends it\n";
   const std::string path = "/api/v1/traces/" + (*begun)["id"].get<std::string>();
   const int code = Follow(node, path);
-  node.Ask({"DELETE", path, {}, {}});
+  node.Ask({"DELETE", path});
   return code;
+}
+
+}  // namespace
+
+void AddTraceCommands(CLI::App* app, NodeCommands* commands) {
+  const auto explain = std::make_shared<ExplainOptions>();
+  CLI::App* const who = commands->Add(
+      app, "explain",
+      "Show which clients would get a message published now, and why others would not",
+      [explain](AskedNode& node) { return ExplainTopic(node, *explain); });
+  who->add_option("TOPIC", explain->topic, "The topic of the message, or a filter to subscribe to")
+      ->required();
+  AddOption(who, "--client", "ID", &explain->client_id,
+            "Say whether this client may publish and subscribe");
+  AddOption(who, "--user,--username", "NAME", &explain->user_name,
+            "The user that the client logs in as");
+  who->add_flag("--subscribe", explain->subscribe, "Judge the client only as a subscriber");
+  who->add_option("--qos", explain->qos, "Of the message (default: 1)")->check(CLI::Range(0, 2));
+  who->add_flag("--retain", explain->retain, "It would have RETAIN set");
+  who->add_option("--payload-bytes", explain->payload_bytes, "How large it would be (default: 0)");
+  who->add_option("--limit", explain->limit, "Show so many receivers (default: 100)");
+
+  const auto trace = std::make_shared<TraceOptions>();
+  CLI::App* const how = commands->Add(
+      app, "trace",
+      "Follow a client or a topic through all nodes, and say what happens to messages",
+      [trace](AskedNode& node) { return TraceMessages(node, *trace); });
+  CLI::Option* const client =
+      AddOption(how, "--client", "ID", &trace->client_id, "What this client does, and is given");
+  AddOption(how, "--topic", "FILTER", &trace->topic, "Messages with topics that match")
+      ->excludes(client);
+  how->add_option("--seconds", trace->seconds, "End after so long (default: 60; at most 3600)")
+      ->check(CLI::Range(1, 3'600));
 }
 
 }  // namespace skein::ctl

@@ -11,6 +11,7 @@
 #include "broker/users/import/csv.h"
 #include "broker/users/import/read.h"
 #include "cmd/skeinmqctl/ask.h"
+#include "cmd/skeinmqctl/node_commands.h"
 
 namespace skein::ctl {
 namespace {
@@ -67,23 +68,16 @@ std::vector<CLI::Option*> AddGenerateFlags(CLI::App* command, UserList* list) {
   return {count,
           command->add_option("--prefix", list->prefix, "Of their names (default: device-)")
               ->needs(count),
-          command
-              ->add_option("--names", list->file,
-                           "A name on each line, or CSV with a column name; -: standard input")
-              ->type_name("FILE")
+          AddOption(command, "--names", "FILE", &list->file,
+                    "A name on each line, or CSV with a column name; -: standard input")
               ->excludes(count),
-          command
-              ->add_option("--output", list->output,
-                           "Write names and passwords to this new file, not to standard output")
-              ->type_name("FILE")};
+          AddOption(command, "--output", "FILE", &list->output,
+                    "Write names and passwords to this new file, not to standard output")};
 }
 
 void AddColumnFlag(CLI::App* command, UserList* list) {
-  command
-      ->add_option("--ignore-column", list->settings.ignored_columns,
-                   "Leave out this column of a table, which restricts no user")
-      ->type_name("TITLE")
-      ->allow_extra_args(false);
+  AddOption(command, "--ignore-column", "TITLE", &list->settings.ignored_columns,
+            "Leave out this column of a table, which restricts no user");
 }
 
 bool ReportErrors(const users::Import& import, std::ostream& err) {

@@ -1,11 +1,16 @@
-#include "cmd/skeinmqctl/users_bulk.h"
-
+// `skeinmqctl users import`, `generate` and `export`.
+//
+// Purpose: many built-in users at once. A file is judged whole before anything is written; then it
+// goes to the node in batches, and a run that broke off can be repeated with --merge. Thread:
+// called once, at start. Errors: lines on `err`; kExitRefused when the node says no.
+#include <CLI/CLI.hpp>
 #include <algorithm>
 #include <array>
 #include <chrono>
 #include <ctime>
 #include <fstream>
 #include <map>
+#include <memory>
 #include <nlohmann/json.hpp>
 #include <ostream>
 #include <thread>
@@ -18,12 +23,22 @@
 #include "broker/base/write_file.h"
 #include "broker/users/user_json.h"
 #include "cmd/skeinmqctl/json.h"
+#include "cmd/skeinmqctl/node_commands.h"
 #include "cmd/skeinmqctl/password_prompt.h"
+#include "cmd/skeinmqctl/user_lists.h"
 #include "cmd/skeinmqctl/users_command.h"
 #include "cmd/skeinmqctl/users_preview.h"
 
 namespace skein::ctl {
 namespace {
+
+struct BulkOptions {
+  UserList list;
+  bool dry_run = false;
+  bool merge = false;      // the cluster may have users; those stay as they are
+  bool overwrite = false;  // like `merge`, but the file's users replace existing ones
+  std::string try_user;    // the user whose password, from standard input, is checked first
+};
 
 using BulkJson = nlohmann::ordered_json;
 
@@ -157,8 +172,6 @@ int PrintDryRun(AskedNode& node, const users::Import& import, const users::Previ
   return kExitOk;
 }
 
-}  // namespace
-
 int ImportUsers(AskedNode& node, const BulkOptions& options) {
   if (options.list.file == "-" && !options.try_user.empty())
     return node.Fail("--try reads the password from standard input; name a file", kExitUsage);
@@ -232,6 +245,7 @@ int GenerateUsers(AskedNode& node, BulkOptions options) {
   return AwaitAllNodes(node, sender.last_answer());
 }
 
+// JSON Lines with the hashes. If `output` is empty, writes to node.out.
 int ExportUsers(AskedNode& node, const std::string& output) {
   if (std::string first; std::getline(std::ifstream(output), first) && first == "name,password")
     return node.Fail(output +
@@ -239,7 +253,7 @@ int ExportUsers(AskedNode& node, const std::string& output) {
   const auto fill = [&](const ByteSink& sink) {
     for (BulkJson next = ""; next.is_string();) {
       auto page =
-          node.AskJson({"GET", "/api/v1/user-export", {{"cursor", next.get<std::string>()}}, {}});
+          node.AskJson({"GET", "/api/v1/user-export", {{"cursor", next.get<std::string>()}}});
       if (!page) return absl::CancelledError();
       std::string lines;
       for (const BulkJson& role : (*page)["roles"]) {
@@ -260,6 +274,50 @@ int ExportUsers(AskedNode& node, const std::string& output) {
           : WriteFile(output, 0600, fill);
   if (status.ok() || node.code != kExitOk) return node.code;
   return node.Fail(std::string(status.message()));
+}
+
+}  // namespace
+
+void AddBulkUserCommands(CLI::App* users, NodeCommands* commands) {
+  const auto bulk = std::make_shared<BulkOptions>();
+  users::ImportSettings* const settings = &bulk->list.settings;
+  const auto add_for_all = [&](CLI::App* to) {
+    AddOption(to, "--role", "ROLE", &settings->roles, "Give each user this role, too");
+    to->add_flag("--tie-client-id", settings->tie_client_id,
+                 "A user has its name as client id, and no other client may use that");
+    AddColumnFlag(to, &bulk->list);
+  };
+  CLI::App* const generate =
+      commands->Add(users, "generate", "Add many users, and print their passwords as CSV",
+                    [bulk](AskedNode& node) { return GenerateUsers(node, *bulk); });
+  AddGenerateFlags(generate, &bulk->list);
+  add_for_all(generate);
+  CLI::App* const importer =
+      commands->Add(users, "import", "Add the users and roles of a file, with their passwords",
+                    [bulk](AskedNode& node) { return ImportUsers(node, *bulk); });
+  importer->add_option("FILE", bulk->list.file, "The file; -: standard input")
+      ->required()
+      ->check([](const std::string& file) { return file.empty() ? "the name is empty" : ""; });
+  AddImportFlags(importer, &bulk->list);
+  AddOption(importer, "--rules", "FILE", &bulk->list.emqx_rule_files,
+            "EMQX: an answer of its API with rules of users, of clients or of all");
+  add_for_all(importer);
+  importer->add_flag_callback(
+      "--no-password",
+      [settings] { settings->passwords = users::ImportSettings::Passwords::kNone; },
+      "Rows may have no password: those users log in by certificate");
+  importer->add_flag("--dry-run", bulk->dry_run, "Check everything, and write nothing");
+  AddOption(importer, "--try", "USER", &bulk->try_user,
+            "First try this user's login; the password is read from standard input");
+  auto* const merge = importer->add_flag("--merge", bulk->merge,
+                                         "The cluster may have users; they stay as they are");
+  importer->add_flag("--overwrite", bulk->overwrite, "The file's users and roles replace others")
+      ->excludes(merge);
+  commands
+      ->Add(users, "export", "Print all users and roles as JSON Lines, with the hashes",
+            [bulk](AskedNode& node) { return ExportUsers(node, bulk->list.output); })
+      ->add_option("--output", bulk->list.output, "Write this file, for its owner only")
+      ->type_name("FILE");
 }
 
 }  // namespace skein::ctl

@@ -1,6 +1,8 @@
 #include "cmd/skeinmqctl/users_command.h"
 
+#include <CLI/CLI.hpp>
 #include <chrono>
+#include <memory>
 #include <nlohmann/json.hpp>
 #include <ostream>
 #include <thread>
@@ -12,7 +14,9 @@
 #include "broker/base/json_text.h"
 #include "broker/base/read_file.h"
 #include "broker/users/user_json.h"
+#include "cmd/skeinmqctl/admin_command.h"
 #include "cmd/skeinmqctl/json.h"
+#include "cmd/skeinmqctl/node_commands.h"
 #include "cmd/skeinmqctl/password_prompt.h"
 #include "cmd/skeinmqctl/table.h"
 
@@ -120,6 +124,150 @@ bool PrintWithRules(const nlohmann::json& object, std::ostream& out) {
   return true;
 }
 
+int AddUser(AskedNode& node, const UserOptions& user) {
+  std::optional<UserBody> body = BodyOfUser(node, user);
+  if (!body) return node.code;
+  // JSON would replace what is not UTF-8.
+  if (const std::string flaw = users::FlawOfName(user.name); !flaw.empty())
+    return node.Fail("the name " + auth::Quoted(user.name) + " " + flaw, kExitUsage);
+  (*body)["name"] = user.name;
+  return SendChange(node, "POST", "/api/v1/users", *body,
+                    "user " + auth::Quoted(user.name) + " added");
+}
+
+int ChangeUser(AskedNode& node, const UserOptions& user) {
+  const std::optional<UserBody> body = BodyOfUser(node, user);
+  if (!body) return node.code;
+  if (body->empty()) return node.Fail("nothing is to be changed; see --help", kExitUsage);
+  const char* const done = !user.disabled ? " changed" : *user.disabled ? " disabled" : " enabled";
+  return SendChange(node, "PATCH", UserPath(user.name), *body,
+                    "user " + auth::Quoted(user.name) + done);
+}
+
+int ShowUser(AskedNode& node, const std::string& name) {
+  return node.Show({"GET", UserPath(name)},
+                   [&](const nlohmann::json& user) { return PrintWithRules(user, node.out); });
+}
+
+int DeleteUser(AskedNode& node, const std::string& name) {
+  return SendChange(node, "DELETE", UserPath(name), nullptr,
+                    "user " + auth::Quoted(name) + " deleted");
+}
+
+// role: its name, rules and note.
+int SetRole(AskedNode& node, const UserOptions& role) {
+  const std::optional<UserBody> body = BodyOfUser(node, role);
+  if (!body) return node.code;
+  if (!body->contains("rules"))
+    return node.Fail("give the rules: --file, --publish, --subscribe or --no-rules", kExitUsage);
+  return SendChange(node, "PUT", RolePath(role.name), *body,
+                    "role " + auth::Quoted(role.name) + " set");
+}
+
+int ShowRole(AskedNode& node, const std::string& name) {
+  return node.Show({"GET", RolePath(name)},
+                   [&](const nlohmann::json& role) { return PrintWithRules(role, node.out); });
+}
+
+int DeleteRole(AskedNode& node, const std::string& name) {
+  return SendChange(node, "DELETE", RolePath(name), nullptr,
+                    "role " + auth::Quoted(name) + " deleted");
+}
+
+int ListUsers(AskedNode& node, const ListOptions& list) {
+  return ShowList(node, "/api/v1/users", "users", list,
+                  {{"USER", "name"},
+                   {"ROLES", "roles"},
+                   {"CLIENT", "client_id"},
+                   {"PASSWORDS", "passwords"},
+                   {"DISABLED", "disabled"},
+                   {"SUPERUSER", "superuser"},
+                   {"NOTE", "note"}});
+}
+
+int ListRoles(AskedNode& node, const ListOptions& list) {
+  return ShowList(node, "/api/v1/roles", "roles", list,
+                  {{"ROLE", "name"}, {"USERS", "users"}, {"NOTE", "note"}});
+}
+
+void AddRuleFlags(CLI::App* command, RuleOptions* rules) {
+  auto* const file =
+      AddOption(command, "--file", "FILE", &rules->file, "Rules as in acl.yaml; -: standard input");
+  auto* const publish =
+      AddOption(command, "--publish", "FILTER", &rules->publish,
+                "Allow to publish there, also retained and as a will; %u is the user name");
+  auto* const subscribe = AddOption(command, "--subscribe", "FILTER", &rules->subscribe,
+                                    "Allow to subscribe there, also in any shared group");
+  command->add_flag("--no-rules", rules->none, "Remove all rules")
+      ->excludes(file, publish, subscribe);
+}
+
+CLI::Option* AddUserFlags(CLI::App* command, UserOptions* user) {
+  AddRuleFlags(command, &user->rules);
+  AddOption(command, "--client-id", "ID", &user->client_id,
+            "Its client id, which no other user may use; '': any");
+  command->add_option("--note", user->note, "For people");
+  command->add_flag_function(
+      "--superuser,!--no-superuser", [user](int64_t count) { user->superuser = count > 0; },
+      "No rule is asked about it");
+  return AddOption(command, "--role", "ROLE", &user->roles,
+                   "Its roles, asked in this order after its own rules");
+}
+
+void AddSingleUserCommands(CLI::App* users, NodeCommands* commands) {
+  const auto user = std::make_shared<UserOptions>();
+  const auto add = [&](const char* name, const char* help, const NodeCommands::Command& command) {
+    CLI::App* const sub = commands->Add(users, name, help, command);
+    sub->add_option("USER", user->name, "The user name")->required();
+    return sub;
+  };
+  CLI::App* const create = add("add", "Add a user, and print its generated password",
+                               [user](AskedNode& node) { return AddUser(node, *user); });
+  AddUserFlags(create, user.get());
+  create->add_flag("--no-password", user->no_password, "It logs in by its certificate")
+      ->excludes(AddPasswordFlag(create, user.get()));
+  add("show", "Show a user and its own rules",
+      [user](AskedNode& node) { return ShowUser(node, user->name); });
+  CLI::App* const set = add("set", "Replace what is given of a user; connected clients follow",
+                            [user](AskedNode& node) { return ChangeUser(node, *user); });
+  set->add_flag("--no-roles", user->no_roles, "Remove all roles")
+      ->excludes(AddUserFlags(set, user.get()));
+  for (const bool disabled : {true, false}) {
+    add(disabled ? "disable" : "enable",
+        disabled ? "Disconnect a user and refuse it; its sessions stay" : "Let a user in again",
+        [user, disabled](AskedNode& node) {
+          user->disabled = disabled;
+          return ChangeUser(node, *user);
+        });
+  }
+  add("delete", "Disconnect a user and remove it; no client gets its sessions",
+      [user](AskedNode& node) { return DeleteUser(node, user->name); });
+}
+
+void AddRoleCommands(CLI::App* app, NodeCommands* commands) {
+  CLI::App* const roles = AddGroup(app, "roles", "Access rules that built-in users share");
+  const auto list = std::make_shared<ListOptions>();
+  CLI::App* const listing =
+      commands->Add(roles, "list", "Show roles, and how many users have each",
+                    [list](AskedNode& node) { return ListRoles(node, *list); });
+  list->AddQuery(listing, "--prefix", "prefix", "TEXT", "Only names that begin with it");
+  list->AddRows(listing);
+  const auto role = std::make_shared<UserOptions>();
+  const auto add = [&](const char* name, const char* help, const NodeCommands::Command& command) {
+    CLI::App* const sub = commands->Add(roles, name, help, command);
+    sub->add_option("ROLE", role->name, "Its name")->required();
+    return sub;
+  };
+  CLI::App* const set = add("set", "Add or replace a role; connected clients follow",
+                            [role](AskedNode& node) { return SetRole(node, *role); });
+  AddRuleFlags(set, &role->rules);
+  set->add_option("--note", role->note, "For people");
+  add("show", "Show a role's rules",
+      [role](AskedNode& node) { return ShowRole(node, role->name); });
+  add("delete", "Remove a role that no user has",
+      [role](AskedNode& node) { return DeleteRole(node, role->name); });
+}
+
 }  // namespace
 
 int AwaitAllNodes(AskedNode& node, const nlohmann::ordered_json& answer) {
@@ -141,26 +289,6 @@ int AwaitAllNodes(AskedNode& node, const nlohmann::ordered_json& answer) {
                                 "`skeinmqctl cluster status`"));
 }
 
-int AddUser(AskedNode& node, const UserOptions& user) {
-  std::optional<UserBody> body = BodyOfUser(node, user);
-  if (!body) return node.code;
-  // JSON would replace what is not UTF-8.
-  if (const std::string flaw = users::FlawOfName(user.name); !flaw.empty())
-    return node.Fail("the name " + auth::Quoted(user.name) + " " + flaw, kExitUsage);
-  (*body)["name"] = user.name;
-  return SendChange(node, "POST", "/api/v1/users", *body,
-                    "user " + auth::Quoted(user.name) + " added");
-}
-
-int ChangeUser(AskedNode& node, const UserOptions& user) {
-  const std::optional<UserBody> body = BodyOfUser(node, user);
-  if (!body) return node.code;
-  if (body->empty()) return node.Fail("nothing is to be changed; see --help", kExitUsage);
-  const char* const done = !user.disabled ? " changed" : *user.disabled ? " disabled" : " enabled";
-  return SendChange(node, "PATCH", UserPath(user.name), *body,
-                    "user " + auth::Quoted(user.name) + done);
-}
-
 int RotatePassword(AskedNode& node, const UserOptions& user) {
   const std::optional<UserBody> body = BodyOfUser(node, user);
   if (!body) return node.code;
@@ -171,33 +299,24 @@ int RotatePassword(AskedNode& node, const UserOptions& user) {
                     "user " + auth::Quoted(user.name) + done);
 }
 
-int ShowUser(AskedNode& node, const std::string& name) {
-  return node.Show({"GET", UserPath(name), {}, {}},
-                   [&](const nlohmann::json& user) { return PrintWithRules(user, node.out); });
+CLI::Option* AddPasswordFlag(CLI::App* command, UserOptions* user) {
+  return command->add_flag("--password-stdin", user->password_stdin,
+                           "Take the password from standard input; it gets the slow hash argon2id");
 }
 
-int DeleteUser(AskedNode& node, const std::string& name) {
-  return SendChange(node, "DELETE", UserPath(name), nullptr,
-                    "user " + auth::Quoted(name) + " deleted");
-}
-
-int SetRole(AskedNode& node, const UserOptions& role) {
-  const std::optional<UserBody> body = BodyOfUser(node, role);
-  if (!body) return node.code;
-  if (!body->contains("rules"))
-    return node.Fail("give the rules: --file, --publish, --subscribe or --no-rules", kExitUsage);
-  return SendChange(node, "PUT", RolePath(role.name), *body,
-                    "role " + auth::Quoted(role.name) + " set");
-}
-
-int ShowRole(AskedNode& node, const std::string& name) {
-  return node.Show({"GET", RolePath(name), {}, {}},
-                   [&](const nlohmann::json& role) { return PrintWithRules(role, node.out); });
-}
-
-int DeleteRole(AskedNode& node, const std::string& name) {
-  return SendChange(node, "DELETE", RolePath(name), nullptr,
-                    "role " + auth::Quoted(name) + " deleted");
+void AddUserCommands(CLI::App* app, NodeCommands* commands) {
+  CLI::App* const users = AddGroup(app, "users", "The built-in users of the cluster");
+  const auto list = std::make_shared<ListOptions>();
+  CLI::App* const listing =
+      commands->Add(users, "list", "Show users, by name",
+                    [list](AskedNode& node) { return ListUsers(node, *list); });
+  list->AddQuery(listing, "--prefix", "prefix", "TEXT", "Only names that begin with it");
+  list->AddQuery(listing, "--role", "role", "TEXT", "Only users with this role");
+  list->AddRows(listing);
+  AddSingleUserCommands(users, commands);
+  AddRotationCommands(users, commands);
+  AddBulkUserCommands(users, commands);
+  AddRoleCommands(app, commands);
 }
 
 }  // namespace skein::ctl

@@ -9,7 +9,7 @@
 #include <string>
 #include <vector>
 
-#include "cmd/skeinmqctl/ask.h"
+#include "cmd/skeinmqctl/node_commands.h"
 
 namespace skein::ctl {
 
@@ -36,16 +36,12 @@ struct UserOptions {
   bool finish = false;
 };
 
-int AddUser(AskedNode& node, const UserOptions& user);
-int ChangeUser(AskedNode& node, const UserOptions& user);
-int RotatePassword(AskedNode& node, const UserOptions& user);
-int ShowUser(AskedNode& node, const std::string& name);
-int DeleteUser(AskedNode& node, const std::string& name);
+// The commands of `users` that change many users at a time.
+void AddRotationCommands(CLI::App* users, NodeCommands* commands);
+void AddBulkUserCommands(CLI::App* users, NodeCommands* commands);
 
-// role: its name, rules and note.
-int SetRole(AskedNode& node, const UserOptions& role);
-int ShowRole(AskedNode& node, const std::string& name);
-int DeleteRole(AskedNode& node, const std::string& name);
+CLI::Option* AddPasswordFlag(CLI::App* command, UserOptions* user);
+int RotatePassword(AskedNode& node, const UserOptions& user);
 
 // If the answer to a change names silent nodes, waits until they have applied the change. Returns
 // the exit code.

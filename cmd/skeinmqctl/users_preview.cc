@@ -24,7 +24,7 @@ class Previewer {
   Previewer(AskedNode& node, const users::Import& import) : node_(node), import_(import) {}
 
   std::optional<users::Preview> Run() {
-    const auto first = node_.AskJson({"GET", "/api/v1/users", {{"limit", "1"}}, {}});
+    const auto first = node_.AskJson({"GET", "/api/v1/users", {{"limit", "1"}}});
     if (!first) return std::nullopt;
     preview_.total = first->value("total", uint64_t{0});
     preview_.open_without_role = first->value("open_without_role", false);
@@ -46,8 +46,7 @@ class Previewer {
       const auto page = node_.AskJson(
           {"GET",
            absl::StrCat("/api/v1/", list),
-           {{parameter, value}, {"limit", "1000"}, {"cursor", next.get<std::string>()}},
-           {}});
+           {{parameter, value}, {"limit", "1000"}, {"cursor", next.get<std::string>()}}});
       if (!page) return false;
       if (!page->contains(list) || !page->contains("next")) return node_.NotUnderstood(), false;
       for (const users::Json& row : (*page)[list]) {

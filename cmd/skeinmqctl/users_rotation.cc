@@ -1,8 +1,12 @@
-#include "cmd/skeinmqctl/users_rotation.h"
-
+// `skeinmqctl users rotate --role` and `users rotations`.
+//
+// Purpose: changes the passwords of a fleet without locking a device out. Thread: called once, at
+// start. Errors: lines on `err`; kExitRefused when the node says no.
+#include <CLI/CLI.hpp>
 #include <filesystem>
 #include <fstream>
 #include <map>
+#include <memory>
 #include <nlohmann/json.hpp>
 #include <ostream>
 #include <set>
@@ -12,12 +16,20 @@
 #include "broker/base/write_file.h"
 #include "broker/users/import/csv.h"
 #include "cmd/skeinmqctl/json.h"
+#include "cmd/skeinmqctl/node_commands.h"
 #include "cmd/skeinmqctl/table.h"
 #include "cmd/skeinmqctl/user_lists.h"
 #include "cmd/skeinmqctl/users_command.h"
 
 namespace skein::ctl {
 namespace {
+
+struct RotationOptions {
+  std::string role;    // for ListRotations(), empty means all users
+  std::string action;  // start, finish or cancel
+  bool force = false;
+  std::string output;  // a new file for the passwords; empty: standard output
+};
 
 using RotationJson = nlohmann::ordered_json;
 
@@ -53,7 +65,7 @@ int RotatePages(AskedNode& node, const RotationOptions& options, std::ostream& s
 
 int StartRoleRotation(AskedNode& node, const RotationOptions& options) {
   // A wrong role or an older node must not leave an empty file behind.
-  if (!node.Ask({"GET", kRotationsRoute, {{"role", options.role}, {"limit", "1"}}, {}}))
+  if (!node.Ask({"GET", kRotationsRoute, {{"role", options.role}, {"limit", "1"}}}))
     return node.code;
   std::ofstream file;
   if (!options.output.empty()) {
@@ -78,8 +90,7 @@ int StartRoleRotation(AskedNode& node, const RotationOptions& options) {
   return code;
 }
 
-}  // namespace
-
+// Finishing or cancelling returns kExitProblem while rotations of the role stay open.
 int RotateRole(AskedNode& node, const RotationOptions& options) {
   if (options.action == "start") return StartRoleRotation(node, options);
   RotationTotals totals;
@@ -97,15 +108,14 @@ int RotateRole(AskedNode& node, const RotationOptions& options) {
       " one; see `users rotations`, or add --force"));
 }
 
+// Counts the open rotations, and lists the users that are not known to use their new password.
 int ListRotations(AskedNode& node, const RotationOptions& options) {
   std::map<std::string, uint64_t> counts = {{"new", 0}, {"old", 0}, {"unknown", 0}};
   RotationJson pending = RotationJson::array();
   std::set<RotationJson> silent;
   for (RotationJson next = ""; next.is_string();) {
-    auto page = node.AskJson({"GET",
-                              kRotationsRoute,
-                              {{"role", options.role}, {"cursor", next.get<std::string>()}},
-                              {}});
+    auto page = node.AskJson(
+        {"GET", kRotationsRoute, {{"role", options.role}, {"cursor", next.get<std::string>()}}});
     if (!page) return node.code;
     for (const RotationJson& row : (*page)["users"]) {
       const std::string uses = row.value("uses", "unknown");
@@ -134,6 +144,52 @@ int ListRotations(AskedNode& node, const RotationOptions& options) {
     node.err << "skeinmqctl: node " << JsonText(name)
              << " does not answer, and its clients may use old passwords\n";
   return kExitOk;
+}
+
+}  // namespace
+
+void AddRotationCommands(CLI::App* users, NodeCommands* commands) {
+  const auto user = std::make_shared<UserOptions>();
+  const auto many = std::make_shared<RotationOptions>();
+  const auto run = [user, many](AskedNode& node) {
+    if (!user->name.empty()) return RotatePassword(node, *user);
+    if (many->role.empty()) return node.Fail("give a USER or --role", kExitUsage);
+    if (user->keep_old) many->action = "start";
+    if (user->finish) many->action = "finish";
+    if (many->action.empty())
+      return node.Fail("--role needs --keep-old, --finish or --cancel", kExitUsage);
+    return RotateRole(node, *many);
+  };
+  CLI::App* const rotate = commands->Add(
+      users, "rotate", "Give a user, or each user of a role, a new password, and print it", run);
+  auto* const name = rotate->add_option("USER", user->name, "The user name");
+  auto* const chosen = AddPasswordFlag(rotate, user.get());
+  auto* const role =
+      rotate->add_option("--role", many->role, "All users with this role")->excludes(name, chosen);
+  auto* const keep =
+      rotate->add_flag("--keep-old", user->keep_old, "The old password holds, too, until --finish");
+  auto* const finish =
+      rotate
+          ->add_flag("--finish", user->finish,
+                     "Revoke the old password; with --role, of users that use the new one")
+          ->excludes(keep, chosen);
+  rotate
+      ->add_flag_callback(
+          "--cancel", [many] { many->action = "cancel"; },
+          "Revoke the new password of users that use only the old one")
+      ->needs(role)
+      ->excludes(keep, finish);
+  rotate
+      ->add_flag("--force", many->force,
+                 "Finish or cancel for all users, even if that locks devices out")
+      ->needs(role)
+      ->excludes(keep);
+  AddOption(rotate, "--output", "FILE", &many->output, "Write names and passwords to this new file")
+      ->needs(role, keep);
+  commands
+      ->Add(users, "rotations", "Show who has two passwords and may still use the old one",
+            [many](AskedNode& node) { return ListRotations(node, *many); })
+      ->add_option("--role", many->role, "Only users with this role");
 }
 
 }  // namespace skein::ctl

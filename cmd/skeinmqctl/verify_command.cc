@@ -1,14 +1,21 @@
+#include <CLI/CLI.hpp>
+#include <memory>
 #include <nlohmann/json.hpp>
 #include <ostream>
 
 #include "broker/base/json_text.h"
 #include "cluster/coordinator/cluster_state.h"
 #include "cluster/coordinator/node_file.h"
-#include "cmd/skeinmqctl/commands.h"
+#include "cmd/skeinmqctl/node_commands.h"
 #include "storage/rocksdb/verify.h"
 
 namespace skein::ctl {
 namespace {
+
+struct VerifyOptions {
+  std::string data_dir;
+  bool json = false;
+};
 
 void VerifyNodeFile(const std::string& data_dir, storage::VerifyReport* report) {
   cluster::NodeFile file{data_dir};
@@ -62,8 +69,6 @@ void PrintText(const storage::VerifyReport& report, std::ostream& out) {
   }
 }
 
-}  // namespace
-
 int VerifyStore(const VerifyOptions& options, std::ostream& out, std::ostream& /*err*/) {
   storage::VerifyReport report = storage::VerifyStore(options.data_dir);
   VerifyNodeFile(options.data_dir, &report);
@@ -73,6 +78,16 @@ int VerifyStore(const VerifyOptions& options, std::ostream& out, std::ostream& /
     PrintText(report, out);
   }
   return report.problem_count == 0 ? kExitOk : kExitProblem;
+}
+
+}  // namespace
+
+void AddVerifyCommand(CLI::App* store, NodeCommands* commands) {
+  const auto options = std::make_shared<VerifyOptions>();
+  CLI::App* const command = commands->AddLocal(
+      store, "verify", "Read everything and check that it fits together", options, VerifyStore);
+  AddDataDir(command, &options->data_dir);
+  command->add_flag("--json", options->json, "Print one JSON object");
 }
 
 }  // namespace skein::ctl

@@ -1,0 +1,313 @@
+// `skeinmqctl retained`, `publish` and `connectors`; see admin_command.h.
+#include <unistd.h>
+
+#include <CLI/CLI.hpp>
+#include <fstream>
+#include <iostream>
+#include <memory>
+#include <nlohmann/json.hpp>
+
+#include "absl/strings/escaping.h"
+#include "absl/strings/str_replace.h"
+#include "absl/strings/str_split.h"
+#include "broker/base/json_text.h"
+#include "cmd/skeinmqctl/admin_command.h"
+#include "cmd/skeinmqctl/json.h"
+#include "cmd/skeinmqctl/terminal_text.h"
+
+namespace skein::ctl {
+namespace {
+
+using Json = nlohmann::json;
+using OrderedJson = nlohmann::ordered_json;
+
+struct PublishOptions {
+  std::string topic;
+  std::optional<std::string> message;
+  std::string file;  // "-": standard input
+  uint32_t qos = 1;
+  bool retain = false;
+  std::string content_type;
+  std::optional<uint32_t> expiry_seconds;
+  std::vector<std::string> user_properties;  // NAME=VALUE
+};
+
+struct TrialOptions {
+  PublishOptions message;
+  std::string client_id, user_name;
+};
+
+struct ConnectorOrder {
+  const char* command;
+  const char* help;
+  const char* method;
+  const char* path;  // below the connector's
+  const char* done;  // $0: how many dead letters
+};
+
+struct MessageLine {
+  ListOptions list;
+  PublishOptions publish;
+  std::string subject;  // a topic, a filter or a connector
+  size_t peeked = 20;
+};
+
+const std::vector<Column> kRetainedColumns = {
+    {"STORED", "stored_at"}, {"QOS", "qos"}, {"BYTES", "payload_bytes"}, {"TOPIC", "topic"}};
+
+// The payload as it is, as far as the node gives it.
+int GetRetained(AskedNode& node, const std::string& topic) {
+  const auto json = node.AskJson({"GET", "/api/v1/retained", {{"filter", topic}}});
+  if (!json) return node.code;
+  if (!json->contains("messages") || !(*json)["messages"].is_array()) return node.NotUnderstood();
+  if ((*json)["messages"].empty())
+    return node.Fail("nothing is retained under '" + topic + "'", kExitRefused);
+  const OrderedJson& message = (*json)["messages"][0];
+  if (node.json) {
+    node.out << JsonLine(message);
+    return kExitOk;
+  }
+  std::string payload;
+  absl::Base64Unescape(message.value("payload_base64", ""), &payload);
+  node.out << (isatty(STDOUT_FILENO) == 1 ? EscapeControlsInLines(payload) : payload);
+  if (message.value("payload_bytes", size_t{0}) > payload.size())
+    node.err << "skeinmqctl: these are the first " << payload.size() << " bytes of it\n";
+  return kExitOk;
+}
+
+int DeleteRetained(AskedNode& node, const std::string& filter) {
+  uint64_t deleted = 0;
+  for (bool more = true; more;) {
+    const auto json = node.AskJson({"DELETE", "/api/v1/retained", {{"filter", filter}}});
+    if (!json) return node.code;
+    deleted += json->value("deleted", uint64_t{0});
+    more = json->value("more", false);
+  }
+  if (node.json) {
+    node.out << JsonLine({{"deleted", deleted}});
+  } else {
+    node.out << deleted << " removed\n";
+  }
+  return kExitOk;
+}
+
+std::optional<std::string> PayloadOf(AskedNode& node, const PublishOptions& publish) {
+  if (publish.message) return *publish.message;
+  if (publish.file.empty()) return std::string();
+  std::ifstream file;
+  if (publish.file != "-") {
+    file.open(publish.file, std::ios::binary);
+    if (!file) {
+      node.Fail("cannot read " + publish.file);
+      return std::nullopt;
+    }
+  }
+  std::istream& in = publish.file == "-" ? std::cin : file;
+  return std::string(std::istreambuf_iterator<char>(in), std::istreambuf_iterator<char>());
+}
+
+Json MessageBody(const PublishOptions& publish, const std::string& payload) {
+  Json body = {{"topic", publish.topic},
+               {"payload_base64", absl::Base64Escape(payload)},
+               {"qos", publish.qos},
+               {"retain", publish.retain}};
+  if (!publish.content_type.empty()) body["content_type"] = publish.content_type;
+  if (publish.expiry_seconds) body["expiry_seconds"] = *publish.expiry_seconds;
+  for (const std::string& property : publish.user_properties) {
+    const size_t equals = property.find('=');
+    body["user_properties"].push_back(
+        {property.substr(0, equals), equals == property.npos ? "" : property.substr(equals + 1)});
+  }
+  return body;
+}
+
+int Publish(AskedNode& node, const PublishOptions& publish) {
+  const std::optional<std::string> payload = PayloadOf(node, publish);
+  if (!payload) return node.code;
+  const std::string text = JsonText(MessageBody(publish, *payload));
+  return node.Show({"POST", "/api/v1/publish", {}, text}, [&](const Json& answer) {
+    node.out << (answer.value("no_subscriber", false) ? "published; no subscription matches\n"
+                                                      : "published\n");
+    return true;
+  });
+}
+
+std::string ConnectorPath(const std::string& name, const char* rest = "") {
+  return "/api/v1/connectors/" + EscapeSegment(name) + rest;
+}
+
+int ListConnectors(AskedNode& node) {
+  return node.Show({"GET", "/api/v1/connectors"}, [&](const Json& answer) {
+    if (!answer.contains("connectors")) return false;
+    std::vector<Column> columns = {{"NAME", "name"},
+                                   {"TYPE", "type"},
+                                   {"NODE", "node"},
+                                   {"STATE", "state"},
+                                   {"SENT", "sent"},
+                                   {"RECEIVED", "received"},
+                                   {"QUEUED", "queued_messages"},
+                                   {"DEAD", "dead_letters"},
+                                   {"ERROR", "last_error"}};
+    Json rows = answer["connectors"];
+    bool any_database = false;
+    for (Json& row : rows) {
+      if (TextOf(row, "state") == "running") row["last_error"] = row.value("warning", Json());
+      any_database |= TextOf(row, "type") == "postgres";
+    }
+    if (any_database) columns.insert(columns.begin() + 5, {"ROWS", "rows"});
+    PrintTable(columns, rows, node.out);
+    for (const Json& row : rows) {
+      if (TextOf(row, "last_notice") == "-") continue;
+      node.out << "notice of " << TextOf(row, "name") << " at " << TextOf(row, "last_notice_at")
+               << ": " << TextOf(row, "last_notice") << "\n";
+    }
+    TellSilent(answer, node.err);
+    return true;
+  });
+}
+
+int ShowConnector(AskedNode& node, const std::string& name) {
+  return node.Show({"GET", ConnectorPath(name)}, [&](const Json& connector) {
+    PrintFields(connector, node.out);
+    return true;
+  });
+}
+
+int ShowDeadLetters(AskedNode& node, const std::string& name, size_t limit) {
+  const HttpRequest request{
+      "GET", ConnectorPath(name, "/dead"), {{"limit", std::to_string(limit)}}};
+  return node.Show(request, [&](const Json& dead) {
+    if (!dead.contains("messages")) return false;
+    PrintTable({{"REFUSED", "refused_at"},
+                {"WAY", "direction"},
+                {"BYTES", "payload_bytes"},
+                {"TOPIC", "topic"},
+                {"REASON", "reason"}},
+               dead["messages"], node.out);
+    node.out << TextOf(dead, "total") << " in all\n";
+    return true;
+  });
+}
+
+int OrderConnector(AskedNode& node, const std::string& name, const ConnectorOrder& order) {
+  return node.Show({order.method, ConnectorPath(name, order.path)}, [&](const Json& answer) {
+    node.out << absl::StrReplaceAll(order.done, {{"$0", TextOf(answer, "dead_letters")}}) << "\n";
+    return true;
+  });
+}
+
+// kExitProblem: the target would not take the message.
+int TryConnector(AskedNode& node, const std::string& name, const TrialOptions& trial) {
+  const std::optional<std::string> payload = PayloadOf(node, trial.message);
+  if (!payload) return node.code;
+  Json body = MessageBody(trial.message, *payload);
+  body["client_id"] = trial.client_id;
+  body["user_name"] = trial.user_name;
+  const std::optional<HttpAnswer> answer =
+      node.Ask({"POST", "/api/v1/connectors/" + EscapeSegment(name) + "/try", {}, JsonText(body)});
+  if (!answer) return node.code;
+  const Json json = Json::parse(answer->body, nullptr, false);
+  if (!json.is_object() || !json.contains("warnings")) return node.NotUnderstood();
+  const std::string result = TextOf(json, "result");
+  if (node.json) {
+    node.out << answer->body;
+  } else if (result != "sent") {
+    node.out << (result == "dead" ? "it would be a dead letter"
+                                  : "the connector would be " + result)
+             << ": " << TextOf(json, "error") << "\n";
+  } else if (const Json shown = json.value("body", Json()); shown.is_string()) {
+    for (const absl::string_view line :
+         absl::StrSplit(shown.get<std::string>(), '\n', absl::SkipEmpty()))
+      node.out << TextOf({{"line", std::string(line)}}, "line") << "\n";
+  } else {
+    node.out << "rows: " << TextOf(json, "rows") << " (rolled back)\n";
+  }
+  for (const Json& warning : json["warnings"])
+    node.err << "skeinmqctl: warning: " << TextOf({{"text", warning}}, "text") << "\n";
+  return result == "sent" ? kExitOk : kExitProblem;
+}
+
+void AddMessageOptions(CLI::App* command, PublishOptions* options) {
+  auto* const message = command->add_option("--message", options->message, "The payload");
+  message->type_name("TEXT");
+  AddOption(command, "--file", "FILE", &options->file,
+            "The payload is in this file; -: standard input")
+      ->excludes(message);
+  AddOption(command, "--qos", "N", &options->qos, "0, 1 or 2 (default: 1)")
+      ->check(CLI::Range(0, 2));
+  command->add_flag("--retain", options->retain, "Retain it");
+  AddOption(command, "--content-type", "TEXT", &options->content_type, "Its Content Type");
+  AddOption(command, "--expiry", "SECONDS", &options->expiry_seconds,
+            "Its Message Expiry Interval");
+  AddOption(command, "--user-property", "NAME=VALUE", &options->user_properties,
+            "Add a User Property; repeatable");
+}
+
+}  // namespace
+
+void AddMessageCommands(CLI::App* app, NodeCommands* commands) {
+  const auto line = std::make_shared<MessageLine>();
+  CLI::App* const retained = AddGroup(app, "retained", "Retained messages");
+  CLI::App* const list = commands->Add(
+      retained, "list", "Show retained messages that match a filter", [line](AskedNode& node) {
+        line->list.query.emplace_back("filter", line->subject);
+        return ShowList(node, "/api/v1/retained", "messages", line->list, kRetainedColumns);
+      });
+  list->add_option("FILTER", line->subject, "A topic filter")->required();
+  line->list.AddRows(list);
+  commands
+      ->Add(retained, "get", "Print the payload of a retained message",
+            [line](AskedNode& node) { return GetRetained(node, line->subject); })
+      ->add_option("TOPIC", line->subject, "Its topic")
+      ->required();
+  commands
+      ->Add(retained, "delete", "Remove retained messages that match a filter, on all nodes",
+            [line](AskedNode& node) { return DeleteRetained(node, line->subject); })
+      ->add_option("FILTER", line->subject, "A topic filter")
+      ->required();
+  CLI::App* const publish =
+      commands->Add(app, "publish", "Publish a message",
+                    [line](AskedNode& node) { return Publish(node, line->publish); });
+  publish->add_option("TOPIC", line->publish.topic, "Its topic")->required();
+  AddMessageOptions(publish, &line->publish);
+}
+
+void AddConnectorCommands(CLI::App* app, NodeCommands* commands) {
+  static constexpr ConnectorOrder kOrders[] = {
+      {"pause", "Stop sending; its queue grows", "POST", "/pause", "paused"},
+      {"resume", "Go on after a pause", "POST", "/resume", "resumed"},
+      {"skip", "Turn the message that it is stuck on into a dead letter", "POST", "/skip",
+       "skipping; see its dead letters"},
+      {"copy", "Copy a bridge's retained messages again", "POST", "/copy", "copying"},
+      {"replay", "Send its dead letters again", "POST", "/dead/replay", "replaying $0"},
+      {"drop", "Delete its dead letters", "DELETE", "/dead", "dropping $0"}};
+  const auto line = std::make_shared<MessageLine>();
+  CLI::App* const connectors =
+      AddGroup(app, "connectors", "Bridges, webhooks, Kafka and databases");
+  commands->Add(connectors, "list", "Show all connectors", &ListConnectors);
+  const auto add = [&](const char* name, const char* help, const auto& run) {
+    CLI::App* const command = commands->Add(connectors, name, help, run);
+    command->add_option("NAME", line->subject, "Of the connector")->required();
+    return command;
+  };
+  add("show", "Show one connector",
+      [line](AskedNode& node) { return ShowConnector(node, line->subject); });
+  add("dead", "Show its oldest dead letters",
+      [line](AskedNode& node) { return ShowDeadLetters(node, line->subject, line->peeked); })
+      ->add_option("--limit", line->peeked, "Show at most N rows (default: 20)")
+      ->type_name("N")
+      ->check(CLI::Range(1, 1'000));
+  const auto trial = std::make_shared<TrialOptions>();
+  CLI::App* const try_it =
+      add("try", "Run its SQL on one message and roll back, or show the body of a webhook",
+          [line, trial](AskedNode& node) { return TryConnector(node, line->subject, *trial); });
+  AddOption(try_it, "--topic", "TOPIC", &trial->message.topic, "Of the message")->required();
+  AddMessageOptions(try_it, &trial->message);
+  AddOption(try_it, "--client", "ID", &trial->client_id, "Client id of its publisher");
+  AddOption(try_it, "--user", "NAME", &trial->user_name, "User name of its publisher");
+  for (const ConnectorOrder& order : kOrders)
+    add(order.command, order.help,
+        [line, order](AskedNode& node) { return OrderConnector(node, line->subject, order); });
+}
+
+}  // namespace skein::ctl
