@@ -13,6 +13,7 @@
 #include "broker/admin/gather.h"
 #include "broker/admin/openapi.h"
 #include "broker/admin/render.h"
+#include "broker/base/status.h"
 
 namespace skein::admin {
 namespace {
@@ -57,7 +58,8 @@ void Api::AddRoutes() {
                .path = "/api/v1/whoami",
                .role = Role::kRead,
                .parameters = {},
-               .handle = [this](const Request& request, const Values&) { return WhoAmI(request); },
+               .handle = [this](const Request& request,
+                                const Values&) { return ResponseOf(WhoAmI(request)); },
                .for_users = true});
   router_.Add("GET", "/api/v1/cluster", Role::kRead, {}, this, &Api::Cluster);
   router_.Add("GET", "/api/v1/partitions", Role::kRead, {}, this, &Api::Partitions);
@@ -178,14 +180,13 @@ Response Api::Metrics(const Request& /*request*/) {
 }
 
 // Every node's part has one row.
-Response Api::Overview(const Request& request) {
-  const absl::StatusOr<std::optional<bool>> history = FlagOf(request, "history");
-  if (!history.ok()) return Fail(history.status());
+Reply Api::Overview(const Request& request) {
+  ASSIGN_OR_RETURN(const std::optional<bool> history, FlagOf(request, "history"));
   const auto overview = options_.node->Overview();
   const auto cluster = options_.node->Cluster();
   const absl::Status status = overview.ok() ? cluster.status() : overview.status();
   const Response mine =
-      status.ok() ? Ok(OverviewJson(*overview, *cluster, history->value_or(false))) : Fail(status);
+      status.ok() ? Ok(OverviewJson(*overview, *cluster, history.value_or(false))) : Fail(status);
   if (request.from_node) return mine;
   Parts parts = Gather(request, options_.peers, options_.node->name(), mine);
   Json json;
@@ -203,76 +204,65 @@ Response Api::History(const Request& request) {
 }
 
 // The dashboard shows a button only if its request is in this list.
-Response Api::WhoAmI(const Request& request) {
-  const absl::StatusOr<Caller> caller = gate_.Admit(request);
-  if (!caller.ok()) return Fail(caller.status());
+Reply Api::WhoAmI(const Request& request) {
+  ASSIGN_OR_RETURN(const Caller caller, gate_.Admit(request));
   Json allowed = Json::array();
   for (const Route& route : router_.routes()) {
-    if (caller->MayAsk(route)) allowed.push_back(route.method + " " + route.path);
+    if (caller.MayAsk(route)) allowed.push_back(route.method + " " + route.path);
   }
-  return Ok({{"name", caller->who},
-             {"role", caller->role == Role::kOpen ? "users" : NameOf(caller->role)},
+  return Ok({{"name", caller.who},
+             {"role", caller.role == Role::kOpen ? "users" : NameOf(caller.role)},
              {"allowed", allowed}});
 }
 
-Response Api::Cluster(const Request& /*request*/) {
-  const absl::StatusOr<ClusterStatus> status = options_.node->Cluster();
-  if (!status.ok()) return Fail(status.status());
-  return {200, RenderCluster(*status, options_.node->Ready().ready()), {}};
+Reply Api::Cluster(const Request& /*request*/) {
+  ASSIGN_OR_RETURN(const ClusterStatus status, options_.node->Cluster());
+  return Response{200, RenderCluster(status, options_.node->Ready().ready()), {}};
 }
 
-Response Api::Partitions(const Request& /*request*/) {
-  const auto table = options_.node->Table();
-  if (!table.ok()) return Fail(table.status());
-  const auto cluster = options_.node->Cluster();
-  if (!cluster.ok()) return Fail(cluster.status());
-  return {200, RenderTable(*table, *cluster), {}};
+Reply Api::Partitions(const Request& /*request*/) {
+  ASSIGN_OR_RETURN(const auto table, options_.node->Table());
+  ASSIGN_OR_RETURN(const auto cluster, options_.node->Cluster());
+  return Response{200, RenderTable(table, cluster), {}};
 }
 
-Response Api::Routes(const Request& request) {
-  const auto cluster = options_.node->Cluster();
-  if (!cluster.ok()) return Fail(cluster.status());
+Reply Api::Routes(const Request& request) {
+  ASSIGN_OR_RETURN(const auto cluster, options_.node->Cluster());
   inspect::RouteQuery query;
   query.prefix = ParameterOf(request, "prefix").value_or("");
-  const absl::StatusOr<size_t> limit = LimitOf(request, kDefaultRoutes, kMostRoutes);
-  if (!limit.ok()) return Fail(limit.status());
-  query.limit = *limit;
+  ASSIGN_OR_RETURN(query.limit, LimitOf(request, kDefaultRoutes, kMostRoutes));
   if (const auto name = ParameterOf(request, "node")) {
-    query.node = NumberOfNode(*name, *cluster);
+    query.node = NumberOfNode(*name, cluster);
     if (!query.node) return Fail(404, absl::StrCat("node: there is no node '", *name, "'"));
   }
-  const auto routes = options_.node->Routes(query);
-  if (!routes.ok()) return Fail(routes.status());
-  return {200, RenderRoutes(*routes, *cluster), {}};
+  ASSIGN_OR_RETURN(const auto routes, options_.node->Routes(query));
+  return Response{200, RenderRoutes(routes, cluster), {}};
 }
 
-Response Api::Drain(const Request& /*request*/) {
-  if (const absl::Status status = options_.node->Drain(); !status.ok()) return Fail(status);
-  return {202, "{\"accepted\":true}\n", {}};
+Reply Api::Drain(const Request& /*request*/) {
+  RETURN_IF_ERROR(options_.node->Drain());
+  return Response{202, "{\"accepted\":true}\n", {}};
 }
 
-Response Api::Leave(const Request& /*request*/) {
-  if (const absl::Status status = options_.node->Leave(); !status.ok()) return Fail(status);
-  return {202, "{\"accepted\":true}\n", {}};
+Reply Api::Leave(const Request& /*request*/) {
+  RETURN_IF_ERROR(options_.node->Leave());
+  return Response{202, "{\"accepted\":true}\n", {}};
 }
 
-Response Api::Finalize(const Request& /*request*/) {
-  const absl::StatusOr<bool> raised = options_.node->Finalize();
-  if (!raised.ok()) return Fail(raised.status());
-  return Ok({{"cluster_version", kNewestClusterVersion}, {"raised", *raised}});
+Reply Api::Finalize(const Request& /*request*/) {
+  ASSIGN_OR_RETURN(const bool raised, options_.node->Finalize());
+  return Ok({{"cluster_version", kNewestClusterVersion}, {"raised", raised}});
 }
 
-Response Api::Forget(const Request& request, const std::string& node) {
-  const absl::StatusOr<Json> body = BodyOf(request);
-  if (!body.ok()) return Fail(body.status());
-  if (!body->contains("lose_sessions") || (*body)["lose_sessions"] != true) {
+Reply Api::Forget(const Request& request, const std::string& node) {
+  ASSIGN_OR_RETURN(const Json body, BodyOf(request));
+  if (!body.contains("lose_sessions") || body["lose_sessions"] != true) {
     return Fail(400,
                 "the sessions of that node are lost by this; if that is meant, send "
                 "{\"lose_sessions\": true}");
   }
-  const absl::Status status = options_.node->Forget(node);
-  if (!status.ok()) return Fail(status);
-  return {200, "{\"forgotten\":true}\n", {}};
+  RETURN_IF_ERROR(options_.node->Forget(node));
+  return Response{200, "{\"forgotten\":true}\n", {}};
 }
 
 }  // namespace skein::admin

@@ -90,16 +90,16 @@ class Api {
   Response Ready(const Request& request);
   Response Started(const Request& request);
   Response Metrics(const Request& request);
-  Response Overview(const Request& request);
+  Reply Overview(const Request& request);
   Response History(const Request& request);
-  Response WhoAmI(const Request& request);
-  Response Cluster(const Request& request);
-  Response Partitions(const Request& request);
-  Response Routes(const Request& request);
-  Response Drain(const Request& request);
-  Response Leave(const Request& request);
-  Response Finalize(const Request& request);
-  Response Forget(const Request& request, const std::string& node);
+  Reply WhoAmI(const Request& request);
+  Reply Cluster(const Request& request);
+  Reply Partitions(const Request& request);
+  Reply Routes(const Request& request);
+  Reply Drain(const Request& request);
+  Reply Leave(const Request& request);
+  Reply Finalize(const Request& request);
+  Reply Forget(const Request& request, const std::string& node);
 
   const ApiOptions options_;
   Gate gate_;

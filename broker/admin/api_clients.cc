@@ -17,6 +17,7 @@
 #include "broker/admin/render.h"
 #include "broker/admin/subscription_json.h"
 #include "broker/base/base64.h"
+#include "broker/base/status.h"
 #include "broker/routing/topic.h"
 
 namespace skein::admin {
@@ -118,18 +119,12 @@ absl::StatusOr<inspect::ClientQuery> ClientQueryOf(const Request& request,
   if (query.address && !query.address->may_be_address())
     return absl::InvalidArgumentError("address: such as 192.0.2.7, 192.0.2.0/24 or 192.0.");
   query.listener = ParameterOf(request, "listener");
-  const auto connected = FlagOf(request, "connected");
-  if (!connected.ok()) return connected.status();
-  query.connected = *connected;
-  const auto limit = LimitOf(request);
-  if (!limit.ok()) return limit.status();
-  query.limit = *limit;
-  auto place = PlaceOf(request);
-  if (!place.ok()) return place.status();
-  query.after = std::move(*place);
-  const auto order = ChoiceOf<inspect::ClientOrder>(request, "order", inspect::kClientOrderNames);
-  if (!order.ok()) return order.status();
-  query.order = order->value_or(inspect::ClientOrder::kClientId);
+  ASSIGN_OR_RETURN(query.connected, FlagOf(request, "connected"));
+  ASSIGN_OR_RETURN(query.limit, LimitOf(request));
+  ASSIGN_OR_RETURN(query.after, PlaceOf(request));
+  ASSIGN_OR_RETURN(const auto order,
+                   ChoiceOf<inspect::ClientOrder>(request, "order", inspect::kClientOrderNames));
+  query.order = order.value_or(inspect::ClientOrder::kClientId);
   if (query.order != inspect::ClientOrder::kClientId && !query.after.empty())
     return absl::InvalidArgumentError("cursor: only order=client_id has one");
   if (const auto name = ParameterOf(request, "node")) {
@@ -164,23 +159,20 @@ Response MissingClient(const Response& mine, const Parts& parts, const Json& dia
   return Ok(json, miss.status);
 }
 
-Response MyClients(const ApiOptions& api, const Request& request) {
-  const auto cluster = api.node->Cluster();
-  if (!cluster.ok()) return Fail(cluster.status());
-  const auto query = ClientQueryOf(request, *cluster);
-  if (!query.ok()) return Fail(query.status());
-  const auto list = api.clients->List(*query);
-  if (!list.ok()) return Fail(list.status());
+Reply MyClients(const ApiOptions& api, const Request& request) {
+  ASSIGN_OR_RETURN(const auto cluster, api.node->Cluster());
+  ASSIGN_OR_RETURN(const auto query, ClientQueryOf(request, cluster));
+  ASSIGN_OR_RETURN(const auto list, api.clients->List(query));
   Json json;
   json["clients"] = Json::array();
-  for (const inspect::ClientRow& row : list->rows)
-    json["clients"].push_back(ClientJson(row, *cluster));
-  json["more"] = list->more;
+  for (const inspect::ClientRow& row : list.rows)
+    json["clients"].push_back(ClientJson(row, cluster));
+  json["more"] = list.more;
   return Ok(json);
 }
 
 Response ListClients(const ApiOptions& api, const Request& request) {
-  const Response mine = MyClients(api, request);
+  const Response mine = ResponseOf(MyClients(api, request));
   if (request.from_node || (mine.status != 200 && mine.status < 500)) return mine;
   Parts parts = Gather(request, api.peers, api.node->name(), mine);
   AddRefusals(&parts);
@@ -200,18 +192,17 @@ Response ListClients(const ApiOptions& api, const Request& request) {
   return Ok(json);
 }
 
-Response FindClientHere(const ApiOptions& api, const std::string& client_id) {
-  const auto cluster = api.node->Cluster();
-  if (!cluster.ok()) return Fail(cluster.status());
+Reply FindClientHere(const ApiOptions& api, const std::string& client_id) {
+  ASSIGN_OR_RETURN(const auto cluster, api.node->Cluster());
   const auto detail = api.clients->Find(client_id);
   if (absl::IsNotFound(detail.status())) {
     Json miss = {{"error", std::string(detail.status().message())}};
     if (const auto departed = api.clients->FindDeparted(client_id); departed.ok())
-      miss["last_seen"] = LastSeenJson(departed->last_seen, departed->user_name, *cluster);
+      miss["last_seen"] = LastSeenJson(departed->last_seen, departed->user_name, cluster);
     return WithEvidence(std::move(miss), {client_id}, *api.clients, 404);
   }
-  if (!detail.ok()) return Fail(detail.status());
-  Json json = ClientJson(detail->row, *cluster);
+  if (!detail.ok()) return detail.status();
+  Json json = ClientJson(detail->row, cluster);
   json["subscription_list"] = Json::array();
   for (const inspect::SubscriptionRow& row : detail->subscriptions.rows)
     json["subscription_list"].push_back(SubscriptionRow(row.filter, row.options));
@@ -220,7 +211,7 @@ Response FindClientHere(const ApiOptions& api, const std::string& client_id) {
 
 // Every node is asked, because any of them may have refused or served the client before.
 Response FindClient(const ApiOptions& api, const Request& request, const std::string& client_id) {
-  const Response mine = FindClientHere(api, client_id);
+  const Response mine = ResponseOf(FindClientHere(api, client_id));
   if (request.from_node || (mine.status != 200 && mine.status != 404)) return mine;
   Request told = request;
   if (mine.status == 200) told.patience_ms = kShortPatienceMs;
@@ -236,10 +227,9 @@ Response FindClient(const ApiOptions& api, const Request& request, const std::st
   return MissingClient(mine, parts, diagnosis);
 }
 
-Response ShowQueue(const ApiOptions& api, const Request& request, const std::string& client_id) {
-  const auto limit = LimitOf(request, 20);
-  if (!limit.ok()) return Fail(limit.status());
-  const auto queue = api.clients->Queue(client_id, std::min(*limit, kMostPeeked));
+Reply ShowQueue(const ApiOptions& api, const Request& request, const std::string& client_id) {
+  ASSIGN_OR_RETURN(const auto limit, LimitOf(request, 20));
+  const auto queue = api.clients->Queue(client_id, std::min(limit, kMostPeeked));
   if (!queue.ok()) return FirstOf(request, api.peers, Fail(queue.status()));
   Json json;
   json["messages"] = Json::array();
@@ -249,59 +239,49 @@ Response ShowQueue(const ApiOptions& api, const Request& request, const std::str
   return Ok(json);
 }
 
-Response MySubscriptions(const ApiOptions& api, const Request& request) {
+Reply MySubscriptions(const ApiOptions& api, const Request& request) {
   inspect::SubscriptionQuery query;
   query.client_id = ParameterOf(request, "client_id");
   query.filter = ParameterOf(request, "filter");
-  const auto limit = LimitOf(request);
-  if (!limit.ok()) return Fail(limit.status());
-  query.limit = *limit;
-  const auto place = PlaceOf(request);
-  if (!place.ok()) return Fail(place.status());
-  const size_t end = place->find('\0');
-  if (end != place->npos) query.after = {place->substr(0, end), place->substr(end + 1)};
-  const auto list = api.clients->Subscriptions(query);
-  if (!list.ok()) return Fail(list.status());
+  ASSIGN_OR_RETURN(query.limit, LimitOf(request));
+  ASSIGN_OR_RETURN(const auto place, PlaceOf(request));
+  const size_t end = place.find('\0');
+  if (end != place.npos) query.after = {place.substr(0, end), place.substr(end + 1)};
+  ASSIGN_OR_RETURN(const auto list, api.clients->Subscriptions(query));
   Json json;
   json["subscriptions"] = Json::array();
-  for (const inspect::SubscriptionRow& row : list->rows) {
+  for (const inspect::SubscriptionRow& row : list.rows) {
     Json each;
     each["client_id"] = row.client_id;
     each["node"] = api.node->name();
     each.update(SubscriptionRow(row.filter, row.options));
     json["subscriptions"].push_back(std::move(each));
   }
-  json["more"] = list->more;
+  json["more"] = list.more;
   return Ok(json);
 }
 
 Response ListSubscriptions(const ApiOptions& api, const Request& request) {
-  const Response mine = MySubscriptions(api, request);
+  const Response mine = ResponseOf(MySubscriptions(api, request));
   if (request.from_node || (mine.status != 200 && mine.status < 500)) return mine;
   Parts parts = Gather(request, api.peers, api.node->name(), mine);
   return Ok(Merge(&parts, "subscriptions", LimitOf(request).value(), SubscriptionPlace));
 }
 
-Response MyEvents(const ApiOptions& api, const Request& request) {
+Reply MyEvents(const ApiOptions& api, const Request& request) {
   EventQuery query;
-  const auto limit = LimitOf(request);
-  if (!limit.ok()) return Fail(limit.status());
-  query.limit = *limit;
-  const auto after = AfterOf(request);
-  if (!after.ok()) return Fail(after.status());
+  ASSIGN_OR_RETURN(query.limit, LimitOf(request));
+  ASSIGN_OR_RETURN(const auto after, AfterOf(request));
   // A node that was not there before begins at its beginning.
-  if (!after->empty())
-    query.after = after->contains(api.node->name()) ? after->at(api.node->name()) : 0;
-  const auto kind = ChoiceOf<shard::EventKind>(request, "kind", shard::kEventNames);
-  if (!kind.ok()) return Fail(kind.status());
-  query.kind = *kind;
+  if (!after.empty())
+    query.after = after.contains(api.node->name()) ? after.at(api.node->name()) : 0;
+  ASSIGN_OR_RETURN(query.kind, ChoiceOf<shard::EventKind>(request, "kind", shard::kEventNames));
   query.client_id = ParameterOf(request, "client_id");
   query.user_name = ParameterOf(request, "username");
-  const auto events = api.clients->EventsOf(query);
-  if (!events.ok()) return Fail(events.status());
+  ASSIGN_OR_RETURN(const auto events, api.clients->EventsOf(query));
   Json json;
   json["events"] = Json::array();
-  for (const shard::ClientEvent& event : events->events) {
+  for (const shard::ClientEvent& event : events.events) {
     Json each;
     each["id"] = event.number;
     each["time"] = TimeOf(event.time);
@@ -316,12 +296,12 @@ Response MyEvents(const ApiOptions& api, const Request& request) {
     each["rule"] = OrNull(event.rule);
     json["events"].push_back(std::move(each));
   }
-  json["last"] = events->last;
+  json["last"] = events.last;
   return query.client_id ? WithEvidence(json, {*query.client_id}, *api.clients) : Ok(json);
 }
 
 Response ListEvents(const ApiOptions& api, const Request& request) {
-  const Response mine = MyEvents(api, request);
+  const Response mine = ResponseOf(MyEvents(api, request));
   if (request.from_node || (mine.status != 200 && mine.status < 500)) return mine;
   Parts parts = Gather(request, api.peers, api.node->name(), mine);
   AddRefusals(&parts);

@@ -9,6 +9,7 @@
 #include "broker/admin/gather.h"
 #include "broker/admin/publish_body.h"
 #include "broker/base/base64.h"
+#include "broker/base/status.h"
 #include "broker/connectors/local_sessions.h"
 #include "broker/connectors/template.h"
 #include "broker/mqtt/utf8.h"
@@ -114,10 +115,9 @@ Response ShowConnector(const ApiOptions& api, const Request& request, const std:
   return NoConnector(name);
 }
 
-Response ListDeadLetters(const ApiOptions& api, const Request& request, const std::string& name) {
-  const auto limit = LimitOf(request, 20);
-  if (!limit.ok()) return Fail(limit.status());
-  const auto queue = api.clients->Queue(connectors::DeadIdOf(name), *limit);
+Reply ListDeadLetters(const ApiOptions& api, const Request& request, const std::string& name) {
+  ASSIGN_OR_RETURN(const auto limit, LimitOf(request, 20));
+  const auto queue = api.clients->Queue(connectors::DeadIdOf(name), limit);
   if (!queue.ok())
     return FirstOf(request, api.peers,
                    absl::IsNotFound(queue.status()) ? NoConnector(name) : Fail(queue.status()));
@@ -130,19 +130,15 @@ Response ListDeadLetters(const ApiOptions& api, const Request& request, const st
   return Ok(json);
 }
 
-Response TryConnector(const ApiOptions& api, const Request& request, const std::string& name) {
+Reply TryConnector(const ApiOptions& api, const Request& request, const std::string& name) {
   if (api.connectors == nullptr) return NoConnector(name);
-  absl::StatusOr<Json> body = BodyOf(request);
-  if (!body.ok()) return Fail(body.status());
-  const absl::StatusOr<std::string> client_id = TakePublisherField("client_id", &*body);
-  if (!client_id.ok()) return Fail(client_id.status());
-  const absl::StatusOr<std::string> user_name = TakePublisherField("user_name", &*body);
-  if (!user_name.ok()) return Fail(user_name.status());
-  if (client_id->empty() && !user_name->empty()) return Fail(400, "user_name: it needs client_id");
-  const absl::StatusOr<PublishBody> message = ReadPublish(*body, /*any_topic=*/true);
-  if (!message.ok()) return Fail(message.status());
+  ASSIGN_OR_RETURN(Json body, BodyOf(request));
+  ASSIGN_OR_RETURN(const std::string client_id, TakePublisherField("client_id", &body));
+  ASSIGN_OR_RETURN(const std::string user_name, TakePublisherField("user_name", &body));
+  if (client_id.empty() && !user_name.empty()) return Fail(400, "user_name: it needs client_id");
+  ASSIGN_OR_RETURN(const PublishBody message, ReadPublish(body, /*any_topic=*/true));
   const absl::StatusOr<connectors::Trial> trial = api.connectors->Try(
-      name, mqtt::Message::Make(message->init(), mqtt::Origin{*client_id, *user_name}));
+      name, mqtt::Message::Make(message.init(), mqtt::Origin{client_id, user_name}));
   return trial.ok() ? Ok(TrialJson(*trial)) : Fail(trial.status());
 }
 

@@ -12,6 +12,7 @@
 #include "broker/admin/api.h"
 #include "broker/admin/gather.h"
 #include "broker/admin/render.h"
+#include "broker/base/status.h"
 
 namespace skein::admin {
 namespace {
@@ -72,11 +73,10 @@ struct Survey {
 };
 
 // This node's part of a survey.
-Response OwnLogs(const ApiOptions& api) {
-  const absl::StatusOr<std::vector<LocalLog>> logs = api.node->Logs();
-  if (!logs.ok()) return Fail(logs.status());
+Reply OwnLogs(const ApiOptions& api) {
+  ASSIGN_OR_RETURN(const std::vector<LocalLog> logs, api.node->Logs());
   Json rows = Json::array();
-  for (const LocalLog& log : *logs)
+  for (const LocalLog& log : logs)
     rows.push_back(
         {{"node", api.node->name()}, {"partition", log.partition}, {"sequence", log.sequence}});
   return Ok({{"logs", std::move(rows)}});
@@ -90,7 +90,7 @@ absl::StatusOr<Survey> TakeSurvey(const ApiOptions& api, Request request) {
   request.method = "GET";
   request.path = kCopiesPath;
   request.body.clear();
-  Parts parts = Gather(request, api.peers, api.node->name(), OwnLogs(api));
+  Parts parts = Gather(request, api.peers, api.node->name(), ResponseOf(OwnLogs(api)));
   Survey survey{*cluster, *table, parts.silent};
   for (Json& row : RowsOf(&parts, "logs")) {
     if (row.is_object() && row["node"].is_string() && row["partition"].is_number_unsigned() &&
@@ -101,47 +101,41 @@ absl::StatusOr<Survey> TakeSurvey(const ApiOptions& api, Request request) {
   return survey;
 }
 
-Response ListCopies(const ApiOptions& api, const Request& request) {
-  if (request.from_node) return OwnLogs(api);
-  const absl::StatusOr<Survey> survey = TakeSurvey(api, request);
-  if (!survey.ok()) return Fail(survey.status());
+Reply ListCopies(const ApiOptions& api, const Request& request) {
+  if (request.from_node) return ResponseOf(OwnLogs(api));
+  ASSIGN_OR_RETURN(const Survey survey, TakeSurvey(api, request));
   Json rows = Json::array();
-  for (uint32_t partition = 0; partition < survey->table.size(); ++partition)
-    rows.push_back(survey->RowOf(partition));
-  return Ok({{"partitions", std::move(rows)}, {"silent_nodes", survey->silent}});
+  for (uint32_t partition = 0; partition < survey.table.size(); ++partition)
+    rows.push_back(survey.RowOf(partition));
+  return Ok({{"partitions", std::move(rows)}, {"silent_nodes", survey.silent}});
 }
 
-Response RecoverPartitions(const ApiOptions& api, const Request& request) {
-  const absl::StatusOr<Json> body = BodyOf(request);
-  if (!body.ok()) return Fail(body.status());
-  const bool lose_newer = *body == Json{{"lose_newer", true}};
-  if (!lose_newer && !body->empty() && *body != Json{{"lose_newer", false}})
+Reply RecoverPartitions(const ApiOptions& api, const Request& request) {
+  ASSIGN_OR_RETURN(const Json body, BodyOf(request));
+  const bool lose_newer = body == Json{{"lose_newer", true}};
+  if (!lose_newer && !body.empty() && body != Json{{"lose_newer", false}})
     return Fail(400, "the body may only have \"lose_newer\": true or false");
-  const absl::StatusOr<bool> restored = api.node->RestoreState(lose_newer);
-  if (!restored.ok()) return Fail(restored.status());
-  const absl::StatusOr<Survey> survey = TakeSurvey(api, request);
-  if (!survey.ok()) return Fail(survey.status());
+  ASSIGN_OR_RETURN(const bool restored, api.node->RestoreState(lose_newer));
+  ASSIGN_OR_RETURN(const Survey survey, TakeSurvey(api, request));
   NewOwners owners;
   Json rows = Json::array();
-  for (uint32_t partition = 0; partition < survey->table.size(); ++partition) {
-    const ClusterMember* const best = survey->BestFor(partition);
-    if (survey->LivingCopies(partition) > 0) continue;
+  for (uint32_t partition = 0; partition < survey.table.size(); ++partition) {
+    const ClusterMember* const best = survey.BestFor(partition);
+    if (survey.LivingCopies(partition) > 0) continue;
     if (best == nullptr) return Fail(503, "this node has not joined the cluster yet; try again");
     owners[partition] = best->number;
-    rows.emplace_back(survey->RowOf(partition))["new_owner"] = best->node;
+    rows.emplace_back(survey.RowOf(partition))["new_owner"] = best->node;
   }
   // What is given up with a restored state has not been shown to anybody yet.
-  const bool recover = lose_newer && !*restored && !owners.empty();
-  for (const ClusterMember& member : survey->cluster.members) {
-    if (recover && Lives(member) && survey->IsSilent(member))
+  const bool recover = lose_newer && !restored && !owners.empty();
+  for (const ClusterMember& member : survey.cluster.members) {
+    if (recover && Lives(member) && survey.IsSilent(member))
       return Fail(503,
                   absl::StrCat("node '", member.node, "' does not say what it has; try again"));
   }
-  if (const absl::Status status = recover ? api.node->Recover(owners) : absl::OkStatus();
-      !status.ok())
-    return Fail(status);
+  RETURN_IF_ERROR(recover ? api.node->Recover(owners) : absl::OkStatus());
   return Ok(
-      {{"state_restored", *restored}, {"recovered", recover}, {"partitions", std::move(rows)}});
+      {{"state_restored", restored}, {"recovered", recover}, {"partitions", std::move(rows)}});
 }
 
 }  // namespace

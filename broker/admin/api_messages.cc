@@ -10,6 +10,7 @@
 #include "broker/admin/publish_body.h"
 #include "broker/auth/topic_rules.h"
 #include "broker/base/base64.h"
+#include "broker/base/status.h"
 #include "broker/routing/topic.h"
 
 namespace skein::admin {
@@ -41,54 +42,44 @@ Json RetainedJson(const mqtt::Message& message) {
   return json;
 }
 
-Response ListRetained(const ApiOptions& api, const Request& request) {
-  const auto filter = FilterOf(request);
-  if (!filter.ok()) return Fail(filter.status());
-  const auto limit = LimitOf(request);
-  if (!limit.ok()) return Fail(limit.status());
-  const auto after = PlaceOf(request);
-  if (!after.ok()) return Fail(after.status());
-  const auto page = api.messages->Retained(*filter, *after, *limit);
-  if (!page.ok()) return Fail(page.status());
+Reply ListRetained(const ApiOptions& api, const Request& request) {
+  ASSIGN_OR_RETURN(const auto filter, FilterOf(request));
+  ASSIGN_OR_RETURN(const auto limit, LimitOf(request));
+  ASSIGN_OR_RETURN(const auto after, PlaceOf(request));
+  ASSIGN_OR_RETURN(const auto page, api.messages->Retained(filter, after, limit));
   Json json;
   json["messages"] = Json::array();
-  for (const mqtt::MessagePtr& message : page->messages)
+  for (const mqtt::MessagePtr& message : page.messages)
     json["messages"].push_back(RetainedJson(*message));
-  json["next"] = page->more && !page->messages.empty()
-                     ? Json(CursorOf(page->messages.back()->topic()))
-                     : Json();
+  json["next"] =
+      page.more && !page.messages.empty() ? Json(CursorOf(page.messages.back()->topic())) : Json();
   return Ok(json);
 }
 
-Response RemoveRetained(const ApiOptions& api, const Request& request) {
-  const auto filter = FilterOf(request);
-  if (!filter.ok()) return Fail(filter.status());
+Reply RemoveRetained(const ApiOptions& api, const Request& request) {
+  ASSIGN_OR_RETURN(const auto filter, FilterOf(request));
   size_t removed = 0;
   bool more = true;
   std::string after;
   while (more && removed < kMostRemoved) {
-    const auto page = api.messages->Retained(*filter, after, kRemovedAtOnce);
-    if (!page.ok()) return Fail(page.status());
-    more = page->more;
-    if (page->messages.empty()) break;
+    ASSIGN_OR_RETURN(const auto page, api.messages->Retained(filter, after, kRemovedAtOnce));
+    more = page.more;
+    if (page.messages.empty()) break;
     std::vector<std::string> topics;
-    for (const mqtt::MessagePtr& message : page->messages)
+    for (const mqtt::MessagePtr& message : page.messages)
       topics.emplace_back(message->topic());
-    if (const absl::Status status = api.messages->Remove(topics); !status.ok()) return Fail(status);
+    RETURN_IF_ERROR(api.messages->Remove(topics));
     removed += topics.size();
     after = topics.back();
   }
   return Ok({{"deleted", removed}, {"more", more}});
 }
 
-Response PublishMessage(const ApiOptions& api, const Request& request) {
-  const auto body = BodyOf(request);
-  if (!body.ok()) return Fail(body.status());
-  const auto publish = ReadPublish(*body);
-  if (!publish.ok()) return Fail(publish.status());
-  const auto published = api.messages->Publish(publish->init());
-  if (!published.ok()) return Fail(published.status());
-  return Ok({{"accepted", true}, {"no_subscriber", !published->matched}});
+Reply PublishMessage(const ApiOptions& api, const Request& request) {
+  ASSIGN_OR_RETURN(const auto body, BodyOf(request));
+  ASSIGN_OR_RETURN(const auto publish, ReadPublish(body));
+  ASSIGN_OR_RETURN(const auto published, api.messages->Publish(publish.init()));
+  return Ok({{"accepted", true}, {"no_subscriber", !published.matched}});
 }
 
 }  // namespace

@@ -15,6 +15,7 @@
 #include "broker/admin/api.h"
 #include "broker/admin/gather.h"
 #include "broker/admin/problem_json.h"
+#include "broker/base/status.h"
 #include "broker/base/take_turns.h"
 
 namespace skein::admin {
@@ -85,26 +86,24 @@ Response MySuspects(const ApiOptions& api, const inspect::SuspectQuery& query) {
 }
 
 // On the suspects in the body.
-Response MyEvidence(const ApiOptions& api, const Request& request) {
-  const absl::StatusOr<Json> body = BodyOf(request);
-  if (!body.ok()) return Fail(body.status());
-  return WithEvidence(Json::object(), SuspectsIn(*body), *api.clients);
+Reply MyEvidence(const ApiOptions& api, const Request& request) {
+  ASSIGN_OR_RETURN(const Json body, BodyOf(request));
+  return WithEvidence(Json::object(), SuspectsIn(body), *api.clients);
 }
 
 Parts GatherEvidence(const ApiOptions& api, Request request, const inspect::ClientIds& suspects) {
   if (suspects.empty()) return {};
   request.body = TextOf({{"suspects", suspects}});
-  return Gather(request, api.peers, api.node->name(), MyEvidence(api, request));
+  return Gather(request, api.peers, api.node->name(), ResponseOf(MyEvidence(api, request)));
 }
 
-Response ListProblems(const ApiOptions& api, const Request& request) {
-  const auto kind = ChoiceOf<shard::ProblemKind>(request, "kind", shard::kProblemNames);
-  if (!kind.ok()) return Fail(kind.status());
-  const inspect::SuspectQuery query{*kind, ParameterOf(request, "search").value_or("")};
-  const auto limit = LimitOf(request);
-  if (!limit.ok()) return Fail(limit.status());
+Reply ListProblems(const ApiOptions& api, const Request& request) {
+  ASSIGN_OR_RETURN(const auto kind,
+                   ChoiceOf<shard::ProblemKind>(request, "kind", shard::kProblemNames));
+  const inspect::SuspectQuery query{kind, ParameterOf(request, "search").value_or("")};
+  ASSIGN_OR_RETURN(const auto limit, LimitOf(request));
   if (request.from_node)
-    return request.body.empty() ? MySuspects(api, query) : MyEvidence(api, request);
+    return request.body.empty() ? MySuspects(api, query) : ResponseOf(MyEvidence(api, request));
 
   Request told = request;
   told.body.clear();
@@ -120,9 +119,9 @@ Response ListProblems(const ApiOptions& api, const Request& request) {
   std::set<std::string> silent;
   AddUnanswered(named, &silent);
   AddUnanswered(examined, &silent);
-  return Ok({{"clients", FaultyJson(faulty, *limit)},
+  return Ok({{"clients", FaultyJson(faulty, limit)},
              {"total", faulty.size()},
-             {"truncated", faulty.size() > *limit || suspects.size() > inspect::kMaxSuspects},
+             {"truncated", faulty.size() > limit || suspects.size() > inspect::kMaxSuspects},
              {"silent_nodes", silent}});
 }
 

@@ -11,6 +11,7 @@
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_join.h"
 #include "broker/admin/answers.h"
+#include "broker/base/status.h"
 #include "broker/users/directory.h"
 #include "broker/users/field_reader.h"
 
@@ -117,10 +118,9 @@ struct RotationOrder {
 };
 
 absl::StatusOr<RotationOrder> ReadRotationOrder(const Request& request) {
-  const absl::StatusOr<Json> body = BodyOf(request);
-  if (!body.ok()) return body.status();
-  users::FieldReader fields(*body);
-  fields.Update(users::CheckFields(*body, {"role", "action", "force", "cursor"}));
+  ASSIGN_OR_RETURN(const Json body, BodyOf(request));
+  users::FieldReader fields(body);
+  fields.Update(users::CheckFields(body, {"role", "action", "force", "cursor"}));
   RotationOrder order;
   fields.Read("role", &order.query.role);
   if (order.query.role.empty()) fields.Refuse("role", "is missing");
@@ -156,16 +156,15 @@ absl::Status EndRotations(const RotationOrder& order,
                           std::vector<users::User>* changed) {
   const bool finish = order.action == "finish";
   if (!order.force) {
-    const absl::StatusOr<PasswordSurvey> result = survey();
-    if (!result.ok()) return result.status();
-    if (!result->silent_nodes.empty()) {
+    ASSIGN_OR_RETURN(const PasswordSurvey result, survey());
+    if (!result.silent_nodes.empty()) {
       return absl::UnavailableError("these nodes do not say which passwords their clients use: " +
-                                    absl::StrJoin(result->silent_nodes, ", ") +
+                                    absl::StrJoin(result.silent_nodes, ", ") +
                                     "; nothing has changed; try again, or force it");
     }
     std::erase_if(*changed, [&](const users::User& user) {
-      const auth::PasswordUse old_use = result->UseOf(user, kOldPassword);
-      const auth::PasswordUse new_use = result->UseOf(user, kNewPassword);
+      const auth::PasswordUse old_use = result.UseOf(user, kOldPassword);
+      const auth::PasswordUse new_use = result.UseOf(user, kNewPassword);
       if (!finish) return new_use.seen() || !old_use.seen();
       return users::JudgeRotation(old_use, new_use, /*all_nodes=*/true) != PasswordInUse::kNew;
     });
@@ -208,7 +207,7 @@ absl::StatusOr<PasswordSurvey> ApiRotations::Survey(const std::string& who,
   question.path = kRotationsPath;
   question.body = TextOf(PasswordUsesJson(result.uses));
   question.who = who;
-  if (absl::Status counted = AddOwnPart(&result.uses); !counted.ok()) return counted;
+  RETURN_IF_ERROR(AddOwnPart(&result.uses));
   if (peers_ == nullptr) return result;
   PeerAnswers others = peers_->Ask(question);
   result.silent_nodes = std::move(others.silent);
@@ -219,51 +218,44 @@ absl::StatusOr<PasswordSurvey> ApiRotations::Survey(const std::string& who,
   return result;
 }
 
-Response ApiRotations::List(const Request& request) {
+Reply ApiRotations::List(const Request& request) {
   if (request.from_node) return AnswerNode(request);
-  const absl::StatusOr<size_t> limit = LimitOf(request, kMostRows);
-  if (!limit.ok()) return Fail(limit.status());
-  const absl::StatusOr<std::string> from = PlaceOf(request);
-  if (!from.ok()) return Fail(from.status());
+  ASSIGN_OR_RETURN(const size_t limit, LimitOf(request, kMostRows));
+  ASSIGN_OR_RETURN(const std::string from, PlaceOf(request));
   if (!directory_->WaitUntilCurrent()) return Fail(503, auth::kUsersUnsure);
   const RotationQuery query{ParameterOf(request, "role").value_or(""),
-                            ParameterOf(request, "prefix").value_or(""), *from, *limit};
-  const absl::StatusOr<RotationPage> page = FindRotationPage(directory_->catalog().table(), query);
-  if (!page.ok()) return Fail(page.status());
-  const absl::StatusOr<PasswordSurvey> survey = Survey(request.who, page->users);
-  if (!survey.ok()) return Fail(survey.status());
+                            ParameterOf(request, "prefix").value_or(""), from, limit};
+  ASSIGN_OR_RETURN(const auto page, FindRotationPage(directory_->catalog().table(), query));
+  ASSIGN_OR_RETURN(const PasswordSurvey survey, Survey(request.who, page.users));
   Json rows = Json::array();
-  for (const users::User& user : page->users)
-    rows.push_back(RotationRow(user, *survey));
+  for (const users::User& user : page.users)
+    rows.push_back(RotationRow(user, survey));
   return Ok({{"users", std::move(rows)},
-             {"next", OrNull(page->next)},
-             {"silent_nodes", survey->silent_nodes}});
+             {"next", OrNull(page.next)},
+             {"silent_nodes", survey.silent_nodes}});
 }
 
-Response ApiRotations::Change(const Request& request) {
-  const absl::StatusOr<RotationOrder> order = ReadRotationOrder(request);
-  if (!order.ok()) return Fail(order.status());
-  const bool start = order->action == "start";
+Reply ApiRotations::Change(const Request& request) {
+  ASSIGN_OR_RETURN(const RotationOrder order, ReadRotationOrder(request));
+  const bool start = order.action == "start";
   return writer_->Write(
       request, [&](const catalog::Table& table, UserWriter::Plan* plan, Json* answer) {
-        const absl::StatusOr<RotationPage> page = FindRotationPage(table, order->query);
-        if (!page.ok()) return page.status();
-        std::vector<users::User> changed = page->users;
+        ASSIGN_OR_RETURN(const RotationPage page, FindRotationPage(table, order.query));
+        std::vector<users::User> changed = page.users;
         Json passwords = Json::array();
         const auto survey = [&] { return Survey(request.who, changed); };
-        absl::Status planned =
-            start ? StartRotations(&changed, &passwords) : EndRotations(*order, survey, &changed);
-        if (!planned.ok()) return planned;
+        RETURN_IF_ERROR(start ? StartRotations(&changed, &passwords)
+                              : EndRotations(order, survey, &changed));
         for (const users::User& user : changed) {
           plan->batch.changes.push_back({EntryKind::kUser, user.name, users::Encode(user),
                                          table.Find(EntryKind::kUser, user.name)->revision});
-          plan->notes.push_back({AuditActionOf(*order), user.name, DescribeUser(user)});
+          plan->notes.push_back({AuditActionOf(order), user.name, DescribeUser(user)});
         }
         plan->batch.revokes = !start;
         *answer = {{"changed", changed.size()},
-                   {"skipped", page->users.size() - changed.size()},
+                   {"skipped", page.users.size() - changed.size()},
                    {"passwords", std::move(passwords)},
-                   {"next", OrNull(page->next)}};
+                   {"next", OrNull(page.next)}};
         return absl::OkStatus();
       });
 }

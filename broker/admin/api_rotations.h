@@ -29,8 +29,8 @@ class ApiRotations {
   ApiRotations(users::Directory* directory, UserWriter* writer, Clients* clients, Peers* peers)
       : directory_(directory), writer_(writer), clients_(clients), peers_(peers) {}
 
-  Response List(const Request& request);
-  Response Change(const Request& request);
+  Reply List(const Request& request);
+  Reply Change(const Request& request);
 
  private:
   // Asks all nodes how these users' passwords are used; `who` is the operator, for their logs. The

@@ -16,6 +16,7 @@
 #include "broker/admin/api.h"
 #include "broker/admin/gather.h"
 #include "broker/base/json_text.h"
+#include "broker/base/status.h"
 #include "broker/base/time_text.h"
 #include "broker/base/typed_text.h"
 
@@ -111,12 +112,11 @@ Response OnAll(const ApiOptions& api, const Request& request, const Response& mi
   return Ok(json, refused ? 409 : 200);
 }
 
-Response ListBans(const ApiOptions& api, const Request& request) {
-  const absl::StatusOr<std::vector<auth::Ban>> bans = api.settings->Bans();
-  if (!bans.ok()) return Fail(bans.status());
+Reply ListBans(const ApiOptions& api, const Request& request) {
+  ASSIGN_OR_RETURN(const std::vector<auth::Ban> bans, api.settings->Bans());
   Json mine;
   mine["bans"] = Json::array();
-  for (const auth::Ban& ban : *bans)
+  for (const auth::Ban& ban : bans)
     mine["bans"].push_back(BanJson(ban, api.node->name()));
   Parts parts = Gather(request, api.peers, api.node->name(), Ok(mine));
   if (request.from_node) return Ok(mine);
@@ -145,27 +145,25 @@ void AuditBan(const ApiOptions& api, const Request& request, const char* action,
                 {"outcome", outcome.ok() ? "applied" : "unknown"}});
 }
 
-Response AddBan(const ApiOptions& api, const Request& request) {
-  const auto body = BodyOf(request);
-  if (!body.ok()) return Fail(body.status());
+Reply AddBan(const ApiOptions& api, const Request& request) {
+  ASSIGN_OR_RETURN(const auto body, BodyOf(request));
   const auto name = NameOfBan([&](const char* field) -> std::optional<std::string> {
-    if (!body->contains(field) || (*body)[field].is_null()) return std::nullopt;
-    return StringOf(*body, field);
+    if (!body.contains(field) || body[field].is_null()) return std::nullopt;
+    return StringOf(body, field);
   });
-  if (!name.ok()) return Fail(name.status());
-  const auto until = EndOf(*body);
-  if (!until.ok()) return Fail(until.status());
+  if (!name.ok()) return name.status();
+  ASSIGN_OR_RETURN(const auto until, EndOf(body));
   auth::Ban ban = *name;
-  ban.until = *until;
-  if (body->contains("note")) {
-    if (!(*body)["note"].is_string() || (*body)["note"].get<std::string>().size() > kLongestNote)
+  ban.until = until;
+  if (body.contains("note")) {
+    if (!body["note"].is_string() || body["note"].get<std::string>().size() > kLongestNote)
       return Fail(400, "note: a text of at most 256 bytes");
-    ban.note = (*body)["note"].get<std::string>();
+    ban.note = body["note"].get<std::string>();
   }
   ban.shared = true;
   const absl::Status status = api.settings->AddBan(ban);
   AuditBan(api, request, "ban.add", ban, status);
-  if (!status.ok()) return Fail(status);
+  if (!status.ok()) return status;
   return Ok(BanJson(ban, api.node->name()), 201);
 }
 
@@ -207,10 +205,9 @@ Response ShowLogLevel(const ApiOptions& api, const Request& request) {
   return Ok(json);
 }
 
-Response SetLogLevel(const ApiOptions& api, const Request& request) {
-  const auto body = BodyOf(request);
-  if (!body.ok()) return Fail(body.status());
-  const std::string name = StringOf(*body, "level");
+Reply SetLogLevel(const ApiOptions& api, const Request& request) {
+  ASSIGN_OR_RETURN(const auto body, BodyOf(request));
+  const std::string name = StringOf(body, "level");
   const auto level = ParseEnum<LogLevel>(name, kLevels);
   if (!level) return Fail(400, "level: trace, debug, info, warn or error");
   api.log->Log(LogLevel::kAudit, "log.level_changed",
@@ -222,17 +219,16 @@ Response SetLogLevel(const ApiOptions& api, const Request& request) {
   return ShowLogLevel(api, request);
 }
 
-Response MakeBackup(const ApiOptions& api, const Request& request) {
-  const auto body = BodyOf(request);
-  if (!body.ok()) return Fail(body.status());
-  if (!body->contains("name") || !(*body)["name"].is_string())
+Reply MakeBackup(const ApiOptions& api, const Request& request) {
+  ASSIGN_OR_RETURN(const auto body, BodyOf(request));
+  if (!body.contains("name") || !body["name"].is_string())
     return Fail(400, "name: of the backup, a text");
-  const Json temporary = body->value("temporary", Json(false));
+  const Json temporary = body.value("temporary", Json(false));
   if (!temporary.is_boolean()) return Fail(400, "temporary: true or false");
   // It replaces the one that an admin may be fetching.
   if (temporary.get<bool>() && request.below_admin)
     return Fail(403, "temporary: the role admin is needed, which alone can fetch such a backup");
-  const auto made = api.settings->Backup((*body)["name"].get<std::string>(), temporary.get<bool>());
+  const auto made = api.settings->Backup(body["name"].get<std::string>(), temporary.get<bool>());
   if (made.ok()) {
     return OnAll(
         api, request,
@@ -243,16 +239,15 @@ Response MakeBackup(const ApiOptions& api, const Request& request) {
                Ok({{"done", false}, {"error", std::string(made.status().message())}}, 409));
 }
 
-Response ReadBackup(const ApiOptions& api, const Request& request, const std::string& name) {
+Reply ReadBackup(const ApiOptions& api, const Request& request, const std::string& name) {
   const std::string node = ParameterOf(request, "node").value_or(api.node->name());
   uint64_t offset = 0;
   if (!absl::SimpleAtoi(ParameterOf(request, "offset").value_or("0"), &offset))
     return Fail(400, "offset: a number of bytes");
   Response response;
   if (node == api.node->name()) {
-    auto piece = api.settings->ReadBackup(name, ParameterOf(request, "file").value_or(""), offset);
-    if (!piece.ok()) return Fail(piece.status());
-    response.body = *std::move(piece);
+    ASSIGN_OR_RETURN(response.body, api.settings->ReadBackup(
+                                        name, ParameterOf(request, "file").value_or(""), offset));
   } else {
     PeerAnswers other;
     if (api.peers != nullptr && !request.from_node && !node.empty())

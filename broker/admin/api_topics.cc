@@ -10,6 +10,7 @@
 #include "broker/admin/api.h"
 #include "broker/admin/gather.h"
 #include "broker/base/base64.h"
+#include "broker/base/status.h"
 #include "broker/mqtt/client_codec.h"
 #include "broker/routing/topic.h"
 
@@ -67,14 +68,13 @@ Response WatchHere(const ApiOptions& api, const std::string& filter, uint64_t af
       {{"topics", std::move(topics)}, {"last", changes->last}, {"evicted", changes->evicted}});
 }
 
-Response WatchTopics(const ApiOptions& api, const Request& request) {
+Reply WatchTopics(const ApiOptions& api, const Request& request) {
   const std::string filter = ParameterOf(request, "filter").value_or("#");
   if (filter.starts_with("$share/") ||
       routing::ValidateTopicFilter(filter, UINT32_MAX) != routing::FilterError::kOk)
     return Fail(400, "filter: a topic filter without $share/ is needed, such as plant/+/temp");
-  auto after = AfterOf(request);
-  if (!after.ok()) return Fail(after.status());
-  Response mine = WatchHere(api, filter, (*after)[api.node->name()]);
+  ASSIGN_OR_RETURN(auto after, AfterOf(request));
+  Response mine = WatchHere(api, filter, after[api.node->name()]);
   if (request.from_node || mine.status != 200) return mine;
   Parts parts = Gather(request, api.peers, api.node->name(), mine);
   uint64_t evicted = 0;
@@ -83,11 +83,11 @@ Response WatchTopics(const ApiOptions& api, const Request& request) {
       parts.silent.push_back(part.node);
       continue;
     }
-    (*after)[part.node] = part.json->value("last", uint64_t{0});
+    after[part.node] = part.json->value("last", uint64_t{0});
     evicted += part.json->value("evicted", uint64_t{0});
   }
   return Ok({{"topics", RowsOf(&parts, "topics")},
-             {"last", AfterText(*after)},
+             {"last", AfterText(after)},
              {"evicted", evicted},
              {"silent_nodes", parts.silent}});
 }

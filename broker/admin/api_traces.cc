@@ -16,6 +16,7 @@
 #include "broker/admin/gather.h"
 #include "broker/admin/problem_json.h"
 #include "broker/admin/render.h"
+#include "broker/base/status.h"
 #include "broker/mqtt/utf8.h"
 #include "broker/routing/topic.h"
 
@@ -57,27 +58,20 @@ absl::StatusOr<inspect::ExplainQuery> ExplainQueryOf(const Request& request) {
   query.publisher = ParameterOf(request, "client_id").value_or("");
   query.user_name = ParameterOf(request, "username").value_or("");
   query.as_publisher = !request.from_node;
-  const auto subscribe = FlagOf(request, "subscribe");
-  if (!subscribe.ok()) return subscribe.status();
-  query.subscribes = subscribe->value_or(false) || routing::HasWildcard(query.topic);
+  ASSIGN_OR_RETURN(const auto subscribe, FlagOf(request, "subscribe"));
+  query.subscribes = subscribe.value_or(false) || routing::HasWildcard(query.topic);
   if (std::string wrong = CheckTopic(query); !wrong.empty())
     return absl::InvalidArgumentError(wrong);
   if (query.publisher.size() > kMostTopic)
     return absl::InvalidArgumentError("client_id: is too long");
   if (query.user_name.size() > kMostTopic)
     return absl::InvalidArgumentError("username: is too long");
-  const auto qos = NumberParameter(request, "qos", 1, 2);
-  if (!qos.ok()) return qos.status();
-  query.qos = static_cast<Qos>(*qos);
-  const auto bytes = NumberParameter(request, "payload_bytes", 0, 16u << 20);
-  if (!bytes.ok()) return bytes.status();
-  query.payload_bytes = *bytes;
-  const auto retain = FlagOf(request, "retain");
-  if (!retain.ok()) return retain.status();
-  query.retain = retain->value_or(false);
-  const auto limit = LimitOf(request);
-  if (!limit.ok()) return limit.status();
-  query.limit = *limit;
+  ASSIGN_OR_RETURN(const auto qos, NumberParameter(request, "qos", 1, 2));
+  query.qos = static_cast<Qos>(qos);
+  ASSIGN_OR_RETURN(query.payload_bytes, NumberParameter(request, "payload_bytes", 0, 16u << 20));
+  ASSIGN_OR_RETURN(const auto retain, FlagOf(request, "retain"));
+  query.retain = retain.value_or(false);
+  ASSIGN_OR_RETURN(query.limit, LimitOf(request));
   return query;
 }
 
@@ -194,35 +188,33 @@ Response ExplainHere(const ApiOptions& api, const inspect::ExplainQuery& query,
   return query.publisher.empty() ? Ok(json) : WithEvidence(json, {query.publisher}, *api.clients);
 }
 
-Response Explain(const ApiOptions& api, const Request& request) {
-  const absl::StatusOr<inspect::ExplainQuery> query = ExplainQueryOf(request);
-  if (!query.ok()) return Fail(query.status());
-  const auto cluster = api.node->Cluster();
-  if (!cluster.ok()) return Fail(cluster.status());
-  const Response mine = ExplainHere(api, *query, *cluster);
+Reply Explain(const ApiOptions& api, const Request& request) {
+  ASSIGN_OR_RETURN(const inspect::ExplainQuery query, ExplainQueryOf(request));
+  ASSIGN_OR_RETURN(const auto cluster, api.node->Cluster());
+  const Response mine = ExplainHere(api, query, cluster);
   if (request.from_node || mine.status != 200) return mine;
   // Any node can judge a user, and older releases do not know the parameter.
   Request told = request;
-  if (!query->subscribes) told.query.erase("username");
-  Parts parts = Gather(told, api.peers, cluster->node, mine);
+  if (!query.subscribes) told.query.erase("username");
+  Parts parts = Gather(told, api.peers, cluster.node, mine);
   AddRefusals(&parts);
   Json json;
-  json["topic"] = query->topic;
-  const bool judged_here = !query->user_name.empty() && !query->subscribes;
+  json["topic"] = query.topic;
+  const bool judged_here = !query.user_name.empty() && !query.subscribes;
   for (const char* const role : {"publisher", "subscriber"})
     json[role] = judged_here ? (*parts.parts[0].json)[role] : BestVerdict(&parts, role);
   // The node that knows the client may be of an older release, which judges no subscriber.
   if (json["publisher"].is_object() && json["publisher"]["known"] != json["subscriber"]["known"])
     json["subscriber"] = nullptr;
-  json["problems"] = TakeDiagnosis(&parts, query->publisher)["problems"];
+  json["problems"] = TakeDiagnosis(&parts, query.publisher)["problems"];
   json["retained"] = (*parts.parts[0].json)["retained"];
   bool truncated = false;
   for (const Part& part : parts.parts)
     truncated |= part.json->value("truncated", false);
   std::vector<Json> rows = RowsOf(&parts, "receivers");
   std::sort(rows.begin(), rows.end(), Less);
-  truncated |= rows.size() > query->limit;
-  rows.resize(std::min(rows.size(), query->limit));
+  truncated |= rows.size() > query.limit;
+  rows.resize(std::min(rows.size(), query.limit));
   if (json["publisher"].is_object() && json["publisher"]["allowed"] == false) {
     for (Json& row : rows) {
       row["would"] = "drop";
@@ -273,21 +265,18 @@ absl::StatusOr<trace::Spec> SpecOf(const ApiOptions& api, const Json& body, bool
   return spec;
 }
 
-Response StartTrace(const ApiOptions& api, const Request& request) {
-  const absl::StatusOr<Json> body = BodyOf(request);
-  if (!body.ok()) return Fail(body.status());
-  const absl::StatusOr<trace::Spec> spec = SpecOf(api, *body, request.from_node);
-  if (!spec.ok()) return Fail(spec.status());
-  const auto cluster = api.node->Cluster();
-  if (!cluster.ok()) return Fail(cluster.status());
-  if (const absl::Status started = api.traces->StartTrace(*spec); !started.ok())
+Reply StartTrace(const ApiOptions& api, const Request& request) {
+  ASSIGN_OR_RETURN(const Json body, BodyOf(request));
+  ASSIGN_OR_RETURN(const trace::Spec spec, SpecOf(api, body, request.from_node));
+  ASSIGN_OR_RETURN(const auto cluster, api.node->Cluster());
+  if (const absl::Status started = api.traces->StartTrace(spec); !started.ok())
     return FailOf(started);
   Json json;
-  json["id"] = spec->id;
-  json["seconds"] = (spec->ends_at - api.traces->Now() + 500) / 1'000;
+  json["id"] = spec.id;
+  json["seconds"] = (spec.ends_at - api.traces->Now() + 500) / 1'000;
   Request told = request;
-  told.body = ToPeers(*spec, api.traces->Now()).dump();
-  Parts parts = Gather(told, api.peers, cluster->node, Ok(json));
+  told.body = ToPeers(spec, api.traces->Now()).dump();
+  Parts parts = Gather(told, api.peers, cluster.node, Ok(json));
   AddRefusals(&parts);
   json["silent_nodes"] = parts.silent;
   return Ok(json, 201);
@@ -295,10 +284,9 @@ Response StartTrace(const ApiOptions& api, const Request& request) {
 
 // Has the trace that another node speaks of, which this one may have missed.
 absl::Status EnsureTrace(const ApiOptions& api, const Json& body) {
-  const absl::StatusOr<trace::Spec> spec = SpecOf(api, body, true);
-  if (!spec.ok()) return spec.status();
-  if (spec->ends_at <= api.traces->Now()) return absl::OkStatus();
-  return api.traces->StartTrace(*spec);
+  ASSIGN_OR_RETURN(const trace::Spec spec, SpecOf(api, body, true));
+  if (spec.ends_at <= api.traces->Now()) return absl::OkStatus();
+  return api.traces->StartTrace(spec);
 }
 
 Response ReadHere(const ApiOptions& api, const std::string& id, uint64_t after,
@@ -316,23 +304,20 @@ Response ReadHere(const ApiOptions& api, const std::string& id, uint64_t after,
   return Ok(json);
 }
 
-Response ReadTrace(const ApiOptions& api, const Request& request, const std::string& id) {
-  absl::StatusOr<After> after = AfterOf(request);
-  if (!after.ok()) return Fail(after.status());
-  const auto cluster = api.node->Cluster();
-  if (!cluster.ok()) return Fail(cluster.status());
+Reply ReadTrace(const ApiOptions& api, const Request& request, const std::string& id) {
+  ASSIGN_OR_RETURN(After after, AfterOf(request));
+  ASSIGN_OR_RETURN(const auto cluster, api.node->Cluster());
   if (request.from_node && !request.body.empty()) {
-    const absl::StatusOr<Json> body = BodyOf(request);
-    if (!body.ok()) return Fail(body.status());
-    if (const absl::Status has = EnsureTrace(api, *body); !has.ok()) return FailOf(has);
+    ASSIGN_OR_RETURN(const Json body, BodyOf(request));
+    if (const absl::Status has = EnsureTrace(api, body); !has.ok()) return FailOf(has);
   }
-  const Response mine = ReadHere(api, id, (*after)[cluster->node], *cluster);
+  const Response mine = ReadHere(api, id, after[cluster.node], cluster);
   if (request.from_node) return mine;
   // A node that was started since is told of the trace by this.
   Request told = request;
   told.body.clear();
   if (mine.status == 200) told.body = Json::parse(mine.body)["spec"].dump();
-  Parts parts = Gather(told, api.peers, cluster->node, mine);
+  Parts parts = Gather(told, api.peers, cluster.node, mine);
   AddRefusals(&parts);
   Json json;
   json["id"] = id;
@@ -348,7 +333,7 @@ Response ReadTrace(const ApiOptions& api, const Request& request, const std::str
       json["seconds_left"] = (spec.value("milliseconds", uint64_t{0}) + 999) / 1'000;
     }
     found = true;
-    (*after)[part.node] = part.json->value("last", uint64_t{0});
+    after[part.node] = part.json->value("last", uint64_t{0});
     lost += part.json->value("lost", uint64_t{0});
     done &= part.json->value("done", true);
   }
@@ -362,20 +347,19 @@ Response ReadTrace(const ApiOptions& api, const Request& request, const std::str
     return a.value("time", std::string()) < b.value("time", std::string());
   });
   json["events"] = std::move(events);
-  json["last"] = AfterText(*after);
+  json["last"] = AfterText(after);
   json["lost"] = lost;
   json["done"] = done;
   json["silent_nodes"] = parts.silent;
   return Ok(json);
 }
 
-Response EndTrace(const ApiOptions& api, const Request& request, const std::string& id) {
-  const auto cluster = api.node->Cluster();
-  if (!cluster.ok()) return Fail(cluster.status());
+Reply EndTrace(const ApiOptions& api, const Request& request, const std::string& id) {
+  ASSIGN_OR_RETURN(const auto cluster, api.node->Cluster());
   const Response gone = Ok({{"deleted", true}});
   const Response mine = api.traces->EndTrace(id) ? gone : Fail(404, "there is no such trace");
   if (request.from_node) return mine;
-  Parts parts = Gather(request, api.peers, cluster->node, mine);
+  Parts parts = Gather(request, api.peers, cluster.node, mine);
   const bool found = std::any_of(parts.parts.begin(), parts.parts.end(),
                                  [](const Part& part) { return part.status == 200; });
   if (!found && parts.silent.empty()) return mine;

@@ -11,6 +11,7 @@
 #include "broker/admin/answers.h"
 #include "broker/admin/user_batch.h"
 #include "broker/auth/rule_text.h"
+#include "broker/base/status.h"
 #include "broker/base/typed_text.h"
 #include "broker/users/directory.h"
 #include "broker/users/field_reader.h"
@@ -60,15 +61,14 @@ users::ImportSettings ReadImportSettings(users::FieldReader* fields) {
 }
 
 absl::StatusOr<ImportRequest> ReadImportRequest(const Request& request) {
-  const absl::StatusOr<Json> body = BodyOf(request);
-  if (!body.ok()) return body.status();
-  users::FieldReader fields(*body);
+  ASSIGN_OR_RETURN(const Json body, BodyOf(request));
+  users::FieldReader fields(body);
   fields.Update(users::CheckFields(
-      *body, {"content", "content_base64", "file_name", "dry_run", "existing", "try_user",
-              "try_password", "format", "no_password", "roles", "ignore_columns", "tie_client_id",
-              "device_secrets", "hash", "salt_position", "mac", "pbkdf2_iterations"}));
+      body, {"content", "content_base64", "file_name", "dry_run", "existing", "try_user",
+             "try_password", "format", "no_password", "roles", "ignore_columns", "tie_client_id",
+             "device_secrets", "hash", "salt_position", "mac", "pbkdf2_iterations"}));
   ImportRequest asked;
-  if (body->contains("content") == body->contains("content_base64"))
+  if (body.contains("content") == body.contains("content_base64"))
     fields.Refuse("content", "give either this or content_base64");
   std::string encoded;
   fields.Read("content_base64", &encoded);
@@ -225,27 +225,25 @@ class ImportWriter {
 
 Response ApiUserImport::Import(const Request& request) {
   if (busy_.exchange(true)) return Fail(503, "this node is running another import; try again");
-  Response response = ImportAlone(request);
+  Response response = ResponseOf(ImportAlone(request));
   busy_ = false;
   return response;
 }
 
-Response ApiUserImport::ImportAlone(const Request& request) {
-  absl::StatusOr<ImportRequest> asked = ReadImportRequest(request);
-  if (!asked.ok()) return Fail(asked.status());
-  absl::StatusOr<std::string> text = DecodeText(asked->file_name, std::move(asked->content));
-  if (!text.ok()) return Fail(text.status());
+Reply ApiUserImport::ImportAlone(const Request& request) {
+  ASSIGN_OR_RETURN(ImportRequest asked, ReadImportRequest(request));
+  ASSIGN_OR_RETURN(std::string text, DecodeText(asked.file_name, std::move(asked.content)));
   // An empty change waits until this node's table is current, and fails if users cannot be changed.
   Response probe = writer_->Write(request, [](auto&&...) { return absl::OkStatus(); });
   if (probe.status / 100 != 2) return probe;
-  users::Import import = users::ReadUsers({asked->file_name, *std::move(text)}, asked->settings);
-  Json report = ReviewImport(*asked, users::PreviewOf(import, directory_), &import);
-  if (asked->dry_run) return Ok(report);
+  users::Import import = users::ReadUsers({asked.file_name, std::move(text)}, asked.settings);
+  Json report = ReviewImport(asked, users::PreviewOf(import, directory_), &import);
+  if (asked.dry_run) return Ok(report);
   if (import.error_count() > 0) {
     report["error"] = import.errors().front() + "; nothing was written";
     return Ok(report, 400);
   }
-  return ImportWriter(request, asked->existing == "replace", writer_, &report).Run(import);
+  return ImportWriter(request, asked.existing == "replace", writer_, &report).Run(import);
 }
 
 }  // namespace skein::admin

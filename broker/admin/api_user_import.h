@@ -29,7 +29,7 @@ class ApiUserImport {
   Response Import(const Request& request);
 
  private:
-  Response ImportAlone(const Request& request);
+  Reply ImportAlone(const Request& request);
 
   users::Directory* const directory_;
   UserWriter* const writer_;

@@ -9,6 +9,7 @@
 #include "broker/admin/answers.h"
 #include "broker/admin/user_batch.h"
 #include "broker/auth/rule_text.h"
+#include "broker/base/status.h"
 #include "broker/users/directory.h"
 #include "broker/users/field_reader.h"
 #include "broker/users/user_json.h"
@@ -38,21 +39,19 @@ Json ShownRole(const users::Role& role, users::Census* census) {
 
 // Returns one page of users or roles as {"users" or "roles": [...], "next": ...}. row() returns
 // null for an entry to leave out. `json` holds further fields of the answer.
-Response PageOfEntries(const Request& request, const catalog::Table& table, catalog::Kind kind,
-                       size_t usual_rows, const std::function<Json(const catalog::Entry&)>& row,
-                       Json json = {}) {
-  const absl::StatusOr<size_t> limit = LimitOf(request, usual_rows);
-  if (!limit.ok()) return Fail(limit.status());
-  const absl::StatusOr<std::string> from = PlaceOf(request);
-  if (!from.ok()) return Fail(from.status());
+Reply PageOfEntries(const Request& request, const catalog::Table& table, catalog::Kind kind,
+                    size_t usual_rows, const std::function<Json(const catalog::Entry&)>& row,
+                    Json json = {}) {
+  ASSIGN_OR_RETURN(const size_t limit, LimitOf(request, usual_rows));
+  ASSIGN_OR_RETURN(const std::string from, PlaceOf(request));
   Json rows = Json::array();
   Json next;
   size_t bytes = 0;
   const std::string prefix = ParameterOf(request, "prefix").value_or("");
-  table.Scan(kind, prefix, *from, [&](const catalog::Entry& entry) {
+  table.Scan(kind, prefix, from, [&](const catalog::Entry& entry) {
     Json shown = row(entry);
     if (shown.is_null()) return true;
-    if (rows.size() == *limit || bytes > ApiUsers::kExportPageBytes) {
+    if (rows.size() == limit || bytes > ApiUsers::kExportPageBytes) {
       next = CursorOf(entry.key);
       return false;
     }
@@ -147,7 +146,7 @@ void ApiUsers::AddTo(Router* router) {
   }
 }
 
-Response ApiUsers::ListUsers(const Request& request) {
+Reply ApiUsers::ListUsers(const Request& request) {
   const std::optional<std::string> role = ParameterOf(request, "role");
   const std::optional<std::string> id_prefix = ParameterOf(request, "client_id_prefix");
   const auto row = [&](const catalog::Entry& entry) {
@@ -171,19 +170,16 @@ Response ApiUsers::ShowUser(const Request& /*request*/, const std::string& name)
   return OkWithRevision(users::UserJson(UserOfEntry(*entry)), entry->revision);
 }
 
-Response ApiUsers::AddUser(const Request& request) {
-  const absl::StatusOr<Json> body = BodyOf(request);
-  if (!body.ok()) return Fail(body.status());
+Reply ApiUsers::AddUser(const Request& request) {
+  ASSIGN_OR_RETURN(const Json body, BodyOf(request));
   users::User user;
-  if (const absl::Status read = users::ReadUser(*body, {"name", "password"}, &user); !read.ok())
-    return Fail(read);
+  RETURN_IF_ERROR(users::ReadUser(body, {"name", "password"}, &user));
   std::string generated;
-  if (!body->contains("password_hashes")) {
-    absl::StatusOr<NewPassword> password = NewPasswordOf(*body);
-    if (!password.ok()) return Fail(password.status());
-    user.passwords = {password->hash};
-    generated = password->generated;
-  } else if (body->contains("password")) {
+  if (!body.contains("password_hashes")) {
+    ASSIGN_OR_RETURN(NewPassword password, NewPasswordOf(body));
+    user.passwords = {password.hash};
+    generated = password.generated;
+  } else if (body.contains("password")) {
     return Fail(400, "password: either this or password_hashes");
   }
   return writer_.Write(request, [&](const catalog::Table& table, WritePlan* plan, Json* answer) {
@@ -197,69 +193,63 @@ Response ApiUsers::AddUser(const Request& request) {
   });
 }
 
-Response ApiUsers::ChangeUser(const Request& request, const std::string& name) {
-  const absl::StatusOr<Json> body = BodyOf(request);
-  if (!body.ok()) return Fail(body.status());
+Reply ApiUsers::ChangeUser(const Request& request, const std::string& name) {
+  ASSIGN_OR_RETURN(const Json body, BodyOf(request));
   return writer_.Write(request, [&](const catalog::Table& table, WritePlan* plan, Json* answer) {
-    const auto entry = EntryToChange(request, table, EntryKind::kUser, name);
-    if (!entry.ok()) return entry.status();
-    users::User user = UserOfEntry(*entry);
+    ASSIGN_OR_RETURN(const auto entry, EntryToChange(request, table, EntryKind::kUser, name));
+    users::User user = UserOfEntry(entry);
     const bool was_disabled = user.disabled;
-    const absl::Status read = users::ReadUser(*body, {}, &user);
+    const absl::Status read = users::ReadUser(body, {}, &user);
     const char* const switched = user.disabled ? "user.disable" : "user.enable";
     const char* const action = user.disabled == was_disabled ? "user.change" : switched;
     if (!read.ok()) return read;
-    PlanUserWrite(action, user, entry->revision, plan, answer);
+    PlanUserWrite(action, user, entry.revision, plan, answer);
     if (!user.disabled) AddWarning(directory_->WarningAbout(user), answer);
     return read;
   });
 }
 
-Response ApiUsers::Rotate(const Request& request, const std::string& name) {
-  const absl::StatusOr<Json> body = BodyOf(request);
-  if (!body.ok()) return Fail(body.status());
-  users::FieldReader fields(*body);
-  fields.Update(users::CheckFields(*body, {"password", "keep_old", "finish"}));
+Reply ApiUsers::Rotate(const Request& request, const std::string& name) {
+  ASSIGN_OR_RETURN(const Json body, BodyOf(request));
+  users::FieldReader fields(body);
+  fields.Update(users::CheckFields(body, {"password", "keep_old", "finish"}));
   bool keep_old = false;
   bool finish = false;
   fields.Read("keep_old", &keep_old);
   fields.Read("finish", &finish);
-  if (finish && (keep_old || body->contains("password")))
+  if (finish && (keep_old || body.contains("password")))
     fields.Refuse("finish", "goes with neither password nor keep_old");
   if (!fields.status().ok()) return Fail(fields.status());
-  const absl::StatusOr<NewPassword> password = NewPasswordOf(*body);
-  if (!password.ok()) return Fail(password.status());
+  ASSIGN_OR_RETURN(const NewPassword password, NewPasswordOf(body));
   return writer_.Write(request, [&](const catalog::Table& table, WritePlan* plan, Json* answer) {
-    const auto entry = EntryToChange(request, table, EntryKind::kUser, name);
-    if (!entry.ok()) return entry.status();
-    users::User user = UserOfEntry(*entry);
+    ASSIGN_OR_RETURN(const auto entry, EntryToChange(request, table, EntryKind::kUser, name));
+    users::User user = UserOfEntry(entry);
     std::vector<auth::PasswordHash>& hashes = user.passwords;
     // Dropping either password could lock the device out.
     if (keep_old && hashes.size() == users::kMaxPasswords) {
       return absl::FailedPreconditionError(
           "the user has two passwords already; finish that rotation first");
     }
-    if (!finish) hashes.insert(hashes.begin(), password->hash);
+    if (!finish) hashes.insert(hashes.begin(), password.hash);
     if (!keep_old && !hashes.empty()) hashes.erase(hashes.begin() + 1, hashes.end());
-    PlanUserWrite(finish ? "user.finish_rotation" : "user.rotate", user, entry->revision, plan,
+    PlanUserWrite(finish ? "user.finish_rotation" : "user.rotate", user, entry.revision, plan,
                   answer);
-    if (!finish && !password->generated.empty()) (*answer)["password"] = password->generated;
+    if (!finish && !password.generated.empty()) (*answer)["password"] = password.generated;
     return absl::OkStatus();
   });
 }
 
 Response ApiUsers::DeleteUser(const Request& request, const std::string& name) {
   return writer_.Write(request, [&](const catalog::Table& table, WritePlan* plan, Json* answer) {
-    const auto entry = EntryToChange(request, table, EntryKind::kUser, name);
-    if (!entry.ok()) return entry.status();
-    plan->batch.changes.push_back({EntryKind::kUser, name, std::nullopt, entry->revision});
+    ASSIGN_OR_RETURN(const auto entry, EntryToChange(request, table, EntryKind::kUser, name));
+    plan->batch.changes.push_back({EntryKind::kUser, name, std::nullopt, entry.revision});
     plan->notes.push_back({"user.delete", name});
     (*answer)["deleted"] = true;
     return absl::OkStatus();
   });
 }
 
-Response ApiUsers::ListRoles(const Request& request) {
+Reply ApiUsers::ListRoles(const Request& request) {
   return PageOfEntries(request, directory_->catalog().table(), EntryKind::kRole, kMostRows,
                        [&](const catalog::Entry& entry) {
                          return ShownRole(RoleOfEntry(entry), &directory_->census());
@@ -273,11 +263,10 @@ Response ApiUsers::ShowRole(const Request& /*request*/, const std::string& name)
   return OkWithRevision(ShownRole(RoleOfEntry(*entry), &directory_->census()), entry->revision);
 }
 
-Response ApiUsers::SetRole(const Request& request, const std::string& name) {
-  const absl::StatusOr<Json> body = BodyOf(request);
-  if (!body.ok()) return Fail(body.status());
+Reply ApiUsers::SetRole(const Request& request, const std::string& name) {
+  ASSIGN_OR_RETURN(const Json body, BodyOf(request));
   users::Role role{name};
-  if (const absl::Status read = users::ReadRole(*body, {}, &role); !read.ok()) return Fail(read);
+  RETURN_IF_ERROR(users::ReadRole(body, {}, &role));
   return writer_.Write(request, [&](const catalog::Table& table, WritePlan* plan, Json* answer) {
     const auto entry = EntryToChange(request, table, EntryKind::kRole, name);
     if (!entry.ok() && !request.if_match.empty())
@@ -293,15 +282,14 @@ Response ApiUsers::SetRole(const Request& request, const std::string& name) {
 
 Response ApiUsers::DeleteRole(const Request& request, const std::string& name) {
   return writer_.Write(request, [&](const catalog::Table& table, WritePlan* plan, Json* answer) {
-    const auto entry = EntryToChange(request, table, EntryKind::kRole, name);
-    if (!entry.ok()) return entry.status();
+    ASSIGN_OR_RETURN(const auto entry, EntryToChange(request, table, EntryKind::kRole, name));
     const users::Census::RoleUse use = directory_->census().UseOf(name);
     if (use.users > 0) {
       return absl::FailedPreconditionError(
           absl::StrCat("the role ", auth::Quoted(name), " is in use (users: ", use.users,
                        "); `skeinmqctl users list --role` shows them"));
     }
-    plan->batch.changes.push_back({EntryKind::kRole, name, std::nullopt, entry->revision});
+    plan->batch.changes.push_back({EntryKind::kRole, name, std::nullopt, entry.revision});
     plan->batch.expect = use.revision;  // fails if a user may have got the role meanwhile
     plan->notes.push_back({"role.delete", name});
     (*answer)["deleted"] = true;
@@ -309,12 +297,11 @@ Response ApiUsers::DeleteRole(const Request& request, const std::string& name) {
   });
 }
 
-Response ApiUsers::ChangeMany(const Request& request) {
-  const absl::StatusOr<Json> body = BodyOf(request);
-  if (!body.ok()) return Fail(body.status());
+Reply ApiUsers::ChangeMany(const Request& request) {
+  ASSIGN_OR_RETURN(const Json body, BodyOf(request));
   const absl::StatusOr<UserBatch> batch = UserBatch::Read(
-      *body, [this](const users::User& user) { return directory_->WarningAbout(user); });
-  if (!batch.ok()) return Fail(batch.status());
+      body, [this](const users::User& user) { return directory_->WarningAbout(user); });
+  if (!batch.ok()) return batch.status();
   return writer_.Write(request, [&](const catalog::Table& table, WritePlan* plan, Json* answer) {
     return batch->Plan(table, plan, answer);
   });
@@ -322,16 +309,15 @@ Response ApiUsers::ChangeMany(const Request& request) {
 
 // Roles come first, so that an import can follow the order. The cursor holds 'r' (role) or 'u'
 // (user), followed by the next name.
-Response ApiUsers::Export(const Request& request) {
-  const absl::StatusOr<std::string> place = PlaceOf(request);
-  if (!place.ok()) return Fail(place.status());
+Reply ApiUsers::Export(const Request& request) {
+  ASSIGN_OR_RETURN(const std::string place, PlaceOf(request));
   // An export from an old table would bring revoked users back.
   if (!directory_->catalog().IsCurrent()) return Fail(503, auth::kUsersUnsure);
   const catalog::Table table = directory_->catalog().table();
   Json json = {{"roles", Json::array()}, {"users", Json::array()}, {"next", nullptr}};
   size_t bytes = 0;
   const auto add = [&](catalog::Kind kind, const char* list) {
-    const std::string from = place->starts_with(list[0]) ? place->substr(1) : "";
+    const std::string from = place.starts_with(list[0]) ? place.substr(1) : "";
     table.Scan(kind, {}, from, [&](const catalog::Entry& entry) {
       if (bytes >= kExportPageBytes) {
         json["next"] = CursorOf(list[0] + std::string(entry.key));
@@ -343,7 +329,7 @@ Response ApiUsers::Export(const Request& request) {
       return true;
     });
   };
-  if (!place->starts_with('u')) add(EntryKind::kRole, "roles");
+  if (!place.starts_with('u')) add(EntryKind::kRole, "roles");
   if (json["next"].is_null()) add(EntryKind::kUser, "users");
   json["revision"] = table.revision();
   log_->Log(LogLevel::kAudit, "users.exported",

@@ -31,18 +31,18 @@ class ApiUsers {
   void AddTo(Router* router);
 
  private:
-  Response ListUsers(const Request& request);
+  Reply ListUsers(const Request& request);
   Response ShowUser(const Request& request, const std::string& name);
-  Response AddUser(const Request& request);
-  Response ChangeUser(const Request& request, const std::string& name);
-  Response Rotate(const Request& request, const std::string& name);
+  Reply AddUser(const Request& request);
+  Reply ChangeUser(const Request& request, const std::string& name);
+  Reply Rotate(const Request& request, const std::string& name);
   Response DeleteUser(const Request& request, const std::string& name);
-  Response ListRoles(const Request& request);
+  Reply ListRoles(const Request& request);
   Response ShowRole(const Request& request, const std::string& name);
-  Response SetRole(const Request& request, const std::string& name);
+  Reply SetRole(const Request& request, const std::string& name);
   Response DeleteRole(const Request& request, const std::string& name);
-  Response ChangeMany(const Request& request);
-  Response Export(const Request& request);
+  Reply ChangeMany(const Request& request);
+  Reply Export(const Request& request);
 
   users::Directory* const directory_;
   Logger* const log_;

@@ -10,6 +10,7 @@
 #include "broker/admin/answers.h"
 #include "broker/admin/gzip.h"
 #include "broker/admin/http_text.h"
+#include "broker/base/status.h"
 
 namespace skein::admin {
 namespace {
@@ -49,12 +50,10 @@ HttpServer::Figures HttpServer::figures() const {
 }
 
 absl::StatusOr<uint16_t> HttpServer::Listen(const net::Endpoint& endpoint) {
-  absl::StatusOr<net::Listener> listener = net::Listener::Bind(endpoint);
-  if (!listener.ok()) return listener.status();
-  absl::StatusOr<std::unique_ptr<net::EventLoop>> loop = net::EventLoop::Create();
-  if (!loop.ok()) return loop.status();
-  listener_ = *std::move(listener);
-  loop_ = *std::move(loop);
+  ASSIGN_OR_RETURN(net::Listener listener, net::Listener::Bind(endpoint));
+  ASSIGN_OR_RETURN(std::unique_ptr<net::EventLoop> loop, net::EventLoop::Create());
+  listener_ = std::move(listener);
+  loop_ = std::move(loop);
   if (!loop_->Add(listener_->fd(), EPOLLIN, kListener))
     return absl::ResourceExhaustedError("the kernel has no room for another watch");
   workers_ = std::make_unique<auth::WorkerPool>(kThreads, kJobs);

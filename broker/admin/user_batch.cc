@@ -10,6 +10,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "broker/auth/rule_text.h"
+#include "broker/base/status.h"
 #include "broker/users/user_json.h"
 
 namespace skein::admin {
@@ -28,7 +29,7 @@ absl::Status UserBatch::ReadItem(const Json& json, Warn warn, Item* item) {
     return read;
   }
   users::User user;
-  if (absl::Status read = users::ReadUser(json, {"name"}, &user); !read.ok()) return read;
+  RETURN_IF_ERROR(users::ReadUser(json, {"name"}, &user));
   if (!json.contains("password_hashes")) {
     std::optional<auth::GeneratedPassword> made = auth::GeneratePassword();
     if (!made.has_value()) return absl::UnavailableError("there are no random numbers");
@@ -46,9 +47,7 @@ absl::Status UserBatch::ReadItem(const Json& json, Warn warn, Item* item) {
 absl::StatusOr<UserBatch> UserBatch::Read(const Json& body, Warn warn) {
   constexpr std::array<const char*, 4> kLists = {"roles", "users", "disable", "delete"};  // by Verb
   constexpr std::array<const char*, 3> kWays = {"fail", "keep", "replace"};  // by Existing
-  absl::Status known =
-      users::CheckFields(body, {"roles", "users", "disable", "delete", "existing"});
-  if (!known.ok()) return known;
+  RETURN_IF_ERROR(users::CheckFields(body, {"roles", "users", "disable", "delete", "existing"}));
   UserBatch batch;
   if (const auto way = body.find("existing"); way != body.end()) {
     const auto* const found = std::find(kWays.begin(), kWays.end(), *way);

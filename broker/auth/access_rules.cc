@@ -6,11 +6,11 @@
 #include <utility>
 
 #include "absl/container/flat_hash_map.h"
-#include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
 #include "broker/auth/principal.h"
 #include "broker/auth/topic_rules.h"
 #include "broker/base/address_range.h"
+#include "broker/base/status.h"
 
 namespace skein::auth {
 namespace {
@@ -322,9 +322,8 @@ absl::Status AccessRules::Add(const Rule& rule) {
   Compiled compiled;
   compiled.rule = rule;
   for (const std::string& filter : rule.filters) {
-    absl::StatusOr<Levels> levels = ParseFilter(filter, rule.syntax);
-    if (!levels.ok()) return levels.status();
-    if (!rule.literal || IsPlainText(*levels)) compiled.filters.push_back(std::move(*levels));
+    ASSIGN_OR_RETURN(Levels levels, ParseFilter(filter, rule.syntax));
+    if (!rule.literal || IsPlainText(levels)) compiled.filters.push_back(std::move(levels));
   }
   for (const std::string& address : rule.addresses) {
     const std::optional<AddressRange> block = AddressRange::Parse(address);

@@ -10,6 +10,7 @@
 #include "broker/base/base64.h"
 #include "broker/base/octets.h"
 #include "broker/base/read_file.h"
+#include "broker/base/status.h"
 
 namespace skein::auth {
 namespace {
@@ -22,11 +23,10 @@ absl::StatusOr<std::string> ReadPasswordFolder(const std::string& folder, Remark
   for (const auto& entry : std::filesystem::directory_iterator(folder, error)) {
     const std::string user = entry.path().filename();
     if (user.starts_with('.')) continue;
-    const absl::StatusOr<std::string> password = ReadLine(entry.path(), remarks);
-    if (!password.ok()) return password.status();
-    if (password->empty()) continue;  // that user cannot log in; the others can
+    ASSIGN_OR_RETURN(const std::string password, ReadLine(entry.path(), remarks));
+    if (password.empty()) continue;  // that user cannot log in; the others can
     const std::string salt = (user + std::string(12, '/')).substr(0, 12);
-    const std::string salted = *password + salt;
+    const std::string salted = password + salt;
     std::string hash(SHA512_DIGEST_LENGTH, '\0');
     SHA512(reinterpret_cast<const unsigned char*>(salted.data()), salted.size(),
            reinterpret_cast<unsigned char*>(hash.data()));
@@ -43,11 +43,10 @@ absl::StatusOr<std::shared_ptr<PasswordFile>> PasswordFile::Load(const PasswordF
                                                                  PasswordMemory* memory,
                                                                  Remarks* remarks) {
   std::error_code error;
-  const absl::StatusOr<std::string> text = std::filesystem::is_directory(options.file, error)
-                                               ? ReadPasswordFolder(options.file, remarks)
-                                               : ReadText(options.file, kLargestUserFile, remarks);
-  if (!text.ok()) return text.status();
-  return Parse(options, *text, pool, memory, remarks);
+  ASSIGN_OR_RETURN(const auto text, std::filesystem::is_directory(options.file, error)
+                                        ? ReadPasswordFolder(options.file, remarks)
+                                        : ReadText(options.file, kLargestUserFile, remarks));
+  return Parse(options, text, pool, memory, remarks);
 }
 
 absl::StatusOr<std::shared_ptr<PasswordFile>> PasswordFile::Parse(
@@ -72,9 +71,7 @@ absl::StatusOr<std::shared_ptr<PasswordFile>> PasswordFile::Parse(
     }
     return nullptr;
   };
-  const absl::Status read =
-      ForEachUser(options.file, text, "not of the form user:hash", take, remarks);
-  if (!read.ok()) return read;
+  RETURN_IF_ERROR(ForEachUser(options.file, text, "not of the form user:hash", take, remarks));
   // Only wrong lines: it is another kind of file, and must not replace the users in force.
   if (remarks != nullptr && made->users_.empty()) return Parse(options, text, pool, memory);
   return made;

@@ -12,6 +12,7 @@
 #include "broker/auth/rule_text.h"
 #include "broker/auth/yaml_document.h"
 #include "broker/base/read_file.h"
+#include "broker/base/status.h"
 #include "yaml-cpp/yaml.h"
 
 namespace skein::auth {
@@ -262,11 +263,10 @@ class YamlRules {
 template <typename Result>
 Result ReadYamlRules(const std::string& file, const std::string& yaml, Remarks* remarks,
                      Result (YamlRules::*read)(), const YamlLimits& limits = {}) {
-  const absl::StatusOr<YamlDocument> document = ParseYaml(file, yaml, limits);
-  if (!document.ok()) return document.status();
+  ASSIGN_OR_RETURN(const YamlDocument document, ParseYaml(file, yaml, limits));
   Remarks unheard;
   try {
-    YamlRules rules(file, *document, remarks == nullptr ? &unheard : remarks);
+    YamlRules rules(file, document, remarks == nullptr ? &unheard : remarks);
     return (rules.*read)();
   } catch (const YAML::Exception& error) {
     return absl::InvalidArgumentError(PlaceOf(file, error.mark) + ": " + error.msg);
@@ -286,11 +286,10 @@ absl::StatusOr<std::vector<Rule>> ParseRuleList(const std::string& file, const s
 }
 
 absl::StatusOr<RulesPtr> LoadRules(const std::string& file, Remarks* remarks, AclParser parse_acl) {
-  const absl::StatusOr<std::string> bytes = ReadFile(file);
-  if (!bytes.ok()) return bytes.status();
+  ASSIGN_OR_RETURN(const std::string bytes, ReadFile(file));
   const std::string name = absl::AsciiStrToLower(file);
-  if (name.ends_with(".yaml") || name.ends_with(".yml")) return ParseRules(file, *bytes, remarks);
-  return parse_acl(file, *bytes, remarks);
+  if (name.ends_with(".yaml") || name.ends_with(".yml")) return ParseRules(file, bytes, remarks);
+  return parse_acl(file, bytes, remarks);
 }
 
 }  // namespace skein::auth

@@ -10,6 +10,7 @@
 #include "broker/auth/scram_conversation.h"
 #include "broker/auth/user_lines.h"
 #include "broker/base/read_file.h"
+#include "broker/base/status.h"
 
 namespace skein::auth {
 namespace {
@@ -68,9 +69,8 @@ std::string ScramFile::NewSecret() {
 
 absl::StatusOr<std::shared_ptr<ScramFile>> ScramFile::Load(const ScramFileOptions& options,
                                                            Remarks* remarks) {
-  const absl::StatusOr<std::string> text = ReadText(options.file, kLargestUserFile, remarks);
-  if (!text.ok()) return text.status();
-  return Parse(options, *text, remarks);
+  ASSIGN_OR_RETURN(const std::string text, ReadText(options.file, kLargestUserFile, remarks));
+  return Parse(options, text, remarks);
 }
 
 absl::StatusOr<std::shared_ptr<ScramFile>> ScramFile::Parse(const ScramFileOptions& options,
@@ -93,9 +93,7 @@ absl::StatusOr<std::shared_ptr<ScramFile>> ScramFile::Parse(const ScramFileOptio
                : "this user is given twice";
   };
   Remarks said;
-  const absl::Status read =
-      ForEachUser(options.file, text, "not of the form user:credential", take, &said);
-  if (!read.ok()) return read;
+  RETURN_IF_ERROR(ForEachUser(options.file, text, "not of the form user:credential", take, &said));
   if (!said.warnings.empty()) return absl::InvalidArgumentError(said.warnings.front());
   if (remarks != nullptr)
     remarks->notes.insert(remarks->notes.end(), said.notes.begin(), said.notes.end());

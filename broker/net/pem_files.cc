@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "broker/base/status.h"
 #include "broker/base/time_text.h"
 #include "broker/net/clock.h"
 #include "broker/net/tls_files.h"
@@ -22,13 +23,10 @@ void FreeChain(STACK_OF(X509) * chain) {
 }
 
 absl::Status ReadKeyOf(const X509* certificate, const PemFiles& files, std::string* text) {
-  absl::StatusOr<std::string> read = ReadPemBlocks(files.key, "pkey");
-  if (!read.ok()) return read.status();
-  *text = *std::move(read);
+  ASSIGN_OR_RETURN(*text, ReadPemBlocks(files.key, "pkey"));
   if (files.library_decrypts_key && IsEncryptedKey(*text)) return absl::OkStatus();
-  const absl::StatusOr<KeyPtr> key = ParsePrivateKey(files.key, *text, "");
-  if (!key.ok()) return key.status();
-  if (X509_check_private_key(certificate, key->get()) == 1) return absl::OkStatus();
+  ASSIGN_OR_RETURN(const KeyPtr key, ParsePrivateKey(files.key, *text, ""));
+  if (X509_check_private_key(certificate, key.get()) == 1) return absl::OkStatus();
   LastTlsError();
   return RefuseTlsFile(files.key, absl::StrCat("is not the key of ", files.cert));
 }
@@ -55,25 +53,22 @@ std::string WhyNoPeerAccepts(const PemTexts& texts) {
 absl::StatusOr<PemTexts> ReadPemFiles(const PemFiles& files) {
   PemTexts texts;
   if (!files.ca.empty()) {
-    const auto authorities = ReadCertificates(files.ca, &texts.ca);
-    if (!authorities.ok()) return authorities.status();
-    texts.expiry.authorities = NextExpiry(*authorities);
+    ASSIGN_OR_RETURN(const auto authorities, ReadCertificates(files.ca, &texts.ca));
+    texts.expiry.authorities = NextExpiry(authorities);
   }
   if (files.cert.empty()) return texts;
-  const auto shown = ReadCertificates(files.cert, &texts.cert);
-  if (!shown.ok()) return shown.status();
-  const X509* const leaf = shown->front().get();
-  texts.expiry.certificate = ExpiryOf(leaf, std::span(*shown).subspan(1));
-  if (absl::Status key = ReadKeyOf(leaf, files, &texts.key); !key.ok()) return key;
+  ASSIGN_OR_RETURN(const auto shown, ReadCertificates(files.cert, &texts.cert));
+  const X509* const leaf = shown.front().get();
+  texts.expiry.certificate = ExpiryOf(leaf, std::span(shown).subspan(1));
+  RETURN_IF_ERROR(ReadKeyOf(leaf, files, &texts.key));
   return texts;
 }
 
 absl::Status CheckRenewal(const PemFiles& files, const PemTexts& old, const PemTexts& renewed,
                           const std::string& node) {
   if (renewed.cert.empty()) return absl::OkStatus();
-  const auto shown = ParseCertificates(files.cert, renewed.cert);
-  if (!shown.ok()) return shown.status();
-  X509* const leaf = shown->front().get();
+  ASSIGN_OR_RETURN(const auto shown, ParseCertificates(files.cert, renewed.cert));
+  X509* const leaf = shown.front().get();
   const int64_t now = Clock::Wall() / 1'000;
   const int64_t from = SecondsOf(X509_get0_notBefore(leaf));
   const int64_t until = SecondsOf(X509_get0_notAfter(leaf));

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "broker/base/status.h"
 
 namespace skein::net {
 namespace {
@@ -39,17 +40,15 @@ bool HasNamesOf(const X509* other, const X509* first) {
 }  // namespace
 
 absl::StatusOr<ServerCertificates::Entry> ServerCertificates::Read(const TlsCertificate& files) {
-  absl::StatusOr<std::vector<X509Ptr>> bundle = ReadCertificates(files.cert_file, nullptr);
-  if (!bundle.ok()) return bundle.status();
-  absl::StatusOr<KeyPtr> key = ReadPrivateKey(files.key_file, files.key_password_file);
-  if (!key.ok()) return key.status();
-  Entry entry{files.cert_file, std::move(bundle->front()), *std::move(key), {}};
+  ASSIGN_OR_RETURN(std::vector<X509Ptr> bundle, ReadCertificates(files.cert_file, nullptr));
+  ASSIGN_OR_RETURN(KeyPtr key, ReadPrivateKey(files.key_file, files.key_password_file));
+  Entry entry{files.cert_file, std::move(bundle.front()), std::move(key), {}};
   if (X509_check_private_key(entry.leaf.get(), entry.key.get()) != 1) {
     LastTlsError();
     return RefuseTlsFile(files.key_file, absl::StrCat("is not the key of ", files.cert_file));
   }
-  bundle->erase(bundle->begin());
-  entry.chain = *std::move(bundle);
+  bundle.erase(bundle.begin());
+  entry.chain = std::move(bundle);
   return entry;
 }
 
@@ -58,9 +57,8 @@ absl::StatusOr<std::shared_ptr<const ServerCertificates>> ServerCertificates::Lo
   if (files.empty()) return absl::InvalidArgumentError("no certificate is given");
   auto made = std::make_shared<ServerCertificates>();
   for (const TlsCertificate& each : files) {
-    absl::StatusOr<Entry> entry = Read(each);
-    if (!entry.ok()) return entry.status();
-    Entry& added = made->entries_.emplace_back(*std::move(entry));
+    ASSIGN_OR_RETURN(Entry entry, Read(each));
+    Entry& added = made->entries_.emplace_back(std::move(entry));
     added.is_default = HasNamesOf(added.leaf.get(), made->entries_.front().leaf.get());
   }
   return std::shared_ptr<const ServerCertificates>(std::move(made));

@@ -10,6 +10,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "broker/base/status.h"
 #include "broker/net/clock.h"
 #include "broker/net/tls_certificates.h"
 #include "broker/net/tls_files.h"
@@ -141,10 +142,7 @@ absl::Status TlsContext::Impl::SetRules(const TlsOptions& options) {
 absl::Status TlsContext::Impl::TrustClients(const TlsOptions& options, std::string* digest) {
   using Clients = TlsOptions::ClientCertificates;
   if (options.client_certificates == Clients::kNone) return absl::OkStatus();
-  absl::StatusOr<std::vector<X509Ptr>> authorities =
-      ReadCertificates(options.client_ca_file, digest);
-  if (!authorities.ok()) return authorities.status();
-  trusted = *std::move(authorities);
+  ASSIGN_OR_RETURN(trusted, ReadCertificates(options.client_ca_file, digest));
   requires_certificate = options.client_certificates == Clients::kRequired;
   expiry.authorities = NextExpiry(trusted);
   if (std::none_of(trusted.begin(), trusted.end(), IsTrustAnchor)) {
@@ -161,9 +159,7 @@ absl::Status TlsContext::Impl::TrustClients(const TlsOptions& options, std::stri
   if (requires_certificate) mode |= SSL_VERIFY_FAIL_IF_NO_PEER_CERT;
   SSL_CTX_set_verify(ctx, mode, AllowUnlistedAuthority);
   if (options.crl_file.empty()) return absl::OkStatus();
-  absl::StatusOr<std::vector<CrlPtr>> lists = ReadRevocationLists(options.crl_file, digest);
-  if (!lists.ok()) return lists.status();
-  revoked = *std::move(lists);
+  ASSIGN_OR_RETURN(revoked, ReadRevocationLists(options.crl_file, digest));
   for (size_t i = 0; i < revoked.size(); ++i) {
     if (!IsSignedByOneOf(trusted, revoked[i].get())) {
       return RefuseTlsFile(options.crl_file,
@@ -181,10 +177,10 @@ absl::Status TlsContext::Impl::TrustClients(const TlsOptions& options, std::stri
 absl::Status TlsContext::Impl::Build(const TlsOptions& options) {
   if (ctx == nullptr) return absl::ResourceExhaustedError(LastTlsError());
   alpn = options.alpn;
-  if (absl::Status set = SetRules(options); !set.ok()) return set;
-  if (absl::Status served = certificates->Serve(ctx); !served.ok()) return served;
+  RETURN_IF_ERROR(SetRules(options));
+  RETURN_IF_ERROR(certificates->Serve(ctx));
   std::string digest = absl::StrCat(static_cast<int>(options.client_certificates), ":");
-  if (absl::Status trust = TrustClients(options, &digest); !trust.ok()) return trust;
+  RETURN_IF_ERROR(TrustClients(options, &digest));
   EVP_Digest(digest.data(), digest.size(), policy.data(), nullptr, EVP_sha256(), nullptr);
   SSL_CTX_set_session_id_context(ctx, policy.data(), policy.size());
   return absl::OkStatus();
@@ -196,9 +192,8 @@ TlsContext::~TlsContext() = default;
 
 absl::StatusOr<std::shared_ptr<const TlsContext>> TlsContext::Load(const TlsOptions& options,
                                                                    const TlsContext* previous) {
-  auto certificates = ServerCertificates::Load(options.certificates);
-  if (!certificates.ok()) return certificates.status();
-  return Make(options, *std::move(certificates), previous);
+  ASSIGN_OR_RETURN(auto certificates, ServerCertificates::Load(options.certificates));
+  return Make(options, std::move(certificates), previous);
 }
 
 absl::StatusOr<std::shared_ptr<const TlsContext>> TlsContext::ReloadClientChecks(
@@ -212,7 +207,7 @@ absl::StatusOr<std::shared_ptr<const TlsContext>> TlsContext::Make(
   std::shared_ptr<TlsContext> made(new TlsContext());
   Impl& impl = *made->impl_;
   impl.certificates = std::move(certificates);
-  if (absl::Status built = impl.Build(options); !built.ok()) return built;
+  RETURN_IF_ERROR(impl.Build(options));
   impl.expiry.certificate = impl.certificates->FirstExpiry();
   if (previous != nullptr && previous->impl_->policy == impl.policy) {
     impl.ticket_keys = previous->impl_->ticket_keys;

@@ -8,6 +8,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "broker/base/read_file.h"
+#include "broker/base/status.h"
 #include "broker/base/typed_text.h"
 #include "broker/net/clock.h"
 
@@ -61,10 +62,9 @@ absl::Status RefuseTlsFile(const std::string& file, std::string_view what) {
 
 absl::StatusOr<std::vector<X509Ptr>> ReadCertificates(const std::string& file,
                                                       std::string* digest) {
-  const absl::StatusOr<std::string> text = ReadPemBlocks(file, "x509");
-  if (!text.ok()) return text.status();
-  if (digest != nullptr) digest->append(*text);
-  return ParseCertificates(file, *text);
+  ASSIGN_OR_RETURN(const std::string text, ReadPemBlocks(file, "x509"));
+  if (digest != nullptr) digest->append(text);
+  return ParseCertificates(file, text);
 }
 
 absl::StatusOr<std::vector<X509Ptr>> ParseCertificates(const std::string& file,
@@ -82,10 +82,9 @@ absl::StatusOr<std::vector<X509Ptr>> ParseCertificates(const std::string& file,
 
 absl::StatusOr<std::vector<CrlPtr>> ReadRevocationLists(const std::string& file,
                                                         std::string* digest) {
-  const absl::StatusOr<std::string> text = ReadPemBlocks(file, "crl");
-  if (!text.ok()) return text.status();
-  if (digest != nullptr) digest->append(*text);
-  const BioPtr bio = AsBio(*text);
+  ASSIGN_OR_RETURN(const std::string text, ReadPemBlocks(file, "crl"));
+  if (digest != nullptr) digest->append(text);
+  const BioPtr bio = AsBio(text);
   std::vector<CrlPtr> found;
   while (X509_CRL* one = PEM_read_bio_X509_CRL(bio.get(), nullptr, nullptr, nullptr))
     found.emplace_back(one);
@@ -97,17 +96,15 @@ absl::StatusOr<std::vector<CrlPtr>> ReadRevocationLists(const std::string& file,
 }
 
 absl::StatusOr<KeyPtr> ReadPrivateKey(const std::string& file, const std::string& password_file) {
-  absl::StatusOr<std::string> text = ReadPemBlocks(file, "pkey");
-  if (!text.ok()) return text.status();
+  ASSIGN_OR_RETURN(std::string text, ReadPemBlocks(file, "pkey"));
   std::string password;
   if (!password_file.empty()) {
-    absl::StatusOr<std::string> read = ReadText(password_file);
-    if (!read.ok()) return read.status();
-    password = read->substr(0, read->find('\n'));
+    ASSIGN_OR_RETURN(std::string read, ReadText(password_file));
+    password = read.substr(0, read.find('\n'));
   }
-  absl::StatusOr<KeyPtr> key = ParsePrivateKey(file, *text, password);
+  absl::StatusOr<KeyPtr> key = ParsePrivateKey(file, text, password);
   OPENSSL_cleanse(password.data(), password.size());
-  OPENSSL_cleanse(text->data(), text->size());
+  OPENSSL_cleanse(text.data(), text.size());
   return key;
 }
 

@@ -14,6 +14,7 @@
 
 #include "absl/strings/escaping.h"
 #include "broker/base/mutex.h"
+#include "broker/base/status.h"
 #include "broker/base/system_authorities.h"
 #include "broker/net/tls_files.h"
 
@@ -333,21 +334,18 @@ void TlsTransport::Shutdown() {
 }
 
 absl::Status TrustOnly(const std::string& file, SSL_CTX* context) {
-  const auto authorities = ReadCertificates(file, nullptr);
-  if (!authorities.ok()) return authorities.status();
-  for (const X509Ptr& each : *authorities)
+  ASSIGN_OR_RETURN(const auto authorities, ReadCertificates(file, nullptr));
+  for (const X509Ptr& each : authorities)
     X509_STORE_add_cert(SSL_CTX_get_cert_store(context), each.get());
   return absl::OkStatus();
 }
 
 absl::Status ShowCertificate(const TlsClientOptions& options, SSL_CTX* context) {
-  const auto shown = ReadCertificates(options.cert_file, nullptr);
-  if (!shown.ok()) return shown.status();
-  const absl::StatusOr<KeyPtr> key = ReadPrivateKey(options.key_file, "");
-  if (!key.ok()) return key.status();
-  bool taken = SSL_CTX_use_cert_and_key(context, shown->front().get(), key->get(), nullptr, 1) == 1;
-  for (size_t i = 1; i < shown->size() && taken; ++i)
-    taken = SSL_CTX_add1_chain_cert(context, (*shown)[i].get()) == 1;
+  ASSIGN_OR_RETURN(const auto shown, ReadCertificates(options.cert_file, nullptr));
+  ASSIGN_OR_RETURN(const KeyPtr key, ReadPrivateKey(options.key_file, ""));
+  bool taken = SSL_CTX_use_cert_and_key(context, shown.front().get(), key.get(), nullptr, 1) == 1;
+  for (size_t i = 1; i < shown.size() && taken; ++i)
+    taken = SSL_CTX_add1_chain_cert(context, shown[i].get()) == 1;
   return taken ? absl::OkStatus() : RefuseTlsFile(options.cert_file, LastTlsError());
 }
 
@@ -389,9 +387,7 @@ absl::StatusOr<std::unique_ptr<Transport>> MakeClientTransport(const TlsClientOp
   } else if (absl::Status trusted = TrustOnly(options.ca_file, context); !trusted.ok()) {
     return trusted;
   }
-  if (!options.cert_file.empty()) {
-    if (absl::Status shown = ShowCertificate(options, context); !shown.ok()) return shown;
-  }
+  if (!options.cert_file.empty()) RETURN_IF_ERROR(ShowCertificate(options, context));
   SSL* const ssl = SSL_new(context);
   if (ssl == nullptr) return absl::ResourceExhaustedError("tls: out of memory");
   auto transport = std::make_unique<TlsTransport>(nullptr, nullptr, fd, ssl);

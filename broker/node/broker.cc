@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "broker/base/status.h"
 #include "broker/catalog/catalog.h"
 
 namespace skein::shard {
@@ -17,9 +18,8 @@ ShardOptions Broker::OptionsOf(ShardId id) const {
 
 absl::Status Broker::Start() {
   for (const BrokerListener& listener : options_.listeners) {
-    absl::StatusOr<net::Listener> bound = net::Listener::Bind(listener.endpoint);
-    if (!bound.ok()) return bound.status();
-    shared_.bound.push_back(std::move(*bound));
+    ASSIGN_OR_RETURN(net::Listener bound, net::Listener::Bind(listener.endpoint));
+    shared_.bound.push_back(std::move(bound));
     shared_.listeners.Add(listener.make_transport);
   }
   shared_.listeners.set_filter(ports_.connection_filter);
@@ -33,9 +33,8 @@ absl::Status Broker::Start() {
   }
   std::vector<std::unique_ptr<net::EventLoop>> loops;
   for (ShardId id = 0; id < options_.shards; ++id) {
-    absl::StatusOr<std::unique_ptr<net::EventLoop>> loop = net::EventLoop::Create();
-    if (!loop.ok()) return loop.status();
-    loops.push_back(std::move(*loop));
+    ASSIGN_OR_RETURN(std::unique_ptr<net::EventLoop> loop, net::EventLoop::Create());
+    loops.push_back(std::move(loop));
   }
   shared_.mailboxes.resize(options_.shards);
   for (ShardId from = 0; from < options_.shards; ++from) {

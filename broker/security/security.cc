@@ -13,6 +13,7 @@
 #include "broker/auth/scram_file.h"
 #include "broker/auth/token_authenticator.h"
 #include "broker/base/read_file.h"
+#include "broker/base/status.h"
 #include "broker/net/pem_files.h"
 #include "broker/net/tls_transport.h"
 #include "broker/security/file_remarks.h"
@@ -153,10 +154,9 @@ absl::StatusOr<Security::Door> Security::MakeDoor(const config::Listener& listen
     door.websocket = std::make_shared<const net::WebSocketOptions>(std::move(options));
   }
   if (listener.tls()) {
-    auto context = net::TlsContext::Load(TlsOptionsOf(listener),
-                                         previous == nullptr ? nullptr : previous->tls.get());
-    if (!context.ok()) return context.status();
-    door.tls = std::move(*context);
+    ASSIGN_OR_RETURN(door.tls,
+                     net::TlsContext::Load(TlsOptionsOf(listener),
+                                           previous == nullptr ? nullptr : previous->tls.get()));
   }
   return door;
 }
@@ -194,21 +194,18 @@ absl::StatusOr<std::shared_ptr<auth::Authenticator>> Security::MakeAuthenticator
 
 absl::StatusOr<std::shared_ptr<const PemTexts>> Security::ReadTls(
     const config::Authenticator& given) {
-  absl::StatusOr<PemTexts> texts =
-      net::ReadPemFiles({given.ca_file, given.cert_file, given.key_file});
-  if (!texts.ok()) return texts.status();
-  next_tls_[given.name] = texts->expiry;
-  return std::make_shared<const PemTexts>(*std::move(texts));
+  ASSIGN_OR_RETURN(auto texts, net::ReadPemFiles({given.ca_file, given.cert_file, given.key_file}));
+  next_tls_[given.name] = texts.expiry;
+  return std::make_shared<const PemTexts>(std::move(texts));
 }
 
 absl::StatusOr<std::shared_ptr<auth::KeySource>> Security::MakeKeys(
     const config::Authenticator& given) {
   if (!given.jwks_url.empty()) {
-    const auto tls = ReadTls(given);
-    if (!tls.ok()) return tls.status();
+    ASSIGN_OR_RETURN(const auto tls, ReadTls(given));
     auth::KeyUrl url;
     url.url = given.jwks_url;
-    url.tls = *tls;
+    url.tls = tls;
     url.refresh_ms = TimeMs{given.refresh_seconds} * 1'000;
     url.max_age_ms = TimeMs{given.max_key_age_seconds} * 1'000;
     url.timeout_ms = given.timeout_ms;
@@ -219,20 +216,18 @@ absl::StatusOr<std::shared_ptr<auth::KeySource>> Security::MakeKeys(
   const std::string& file = !given.jwks_file.empty()         ? given.jwks_file
                             : !given.public_key_file.empty() ? given.public_key_file
                                                              : given.secret_file;
-  absl::StatusOr<std::string> text = given.secret_file.empty() ? ReadText(file, kMaxKeyFileBytes)
-                                                               : ReadFile(file, kMaxKeyFileBytes);
-  if (!text.ok()) return text.status();
-  auto keys = !given.jwks_file.empty()         ? auth::TokenKeys::FromJwks(*text)
-              : !given.public_key_file.empty() ? auth::TokenKeys::FromPem(*text)
-                                               : auth::TokenKeys::FromSecret(DecodeSecret(*text));
+  ASSIGN_OR_RETURN(auto text, given.secret_file.empty() ? ReadText(file, kMaxKeyFileBytes)
+                                                        : ReadFile(file, kMaxKeyFileBytes));
+  auto keys = !given.jwks_file.empty()         ? auth::TokenKeys::FromJwks(text)
+              : !given.public_key_file.empty() ? auth::TokenKeys::FromPem(text)
+                                               : auth::TokenKeys::FromSecret(DecodeSecret(text));
   if (!keys.ok()) return At(file, keys.status());
   return std::make_shared<auth::KeySource>(std::move(*keys));
 }
 
 absl::StatusOr<std::shared_ptr<auth::Authenticator>> Security::MakeTokens(
     const config::Authenticator& given) {
-  absl::StatusOr<std::shared_ptr<auth::KeySource>> keys = MakeKeys(given);
-  if (!keys.ok()) return keys.status();
+  ASSIGN_OR_RETURN(std::shared_ptr<auth::KeySource> keys, MakeKeys(given));
   auth::TokenAuthenticatorOptions options;
   using auth::TokenAlgorithm;
   for (const std::string& name : given.algorithms)
@@ -254,8 +249,8 @@ absl::StatusOr<std::shared_ptr<auth::Authenticator>> Security::MakeTokens(
   options.client_id_claim = given.client_id_claim;
   options.superuser_claim = given.superuser_claim;
   options.acl_claim = given.acl_claim;
-  next_keys_[given.name] = *keys;
-  return std::make_shared<auth::TokenAuthenticator>(std::move(options), std::move(*keys), &workers_,
+  next_keys_[given.name] = keys;
+  return std::make_shared<auth::TokenAuthenticator>(std::move(options), std::move(keys), &workers_,
                                                     clocks_);
 }
 
@@ -265,9 +260,8 @@ absl::StatusOr<std::shared_ptr<auth::Authenticator>> Security::MakeHttp(
   options.url = given.url;
   options.headers = given.headers;
   if (!given.headers_file.empty()) {
-    const absl::StatusOr<std::string> text = ReadText(given.headers_file, kMaxKeyFileBytes);
-    if (!text.ok()) return text.status();
-    std::string_view rest = *text;
+    ASSIGN_OR_RETURN(const std::string text, ReadText(given.headers_file, kMaxKeyFileBytes));
+    std::string_view rest = text;
     for (size_t number = 1; !rest.empty(); ++number) {
       const std::string_view line = WithoutBlanks(TakeLine(&rest));
       if (line.empty() || line.starts_with('#')) continue;
@@ -277,9 +271,7 @@ absl::StatusOr<std::shared_ptr<auth::Authenticator>> Security::MakeHttp(
       options.headers.emplace_back(line);
     }
   }
-  const auto tls = ReadTls(given);
-  if (!tls.ok()) return tls.status();
-  options.tls = *tls;
+  ASSIGN_OR_RETURN(options.tls, ReadTls(given));
   options.timeout_ms = given.timeout_ms;
   options.cache_allowed_ms = TimeMs{given.cache_allowed_seconds} * 1'000;
   options.cache_denied_ms = TimeMs{given.cache_denied_seconds} * 1'000;

@@ -12,6 +12,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "broker/base/read_file.h"
+#include "broker/base/status.h"
 #include "broker/config/listener_url.h"
 #include "broker/net/connect.h"
 #include "cluster/coordinator/etcd_store.h"
@@ -49,9 +50,7 @@ absl::StatusOr<std::unique_ptr<StateStore>> EtcdOf(const config::Config& config,
   etcd.credentials = credentials;
   etcd.user = config.cluster_etcd_user;
   if (!etcd.user.empty()) {
-    absl::StatusOr<std::string> password = ReadLine(config.cluster_etcd_password_file);
-    if (!password.ok()) return password.status();
-    etcd.password = std::move(*password);
+    ASSIGN_OR_RETURN(etcd.password, ReadLine(config.cluster_etcd_password_file));
   }
   return MakeEtcdStore(std::move(etcd));
 }
@@ -92,7 +91,7 @@ absl::Status Clustering::Join(const sigset_t& signals, shard::BrokerOptions* opt
   net_options_.listen = config::FormatAddress(*config_.cluster_listen);
   net_options_.partitions = options->partitions;
   net_options_.shards = options->shards;
-  if (absl::Status read = certificates_.Read(config_); !read.ok()) return read;
+  RETURN_IF_ERROR(certificates_.Read(config_));
   net_options_.credentials = certificates_.nodes();
   net_options_.log = log_;
   net_options_.versions = [versions = ports_.versions] { return versions->versions(); };
@@ -168,12 +167,12 @@ void Clustering::GuardFormation(CoordinatorOptions* options) {
 }
 
 absl::Status Clustering::JoinCoordinator(const sigset_t& signals, shard::BrokerOptions* options) {
-  if (absl::Status status = FindStatefulSet(); !status.ok()) return status;
-  auto store =
-      config_.cluster_etcd.empty() ? KubernetesOf(config_) : EtcdOf(config_, certificates_.etcd());
-  if (!store.ok()) return store.status();
+  RETURN_IF_ERROR(FindStatefulSet());
+  ASSIGN_OR_RETURN(auto store, config_.cluster_etcd.empty()
+                                   ? KubernetesOf(config_)
+                                   : EtcdOf(config_, certificates_.etcd()));
   CoordinatorOptions coordinator;
-  coordinator.store = *std::move(store);
+  coordinator.store = std::move(store);
   coordinator.node = config_.node_id;
   coordinator.zone = config_.node_zone;
   coordinator.machine = config_.node_machine;
@@ -186,9 +185,7 @@ absl::Status Clustering::JoinCoordinator(const sigset_t& signals, shard::BrokerO
   coordinator.lease_ms = TimeMs{config_.cluster_lease_seconds} * 1'000;
   coordinator.evict_ms = net_options_.silence_ms = TimeMs{config_.cluster_evict_after} * 1'000;
   coordinator.cluster_version = ports_.versions->initial();
-  absl::StatusOr<ClusteringPorts::SetAside> set_aside = ports_.find_damage();
-  if (!set_aside.ok()) return set_aside.status();
-  coordinator.set_damaged_aside = *std::move(set_aside);
+  ASSIGN_OR_RETURN(coordinator.set_damaged_aside, ports_.find_damage());
   coordinator.upgrade = [this, partitions = options->partitions](auto* state_store, TimeMs now) {
     const State1Upgrade upgrade{state_store, config_.node_id,      config_.data_dir,
                                 partitions,  ports_.prepare_store, log_};
@@ -254,7 +251,7 @@ void Clustering::Connect(shard::Broker* broker, std::function<DiskHealth()> disk
 }
 
 absl::Status Clustering::Start() {
-  if (absl::Status status = net_->Start(); !status.ok()) return status;
+  RETURN_IF_ERROR(net_->Start());
   if (coordinator_ == nullptr) return absl::OkStatus();
   // From the moment that it lives, subscribers everywhere wait for its answers.
   while (!broker_->recovered())

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "broker/base/status.h"
 #include "cluster/coordinator/patient_store.h"
 
 namespace skein::cluster {
@@ -56,7 +57,7 @@ absl::Status Coordinator::AwaitUpgrade(const std::function<bool()>& give_up) {
       options_.on_waiting(*wait);
       if (wait->empty()) return absl::OkStatus();
     }
-    if (absl::Status status = Pause(give_up); !status.ok()) return status;
+    RETURN_IF_ERROR(Pause(give_up));
   }
 }
 
@@ -69,17 +70,17 @@ absl::Status Coordinator::AwaitClusterOrRightToForm(const std::function<bool()>&
     if (NoteStore(read.status()) &&
         (!read->empty() || options_.may_form(file.has_data || file.restored)))
       return absl::OkStatus();
-    if (absl::Status status = Pause(give_up); !status.ok()) return status;
+    RETURN_IF_ERROR(Pause(give_up));
   }
 }
 
 absl::StatusOr<Membership> Coordinator::Join(const std::function<bool()>& give_up) {
-  if (absl::Status status = AwaitUpgrade(give_up); !status.ok()) return status;
-  if (absl::Status status = shared_.Load(); !status.ok()) return status;
+  RETURN_IF_ERROR(AwaitUpgrade(give_up));
+  RETURN_IF_ERROR(shared_.Load());
   if (const auto self = state_.nodes.find(options_.node);
       self != state_.nodes.end() && shared_.file().restored)
     damaged_backup_ = JudgeStore(options_.node, self->second.store, 0, /*damaged=*/true, state_);
-  if (absl::Status status = AwaitClusterOrRightToForm(give_up); !status.ok()) return status;
+  RETURN_IF_ERROR(AwaitClusterOrRightToForm(give_up));
   for (;;) {
     const absl::Status status = JoinThroughStore();
     if (IsFinal(status)) return status;
@@ -89,12 +90,12 @@ absl::StatusOr<Membership> Coordinator::Join(const std::function<bool()>& give_u
     if (known != state_.nodes.end() && known->second.store == shared_.file().store &&
         (life_begun_ || JudgeOwnStore() == StoreVerdict::kTrust)) {
       BeginLife();
-      if (absl::Status saved = shared_.file().Save(); !saved.ok()) return saved;
+      RETURN_IF_ERROR(shared_.file().Save());
       options_.log->Log(LogLevel::kWarn, "coordinator.away",
                         {{"text", "the node starts with what it knew of the cluster"}});
       break;
     }
-    if (absl::Status paused = Pause(give_up); !paused.ok()) return paused;
+    RETURN_IF_ERROR(Pause(give_up));
   }
   if (lost_ > 0) {
     options_.log->Log(LogLevel::kError, "store.replaced",
@@ -113,13 +114,10 @@ absl::StatusOr<Membership> Coordinator::Join(const std::function<bool()>& give_u
 }
 
 absl::Status Coordinator::JoinThroughStore() {
-  if (shared_.file().restored) {
-    if (absl::Status status = shared_.FormFromBackup(options_.wall_clock()); !status.ok())
-      return status;
-  }
-  if (absl::Status status = shared_.Read(); !status.ok()) return status;
+  if (shared_.file().restored) RETURN_IF_ERROR(shared_.FormFromBackup(options_.wall_clock()));
+  RETURN_IF_ERROR(shared_.Read());
   if (!life_begun_) {
-    if (absl::Status status = CheckStore(); !status.ok()) return status;
+    RETURN_IF_ERROR(CheckStore());
     BeginLife();
   }
   const auto known = state_.nodes.find(options_.node);
@@ -128,7 +126,7 @@ absl::Status Coordinator::JoinThroughStore() {
       known->second.store != shared_.file().store)
     return shared_.file().Superseded(options_.node);
   // From now on the directory is this cluster's, and this life of it has begun.
-  if (absl::Status status = shared_.file().Save(); !status.ok()) return status;
+  RETURN_IF_ERROR(shared_.file().Save());
   return shared_.Commit([&](ClusterState* state) {
     const absl::StatusOr<size_t> lost =
         Register(options_.node, Self(), state, shared_.file().restored || shared_.file().has_data);
@@ -158,7 +156,7 @@ absl::Status Coordinator::CheckStore() {
     const absl::StatusOr<std::string> folder = std::exchange(options_.set_damaged_aside, nullptr)();
     if (!folder.ok()) return absl::FailedPreconditionError(folder.status().message());
     options_.log->Log(LogLevel::kError, "store.damaged_set_aside", {{"folder", *folder}});
-    if (absl::Status status = shared_.Load(); !status.ok()) return status;
+    RETURN_IF_ERROR(shared_.Load());
     return shared_.Read();
   }
   const NodeNumber self = state_.nodes.at(options_.node).number;

@@ -7,9 +7,9 @@
 #include <mutex>
 #include <utility>
 
-#include "absl/status/status.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "broker/base/status.h"
 #include "etcd/etcd.grpc.pb.h"
 
 namespace skein::cluster {
@@ -83,9 +83,8 @@ class EtcdStore final : public StateStore {
   explicit EtcdStore(EtcdOptions options) : options_(std::move(options)) { ConnectIfRenewed(); }
 
   absl::StatusOr<std::string> Read() override {
-    const absl::StatusOr<api::RangeResponse> response = Range(options_.key, "");
-    if (!response.ok()) return response.status();
-    return response->kvs_size() == 0 ? std::string() : response->kvs(0).value();
+    ASSIGN_OR_RETURN(const api::RangeResponse response, Range(options_.key, ""));
+    return response.kvs_size() == 0 ? std::string() : response.kvs(0).value();
   }
 
   absl::Status Swap(const std::string& seen, const std::string& text) override {

@@ -8,6 +8,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/time/clock.h"
 #include "broker/base/read_file.h"
+#include "broker/base/status.h"
 #include "cluster/coordinator/kubernetes_api.h"
 
 namespace skein::cluster {
@@ -36,9 +37,8 @@ class KubernetesStore final : public StateStore {
     // `seen` may have come from a peer; and somebody may have changed a label, not the text.
     for (int tries = 0; tries < 2; ++tries) {
       if (lease_.is_null() || TextAt(lease_, kStatePointer) != seen) {
-        const absl::StatusOr<std::string> read = Read();
-        if (!read.ok()) return read.status();
-        if (*read != seen) break;
+        ASSIGN_OR_RETURN(const std::string read, Read());
+        if (read != seen) break;
       }
       const bool creates = lease_.is_null();
       const absl::Status status = Call("PUT", With(text).dump());
@@ -119,9 +119,8 @@ class KubernetesStore final : public StateStore {
 }  // namespace
 
 absl::StatusOr<std::unique_ptr<StateStore>> MakeKubernetesStore(KubernetesOptions options) {
-  const absl::StatusOr<std::string> space = ReadLine(options.account + "/namespace");
-  if (!space.ok()) return space.status();
-  return std::make_unique<KubernetesStore>(std::move(options), *space);
+  ASSIGN_OR_RETURN(const std::string space, ReadLine(options.account + "/namespace"));
+  return std::make_unique<KubernetesStore>(std::move(options), space);
 }
 
 }  // namespace skein::cluster

@@ -10,6 +10,7 @@
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
 #include "broker/base/read_file.h"
+#include "broker/base/status.h"
 #include "broker/base/write_file.h"
 
 namespace skein::cluster {
@@ -48,7 +49,7 @@ absl::StatusOr<std::unique_ptr<UserSecrets>> UserSecrets::Start(Options options,
     return absl::FailedPreconditionError(
         absl::StrCat("user_secrets.dir: ", options.folder, " must be an empty folder at first"));
   }
-  if (absl::Status marked = PutMark(options.folder + kOwnMark); !marked.ok()) return marked;
+  RETURN_IF_ERROR(PutMark(options.folder + kOwnMark));
   std::unique_ptr<UserSecrets> made(new UserSecrets(std::move(options), log));
   const absl::Status filled = made->Refresh();
   if (!filled.ok() && !ReadFile(made->options_.folder + kFilledMark).ok()) return filled;
@@ -74,11 +75,10 @@ void UserSecrets::Run() {
 }
 
 absl::StatusOr<std::vector<UserSecrets::User>> UserSecrets::ReadList() const {
-  const absl::StatusOr<std::string> text = ReadText(options_.list);
-  if (!text.ok()) return text.status();
+  ASSIGN_OR_RETURN(const std::string text, ReadText(options_.list));
   std::vector<User> users;
   int number = 0;
-  for (const absl::string_view line : absl::StrSplit(*text, '\n')) {
+  for (const absl::string_view line : absl::StrSplit(text, '\n')) {
     ++number;
     const std::vector<std::string> words =
         absl::StrSplit(line, absl::ByAnyChar(" \t"), absl::SkipEmpty());
@@ -96,9 +96,7 @@ absl::StatusOr<std::vector<UserSecrets::User>> UserSecrets::ReadList() const {
 }
 
 absl::Status UserSecrets::Refresh() {
-  const absl::StatusOr<std::vector<User>> listed = ReadList();
-  if (!listed.ok()) return listed.status();
-  users_ = *listed;
+  ASSIGN_OR_RETURN(users_, ReadList());
   // First, since it needs no API server.
   absl::Status status = RemoveAllBut(users_);
   std::vector<std::string> missing;
@@ -134,14 +132,12 @@ absl::StatusOr<std::optional<std::string>> UserSecrets::Fetch(const User& user) 
     return absl::FailedPreconditionError(
         "user_secrets.file: KUBERNETES_SERVICE_HOST and KUBERNETES_SERVICE_PORT are not set");
   }
-  const absl::StatusOr<std::string> space = ReadLine(options_.account + "/namespace");
-  if (!space.ok()) return space.status();
-  const absl::StatusOr<net::HttpCall> call =
-      KubernetesCall(options_.account,
-                     absl::StrCat(api_, "/api/v1/namespaces/", *space, "/secrets/", user.secret));
-  if (!call.ok()) return call.status();
+  ASSIGN_OR_RETURN(const std::string space, ReadLine(options_.account + "/namespace"));
+  ASSIGN_OR_RETURN(const auto call,
+                   KubernetesCall(options_.account, absl::StrCat(api_, "/api/v1/namespaces/", space,
+                                                                 "/secrets/", user.secret)));
   const std::string where = absl::StrCat("Secret ", user.secret, " at ", api_, ": ");
-  const absl::StatusOr<net::HttpReply> reply = session_.Perform(*call);
+  const absl::StatusOr<net::HttpReply> reply = session_.Perform(call);
   if (!reply.ok()) return absl::UnavailableError(absl::StrCat(where, reply.status().message()));
   const nlohmann::json answer = nlohmann::json::parse(reply->body, nullptr, false);
   // Not the 404 of a proxy, or of a server that has not all its routes yet.
@@ -165,7 +161,7 @@ absl::Status UserSecrets::Store(const User& user,
     std::filesystem::remove(file, error);
   } else if (ReadFile(file).value_or("") != *password) {  // each change of a file is a reload
     const std::string draft = options_.folder + kPasswordDraft;
-    if (absl::Status written = WriteFile(draft, 0600, *password); !written.ok()) return written;
+    RETURN_IF_ERROR(WriteFile(draft, 0600, *password));
     std::filesystem::rename(draft, file, error);
   }
   return CannotChange(file, error);

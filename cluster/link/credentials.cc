@@ -4,6 +4,7 @@
 
 #include "absl/base/thread_annotations.h"
 #include "broker/base/mutex.h"
+#include "broker/base/status.h"
 
 namespace skein::cluster {
 
@@ -17,12 +18,11 @@ struct Credentials::State {
 Credentials::Credentials() : state_(std::make_shared<State>()) {}
 
 absl::StatusOr<Credentials> Credentials::Read(net::PemFiles files, std::string node) {
-  absl::StatusOr<PemTexts> pem = net::ReadPemFiles(files);
-  if (!pem.ok()) return pem.status();
+  ASSIGN_OR_RETURN(PemTexts pem, net::ReadPemFiles(files));
   Credentials made;
   made.state_->files = std::move(files);
   made.state_->node = std::move(node);
-  if (absl::Status installed = made.Install(*std::move(pem)); !installed.ok()) return installed;
+  RETURN_IF_ERROR(made.Install(std::move(pem)));
   return made;
 }
 
@@ -32,13 +32,11 @@ std::shared_ptr<const Credentials::Set> Credentials::current() const {
 }
 
 absl::StatusOr<bool> Credentials::Renew() {
-  absl::StatusOr<PemTexts> pem = net::ReadPemFiles(state_->files);
-  if (!pem.ok()) return pem.status();
+  ASSIGN_OR_RETURN(PemTexts pem, net::ReadPemFiles(state_->files));
   const std::shared_ptr<const Set> old = current();
-  if (*pem == old->pem) return false;
-  absl::Status status = net::CheckRenewal(state_->files, old->pem, *pem, state_->node);
-  if (status.ok()) status = Install(*std::move(pem));
-  if (!status.ok()) return status;
+  if (pem == old->pem) return false;
+  RETURN_IF_ERROR(net::CheckRenewal(state_->files, old->pem, pem, state_->node));
+  RETURN_IF_ERROR(Install(std::move(pem)));
   return true;
 }
 
@@ -52,9 +50,7 @@ absl::Status Credentials::Install(PemTexts pem) {
     tls.client_ca_file = state_->files.ca;
     tls.only_tls13 = true;
     tls.resumption = false;
-    auto loaded = net::TlsContext::Load(tls, nullptr);
-    if (!loaded.ok()) return loaded.status();
-    set.mail = *std::move(loaded);
+    ASSIGN_OR_RETURN(set.mail, net::TlsContext::Load(tls, nullptr));
   }
   const MutexLock lock(state_->mutex);
   state_->current = std::make_shared<const Set>(std::move(set));

@@ -2,9 +2,9 @@
 
 #include <utility>
 
-#include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
 #include "broker/base/random.h"
+#include "broker/base/status.h"
 #include "broker/net/listener.h"
 #include "cluster/link/link_loop.h"
 #include "cluster/link/question_desk.h"
@@ -31,22 +31,20 @@ void PeerNet::SetMembers(std::vector<Member> members) {
 }
 
 absl::Status PeerNet::Start() {
-  absl::StatusOr<net::Endpoint> endpoint = net::ParseListenUrl("tcp://" + options_.listen);
-  if (!endpoint.ok()) return endpoint.status();
+  ASSIGN_OR_RETURN(net::Endpoint endpoint, net::ParseListenUrl("tcp://" + options_.listen));
   // Every address of one family stands for every address: peers may have names with both.
-  if (endpoint->host == "0.0.0.0" || endpoint->host == "::") endpoint->host.clear();
-  absl::StatusOr<net::Listener> listener = net::Listener::Bind(*endpoint);
+  if (endpoint.host == "0.0.0.0" || endpoint.host == "::") endpoint.host.clear();
+  absl::StatusOr<net::Listener> listener = net::Listener::Bind(endpoint);
   if (!listener.ok())
     return absl::UnavailableError(
         absl::StrCat("cluster.listen: ", std::string(listener.status().message())));
-  absl::StatusOr<std::unique_ptr<net::EventLoop>> loop = net::EventLoop::Create();
-  if (!loop.ok()) return loop.status();
+  ASSIGN_OR_RETURN(std::unique_ptr<net::EventLoop> loop, net::EventLoop::Create());
   server_ = ServeStreams(
       options_.credentials, loop_->StreamPoster(),
       {[this](const auto& hello, const auto& names) { return WhyNoAnswer(hello, names); },
        [this](AskedQuestion asked) { desk_->Take(std::move(asked)); }});
   if (server_ == nullptr) return absl::UnavailableError("cluster.listen: gRPC does not start");
-  door_ = std::make_unique<Door>(std::move(*listener), std::move(*loop),
+  door_ = std::make_unique<Door>(std::move(*listener), std::move(loop),
                                  Door::Hooks{[this](net::Fd fd) { server_->Adopt(std::move(fd)); },
                                              [this](net::Fd fd, const Greeting& greeting) {
                                                loop_->PostArrived({std::move(fd), greeting});

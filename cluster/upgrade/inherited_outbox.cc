@@ -9,6 +9,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "broker/base/read_file.h"
+#include "broker/base/status.h"
 #include "broker/base/write_file.h"
 #include "skein/storage/v1/record.pb.h"
 #include "storage/log/message_codec.h"
@@ -105,9 +106,7 @@ absl::StatusOr<std::vector<session::PartitionId>> SetOutboxAside(storage::Store*
     }
     if (has_clients) used.push_back(partition);
   }
-  if (absl::Status status = WritePages(&waiting, queues, storage::OutboxFolder(data_dir));
-      !status.ok())
-    return status;
+  RETURN_IF_ERROR(WritePages(&waiting, queues, storage::OutboxFolder(data_dir)));
   waiting.End(queues);
   return used;
 }
@@ -127,10 +126,9 @@ absl::StatusOr<std::optional<OutboxPage>> ReadOutboxPage(const std::string& data
     std::filesystem::remove(folder, error);
     return std::nullopt;
   }
-  const absl::StatusOr<std::string> bytes = ReadFile(page.file, INT32_MAX);
-  if (!bytes.ok()) return bytes.status();
+  ASSIGN_OR_RETURN(const std::string bytes, ReadFile(page.file, INT32_MAX));
   storage::v1::Frame frame;
-  if (!frame.ParseFromString(*bytes) || frame.records().empty())
+  if (!frame.ParseFromString(bytes) || frame.records().empty())
     return absl::DataLossError(absl::StrCat(page.file, " is damaged"));
   page.home = static_cast<session::PartitionId>(frame.records(0).session());
   page.queue = frame.records(0).connected().client_id();

@@ -6,6 +6,7 @@
 
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
+#include "broker/base/status.h"
 
 namespace skein::cluster {
 namespace {
@@ -74,7 +75,7 @@ absl::StatusOr<std::optional<State1>> ParseState1(const State1Keys& keys, TimeMs
       return BadKey("nodes/" + name);
     old.state.nodes[name] = Awaited(static_cast<shard::NodeNumber>(*number), now);
   }
-  if (absl::Status status = ParseTable(keys, &old.state); !status.ok()) return status;
+  RETURN_IF_ERROR(ParseTable(keys, &old.state));
   for (const auto& live : KeysOf(keys, "live/"))
     old.running.push_back(live.first);
   return old;
@@ -93,10 +94,8 @@ ClusterState AwaitBackups(std::string id, uint32_t partitions) {
 absl::StatusOr<std::vector<session::PartitionId>> ClaimFromBackup(
     const std::string& node, const std::vector<session::PartitionId>& partitions, TimeMs now,
     ClusterState* state) {
-  if (!state->nodes.contains(node)) {
-    if (absl::Status status = Register(node, Awaited(0, now), state).status(); !status.ok())
-      return status;
-  }
+  if (!state->nodes.contains(node))
+    RETURN_IF_ERROR(Register(node, Awaited(0, now), state).status());
   const shard::NodeNumber self = state->nodes.at(node).number;
   const auto missing = state->nodes.find(kMissingBackups);
   std::vector<session::PartitionId> taken;

@@ -5,6 +5,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "broker/base/status.h"
 #include "cluster/coordinator/node_file.h"
 #include "cluster/coordinator/shared_state.h"
 #include "cluster/upgrade/old_peers.h"
@@ -50,21 +51,20 @@ class DirectoryUpgrade {
       : upgrade_(upgrade), file_(std::move(file)), now_(now) {}
 
   absl::Status Run(const State1Keys& keys, const std::optional<State1>& old) {
-    if (absl::Status status = Read(); !status.ok()) return status;
+    RETURN_IF_ERROR(Read());
     if (text_.empty()) {
       // Aborted: another node has converted the cluster first.
       if (absl::Status status = Form(keys, old); !status.ok() && !absl::IsAborted(status))
         return status;
-      if (absl::Status status = Read(); !status.ok()) return status;
+      RETURN_IF_ERROR(Read());
       if (text_.empty()) return absl::UnavailableError("the cluster's keys in etcd still change");
     }
-    if (absl::Status status = Check(state_); !status.ok()) return status;
+    RETURN_IF_ERROR(Check(state_));
     const auto self = state_.nodes.find(upgrade_.node);
     const bool superseded = self != state_.nodes.end() && self->second.store != 0;
     if (superseded && !file_.restored) return file_.Superseded(upgrade_.node);
     // If the node has run since this backup was made, it gets all data from the other copies.
-    if (absl::Status status = superseded ? absl::OkStatus() : Prepare(); !status.ok())
-      return status;
+    RETURN_IF_ERROR(superseded ? absl::OkStatus() : Prepare());
     file_.state = text_;
     if (absl::Status status = file_.Save(); !status.ok()) return Final(status);
     upgrade_.log->Log(LogLevel::kInfo, "store.upgraded", {{"data_dir", file_.data_dir}});
@@ -77,9 +77,7 @@ class DirectoryUpgrade {
   }
 
   absl::Status Read() {
-    absl::StatusOr<std::string> read = upgrade_.store->Read();
-    if (!read.ok()) return read.status();
-    text_ = *std::move(read);
+    ASSIGN_OR_RETURN(text_, upgrade_.store->Read());
     absl::StatusOr<ClusterState> state = text_.empty() ? ClusterState() : ParseState(text_);
     if (state.ok()) state_ = *state;
     return state.status();
@@ -115,8 +113,7 @@ class DirectoryUpgrade {
           "etcd has lost its data: stop all nodes, and rename the file `cluster` in each data "
           "directory to `cluster.backup`"));
     }
-    if (absl::Status status = old ? Check(old->state) : absl::OkStatus(); !status.ok())
-      return status;
+    RETURN_IF_ERROR(old ? Check(old->state) : absl::OkStatus());
     // Partitions may have moved since a backup: the table in etcd says nothing about it.
     const ClusterState state =
         old && !file_.restored
@@ -140,17 +137,16 @@ class DirectoryUpgrade {
     if (!file_.restored && !IsFromBackups(state_)) return absl::OkStatus();
     for (int tries = 0; tries < SharedState::kTries; ++tries) {
       if (absl::Status status = Claim(*used); !absl::IsAborted(status)) return status;
-      if (absl::Status status = Read(); !status.ok()) return status;
-      if (absl::Status status = Check(state_); !status.ok()) return status;
+      RETURN_IF_ERROR(Read());
+      RETURN_IF_ERROR(Check(state_));
     }
     return absl::UnavailableError("the cluster's state changes too often");
   }
 
   absl::Status Claim(const std::vector<session::PartitionId>& used) {
     ClusterState next = state_;
-    const auto taken = ClaimFromBackup(upgrade_.node, used, now_, &next);
-    if (!taken.ok()) return taken.status();
-    if (!taken->empty() && !file_.restored) {
+    ASSIGN_OR_RETURN(const auto taken, ClaimFromBackup(upgrade_.node, used, now_, &next));
+    if (!taken.empty() && !file_.restored) {
       return absl::FailedPreconditionError(absl::StrCat(
           "the cluster was formed from a backup, which has older copies of sessions in data_dir ",
           file_.data_dir, ". ", kKeepDirectory,
@@ -158,7 +154,7 @@ class DirectoryUpgrade {
           "in this "
           "directory to `cluster.backup`. Then start this node first, and the backups afresh"));
     }
-    if (!used.empty() && taken->size() == used.size()) {
+    if (!used.empty() && taken.size() == used.size()) {
       return absl::FailedPreconditionError(absl::StrCat(
           "the cluster has gone on without the sessions in data_dir ", file_.data_dir, ". ",
           kKeepDirectory,
@@ -166,10 +162,10 @@ class DirectoryUpgrade {
     }
     if (next != state_) {
       std::string text = NextText(next);
-      if (absl::Status status = upgrade_.store->Swap(text_, text); !status.ok()) return status;
+      RETURN_IF_ERROR(upgrade_.store->Swap(text_, text));
       text_ = std::move(text);
     }
-    LogClaim(*taken);
+    LogClaim(taken);
     return absl::OkStatus();
   }
 
@@ -202,22 +198,18 @@ class DirectoryUpgrade {
 
 absl::StatusOr<std::string> State1Upgrade::Step(TimeMs now) const {
   NodeFile file{data_dir};
-  if (absl::Status status = file.Load(); !status.ok()) return status;
+  RETURN_IF_ERROR(file.Load());
   if (!file.state.empty()) return "";
-  const absl::StatusOr<State1Keys> keys = store->ReadState1();
-  if (!keys.ok()) return keys.status();
-  const absl::StatusOr<std::optional<State1>> old = ParseState1(*keys, now);
-  if (!old.ok()) return old.status();
-  if (old->has_value() && !(*old)->running.empty()) return OldNodesRun((*old)->running);
-  if (file.state1_id.empty()) return WhyNewNodeWaits(node, *keys, old->has_value());
-  if (keys->denied) {
+  ASSIGN_OR_RETURN(const State1Keys keys, store->ReadState1());
+  ASSIGN_OR_RETURN(const std::optional<State1> old, ParseState1(keys, now));
+  if (old.has_value() && !old->running.empty()) return OldNodesRun(old->running);
+  if (file.state1_id.empty()) return WhyNewNodeWaits(node, keys, old.has_value());
+  if (keys.denied) {
     return absl::FailedPreconditionError(
         "to convert the cluster of skeinmqd 43dda70, cluster.etcd_user has to read and write all "
         "keys below /skeinmq/CLUSTER/, as it did before; nothing was changed");
   }
-  if (absl::Status status = DirectoryUpgrade(*this, std::move(file), now).Run(*keys, *old);
-      !status.ok())
-    return status;
+  RETURN_IF_ERROR(DirectoryUpgrade(*this, std::move(file), now).Run(keys, old));
   return "";
 }
 

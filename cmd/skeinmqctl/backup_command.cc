@@ -18,6 +18,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/time/clock.h"
+#include "broker/base/status.h"
 #include "broker/config/cluster_peers.h"
 #include "cmd/skeinmqctl/admin_command.h"
 #include "cmd/skeinmqctl/archive.h"
@@ -112,11 +113,10 @@ class BackupCopier {
 
  private:
   absl::StatusOr<std::string> Ask(const HttpRequest& request) {
-    absl::StatusOr<HttpAnswer> answer = client_.Ask(request);
-    if (!answer.ok()) return answer.status();
-    if (answer->status == 200) return std::move(answer->body);
-    const Json json = Json::parse(answer->body, nullptr, false);
-    if (!json.is_object()) return absl::UnavailableError(absl::StrCat("status ", answer->status));
+    ASSIGN_OR_RETURN(HttpAnswer answer, client_.Ask(request));
+    if (answer.status == 200) return std::move(answer.body);
+    const Json json = Json::parse(answer.body, nullptr, false);
+    if (!json.is_object()) return absl::UnavailableError(absl::StrCat("status ", answer.status));
     std::string why = json.value("error", "");
     for (const Json& node : json.value("nodes", Json::array())) {
       if (node.at("error").is_string())
@@ -132,19 +132,18 @@ class BackupCopier {
   }
 
   absl::StatusOr<std::vector<Json>> Make() {
-    const auto answer =
-        Ask({"POST", "/api/v1/backup", {}, Json{{"name", name_}, {"temporary", true}}.dump()});
-    if (!answer.ok()) return answer.status();
-    const Json made = Json::parse(*answer);
+    ASSIGN_OR_RETURN(
+        const auto answer,
+        Ask({"POST", "/api/v1/backup", {}, Json{{"name", name_}, {"temporary", true}}.dump()}));
+    const Json made = Json::parse(answer);
     if (!made.at("silent_nodes").empty())
       return absl::UnavailableError("nodes do not answer: " + made.at("silent_nodes").dump());
     // A restore believes one node's table of who has what.
     std::set<std::string> tables;
     for (const Json& node : made.at("nodes")) {
       if (!node.at("files").contains(kClusterFile)) continue;
-      const auto file = Fetch(node.at("node"), kClusterFile, 0);
-      if (!file.ok()) return file.status();
-      tables.insert(Json::parse(Json::parse(*file).value("state", "")).value("rows", ""));
+      ASSIGN_OR_RETURN(const auto file, Fetch(node.at("node"), kClusterFile, 0));
+      tables.insert(Json::parse(Json::parse(file).value("state", "")).value("rows", ""));
     }
     if (tables.size() > 1) return absl::UnavailableError("partitions are moving; try again");
     return made.at("nodes").get<std::vector<Json>>();
@@ -254,19 +253,16 @@ absl::Status RestoreFile(Archive* archive, const std::string& from, const std::s
 }
 
 absl::Status RestoreNode(const RestoreOptions& options) {
-  const auto archive = OpenArchive(options.from);
-  if (!archive.ok()) return archive.status();
-  const absl::StatusOr<Manifest> manifest = ReadManifest(archive->get());
-  if (!manifest.ok()) return manifest.status();
-  const auto share = ShareOf(options.node, *manifest);
-  if (!share.ok()) return share.status();
+  ASSIGN_OR_RETURN(const auto archive, OpenArchive(options.from));
+  ASSIGN_OR_RETURN(const Manifest manifest, ReadManifest(archive.get()));
+  ASSIGN_OR_RETURN(const auto share, ShareOf(options.node, manifest));
   std::error_code error;
   fs::remove_all(options.data_dir + "/db", error);  // of a restore that was cut short
   // Backwards, FORMAT comes last: without it a folder is no data directory.
-  for (auto file = share->second.rbegin(); file != share->second.rend(); ++file) {
+  for (auto file = share.second.rbegin(); file != share.second.rend(); ++file) {
     if (!config::IsBackupFile(file->first)) return absl::DataLossError("manifest.json is damaged");
-    const absl::Status status = Retry((*archive)->patience(), [&] {
-      return RestoreFile(archive->get(), share->first + "/" + file->first, file->second,
+    const absl::Status status = Retry(archive->patience(), [&] {
+      return RestoreFile(archive.get(), share.first + "/" + file->first, file->second,
                          options.data_dir + "/" + file->first);
     });
     if (!status.ok()) return status;

@@ -19,6 +19,7 @@
 #include "broker/auth/scram_file.h"
 #include "broker/auth/user_lines.h"
 #include "broker/base/read_file.h"
+#include "broker/base/status.h"
 #include "broker/base/write_file.h"
 #include "cmd/skeinmqctl/node_commands.h"
 #include "cmd/skeinmqctl/password_prompt.h"
@@ -46,9 +47,8 @@ struct PasswdOptions {
 
 absl::StatusOr<std::string> GetPassword(const PasswdOptions& options, std::ostream& err) {
   if (options.password_file.empty()) return AskPassword(err);
-  const absl::StatusOr<std::string> text = ReadLine(options.password_file);
-  if (!text.ok()) return text.status();
-  if (std::string_view lines = *text; !lines.empty()) return std::string(TakeLine(&lines));
+  ASSIGN_OR_RETURN(const std::string text, ReadLine(options.password_file));
+  if (std::string_view lines = text; !lines.empty()) return std::string(TakeLine(&lines));
   return absl::InvalidArgumentError(options.password_file + ": has no first line");
 }
 
@@ -86,20 +86,19 @@ bool ValidUser(const std::string& user) {
 absl::StatusOr<size_t> CountUsers(const PasswdOptions& options, const std::string* text) {
   if (options.scram) {
     const auth::ScramFileOptions read{options.file, auth::ScramFile::NewSecret()};
-    const auto file =
-        text == nullptr ? auth::ScramFile::Load(read) : auth::ScramFile::Parse(read, *text);
-    if (!file.ok()) return file.status();
-    return (*file)->size();
+    ASSIGN_OR_RETURN(const auto file, text == nullptr ? auth::ScramFile::Load(read)
+                                                      : auth::ScramFile::Parse(read, *text));
+    return file->size();
   }
   auth::PasswordFileOptions read;
   read.file = options.file;
   Remarks skipped;  // by a node, so they do not hold up a removal
-  const auto file = text == nullptr
-                        ? auth::PasswordFile::Load(read, nullptr, nullptr)
-                        : auth::PasswordFile::Parse(read, *text, nullptr, nullptr,
-                                                    options.remove ? &skipped : nullptr);
-  if (!file.ok()) return file.status();
-  return (*file)->size();
+  ASSIGN_OR_RETURN(const auto file,
+                   text == nullptr
+                       ? auth::PasswordFile::Load(read, nullptr, nullptr)
+                       : auth::PasswordFile::Parse(read, *text, nullptr, nullptr,
+                                                   options.remove ? &skipped : nullptr));
+  return file->size();
 }
 
 int Check(const PasswdOptions& options, std::ostream& out, std::ostream& err) {
@@ -112,18 +111,17 @@ int Check(const PasswdOptions& options, std::ostream& out, std::ostream& err) {
 
 // "user:hash".
 absl::StatusOr<std::string> MakeLine(const PasswdOptions& options, std::ostream& err) {
-  const absl::StatusOr<std::string> password = GetPassword(options, err);
-  if (!password.ok()) return password.status();
-  if (password->empty()) return absl::InvalidArgumentError("an empty password is not taken");
-  if (options.scram && !auth::ScramPasswordFits(*password))
+  ASSIGN_OR_RETURN(const std::string password, GetPassword(options, err));
+  if (password.empty()) return absl::InvalidArgumentError("an empty password is not taken");
+  if (options.scram && !auth::ScramPasswordFits(password))
     return absl::InvalidArgumentError(
         "a password for SCRAM is printable ASCII of at most 1024 characters");
   std::optional<std::string> hash;
   if (options.scram) {
-    const auto made = auth::ScramCredential::Make(*password, options.iterations);
+    const auto made = auth::ScramCredential::Make(password, options.iterations);
     if (made.has_value()) hash = made->ToString();
   } else {
-    hash = auth::PasswordHash::Make(*password);
+    hash = auth::PasswordHash::Make(password);
   }
   if (!hash.has_value()) return absl::UnavailableError("the password cannot be hashed");
   return options.user + ":" + *hash;
@@ -144,17 +142,16 @@ absl::Status CheckUserFile(const PasswdOptions& options, const std::string& text
 
 // line: empty to remove the user. Says what was done on out.
 absl::Status EditUsers(const PasswdOptions& options, const std::string& line, std::ostream& out) {
-  absl::StatusOr<std::string> text = ReadUserFile(options.file);
-  if (!text.ok()) return text.status();
+  ASSIGN_OR_RETURN(std::string text, ReadUserFile(options.file));
   const UserLines lines = {{options.user, line}};
-  const bool known = !SetUsers(lines, &*text).empty();
+  const bool known = !SetUsers(lines, &text).empty();
   if (options.remove && !known)
     return absl::NotFoundError("no user '" + options.user + "' in " + options.file);
-  const absl::Status readable = CheckUserFile(options, *text);
+  const absl::Status readable = CheckUserFile(options, text);
   // To remove a user is allowed in a damaged file: it may be the damage.
   if (!options.remove && !readable.ok())
     return absl::InvalidArgumentError(absl::StrCat("nothing changed: ", readable.message()));
-  if (absl::Status written = EditFile(options.file, 0600, *text); !written.ok()) return written;
+  RETURN_IF_ERROR(EditFile(options.file, 0600, text));
   if (!readable.ok()) {
     return absl::InvalidArgumentError(absl::StrCat(
         "user '", options.user,
@@ -224,21 +221,18 @@ int ChangePasswords(const PasswdOptions& options, UserList list, std::ostream& o
   const std::optional<UserLines> lines = import ? LinesOf(&*import, err) : std::nullopt;
   if (!lines.has_value()) return kExitProblem;
   const absl::Status edited = WithFileLocked(options.file, [&]() -> absl::Status {
-    absl::StatusOr<std::string> text = ReadUserFile(options.file);
-    if (!text.ok()) return text.status();
-    const std::set<std::string_view> known = SetUsers(*lines, &*text);
+    ASSIGN_OR_RETURN(std::string text, ReadUserFile(options.file));
+    const std::set<std::string_view> known = SetUsers(*lines, &text);
     if (options.generate && !known.empty()) {
       return absl::AlreadyExistsError(absl::StrCat("nothing changed: ", known.size(),
                                                    " of these users are in the file, such as ",
                                                    auth::Quoted(*known.begin())));
     }
-    if (const absl::Status readable = CheckUserFile(options, *text); !readable.ok())
+    if (const absl::Status readable = CheckUserFile(options, text); !readable.ok())
       return absl::InvalidArgumentError(absl::StrCat("nothing changed: ", readable.message()));
     if (options.generate && !WriteSecrets(*import, list.output, out, err))
       return absl::CancelledError("nothing changed");
-    if (!options.dry_run) {
-      if (absl::Status written = EditFile(options.file, 0600, *text); !written.ok()) return written;
-    }
+    if (!options.dry_run) RETURN_IF_ERROR(EditFile(options.file, 0600, text));
     (options.generate ? err : out)
         << (options.dry_run ? "dry run: " : "") << lines->size() - known.size() << " users added, "
         << known.size() << " changed\n";

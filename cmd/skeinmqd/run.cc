@@ -16,6 +16,7 @@
 
 #include "broker/base/random.h"
 #include "broker/base/read_file.h"
+#include "broker/base/status.h"
 #include "broker/config/listener_url.h"
 #include "broker/config/logging.h"
 #include "broker/connectors/io/postgres_url.h"
@@ -253,15 +254,13 @@ Node::Exit Node::Join() {
   skein::cluster::ClusteringPorts ports{skein::config::Version(), &versions_};
   ports.prepare_store = [this]() -> absl::StatusOr<std::vector<skein::session::PartitionId>> {
     Stores old;
-    if (absl::Status opened = old.Open(options_, broker_options_, &log_, nullptr); !opened.ok())
-      return opened;
+    RETURN_IF_ERROR(old.Open(options_, broker_options_, &log_, nullptr));
     return skein::cluster::SetOutboxAside(old.disk(), options_.config.data_dir);
   };
   const std::string& folder = options_.config.data_dir;
   using SetAside = skein::cluster::ClusteringPorts::SetAside;
   ports.find_damage = [&folder]() -> absl::StatusOr<SetAside> {
-    if (absl::Status status = skein::storage::FinishSettingAside(folder); !status.ok())
-      return status;
+    RETURN_IF_ERROR(skein::storage::FinishSettingAside(folder));
     if (!skein::storage::IsMarkedDamaged(folder)) return SetAside();
     return SetAside([&folder] { return skein::storage::SetDamagedAside(folder); });
   };

@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "broker/base/status.h"
 #include "broker/net/file_limit.h"
 #include "storage/memory/session_store.h"
 
@@ -31,9 +32,7 @@ absl::Status Stores::Open(const config::Options& options, const shard::BrokerOpt
   store.database.reserve_bytes = config.storage_reserve_bytes;
   store.limits = broker.limits;
   store.shared = !broker.rows.empty();
-  absl::StatusOr<std::unique_ptr<storage::Store>> opened = storage::Store::Open(store);
-  if (!opened.ok()) return opened.status();
-  disk_ = std::move(*opened);
+  ASSIGN_OR_RETURN(disk_, storage::Store::Open(store));
   return absl::OkStatus();
 }
 

@@ -10,6 +10,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "broker/base/read_file.h"
+#include "broker/base/status.h"
 #include "broker/base/write_file.h"
 #include "storage/rocksdb/data_dir.h"
 #include "storage/rocksdb/database.h"
@@ -98,19 +99,17 @@ absl::StatusOr<std::string> BackupDesk::SetAside() {
   const auto now = std::chrono::system_clock::now().time_since_epoch();
   const std::string path = absl::StrCat(
       data_dir_, "/set-aside-", std::chrono::duration_cast<std::chrono::milliseconds>(now).count());
-  const absl::StatusOr<std::string> format = ReadFile(data_dir_ + "/FORMAT");
-  if (!format.ok()) return format.status();
-  if (absl::Status status = MakeFolders(path, 0700); !status.ok()) return status;
+  ASSIGN_OR_RETURN(const std::string format, ReadFile(data_dir_ + "/FORMAT"));
+  RETURN_IF_ERROR(MakeFolders(path, 0700));
   const rocksdb::Status status = LinkDatabase(&database_, path, /*flush_from_bytes=*/0);
   if (!status.ok()) return absl::UnavailableError(absl::StrCat(path, ": ", status.ToString()));
-  if (absl::Status written = WriteFile(path + "/FORMAT", 0600, *format); !written.ok())
-    return written;
+  RETURN_IF_ERROR(WriteFile(path + "/FORMAT", 0600, format));
   return path;
 }
 
 absl::StatusOr<uint64_t> BackupDesk::Make(const std::string& path) {
-  if (absl::Status status = CheckNoOutboxPages(data_dir_); !status.ok()) return status;
-  if (absl::Status status = CheckPlace(path, data_dir_); !status.ok()) return status;
+  RETURN_IF_ERROR(CheckNoOutboxPages(data_dir_));
+  RETURN_IF_ERROR(CheckPlace(path, data_dir_));
   const absl::StatusOr<std::string> state = ReadFile(data_dir_ + "/cluster");
   // All is flushed: what is left of the write-ahead log is copied as it is.
   rocksdb::Status status = LinkDatabase(&database_, path, UINT64_MAX);

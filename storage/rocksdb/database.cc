@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "broker/base/status.h"
 #include "rocksdb/cache.h"
 #include "rocksdb/filter_policy.h"
 #include "rocksdb/listener.h"
@@ -233,13 +234,8 @@ absl::StatusOr<std::unique_ptr<Database>> Database::Open(const DatabaseOptions& 
   std::unique_ptr<Database> database(new Database);
   database->partitions_ = options.partitions;
   database->log_ = options.log;
-  absl::StatusOr<std::unique_ptr<DataDir>> dir =
-      DataDir::Open(options.data_dir, options.partitions);
-  if (!dir.ok()) return dir.status();
-  database->dir_ = std::move(*dir);
-  if (options.repair) {
-    if (absl::Status marked = MarkBeforeRepair(options.data_dir); !marked.ok()) return marked;
-  }
+  ASSIGN_OR_RETURN(database->dir_, DataDir::Open(options.data_dir, options.partitions));
+  if (options.repair) RETURN_IF_ERROR(MarkBeforeRepair(options.data_dir));
   database->format_ = ReadFormat(options.data_dir).value_or(Format()).version;
   database->disk_ = std::make_unique<DiskSpace>(
       DiskSpace::ProbeOf(options.data_dir),
@@ -255,15 +251,14 @@ absl::StatusOr<std::unique_ptr<Database>> Database::Open(const DatabaseOptions& 
   rocksdb::Env* const env = database->env_.get();
 
   const std::string path = database->dir_->db_path();
-  absl::StatusOr<WalReport> wal =
-      CheckWal(env->GetFileSystem().get(), path, options.data_dir, options.repair);
-  if (!wal.ok()) return wal.status();
-  if (wal->dropped_bytes > 0 && options.log != nullptr) {
+  ASSIGN_OR_RETURN(auto wal,
+                   CheckWal(env->GetFileSystem().get(), path, options.data_dir, options.repair));
+  if (wal.dropped_bytes > 0 && options.log != nullptr) {
     options.log->Log(LogLevel::kWarn, "store.tail_cut",
-                     {{"file", wal->file},
-                      {"kept_bytes", wal->kept_bytes},
-                      {"dropped_bytes", wal->dropped_bytes},
-                      {"saved_to", wal->saved_to}});
+                     {{"file", wal.file},
+                      {"kept_bytes", wal.kept_bytes},
+                      {"dropped_bytes", wal.dropped_bytes},
+                      {"saved_to", wal.saved_to}});
   }
 
   rocksdb::DBOptions db_options = MakeDbOptions(options, env);
@@ -290,10 +285,9 @@ absl::StatusOr<std::unique_ptr<Database>> Database::Open(const DatabaseOptions& 
 }
 
 absl::StatusOr<std::unique_ptr<Database>> Database::OpenForInspection(const std::string& data_dir) {
-  const absl::StatusOr<Format> format = ReadFormat(data_dir);
-  if (!format.ok()) return format.status();
-  if (format->version > kFormatVersion) {
-    return absl::FailedPreconditionError(absl::StrCat(data_dir, " has format ", format->version,
+  ASSIGN_OR_RETURN(const Format format, ReadFormat(data_dir));
+  if (format.version > kFormatVersion) {
+    return absl::FailedPreconditionError(absl::StrCat(data_dir, " has format ", format.version,
                                                       ", this program reads up to ", kFormatVersion,
                                                       ": use the newer one"));
   }
@@ -301,13 +295,11 @@ absl::StatusOr<std::unique_ptr<Database>> Database::OpenForInspection(const std:
   database->env_ = rocksdb::NewCompositeEnv(
       MakeWatchedFileSystem(rocksdb::FileSystem::Default(), &database->reads_));
   std::vector<rocksdb::ColumnFamilyHandle*> handles;
-  auto db = OpenReadOnlyDb(database->env_.get(), data_dir, &handles);
-  if (!db.ok()) return db.status();
-  database->db_ = *std::move(db);
-  database->partitions_ = format->partitions;
+  ASSIGN_OR_RETURN(database->db_, OpenReadOnlyDb(database->env_.get(), data_dir, &handles));
+  database->partitions_ = format.partitions;
   database->flush_at_end_ = false;
   std::copy(handles.begin(), handles.end(), database->families_.begin());
-  if (absl::Status staged = StagedSnapshots::Recover(database.get()); !staged.ok()) return staged;
+  RETURN_IF_ERROR(StagedSnapshots::Recover(database.get()));
   return database;
 }
 

@@ -14,6 +14,7 @@
 #include <rocksdb/write_batch.h>
 
 #include "absl/strings/str_cat.h"
+#include "broker/base/status.h"
 #include "skein/storage/v1/record.pb.h"
 #include "storage/log/frame.h"
 #include "storage/rocksdb/checkpointer.h"
@@ -74,9 +75,7 @@ class Replay {
     }
     const absl::Status status = ApplyAll(partition, kept);
     if (!absl::IsDataLoss(status) || options_.repair_to.empty()) return status;
-    if (absl::Status dropped = Drop(partition, states_->applied(partition).sequence + 1, status);
-        !dropped.ok())
-      return dropped;
+    RETURN_IF_ERROR(Drop(partition, states_->applied(partition).sequence + 1, status));
     return ApplyAll(partition, kept);
   }
 
@@ -112,7 +111,7 @@ class Replay {
       // One without copies, from before there were any.
       complete = std::max(complete, view.complete == kAllComplete ? at.sequence : view.complete);
       for (; !waiting.empty() && waiting.front().sequence <= complete; waiting.pop_front()) {
-        if (absl::Status applied = Apply(waiting.front()); !applied.ok()) return applied;
+        RETURN_IF_ERROR(Apply(waiting.front()));
       }
     }
     if (!each->status().ok()) return Damaged(partition, at.sequence + 1, each->status().ToString());
@@ -195,7 +194,7 @@ absl::StatusOr<ReplayReport> ReplayLogs(Database* database, PartitionStates* sta
                                         const ReplayOptions& options) {
   Replay replay(database, states, checkpointer, shared, options);
   for (session::PartitionId partition = 0; partition < database->partitions(); ++partition) {
-    if (absl::Status status = replay.Partition(partition); !status.ok()) return status;
+    RETURN_IF_ERROR(replay.Partition(partition));
   }
   return replay.report();
 }

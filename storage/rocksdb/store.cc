@@ -4,6 +4,7 @@
 #include <chrono>
 #include <utility>
 
+#include "broker/base/status.h"
 #include "rocksdb/transaction_log.h"
 #include "storage/rocksdb/checkpointer.h"
 #include "storage/rocksdb/disk_space.h"
@@ -21,8 +22,8 @@ namespace skein::storage {
 
 absl::StatusOr<std::unique_ptr<Store>> Store::Open(const StoreOptions& options) {
   std::unique_ptr<Store> store(new Store(options));
-  if (absl::Status status = store->Load(); !status.ok()) return status;
-  if (absl::Status status = store->Replay(); !status.ok()) return status;
+  RETURN_IF_ERROR(store->Load());
+  RETURN_IF_ERROR(store->Replay());
   store->Start();
   return store;
 }
@@ -39,16 +40,10 @@ Store::~Store() {
 absl::Status Store::Load() {
   DatabaseOptions options = options_.database;
   options.write_stalls = &stats_.write_stalls;
-  auto database = Database::Open(options);
-  if (!database.ok()) return database.status();
-  database_ = std::move(*database);
-  if (absl::Status status = StagedSnapshots::Recover(database_.get()); !status.ok()) return status;
-  if (options.repair) {
-    if (absl::Status status = ForgetLostPayloads(database_.get()); !status.ok()) return status;
-  }
-  auto retained = RocksRetainedStore::Create(database_.get(), options_.limits);
-  if (!retained.ok()) return retained.status();
-  retained_ = std::move(*retained);
+  ASSIGN_OR_RETURN(database_, Database::Open(options));
+  RETURN_IF_ERROR(StagedSnapshots::Recover(database_.get()));
+  if (options.repair) RETURN_IF_ERROR(ForgetLostPayloads(database_.get()));
+  ASSIGN_OR_RETURN(retained_, RocksRetainedStore::Create(database_.get(), options_.limits));
   states_ = std::make_unique<PartitionStates>(database_.get(), database_->partitions());
   shared_ = std::make_unique<SharedLogs>(database_->partitions());
   const uint64_t checkpoint_bytes =
@@ -64,16 +59,15 @@ absl::Status Store::Replay() {
   if (options_.database.repair) options.repair_to = options_.database.data_dir;
   options.logger = logger_;
   options.shared = options_.shared;
-  const absl::StatusOr<ReplayReport> report =
-      ReplayLogs(database_.get(), states_.get(), checkpointer_.get(), shared_.get(), options);
-  if (!report.ok()) return report.status();
+  ASSIGN_OR_RETURN(const auto report, ReplayLogs(database_.get(), states_.get(),
+                                                 checkpointer_.get(), shared_.get(), options));
   const auto took = std::chrono::duration_cast<std::chrono::milliseconds>(
       std::chrono::steady_clock::now() - before);
-  stats_.replayed_frames = report->frames;
+  stats_.replayed_frames = report.frames;
   if (logger_ != nullptr) {
     logger_->Log(
         LogLevel::kInfo, "store.replayed",
-        {{"frames", report->frames}, {"bytes", report->bytes}, {"milliseconds", took.count()}});
+        {{"frames", report.frames}, {"bytes", report.bytes}, {"milliseconds", took.count()}});
   }
   return absl::OkStatus();
 }

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "broker/base/status.h"
 #include "storage/rocksdb/crc32c.h"
 #include "storage/rocksdb/fatal.h"
 
@@ -253,7 +254,7 @@ absl::Status Cut(rocksdb::FileSystem* files, const std::string& folder, const st
   std::unique_ptr<rocksdb::FSWritableFile> file;
   rocksdb::IOStatus status = files->NewWritableFile(draft, rocksdb::FileOptions(), &file, nullptr);
   if (!status.ok()) return Failed(draft, status);
-  if (absl::Status copied = CopyPart(files, path, 0, keep, file.get()); !copied.ok()) return copied;
+  RETURN_IF_ERROR(CopyPart(files, path, 0, keep, file.get()));
   status = file->Fsync(rocksdb::IOOptions(), nullptr);
   if (status.ok()) status = file->Close(rocksdb::IOOptions(), nullptr);
   if (status.ok()) status = files->RenameFile(draft, path, rocksdb::IOOptions(), nullptr);
@@ -334,14 +335,12 @@ absl::Status Repair(rocksdb::FileSystem* files, const std::string& db_path,
 absl::StatusOr<WalReport> CheckWal(rocksdb::FileSystem* files, const std::string& db_path,
                                    const std::string& save_to_dir, bool repair, bool dry_run) {
   WalReport report;
-  absl::StatusOr<WalFiles> wal = ListWal(files, db_path);
-  if (!wal.ok()) return wal.status();
+  ASSIGN_OR_RETURN(WalFiles wal, ListWal(files, db_path));
   std::vector<std::pair<WalFiles::const_iterator, Scan>> scans;
-  for (auto file = wal->cbegin(); file != wal->cend(); ++file) {
-    absl::StatusOr<Scan> scan = ScanFile(files, file->second);
-    if (!scan.ok()) return scan.status();
-    report.records += scan->records;
-    scans.emplace_back(file, *scan);
+  for (auto file = wal.cbegin(); file != wal.cend(); ++file) {
+    ASSIGN_OR_RETURN(Scan scan, ScanFile(files, file->second));
+    report.records += scan.records;
+    scans.emplace_back(file, scan);
   }
   for (size_t i = 0; i < scans.size(); ++i) {
     const auto& [file, scan] = scans[i];
@@ -366,12 +365,10 @@ absl::StatusOr<WalReport> CheckWal(rocksdb::FileSystem* files, const std::string
     }
     if (dry_run) continue;
     if (!damaged) {
-      if (absl::Status cut = Cut(files, db_path, file->second, scan.good_end); !cut.ok())
-        return cut;
+      RETURN_IF_ERROR(Cut(files, db_path, file->second, scan.good_end));
       continue;
     }
-    absl::Status repaired = Repair(files, db_path, save_to_dir, *wal, file, scan, &report);
-    if (!repaired.ok()) return repaired;
+    RETURN_IF_ERROR(Repair(files, db_path, save_to_dir, wal, file, scan, &report));
     break;
   }
   return report;

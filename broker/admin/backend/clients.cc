@@ -8,6 +8,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "broker/admin/backend/shards.h"
+#include "broker/base/status.h"
 #include "broker/inspect/password_scan.h"
 
 namespace skein::admin {
@@ -87,14 +88,13 @@ struct EventScan {
 }  // namespace
 
 absl::StatusOr<inspect::ClientList> AdminClients::List(const inspect::ClientQuery& query) {
-  const auto scans = ScanShards<inspect::ClientScan>(node_.broker(), query);
-  if (!scans.ok()) return scans.status();
+  ASSIGN_OR_RETURN(const auto scans, ScanShards<inspect::ClientScan>(node_.broker(), query));
   const auto key = [&](const inspect::ClientRow& row) {
     const uint64_t order = inspect::RankIn(query.order, row.queued_messages, row.traffic);
     return std::tuple(order, std::string_view(row.client_id));
   };
   return MergeRows<inspect::ClientList>(
-      *scans, query.limit, [&](const auto& a, const auto& b) { return key(a) < key(b); });
+      scans, query.limit, [&](const auto& a, const auto& b) { return key(a) < key(b); });
 }
 
 absl::StatusOr<ClientDetail> AdminClients::Find(const std::string& client_id) {
@@ -122,10 +122,10 @@ absl::StatusOr<DepartedClient> AdminClients::FindDeparted(const std::string& cli
 }
 
 absl::StatusOr<ClientQueue> AdminClients::Queue(const std::string& client_id, size_t limit) {
-  const auto looks =
-      AskShards<QueueLook>(node_.broker(), QueueLook{client_id, limit}, &QueueLook::Step);
-  if (!looks.ok()) return looks.status();
-  for (const auto& look : *looks) {
+  ASSIGN_OR_RETURN(
+      const auto looks,
+      AskShards<QueueLook>(node_.broker(), QueueLook{client_id, limit}, &QueueLook::Step));
+  for (const auto& look : looks) {
     if (look->busy) return absl::UnavailableError("too many look into queues; try again");
     if (look->peek == nullptr) continue;
     ClientQueue queue;
@@ -138,23 +138,19 @@ absl::StatusOr<ClientQueue> AdminClients::Queue(const std::string& client_id, si
 
 absl::StatusOr<inspect::SubscriptionList> AdminClients::Subscriptions(
     const inspect::SubscriptionQuery& query) {
-  const auto scans = ScanShards<inspect::SubscriptionScan>(node_.broker(), query);
-  if (!scans.ok()) return scans.status();
-  return MergeRows<inspect::SubscriptionList>(
-      *scans, query.limit, [](const auto& a, const auto& b) {
-        return std::tie(a.client_id, a.filter) < std::tie(b.client_id, b.filter);
-      });
+  ASSIGN_OR_RETURN(const auto scans, ScanShards<inspect::SubscriptionScan>(node_.broker(), query));
+  return MergeRows<inspect::SubscriptionList>(scans, query.limit, [](const auto& a, const auto& b) {
+    return std::tie(a.client_id, a.filter) < std::tie(b.client_id, b.filter);
+  });
 }
 
 absl::StatusOr<Events> AdminClients::EventsOf(const EventQuery& query) {
-  const auto broker = node_.broker();
-  if (!broker.ok()) return broker.status();
+  ASSIGN_OR_RETURN(const auto broker, node_.broker());
   Events all;
   // A shard that is asked later may have newer ones, and another one of in between may be missing.
-  all.last = (*broker)->last_event();
-  const auto scans = ScanShards<EventScan>(*broker, query);
-  if (!scans.ok()) return scans.status();
-  for (const auto& scan : *scans) {
+  all.last = broker->last_event();
+  ASSIGN_OR_RETURN(const auto scans, ScanShards<EventScan>(broker, query));
+  for (const auto& scan : scans) {
     std::copy_if(scan->events.begin(), scan->events.end(), std::back_inserter(all.events),
                  [&](const shard::ClientEvent& event) { return event.number <= all.last; });
   }
@@ -173,20 +169,18 @@ absl::StatusOr<Events> AdminClients::EventsOf(const EventQuery& query) {
 }
 
 absl::StatusOr<inspect::ClientIds> AdminClients::Suspects(const inspect::SuspectQuery& query) {
-  const auto scans = ScanShards<inspect::SuspectScan>(node_.broker(), query);
-  if (!scans.ok()) return scans.status();
+  ASSIGN_OR_RETURN(const auto scans, ScanShards<inspect::SuspectScan>(node_.broker(), query));
   std::vector<inspect::ClientIds> lists;
-  for (const auto& scan : *scans)
+  for (const auto& scan : scans)
     lists.push_back(scan->Take());
   return inspect::MergeSuspects(lists);
 }
 
 absl::StatusOr<inspect::EvidenceByClient> AdminClients::EvidenceOn(
     const inspect::ClientIds& client_ids) {
-  const auto scans = ScanShards<inspect::EvidenceScan>(node_.broker(), client_ids);
-  if (!scans.ok()) return scans.status();
+  ASSIGN_OR_RETURN(const auto scans, ScanShards<inspect::EvidenceScan>(node_.broker(), client_ids));
   inspect::EvidenceByClient all;
-  for (const auto& scan : *scans) {
+  for (const auto& scan : scans) {
     for (auto& [client_id, evidence] : scan->Take())
       all[client_id].Merge(std::move(evidence));
   }
@@ -202,10 +196,10 @@ absl::Status AdminClients::Kick(const std::string& client_id) {
 }
 
 absl::Status AdminClients::EndSession(const std::string& client_id) {
-  const auto orders = AskShards<EndOrder>(node_.serving(), client_id, &EndOrder::Step);
-  if (!orders.ok()) return orders.status();
+  ASSIGN_OR_RETURN(const auto orders,
+                   AskShards<EndOrder>(node_.serving(), client_id, &EndOrder::Step));
   absl::Status status = Unknown(client_id);
-  for (const auto& order : *orders) {
+  for (const auto& order : orders) {
     if (order->result == Result::kMoving)
       return absl::UnavailableError("the session is moving to another node; try again");
     if (order->result == Result::kDone) status = absl::OkStatus();
@@ -214,9 +208,8 @@ absl::Status AdminClients::EndSession(const std::string& client_id) {
 }
 
 absl::Status AdminClients::CountPasswords(auth::PasswordUses* uses) {
-  const auto scans = ScanShards<inspect::PasswordScan>(node_.broker(), *uses);
-  if (!scans.ok()) return scans.status();
-  for (const auto& scan : *scans) {
+  ASSIGN_OR_RETURN(const auto scans, ScanShards<inspect::PasswordScan>(node_.broker(), *uses));
+  for (const auto& scan : scans) {
     for (const auto& [password, use] : scan->uses())
       (*uses)[password].Merge(use);
   }

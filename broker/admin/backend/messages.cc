@@ -5,6 +5,7 @@
 #include <semaphore>
 
 #include "broker/admin/backend/shards.h"
+#include "broker/base/status.h"
 #include "broker/node/broker.h"
 
 namespace skein::admin {
@@ -65,10 +66,9 @@ absl::Status Run(shard::Broker* broker, const std::shared_ptr<PublishOrder>& ord
 
 absl::StatusOr<RetainedPage> AdminMessages::Retained(const std::string& filter,
                                                      const std::string& after, size_t limit) {
-  const auto broker = node_.broker();
-  if (!broker.ok()) return broker.status();
+  ASSIGN_OR_RETURN(const auto broker, node_.broker());
   const auto woken = std::make_shared<std::counting_semaphore<>>(0);
-  const auto reader = (*broker)->retained()->Open(filter, [woken] { woken->release(); });
+  const auto reader = broker->retained()->Open(filter, [woken] { woken->release(); });
   if (!after.empty()) reader->StartAfter(after);
   const auto end = std::chrono::steady_clock::now() + std::chrono::milliseconds(kReadMs);
   RetainedPage page;
@@ -76,7 +76,7 @@ absl::StatusOr<RetainedPage> AdminMessages::Retained(const std::string& filter,
   // One more than is asked for tells whether there are more.
   while (page.messages.size() <= limit && std::chrono::steady_clock::now() < end) {
     const auto result =
-        reader->Read((*broker)->Now(), limit + 1 - page.messages.size(), &page.messages);
+        reader->Read(broker->Now(), limit + 1 - page.messages.size(), &page.messages);
     page.more = result != shard::RetainedReader::Result::kDone;
     if (!page.more) break;
     if (result == shard::RetainedReader::Result::kPending && !woken->try_acquire_until(end)) break;
@@ -91,37 +91,34 @@ absl::StatusOr<RetainedPage> AdminMessages::Retained(const std::string& filter,
 }
 
 absl::StatusOr<Published> AdminMessages::Publish(const mqtt::Message::Init& message) {
-  const auto broker = node_.serving();
-  if (!broker.ok()) return broker.status();
+  ASSIGN_OR_RETURN(const auto broker, node_.serving());
   const size_t size = message.topic.size() + message.properties.size() + message.payload.size();
-  if (const size_t most = (*broker)->limits().max_packet_size; size > most) {
+  if (const size_t most = broker->limits().max_packet_size; size > most) {
     return absl::InvalidArgumentError("the message has " + std::to_string(size) +
                                       " bytes; limits.max_packet_size is " + std::to_string(most));
   }
   const auto order = std::make_shared<PublishOrder>();
   order->messages = {mqtt::Message::Make(message)};
-  if (absl::Status status = Run(*broker, order); !status.ok()) return status;
+  RETURN_IF_ERROR(Run(broker, order));
   return Published{order->sent.front()->matched};
 }
 
 absl::Status AdminMessages::Remove(const std::vector<std::string>& topics) {
-  const auto broker = node_.serving();
-  if (!broker.ok()) return broker.status();
+  ASSIGN_OR_RETURN(const auto broker, node_.serving());
   const auto order = std::make_shared<PublishOrder>();
   for (const std::string& topic : topics) {
     order->messages.push_back(
         mqtt::Message::Make({.topic = topic, .qos = Qos::kAtLeastOnce, .retain = true}));
   }
-  return Run(*broker, order);
+  return Run(broker, order);
 }
 
 absl::Status AdminMessages::Keep(const mqtt::Message::Init& message) {
-  const auto broker = node_.serving();
-  if (!broker.ok()) return broker.status();
+  ASSIGN_OR_RETURN(const auto broker, node_.serving());
   const auto order = std::make_shared<PublishOrder>();
   order->keep = true;
   order->messages = {mqtt::Message::Make(message)};
-  return Run(*broker, order);
+  return Run(broker, order);
 }
 
 }  // namespace skein::admin

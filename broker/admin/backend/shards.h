@@ -13,9 +13,8 @@
 #include <utility>
 #include <vector>
 
-#include "absl/status/status.h"
-#include "absl/status/statusor.h"
 #include "broker/admin/node.h"
+#include "broker/base/status.h"
 #include "broker/node/broker.h"
 
 namespace skein::admin {
@@ -55,7 +54,7 @@ absl::StatusOr<std::vector<std::shared_ptr<Scan>>> AskShards(
       return absl::UnavailableError("too many questions wait already; try again");
     }
   }
-  if (absl::Status status = AwaitAll(questions); !status.ok()) return status;
+  RETURN_IF_ERROR(AwaitAll(questions));
   return scans;
 }
 

@@ -6,6 +6,7 @@
 #include "absl/strings/str_cat.h"
 #include "broker/admin/backend/shards.h"
 #include "broker/base/random.h"
+#include "broker/base/status.h"
 #include "broker/node/core.h"
 
 namespace skein::admin {
@@ -33,10 +34,9 @@ TimeMs AdminTraces::Now() {
 }
 
 absl::StatusOr<inspect::Explanation> AdminTraces::Explain(const inspect::ExplainQuery& query) {
-  const auto parts = ScanShards<inspect::Explain>(node_.broker(), query);
-  if (!parts.ok()) return parts.status();
+  ASSIGN_OR_RETURN(const auto parts, ScanShards<inspect::Explain>(node_.broker(), query));
   inspect::Explanation whole;
-  for (const auto& part : *parts)
+  for (const auto& part : parts)
     Merge(part->Take(), &whole);
   return whole;
 }
@@ -55,11 +55,10 @@ absl::Status AdminTraces::TellShards(shard::Broker* broker) {
 }
 
 absl::Status AdminTraces::StartTrace(const trace::Spec& spec) {
-  const absl::StatusOr<shard::Broker*> broker = node_.broker();
-  if (!broker.ok()) return broker.status();
-  if (book_.Read(spec.id, 0, 0, (*broker)->Now())) return absl::OkStatus();
-  if (const absl::Status added = book_.Add(spec, (*broker)->Now()); !added.ok()) return added;
-  const absl::Status told = TellShards(*broker);
+  ASSIGN_OR_RETURN(shard::Broker* const broker, node_.broker());
+  if (book_.Read(spec.id, 0, 0, broker->Now())) return absl::OkStatus();
+  RETURN_IF_ERROR(book_.Add(spec, broker->Now()));
+  const absl::Status told = TellShards(broker);
   if (!told.ok()) book_.Remove(spec.id);
   return told;
 }
@@ -82,16 +81,15 @@ std::vector<trace::Spec> AdminTraces::All() {
 
 absl::StatusOr<trace::TopicChanges> AdminTraces::WatchTopics(const std::string& filter,
                                                              uint64_t after) {
-  const absl::StatusOr<shard::Broker*> broker = node_.broker();
-  if (!broker.ok()) return broker.status();
-  const trace::TopicWatches::Lease lease = watches_.Renew(filter, (*broker)->Now());
+  ASSIGN_OR_RETURN(shard::Broker* const broker, node_.broker());
+  const trace::TopicWatches::Lease lease = watches_.Renew(filter, broker->Now());
   if (lease.watch == nullptr) {
     return absl::ResourceExhaustedError(absl::StrCat(
         trace::TopicWatches::kMaxWatches, " other filters are being watched; a watch ends ",
         trace::TopicWatches::kLeaseMs / 1'000, " s after its last request"));
   }
   if (lease.changed || shards_behind_) {
-    const absl::Status told = TellShards(*broker);
+    const absl::Status told = TellShards(broker);
     shards_behind_ = !told.ok();
     if (!told.ok()) return told;
   }
