@@ -3,6 +3,7 @@
 #include <rocksdb/db.h>
 #include <rocksdb/write_batch.h>
 
+#include "absl/cleanup/cleanup.h"
 #include "storage/rocksdb/database.h"
 #include "storage/rocksdb/keys.h"
 #include "storage/rocksdb/partition_states.h"
@@ -11,21 +12,6 @@
 #include "storage/rocksdb/store_stats.h"
 
 namespace skein::storage {
-namespace {
-
-// Made before a batch of rows, so that it ends after the batch is freed.
-class Checkpointing {
- public:
-  explicit Checkpointing(Database* database) : database_(*database) {
-    database_.set_checkpointing(true);
-  }
-  ~Checkpointing() { database_.set_checkpointing(false); }
-
- private:
-  Database& database_;
-};
-
-}  // namespace
 
 Checkpointer::Checkpointer(Database* database, PartitionStates* states, const SharedLogs* shared,
                            uint64_t bytes, StoreStats* stats)
@@ -61,14 +47,17 @@ bool Checkpointer::due() const {
 }
 
 void Checkpointer::WriteRows() {
-  const Checkpointing checkpointing(database_);
+  // Set before the batch is made, so that the mark ends after the batch is freed.
+  database_->set_checkpointing(true);
+  const absl::Cleanup done = [this] { database_->set_checkpointing(false); };
   rocksdb::WriteBatch batch;
   states_->Checkpoint(&batch);
   Write(&batch);
 }
 
 void Checkpointer::WriteCheckpoint() {
-  const Checkpointing checkpointing(database_);
+  database_->set_checkpointing(true);
+  const absl::Cleanup done = [this] { database_->set_checkpointing(false); };
   rocksdb::WriteBatch batch;
   states_->Checkpoint(&batch);
   if (deletes_payloads_) states_->payloads()->DeleteUnheld(&batch);

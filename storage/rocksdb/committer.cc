@@ -108,7 +108,7 @@ void Committer::Run() {
     }
     WriteState();
     more = Housekeep();
-    if (BackupIsAsked()) {
+    if (parts_.backups->asked()) {
       parts_.checkpointer->RunAndWait();
       parts_.backups->Serve();
     }
@@ -121,10 +121,6 @@ void Committer::NoteBusy() {
   parts_.stats->committing_since.Set(
       std::chrono::duration_cast<std::chrono::milliseconds>(Clock::now().time_since_epoch())
           .count());
-}
-
-bool Committer::BackupIsAsked() const {
-  return parts_.backups != nullptr && parts_.backups->asked();
 }
 
 bool Committer::CommitOnce() {
@@ -151,8 +147,7 @@ void Committer::Build() {
       if (std::holds_alternative<Cancelled>(staged.body)) continue;
       ++records_;
       if (const auto* change = std::get_if<RetainedChange>(&staged.body)) {
-        if (parts_.retained != nullptr)
-          parts_.retained->Collect(change->message->topic(), &log_batch_);
+        parts_.retained->Collect(change->message->topic(), &log_batch_);
       } else if (const auto* other = std::get_if<std::unique_ptr<LogChange>>(&staged.body)) {
         std::visit([this](const auto& each) { Take(each); }, **other);
       } else if (staged.key.partition == session::kNodeEntries) [[unlikely]] {
@@ -237,7 +232,6 @@ void Committer::Take(const replication::StatePart& part) {
 // One folder serves all partitions that have not changed since it was made.
 void Committer::SetAside(session::PartitionId partition) {
   if (!set_aside_.empty() && set_aside_[partition] == written_[partition]) return;
-  SKEIN_CHECK(parts_.backups != nullptr);
   const absl::StatusOr<std::string> path = parts_.backups->SetAside();
   if (!path.ok()) parts_.database->Fail("setting a newer copy aside", path.status().ToString());
   set_aside_ = written_;
@@ -316,10 +310,9 @@ void Committer::WriteLog() {
   if (checks != logged_bytes_ / kDiskCheckBytes) parts_.database->disk()->Check();
   if (log_batch_.GetDataSize() > kKeptLogBatch) log_batch_ = rocksdb::WriteBatch();
   log_batch_.Clear();
-  if (parts_.retained != nullptr) parts_.retained->Written();
+  parts_.retained->Written();
   StoreStats::Add(&parts_.stats->commits, 1);
   StoreStats::Add(&parts_.stats->records_written, records_);
-  parts_.stats->last_commit_records.store(records_, std::memory_order_relaxed);
 }
 
 void Committer::PublishDurable() {
@@ -363,7 +356,7 @@ void Committer::Release() {
 }
 
 bool Committer::StateIsDue() const {
-  return logged_bytes_ >= kMaxStateBatch || parts_.reader->waiting() || BackupIsAsked() ||
+  return logged_bytes_ >= kMaxStateBatch || parts_.reader->waiting() || parts_.backups->asked() ||
          Clock::now() >= next_second_;
 }
 
@@ -410,11 +403,9 @@ bool Committer::Housekeep() {
 }
 
 void Committer::EverySecond() {
-  if (parts_.retained != nullptr) {
-    parts_.retained->CollectExpired(kExpiredASecond, &log_batch_);
-    records_ = 0;
-    if (log_batch_.Count() > 0) WriteLog();
-  }
+  parts_.retained->CollectExpired(kExpiredASecond, &log_batch_);
+  records_ = 0;
+  if (log_batch_.Count() > 0) WriteLog();
   // A node that has become quiet makes its checkpoint: garbage goes, and a start replays nothing.
   const uint64_t commits = parts_.stats->commits.load(std::memory_order_relaxed);
   quiet_seconds_ = commits == commits_seen_ ? quiet_seconds_ + 1 : 0;

@@ -52,10 +52,10 @@ class Committer {
     Database* database = nullptr;
     PartitionStates* states = nullptr;
     SharedLogs* shared = nullptr;
-    RocksRetainedStore* retained = nullptr;  // null: none
+    RocksRetainedStore* retained = nullptr;
     Checkpointer* checkpointer = nullptr;
     StateReader* reader = nullptr;
-    BackupDesk* backups = nullptr;  // null: none are made
+    BackupDesk* backups = nullptr;
     std::vector<std::unique_ptr<ShardLink>>* links = nullptr;
     StoreStats* stats = nullptr;
     Logger* logger = nullptr;
@@ -63,6 +63,7 @@ class Committer {
   Committer(const Parts& parts, Durability durability);
   ~Committer();
 
+  const Parts& parts() const { return parts_; }
   void Start();
   void Stop();
 
@@ -79,7 +80,6 @@ class Committer {
   void Run();
   // Store::Busy() counts from now.
   void NoteBusy();
-  bool BackupIsAsked() const;
   bool CommitOnce();
   void Build();
   void Take(const KeptNote& note);

@@ -148,10 +148,6 @@ absl::Status Explain(const rocksdb::Status& status, const std::string& path, boo
       absl::StrCat("cannot open the database ", path, ": ", status.ToString()));
 }
 
-bool EndsWith(const std::string& name, const char* end) {
-  return rocksdb::Slice(name).ends_with(end);
-}
-
 // RocksDB and its families, opened or being opened.
 class Opening {
  public:
@@ -198,7 +194,7 @@ class Opening {
     if (!options_.create_if_missing)
       return CheckManifest(options_.env->GetFileSystem().get(), path_);
     for (const std::string& name : names) {
-      if (EndsWith(name, ".sst") || EndsWith(name, ".log"))
+      if (name.ends_with(".sst") || name.ends_with(".log"))
         return rocksdb::Status::Corruption("the file CURRENT is missing");
     }
     return listed;

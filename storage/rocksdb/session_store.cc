@@ -14,188 +14,205 @@
 #include "storage/rocksdb/store_stats.h"
 
 namespace skein::storage {
+namespace {
 
-session::Lsn RocksSessionStore::Append(const session::SessionKey& key,
-                                       const session::RecordBody& body) {
-  if (key.number == 0) [[unlikely]] {
-    SKEIN_CHECK(std::holds_alternative<session::PutEntry>(body) ||
-                std::holds_alternative<session::EraseEntry>(body));
-    SKEIN_CHECK(key.partition < parts_.partitions || key.partition == session::kNodeEntries);
-  } else {
-    SKEIN_CHECK(key.partition < parts_.partitions);
+class RocksSessionStore final : public session::SessionStore,
+                                public replication::Logs,
+                                public replication::Payloads {
+ public:
+  RocksSessionStore(Committer* committer, ShardId shard)
+      : committer_(*committer),
+        parts_(committer->parts()),
+        link_(*(*parts_.links)[shard]),
+        shard_(shard) {}
+
+  session::Lsn Append(const session::SessionKey& key, const session::RecordBody& body) override {
+    if (key.number == 0) [[unlikely]] {
+      SKEIN_CHECK(std::holds_alternative<session::PutEntry>(body) ||
+                  std::holds_alternative<session::EraseEntry>(body));
+      SKEIN_CHECK(key.partition < parts_.database->partitions() ||
+                  key.partition == session::kNodeEntries);
+    } else {
+      SKEIN_CHECK(key.partition < parts_.database->partitions());
+    }
+    const session::Lsn lsn = open_.next();
+    open_.records.push_back({key, Stage(body)});
+    return lsn;
   }
-  const session::Lsn lsn = open_.next();
-  open_.records.push_back({key, Stage(body)});
-  return lsn;
-}
 
-session::Lsn RocksSessionStore::AppendRetained(const mqtt::MessagePtr& message) {
-  const session::Lsn lsn = open_.next();
-  open_.records.push_back({{}, RetainedChange{message}});
-  return lsn;
-}
-
-bool RocksSessionStore::Cancel(session::Lsn lsn) {
-  if (lsn >= open_.first) {
-    SKEIN_CHECK(lsn < open_.next());
-    mqtt::MessagePtr message;
-    CancelIn(&open_, lsn, &message);
-  } else if (!parts_.committer->staging()->Cancel(parts_.shard, lsn)) {
-    return false;
+  session::Lsn AppendRetained(const mqtt::MessagePtr& message) override {
+    const session::Lsn lsn = open_.next();
+    open_.records.push_back({{}, RetainedChange{message}});
+    return lsn;
   }
-  ++cancelled_;
-  return true;
-}
 
-void RocksSessionStore::Commit() {
-  if (cancelled_ > 0)
-    StoreStats::Add(&parts_.stats->records_cancelled, std::exchange(cancelled_, 0));
-  if (open_.records.empty()) return;
-  const session::Lsn last = open_.next() - 1;
-  parts_.committer->staging()->HandOver(parts_.shard, &open_);
-  parts_.committer->HandedOver(parts_.shard, last);
-}
+  bool Cancel(session::Lsn lsn) override {
+    if (lsn >= open_.first) {
+      SKEIN_CHECK(lsn < open_.next());
+      mqtt::MessagePtr message;
+      CancelIn(&open_, lsn, &message);
+    } else if (!committer_.staging()->Cancel(shard_, lsn)) {
+      return false;
+    }
+    ++cancelled_;
+    return true;
+  }
 
-bool RocksSessionStore::waits_for_disk() const {
-  return parts_.committer->durability() != Durability::kMemory;
-}
+  void CountSpared() override { ++cancelled_; }
 
-session::Lsn RocksSessionStore::durable() const {
-  return parts_.link->durable();
-}
+  void Commit() override {
+    if (cancelled_ > 0)
+      StoreStats::Add(&parts_.stats->records_cancelled, std::exchange(cancelled_, 0));
+    if (open_.records.empty()) return;
+    const session::Lsn last = open_.next() - 1;
+    committer_.staging()->HandOver(shard_, &open_);
+    committer_.HandedOver(shard_, last);
+  }
 
-bool RocksSessionStore::full() const {
-  return parts_.database->disk()->full();
-}
+  bool waits_for_disk() const override { return committer_.durability() != Durability::kMemory; }
 
-bool RocksSessionStore::shares_payloads() const {
-  return parts_.database->format() >= kLargePayloadVersion;
-}
+  session::Lsn durable() const override { return link_.durable(); }
 
-void RocksSessionStore::ReadQueue(const session::QueueRead& request) {
-  parts_.reader->Ask(parts_.shard, request);
-  if (request.after > parts_.link->applied()) parts_.committer->Wake();
-}
+  bool full() const override { return parts_.database->disk()->full(); }
 
-void RocksSessionStore::TakePages(std::vector<session::QueuePage>* pages) {
-  parts_.link->queue_pages.Take(pages);
-}
+  bool shares_payloads() const override {
+    return parts_.database->format() >= kLargePayloadVersion;
+  }
 
-void RocksSessionStore::ReadSessions(const session::SessionRead& request) {
-  parts_.reader->Ask(parts_.shard, request);
-  parts_.committer->Wake();
-}
+  void ReadQueue(const session::QueueRead& request) override {
+    parts_.reader->Ask(shard_, request);
+    if (request.after > link_.applied()) committer_.Wake();
+  }
 
-void RocksSessionStore::TakeSessions(std::vector<session::SessionPage>* pages) {
-  parts_.link->session_pages.Take(pages);
-}
+  void TakePages(std::vector<session::QueuePage>* pages) override { link_.queue_pages.Take(pages); }
 
-void RocksSessionStore::ReadEntries(const session::EntryRead& request) {
-  parts_.reader->Ask(parts_.shard, request);
-  parts_.committer->Wake();
-}
+  void ReadSessions(const session::SessionRead& request) override {
+    parts_.reader->Ask(shard_, request);
+    committer_.Wake();
+  }
 
-void RocksSessionStore::TakeEntries(std::vector<session::EntryPage>* pages) {
-  parts_.link->entry_pages.Take(pages);
-}
+  void TakeSessions(std::vector<session::SessionPage>* pages) override {
+    link_.session_pages.Take(pages);
+  }
 
-// --- logs that other nodes have, too ---
+  void ReadEntries(const session::EntryRead& request) override {
+    parts_.reader->Ask(shard_, request);
+    committer_.Wake();
+  }
 
-replication::FoundLog RocksSessionStore::Find(session::PartitionId partition) {
-  parts_.link->share();
-  return parts_.shared->TakeFound(partition);
-}
+  void TakeEntries(std::vector<session::EntryPage>* pages) override {
+    link_.entry_pages.Take(pages);
+  }
 
-void RocksSessionStore::TakeWritten(std::vector<replication::Written>* written) {
-  parts_.link->written.Take(written);
-}
+  // --- logs that other nodes have, too ---
 
-void RocksSessionStore::SetComplete(session::PartitionId partition, uint64_t sequence) {
-  parts_.shared->SetComplete(partition, sequence);
-}
+  replication::Logs* logs() override { return this; }
 
-void RocksSessionStore::SetDurable(session::Lsn lsn) {
-  parts_.link->set_complete(lsn);
-  if (parts_.reader->waiting()) parts_.committer->Wake();
-}
+  replication::FoundLog Find(session::PartitionId partition) override {
+    link_.share();
+    return parts_.shared->TakeFound(partition);
+  }
 
-session::Lsn RocksSessionStore::Add(LogChange change) {
-  const session::Lsn lsn = open_.next();
-  open_.records.push_back({{}, std::make_unique<LogChange>(std::move(change))});
-  return lsn;
-}
+  void TakeWritten(std::vector<replication::Written>* written) override {
+    link_.written.Take(written);
+  }
 
-session::Lsn RocksSessionStore::Keep(session::PartitionId partition,
-                                     const replication::Kept& kept) {
-  return Add(KeptNote{partition, kept});
-}
+  void SetComplete(session::PartitionId partition, uint64_t sequence) override {
+    parts_.shared->SetComplete(partition, sequence);
+  }
 
-session::Lsn RocksSessionStore::Append(const replication::LogFrame& frame) {
-  return Add(frame);
-}
+  void SetDurable(session::Lsn lsn) override {
+    link_.set_complete(lsn);
+    if (parts_.reader->waiting()) committer_.Wake();
+  }
 
-bool RocksSessionStore::Fits(const replication::LogFrame& frame) const {
-  FrameView view;
-  return frame.bytes != nullptr && OpenFrame(*frame.bytes, frame.before, &view).ok() &&
-         view.chain == frame.chain && view.complete != kAllComplete;
-}
+  session::Lsn Keep(session::PartitionId partition, const replication::Kept& kept) override {
+    return Add(KeptNote{partition, kept});
+  }
 
-void RocksSessionStore::ReadState(const replication::StateRead& request) {
-  parts_.reader->Ask(parts_.shard, request);
-  parts_.committer->Wake();
-}
+  session::Lsn Append(const replication::LogFrame& frame) override { return Add(frame); }
 
-void RocksSessionStore::TakeState(std::vector<replication::StatePart>* parts) {
-  parts_.link->state_parts.Take(parts);
-}
+  bool Fits(const replication::LogFrame& frame) const override {
+    FrameView view;
+    return frame.bytes != nullptr && OpenFrame(*frame.bytes, frame.before, &view).ok() &&
+           view.chain == frame.chain && view.complete != kAllComplete;
+  }
 
-void RocksSessionStore::KeepFrames(session::PartitionId partition, bool keep) {
-  parts_.shared->SetKeepsFrames(partition, keep);
-}
+  void ReadState(const replication::StateRead& request) override {
+    parts_.reader->Ask(shard_, request);
+    committer_.Wake();
+  }
 
-void RocksSessionStore::ReadFrames(const replication::FramesRead& request) {
-  parts_.reader->Ask(parts_.shard, request);
-}
+  void TakeState(std::vector<replication::StatePart>* parts) override {
+    link_.state_parts.Take(parts);
+  }
 
-void RocksSessionStore::TakeFrames(std::vector<replication::StoredFrames>* answers) {
-  parts_.link->frames.Take(answers);
-}
+  void KeepFrames(session::PartitionId partition, bool keep) override {
+    parts_.shared->SetKeepsFrames(partition, keep);
+  }
 
-session::Lsn RocksSessionStore::WriteState(const replication::StatePart& part) {
-  return Add(part);
-}
+  void ReadFrames(const replication::FramesRead& request) override {
+    parts_.reader->Ask(shard_, request);
+  }
 
-bool RocksSessionStore::IsInstalling(session::PartitionId partition) {
-  return parts_.shared->installing(partition);
-}
+  void TakeFrames(std::vector<replication::StoredFrames>* answers) override {
+    link_.frames.Take(answers);
+  }
 
-// --- large payloads of such logs ---
+  session::Lsn WriteState(const replication::StatePart& part) override { return Add(part); }
 
-replication::PayloadHolds RocksSessionStore::Hold(const replication::LogFrame& frame) {
-  return parts_.payloads->HoldAllOf(*frame.bytes);
-}
+  bool IsInstalling(session::PartitionId partition) override {
+    return parts_.shared->installing(partition);
+  }
 
-replication::PayloadHolds RocksSessionStore::Hold(const replication::StatePart& part) {
-  replication::PayloadHolds holds;
-  for (const PayloadId& id : PayloadsOf(part))
-    holds.push_back(parts_.payloads->Hold(id));
-  return holds;
-}
+  // --- large payloads of such logs ---
 
-std::shared_ptr<const void> RocksSessionStore::HoldAll(session::PartitionId partition) {
-  return parts_.payloads->HoldReleased(partition);
-}
+  replication::Payloads* payloads() override { return this; }
 
-session::Lsn RocksSessionStore::Store(LargePayloadPtr payload) {
-  return Add(std::move(payload));
-}
+  replication::PayloadHolds Hold(const replication::LogFrame& frame) override {
+    return parts_.states->payloads()->HoldAllOf(*frame.bytes);
+  }
 
-void RocksSessionStore::Read(const replication::PayloadRead& request) {
-  parts_.reader->Ask(parts_.shard, request);
-}
+  replication::PayloadHolds Hold(const replication::StatePart& part) override {
+    replication::PayloadHolds holds;
+    for (const PayloadId& id : PayloadsOf(part))
+      holds.push_back(parts_.states->payloads()->Hold(id));
+    return holds;
+  }
 
-void RocksSessionStore::TakeRead(std::vector<replication::PayloadRead>* answers) {
-  parts_.link->payloads.Take(answers);
+  std::shared_ptr<const void> HoldAll(session::PartitionId partition) override {
+    return parts_.states->payloads()->HoldReleased(partition);
+  }
+
+  session::Lsn Store(LargePayloadPtr payload) override { return Add(std::move(payload)); }
+
+  void Read(const replication::PayloadRead& request) override {
+    parts_.reader->Ask(shard_, request);
+  }
+
+  void TakeRead(std::vector<replication::PayloadRead>* answers) override {
+    link_.payloads.Take(answers);
+  }
+
+ private:
+  session::Lsn Add(LogChange change) {
+    const session::Lsn lsn = open_.next();
+    open_.records.push_back({{}, std::make_unique<LogChange>(std::move(change))});
+    return lsn;
+  }
+
+  Committer& committer_;
+  const Committer::Parts parts_;
+  ShardLink& link_;
+  const ShardId shard_;
+  StagedBatch open_;
+  uint64_t cancelled_ = 0;  // not yet in the figures
+};
+
+}  // namespace
+
+std::unique_ptr<session::SessionStore> MakeRocksSessionStore(Committer* committer, ShardId shard) {
+  return std::make_unique<RocksSessionStore>(committer, shard);
 }
 
 }  // namespace skein::storage

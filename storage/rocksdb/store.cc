@@ -73,13 +73,8 @@ absl::Status Store::Replay() {
 }
 
 void Store::Start() {
-  StateReader::Parts reading;
-  reading.database = database_.get();
-  reading.states = states_.get();
-  reading.shared = shared_.get();
-  reading.links = &links_;
-  reading.stats = &stats_;
-  reader_ = std::make_unique<StateReader>(reading);
+  reader_ = std::make_unique<StateReader>(
+      StateReader::Parts{database_.get(), states_.get(), shared_.get(), &links_, &stats_});
   Committer::Parts parts;
   parts.database = database_.get();
   parts.states = states_.get();
@@ -100,17 +95,7 @@ void Store::Start() {
 std::unique_ptr<session::SessionStore> Store::MakeSessionStore(ShardId shard,
                                                                std::function<void()> wake) {
   links_[shard]->set_wake(std::move(wake));
-  RocksSessionStore::Parts parts;
-  parts.committer = committer_.get();
-  parts.reader = reader_.get();
-  parts.database = database_.get();
-  parts.payloads = states_->payloads();
-  parts.link = links_[shard].get();
-  parts.shared = shared_.get();
-  parts.partitions = database_->partitions();
-  parts.shard = shard;
-  parts.stats = &stats_;
-  return std::make_unique<RocksSessionStore>(parts);
+  return MakeRocksSessionStore(committer_.get(), shard);
 }
 
 StoreFigures Store::Figures() const {

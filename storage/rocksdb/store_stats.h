@@ -19,7 +19,6 @@ struct StoreStats {
   Count records_cancelled{0};  // acknowledged before they were written
   Count bytes_written{0};      // of frames
   Count fsyncs{0};
-  Count last_commit_records{0};
   Count checkpoints{0};
   Count replayed_frames{0};  // at start
   Count pages_read{0};
