@@ -32,14 +32,7 @@ Gate::Gate(GateOptions options, Logger* log)
       options_(std::make_shared<const GateOptions>(std::move(options))) {}
 
 void Gate::Replace(GateOptions options) {
-  auto next = std::make_shared<const GateOptions>(std::move(options));
-  MutexLock lock(mutex_);
-  options_.swap(next);
-}
-
-std::shared_ptr<const GateOptions> Gate::Options() const {
-  MutexLock lock(mutex_);
-  return options_;
+  options_.Set(std::make_shared<const GateOptions>(std::move(options)));
 }
 
 // Browsers say where a page comes from, and which name they have looked up.
@@ -52,7 +45,7 @@ absl::Status Gate::CheckOrigin(const Request& request) const {
 
 absl::StatusOr<Caller> Gate::Admit(const Request& request) const {
   if (absl::Status status = CheckOrigin(request); !status.ok()) return status;
-  const std::shared_ptr<const GateOptions> options = Options();
+  const std::shared_ptr<const GateOptions> options = options_.Get();
   if (began_open_ && KnowsNobody(*options)) {
     const std::string_view host = HostOf(request.host);
     if (request.host.empty() || IsHere(host) || host == options->listen_host)

@@ -56,12 +56,10 @@ class Gate {
   absl::Status CheckOrigin(const Request& request) const;
   absl::StatusOr<Caller> ByToken(const std::vector<GateToken>& tokens,
                                  const Request& request) const;
-  std::shared_ptr<const GateOptions> Options() const;
 
   const bool began_open_;
   Logger& log_;
-  mutable Mutex mutex_;
-  std::shared_ptr<const GateOptions> options_ ABSL_GUARDED_BY(mutex_);
+  Guarded<std::shared_ptr<const GateOptions>> options_;
 };
 
 }  // namespace skein::admin

@@ -39,11 +39,6 @@ HttpServer::~HttpServer() {
   Stop();
 }
 
-void HttpServer::SetTls(std::shared_ptr<const net::TlsContext> tls) {
-  MutexLock lock(mutex_);
-  tls_ = std::move(tls);
-}
-
 HttpServer::Figures HttpServer::figures() const {
   MutexLock lock(mutex_);
   return figures_;
@@ -105,16 +100,11 @@ void HttpServer::Accept() {
 
 void HttpServer::Add(net::AcceptResult accepted) {
   if (clients_.size() >= kConnections) Displace();
-  std::shared_ptr<const net::TlsContext> tls;
-  {
-    MutexLock lock(mutex_);
-    tls = tls_;
-  }
   const uint64_t id = next_id_++;
   const int fd = accepted.fd.get();
   if (!loop_->Add(fd, EPOLLIN | EPOLLONESHOT, id)) return;
   clients_[id].reset(
-      new Client{{std::move(accepted.fd), accepted.peer, std::move(tls), clock_.Now()}, {}, {}});
+      new Client{{std::move(accepted.fd), accepted.peer, tls_.Get(), clock_.Now()}, {}, {}});
   Advance(id);  // its request is often there already
 }
 

@@ -54,7 +54,7 @@ class HttpServer {
   // Whose X-Forwarded-For counts. Before Listen().
   void SetProxies(std::vector<AddressRange> proxies) { proxies_ = std::move(proxies); }
   // For connections from now on; null: plain HTTP. Any thread.
-  void SetTls(std::shared_ptr<const net::TlsContext> tls);
+  void SetTls(std::shared_ptr<const net::TlsContext> tls) { tls_.Set(std::move(tls)); }
 
   // Listens and serves; the error is what the system says. Returns the port, which the system picks
   // for 0.
@@ -104,7 +104,7 @@ class HttpServer {
   bool exhausted_ = false;  // there are no descriptors: the listener is not watched for a moment
 
   mutable Mutex mutex_;
-  std::shared_ptr<const net::TlsContext> tls_ ABSL_GUARDED_BY(mutex_);
+  Guarded<std::shared_ptr<const net::TlsContext>> tls_;
   std::vector<std::pair<uint64_t, Response>> done_ ABSL_GUARDED_BY(mutex_);
   Figures figures_ ABSL_GUARDED_BY(mutex_);
 

@@ -7,6 +7,7 @@
 #pragma once
 
 #include <mutex>
+#include <utility>
 
 #include "absl/base/thread_annotations.h"
 
@@ -33,6 +34,27 @@ class ABSL_SCOPED_LOCKABLE MutexLock {
 
  private:
   Mutex& mutex_;
+};
+
+// A value that threads read and replace as a whole.
+template <class T>
+class Guarded {
+ public:
+  explicit Guarded(T value = T()) : value_(std::move(value)) {}
+
+  T Get() const {
+    const MutexLock lock(mutex_);
+    return value_;
+  }
+  // Returns the old value, which so ends outside the lock.
+  T Set(T value) {
+    const MutexLock lock(mutex_);
+    return std::exchange(value_, std::move(value));
+  }
+
+ private:
+  mutable Mutex mutex_;
+  T value_ ABSL_GUARDED_BY(mutex_);
 };
 
 }  // namespace skein

@@ -11,8 +11,7 @@ namespace skein::cluster {
 struct Credentials::State {
   net::PemFiles files;
   std::string node;
-  Mutex mutex;
-  std::shared_ptr<const Set> current ABSL_GUARDED_BY(mutex) = std::make_shared<const Set>();
+  Guarded<std::shared_ptr<const Set>> current{std::make_shared<const Set>()};
 };
 
 Credentials::Credentials() : state_(std::make_shared<State>()) {}
@@ -27,8 +26,7 @@ absl::StatusOr<Credentials> Credentials::Read(net::PemFiles files, std::string n
 }
 
 std::shared_ptr<const Credentials::Set> Credentials::current() const {
-  const MutexLock lock(state_->mutex);
-  return state_->current;
+  return state_->current.Get();
 }
 
 absl::StatusOr<bool> Credentials::Renew() {
@@ -52,8 +50,7 @@ absl::Status Credentials::Install(PemTexts pem) {
     tls.resumption = false;
     ASSIGN_OR_RETURN(set.mail, net::TlsContext::Load(tls, nullptr));
   }
-  const MutexLock lock(state_->mutex);
-  state_->current = std::make_shared<const Set>(std::move(set));
+  state_->current.Set(std::make_shared<const Set>(std::move(set)));
   return absl::OkStatus();
 }
 

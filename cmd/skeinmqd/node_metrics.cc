@@ -40,16 +40,6 @@ Rows CountRows(const cluster::ClusterView& view, const std::vector<shard::NodeNu
 
 }  // namespace
 
-void NodeMetrics::Attach(const Parts& parts) {
-  MutexLock lock(mutex_);
-  parts_ = parts;
-}
-
-void NodeMetrics::SetExpiries(security::Expiries expiries) {
-  MutexLock lock(mutex_);
-  expiries_ = std::move(expiries);
-}
-
 void NodeMetrics::NoteReload(bool done) {
   ++(done ? reloads_ : failed_reloads_);
   last_reload_done_ = done;
@@ -234,11 +224,8 @@ void NodeMetrics::AddNode(const Parts& parts, Sheet* sheet) const {
   metrics::Family expiry =
       sheet->Gauge("skeinmq_tls_certificate_not_after_timestamp_seconds",
                    "When a certificate expires or a revocation list is due, seconds since 1970.");
-  {
-    MutexLock lock(mutex_);
-    for (const auto& [name, time] : expiries_)
-      expiry.Set({{"listener", name}}, static_cast<double>(time));
-  }
+  for (const auto& [name, time] : expiries_.Get())
+    expiry.Set({{"listener", name}}, time);
   sheet->Counter("skeinmq_worker_queue_full_total",
                  "Logins refused because security.worker_queue was full.",
                  parts.security == nullptr ? 0 : Value(parts.security->refused_logins()));
@@ -267,11 +254,7 @@ void NodeMetrics::AddNode(const Parts& parts, Sheet* sheet) const {
 }
 
 std::vector<prometheus::MetricFamily> NodeMetrics::Collect() const {
-  Parts parts;
-  {
-    MutexLock lock(mutex_);
-    parts = parts_;
-  }
+  const Parts parts = parts_.Get();
   Sheet sheet;
   AddNode(parts, &sheet);
   AddUsers(parts, &sheet);

@@ -42,9 +42,9 @@ class NodeMetrics {
   explicit NodeMetrics(const config::Config& config) : config_(config) {}
 
   void SetAdmin(const admin::HttpServer* admin) { admin_ = admin; }
-  void Attach(const Parts& parts);
+  void Attach(const Parts& parts) { parts_.Set(parts); }
   void NoteReload(bool done);
-  void SetExpiries(security::Expiries expiries);
+  void SetExpiries(security::Expiries expiries) { expiries_.Set(std::move(expiries)); }
 
   std::vector<prometheus::MetricFamily> Collect() const;
   std::string Text() const { return metrics::TextOf(Collect()); }
@@ -60,9 +60,8 @@ class NodeMetrics {
 
   const config::Config& config_;
   const admin::HttpServer* admin_ = nullptr;
-  mutable Mutex mutex_;
-  Parts parts_ ABSL_GUARDED_BY(mutex_);
-  security::Expiries expiries_ ABSL_GUARDED_BY(mutex_);
+  Guarded<Parts> parts_;
+  Guarded<security::Expiries> expiries_;
   std::atomic<uint64_t> reloads_{0};
   std::atomic<uint64_t> failed_reloads_{0};
   std::atomic<bool> last_reload_done_{true};

@@ -33,9 +33,7 @@ std::vector<ConfigValue> ValuesOf(const config::Config& config, const config::Or
 }
 
 void ConfigBoard::Post(const config::Config& config, const config::Origins& origins) {
-  std::vector<ConfigValue> values = ValuesOf(config, origins);
-  const std::lock_guard lock(mutex_);
-  values_.swap(values);
+  values_.Set(ValuesOf(config, origins));
 }
 
 bool ConfigBoard::TakeAsked() {
@@ -48,11 +46,6 @@ void ConfigBoard::Answer(const absl::Status& status) {
   last_ = status;
   ++answers_;
   answered_.notify_all();
-}
-
-std::vector<ConfigValue> ConfigBoard::Values() const {
-  const std::lock_guard lock(mutex_);
-  return values_;
 }
 
 absl::Status ConfigBoard::Reload() {

@@ -12,6 +12,7 @@
 
 #include "absl/status/status.h"
 #include "broker/admin/settings.h"
+#include "broker/base/mutex.h"
 #include "broker/config/config.h"
 #include "broker/config/loader.h"
 
@@ -28,13 +29,13 @@ class ConfigBoard {
   bool TakeAsked();
   void Answer(const absl::Status& status);
 
-  std::vector<ConfigValue> Values() const;
+  std::vector<ConfigValue> Values() const { return values_.Get(); }
   absl::Status Reload();
 
  private:
-  mutable std::mutex mutex_;
+  Guarded<std::vector<ConfigValue>> values_;
+  std::mutex mutex_;
   std::condition_variable answered_;
-  std::vector<ConfigValue> values_;
   bool asked_ = false;
   uint64_t answers_ = 0;
   absl::Status last_;

@@ -18,23 +18,17 @@ constexpr const char* kTemporaryBackups = "/temporary-backup/";
 void AdminSettings::Attach(Parts parts) {
   std::error_code ignored;  // what the last process has left
   if (parts.backup) std::filesystem::remove_all(config_.data_dir + kTemporaryBackups, ignored);
-  MutexLock lock(mutex_);
-  parts_ = std::move(parts);
-}
-
-AdminSettings::Parts AdminSettings::parts() {
-  MutexLock lock(mutex_);
-  return parts_;
+  parts_.Set(std::move(parts));
 }
 
 absl::StatusOr<std::vector<auth::Ban>> AdminSettings::Bans() {
-  const Parts now = parts();
+  const Parts now = parts_.Get();
   if (now.bans == nullptr) return Starting();
   return now.bans->List();
 }
 
 absl::Status AdminSettings::AddBan(const auth::Ban& ban) {
-  const Parts now = parts();
+  const Parts now = parts_.Get();
   if (now.bans == nullptr) return Starting();
   const std::optional<auth::Ban> known = now.bans->Get(ban.kind, ban.who);
   if (known && known->configured) {
@@ -45,7 +39,7 @@ absl::Status AdminSettings::AddBan(const auth::Ban& ban) {
 }
 
 absl::Status AdminSettings::RemoveBan(auth::BanKind kind, const std::string& who) {
-  const Parts now = parts();
+  const Parts now = parts_.Get();
   if (now.bans == nullptr) return Starting();
   const std::optional<auth::Ban> known = now.bans->Get(kind, who);
   if (!known) return absl::NotFoundError(absl::StrCat("there is no ban of '", who, "'"));
@@ -59,7 +53,7 @@ absl::Status AdminSettings::RemoveBan(auth::BanKind kind, const std::string& who
 }
 
 absl::StatusOr<BackupResult> AdminSettings::Backup(const std::string& name, bool temporary) {
-  const Parts now = parts();
+  const Parts now = parts_.Get();
   if (config_.backup_directory.empty() && !temporary)
     return absl::FailedPreconditionError("backup.directory is not set: backups are off");
   if (now.bans == nullptr) return Starting();

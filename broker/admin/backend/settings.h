@@ -45,13 +45,10 @@ class AdminSettings final : public Settings {
   absl::Status RemoveBackup(const std::string& name) override;
 
  private:
-  Parts parts();
-
   const config::Config& config_;
   ConfigBoard& board_;
   Logger& log_;
-  Mutex mutex_;
-  Parts parts_ ABSL_GUARDED_BY(mutex_);
+  Guarded<Parts> parts_;
 };
 
 }  // namespace skein::admin
