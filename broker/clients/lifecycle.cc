@@ -1,12 +1,10 @@
 #include "broker/clients/lifecycle.h"
 
-#define XXH_INLINE_ALL
-#include <xxhash.h>
-
 #include <algorithm>
 #include <optional>
 #include <utility>
 
+#include "broker/base/hash.h"
 #include "broker/mqtt/codec.h"
 #include "broker/publish/origins.h"
 
@@ -54,7 +52,7 @@ size_t VersionIndex(mqtt::ProtocolVersion version) {
 
 session::PartitionId PartitionOf(std::string_view client_id, uint32_t partitions) {
   const std::string_view key = session::PartitionKey(client_id);
-  return static_cast<session::PartitionId>(XXH3_64bits(key.data(), key.size()) % partitions);
+  return static_cast<session::PartitionId>(StableHash(key) % partitions);
 }
 
 void Lifecycle::TakeOver(Connection& connection) {

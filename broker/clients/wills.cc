@@ -1,13 +1,11 @@
 #include "broker/clients/wills.h"
 
-#define XXH_INLINE_ALL
-#include <xxhash.h>
-
 #include <algorithm>
 #include <memory>
 #include <optional>
 #include <utility>
 
+#include "broker/base/hash.h"
 #include "broker/mqtt/codec.h"
 #include "broker/publish/origins.h"
 #include "broker/session/connect_rules.h"
@@ -18,7 +16,7 @@ namespace {
 // The same if a crash makes us send it again, and no other will's.
 uint64_t DedupIdOf(std::string_view client_id, const mqtt::Message& given, uint64_t number) {
   const std::string name = std::string(client_id) + '/' + std::to_string(given.received_at());
-  return XXH3_64bits_withSeed(name.data(), name.size(), number) | 1;
+  return StableHash(name, number) | 1;
 }
 
 }  // namespace

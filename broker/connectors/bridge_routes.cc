@@ -1,13 +1,11 @@
 #include "broker/connectors/bridge_routes.h"
 
-#define XXH_INLINE_ALL
-#include <xxhash.h>
-
 #include <utility>
 
 #include "absl/algorithm/container.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "broker/base/hash.h"
 #include "broker/connectors/local_sessions.h"
 #include "broker/mqtt/client_codec.h"
 #include "broker/routing/topic.h"

@@ -1,14 +1,12 @@
 #include "broker/connectors/local_sessions.h"
 
-#define XXH_INLINE_ALL
-#include <xxhash.h>
-
 #include <algorithm>
 #include <charconv>
 #include <utility>
 
 #include "absl/algorithm/container.h"
 #include "broker/auth/topic_rules.h"
+#include "broker/base/hash.h"
 #include "broker/mqtt/utf8.h"
 #include "broker/session/connector_ids.h"
 

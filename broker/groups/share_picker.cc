@@ -1,12 +1,10 @@
 #include "broker/groups/share_picker.h"
 
-#define XXH_INLINE_ALL
-#include <xxhash.h>
-
 #include <algorithm>
 #include <cmath>
 #include <utility>
 
+#include "broker/base/hash.h"
 #include "broker/routing/group_weight.h"
 #include "broker/routing/topic.h"
 
@@ -14,7 +12,7 @@ namespace skein::shard::groups {
 namespace {
 
 uint64_t HashOf(std::string_view text) {
-  return XXH3_64bits(text.data(), text.size());
+  return StableHash(text);
 }
 
 // Finalizer of splitmix64: every input bit reaches every output bit.

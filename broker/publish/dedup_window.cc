@@ -3,10 +3,8 @@
 #include <array>
 #include <string_view>
 
+#include "broker/base/hash.h"
 #include "broker/publish/dedup_name.h"
-
-#define XXH_INLINE_ALL
-#include <xxhash.h>
 
 namespace skein::shard::publish {
 
@@ -30,12 +28,12 @@ mqtt::MessagePtr MakeEntry() {
 }  // namespace
 
 uint64_t GroupDedupId(uint64_t id, std::string_view group) {
-  return id == 0 ? 0 : XXH3_64bits_withSeed(group.data(), group.size(), id) | 1;
+  return id == 0 ? 0 : StableHash(group, id) | 1;
 }
 
 uint64_t ContentHash(std::string_view topic, std::string_view payload) {
-  const uint64_t seed = XXH3_64bits(topic.data(), topic.size());
-  return XXH3_64bits_withSeed(payload.data(), payload.size(), seed) << 1;
+  const uint64_t seed = StableHash(topic);
+  return StableHash(payload, seed) << 1;
 }
 
 DedupWindow::DedupWindow(Uses uses) : Uses(uses), entry_(MakeEntry()) {}

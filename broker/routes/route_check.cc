@@ -1,10 +1,9 @@
 #include "broker/routes/route_check.h"
 
-#define XXH_INLINE_ALL
-#include <xxhash.h>
-
 #include <algorithm>
 #include <utility>
+
+#include "broker/base/hash.h"
 
 namespace skein::shard::routes {
 

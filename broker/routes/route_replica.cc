@@ -1,10 +1,9 @@
 #include "broker/routes/route_replica.h"
 
-#define XXH_INLINE_ALL
-#include <xxhash.h>
-
 #include <algorithm>
 #include <string>
+
+#include "broker/base/hash.h"
 
 namespace skein::shard::routes {
 
@@ -25,7 +24,7 @@ bool IsIn(const PartitionSet& partitions, Destination to) {
 }
 
 uint64_t HashOf(std::string_view filter, Destination to) {
-  return XXH3_64bits_withSeed(filter.data(), filter.size(), to);
+  return StableHash(filter, to);
 }
 
 }  // namespace

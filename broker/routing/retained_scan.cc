@@ -1,11 +1,9 @@
 // See retained_scan.h.
 #include "broker/routing/retained_scan.h"
 
-#define XXH_INLINE_ALL
-#include <xxhash.h>
-
 #include <algorithm>
 
+#include "broker/base/hash.h"
 #include "broker/routing/topic.h"
 
 namespace skein::routing {
@@ -28,7 +26,7 @@ std::string DecodeRetainedKey(std::string_view key) {
 }
 
 size_t RetainedBucket(std::string_view key) {
-  return XXH3_64bits(key.data(), key.size()) % kRetainedBuckets;
+  return StableHash(key) % kRetainedBuckets;
 }
 
 RetainedScan::RetainedScan(std::string_view topic_filter)

@@ -1,18 +1,16 @@
 // See route_table.h.
 #include "broker/routing/route_table.h"
 
-#define XXH_INLINE_ALL
-#include <xxhash.h>
-
 #include <algorithm>
 
+#include "broker/base/hash.h"
 #include "broker/routing/fullness.h"
 #include "broker/routing/topic.h"
 
 namespace skein::routing {
 
 uint64_t RouteHash(std::string_view filter_text, uint32_t weight) {
-  return XXH3_64bits_withSeed(filter_text.data(), filter_text.size(), weight);
+  return StableHash(filter_text, weight);
 }
 
 void RouteTable::Set(std::string_view filter_text, Destination destination, uint32_t weight) {

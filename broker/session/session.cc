@@ -1,12 +1,10 @@
 #include "broker/session/session.h"
 
-#define XXH_INLINE_ALL
-#include <xxhash.h>
-
 #include <algorithm>
 #include <utility>
 
 #include "broker/auth/principal.h"
+#include "broker/base/hash.h"
 #include "broker/base/large_payload.h"
 #include "broker/session/queue_payloads.h"
 
@@ -17,7 +15,7 @@ Session::Session(std::string client_id, SessionSlot slot, uint64_t token)
       timer_(kTimerKind, slot),
       token_(token),
       slot_(slot),
-      client_hash_(static_cast<uint32_t>(XXH3_64bits(client_id_.data(), client_id_.size())) | 1) {}
+      client_hash_(static_cast<uint32_t>(StableHash(client_id_)) | 1) {}
 
 Session::~Session() = default;
 

@@ -1,11 +1,9 @@
 #include "broker/trace/book.h"
 
-#define XXH_INLINE_ALL
-#include <xxhash.h>
-
 #include <algorithm>
 #include <utility>
 
+#include "broker/base/hash.h"
 #include "broker/routing/topic.h"
 
 namespace skein::trace {
@@ -80,8 +78,7 @@ std::shared_ptr<const Targets> Book::Running(TimeMs now) const {
     const Spec& spec = trace.spec;
     if (spec.ends_at <= now) continue;
     // As sessions and messages carry it.
-    const auto hash =
-        static_cast<uint32_t>(XXH3_64bits(spec.client_id.data(), spec.client_id.size()));
+    const auto hash = static_cast<uint32_t>(StableHash(spec.client_id));
     targets->push_back({number, spec.client_id, hash | 1, spec.filter, spec.ends_at});
   }
   return targets->empty() ? nullptr : targets;

@@ -1,11 +1,9 @@
 #include "broker/trace/tracer.h"
 
-#define XXH_INLINE_ALL
-#include <xxhash.h>
-
 #include <algorithm>
 #include <utility>
 
+#include "broker/base/hash.h"
 #include "broker/routing/topic.h"
 #include "broker/trace/topic_watch.h"
 
@@ -31,8 +29,8 @@ bool Overlaps(std::string_view traced, std::string_view subscribed) {
 }  // namespace
 
 uint64_t NumberOf(uint64_t publisher, std::string_view topic, std::string_view payload) {
-  const uint64_t hash = XXH3_64bits_withSeed(topic.data(), topic.size(), publisher);
-  return XXH3_64bits_withSeed(payload.data(), payload.size(), hash) | 1;
+  const uint64_t hash = StableHash(topic, publisher);
+  return StableHash(payload, hash) | 1;
 }
 
 void Tracer::Set(std::shared_ptr<const Targets> targets) {

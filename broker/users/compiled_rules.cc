@@ -1,12 +1,10 @@
 #include "broker/users/compiled_rules.h"
 
-#define XXH_INLINE_ALL
-#include <xxhash.h>
-
 #include <optional>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "broker/base/hash.h"
 
 namespace skein::users {
 namespace {
@@ -37,7 +35,7 @@ auth::RulesPtr CompileNumbered(std::vector<auth::Rule> rules, const std::string&
 }
 
 uint64_t DigestOfBytes(std::string_view bytes) {
-  return XXH3_64bits(bytes.data(), bytes.size()) | 1;
+  return StableHash(bytes) | 1;
 }
 
 }  // namespace

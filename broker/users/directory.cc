@@ -1,12 +1,11 @@
 #include "broker/users/directory.h"
 
-#define XXH_INLINE_ALL
-#include <xxhash.h>
-
 #include <algorithm>
 #include <future>
 #include <utility>
 #include <vector>
+
+#include "broker/base/hash.h"
 
 namespace skein::users {
 namespace {
@@ -31,7 +30,7 @@ const char* WhyRevoked(const User& user, std::string_view client_id, uint64_t pa
 
 uint64_t DigestOf(const auth::PasswordHash& hash) {
   const std::string& bytes = hash.parts().hash;
-  return XXH3_64bits(bytes.data(), bytes.size()) | 1;
+  return StableHash(bytes) | 1;
 }
 
 Directory::Directory(catalog::Catalog* catalog, UserLimits limits)
@@ -73,7 +72,7 @@ std::vector<std::string> Directory::TakeWarnings() {
 }
 
 size_t Directory::BucketOf(std::string_view name) {
-  return XXH3_64bits(name.data(), name.size()) % kBuckets;
+  return StableHash(name) % kBuckets;
 }
 
 void Directory::OnUpdate(const catalog::Update& update) {
@@ -169,10 +168,10 @@ std::optional<auth::PasswordHash> Directory::DecoyFor(std::string_view name) con
   // The first user's hash is a seed that all nodes share and no client knows.
   uint64_t seed = 0;
   catalog_.table().Scan(EntryKind::kUser, {}, {}, [&](const catalog::Entry& first) {
-    seed = XXH3_64bits(first.value.data(), first.value.size());
+    seed = StableHash(first.value);
     return false;
   });
-  return census_.Draw(static_cast<uint32_t>(XXH3_64bits_withSeed(name.data(), name.size(), seed)));
+  return census_.Draw(static_cast<uint32_t>(StableHash(name, seed)));
 }
 
 auth::Decision Directory::Begin(const auth::ConnectRequest&, const Done&,

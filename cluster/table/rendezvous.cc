@@ -1,9 +1,8 @@
 #include "cluster/table/rendezvous.h"
 
-#define XXH_INLINE_ALL
-#include <xxhash.h>
-
 #include <algorithm>
+
+#include "broker/base/hash.h"
 
 namespace skein::cluster {
 
@@ -30,7 +29,7 @@ uint64_t DigestOf(const std::vector<std::string>& nodes) {
   std::string all;
   for (const std::string& node : nodes)
     all += node + "\n";
-  return XXH3_64bits(all.data(), all.size());
+  return StableHash(all);
 }
 
 }  // namespace skein::cluster

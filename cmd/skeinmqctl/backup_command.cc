@@ -3,8 +3,6 @@
 // Purpose: a backup in an Archive is NAME/NODE/ for each node, a data directory, and then
 // NAME/manifest.json with the checksum of each file: without that it is incomplete. Thread: called
 // from main. Limits: a mebibyte in memory; three tries a file. Errors: one line, and an exit code.
-#define XXH_INLINE_ALL
-#include <xxhash.h>
 
 #include <CLI/CLI.hpp>
 #include <algorithm>
@@ -18,6 +16,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/time/clock.h"
+#include "broker/base/hash.h"
 #include "broker/base/status.h"
 #include "broker/config/cluster_peers.h"
 #include "cmd/skeinmqctl/admin_command.h"

@@ -1,10 +1,8 @@
 #include "storage/log/frame.h"
 
 #include "absl/strings/str_cat.h"
+#include "broker/base/hash.h"
 #include "skein/storage/v1/record.pb.h"
-
-#define XXH_INLINE_ALL
-#include <xxhash.h>
 
 namespace skein::storage {
 namespace {
@@ -24,7 +22,7 @@ uint64_t LoadU64(const char* at) {
 }  // namespace
 
 uint64_t ChainHash(std::string_view serialized_frame, uint64_t previous) {
-  return XXH3_64bits_withSeed(serialized_frame.data(), serialized_frame.size(), previous);
+  return StableHash(serialized_frame, previous);
 }
 
 uint64_t EncodeFrame(const v1::Frame& frame, uint64_t previous, uint64_t complete,

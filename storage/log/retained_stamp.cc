@@ -1,17 +1,14 @@
 #include "storage/log/retained_stamp.h"
 
-#define XXH_INLINE_ALL
-#include <xxhash.h>
+#include "broker/base/hash.h"
 
 namespace skein::storage {
 
 RetainedStamp RetainedStamp::Of(const mqtt::Message& message) {
   if (message.payload().empty()) return {message.received_at(), 0};
-  const uint64_t seed = XXH3_64bits(message.properties().data(), message.properties().size()) +
-                        static_cast<uint64_t>(message.qos());
+  const uint64_t seed = StableHash(message.properties()) + static_cast<uint64_t>(message.qos());
   const std::string_view payload = message.payload();
-  const auto hash =
-      static_cast<uint32_t>(XXH3_64bits_withSeed(payload.data(), payload.size(), seed));
+  const auto hash = static_cast<uint32_t>(StableHash(payload, seed));
   return {message.received_at(), hash | 1};
 }
 

@@ -1,9 +1,8 @@
 #include "storage/log/retained_sums.h"
 
-#define XXH_INLINE_ALL
-#include <xxhash.h>
-
 #include <array>
+
+#include "broker/base/hash.h"
 
 namespace skein::storage {
 
@@ -11,8 +10,8 @@ void RetainedSums::Flip(std::string_view key, const RetainedStamp& stamp, TimeMs
   constexpr TimeMs kStepMs = shard::RetainedDigest::kStepMs;
   const TimeMs leaves = until == kNever ? kNever : until / kStepMs * kStepMs;
   if (leaves <= digest_.as_of) return;
-  const std::array<uint64_t, 3> parts = {XXH3_64bits(key.data(), key.size()),
-                                         static_cast<uint64_t>(stamp.time), stamp.tie};
+  const std::array<uint64_t, 3> parts = {StableHash(key), static_cast<uint64_t>(stamp.time),
+                                         stamp.tie};
   const uint64_t hash = XXH3_64bits(parts.data(), sizeof parts);
   const size_t bucket = routing::RetainedBucket(key);
   digest_.buckets[bucket] ^= hash;

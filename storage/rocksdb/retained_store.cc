@@ -6,11 +6,10 @@
 
 #include <rocksdb/db.h>
 #include <rocksdb/write_batch.h>
-#define XXH_INLINE_ALL
-#include <xxhash.h>
 
 #include "absl/status/status.h"
 #include "absl/strings/str_cat.h"
+#include "broker/base/hash.h"
 #include "broker/base/random.h"
 #include "storage/rocksdb/database.h"
 #include "storage/rocksdb/fatal.h"
@@ -67,7 +66,7 @@ absl::Status RocksRetainedStore::Load() {
 }
 
 uint64_t RocksRetainedStore::Hash(std::string_view key) const {
-  return XXH3_64bits_withSeed(key.data(), key.size(), seed_);
+  return StableHash(key, seed_);
 }
 
 std::optional<RetainedStamp> RocksRetainedStore::FindStamp(const std::string& key) const {

@@ -3,9 +3,7 @@
 #include <google/protobuf/io/coded_stream.h>
 #include <rocksdb/table.h>
 
-#define XXH_INLINE_ALL
-#include <xxhash.h>
-
+#include "broker/base/hash.h"
 #include "broker/base/octets.h"
 
 namespace skein::storage {

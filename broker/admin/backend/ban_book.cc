@@ -1,8 +1,5 @@
 #include "broker/admin/backend/ban_book.h"
 
-#define XXH_INLINE_ALL
-#include <xxhash.h>
-
 #include <nlohmann/json.hpp>
 #include <semaphore>
 #include <utility>
@@ -11,6 +8,7 @@
 #include "absl/strings/escaping.h"
 #include "broker/admin/node.h"
 #include "broker/base/absl_view.h"
+#include "broker/base/hash.h"
 #include "broker/base/json_reader.h"
 #include "broker/base/json_text.h"
 #include "broker/base/typed_text.h"
@@ -212,9 +210,8 @@ absl::Status BanBook::MoveToCatalog() {
     const std::string_view topic = message->topic();
     const TimeMs written_at = message->received_at();  // the same on every node
     if (const std::optional<Name> name = NameOf(topic); name && message->from_broker()) {
-      bans.emplace_back(
-          XXH3_64bits_withSeed(topic.data(), topic.size(), static_cast<uint64_t>(written_at)) | 1,
-          BanOf(*name, *message));
+      bans.emplace_back(StableHash(topic, static_cast<uint64_t>(written_at)) | 1,
+                        BanOf(*name, *message));
     }
     removals.push_back(mqtt::Message::Make(
         {.topic = topic, .retain = true, .from_broker = true, .received_at = written_at + 1}));
