@@ -7,16 +7,6 @@
 namespace skein::metrics {
 namespace {
 
-double Value(const Counter& counter) {
-  return static_cast<double>(counter.value());
-}
-double Value(const Gauge& gauge) {
-  return static_cast<double>(gauge.value());
-}
-double Value(uint64_t value) {
-  return static_cast<double>(value);
-}
-
 constexpr std::array<std::string_view, 2> kDirections = {"in", "out"};
 
 // One label with the values of an enumeration.
@@ -24,7 +14,7 @@ template <typename Counters, typename Names>
 void SetEach(Family family, const std::string& label, const Counters& counters,
              const Names& names) {
   for (size_t i = 0; i < names.size(); ++i)
-    family.Set({{label, std::string(names[i])}}, Value(counters[i]));
+    family.Set({{label, std::string(names[i])}}, counters[i]);
 }
 
 // The same in both directions.
@@ -35,7 +25,7 @@ void SetBothWays(Family family, const std::string& label, const Names& names, si
   for (size_t way = 0; way < kDirections.size(); ++way) {
     for (size_t i = first; i < names.size(); ++i)
       family.Set({{"direction", std::string(kDirections[way])}, {label, std::string(names[i])}},
-                 Value(value_of(way, i)));
+                 value_of(way, i));
   }
 }
 
@@ -51,7 +41,7 @@ void SetByListener(Family family, const BrokerFigures& figures, const std::strin
   for (size_t i = 0; i < std::min(figures.listeners.size(), figures.totals.listeners.size()); ++i) {
     for (size_t each = 0; each < names.size(); ++each)
       family.Set({{"listener", figures.listeners[i]}, {label, std::string(names[each])}},
-                 Value((figures.totals.listeners[i].*counters)[each]));
+                 (figures.totals.listeners[i].*counters)[each]);
   }
 }
 
@@ -63,29 +53,29 @@ void AddConnections(const BrokerFigures& figures, Sheet* sheet) {
   Family accepted =
       sheet->Counter("skeinmq_connections_accepted_total", "Network connections accepted.");
   for (size_t i = 0; i < listeners; ++i)
-    accepted.Set({{"listener", figures.listeners[i]}}, Value(totals.listeners[i].accepted));
+    accepted.Set({{"listener", figures.listeners[i]}}, totals.listeners[i].accepted);
   SetByListener(
       sheet->Counter("skeinmq_connections_refused_total", "Network connections closed at accept."),
       figures, "reason", &ListenerStats::shed, kShedReasonNames);
   sheet->Counter("skeinmq_connections_closed_total", "Network connections that ended.",
-                 Value(totals.connections_closed));
+                 totals.connections_closed);
   SetEach(sheet->Counter("skeinmq_disconnects_total", "Clients that are not served any more."),
           "reason", totals.disconnects, kEndReasonNames);
   sheet->Counter("skeinmq_transport_failures_total",
                  "Connections ended because of an error in TLS, WebSocket or the PROXY header.",
-                 Value(totals.transport_failures));
+                 totals.transport_failures);
   sheet->Counter("skeinmq_takeovers_total",
                  "Connections ended because another one used the same client id.",
-                 Value(totals.takeovers));
+                 totals.takeovers);
   sheet->Gauge("skeinmq_relayed_connections",
-               "Clients connected here whose session lives on another node.", Value(totals.relays));
+               "Clients connected here whose session lives on another node.", totals.relays);
   sheet->Counter("skeinmq_edge_routed_messages_total",
                  "Publishes of relayed clients that this node has routed itself.",
-                 Value(totals.routed_at_edge));
+                 totals.routed_at_edge);
   sheet->Counter(
       "skeinmq_reads_paused_total",
       "Times that reading from a connection was paused because too much from it was waiting.",
-      Value(totals.reads_paused));
+      totals.reads_paused);
   SetByListener(sheet->Counter("skeinmq_authentications_total", "CONNECT packets by result."),
                 figures, "result", &ListenerStats::authentications, kAuthResultNames);
 }
@@ -96,37 +86,36 @@ void AddSessions(const BrokerFigures& figures, Sheet* sheet) {
       {{"transient", &census.transient}, {"durable", &census.durable}}};
   Family sessions = sheet->Gauge("skeinmq_sessions", "Sessions of this node.");
   for (const auto& [name, kind] : kinds) {
-    sessions.Set({{"kind", name}, {"state", "connected"}}, Value(kind->connected));
-    sessions.Set({{"kind", name}, {"state", "offline"}}, Value(kind->offline));
+    sessions.Set({{"kind", name}, {"state", "connected"}}, kind->connected);
+    sessions.Set({{"kind", name}, {"state", "offline"}}, kind->offline);
   }
   Family subscriptions =
       sheet->Gauge("skeinmq_subscriptions", "Subscriptions of this node's sessions.");
   for (const auto& [name, kind] : kinds)
-    subscriptions.Set({{"kind", name}}, Value(kind->subscriptions));
+    subscriptions.Set({{"kind", name}}, kind->subscriptions);
   sheet->Counter("skeinmq_sessions_expired_total",
                  "Durable sessions whose client did not come back in time.",
-                 Value(figures.totals.sessions_expired));
+                 figures.totals.sessions_expired);
   Family routes = sheet->Gauge("skeinmq_routes", "Filters that a node has subscribers for.");
   for (const auto& [node, count] : census.routes) {
     const std::string peer = NameOfPeer(figures, node);
-    if (!peer.empty()) routes.Set({{"peer", peer}}, Value(count));
+    if (!peer.empty()) routes.Set({{"peer", peer}}, count);
   }
   sheet->Gauge("skeinmq_queued_messages", "Messages that wait for this node's sessions.",
-               Value(census.queued_messages));
-  sheet->Gauge("skeinmq_queued_bytes", "Bytes of the messages that wait.",
-               Value(census.queued_bytes));
+               census.queued_messages);
+  sheet->Gauge("skeinmq_queued_bytes", "Bytes of the messages that wait.", census.queued_bytes);
   sheet->Gauge("skeinmq_queue_quota_bytes", "The setting limits.max_total_queued_bytes.",
-               Value(census.quota_bytes));
+               census.quota_bytes);
   sheet->Gauge("skeinmq_queue_quota_used_bytes",
                "What counts towards limits.max_total_queued_bytes; a large payload counts once.",
-               Value(census.quota_used_bytes));
+               census.quota_used_bytes);
   Family dropping = sheet->Gauge(
       "skeinmq_client_dropped_messages",
       "Messages that a bound has cost a client; of the five that have lost most, and some in the "
       "last five minutes.");
   for (const shard::inspect::DroppingClient& client : census.dropping) {
     dropping.Set({{"client_id", client.client_id}, {"limit", std::string(client.limit)}},
-                 Value(client.dropped));
+                 client.dropped);
   }
   const bool any = census.queued_since != kNever;
   sheet->Gauge(
@@ -135,11 +124,10 @@ void AddSessions(const BrokerFigures& figures, Sheet* sheet) {
       any ? static_cast<double>(std::max<TimeMs>(figures.now - census.queued_since, 0)) * kMilli
           : 0);
   sheet->Gauge("skeinmq_inflight_messages", "QoS 1 and 2 messages sent and not acknowledged.",
-               Value(census.inflight_messages));
+               census.inflight_messages);
   sheet->Gauge("skeinmq_retained_messages", "Retained messages; each node has them all.",
-               Value(figures.retained_messages));
-  sheet->Gauge("skeinmq_retained_bytes", "Bytes of the retained messages.",
-               Value(figures.retained_bytes));
+               figures.retained_messages);
+  sheet->Gauge("skeinmq_retained_bytes", "Bytes of the retained messages.", figures.retained_bytes);
 }
 
 void AddTraffic(const ShardStats& totals, Sheet* sheet) {
@@ -150,24 +138,23 @@ void AddTraffic(const ShardStats& totals, Sheet* sheet) {
       sheet->Counter("skeinmq_messages_total", "PUBLISH from clients (in) and to clients (out)."),
       "qos", kQosLabels, 0, [&](size_t way, size_t qos) { return packets[way]->publishes(qos); });
   sheet->Counter("skeinmq_bytes_total", "Bytes of MQTT from and to clients.")
-      .Set({{"direction", "in"}}, Value(totals.bytes_in))
-      .Set({{"direction", "out"}}, Value(totals.bytes_out));
+      .Set({{"direction", "in"}}, totals.bytes_in)
+      .Set({{"direction", "out"}}, totals.bytes_out);
   sheet->Counter("skeinmq_payload_bytes_total", "Bytes of payload in PUBLISH.")
-      .Set({{"direction", "in"}}, Value(totals.payload_in))
-      .Set({{"direction", "out"}}, Value(totals.payload_out));
-  sheet->Counter("skeinmq_wills_sent_total", "Wills that were published.",
-                 Value(totals.wills_sent));
+      .Set({{"direction", "in"}}, totals.payload_in)
+      .Set({{"direction", "out"}}, totals.payload_out);
+  sheet->Counter("skeinmq_wills_sent_total", "Wills that were published.", totals.wills_sent);
   sheet->Counter("skeinmq_presence_unreported_total",
                  "Connections for which no presence event could be kept.",
-                 Value(totals.presence_unreported));
+                 totals.presence_unreported);
   sheet->Counter("skeinmq_messages_redispatched_total",
                  "Messages of a member of a shared group that went to another one.",
-                 Value(totals.messages_redispatched));
+                 totals.messages_redispatched);
   sheet->Counter("skeinmq_trace_events_total", "Steps that were written down for traces.",
-                 Value(totals.trace_events));
+                 totals.trace_events);
   sheet->Counter("skeinmq_trace_events_lost_total",
                  "Steps that traces had to drop for newer ones, 10,000 each being kept.",
-                 Value(totals.trace_events_lost));
+                 totals.trace_events_lost);
 }
 
 void AddRefusals(const ShardStats& totals, Sheet* sheet) {
@@ -183,16 +170,16 @@ void AddRefusals(const ShardStats& totals, Sheet* sheet) {
   for (size_t code = 0; code < totals.refusals.size(); ++code) {
     if (totals.refusals[code].value() == 0) continue;
     refusals.Set({{"code", {'0', 'x', kDigits[code >> 4], kDigits[code & 15]}}},
-                 Value(totals.refusals[code]));
+                 totals.refusals[code]);
   }
   sheet->Counter("skeinmq_authorizations_total", "Answers of the access rules to clients.")
-      .Set({{"action", "publish"}, {"result", "allow"}}, Value(totals.publish_allowed[1]))
-      .Set({{"action", "publish"}, {"result", "deny"}}, Value(totals.publish_allowed[0]))
-      .Set({{"action", "subscribe"}, {"result", "allow"}}, Value(totals.subscribe_allowed[1]))
-      .Set({{"action", "subscribe"}, {"result", "deny"}}, Value(totals.subscribe_allowed[0]));
+      .Set({{"action", "publish"}, {"result", "allow"}}, totals.publish_allowed[1])
+      .Set({{"action", "publish"}, {"result", "deny"}}, totals.publish_allowed[0])
+      .Set({{"action", "subscribe"}, {"result", "allow"}}, totals.subscribe_allowed[1])
+      .Set({{"action", "subscribe"}, {"result", "deny"}}, totals.subscribe_allowed[0]);
   sheet->Counter("skeinmq_mailbox_full_total",
                  "Times that a full queue to another shard or node paused publishers.",
-                 Value(totals.mailbox_full));
+                 totals.mailbox_full);
 }
 
 void AddLatencies(const BrokerFigures& figures, Sheet* sheet) {
@@ -217,21 +204,20 @@ void AddCluster(const BrokerFigures& figures, Sheet* sheet) {
   sheet
       ->Counter("skeinmq_client_id_claims_total",
                 "Transient clients, by whether the owner of their client id answered in time.")
-      .Set({{"result", "granted"}}, Value(totals.claims_granted))
-      .Set({{"result", "unconfirmed"}}, Value(totals.claims_unconfirmed));
+      .Set({{"result", "granted"}}, totals.claims_granted)
+      .Set({{"result", "unconfirmed"}}, totals.claims_unconfirmed);
   sheet->Counter("skeinmq_failovers_total", "Partitions taken over from a node that failed.",
-                 Value(totals.failovers));
+                 totals.failovers);
   sheet->Counter("skeinmq_copies_dropped_total",
-                 "Copies that failed or were too slow to stay in sync.",
-                 Value(totals.copies_dropped));
+                 "Copies that failed or were too slow to stay in sync.", totals.copies_dropped);
   sheet->Counter("skeinmq_copy_bytes_total", "Bytes sent to the copies of this node's partitions.")
-      .Set({{"kind", "log"}}, Value(totals.copied_frame_bytes))
-      .Set({{"kind", "snapshot"}}, Value(totals.copied_snapshot_bytes))
-      .Set({{"kind", "payload"}}, Value(totals.copied_payload_bytes));
+      .Set({{"kind", "log"}}, totals.copied_frame_bytes)
+      .Set({{"kind", "snapshot"}}, totals.copied_snapshot_bytes)
+      .Set({{"kind", "payload"}}, totals.copied_payload_bytes);
   sheet->Counter("skeinmq_handovers_total", "Partitions handed over, or given up on.")
-      .Set({{"direction", "in"}, {"result", "done"}}, Value(totals.handovers_in))
-      .Set({{"direction", "out"}, {"result", "done"}}, Value(totals.handovers_out))
-      .Set({{"direction", "out"}, {"result", "failed"}}, Value(totals.handovers_failed));
+      .Set({{"direction", "in"}, {"result", "done"}}, totals.handovers_in)
+      .Set({{"direction", "out"}, {"result", "done"}}, totals.handovers_out)
+      .Set({{"direction", "out"}, {"result", "failed"}}, totals.handovers_failed);
   sheet
       ->Histogram("skeinmq_handover_seconds",
                   "How long publishers to a partition waited while it was handed over.")
@@ -240,28 +226,28 @@ void AddCluster(const BrokerFigures& figures, Sheet* sheet) {
                             "Changes of this node's routes that a peer has not applied yet.");
   for (const auto& [node, changes] : figures.census.lag) {
     const std::string peer = NameOfPeer(figures, node);
-    if (!peer.empty()) lag.Set({{"peer", peer}}, Value(changes));
+    if (!peer.empty()) lag.Set({{"peer", peer}}, changes);
   }
   sheet->Gauge("skeinmq_held_publishes",
                "Publishes that wait for sessions whose node cannot take them now.",
-               Value(totals.held_publishes));
+               totals.held_publishes);
   sheet->Gauge("skeinmq_outbox_messages", "Messages kept for sessions of offline nodes.",
-               Value(totals.outbox_messages));
-  sheet->Gauge("skeinmq_outbox_bytes", "Bytes of the messages kept.", Value(totals.outbox_bytes));
+               totals.outbox_messages);
+  sheet->Gauge("skeinmq_outbox_bytes", "Bytes of the messages kept.", totals.outbox_bytes);
   const TimeMs since = totals.outbox_since.value();
   sheet->Gauge(
       "skeinmq_outbox_oldest_age_seconds",
       "How long messages have been kept without a break; at most since the start.",
       since == 0 ? 0 : static_cast<double>(std::max<TimeMs>(figures.now - since, 0)) * kMilli);
   sheet->Counter("skeinmq_outbox_stored_total", "Messages put into the outbox.",
-                 Value(totals.outbox_stored));
+                 totals.outbox_stored);
   sheet->Counter("skeinmq_outbox_sent_total", "Messages that left it: taken, or expired.",
-                 Value(totals.outbox_sent));
+                 totals.outbox_sent);
   sheet
       ->Counter("skeinmq_digest_divergences_total",
                 "Times that another node's routes or retained messages were sent again.")
-      .Set({{"kind", "routes"}}, Value(totals.route_divergence))
-      .Set({{"kind", "retained"}}, Value(totals.retained_divergence));
+      .Set({{"kind", "routes"}}, totals.route_divergence)
+      .Set({{"kind", "retained"}}, totals.retained_divergence);
   SetBothWays(sheet->Counter("skeinmq_forwarded_messages_total",
                              "Publishes from (in) and to (out) other nodes."),
               "qos", kQosLabels, 0, [&](size_t way, size_t qos) {

@@ -9,10 +9,10 @@ void AddCatalog(const catalog::Catalog& catalog, Sheet* sheet) {
   const catalog::Table table = catalog.table();
   const catalog::Revision own = table.revision();
   sheet->Gauge("skeinmq_catalog_revision", "Changes of the catalog that this node has applied.",
-               static_cast<double>(own));
+               own);
   sheet->Gauge("skeinmq_catalog_lag_revisions",
                "Changes that a linked node has, and this one lacks.",
-               static_cast<double>(std::max(catalog.newest_revision(), own) - own));
+               std::max(catalog.newest_revision(), own) - own);
   sheet->Gauge("skeinmq_catalog_gate_open",
                "1 while this node knows that it has every confirmed change of the catalog.",
                catalog.IsCurrent() ? 1 : 0);
@@ -21,7 +21,7 @@ void AddCatalog(const catalog::Catalog& catalog, Sheet* sheet) {
     for (auto number = static_cast<int>(kFirstCatalogKind);
          number <= static_cast<int>(kLastCatalogKind); ++number) {
       const auto kind = static_cast<EntryKind>(number);
-      family.Set({{"kind", std::string(NameOf(kind))}}, static_cast<double>((table.*figure)(kind)));
+      family.Set({{"kind", std::string(NameOf(kind))}}, (table.*figure)(kind));
     }
   };
   by_kind(sheet->Gauge("skeinmq_catalog_entries", "Entries of the catalog."),

@@ -11,12 +11,12 @@ prometheus::ClientMetric& Family::Add(const Labels& labels) {
   return metric;
 }
 
-Family& Family::Set(const Labels& labels, double value) {
+Family& Family::Set(const Labels& labels, Figure value) {
   prometheus::ClientMetric& metric = Add(labels);
   if (family_.type == prometheus::MetricType::Counter) {
-    metric.counter.value = value;
+    metric.counter.value = value.number;
   } else {
-    metric.gauge.value = value;
+    metric.gauge.value = value.number;
   }
   return *this;
 }

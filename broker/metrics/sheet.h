@@ -19,13 +19,24 @@ namespace skein::metrics {
 
 using Labels = std::vector<std::pair<std::string, std::string>>;
 
+// The value of a metric, which any number, counter or gauge converts to.
+struct Figure {
+  // NOLINTBEGIN(google-explicit-constructor)
+  Figure(auto value) : number(static_cast<double>(value)) {}
+  Figure(const Counter& counter) : Figure(counter.value()) {}
+  Figure(const Gauge& gauge) : Figure(gauge.value()) {}
+  // NOLINTEND(google-explicit-constructor)
+
+  double number;
+};
+
 // One family that is being filled; as long as its sheet, until the next one is begun.
 class Family {
  public:
   explicit Family(prometheus::MetricFamily* family) : family_(*family) {}
 
-  Family& Set(double value) { return Set({}, value); }
-  Family& Set(const Labels& labels, double value);
+  Family& Set(Figure value) { return Set({}, value); }
+  Family& Set(const Labels& labels, Figure value);
   // unit: what one of the histogram's units is in the base unit of the metric.
   template <int kFirst, int kLast>
   Family& Set(const Labels& labels, const Histogram<kFirst, kLast>& histogram, double unit) {
@@ -59,10 +70,10 @@ class Sheet {
   }
 
   // With one value, and no labels.
-  void Counter(std::string_view name, std::string_view help, double value) {
+  void Counter(std::string_view name, std::string_view help, Figure value) {
     Counter(name, help).Set(value);
   }
-  void Gauge(std::string_view name, std::string_view help, double value) {
+  void Gauge(std::string_view name, std::string_view help, Figure value) {
     Gauge(name, help).Set(value);
   }
 

@@ -224,20 +224,20 @@ void ConnectorSet::AddMetrics(metrics::Sheet* sheet) const {
     for (size_t i = 0; i < status.tally.size(); ++i)
       messages.Set(
           {{"connector", status.name}, {"result", std::string(connectors::kOutcomeNames[i])}},
-          static_cast<double>(status.tally[i]));
+          status.tally[i]);
   }
   metrics::Family rows = sheet->Counter("skeinmq_connector_rows_total",
                                         "Rows that the statement of a connector has written.");
   for (const Status& status : list) {
     if (status.type == connectors::Type::kPostgres)
-      rows.Set({{"connector", status.name}}, static_cast<double>(status.tally.rows));
+      rows.Set({{"connector", status.name}}, status.tally.rows);
   }
   metrics::Family notices = sheet->Counter("skeinmq_connector_notices_total",
                                            "What a bridge has noticed about its remote broker.");
   for (const Status& status : list) {
     for (size_t i = 0; i < status.notices.size(); ++i)
       notices.Set({{"connector", status.name}, {"kind", std::string(connectors::kNoticeNames[i])}},
-                  static_cast<double>(status.notices[i]));
+                  status.notices[i]);
   }
   const auto gauge = [&](const char* name, const char* help, const auto& read, double unit = 1) {
     metrics::Family family = sheet->Gauge(name, help);

@@ -14,10 +14,6 @@ using metrics::Sheet;
 
 namespace {
 
-double Value(uint64_t value) {
-  return static_cast<double>(value);
-}
-
 // Of partitions: those that this node has, and those whose owner it cannot reach.
 struct Rows {
   size_t all = 0;
@@ -75,9 +71,9 @@ void NodeMetrics::AddBroker(const Parts& parts, Sheet* sheet) const {
   metrics::AddBroker(figures, sheet);
   metrics::AddCatalog(*parts.catalog, sheet);
   const shard::MemoryWatch& memory = parts.broker->memory();
-  sheet->Gauge("skeinmq_client_memory_bytes", "Memory that clients use.", Value(memory.used()));
+  sheet->Gauge("skeinmq_client_memory_bytes", "Memory that clients use.", memory.used());
   sheet->Gauge("skeinmq_client_memory_limit_bytes",
-               "What they may use; beyond it they are refused.", Value(memory.limit()));
+               "What they may use; beyond it they are refused.", memory.limit());
 }
 
 // Without a store the families are named, and nothing is in them.
@@ -86,11 +82,11 @@ void NodeMetrics::AddStore(const storage::Store* store, Sheet* sheet) const {
   if (store != nullptr) figures = store->Figures();
   const auto count = [&](const char* name, const char* help, auto member) {
     metrics::Family family = sheet->Counter(name, help);
-    if (store != nullptr) family.Set(Value((store->stats().*member).load()));
+    if (store != nullptr) family.Set((store->stats().*member).load());
   };
   const auto gauge = [&](const char* name, const char* help, uint64_t value) {
     metrics::Family family = sheet->Gauge(name, help);
-    if (store != nullptr) family.Set(Value(value));
+    if (store != nullptr) family.Set(value);
   };
   const auto histogram = [&](const char* name, const char* help, auto member, double unit) {
     metrics::Family family = sheet->Histogram(name, help);
@@ -140,26 +136,26 @@ void NodeMetrics::AddCluster(const Parts& parts, Sheet* sheet) const {
   metrics::Family states = sheet->Gauge("skeinmq_cluster_members",
                                         "Nodes of the cluster; the state away repeats offline.");
   for (const auto& [state, count] : members)
-    states.Set({{"state", state}}, Value(count));
-  sheet->Gauge("skeinmq_cluster_partitions", "Partitions of the cluster.", Value(rows.all));
-  sheet->Gauge("skeinmq_partitions_led", "Partitions that this node owns.", Value(rows.led));
+    states.Set({{"state", state}}, count);
+  sheet->Gauge("skeinmq_cluster_partitions", "Partitions of the cluster.", rows.all);
+  sheet->Gauge("skeinmq_partitions_led", "Partitions that this node owns.", rows.led);
   sheet->Gauge("skeinmq_partitions_unavailable",
-               "Partitions without an owner that this node can reach.", Value(rows.unavailable));
+               "Partitions without an owner that this node can reach.", rows.unavailable);
   sheet->Gauge("skeinmq_partitions_at_risk",
                "Partitions that are on fewer living nodes than cluster.copies.",
-               Value(view.status.redundancy.at_risk));
+               view.status.redundancy.at_risk);
   sheet->Gauge("skeinmq_partitions_on_one_machine",
                "Partitions with several living copies that are all on one node.machine.",
-               Value(view.status.redundancy.on_one_machine));
+               view.status.redundancy.on_one_machine);
   sheet->Gauge(
       "skeinmq_partitions_below_min_copies",
       "Partitions that refuse messages since they have fewer copies than cluster.min_copies.",
-      Value(view.status.redundancy.below_min));
+      view.status.redundancy.below_min);
   sheet->Gauge("skeinmq_partitions_lost",
-               "Partitions whose last copy in sync this process has given up.", Value(view.lost));
+               "Partitions whose last copy in sync this process has given up.", view.lost);
   sheet->Gauge("skeinmq_queue_leave_excess_bytes",
                "Queued bytes for which their next owners would have no room if this node left.",
-               Value(parts.cluster == nullptr ? 0 : parts.cluster->ExcessOfLeaving().bytes));
+               parts.cluster == nullptr ? 0 : parts.cluster->ExcessOfLeaving().bytes);
   sheet->Gauge("skeinmq_coordinator_silent_seconds",
                "For how long the coordinator has not answered; 0 while it does.",
                static_cast<double>(view.silent_ms) / 1'000);
@@ -177,14 +173,14 @@ void NodeMetrics::AddLinks(const Parts& parts, Sheet* sheet) const {
   using Link = cluster::LinkFigures;
   const auto by_peer = [&](metrics::Family family, auto figure) {
     for (const Link& link : links)
-      family.Set({{"peer", link.member.node}}, Value(link.*figure));
+      family.Set({{"peer", link.member.node}}, link.*figure);
   };
   by_peer(sheet->Gauge("skeinmq_peer_up", "1 while there is a link to the peer."), &Link::up);
   metrics::Family bytes =
       sheet->Counter("skeinmq_peer_bytes_total", "Approximate bytes to and from the peer.");
   for (const Link& link : links) {
-    bytes.Set({{"peer", link.member.node}, {"direction", "in"}}, Value(link.bytes_in));
-    bytes.Set({{"peer", link.member.node}, {"direction", "out"}}, Value(link.bytes_out));
+    bytes.Set({{"peer", link.member.node}, {"direction", "in"}}, link.bytes_in);
+    bytes.Set({{"peer", link.member.node}, {"direction", "out"}}, link.bytes_out);
   }
   by_peer(sheet->Counter("skeinmq_peer_segments_total", "TCP segments with mail sent to the peer."),
           &Link::segments_sent);
@@ -196,10 +192,10 @@ void NodeMetrics::AddLinks(const Parts& parts, Sheet* sheet) const {
   for (const Link& link : links)
     round_trips.Set({{"peer", link.member.node}}, link.round_trip, metrics::kMicro);
   sheet->Gauge("skeinmq_cluster_version_mismatch", "Linked peers that run another version.",
-               Value(static_cast<uint64_t>(
-                   std::count_if(links.begin(), links.end(), [](const cluster::LinkFigures& link) {
-                     return link.up && link.release != config::Version();
-                   }))));
+
+               std::count_if(links.begin(), links.end(), [](const cluster::LinkFigures& link) {
+                 return link.up && link.release != config::Version();
+               }));
 }
 
 void NodeMetrics::AddUsers(const Parts& parts, Sheet* sheet) {
@@ -211,11 +207,11 @@ void NodeMetrics::AddUsers(const Parts& parts, Sheet* sheet) {
   for (size_t i = 0; i < counts.size(); ++i) {
     const std::string_view kind =
         i + 1 == counts.size() ? "none" : auth::NameOf(static_cast<auth::PasswordHash::Kind>(i));
-    by_hash.Set({{"hash", std::string(kind)}}, static_cast<double>(counts[i]));
+    by_hash.Set({{"hash", std::string(kind)}}, counts[i]);
   }
   sheet->Gauge("skeinmq_user_bytes",
                "Memory of built-in users and roles, see limits.max_user_bytes.",
-               users == nullptr ? 0 : Value(users::BytesOf(users->catalog().table())));
+               users == nullptr ? 0 : users::BytesOf(users->catalog().table()));
 }
 
 void NodeMetrics::AddNode(const Parts& parts, Sheet* sheet) const {
@@ -228,29 +224,29 @@ void NodeMetrics::AddNode(const Parts& parts, Sheet* sheet) const {
     expiry.Set({{"listener", name}}, time);
   sheet->Counter("skeinmq_worker_queue_full_total",
                  "Logins refused because security.worker_queue was full.",
-                 parts.security == nullptr ? 0 : Value(parts.security->refused_logins()));
+                 parts.security == nullptr ? 0 : parts.security->refused_logins());
   sheet->Gauge(
       "skeinmq_clock_ahead_seconds",
       "How far the machine's clock has been set forward since the node started.",
       parts.security == nullptr ? 0 : static_cast<double>(parts.security->clock_ahead()) / 1'000);
   sheet->Counter("skeinmq_config_reloads_total", "Times that the configuration was read again.")
-      .Set({{"result", "success"}}, Value(reloads_.load()))
-      .Set({{"result", "failure"}}, Value(failed_reloads_.load()));
+      .Set({{"result", "success"}}, reloads_.load())
+      .Set({{"result", "failure"}}, failed_reloads_.load());
   sheet->Gauge("skeinmq_config_last_reload_successful", "1 unless the last of them failed.",
                last_reload_done_.load() ? 1 : 0);
   sheet->Counter("skeinmq_log_lines_dropped_total",
                  "Log lines lost because they came faster than they could be written.",
-                 parts.log == nullptr ? 0 : Value(parts.log->dropped()));
+                 parts.log == nullptr ? 0 : parts.log->dropped());
   const auto admin = admin_ == nullptr ? admin::HttpServer::Figures() : admin_->figures();
   metrics::Family requests =
       sheet->Counter("skeinmq_admin_requests_total", "Answers of the admin listener, by status.");
   for (const auto& [status, count] : admin.answers)
-    requests.Set({{"code", std::to_string(status)}}, Value(count));
+    requests.Set({{"code", std::to_string(status)}}, count);
   sheet
       ->Counter("skeinmq_admin_connections_closed_total",
                 "Connections of the admin listener that it closed without a whole answer.")
-      .Set({{"reason", "overdue"}}, Value(admin.overdue))
-      .Set({{"reason", "displaced"}}, Value(admin.displaced));
+      .Set({{"reason", "overdue"}}, admin.overdue)
+      .Set({{"reason", "displaced"}}, admin.displaced);
 }
 
 std::vector<prometheus::MetricFamily> NodeMetrics::Collect() const {
