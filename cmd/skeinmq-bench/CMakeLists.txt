@@ -12,7 +12,7 @@ skein_library(bench
     tls.cc
     traffic_scenario.cc
     wire.cc
-  DEPS CLI11::CLI11 nlohmann_json::nlohmann_json OpenSSL::SSL
+  DEPS absl::str_format CLI11::CLI11 nlohmann_json::nlohmann_json OpenSSL::SSL
   PUBLIC_DEPS absl::status absl::statusor absl::strings)
 
 add_executable(skeinmq-bench main.cc)

@@ -50,8 +50,8 @@ std::string Fleet::NameOf(const Client& client) const {
                       EndpointOf(client.spec).name);
 }
 
-Fleet::Fleet(const FleetTarget& target, FleetHandler& handler)
-    : target_(target),
+Fleet::Fleet(const Options& options, FleetHandler& handler)
+    : options_(options),
       handler_(handler),
       epoll_fd_(epoll_create1(EPOLL_CLOEXEC)),
       buffer_(Parser::kMaxHead + kReadBytes, '\0') {}
@@ -66,13 +66,13 @@ Fleet::~Fleet() {
 Client& Fleet::Add(ClientSpec spec) {
   Client& client = clients_.emplace_back();
   client.spec = std::move(spec);
-  client.parser = Parser(target_.version);
+  client.parser = Parser(options_.version);
   return client;
 }
 
 absl::Status Fleet::Start(Client& client) {
-  if (tls_ == nullptr && !target_.ca_file.empty()) {
-    absl::StatusOr<TlsContext> context = MakeTlsContext(target_.ca_file, target_.tls_groups);
+  if (tls_ == nullptr && !options_.ca_file.empty()) {
+    absl::StatusOr<TlsContext> context = MakeTlsContext(options_.ca_file, options_.tls_groups);
     if (!context.ok()) return context.status();
     tls_ = *std::move(context);
   }
@@ -142,8 +142,8 @@ absl::Status Fleet::FinishConnect(Client& client) {
     return SystemError(absl::StrCat(NameOf(client), ": connect"));
   }
   client.state = Client::State::kConnackWait;
-  client.out = EncodeConnect(target_.version, ClientIdOf(target_.id, client.spec),
-                             client.spec.keep_alive_s, client.spec.durable, target_.password);
+  client.out = EncodeConnect(options_.version, ClientIdOf(options_.id, client.spec),
+                             client.spec.keep_alive_s, client.spec.durable, options_.password);
   if (tls_ != nullptr) client.tls = MakeTlsStream(tls_.get(), client.fd);
   Touch(client);
   return absl::OkStatus();
@@ -200,7 +200,7 @@ void Fleet::HandlePacket(Client& client, uint8_t type, std::string_view body) {
 }
 
 void Fleet::HandleConnack(Client& client, std::string_view body) {
-  const std::optional<Connack> connack = DecodeConnack(target_.version, body);
+  const std::optional<Connack> connack = DecodeConnack(options_.version, body);
   if (!connack || client.state != Client::State::kConnackWait) return Fail(client, "bad CONNACK");
   if (connack->reason != 0)
     return Fail(client, absl::StrCat("CONNACK with code ", connack->reason));
@@ -210,12 +210,12 @@ void Fleet::HandleConnack(Client& client, std::string_view body) {
     return Fail(client, "the broker's maximum QoS is too low");
   if (client.spec.filter.empty()) return BecomeReady(client);
   client.state = Client::State::kSubackWait;
-  client.out += EncodeSubscribe(target_.version, 1, client.spec.filter, client.spec.qos);
+  client.out += EncodeSubscribe(options_.version, 1, client.spec.filter, client.spec.qos);
   Touch(client);
 }
 
 void Fleet::HandleSuback(Client& client, std::string_view body) {
-  const std::optional<Suback> suback = DecodeSuback(target_.version, body);
+  const std::optional<Suback> suback = DecodeSuback(options_.version, body);
   if (!suback || client.state != Client::State::kSubackWait || suback->packet_id != 1) {
     return Fail(client, "bad SUBACK");
   }
@@ -250,8 +250,9 @@ void Fleet::HandleAck(Client& client, uint8_t type, std::string_view body) {
 
 void Fleet::HandlePublish(Client& client, const Delivery& delivery, uint64_t now_ns) {
   const PacketType answer = delivery.qos == 1 ? kPuback : kPubrec;
-  if (delivery.qos > 0 && target_.ack_delay_ns > 0) {
-    delayed_acks_.push_back({now_ns + target_.ack_delay_ns, &client, answer, delivery.packet_id});
+  if (delivery.qos > 0 && options_.ack_delay_ms > 0) {
+    delayed_acks_.push_back({now_ns + uint64_t{options_.ack_delay_ms} * 1'000'000, &client, answer,
+                             delivery.packet_id});
   } else if (delivery.qos > 0) {
     AppendAck(client.out, answer, delivery.packet_id);
     Touch(client);

@@ -15,6 +15,7 @@
 #include "absl/status/status.h"
 #include "cmd/skeinmq-bench/endpoint.h"
 #include "cmd/skeinmq-bench/histogram.h"
+#include "cmd/skeinmq-bench/options.h"
 #include "cmd/skeinmq-bench/parser.h"
 #include "cmd/skeinmq-bench/tls.h"
 #include "cmd/skeinmq-bench/wire.h"
@@ -89,20 +90,10 @@ class FleetHandler {
   virtual void OnRoom(Client& client) {}
 };
 
-struct FleetTarget {
-  std::vector<Endpoint> nodes;  // at least one
-  Version version = Version::kV311;
-  std::string id;  // these three: see Options
-  std::string password;
-  std::string ca_file;
-  std::string tls_groups;
-  uint64_t ack_delay_ns = 0;  // from a delivery to its PUBACK or PUBREC
-};
-
 class Fleet {
  public:
   // `handler` outlives the fleet.
-  Fleet(const FleetTarget& target, FleetHandler& handler);
+  Fleet(const Options& options, FleetHandler& handler);
   ~Fleet();
   Fleet(const Fleet&) = delete;
   Fleet& operator=(const Fleet&) = delete;
@@ -144,7 +135,7 @@ class Fleet {
   };
 
   const Endpoint& EndpointOf(const ClientSpec& spec) const {
-    return target_.nodes[NodeOf(spec.role, spec.number, target_.nodes.size())];
+    return options_.nodes[NodeOf(spec.role, spec.number, options_.nodes.size())];
   }
   // For errors: who it is, and which node it talks to.
   std::string NameOf(const Client& client) const;
@@ -165,7 +156,7 @@ class Fleet {
   absl::Status Flush(Client& client);
   void Arm(Client& client, bool for_writing);
 
-  FleetTarget target_;
+  const Options options_;
   FleetHandler& handler_;
   int epoll_fd_;
   TlsContext tls_;  // made by the first Start()

@@ -40,8 +40,7 @@ class Pinger {
 
 class Visitors : public FleetHandler {
  public:
-  explicit Visitors(const Options& options)
-      : leave_(options.leave), fleet_(TargetOf(options), *this) {}
+  explicit Visitors(const Options& options) : leave_(options.leave), fleet_(options, *this) {}
 
   Fleet& fleet() { return fleet_; }
   void OnReady(Client& client) override {

@@ -7,16 +7,6 @@
 
 namespace skein::bench {
 
-FleetTarget TargetOf(const Options& options) {
-  return {options.nodes,
-          options.version,
-          options.id,
-          options.password,
-          options.ca_file,
-          options.tls_groups,
-          uint64_t{options.ack_delay_ms} * 1'000'000};
-}
-
 absl::Status Open(Fleet& fleet, size_t first, size_t end, double rate, double stall_seconds) {
   const uint64_t begin = NowNanos();
   const auto stall_ns = static_cast<uint64_t>(stall_seconds * 1e9);

@@ -11,8 +11,6 @@ namespace skein::bench {
 
 inline constexpr size_t kOpeningAtOnce = 256;
 
-FleetTarget TargetOf(const Options& options);
-
 // Starts the clients from `first` up to `end` and returns when all are ready. `rate`: connections a
 // second, 0 = as fast as possible.
 absl::Status Open(Fleet& fleet, size_t first, size_t end, double rate, double stall_seconds);

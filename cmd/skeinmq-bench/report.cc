@@ -1,9 +1,8 @@
 #include "cmd/skeinmq-bench/report.h"
 
-#include <cstdarg>
-#include <cstdio>
-
 #include <nlohmann/json.hpp>
+
+#include "absl/strings/str_format.h"
 
 namespace skein::bench {
 namespace {
@@ -48,14 +47,9 @@ std::optional<BrokerFigures> FiguresOf(const Report& report) {
   return figures;
 }
 
-[[gnu::format(printf, 2, 3)]] void Line(std::string& out, const char* format, ...) {
-  char text[256];
-  va_list arguments;
-  va_start(arguments, format);
-  vsnprintf(text, sizeof text, format, arguments);
-  va_end(arguments);
-  out += text;
-  out += '\n';
+template <class... Values>
+void Line(std::string& out, const absl::FormatSpec<Values...>& format, const Values&... values) {
+  out += absl::StrFormat(format, values...) + "\n";
 }
 
 void AppendLatency(std::string& out, const char* title, const Histogram& latency) {
@@ -97,20 +91,17 @@ std::string ToTable(const Options& options, const Report& report) {
        ScenarioName(options.scenario), options.clients, VersionName(options.version), options.qos,
        options.size, options.window, report.seconds);
   if (report.connections > 0) {
-    Line(out, "connections       %12llu in %.3f s",
-         static_cast<unsigned long long>(report.connections), report.connect_seconds);
+    Line(out, "connections       %12u in %.3f s", report.connections, report.connect_seconds);
   } else {
     const auto line = [&](const char* what, uint64_t count) {
-      Line(out, "%-17s %12llu  %12.0f/s", what, static_cast<unsigned long long>(count),
+      Line(out, "%-17s %12u  %12.0f/s", what, count,
            Ratio(static_cast<double>(count), report.seconds));
     };
     line("published", report.published);
     line("acknowledged", report.acknowledged);
     line("delivered", report.delivered);
-    Line(out, "lost, repeated, unacknowledged   %llu, %llu, %llu",
-         static_cast<unsigned long long>(report.lost),
-         static_cast<unsigned long long>(report.repeated),
-         static_cast<unsigned long long>(report.unacknowledged));
+    Line(out, "lost, repeated, unacknowledged   %u, %u, %u", report.lost, report.repeated,
+         report.unacknowledged);
   }
   if (report.fetch_seconds > 0) Line(out, "fetched in        %12.3f s", report.fetch_seconds);
   AppendLatency(out, "latency us", report.latency);

@@ -48,7 +48,7 @@ class Traffic : public FleetHandler {
       : options_(options),
         wiring_(WiringOf(options)),
         ledger_(wiring_, options.window),
-        fleet_(TargetOf(options), *this) {}
+        fleet_(options, *this) {}
 
   absl::StatusOr<Report> Run();
 
