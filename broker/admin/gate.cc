@@ -72,7 +72,7 @@ absl::StatusOr<Caller> Gate::ByToken(const std::vector<GateToken>& tokens,
     if (!token.ok()) {
       unreadable = true;
       log_.Log(LogLevel::kError, "admin.no_token",
-               {{"token", each.name}, {"error", std::string(token.status().message())}});
+               {{"token", each.name}, {"error", token.status()}});
     } else if (ShowsToken(request.authorization, *token)) {
       return Caller{each.name, each.role, each.users};
     }

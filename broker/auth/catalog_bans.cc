@@ -134,7 +134,7 @@ void CatalogBans::Enforce(const catalog::Entry& entry) {
   changed_ = true;
   if (const absl::Status status = bans_.Add(*ban); !status.ok()) {
     log_.Log(LogLevel::kError, "ban.not_kept",
-             {{"banned", ban->who}, {"who", ban->who}, {"error", std::string(status.message())}});
+             {{"banned", ban->who}, {"who", ban->who}, {"error", status}});
   }
 }
 

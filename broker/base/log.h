@@ -14,6 +14,8 @@
 #include <string_view>
 #include <variant>
 
+#include "absl/status/status.h"
+
 namespace skein {
 
 // kAudit: who has changed what. It is written as kInfo, whatever the logger's level is.
@@ -25,6 +27,8 @@ struct LogField {
 
   LogField(std::string_view k, std::string_view v) : key(k), value(v) {}
   LogField(std::string_view k, const char* v) : key(k), value(std::string_view(v)) {}
+  LogField(std::string_view k, const absl::Status& v)
+      : key(k), value(std::string_view(v.message().data(), v.message().size())) {}
   template <std::integral T>
   LogField(std::string_view k, T v) : key(k), value(static_cast<int64_t>(v)) {}
 

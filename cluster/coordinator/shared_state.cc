@@ -87,7 +87,7 @@ absl::Status SharedState::Adopt(std::string text) {
   if (saver_ != nullptr) {
     saver_->Save(next);
   } else if (absl::Status saved = next.Save(); !saved.ok()) {
-    log_.Log(LogLevel::kError, "coordinator.not_saved", {{"error", std::string(saved.message())}});
+    log_.Log(LogLevel::kError, "coordinator.not_saved", {{"error", saved}});
     return saved;
   }
   file_ = std::move(next);

@@ -47,8 +47,7 @@ void StateSaver::Run() {
     const absl::Status saved = file.Save();
     lock.lock();
     if (!saved.ok() && !failed_)
-      log_.Log(LogLevel::kError, "coordinator.not_saved",
-               {{"error", std::string(saved.message())}});
+      log_.Log(LogLevel::kError, "coordinator.not_saved", {{"error", saved}});
     failed_ = !saved.ok();
     writing_ = false;
     changed_.notify_all();

@@ -28,7 +28,7 @@ void StopPlan::OnScale(const absl::StatusOr<Scale>& scale, TimeMs now) {
   if (!scale.ok()) {
     if (!first) return;
     log.Log(LogLevel::kWarn, "cluster.scale_unknown",
-            {{"why", std::string(scale.status().message())},
+            {{"why", scale.status()},
              {"text", "the node stops as for a restart, and keeps its place in the cluster"}});
   } else if (scale->replicas == 0 && all_stop_at_ == kNever) {
     log.Log(LogLevel::kInfo, "cluster.stops_with_all", {{"statefulset", scale->statefulset}});
@@ -37,8 +37,7 @@ void StopPlan::OnScale(const absl::StatusOr<Scale>& scale, TimeMs now) {
     log.Log(LogLevel::kInfo, "cluster.leaving", {{"replicas", scale->replicas}});
     leaves_ = true;
   } else if (scale->Excludes(options_.node) && first) {
-    log.Log(LogLevel::kError, "cluster.leave_incomplete",
-            {{"text", std::string(options_.may_leave.message())}});
+    log.Log(LogLevel::kError, "cluster.leave_incomplete", {{"text", options_.may_leave}});
   }
 }
 

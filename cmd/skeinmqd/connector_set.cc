@@ -125,7 +125,7 @@ void ConnectorSet::Apply(std::vector<PreparedConnector> wanted, const std::share
           *std::move(loop), hold);
     } else {
       log_.Log(LogLevel::kError, "connector.not_started",
-               {{"connector", name}, {"error", std::string(loop.status().message())}});
+               {{"connector", name}, {"error", loop.status()}});
     }
   }
   MutexLock lock(mutex_);

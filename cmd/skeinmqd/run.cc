@@ -45,12 +45,11 @@
 
 extern char** environ;
 
+namespace skein {
 namespace {
 
-using skein::LogLevel;
-using skein::Stores;
-using skein::config::ExitCode;
-using skein::config::Options;
+using config::ExitCode;
+using config::Options;
 
 // Blocks the signals that main takes, in this and every later thread.
 sigset_t BlockSignals() {
@@ -59,32 +58,32 @@ sigset_t BlockSignals() {
   sigaddset(&signals, SIGTERM);
   sigaddset(&signals, SIGINT);
   sigaddset(&signals, SIGHUP);
-  sigaddset(&signals, skein::cluster::Clustering::kDeposedSignal);
+  sigaddset(&signals, cluster::Clustering::kDeposedSignal);
   pthread_sigmask(SIG_BLOCK, &signals, nullptr);
   signal(SIGPIPE, SIG_IGN);
   return signals;
 }
 
-skein::shard::ListenerInfo InfoOf(const skein::config::Listener& listener) {
-  skein::shard::ListenerInfo info;
+shard::ListenerInfo InfoOf(const config::Listener& listener) {
+  shard::ListenerInfo info;
   info.name = listener.name;
   info.allow_anonymous = listener.allow_anonymous;
   info.max_connections = listener.max_connections;
   info.max_handshakes = listener.max_handshakes;
   info.publish_rate = listener.publish_rate;
   info.publish_bytes = listener.publish_bytes;
-  info.publish_patience_ms = skein::TimeMs{listener.publish_patience} * 1'000;
+  info.publish_patience_ms = TimeMs{listener.publish_patience} * 1'000;
   info.total_publish_rate = listener.total_publish_rate;
   info.total_publish_bytes = listener.total_publish_bytes;
   if (info.total_publish_rate > 0 || info.total_publish_bytes > 0)
-    info.total = std::make_shared<skein::shard::SharedRates>();
+    info.total = std::make_shared<shard::SharedRates>();
   return info;
 }
 
 // Without a disk queues and retained messages are in the memory that clients may use, too, and are
 // not to fill it.
-void FitToMemory(bool on_disk, skein::Limits* limits) {
-  if (limits->max_client_memory == 0) limits->max_client_memory = skein::process::MemoryLimit() / 2;
+void FitToMemory(bool on_disk, Limits* limits) {
+  if (limits->max_client_memory == 0) limits->max_client_memory = process::MemoryLimit() / 2;
   if (on_disk) return;
   const uint64_t part = limits->max_client_memory / 4;
   limits->max_total_queued_bytes = std::min(limits->max_total_queued_bytes, part);
@@ -92,26 +91,25 @@ void FitToMemory(bool on_disk, skein::Limits* limits) {
   limits->max_retained_bytes = std::min(limits->max_retained_bytes, part);
 }
 
-skein::shard::BrokerOptions MakeBrokerOptions(const skein::config::Config& config,
-                                              skein::security::Security* security) {
-  skein::shard::BrokerOptions options;
-  const unsigned cores = skein::process::CpuLimit();
-  options.shards = static_cast<skein::ShardId>(config.shards != 0 ? config.shards : cores);
+shard::BrokerOptions MakeBrokerOptions(const config::Config& config, security::Security* security) {
+  shard::BrokerOptions options;
+  const unsigned cores = process::CpuLimit();
+  options.shards = static_cast<ShardId>(config.shards != 0 ? config.shards : cores);
   options.limits = config.limits;
   FitToMemory(!config.data_dir.empty(), &options.limits);
   options.has_users = !config.authentication.empty();
   options.queue_rules = config.queue_rules;
-  options.origin_filters = skein::connectors::OriginFilters(config.connectors);
+  options.origin_filters = connectors::OriginFilters(config.connectors);
   options.node_name = config.node_id;
   options.client_events = config.sys_client_events;
   options.presence = config.presence_events;
   options.shares.usual = config.share_strategy;
   options.shares.groups.insert(config.share_groups.begin(), config.share_groups.end());
-  for (const skein::config::TopicLimit& limit : config.topic_limits)
+  for (const config::TopicLimit& limit : config.topic_limits)
     options.topic_limits.push_back({limit.filter, limit.publish_rate, limit.publish_bytes});
   for (size_t i = 0; i < config.listeners.size(); ++i) {
-    const skein::config::Listener& listener = config.listeners[i];
-    skein::shard::BrokerListener made;
+    const config::Listener& listener = config.listeners[i];
+    shard::BrokerListener made;
     made.endpoint = {listener.address.host, listener.address.port};
     made.info = InfoOf(listener);
     made.make_transport = security->TransportOf(i);
@@ -120,39 +118,34 @@ skein::shard::BrokerOptions MakeBrokerOptions(const skein::config::Config& confi
   return options;
 }
 
-std::string_view Text(const absl::Status& status) {
-  return {status.message().data(), status.message().size()};
-}
-
-skein::cluster::VersionKeeper::Options VersionOptions(const skein::config::Config& config,
-                                                      Stores* stores, skein::Logger* log) {
+cluster::VersionKeeper::Options VersionOptions(const config::Config& config, Stores* stores,
+                                               Logger* log) {
   const std::string& folder = config.data_dir;
-  skein::cluster::VersionKeeper::Options options{{}, config.cluster_version, {}, log};
+  cluster::VersionKeeper::Options options{{}, config.cluster_version, {}, log};
   options.raise_store = [stores](uint32_t version) {
-    skein::storage::Store* const disk = stores->disk();
+    storage::Store* const disk = stores->disk();
     return disk == nullptr ? absl::OkStatus() : disk->database()->RaiseFormat(version);
   };
   // One that cannot be read is refused when the store opens.
-  if (const auto format = skein::storage::ReadFormat(folder); format.ok() && !folder.empty())
+  if (const auto format = storage::ReadFormat(folder); format.ok() && !folder.empty())
     options.stored = format->version;
   return options;
 }
 
 // --check-config: the configuration was read without a mistake; now the files that it names.
 int Check(const Options& options) {
-  skein::catalog::Catalog catalog;
-  skein::security::Security security(options.config, &catalog, nullptr);
+  catalog::Catalog catalog;
+  security::Security security(options.config, &catalog, nullptr);
   absl::Status status = security.Load(options.config);
-  skein::config::Tell("warning", security.remarks().warnings, std::cerr);
-  skein::config::Tell("note", security.remarks().notes, std::cerr);
+  config::Tell("warning", security.remarks().warnings, std::cerr);
+  config::Tell("note", security.remarks().notes, std::cerr);
   if (const std::string& file = options.config.initial_users_file; !file.empty())
-    skein::config::Tell("warning", skein::users::ReadInitialUsers(file).errors(), std::cerr);
-  status.Update(skein::CheckAdminFiles(options.config));
-  status.Update(skein::cluster::ClusterCertificates::Check(options.config));
-  status.Update(
-      skein::PrepareConnectors(options.config, options.sources.file, options.origins).status());
+    config::Tell("warning", users::ReadInitialUsers(file).errors(), std::cerr);
+  status.Update(CheckAdminFiles(options.config));
+  status.Update(cluster::ClusterCertificates::Check(options.config));
+  status.Update(PrepareConnectors(options.config, options.sources.file, options.origins).status());
   if (!status.ok()) {
-    std::cerr << "skeinmqd: error: " << Text(status) << "\n";
+    std::cerr << "skeinmqd: error: " << status.message() << "\n";
     return ExitCode::kExitUsage;
   }
   std::cout << "configuration ok\n";
@@ -163,7 +156,7 @@ int Check(const Options& options) {
 // needs the other.
 class Node {
  public:
-  Node(const Options& options, const sigset_t& signals, skein::config::ProcessLogger* log)
+  Node(const Options& options, const sigset_t& signals, config::ProcessLogger* log)
       : options_(options),
         signals_(signals),
         log_(*log),
@@ -189,10 +182,10 @@ class Node {
 
  private:
   Exit Fail(std::string_view event, const absl::Status& status, int code) {
-    log_.Log(LogLevel::kError, event, {{"error", Text(status)}});
+    log_.Log(LogLevel::kError, event, {{"error", status}});
     return code;
   }
-  skein::shard::BrokerPorts Ports();
+  shard::BrokerPorts Ports();
   absl::Status Start();
   void TellListeners();
   // Returns the signal that ends the process, or 0 when the node has left its cluster; meanwhile
@@ -205,30 +198,30 @@ class Node {
 
   const Options& options_;
   const sigset_t& signals_;
-  skein::config::ProcessLogger& log_;
-  skein::Reloader reloader_;
-  std::unique_ptr<skein::cluster::UserSecrets> user_secrets_;  // null: no user has a Secret
-  skein::catalog::Catalog catalog_;
-  skein::security::Security security_;
-  skein::users::InitialUsers initial_users_;
-  std::vector<skein::PreparedConnector> prepared_;  // until the broker runs
-  skein::ConnectorSet connectors_;
-  skein::AdminDoor admin_;
-  skein::shard::BrokerOptions broker_options_;
-  skein::cluster::VersionKeeper versions_;
-  std::unique_ptr<skein::cluster::Clustering> cluster_;  // null: the node is alone
+  config::ProcessLogger& log_;
+  Reloader reloader_;
+  std::unique_ptr<cluster::UserSecrets> user_secrets_;  // null: no user has a Secret
+  catalog::Catalog catalog_;
+  security::Security security_;
+  users::InitialUsers initial_users_;
+  std::vector<PreparedConnector> prepared_;  // until the broker runs
+  ConnectorSet connectors_;
+  AdminDoor admin_;
+  shard::BrokerOptions broker_options_;
+  cluster::VersionKeeper versions_;
+  std::unique_ptr<cluster::Clustering> cluster_;  // null: the node is alone
   Stores stores_;
-  std::unique_ptr<skein::process::ClientMemory> client_memory_;
-  skein::shard::SysTopics sys_topics_;
-  skein::auth::CatalogBans catalog_bans_;
-  skein::admin::BanBook bans_;
-  std::unique_ptr<skein::shard::Broker> broker_;
-  std::unique_ptr<skein::process::Watchdog> watchdog_;
+  std::unique_ptr<process::ClientMemory> client_memory_;
+  shard::SysTopics sys_topics_;
+  auth::CatalogBans catalog_bans_;
+  admin::BanBook bans_;
+  std::unique_ptr<shard::Broker> broker_;
+  std::unique_ptr<process::Watchdog> watchdog_;
 };
 
 Node::Exit Node::Open() {
-  if (const skein::config::Config& config = options_.config; !config.user_secrets_file.empty()) {
-    auto started = skein::cluster::UserSecrets::Start(
+  if (const config::Config& config = options_.config; !config.user_secrets_file.empty()) {
+    auto started = cluster::UserSecrets::Start(
         {config.cluster_kubernetes_account, config.user_secrets_file, config.user_secrets_dir},
         &log_);
     if (!started.ok()) return Fail("config.failed", started.status(), ExitCode::kExitRuntime);
@@ -236,13 +229,12 @@ Node::Exit Node::Open() {
   }
   if (const absl::Status loaded = security_.Load(options_.config); !loaded.ok())
     return Fail("config.failed", loaded, ExitCode::kExitUsage);
-  auto prepared =
-      skein::PrepareConnectors(options_.config, options_.sources.file, options_.origins);
+  auto prepared = PrepareConnectors(options_.config, options_.sources.file, options_.origins);
   if (!prepared.ok()) return Fail("config.failed", prepared.status(), ExitCode::kExitUsage);
   prepared_ = *std::move(prepared);
   if (options_.repair) return std::nullopt;
   const absl::Status opened = admin_.Open();
-  watchdog_ = skein::process::Watchdog::Start([this] { return admin_.node().Alive().ok(); });
+  watchdog_ = process::Watchdog::Start([this] { return admin_.node().Alive().ok(); });
   if (opened.ok()) return std::nullopt;
   return Fail("admin.failed", opened,
               absl::IsInvalidArgument(opened) ? ExitCode::kExitUsage : ExitCode::kExitRuntime);
@@ -250,23 +242,23 @@ Node::Exit Node::Open() {
 
 Node::Exit Node::Join() {
   broker_options_ = MakeBrokerOptions(options_.config, &security_);
-  if (!skein::cluster::Clustering::Wanted(options_.config) || options_.repair) return std::nullopt;
-  skein::cluster::ClusteringPorts ports{skein::config::Version(), &versions_};
-  ports.prepare_store = [this]() -> absl::StatusOr<std::vector<skein::session::PartitionId>> {
+  if (!cluster::Clustering::Wanted(options_.config) || options_.repair) return std::nullopt;
+  cluster::ClusteringPorts ports{config::Version(), &versions_};
+  ports.prepare_store = [this]() -> absl::StatusOr<std::vector<session::PartitionId>> {
     Stores old;
     RETURN_IF_ERROR(old.Open(options_, broker_options_, &log_, nullptr));
-    return skein::cluster::SetOutboxAside(old.disk(), options_.config.data_dir);
+    return cluster::SetOutboxAside(old.disk(), options_.config.data_dir);
   };
   const std::string& folder = options_.config.data_dir;
-  using SetAside = skein::cluster::ClusteringPorts::SetAside;
+  using SetAside = cluster::ClusteringPorts::SetAside;
   ports.find_damage = [&folder]() -> absl::StatusOr<SetAside> {
-    RETURN_IF_ERROR(skein::storage::FinishSettingAside(folder));
-    if (!skein::storage::IsMarkedDamaged(folder)) return SetAside();
-    return SetAside([&folder] { return skein::storage::SetDamagedAside(folder); });
+    RETURN_IF_ERROR(storage::FinishSettingAside(folder));
+    if (!storage::IsMarkedDamaged(folder)) return SetAside();
+    return SetAside([&folder] { return storage::SetDamagedAside(folder); });
   };
-  ports.may_leave = [&folder] { return skein::storage::CheckNoOutboxPages(folder); };
+  ports.may_leave = [&folder] { return storage::CheckNoOutboxPages(folder); };
   ports.on_waiting = [this](const std::string& text) { admin_.node().SetWaiting(text); };
-  cluster_ = std::make_unique<skein::cluster::Clustering>(options_.config, std::move(ports), &log_);
+  cluster_ = std::make_unique<cluster::Clustering>(options_.config, std::move(ports), &log_);
   versions_.Attach(cluster_.get());
   const absl::Status joined = cluster_->Join(signals_, &broker_options_);
   if (joined.ok()) return std::nullopt;
@@ -278,7 +270,7 @@ Node::Exit Node::OpenStores(std::shared_ptr<rocksdb::FileSystem> file_system) {
   const absl::Status opened =
       stores_.Open(options_, broker_options_, &log_, std::move(file_system));
   if (options_.config.coordinator() != nullptr && (absl::IsDataLoss(opened) || options_.repair))
-    skein::storage::MarkDamaged(options_.config.data_dir);
+    storage::MarkDamaged(options_.config.data_dir);
   if (!opened.ok()) return Fail("store.failed", opened, ExitCode::kExitRuntime);
   if (!options_.repair) {
     versions_.Tick();
@@ -289,13 +281,13 @@ Node::Exit Node::OpenStores(std::shared_ptr<rocksdb::FileSystem> file_system) {
   return ExitCode::kExitOk;
 }
 
-skein::shard::BrokerPorts Node::Ports() {
-  skein::shard::BrokerPorts ports;
+shard::BrokerPorts Node::Ports() {
+  shard::BrokerPorts ports;
   stores_.Connect(&ports);
   ports.sys = &sys_topics_;
   ports.authenticator = security_.authenticator();
-  bans_.Load(ports.retained, skein::net::Clock().Now(), skein::cluster::ConvertOldBans);
-  ports.on_kept = [this](const skein::mqtt::Message& message) { bans_.Apply(message); };
+  bans_.Load(ports.retained, net::Clock().Now(), cluster::ConvertOldBans);
+  ports.on_kept = [this](const mqtt::Message& message) { bans_.Apply(message); };
   ports.bans = security_.bans();
   ports.catalog = &catalog_;
   catalog_.NameNodes([this](uint32_t number) {
@@ -307,7 +299,7 @@ skein::shard::BrokerPorts Node::Ports() {
   ports.rules = security_.rules();
   ports.traces = admin_.traces().sink();
   ports.log = &log_;
-  ports.random = skein::RandomUint64;
+  ports.random = RandomUint64;
   ports.measure_memory = [this] { return client_memory_->Measure(); };
   return ports;
 }
@@ -316,7 +308,7 @@ absl::Status Node::Start() {
   if (cluster_ != nullptr) {
     cluster_->AnswerWith([this](const auto& request) { return admin_.Answer(request); });
     cluster_->Connect(broker_.get(), [disk = stores_.disk()] {
-      return skein::cluster::DiskHealth{disk->Busy(), disk->database()->disk()->full()};
+      return cluster::DiskHealth{disk->Busy(), disk->database()->disk()->full()};
     });
   }
   absl::Status started = broker_->Start();
@@ -328,15 +320,15 @@ absl::Status Node::Start() {
 
 Node::Exit Node::Serve() {
   const uint64_t client_memory = broker_options_.limits.max_client_memory;
-  client_memory_ = std::make_unique<skein::process::ClientMemory>(
-      client_memory, [this] { return stores_.memory() + skein::users::BytesOf(catalog_.table()); },
+  client_memory_ = std::make_unique<process::ClientMemory>(
+      client_memory, [this] { return stores_.memory() + users::BytesOf(catalog_.table()); },
       [this] { return stores_.checkpoint_memory(); });
   log_.Log(LogLevel::kInfo, "memory.limits",
-           {{"process", skein::process::MemoryLimit()}, {"clients", client_memory}});
-  log_.Log(LogLevel::kInfo, "cpu.limits",
-           {{"cores", uint64_t{skein::process::CpuLimit()}},
-            {"shards", uint64_t{broker_options_.shards}}});
-  broker_ = std::make_unique<skein::shard::Broker>(broker_options_, Ports());
+           {{"process", process::MemoryLimit()}, {"clients", client_memory}});
+  log_.Log(
+      LogLevel::kInfo, "cpu.limits",
+      {{"cores", uint64_t{process::CpuLimit()}}, {"shards", uint64_t{broker_options_.shards}}});
+  broker_ = std::make_unique<shard::Broker>(broker_options_, Ports());
   std::shared_ptr<void> hold = broker_->HoldListeners();
   if (const absl::Status started = Start(); !started.ok())
     return Fail("broker.failed", started, ExitCode::kExitRuntime);
@@ -351,7 +343,7 @@ Node::Exit Node::Serve() {
   hold.reset();
   ShowExpiries();
   admin_.settings().Attach({security_.bans(), &bans_, stores_.backup()});
-  skein::cluster::ClusterAdmin* const cluster = cluster_ == nullptr ? nullptr : cluster_->admin();
+  cluster::ClusterAdmin* const cluster = cluster_ == nullptr ? nullptr : cluster_->admin();
   admin_.node().Attach(broker_.get(), cluster, stores_.disk(), &versions_);
   admin_.metrics().Attach(
       {broker_.get(), cluster, stores_.disk(), &security_, &log_, &connectors_, &catalog_});
@@ -360,11 +352,11 @@ Node::Exit Node::Serve() {
 }
 
 void Node::TellListeners() {
-  const std::vector<skein::net::Endpoint> endpoints = broker_->endpoints();
+  const std::vector<net::Endpoint> endpoints = broker_->endpoints();
   for (size_t i = 0; i < endpoints.size(); ++i) {
-    skein::config::Listener listener = options_.config.listeners[i];
+    config::Listener listener = options_.config.listeners[i];
     listener.address.port = endpoints[i].port;
-    log_.Log(LogLevel::kInfo, "listener.ready", {{"url", skein::config::FormatUrl(listener)}});
+    log_.Log(LogLevel::kInfo, "listener.ready", {{"url", config::FormatUrl(listener)}});
   }
 }
 
@@ -373,12 +365,12 @@ void Node::BeginAnew() {
       LogLevel::kWarn, "broker.begins_anew",
       {{"text", "other nodes have gone on without this one: it starts again as a new process"}});
   std::this_thread::sleep_for(std::chrono::milliseconds(50));  // the line has to be written
-  skein::process::ExecuteSelf();
+  process::ExecuteSelf();
   _exit(ExitCode::kExitRuntime);  // whoever looks after it starts it again
 }
 
 int Node::WaitForStop() {
-  skein::SysPublisher sys(options_.config, broker_.get());
+  SysPublisher sys(options_.config, broker_.get());
   security_.Tick();
   admin_.board().Post(reloader_.running(), reloader_.origins());
   for (;;) {
@@ -404,10 +396,10 @@ int Node::WaitForStop() {
 }
 
 void Node::Reload(std::string_view why, bool by_operator) {
-  std::optional<std::vector<skein::PreparedConnector>> connectors;
+  std::optional<std::vector<PreparedConnector>> connectors;
   const auto apply = [&](auto prepared) {
     broker_->SetQueueRules(reloader_.running().queue_rules);
-    broker_->SetOriginFilters(skein::connectors::OriginFilters(reloader_.running().connectors));
+    broker_->SetOriginFilters(connectors::OriginFilters(reloader_.running().connectors));
     admin_.SetOperators(reloader_.running());
     broker_->SetRules(security_.rules());
     connectors = std::move(prepared);
@@ -433,21 +425,21 @@ void Node::Reload(std::string_view why, bool by_operator) {
 }
 
 void Node::ShowExpiries() {
-  skein::security::Expiries all = security_.expiries();
-  all.merge(skein::security::Expiries(admin_.expiries()));
-  all.merge(skein::security::Expiries(connectors_.expiries()));
+  security::Expiries all = security_.expiries();
+  all.merge(security::Expiries(admin_.expiries()));
+  all.merge(security::Expiries(connectors_.expiries()));
   if (cluster_ != nullptr) all.merge(cluster_->certificates().expiries());
   admin_.metrics().SetExpiries(std::move(all));
 }
 
 void Node::WaitAndStop() {
   const int signal_number = WaitForStop();
-  if (signal_number == skein::cluster::Clustering::kDeposedSignal && cluster_ != nullptr &&
+  if (signal_number == cluster::Clustering::kDeposedSignal && cluster_ != nullptr &&
       cluster_->MustBeginAnew())
     BeginAnew();
   log_.Log(LogLevel::kInfo, "broker.stopping", {{"signal", signal_number}});
   admin_.node().Stopping();
-  const skein::TimeMs signalled_at = broker_->Now();
+  const TimeMs signalled_at = broker_->Now();
   connectors_.Stop();
   if (cluster_ != nullptr) cluster_->Drain(signals_, signalled_at);
   watchdog_.reset();
@@ -462,15 +454,15 @@ void Node::WaitAndStop() {
 int RunNode(const Options& options, const sigset_t& signals,
             std::shared_ptr<rocksdb::FileSystem> file_system) {
   const auto logger =
-      skein::config::MakeLogger(options.config.log_level, options.config.log_format, STDERR_FILENO);
+      config::MakeLogger(options.config.log_level, options.config.log_format, STDERR_FILENO);
   logger->Log(LogLevel::kInfo, "broker.starting",
-              {{"version", skein::config::Version()},
-               {"commit", skein::Commit()},
+              {{"version", config::Version()},
+               {"commit", Commit()},
                {"node_id", options.config.node_id},
                {"zone", options.config.node_zone}});
   for (const std::string& warning : options.warnings)
     logger->Log(LogLevel::kWarn, "config.warning", {{"text", warning}});
-  skein::net::RaiseFileLimit();
+  net::RaiseFileLimit();
   Node node(options, signals, logger.get());
   if (const auto exit = node.Open()) return *exit;
   if (const auto exit = node.Join()) return *exit;
@@ -483,13 +475,15 @@ int RunNode(const Options& options, const sigset_t& signals,
 
 }  // namespace
 
-int skein::RunSkeinmqd(int argc, char** argv, std::shared_ptr<rocksdb::FileSystem> file_system) {
-  skein::connectors::RemoveLibpqVariables();
+int RunSkeinmqd(int argc, char** argv, std::shared_ptr<rocksdb::FileSystem> file_system) {
+  connectors::RemoveLibpqVariables();
   Options options;
   if (const auto code =
-          skein::config::ParseCommandLine(argc, argv, environ, std::cout, std::cerr, &options)) {
+          config::ParseCommandLine(argc, argv, environ, std::cout, std::cerr, &options)) {
     return *code;
   }
   if (options.check) return Check(options);
   return RunNode(options, BlockSignals(), std::move(file_system));
 }
+
+}  // namespace skein

@@ -94,7 +94,7 @@ void BanBook::Apply(const mqtt::Message& message) {
   }
   if (const absl::Status status = bans_.Add(BanOf(*name, message)); !status.ok()) {
     log_.Log(LogLevel::kError, "ban.not_kept",
-             {{"banned", name->who}, {"who", name->who}, {"error", std::string(status.message())}});
+             {{"banned", name->who}, {"who", name->who}, {"error", status}});
   }
 }
 
@@ -194,8 +194,7 @@ bool BanBook::Tick() {
   for (const auth::Ban& ban : again)
     status.Update(Set(ban));
   if (HasCatalog() && ports_.broker->serving()) status.Update(MoveToCatalog());
-  if (!status.ok())
-    log_.Log(LogLevel::kError, "ban.not_saved", {{"error", std::string(status.message())}});
+  if (!status.ok()) log_.Log(LogLevel::kError, "ban.not_saved", {{"error", status}});
   const bool changed = changed_.exchange(false);
   return ports_.catalog->TakeChanged() || changed;
 }

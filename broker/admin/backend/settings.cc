@@ -71,8 +71,7 @@ absl::StatusOr<BackupResult> AdminSettings::Backup(const std::string& name, bool
   }
   const absl::StatusOr<uint64_t> bytes = now.backup(result.path);
   if (!bytes.ok()) {
-    log_.Log(LogLevel::kError, "backup.failed",
-             {{"path", result.path}, {"error", std::string(bytes.status().message())}});
+    log_.Log(LogLevel::kError, "backup.failed", {{"path", result.path}, {"error", bytes.status()}});
     return bytes.status();
   }
   result.bytes = *bytes;

@@ -226,7 +226,7 @@ void CatalogProposals::OnRejected(const Change& change, const absl::Status& why)
   if (rejected.empty()) return;
   DropIf(&rejected.mapped(), [](const Proposal&) { return true; });
   env_.Log(LogLevel::kError, "catalog.proposal_rejected",
-           {{"kind", NameOf(change.kind)}, {"error", std::string(why.message())}});
+           {{"kind", NameOf(change.kind)}, {"error", why}});
 }
 
 }  // namespace skein::catalog
